@@ -171,10 +171,10 @@ func (p Proof) Facts() []Fact {
 		{"highest revision seen", fmt.Sprintf("%d (%s)", p.Highest, p.HighestFrom)},
 	}
 	if len(p.Missing) > 0 {
-		facts = append(facts, Fact{"no evidence from", strings.Join(p.Missing, ", ")})
+		facts = append(facts, Fact{"revision unknown for", strings.Join(p.Missing, ", ")})
 	}
 	if p.Floor {
-		facts = append(facts, Fact{"clock", fmt.Sprintf("%d microseconds since 1970", p.First)})
+		facts = append(facts, Fact{"clock", "used instead: no etcd reaches the microseconds since 1970"})
 	}
 	return append(facts,
 		Fact{"bump", fmt.Sprint(p.Bump)},

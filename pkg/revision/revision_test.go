@@ -266,8 +266,8 @@ func TestProofString(t *testing.T) {
 	}
 	const want = `snapshot revision: 100
 highest revision seen: 500 (member a)
-no evidence from: m2, m3
-clock: 1795435200000000 microseconds since 1970
+revision unknown for: m2, m3
+clock: used instead: no etcd reaches the microseconds since 1970
 bump: 1795435199999900
 starts at revision: 1795435200000000`
 	if got := p.String(); got != want {

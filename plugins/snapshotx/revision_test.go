@@ -96,7 +96,7 @@ highest: 1125 (data directory ` + dir + `)
 		for _, want := range []string{
 			"        number    2000  open: as told  --seen-revision\ndata directory    1125           1125  " + dir + "\n" +
 				"highest: 2000 (--seen-revision)\nfor        " + file + "\nsha256     ",
-			"revision   snapshot revision: 125\n           highest revision seen: 2000 (--seen-revision)\n           no evidence from: m0\n           clock: ",
+			"revision   snapshot revision: 125\n           highest revision seen: 2000 (--seen-revision)\n           revision unknown for: m0\n           clock: ",
 			"\n           bump: ", "\n           starts at revision: ",
 			"\nnote       data directory ",
 			"\nnext       add --initial-cluster", "\n           etcdctl-snapshot-x restore ",

@@ -39,7 +39,7 @@ func TestMembersThatWereLearners(t *testing.T) {
 		t.Errorf("there is no learner:\n%s", got.out)
 	}
 	// Each member may have had the highest revision (I5).
-	if got := run(t, "revision", dirs[0], "--for", salvaged); !strings.Contains(got.out, "no evidence from: m2, m3") {
+	if got := run(t, "revision", dirs[0], "--for", salvaged); !strings.Contains(got.out, "revision unknown for: m2, m3") {
 		t.Errorf("%+v", got)
 	}
 }

@@ -60,7 +60,7 @@ func FactName(name string) string {
 		return "snapshot"
 	case "highest revision seen":
 		return "highest seen"
-	case "no evidence from":
+	case "revision unknown for":
 		return "not seen"
 	case "starts at revision":
 		return "starts at"
