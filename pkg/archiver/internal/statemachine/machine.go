@@ -174,7 +174,7 @@ func (m *Machine) looking(e Event) {
 	case Found:
 		m.end, m.since, m.Known = e.End, nil, m.Known || e.Known
 		if e.End != nil && e.End.Gone {
-			m.newLine("somebody has deleted it")
+			m.newLine("the objects of the previous timeline were deleted")
 		} else if e.End != nil {
 			m.trail = e.End.Trail
 		}

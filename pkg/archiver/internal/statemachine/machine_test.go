@@ -410,7 +410,7 @@ func TestMachine(t *testing.T) {
 			{sameCluster, "recording: StopRecording, Watch 30, TakeBase 30"},
 			{Watching{}, "recording: "},
 			{saved, "recording: Examine for a new timeline"},
-			{Examined{Base: base(30)}, "recording: Join N 28-30 by me, c+4 after L: somebody has deleted it"},
+			{Examined{Base: base(30)}, "recording: Join N 28-30 by me, c+4 after L: the objects of the previous timeline were deleted"},
 			{RecordingFailed{errAny}, "looking: Disconnect, StopRecording, FindEnd, Trouble: trouble"},
 			{Found{}, "comparing: Connect"},
 			{sameCluster, "recording: StopRecording, Watch 30, TakeBase 30"},
@@ -540,7 +540,7 @@ func TestMachine(t *testing.T) {
 			step{Compacted{25}, "comparing: Cut 12:00:00, Disconnect, Trouble: revisions up to 25 are compacted"},
 		)},
 		"archived changes are gone": {Machine{}, recording(
-			step{Inspected{Gone: true, Rival: true}, "looking: Trouble: the latest changes are gone from the archive, Disconnect, StopRecording, FindEnd"},
+			step{Inspected{Gone: true, Rival: true}, "looking: Trouble: objects that this archiver has stored were deleted from the archive, Disconnect, StopRecording, FindEnd"},
 		)},
 		"two archivers write": {Machine{}, recording(
 			step{Tick{}, "recording: Ask"},
