@@ -112,14 +112,33 @@ func Directory(url string) (path string, err error) {
 	return path, nil
 }
 
-func notURL(url string) error {
-	forms := "a directory"
+// IsMisspelled reports whether text is meant as the URL of a store, but is not written as Open needs it: with another
+// number of slashes, in upper case, or as for another program. The error of Open then has the right URL. It is false for
+// other URLs, such as those of etcd.
+func IsMisspelled(text string) bool { return !IsURL(text) && suggest(text) != nil }
+
+// suggest returns an error with the right URL if a store is meant, and else nil.
+func suggest(url string) error {
 	for _, d := range drivers() {
+		name, rest, found := strings.Cut(url, ":/")
+		if rest = strings.TrimLeft(rest, "/"); found && rest != "" && strings.EqualFold(name+"://", d.Scheme) {
+			return hint.New(fmt.Errorf("%w: %q", ErrURL, url), "give %s", hint.Path(d.Scheme+rest))
+		}
 		if d.Suggest != nil {
 			if err := d.Suggest(url); err != nil {
 				return err
 			}
 		}
+	}
+	return nil
+}
+
+func notURL(url string) error {
+	if err := suggest(url); err != nil {
+		return err
+	}
+	forms := "a directory"
+	for _, d := range drivers() {
 		forms += ", or " + d.Form
 	}
 	return hint.New(fmt.Errorf("%w: %q", ErrURL, url), "give %s", forms)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
+	"github.com/etcd-restore/etcd-restore/test/azuretest"
 	"github.com/etcd-restore/etcd-restore/test/etcdtest"
 )
 
@@ -55,6 +56,12 @@ func each(t *testing.T, test func(*testing.T, bucket.Bucket)) {
 		t.Parallel()
 		test(t, open(t, "azure://backups/prod", bucket.S3Options{Getenv: etcdtest.StartAzurite(t, "backups").Getenv}))
 	})
+	for name, settings := range map[string]azuretest.Settings{"Azure with versions": {Versioning: true, SoftDays: 7}, "Azure with soft delete": {SoftDays: 7}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, open(t, "azure://backups/prod", bucket.S3Options{Getenv: azuretest.Start(t, settings).Getenv}))
+		})
+	}
 	for name, h := range habits() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -188,6 +195,20 @@ func TestInvalidURL(t *testing.T) {
 	for _, url := range []string{"", "s3://", "s3:/backups", "s3:", "gs://backups/prod", "https://s3.example.com/backups"} {
 		if _, err := bucket.Open(t.Context(), url, bucket.S3Options{}); !errors.Is(err, bucket.ErrURL) {
 			t.Errorf("%q: %v", url, err)
+		}
+	}
+}
+
+// TestMisspelled gives URLs that are nearly those of a store, and others that must be left to the command.
+func TestMisspelled(t *testing.T) {
+	t.Parallel()
+	for url, want := range map[string]string{
+		"s3:/backups": "give s3://backups", "S3://backups/prod@14:32": "give s3://backups/prod@14:32", "Azure:///backups": "give azure://backups", "az://backups": "give azure://backups",
+		"gs://backups/prod": "use the URL s3://backups/prod with an HMAC key, after this command: export AWS_ENDPOINT_URL_S3=https://storage.googleapis.com AWS_REGION=auto",
+		"s3://backups":      "", "https://10.0.0.1:2379": "", "unix:/run/etcd": "", "s3:2379": "", "cp1:/var/snap.db": "", "snap.db": "",
+	} {
+		if _, err := bucket.Directory(url); bucket.IsMisspelled(url) != (want != "") || want != "" && hint.Of(err) != want {
+			t.Errorf("%s: %v: %s", url, err, hint.Of(err))
 		}
 	}
 }

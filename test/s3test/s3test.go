@@ -24,13 +24,14 @@ import (
 
 // Habits configures the differences between stores. The zero value behaves like Amazon S3, without errors.
 type Habits struct {
-	Conditions Conditions
-	Unsorted   bool // lists are not sorted by name
-	NoRanges   bool // the header Range is ignored, so that the complete object is returned
-	Tags       bool // ETags are not MD5 digests
-	Plain      bool // requests for encryption are ignored
-	Locked     bool // existing objects cannot be replaced, which is checked before conditions
-	Page       int  // maximum number of objects in one response to a list; 0 means 100
+	Conditions  Conditions
+	Unsorted    bool // lists are not sorted by name
+	NoRanges    bool // the header Range is ignored, so that the complete object is returned
+	Tags        bool // ETags are not MD5 digests
+	Plain       bool // requests for encryption are ignored
+	Locked      bool // existing objects cannot be replaced, which is checked before conditions
+	Generations bool // versions are listed in the format of Google Cloud Storage
+	Page        int  // maximum number of objects in one response to a list; 0 means 100
 
 	// With n, the following errors occur in every nth request in which they can occur; 0 means never.
 	Conflict int // a write returns 409, because of another write
@@ -174,6 +175,8 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.listUploads(w, q.Get("prefix"))
 	case q.Has("uploadId"):
 		s.part(w, r, name, body)
+	case q.Has("versions") && s.habits.Generations:
+		fmt.Fprintf(w, "<ListBucketResult><IsTruncated>false</IsTruncated><Version><Key>%sdeleted</Key><Generation>1</Generation><IsLatest>false</IsLatest></Version></ListBucketResult>", q.Get("prefix"))
 	case name == "":
 		s.list(w, r)
 	case r.Method == http.MethodPut:

@@ -13,6 +13,7 @@ var commandStart = regexp.MustCompile(`^\(?(?:sudo )?(?:` + strings.Join([]strin
 	`(?:chmod|chown|chronyc|cp|crictl|curl|df|dmesg|du|etcdctl-snapshot-x|etcdutl|findmnt|fuser|journalctl|kubectl-etcd_restore|ls|lsattr|lsblk|mkdir|mv|openssl|pkill|poweroff|rm|sed|ss|systemctl|ulimit|umask|vi|zstd)\b`,
 	`(?:cat|cd|date|etcd|export|find|mount|sh|ssh|tar|test|touch|kubectl|etcdctl) [^a-z ]`,
 	`aws (?:configure|s3|s3api|sso)\b`,
+	`az storage\b`,
 	`etcdctl (?:alarm|auth|del|endpoint|get|member|put|snapshot|user)\b`,
 	`kubeadm (?:certs|config|init|join|kubeconfig|reset|token|upgrade)\b`,
 	`kubectl (?:api-resources|apply|auth|config|delete|describe|edit|etcd-restore|exec|get|label|logs|patch|wait)\b`,

@@ -7,11 +7,16 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"net/http"
+	"slices"
 	"strings"
+	"sync/atomic"
 
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/blob"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/bloberror"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
+	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/service"
 
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
 )
@@ -19,7 +24,12 @@ import (
 type bucket struct {
 	url, name, prefix string // name is that of the container
 	settings          settings
+	service           *service.Client
 	client            *container.Client
+	token             azcore.TokenCredential // nil with a key or a SAS token
+	login             *http.Client           // sends the requests that are not for the blob service
+
+	refusedLists atomic.Int32 // how many of the kinds of lists with versions the storage account refuses
 }
 
 func (b *bucket) URL() string { return b.url }
@@ -36,30 +46,40 @@ func (b *bucket) List(ctx context.Context, folder, after string) iter.Seq2[store
 }
 
 func (b *bucket) list(ctx context.Context, folder, after string) (entries []store.Entry, err error) {
-	prefix := b.prefix + folder
-	add := func(e store.Entry) {
-		e.Name = strings.TrimPrefix(e.Name, b.prefix)
-		if e.Name > after && e.Name != folder {
-			entries = append(entries, e)
-		}
+	folders, items, err := b.items(ctx, folder, container.ListBlobsInclude{})
+	for _, name := range folders {
+		entries = append(entries, store.Entry{Name: name})
 	}
-	for pages := b.client.NewListBlobsHierarchyPager("/", &container.ListBlobsHierarchyOptions{Prefix: &prefix}); pages.More(); {
-		page, err := pages.NextPage(ctx)
-		if err != nil {
-			return nil, err
-		}
-		for _, p := range page.Segment.BlobPrefixes {
-			add(store.Entry{Name: *p.Name})
-		}
-		for _, o := range page.Segment.BlobItems {
-			add(store.Entry{Name: *o.Name, Size: *o.Properties.ContentLength, Written: *o.Properties.LastModified})
-		}
+	for _, o := range items {
+		entries = append(entries, b.entryOf(o))
 	}
-	return entries, nil
+	return slices.DeleteFunc(entries, func(e store.Entry) bool { return e.Name <= after || e.Name == folder }), err
 }
 
+// items returns the folders and the blobs directly in folder.
+func (b *bucket) items(ctx context.Context, folder string, include container.ListBlobsInclude) (folders []string, items []*container.BlobItem, err error) {
+	prefix := b.prefix + folder
+	for pages := b.client.NewListBlobsHierarchyPager("/", &container.ListBlobsHierarchyOptions{Prefix: &prefix, Include: include}); pages.More(); {
+		page, err := pages.NextPage(ctx)
+		if err != nil {
+			return nil, nil, err
+		}
+		for _, p := range page.Segment.BlobPrefixes {
+			folders = append(folders, strings.TrimPrefix(*p.Name, b.prefix))
+		}
+		items = append(items, page.Segment.BlobItems...)
+	}
+	slices.Sort(folders)
+	return slices.Compact(folders), items, nil
+}
+
+func (b *bucket) entryOf(o *container.BlobItem) store.Entry {
+	return store.Entry{Name: strings.TrimPrefix(*o.Name, b.prefix), Size: valueOf(o.Properties.ContentLength), Written: valueOf(o.Properties.LastModified)}
+}
+
+// Delete also deletes the snapshots of the blob, because Azure refuses otherwise. Undelete creates some.
 func (b *bucket) Delete(ctx context.Context, name string) error {
-	_, err := b.client.NewBlobClient(b.prefix+name).Delete(ctx, nil)
+	_, err := b.client.NewBlobClient(b.prefix+name).Delete(ctx, &blob.DeleteOptions{DeleteSnapshots: new(blob.DeleteSnapshotsOptionTypeInclude)})
 	if bloberror.HasCode(err, bloberror.BlobNotFound) {
 		return nil
 	}
@@ -67,7 +87,11 @@ func (b *bucket) Delete(ctx context.Context, name string) error {
 }
 
 func (b *bucket) Get(ctx context.Context, name string) (io.ReadCloser, error) {
-	answer, err := b.client.NewBlobClient(b.prefix+name).DownloadStream(ctx, nil)
+	return b.download(ctx, name, b.client.NewBlobClient(b.prefix+name))
+}
+
+func (b *bucket) download(ctx context.Context, name string, o *blob.Client) (io.ReadCloser, error) {
+	answer, err := o.DownloadStream(ctx, nil)
 	if err != nil {
 		return nil, b.explain(ctx, name, err)
 	}

@@ -72,6 +72,8 @@ func (b *bucket) explain(ctx context.Context, name string, err error) error {
 			"check its name; to create it: az storage container create --account-name %s --name %s", account, b.name)
 	case bloberror.BlobArchived, bloberror.BlobBeingRehydrated:
 		return hint.New(fmt.Errorf("%s: %s", at, a.text), "this object was moved to the archive tier, where it cannot be read: change its tier to Hot, and wait until Azure has moved it")
+	case bloberror.BlobImmutableDueToPolicy:
+		return hint.New(denied, "an immutability policy protects this object: for archive prune, give a --keep that is longer than the period of the policy")
 	case bloberror.AuthorizationPermissionMismatch, bloberror.InsufficientAccountPermissions:
 		return hint.New(denied, "these credentials need the role %s for the container, or a SAS token with the permissions rcwl", role)
 	case bloberror.AuthorizationFailure:

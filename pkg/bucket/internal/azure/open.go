@@ -14,7 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
-	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
+	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/service"
 
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/httplimit"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
@@ -110,9 +110,13 @@ func prepare(place string, o store.Options) (*bucket, error) {
 	if o.UploadLimit > 0 {
 		limited = &httplimit.Rate{RoundTripper: limited, PerSecond: o.UploadLimit}
 	}
-	options := &container.ClientOptions{ClientOptions: policy.ClientOptions{Transport: &http.Client{Transport: limited}, Retry: retries()}}
-	b.client, err = s.connect(name, options, &http.Client{Transport: transport})
-	return b, err
+	options := &service.ClientOptions{ClientOptions: policy.ClientOptions{Transport: &http.Client{Transport: limited}, Retry: retries()}}
+	b.login = &http.Client{Transport: transport}
+	if b.service, b.token, err = s.connect(options, b.login); err != nil {
+		return nil, err
+	}
+	b.client = b.service.NewContainerClient(name)
+	return b, nil
 }
 
 func notForAzure(flag string) error {

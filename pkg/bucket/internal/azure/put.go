@@ -25,9 +25,9 @@ func (b *bucket) Put(ctx context.Context, name string, body io.ReaderAt, size in
 	o := b.client.NewBlockBlobClient(b.prefix + name)
 	var err error
 	if size < blockSize {
-		err = putWhole(ctx, o, body, size)
+		err = putWhole(ctx, o, body, size, onlyNew())
 	} else if err = compare(ctx, o, body, size); errors.Is(err, store.ErrNotFound) { // before it is uploaded in vain
-		err = putBlocks(ctx, o, body, size)
+		err = putBlocks(ctx, o, body, size, onlyNew())
 	}
 	if bloberror.HasCode(err, exists()...) {
 		if existing := compare(ctx, o, body, size); !errors.Is(existing, store.ErrNotFound) { // unless it was deleted since
@@ -40,7 +40,10 @@ func (b *bucket) Put(ctx context.Context, name string, body io.ReaderAt, size in
 // exists returns the codes with which Azure refuses to replace an object. The last one is the response if another
 // upload created the object, because that discards the blocks of this one.
 func exists() []bloberror.Code {
-	return []bloberror.Code{bloberror.BlobAlreadyExists, bloberror.ConditionNotMet, bloberror.TargetConditionNotMet, bloberror.UnauthorizedBlobOverwrite, bloberror.InvalidBlockList}
+	return []bloberror.Code{
+		bloberror.BlobAlreadyExists, bloberror.ConditionNotMet, bloberror.TargetConditionNotMet, bloberror.UnauthorizedBlobOverwrite, bloberror.BlobImmutableDueToPolicy,
+		bloberror.InvalidBlockList,
+	}
 }
 
 // onlyNew is the condition that the object does not exist.
@@ -48,20 +51,20 @@ func onlyNew() *blob.AccessConditions {
 	return &blob.AccessConditions{ModifiedAccessConditions: &blob.ModifiedAccessConditions{IfNoneMatch: new(azcore.ETagAny)}}
 }
 
-func putWhole(ctx context.Context, o *blockblob.Client, body io.ReaderAt, size int64) error {
+func putWhole(ctx context.Context, o *blockblob.Client, body io.ReaderAt, size int64, conditions *blob.AccessConditions) error {
 	sum := md5.New()
 	if _, err := io.Copy(sum, io.NewSectionReader(body, 0, size)); err != nil {
 		return err
 	}
 	_, err := o.Upload(ctx, streaming.NopCloser(io.NewSectionReader(body, 0, size)), &blockblob.UploadOptions{
-		TransactionalValidation: blob.TransferValidationTypeMD5(sum.Sum(nil)), AccessConditions: onlyNew(),
+		TransactionalValidation: blob.TransferValidationTypeMD5(sum.Sum(nil)), AccessConditions: conditions,
 	})
 	return err
 }
 
 // putBlocks uploads an object in blocks. No list shows them until all are there, and Azure deletes them after a week
 // if the upload was interrupted. There is no request to delete them earlier.
-func putBlocks(ctx context.Context, o *blockblob.Client, body io.ReaderAt, size int64) error {
+func putBlocks(ctx context.Context, o *blockblob.Client, body io.ReaderAt, size int64, conditions *blob.AccessConditions) error {
 	// Simultaneous uploads of one object must not use the same IDs, or their blocks would be mixed.
 	id := make([]byte, 20)
 	_, _ = rand.Read(id) // never fails
@@ -81,7 +84,7 @@ func putBlocks(ctx context.Context, o *blockblob.Client, body io.ReaderAt, size 
 		}
 	}
 	_, err := o.CommitBlockList(ctx, ids, &blockblob.CommitBlockListOptions{
-		AccessConditions: onlyNew(),
+		AccessConditions: conditions,
 		HTTPHeaders:      &blob.HTTPHeaders{BlobContentMD5: all.Sum(nil)}, // for compare
 	})
 	return err

@@ -17,7 +17,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/cloud"
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
-	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
+	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/service"
 
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
@@ -38,6 +38,9 @@ const (
 	authorityVariable = "AZURE_AUTHORITY_HOST"
 	chosenVariable    = "AZURE_TOKEN_CREDENTIALS"
 
+	subscriptionVariable = "AZURE_SUBSCRIPTION_ID"
+	managerVariable      = "AZURE_RESOURCE_MANAGER_ENDPOINT"
+
 	caVariable = "REQUESTS_CA_BUNDLE"
 	caName     = "azure-ca.crt"
 )
@@ -54,6 +57,8 @@ type settings struct {
 	tokenFile              string // of a pod with a workload identity
 	authority              string // URL of the service that issues tokens; "": that of the public cloud
 	chosen                 string // value of AZURE_TOKEN_CREDENTIALS
+	subscription           string // ID of the subscription with the storage account; "": its lifecycle rules are not read
+	manager                string // URL of Azure Resource Manager; "": that of the public cloud
 }
 
 // readSettings returns the settings that the az command would use. A connection string comes first there, too.
@@ -63,6 +68,7 @@ func readSettings(o store.Options) (s settings, err error) {
 		account: getenv(accountVariable), key: getenv(keyVariable), sas: getenv(sasVariable), endpoint: cmp.Or(o.Endpoint, getenv(endpointVariable)),
 		caFile: cmp.Or(o.CAFile, getenv(caVariable)), client: getenv(clientVariable), tenant: getenv(tenantVariable), secret: getenv(secretVariable),
 		tokenFile: getenv(tokenVariable), authority: getenv(authorityVariable), chosen: getenv(chosenVariable),
+		subscription: getenv(subscriptionVariable), manager: strings.TrimRight(getenv(managerVariable), "/"),
 	}
 	if text := getenv(connectionVariable); text != "" {
 		if err := s.useConnectionString(text); err != nil {
@@ -125,24 +131,28 @@ func (s settings) check() string {
 	return fmt.Sprintf("check %s, %s and %s, or log in: az login", clientVariable, tenantVariable, secretVariable)
 }
 
-// connect returns the client for a container. It does not use the network. login sends the requests for tokens.
-func (s settings) connect(name string, o *container.ClientOptions, login *http.Client) (*container.Client, error) {
-	at := s.endpoint + "/" + name
+// connect returns the client for the storage account, and the source of its tokens if it uses any. It does not use the
+// network. login sends the requests for tokens.
+func (s settings) connect(o *service.ClientOptions, login *http.Client) (client *service.Client, token azcore.TokenCredential, err error) {
+	at := s.endpoint + "/"
 	switch {
 	case s.key != "":
-		key, err := container.NewSharedKeyCredential(s.account, s.key)
+		key, err := service.NewSharedKeyCredential(s.account, s.key)
 		if err != nil {
-			return nil, fmt.Errorf("%w: %w", store.ErrSetting, err)
+			return nil, nil, fmt.Errorf("%w: %w", store.ErrSetting, err)
 		}
-		return container.NewClientWithSharedKeyCredential(at, key, o)
+		client, err = service.NewClientWithSharedKeyCredential(at, key, o)
+		return client, nil, err
 	case s.sas != "":
-		return container.NewClientWithNoCredential(at+"?"+s.sas, o)
+		client, err = service.NewClientWithNoCredential(at+"?"+s.sas, o)
+		return client, nil, err
 	}
-	token, err := s.token(policy.ClientOptions{Transport: login, Retry: retries()})
-	if err != nil {
-		return nil, err
+	if token, err = s.token(policy.ClientOptions{Transport: login, Retry: retries()}); err != nil {
+		return nil, nil, err
 	}
-	return container.NewClient(at, explained{token, s}, o)
+	token = explained{token, s}
+	client, err = service.NewClient(at, token, o)
+	return client, token, err
 }
 
 // token returns the source of the tokens for the identity of this program.
@@ -232,7 +242,9 @@ func handOver(getenv func(string) string) (map[string]string, error) {
 		variables[endpointVariable] = s.endpoint
 	}
 	if s.key == "" && s.sas == "" {
-		for name, value := range map[string]string{clientVariable: s.client, tenantVariable: s.tenant, authorityVariable: s.authority} {
+		for name, value := range map[string]string{
+			clientVariable: s.client, tenantVariable: s.tenant, authorityVariable: s.authority, subscriptionVariable: s.subscription, managerVariable: s.manager,
+		} {
 			if value != "" {
 				variables[name] = value
 			}

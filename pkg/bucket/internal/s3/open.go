@@ -30,7 +30,7 @@ const scheme = "s3://"
 // Driver returns the driver for stores with the S3 protocol.
 func Driver() store.Driver {
 	return store.Driver{
-		Scheme: scheme, Form: scheme + "BUCKET/PREFIX", Open: open,
+		Scheme: scheme, Form: scheme + "BUCKET/PREFIX", Suggest: suggest, Open: open,
 		Check: func(url string, o store.Options) error {
 			_, _, err := prepare(url, o)
 			return err
@@ -39,6 +39,16 @@ func Driver() store.Driver {
 		Variables: []string{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"},
 		Files:     []store.SecretFile{{Variable: caVariable, Name: "ca.crt"}, {Variable: "AWS_CONFIG_FILE", Name: configName, Optional: true}},
 	}
+}
+
+// suggest returns an error with the URL to use for one of Google Cloud Storage, and else nil.
+func suggest(url string) error {
+	place, is := strings.CutPrefix(url, "gs://")
+	if !is || place == "" {
+		return nil
+	}
+	return hint.New(fmt.Errorf("%w: %q", store.ErrURL, url),
+		"use the URL %s with an HMAC key, after this command: export AWS_ENDPOINT_URL_S3=https://storage.googleapis.com AWS_REGION=auto", hint.Path(scheme+place))
 }
 
 func open(ctx context.Context, place string, o store.Options) (store.Bucket, error) {

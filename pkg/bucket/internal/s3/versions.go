@@ -15,7 +15,10 @@ import (
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
 )
+
+const needVersions = "to read earlier versions, these credentials need s3:ListBucketVersions for the bucket, and s3:GetObjectVersion for its objects"
 
 // Versions implements store.Versioned.
 func (b *bucket) Versions(ctx context.Context, folder string) (all []store.Version, err error) {
@@ -30,10 +33,15 @@ func (b *bucket) Versions(ctx context.Context, folder string) (all []store.Versi
 		case minio.ToErrorResponse(o.Err).Code == minio.NoSuchBucket, statusOf(o.Err) >= http.StatusInternalServerError && statusOf(o.Err) != http.StatusNotImplemented,
 			errors.As(o.Err, new(*url.Error)):
 			return nil, b.explain(ctx, folder, o.Err)
+		case minio.ToErrorResponse(o.Err).Code == minio.AccessDenied:
+			return nil, hint.New(fmt.Errorf("%w: %s: %w: %w", store.ErrNoVersions, b.objectURL(folder), store.ErrDenied, o.Err), needVersions)
 		default: // the store refuses this request, or answers another one
 			return nil, fmt.Errorf("%w: %w", store.ErrNoVersions, b.explain(ctx, folder, o.Err))
 		}
 		if name := strings.TrimPrefix(o.Key, b.prefix); name != folder {
+			if o.VersionID == "" && !strings.HasSuffix(name, "/") { // Google has generations instead
+				return nil, fmt.Errorf("%w: %s lists them in a format of its own", store.ErrNoVersions, b.url)
+			}
 			if o.IsLatest {
 				latest[name] = o.VersionID
 			}
@@ -55,6 +63,9 @@ func (b *bucket) Versions(ctx context.Context, folder string) (all []store.Versi
 // GetVersion implements store.Versioned.
 func (b *bucket) GetVersion(ctx context.Context, name, id string) (io.ReadCloser, error) {
 	r, err := b.open(ctx, name, id)
+	if minio.ToErrorResponse(err).Code == minio.AccessDenied {
+		return nil, hint.New(b.explain(ctx, name, err), needVersions)
+	}
 	if err != nil {
 		return nil, b.explain(ctx, name, err)
 	}

@@ -27,7 +27,8 @@ type Risk struct {
 
 // Examination selects what to examine.
 type Examination struct {
-	// Names are the objects and folders that must not be lost. The names of folders end in a slash.
+	// Names are the objects and folders that must not be lost. The names of folders end in a slash. The
+	// folder with the newest objects comes last.
 	Names []string
 	// Credentials also finds out whether the credentials allow deleting. Set it for those of an archiver, which
 	// other people can steal from its host, but not for those of an administrator.

@@ -14,6 +14,9 @@ type Version struct {
 	Entry
 	ID      string
 	Deleted bool // the object was deleted then; this version has no content
+	// SoftDeleted is true if the store has the content, but returns it only after a request that changes the store. The
+	// bucket then has a method Undelete(ctx, name) error.
+	SoftDeleted bool
 }
 
 // Versioned is a bucket in a store that may keep the versions of objects that were overwritten or deleted.
