@@ -148,6 +148,12 @@ func TestTampered(t *testing.T) {
 			t.Parallel()
 			h, pieces := filled(t, newKey(t))
 			tc.do(t, h, pieces)
+			if state, _, err := rebuild(t, h.archive, archive.Moment{}); err != nil || state.Revision != 100 {
+				t.Errorf("the newest state, from the changes after the first base: %v, %v", state, err)
+			}
+			if err := h.archive.Bucket.Delete(t.Context(), pieces[1]); err != nil {
+				t.Fatal(err)
+			}
 			state, _, err := rebuild(t, h.archive, archive.Moment{})
 			if !errors.Is(err, tc.want) {
 				t.Errorf("the newest state: %v, %v", state, err)

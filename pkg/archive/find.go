@@ -85,6 +85,9 @@ func (a *Archive) newest(lines []*Line, m Moment) (*Line, error) {
 	switch len(open) {
 	case 0:
 		last := lines[len(lines)-1]
+		if last.nextErr != nil {
+			return nil, last.nextErr
+		}
 		return nil, hint.New(fmt.Errorf("%w: the timeline after %s is missing from %s", ErrForged, last.Name, a.Bucket.URL()),
 			"the last state before it is %s", hint.Path(a.momentURL(last.Name, m)))
 	case 1:
@@ -120,10 +123,11 @@ func (l *Line) covers(t time.Time) bool {
 	return !t.Before(first) && !t.After(last)
 }
 
-// has reports whether a moment lies between the beginning and the end of the timeline.
-func (l *Line) has(m Moment) bool {
+// offers reports whether a moment lies between the beginning and the end of the timeline, and not in a lost period.
+func (l *Line) offers(m Moment) bool {
 	_, _, from, to := l.Ends()
-	return m.Revision >= from && m.Revision <= to || !m.Time.IsZero() && l.covers(m.Time)
+	return m.Revision >= from && m.Revision <= to || !m.Time.IsZero() && l.covers(m.Time) &&
+		!slices.ContainsFunc(l.LostPeriods(), func(p [2]time.Time) bool { return m.Time.After(p[0]) && m.Time.Before(p[1]) })
 }
 
 // base returns the base whose changes lead farthest toward a moment, and the latest of several. That need

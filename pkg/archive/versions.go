@@ -8,10 +8,12 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"maps"
 	"path"
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 )
@@ -23,22 +25,23 @@ import (
 // It is for readers. Archivers must see the same objects as all others.
 func (a *Archive) UseVersions() {
 	if b, is := a.Bucket.(bucket.Versioned); is {
-		a.Bucket = &versions{Versioned: b, archive: a, listed: map[string]bool{}, changed: map[string][]bucket.Version{}, chosen: map[string]string{}}
+		v := &versions{Versioned: b, archive: a}
+		v.forget()
+		a.Bucket = v
 	}
 }
 
 // Lost returns the objects that were overwritten or deleted, as far as the archive was read, sorted by name. The
 // archive reads earlier versions of them.
-func (a *Archive) Lost() []string {
+func (a *Archive) Lost() (names []string) {
 	v, is := a.Bucket.(*versions)
 	if !is {
 		return nil
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	var names []string
 	for name, all := range v.changed {
-		if id, known := v.chosen[name]; known && id != all[0].ID || all[0].Deleted {
+		if id := v.chosen[name]; id != "" && id != all[0].ID || all[0].Deleted && len(readable(all)) > 0 && !v.softDeleted[name] {
 			names = append(names, name)
 		}
 	}
@@ -46,16 +49,63 @@ func (a *Archive) Lost() []string {
 	return names
 }
 
+// SoftDeleted returns the objects that were overwritten or deleted, and whose earlier versions can only be read after
+// Repair, as far as the archive was read, sorted by name.
+func (a *Archive) SoftDeleted() []string {
+	v, is := a.Bucket.(*versions)
+	if !is {
+		return nil
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return slices.Sorted(maps.Keys(v.softDeleted))
+}
+
+// versionsDenied reports whether the credentials do not allow listing earlier versions.
+func (a *Archive) versionsDenied() bool {
+	v, is := a.Bucket.(*versions)
+	if !is {
+		return false
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return errors.Is(v.none, bucket.ErrDenied)
+}
+
 // versions is a bucket that returns earlier versions of objects that were overwritten or deleted.
 type versions struct {
 	bucket.Versioned
 	archive *Archive // has the key that authenticates the objects
+	strict  bool     // a version with a seal that cannot be checked is never taken for authentic
 
-	mu      sync.Mutex
-	none    bool                        // the store returns no versions
-	listed  map[string]bool             // folders
-	changed map[string][]bucket.Version // of objects that were overwritten or deleted, the newest first
-	chosen  map[string]string           // ID of the authentic version, by object
+	mu          sync.Mutex
+	none        error                       // why the store returns no versions; nil: it does
+	key         Key                         // with which the following fields were determined
+	listed      map[string]bool             // folders
+	plain       map[string]bool             // folders that Delete has begun to delete: only their current objects count
+	changed     map[string][]bucket.Version // of objects that were overwritten or deleted, the newest first
+	chosen      map[string]string           // ID of the authentic version, by object; "": none is authentic
+	softDeleted map[string]bool             // objects of which only a soft-deleted version can be authentic
+}
+
+// forget discards what is known about the objects.
+func (v *versions) forget() {
+	v.listed, v.plain, v.softDeleted = map[string]bool{}, map[string]bool{}, map[string]bool{}
+	v.changed, v.chosen = map[string][]bucket.Version{}, map[string]string{}
+}
+
+// lock locks v. If the archive has another key now, other versions may be authentic.
+func (v *versions) lock() {
+	v.mu.Lock()
+	if key := v.archive.Key; !bytes.Equal(key.secret, v.key.secret) || key.notRecipient != v.key.notRecipient {
+		v.key = key
+		v.forget()
+	}
+}
+
+// readable returns the versions that have content which can be read.
+func readable(all []bucket.Version) []bucket.Version {
+	return slices.DeleteFunc(slices.Clone(all), func(v bucket.Version) bool { return v.Deleted || v.SoftDeleted })
 }
 
 // List implements bucket.Bucket. A caller that only wants names after another one follows the archive, and has read
@@ -85,8 +135,8 @@ func (v *versions) List(ctx context.Context, folder, after string) iter.Seq2[buc
 
 // entries returns the objects and folders directly in folder, each object with the size of its authentic version.
 func (v *versions) entries(ctx context.Context, folder, after string) ([]bucket.Entry, error) {
-	v.mu.Lock()
-	none := v.none
+	v.lock()
+	none := v.none != nil || v.plain[folder]
 	v.mu.Unlock()
 	if none || after != "" {
 		return nil, bucket.ErrNoVersions
@@ -94,7 +144,7 @@ func (v *versions) entries(ctx context.Context, folder, after string) ([]bucket.
 	all, err := v.Versions(ctx, folder)
 	if errors.Is(err, bucket.ErrNoVersions) {
 		v.mu.Lock()
-		v.none = true
+		v.none = err
 		v.mu.Unlock()
 	}
 	if err != nil {
@@ -156,8 +206,8 @@ func (v *versions) Get(ctx context.Context, name string) (io.ReadCloser, error) 
 // choose returns the ID of the version to read, or "" if the object has only one.
 func (v *versions) choose(ctx context.Context, name string) (id string, err error) {
 	folder := name[:strings.LastIndexByte(name, '/')+1]
-	v.mu.Lock()
-	listed := v.listed[folder] || v.none
+	v.lock()
+	listed := v.listed[folder]
 	v.mu.Unlock()
 	if !listed {
 		if _, err := v.entries(ctx, folder, ""); err != nil && !errors.Is(err, bucket.ErrNoVersions) {
@@ -166,26 +216,51 @@ func (v *versions) choose(ctx context.Context, name string) (id string, err erro
 	}
 	v.mu.Lock()
 	id, known := v.chosen[name]
-	kept := slices.DeleteFunc(slices.Clone(v.changed[name]), func(v bucket.Version) bool { return v.Deleted })
+	kept := readable(v.changed[name])
+	soft := slices.ContainsFunc(v.changed[name], func(v bucket.Version) bool { return v.SoftDeleted })
 	v.mu.Unlock()
-	switch {
-	case known || len(kept) == 0:
-		return id, nil
-	case len(kept) > 1:
+	if !known && (len(kept) > 1 || soft) {
+		if id, err = v.authentic(ctx, kept); err != nil {
+			return "", err
+		}
+		v.mu.Lock()
+		if v.chosen[name] = id; id == "" && soft {
+			v.softDeleted[name] = true
+		}
+		v.mu.Unlock()
+	}
+	if id == "" && len(kept) > 0 {
+		id = kept[len(kept)-1].ID // if none can be authenticated, the first one is most likely the archiver's
+	}
+	return id, nil
+}
+
+// authentic returns the ID of the newest authentic version of an object, or "". If the key of an encrypted archive
+// is missing, it returns the newest one that is intact otherwise.
+func (v *versions) authentic(ctx context.Context, kept []bucket.Version) (string, error) {
+	reader := *v.archive
+	for {
+		keyed := false
 		for _, version := range kept {
-			err := v.archive.authenticate(ctx, &onlyVersion{v, name, version.ID})
+			err := reader.authenticate(ctx, &onlyVersion{v, version.Name, version.ID})
 			if err == nil {
-				v.mu.Lock()
-				v.chosen[name] = version.ID
-				v.mu.Unlock()
 				return version.ID, nil
 			}
-			if !isMissingOrForged(err) && !errors.Is(err, ErrKey) {
+			if !isDamage(err) && !errors.As(err, new(*formatError)) {
 				return "", err
 			}
+			keyed = keyed || errors.Is(err, ErrKey)
 		}
+		if !keyed || reader.Key.Encrypts() || reader.Key.ignoresSeals || v.strict {
+			return "", nil
+		}
+		if kept[0].Name != nextName {
+			if _, err := reader.readNext(ctx, nil); err == nil { // no key is needed
+				return "", nil
+			}
+		}
+		reader.Key.ignoresSeals = true
 	}
-	return kept[len(kept)-1].ID, nil // if none can be authenticated, the first one is most likely the archiver's
 }
 
 // onlyVersion is a bucket with a single version of one object.
@@ -241,7 +316,12 @@ func (a *Archive) checkSnapshot(ctx context.Context, f *Folder) error {
 	if err != nil {
 		return err
 	}
-	object, err := a.Bucket.Get(ctx, f.path(snapshotName))
+	return a.checkDigest(ctx, f, b)
+}
+
+// checkDigest returns ErrForged unless the snapshot of a base has the digest in b.
+func (a *Archive) checkDigest(ctx context.Context, f *Folder, b Base) error {
+	object, err := a.get(ctx, f, snapshotName)
 	if err != nil {
 		return err
 	}
@@ -251,21 +331,21 @@ func (a *Archive) checkSnapshot(ctx context.Context, f *Folder) error {
 		return err
 	}
 	if d.sum() != b.Snapshot {
-		return fmt.Errorf("%w: %s", ErrForged, f.path(snapshotName))
+		return fmt.Errorf("%w: the SHA-256 of %s differs from the one in its description", ErrForged, f.path(snapshotName))
 	}
 	return nil
 }
 
 // endLost marks timelines as continued if all of their snapshots were deleted in the store, and another timeline is
-// still there: its archiver has begun it because of the loss.
-func (a *Archive) endLost(lines []*Line) {
+// still there, or was begun in the emptied store: its archiver has begun it because of the loss.
+func (a *Archive) endLost(ctx context.Context, lines []*Line) {
 	v, is := a.Bucket.(*versions)
 	if !is {
 		return
 	}
-	v.mu.Lock()
-	defer v.mu.Unlock()
 	isLost := func(l *Line) bool {
+		v.mu.Lock()
+		defer v.mu.Unlock()
 		return !slices.ContainsFunc(l.Bases, func(f *Folder) bool {
 			all := v.changed[f.path(baseName)]
 			return len(all) == 0 || !all[0].Deleted
@@ -275,6 +355,15 @@ func (a *Archive) endLost(lines []*Line) {
 	if slices.ContainsFunc(open, func(l *Line) bool { return !isLost(l) }) {
 		for _, l := range open {
 			l.continued = isLost(l)
+		}
+		return
+	}
+	if len(open) < 2 {
+		return
+	}
+	if first, err := a.readNext(ctx, nil); err == nil && first.Line <= open[len(open)-1].Name { // after an error, the user has to choose
+		for _, l := range open {
+			l.continued = l.Name < first.Line
 		}
 	}
 }
@@ -307,7 +396,8 @@ func (a *Archive) join(ctx context.Context) error {
 
 // Repair makes the authentic versions of all objects that were overwritten or deleted the newest ones again, and
 // returns the names of these objects. With dry, it only finds them. It returns bucket.ErrNoVersions if the store
-// keeps no versions, or does not return them to this user.
+// keeps no versions, or does not return them to this user. If the key turns out to be missing or wrong after
+// soft-deleted objects were undeleted, it returns the names together with the error.
 func (a *Archive) Repair(ctx context.Context, dry bool) (names []string, err error) {
 	if _, is := a.Bucket.(*versions); !is {
 		a.UseVersions()
@@ -319,26 +409,27 @@ func (a *Archive) Repair(ctx context.Context, dry bool) (names []string, err err
 	if _, err := v.Versions(ctx, ""); err != nil {
 		return nil, err
 	}
-	if _, err := a.readNext(ctx, nil); errors.Is(err, ErrKey) || errors.Is(err, ErrSeal) { // nothing could be authenticated
+	v.strict = true
+	v.forget()
+	if err := a.findLost(ctx, v); err != nil {
 		return nil, err
 	}
-	if _, err := a.list(ctx); err != nil {
-		return nil, err
+	names = inOrder(slices.Concat(a.Lost(), a.SoftDeleted()))
+	if dry {
+		return names, nil
 	}
-	for _, folder := range []string{pkiFolder, drillFolder} {
-		if _, err := v.entries(ctx, folder, ""); err != nil {
-			return nil, err
+	if soft, is := v.Versioned.(undeleter); is && len(a.SoftDeleted()) > 0 {
+		for _, name := range inOrder(a.SoftDeleted()) {
+			if err := soft.Undelete(ctx, name); err != nil {
+				return nil, err
+			}
+		}
+		v.forget()
+		if err := a.findLost(ctx, v); err != nil {
+			return names, err
 		}
 	}
-	names = a.Lost()
-	// Readers ignore a base without its description, so that comes last.
-	slices.SortStableFunc(names, func(a, b string) int {
-		return cmp.Compare(strings.Count(path.Base(a), baseName), strings.Count(path.Base(b), baseName))
-	})
-	for _, name := range names {
-		if dry {
-			break
-		}
+	for _, name := range inOrder(a.Lost()) {
 		id, err := v.choose(ctx, name)
 		if err == nil {
 			err = v.MakeCurrent(ctx, name, id)
@@ -347,11 +438,48 @@ func (a *Archive) Repair(ctx context.Context, dry bool) (names []string, err err
 			return nil, err
 		}
 	}
-	if dry {
-		return names, nil
-	}
 	a.Bucket = v.Versioned // the objects are there again
 	return names, a.join(ctx)
+}
+
+// undeleter is a bucket in a store with soft delete.
+type undeleter interface {
+	Undelete(ctx context.Context, name string) error
+}
+
+// findLost lists all folders of the archive. It returns an error if the key cannot authenticate their objects.
+func (a *Archive) findLost(ctx context.Context, v *versions) error {
+	a.Key.notRecipient = false
+	a.Admit(ctx) // again after Undelete, because a key that was added needs a snapshot
+	lines, err := a.list(ctx)
+	if err != nil {
+		return err
+	}
+	sealed, err := a.checksSeals(ctx, basesOf(lines))
+	if err != nil {
+		return err
+	}
+	if !sealed && len(a.SoftDeleted()) == 0 { // otherwise, there may be nothing yet to compare the key with
+		return a.Key.sealError()
+	}
+	folders := []string{pkiFolder, drillFolder}
+	for _, l := range lines {
+		folders = append(folders, prunedFolder+l.Name+"/")
+	}
+	for _, folder := range folders {
+		if _, err := v.entries(ctx, folder, ""); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// inOrder sorts objects in the order in which archivers store them, which Survey relies on: the description of a base
+// follows its snapshot, and changes follow each other. Readers ignore a base without its description, so it comes last.
+func inOrder(names []string) []string {
+	rank := func(name string) int { return strings.Count(path.Base(name), baseName) }
+	slices.SortFunc(names, func(a, b string) int { return cmp.Or(cmp.Compare(rank(a), rank(b)), strings.Compare(a, b)) })
+	return names
 }
 
 // prunedFolder contains an empty object for each base that Delete has deleted. Its name ends with an HMAC, because
@@ -365,30 +493,90 @@ func (a *Archive) notePruned(ctx context.Context, f *Folder) error {
 		return nil
 	}
 	err := a.Bucket.Put(ctx, prunedFolder+a.Key.prunedName(f.Line+"/"+f.Name), strings.NewReader(""), 0)
-	if errors.Is(err, bucket.ErrExists) || errors.Is(err, bucket.ErrDenied) { // deleting does not need the permission to write
+	if errors.Is(err, bucket.ErrExists) {
 		return nil
 	}
 	return err
+}
+
+// RecordPruned records the bases that are outdated since a time and that only exist as earlier versions, because they
+// were deleted without a record: without the key, without the permission to write, or by an earlier program. Readers
+// would report them as lost. It returns an error if such bases remain. Call it after Delete.
+func (a *Archive) RecordPruned(ctx context.Context, since time.Time) error {
+	store, is := a.Bucket.(bucket.Versioned)
+	if !is {
+		return nil
+	}
+	reader := &Archive{Bucket: store, Key: a.Key, Line: a.Line}
+	reader.UseVersions()
+	lines, err := reader.list(ctx)
+	if err != nil {
+		return err
+	}
+	sealed, err := reader.checksSeals(ctx, basesOf(lines))
+	if err != nil {
+		return err
+	}
+	if !sealed { // such readers accept every record, so look for the versions of what was deleted
+		for _, f := range a.deleted {
+			if kept, err := store.Versions(ctx, f.path("")); err == nil && len(kept) > 0 {
+				return reader.Key.sealError()
+			}
+		}
+		return nil
+	}
+	lost := slices.Concat(reader.Lost(), reader.SoftDeleted())
+	if len(lost) == 0 {
+		return nil
+	}
+	outdated, err := reader.Outdated(ctx, since)
+	if err != nil {
+		return err
+	}
+	for _, f := range outdated {
+		if slices.Contains(lost, f.path(baseName)) {
+			if err := a.notePruned(ctx, f); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 func (k Key) prunedName(folder string) string {
 	return fmt.Sprintf("%s.%x", folder, k.mac("pruned", []byte(folder))[:16])
 }
 
-// pruned returns the folders directly in a timeline that were deleted on purpose.
+// pruned returns the folders directly in a timeline that were deleted on purpose. A record counts even if it was deleted
+// itself. It does not hide objects that still exist: the store may have refused to delete them.
 func (v *versions) pruned(ctx context.Context, line string) (map[string]bool, error) {
 	if _, _, ok := parseName(strings.TrimSuffix(line, "/"), linePattern); !ok {
 		return nil, nil
 	}
+	records, err := v.Versions(ctx, prunedFolder+line)
+	if err != nil {
+		return nil, err
+	}
 	found := map[string]bool{}
-	for e, err := range v.Versioned.List(ctx, prunedFolder+line, "") {
+	for _, record := range records {
+		name := strings.TrimPrefix(record.Name, prunedFolder)
+		folder := strings.TrimSuffix(name, path.Ext(name))
+		if key := v.archive.Key; !key.Encrypts() || key.notRecipient || name == key.prunedName(folder) {
+			found[folder+"/"] = true
+		}
+	}
+	if len(found) == 0 {
+		return nil, nil
+	}
+	for e, err := range v.Versioned.List(ctx, line, "") {
 		if err != nil {
 			return nil, err
 		}
-		name := strings.TrimPrefix(e.Name, prunedFolder)
-		folder := strings.TrimSuffix(name, path.Ext(name))
-		if key := v.archive.Key; !key.Encrypts() || name == key.prunedName(folder) {
-			found[folder+"/"] = true
+		if found[e.Name] {
+			delete(found, e.Name)
+			v.mu.Lock()
+			v.plain[e.Name] = true
+			v.mu.Unlock()
 		}
 	}
 	return found, nil

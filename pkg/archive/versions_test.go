@@ -111,6 +111,8 @@ func TestVersions(t *testing.T) {
 			if all := k.names(t, ""); strings.HasSuffix(object, "/base") {
 				first := all[slices.IndexFunc(all, func(name string) bool { return strings.HasSuffix(name, "/base") })]
 				k.copy(t, first, object)
+			} else if object == k.newest {
+				k.copy(t, all[0], object)
 			}
 		},
 	} {
@@ -119,7 +121,7 @@ func TestVersions(t *testing.T) {
 				t.Parallel()
 				k := newKept(t, key)
 				all := k.names(t, "")
-				k.newest = all[len(all)-3] // before the snapshot, its description and next
+				k.newest = all[len(all)-4] // before the description, the snapshot and next
 				for _, object := range all {
 					harm(t, k, object)
 				}
@@ -289,6 +291,31 @@ func offers(lines []*archive.Line) map[int64]bool {
 		}
 	}
 	return offered
+}
+
+// The store is emptied again after an archiver has begun a new timeline. That one is still the newest.
+func TestEmptiedTwice(t *testing.T) {
+	t.Parallel()
+	o := newOriginal(t, newKey(t))
+	empty := func() {
+		for _, name := range o.store.names() {
+			kit.Must(t, o.store.Delete(t.Context(), name))
+		}
+	}
+	empty()
+	again := archivetest.New(t, o.key, o.since.Add(100*time.Hour))
+	again.Archive.Bucket = o.store
+	newest := again.Put("a", []byte("a"))
+	again.Base()
+	empty()
+	a := &archive.Archive{Bucket: o.store}
+	if a.UseVersions(); !a.NeedsKey(t.Context()) {
+		t.Error("it needs no key")
+	}
+	a.Key = o.key
+	if got, err := rebuilt(t, a); err != nil || got != newest {
+		t.Errorf("revision %d, want %d, %v", got, newest, err)
+	}
 }
 
 // After all objects were deleted, an archiver begins another archive at the same URL. Both can be read.

@@ -35,6 +35,8 @@ type archiveLog struct {
 	lines    prometheus.Counter
 	troubles prometheus.Counter
 
+	begun chan struct{} // receives a value when the first snapshot of a timeline is stored
+
 	mu        sync.Mutex
 	status    archiverstatus.Status
 	reported  string // the last logged error, "" if it is over
@@ -43,7 +45,7 @@ type archiveLog struct {
 }
 
 func newArchiveLog(w io.Writer, format output.Format, url string, encrypted bool) *archiveLog {
-	l := &archiveLog{w: w, json: format == output.JSON, registry: prometheus.NewRegistry(), status: archiverstatus.Status{
+	l := &archiveLog{w: w, json: format == output.JSON, registry: prometheus.NewRegistry(), begun: make(chan struct{}, 1), status: archiverstatus.Status{
 		URL: url, Pod: os.Getenv("KUBERNETES_SERVICE_HOST") != "", Encrypted: encrypted,
 	}}
 	gauge := func(name, help string, value func(archiverstatus.Status) float64) {
@@ -180,6 +182,12 @@ func (l *archiveLog) Base(b archive.Base) {
 			s.Proven = &b.Taken
 		}
 	})
+	if !b.Proven {
+		select {
+		case l.begun <- struct{}{}: // in some stores, only objects show the settings
+		default:
+		}
+	}
 	l.logLine("base", fmt.Sprintf("snapshot archived: revision %d, %s", b.At.Revision, output.Size(b.Snapshot.Size)), map[string]any{"base": b})
 }
 
@@ -234,6 +242,7 @@ func (l *archiveLog) examineRegularly(ctx context.Context, a *archive.Archive) {
 		}
 		select {
 		case <-time.After(examineInterval):
+		case <-l.begun:
 		case <-ctx.Done():
 			return
 		}

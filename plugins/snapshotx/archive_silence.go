@@ -9,7 +9,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 )
 
-// silence is a period without an archiver. Changes of that time have a later date in the archive.
+// silence is a period of which the archive has no changes.
 type silence struct {
 	From time.Time `json:"from"`
 	To   time.Time `json:"to"`

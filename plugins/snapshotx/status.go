@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -116,21 +117,26 @@ type archiveStatus struct {
 	Lost    []string        `json:"lost,omitempty"`    // objects that were overwritten or deleted in the store, and are read from earlier versions
 	Damaged []string        `json:"damaged,omitempty"` // objects that are missing or damaged; nothing here depends on them
 	Risks   []bucket.Risk   `json:"risks,omitempty"`   // settings of the store with which the archive can be lost, or that could not be read
+
+	SoftDeleted  []string `json:"softDeleted,omitempty"`  // objects that were overwritten or deleted in the store, and can be read after archive repair
+	Unchecked    int      `json:"unchecked,omitempty"`    // number of objects of a large archive that exist, but were not read
+	WriteOnlyKey bool     `json:"writeOnlyKey,omitempty"` // the given key cannot restore anything
 }
 
 type archiveLineOf struct {
-	Line      string          `json:"line"`  // name of the timeline
-	First     time.Time       `json:"first"` // the first time that can be restored
-	Last      time.Time       `json:"last"`  // the last time that can be restored; all between them can be, except for the gaps
-	From      int64           `json:"fromRevision"`
-	To        int64           `json:"toRevision"`
-	Bases     int             `json:"bases"` // number of snapshots
-	Size      int64           `json:"size"`  // bytes
-	Gaps      []archive.Gap   `json:"gaps"`
-	Silences  []silence       `json:"silences"`            // periods without an archiver: changes of that time have a later date
-	Proven    *time.Time      `json:"proven,omitempty"`    // when a snapshot of another member last matched the archived changes
-	Continues *archive.Origin `json:"continues,omitempty"` // the previous timeline, if there is one
-	Unread    string          `json:"unread,omitempty"`    // why proven and continues may be missing
+	Line        string          `json:"line"`  // name of the timeline
+	First       time.Time       `json:"first"` // the first time that can be restored
+	Last        time.Time       `json:"last"`  // the last time that can be restored; all between them can be, except for gaps and lost periods
+	From        int64           `json:"fromRevision"`
+	To          int64           `json:"toRevision"`
+	Bases       int             `json:"bases"` // number of snapshots
+	Size        int64           `json:"size"`  // bytes
+	Gaps        []archive.Gap   `json:"gaps"`
+	LostPeriods []silence       `json:"lostPeriods,omitempty"` // periods whose changes are missing or damaged: no time in them can be restored
+	Silences    []silence       `json:"silences"`              // periods without an archiver: changes of that time have a later date
+	Proven      *time.Time      `json:"proven,omitempty"`      // when a snapshot of another member last matched the archived changes
+	Continues   *archive.Origin `json:"continues,omitempty"`   // the previous timeline, if there is one
+	Unread      string          `json:"unread,omitempty"`      // why proven and continues may be missing
 }
 
 // archiveStatus prints the status of an archive.
@@ -143,13 +149,18 @@ func (o *StatusOptions) archiveStatus(ctx context.Context, url string) error {
 	if err != nil {
 		return err
 	}
-	st := archiveStatus{URL: url, Lost: a.Lost(), Risks: a.Risks(ctx, false)}
+	st := archiveStatus{URL: url, Lost: a.Lost(), SoftDeleted: a.SoftDeleted(), Risks: a.Risks(ctx, false), WriteOnlyKey: a.Key.Encrypts() && !a.Key.Reads()}
 	for _, why := range damaged {
 		st.Damaged = append(st.Damaged, why.Error())
 	}
 	for _, l := range lines {
 		s := archiveLineOf{Line: l.Name, Bases: len(l.Bases), Gaps: append([]archive.Gap{}, l.Gaps()...), Silences: silences(l)}
 		s.First, s.Last, s.From, s.To = l.Ends()
+		for _, p := range l.LostPeriods() {
+			s.LostPeriods = append(s.LostPeriods, silence{p[0], p[1]})
+			s.Silences = slices.DeleteFunc(s.Silences, func(quiet silence) bool { return !quiet.From.Before(p[0]) && !quiet.To.After(p[1]) })
+		}
+		st.Unchecked += l.Unread()
 		for i, f := range l.Bases {
 			s.Size += f.Size
 			b, err := a.ReadBase(ctx, f)
@@ -206,6 +217,9 @@ func (s archiveStatus) text() string {
 		for _, g := range l.Gaps {
 			t.add("GAP", fmt.Sprintf("revisions %d to %d are missing", g.From, g.To))
 		}
+		for _, p := range l.LostPeriods {
+			t.add("LOST", "from "+p.From.Local().Format(localTime), "to   "+p.To.Local().Format(localTime), "its changes are missing: no time in between can be restored")
+		}
 		if n := len(l.Silences); n > 0 {
 			t.add("inactive", inactiveLines(l.Silences)...)
 		}
@@ -224,6 +238,12 @@ func (s archiveStatus) text() string {
 	}
 	if n := len(s.Damaged); n > 0 {
 		t.add("DAMAGED", output.Wrap(fmt.Sprintf("%s, such as %s", output.Count(n, "object"), s.Damaged[0]), 68)...)
+	}
+	if s.Unchecked > 0 {
+		t.add("not read", fmt.Sprintf("%s without a sign of a change; verify reads everything", output.Count(s.Unchecked, "object")))
+	}
+	if s.WriteOnlyKey {
+		t.add("key", "this key can only write: a restore needs "+archiveinput.ReadKeyFile)
 	}
 	for _, r := range s.Risks {
 		if r.Text != "" {

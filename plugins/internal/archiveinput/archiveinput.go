@@ -5,7 +5,6 @@ package archiveinput
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -52,6 +51,8 @@ func Named(arg string) (url, moment string, ok bool) {
 	}
 	if _, err := os.Lstat(arg); err == nil {
 		url, moment = arg, ""
+	} else if bucket.IsMisspelled(arg) { // the error of Open has the right URL
+		return url, moment, true
 	} else if i := strings.LastIndexByte(arg, '@'); i > 0 && moment == "" { // an invalid moment, not a part of the path
 		url, moment = arg[:i], arg[i+1:]
 	}
@@ -93,13 +94,11 @@ func (a *Access) open(ctx context.Context, url string) (*archive.Archive, error)
 		return nil, err
 	}
 	place.UseVersions()
-	if _, missing := os.Stat(ReadKeyFile); missing == nil && !place.Key.Encrypts() {
-		if _, err := place.Head(ctx); errors.Is(err, archive.ErrKey) {
-			if place.Key, err = (&Access{KeyFile: ReadKeyFile}).Key(); err != nil {
-				return nil, err
-			}
-			a.logOnce("using " + ReadKeyFile + " in this directory")
+	if _, missing := os.Stat(ReadKeyFile); missing == nil && !place.Key.Encrypts() && place.NeedsKey(ctx) {
+		if place.Key, err = (&Access{KeyFile: ReadKeyFile}).Key(); err != nil {
+			return nil, err
 		}
+		a.logOnce("using " + ReadKeyFile + " in this directory")
 	}
 	place.Admit(ctx)
 	return place, nil
@@ -186,6 +185,13 @@ func keyText(given string) string {
 func (a *Access) logOnce(text string) {
 	if a.fetcher != nil {
 		a.fetcher.logged.Do(func() { fmt.Fprintln(a.fetcher.streams.ErrOut, text) })
+	}
+}
+
+// warn prints a line for the user.
+func (a *Access) warn(format string, args ...any) {
+	if a.fetcher != nil {
+		fmt.Fprintln(a.fetcher.streams.ErrOut, output.Clean(fmt.Sprintf(format, args...)))
 	}
 }
 

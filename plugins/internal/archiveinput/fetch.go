@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -64,12 +65,20 @@ func NewFetcher(streams iostreams.Streams) (*Fetcher, iostreams.Streams) {
 
 // Close removes all temporary files. It prints a warning if an archive was read from earlier versions of its objects.
 func (f *Fetcher) Close() {
+	warnings := map[string]string{} // by URL
 	for a, url := range f.opened {
-		if n := len(a.Lost()); n > 0 {
-			root, _ := archive.SplitLine(url)
-			fmt.Fprintf(f.streams.ErrOut, "warning: %s of the archive were overwritten or deleted in the store, and were read from earlier versions. Find out who did this, then bring them back: etcdctl-snapshot-x archive repair %s\n",
-				output.Count(n, "object"), output.Quote(output.Clean(root)))
+		root, _ := archive.SplitLine(url)
+		n, result := len(a.Lost()), "earlier versions were read instead"
+		if soft := len(a.SoftDeleted()); soft > 0 {
+			n, result = n+soft, fmt.Sprintf("soft delete keeps %d of them, and they cannot be read yet", soft)
 		}
+		if warning := fmt.Sprintf("warning: somebody has overwritten or deleted %s of the archive; %s. Find out who did this, then bring them back: etcdctl-snapshot-x archive repair %s",
+			output.Count(n, "object"), result, output.Quote(output.Clean(root))); n > 0 {
+			warnings[root] = max(warnings[root], warning) // a command may open an archive twice
+		}
+	}
+	for _, root := range slices.Sorted(maps.Keys(warnings)) {
+		fmt.Fprintln(f.streams.ErrOut, warnings[root])
 	}
 	for _, past := range f.pasts {
 		past.Close()
@@ -285,6 +294,9 @@ func (f *Fetcher) recall(ctx context.Context, url, text string, history bool) (s
 // Warn prints a warning if the state for a moment may lack changes.
 func Warn(w io.Writer, past *archive.Past, moment archive.Moment) {
 	const layout = "2006-01-02 15:04:05 -07:00"
+	if !past.Older.IsZero() {
+		fmt.Fprintf(w, "warning: the last snapshot before this state is missing or damaged, so the one of %s was used: all keys are complete, but users, roles and members are those of that time\n", past.Older.Local().Format(layout))
+	}
 	switch s, until := past.State, past.State.Until.Local().Format(layout); {
 	case !moment.Time.After(s.Until):
 	case !s.Heard.IsZero():

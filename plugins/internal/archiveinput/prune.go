@@ -23,7 +23,8 @@ type Prune struct {
 const PruneHelp = `Delete the snapshots and changes of an archive that are not needed to restore
 any point in time of the last TIME. Without --yes, it only lists them. The last
 snapshot of every timeline is always kept, with its changes, whatever its age.
-Uploads that were never finished are deleted, too.
+Uploads that were never finished are deleted, too. If the store keeps versions,
+give the key of the archive: it records that these objects are not lost.
 
 Run it outside the cluster, with credentials that allow it to delete objects:
 the archivers in the cluster do not need this permission.`
@@ -71,10 +72,12 @@ func (p *Prune) Run(ctx context.Context, access *Access, url string) (pruned Pru
 	if err != nil {
 		return pruned, nil, err
 	}
+	a.Admit(ctx)                            // the records of what is deleted need the secret of the archive
 	if _, err := a.Lines(ctx); err != nil { // return an error if there is no archive
 		return pruned, nil, err
 	}
-	outdated, err := a.Outdated(ctx, time.Now().Add(-keep))
+	since := time.Now().Add(-keep)
+	outdated, err := a.Outdated(ctx, since)
 	if err != nil {
 		return pruned, nil, err
 	}
@@ -87,6 +90,11 @@ func (p *Prune) Run(ctx context.Context, access *Access, url string) (pruned Pru
 		}
 		pruned.Size += f.Size
 		pruned.Bases = append(pruned.Bases, PrunedBase{f.Line, f.Name, f.Revision, f.Taken, f.Size})
+	}
+	if p.Yes {
+		if err := a.RecordPruned(ctx, since); err != nil && ctx.Err() == nil {
+			access.warn("warning: what was deleted is not recorded, so other commands will report its earlier versions as lost: %v. To record it, repeat this command with the key of the archive and the permission to write", err)
+		}
 	}
 	pruned.Unfinished, listErr = bucket.Sweep(ctx, a.Bucket, time.Now().Add(-max(keep, unfinishedFor)), p.Yes)
 	return pruned, listErr, ctx.Err()

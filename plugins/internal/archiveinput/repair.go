@@ -17,12 +17,14 @@ type Repair struct{ Yes bool }
 
 // RepairHelp describes the command.
 const RepairHelp = `Bring back the objects of an archive that were overwritten or deleted in a store
-that keeps earlier versions. Without --yes, it only counts them.
+that keeps earlier versions, or in Azure with soft delete. Without --yes, it
+only counts them.
 
-Other commands read the earlier versions anyway, and print a warning. Archivers
-do not: after a loss, they take a new snapshot and begin a new timeline, which
-the repair connects with the old ones. It adds a new version of each object, and
-deletes none. Give the key of the archive: it shows which version is authentic.`
+Other commands read the earlier versions anyway, and print a warning; only
+soft-deleted objects need the repair first. Archivers do not read them: after a
+loss, they take a new snapshot and begin a new timeline, which the repair
+connects with the old ones. It adds a new version of each object, and deletes
+none. Give the key of the archive: it shows which version is authentic.`
 
 // AddFlags adds the flags to fs.
 func (r *Repair) AddFlags(fs *pflag.FlagSet) { fs.BoolVar(&r.Yes, "yes", false, "bring them back") }
@@ -41,12 +43,23 @@ func (r *Repair) Run(ctx context.Context, access *Access, url string) (Repaired,
 	}
 	done := Repaired{Repaired: r.Yes, Objects: []string{}}
 	names, err := a.Repair(ctx, !r.Yes)
+	if errors.Is(err, archive.ErrKey) && len(names) > 0 && !a.Key.Encrypts() {
+		// Only the undeleted objects show that a key is needed. It may be in the current directory.
+		if a, err = access.open(ctx, url); err == nil {
+			_, err = a.Repair(ctx, false)
+		}
+	}
+	if errors.Is(err, bucket.ErrNoVersions) && errors.Is(err, bucket.ErrDenied) {
+		return done, err // its hint names the permissions
+	}
 	if errors.Is(err, bucket.ErrNoVersions) {
-		return done, output.WithHint(err, "enable versioning, so that this can be repaired the next time: see docs/stores.md")
+		return done, output.WithHint(err, "if the store keeps deleted objects, bring them back with its own tools. Otherwise enable versioning for the next time: see docs/stores.md")
 	}
 	done.Objects = append(done.Objects, names...)
-	if err == nil && len(names) == 0 {
-		err = stillDamaged(ctx, a, url)
+	if err == nil && (len(names) == 0 || r.Yes) {
+		if err = stillDamaged(ctx, a, url); err != nil && len(names) > 0 {
+			err = fmt.Errorf("brought back %s, but: %w", output.Count(len(names), "object"), err)
+		}
 	}
 	return done, err
 }

@@ -70,9 +70,7 @@ func (a *Access) store(url string) (o bucket.S3Options, err error) {
 	o.Encryption.Kind = cmp.Or(a.SSE, os.Getenv(sseVariable))
 	o.Encryption.KeyID = cmp.Or(a.SSEKeyID, os.Getenv(sseKeyVariable))
 	o.Unencrypted = func() {
-		if a.fetcher != nil {
-			fmt.Fprintf(a.fetcher.streams.ErrOut, "warning: the store ignores the request to encrypt: at most, objects in %s are encrypted with the key of the archive\n", output.Clean(url))
-		}
+		a.warn("warning: the store ignores the request to encrypt: at most, objects in %s are encrypted with the key of the archive", url)
 	}
 	if o.Encryption.CustomerKey, err = a.CustomerKey(); err != nil {
 		return o, err
