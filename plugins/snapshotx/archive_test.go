@@ -181,7 +181,7 @@ func TestArchiveMistakes(t *testing.T) {
 		"never archived":       {[]string{"status", archived + "@rev:99", "--archive-key", archiveKey}, 1, "this was not archived: rev:99", "revisions 4 to 13"},
 		"in the future":        {[]string{"status", archived + "@2999-01-01T00:00:00Z", "--archive-key", archiveKey}, 2, "is in the future", "newest"},
 		"no bucket":            {[]string{"archive", "s3://", "--unencrypted"}, 2, "not a place for an archive", "s3://BUCKET/PREFIX"},
-		"a slash is missing":   {[]string{"archive", "s3:/backups", "--unencrypted"}, 2, "not a place for an archive", "s3://BUCKET/PREFIX"},
+		"a slash is missing":   {[]string{"archive", "s3:/backups", "--unencrypted"}, 2, "not a place for an archive", "give s3://backups"},
 		"neither key nor no":   {[]string{"archive", "x"}, 2, "--archive-key is missing", "--help"},
 		"too often":            {[]string{"archive", "x", "--unencrypted", "--interval", "1ms"}, 2, "at least 1s", "--help"},
 		"save into one":        {[]string{"save", archived}, 2, "not into the archive", "etcdctl-snapshot-x archive"},

@@ -72,9 +72,6 @@ func TestAzureEmptied(t *testing.T) {
 			for _, name := range []string{"AZURE_STORAGE_ACCOUNT", "AZURE_STORAGE_KEY", "AZURE_STORAGE_SAS_TOKEN", "AZURE_STORAGE_SERVICE_ENDPOINT", "AZURE_STORAGE_CONNECTION_STRING", "REQUESTS_CA_BUNDLE"} {
 				t.Setenv(name, store.Getenv(name))
 			}
-			key, err := os.ReadFile(archiveKey)
-			t.Chdir(t.TempDir())
-			kit.Must(t, err, os.WriteFile("archive-read.key", key, 0o600))
 			var objects []string
 			kit.Must(t, fs.WalkDir(os.DirFS(archived), ".", func(file string, d fs.DirEntry, err error) error {
 				if err != nil || d.IsDir() {
@@ -85,6 +82,9 @@ func TestAzureEmptied(t *testing.T) {
 				store.Write("prod/"+file, content)
 				return err
 			}))
+			key, err := os.ReadFile(archiveKey)
+			t.Chdir(t.TempDir())
+			kit.Must(t, err, os.WriteFile("archive-read.key", key, 0o600))
 			const url = "azure://backups/prod"
 			before := run(t, "status", url)
 			if before.code != 0 || strings.Contains(before.err, "warning") || !strings.Contains(before.out, "az storage container immutability-policy create") {

@@ -40,7 +40,7 @@ func TestGoogle(t *testing.T) {
 		{[]string{"restore", url, "--data-dir", filepath.Join(t.TempDir(), "new")}, 0, "revision 2,"},
 		{[]string{"archive", "repair", url}, 1, "lists them in a format of its own"},
 	} {
-		if got := run(t, step.args...); got.code != step.code || !strings.Contains(got.out+got.err, step.want) {
+		if got := runWith(t.Context(), nil, step.args...); got.code != step.code || !strings.Contains(got.out+got.err, step.want) {
 			t.Errorf("%q: %+v", step.args, got)
 		}
 	}
