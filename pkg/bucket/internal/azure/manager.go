@@ -75,8 +75,8 @@ func sameHost(a, b string) bool {
 	return errX == nil && errY == nil && x.Hostname() == y.Hostname()
 }
 
-func (m managed) get(ctx context.Context, url string, result any) error {
-	request, err := runtime.NewRequest(ctx, http.MethodGet, url)
+func (m managed) get(ctx context.Context, at string, result any) error {
+	request, err := runtime.NewRequest(ctx, http.MethodGet, at)
 	if err != nil {
 		return err
 	}
