@@ -80,8 +80,13 @@ func TestMisspelledStore(t *testing.T) {
 	t.Parallel()
 	for _, url := range []string{"s3:/backups", "S3://backups"} {
 		for _, args := range [][]string{
-			{"status", url}, {"verify", url}, {"hashkv", url + "@-5m"}, {"revision", url}, {"archive", "repair", url},
-			{"restore", url, "--data-dir", filepath.Join(t.TempDir(), "new")}, {"save", filepath.Join(t.TempDir(), "new.db"), "--from", url},
+			{"status", url},
+			{"verify", url},
+			{"hashkv", url + "@-5m"},
+			{"revision", url},
+			{"archive", "repair", url},
+			{"restore", url, "--data-dir", filepath.Join(t.TempDir(), "new")},
+			{"save", filepath.Join(t.TempDir(), "new.db"), "--from", url},
 		} {
 			if got := run(t, args...); got.code != 2 || !strings.Contains(got.err, "hint: give s3://backups") {
 				t.Errorf("%q: %+v", args, got)
