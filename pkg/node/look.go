@@ -162,7 +162,8 @@ func (l *inspector) certificates() []Certificate {
 }
 
 // files returns the paths of the certificates that this host needs for its part of the control plane: kubeadm's, or
-// those that etcd's unit or process uses. A host without etcd only needs the API server's certificate for etcd.
+// those that etcd's unit or process uses. A host without etcd needs the API server's certificate for etcd. Its serving
+// certificate is included, because nothing else there shows that kubeadm's certificates have expired.
 func (l *inspector) files() (all []kubeadm.Files) {
 	usual, e := l.node.Certificates(), &l.facts.Etcd
 	usual, kubelet := usual[:len(usual)-1], usual[len(usual)-1:]
@@ -182,6 +183,10 @@ func (l *inspector) files() (all []kubeadm.Files) {
 			all = usual[slices.IndexFunc(usual, client):]
 		case cfg.CertFile != "":
 			all = []kubeadm.Files{{Name: "apiserver-etcd-client", Cert: cfg.CertFile, Key: cfg.KeyFile, CA: cfg.CAFile}}
+		}
+		server := kubeadm.Files{Name: "apiserver", Cert: l.node.PKI("apiserver.crt"), Key: l.node.PKI("apiserver.key"), CA: l.node.PKI("ca.crt")}
+		if _, err := os.Stat(server.Cert); err == nil {
+			all = append(slices.Clone(all), server)
 		}
 	case e.Unit != "":
 		for _, f := range e.Files {

@@ -20,17 +20,28 @@ func (n *Node) isEtcdHost() bool {
 	return n.Report != nil && n.Report.Role != nil && n.Report.Role.Etcd && !n.Report.Role.APIServer
 }
 
+// onOwnHost reports whether a node is a host of etcd, and so not a node in Kubernetes. A node without a report counts
+// as one if etcd runs on its own hosts, and Kubernetes does not know the node.
+func (c *ControlPlane) onOwnHost(n *Node) bool {
+	if n.Report != nil {
+		return n.isEtcdHost()
+	}
+	return c.apart && n.Ready == nil
+}
+
 // setClientsApart moves the clients from Nodes to clients. If all nodes with a report are clients or hosts of
 // etcd, so are the nodes that only Kubernetes knows.
 func (c *ControlPlane) setClientsApart() {
-	apart := slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.isClient() }) ||
+	c.apart = slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.isClient() }) ||
 		slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.isEtcdHost() }) && !slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.Report != nil && !n.isEtcdHost() })
-	if !apart {
+	if !c.apart {
 		return
 	}
-	known := func(n *Node) bool {
-		return n.Report == nil && c.Kubernetes != nil && slices.ContainsFunc(c.Kubernetes.Nodes, func(kn KubeNode) bool { return n.is(kn) })
+	var without []KubeNode // nodes in Kubernetes that are not known to have etcd
+	if c.Kubernetes != nil {
+		without = slices.DeleteFunc(slices.Clone(c.Kubernetes.Nodes), c.hasEtcd)
 	}
+	known := func(n *Node) bool { return n.Report == nil && slices.ContainsFunc(without, n.is) }
 	c.Nodes = slices.DeleteFunc(c.Nodes, func(n Node) bool {
 		if !n.isClient() && !known(&n) {
 			return false
@@ -41,10 +52,7 @@ func (c *ControlPlane) setClientsApart() {
 		c.clients = append(c.clients, n)
 		return true
 	})
-	if c.Kubernetes == nil {
-		return
-	}
-	for _, kn := range c.Kubernetes.Nodes {
+	for _, kn := range without {
 		i := slices.IndexFunc(c.clients, func(n Node) bool { return n.is(kn) })
 		if i < 0 {
 			c.clients = append(c.clients, Node{Name: kn.Name})
@@ -53,6 +61,67 @@ func (c *ControlPlane) setClientsApart() {
 		ready := kn.Ready
 		c.clients[i].Ready = &ready
 	}
+}
+
+// hasEtcd reports whether a node in Kubernetes runs etcd, according to its own report or to the members in another one.
+func (c *ControlPlane) hasEtcd(kn KubeNode) bool {
+	there := func(m Member) bool { return slices.Contains(kn.Addresses, address(&m)) }
+	if i := slices.IndexFunc(c.Nodes, func(n Node) bool { return n.Report != nil && n.is(kn) }); i >= 0 {
+		return !c.Nodes[i].isClient()
+	}
+	return slices.ContainsFunc(c.Nodes, func(n Node) bool {
+		return n.Report != nil && !n.isClient() && slices.ContainsFunc(n.Report.Data.Members, there)
+	})
+}
+
+// isKubeClient reports whether a node in Kubernetes is one of the clients.
+func (c *ControlPlane) isKubeClient(kn KubeNode) bool {
+	return slices.ContainsFunc(c.clients, func(n Node) bool { return n.is(kn) })
+}
+
+// withClients returns the nodes and the clients.
+func (c *ControlPlane) withClients() (all []*Node) {
+	for _, nodes := range [][]Node{c.Nodes, c.clients} {
+		for i := range nodes {
+			all = append(all, &nodes[i])
+		}
+	}
+	return all
+}
+
+// withServer returns a node with an API server whose etcd serves, or nil.
+func (c *ControlPlane) withServer() *Node {
+	for _, n := range c.withClients() {
+		if n.Voter() && n.State == Serving && !n.isEtcdHost() || n.isClient() && n.Report.Health.Serves {
+			return n
+		}
+	}
+	return nil
+}
+
+// endpoints returns the number of etcds that the API servers use, or 0 if that is not known.
+func (c *ControlPlane) endpoints() (count int) {
+	for _, n := range c.clients {
+		if n.Report != nil {
+			count = max(count, len(n.Report.APIServer.EtcdServers))
+		}
+	}
+	if count == 0 && c.Kubernetes != nil {
+		return len(c.Kubernetes.External)
+	}
+	return count
+}
+
+// clientsOnly is the verdict if control-plane nodes have answered, but no host of etcd.
+func (c *ControlPlane) clientsOnly() {
+	v := &c.Verdict
+	if c.allNew() {
+		v.State, v.Message = StateLost, "The hosts of etcd answer, but have neither etcd nor its data. Install etcd there again, and restore an archive or a snapshot."
+		c.step(DoNote, "", "install etcd on "+enumerate(c.names())+", with its certificates, then")
+		c.step(DoStatus, "", "")
+		return
+	}
+	v.State, v.Message = StateUnknown, "No host of etcd answered."+c.findOut(c.hiddenNodes(false))
 }
 
 // addClients adds the clients to Nodes after the members have been judged.
@@ -88,11 +157,17 @@ func (c *ControlPlane) unaskedMembers() (urls []string) {
 	return slices.Compact(urls)
 }
 
-// findClients finds the hosts that a restore cannot reach. Their API servers keep running, and cannot access
-// the new data before the restore is committed.
+// findClients finds the problems of the clients, and the clients that a restore cannot reach. Their API servers keep
+// running, and cannot access the new data before the restore is committed.
 func (c *ControlPlane) findClients() {
 	for i := range c.clients {
-		if n := &c.clients[i]; n.Report == nil && !n.Excluded {
+		n := &c.clients[i]
+		c.findUnhealthy(n)
+		switch {
+		case n.Excluded:
+		case n.Report != nil && n.Ready != nil && !*n.Ready:
+			c.add(NodeNotReady, n, false, "", "Kubernetes reports that %s is not ready", n.Name)
+		case n.Report == nil:
 			c.add(NodeNotAsked, n, false, "add --ssh "+cmp.Or(n.Host, n.Name)+"; or restart the API server there after a restore",
 				"a restore does not restart the API server on %s, which was not asked%s", n.Name, because(n.why()))
 		}

@@ -199,7 +199,8 @@ func (c *ControlPlane) comeBackWithRejoin(nodes []string) {
 
 // replace adds the steps for nodes that never come back.
 func (c *ControlPlane) replace(away []string) {
-	if c.Kubernetes == nil {
+	away = slices.DeleteFunc(slices.Clone(away), func(name string) bool { return c.onOwnHost(cmp.Or(c.Node(name), &Node{})) })
+	if c.Kubernetes == nil || len(away) == 0 {
 		return
 	}
 	c.step(DoNote, "", "only for nodes that are gone permanently; then join a new machine with kubeadm")
@@ -235,8 +236,14 @@ func (c *ControlPlane) offNonMembers() (away []string) {
 }
 
 // deleted reports whether the nodes in Kubernetes are known. A node that is not listed there was given
-// up: the advice for nodes that are gone permanently is to delete them from Kubernetes.
-func (c *ControlPlane) deleted() bool { return c.Kubernetes != nil && len(c.Kubernetes.Nodes) > 0 }
+// up: the advice for nodes that are gone permanently is to delete them from Kubernetes. Hosts of etcd are
+// never listed there. They were given up if the API servers use no more etcds than there are members.
+func (c *ControlPlane) deleted() bool {
+	if count := c.endpoints(); c.apart && count > 0 {
+		return count <= c.Verdict.Voters
+	}
+	return c.Kubernetes != nil && len(c.Kubernetes.Nodes) > 0
+}
 
 // warnOfOldData returns the part of the verdict about nodes that may serve old data.
 func (c *ControlPlane) warnOfOldData() string {
@@ -250,8 +257,12 @@ func (c *ControlPlane) warnOfOldData() string {
 	}
 	c.comeBackWithRejoin(away)
 	c.replace(away)
-	return fmt.Sprintf(" %s %s not answer, and would serve %s when %s: power %s on only to rejoin%s.", enumerate(away), plural(len(away), "does", "do"),
+	text := fmt.Sprintf(" %s %s not answer, and would serve %s when %s: power %s on only to rejoin%s.", enumerate(away), plural(len(away), "does", "do"),
 		since, plural(len(away), "it starts", "they start"), plural(len(away), "it", "them"), plural(len(away), "", ", one at a time"))
+	if c.apart {
+		text += " If a host is gone permanently, remove it from --etcd-servers of the API servers."
+	}
+	return text
 }
 
 // unit returns a node on which a systemd unit runs etcd, or nil.
@@ -268,8 +279,12 @@ func (c *ControlPlane) External() []string {
 	if slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.Report != nil && !n.isClient() }) {
 		return nil
 	}
-	if c.Kubernetes != nil && len(c.Kubernetes.External) > 0 {
-		return c.Kubernetes.External
+	if k := c.Kubernetes; k != nil && len(k.External) > 0 {
+		silent := slices.DeleteFunc(slices.Clone(c.Nodes), func(n Node) bool { return n.Host == "" })
+		if c.apart && len(silent) >= len(k.External) { // they are not nodes in Kubernetes, so they are these hosts
+			return nil
+		}
+		return k.External
 	}
 	return c.unaskedMembers()
 }

@@ -104,7 +104,7 @@ func (c *ControlPlane) findAbout(n *Node) {
 	if n.Member != nil && n.Member.Learner {
 		c.add(MemberLearner, n, false, "", "%s is a learner: it has no vote, and may not have caught up", n.Name)
 	}
-	if n.Report != nil && !n.Report.Bare() && !n.isEtcdHost() && c.stale(n) {
+	if n.Report != nil && !n.Report.Bare() && c.stale(n) {
 		c.add(NodeUnregistered, n, false, "", "%s is not registered as a node in Kubernetes: its kubelet registers it when it starts", n.Name)
 		f := &c.Findings[len(c.Findings)-1]
 		f.Command = restartKubelet
@@ -164,6 +164,8 @@ func (c *ControlPlane) findSilent(n *Node) bool {
 // findReset finds a machine that was reinstalled, or on which kubeadm reset was run.
 func (c *ControlPlane) findReset(n *Node) bool {
 	switch {
+	case c.onOwnHost(n) && (n.State == Bare || n.Report.cleared() && !n.Report.Health.Serves):
+		c.add(NodeWithout, n, true, "install etcd there again; or "+without(n), "%s was reinstalled or reset: it has no etcd", n.Name)
 	case n.State == Bare:
 		c.add(NodeUnreachable, n, true, "remove its member, and join it with kubeadm; or "+without(n), "%s was reinstalled: %s", n.Name, n.why())
 	case n.Report.cleared() && !n.Report.Health.Serves:
@@ -186,6 +188,8 @@ func (c *ControlPlane) findOutside(n *Node) bool {
 	case n.Member == nil && n.State == Foreign:
 		c.add(ClusterOther, n, true, rejoin+without(n),
 			"the data on %s is from cluster %s, not %s: a restore may have left it out", n.Name, n.Report.Data.ClusterID, c.ClusterID)
+	case n.Member == nil && n.isEtcdHost():
+		c.add(NodeWithout, n, true, rejoin+without(n)+", or name it in --members", "%s is a host of etcd, but not a member", n.Name)
 	case n.Member == nil && n.State != NoEtcd:
 		c.add(NodeWithout, n, true, rejoin+without(n)+", or name it in --members", "%s is a control-plane node, but not an etcd member", n.Name)
 	case n.Member == nil && n.Report.worker():
@@ -212,8 +216,8 @@ func (c *ControlPlane) inRun(n *Node) bool {
 // findServing finds a running API server on a node that the restore leaves out. The restore does not
 // stop this API server, so it would serve old data next to the new cluster (I7).
 func (c *ControlPlane) findServing(n *Node) {
-	if n.Report == nil || n.Report.barren() && onLoopback(n.Report.APIServer.EtcdServers) {
-		return // it has no data to serve
+	if n.Report == nil || n.isEtcdHost() || n.Report.barren() && onLoopback(n.Report.APIServer.EtcdServers) {
+		return // it has no API server, or no data to serve
 	}
 	const server = "kube-apiserver"
 	if !n.Report.mayRun(server) {
@@ -245,7 +249,11 @@ func (c *ControlPlane) findHidden(n *Node) {
 		if n.remedy != "" {
 			remedy += ": " + n.remedy
 		}
-		c.add(Excluded, nil, true, remedy, "%s is left out, but it may run, and its API server would keep serving the old data: %s", n.Name, n.why())
+		server := "API server"
+		if c.onOwnHost(n) {
+			server = "etcd"
+		}
+		c.add(Excluded, nil, true, remedy, "%s is left out, but it may run, and its %s would keep serving the old data: %s", n.Name, server, n.why())
 	case sign != "":
 		c.add(Excluded, nil, true, "let it take part, or power it off; see how etcd serves: kubectl etcd-restore status",
 			"%s is left out, but etcd may serve with it: %s", n.Name, sign)
@@ -344,9 +352,14 @@ func (c *ControlPlane) findSameMember() {
 	}
 }
 
-// stale reports whether Kubernetes has no Node object for a member.
+// stale reports whether Kubernetes has no Node object for a member that should have one. If kubeadm does not
+// manage etcd, a member without a report may be on a host of its own.
 func (c *ControlPlane) stale(n *Node) bool {
-	return n.Member != nil && n.Ready == nil && c.Kubernetes != nil && (len(c.Kubernetes.Nodes) > 0 || len(c.Kubernetes.Errors) == 0)
+	k := c.Kubernetes
+	if k == nil || c.onOwnHost(n) || n.Report == nil && len(k.External) > 0 {
+		return false
+	}
+	return n.Member != nil && n.Ready == nil && (len(k.Nodes) > 0 || len(k.Errors) == 0)
 }
 
 func address(m *Member) string {

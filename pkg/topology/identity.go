@@ -85,7 +85,7 @@ func (c *ControlPlane) kubectlStep(args string) Step {
 		return Step{Do: DoElsewhere, Arg: "kubectl " + args}
 	}
 	const own = "kubectl --kubeconfig /etc/kubernetes/admin.conf "
-	for _, n := range c.votersIn(Serving) {
+	if n := c.withServer(); n != nil {
 		return Step{Do: DoOn, Node: n.Name, Arg: own + args}
 	}
 	return Step{Do: DoNote, Arg: "with a kubeconfig of this cluster, run kubectl " + args}

@@ -41,7 +41,11 @@ func (c *ControlPlane) clearLearners() (text string) {
 		default:
 			c.step(DoNote, "", "unless "+n.Name+" is just joining")
 			c.step(DoRemove, n.Name, n.Member.ID)
-			text += " Remove it, then join it with kubeadm."
+			if c.onOwnHost(n) {
+				text += " Remove it."
+			} else {
+				text += " Remove it, then join it with kubeadm."
+			}
 		}
 	}
 	return text

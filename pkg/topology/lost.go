@@ -110,7 +110,7 @@ func (c *ControlPlane) remains() (texts []string) {
 // archive returns the URL of the cluster's archive, with the point in time before the data was lost if
 // that is known.
 func (c *ControlPlane) archive() (url string) {
-	for _, n := range c.Nodes {
+	for _, n := range c.withClients() {
 		if n.Report != nil && n.Report.Archiver != nil && n.Report.Archiver.URL != "" {
 			url = n.Report.Archiver.URL
 		} else if n.Report != nil && url == "" {

@@ -247,7 +247,7 @@ func (c *ControlPlane) nameSilent() {
 	}
 	var rest []string
 	for _, kn := range c.Kubernetes.Nodes {
-		if !kn.Ready && !slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.is(kn) }) {
+		if !kn.Ready && !c.isKubeClient(kn) && !slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.is(kn) }) {
 			rest = append(rest, kn.Name)
 		}
 	}
@@ -330,10 +330,13 @@ func (n *Node) hosts() (hosts []string) {
 
 // addKubeNodes adds the data of Kubernetes to the nodes, and adds the nodes that only Kubernetes knows.
 func (c *ControlPlane) addKubeNodes() {
-	if c.Kubernetes == nil || len(c.clients) > 0 { // these are the nodes in Kubernetes
+	if c.Kubernetes == nil {
 		return
 	}
 	for _, kn := range c.Kubernetes.Nodes {
+		if c.isKubeClient(kn) {
+			continue
+		}
 		i := slices.IndexFunc(c.Nodes, func(n Node) bool { return n.is(kn) })
 		if i < 0 {
 			c.Nodes = append(c.Nodes, Node{Name: kn.Name})

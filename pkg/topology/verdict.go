@@ -258,6 +258,8 @@ func (c *ControlPlane) unseen() bool {
 		}
 	}
 	switch {
+	case reports == 0 && c.apart && len(c.Nodes) > 0:
+		c.clientsOnly()
 	case reports == 0 && c.Kubernetes != nil && c.Kubernetes.emptied:
 		v.State, v.Message = StateLost, "The API server answers, but its cluster has neither a control-plane node nor a configuration of kubeadm: the data may be lost. Ask the nodes over ssh."
 		c.step(DoAsk, "", "")

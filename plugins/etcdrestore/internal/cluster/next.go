@@ -221,15 +221,15 @@ func (o *StatusOptions) fetchDirectory(n *topology.Node, dir string) string {
 	return fmt.Sprintf("# copy %s of %s into this directory:", dir, n.Name)
 }
 
-// etcdctl returns the command that runs etcdctl on a serving member, or on the given node. It runs in a
-// pod if an API server answers, and otherwise on the node.
+// etcdctl returns the command that runs etcdctl on a serving member, or on the given node. It runs in
+// etcd's pod if Kubernetes has one and an API server answers, and otherwise on the node.
 func (o *StatusOptions) etcdctl(plane *topology.ControlPlane, node, args string) string {
 	for i := range plane.Nodes {
 		n := &plane.Nodes[i]
 		if node != "" && n.Name != node || node == "" && n.State != topology.Serving {
 			continue
 		}
-		if plane.Kubernetes == nil || plane.Kubernetes.Unproven || n.Report != nil && n.Report.Etcd.Unit != "" {
+		if plane.Kubernetes == nil || plane.Kubernetes.Unproven || n.Report != nil && (n.Report.Etcd.Unit != "" || !n.Report.Role.HasAPIServer()) {
 			return o.on(n, shared.InEtcd(n.Report, args))
 		}
 		for _, pod := range plane.Kubernetes.Pods {
@@ -250,7 +250,7 @@ func changeCluster(o *shared.ClusterOptions, plane *topology.ControlPlane, args 
 	}
 	if plane != nil {
 		for i := range plane.Nodes {
-			if n := &plane.Nodes[i]; n.Report != nil && !n.Excluded {
+			if n := &plane.Nodes[i]; n.Report != nil && n.Report.Role.HasAPIServer() && !n.Excluded {
 				return (&StatusOptions{ClusterOptions: *o}).on(n, shared.OwnKubectl+args)
 			}
 		}

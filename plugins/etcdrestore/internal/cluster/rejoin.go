@@ -163,14 +163,14 @@ func (o *RejoinOptions) goOn(ctx context.Context, target transport.Node, name st
 	}
 }
 
-// bootTime is how long a machine may take from its first answer until its kubelet runs.
+// bootTime is the maximum time from the first answer of a machine until its kubelet runs.
 const bootTime = 30 * time.Second
 
-// bootTime is the maximum time from the first answer of a machine until its kubelet runs.
+// awaitKubelet waits up to bootTime until the kubelet of a node runs, if the node has one.
 func (o *RejoinOptions) awaitKubelet(ctx context.Context, n transport.Node) {
 	defer o.Waiting("the kubelet of " + n.Name() + " to start")()
 	for begun := time.Now(); time.Since(begun) < bootTime && ctx.Err() == nil; time.Sleep(time.Second) {
-		if seen := ask(ctx, n, shared.NodeTimeout).Report; seen == nil || seen.Kubelet.Running {
+		if seen := ask(ctx, n, shared.NodeTimeout).Report; seen == nil || seen.Kubelet.Running || seen.Bare() {
 			return
 		}
 	}
