@@ -37,14 +37,14 @@ type Process struct {
 // Find returns the processes of a program that have the root directory root. If root is "" or /, it also
 // returns processes in other root directories that use this machine's network, such as the containers of a
 // control plane. That excludes clusters for tests that run in containers, because these have their own
-// network.
+// network. Processes that only print the program's version are ignored.
 func Find(program, root string) (found []Process) {
 	all, err := procfs.AllProcs()
 	if err != nil { // without access to /proc, no process is found
 		return nil
 	}
 	for _, proc := range all {
-		if args, err := proc.CmdLine(); err == nil && runs(proc, args, program) && belongs(proc, root) {
+		if args, err := proc.CmdLine(); err == nil && runs(proc, args, program) && !slices.Contains(args, "--version") && belongs(proc, root) {
 			found = append(found, read(proc, args))
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"strconv"
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/test/kit"
@@ -28,10 +29,32 @@ func TestWriters(t *testing.T) {
 	}
 }
 
+// A program that only prints its version is not a server. Every command runs "etcd --version" if the node has a unit of
+// etcd, even an unused one. Another command at the same time must not conclude that the node runs etcd.
+func TestFindIgnoresVersion(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS != "linux" {
+		t.Skip("needs /proc")
+	}
+	name := "server" + strconv.Itoa(os.Getpid())
+	server := start(t, name, ":", "--name=a")
+	start(t, name, ":", "--version")
+	if found := Find(name, ""); len(found) != 1 || found[0].PID != server {
+		t.Errorf("got %d processes, want only %d", len(found), server)
+	}
+}
+
 // open starts a shell that opens a file and keeps it open until the test ends. It returns the shell's process ID.
 func open(t *testing.T, script, file string) int {
 	t.Helper()
-	cmd := exec.Command("sh", "-c", script+"; echo open; read end", file)
+	return start(t, "sh", script, file)
+}
+
+// start starts a shell with a name and an argument. It runs a script, and ends with the test.
+func start(t *testing.T, name, script, argument string) int {
+	t.Helper()
+	cmd := exec.Command("sh", "-c", script+"; echo open; read end", argument)
+	cmd.Args[0] = name
 	stdin, err := cmd.StdinPipe()
 	kit.Must(t, err)
 	stdout, err := cmd.StdoutPipe()
