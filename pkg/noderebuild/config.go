@@ -42,7 +42,8 @@ func (p *Plan) configure(ctx context.Context, r Request) error {
 	}
 	etcd, _, err := unstructured.NestedMap(cluster, "etcd")
 	if err != nil || etcd["external"] != nil {
-		return fmt.Errorf("%w: the cluster has an external etcd", ErrMachine)
+		return hint.New(fmt.Errorf("%w: the cluster has an external etcd", ErrMachine),
+			"set up the hosts of etcd and the control-plane nodes again, with the old CAs, and restore the data there: kubectl etcd-restore run SNAPSHOT --ssh HOST,HOST,HOST")
 	}
 	p.Version, _, _ = unstructured.NestedString(cluster, "kubernetesVersion")
 	err = p.carry(cluster, func(address string) (manualedits.Manifests, error) { return p.generateManifests(ctx, cluster, address) })
