@@ -221,6 +221,8 @@ func (e *evaluation) leftovers(f *finding) {
 		switch {
 		case len(n.Files.Agents)+len(n.Files.Parked) > 0:
 			f.next = "compare them with those in the kubelet's folder and remove them; or, if a run is unfinished: kubectl etcd-restore resume"
+		case n.Files.Uploads == 1:
+			f.see("%s none but 1 upload, which cleanup removes", n.Node)
 		case n.Files.Uploads > 0:
 			f.see("%s none but %d uploads, which cleanup removes", n.Node, n.Files.Uploads)
 		default:

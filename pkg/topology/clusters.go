@@ -280,7 +280,7 @@ func (c *ControlPlane) External() []string {
 		return nil
 	}
 	if k := c.Kubernetes; k != nil && len(k.External) > 0 {
-		silent := slices.DeleteFunc(slices.Clone(c.Nodes), func(n Node) bool { return n.Host == "" })
+		silent := slices.DeleteFunc(slices.Clone(c.Nodes), func(n Node) bool { return n.Host == "" || n.Report != nil || n.Ready != nil })
 		if c.apart && len(silent) >= len(k.External) { // they are not nodes in Kubernetes, so they are these hosts
 			return nil
 		}

@@ -126,7 +126,7 @@ func TestNodesWithoutEtcd(t *testing.T) {
 		},
 		"all certificates have expired": {
 			"no API", func(r *topology.Report) { r.Certificates = []topology.Certificate{client, server} }, topology.StateDegraded,
-			[]string{"# on the host of etcd", "kubeadm certs renew apiserver-etcd-client", "# then", on + "kubeadm certs renew all", on + "'pkill", on + "systemctl restart kubelet"},
+			[]string{"# on the host of etcd", "kubeadm certs renew apiserver-etcd-client", "# then", on + "'sh -ec", on + "'pkill", on + "systemctl restart kubelet"},
 		},
 		"etcd's CA has expired": {
 			"no API", func(r *topology.Report) { r.Certificates[0].AuthorityExpired = true }, topology.StateDegraded,
@@ -179,5 +179,24 @@ func TestChangeClusterOnOwnHosts(t *testing.T) {
 	plane, o := advise(t, ownHosts(t, 3, "no API", false), topology.Choice{})
 	if got := changeCluster(&o.ClusterOptions, plane, "delete node w1"); !strings.HasPrefix(got, "ssh 10.0.0.50 kubectl ") {
 		t.Error(got)
+	}
+}
+
+// TestSaveWithoutEtcdHosts checks that save uses a control-plane node if the hosts of etcd were not asked, or
+// refuse the login.
+func TestSaveWithoutEtcdHosts(t *testing.T) {
+	t.Parallel()
+	for situation, state := range map[string]string{"cp1 not asked": topology.StateExternal, "cp1 without a login": topology.StateUnknown} {
+		in := ownHosts(t, 1, situation, false)
+		in.Answers[len(in.Answers)-1].Report.Health = topology.Health{Serves: true, Revision: 48211}
+		plane, _ := advise(t, in, topology.Choice{})
+		o := &SaveOptions{ClusterOptions: shared.ClusterOptions{Options: shared.NewOptions()}}
+		if next := o.afterSave(plane)("a.db"); state == topology.StateExternal && !strings.HasSuffix(next, " plan a.db --ssh root@10.0.0.1") {
+			t.Errorf("%s: the next command is %s", situation, next)
+		}
+		source, err := o.choose(plane)
+		if err != nil || source.node.Name != topologytest.Client || plane.Verdict.State != state || len(plane.External()) > 0 != (state == topology.StateExternal) {
+			t.Errorf("%s: %s, %+v, %v", situation, plane.Verdict.State, source, err)
+		}
 	}
 }

@@ -289,7 +289,11 @@ func (r restoreReport) byName(m *markdown) {
 	m.line("")
 	m.line("```")
 	m.line("sudo kubectl etcd-restore node save old.db --old-data-of %s  # on %s", output.Quote(n.Name), output.Clean(n.Node))
-	m.line("sudo kubectl etcd-restore diff old.db --live --kubeconfig /etc/kubernetes/admin.conf")
+	if slices.ContainsFunc(r.Nodes, func(n reportedNode) bool { return n.Plan != nil && n.OldData == "" }) { // hosts of etcd have no kubeconfig
+		m.line("kubectl etcd-restore diff old.db --live  # on your workstation, with a copy of old.db")
+	} else {
+		m.line("sudo kubectl etcd-restore diff old.db --live --kubeconfig /etc/kubernetes/admin.conf")
+	}
 	m.line("```")
 }
 

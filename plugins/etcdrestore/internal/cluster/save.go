@@ -161,6 +161,15 @@ func (o *SaveOptions) afterSave(plane *topology.ControlPlane) func(file string) 
 		if managed(plane) {
 			return shared.SafeCopy(file)
 		}
+		for _, s := range plane.Verdict.Steps {
+			if s.Do == topology.DoAsk && plane.Verdict.State == topology.StateExternal { // a restore needs the hosts of etcd
+				hosts := strings.Fields(s.Arg)
+				for i := range hosts {
+					hosts[i] = userOf(&o.ClusterOptions) + hosts[i]
+				}
+				return o.Program + " plan " + output.Quote(file) + o.Way(hosts...)
+			}
+		}
 		switch plane.BeforePlan() {
 		case topology.DoStatus:
 			return o.Command("status")
@@ -194,12 +203,15 @@ type source struct {
 
 // choose returns the member to save.
 func (o *SaveOptions) choose(plane *topology.ControlPlane) (*source, error) {
-	if len(plane.External()) > 0 {
+	external := len(plane.External()) > 0
+	if external || o.From == "" && plane.Verdict.Serving == 0 && plane.Verdict.State == topology.StateUnknown { // no host of etcd has shown that it serves
 		for i := range plane.Nodes {
-			if n := &plane.Nodes[i]; n.Report != nil && n.Report.Health.Serves {
+			if n := &plane.Nodes[i]; n.Report != nil && n.Report.Health.Serves && (external || !n.Report.Role.HasEtcd()) {
 				return &source{node: n, why: "its API server uses etcd on other hosts, which serves", args: []string{"--from", shared.FromLive}}, nil
 			}
 		}
+	}
+	if external {
 		return nil, plane.Check()
 	}
 	if o.From != "" {
