@@ -104,6 +104,7 @@ func exitTable() exitcode.Table {
 		{Is: staticpod.ErrConfigFile, Code: exitcode.Refused},
 		{Is: staticpod.ErrSeveral, Code: exitcode.Refused},
 		{Is: node.ErrNeedsLive, Code: exitcode.Refused},
+		{Is: node.ErrRole, Code: exitcode.Refused},
 		{Is: nodefacts.ErrManaged, Code: exitcode.Refused},
 
 		{Is: encryption.ErrConfig, Code: exitcode.BadUsage},

@@ -22,6 +22,9 @@ func NewCmdNodeInvite(o *NodeOptions) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if err := needsAPIServer(facts); err != nil {
+				return err
+			}
 			var i shared.Invitation
 			if i.Files, _, err = facts.PKI(o.Node()); err != nil {
 				return err

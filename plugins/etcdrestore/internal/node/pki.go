@@ -21,6 +21,9 @@ func NewCmdNodePKI(o *NodeOptions) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if err := needsAPIServer(facts); err != nil {
+				return err
+			}
 			files, left, err := facts.PKI(o.Node())
 			if err != nil {
 				return err

@@ -154,7 +154,7 @@ func (o *NodePlanOptions) plan(ctx context.Context, facts *node.Facts, make make
 	reporter := o.Reporter(o.Streams)
 	defer reporter.Finish()
 	plan, makeErr := make(ctx, facts)
-	if errors.Is(makeErr, context.Canceled) || errors.Is(makeErr, noderestore.ErrPlan) || errors.Is(makeErr, noderestore.ErrChanged) {
+	if errors.Is(makeErr, context.Canceled) || errors.Is(makeErr, ErrRole) || errors.Is(makeErr, noderestore.ErrPlan) || errors.Is(makeErr, noderestore.ErrChanged) {
 		return nil, nil, makeErr // the checks would check another state
 	}
 	request := preflight.Request{
@@ -249,6 +249,9 @@ func (o *NodePlanOptions) maker(ctx context.Context) (maker, error) {
 
 // make returns a plan for a snapshot.
 func (o *NodePlanOptions) make(ctx context.Context, facts *node.Facts) (*noderestore.Plan, error) {
+	if err := o.needsEtcd(facts, "plan "+output.Quote(o.Source)); err != nil {
+		return nil, err
+	}
 	return noderestore.Make(ctx, facts, noderestore.Request{
 		Snapshot: o.Source, SkipHashCheck: o.SkipHashCheck,
 		Members: o.Members, Destroyed: o.Destroyed,

@@ -101,6 +101,9 @@ func (o *NodeRejoinOptions) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := o.needsEtcd(facts, "status"); err != nil {
+		return err
+	}
 	plan, err := noderejoin.Make(ctx, facts, o.Node(), noderejoin.Request{
 		Endpoints: endpoints, ClusterID: o.ClusterID, DataDir: o.OthersData, Mode: noderestore.Mode(o.Mode), ID: o.ID, Now: time.Now(),
 	})

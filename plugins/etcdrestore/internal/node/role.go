@@ -2,13 +2,22 @@ package node
 
 import (
 	"encoding/json"
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/etcd-restore/etcd-restore/pkg/node"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
+
+// ErrRole is returned if a command needs a part of the control plane that runs on other hosts.
+var ErrRole = errors.New("not possible on this host")
 
 // NewCmdNodeRole returns the command "node role", which workstations use.
 func NewCmdNodeRole(o *NodeOptions) *cobra.Command {
@@ -24,4 +33,32 @@ func NewCmdNodeRole(o *NodeOptions) *cobra.Command {
 			return json.NewEncoder(o.Streams.Out).Encode(node.LookRole(cmd.Context(), o.Config()))
 		},
 	}
+}
+
+// needsEtcd returns ErrRole on a node whose API server uses the etcds of other hosts. instead is the command
+// for the whole cluster, with its arguments.
+func (o *NodeOptions) needsEtcd(f *node.Facts, instead string) error {
+	if f.Role().Etcd {
+		return nil
+	}
+	servers, _ := f.Manifests.EtcdServers() // empty while a restore has disabled the manifest
+	err := fmt.Errorf("%w: it runs no etcd, its API server uses %s", ErrRole, strings.Join(servers, ", "))
+	if len(servers) == 0 {
+		return output.WithHint(fmt.Errorf("%w: it runs no etcd", ErrRole), "show the next steps: %s node status", o.Program)
+	}
+	var hosts []string
+	for _, server := range servers {
+		if u, err := url.Parse(server); err == nil {
+			hosts = append(hosts, "root@"+u.Hostname())
+		}
+	}
+	return output.WithHint(err, "use a workstation that can log in to the hosts of etcd: %s %s%s", o.Program, instead, shared.OverSSH(hosts...))
+}
+
+// needsAPIServer returns ErrRole on a host that only runs etcd.
+func needsAPIServer(f *node.Facts) error {
+	if f.Role().APIServer {
+		return nil
+	}
+	return output.WithHint(fmt.Errorf("%w: it only runs etcd", ErrRole), "use a control-plane node")
 }

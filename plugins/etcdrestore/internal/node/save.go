@@ -38,6 +38,8 @@ snapshot. If it is stopped, the snapshot is salvaged from the data directory,
 including the log entries that are not in the database yet. The output names the
 source.
 
+On a node without etcd, a member that its API server uses creates the snapshot.
+
 If the cluster has only one member, a salvaged snapshot is complete. Otherwise
 it may lack writes that other members have acknowledged, and the end of the log
 may not be committed: choose with --tail whether to keep it. Or combine the data
@@ -144,6 +146,12 @@ func (o *NodeSaveOptions) Run(ctx context.Context) error {
 		return output.WithHint(fmt.Errorf("there is nothing to save: %w", facts.Etcd.Err), "%s", output.HintOf(facts.Managed()))
 	case o.From == shared.FromLive, o.From == "" && facts.Live.Err == nil:
 		return o.saveLive(ctx, facts)
+	case !facts.Role().Etcd && (o.From == "" || facts.Data.DBSize == 0): // data on this node is from before etcd was moved
+		err := o.needsEtcd(facts, "save "+output.Quote(o.File))
+		if o.From == "" {
+			err = fmt.Errorf("no member answers (%s), and a salvage is %w", facts.Live.Err.Error(), err) // with the hint of err
+		}
+		return err
 	case facts.Data.Running:
 		return o.refuseRunning(facts)
 	case facts.Data.Err != nil:
