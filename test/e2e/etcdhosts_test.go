@@ -99,7 +99,7 @@ func testEtcdHosts(t *testing.T, o lab.Options) {
 		requireCode(t, done, e.cluster(t, e.hosts, "run", fromCP1, "--yes"))
 		e.requireRestored(t)
 		requireEvents()
-		requireCode(t, done, e.cluster(t, e.hosts, "check"))
+		requireCode(t, done, e.cluster(t, e.hosts, "check", "--wait", "2m"))
 	})
 	t.Run("the API server is not part of the restore", e.testUnasked)
 	t.Run("the host of etcd loses its power", func(t *testing.T) {

@@ -5,6 +5,7 @@ package e2e
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -39,7 +40,7 @@ func TestTopologies(t *testing.T) {
 	}
 }
 
-// plane is a control plane with three members of etcd, wherever they run.
+// plane is a control plane with the members of its etcd, wherever they run.
 type plane struct {
 	*scene
 	work    *lab.Workstation
@@ -87,9 +88,12 @@ func (p *plane) save(t *testing.T) {
 func (p *plane) requireHealthy(t *testing.T) {
 	t.Helper()
 	p.requireRestored(t)
-	if r := p.start(t, p.all, "status").Wait(t); !strings.Contains(r.Stdout, "HEALTHY: 3 of 3 members healthy") {
-		t.Errorf("%s%s", r.Stdout, r.Stderr)
-	}
+	p.eventually(t, func(context.Context) error { // the components of the other nodes may still be starting
+		if r := p.start(t, p.all, "status").Wait(t); !strings.Contains(r.Stdout, "HEALTHY: 3 of 3 members healthy") {
+			return errors.New(r.Stdout + r.Stderr)
+		}
+		return nil
+	})
 }
 
 // Helper pods reach the control-plane nodes. Only etcd's own hosts need ssh. After the restore, the user returns to the
@@ -97,9 +101,10 @@ func (p *plane) requireHealthy(t *testing.T) {
 func (p *plane) testServing(t *testing.T) {
 	hosts := p.EtcdHosts()
 	p.save(t)
+	p.must(t, hosts, "plan", fromCP1)
 	p.must(t, hosts, "run", fromCP1, "--yes")
 	p.requireHealthy(t)
-	r := p.must(t, hosts, "check", "-o", "json")
+	r := p.must(t, hosts, "check", "--wait", "2m", "-o", "json")
 	requireJSON(t, "Check", r)
 	var checked struct{ Run string }
 	kit.Must(t, json.Unmarshal([]byte(r.Stdout), &checked))
