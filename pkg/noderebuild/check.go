@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/internal/components"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kubeadmcmd"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/layout"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
@@ -119,7 +120,7 @@ func (p *Plan) preflight(ctx context.Context) error {
 	if err := os.WriteFile(config, []byte(p.Config), 0o600); err != nil {
 		return err
 	}
-	return p.refused(runInitPhase(ctx, config, "preflight", p.ignored()))
+	return p.refused(kubeadmcmd.InitPhase(ctx, config, "preflight", p.ignored()))
 }
 
 // refused adds a hint to an error of kubeadm if it is about failed checks. It returns other errors unchanged.

@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kubeadmcmd"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
@@ -209,7 +210,7 @@ func TestDecode(t *testing.T) {
 // TestFailed finds the failed checks in kubeadm's output.
 func TestFailed(t *testing.T) {
 	t.Parallel()
-	output := reason(`W1221 22:15:01.1 1 version.go:109] could not fetch a version
+	output := kubeadmcmd.Reason(`W1221 22:15:01.1 1 version.go:109] could not fetch a version
 	[WARNING Swap]: swap is on
 [preflight] Some fatal errors occurred:
 	[ERROR Port-10250]: Port 10250 is in use

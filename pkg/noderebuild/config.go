@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/encryption"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kubeadmcmd"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/manualedits"
 	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
@@ -73,15 +74,15 @@ func (p *Plan) configure(ctx context.Context, r Request) error {
 			}
 		}
 	}
-	parts := []any{p.initConfiguration(cluster, p.Address), cluster}
+	var more []any
 	if kubelet := maps[kubeletConfig]["kubelet"]; kubelet != "" {
 		var config map[string]any
 		if err := yaml.Unmarshal([]byte(kubelet), &config); err != nil {
 			return fmt.Errorf("%w: kubelet-config: %w", ErrMachine, err)
 		}
-		parts = append(parts, config)
+		more = append(more, config)
 	}
-	if p.Config, err = documents(parts...); err != nil {
+	if p.Config, err = p.machine(p.Address).Config(cluster, more...); err != nil {
 		return err
 	}
 	if encrypted != "" && !strings.Contains(p.Config, "encryption-provider-config") { // it was only in a manifest that is lost
@@ -91,26 +92,9 @@ func (p *Plan) configure(ctx context.Context, r Request) error {
 	return nil
 }
 
-// initConfiguration returns kubeadm's InitConfiguration for a machine.
-func (p *Plan) initConfiguration(cluster map[string]any, address string) map[string]any {
-	return map[string]any{
-		"apiVersion": cluster["apiVersion"], "kind": "InitConfiguration",
-		"localAPIEndpoint": map[string]any{"advertiseAddress": address, "bindPort": p.port()},
-		"nodeRegistration": map[string]any{"name": p.Member},
-	}
-}
-
-// documents returns a YAML file with several documents.
-func documents(parts ...any) (string, error) {
-	var texts []string
-	for _, part := range parts {
-		text, err := yaml.Marshal(part)
-		if err != nil {
-			return "", err
-		}
-		texts = append(texts, string(text))
-	}
-	return strings.Join(texts, "---\n"), nil
+// machine returns this machine for kubeadm's configuration, with an address.
+func (p *Plan) machine(address string) kubeadmcmd.Machine {
+	return kubeadmcmd.Machine{Name: p.Member, Address: address, Port: p.port()}
 }
 
 // validEndpoint matches a host with or without a port, as kubeadm accepts them. It has no characters that are special in a

@@ -38,6 +38,7 @@ func Table() []Row {
 		consistency  = "pkg/internal/consistency"
 		nodebackup   = "pkg/internal/nodebackup"
 		manualedits  = "pkg/internal/manualedits"
+		kubeadmcmd   = "pkg/internal/kubeadmcmd"
 		machines     = "pkg/internal/machines"
 		unitfile     = "pkg/internal/unitfile"
 		systemd      = "pkg/internal/systemd"
@@ -178,6 +179,7 @@ func Table() []Row {
 		{kubeadm, []string{etcdca, hint, yamledit, unitfile}, settings()},
 		{nodebackup, []string{components, staticpod, kubeadm}, settings()},
 		{manualedits, []string{components}, live()},
+		{kubeadmcmd, []string{components}, live()},
 		{mounts, []string{hint}, ground()},
 		{identity, nil, ground()},
 		{systemd, []string{ctxio, hint, durable, logerror}, live()},
@@ -210,7 +212,7 @@ func Table() []Row {
 		}, silent()},
 		{rebuild, []string{
 			components, runsettings, machines, schema, encryption,
-			typedjson, nodebackup, manualedits, layout, cri, kubelet, ctxio, archstatus, hint, durable, membership, keyspace, snapshot, datadir, restore, kubeadm, journal, workflow, apiserver, kubeobject, noderun,
+			typedjson, nodebackup, manualedits, kubeadmcmd, layout, cri, kubelet, ctxio, archstatus, hint, durable, membership, keyspace, snapshot, datadir, restore, kubeadm, journal, workflow, apiserver, kubeobject, noderun,
 		}, silent()},
 		{nodeprune, []string{durable, datadir, journal, noderest, noderejoin, rebuild}, silent()},
 		{proof, []string{fact, hint, jsonfield, revision, datadir, etcdclient, consistency, layout, kubeadm, journal, apiserver, node, noderest, noderejoin}, silent()},

@@ -1,0 +1,55 @@
+// Package kubeadmcmd runs the kubeadm that is installed on this machine.
+package kubeadmcmd
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+)
+
+// InitPhase runs one phase of "kubeadm init" with a configuration file.
+func InitPhase(ctx context.Context, config string, phase ...string) error {
+	_, err := Run(ctx, slices.Concat([]string{"init", "phase"}, phase, []string{"--config", config})...)
+	return err
+}
+
+// Run runs kubeadm and returns its standard output.
+func Run(ctx context.Context, args ...string) (string, error) { return runWith(ctx, nil, args...) }
+
+// runWith is Run with additional environment variables.
+func runWith(ctx context.Context, variables []string, args ...string) (string, error) {
+	cmd := exec.CommandContext(ctx, "kubeadm", args...)
+	cmd.Env = append(cmd.Environ(), variables...)
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
+	cmd.WaitDelay = 10 * time.Second
+	var stdout, stderr bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	err := cmd.Run()
+	switch {
+	case err == nil:
+		return stdout.String(), nil
+	case ctx.Err() != nil:
+		return "", ctx.Err()
+	case stderr.Len() == 0:
+		return "", fmt.Errorf("kubeadm %s: %w", strings.Join(args, " "), err)
+	}
+	return "", fmt.Errorf("kubeadm %s: %w: %s", strings.Join(args, " "), err, Reason(stderr.String()))
+}
+
+// Reason returns kubeadm's error output in one line, without warnings.
+func Reason(output string) string {
+	var lines []string
+	for line := range strings.Lines(output) {
+		line = strings.TrimSpace(line)
+		if line == "" || strings.HasPrefix(line, "W") && strings.Contains(line, "]") || strings.Contains(line, "[WARNING") || strings.HasPrefix(line, "To see the stack trace") {
+			continue
+		}
+		lines = append(lines, line)
+	}
+	return strings.Join(lines, " ")
+}
