@@ -46,6 +46,9 @@ type Plan struct {
 	NewData    string   `json:"newDataDir"`
 	OldWAL     string   `json:"oldWALDir,omitempty"`
 	NewWAL     string   `json:"newWALDir,omitempty"`
+
+	Downgrade   string `json:"downgrade,omitempty"`   // version of Kubernetes to which the manifests return
+	ManifestsOf string `json:"manifestsOf,omitempty"` // ID of an earlier restore whose replaced manifests return
 }
 
 type snapshot struct {
@@ -84,6 +87,7 @@ func NewPlan(text []byte) *Plan {
 		Kind: plan.Kind, Members: members, DecisionID: d.ID, ClusterID: d.ClusterID, Member: p.Member, Revision: d.Revision,
 		Snapshot: snapshot{d.Snapshot.Path, d.Snapshot.Size, d.Snapshot.SHA256},
 		Mode:     string(p.Mode), OldData: p.OldData, NewData: p.NewData, OldWAL: p.OldWAL, NewWAL: p.NewWAL,
+		Downgrade: d.Downgrade, ManifestsOf: d.ManifestsOf,
 	}
 }
 

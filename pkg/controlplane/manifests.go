@@ -130,20 +130,25 @@ func (n *Node) PutIn(p Pod) error {
 }
 
 // Write writes a new manifest, which PutIn will move into the kubelet's directory. The file gets the owner
-// and the permissions of the manifest that was disabled through from.
+// and the permissions of the pod's manifest in from, enabled or not.
 func (n *Node) Write(p Pod, text []byte, from *Node) error {
-	info, err := os.Stat(from.out(p))
+	like := from.out(p)
+	info, err := os.Stat(like)
+	if errors.Is(err, fs.ErrNotExist) {
+		like = from.in(p)
+		info, err = os.Stat(like)
+	}
 	if err != nil {
 		return err
 	}
 	files := n.FS
-	if files.Owner, err = durable.OwnerOf(from.out(p)); err != nil {
+	if files.Owner, err = durable.OwnerOf(like); err != nil {
 		return err
 	}
-	if err := n.FS.RemoveAll(n.Parked); err != nil { // an interrupted run may have left files there
+	if err := n.FS.RemoveAll(n.out(p)); err != nil { // an interrupted run may have left a part of it
 		return err
 	}
-	if err := n.FS.Mkdir(n.Parked); err != nil {
+	if err := n.FS.Mkdir(n.Parked); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	if err := files.WriteFile(n.out(p), text); err != nil {

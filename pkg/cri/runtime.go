@@ -104,6 +104,19 @@ func (r *Runtime) HasImage(ctx context.Context, image string) (bool, error) {
 	return answer.GetImage() != nil, nil
 }
 
+// Pull pulls an image without credentials of its own: the runtime only uses those in its configuration. Only ctx
+// limits the time.
+func (r *Runtime) Pull(ctx context.Context, image string) error {
+	_, err := r.images.PullImage(ctx, &runtime.PullImageRequest{Image: &runtime.ImageSpec{Image: image}})
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return ctx.Err()
+	}
+	return errors.New(status.Convert(err).Message()) // its code may be about the registry, and not about the runtime
+}
+
 // explain returns ErrUnreachable if the runtime does not answer. Otherwise, it adds the failed operation to
 // the error of the runtime.
 func (r *Runtime) explain(what string, err error) error {

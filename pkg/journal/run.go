@@ -282,8 +282,20 @@ func readRegular(path string) ([]byte, fs.FileInfo, error) {
 }
 
 // Read returns the content of a copy.
-func (r *Run) Read(f File) ([]byte, error) {
-	text, _, err := readRegular(filepath.Join(r.Dir(), keptDir, f.Name))
+func (r *Run) Read(f File) ([]byte, error) { return readKept(r.Dir(), f) }
+
+// Read returns the content of the run's copy with a name. folder is the directory of all runs.
+func (s *Summary) Read(folder, name string) ([]byte, error) {
+	for _, f := range s.State.Kept {
+		if f.Name == name {
+			return readKept(filepath.Join(folder, s.Name), f)
+		}
+	}
+	return nil, fmt.Errorf("%w: run %s has no copy of %s", ErrCorrupt, s.Name, name)
+}
+
+func readKept(run string, f File) ([]byte, error) {
+	text, _, err := readRegular(filepath.Join(run, keptDir, f.Name))
 	if err != nil {
 		return nil, unreadable(err)
 	}

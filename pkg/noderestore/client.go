@@ -17,10 +17,7 @@ import (
 
 // clientPhases returns the steps on such a host. Their names are the same as on the other hosts.
 func (m *machine) clientPhases() []workflow.Phase {
-	stage := workflow.Phase{Name: "stage", Steps: []workflow.Step{{Name: "keep-manifests", Do: m.Keep}}}
-	if m.plan.HoldSeconds > 0 {
-		stage.Steps = append(stage.Steps, workflow.Step{Name: "go", Do: m.awaitGo})
-	}
+	stage := m.stagePhase()
 	stop := workflow.Phase{Name: "stop", Steps: []workflow.Step{
 		{Name: "manifests", Do: m.takeOut, Undo: m.serveAgain},
 		{Name: "containers", Do: m.Halt},

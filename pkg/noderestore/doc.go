@@ -14,6 +14,8 @@
 //	verify        check what clients see: ready, a revision above all earlier ones, old watches ended
 //	post-restore  update kubeadm-config, remove the endpoints of API servers that no longer exist
 //
+// A downgrade also exchanges the manifests for those of the snapshot's version (replace.go).
+//
 // If a step fails before the commit point, all nodes roll back, and each node informs the other nodes
 // (rollback.go). After the nodes have met, a node must first make sure that no other node has committed or
 // will commit (commit.go). After the commit point, a run can only continue.

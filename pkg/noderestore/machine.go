@@ -97,7 +97,7 @@ func open(run *journal.Run, o Options, work noderun.Options) (*machine, error) {
 		Machine: shared, options: o, plan: plan,
 		publishedURLs: map[string]string{}, announceTimeout: announceTimeout, voteTimeout: voteTimeout, turnTimeout: turnTimeout, rollingBack: map[string]bool{}, resumedRollback: run.State().GoingBack,
 	}
-	if m.Part.Mode == ModeSwap {
+	if m.Part.Mode == ModeSwap && len(m.Part.Replacements) == 0 {
 		m.New = m.Old // etcd's manifest is not changed
 	}
 	m.meetingPlace = m.peerAddress

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
@@ -29,6 +30,8 @@ type Request struct {
 	Members       []string // the other members, each as NAME=URL
 	Destroyed     []string // old members that the user asserts will never run again
 	Mode          Mode     // default: the mode with which a later upgrade of kubeadm keeps the new data directory
+	Downgrade     bool     // the manifests return to the version of the snapshot
+	ManifestsOf   string   // ID of an earlier restore: the manifests that it has replaced return
 	Now           time.Time
 }
 
@@ -46,7 +49,7 @@ func Make(ctx context.Context, facts *node.Facts, request Request) (*Plan, error
 	d, notes, err := Decide(ctx, Basis{
 		Snapshot: request.Snapshot, SkipHashCheck: request.SkipHashCheck,
 		InitialCluster: initial, Seen: Seen(facts), Old: oldVoters(facts), Destroyed: request.Destroyed,
-		TargetVersion: version, Now: request.Now,
+		TargetVersion: version, Downgrade: request.Downgrade, ManifestsOf: request.ManifestsOf, Now: request.Now,
 	})
 	if err != nil {
 		return nil, err
@@ -56,6 +59,13 @@ func Make(ctx context.Context, facts *node.Facts, request Request) (*Plan, error
 	if plan.Node, err = noderun.NewPart(ctx, facts, request.Mode, d.ID, d.Snapshot.DataDir); err != nil {
 		return nil, err
 	}
+	if err := plan.planReplacements(ctx, facts, nil); err != nil {
+		return nil, err
+	}
+	if request.Downgrade && len(request.Members) == 0 && len(plan.Node.Replacements) == 0 {
+		return nil, downgrade.NothingToDo(d.Downgrade)
+	}
+	plan.Decision.TargetVersion = restore.VersionFor(cmp.Or(plan.Node.NextEtcd(), version))
 	return plan, nil
 }
 
@@ -109,6 +119,8 @@ type Basis struct {
 	Old            []Voter             // voters of the old cluster, from all available sources
 	Destroyed      []string            // old members that the user asserts will never run again
 	TargetVersion  string              // minor version of the etcd that will use the data, such as "3.6"
+	Downgrade      bool                // the manifests return to the version of the snapshot
+	ManifestsOf    string              // ID of an earlier restore: the manifests that it has replaced return
 	Now            time.Time
 }
 
@@ -121,9 +133,14 @@ func Decide(ctx context.Context, b Basis) (d Decision, notes []string, err error
 		}
 		defer b.File.Close()
 	}
-	d = Decision{InitialCluster: b.InitialCluster, TargetVersion: restore.VersionFor(b.TargetVersion), Old: b.Old, Destroyed: b.Destroyed}
+	d = Decision{InitialCluster: b.InitialCluster, TargetVersion: restore.VersionFor(b.TargetVersion), Old: b.Old, Destroyed: b.Destroyed, ManifestsOf: b.ManifestsOf}
 	if d.Snapshot, err = identify(ctx, b.File, b.SkipHashCheck); err != nil {
 		return Decision{}, nil, err
+	}
+	if b.Downgrade {
+		if err := d.chooseVersions(ctx, b.File); err != nil {
+			return Decision{}, nil, err
+		}
 	}
 	if d.Token, err = membership.NewToken(); err != nil {
 		return Decision{}, nil, err
@@ -131,6 +148,19 @@ func Decide(ctx context.Context, b Basis) (d Decision, notes []string, err error
 	d.ID = b.Now.UTC().Format("20060102T150405Z") + "-" + d.Token[len(d.Token)-4:]
 	notes, err = d.chooseRevision(b)
 	return d, notes, err
+}
+
+// chooseVersions sets the versions of a downgrade. TargetVersion is provisional until the nodes have found their manifests.
+func (d *Decision) chooseVersions(ctx context.Context, f *snapshot.File) error {
+	past, err := downgrade.Read(ctx, f)
+	if err != nil {
+		return err
+	}
+	if slices.Contains(restore.Versions(), past.Etcd) {
+		d.TargetVersion = noderun.OlderEtcd(d.TargetVersion, past.Etcd)
+	}
+	d.Downgrade, err = past.Version()
+	return err
 }
 
 // chooseRevision chooses the first revision of the new cluster, by the same rule as all restores (I5).

@@ -42,10 +42,12 @@ func Abandon(run *journal.Run, o Options) error {
 }
 
 func (m *machine) abandon(ctx context.Context) error {
-	if err := m.NewEtcd().Enable(ctx); err != nil {
-		return err
+	if m.runsEtcd() {
+		if err := m.NewEtcd().Enable(ctx); err != nil {
+			return err
+		}
 	}
-	if err := m.Clients().Each(ctx, noderun.Component.Enable); err != nil {
+	if err := m.NewClients().Each(ctx, noderun.Component.Enable); err != nil {
 		return err
 	}
 	if err := m.Part.RemoveManifest(m.Run, m.FS); err != nil {
@@ -57,6 +59,7 @@ func (m *machine) abandon(ctx context.Context) error {
 // OldData is the data directory that a committed run has replaced.
 type OldData struct {
 	Mode     Mode
+	Replaced string // ID of the restore, if it has also replaced manifests; otherwise ""
 	dir, wal string
 	file     string // path for a snapshot of the old data
 }
@@ -76,6 +79,9 @@ func OldDataOf(run *journal.Run) (OldData, error) {
 	old := OldData{
 		Mode: plan.Node.Mode, dir: plan.Node.OldData, wal: plan.Node.OldWAL,
 		file: filepath.Join(filepath.Dir(run.Dir()), "old-data-"+run.Name+".db"),
+	}
+	if plan.Decision.Replaces() {
+		old.Replaced = plan.Decision.ID
 	}
 	if old.Mode == ModeSwap {
 		old.dir, old.wal = plan.Node.NewData, plan.Node.NewWAL

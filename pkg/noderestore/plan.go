@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/controlplane"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/typedjson"
@@ -50,6 +51,9 @@ type Plan struct {
 
 	// Checks contains the results of the checks when the plan was made. A run repeats the checks.
 	Checks *preflight.Report `json:"preflight,omitempty"`
+
+	// Past replaces the snapshot while a node that does not have it yet plans a downgrade. A run does not use it.
+	Past *downgrade.Past `json:"past,omitempty"`
 }
 
 // Decision contains everything that is the same for all members. It is made once.
@@ -68,7 +72,13 @@ type Decision struct {
 	Compacted      int64          `json:"compactedRevision"` // watches that continue below this revision end with the error "compacted"
 	Old            []Voter        `json:"oldVoters"`         // voting members of the old cluster
 	Destroyed      []string       `json:"assertedDestroyed"` // old voters that will never run again, as the user asserts
+
+	Downgrade   string `json:"downgrade,omitempty"`   // version of Kubernetes to which the manifests return with the data
+	ManifestsOf string `json:"manifestsOf,omitempty"` // ID of an earlier restore: the manifests that it has replaced return with the data
 }
+
+// Replaces reports whether the restore also exchanges manifests.
+func (d *Decision) Replaces() bool { return d.Downgrade != "" || d.ManifestsOf != "" }
 
 // Snapshot is the snapshot that is restored.
 type Snapshot struct {
@@ -216,7 +226,10 @@ func (p *Plan) Adopt(ctx context.Context, facts *node.Facts) error {
 			return hint.New(err, "make a new plan")
 		}
 	}
-	return nil
+	if was.Member != part.Member {
+		was.Replacements = nil
+	}
+	return p.planReplacements(ctx, facts, was.Replacements)
 }
 
 // includes checks that the new cluster contains a member with this name and these peer URLs.

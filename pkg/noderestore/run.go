@@ -70,13 +70,7 @@ func (m *machine) phases() []workflow.Phase {
 	if !m.runsEtcd() {
 		return m.clientPhases()
 	}
-	stage := workflow.Phase{Name: "stage", Steps: []workflow.Step{
-		{Name: "keep-manifests", Do: m.Keep},
-		{Name: "data", Do: m.stage, Done: m.staged, Undo: m.unstage},
-	}}
-	if m.plan.HoldSeconds > 0 {
-		stage.Steps = append(stage.Steps, workflow.Step{Name: "go", Do: m.awaitGo})
-	}
+	stage := m.stagePhase()
 	stop := workflow.Phase{Name: "stop", Steps: []workflow.Step{
 		{Name: "manifests", Do: m.takeOut, Undo: m.serveAgain},
 		{Name: "containers", Do: m.halt},
@@ -90,6 +84,21 @@ func (m *machine) phases() []workflow.Phase {
 	}}
 	cutover := workflow.Phase{Name: "cutover", Steps: []workflow.Step{m.cutover()}}
 	return append([]workflow.Phase{m.abortable(stage), m.abortable(stop), m.abortable(cutover), m.abortable(start)}, m.checks()...)
+}
+
+// stagePhase returns the steps while the old cluster still runs.
+func (m *machine) stagePhase() workflow.Phase {
+	steps := []workflow.Step{{Name: "keep-manifests", Do: m.Keep}}
+	if len(m.Part.Replacements) > 0 {
+		steps = append(steps, workflow.Step{Name: "replacements", Do: m.stageReplacements, Undo: m.RemoveReplacements})
+	}
+	if m.runsEtcd() {
+		steps = append(steps, workflow.Step{Name: "data", Do: m.stage, Done: m.staged, Undo: m.unstage})
+	}
+	if m.plan.HoldSeconds > 0 {
+		steps = append(steps, workflow.Step{Name: "go", Do: m.awaitGo})
+	}
+	return workflow.Phase{Name: "stage", Steps: steps}
 }
 
 // checks returns the phases after the new data is being served.
@@ -124,11 +133,12 @@ const (
 )
 
 // Steps returns the names of all steps of a restore, as recorded in the journal. A run has only one of the
-// two cutover steps.
+// two cutover steps, and only a run that exchanges manifests has stage/replacements.
 func Steps() []string {
 	steps := func(mode Mode) []string {
 		etcd := []Manifest{{Component: controlplane.Etcd, File: "etcd.yaml"}}
-		m := &machine{plan: &Plan{HoldSeconds: 1}, Machine: &noderun.Machine{Server: "the node's own", Part: &Part{Mode: mode, Manifests: etcd}}}
+		part := &Part{Mode: mode, Manifests: etcd, Replacements: []noderun.Replacement{{Component: controlplane.Etcd}}}
+		m := &machine{plan: &Plan{HoldSeconds: 1}, Machine: &noderun.Machine{Server: "the node's own", Part: part}}
 		return workflow.Names(m.phases())
 	}
 	all := steps(ModeManifest)

@@ -1,6 +1,7 @@
 package noderestore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,13 +32,9 @@ func (m *machine) stage(ctx context.Context) error {
 	if err := m.makeParents(into); err != nil {
 		return err
 	}
-	path := m.options.Snapshot
-	if path == "" {
-		path = d.Snapshot.Path
-	}
 	endLowPriority := lowpriority.Begin() // the cluster is still in use
 	done, err := restore.Run(ctx, restore.Config{
-		Path: path, Cluster: cluster, Targets: []restore.Target{into},
+		Path: m.snapshot(), Cluster: cluster, Targets: []restore.Target{into},
 		ExpectSHA256: d.Snapshot.SHA256, SkipHashCheck: d.Snapshot.SkipHashCheck,
 		Bump:          restore.Bump{Mode: restore.BumpBy, By: d.Proof.Bump},
 		MarkCompacted: true, Lock: true,
@@ -50,6 +47,9 @@ func (m *machine) stage(ctx context.Context) error {
 	}
 	return err
 }
+
+// snapshot returns the current path of the plan's snapshot.
+func (m *machine) snapshot() string { return cmp.Or(m.options.Snapshot, m.plan.Decision.Snapshot.Path) }
 
 // target returns the directories for the new data of a node.
 func target(p *Part) restore.Target {

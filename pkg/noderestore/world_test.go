@@ -189,7 +189,7 @@ func bare(plan *Plan) *machine {
 	m.Old = &controlplane.Node{Folder: m.Part.Folder, Parked: m.Part.Parked, Runtime: kubelettest.Frozen{}, PodDirs: filepath.Join(m.Part.Folder, "none")}
 	coming := *m.Old
 	m.New = &coming
-	if m.Part.Mode == ModeManifest {
+	if m.Part.Mode == ModeManifest || len(m.Part.Replacements) > 0 {
 		m.New.Parked = filepath.Join(m.Part.Parked, "new")
 	}
 	return m

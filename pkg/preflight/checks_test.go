@@ -130,7 +130,7 @@ func TestNothingThere(t *testing.T) {
 		}
 	}
 	for _, name := range preflight.Names() {
-		if !seen[name] {
+		if !seen[name] && !strings.HasPrefix(name, "Replacement") { // this restore exchanges no manifests
 			t.Errorf("%s said nothing", name)
 		}
 	}

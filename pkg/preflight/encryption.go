@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/encryption"
 	"github.com/etcd-restore/etcd-restore/pkg/encryptioncheck"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/components"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
@@ -109,8 +110,11 @@ func (s *subject) configured() (*encryption.Config, error) {
 	return c, nil
 }
 
-// apiServer returns the manifest of the API server, or why it cannot be checked.
+// apiServer returns the manifest of the API server that will serve the restored data, or why it cannot be checked.
 func (s *subject) apiServer() (staticpod.File, error) {
+	if next, is := s.Next[components.APIServer]; is {
+		return next, nil
+	}
 	if s.Facts.Manifests.Err != nil {
 		return staticpod.File{}, errors.New("the folder of manifests cannot be read, see ManifestFolder")
 	}

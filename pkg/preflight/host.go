@@ -170,6 +170,9 @@ func (s *subject) adminKubeconfig(context.Context) []Finding {
 // run in the cluster that is down.
 func (s *subject) images(context.Context) (found []Finding) {
 	for _, image := range s.Facts.Runtime.Missing {
+		if s.isReplaced(image) { // the upgrade may have failed because of it
+			continue
+		}
 		found = append(found, bad(hint.New(fmt.Errorf("%w: the image %s of a static pod is not on this node", ErrNode, image),
 			"fetch it while you can: crictl pull %s", hint.Path(image)))...)
 	}

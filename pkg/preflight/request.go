@@ -7,6 +7,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
 )
 
 // Request describes the restore that is about to begin on this node.
@@ -26,6 +27,9 @@ type Request struct {
 	Noted   string // etcd's data directory in the snapshot's kubeadm-config, "" if it is not known
 	Version string // of Kubernetes, from the same configuration
 	Parking string // directory for the manifests while the control plane is down, as seen by the node
+
+	Replaces bool                      // the restore also exchanges manifests, on this node or on others
+	Next     map[string]staticpod.File // manifests that replace those of this node, by component; Path names their source
 
 	Kubeconfigs []string // with credentials for the node's API server; kubeadm's administrator kubeconfigs if empty
 
@@ -49,14 +53,16 @@ type Snapshot struct {
 type part int
 
 const (
-	host   part = iota // every host
-	etcd               // hosts that run etcd
-	server             // hosts that run an API server
+	host     part = iota // every host
+	etcd                 // hosts that run etcd
+	server               // hosts that run an API server
+	replaced             // hosts that get other manifests
 )
 
-// belongs reports whether hosts with this role have the part.
-func (p part) belongs(role layout.Role) bool {
-	return p == host || p == etcd && role.Etcd || p == server && role.APIServer
+// has reports whether this host has a part.
+func (s *subject) has(p part) bool {
+	role := s.role()
+	return p == host || p == etcd && role.Etcd || p == server && role.APIServer || p == replaced && len(s.Next) > 0
 }
 
 // Checks returns all checks of a restore, in the order in which they run. Run is nil for the checks of a part that
@@ -92,6 +98,8 @@ func Checks(r Request) []Check {
 		{Check{"SnapshotVersion", false, s.snapshotVersion}, etcd},
 		{Check{"SnapshotOrigin", false, s.snapshotOrigin}, etcd},
 		{Check{"KubernetesVersion", false, s.kubernetesVersion}, server},
+		{Check{"ReplacementImages", false, s.replacementImages}, replaced},
+		{Check{"ReplacementFiles", false, s.replacementFiles}, replaced},
 		{Check{"Encryption", false, s.encryption}, server},
 		{Check{"Quota", false, s.quota}, etcd},
 		{Check{"TargetAvailable", false, s.targetAvailable}, etcd},
@@ -101,7 +109,7 @@ func Checks(r Request) []Check {
 	checks := make([]Check, len(all))
 	for i, c := range all {
 		checks[i] = c.Check
-		if !c.part.belongs(s.role()) {
+		if !s.has(c.part) {
 			checks[i].Run = nil
 		}
 	}

@@ -137,9 +137,10 @@ func (s *subject) sized(ctx context.Context) (*contents, error) {
 // quota compares the size of the snapshot with the limit at which etcd refuses writes. A larger
 // database would start, raise an alarm, and refuse the API server's first write.
 func (s *subject) quota(ctx context.Context) []Finding {
-	limit := s.Facts.Etcd.Quota
+	e := s.nextEtcd()
+	limit := e.Quota
 	switch {
-	case s.Facts.Etcd.Err != nil || limit == 0:
+	case e.Err != nil || limit == 0:
 		return skip("the quota is not known, see EtcdFlags")
 	case limit < 0: // no limit
 		return nil
@@ -149,7 +150,7 @@ func (s *subject) quota(ctx context.Context) []Finding {
 		return skip("%w", err)
 	}
 	const remedy = "raise --quota-backend-bytes in %s, for example to %d, or defragment etcd before the next snapshot"
-	manifest, more := hint.Path(s.Facts.Etcd.File.Path), max(2*c.size, 8<<30)
+	manifest, more := hint.Path(e.File.Path), max(2*c.size, 8<<30)
 	switch {
 	case c.size >= limit:
 		return bad(hint.New(fmt.Errorf("%w: it has %d bytes, --quota-backend-bytes allows %d", ErrQuota, c.size, limit), remedy, manifest, more))
@@ -174,7 +175,7 @@ func bumpSafe(minor int64) (patch int64, known bool) {
 
 // etcdVersion checks the version of the etcd that will serve the restored data.
 func (s *subject) etcdVersion(context.Context) []Finding {
-	e := s.Facts.Etcd
+	e := s.nextEtcd()
 	switch {
 	case e.Err != nil:
 		return skip("there is no etcd to check, see EtcdManifest")
@@ -215,7 +216,7 @@ func minorOf(v *semver.Version) string { return fmt.Sprintf("%d.%d", v.Major, v.
 // snapshotVersion compares the version of the snapshot with the version of the node's etcd. etcd
 // refuses data from a later version, and this would only show after everything was stopped.
 func (s *subject) snapshotVersion(ctx context.Context) []Finding {
-	server := s.Facts.Etcd.Version
+	server := s.nextEtcd().Version
 	if server == nil {
 		return skip("the version of etcd is not known, see EtcdVersion")
 	}

@@ -12,8 +12,11 @@ import (
 )
 
 // kubernetesVersion compares the version in the snapshot's kubeadm-config with the version of the API server. They
-// differ if Kubernetes was upgraded after the snapshot was taken. A restore does not change the manifests.
+// differ if Kubernetes was upgraded after the snapshot was taken.
 func (s *subject) kubernetesVersion(context.Context) []Finding {
+	if s.Replaces { // the manifests are chosen for the snapshot
+		return nil
+	}
 	if s.Version == "" {
 		return skip("the snapshot does not show its version of Kubernetes")
 	}
@@ -33,12 +36,12 @@ func (s *subject) kubernetesVersion(context.Context) []Finding {
 	if err != nil {
 		return skip("the version of Kubernetes in the snapshot is %q", s.Version)
 	}
-	minor := func(v *semver.Version) semver.Version { return semver.Version{Major: v.Major, Minor: v.Minor} }
-	switch before, now := minor(was), minor(server); {
-	case before.LessThan(now):
-		return warn(hint.New(fmt.Errorf("the snapshot is from Kubernetes %s, and this API server has version %s: the restore does not undo the upgrade, only its objects", was, server),
-			"to return to %s as a whole, first bring back the old manifests on all nodes, which may still be there: ls /etc/kubernetes/tmp", was))
-	case now.LessThan(before):
+	switch sameMinor := minorOf(was) == minorOf(server); {
+	case was.LessThan(*server):
+		return warn(hint.New(fmt.Errorf("the snapshot is from Kubernetes %s, before the upgrade of this API server to %s: the restore brings back the old objects, "+
+			"but the control plane keeps the new version, and kubeadm-config no longer matches it", was, server),
+			"to take the control plane back to %s, too, add this flag: --downgrade", was))
+	case !sameMinor:
 		return warn(hint.New(fmt.Errorf("the snapshot is from Kubernetes %s, and this API server has version %s: it may not be able to read all objects", was, server),
 			"run the version of the snapshot: write it into the manifests of the control plane"))
 	}

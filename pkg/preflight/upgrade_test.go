@@ -27,8 +27,9 @@ func TestKubernetesVersion(t *testing.T) {
 	}
 	try(t, "KubernetesVersion", map[string]wrong{
 		"the same":            {change: at("v1.37.2", "registry.k8s.io/kube-apiserver:v1.37.2")},
-		"another patch":       {change: at("v1.37.0", "registry.k8s.io/kube-apiserver:v1.37.2")},
-		"before an upgrade":   {change: at("v1.36.4", "registry.k8s.io/kube-apiserver:v1.37.2"), want: warnings("does not undo the upgrade")},
+		"before a patch":      {change: at("v1.37.0", "registry.k8s.io/kube-apiserver:v1.37.2"), want: warnings("before the upgrade of this API server to 1.37.2")},
+		"a later patch":       {change: at("v1.37.3", "registry.k8s.io/kube-apiserver:v1.37.2")},
+		"before an upgrade":   {change: at("v1.36.4", "registry.k8s.io/kube-apiserver:v1.37.2"), want: warnings("keeps the new version")},
 		"after a downgrade":   {change: at("v1.37.2", "mirror:5000/kube-apiserver:v1.36.4"), want: warnings("may not be able to read all objects")},
 		"an image by digest":  {change: at("v1.36.4", "registry.k8s.io/kube-apiserver@sha256:0"), want: skips("is not known")},
 		"not made by kubeadm": {change: at("", "registry.k8s.io/kube-apiserver:v1.37.2"), want: skips("does not show")},

@@ -13,9 +13,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/pkg/internal/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
@@ -92,6 +94,10 @@ type AskOptions struct {
 	// Excerpt is the part of the snapshot that the checks need, because the nodes do not have the
 	// snapshot yet. nil skips the checks that need it.
 	Excerpt *preflight.Excerpt
+	// File is the open snapshot. Only a downgrade needs it; nil: it is opened at the path in the plan.
+	File *snapshot.File
+
+	past *downgrade.Past
 }
 
 // Ask lets each node create its part of the plan, or check that an existing part is still
@@ -99,6 +105,10 @@ type AskOptions struct {
 // on the nodes. The error contains the errors of all nodes.
 func (p *Plan) Ask(ctx context.Context, nodes Nodes, o AskOptions) error {
 	if err := p.reaches(nodes); err != nil {
+		return err
+	}
+	var err error
+	if o.past, err = p.readPast(ctx, o.File); err != nil {
 		return err
 	}
 	fresh := slices.DeleteFunc(p.Names(), func(name string) bool { return p.Nodes[name].Mode != "" })
@@ -115,7 +125,10 @@ func (p *Plan) Ask(ctx context.Context, nodes Nodes, o AskOptions) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	return newRefusal(failed)
+	if err := newRefusal(failed); err != nil {
+		return err
+	}
+	return p.settleVersions()
 }
 
 // mustSwap returns the nodes that must exchange their directories because another node has to.
@@ -153,6 +166,7 @@ func (p *Plan) ask(ctx context.Context, nodes Nodes, names []string, o AskOption
 		mu.Lock()
 		plan := p.node(name)
 		mu.Unlock()
+		plan.Past = o.past
 		text, err := plan.Encode()
 		if err != nil {
 			return err

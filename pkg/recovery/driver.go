@@ -59,6 +59,8 @@ type driver struct {
 	names []string
 	nodes Nodes
 
+	downgrade string // from the decision
+
 	jobs     map[string]transport.Job // jobs that continue the run on the nodes
 	old      map[string]time.Time     // last change of a node's run before it was resumed, to the second
 	status   map[string]*Status
@@ -165,7 +167,7 @@ func (d *driver) upload(ctx context.Context, p *Plan) error {
 			return err
 		}
 		flags := []string{"--without-snapshot"}
-		if p.hasEtcd(name) {
+		if p.hasEtcd(name) || p.Decision.Downgrade != "" { // the snapshot also shows the old manifests
 			remoteSnapshot, err := transport.Send(ctx, d.nodes[name], snapshot, sent{name, d.Progress})
 			if err != nil {
 				return err

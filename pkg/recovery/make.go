@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/machines"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
@@ -29,6 +30,8 @@ type Request struct {
 	Others        []topology.Report          // reports of nodes that are not restored, but know the old cluster
 	Excluded      []string                   // names of nodes that are not restored
 	Destroyed     []string                   // old members that the user asserts will never run again
+	Downgrade     bool                       // the manifests return to the version of the snapshot
+	ManifestsOf   string                     // ID of an earlier restore: the manifests that it has replaced return
 	Now           time.Time
 	// Rejoin returns the command with which a node can rejoin later, with the flags that are
 	// needed to connect to the nodes. nil: no flags are needed.
@@ -62,7 +65,7 @@ func Make(ctx context.Context, req Request) (*Plan, error) {
 	d, notes, err := noderestore.Decide(ctx, noderestore.Basis{
 		File: req.File, SkipHashCheck: req.SkipHashCheck, InitialCluster: initial,
 		Seen: req.evidence(), Old: req.oldVoters(), Destroyed: slices.Sorted(slices.Values(req.Destroyed)),
-		TargetVersion: version, Now: req.Now,
+		TargetVersion: version, Downgrade: req.Downgrade, ManifestsOf: req.ManifestsOf, Now: req.Now,
 	})
 	if err != nil {
 		return nil, err
@@ -128,21 +131,30 @@ func (req *Request) initialCluster() (string, error) {
 }
 
 // targetVersion returns the minor version of etcd. It must be the same on all nodes, because
-// they all get the same data.
+// they all get the same data. If the restore exchanges manifests, it is the oldest one.
 func (req *Request) targetVersion() (string, error) {
 	version, from := "", ""
 	for _, name := range req.members() {
-		parts := strings.Split(req.Nodes[name].Etcd.Version, ".")
-		if len(parts) < 2 {
+		minor := minorOf(req.Nodes[name].Etcd.Version)
+		if minor == "" {
 			return "", hint.New(fmt.Errorf("%w: the image of etcd on %s does not contain a version: %q", ErrNodes, name, req.Nodes[name].Etcd.Image), "restore it on the node itself: kubectl etcd-restore node run")
 		}
-		minor := parts[0] + "." + parts[1]
-		if version != "" && minor != version {
-			return "", hint.New(fmt.Errorf("%w: %s runs etcd %s, and %s runs %s", ErrNodes, from, version, name, minor), "finish the upgrade first, or undo it, so that all etcd manifests have the same version")
+		if version != "" && minor != version && !req.Downgrade && req.ManifestsOf == "" {
+			return "", hint.New(fmt.Errorf("%w: %s runs etcd %s, and %s runs %s", ErrNodes, from, version, name, minor),
+				"finish the upgrade first, so that all etcd manifests have the same version; or undo it with a snapshot from before: --downgrade")
 		}
-		version, from = minor, name
+		version, from = noderun.OlderEtcd(version, minor), name
 	}
 	return version, nil
+}
+
+// minorOf returns 3.6 for 3.6.8, and "" for a text that is not a version.
+func minorOf(version string) string {
+	parts := strings.Split(version, ".")
+	if len(parts) < 2 {
+		return ""
+	}
+	return parts[0] + "." + parts[1]
 }
 
 func (req *Request) evidence() []revision.Evidence {
@@ -226,7 +238,7 @@ func (req *Request) estimates(d *noderestore.Decision) Estimates {
 	}
 	for name, r := range req.Nodes {
 		e.FreeBytes[name] = r.Data.Free
-		if r.Role.HasEtcd() {
+		if r.Role.HasEtcd() || req.Downgrade {
 			e.UploadBytes += d.Snapshot.Size
 		}
 	}

@@ -31,6 +31,7 @@ type Plan struct {
 	Estimates  Estimates                   `json:"estimates"`
 	Versions   map[string]string           `json:"versions"` // etcd's version on each node
 	Notes      []string                    `json:"notes"`
+	Kubelets   *Kubelets                   `json:"kubelets,omitempty"` // only for a downgrade
 
 	// Checks are the results of the checks on each node when the plan was made. A run
 	// checks again.

@@ -26,6 +26,7 @@ func Restore(ctx context.Context, p *Plan, nodes Nodes, o Options) (*Result, err
 		return nil, err
 	}
 	d := newDriver(p.ID(), nodes, p.Names(), o)
+	d.downgrade = p.Decision.Downgrade
 	watching, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
 	if err := d.prepare(ctx, watching, p); err != nil {
@@ -165,7 +166,7 @@ func (f *Found) driver(nodes Nodes, o Options) *driver {
 	d.begun = true
 	for _, name := range d.names {
 		d.jobs[name] = transport.Job{Name: jobName(f.Run), Args: append([]string{"node", "resume", f.Run, "--progress=none"}, settings.Arguments(settings.NodeResume, o)...)}
-		d.status[name].Phase = "run"
+		d.status[name].Phase, d.downgrade = "run", f.Nodes[name].Downgrade
 		if changed := f.Nodes[name].Changed; changed != nil {
 			d.old[name] = *changed
 		}

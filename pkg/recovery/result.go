@@ -21,10 +21,12 @@ type Result struct {
 	Nodes   []Status  `json:"nodes"`
 	Stopped time.Time `json:"stopped,omitzero"` // when the first control plane was stopped
 	Ready   time.Time `json:"ready,omitzero"`   // when the first API server was ready again
+
+	Downgrade string `json:"downgrade,omitempty"` // version of Kubernetes to which the run takes the control plane back
 }
 
 func (d *driver) result() *Result {
-	r := &Result{Run: d.run, Nodes: []Status{}}
+	r := &Result{Run: d.run, Nodes: []Status{}, Downgrade: d.downgrade}
 	for _, name := range d.names {
 		s := d.status[name]
 		r.Nodes = append(r.Nodes, *s)

@@ -98,6 +98,7 @@ func exitTable() exitcode.Table {
 		{Is: noderestore.ErrTooLate, Code: exitcode.Refused},
 		{Is: noderestore.ErrNotCommitted, Code: exitcode.Refused},
 		{Is: noderestore.ErrNoOldData, Code: exitcode.Refused},
+		{Is: noderestore.ErrDowngrade, Code: exitcode.Refused},
 		{Is: noderestore.ErrSwap, Code: exitcode.Refused},
 		{Is: staticpod.ErrShared, Code: exitcode.Refused},
 		{Is: staticpod.ErrBelow, Code: exitcode.Refused},

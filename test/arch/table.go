@@ -39,6 +39,7 @@ func Table() []Row {
 		nodebackup   = "pkg/internal/nodebackup"
 		manualedits  = "pkg/internal/manualedits"
 		kubeadmcmd   = "pkg/internal/kubeadmcmd"
+		downgrade    = "pkg/internal/downgrade"
 		machines     = "pkg/internal/machines"
 		unitfile     = "pkg/internal/unitfile"
 		systemd      = "pkg/internal/systemd"
@@ -203,7 +204,7 @@ func Table() []Row {
 			components, runsettings, ctxio, hint, durable, datadir, evidence, etcdclient, staticpod, kubeadm, unitfile, systemd, process, mounts, journal, workflow, cri, kubelet, control, apiserver, localapi, node,
 		}, silent()},
 		{noderest, []string{
-			runsettings, ctxio, archstatus, typedjson,
+			components, runsettings, ctxio, archstatus, typedjson, staticpod, downgrade,
 			hint, lowpriority, durable, schema, datalock, membership, revision, keyspace, snapshot, datadir, evidence, restore, salvage, etcdclient,
 			kubeadm, journal, workflow, cri, control, apiserver, rendezvous, node, preflight, kubeobject, noderun,
 		}, silent()},
@@ -229,12 +230,13 @@ func Table() []Row {
 		{agentpod, []string{hint, durable, staticpod, transport, detached}, live()},
 		{archpods, []string{bucket, hint}, live()},
 		{runstate, []string{jsonfield, journal, topology, noderest, noderejoin, rebuild, transport}, silent()},
-		{recovery, []string{runsettings, machines, ctxio, hint, typedjson, schema, membership, revision, snapshot, journal, workflow, preflight, noderest, transport, topology, runstate}, silent()},
+		{recovery, []string{runsettings, downgrade, noderun, restore, machines, ctxio, hint, typedjson, schema, membership, revision, snapshot, journal, workflow, preflight, noderest, transport, topology, runstate}, silent()},
 
 		// Kubernetes objects in a snapshot.
 		{kubeobject, []string{hint, schema, keyspace, encryption}, live()},
 		{enccheck, []string{hint, schema, keyspace, encryption, kubeobject}, live()},
 		{machines, []string{schema, keyspace, snapshot, kubeobject}, live()},
+		{downgrade, []string{components, hint, yamledit, keyspace, snapshot, staticpod, kubeadm, kubeadmcmd, manualedits, kubeobject}, live()},
 		{kubediff, []string{encryption, kubeobject}, live()},
 		{kubelog, []string{ioerr, hint, schema, keyspace, snapshot, archive, kubeobject, kubediff}, live()},
 		{undo, []string{kubeobject, kubediff}, live()},
@@ -264,7 +266,7 @@ func Table() []Row {
 			kubeobject, transport, ssh, helperpod, iostreams, exitcode, output, progress, command, kubediff, shared,
 		}, printing()},
 		{"plugins/etcdrestore/internal/node", []string{
-			runstate, runsettings, archstatus, rebuild, jsonfield, newfile, snapshot, salvage, datadir, etcdclient, kubeadm, journal, workflow, node, preflight, noderest, noderejoin, nodeprune, proof, topology,
+			runstate, runsettings, archstatus, rebuild, staticpod, jsonfield, newfile, snapshot, salvage, datadir, etcdclient, kubeadm, journal, workflow, node, preflight, noderest, noderejoin, nodeprune, proof, topology,
 			transport, detached, store, sweep, agentpod, exitcode, output, command, shared,
 		}, printing()},
 		{"plugins/etcdrestore/internal/object", []string{

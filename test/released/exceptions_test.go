@@ -38,7 +38,10 @@ func exceptions() map[string][]string {
 		"An archive is readable after its objects were overwritten or deleted in a store that keeps versions.": {
 			"pkg/bucket.ErrNoVersions: new", "pkg/bucket.Version: new", "pkg/bucket.Versioned: new",
 		},
-		"A misspelled URL of a store is not reported as a missing file.":     {"pkg/bucket.IsMisspelled: new"},
+		"A misspelled URL of a store is not reported as a missing file.": {"pkg/bucket.IsMisspelled: new"},
+		"A restore can take the control plane back to the version of its snapshot.": {
+			"pkg/noderestore.ErrDowngrade: new", "pkg/recovery.Kubelet: new", "pkg/recovery.Kubelets: new",
+		},
 		"A restore notices that Kubernetes was upgraded after the snapshot.": {"pkg/kubeadm.ImageVersion: new", "pkg/kubeadm.Version: new"},
 		"Archivers and status warn about settings of the store with which the archive can be lost.": {
 			"pkg/bucket.Examine: new", "pkg/bucket.Risk: new", "pkg/bucket.RiskExpiry: new",

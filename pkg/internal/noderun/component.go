@@ -67,9 +67,14 @@ func (m *Machine) Clients() List { return m.list(m.Old, m.Part.clients()...) }
 // OldEtcd returns etcd with the manifest that the run found.
 func (m *Machine) OldEtcd() Component { return m.list(m.Old, m.Part.manifest(controlplane.Etcd))[0] }
 
-// NewEtcd returns etcd with its edited manifest. If the run does not edit it, NewEtcd is the same as
+// NewEtcd returns etcd with its edited or replaced manifest. If the run does neither, NewEtcd is the same as
 // OldEtcd.
-func (m *Machine) NewEtcd() Component { return m.list(m.New, m.Part.manifest(controlplane.Etcd))[0] }
+func (m *Machine) NewEtcd() Component {
+	if m.Part.Mode == ModeSwap && len(m.Part.Replacements) > 0 && !m.Part.replaces(controlplane.Etcd) {
+		return m.OldEtcd() // m.New only has the replacements of the other components
+	}
+	return m.list(m.New, m.Part.manifest(controlplane.Etcd))[0]
+}
 
 // list returns components by their manifests, which are in the directories of n.
 func (m *Machine) list(n *controlplane.Node, found ...Manifest) (all List) {

@@ -35,7 +35,7 @@ type Machine struct {
 	Run  *journal.Run
 
 	Old *controlplane.Node // with the manifests that the run found
-	New *controlplane.Node // with etcd's edited manifest
+	New *controlplane.Node // with etcd's edited manifest, and the replacements
 
 	Etcd   etcdclient.Config // connection to the node's own etcd
 	Server string            // URL of the node's own API server

@@ -37,6 +37,8 @@ type Part struct {
 	Manifests []Manifest       `json:"manifests"`
 	Edits     []staticpod.Edit `json:"edits"` // to etcd's manifest
 	Served    Served           `json:"served"`
+
+	Replacements []Replacement `json:"replacements,omitempty"` // of manifests, if the version of the control plane changes
 }
 
 // Empty reports whether the part is not filled in yet.

@@ -140,21 +140,24 @@ func changed(manifest string) error {
 	return hint.New(fmt.Errorf("%w: %s", ErrChanged, manifest), "start again; if you gave a plan, make a new one")
 }
 
-// editedFolder returns the directory of etcd's edited manifest while etcd is disabled.
+// editedFolder returns the directory of edited manifests and replacements while their pods are disabled.
 func (p *Part) editedFolder() string { return filepath.Join(p.Parked, "new") }
 
-// RemoveManifest removes etcd's old manifest from the directory for disabled manifests, if the run has a
-// copy of it.
+// RemoveManifest removes etcd's old manifest and the replaced ones from the directory for disabled manifests, if
+// the run has copies of them.
 func (p *Part) RemoveManifest(run *journal.Run, files durable.FS) error {
-	etcd := p.Pod(controlplane.Etcd).File
+	old := []string{p.Pod(controlplane.Etcd).File}
+	for _, r := range p.Replacements {
+		old = append(old, p.Pod(r.Component).File)
+	}
 	for _, kept := range run.State().Kept {
-		if kept.Name != etcd {
+		if !slices.Contains(old, kept.Name) {
 			continue
 		}
-		parked := filepath.Join(p.Parked, etcd)
+		parked := filepath.Join(p.Parked, kept.Name)
 		text, err := os.ReadFile(parked)
 		if errors.Is(err, fs.ErrNotExist) {
-			break
+			continue
 		} else if err != nil {
 			return err
 		}

@@ -33,6 +33,9 @@ type Flag struct{ Name, Value, After string }
 // Edit writes etcd's new manifest outside the kubelet's directory. It is the old manifest with the edits of
 // the plan and these flags. All other bytes, the owner and the permissions stay the same.
 func (m *Machine) Edit(flags ...Flag) error {
+	if m.Part.replaces(controlplane.Etcd) { // the replacement already names the new directories
+		return nil
+	}
 	file, err := m.OldEtcd().Manifest()
 	if err != nil {
 		return err
@@ -131,8 +134,8 @@ const apiServerLead = 20 * time.Second
 func (m *Machine) StartClients(ctx context.Context) error {
 	clients := m.Part.clients()
 	first := min(1, len(clients))
-	rest := m.list(m.Old, clients[first:]...)
-	err := m.list(m.Old, clients[:first]...).Each(ctx, Component.Start)
+	rest := m.after(clients[first:]...)
+	err := m.after(clients[:first]...).Each(ctx, Component.Start)
 	if err == nil {
 		limited, cancel := context.WithTimeout(ctx, min(apiServerLead, m.Timeout))
 		defer cancel()
@@ -145,5 +148,5 @@ func (m *Machine) StartClients(ctx context.Context) error {
 	return err
 }
 
-// Tidy removes etcd's old manifest: the run has a copy.
+// Tidy removes the manifests that the run has edited or replaced: it has copies of them.
 func (m *Machine) Tidy(context.Context) error { return m.Part.RemoveManifest(m.Run, m.FS) }

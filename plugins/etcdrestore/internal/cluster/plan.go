@@ -39,7 +39,7 @@ func NewCmdPlan(streams shared.Streams, opts *shared.Options) *cobra.Command {
 		Short:       "Show what a restore would lose and change",
 		Long: `Show what the restore of a snapshot would lose, how long it would take, and what
 it would change on each node. The command also runs all preflight checks on all
-nodes. Nothing is changed.
+nodes. Nothing is changed, except that --downgrade pulls missing images.
 
 All control-plane nodes and hosts of etcd take part. One that does not answer
 may still be running. Repair its connection, or make sure that it is off and
@@ -84,8 +84,10 @@ type PlanOptions struct {
 	Destroyed       []string
 	SkipHashCheck   bool
 	IgnorePreflight []string
+	Downgrade       bool
 
-	given func(flag string) bool
+	manifestsOf string // ID of a restore whose replaced manifests return
+	given       func(flag string) bool
 }
 
 func newPlanOptions(streams shared.Streams, opts *shared.Options) *PlanOptions {
@@ -104,6 +106,7 @@ func (o *PlanOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringArrayVar(&o.Destroyed, "assert-destroyed", nil, "confirm that the old member `NAME` (or its host, peer URL or ID) will never run with its data again (repeatable)")
 	fs.BoolVar(&o.SkipHashCheck, "skip-hash-check", false, "accept a copy of a database, which has no hash, after checking its structure")
 	fs.StringSliceVar(&o.IgnorePreflight, "ignore-preflight-errors", nil, "`CHECKS` whose errors are only warnings, or all")
+	fs.BoolVar(&o.Downgrade, "downgrade", false, shared.DowngradeUsage)
 	o.given = fs.Changed
 }
 
@@ -190,13 +193,16 @@ func (o *PlanOptions) decided() (flags string) {
 	if o.SkipHashCheck {
 		flags += " --skip-hash-check"
 	}
+	if o.Downgrade {
+		flags += " --downgrade"
+	}
 	return flags
 }
 
 // decisions returns the flags with which a plan in a file was made.
 func decisions(p *recovery.Plan) string {
 	o := PlanOptions{Destroyed: p.Decision.Destroyed, SkipHashCheck: p.Decision.Snapshot.SkipHashCheck, given: func(string) bool { return false }}
-	o.ExcludeNode = p.Excluded
+	o.ExcludeNode, o.Downgrade = p.Excluded, p.Decision.Downgrade != ""
 	return o.decided()
 }
 
@@ -283,8 +289,11 @@ func (o *PlanOptions) ask(ctx context.Context, w *clusterWork, loss bool) error 
 	if err != nil {
 		return err
 	}
+	if to := w.plan.Decision.Downgrade; to != "" {
+		w.plan.Kubelets = findKubelets(ctx, &o.ClusterOptions, to, w.plane.KubernetesErr)
+	}
 	w.asked = true
-	return w.plan.Ask(ctx, w.ways, recovery.AskOptions{Mode: o.Mode, Ignore: o.IgnorePreflight, Excerpt: excerpt})
+	return w.plan.Ask(ctx, w.ways, recovery.AskOptions{Mode: o.Mode, Ignore: o.IgnorePreflight, Excerpt: excerpt, File: w.file})
 }
 
 // planFile reads the plan if the source is one. Flags that contradict the plan are an error.
@@ -298,7 +307,7 @@ func (o *PlanOptions) planFile() (*recovery.Plan, error) {
 	case !planned:
 		return nil, nil
 	}
-	for _, flag := range []string{"exclude-node", "members", "assert-destroyed", "skip-hash-check", "data-dir-mode"} {
+	for _, flag := range []string{"exclude-node", "members", "assert-destroyed", "skip-hash-check", "data-dir-mode", "downgrade"} {
 		if o.given(flag) {
 			return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is a plan, and --%s cannot change a plan", o.Source, flag), "omit the flag, or make another plan"))
 		}
@@ -342,7 +351,7 @@ func (o *PlanOptions) verify(ctx context.Context, w *clusterWork) error {
 // w.ways.
 func (o *PlanOptions) request(w *clusterWork) recovery.Request {
 	request := recovery.Request{
-		File: w.file, SkipHashCheck: o.SkipHashCheck, Destroyed: o.Destroyed,
+		File: w.file, SkipHashCheck: o.SkipHashCheck, Destroyed: o.Destroyed, Downgrade: o.Downgrade, ManifestsOf: o.manifestsOf,
 		Nodes: map[string]topology.Report{}, Now: time.Now(),
 		Rejoin: func(name string) string { return rejoinCommand(&o.ClusterOptions, w.plane, name) },
 	}
@@ -402,6 +411,7 @@ func (r clusterPlanReport) Words() string {
 	}
 	p.Section("On the nodes")
 	r.each(&p, func(name string) string { return onNode(plan.Nodes[name]) })
+	r.replaced(&p)
 	p.Section("Estimates")
 	e := plan.Estimates
 	p.Fact("upload", "%s to all nodes, compressed in transit", output.Size(e.UploadBytes))
@@ -422,6 +432,39 @@ func (r clusterPlanReport) Words() string {
 		p.Command(r.next)
 	}
 	return p.String()
+}
+
+// replaced adds the manifests that the nodes get, and what a downgrade leaves to the user.
+func (r clusterPlanReport) replaced(p *shared.Page) {
+	d := &r.plan.Decision
+	if !d.Replaces() {
+		return
+	}
+	p.Section("%s", shared.ReplacementsTitle(d))
+	for _, name := range r.plan.Names() {
+		if part := r.plan.Nodes[name]; part.Empty() {
+			p.Fact(name, "not known")
+		} else {
+			p.Replacements(name, &part)
+		}
+	}
+	for _, name := range r.plan.Excluded {
+		p.Fact(name, "is left out: before it rejoins, give it the manifests of the same version yourself")
+	}
+	if d.Downgrade != "" {
+		p.NotRestored()
+		printKubelets(p, r.plan.Kubelets, d.Downgrade)
+	}
+}
+
+// beforeUpgrade reports whether a node has found that the snapshot is from before its upgrade.
+func (r clusterPlanReport) beforeUpgrade() bool {
+	for _, report := range r.plan.Checks {
+		if slices.ContainsFunc(report.Results, func(c preflight.Result) bool { return strings.HasSuffix(c.Hint, "--downgrade") }) {
+			return true
+		}
+	}
+	return false
 }
 
 // each adds a fact for each node, or only one if it is the same for all nodes.
@@ -446,6 +489,11 @@ func (r clusterPlanReport) stakes() string {
 	}
 	if gone := r.plan.Decision.Destroyed; len(gone) > 0 {
 		p.Line("You have confirmed that %s will never start with the old data: power a machine on only to rejoin, one at a time.", shared.AndList(gone))
+	}
+	if d := &r.plan.Decision; d.Downgrade != "" {
+		p.Line("The control plane returns to Kubernetes %s.", d.Downgrade)
+	} else if r.beforeUpgrade() {
+		p.Line("The snapshot is from before an upgrade. Without --downgrade, the control plane keeps its new version.")
 	}
 	p.Line("The restore loses %s. It takes about %.0f s without any API server.", shared.Joined(", and ", r.lost(), r.loss.namespaces()), r.plan.Estimates.DowntimeSeconds)
 	return p.String()

@@ -38,7 +38,7 @@ is rolled back.
 After the commit, a restore cannot be rolled back, because clients may have read
 the new data. Then use --to-old-data: it restores the data in the old data
 directories of all nodes, with a revision above both clusters. This is a new
-restore, with all checks.
+restore, with all checks. After a downgrade, the newer manifests return, too.
 
 ` + exitcode.Help(exitcode.All()...),
 		Example: `  kubectl etcd-restore rollback --ssh root@cp1,root@cp2,root@cp3
@@ -100,7 +100,7 @@ func (o *RollbackOptions) Run(ctx context.Context, args []string) error {
 // It is a new run, with one decision for all nodes. All old members are stopped. So if a majority of
 // them is compared, the member whose log reaches furthest has every acknowledged write.
 func (o *RollbackOptions) toOldData(ctx context.Context, run string) error {
-	file, err := o.fetchOldData(ctx, run)
+	file, found, err := o.fetchOldData(ctx, run)
 	if err != nil {
 		return err
 	}
@@ -110,6 +110,11 @@ func (o *RollbackOptions) toOldData(ctx context.Context, run string) error {
 	r.ClusterOptions, r.WorkOptions = o.ClusterOptions, o.WorkOptions
 	r.ExcludeNode, r.IgnorePreflight, r.Yes = o.ExcludeNode, o.IgnorePreflight, o.Yes
 	r.Source = file
+	for _, n := range found.Nodes {
+		if n.Replaces {
+			r.manifestsOf = found.Run
+		}
+	}
 	if err := r.Validate(); err != nil {
 		return err
 	}
@@ -125,32 +130,57 @@ type lentOldData struct {
 
 // fetchOldData lets each node make a snapshot of its old data, and downloads the one whose log reaches
 // furthest.
-func (o *RollbackOptions) fetchOldData(ctx context.Context, run string) (string, error) {
+func (o *RollbackOptions) fetchOldData(ctx context.Context, run string) (string, *recovery.Found, error) {
 	nodes, err := connect(ctx, &o.ClusterOptions)
 	if err != nil {
-		return "", err
+		return "", nil, err
 	}
 	defer nodes.Close()
 	found, ways, err := recovery.Find(ctx, nodes.All, run)
 	if err != nil {
-		return "", err
+		return "", nil, err
 	}
-	if !found.Finished() {
-		return "", output.WithHint(fmt.Errorf("%w: run %s is not finished on all nodes", noderestore.ErrNotCommitted, found.Run), "finish it first: %s", o.Command("resume "+found.Run))
+	if err := o.abandon(ctx, found, ways); err != nil {
+		return "", nil, err
 	}
 	lent, err := o.lendOldData(ctx, found, ways)
 	defer o.dropOldData(ctx, lent)
 	if err != nil {
-		return "", err
+		return "", nil, err
 	}
 	best := slices.MaxFunc(lent, func(a, b *lentOldData) int {
 		return cmp.Or(cmp.Compare(a.Salvage.Term, b.Salvage.Term), cmp.Compare(a.Salvage.Index, b.Salvage.Index))
 	})
 	if quorum := best.Salvage.Voters/2 + 1; len(lent) < quorum {
-		return "", output.WithHint(fmt.Errorf("%w: there is old data of %d members, but %d are needed to prove that no write is missing", salvage.ErrNoMajority, len(lent), quorum),
+		return "", nil, output.WithHint(fmt.Errorf("%w: there is old data of %d members, but %d are needed to prove that no write is missing", salvage.ErrNoMajority, len(lent), quorum),
 			"bring the other nodes back, or save the data of one node, on that node: %s node save --from data-dir", o.Program)
 	}
-	return o.fetchBest(ctx, found.Run, best)
+	file, err := o.fetchBest(ctx, found.Run, best)
+	return file, found, err
+}
+
+// abandon ends a run that is stuck after its commit point, if it has exchanged manifests: their API servers may never
+// start, so resume could not finish it. Other unfinished runs are an error.
+func (o *RollbackOptions) abandon(ctx context.Context, found *recovery.Found, ways recovery.Nodes) error {
+	stuck := slices.DeleteFunc(found.Names(), func(name string) bool { r := found.Nodes[name]; return r.Finished() })
+	if len(stuck) == 0 {
+		return nil
+	}
+	for _, name := range stuck {
+		if r := found.Nodes[name]; !r.Replaces || !r.Committed || r.Working {
+			return output.WithHint(fmt.Errorf("%w: run %s is not finished on all nodes", noderestore.ErrNotCommitted, found.Run), "finish it first: %s", o.Command("resume "+found.Run))
+		}
+	}
+	question := fmt.Sprintf("Run %s is not finished on %s, and cannot be resumed once you give it up. Give it up?", found.Run, shared.AndList(stuck))
+	if err := shared.Confirm(ctx, o.Streams, o.Yes, question); err != nil {
+		return err
+	}
+	for _, name := range stuck {
+		if err := ways[name].Run(ctx, transport.Command{Args: []string{"node", "rollback", found.Nodes[name].Name, "--abandon"}}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (o *RollbackOptions) lendOldData(ctx context.Context, found *recovery.Found, ways recovery.Nodes) (lent []*lentOldData, err error) {

@@ -42,6 +42,9 @@ servers, and check the result. If a step before the commit fails, all nodes
 return to the old data. This machine only follows the nodes. If it disconnects,
 use resume or status on any machine.
 
+If Kubernetes was upgraded after the snapshot, --downgrade takes the control
+plane back as a whole: all nodes get their old manifests together with the data.
+
 A hook is a shell command on this machine that runs before or after a phase:
 stage, stop, cutover, start, verify, post-restore. The variables
 ETCD_RESTORE_RUN, ETCD_RESTORE_PHASE and ETCD_RESTORE_NODES contain the run, the
@@ -55,6 +58,9 @@ nodes do not wait for later hooks, and their errors are only warnings.
   # With the API server down: over ssh
   kubectl etcd-restore run snapshot.db \
     --ssh root@cp1,root@cp2,root@cp3
+
+  # An upgrade went wrong
+  kubectl etcd-restore run before-upgrade.db --downgrade
 
   # A plan that was reviewed before
   kubectl etcd-restore run plan.json --yes
@@ -233,6 +239,10 @@ func finish(ctx context.Context, o *shared.ClusterOptions, nodes *shared.Nodes, 
 		excluded, destroyed = plan.Excluded, plan.Decision.Destroyed
 	}
 	r := newClusterResult(result, excluded, o.Command)
+	r.Downgrade, r.kubelets = result.Downgrade, &recovery.Kubelets{Unknown: "they were not listed before this command"}
+	if plan != nil {
+		r.kubelets = plan.Kubelets
+	}
 	if !hasClients(plane) { // hosts that only run etcd have no Nodes
 		r.destroyed = destroyed
 	}
@@ -336,7 +346,9 @@ type clusterResult struct {
 	Excluded        []string          `json:"excluded"`
 	Check           *proof.Report     `json:"check,omitempty"`
 	Unarchived      string            `json:"unarchived,omitempty"` // URL of an archive whose archivers are not in the snapshot
+	Downgrade       string            `json:"downgrade,omitempty"`  // version of Kubernetes to which the run takes the control plane back
 
+	kubelets  *recovery.Kubelets
 	destroyed []string // excluded nodes that the user named as destroyed
 	command   func(string) string
 	aimed     func(string) string
@@ -387,6 +399,9 @@ func (r clusterResult) Words() string {
 	if r.DowntimeSeconds > 0 {
 		p.Fact("stopped for", "%.0f s, until an API server was ready", r.DowntimeSeconds)
 	}
+	if r.Outcome == string(journal.Complete) {
+		p.Fact("Kubernetes", "%s", r.Downgrade)
+	}
 	if r.Check != nil {
 		p.Section("Checks")
 		for _, c := range r.Check.Results {
@@ -397,6 +412,7 @@ func (r clusterResult) Words() string {
 		return p.String()
 	}
 	r.bringBack(&p)
+	printKubelets(&p, r.kubelets, r.Downgrade)
 	if r.Unarchived != "" {
 		p.Section("The snapshot contains no archivers, so the cluster is no longer archived. To install them again:")
 		p.Command(r.command("archive install " + output.Quote(r.Unarchived)))
@@ -415,6 +431,9 @@ func (r clusterResult) bringBack(p *shared.Page) {
 		return
 	}
 	p.Section("Left out: %s. Such a node must not boot with its old data, unless it rejoins immediately", shared.AndList(r.Excluded))
+	if r.Downgrade != "" {
+		p.Line("It may still have the manifests of the upgrade. Give it those for Kubernetes %s first, from its /etc/kubernetes/tmp.", r.Downgrade)
+	}
 	for _, s := range topology.BringBack(r.Excluded...) {
 		if s.Do == topology.DoRejoin {
 			p.Command(r.rejoin(s.Node))

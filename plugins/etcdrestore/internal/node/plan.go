@@ -21,6 +21,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
@@ -34,7 +35,7 @@ func NewCmdNodePlan(n *NodeOptions) *cobra.Command {
 		Use:   "plan SNAPSHOT|PLAN",
 		Short: "Show what a restore of this node would do",
 		Long: `Show what the restore of a snapshot would do on this node, and run all preflight
-checks. Nothing is changed.
+checks. Nothing is changed, except that --downgrade pulls missing images.
 
 With -o json, the output is a plan file. For a cluster with several members,
 make the plan once, on one node, and run it on every node. To form one cluster,
@@ -77,11 +78,13 @@ type NodePlanOptions struct {
 	Destroyed       []string
 	SkipHashCheck   bool
 	IgnorePreflight []string
+	Downgrade       bool
 	Snapshot        string // current path of the plan's snapshot
 	WithoutSnapshot bool
 	Excerpt         string // excerpt of that snapshot
 
-	given func(flag string) bool
+	manifestsOf string // ID of a restore whose replaced manifests return
+	given       func(flag string) bool
 }
 
 func newNodePlanOptions(n *NodeOptions) *NodePlanOptions {
@@ -95,6 +98,7 @@ func (o *NodePlanOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringArrayVar(&o.Destroyed, "assert-destroyed", nil, "confirm that the old member `NAME` (or its host, peer URL or ID) will never run with its data again (repeatable)")
 	fs.BoolVar(&o.SkipHashCheck, "skip-hash-check", false, "accept a copy of a database, which has no hash, after checking its structure")
 	fs.StringVar(&o.Snapshot, "snapshot", "", "path `FILE` of the plan's snapshot on this node, if it differs")
+	fs.BoolVar(&o.Downgrade, "downgrade", false, shared.DowngradeUsage)
 	o.given = fs.Changed
 	fs.StringSliceVar(&o.IgnorePreflight, "ignore-preflight-errors", nil, "`CHECKS` whose errors are only warnings, or all")
 }
@@ -154,7 +158,8 @@ func (o *NodePlanOptions) plan(ctx context.Context, facts *node.Facts, make make
 	reporter := o.Reporter(o.Streams)
 	defer reporter.Finish()
 	plan, makeErr := make(ctx, facts)
-	if errors.Is(makeErr, context.Canceled) || errors.Is(makeErr, ErrRole) || errors.Is(makeErr, noderestore.ErrPlan) || errors.Is(makeErr, noderestore.ErrChanged) {
+	final := []error{context.Canceled, ErrRole, noderestore.ErrPlan, noderestore.ErrChanged, noderestore.ErrDowngrade}
+	if slices.ContainsFunc(final, func(err error) bool { return errors.Is(makeErr, err) }) {
 		return nil, nil, makeErr // the checks would check another state
 	}
 	request := preflight.Request{
@@ -184,6 +189,10 @@ func (o *NodePlanOptions) plan(ctx context.Context, facts *node.Facts, make make
 		request.Cluster, request.TargetVersion, request.Destroyed = cluster, d.TargetVersion, d.Gone()
 		request.DataDir, request.WALDir, request.Swap, request.Parking = p.NewData, p.NewWAL, p.Mode == noderestore.ModeSwap, p.Parked
 		request.Noted, request.Version = d.Snapshot.DataDir, d.Snapshot.Kubernetes
+		request.Replaces, request.Next = d.Replaces(), map[string]staticpod.File{}
+		for _, r := range p.Replacements {
+			request.Next[r.Component] = staticpod.File{Path: r.Component + ".yaml from " + r.Source, Manifest: r.Manifest}
+		}
 	}
 	checks := preflight.Checks(request)
 	if !facts.Root { // the other checks would only fail because of missing permissions
@@ -230,6 +239,8 @@ func (o *NodePlanOptions) maker(ctx context.Context) (maker, error) {
 		return nil, exitcode.Usage(fmt.Errorf("--without-snapshot is for a plan, which %s is not", o.Source))
 	case !planned:
 		return o.make, nil
+	case o.Downgrade:
+		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is a plan, and --downgrade cannot change a plan", o.Source), "omit the flag, or make another plan with node plan"))
 	case len(o.Members) > 0 || len(o.Destroyed) > 0 || o.SkipHashCheck:
 		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is a plan, in which --member, --assert-destroyed, --skip-hash-check and --data-dir-mode are decided", o.Source), "leave them out, or make another plan with node plan"))
 	}
@@ -255,7 +266,7 @@ func (o *NodePlanOptions) make(ctx context.Context, facts *node.Facts) (*noderes
 	return noderestore.Make(ctx, facts, noderestore.Request{
 		Snapshot: o.Source, SkipHashCheck: o.SkipHashCheck,
 		Members: o.Members, Destroyed: o.Destroyed,
-		Mode: noderestore.Mode(o.Mode), Now: time.Now(),
+		Mode: noderestore.Mode(o.Mode), Downgrade: o.Downgrade, ManifestsOf: o.manifestsOf, Now: time.Now(),
 	})
 }
 
@@ -330,12 +341,19 @@ func (r planReport) Words() string {
 		p.Fact("etcd.yaml", "volume %s: hostPath %s becomes %s", e.Volume, e.From, e.To)
 	}
 	if part.Mode == noderestore.ModeSwap {
-		p.Fact("swap", "the two directories swap names; the manifests stay as they are")
+		p.Fact("swap", "the two directories swap names; the paths in etcd.yaml stay as they are")
 		if part.Why != "" {
 			p.Fact("why", "%s", part.Why)
 		}
 	}
 	p.Fact("serving now", "%s", served(part.Served))
+	if d.Replaces() {
+		p.Section("%s", shared.ReplacementsTitle(d))
+		p.Replacements(part.Member, part)
+	}
+	if d.Downgrade != "" {
+		p.NotRestored()
+	}
 	r.checked(&p)
 	for _, note := range r.plan.Notes {
 		p.Line("note: %s", note)

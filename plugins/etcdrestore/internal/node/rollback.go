@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // NewCmdNodeRollback returns the command "node rollback".
@@ -30,7 +31,7 @@ rolled back.
 After the API server has served the new data, a restore cannot be rolled back,
 because clients may have read it. Then use --to-old-data: it restores the data
 in the old data directory, with a revision above both clusters. This is a new
-restore, with all checks.
+restore, with all checks. After a downgrade, the newer manifests return, too.
 
 ` + exitcode.Help(exitcode.All()...),
 		Example: `  sudo kubectl etcd-restore node rollback
@@ -55,6 +56,8 @@ type NodeRollbackOptions struct {
 	*NodeRunOptions
 	ToOldData  bool
 	RolledBack []string
+
+	abandon bool
 }
 
 // AddFlags adds the flags to fs.
@@ -64,6 +67,8 @@ func (o *NodeRollbackOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&o.ToOldData, "to-old-data", false, "restore the old data that a finished RUN left on this node")
 	fs.BoolVarP(&o.Yes, "yes", "y", false, "with --to-old-data: do not ask for confirmation")
 	fs.StringSliceVar(&o.IgnorePreflight, "ignore-preflight-errors", nil, "with --to-old-data: `CHECKS` whose errors are only warnings, or all")
+	fs.BoolVar(&o.abandon, "abandon", false, "only end the committed RUN, so that another restore can begin")
+	fs.Lookup("abandon").Hidden = true // only used by workstations
 }
 
 // Validate reports invalid and conflicting flags.
@@ -76,6 +81,9 @@ func (o *NodeRollbackOptions) Validate(args []string) error {
 
 // Run rolls the restore back.
 func (o *NodeRollbackOptions) Run(ctx context.Context, args []string) error {
+	if o.abandon {
+		return o.giveUp(args)
+	}
 	if !o.ToOldData {
 		return o.withRun(args, o.Work, func(run *journal.Run, work noderestore.Options) error {
 			switch plan := run.Plan(); {
@@ -103,7 +111,24 @@ func (o *NodeRollbackOptions) Run(ctx context.Context, args []string) error {
 	if old.Mode == noderestore.ModeSwap {
 		o.Mode = string(old.Mode)
 	}
+	o.manifestsOf = old.Replaced
 	return o.NodeRunOptions.Run(ctx)
+}
+
+// giveUp ends a committed run that cannot be finished.
+func (o *NodeRollbackOptions) giveUp(args []string) error {
+	folder, run, err := o.open(args)
+	if err != nil {
+		return err
+	}
+	defer folder.Close()
+	defer run.Close()
+	if !run.State().Committed {
+		return output.WithHint(fmt.Errorf("%w: run %s", noderestore.ErrNotCommitted, run.Name), "omit --abandon")
+	}
+	steps := shared.NewSteps(o.Options, o.Streams)
+	defer steps.Close()
+	return noderestore.Abandon(run, o.options(steps, o.Work))
 }
 
 // oldData returns the data that a run has replaced. If the run is unfinished, it is abandoned.

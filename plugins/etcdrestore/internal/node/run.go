@@ -280,12 +280,18 @@ func (r workReport) Words() string {
 		p.Fact("data", "%s", r.DataDir)
 		p.Fact("old data", "%s, untouched", r.OldDataDir)
 	}
+	if r.plan != nil && len(r.plan.Node.Replacements) > 0 {
+		p.Fact("manifests", "exchanged; the run keeps the previous ones")
+	}
 	p.Fact("revision", "starts at %d; old watches end with \"compacted\"", r.Revision)
 	if r.DowntimeSeconds > 0 {
 		p.Fact("stopped for", "%.0f s, until this API server was ready", r.DowntimeSeconds)
 	}
 	for _, name := range r.Missing {
 		p.Line("Member %s had not joined when the restore finished. It belongs to the new cluster: resume the run on its node, or replace the member if the node is lost.", name)
+	}
+	if r.plan != nil && r.plan.Decision.Downgrade != "" {
+		p.Section("Kubelets that are newer than Kubernetes %s are not supported. The first command below shows their versions; install the old one on each of these nodes.", r.plan.Decision.Downgrade)
 	}
 	p.Section("Watch these for the next few minutes")
 	p.Command("kubectl get nodes")

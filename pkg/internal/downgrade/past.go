@@ -1,0 +1,180 @@
+package downgrade
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/coreos/go-semver/semver"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/etcd-restore/etcd-restore/pkg/internal/components"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
+	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
+	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+)
+
+// Past is the control plane at the time of a snapshot. It lacks objects that the API server has encrypted.
+type Past struct {
+	Config string `json:"config"` // kubeadm's ClusterConfiguration; "" if it is unknown
+	Etcd   string `json:"etcd"`   // minor version of etcd's data, such as "3.6"; "" if it is unknown
+	Pods   []Pod  `json:"pods"`
+}
+
+// Pod is the mirror pod of a component: the copy of a static pod that the kubelet has stored in the API server.
+type Pod struct {
+	Node      string `json:"node"`
+	Component string `json:"component"`
+	Image     string `json:"image"`
+	Manifest  string `json:"manifest"`
+}
+
+// Read returns the control plane at the time of a snapshot.
+func Read(ctx context.Context, f *snapshot.File) (*Past, error) {
+	view, err := f.Keyspace()
+	if err != nil {
+		return nil, err
+	}
+	facts, err := f.Facts()
+	if err != nil {
+		return nil, err
+	}
+	p := &Past{Pods: []Pod{}}
+	if v, err := semver.NewVersion(facts.ClusterVersion); err == nil {
+		p.Etcd = minor(v)
+	}
+	// The keys can have any --etcd-prefix.
+	config, pods := []byte("/configmaps/"+kubeadm.ConfigNamespace+"/"+kubeadm.ConfigMap), []byte("/pods/kube-system/")
+	err = view.History(ctx, 0, nil, func(c keyspace.Change) error {
+		if !c.Live {
+			return nil
+		}
+		if bytes.HasSuffix(c.Key, config) {
+			if stored, ok := decode[corev1.ConfigMap](c); ok {
+				p.Config = stored.Data[kubeadm.ConfigKey]
+			}
+		}
+		if _, name, found := bytes.Cut(c.Key, pods); found {
+			p.addPod(string(name), c)
+		}
+		return nil
+	})
+	slices.SortFunc(p.Pods, func(a, b Pod) int { return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Component, b.Component)) })
+	return p, f.Explain(err)
+}
+
+// addPod adds a pod of kube-system if it is the mirror pod of a component.
+func (p *Past) addPod(name string, c keyspace.Change) {
+	for _, component := range components.All() {
+		node, found := strings.CutPrefix(name, component+"-")
+		if !found {
+			continue
+		}
+		pod, ok := decode[corev1.Pod](c)
+		at := slices.IndexFunc(pod.Spec.Containers, func(c corev1.Container) bool { return c.Name == component })
+		if !ok || at < 0 || pod.Spec.NodeName != node || pod.Annotations[corev1.MirrorPodAnnotationKey] == "" {
+			return
+		}
+		if text, err := manifestOf(component, pod); err == nil {
+			p.Pods = append(p.Pods, Pod{Node: node, Component: component, Image: pod.Spec.Containers[at].Image, Manifest: string(text)})
+		}
+	}
+}
+
+// decode returns an object. ok is false if the object is encrypted.
+func decode[T any](c keyspace.Change) (object *T, ok bool) {
+	object = new(T)
+	fields, err := (kubeobject.Decoder{}).Object(string(c.Key), c.Value, c.Rev.Main)
+	return object, err == nil && runtime.DefaultUnstructuredConverter.FromUnstructured(fields.Object, object) == nil
+}
+
+// earlier is the hint for a snapshot that is not from before the upgrade.
+const earlier = "use a snapshot from before the upgrade, or an earlier time of the archive; " +
+	"on a control-plane node, the names of these directories show when the upgrade began: ls /etc/kubernetes/tmp"
+
+// NothingToDo returns the error for a control plane that already has the versions of the snapshot.
+func NothingToDo(version string) error {
+	return hint.New(fmt.Errorf("%w: the snapshot is from Kubernetes %s, and the manifests already have the versions of that time", ErrRefused, version),
+		"to restore only the data, omit --downgrade; otherwise %s", earlier)
+}
+
+// Version returns the version of Kubernetes, such as v1.36.3. It refuses a snapshot that was taken after an API
+// server was upgraded: kubeadm changes its configuration last, and the older version may be unable to read the
+// objects of that API server.
+func (p *Past) Version() (string, error) {
+	v, err := p.version()
+	if err != nil {
+		return "", err
+	}
+	for _, pod := range p.Pods {
+		if was := versionOf(pod.Image); pod.Component == components.APIServer && was != nil && v.LessThan(*was) && minor(was) != minor(v) {
+			return "", duringUpgrade(v, pod)
+		}
+	}
+	return "v" + v.String(), nil
+}
+
+// version returns the version in kubeadm's configuration, or else that of the oldest API server.
+func (p *Past) version() (oldest *semver.Version, err error) {
+	if v, err := semver.NewVersion(strings.TrimPrefix(kubeadm.Version([]byte(p.Config)), "v")); err == nil {
+		return v, nil
+	}
+	for _, pod := range p.Pods {
+		if v := versionOf(pod.Image); pod.Component == components.APIServer && v != nil && (oldest == nil || v.LessThan(*oldest)) {
+			oldest = v
+		}
+	}
+	if oldest == nil {
+		return nil, hint.New(fmt.Errorf("%w: the snapshot does not show its version of Kubernetes: kubeadm-config and the pods of the API servers are missing or encrypted", ErrRefused),
+			"write the old versions into the manifests of all nodes, and restore without --downgrade")
+	}
+	return oldest, nil
+}
+
+func duringUpgrade(v *semver.Version, server Pod) error {
+	return hint.New(fmt.Errorf("%w: the snapshot was taken during an upgrade: the cluster had Kubernetes v%s, and the API server of %s had v%s",
+		ErrRefused, v, server.Node, versionOf(server.Image)), earlier)
+}
+
+// pod returns the mirror pod of a component on a node. It is empty if the snapshot has none.
+func (p *Past) pod(node, component string) Pod {
+	if at := slices.IndexFunc(p.Pods, func(pod Pod) bool { return pod.Node == node && pod.Component == component }); at >= 0 {
+		return p.Pods[at]
+	}
+	return Pod{}
+}
+
+// image returns the image that a component of a node returns to, or "" if the snapshot does not show it. kubeadm
+// upgrades etcd first, so the etcd of this node may have been ahead of the data. Then it gets the image of another node.
+func (p *Past) image(node, component string) string {
+	own := p.pod(node, component).Image
+	if component != components.Etcd || p.Etcd == "" || minor(versionOf(own)) == p.Etcd {
+		return own
+	}
+	for _, pod := range p.Pods {
+		if pod.Component == components.Etcd && minor(versionOf(pod.Image)) == p.Etcd {
+			return pod.Image
+		}
+	}
+	return own
+}
+
+// versionOf returns the version in the name of an image, or nil if it has none.
+func versionOf(image string) *semver.Version {
+	v, _ := kubeadm.ImageVersion(image)
+	return v
+}
+
+// minor returns a minor version such as "3.6", or "" for nil.
+func minor(v *semver.Version) string {
+	if v == nil {
+		return ""
+	}
+	return fmt.Sprintf("%d.%d", v.Major, v.Minor)
+}

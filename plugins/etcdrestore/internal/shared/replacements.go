@@ -1,0 +1,58 @@
+package shared
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+)
+
+// DowngradeUsage is the help text of the flag --downgrade.
+const DowngradeUsage = "also take the control plane back to the snapshot's version of Kubernetes; pulls its images if they are missing"
+
+// ReplacementsTitle returns the heading for the manifests that a restore exchanges.
+func ReplacementsTitle(d *noderestore.Decision) string {
+	if d.Downgrade != "" {
+		return "Manifests for Kubernetes " + d.Downgrade
+	}
+	return "Manifests from before run " + d.ManifestsOf
+}
+
+// Replacements adds the manifests that a node gets. Components with the same change share a line.
+func (p *Page) Replacements(node string, part *noderestore.Part) {
+	var changes, flags []string
+	names := map[string][]string{} // of the components, by change
+	for _, r := range part.Replacements {
+		from, to := r.CurrentImage, r.Image
+		if name := from[:strings.LastIndex(from, ":")+1]; strings.HasPrefix(to, name) { // only the tag differs
+			from, to = from[len(name):], to[len(name):]
+		}
+		change := fmt.Sprintf("%s instead of %s, from %s", to, from, r.Source)
+		if !slices.Contains(changes, change) {
+			changes = append(changes, change)
+		}
+		names[change] = append(names[change], r.Component)
+		if len(r.Adds)+len(r.Removes) > 0 {
+			flags = append(flags, r.Component+" "+Joined("; ", Prefixed("gets ", strings.Join(r.Adds, " ")), Prefixed("loses ", strings.Join(r.Removes, " "))))
+		}
+	}
+	if len(changes) == 0 {
+		p.Fact(node, "keeps its manifests")
+	}
+	for _, change := range changes {
+		p.Fact(node, "%s: %s", AndList(names[change]), change)
+		node = ""
+	}
+	for _, text := range flags {
+		p.Fact("", "%s", text)
+	}
+}
+
+// NotRestored adds what an upgrade has changed on the nodes, and a downgrade does not take back.
+func (p *Page) NotRestored() {
+	p.Section("These stay as the upgrade has left them, on all nodes")
+	p.Fact("programs", "kubelet, kubeadm and kubectl")
+	p.Fact("kubelet", "/var/lib/kubelet/config.yaml and kubeadm-flags.env; only the ConfigMap kubelet-config returns with the data")
+	p.Fact("certificates", "the renewed ones, which the old version accepts, too")
+}
