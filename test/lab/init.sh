@@ -53,7 +53,7 @@ run_kubelet() {
 	local flags
 	flags=$(sed -n 's/^KUBELET_KUBEADM_ARGS="\(.*\)"/\1/p' /var/lib/kubelet/kubeadm-flags.env 2>/dev/null)
 	# shellcheck disable=SC2086 # flags, as systemd splits them
-	kubelet --bootstrap-kubeconfig=/etc/kubernetes/bootstrap-kubelet.conf \
+	PATH=/opt/bin:$PATH kubelet --bootstrap-kubeconfig=/etc/kubernetes/bootstrap-kubelet.conf \
 		--kubeconfig=/etc/kubernetes/kubelet.conf --config=/var/lib/kubelet/config.yaml $flags
 }
 

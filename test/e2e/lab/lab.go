@@ -29,6 +29,7 @@ type Options struct {
 	Docker    bool              // like Units, but the service starts etcd in a container of Docker
 	Events    bool              // a second etcd on each host of etcd stores the events; needs EtcdHosts or Units
 	AllUnits  bool              // all components are systemd services, like in "Kubernetes The Hard Way"
+	Release   string            // minor version of Kubernetes, such as "1.36"; default: $KUBERNETES, or the newest one
 	Programs  map[string]string // programs to install on the PATH of every node: their files on this machine, by name
 }
 
@@ -55,6 +56,9 @@ func Up(t etcdtest.T, o Options) *Lab {
 	l.options.Nodes = cmp.Or(o.Nodes, 1)
 	l.options.DataDir = cmp.Or(o.DataDir, "/var/lib/etcd")
 	l.env = append(os.Environ(), "LAB=", "LAB_NUMBER="+number, "ETCD_DATA_DIR="+l.options.DataDir)
+	if o.Release != "" {
+		l.env = append(l.env, "KUBERNETES="+o.Release, "ETCD=")
+	}
 	if o.Quota != 0 {
 		l.env = append(l.env, "ETCD_QUOTA="+strconv.FormatInt(o.Quota, 10))
 	}
@@ -143,6 +147,12 @@ func (l *Lab) Replace(t etcdtest.T, number int, nodes ...*Node) {
 	for _, n := range nodes {
 		n.install(t, l.options.Programs)
 	}
+}
+
+// Install gives nodes kubeadm, the kubelet and the images of a minor version of Kubernetes. It restarts no kubelet.
+func (l *Lab) Install(t etcdtest.T, release string, nodes ...*Node) {
+	t.Helper()
+	l.lab(t, 30*time.Minute, append([]string{"install", release}, names(nodes)...)...) // the first call builds that version
 }
 
 func names(nodes []*Node) (names []string) {

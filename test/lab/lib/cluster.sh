@@ -113,6 +113,26 @@ import() {
 		die "$1 does not take the image $2: $lab/import.log"
 }
 
+# cluster_install VERSION NODE... does what packages and a registry do before an upgrade. A running kubelet keeps its
+# version until it is restarted.
+cluster_install() {
+	release=${1:?which version?} etcd_minor=
+	shift
+	each known "$@"
+	[[ $node_init == script ]] || die "install needs a cluster with INIT=script"
+	build
+	local node image etcd_image
+	etcd_image=$("$kubernetes_bin/kubeadm" config images list --kubernetes-version "$kubernetes" 2>/dev/null | grep /etcd:)
+	for node; do
+		install -D -t "$nodes/$node/opt/bin" "$kubernetes_bin"/{kubeadm,kubelet}
+		for image in "$images"/*.tar; do
+			[[ $node == w* && ${image##*/} != @(pause|kube-proxy).tar ]] || import "$node" "$image"
+		done
+		# kubeadm asks for this tag, unless its configuration has another one.
+		[[ $node == w* ]] || node_exec "$node" ctr -n k8s.io images tag --force "${etcd_image%:*}:$(etcd_tag)" "$etcd_image" >/dev/null
+	done
+}
+
 cluster_image() {
 	[[ -f ${1:-} ]] || die "which image?"
 	local node

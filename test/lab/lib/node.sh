@@ -180,6 +180,8 @@ install_node() {
 	ssh-keygen -q -t ed25519 -N '' -f "$dir/etc/ssh/lab_host_key"
 	render sshd_config >"$dir/etc/ssh/sshd_config"
 	render containerd.toml "PAUSE=$(<"$images/pause-reference")" >"$dir/etc/containerd/config.toml"
+	mkdir -p "$dir/etc/containerd/certs.d/_default" # nodes ask only this machine for images
+	echo "server = 'http://$(in_url "$gateway"):5000'" >"$dir/etc/containerd/certs.d/_default/hosts.toml"
 	render cni.conflist "PODS=$(pods_of "$node")" >"$dir/etc/cni/net.d/10-lab.conflist"
 	mkdir -p "$dir/etc/systemd"
 	cp -r "$here/systemd" "$dir/etc/systemd/lab"

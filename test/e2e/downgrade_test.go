@@ -1,0 +1,311 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
+	"github.com/etcd-restore/etcd-restore/test/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/kit"
+)
+
+// The upgrade of these tests.
+const olderRelease, newerRelease = "1.36", "1.37"
+
+// A cluster with a workload is upgraded, and returns to its old version with the commands of the runbook: first after
+// an upgrade of one node, then after an upgrade of all nodes. No container on a worker ends. Then the cluster is
+// upgraded again.
+func TestDowngrade(t *testing.T) {
+	f := setUpFleet(t, lab.Options{Nodes: 3, Workers: 2, Release: olderRelease})
+	all := slices.Concat(f.Nodes(), f.Workers())
+	f.prepareUpgrade(t, all...)
+	f.runOnWorkers(t, "first")
+	running := f.containersOf(t, "first-")
+
+	step(t, "stopped halfway", func(t *testing.T) {
+		f.saveOver(t)
+		f.upgrade(t, f.node)
+		r := f.cluster(t, "plan", fromCP1)
+		requireCode(t, refused, r)
+		requireText(t, r.Stderr, "runs etcd 3.7", "--downgrade")
+		output := f.followRunbook(t, "")
+		requireText(t, output, "cp2 keeps its manifests", "from /etc/kubernetes/tmp/kubeadm-backup-manifests-", "No kubelet is newer")
+		f.requireRestored(t)
+		f.requireRelease(t, olderRelease, "3.6")
+	})
+	step(t, "all nodes", func(t *testing.T) {
+		f.saveOver(t)
+		f.upgrade(t, all...)
+		for _, n := range all {
+			n.RestartKubelet(t)
+		}
+		f.requireKubelets(t, newerRelease)
+		f.Node(2).Shell(t, "rm -r /etc/kubernetes/tmp") // its manifests have to come from the snapshot
+		r := f.cluster(t, "plan", fromCP1)
+		requireCode(t, done, r)
+		requireText(t, r.Stdout, "before the upgrade of this API server", "--downgrade")
+		output := f.followRunbook(t, strings.Join(f.work.SSH(), " "))
+		requireText(t, output, "from the pods in the snapshot", "kube-scheduler gets "+manualFlag, "w2 v"+newerRelease, "apt-get install", "/var/lib/kubelet/config.yaml")
+		f.requireRestored(t)
+		f.requireRelease(t, olderRelease, "3.6")
+		requireEqual(t, "the containers on the workers", running, f.containersOf(t, "first-"))
+		for _, n := range all { // /opt/bin takes the place of the packages
+			n.Must(t, "rm", "/opt/bin/kubeadm", "/opt/bin/kubelet")
+			n.Must(t, "kubeadm", "upgrade", "node", "phase", "kubelet-config")
+			n.RestartKubelet(t)
+		}
+		f.requireKubelets(t, olderRelease)
+	})
+	step(t, "upgraded again", func(t *testing.T) {
+		f.Install(t, newerRelease, all...)
+		f.upgrade(t, all...)
+		f.requireRelease(t, newerRelease, "3.7")
+		f.scene.requireRestored(t)
+		requireCode(t, done, f.cluster(t, "check", "--wait", "2m"))
+	})
+}
+
+// A downgrade of one node is refused, interrupted, rolled back and undone, and gets its manifests and images from the
+// last of all sources.
+func TestDowngradeFails(t *testing.T) {
+	f := setUpFleet(t, lab.Options{Release: olderRelease})
+	f.prepareUpgrade(t, f.node)
+	archive := install(t, f.scene)
+	var moment int64
+	f.saveWith(t, func() {
+		f.node.Snapshot(t, snapshot)
+		moment = f.revision(t)
+	})
+	f.work.Copy(t, f.node, snapshot, fromCP1)
+	old := f.node.Manifests(t)
+	f.snapshotWithoutPods(t, "no-pods.db")
+	requireCode(t, refused, f.cluster(t, "plan", fromCP1, "--downgrade")) // there is no upgrade to undo
+	f.upgrade(t, f.node)
+	f.keep(t)
+	f.manifests = f.kept[f.node.Name]
+	upgraded := f.manifests
+	requireBack := func(t *testing.T, want map[string]string) {
+		t.Helper()
+		requireEqual(t, "the manifests but for the directory", withoutDirectory(t, want), withoutDirectory(t, f.node.Manifests(t)))
+	}
+
+	step(t, "rolled back while the old etcd runs", func(t *testing.T) {
+		f.node.PowerOffAt(t, "done:start/etcd", node(restore("--downgrade")...)...)
+		f.node.PowerOn(t)
+		requireCode(t, done, f.cluster(t, f.overSSH("rollback")...))
+		f.scene.requireOld(t)
+		f.requireRelease(t, newerRelease, "3.7")
+	})
+	step(t, "from the archive, and undone", func(t *testing.T) {
+		archive.await(t, f.revision(t))
+		requireCode(t, refused, archive.try(t, plugin, "plan", archiveURL, "--downgrade")) // its newest state is upgraded
+		output := archive.must(t, plugin, "run", fmt.Sprintf("%s@rev:%d", archiveURL, moment), "--downgrade", "--yes")
+		f.scene.requireRestored(t)
+		requireBack(t, old)
+		requireCode(t, done, f.cluster(t, "rollback", runName.FindString(output), "--to-old-data", "--yes"))
+		requireBack(t, upgraded)
+		f.requireUpgraded(t)
+	})
+	step(t, "resumed and undone", func(t *testing.T) {
+		f.node.PowerOffAt(t, "done:cutover/", node(restore("--downgrade", "--data-dir-mode=swap")...)...)
+		f.node.PowerOn(t)
+		r := f.cluster(t, f.overSSH("resume")...)
+		requireCode(t, done, r)
+		requireText(t, r.Stdout, "Kubernetes v"+olderRelease, "dnf install")
+		f.scene.requireRestored(t)
+		requireBack(t, old)
+		requireCode(t, done, f.run(t, "rollback", runName.FindString(r.Stdout), "--to-old-data", "--yes"))
+		requireBack(t, upgraded)
+		f.requireUpgraded(t)
+	})
+	step(t, "the old API server does not start", func(t *testing.T) {
+		f.node.Shell(t, `cp -r /etc/kubernetes/tmp/kubeadm-backup-manifests-2* "$1"
+			sed -i 's/- --allow-privileged=true/- --no-such-flag/' "$1"/kube-apiserver.yaml`, "/etc/kubernetes/tmp/kubeadm-backup-manifests-old")
+		r := f.cluster(t, f.overSSH("run", fromCP1, "--downgrade", "--yes", "--serve-timeout=40s")...)
+		requireCode(t, needsPerson, r)
+		requireCode(t, done, f.cluster(t, f.overSSH("rollback", runName.FindString(r.Stderr), "--to-old-data", "--yes")...))
+		requireBack(t, upgraded)
+		f.requireUpgraded(t)
+	})
+	step(t, "written by kubeadm, with a pulled image", func(t *testing.T) {
+		f.testWrittenByKubeadm(t, imageIn.FindStringSubmatch(old["kube-scheduler.yaml"])[1])
+	})
+}
+
+// testWrittenByKubeadm restores a snapshot without pods on a node that has neither the old manifests nor the old image of
+// its scheduler.
+func (f *fleet) testWrittenByKubeadm(t *testing.T, image string) {
+	f.node.Shell(t, `cd /etc/kubernetes/tmp; rm -rf kubeadm-backup-manifests-old kubeadm-backup-manifests-*/kube-*`)
+	f.editManually(t, f.node)
+	serve := f.node.MoveToRegistry(t, image)
+	r := f.cluster(t, "plan", "no-pods.db", "--downgrade")
+	requireCode(t, refused, r)
+	requireText(t, r.Stderr, "helper pods cannot use it", "--ssh")
+	r = f.cluster(t, f.overSSH("plan", "no-pods.db", "--downgrade")...)
+	requireCode(t, refused, r)
+	requireText(t, r.Stderr, image+" is not on this node, and cannot be pulled")
+	serve()
+	r = f.cluster(t, f.overSSH("run", "no-pods.db", "--downgrade", "--yes")...)
+	requireCode(t, done, r)
+	requireText(t, r.Stderr, "from kubeadm, with the configuration in the snapshot")
+	requireText(t, f.node.Manifests(t)["kube-scheduler.yaml"], manualFlag)
+	f.requireRelease(t, olderRelease, "3.6")
+	f.requireAlive(t)
+}
+
+// step runs a part of a test, and ends the test if it fails.
+func step(t *testing.T, name string, do func(*testing.T)) {
+	t.Helper()
+	if !t.Run(name, do) {
+		t.FailNow()
+	}
+}
+
+var (
+	runName = regexp.MustCompile(`\b20[0-9]{6}T[0-9]{6}Z-[0-9a-f]{4}\b`)
+	imageIn = regexp.MustCompile(`image: (\S+)`)
+)
+
+// requireText checks that an output contains texts, regardless of how its lines are wrapped.
+func requireText(t *testing.T, output string, texts ...string) {
+	t.Helper()
+	for _, text := range texts {
+		if !strings.Contains(strings.Join(strings.Fields(output), " "), text) {
+			t.Errorf("no %q in\n%s", text, output)
+		}
+	}
+}
+
+func withoutDirectory(t *testing.T, manifests map[string]string) map[string]string {
+	t.Helper()
+	same := map[string]string{}
+	for name, text := range manifests {
+		same[name] = strings.Replace(text, "path: "+hostPath(t, manifests["etcd.yaml"])+"\n", "path: DIRECTORY\n", 1)
+	}
+	return same
+}
+
+// manualFlag is only in the scheduler's manifest, and not in kubeadm's configuration. So an upgrade removes it.
+const manualFlag = "--kube-api-qps=77"
+
+func (f *fleet) editManually(t *testing.T, n *lab.Node) {
+	t.Helper()
+	const before = "    - --leader-elect=true\n"
+	n.EditManifest(t, "kube-scheduler.yaml", func(text string) string { return strings.Replace(text, before, "    - "+manualFlag+"\n"+before, 1) })
+	f.eventually(t, func(ctx context.Context) error {
+		return prints(ctx, f.node, manualFlag, "get", "pod", "-n", "kube-system", "kube-scheduler-"+n.Name, "-o", "jsonpath={.spec.containers[0].command}")
+	})
+}
+
+// syncOften shortens an upgrade by minutes: kubeadm waits for mirror pods, which a kubelet only retries once a minute.
+const syncOften = "s/syncFrequency: 0s/syncFrequency: 5s/"
+
+// prepareUpgrade lets kubeadm choose the version of etcd, as it does for users, and installs the newer programs.
+func (f *fleet) prepareUpgrade(t *testing.T, nodes ...*lab.Node) {
+	t.Helper()
+	f.node.Shell(t, `export KUBECONFIG=/etc/kubernetes/admin.conf
+		kubectl -n kube-system get configmap kubeadm-config -o yaml | sed /imageTag:/d | kubectl replace -f -
+		kubectl -n kube-system get configmap kubelet-config -o yaml | sed "$1" | kubectl replace -f -`, syncOften)
+	for _, n := range f.Nodes() {
+		n.Must(t, "sed", "-i", syncOften, "/var/lib/kubelet/config.yaml")
+		n.RestartKubelet(t)
+		f.editManually(t, n)
+	}
+	f.Install(t, newerRelease, nodes...)
+}
+
+// upgrade runs kubeadm upgrade on nodes. It does not restart their kubelets.
+func (f *fleet) upgrade(t *testing.T, nodes ...*lab.Node) {
+	t.Helper()
+	for _, n := range nodes {
+		command := "node"
+		if n == f.node {
+			command = `apply "$(kubeadm version -o short)" --yes`
+		}
+		n.Shell(t, "kubeadm upgrade "+command+" --skip-phases=addon --ignore-preflight-errors=all") // the lab has no CoreDNS
+	}
+	f.everyReady(t)
+}
+
+// followRunbook runs the commands of the runbook on the workstation.
+func (f *fleet) followRunbook(t *testing.T, connection string) string {
+	t.Helper()
+	shell := func(t etcdtest.T, script string, _ ...string) string {
+		r := f.work.Shell(t, strings.ReplaceAll(script, "kubectl etcd-restore", plugin))
+		return r.Stderr + r.Stdout
+	}
+	return pasteSteps(t, shell, "bad-upgrade.md", 1, 99, "SNAPSHOT="+fromCP1, "NODES='"+connection+"'")
+}
+
+// snapshotWithoutPods saves a snapshot without mirror pods, as if the kubelet had been unable to create them.
+func (f *fleet) snapshotWithoutPods(t *testing.T, name string) {
+	t.Helper()
+	f.node.Kubelet(t, "stop")
+	f.kubectl(t, "delete", "pods", "-n", "kube-system", "-l", "tier=control-plane", "--force")
+	f.node.Snapshot(t, "/root/"+name)
+	f.node.Kubelet(t, "start")
+	f.work.Copy(t, f.node, "/root/"+name, name)
+	f.eventually(t, func(ctx context.Context) error {
+		return prints(ctx, f.node, "true true true true", "get", "pods", "-n", "kube-system", "-l", "tier=control-plane", "-o", "jsonpath={.items[*].status.containerStatuses[0].ready}")
+	})
+}
+
+// requireUpgraded checks that the cluster has the newer version, and the objects from after the snapshot.
+func (f *fleet) requireUpgraded(t *testing.T) {
+	t.Helper()
+	f.requireRelease(t, newerRelease, "3.7")
+	f.eventually(t, func(ctx context.Context) error { return f.informer.Check(ctx, after()) })
+}
+
+// requireRelease checks the minor versions that the API servers, kubeadm's configuration and the members report.
+func (f *fleet) requireRelease(t *testing.T, kubernetes, etcd string) {
+	t.Helper()
+	f.everyReady(t)
+	requireText(t, f.kubeadmConfig(t), "kubernetesVersion: v"+kubernetes+".")
+	for _, n := range f.Nodes() {
+		f.eventually(t, func(ctx context.Context) error {
+			return prints(ctx, n, `"gitVersion": "v`+kubernetes+".", "get", "--raw", "/version", "--server", "https://"+n.Address(t)+":6443")
+		})
+		var status []struct{ Status struct{ Version string } }
+		kit.Must(t, json.Unmarshal([]byte(n.Must(t, lab.Etcdctl("endpoint", "status", "-w", "json")...)), &status))
+		requireText(t, status[0].Status.Version, etcd+".")
+	}
+}
+
+// requireKubelets waits until all nodes are ready with a minor version.
+func (f *fleet) requireKubelets(t *testing.T, release string) {
+	t.Helper()
+	for _, n := range slices.Concat(f.Nodes(), f.Workers()) {
+		f.eventually(t, func(ctx context.Context) error {
+			return prints(ctx, f.node, "True v"+release+".", "get", "node", n.Name, "-o", `jsonpath={.status.conditions[?(@.type=="Ready")].status} {.status.nodeInfo.kubeletVersion}`)
+		})
+	}
+}
+
+// prints returns an error unless kubectl prints a text on a node.
+func prints(ctx context.Context, n *lab.Node, text string, args ...string) error {
+	r, err := n.Try(ctx, append([]string{"kubectl", "--kubeconfig", "/etc/kubernetes/admin.conf"}, args...)...)
+	if err == nil && !strings.Contains(r.Stdout, text) {
+		err = fmt.Errorf("no %q in %s%s", text, r.Stdout, r.Stderr)
+	}
+	return err
+}
+
+// containersOf returns the IDs of the running containers on the workers whose names have a prefix.
+func (f *fleet) containersOf(t *testing.T, prefix string) (ids []string) {
+	t.Helper()
+	for _, w := range f.Workers() {
+		ids = append(ids, strings.Fields(w.Must(t, "crictl", "ps", "-q", "--name", "^"+prefix))...)
+	}
+	if len(ids) != len(f.Workers()) {
+		t.Fatalf("the workers run %q", ids)
+	}
+	return ids
+}
