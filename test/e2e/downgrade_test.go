@@ -50,7 +50,7 @@ func TestDowngrade(t *testing.T) {
 		f.Node(2).Shell(t, "rm -r /etc/kubernetes/tmp") // its manifests have to come from the snapshot
 		r := f.cluster(t, "plan", fromCP1)
 		requireCode(t, done, r)
-		requireText(t, r.Stdout, "before the upgrade of this API server", "--downgrade")
+		requireText(t, r.Stdout, "before the upgrade of this API server", "--downgrade # to restore only the data")
 		output := f.followRunbook(t, strings.Join(f.work.SSH(), " "))
 		requireText(t, output, "from the pods in the snapshot", "kube-scheduler gets "+manualFlag, "w2 v"+newerRelease, "apt-get install", "/var/lib/kubelet/config.yaml")
 		f.requireRestored(t)
@@ -197,8 +197,8 @@ const manualFlag = "--kube-api-qps=77"
 
 func (f *fleet) editManually(t *testing.T, n *lab.Node) {
 	t.Helper()
-	const before = "    - --leader-elect=true\n"
-	n.EditManifest(t, "kube-scheduler.yaml", func(text string) string { return strings.Replace(text, before, "    - "+manualFlag+"\n"+before, 1) })
+	const line, before = "    - " + manualFlag + "\n", "    - --leader-elect=true\n"
+	n.EditManifest(t, "kube-scheduler.yaml", func(text string) string { return strings.Replace(text, before, line+before, 1) })
 	f.eventually(t, func(ctx context.Context) error {
 		return prints(ctx, f.node, manualFlag, "get", "pod", "-n", "kube-system", "kube-scheduler-"+n.Name, "-o", "jsonpath={.spec.containers[0].command}")
 	})
@@ -241,7 +241,9 @@ func (f *fleet) followRunbook(t *testing.T, connection string) string {
 		r := f.work.Shell(t, strings.ReplaceAll(script, "kubectl etcd-restore", plugin))
 		return r.Stderr + r.Stdout
 	}
-	return pasteSteps(t, shell, "bad-upgrade.md", 1, 99, "SNAPSHOT="+fromCP1, "NODES='"+connection+"'")
+	output := pasteSteps(t, shell, "bad-upgrade.md", 1, 99, "SNAPSHOT="+fromCP1, "NODES='"+connection+"'")
+	requireCode(t, done, f.cluster(t, "cleanup")) // check has copied the program to the nodes again
+	return output
 }
 
 // snapshotWithoutPods saves a snapshot without mirror pods, as if the kubelet had been unable to create them.

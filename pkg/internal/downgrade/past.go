@@ -100,8 +100,8 @@ const earlier = "use a snapshot from before the upgrade, or an earlier time of t
 
 // NothingToDo returns the error for a control plane that already has the versions of the snapshot.
 func NothingToDo(version string) error {
-	return hint.New(fmt.Errorf("%w: the snapshot is from Kubernetes %s, and the manifests already have the versions of that time", ErrRefused, version),
-		"to restore only the data, omit --downgrade; otherwise %s", earlier)
+	return hint.New(fmt.Errorf("%w: the manifests already have the version of the snapshot, Kubernetes %s", ErrRefused, version),
+		"to restore only the data, omit --downgrade; to undo an upgrade to %s, use an earlier snapshot, or an earlier time of the archive", version)
 }
 
 // Version returns the version of Kubernetes, such as v1.36.3. It refuses a snapshot that was taken after an API

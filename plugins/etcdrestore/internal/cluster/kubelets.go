@@ -130,16 +130,19 @@ func printKubelets(p *shared.Page, k *recovery.Kubelets, to string) {
 		p.Fact("unknown", "%s. A minute after the restore, this command shows all versions: kubectl get nodes", k.Unknown)
 		needed[""] = true
 	}
-	p.Line("After the restore, take them back one at a time. Drain the node, run these commands on it as root, and uncordon it:")
+	p.Line("When the control plane runs %s, downgrade one node at a time. These commands expect the package repository of the Kubernetes project:", to)
+	p.Command("kubectl drain NODE --ignore-daemonsets")
 	for _, m := range managers {
 		if needed[m.name] || needed[""] {
-			p.Command("# with " + m.name + ":")
+			p.Command("# on the node as root, with " + m.name + ":")
 			for _, command := range m.commands(v) {
 				p.Command(command)
 			}
 		}
 	}
-	p.Command("# then:")
+	p.Command("# then, still on the node:")
 	p.Command("kubeadm upgrade node phase kubelet-config")
 	p.Command("systemctl daemon-reload && systemctl restart kubelet")
+	p.Command("# here:")
+	p.Command("kubectl uncordon NODE")
 }

@@ -134,13 +134,16 @@ func (o *PlanOptions) Run(ctx context.Context) error {
 	}
 	defer work.leave(o)
 	err = o.ask(ctx, work, o.Format == shared.Text)
-	if ctx.Err() != nil {
+	if ctx.Err() != nil || errors.Is(err, noderestore.ErrDowngrade) { // then there is nothing to plan
 		return err
 	}
 	if o.Format == shared.Text || err == nil {
 		report := work.report()
 		if err == nil {
 			report.next = o.Command("run " + output.Quote(o.Source) + o.decided())
+			if report.beforeUpgrade() {
+				report.back = o.Command("plan " + output.Quote(work.plan.Decision.Snapshot.Path) + decisions(work.plan) + " --downgrade")
+			}
 		}
 		if err := o.Print(o.Streams.Out, report); err != nil {
 			return err
@@ -307,7 +310,11 @@ func (o *PlanOptions) planFile() (*recovery.Plan, error) {
 	case !planned:
 		return nil, nil
 	}
-	for _, flag := range []string{"exclude-node", "members", "assert-destroyed", "skip-hash-check", "data-dir-mode", "downgrade"} {
+	if o.Downgrade {
+		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is a plan, and --downgrade cannot change a plan", o.Source),
+			"if the plan was made with this flag, omit it; otherwise name the snapshot instead of the plan"))
+	}
+	for _, flag := range []string{"exclude-node", "members", "assert-destroyed", "skip-hash-check", "data-dir-mode"} {
 		if o.given(flag) {
 			return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is a plan, and --%s cannot change a plan", o.Source, flag), "omit the flag, or make another plan"))
 		}
@@ -382,6 +389,7 @@ type clusterPlanReport struct {
 	now  time.Time
 	loss *objectLoss
 	next string // command to run next, or ""
+	back string // command that plans a downgrade instead; "" unless the snapshot is from before an upgrade
 
 	asked  bool // the nodes have checked the plan
 	serves bool // etcd is serving with a quorum
@@ -396,6 +404,7 @@ func (r clusterPlanReport) Words() string {
 	p.Section("Restore of %s on %s", d.Snapshot.Path, shared.AndList(plan.Names()))
 	p.Fact("loses", "%s", r.lost())
 	p.Fact("downtime", "about %.0f s without any API server", plan.Estimates.DowntimeSeconds)
+	p.Fact("Kubernetes", "%s", r.version())
 	r.loss.print(&p)
 	p.Section("Plan")
 	p.Fact("run", "%s", plan.ID())
@@ -429,6 +438,11 @@ func (r clusterPlanReport) Words() string {
 	}
 	if r.next != "" {
 		p.Section("next:")
+		if r.back != "" {
+			p.Command("# to undo the upgrade, too:")
+			p.Command(r.back)
+			p.Command("# to restore only the data:")
+		}
 		p.Command(r.next)
 	}
 	return p.String()
@@ -455,6 +469,17 @@ func (r clusterPlanReport) replaced(p *shared.Page) {
 		p.NotRestored()
 		printKubelets(p, r.plan.Kubelets, d.Downgrade)
 	}
+}
+
+// version returns what the restore does to the version of Kubernetes, or "" if there was no upgrade.
+func (r clusterPlanReport) version() string {
+	switch d := &r.plan.Decision; {
+	case d.Downgrade != "":
+		return "returns to " + d.Downgrade
+	case r.beforeUpgrade():
+		return "was upgraded after this snapshot of " + d.Snapshot.Kubernetes + ", and keeps its new version without --downgrade"
+	}
+	return ""
 }
 
 // beforeUpgrade reports whether a node has found that the snapshot is from before its upgrade.
@@ -490,10 +515,8 @@ func (r clusterPlanReport) stakes() string {
 	if gone := r.plan.Decision.Destroyed; len(gone) > 0 {
 		p.Line("You have confirmed that %s will never start with the old data: power a machine on only to rejoin, one at a time.", shared.AndList(gone))
 	}
-	if d := &r.plan.Decision; d.Downgrade != "" {
-		p.Line("The control plane returns to Kubernetes %s.", d.Downgrade)
-	} else if r.beforeUpgrade() {
-		p.Line("The snapshot is from before an upgrade. Without --downgrade, the control plane keeps its new version.")
+	if text := r.version(); text != "" {
+		p.Line("Kubernetes %s.", text)
 	}
 	p.Line("The restore loses %s. It takes about %.0f s without any API server.", shared.Joined(", and ", r.lost(), r.loss.namespaces()), r.plan.Estimates.DowntimeSeconds)
 	return p.String()

@@ -110,3 +110,20 @@ func TestPlanIsRunAsPlanned(t *testing.T) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
+
+// TestPlanAfterUpgrade checks that a user who reads only the beginning or the end of a plan learns about the upgrade.
+func TestPlanAfterUpgrade(t *testing.T) {
+	t.Parallel()
+	warning := preflight.Result{Check: "KubernetesVersion", Severity: preflight.Warning, Hint: "add this flag: --downgrade"}
+	r := clusterPlanReport{next: "run snap.db", back: "plan snap.db --downgrade", plan: &recovery.Plan{
+		Decision: noderestore.Decision{Snapshot: noderestore.Snapshot{Kubernetes: "v1.36.3"}},
+		Checks:   map[string]*preflight.Report{"cp1": {Results: []preflight.Result{warning}}},
+	}}
+	summary, _, _ := strings.Cut(r.Words(), "\n\n")
+	_, next, _ := strings.Cut(r.Words(), "next:")
+	for _, text := range []string{summary, next, r.stakes()} {
+		if kit.Fits(t, text); !strings.Contains(text, "--downgrade") {
+			t.Errorf("no --downgrade in\n%s", text)
+		}
+	}
+}

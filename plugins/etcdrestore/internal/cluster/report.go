@@ -266,6 +266,9 @@ func (r restoreReport) decision(m *markdown) {
 		m.row(f.Name, f.Value)
 	}
 	m.row("lost", shared.LostWords(d))
+	if d.Replaces() {
+		m.row("replaced", shared.ReplacementsTitle(d))
+	}
 	var old []string
 	for _, v := range d.Old {
 		old = append(old, v.Name+" ("+v.ID+")")

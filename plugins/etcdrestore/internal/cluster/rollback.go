@@ -30,7 +30,7 @@ func NewCmdRollback(streams shared.Streams, opts *shared.Options) *cobra.Command
 	cmd := &cobra.Command{
 		Use:         "rollback [RUN]",
 		Annotations: map[string]string{shared.AnnotationCluster: ""},
-		Short:       "Roll back a restore that is not committed yet",
+		Short:       "Roll back a restore, or return to its old data",
 		Long: `Roll back a restore of the control plane on all nodes. The original manifests
 are restored, and the old cluster serves again. Without RUN, the unfinished run
 is rolled back.
@@ -81,7 +81,7 @@ func (o *RollbackOptions) AddFlags(fs *pflag.FlagSet) {
 func (o *RollbackOptions) Validate(args []string) error {
 	switch {
 	case o.ToOldData && len(args) == 0:
-		return errors.New("--to-old-data needs the RUN: see status, or node runs")
+		return errors.New("--to-old-data needs the RUN: the command report shows the last one")
 	case !o.ToOldData && (o.Yes || len(o.ExcludeNode) > 0 || len(o.IgnorePreflight) > 0):
 		return errors.New("--yes, --exclude-node and --ignore-preflight-errors go with --to-old-data")
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
+	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/proof"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
@@ -175,7 +176,7 @@ func (o *RunOptions) Run(ctx context.Context) error {
 		return o.Print(o.Streams.Out, work.report())
 	}
 	err = o.ask(ctx, work, true)
-	if ctx.Err() != nil {
+	if ctx.Err() != nil || errors.Is(err, noderestore.ErrDowngrade) { // then there is nothing to plan
 		return err
 	}
 	if o.DryRun == dryRunServer {
@@ -416,6 +417,10 @@ func (r clusterResult) Words() string {
 	if r.Unarchived != "" {
 		p.Section("The snapshot contains no archivers, so the cluster is no longer archived. To install them again:")
 		p.Command(r.command("archive install " + output.Quote(r.Unarchived)))
+	}
+	if r.Downgrade != "" {
+		p.Section("Until you prune this run, you can return to the upgraded cluster:")
+		p.Command(r.command("rollback " + r.Run + " --to-old-data"))
 	}
 	p.Section("Watch these for the next few minutes")
 	p.Command(r.aimed("kubectl get nodes"))

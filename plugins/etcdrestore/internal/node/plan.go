@@ -240,7 +240,8 @@ func (o *NodePlanOptions) maker(ctx context.Context) (maker, error) {
 	case !planned:
 		return o.make, nil
 	case o.Downgrade:
-		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is a plan, and --downgrade cannot change a plan", o.Source), "omit the flag, or make another plan with node plan"))
+		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is a plan, and --downgrade cannot change a plan", o.Source),
+			"if the plan was made with this flag, omit it; otherwise name the snapshot instead of the plan"))
 	case len(o.Members) > 0 || len(o.Destroyed) > 0 || o.SkipHashCheck:
 		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is a plan, in which --member, --assert-destroyed, --skip-hash-check and --data-dir-mode are decided", o.Source), "leave them out, or make another plan with node plan"))
 	}

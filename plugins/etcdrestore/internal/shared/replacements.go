@@ -49,10 +49,10 @@ func (p *Page) Replacements(node string, part *noderestore.Part) {
 	}
 }
 
-// NotRestored adds what an upgrade has changed on the nodes, and a downgrade does not take back.
+// NotRestored adds the changes of an upgrade that a downgrade does not revert.
 func (p *Page) NotRestored() {
-	p.Section("These stay as the upgrade has left them, on all nodes")
-	p.Fact("programs", "kubelet, kubeadm and kubectl")
+	p.Section("Not downgraded, on any node")
+	p.Fact("programs", "kubelet, kubeadm and kubectl. A kubelet must not have a newer minor version than the API servers")
 	p.Fact("kubelet", "/var/lib/kubelet/config.yaml and kubeadm-flags.env; only the ConfigMap kubelet-config returns with the data")
-	p.Fact("certificates", "the renewed ones, which the old version accepts, too")
+	p.Fact("certificates", "the upgrade has renewed them, and they stay valid")
 }
