@@ -13,6 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
+	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 )
 
 // updateConfig sets the new data directory in kubeadm's configuration. An upgrade generates etcd's manifest
@@ -25,7 +26,7 @@ func (m *machine) updateConfig(ctx context.Context) error {
 	}
 	return m.askBoth(ctx, func(ctx context.Context, client *apiserver.Client, etcd apiserver.Etcd) error {
 		dir, err := client.DataDir(ctx)
-		if errors.Is(err, apiserver.ErrNoConfig) {
+		if errors.Is(err, apiserver.ErrNoConfig) || errors.Is(err, kubeadm.ErrExternal) { // an upgrade does not touch this etcd
 			return nil
 		}
 		if err != nil || !datadir.SameOrigin(dir, m.Part.OldData) {
