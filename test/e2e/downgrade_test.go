@@ -56,20 +56,27 @@ func TestDowngrade(t *testing.T) {
 		f.requireRestored(t)
 		f.requireRelease(t, olderRelease, "3.6")
 		requireEqual(t, "the containers on the workers", running, f.containersOf(t, "first-"))
-		for _, n := range all { // /opt/bin takes the place of the packages
-			n.Must(t, "rm", "/opt/bin/kubeadm", "/opt/bin/kubelet")
-			n.Must(t, "kubeadm", "upgrade", "node", "phase", "kubelet-config")
-			n.RestartKubelet(t)
-		}
-		f.requireKubelets(t, olderRelease)
 	})
-	step(t, "upgraded again", func(t *testing.T) {
-		f.Install(t, newerRelease, all...)
-		f.upgrade(t, all...)
-		f.requireRelease(t, newerRelease, "3.7")
-		f.scene.requireRestored(t)
-		requireCode(t, done, f.cluster(t, "check", "--wait", "2m"))
-	})
+	step(t, "upgraded again", f.testUpgradedAgain)
+}
+
+// testUpgradedAgain downgrades the kubelets with the printed commands, and then upgrades all nodes.
+func (f *fleet) testUpgradedAgain(t *testing.T) {
+	all := slices.Concat(f.Nodes(), f.Workers())
+	for _, n := range all {
+		n.Must(t, "rm", "-f", "/opt/bin/kubeadm", "/opt/bin/kubelet") // instead of installing the old packages
+		f.eventually(t, func(ctx context.Context) error { // a kubelet of another version may restart its API server
+			return nothing(ctx, n, "kubeadm upgrade node phase kubelet-config >/dev/null")
+		})
+		n.RestartKubelet(t)
+	}
+	f.requireKubelets(t, olderRelease)
+	f.everyReady(t)
+	f.Install(t, newerRelease, all...)
+	f.upgrade(t, all...)
+	f.requireRelease(t, newerRelease, "3.7")
+	f.requireAlive(t)
+	requireCode(t, done, f.cluster(t, "check", "--wait", "2m"))
 }
 
 // A downgrade of one node is refused, interrupted, rolled back and undone, and gets its manifests and images from the

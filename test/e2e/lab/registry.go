@@ -42,7 +42,7 @@ func (n *Node) MoveToRegistry(t etcdtest.T, image string) (serve func()) {
 			t.Fatalf("%v", err)
 		}
 		go func() { _ = server.Serve(listener) }() // it ends with Close
-		t.Cleanup(func() { server.Close() })
+		t.Cleanup(func() { _ = server.Close() })
 	}
 }
 
