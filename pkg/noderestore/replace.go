@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 
 	"github.com/etcd-restore/etcd-restore/pkg/controlplane"
@@ -163,6 +164,10 @@ func (r replacer) replacedBy(n downgrade.Node, id string) (all []downgrade.Manif
 	return all, nil
 }
 
+// noEffect matches flags of etcd whose change would mislead the user: the paths are those in the container, and an etcd
+// with data ignores the initial cluster.
+var noEffect = regexp.MustCompile(`^--(data-dir|wal-dir|initial-cluster(-state|-token)?)=`)
+
 // describe returns how a manifest differs from the current one.
 func describe(m downgrade.Manifest, current *staticpod.Manifest) noderun.Replacement {
 	words := func(of *staticpod.Manifest) []string {
@@ -170,7 +175,7 @@ func describe(m downgrade.Manifest, current *staticpod.Manifest) noderun.Replace
 		if err != nil {
 			return nil
 		}
-		return slices.Concat(c.Command, c.Args)
+		return slices.DeleteFunc(slices.Concat(c.Command, c.Args), noEffect.MatchString)
 	}
 	without := func(all, others []string) []string {
 		return slices.DeleteFunc(all, func(word string) bool { return slices.Contains(others, word) })

@@ -211,6 +211,19 @@ func TestReplaceAsPlanned(t *testing.T) {
 	}
 }
 
+// The plan shows which flags change, except those that have no effect on the restored data.
+func TestDescribe(t *testing.T) {
+	t.Parallel()
+	etcd := func(flags string) *staticpod.Manifest {
+		return mustParse(t, "apiVersion: v1\nkind: Pod\nmetadata: {name: etcd}\nspec: {containers: [{name: etcd, image: etcd, command: [etcd, "+flags+"]}]}")
+	}
+	old := downgrade.Manifest{Component: "etcd", Manifest: etcd("--a=1, --b=1, --data-dir=/old"), Lost: []string{"resources"}}
+	r := describe(old, etcd("--a=1, --b=2, --data-dir=/new, --initial-cluster-state=new"))
+	if got, want := fmt.Sprint(r.Adds, r.Removes), "[--b=1] [--b=2 resources]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 // A downgrade is refused if the manifests have the versions of the snapshot.
 func TestNothingToReplace(t *testing.T) {
 	t.Parallel()

@@ -65,7 +65,8 @@ func (f *fleet) testUpgradedAgain(t *testing.T) {
 	all := slices.Concat(f.Nodes(), f.Workers())
 	for _, n := range all {
 		n.Must(t, "rm", "-f", "/opt/bin/kubeadm", "/opt/bin/kubelet") // instead of installing the old packages
-		f.eventually(t, func(ctx context.Context) error { // a kubelet of another version may restart its API server
+		// The API server of a node may not answer after the restart of its kubelet.
+		f.eventually(t, func(ctx context.Context) error {
 			return nothing(ctx, n, "kubeadm upgrade node phase kubelet-config >/dev/null")
 		})
 		n.RestartKubelet(t)
