@@ -90,7 +90,12 @@ var ErrNotCompacted = errors.New("the old history is still served")
 // checkRevision checks that the revisions of etcd and of the API server are above the old cluster's (I5).
 func (m *machine) checkRevision(ctx context.Context) error {
 	if m.runsEtcd() {
-		if _, err := m.findMissing(ctx); err != nil {
+		// The API servers have just started, so etcd may answer late, or elect another leader.
+		err := m.WaitEtcd(ctx, m.Timeout, func(ctx context.Context) error {
+			_, err := m.findMissing(ctx)
+			return err
+		})
+		if err != nil {
 			return err
 		}
 	}
