@@ -43,6 +43,8 @@ var _ func(*archive.Archive, context.Context, archive.PKI) ([]byte, error) = (*a
 var _ func(*archive.Archive, context.Context) (*archive.Head, error) = (*archive.Archive).Head
 var _ func(*archive.Archive, context.Context) (time.Time, error) = (*archive.Archive).LastDrill
 var _ func(*archive.Archive, context.Context) ([]*archive.Line, error) = (*archive.Archive).Lines
+var _ func(*archive.Archive) []string = (*archive.Archive).Lost
+var _ func(*archive.Archive, context.Context) bool = (*archive.Archive).NeedsKey
 var _ func(*archive.Archive, context.Context, time.Time) error = (*archive.Archive).NoteDrill
 var _ func(*archive.Archive, context.Context, *archive.Folder, archive.Progress) (*snapshot.File, error) = (*archive.Archive).OpenBase
 var _ func(*archive.Archive, context.Context, time.Time) ([]*archive.Folder, error) = (*archive.Archive).Outdated
@@ -54,7 +56,13 @@ var _ func(*archive.Archive, context.Context, *archive.Folder) (archive.Base, er
 var _ func(*archive.Archive, context.Context, archive.Moment, *os.File, archive.Progress) (archive.State, error) = (*archive.Archive).Rebuild
 var _ func(*archive.Archive, context.Context, archive.Moment, archive.Progress) (*archive.Past, error) = (*archive.Archive).Recall
 var _ func(*archive.Archive, context.Context, archive.Moment, archive.Progress) (*archive.Past, error) = (*archive.Archive).RecallHistory
+var _ func(*archive.Archive, context.Context, time.Time) error = (*archive.Archive).RecordPruned
+var _ func(*archive.Archive, context.Context, bool) ([]string, error) = (*archive.Archive).Repair
+var _ func(*archive.Archive, context.Context, bool) []bucket.Risk = (*archive.Archive).Risks
 var _ func(*archive.Archive, context.Context, *archive.Head, string) (archive.Since, error) = (*archive.Archive).Since
+var _ func(*archive.Archive) []string = (*archive.Archive).SoftDeleted
+var _ func(*archive.Archive, context.Context) ([]*archive.Line, []error, error) = (*archive.Archive).Survey
+var _ func(*archive.Archive) = (*archive.Archive).UseVersions
 var _ func(*archive.Archive, context.Context, archive.Progress, func(archive.Verdict)) error = (*archive.Archive).Verify
 var _ func(*archive.Archive, context.Context, *archive.Head, string) (string, error) = (*archive.Archive).Writer
 
@@ -78,6 +86,7 @@ func _(Base archive.Base) {
 		Proven:    is[bool](&Base.Proven),
 		Snapshot:  is[archive.Digest](&Base.Snapshot),
 		Continues: is[*archive.Origin](&Base.Continues),
+		Remains:   is[*archive.Remains](&Base.Remains),
 	}
 }
 
@@ -94,16 +103,17 @@ var _ func(*archive.Chainer, archive.Link, []archive.Record) archive.Link = (*ar
 
 func _(Changes archive.Changes) {
 	_ = archive.Changes{
-		Format: is[int](&Changes.Format),
-		Line:   is[string](&Changes.Line),
-		Writer: is[string](&Changes.Writer),
-		From:   is[archive.Link](&Changes.From),
-		To:     is[archive.Link](&Changes.To),
-		Since:  is[time.Time](&Changes.Since),
-		Until:  is[time.Time](&Changes.Until),
-		Leases: is[map[int64]int64](&Changes.Leases),
-		Like:   is[string](&Changes.Like),
-		Body:   is[archive.Digest](&Changes.Body),
+		Format:  is[int](&Changes.Format),
+		Line:    is[string](&Changes.Line),
+		Writer:  is[string](&Changes.Writer),
+		From:    is[archive.Link](&Changes.From),
+		To:      is[archive.Link](&Changes.To),
+		Since:   is[time.Time](&Changes.Since),
+		Until:   is[time.Time](&Changes.Until),
+		Leases:  is[map[int64]int64](&Changes.Leases),
+		Like:    is[string](&Changes.Like),
+		Body:    is[archive.Digest](&Changes.Body),
+		Remains: is[*archive.Remains](&Changes.Remains),
 	}
 }
 func _(Digest archive.Digest) {
@@ -134,21 +144,22 @@ func _(Gap archive.Gap) {
 }
 func _(Head archive.Head) {
 	_ = archive.Head{
-		Line:   is[string](&Head.Line),
-		Folder: is[string](&Head.Folder),
-		Before: is[archive.Link](&Head.Before),
-		Trail:  is[[]archive.Link](&Head.Trail),
-		At:     is[archive.Link](&Head.At),
-		Until:  is[time.Time](&Head.Until),
-		Taken:  is[time.Time](&Head.Taken),
-		Size:   is[int64](&Head.Size),
-		Since:  is[int64](&Head.Since),
-		Newest: is[string](&Head.Newest),
-		Users:  is[uint64](&Head.Users),
-		Writer: is[string](&Head.Writer),
-		Member: is[string](&Head.Member),
-		Log:    is[*archive.Log](&Head.Log),
-		Gone:   is[bool](&Head.Gone),
+		Line:    is[string](&Head.Line),
+		Folder:  is[string](&Head.Folder),
+		Before:  is[archive.Link](&Head.Before),
+		Trail:   is[[]archive.Link](&Head.Trail),
+		At:      is[archive.Link](&Head.At),
+		Until:   is[time.Time](&Head.Until),
+		Taken:   is[time.Time](&Head.Taken),
+		Size:    is[int64](&Head.Size),
+		Since:   is[int64](&Head.Since),
+		Newest:  is[string](&Head.Newest),
+		Users:   is[uint64](&Head.Users),
+		Writer:  is[string](&Head.Writer),
+		Member:  is[string](&Head.Member),
+		Log:     is[*archive.Log](&Head.Log),
+		Gone:    is[bool](&Head.Gone),
+		Remains: is[*archive.Remains](&Head.Remains),
 	}
 }
 func _(Key archive.Key) {
@@ -162,9 +173,11 @@ var _ func(archive.Key, io.Reader, *os.File) (archive.Digest, error) = archive.K
 var _ func(archive.Key, archive.PKI, []byte) ([]byte, error) = archive.Key.PackPKI
 var _ func(archive.Key) string = archive.Key.ReadingText
 var _ func(archive.Key) bool = archive.Key.Reads
+var _ func(archive.Key, context.Context, *snapshot.File, int64, int64) (archive.Remains, error) = archive.Key.Remains
 var _ func(archive.Key, io.Reader, func(archive.Revision) error) error = archive.Key.Replay
 var _ func(archive.Key, archive.Key) bool = archive.Key.SameArchive
 var _ func(archive.Key, context.Context, *snapshot.File, *archive.Base, []archive.Link) error = archive.Key.Trace
+var _ func(archive.Key, context.Context, *snapshot.File, *archive.Base, archive.Link) error = archive.Key.TraceFrom
 var _ func(archive.Key, io.Reader) (archive.PKI, []byte, error) = archive.Key.UnpackPKI
 var _ func(archive.Key, string) (archive.Key, error) = archive.Key.With
 var _ func(archive.Key, string) (archive.Key, error) = archive.Key.Without
@@ -180,7 +193,10 @@ func _(Line archive.Line) {
 }
 
 var _ func(*archive.Line) (time.Time, time.Time, int64, int64) = (*archive.Line).Ends
+var _ func(*archive.Line) []archive.Gap = (*archive.Line).Gaps
+var _ func(*archive.Line) [][2]time.Time = (*archive.Line).LostPeriods
 var _ func(*archive.Line) []*archive.Stretch = (*archive.Line).Stretches
+var _ func(*archive.Line) int = (*archive.Line).Unread
 
 func _(Link archive.Link) {
 	_ = archive.Link{
@@ -220,6 +236,7 @@ func _(Past archive.Past) {
 	_ = archive.Past{
 		State: is[archive.State](&Past.State),
 		Last:  is[bool](&Past.Last),
+		Older: is[time.Time](&Past.Older),
 	}
 }
 
@@ -262,10 +279,17 @@ var _ func(*archive.Recorder, []archive.Record, time.Time) (archive.Link, error)
 var _ func(*archive.Recorder, archive.Link, time.Time) error = (*archive.Recorder).Begin
 var _ func(*archive.Recorder) (archive.Link, archive.Link, time.Time) = (*archive.Recorder).Ends
 var _ func(*archive.Recorder, time.Time, func(lease int64) int64) (string, []byte, error) = (*archive.Recorder).Finish
+var _ func(*archive.Recorder) archive.Remains = (*archive.Recorder).Remains
 var _ func(*archive.Recorder, time.Time) = (*archive.Recorder).Resume
 var _ func(*archive.Recorder) int = (*archive.Recorder).Size
 var _ func(*archive.Recorder, string) = (*archive.Recorder).Stored
 
+func _(Remains archive.Remains) {
+	_ = archive.Remains{
+		After: is[int64](&Remains.After),
+		Sum:   is[archive.Chain](&Remains.Sum),
+	}
+}
 func _(Revision archive.Revision) {
 	_ = archive.Revision{
 		At:      is[archive.Link](&Revision.At),

@@ -16,6 +16,7 @@ var _ func(context.Context, archiver.Config) error = archiver.Run
 func _(Config archiver.Config) {
 	_ = archiver.Config{
 		Client:    is[*etcdclient.Client](&Config.Client),
+		Dial:      is[func(endpoints []string) (*etcdclient.Client, error)](&Config.Dial),
 		Archive:   is[*archive.Archive](&Config.Archive),
 		Interval:  is[time.Duration](&Config.Interval),
 		BaseEvery: is[time.Duration](&Config.BaseEvery),

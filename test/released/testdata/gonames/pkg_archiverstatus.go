@@ -5,6 +5,7 @@ package released
 import (
 	context "context"
 	archiverstatus "github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
+	bucket "github.com/etcd-restore/etcd-restore/pkg/bucket"
 	http "net/http"
 	time "time"
 )
@@ -34,6 +35,7 @@ func _(Status archiverstatus.Status) {
 		Encrypted: is[bool](&Status.Encrypted),
 		PKI:       is[*time.Time](&Status.PKI),
 		PKIDigest: is[string](&Status.PKIDigest),
+		Risks:     is[[]bucket.Risk](&Status.Risks),
 	}
 }
 

@@ -10,14 +10,22 @@ import (
 	time "time"
 )
 
+const _ = bucket.RiskExpiry
+
 var _ func(string, bucket.S3Options) error = bucket.Check
 var _ func(string) (string, error) = bucket.Directory
+var _ func(context.Context, bucket.Bucket, []string, bool) []bucket.Risk = bucket.Examine
 var _ func(context.Context, func(string) string) (map[string]string, string, error) = bucket.Identity
+var _ = bucket.IdentityFor
+var _ func(string) bool = bucket.IsMisspelled
 var _ func(string) bool = bucket.IsURL
 var _ func() (string, string, string, error) = bucket.Keys
 var _ func(context.Context, string, bucket.S3Options) (bucket.Bucket, error) = bucket.Open
 var _ func([]byte) ([]byte, error) = bucket.ParseCustomerKey
+var _ = bucket.SecretFiles
+var _ func() []string = bucket.SecretVariables
 var _ func(func(string) string) (map[string]string, error) = bucket.Settings
+var _ func(string, func(string) string) (map[string]string, error) = bucket.SettingsFor
 var _ func(context.Context, bucket.Bucket, time.Time, bool) (int, error) = bucket.Sweep
 var _ func(context.Context) context.Context = bucket.Unhurried
 
@@ -46,13 +54,22 @@ func _(Encryption bucket.Encryption) {
 }
 func _(Entry bucket.Entry) {
 	_ = bucket.Entry{
-		Name: is[string](&Entry.Name),
-		Size: is[int64](&Entry.Size),
+		Name:    is[string](&Entry.Name),
+		Size:    is[int64](&Entry.Size),
+		Written: is[time.Time](&Entry.Written),
 	}
 }
 
 var _ func(bucket.Entry) bool = bucket.Entry.Folder
 
+func _(Risk bucket.Risk) {
+	_ = bucket.Risk{
+		Kind:    Risk.Kind,
+		Text:    is[string](&Risk.Text),
+		Fix:     is[string](&Risk.Fix),
+		Unknown: is[string](&Risk.Unknown),
+	}
+}
 func _(S3Options bucket.S3Options) {
 	_ = bucket.S3Options{
 		Getenv:      is[func(string) string](&S3Options.Getenv),
@@ -66,11 +83,42 @@ func _(S3Options bucket.S3Options) {
 		RoleFrom:    is[string](&S3Options.RoleFrom),
 	}
 }
+func _(Version bucket.Version) {
+	_ = bucket.Version{
+		Entry:       is[bucket.Entry](&Version.Entry),
+		ID:          is[string](&Version.ID),
+		Deleted:     is[bool](&Version.Deleted),
+		SoftDeleted: is[bool](&Version.SoftDeleted),
+	}
+	_ = is[string](&Version.Name)
+	_ = is[int64](&Version.Size)
+	_ = is[time.Time](&Version.Written)
+}
 
+var _ func(bucket.Version) bool = bucket.Version.Folder
+
+func _(old interface {
+	GetVersion(ctx context.Context, name string, id string) (io.ReadCloser, error)
+	MakeCurrent(ctx context.Context, name string, id string) error
+	Versions(ctx context.Context, folder string) ([]bucket.Version, error)
+	bucket.Bucket
+}) bucket.Versioned {
+	return old
+}
+
+var _ func(bucket.Versioned, context.Context, string) error = bucket.Versioned.Delete
+var _ func(bucket.Versioned, context.Context, string) (io.ReadCloser, error) = bucket.Versioned.Get
+var _ func(bucket.Versioned, context.Context, string, string) (io.ReadCloser, error) = bucket.Versioned.GetVersion
+var _ func(bucket.Versioned, context.Context, string, string) iter.Seq2[bucket.Entry, error] = bucket.Versioned.List
+var _ func(bucket.Versioned, context.Context, string, string) error = bucket.Versioned.MakeCurrent
+var _ func(bucket.Versioned, context.Context, string, io.ReaderAt, int64) error = bucket.Versioned.Put
+var _ func(bucket.Versioned) string = bucket.Versioned.URL
+var _ func(bucket.Versioned, context.Context, string) ([]bucket.Version, error) = bucket.Versioned.Versions
 var _ error = bucket.ErrDenied
 var _ error = bucket.ErrDiffers
 var _ error = bucket.ErrExists
 var _ error = bucket.ErrGone
+var _ error = bucket.ErrNoVersions
 var _ error = bucket.ErrNotFound
 var _ error = bucket.ErrSetting
 var _ error = bucket.ErrURL

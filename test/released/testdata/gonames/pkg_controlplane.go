@@ -20,6 +20,7 @@ func _(Node controlplane.Node) {
 		RestartKubelet: is[func(context.Context) error](&Node.RestartKubelet),
 		Grace:          is[time.Duration](&Node.Grace),
 		FS:             Node.FS,
+		Others:         is[[]string](&Node.Others),
 	}
 }
 

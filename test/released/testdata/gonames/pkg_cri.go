@@ -65,6 +65,7 @@ func _(Runtime cri.Runtime) {
 var _ func(*cri.Runtime) = (*cri.Runtime).Close
 var _ func(*cri.Runtime, context.Context, string) (bool, error) = (*cri.Runtime).HasImage
 var _ func(*cri.Runtime, context.Context, cri.Filter) ([]cri.Pod, error) = (*cri.Runtime).Pods
+var _ func(*cri.Runtime, context.Context, string) error = (*cri.Runtime).Pull
 var _ func(*cri.Runtime, context.Context, cri.Pod) error = (*cri.Runtime).Remove
 var _ func(*cri.Runtime, context.Context, cri.Pod, time.Duration) error = (*cri.Runtime).Stop
 var _ func(*cri.Runtime, context.Context) (string, string, error) = (*cri.Runtime).Version

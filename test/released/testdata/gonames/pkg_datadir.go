@@ -19,6 +19,7 @@ var _ func(string) string = datadir.DBPath
 var _ func(datadir.Metadata) ([]byte, error) = datadir.EncodeJoiningWAL
 var _ func(*membership.Cluster) ([]byte, error) = datadir.EncodeSnap
 var _ func(*membership.Cluster, uint64) ([]byte, error) = datadir.EncodeWAL
+var _ func(string, string) (bool, error) = datadir.Forgotten
 var _ func(string) error = datadir.InUse
 var _ func(*membership.Cluster) uint64 = datadir.InitialIndex
 var _ func(string) (bool, error) = datadir.MountPoint
@@ -31,6 +32,7 @@ var _ func(string, []schema.Member) []schema.Member = datadir.RunningMembers
 var _ func(string, string) bool = datadir.SameOrigin
 var _ func(string) string = datadir.SnapDir
 var _ func(uint64, uint64) string = datadir.SnapName
+var _ func(string, string) bool = datadir.Strays
 var _ func(context.Context, string, uint64) (*datadir.Info, error) = datadir.Survey
 var _ = datadir.Unbar
 var _ func(string) string = datadir.WALDir
@@ -71,6 +73,7 @@ var _ func(*datadir.Dir) error = (*datadir.Dir).Close
 var _ func(*datadir.Dir, *datadir.Info, []schema.Member, uint64, uint64, uint64) ([]datadir.Configuration, error) = (*datadir.Dir).Configurations
 var _ func(*datadir.Dir, uint64, uint64) (string, error) = (*datadir.Dir).DBFor
 var _ func(*datadir.Dir, *datadir.Info, []schema.Member, uint64) ([]schema.Member, error) = (*datadir.Dir).Members
+var _ func(*datadir.Dir, *datadir.Info) string = (*datadir.Dir).V2Keys
 
 func _(Info datadir.Info) {
 	_ = datadir.Info{

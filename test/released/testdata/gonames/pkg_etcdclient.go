@@ -16,6 +16,7 @@ const _ time.Duration = etcdclient.DefaultStallTimeout
 var _ func([]etcdclient.MemberStatus) (etcdclient.MemberStatus, string, error) = etcdclient.Best
 var _ func(context.Context, etcdclient.Config) (*etcdclient.Client, error) = etcdclient.Dial
 var _ func(string) (uint64, string) = etcdclient.ParseAlarm
+var _ func([]string) ([]string, error) = etcdclient.ParseEndpoints
 
 func _(Assurance etcdclient.Assurance) {
 	_ = etcdclient.Assurance{
@@ -40,6 +41,8 @@ var _ func(*etcdclient.Client, context.Context, string, string) (etcdclient.Clai
 var _ func(*etcdclient.Client, context.Context) ([]string, error) = (*etcdclient.Client).ClientURLs
 var _ func(*etcdclient.Client) error = (*etcdclient.Client).Close
 var _ func(*etcdclient.Client, context.Context, string, int64) (bool, error) = (*etcdclient.Client).Compacted
+var _ func(*etcdclient.Client, context.Context, string, string, string) error = (*etcdclient.Client).DisableAuth
+var _ func(*etcdclient.Client, context.Context, string, error) error = (*etcdclient.Client).Explain
 var _ func(*etcdclient.Client, context.Context, string) error = (*etcdclient.Client).ForgetGone
 var _ func(*etcdclient.Client, context.Context, string, int64) (etcdclient.KVHash, error) = (*etcdclient.Client).HashKV
 var _ func(*etcdclient.Client, context.Context, string, string, func(etcdclient.Key) error) (int64, error) = (*etcdclient.Client).Keys
@@ -51,6 +54,7 @@ var _ func(*etcdclient.Client, string) (*clientv3.Client, error) = (*etcdclient.
 var _ func(*etcdclient.Client, context.Context, string, uint64) error = (*etcdclient.Client).Remove
 var _ func(*etcdclient.Client, context.Context, string, string, etcdclient.SaveOptions) (etcdclient.Saved, error) = (*etcdclient.Client).Save
 var _ func(*etcdclient.Client, context.Context, string, etcdclient.Sink, etcdclient.StreamOptions) (etcdclient.Received, error) = (*etcdclient.Client).Snapshot
+var _ func(*etcdclient.Client, context.Context, string) etcdclient.MemberStatus = (*etcdclient.Client).Status
 var _ func(*etcdclient.Client, context.Context, string, string, int64) ([]byte, error) = (*etcdclient.Client).Value
 
 func _(Config etcdclient.Config) {
@@ -65,6 +69,7 @@ func _(Config etcdclient.Config) {
 		Password:           is[string](&Config.Password),
 		Token:              is[string](&Config.Token),
 		ServerName:         is[string](&Config.ServerName),
+		Found:              is[bool](&Config.Found),
 		DialTimeout:        is[time.Duration](&Config.DialTimeout),
 		RequestTimeout:     is[time.Duration](&Config.RequestTimeout),
 		KeepAliveTime:      is[time.Duration](&Config.KeepAliveTime),
@@ -176,6 +181,7 @@ var _ error = etcdclient.ErrCertificate
 var _ error = etcdclient.ErrDenied
 var _ error = etcdclient.ErrDifferentClusters
 var _ error = etcdclient.ErrDigest
+var _ error = etcdclient.ErrEndpoint
 var _ error = etcdclient.ErrLearner
 var _ error = etcdclient.ErrNotInSync
 var _ error = etcdclient.ErrReconfigure

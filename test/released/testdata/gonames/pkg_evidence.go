@@ -37,6 +37,7 @@ func _(Source evidence.Source) {
 		Proven:          is[int64](&Source.Proven),
 		Ahead:           is[int64](&Source.Ahead),
 		Open:            is[string](&Source.Open),
+		RaisedFrom:      is[int64](&Source.RaisedFrom),
 		LastKey:         is[int64](&Source.LastKey),
 		Scheduled:       is[int64](&Source.Scheduled),
 		Finished:        is[int64](&Source.Finished),
@@ -46,15 +47,19 @@ func _(Source evidence.Source) {
 		ClusterID:       is[uint64](&Source.ClusterID),
 		Members:         is[[]schema.Member](&Source.Members),
 		Torn:            is[string](&Source.Torn),
+		V2Keys:          is[string](&Source.V2Keys),
 		Alarms:          is[[]snapshot.Alarm](&Source.Alarms),
+		Forgotten:       is[bool](&Source.Forgotten),
 		LastTerm:        is[uint64](&Source.LastTerm),
 		LastIndex:       is[uint64](&Source.LastIndex),
 		Commit:          is[uint64](&Source.Commit),
 	}
 }
 
+var _ func(evidence.Source) int64 = evidence.Source.Changed
 var _ func(evidence.Source) int64 = evidence.Source.Compacted
 var _ func(evidence.Source) revision.Evidence = evidence.Source.Evidence
 var _ func(evidence.Source) int64 = evidence.Source.Highest
+var _ func(evidence.Source) string = evidence.Source.Raised
 var _ func(evidence.Source) string = evidence.Source.String
 var _ func(evidence.Source) map[uint64]string = evidence.Source.Voters

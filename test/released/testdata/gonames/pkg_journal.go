@@ -88,6 +88,7 @@ var _ func(*journal.Run) string = (*journal.Run).Dir
 var _ func(*journal.Run, string) error = (*journal.Run).Done
 var _ func(*journal.Run, string, error) error = (*journal.Run).Failed
 var _ func(*journal.Run, journal.Outcome) error = (*journal.Run).Finish
+var _ func(*journal.Run) error = (*journal.Run).Forget
 var _ func(*journal.Run, string) error = (*journal.Run).Intent
 var _ func(*journal.Run, string, string) (journal.File, error) = (*journal.Run).Keep
 var _ func(*journal.Run, string) error = (*journal.Run).Missing
@@ -135,6 +136,8 @@ func _(Summary journal.Summary) {
 	}
 }
 
+var _ func(*journal.Summary, string, string) ([]byte, error) = (*journal.Summary).Read
+var _ func(journal.Summary) error = journal.Summary.Unfinished
 var _ error = journal.ErrCorrupt
 var _ error = journal.ErrFolder
 var _ error = journal.ErrLocked

@@ -62,6 +62,7 @@ var _ func(*keyspace.View, context.Context, int64, keyspace.Progress, func(keysp
 var _ func(*keyspace.View) (bool, error) = (*keyspace.View).Kubernetes
 var _ func(*keyspace.View) int64 = (*keyspace.View).LastKey
 var _ func(*keyspace.View, context.Context, int64, keyspace.Progress, func(key []byte, value []byte) error) error = (*keyspace.View).Live
+var _ func(*keyspace.View) int64 = (*keyspace.View).RaisedFrom
 var _ func(*keyspace.View, schema.Revision, func(schema.KeyValue) error) (bool, error) = (*keyspace.View).Read
 var _ func(*keyspace.View, int64) (int64, error) = (*keyspace.View).Resolve
 var _ func(*keyspace.View) int64 = (*keyspace.View).Revision

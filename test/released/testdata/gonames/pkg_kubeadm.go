@@ -18,8 +18,10 @@ const _ text = kubeadm.SameVersion
 var _ func([]byte) (string, error) = kubeadm.DataDir
 var _ func(string) (*semver.Version, error) = kubeadm.EtcdVersion
 var _ func(string) string = kubeadm.Etcdctl
+var _ func(string) (*semver.Version, error) = kubeadm.ImageVersion
 var _ func(string, string) string = kubeadm.NewKubeletClient
 var _ func([]byte, string) ([]byte, error) = kubeadm.SetDataDir
+var _ func([]byte) string = kubeadm.Version
 
 func _(Certificate kubeadm.Certificate) {
 	_ = kubeadm.Certificate{

@@ -90,6 +90,7 @@ func _(Index kubeobject.Index) {
 	_ = is[string](&Index.Prefix)
 	_ = is[int64](&Index.Revision)
 	_ = is[int64](&Index.Current)
+	_ = is[int64](&Index.RaisedFrom)
 	_ = is[int64](&Index.Compacted)
 	_ = is[[]kubeobject.Usage](&Index.Usage)
 }
@@ -152,11 +153,12 @@ func _(Path kubeobject.Path) {
 }
 func _(Summary kubeobject.Summary) {
 	_ = kubeobject.Summary{
-		Prefix:    is[string](&Summary.Prefix),
-		Revision:  is[int64](&Summary.Revision),
-		Current:   is[int64](&Summary.Current),
-		Compacted: is[int64](&Summary.Compacted),
-		Usage:     is[[]kubeobject.Usage](&Summary.Usage),
+		Prefix:     is[string](&Summary.Prefix),
+		Revision:   is[int64](&Summary.Revision),
+		Current:    is[int64](&Summary.Current),
+		RaisedFrom: is[int64](&Summary.RaisedFrom),
+		Compacted:  is[int64](&Summary.Compacted),
+		Usage:      is[[]kubeobject.Usage](&Summary.Usage),
 	}
 }
 

@@ -23,6 +23,7 @@ const _ time.Duration = node.DefaultTimeout
 
 var _ func(staticpod.File) node.Etcd = node.EtcdOf
 var _ func(context.Context, node.Config) *node.Facts = node.Look
+var _ = node.LookRole
 
 func _(Archiver node.Archiver) {
 	_ = node.Archiver{
@@ -80,6 +81,7 @@ func _(Directory node.Directory) {
 		Mode:       is[fs.FileMode](&Directory.Mode),
 		Size:       is[int64](&Directory.Size),
 		Free:       is[int64](&Directory.Free),
+		NoFiles:    is[bool](&Directory.NoFiles),
 		Device:     is[uint64](&Directory.Device),
 		MountPoint: is[bool](&Directory.MountPoint),
 		Err:        is[error](&Directory.Err),
@@ -91,6 +93,7 @@ func _(Etcd node.Etcd) {
 		File:             is[staticpod.File](&Etcd.File),
 		Container:        is[*staticpod.Container](&Etcd.Container),
 		Unit:             is[string](&Etcd.Unit),
+		Ended:            is[string](&Etcd.Ended),
 		Files:            is[[]kubeadm.Files](&Etcd.Files),
 		Version:          is[*semver.Version](&Etcd.Version),
 		VersionErr:       is[error](&Etcd.VersionErr),
@@ -116,6 +119,7 @@ func _(Facts node.Facts) {
 		Time:         is[time.Time](&Facts.Time),
 		Hostname:     is[string](&Facts.Hostname),
 		Root:         is[bool](&Facts.Root),
+		Layout:       Facts.Layout,
 		Manifests:    is[node.Manifests](&Facts.Manifests),
 		Etcd:         is[node.Etcd](&Facts.Etcd),
 		Data:         is[node.Data](&Facts.Data),
@@ -127,14 +131,22 @@ func _(Facts node.Facts) {
 		Runs:         is[node.Runs](&Facts.Runs),
 		Archiver:     is[node.Archiver](&Facts.Archiver),
 		Backups:      is[node.Backups](&Facts.Backups),
+		Unmounted:    Facts.Unmounted,
+		Reset:        is[bool](&Facts.Reset),
+		System:       is[string](&Facts.System),
+		Authorities:  is[[]string](&Facts.Authorities),
 	}
 }
 
 var _ func(*node.Facts) bool = (*node.Facts).Bare
 var _ func(*node.Facts, string) (staticpod.File, bool, error) = (*node.Facts).Component
 var _ func(*node.Facts, kubeadm.Node) (etcdclient.Config, error) = (*node.Facts).EtcdClient
+var _ func(*node.Facts) error = (*node.Facts).Managed
+var _ func(*node.Facts) bool = (*node.Facts).Nothing
 var _ func(*node.Facts, kubeadm.Node, string) string = (*node.Facts).OtherData
 var _ func(*node.Facts, kubeadm.Node) ([]byte, []string, error) = (*node.Facts).PKI
+var _ func(*node.Facts) bool = (*node.Facts).Planeless
+var _ = (*node.Facts).Role
 var _ func(*node.Facts) bool = (*node.Facts).Static
 
 func _(Found node.Found) {
@@ -194,4 +206,5 @@ func _(Runtime node.Runtime) {
 	}
 }
 
+var _ error = node.ErrManaged
 var _ error = node.ErrNoEndpoint

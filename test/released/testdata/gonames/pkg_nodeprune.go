@@ -3,17 +3,20 @@
 package released
 
 import (
+	context "context"
 	journal "github.com/etcd-restore/etcd-restore/pkg/journal"
 	nodeprune "github.com/etcd-restore/etcd-restore/pkg/nodeprune"
 )
 
 const _ nodeprune.Kind = nodeprune.Data
+const _ nodeprune.Kind = nodeprune.Keys
 const _ nodeprune.Kind = nodeprune.Log
 const _ nodeprune.Kind = nodeprune.Run
 const _ nodeprune.Kind = nodeprune.Snapshot
 
 var _ func(nodeprune.Request) ([]nodeprune.Item, error) = nodeprune.Find
 var _ func(nodeprune.Item) error = nodeprune.Remove
+var _ func(context.Context, string) (int64, error) = nodeprune.RemoveSpool
 
 func _(Item nodeprune.Item) {
 	_ = nodeprune.Item{

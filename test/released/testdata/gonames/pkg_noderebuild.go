@@ -17,6 +17,7 @@ const _ text = noderebuild.APIVersion
 const _ text = noderebuild.Kind
 const _ text = noderebuild.LastStep
 
+var _ func(context.Context, *snapshot.File, []string) error = noderebuild.CheckDestroyed
 var _ func(string) error = noderebuild.CheckPKI
 var _ func([]byte) (*noderebuild.Plan, error) = noderebuild.Decode
 var _ func(context.Context) ([]string, error) = noderebuild.Invite
@@ -49,6 +50,7 @@ func _(Options noderebuild.Options) {
 	_ = noderebuild.Options{
 		Timeout:    is[time.Duration](&Options.Timeout),
 		NoRollback: is[bool](&Options.NoRollback),
+		More:       Options.More,
 		Progress:   is[noderebuild.Progress](&Options.Progress),
 		FS:         Options.FS,
 	}
@@ -76,6 +78,7 @@ func _(Plan noderebuild.Plan) {
 		Lost:       is[map[string][]string](&Plan.Lost),
 		Endpoint:   is[string](&Plan.Endpoint),
 		WasAt:      is[string](&Plan.WasAt),
+		Archive:    is[string](&Plan.Archive),
 		Config:     is[string](&Plan.Config),
 		Join:       is[[]string](&Plan.Join),
 		IgnoreErrs: is[[]string](&Plan.IgnoreErrs),
@@ -106,6 +109,7 @@ func _(Request noderebuild.Request) {
 		PKI:       is[string](&Request.PKI),
 		Endpoint:  is[string](&Request.Endpoint),
 		Destroyed: is[[]string](&Request.Destroyed),
+		Archive:   is[string](&Request.Archive),
 	}
 	_ = is[string](&Request.ID)
 	_ = is[string](&Request.Name)

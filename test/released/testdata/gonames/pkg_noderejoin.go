@@ -31,6 +31,7 @@ func _(Options noderejoin.Options) {
 		Timeout:     is[time.Duration](&Options.Timeout),
 		Sync:        is[time.Duration](&Options.Sync),
 		NoRollback:  is[bool](&Options.NoRollback),
+		More:        Options.More,
 		Progress:    is[workflow.Progress](&Options.Progress),
 		FS:          Options.FS,
 	}

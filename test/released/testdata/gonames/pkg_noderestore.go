@@ -56,6 +56,8 @@ func _(Basis noderestore.Basis) {
 		Old:            is[[]noderestore.Voter](&Basis.Old),
 		Destroyed:      is[[]string](&Basis.Destroyed),
 		TargetVersion:  is[string](&Basis.TargetVersion),
+		Downgrade:      is[bool](&Basis.Downgrade),
+		ManifestsOf:    is[string](&Basis.ManifestsOf),
 		Now:            is[time.Time](&Basis.Now),
 	}
 }
@@ -72,6 +74,8 @@ func _(Decision noderestore.Decision) {
 		Compacted:      is[int64](&Decision.Compacted),
 		Old:            is[[]noderestore.Voter](&Decision.Old),
 		Destroyed:      is[[]string](&Decision.Destroyed),
+		Downgrade:      is[string](&Decision.Downgrade),
+		ManifestsOf:    is[string](&Decision.ManifestsOf),
 	}
 }
 
@@ -80,6 +84,7 @@ var _ func(*noderestore.Decision) (string, error) = (*noderestore.Decision).Dige
 var _ func(*noderestore.Decision) []string = (*noderestore.Decision).Gone
 var _ func(*noderestore.Decision) []string = (*noderestore.Decision).LeftOut
 var _ func(*noderestore.Decision) (int64, bool) = (*noderestore.Decision).Lost
+var _ func(*noderestore.Decision) bool = (*noderestore.Decision).Replaces
 
 func _(Downtime noderestore.Downtime) {
 	_ = noderestore.Downtime{
@@ -104,7 +109,8 @@ var _ = (*string)(new(noderestore.Mode))
 
 func _(OldData noderestore.OldData) {
 	_ = noderestore.OldData{
-		Mode: is[noderestore.Mode](&OldData.Mode),
+		Mode:     is[noderestore.Mode](&OldData.Mode),
+		Replaced: is[string](&OldData.Replaced),
 	}
 }
 
@@ -120,6 +126,7 @@ func _(Options noderestore.Options) {
 		Meet:        is[time.Duration](&Options.Meet),
 		Straggler:   is[time.Duration](&Options.Straggler),
 		NoRollback:  is[bool](&Options.NoRollback),
+		More:        Options.More,
 		RolledBack:  is[[]string](&Options.RolledBack),
 		Progress:    is[noderestore.Progress](&Options.Progress),
 		FS:          Options.FS,
@@ -127,18 +134,19 @@ func _(Options noderestore.Options) {
 }
 func _(Part noderestore.Part) {
 	_ = noderestore.Part{
-		Member:    is[string](&Part.Member),
-		Mode:      is[noderestore.Mode](&Part.Mode),
-		Why:       is[string](&Part.Why),
-		OldData:   is[string](&Part.OldData),
-		NewData:   is[string](&Part.NewData),
-		OldWAL:    is[string](&Part.OldWAL),
-		NewWAL:    is[string](&Part.NewWAL),
-		Folder:    is[string](&Part.Folder),
-		Parked:    is[string](&Part.Parked),
-		Manifests: is[[]noderestore.Manifest](&Part.Manifests),
-		Edits:     is[[]staticpod.Edit](&Part.Edits),
-		Served:    is[noderestore.Served](&Part.Served),
+		Member:       is[string](&Part.Member),
+		Mode:         is[noderestore.Mode](&Part.Mode),
+		Why:          is[string](&Part.Why),
+		OldData:      is[string](&Part.OldData),
+		NewData:      is[string](&Part.NewData),
+		OldWAL:       is[string](&Part.OldWAL),
+		NewWAL:       is[string](&Part.NewWAL),
+		Folder:       is[string](&Part.Folder),
+		Parked:       is[string](&Part.Parked),
+		Manifests:    is[[]noderestore.Manifest](&Part.Manifests),
+		Edits:        is[[]staticpod.Edit](&Part.Edits),
+		Served:       is[noderestore.Served](&Part.Served),
+		Replacements: Part.Replacements,
 	}
 }
 
@@ -147,11 +155,13 @@ var _ func(*noderestore.Part, *noderestore.Part) []string = (*noderestore.Part).
 var _ func(*noderestore.Part) bool = (*noderestore.Part).Empty
 var _ func(*noderestore.Part, *journal.Run) error = (*noderestore.Part).Keep
 var _ func(*noderestore.Part, *journal.Run, string) (staticpod.File, error) = (*noderestore.Part).Manifest
+var _ func(*noderestore.Part) string = (*noderestore.Part).NextEtcd
 var _ = (*noderestore.Part).Nodes
 var _ func(*noderestore.Part, string) controlplane.Pod = (*noderestore.Part).Pod
 var _ func(*noderestore.Part) []controlplane.Pod = (*noderestore.Part).Pods
 var _ = (*noderestore.Part).RemoveManifest
 var _ func(*noderestore.Part) = (*noderestore.Part).RemoveParked
+var _ func(*noderestore.Part, string) bool = (*noderestore.Part).Runs
 var _ func(*noderestore.Part) string = (*noderestore.Part).Service
 var _ func(*noderestore.Part) bool = (*noderestore.Part).Static
 var _ func(*noderestore.Part, *controlplane.Node) error = (*noderestore.Part).TakeOut
@@ -166,6 +176,7 @@ func _(Plan noderestore.Plan) {
 		Notes:       is[[]string](&Plan.Notes),
 		HoldSeconds: is[int64](&Plan.HoldSeconds),
 		Checks:      is[*preflight.Report](&Plan.Checks),
+		Past:        Plan.Past,
 	}
 }
 
@@ -192,6 +203,8 @@ func _(Request noderestore.Request) {
 		Members:       is[[]string](&Request.Members),
 		Destroyed:     is[[]string](&Request.Destroyed),
 		Mode:          is[noderestore.Mode](&Request.Mode),
+		Downgrade:     is[bool](&Request.Downgrade),
+		ManifestsOf:   is[string](&Request.ManifestsOf),
 		Now:           is[time.Time](&Request.Now),
 	}
 }
@@ -209,6 +222,8 @@ func _(Snapshot noderestore.Snapshot) {
 		Taken:         is[time.Time](&Snapshot.Taken),
 		Members:       is[[]string](&Snapshot.Members),
 		DataDir:       is[string](&Snapshot.DataDir),
+		Kubernetes:    is[string](&Snapshot.Kubernetes),
+		Later:         is[int64](&Snapshot.Later),
 		SkipHashCheck: is[bool](&Snapshot.SkipHashCheck),
 	}
 }
@@ -221,9 +236,11 @@ func _(Voter noderestore.Voter) {
 
 var _ error = noderestore.ErrAborted
 var _ error = noderestore.ErrChanged
+var _ error = noderestore.ErrDowngrade
 var _ error = noderestore.ErrEtcd
 var _ error = noderestore.ErrFinished
 var _ error = noderestore.ErrHeld
+var _ error = noderestore.ErrNoOldData
 var _ error = noderestore.ErrNotCommitted
 var _ error = noderestore.ErrNotCompacted
 var _ error = noderestore.ErrPlan

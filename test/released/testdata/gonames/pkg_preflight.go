@@ -11,6 +11,7 @@ import (
 	preflight "github.com/etcd-restore/etcd-restore/pkg/preflight"
 	schema "github.com/etcd-restore/etcd-restore/pkg/schema"
 	snapshot "github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	staticpod "github.com/etcd-restore/etcd-restore/pkg/staticpod"
 )
 
 const _ text = preflight.All
@@ -77,7 +78,10 @@ func _(Request preflight.Request) {
 		WALDir:        is[string](&Request.WALDir),
 		Swap:          is[bool](&Request.Swap),
 		Noted:         is[string](&Request.Noted),
+		Version:       is[string](&Request.Version),
 		Parking:       is[string](&Request.Parking),
+		Replaces:      is[bool](&Request.Replaces),
+		Next:          is[map[string]staticpod.File](&Request.Next),
 		Kubeconfigs:   is[[]string](&Request.Kubeconfigs),
 		HoldsLock:     is[bool](&Request.HoldsLock),
 		Unplanned:     is[bool](&Request.Unplanned),

@@ -65,6 +65,7 @@ func _(Facts proof.Facts) {
 		Node:    is[string](&Facts.Node),
 		Time:    is[time.Time](&Facts.Time),
 		Error:   is[string](&Facts.Error),
+		Role:    Facts.Role,
 		Etcd:    is[proof.Etcd](&Facts.Etcd),
 		Hashes:  is[[]proof.Hash](&Facts.Hashes),
 		API:     is[proof.API](&Facts.API),

@@ -29,6 +29,7 @@ func _(AskOptions recovery.AskOptions) {
 		Mode:    is[string](&AskOptions.Mode),
 		Ignore:  is[[]string](&AskOptions.Ignore),
 		Excerpt: is[*preflight.Excerpt](&AskOptions.Excerpt),
+		File:    is[*snapshot.File](&AskOptions.File),
 	}
 }
 func _(Estimates recovery.Estimates) {
@@ -58,6 +59,19 @@ func _(old interface {
 
 var _ func(recovery.Hooks, context.Context, string) error = recovery.Hooks.Fire
 
+func _(Kubelet recovery.Kubelet) {
+	_ = recovery.Kubelet{
+		Node:    is[string](&Kubelet.Node),
+		Version: is[string](&Kubelet.Version),
+		OS:      is[string](&Kubelet.OS),
+	}
+}
+func _(Kubelets recovery.Kubelets) {
+	_ = recovery.Kubelets{
+		Newer:   is[[]recovery.Kubelet](&Kubelets.Newer),
+		Unknown: is[string](&Kubelets.Unknown),
+	}
+}
 func _(Loss recovery.Loss) {
 	_ = recovery.Loss{
 		SnapshotRevision: is[int64](&Loss.SnapshotRevision),
@@ -84,6 +98,9 @@ func _(NodeRun recovery.NodeRun) {
 		ClusterID:  is[string](&NodeRun.ClusterID),
 		Member:     is[string](&NodeRun.Member),
 		Revision:   is[int64](&NodeRun.Revision),
+		HasData:    is[bool](&NodeRun.HasData),
+		Downgrade:  is[string](&NodeRun.Downgrade),
+		Replaces:   is[bool](&NodeRun.Replaces),
 	}
 }
 
@@ -100,6 +117,7 @@ func _(Options recovery.Options) {
 		Meet:       is[time.Duration](&Options.Meet),
 		Hold:       is[time.Duration](&Options.Hold),
 		NoRollback: is[bool](&Options.NoRollback),
+		More:       Options.More,
 		Reach:      is[time.Duration](&Options.Reach),
 		Timeout:    is[time.Duration](&Options.Timeout),
 		Straggle:   is[time.Duration](&Options.Straggle),
@@ -120,6 +138,7 @@ func _(Plan recovery.Plan) {
 		Estimates:  is[recovery.Estimates](&Plan.Estimates),
 		Versions:   is[map[string]string](&Plan.Versions),
 		Notes:      is[[]string](&Plan.Notes),
+		Kubelets:   is[*recovery.Kubelets](&Plan.Kubelets),
 		Checks:     is[map[string]*preflight.Report](&Plan.Checks),
 	}
 }
@@ -153,16 +172,19 @@ func _(Request recovery.Request) {
 		Others:        is[[]topology.Report](&Request.Others),
 		Excluded:      is[[]string](&Request.Excluded),
 		Destroyed:     is[[]string](&Request.Destroyed),
+		Downgrade:     is[bool](&Request.Downgrade),
+		ManifestsOf:   is[string](&Request.ManifestsOf),
 		Now:           is[time.Time](&Request.Now),
 		Rejoin:        is[func(node string) string](&Request.Rejoin),
 	}
 }
 func _(Result recovery.Result) {
 	_ = recovery.Result{
-		Run:     is[string](&Result.Run),
-		Nodes:   is[[]recovery.Status](&Result.Nodes),
-		Stopped: is[time.Time](&Result.Stopped),
-		Ready:   is[time.Time](&Result.Ready),
+		Run:       is[string](&Result.Run),
+		Nodes:     is[[]recovery.Status](&Result.Nodes),
+		Stopped:   is[time.Time](&Result.Stopped),
+		Ready:     is[time.Time](&Result.Ready),
+		Downgrade: is[string](&Result.Downgrade),
 	}
 }
 func _(Status recovery.Status) {

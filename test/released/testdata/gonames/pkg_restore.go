@@ -20,6 +20,7 @@ const _ restore.BumpMode = restore.BumpDefault
 var _ func(restore.Config, time.Time) (*restore.Plan, error) = restore.Decide
 var _ func(*snapshot.File, restore.Config, time.Time) (*restore.Plan, error) = restore.DecideOf
 var _ func(context.Context, restore.Config) (*restore.Plan, error) = restore.Prepare
+var _ func(context.Context, *os.File, restore.Config) (restore.Snapshot, restore.Revision, error) = restore.Raise
 var _ func(context.Context, restore.Config) (*restore.Plan, error) = restore.Run
 var _ = restore.Sweep
 var _ func(string) string = restore.VersionFor
@@ -50,6 +51,7 @@ func _(Config restore.Config) {
 		Compact:       is[bool](&Config.Compact),
 		KeepAlarms:    is[bool](&Config.KeepAlarms),
 		ResetAuth:     is[bool](&Config.ResetAuth),
+		Lock:          is[bool](&Config.Lock),
 		TargetVersion: is[string](&Config.TargetVersion),
 		Progress:      is[restore.Progress](&Config.Progress),
 		FS:            Config.FS,

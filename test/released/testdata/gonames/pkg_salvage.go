@@ -102,6 +102,7 @@ func _(Report salvage.Report) {
 		Configurations: is[[]salvage.Configuration](&Report.Configurations),
 		Majority:       is[bool](&Report.Majority),
 		Complete:       is[bool](&Report.Complete),
+		V2Keys:         is[bool](&Report.V2Keys),
 		CommittedIndex: is[uint64](&Report.CommittedIndex),
 		LastIndex:      is[uint64](&Report.LastIndex),
 		Unproven:       is[uint64](&Report.Unproven),

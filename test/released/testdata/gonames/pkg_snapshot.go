@@ -127,6 +127,7 @@ func _(Status snapshot.Status) {
 		SHA256:            is[string](&Status.SHA256),
 		Trailer:           is[snapshot.Trailer](&Status.Trailer),
 		CurrentRevision:   is[int64](&Status.CurrentRevision),
+		RaisedFrom:        is[int64](&Status.RaisedFrom),
 		CompactedRevision: is[int64](&Status.CompactedRevision),
 		Leases:            is[int](&Status.Leases),
 		Kubernetes:        is[bool](&Status.Kubernetes),
@@ -162,3 +163,4 @@ var _ error = snapshot.ErrCorrupt
 var _ error = snapshot.ErrInUse
 var _ error = snapshot.ErrNoTrailer
 var _ error = snapshot.ErrNotSnapshot
+var _ error = snapshot.ErrWrongFile

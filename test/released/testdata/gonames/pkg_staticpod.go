@@ -68,6 +68,8 @@ func _(Finding staticpod.Finding) {
 		File:    is[string](&Finding.File),
 		Problem: is[staticpod.Problem](&Finding.Problem),
 		Detail:  is[string](&Finding.Detail),
+		Idle:    is[bool](&Finding.Idle),
+		Other:   is[string](&Finding.Other),
 	}
 }
 func _(Flag staticpod.Flag) {
@@ -92,6 +94,7 @@ func _(Folder staticpod.Folder) {
 
 var _ func(*staticpod.Folder, string) (staticpod.File, error) = (*staticpod.Folder).Component
 var _ func(*staticpod.Folder) []staticpod.Finding = (*staticpod.Folder).Findings
+var _ func(*staticpod.Folder, staticpod.File, string) bool = (*staticpod.Folder).Has
 
 func _(Location staticpod.Location) {
 	_ = staticpod.Location{

@@ -23,6 +23,8 @@ const _ topology.Do = topology.DoCheck
 const _ topology.Do = topology.DoElsewhere
 const _ topology.Do = topology.DoEtcdctl
 const _ topology.Do = topology.DoFetch
+const _ topology.Do = topology.DoLeaveOut
+const _ topology.Do = topology.DoLogin
 const _ topology.Do = topology.DoNote
 const _ topology.Do = topology.DoOn
 const _ topology.Do = topology.DoPlan
@@ -47,17 +49,24 @@ const _ topology.Kind = topology.MemberLearner
 const _ topology.Kind = topology.MemberRemoved
 const _ topology.Kind = topology.MemberTwice
 const _ topology.Kind = topology.MemberWithout
+const _ topology.Kind = topology.MembersForgot
 const _ topology.Kind = topology.NameDiffers
+const _ topology.State = topology.NoAnswer
 const _ topology.State = topology.NoData
 const _ topology.State = topology.NoEtcd
 const _ topology.State = topology.NoLeader
+const _ text = topology.NoManifest
+const _ topology.State = topology.NoReport
+const _ topology.Kind = topology.NodeNoReport
 const _ topology.Kind = topology.NodeNotAsked
+const _ topology.Kind = topology.NodeNotMounted
 const _ topology.Kind = topology.NodeNotReady
 const _ topology.Kind = topology.NodeUnhealthy
 const _ topology.Kind = topology.NodeUnreachable
 const _ topology.Kind = topology.NodeUnregistered
 const _ topology.Kind = topology.NodeWithout
 const _ topology.State = topology.NotAsked
+const _ topology.State = topology.NotMounted
 const _ topology.State = topology.Serving
 const _ text = topology.StateDegraded
 const _ text = topology.StateDown
@@ -70,9 +79,11 @@ const _ text = topology.StateUnknown
 const _ topology.State = topology.Stopped
 const _ topology.Kind = topology.URLDiffers
 const _ topology.State = topology.Unreached
+const _ topology.State = topology.Unread
 const _ topology.State = topology.Unseen
 
 var _ func(context.Context, string, kubernetes.Interface) (*topology.Kubernetes, error) = topology.Ask
+var _ func(...string) []topology.Step = topology.BringBack
 var _ func() []string = topology.Components
 var _ func([]cri.Pod, string) *topology.Container = topology.ContainerOf
 var _ func(topology.Input, topology.Choice) (*topology.ControlPlane, error) = topology.New
@@ -108,6 +119,7 @@ func _(Certificate topology.Certificate) {
 		Expires:          is[*time.Time](&Certificate.Expires),
 		Error:            is[string](&Certificate.Error),
 		Renew:            is[string](&Certificate.Renew),
+		RenewNote:        is[string](&Certificate.RenewNote),
 		AuthorityExpired: is[bool](&Certificate.AuthorityExpired),
 	}
 }
@@ -163,6 +175,7 @@ func _(ControlPlane topology.ControlPlane) {
 	}
 }
 
+var _ func(*topology.ControlPlane) topology.Do = (*topology.ControlPlane).BeforePlan
 var _ func(*topology.ControlPlane) error = (*topology.ControlPlane).Check
 var _ func(*topology.ControlPlane) []string = (*topology.ControlPlane).External
 var _ func(*topology.ControlPlane) int64 = (*topology.ControlPlane).Highest
@@ -184,6 +197,7 @@ func _(Data topology.Data) {
 		QuotaUse:        is[float64](&Data.QuotaUse),
 		Free:            is[int64](&Data.Free),
 		WALFree:         is[int64](&Data.WALFree),
+		NoFiles:         is[bool](&Data.NoFiles),
 		UID:             is[int](&Data.UID),
 		GID:             is[int](&Data.GID),
 		Mode:            is[string](&Data.Mode),
@@ -191,6 +205,7 @@ func _(Data topology.Data) {
 		Missing:         is[bool](&Data.Missing),
 		NoLog:           is[bool](&Data.NoLog),
 		DatabaseError:   is[string](&Data.DatabaseError),
+		Unread:          is[bool](&Data.Unread),
 		Revision:        is[int64](&Data.Revision),
 		HighestRevision: is[int64](&Data.HighestRevision),
 		ConsistentIndex: is[uint64](&Data.ConsistentIndex),
@@ -198,6 +213,8 @@ func _(Data topology.Data) {
 		ClusterID:       is[string](&Data.ClusterID),
 		Members:         is[[]topology.Member](&Data.Members),
 		Log:             is[*topology.Log](&Data.Log),
+		Began:           is[*time.Time](&Data.Began),
+		Forgotten:       is[bool](&Data.Forgotten),
 	}
 }
 
@@ -207,6 +224,7 @@ func _(Etcd topology.Etcd) {
 	_ = topology.Etcd{
 		Error:            is[string](&Etcd.Error),
 		Unit:             is[string](&Etcd.Unit),
+		Ended:            is[string](&Etcd.Ended),
 		Image:            is[string](&Etcd.Image),
 		Version:          is[string](&Etcd.Version),
 		Name:             is[string](&Etcd.Name),
@@ -217,6 +235,7 @@ func _(Etcd topology.Etcd) {
 		InitialCluster:   is[string](&Etcd.InitialCluster),
 		Quota:            is[int64](&Etcd.Quota),
 		FlagsError:       is[string](&Etcd.FlagsError),
+		StorageError:     is[string](&Etcd.StorageError),
 		Client:           is[map[string]string](&Etcd.Client),
 	}
 }
@@ -265,13 +284,14 @@ func _(Health topology.Health) {
 }
 func _(Input topology.Input) {
 	_ = topology.Input{
-		Time:          is[time.Time](&Input.Time),
-		Answers:       is[[]topology.Answer](&Input.Answers),
-		Err:           is[error](&Input.Err),
-		Kubernetes:    is[*topology.Kubernetes](&Input.Kubernetes),
-		KubernetesErr: is[error](&Input.KubernetesErr),
-		Snapshots:     is[[]topology.Snapshot](&Input.Snapshots),
-		Hashes:        is[[]proof.Hash](&Input.Hashes),
+		Time:              is[time.Time](&Input.Time),
+		Answers:           is[[]topology.Answer](&Input.Answers),
+		Err:               is[error](&Input.Err),
+		Kubernetes:        is[*topology.Kubernetes](&Input.Kubernetes),
+		KubernetesErr:     is[error](&Input.KubernetesErr),
+		ThroughKubernetes: is[bool](&Input.ThroughKubernetes),
+		Snapshots:         is[[]topology.Snapshot](&Input.Snapshots),
+		Hashes:            is[[]proof.Hash](&Input.Hashes),
 	}
 }
 
@@ -296,13 +316,16 @@ func _(Kubelet topology.Kubelet) {
 }
 func _(Kubernetes topology.Kubernetes) {
 	_ = topology.Kubernetes{
-		Server:   is[string](&Kubernetes.Server),
-		Cluster:  is[string](&Kubernetes.Cluster),
-		Nodes:    is[[]topology.KubeNode](&Kubernetes.Nodes),
-		Pods:     is[[]topology.EtcdPod](&Kubernetes.Pods),
-		DataDir:  is[string](&Kubernetes.DataDir),
-		External: is[[]string](&Kubernetes.External),
-		Errors:   is[[]string](&Kubernetes.Errors),
+		Server:      is[string](&Kubernetes.Server),
+		Cluster:     is[string](&Kubernetes.Cluster),
+		Nodes:       is[[]topology.KubeNode](&Kubernetes.Nodes),
+		Pods:        is[[]topology.EtcdPod](&Kubernetes.Pods),
+		DataDir:     is[string](&Kubernetes.DataDir),
+		External:    is[[]string](&Kubernetes.External),
+		Errors:      is[[]string](&Kubernetes.Errors),
+		System:      is[string](&Kubernetes.System),
+		Authorities: is[[]string](&Kubernetes.Authorities),
+		Unproven:    is[bool](&Kubernetes.Unproven),
 	}
 }
 func _(Log topology.Log) {
@@ -321,6 +344,7 @@ func _(Loss topology.Loss) {
 	_ = is[string](&Loss.Path)
 	_ = is[time.Time](&Loss.Time)
 	_ = is[int64](&Loss.Revision)
+	_ = is[int64](&Loss.RaisedTo)
 	_ = is[[]string](&Loss.Members)
 	_ = is[error](&Loss.Err)
 }
@@ -355,11 +379,23 @@ func _(Node topology.Node) {
 
 var _ func(*topology.Node) bool = (*topology.Node).Voter
 
+func _(Obstacle topology.Obstacle) {
+	_ = topology.Obstacle{
+		Name:   is[string](&Obstacle.Name),
+		Check:  is[string](&Obstacle.Check),
+		Advice: is[topology.Advice](&Obstacle.Advice),
+	}
+	_ = is[string](&Obstacle.State)
+	_ = is[string](&Obstacle.Message)
+	_ = is[[]topology.Step](&Obstacle.Steps)
+}
 func _(Report topology.Report) {
 	_ = topology.Report{
 		Time:         is[time.Time](&Report.Time),
 		Hostname:     is[string](&Report.Hostname),
 		Root:         is[bool](&Report.Root),
+		Layout:       Report.Layout,
+		Role:         Report.Role,
 		Manifests:    is[topology.Manifests](&Report.Manifests),
 		Etcd:         is[topology.Etcd](&Report.Etcd),
 		APIServer:    is[topology.APIServer](&Report.APIServer),
@@ -371,14 +407,20 @@ func _(Report topology.Report) {
 		PKIDigest:    is[string](&Report.PKIDigest),
 		Backups:      is[[]string](&Report.Backups),
 		Restored:     is[*topology.Restored](&Report.Restored),
+		RunsError:    is[string](&Report.RunsError),
 		Archiver:     is[*archiverstatus.Status](&Report.Archiver),
 		Archive:      is[string](&Report.Archive),
 		Evidence:     is[[]revision.Evidence](&Report.Evidence),
+		Unmounted:    is[[]topology.Unmounted](&Report.Unmounted),
+		Reset:        is[bool](&Report.Reset),
+		System:       is[string](&Report.System),
+		Authorities:  is[[]string](&Report.Authorities),
 	}
 }
 
 var _ func(*topology.Report) bool = (*topology.Report).Bare
 var _ func(*topology.Report, []topology.Run) topology.Advice = (*topology.Report).Judge
+var _ func(*topology.Report, []topology.Run) []topology.Obstacle = (*topology.Report).Obstacles
 var _ func(*topology.Report) int64 = (*topology.Report).Revision
 
 func _(Restored topology.Restored) {
@@ -388,6 +430,7 @@ func _(Restored topology.Restored) {
 		ClusterID: is[string](&Restored.ClusterID),
 		Time:      is[time.Time](&Restored.Time),
 		LeftOut:   is[[]string](&Restored.LeftOut),
+		DataDir:   is[string](&Restored.DataDir),
 	}
 }
 func _(Run topology.Run) {
@@ -428,6 +471,7 @@ func _(Snapshot topology.Snapshot) {
 		Path:     is[string](&Snapshot.Path),
 		Time:     is[time.Time](&Snapshot.Time),
 		Revision: is[int64](&Snapshot.Revision),
+		RaisedTo: is[int64](&Snapshot.RaisedTo),
 		Members:  is[[]string](&Snapshot.Members),
 		Err:      is[error](&Snapshot.Err),
 	}
@@ -447,8 +491,23 @@ func _(Stray topology.Stray) {
 		File:    is[string](&Stray.File),
 		Problem: is[string](&Stray.Problem),
 		Detail:  is[string](&Stray.Detail),
+		Idle:    is[bool](&Stray.Idle),
+		Other:   is[string](&Stray.Other),
 	}
 }
+func _(Unmounted topology.Unmounted) {
+	_ = topology.Unmounted{
+		Path:    is[string](&Unmounted.Path),
+		Source:  is[string](&Unmounted.Source),
+		From:    is[string](&Unmounted.From),
+		Command: is[string](&Unmounted.Command),
+		Manual:  is[bool](&Unmounted.Manual),
+		Unknown: is[string](&Unmounted.Unknown),
+	}
+}
+
+var _ func(topology.Unmounted) string = topology.Unmounted.String
+
 func _(Verdict topology.Verdict) {
 	_ = topology.Verdict{
 		State:       is[string](&Verdict.State),
@@ -468,3 +527,4 @@ var _ error = topology.ErrChoice
 var _ error = topology.ErrDisagree
 var _ error = topology.ErrExternal
 var _ error = topology.ErrNoPod
+var _ error = topology.ErrSilent

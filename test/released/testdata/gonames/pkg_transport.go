@@ -135,3 +135,4 @@ var _ error = transport.ErrGone
 var _ error = transport.ErrProgram
 var _ error = transport.ErrRefused
 var _ error = transport.ErrRequest
+var _ error = transport.ErrSilent

@@ -30,12 +30,15 @@ var _ func(*pod.Node) error = (*pod.Node).Close
 var _ func(*pod.Node, context.Context, transport.Job) error = (*pod.Node).Leave
 var _ func(*pod.Node) string = (*pod.Node).Name
 var _ func(*pod.Node, context.Context, transport.Command) error = (*pod.Node).Run
+var _ func(*pod.Node) = (*pod.Node).ThroughServer
 
 func _(Options pod.Options) {
 	_ = pod.Options{
 		Program:      is[transport.Program](&Options.Program),
 		Image:        is[string](&Options.Image),
 		HostPID:      is[bool](&Options.HostPID),
+		Clients:      is[bool](&Options.Clients),
+		Replaces:     is[bool](&Options.Replaces),
 		Deadline:     is[time.Duration](&Options.Deadline),
 		StartTimeout: is[time.Duration](&Options.StartTimeout),
 	}

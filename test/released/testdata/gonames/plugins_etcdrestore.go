@@ -54,6 +54,7 @@ var _ func(*etcdrestore.CheckEncryptionOptions, *pflag.FlagSet) = (*etcdrestore.
 var _ func(etcdrestore.CheckEncryptionOptions, string) string = etcdrestore.CheckEncryptionOptions.Aimed
 var _ = etcdrestore.CheckEncryptionOptions.ClusterID
 var _ func(etcdrestore.CheckEncryptionOptions) string = etcdrestore.CheckEncryptionOptions.Connection
+var _ = etcdrestore.CheckEncryptionOptions.NewNodeProgress
 var _ = etcdrestore.CheckEncryptionOptions.OpenHosts
 var _ = etcdrestore.CheckEncryptionOptions.Print
 var _ = etcdrestore.CheckEncryptionOptions.PrintDone
@@ -86,7 +87,9 @@ var _ func(etcdrestore.CheckOptions, context.Context) (*topology.Kubernetes, err
 var _ func(etcdrestore.CheckOptions) (*pod.Cluster, error) = etcdrestore.CheckOptions.Cluster
 var _ func(etcdrestore.CheckOptions, string) string = etcdrestore.CheckOptions.Command
 var _ func(etcdrestore.CheckOptions, context.Context) (*etcdrestore.Nodes, error) = etcdrestore.CheckOptions.Connect
+var _ func(etcdrestore.CheckOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = etcdrestore.CheckOptions.ConnectPods
 var _ func(etcdrestore.CheckOptions, *etcdrestore.Nodes) = etcdrestore.CheckOptions.Leave
+var _ = etcdrestore.CheckOptions.NewRunProgress
 var _ = etcdrestore.CheckOptions.NodeFlags
 var _ func(etcdrestore.CheckOptions, string) = etcdrestore.CheckOptions.Note
 var _ func(etcdrestore.CheckOptions) (*rest.Config, error) = etcdrestore.CheckOptions.RESTConfig
@@ -127,7 +130,9 @@ var _ func(etcdrestore.CleanupOptions, context.Context) (*topology.Kubernetes, e
 var _ func(etcdrestore.CleanupOptions) (*pod.Cluster, error) = etcdrestore.CleanupOptions.Cluster
 var _ func(etcdrestore.CleanupOptions, string) string = etcdrestore.CleanupOptions.Command
 var _ func(etcdrestore.CleanupOptions, context.Context) (*etcdrestore.Nodes, error) = etcdrestore.CleanupOptions.Connect
+var _ func(etcdrestore.CleanupOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = etcdrestore.CleanupOptions.ConnectPods
 var _ func(etcdrestore.CleanupOptions, *etcdrestore.Nodes) = etcdrestore.CleanupOptions.Leave
+var _ = etcdrestore.CleanupOptions.NewRunProgress
 var _ = etcdrestore.CleanupOptions.NodeFlags
 var _ func(etcdrestore.CleanupOptions, string) = etcdrestore.CleanupOptions.Note
 var _ func(etcdrestore.CleanupOptions) (*rest.Config, error) = etcdrestore.CleanupOptions.RESTConfig
@@ -164,8 +169,11 @@ var _ func(*etcdrestore.ClusterOptions) (*pod.Cluster, error) = (*etcdrestore.Cl
 var _ = etcdrestore.ClusterOptions.ClusterID
 var _ func(*etcdrestore.ClusterOptions, string) string = (*etcdrestore.ClusterOptions).Command
 var _ func(*etcdrestore.ClusterOptions, context.Context) (*etcdrestore.Nodes, error) = (*etcdrestore.ClusterOptions).Connect
+var _ func(*etcdrestore.ClusterOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = (*etcdrestore.ClusterOptions).ConnectPods
 var _ func(etcdrestore.ClusterOptions) string = etcdrestore.ClusterOptions.Connection
 var _ func(*etcdrestore.ClusterOptions, *etcdrestore.Nodes) = (*etcdrestore.ClusterOptions).Leave
+var _ = etcdrestore.ClusterOptions.NewNodeProgress
+var _ = (*etcdrestore.ClusterOptions).NewRunProgress
 var _ = (*etcdrestore.ClusterOptions).NodeFlags
 var _ func(*etcdrestore.ClusterOptions, string) = (*etcdrestore.ClusterOptions).Note
 var _ = etcdrestore.ClusterOptions.OpenHosts
@@ -213,6 +221,7 @@ var _ func(*etcdrestore.DiffOptions, *pflag.FlagSet) = (*etcdrestore.DiffOptions
 var _ func(etcdrestore.DiffOptions, string) string = etcdrestore.DiffOptions.Aimed
 var _ = etcdrestore.DiffOptions.ClusterID
 var _ func(etcdrestore.DiffOptions) string = etcdrestore.DiffOptions.Connection
+var _ = etcdrestore.DiffOptions.NewNodeProgress
 var _ = etcdrestore.DiffOptions.OpenHosts
 var _ = etcdrestore.DiffOptions.Print
 var _ = etcdrestore.DiffOptions.PrintDone
@@ -356,6 +365,7 @@ var _ func(etcdrestore.NodeOptions, string) string = etcdrestore.NodeOptions.Aim
 var _ = etcdrestore.NodeOptions.ClusterID
 var _ func(*etcdrestore.NodeOptions) node.Config = (*etcdrestore.NodeOptions).Config
 var _ func(etcdrestore.NodeOptions) string = etcdrestore.NodeOptions.Connection
+var _ = etcdrestore.NodeOptions.NewNodeProgress
 var _ func(*etcdrestore.NodeOptions) kubeadm.Node = (*etcdrestore.NodeOptions).Node
 var _ = etcdrestore.NodeOptions.OpenHosts
 var _ = etcdrestore.NodeOptions.Print
@@ -375,6 +385,7 @@ func _(NodePlanOptions etcdrestore.NodePlanOptions) {
 		Destroyed:       is[[]string](&NodePlanOptions.Destroyed),
 		SkipHashCheck:   is[bool](&NodePlanOptions.SkipHashCheck),
 		IgnorePreflight: is[[]string](&NodePlanOptions.IgnorePreflight),
+		Downgrade:       is[bool](&NodePlanOptions.Downgrade),
 		Snapshot:        is[string](&NodePlanOptions.Snapshot),
 		WithoutSnapshot: is[bool](&NodePlanOptions.WithoutSnapshot),
 		Excerpt:         is[string](&NodePlanOptions.Excerpt),
@@ -444,6 +455,7 @@ func _(NodeRejoinOptions etcdrestore.NodeRejoinOptions) {
 	_ = is[time.Duration](&NodeRejoinOptions.Timeout)
 	_ = is[time.Duration](&NodeRejoinOptions.Meet)
 	_ = is[time.Duration](&NodeRejoinOptions.Late)
+	_ = NodeRejoinOptions.More
 }
 
 var _ func(*etcdrestore.NodeRejoinOptions, *pflag.FlagSet) = (*etcdrestore.NodeRejoinOptions).AddFlags
@@ -484,6 +496,7 @@ func _(NodeRunOptions etcdrestore.NodeRunOptions) {
 	_ = is[[]string](&NodeRunOptions.Destroyed)
 	_ = is[bool](&NodeRunOptions.SkipHashCheck)
 	_ = is[[]string](&NodeRunOptions.IgnorePreflight)
+	_ = is[bool](&NodeRunOptions.Downgrade)
 	_ = is[string](&NodeRunOptions.Snapshot)
 	_ = is[bool](&NodeRunOptions.WithoutSnapshot)
 	_ = is[string](&NodeRunOptions.Excerpt)
@@ -559,6 +572,7 @@ func _(NodeWorkOptions etcdrestore.NodeWorkOptions) {
 		Timeout:     is[time.Duration](&NodeWorkOptions.Timeout),
 		Meet:        is[time.Duration](&NodeWorkOptions.Meet),
 		Late:        is[time.Duration](&NodeWorkOptions.Late),
+		More:        NodeWorkOptions.More,
 	}
 	_ = is[*etcdrestore.Options](&NodeWorkOptions.Options)
 	_ = is[string](&NodeWorkOptions.RootFS)
@@ -603,6 +617,7 @@ var _ func(*etcdrestore.ObjectsOptions, *pflag.FlagSet) = (*etcdrestore.ObjectsO
 var _ func(etcdrestore.ObjectsOptions, string) string = etcdrestore.ObjectsOptions.Aimed
 var _ = etcdrestore.ObjectsOptions.ClusterID
 var _ func(etcdrestore.ObjectsOptions) string = etcdrestore.ObjectsOptions.Connection
+var _ = etcdrestore.ObjectsOptions.NewNodeProgress
 var _ = etcdrestore.ObjectsOptions.OpenHosts
 var _ = etcdrestore.ObjectsOptions.Print
 var _ = etcdrestore.ObjectsOptions.PrintDone
@@ -650,6 +665,7 @@ var _ func(*etcdrestore.Options, *pflag.FlagSet) = (*etcdrestore.Options).AddFla
 var _ func(*etcdrestore.Options, string) string = (*etcdrestore.Options).Aimed
 var _ = (*etcdrestore.Options).ClusterID
 var _ func(*etcdrestore.Options) string = (*etcdrestore.Options).Connection
+var _ = (*etcdrestore.Options).NewNodeProgress
 var _ = (*etcdrestore.Options).OpenHosts
 var _ = (*etcdrestore.Options).Print
 var _ = (*etcdrestore.Options).PrintDone
@@ -677,6 +693,7 @@ func _(PlanOptions etcdrestore.PlanOptions) {
 		Destroyed:       is[[]string](&PlanOptions.Destroyed),
 		SkipHashCheck:   is[bool](&PlanOptions.SkipHashCheck),
 		IgnorePreflight: is[[]string](&PlanOptions.IgnorePreflight),
+		Downgrade:       is[bool](&PlanOptions.Downgrade),
 	}
 	_ = is[*etcdrestore.Options](&PlanOptions.Options)
 	_ = is[[]string](&PlanOptions.SSH)
@@ -697,7 +714,9 @@ var _ func(*etcdrestore.PlanOptions) topology.Choice = (*etcdrestore.PlanOptions
 var _ func(*etcdrestore.PlanOptions) (*pod.Cluster, error) = (*etcdrestore.PlanOptions).Cluster
 var _ func(*etcdrestore.PlanOptions, string) string = (*etcdrestore.PlanOptions).Command
 var _ func(*etcdrestore.PlanOptions, context.Context) (*etcdrestore.Nodes, error) = (*etcdrestore.PlanOptions).Connect
+var _ func(*etcdrestore.PlanOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = (*etcdrestore.PlanOptions).ConnectPods
 var _ func(*etcdrestore.PlanOptions, *etcdrestore.Nodes) = (*etcdrestore.PlanOptions).Leave
+var _ = (*etcdrestore.PlanOptions).NewRunProgress
 var _ = (*etcdrestore.PlanOptions).NodeFlags
 var _ func(*etcdrestore.PlanOptions, string) = (*etcdrestore.PlanOptions).Note
 var _ func(*etcdrestore.PlanOptions) (*rest.Config, error) = (*etcdrestore.PlanOptions).RESTConfig
@@ -739,7 +758,9 @@ var _ func(etcdrestore.PruneOptions, context.Context) (*topology.Kubernetes, err
 var _ func(etcdrestore.PruneOptions) (*pod.Cluster, error) = etcdrestore.PruneOptions.Cluster
 var _ func(etcdrestore.PruneOptions, string) string = etcdrestore.PruneOptions.Command
 var _ func(etcdrestore.PruneOptions, context.Context) (*etcdrestore.Nodes, error) = etcdrestore.PruneOptions.Connect
+var _ func(etcdrestore.PruneOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = etcdrestore.PruneOptions.ConnectPods
 var _ func(etcdrestore.PruneOptions, *etcdrestore.Nodes) = etcdrestore.PruneOptions.Leave
+var _ = etcdrestore.PruneOptions.NewRunProgress
 var _ = etcdrestore.PruneOptions.NodeFlags
 var _ func(etcdrestore.PruneOptions, string) = etcdrestore.PruneOptions.Note
 var _ func(etcdrestore.PruneOptions) (*rest.Config, error) = etcdrestore.PruneOptions.RESTConfig
@@ -755,6 +776,7 @@ func _(RejoinOptions etcdrestore.RejoinOptions) {
 		ClusterID:      is[string](&RejoinOptions.ClusterID),
 		Mode:           is[string](&RejoinOptions.Mode),
 		Sync:           is[time.Duration](&RejoinOptions.Sync),
+		More:           RejoinOptions.More,
 		DryRun:         is[bool](&RejoinOptions.DryRun),
 		Yes:            is[bool](&RejoinOptions.Yes),
 	}
@@ -774,7 +796,9 @@ var _ func(etcdrestore.RejoinOptions, context.Context) (*topology.Kubernetes, er
 var _ func(etcdrestore.RejoinOptions) (*pod.Cluster, error) = etcdrestore.RejoinOptions.Cluster
 var _ func(etcdrestore.RejoinOptions, string) string = etcdrestore.RejoinOptions.Command
 var _ func(etcdrestore.RejoinOptions, context.Context) (*etcdrestore.Nodes, error) = etcdrestore.RejoinOptions.Connect
+var _ func(etcdrestore.RejoinOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = etcdrestore.RejoinOptions.ConnectPods
 var _ func(etcdrestore.RejoinOptions, *etcdrestore.Nodes) = etcdrestore.RejoinOptions.Leave
+var _ = etcdrestore.RejoinOptions.NewRunProgress
 var _ = etcdrestore.RejoinOptions.NodeFlags
 var _ func(etcdrestore.RejoinOptions, string) = etcdrestore.RejoinOptions.Note
 var _ func(etcdrestore.RejoinOptions) (*rest.Config, error) = etcdrestore.RejoinOptions.RESTConfig
@@ -805,7 +829,9 @@ var _ func(etcdrestore.ReportOptions, context.Context) (*topology.Kubernetes, er
 var _ func(etcdrestore.ReportOptions) (*pod.Cluster, error) = etcdrestore.ReportOptions.Cluster
 var _ func(etcdrestore.ReportOptions, string) string = etcdrestore.ReportOptions.Command
 var _ func(etcdrestore.ReportOptions, context.Context) (*etcdrestore.Nodes, error) = etcdrestore.ReportOptions.Connect
+var _ func(etcdrestore.ReportOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = etcdrestore.ReportOptions.ConnectPods
 var _ func(etcdrestore.ReportOptions, *etcdrestore.Nodes) = etcdrestore.ReportOptions.Leave
+var _ = etcdrestore.ReportOptions.NewRunProgress
 var _ = etcdrestore.ReportOptions.NodeFlags
 var _ func(etcdrestore.ReportOptions, string) = etcdrestore.ReportOptions.Note
 var _ func(etcdrestore.ReportOptions) (*rest.Config, error) = etcdrestore.ReportOptions.RESTConfig
@@ -834,6 +860,7 @@ func _(ResumeOptions etcdrestore.ResumeOptions) {
 	_ = is[time.Duration](&ResumeOptions.Grace)
 	_ = is[time.Duration](&ResumeOptions.Meet)
 	_ = is[time.Duration](&ResumeOptions.Straggle)
+	_ = ResumeOptions.More
 }
 
 var _ func(*etcdrestore.ResumeOptions, *pflag.FlagSet) = (*etcdrestore.ResumeOptions).AddFlags
@@ -841,7 +868,9 @@ var _ func(*etcdrestore.ResumeOptions, context.Context) (*topology.Kubernetes, e
 var _ func(*etcdrestore.ResumeOptions) (*pod.Cluster, error) = (*etcdrestore.ResumeOptions).Cluster
 var _ func(*etcdrestore.ResumeOptions, string) string = (*etcdrestore.ResumeOptions).Command
 var _ func(*etcdrestore.ResumeOptions, context.Context) (*etcdrestore.Nodes, error) = (*etcdrestore.ResumeOptions).Connect
+var _ func(*etcdrestore.ResumeOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = (*etcdrestore.ResumeOptions).ConnectPods
 var _ func(*etcdrestore.ResumeOptions, *etcdrestore.Nodes) = (*etcdrestore.ResumeOptions).Leave
+var _ = (*etcdrestore.ResumeOptions).NewRunProgress
 var _ = (*etcdrestore.ResumeOptions).NodeFlags
 var _ func(*etcdrestore.ResumeOptions, string) = (*etcdrestore.ResumeOptions).Note
 var _ func(*etcdrestore.ResumeOptions) (*rest.Config, error) = (*etcdrestore.ResumeOptions).RESTConfig
@@ -885,11 +914,13 @@ func _(RunOptions etcdrestore.RunOptions) {
 	_ = is[[]string](&RunOptions.Destroyed)
 	_ = is[bool](&RunOptions.SkipHashCheck)
 	_ = is[[]string](&RunOptions.IgnorePreflight)
+	_ = is[bool](&RunOptions.Downgrade)
 	_ = is[time.Duration](&RunOptions.Timeout)
 	_ = is[time.Duration](&RunOptions.Serve)
 	_ = is[time.Duration](&RunOptions.Grace)
 	_ = is[time.Duration](&RunOptions.Meet)
 	_ = is[time.Duration](&RunOptions.Straggle)
+	_ = RunOptions.More
 }
 
 var _ func(*etcdrestore.RunOptions, *pflag.FlagSet) = (*etcdrestore.RunOptions).AddFlags
@@ -898,18 +929,20 @@ var _ func(*etcdrestore.RunOptions) error = (*etcdrestore.RunOptions).Validate
 
 func _(RunPlan etcdrestore.RunPlan) {
 	_ = etcdrestore.RunPlan{
-		Kind:       is[string](&RunPlan.Kind),
-		DecisionID: is[string](&RunPlan.DecisionID),
-		ClusterID:  is[string](&RunPlan.ClusterID),
-		Member:     is[string](&RunPlan.Member),
-		Members:    is[[]string](&RunPlan.Members),
-		Revision:   is[int64](&RunPlan.Revision),
-		Snapshot:   RunPlan.Snapshot,
-		Mode:       is[string](&RunPlan.Mode),
-		OldData:    is[string](&RunPlan.OldData),
-		NewData:    is[string](&RunPlan.NewData),
-		OldWAL:     is[string](&RunPlan.OldWAL),
-		NewWAL:     is[string](&RunPlan.NewWAL),
+		Kind:        is[string](&RunPlan.Kind),
+		DecisionID:  is[string](&RunPlan.DecisionID),
+		ClusterID:   is[string](&RunPlan.ClusterID),
+		Member:      is[string](&RunPlan.Member),
+		Members:     is[[]string](&RunPlan.Members),
+		Revision:    is[int64](&RunPlan.Revision),
+		Snapshot:    RunPlan.Snapshot,
+		Mode:        is[string](&RunPlan.Mode),
+		OldData:     is[string](&RunPlan.OldData),
+		NewData:     is[string](&RunPlan.NewData),
+		OldWAL:      is[string](&RunPlan.OldWAL),
+		NewWAL:      is[string](&RunPlan.NewWAL),
+		Downgrade:   is[string](&RunPlan.Downgrade),
+		ManifestsOf: is[string](&RunPlan.ManifestsOf),
 	}
 }
 func _(SaveOptions etcdrestore.SaveOptions) {
@@ -937,7 +970,9 @@ var _ func(*etcdrestore.SaveOptions, context.Context) (*topology.Kubernetes, err
 var _ func(*etcdrestore.SaveOptions) (*pod.Cluster, error) = (*etcdrestore.SaveOptions).Cluster
 var _ func(*etcdrestore.SaveOptions, string) string = (*etcdrestore.SaveOptions).Command
 var _ func(*etcdrestore.SaveOptions, context.Context) (*etcdrestore.Nodes, error) = (*etcdrestore.SaveOptions).Connect
+var _ func(*etcdrestore.SaveOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = (*etcdrestore.SaveOptions).ConnectPods
 var _ func(*etcdrestore.SaveOptions, *etcdrestore.Nodes) = (*etcdrestore.SaveOptions).Leave
+var _ = (*etcdrestore.SaveOptions).NewRunProgress
 var _ = (*etcdrestore.SaveOptions).NodeFlags
 var _ func(*etcdrestore.SaveOptions, string) = (*etcdrestore.SaveOptions).Note
 var _ func(*etcdrestore.SaveOptions) (*rest.Config, error) = (*etcdrestore.SaveOptions).RESTConfig
@@ -975,7 +1010,9 @@ var _ func(*etcdrestore.StatusOptions) (*pod.Cluster, error) = (*etcdrestore.Sta
 var _ func(*etcdrestore.StatusOptions, string) string = (*etcdrestore.StatusOptions).Command
 var _ func(*etcdrestore.StatusOptions, *topology.ControlPlane) []string = (*etcdrestore.StatusOptions).Commands
 var _ func(*etcdrestore.StatusOptions, context.Context) (*etcdrestore.Nodes, error) = (*etcdrestore.StatusOptions).Connect
+var _ func(*etcdrestore.StatusOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = (*etcdrestore.StatusOptions).ConnectPods
 var _ func(*etcdrestore.StatusOptions, *etcdrestore.Nodes) = (*etcdrestore.StatusOptions).Leave
+var _ = (*etcdrestore.StatusOptions).NewRunProgress
 var _ = (*etcdrestore.StatusOptions).NodeFlags
 var _ func(*etcdrestore.StatusOptions, string) = (*etcdrestore.StatusOptions).Note
 var _ func(*etcdrestore.StatusOptions) (*rest.Config, error) = (*etcdrestore.StatusOptions).RESTConfig
@@ -1024,6 +1061,7 @@ func _(Unreached etcdrestore.Unreached) {
 	_ = etcdrestore.Unreached{
 		Name: is[string](&Unreached.Name),
 		Err:  is[error](&Unreached.Err),
+		Pod:  is[bool](&Unreached.Pod),
 	}
 }
 func _(WaitOptions etcdrestore.WaitOptions) {
@@ -1042,6 +1080,7 @@ func _(WorkOptions etcdrestore.WorkOptions) {
 		Grace:    is[time.Duration](&WorkOptions.Grace),
 		Meet:     is[time.Duration](&WorkOptions.Meet),
 		Straggle: is[time.Duration](&WorkOptions.Straggle),
+		More:     WorkOptions.More,
 	}
 }
 

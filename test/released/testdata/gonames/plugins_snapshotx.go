@@ -258,12 +258,15 @@ var _ func(*snapshotx.SalvageOptions) error = (*snapshotx.SalvageOptions).Valida
 
 func _(SaveOptions snapshotx.SaveOptions) {
 	_ = snapshotx.SaveOptions{
-		Options:      is[*snapshotx.Options](&SaveOptions.Options),
-		Connection:   is[*snapshotx.Connection](&SaveOptions.Connection),
-		File:         is[string](&SaveOptions.File),
-		Force:        is[bool](&SaveOptions.Force),
-		StallTimeout: is[time.Duration](&SaveOptions.StallTimeout),
-		From:         is[string](&SaveOptions.From),
+		Options:       is[*snapshotx.Options](&SaveOptions.Options),
+		Connection:    is[*snapshotx.Connection](&SaveOptions.Connection),
+		File:          is[string](&SaveOptions.File),
+		Force:         is[bool](&SaveOptions.Force),
+		StallTimeout:  is[time.Duration](&SaveOptions.StallTimeout),
+		From:          is[string](&SaveOptions.From),
+		BumpRevision:  is[snapshotx.BumpValue](&SaveOptions.BumpRevision),
+		MarkCompacted: is[bool](&SaveOptions.MarkCompacted),
+		SkipHashCheck: is[bool](&SaveOptions.SkipHashCheck),
 	}
 	_ = SaveOptions.Format
 	_ = SaveOptions.Progress
