@@ -6,13 +6,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/answer"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
@@ -27,38 +27,25 @@ type Nodes map[string]transport.Node
 // askTimeout limits requests that a node can answer immediately.
 const askTimeout = time.Minute
 
-// maxAnswer limits the answer of a node, in bytes.
-const maxAnswer = 16 << 20
-
 // ask runs a command on a node and decodes the JSON object that it prints. If the command fails,
-// but has printed an object, answer is set, too.
-func ask(ctx context.Context, n transport.Node, limit time.Duration, stdin []byte, answer any, args ...string) error {
+// but has printed an object, into is set, too.
+func ask(ctx context.Context, n transport.Node, limit time.Duration, stdin []byte, into any, args ...string) error {
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	out := &limitedBuffer{}
-	c := transport.Command{Args: append(args, "-o", "json"), Stdout: out}
+	c := transport.Command{Args: append(args, "-o", "json")}
 	if stdin != nil {
 		c.Stdin = bytes.NewReader(stdin)
 	}
-	err := n.Run(limited, c)
+	out, err := answer.Of(limited, n, c)
 	if err != nil && ctx.Err() == nil && limited.Err() != nil {
 		err = fmt.Errorf("%s: %w: %s did not end within %s", n.Name(), transport.ErrConnection, strings.Join(args[:min(2, len(args))], " "), limit)
 	}
-	if err == nil || out.Len() > 0 && errors.As(err, new(*transport.ExitError)) {
-		if bad := json.Unmarshal(out.Bytes(), answer); bad != nil && err == nil {
+	if err == nil || len(out) > 0 && errors.As(err, new(*transport.ExitError)) {
+		if bad := json.Unmarshal(out, into); bad != nil && err == nil {
 			err = fmt.Errorf("%s: answer to %s: %w", n.Name(), strings.Join(args[:min(2, len(args))], " "), bad)
 		}
 	}
 	return err
-}
-
-type limitedBuffer struct{ bytes.Buffer }
-
-func (b *limitedBuffer) Write(p []byte) (int, error) {
-	if b.Len()+len(p) > maxAnswer {
-		return 0, io.ErrShortBuffer
-	}
-	return b.Buffer.Write(p)
 }
 
 // each calls do for all nodes at the same time, and returns the errors by name.

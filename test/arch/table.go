@@ -49,6 +49,7 @@ func Table() []Row {
 		layout       = "pkg/internal/layout"
 		fact         = "pkg/internal/fact"
 		runstate     = "internal/runstate"
+		answer       = "internal/answer"
 		runsettings  = "internal/settings"
 		components   = "pkg/internal/components"
 		etcdca       = "pkg/internal/etcdca"
@@ -229,8 +230,9 @@ func Table() []Row {
 		{helperpod, []string{hint, kubeadm, layout, apiserver, transport}, live()},
 		{agentpod, []string{hint, durable, staticpod, transport, detached}, live()},
 		{archpods, []string{bucket, hint}, live()},
+		{answer, []string{transport}, live()},
 		{runstate, []string{jsonfield, journal, topology, noderest, noderejoin, rebuild, transport}, silent()},
-		{recovery, []string{runsettings, downgrade, noderun, restore, machines, ctxio, hint, typedjson, schema, membership, revision, snapshot, journal, workflow, preflight, noderest, transport, topology, runstate}, silent()},
+		{recovery, []string{answer, runsettings, downgrade, noderun, restore, machines, ctxio, hint, typedjson, schema, membership, revision, snapshot, journal, workflow, preflight, noderest, transport, topology, runstate}, silent()},
 
 		// Kubernetes objects in a snapshot.
 		{kubeobject, []string{hint, schema, keyspace, encryption}, live()},
@@ -262,7 +264,7 @@ func Table() []Row {
 			helperpod, iostreams, exitcode, output, progress, command, archiveinput, kubediff,
 		}, printing()},
 		{"plugins/etcdrestore/internal/cluster", []string{
-			runstate, runsettings, rebuild, bucket, archive, archpods, archstatus, drill, archiveinput, buildinfo, jsonfield, newfile, snapshot, evidence, restore, salvage, kubeadm, journal, workflow, node, preflight, noderest, noderejoin, proof, topology, recovery,
+			answer, runstate, runsettings, rebuild, bucket, archive, archpods, archstatus, drill, archiveinput, buildinfo, jsonfield, newfile, snapshot, evidence, restore, salvage, kubeadm, journal, workflow, node, preflight, noderest, noderejoin, proof, topology, recovery,
 			kubeobject, transport, ssh, helperpod, iostreams, exitcode, output, progress, command, kubediff, shared,
 		}, printing()},
 		{"plugins/etcdrestore/internal/node", []string{

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -17,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/etcd-restore/etcd-restore/internal/answer"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	nodefacts "github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
@@ -352,12 +352,12 @@ func fetch(ctx context.Context, o *shared.ClusterOptions, n transport.Node, name
 // lend lets the node make the snapshot.
 func (o *SaveOptions) lend(ctx context.Context, n transport.Node, name string, s *source) (*shared.SavedReport, error) {
 	args := append([]string{"node", "save", "--lend", name, "-o", "json", "--progress", "none"}, s.args...)
-	var out bytes.Buffer
-	if err := n.Run(ctx, transport.Command{Args: args, Stdout: &out, Stderr: o.Streams.ErrOut}); err != nil {
+	out, err := answer.Of(ctx, n, transport.Command{Args: args, Stderr: o.Streams.ErrOut})
+	if err != nil {
 		return nil, err
 	}
 	var saved shared.SavedReport
-	if err := json.Unmarshal(out.Bytes(), &saved); err != nil || saved.File == nil {
+	if err := json.Unmarshal(out, &saved); err != nil || saved.File == nil {
 		return nil, fmt.Errorf("%s: invalid report about the saved snapshot: %w", n.Name(), transport.ErrProgram)
 	}
 	return &saved, nil

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/etcd-restore/etcd-restore/internal/answer"
 	"github.com/etcd-restore/etcd-restore/internal/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
@@ -95,8 +95,7 @@ func ask(ctx context.Context, n transport.Node, patience time.Duration) topology
 	a := topology.Answer{Host: n.Name()}
 	bounded, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	var out bytes.Buffer
-	err := n.Run(bounded, transport.Command{Args: []string{"node", "status", "-o", "json"}, Stdout: &out})
+	out, err := answer.Of(bounded, n, transport.Command{Args: []string{"node", "status", "-o", "json"}})
 	var status toldStatus
 	switch {
 	case err != nil && bounded.Err() != nil && ctx.Err() == nil:
@@ -106,7 +105,7 @@ func ask(ctx context.Context, n transport.Node, patience time.Duration) topology
 	case err != nil:
 		a.Err = err
 	default:
-		a.Err = json.Unmarshal(out.Bytes(), &status)
+		a.Err = json.Unmarshal(out, &status)
 	}
 	if a.Err != nil {
 		return a
@@ -178,11 +177,11 @@ func remedy(why error) (steps []string) {
 
 // askJSON runs a command on a node and decodes its output.
 func askJSON(ctx context.Context, n transport.Node, args []string, into any) error {
-	var out bytes.Buffer
-	if err := n.Run(ctx, transport.Command{Args: args, Stdout: &out}); err != nil {
+	out, err := answer.Of(ctx, n, transport.Command{Args: args})
+	if err != nil {
 		return err
 	}
-	return json.Unmarshal(out.Bytes(), into)
+	return json.Unmarshal(out, into)
 }
 
 // askAll runs a command on all nodes concurrently. The answers and errors are in the order of the
