@@ -4,14 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/etcd-restore/etcd-restore/internal/runstate"
+	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // NewCmdPrune returns the command "prune".
@@ -59,6 +63,11 @@ func (o *PruneOptions) Run(ctx context.Context, names []string) error {
 		return err
 	}
 	defer nodes.Close()
+	if o.Yes && len(names) > 0 {
+		if err := o.refuseUnfinished(ctx, nodes.All, names); err != nil {
+			return err
+		}
+	}
 	args := []string{"node", "prune", "-o", "json"}
 	if o.All {
 		args = append(args, "--all")
@@ -95,4 +104,27 @@ func (o *PruneOptions) Run(ctx context.Context, names []string) error {
 		return errors.Join(append(failed, strangers...)...)
 	}
 	return errors.Join(o.PrintDone(o.Streams, "the files are removed", report), errors.Join(failed...))
+}
+
+// refuseUnfinished returns an error if one of the runs is not finished on all nodes. The other nodes would remove their
+// old data, although a return to it needs a majority of them. It ignores nodes that do not answer, which may be lost.
+func (o *PruneOptions) refuseUnfinished(ctx context.Context, nodes []transport.Node, names []string) error {
+	lists, _ := askAll[shared.RunList](ctx, nodes, "node", "runs", "-o", "json")
+	var ids []string
+	for _, list := range lists {
+		for _, name := range names {
+			if r := runstate.Find(list.Items, name); r != nil && r.Plan != nil {
+				ids = append(ids, r.DecisionID)
+			}
+		}
+	}
+	for i, list := range lists {
+		for _, r := range list.Items {
+			if !r.Finished() && r.Plan != nil && slices.Contains(ids, r.DecisionID) {
+				return output.WithHint(fmt.Errorf("%w: %s on %s; nothing was removed", journal.ErrUnfinished, r.DecisionID, nodes[i].Name()),
+					"finish it first: %s", o.Command("resume "+r.DecisionID))
+			}
+		}
+	}
+	return nil
 }

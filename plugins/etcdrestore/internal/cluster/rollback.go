@@ -124,6 +124,7 @@ func (o *RollbackOptions) toOldData(ctx context.Context, run string) error {
 // lentOldData is a snapshot that a node has made of its old data.
 type lentOldData struct {
 	node transport.Node
+	run  string // name of the run on that node
 	name string // argument of node drop
 	shared.SavedReport
 }
@@ -136,11 +137,17 @@ func (o *RollbackOptions) fetchOldData(ctx context.Context, run string) (string,
 		return "", nil, err
 	}
 	defer nodes.Close()
-	found, ways, err := recovery.Find(ctx, nodes.All, run)
+	return o.fetchOldDataFrom(ctx, nodes.All, run)
+}
+
+// fetchOldDataFrom is fetchOldData with connections to the nodes.
+func (o *RollbackOptions) fetchOldDataFrom(ctx context.Context, nodes []transport.Node, run string) (string, *recovery.Found, error) {
+	found, ways, err := recovery.Find(ctx, nodes, run)
 	if err != nil {
 		return "", nil, err
 	}
-	if err := o.abandon(ctx, found, ways); err != nil {
+	stuck, err := o.stuckOn(found)
+	if err != nil {
 		return "", nil, err
 	}
 	lent, err := o.lendOldData(ctx, found, ways)
@@ -153,23 +160,32 @@ func (o *RollbackOptions) fetchOldData(ctx context.Context, run string) (string,
 	})
 	if quorum := best.Salvage.Voters/2 + 1; len(lent) < quorum {
 		return "", nil, output.WithHint(fmt.Errorf("%w: there is old data of %d members, but %d are needed to prove that no write is missing", salvage.ErrNoMajority, len(lent), quorum),
-			"bring the other nodes back, or save the data of one node, on that node: %s node save --from data-dir", o.Program)
+			"bring the other nodes back, or save the old data of one node, on %s: sudo %s node save old.db --old-data-of %s --tail include",
+			best.node.Name(), o.Program, output.Quote(best.run))
 	}
 	file, err := o.fetchBest(ctx, found.Run, best)
-	return file, found, err
+	if err != nil {
+		return "", nil, err
+	}
+	return file, found, o.abandon(ctx, found, ways, stuck) // last, because it cannot be undone
 }
 
-// abandon ends a run that is stuck after its commit point, if it has exchanged manifests: their API servers may never
-// start, so resume could not finish it. Other unfinished runs are an error.
-func (o *RollbackOptions) abandon(ctx context.Context, found *recovery.Found, ways recovery.Nodes) error {
+// stuckOn returns the nodes on which a run is stuck after its commit point, if it has exchanged manifests: their API
+// servers may never start, so resume could not finish it. Other unfinished runs are an error.
+func (o *RollbackOptions) stuckOn(found *recovery.Found) ([]string, error) {
 	stuck := slices.DeleteFunc(found.Names(), func(name string) bool { r := found.Nodes[name]; return r.Finished() })
-	if len(stuck) == 0 {
-		return nil
-	}
 	for _, name := range stuck {
 		if r := found.Nodes[name]; !r.Replaces || !r.Committed || r.Working {
-			return output.WithHint(fmt.Errorf("%w: run %s is not finished on all nodes", noderestore.ErrNotCommitted, found.Run), "finish it first: %s", o.Command("resume "+found.Run))
+			return nil, output.WithHint(fmt.Errorf("%w: run %s is not finished on all nodes", noderestore.ErrNotCommitted, found.Run), "finish it first: %s", o.Command("resume "+found.Run))
 		}
+	}
+	return stuck, nil
+}
+
+// abandon ends a run on the nodes on which it is stuck.
+func (o *RollbackOptions) abandon(ctx context.Context, found *recovery.Found, ways recovery.Nodes, stuck []string) error {
+	if len(stuck) == 0 {
+		return nil
 	}
 	question := fmt.Sprintf("Run %s is not finished on %s, and cannot be resumed once you give it up. Give it up?", found.Run, shared.AndList(stuck))
 	if err := shared.Confirm(ctx, o.Streams, o.Yes, question); err != nil {
@@ -187,24 +203,33 @@ func (o *RollbackOptions) lendOldData(ctx context.Context, found *recovery.Found
 	var mu sync.Mutex
 	var all sync.WaitGroup
 	var errs []error
+	var ignored []error // of excluded nodes, whose data is only used if it can be read
 	for name, r := range found.Nodes {
 		if !r.Committed || !r.HasData { // this node was rolled back and uses its old data, or it runs no etcd
 			continue
 		}
 		all.Go(func() {
-			l := &lentOldData{node: ways[name], name: strings.ToLower(rand.Text())}
+			l := &lentOldData{node: ways[name], run: r.Name, name: strings.ToLower(rand.Text())}
 			err := askJSON(ctx, l.node, []string{"node", "save", "--old-data-of", r.Name, "--lend", l.name, "--tail", string(salvage.TailInclude), "-o", "json", "--progress", "none"}, &l.SavedReport)
 			if err == nil && (l.File == nil || l.Salvage == nil) {
 				err = fmt.Errorf("%s: invalid report about the saved snapshot: %w", name, transport.ErrProgram)
 			}
 			mu.Lock()
 			defer mu.Unlock()
+			if err != nil && (slices.Contains(o.ExcludeNode, name) || slices.Contains(o.ExcludeNode, l.node.Name())) {
+				o.dropOldData(ctx, []*lentOldData{l})
+				ignored = append(ignored, err)
+				return
+			}
 			lent, errs = append(lent, l), append(errs, err)
 		})
 	}
 	all.Wait()
 	if err := errors.Join(errs...); err != nil {
 		return lent, err
+	}
+	if len(lent) == 0 && len(ignored) > 0 {
+		return nil, errors.Join(ignored...)
 	}
 	if len(lent) == 0 {
 		return nil, output.WithHint(fmt.Errorf("%w: run %s", noderestore.ErrNotCommitted, found.Run), "the cluster is using the old data")

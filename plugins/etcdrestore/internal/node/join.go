@@ -91,7 +91,7 @@ func (o *NodeJoinOptions) Run(ctx context.Context, path string) error {
 		return err
 	}
 	defer folder.Close()
-	return o.work(o.Work, func(work noderestore.Options) (*journal.Run, error) {
+	return o.work(ctx, o.Work, func(work noderestore.Options) (*journal.Run, error) {
 		return noderebuild.Run(ctx, folder, plan, rebuildOptions(work))
 	})
 }

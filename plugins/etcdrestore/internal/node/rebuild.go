@@ -18,6 +18,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // NewCmdNodeRebuild returns the command "node rebuild".
@@ -131,7 +132,7 @@ func (o *NodeRebuildOptions) Run(ctx context.Context) error {
 		return err
 	}
 	defer folder.Close()
-	return o.work(o.Work, func(work noderestore.Options) (*journal.Run, error) {
+	return o.work(ctx, o.Work, func(work noderestore.Options) (*journal.Run, error) {
 		return noderebuild.Run(ctx, folder, plan, rebuildOptions(work))
 	})
 }
@@ -173,10 +174,21 @@ func newRebuildReport(run *journal.Run) rebuildReport {
 		return r
 	}
 	r.plan, r.Member, r.ClusterID, r.Endpoint = plan, plan.Member, plan.ClusterID, plan.Endpoint
-	if r.Outcome == string(journal.Complete) && plan.Snapshot != "" {
-		r.Join, _ = noderebuild.Join(context.Background()) // if this fails, Words prints how to get the command
-	}
 	return r
+}
+
+// createJoinCommand uploads the certificates and creates a token, if the run has rebuilt a cluster. It returns the
+// command with which other machines join, or "". An error is only a warning, because the run is complete.
+func (o *NodeOptions) createJoinCommand(ctx context.Context, r rebuildReport) string {
+	if r.Outcome != string(journal.Complete) || r.plan == nil || r.plan.Snapshot == "" || ctx.Err() != nil {
+		return ""
+	}
+	join, err := noderebuild.Join(ctx)
+	if err != nil {
+		o.printWarnings([]string{"no command to join other machines was created: " + output.Clean(err.Error())})
+		return ""
+	}
+	return join
 }
 
 // Words returns the result as text for the user.

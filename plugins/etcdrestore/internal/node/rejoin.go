@@ -122,7 +122,7 @@ func (o *NodeRejoinOptions) Run(ctx context.Context) error {
 		return err
 	}
 	defer folder.Close()
-	return o.work(o, func(work noderestore.Options) (*journal.Run, error) {
+	return o.work(ctx, o, func(work noderestore.Options) (*journal.Run, error) {
 		return noderejoin.Run(ctx, folder, plan, rejoinOptions(work))
 	})
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"context"
 	"errors"
 
 	"github.com/spf13/cobra"
@@ -33,7 +34,7 @@ was rolling back, it continues to roll back.
 			if err := cmp.Or(settings.Validate(settings.NodeResume, o), o.Validate()); err != nil {
 				return command.UsageError(cmd, err)
 			}
-			return o.withRun(args, o, func(run *journal.Run, work noderestore.Options) error {
+			return o.withRun(cmd.Context(), args, o, func(run *journal.Run, work noderestore.Options) error {
 				switch plan := run.Plan(); {
 				case noderejoin.IsPlan(plan):
 					return noderejoin.Resume(cmd.Context(), run, rejoinOptions(work))
@@ -51,13 +52,13 @@ was rolling back, it continues to roll back.
 }
 
 // withRun calls do with the run in the arguments, and the settings in flags.
-func (o *NodeOptions) withRun(args []string, flags any, do func(*journal.Run, noderestore.Options) error) error {
+func (o *NodeOptions) withRun(ctx context.Context, args []string, flags any, do func(*journal.Run, noderestore.Options) error) error {
 	folder, run, err := o.open(args)
 	if err != nil {
 		return err
 	}
 	defer folder.Close()
-	return o.work(flags, func(work noderestore.Options) (*journal.Run, error) { return run, do(run, work) })
+	return o.work(ctx, flags, func(work noderestore.Options) (*journal.Run, error) { return run, do(run, work) })
 }
 
 // resumeNamed opens a run by its name or decision ID. Without arguments, it opens the unfinished run.

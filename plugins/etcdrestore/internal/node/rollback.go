@@ -12,6 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/salvage"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
@@ -85,7 +86,7 @@ func (o *NodeRollbackOptions) Run(ctx context.Context, args []string) error {
 		return o.giveUp(args)
 	}
 	if !o.ToOldData {
-		return o.withRun(args, o.Work, func(run *journal.Run, work noderestore.Options) error {
+		return o.withRun(ctx, args, o.Work, func(run *journal.Run, work noderestore.Options) error {
 			switch plan := run.Plan(); {
 			case noderejoin.IsPlan(plan):
 				return noderejoin.Rollback(ctx, run, rejoinOptions(work))
@@ -96,17 +97,10 @@ func (o *NodeRollbackOptions) Run(ctx context.Context, args []string) error {
 			return noderestore.Rollback(ctx, run, work)
 		})
 	}
-	old, err := o.oldData(ctx, args[0])
+	old, err := o.saveOldData(ctx, args[0])
 	if err != nil {
 		return err
 	}
-	reporter := o.Reporter(o.Streams)
-	defer reporter.Finish()
-	o.Source, err = old.Snapshot(ctx, reporter)
-	if err != nil {
-		return err
-	}
-	reporter.Finish()
 	fmt.Fprintf(o.Streams.ErrOut, "The old data is now in %s, as a snapshot.\n", o.Source)
 	if old.Mode == noderestore.ModeSwap {
 		o.Mode = string(old.Mode)
@@ -131,8 +125,9 @@ func (o *NodeRollbackOptions) giveUp(args []string) error {
 	return noderestore.Abandon(run, o.options(steps, o.Work))
 }
 
-// oldData returns the data that a run has replaced. If the run is unfinished, it is abandoned.
-func (o *NodeRollbackOptions) oldData(ctx context.Context, name string) (noderestore.OldData, error) {
+// saveOldData makes a snapshot of the data that a run has replaced, and sets o.Source. If the run is unfinished, it is
+// abandoned, but only after the old data has proved usable.
+func (o *NodeRollbackOptions) saveOldData(ctx context.Context, name string) (noderestore.OldData, error) {
 	folder, run, err := o.open([]string{name})
 	if err != nil {
 		return noderestore.OldData{}, err
@@ -140,13 +135,24 @@ func (o *NodeRollbackOptions) oldData(ctx context.Context, name string) (noderes
 	defer folder.Close()
 	defer run.Close()
 	old, err := noderestore.OldDataOf(run)
-	if state := run.State(); err == nil && state.Outcome == "" {
-		if err := shared.Confirm(ctx, o.Streams, o.Yes, "Run "+name+" is not finished, and cannot be resumed once you give it up. Give it up?"); err != nil {
-			return noderestore.OldData{}, err
-		}
-		steps := shared.NewSteps(o.Options, o.Streams)
-		defer steps.Close()
-		err = noderestore.Abandon(run, o.options(steps, o.Work))
+	if err != nil {
+		return old, err
 	}
-	return old, err
+	reporter := o.Reporter(o.Streams)
+	o.Source, err = old.Snapshot(ctx, reporter)
+	reporter.Finish()
+	switch {
+	case run.State().Outcome != "":
+		return old, err
+	case errors.Is(err, salvage.ErrNoMajority):
+		return old, output.WithHint(err, "%s; before that plan, give up the unfinished run on each node: %s node rollback %s --abandon", output.HintOf(err), o.Program, output.Quote(name))
+	case err != nil:
+		return old, err
+	}
+	if err := shared.Confirm(ctx, o.Streams, o.Yes, "Run "+name+" is not finished, and cannot be resumed once you give it up. Give it up?"); err != nil {
+		return old, err
+	}
+	steps := shared.NewSteps(o.Options, o.Streams)
+	defer steps.Close()
+	return old, noderestore.Abandon(run, o.options(steps, o.Work))
 }

@@ -121,7 +121,7 @@ func (o *NodeRunOptions) Run(ctx context.Context) error {
 		return err
 	}
 	defer folder.Close()
-	return o.work(o, func(work noderestore.Options) (*journal.Run, error) {
+	return o.work(ctx, o, func(work noderestore.Options) (*journal.Run, error) {
 		return noderestore.Run(ctx, folder, plan, work)
 	})
 }
@@ -150,7 +150,7 @@ func (o *NodeWorkOptions) Validate() error {
 }
 
 // work calls do with the settings in flags, shows the steps of the run, and reports the result.
-func (o *NodeOptions) work(flags any, do func(noderestore.Options) (*journal.Run, error)) error {
+func (o *NodeOptions) work(ctx context.Context, flags any, do func(noderestore.Options) (*journal.Run, error)) error {
 	steps := shared.NewSteps(o.Options, o.Streams)
 	defer steps.Close()
 	run, err := do(o.options(steps, flags))
@@ -162,7 +162,12 @@ func (o *NodeOptions) work(flags any, do func(noderestore.Options) (*journal.Run
 	if err != nil {
 		return err
 	}
-	return o.PrintDone(o.Streams, "the run "+run.Name+" is finished", reportOf(run))
+	report := reportOf(run)
+	if rebuilt, is := report.(rebuildReport); is {
+		rebuilt.Join = o.createJoinCommand(ctx, rebuilt)
+		report = rebuilt
+	}
+	return o.PrintDone(o.Streams, "the run "+run.Name+" is finished", report)
 }
 
 // options returns the options for a run, with the settings in flags.
@@ -195,7 +200,7 @@ func (o *NodeRunOptions) resume(ctx context.Context) (begun bool, err error) {
 	case found.Err != nil:
 		return true, fmt.Errorf("run %s: %w", found.Name, found.Err)
 	case found.State.Outcome == "":
-		err = o.withRun([]string{found.Name}, o, func(run *journal.Run, work noderestore.Options) error {
+		err = o.withRun(ctx, []string{found.Name}, o, func(run *journal.Run, work noderestore.Options) error {
 			if err := noderestore.Resume(ctx, run, work); err != nil {
 				return err
 			}

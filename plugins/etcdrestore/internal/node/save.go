@@ -115,6 +115,8 @@ func (o *NodeSaveOptions) Validate() error {
 		return fmt.Errorf("--tail must be %s, not %q", strings.Join(shared.Tails(), " or "), o.Tail)
 	case o.Force && o.From == shared.FromDataDir:
 		return errors.New("--force is for a live member: a salvage replaces no file")
+	case o.From == shared.FromLive && o.OldDataOf != "":
+		return errors.New("--old-data-of is for a salvage, not for --from live")
 	case o.From == shared.FromLive && (o.Tail != "" || o.AllowPartial):
 		return errors.New("--tail and --allow-partial are for a salvage, not for --from live")
 	}
@@ -193,11 +195,7 @@ func (o *NodeSaveOptions) saveLive(ctx context.Context, f *node.Facts) error {
 	}
 	defer client.Close()
 	assured := client.Assure(ctx, member)
-	for _, w := range assured.Warnings {
-		var p shared.Page
-		p.Fold("warning: ", "         ", w)
-		fmt.Fprint(o.Streams.ErrOut, p.String())
-	}
+	o.printWarnings(assured.Warnings)
 
 	reporter := o.Reporter(o.Streams)
 	defer reporter.Finish()
@@ -228,6 +226,14 @@ func (o *NodeSaveOptions) saveLive(ctx context.Context, f *node.Facts) error {
 	})
 }
 
+func (o *NodeOptions) printWarnings(warnings []string) {
+	var p shared.Page
+	for _, w := range warnings {
+		p.Fold("warning: ", "         ", w)
+	}
+	fmt.Fprint(o.Streams.ErrOut, p.String())
+}
+
 // salvage creates the snapshot from the member's data directory.
 func (o *NodeSaveOptions) salvage(ctx context.Context, f *node.Facts) error {
 	o.sayWhy(f)
@@ -250,8 +256,12 @@ func (o *NodeSaveOptions) salvageFrom(ctx context.Context, src salvage.Source, p
 	})
 	reporter.Finish()
 	if errors.Is(err, salvage.ErrNoMajority) {
-		return output.WithHint(err, "collect the data directories of the other members and salvage all of them: etcdctl-snapshot-x salvage DIR... -o FILE; "+
-			"without them, --tail include keeps everything in this one's log")
+		others := "the data directories of the other members"
+		if o.OldDataOf != "" {
+			others = "the old data directories that this run has left on the other members"
+		}
+		return output.WithHint(err, "collect %s and salvage all of them: etcdctl-snapshot-x salvage DIR... -o FILE; "+
+			"without them, --tail include keeps everything in this one's log", others)
 	}
 	if err != nil {
 		return err
