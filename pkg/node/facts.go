@@ -116,6 +116,7 @@ type Directory struct {
 	Mode       fs.FileMode
 	Size       int64  // in bytes, of all files
 	Free       int64  // free space of its file system, in bytes
+	Unsized    bool   // its file system reports no size, as ramfs does, so Free is not known
 	NoFiles    bool   // its file system has too few inodes left
 	Device     uint64 // device number of its file system
 	MountPoint bool

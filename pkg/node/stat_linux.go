@@ -29,7 +29,7 @@ func (d *Directory) stat() error {
 	if err := unix.Statfs(d.Local, &space); err != nil {
 		return err
 	}
-	d.Free = int64(space.Bavail) * space.Frsize
+	d.Free, d.Unsized = int64(space.Bavail)*space.Frsize, space.Blocks == 0
 	d.NoFiles = space.Files > 0 && space.Ffree < filesToStart // some file systems have no limit
 	return nil
 }

@@ -167,8 +167,8 @@ const stateComplete = "complete"
 
 func (e *evaluation) alarms(f *finding) {
 	for _, n := range e.answering(f) {
-		if len(n.Etcd.Alarms) > 0 {
-			f.fail("%s: %s", n.Node, strings.Join(n.Etcd.Alarms, ", "))
+		if len(n.Etcd.Alarms) > 0 || n.Disk != "" { // etcd raises no alarm for a full disk
+			f.fail("%s: %s", n.Node, cmp.Or(strings.Join(n.Etcd.Alarms, ", "), n.Disk))
 			f.next = next
 			continue
 		}

@@ -137,6 +137,7 @@ func TestEvaluate(t *testing.T) {
 		"compacted between": {change: func(f []Facts) { f[2].Hashes[0].CompactRevision++ }, unknown: "HashKV"},
 		"no hash":           {change: func(f []Facts) { f[2].Hashes[0].Error = "required revision has been compacted" }, unknown: "HashKV"},
 		"an alarm":          {change: func(f []Facts) { f[0].Etcd.Alarms = []string{"NOSPACE"} }, failed: "Alarms"},
+		"a full disk":       {change: func(f []Facts) { f[0].Disk = "the disk with /var/lib/etcd has 0 B left" }, failed: "Alarms", says: "0 B left"},
 		"joined after the snapshot": {change: func(f []Facts) {
 			for i := range f {
 				f[i].API.Nodes = f[i].API.Nodes[:2]

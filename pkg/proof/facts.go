@@ -23,6 +23,7 @@ type Facts struct {
 	DataDir string   `json:"dataDir"`             // of etcd, in its manifest
 	Patched bool     `json:"patched,omitempty"`   // the directory is neither in kubeadm's configuration nor derived from it by a restore
 	Other   string   `json:"otherData,omitempty"` // directory with older data that an upgrade may use in that case
+	Disk    string   `json:"disk,omitempty"`      // why the disk with etcd's data or log is too full; "" if it is not
 	Files   Files    `json:"files"`
 	Run     *Run     `json:"run,omitempty"`    // the restore to check
 	Rejoin  *Rejoin  `json:"rejoin,omitempty"` // the last one

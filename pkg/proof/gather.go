@@ -62,6 +62,11 @@ func Gather(ctx context.Context, r Request) (Facts, error) {
 	}
 	role := r.Facts.Role()
 	f.Role = &role
+	if d := &r.Facts.Data; role.Etcd {
+		if f.Disk = d.Dir.Shortage(); f.Disk == "" && d.WAL != nil {
+			f.Disk = d.WAL.Shortage()
+		}
+	}
 	var parts sync.WaitGroup
 	parts.Go(func() { f.Etcd, f.Hashes = gatherEtcd(ctx, r, f.Run) })
 	switch {

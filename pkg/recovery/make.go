@@ -237,7 +237,9 @@ func (req *Request) estimates(d *noderestore.Decision) Estimates {
 		FreeBytes:       map[string]int64{},
 	}
 	for name, r := range req.Nodes {
-		e.FreeBytes[name] = r.Data.Free
+		if free, known := r.Data.FreeSpace(); known {
+			e.FreeBytes[name] = free
+		}
 		if r.Role.HasEtcd() || req.Downgrade {
 			e.UploadBytes += d.Snapshot.Size
 		}

@@ -53,7 +53,7 @@ type Estimates struct {
 	DowntimeSeconds float64          `json:"downtimeSeconds"` // without any API server
 	UploadBytes     int64            `json:"uploadBytes"`     // to all nodes with an etcd together, before compression
 	SpaceBytes      int64            `json:"spaceBytes"`      // on each node
-	FreeBytes       map[string]int64 `json:"freeBytes"`       // on each node, in the file system of etcd's data
+	FreeBytes       map[string]int64 `json:"freeBytes"`       // in the file system of etcd's data, for the nodes on which it is known
 }
 
 // Encode returns the plan as JSON, for a file.

@@ -148,6 +148,9 @@ type Data struct {
 	Missing    bool    `json:"missing,omitempty"` // the directory does not exist, or contains no files of etcd
 	NoLog      bool    `json:"noLog,omitempty"`   // only the database exists
 
+	FreeUnknown    bool `json:"freeUnknown,omitempty"`    // the free space of Path is not known; otherwise, 0 bytes are a full disk
+	WALFreeUnknown bool `json:"walFreeUnknown,omitempty"` // the free space of WALPath is not known; otherwise, 0 bytes are a full disk
+
 	DatabaseError   string   `json:"databaseError,omitempty"`
 	Unread          bool     `json:"unread,omitempty"` // the operating system denied access, so the state of the data is unknown
 	Revision        int64    `json:"revision"`         // of the database
@@ -453,7 +456,7 @@ func ContainerOf(pods []cri.Pod, component string) *Container {
 func dataOf(f *node.Facts) Data {
 	d := f.Data
 	if !f.Role().Etcd { // only data from before can be here, and Live is the status of another host
-		return Data{ClusterID: jsonfield.ID(f.Live.Status.ClusterID), Members: []Member{}, Others: othersOf(d, "")}
+		return Data{ClusterID: jsonfield.ID(f.Live.Status.ClusterID), Members: []Member{}, Others: othersOf(d, ""), FreeUnknown: true}
 	}
 	s := Data{
 		Error: jsonfield.Error(d.Err), Path: d.Dir.Path, Assumed: d.Assumed, MountPoint: d.Dir.MountPoint,
@@ -471,8 +474,11 @@ func dataOf(f *node.Facts) Data {
 	}
 	s.Unread = refused(d.Err) || refused(d.SourceErr)
 	s.Others = othersOf(d, d.Dir.Path)
+	_, known := d.Dir.FreeSpace()
+	s.FreeUnknown = !known
 	if d.WAL != nil {
-		s.WALPath, s.WALFree = d.WAL.Path, d.WAL.Free
+		s.WALFree, known = d.WAL.FreeSpace()
+		s.WALPath, s.WALFreeUnknown = d.WAL.Path, !known
 		s.NoFiles = d.WAL.NoFiles
 	}
 	s.NoFiles = s.NoFiles || d.Dir.NoFiles

@@ -323,8 +323,10 @@ func toOne() map[string]func(*topology.Input, int) {
 			Stopped(r, 4, 900)
 			r.Manifests.Components[0].Container, r.Kubelet.Started = nil, &began
 		}),
-		"disk full": report(func(r *topology.Report) { r.Data.Free = 1 << 20 }),
-		"no inodes": report(func(r *topology.Report) { r.Data.NoFiles = true }),
+		"disk full":           report(func(r *topology.Report) { r.Data.Free = 1 << 20 }),
+		"without a free byte": report(func(r *topology.Report) { r.Data.Free = 0 }),
+		"log disk full":       report(func(r *topology.Report) { r.Data.WALPath, r.Data.WALFree = "/var/lib/wal", 0 }),
+		"no inodes":           report(func(r *topology.Report) { r.Data.NoFiles = true }),
 		"with its old manifest": report(func(r *topology.Report) { // the manifest is from before a restore
 			began := Noon.Add(-24 * time.Hour)
 			r.Data.Began = &began

@@ -557,7 +557,7 @@ func (r clusterPlanReport) free() string {
 	var words []string
 	for _, name := range r.plan.Names() {
 		free := "unknown"
-		if bytes := r.plan.Estimates.FreeBytes[name]; bytes > 0 {
+		if bytes, known := r.plan.Estimates.FreeBytes[name]; known {
 			free = output.Size(bytes)
 		}
 		words = append(words, name+" "+free)

@@ -255,8 +255,8 @@ func (s clusterStatus) row(n *topology.Node) []string {
 	if r.Data.DBSize > 0 {
 		size = output.Size(r.Data.DBSize)
 	}
-	if r.Data.Free > 0 {
-		free = output.Size(r.Data.Free)
+	if bytes, known := r.Data.FreeSpace(); known {
+		free = output.Size(bytes)
 	}
 	return []string{n.Name, state, part, revision, size, free, s.expiry(r), kubeletWord(r), s.apiServer(n)}
 }

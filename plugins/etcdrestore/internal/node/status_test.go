@@ -235,7 +235,7 @@ func scenarios(t *testing.T) map[string]*node.Facts {
 			f.Root = false
 			f.Manifests = node.Manifests{Path: "/etc/kubernetes/manifests", Err: fs.ErrPermission}
 			f.Etcd = node.Etcd{Err: fs.ErrPermission}
-			f.Data = node.Data{Dir: node.Directory{Path: "/var/lib/etcd"}, Assumed: true, SourceErr: fs.ErrPermission}
+			f.Data = node.Data{Dir: node.Directory{Path: "/var/lib/etcd", Unsized: true}, Assumed: true, SourceErr: fs.ErrPermission}
 			for i := range f.Certificates {
 				f.Certificates[i].Certificate, f.Certificates[i].Err = nil, fs.ErrPermission
 			}

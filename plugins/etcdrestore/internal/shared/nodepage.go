@@ -142,14 +142,16 @@ func (n nodePage) dataWords(p *Page) {
 	if d.MountPoint {
 		where += ", a mount point"
 	}
-	if d.Free > 0 { // else the directory could not be read
-		where += fmt.Sprintf(": %s, %s free", output.Size(d.Size), output.Size(d.Free))
+	if free, known := d.FreeSpace(); known {
+		where += fmt.Sprintf(": %s, %s free", output.Size(d.Size), output.Size(free))
 	}
 	p.Fact("data", "%s", where)
 	for _, o := range d.Others {
 		p.Fact("", "there is also %s at revision %d", o.Path, o.Revision)
 	}
-	if d.WALPath != "" {
+	if d.WALFreeUnknown {
+		p.Fact("log", "%s", d.WALPath)
+	} else if d.WALPath != "" {
 		p.Fact("log", "%s: %s free", d.WALPath, output.Size(d.WALFree))
 	}
 	if d.DBSize > 0 {
