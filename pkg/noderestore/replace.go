@@ -175,7 +175,13 @@ func describe(m downgrade.Manifest, current *staticpod.Manifest) noderun.Replace
 		if err != nil {
 			return nil
 		}
-		return slices.DeleteFunc(slices.Concat(c.Command, c.Args), noEffect.MatchString)
+		all := slices.DeleteFunc(slices.Concat(c.Command, c.Args), noEffect.MatchString)
+		for _, v := range of.Pod.Volumes {
+			if v.HostPath != "" && !holdsData(of, v.Name) {
+				all = append(all, v.HostPath)
+			}
+		}
+		return all
 	}
 	without := func(all, others []string) []string {
 		return slices.DeleteFunc(all, func(word string) bool { return slices.Contains(others, word) })
@@ -185,5 +191,12 @@ func describe(m downgrade.Manifest, current *staticpod.Manifest) noderun.Replace
 		Component: m.Component, Source: m.Source, SHA256: noderun.Digest(m.Bytes()), Manifest: m.Manifest,
 		Image: downgrade.Image(m.Manifest, m.Component), CurrentImage: downgrade.Image(current, m.Component),
 		Adds: without(words(m.Manifest), words(current)), Removes: append(removed, without(slices.Clone(m.Lost), removed)...),
+		Carried: m.Carried, NotTaken: m.NotTaken,
 	}
+}
+
+// holdsData reports whether a volume contains etcd's data or log. The plan shows these directories elsewhere.
+func holdsData(m *staticpod.Manifest, volume string) bool {
+	storage, err := m.Storage()
+	return err == nil && (storage.Data.Volume == volume || storage.WAL != nil && storage.WAL.Volume == volume)
 }

@@ -211,15 +211,16 @@ func TestReplaceAsPlanned(t *testing.T) {
 	}
 }
 
-// The plan shows which flags change, except those that have no effect on the restored data.
+// The plan shows which flags and host paths change, except those that have no effect on the restored data.
 func TestDescribe(t *testing.T) {
 	t.Parallel()
-	etcd := func(flags string) *staticpod.Manifest {
-		return mustParse(t, "apiVersion: v1\nkind: Pod\nmetadata: {name: etcd}\nspec: {containers: [{name: etcd, image: etcd, command: [etcd, "+flags+"]}]}")
+	etcd := func(flags, data, path string) *staticpod.Manifest {
+		return mustParse(t, "apiVersion: v1\nkind: Pod\nmetadata: {name: etcd}\nspec: {containers: [{name: etcd, image: etcd, command: [etcd, --data-dir="+data+", "+flags+
+			"], volumeMounts: [{name: data, mountPath: "+data+"}]}], volumes: [{name: data, hostPath: {path: "+data+"}}, {name: other, hostPath: {path: "+path+"}}]}")
 	}
-	old := downgrade.Manifest{Component: "etcd", Manifest: etcd("--a=1, --b=1, --data-dir=/old"), Lost: []string{"resources"}}
-	r := describe(old, etcd("--a=1, --b=2, --data-dir=/new, --initial-cluster-state=new"))
-	if got, want := fmt.Sprint(r.Adds, r.Removes), "[--b=1] [--b=2 resources]"; got != want {
+	old := downgrade.Manifest{Component: "etcd", Manifest: etcd("--a=1, --b=1", "/old", "/a"), Lost: []string{"resources"}, NotTaken: []string{"env.A"}}
+	r := describe(old, etcd("--a=1, --b=2, --initial-cluster-state=new", "/new", "/b"))
+	if got, want := fmt.Sprint(r.Adds, r.Removes, r.NotTaken), "[--b=1 /a] [--b=2 /b resources] [env.A]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

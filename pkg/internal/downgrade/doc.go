@@ -4,10 +4,10 @@
 // now gets its manifest from the first of these sources that has a usable one (manifests.go):
 //
 //  1. the copies that kubeadm upgrade leaves on the node (backup.go)
-//  2. the mirror pod of the component in the snapshot (mirror.go)
+//  2. the mirror pod of the component in the snapshot (mirror.go), without the changes of admission (merge.go)
 //  3. kubeadm, with the configuration in the snapshot and the manual edits of the current manifests (generate.go)
 //
-// The package changes nothing on the node.
+// etcd only gets flags that its version knows (etcdflags.go). The package changes nothing on the node.
 package downgrade
 
 import "errors"

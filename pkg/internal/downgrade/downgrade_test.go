@@ -114,7 +114,7 @@ func (f files) past(t *testing.T, objects ...fixture.Value) *Past {
 		value = fmt.Appendf(nil, `{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"kubeadm-config"},"data":{"ClusterConfiguration":%q}}`, f[config])
 	}
 	path := filepath.Join(t.TempDir(), "snapshot.db")
-	objects = append(objects, fixture.Value{Key: "/registry/configmaps/kube-system/kubeadm-config", Value: value})
+	objects = append([]fixture.Value{{Key: "/registry/configmaps/kube-system/kubeadm-config", Value: value}}, objects...)
 	kit.Must(t, fixture.Write(path, fixture.Options{Keys: 10, Bytes: 10_000, Also: objects}))
 	file, err := snapshot.Open(path)
 	kit.Must(t, err)
@@ -249,6 +249,7 @@ func TestRefused(t *testing.T) {
 		{newer.past(t, old.mirrors(t, "cp1")...), newer, "taken during an upgrade: the cluster had Kubernetes v1.37.2, and the API server of cp1 had v1.36.3"},
 		{hidden.past(t, append(old.mirrors(t, "cp1"), newer.mirrors(t, "cp2")...)...), newer, "taken during an upgrade"},
 		{newer.past(t, newer.mirrors(t, "cp1")...), old, "which is newer than v1.36.3 on this node"},
+		{old.past(t, old.with(t, "etcd:3.6.8-0", "etcd:3.7.0-0").mirrors(t, "cp1")...), old, "the snapshot is from etcd 3.7.0, which is newer than 3.6.8"},
 		{hidden.past(t), newer, "does not show its version"},
 		{old.past(t), newer, "the snapshot has no readable pod kube-apiserver-cp1; kubeadm cannot write one: it is not on the PATH"},
 		{old.past(t, old.mirrors(t, "cp1", ordinary)...), newer, "no readable pod"},

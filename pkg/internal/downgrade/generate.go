@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -66,7 +67,8 @@ func (s *search) runKubeadm(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		written[component] = Manifest{Manifest: m, Source: "kubeadm, with the configuration in the snapshot", Lost: edits.Lost[component]}
+		flags := slices.DeleteFunc(edits.Kept[component], func(edit string) bool { return !strings.HasPrefix(edit, "--") })
+		written[component] = Manifest{Manifest: m, Source: "kubeadm, with the configuration in the snapshot", Lost: edits.Lost[component], Carried: flags}
 	}
 	s.written = written
 	return nil
@@ -88,6 +90,9 @@ func (s *search) oldEtcd() (Manifest, error) {
 	image := cmp.Or(s.image(s.name, components.Etcd), s.pinnedEtcd())
 	if image == "" {
 		return Manifest{}, fmt.Errorf("the snapshot does not show its image of etcd %s", s.Etcd)
+	}
+	if minor(versionOf(image)) == "3.4" && minor(versionOf(Image(current, components.Etcd))) != "3.4" {
+		return Manifest{}, errors.New("the current manifest may have flags that etcd 3.4 does not know")
 	}
 	doc, err := yamledit.Parse(current.Bytes())
 	if err != nil {

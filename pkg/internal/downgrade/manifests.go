@@ -19,6 +19,8 @@ type Manifest struct {
 	Component string
 	Source    string   // a file of the node, or words that follow "from"
 	Lost      []string // manual edits of the current manifest that kubeadm cannot write
+	Carried   []string // flags that kubeadm has taken from the current manifest; the old version may not know them
+	NotTaken  []string // values of the mirror pod that the manifest does not have
 }
 
 // search finds the manifests for one node.
@@ -70,15 +72,22 @@ func (p *Past) nameOf(n Node) string {
 	return strings.ToLower(n.Name)
 }
 
-// checkVersions checks that the API server of the node returns to the snapshot's version, and is not upgraded to it.
+// checkVersions checks that the components of the node return to the snapshot's version, and are not upgraded to it.
 func (s *search) checkVersions() error {
-	server := s.pod(s.name, components.APIServer)
-	if was := versionOf(server.Image); was != nil && minor(was) != minor(s.version) {
-		return duringUpgrade(s.version, server)
+	for _, component := range components.Clients() {
+		pod := s.pod(s.name, component)
+		if was := versionOf(pod.Image); was != nil && minor(was) != minor(s.version) {
+			return duringUpgrade(s.version, pod, was)
+		}
 	}
+	server := s.pod(s.name, components.APIServer)
 	now := versionOf(Image(s.node.Current[components.APIServer], components.APIServer))
 	if now != nil && now.LessThan(*cmp.Or(versionOf(server.Image), s.version)) {
 		return hint.New(fmt.Errorf("%w: the snapshot is from Kubernetes v%s, which is newer than v%s on this node", ErrRefused, s.version, now), earlier)
+	}
+	was, now := versionOf(s.image(s.name, components.Etcd)), versionOf(Image(s.node.Current[components.Etcd], components.Etcd))
+	if was != nil && now != nil && now.LessThan(*was) && minor(now) != minor(was) {
+		return hint.New(fmt.Errorf("%w: the snapshot is from etcd %s, which is newer than %s on this node", ErrRefused, was, now), earlier)
 	}
 	return nil
 }
@@ -104,7 +113,7 @@ func (s *search) find(ctx context.Context, component string) (Manifest, error) {
 		m, err := source(ctx, component)
 		if err == nil {
 			m.Component = component
-			if m.Manifest, err = s.node.Adapt(component, m.Manifest); err == nil {
+			if m.Manifest, err = s.adapt(component, m.Manifest); err == nil {
 				return m, nil
 			}
 			err = fmt.Errorf("%s cannot be used: %w", m.Source, err)
@@ -120,4 +129,14 @@ func (s *search) find(ctx context.Context, component string) (Manifest, error) {
 	}
 	return Manifest{}, hint.New(err, "install kubeadm v%s on the node and connect with --ssh, or put the old manifest into this directory there: %s",
 		s.version, hint.Path(s.node.ownBackup()))
+}
+
+// adapt returns an old manifest for this node, and for the version of etcd in it.
+func (s *search) adapt(component string, m *staticpod.Manifest) (_ *staticpod.Manifest, err error) {
+	if component == components.Etcd {
+		if m, err = withFlagsOf(cmp.Or(minor(versionOf(Image(m, component))), s.Etcd), m); err != nil {
+			return nil, err
+		}
+	}
+	return s.node.Adapt(component, m)
 }

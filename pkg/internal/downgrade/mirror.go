@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -15,7 +14,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
 )
 
-// mirror returns the manifest from a component's mirror pod. It contains all manual edits and patches of that time.
+// mirror returns the current manifest of a component with the image, command, probes and host paths of its mirror pod.
 func (s *search) mirror(_ context.Context, component string) (Manifest, error) {
 	pod := s.pod(s.name, component)
 	if pod.Manifest == "" {
@@ -28,31 +27,33 @@ func (s *search) mirror(_ context.Context, component string) (Manifest, error) {
 	if !s.isOld(component, m) {
 		return Manifest{}, errors.New("its pod in the snapshot was already upgraded")
 	}
-	if added := addedTo(m.Pod, s.node.Current[component].Pod); added != "" {
-		return Manifest{}, fmt.Errorf("its pod in the snapshot has %s, which an admission webhook may have added", added)
+	var current, mirror corev1.Pod
+	if err := errors.Join(yaml.Unmarshal(s.node.Current[component].Bytes(), &current), yaml.Unmarshal(m.Bytes(), &mirror)); err != nil {
+		return Manifest{}, fmt.Errorf("its pod in the snapshot cannot be compared with the current manifest: %w", err)
 	}
-	return Manifest{Manifest: m, Source: "the pods in the snapshot"}, nil
+	merged, err := merge(&current, &mirror)
+	if err != nil {
+		return Manifest{}, fmt.Errorf("its pod in the snapshot %w", err)
+	}
+	found := Manifest{Source: "the pods in the snapshot"}
+	if found.NotTaken, err = notTaken(component, &mirror, merged); err != nil {
+		return Manifest{}, err
+	}
+	found.Manifest, err = marshal(merged)
+	return found, err
 }
 
-// addedTo describes a container of a mirror pod, or a volume that is not on the node, if the current manifest does not
-// have it. Admission webhooks can change a mirror pod, but never the static pod.
-func addedTo(mirror, current staticpod.Pod) string {
-	known := slices.Concat(current.InitContainers, current.Containers)
-	for _, c := range slices.Concat(mirror.InitContainers, mirror.Containers) {
-		if !slices.ContainsFunc(known, func(k staticpod.Container) bool { return k.Name == c.Name }) {
-			return "the container " + c.Name
-		}
+// marshal returns the manifest of a pod, in kubeadm's format.
+func marshal(pod *corev1.Pod) (*staticpod.Manifest, error) {
+	text, err := yaml.Marshal(pod)
+	if err != nil {
+		return nil, err
 	}
-	for _, v := range mirror.Volumes {
-		if v.HostPath == "" && !slices.Contains(current.Volumes, v) {
-			return "the volume " + v.Name
-		}
-	}
-	return ""
+	return staticpod.Parse(text)
 }
 
-// manifestOf returns the manifest from which a kubelet has created a mirror pod. It removes what the kubelet and the API
-// server add, so that kubeadm's own manifests come out as kubeadm wrote them.
+// manifestOf returns a mirror pod as a manifest. It removes what the kubelet and the API server add to every pod, but
+// cannot remove the changes of admission.
 func manifestOf(name string, mirror *corev1.Pod) ([]byte, error) {
 	pod := corev1.Pod{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"},

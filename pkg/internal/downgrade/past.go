@@ -25,6 +25,8 @@ type Past struct {
 	Config string `json:"config"` // kubeadm's ClusterConfiguration; "" if it is unknown
 	Etcd   string `json:"etcd"`   // minor version of etcd's data, such as "3.6"; "" if it is unknown
 	Pods   []Pod  `json:"pods"`
+
+	starts starts // only set by Read
 }
 
 // Pod is the mirror pod of a component: the copy of a static pod that the kubelet has stored in the API server.
@@ -33,6 +35,8 @@ type Pod struct {
 	Component string `json:"component"`
 	Image     string `json:"image"`
 	Manifest  string `json:"manifest"`
+
+	running string // image in its status; only set by Read
 }
 
 // Read returns the control plane at the time of a snapshot.
@@ -56,6 +60,7 @@ func Read(ctx context.Context, f *snapshot.File) (*Past, error) {
 			return nil
 		}
 		if bytes.HasSuffix(c.Key, config) {
+			p.starts.reported = max(p.starts.reported, c.Rev.Main)
 			if stored, ok := decode[corev1.ConfigMap](c); ok {
 				p.Config = stored.Data[kubeadm.ConfigKey]
 			}
@@ -63,6 +68,7 @@ func Read(ctx context.Context, f *snapshot.File) (*Past, error) {
 		if _, name, found := bytes.Cut(c.Key, pods); found {
 			p.addPod(string(name), c)
 		}
+		p.starts.addObject(c)
 		return nil
 	})
 	slices.SortFunc(p.Pods, func(a, b Pod) int { return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Component, b.Component)) })
@@ -76,13 +82,24 @@ func (p *Past) addPod(name string, c keyspace.Change) {
 		if !found {
 			continue
 		}
+		p.starts.hasPods = true // also if it is encrypted
+		if component == components.APIServer {
+			p.starts.reported = max(p.starts.reported, c.Rev.Main)
+		}
 		pod, ok := decode[corev1.Pod](c)
-		at := slices.IndexFunc(pod.Spec.Containers, func(c corev1.Container) bool { return c.Name == component })
-		if !ok || at < 0 || pod.Spec.NodeName != node || pod.Annotations[corev1.MirrorPodAnnotationKey] == "" {
+		program := container(pod, component)
+		if !ok || program == nil || pod.Spec.NodeName != node || pod.Annotations[corev1.MirrorPodAnnotationKey] == "" {
 			return
 		}
+		mirror := Pod{Node: node, Component: component, Image: program.Image}
+		for _, status := range pod.Status.ContainerStatuses {
+			if status.Name == component {
+				mirror.running = status.Image
+			}
+		}
 		if text, err := manifestOf(component, pod); err == nil {
-			p.Pods = append(p.Pods, Pod{Node: node, Component: component, Image: pod.Spec.Containers[at].Image, Manifest: string(text)})
+			mirror.Manifest = string(text)
+			p.Pods = append(p.Pods, mirror)
 		}
 	}
 }
@@ -104,18 +121,14 @@ func NothingToDo(version string) error {
 		"to restore only the data, omit --downgrade; to undo an upgrade to %s, use an earlier snapshot, or an earlier time of the archive", version)
 }
 
-// Version returns the version of Kubernetes, such as v1.36.3. It refuses a snapshot that was taken after an API
-// server was upgraded: kubeadm changes its configuration last, and the older version may be unable to read the
-// objects of that API server.
+// Version returns the version of Kubernetes, such as v1.36.3. It refuses a snapshot from the middle of an upgrade.
 func (p *Past) Version() (string, error) {
 	v, err := p.version()
 	if err != nil {
 		return "", err
 	}
-	for _, pod := range p.Pods {
-		if was := versionOf(pod.Image); pod.Component == components.APIServer && was != nil && v.LessThan(*was) && minor(was) != minor(v) {
-			return "", duringUpgrade(v, pod)
-		}
+	if err := p.checkNotUpgrading(v); err != nil {
+		return "", err
 	}
 	return "v" + v.String(), nil
 }
@@ -135,11 +148,6 @@ func (p *Past) version() (oldest *semver.Version, err error) {
 			"write the old versions into the manifests of all nodes, and restore without --downgrade")
 	}
 	return oldest, nil
-}
-
-func duringUpgrade(v *semver.Version, server Pod) error {
-	return hint.New(fmt.Errorf("%w: the snapshot was taken during an upgrade: the cluster had Kubernetes v%s, and the API server of %s had v%s",
-		ErrRefused, v, server.Node, versionOf(server.Image)), earlier)
 }
 
 // pod returns the mirror pod of a component on a node. It is empty if the snapshot has none.

@@ -19,8 +19,10 @@ type Replacement struct {
 	SHA256       string   `json:"sha256"`
 	Image        string   `json:"image"`
 	CurrentImage string   `json:"currentImage"`
-	Adds         []string `json:"adds,omitempty"`    // flags that the current manifest does not have
-	Removes      []string `json:"removes,omitempty"` // flags and manual edits that only the current manifest has
+	Adds         []string `json:"adds,omitempty"`     // flags and host paths that the current manifest does not have
+	Removes      []string `json:"removes,omitempty"`  // flags, host paths and manual edits that only the current manifest has
+	Carried      []string `json:"carried,omitempty"`  // flags that kubeadm has taken from the current manifest; the old version may not know them
+	NotTaken     []string `json:"notTaken,omitempty"` // values of the mirror pod that are not used, because admission may have set them
 
 	Manifest *staticpod.Manifest `json:"-"` // nil in a plan that was read from a file
 }

@@ -36,6 +36,12 @@ func (p *Page) Replacements(node string, part *noderestore.Part) {
 		if len(r.Adds)+len(r.Removes) > 0 {
 			flags = append(flags, r.Component+" "+Joined("; ", Prefixed("gets ", strings.Join(r.Adds, " ")), Prefixed("loses ", strings.Join(r.Removes, " "))))
 		}
+		if len(r.Carried) > 0 {
+			flags = append(flags, r.Component+" keeps flags that its old version may not know: "+strings.Join(r.Carried, " "))
+		}
+		if len(r.NotTaken) > 0 {
+			flags = append(flags, r.Component+" does not get these values of its pod, which admission may have set: "+strings.Join(r.NotTaken, " "))
+		}
 	}
 	if len(changes) == 0 {
 		p.Fact(node, "keeps its manifests")
