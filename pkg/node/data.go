@@ -15,6 +15,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/layout"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 )
 
@@ -26,7 +27,14 @@ func (l *inspector) data(ctx context.Context) (d Data) {
 			e = r
 		}
 	}
-	switch {
+	switch other, managed := layout.Named(l.facts.Layout.Name); {
+	case managed && (e.Err != nil || e.StorageErr != nil): // kubeadm's directories may be left over from an earlier installation
+		d.Assumed = true
+		if other.Data == "" {
+			d.Err = fmt.Errorf("the data directory of %s is not known: %w", other.Name, cmp.Or(e.Err, e.StorageErr))
+			return d
+		}
+		d.Dir = l.directory(other.Data)
 	case e.Err != nil, e.StorageErr != nil:
 		d.Assumed = true
 		d.Found = l.findDataDirs(ctx)

@@ -24,9 +24,9 @@ type Distribution struct {
 
 	Service string // systemd service that runs the distribution; "" if there is none
 	Config  string // configuration file of etcd; "" if there is none
+	Data    string // default data directory of its etcd; "" if it is not known
 
-	restore string // the steps of its documentation that restore a snapshot, each with a command after a colon, separated by "; "
-	raise   bool   // restore uses a snapshot file of etcd, and does not raise its revision
+	restore []string // the steps that restore its data
 
 	program, command string // process on machines with a control plane, and the argument that it must have; "" if there is none
 	sign             string // path that exists only on machines with a control plane of the distribution
@@ -63,61 +63,50 @@ func Distributions() []Distribution {
 		{
 			Name: "k3s", Docs: "https://docs.k3s.io/cli/etcd-snapshot", Save: "k3s etcd-snapshot save", Service: "k3s.service",
 			Config: "/var/lib/rancher/k3s/server/db/etcd/config", program: "k3s", command: "server", sign: "/var/lib/rancher/k3s/server",
-			restore: rancher("k3s", "k3s"), raise: true,
+			restore: k3s(), Data: "/var/lib/rancher/k3s/server/db/etcd",
 			database: "SQLite", file: "/var/lib/rancher/k3s/server/db/state.db", other: "https://docs.k3s.io/datastore/backup-restore", node: sign{version: "+k3s"},
 			Podless: true, Role: "node-role.kubernetes.io/etcd",
 		},
 		{
 			Name: "RKE2", Docs: "https://docs.rke2.io/datastore/backup_restore", Save: "rke2 etcd-snapshot save", Service: "rke2-server.service",
 			Config: "/var/lib/rancher/rke2/server/db/etcd/config", program: "rke2", command: "server", sign: "/var/lib/rancher/rke2/server",
-			restore: rancher("rke2", "rke2-server"), raise: true, node: sign{version: "+rke2"},
+			restore: rke2(), Data: "/var/lib/rancher/rke2/server/db/etcd", node: sign{version: "+rke2"},
 		},
 		{
 			Name: "k0s", Docs: "https://docs.k0sproject.io/stable/backup/", Save: "k0s backup", Service: "k0scontroller.service",
 			program: "k0s", command: "controller", sign: "/var/lib/k0s/pki/admin.conf",
-			restore:  "restore a file of k0s backup, on a controller without data: k0s restore k0s_backup_TIME.tar.gz",
+			restore: k0s(), Data: "/var/lib/k0s/etcd",
 			database: "SQLite", file: "/var/lib/k0s/db/state.db", other: "https://docs.k0sproject.io/stable/backup/", node: sign{version: "+k0s"},
 			Podless: true,
 		},
 		{
 			Name: "MicroK8s", Docs: "https://microk8s.io/docs/backup-the-datastore", Save: "microk8s dbctl backup", program: "kubelite", sign: "/var/snap/microk8s/current",
-			restore:  "restore a file of microk8s dbctl backup: microk8s dbctl restore FILE",
+			restore:  microK8s(),
 			database: "dqlite", file: "/var/snap/microk8s/current/var/lock/ha-cluster", other: "https://microk8s.io/docs/backup-the-datastore", node: sign{label: "microk8s.io/cluster"},
 			Podless: true,
 		},
 		{
 			Name: "Canonical Kubernetes", Docs: "https://documentation.ubuntu.com/canonical-kubernetes/latest/snap/howto/restore-quorum/",
 			sign: "/var/snap/k8s/common/args/kube-apiserver", shared: true, node: sign{label: "k8sd.io/role"},
-			restore: "stop it on all nodes, before you restore etcd's data in /var/snap/k8s/common/var/lib/etcd/data: snap stop k8s", raise: true,
+			restore: canonical(), Data: "/var/snap/k8s/common/var/lib/etcd/data",
 		},
 		{
 			Name: "Talos", Docs: "https://www.talos.dev/latest/advanced/disaster-recovery/", sign: "/etc/os-release", line: "ID=talos", shared: true,
-			restore: "as soon as etcd is in the state Preparing on all control-plane nodes, restore on one of them: talosctl -n ADDRESS bootstrap --recover-from=safe.db",
-			raise:   true, node: sign{image: "Talos ("},
+			restore: talos(), Data: "/var/lib/etcd",
+			node: sign{image: "Talos ("},
 		},
 		{
 			Name: "OpenShift", Docs: "https://docs.redhat.com/en/documentation/openshift_container_platform/latest/html/backup_and_restore/control-plane-backup-and-restore",
 			Save: "/usr/local/bin/cluster-backup.sh /home/core/assets/backup", sign: "/etc/kubernetes/static-pod-resources", shared: true,
-			restore: "restore a directory of cluster-backup.sh: sudo -E /usr/local/bin/cluster-restore.sh /home/core/assets/backup",
-			node:    sign{annotation: "machineconfiguration.openshift.io/currentConfig"}, login: "core",
+			restore: openShift(), Data: "/var/lib/etcd",
+			node: sign{annotation: "machineconfiguration.openshift.io/currentConfig"}, login: "core",
 		},
 		{
 			Name: "kOps", Docs: "https://kops.sigs.k8s.io/operations/etcd_backup_restore_encryption/", sign: "/opt/kops/conf/kube_env.yaml", shared: true,
-			restore: "choose one of its own backups, for main and for events, and restart etcd-manager on all control-plane nodes: etcd-manager-ctl --backup-store=s3://BUCKET/CLUSTER/backups/etcd/main restore-backup BACKUP",
+			restore: kOps(),
 			node:    sign{label: "kops.k8s.io/instancegroup"},
 		},
 	}
-}
-
-// rancher returns the steps for k3s and RKE2, which differ in the names of the program and its service.
-func rancher(program, service string) string {
-	data := "/var/lib/rancher/" + program + "/server/db"
-	return strings.Join([]string{
-		"stop all servers: systemctl stop " + service,
-		"restore on one of them: " + program + " server --cluster-reset --cluster-reset-restore-path=$PWD/safe.db",
-		"start it there: systemctl start " + service,
-		"before you start the other servers, move their data away: mv " + data + " " + data + ".old",
-	}, "; ")
 }
 
 // OfNode returns the distribution of a node in the API server.
@@ -186,11 +175,11 @@ func (d Distribution) Refuse(database, why string) error {
 // Backup returns the URL of the documentation about the database that is used instead of etcd.
 func (d Distribution) Backup() string { return d.other }
 
-// Restore returns the distribution's own way to restore a snapshot.
+// Restore returns the distribution's own way to restore its data, with one step on each line.
 func (d Distribution) Restore() string {
-	steps := d.restore + "; details: " + d.Docs
-	if d.raise {
-		steps = "raise the revision, so that clients notice the restore: etcdctl-snapshot-x save safe.db --from SNAPSHOT --bump-revision=auto; " + steps
+	text := fmt.Sprintf("restore it with the commands of %s. We have not run these steps, so compare them with its documentation:", d.Name)
+	for i, step := range d.restore {
+		text += fmt.Sprintf("\n%d. %s", i+1, step)
 	}
-	return steps
+	return text + "\ndocumentation: " + d.Docs
 }
