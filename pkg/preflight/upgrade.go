@@ -15,7 +15,7 @@ import (
 // differ if Kubernetes was upgraded after the snapshot was taken.
 func (s *subject) kubernetesVersion(context.Context) []Finding {
 	if s.Replaces { // the manifests are chosen for the snapshot
-		return nil
+		return s.kubeletAccess()
 	}
 	if s.Version == "" {
 		return skip("the snapshot does not show its version of Kubernetes")
@@ -38,12 +38,29 @@ func (s *subject) kubernetesVersion(context.Context) []Finding {
 	}
 	switch sameMinor := minorOf(was) == minorOf(server); {
 	case was.LessThan(*server):
-		return warn(hint.New(fmt.Errorf("the snapshot is from Kubernetes %s, before the upgrade of this API server to %s: the restore brings back the old objects, "+
+		return append(warn(hint.New(fmt.Errorf("the snapshot is from Kubernetes %s, before the upgrade of this API server to %s: the restore brings back the old objects, "+
 			"but the control plane keeps the new version, and kubeadm-config no longer matches it", was, server),
-			"to take the control plane back to %s, too, add this flag: --downgrade", was))
+			"to take the control plane back to %s, too, add this flag: --downgrade", was)), s.kubeletAccess()...)
 	case !sameMinor:
 		return warn(hint.New(fmt.Errorf("the snapshot is from Kubernetes %s, and this API server has version %s: it may not be able to read all objects", was, server),
 			"run the version of the snapshot: write it into the manifests of the control plane"))
 	}
 	return nil
+}
+
+// kubeletAccess checks that the API server can still use the kubelets with a snapshot from before an upgrade. Since 1.36.1,
+// and in late patch releases of earlier versions, kubeadm creates the certificate for them without a group. A binding then
+// gives it its permissions, and older snapshots do not contain that binding.
+func (s *subject) kubeletAccess() []Finding {
+	was, err := semver.NewVersion(strings.TrimPrefix(s.Version, "v"))
+	if err != nil || !was.LessThan(semver.Version{Major: 1, Minor: 36, Patch: 1}) {
+		return nil
+	}
+	const name, binding = "apiserver-kubelet-client", "kubeadm:apiserver-kubelet-client"
+	c, err := s.Node.ReadCertificate(kubeadm.Files{Name: name, Cert: s.Node.PKI(name + ".crt"), Key: s.Node.PKI(name + ".key"), CA: s.Node.PKI("ca.crt")})
+	if err != nil || len(c.Leaf.Subject.Organization) > 0 { // a certificate in another place is not kubeadm's
+		return nil
+	}
+	return warn(hint.New(fmt.Errorf("the certificate %s needs the ClusterRoleBinding %s, which a snapshot from Kubernetes %s may lack: then kubectl logs and exec fail through this API server", name, binding, was),
+		"after the restore, create it unless it exists: kubectl create clusterrolebinding %s --clusterrole=system:kubelet-api-admin --user=%s", binding, hint.Path(c.Leaf.Subject.CommonName)))
 }

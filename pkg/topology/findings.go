@@ -79,6 +79,7 @@ func (c *ControlPlane) find(input Input) {
 		c.findUnhealthy(&c.Nodes[i])
 	}
 	c.findClients()
+	c.findVersions()
 	c.findOther(input)
 	if apierrors.IsUnauthorized(input.KubernetesErr) {
 		c.add(KubernetesPartly, nil, false, "take a new one from a control-plane node: /etc/kubernetes/admin.conf", "the API server does not accept your kubeconfig")

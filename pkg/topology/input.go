@@ -83,6 +83,7 @@ type Snapshot struct {
 type Kubernetes struct {
 	Server   string     `json:"server"`
 	Cluster  string     `json:"cluster,omitempty"` // in kubeadm's configuration
+	Version  string     `json:"version,omitempty"` // of Kubernetes, in kubeadm's configuration
 	Nodes    []KubeNode `json:"nodes"`             // of the control plane
 	Pods     []EtcdPod  `json:"etcdPods"`
 	DataDir  string     `json:"dataDir,omitempty"`      // of etcd, in kubeadm's configuration
@@ -92,6 +93,8 @@ type Kubernetes struct {
 	System      string   `json:"system,omitempty"`      // UID of the namespace kube-system, which is different in each cluster
 	Authorities []string `json:"authorities,omitempty"` // SHA-256 of the public keys of its CAs
 	Unproven    bool     `json:"unproven,omitempty"`    // nothing shows that this API server belongs to the nodes that were asked
+
+	kubelets map[string]string // versions by the names of all nodes; nil if they are not known
 
 	emptied bool // it has no nodes and no configuration of kubeadm
 	outside bool // it has nodes, but no control-plane nodes and no configuration of kubeadm
@@ -157,6 +160,7 @@ func Ask(ctx context.Context, server string, client kubernetes.Interface) (*Kube
 	if err != nil && (len(k.Pods) > 0 || !apierrors.IsNotFound(err)) { // else kubeadm did not create this cluster
 		k.Errors = append(k.Errors, fmt.Sprintf("read kubeadm's configuration: %v", err))
 	}
+	k.askKubelets(ctx, client)
 	return k, nil
 }
 
@@ -224,8 +228,9 @@ func etcdPod(p *corev1.Pod) EtcdPod {
 // readConfig reads the relevant part of a ClusterConfiguration.
 func (k *Kubernetes) readConfig(text string) error {
 	var config struct {
-		ClusterName string
-		Etcd        struct {
+		ClusterName       string
+		KubernetesVersion string
+		Etcd              struct {
 			Local    struct{ DataDir string }
 			External struct{ Endpoints []string }
 		}
@@ -234,6 +239,7 @@ func (k *Kubernetes) readConfig(text string) error {
 		return fmt.Errorf("%w: %s", kubeadm.ErrConfig, firstLine(err.Error()))
 	}
 	k.Cluster, k.DataDir, k.External = config.ClusterName, config.Etcd.Local.DataDir, config.Etcd.External.Endpoints
+	k.Version = config.KubernetesVersion
 	return nil
 }
 

@@ -104,6 +104,11 @@ func (m packages) commands(v *version.Version) []string {
 	}
 }
 
+// restoreSocket gives the kubelet its flag --container-runtime-endpoint back. kubeadm 1.34 moves the value into a file that
+// older versions ignore, so that the kubelet would look for containerd's socket.
+const restoreSocket = `(cd /var/lib/kubelet && ! grep -q container-runtime-endpoint kubeadm-flags.env && socket=$(grep -o 'unix://[^"]*' instance-config.yaml) && ` +
+	`sed -i "s,^KUBELET_KUBEADM_ARGS=.,&--container-runtime-endpoint=$socket ," kubeadm-flags.env) || true`
+
 // printKubelets adds the kubelets that are newer than a version, with the commands that take them back.
 func printKubelets(p *shared.Page, k *recovery.Kubelets, to string) {
 	v, err := version.ParseGeneric(to)
@@ -141,6 +146,9 @@ func printKubelets(p *shared.Page, k *recovery.Kubelets, to string) {
 		}
 	}
 	p.Command("# then, still on the node:")
+	if v.LessThan(version.MajorMinor(1, 34)) {
+		p.Command(restoreSocket)
+	}
 	p.Command("kubeadm upgrade node phase kubelet-config")
 	p.Command("systemctl daemon-reload && systemctl restart kubelet")
 	p.Command("# here:")

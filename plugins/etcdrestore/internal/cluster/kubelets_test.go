@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/version"
 
+	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
 )
 
@@ -32,6 +33,26 @@ func TestNewerKubelets(t *testing.T) {
 		if got := strings.Join(strings.Fields(p.String()), " "); !strings.Contains(got, tc.want) || strings.Contains(got, tc.not) {
 			t.Errorf("%+v:\n%s", tc, p.String())
 		}
+	}
+}
+
+// The commands for a version before 1.34 give the kubelet the socket of its runtime back, once.
+func TestRestoreSocket(t *testing.T) {
+	t.Parallel()
+	for to, want := range map[string]bool{"v1.33.4": true, "v1.34.0": false} {
+		var p shared.Page
+		if printKubelets(&p, &recovery.Kubelets{Unknown: "no answer"}, to); strings.Contains(p.String(), restoreSocket) != want {
+			t.Errorf("%s:\n%s", to, p.String())
+		}
+	}
+	const files = `echo 'KUBELET_KUBEADM_ARGS="--node-ip=10.0.0.1"' >kubeadm-flags.env
+		echo 'containerRuntimeEndpoint: "unix:///var/run/crio/crio.sock"' >instance-config.yaml`
+	command := strings.Replace(restoreSocket, "/var/lib/kubelet", ".", 1)
+	cmd := exec.CommandContext(t.Context(), "sh", "-euc", strings.Join([]string{files, command, command, "cat kubeadm-flags.env"}, "\n"))
+	cmd.Dir = t.TempDir()
+	out, err := cmd.CombinedOutput()
+	if want := `KUBELET_KUBEADM_ARGS="--container-runtime-endpoint=unix:///var/run/crio/crio.sock --node-ip=10.0.0.1"` + "\n"; string(out) != want {
+		t.Errorf("%v:\n%s", err, out)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/proof"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
@@ -242,7 +243,7 @@ func finish(ctx context.Context, o *shared.ClusterOptions, nodes *shared.Nodes, 
 	r := newClusterResult(result, excluded, o.Command)
 	r.Downgrade, r.kubelets = result.Downgrade, &recovery.Kubelets{Unknown: "they were not listed before this command"}
 	if plan != nil {
-		r.kubelets = plan.Kubelets
+		r.kubelets, r.versions = plan.Kubelets, versionWarnings(plan)
 	}
 	if !hasClients(plane) { // hosts that only run etcd have no Nodes
 		r.destroyed = destroyed
@@ -350,7 +351,8 @@ type clusterResult struct {
 	Downgrade       string            `json:"downgrade,omitempty"`  // version of Kubernetes to which the run takes the control plane back
 
 	kubelets  *recovery.Kubelets
-	destroyed []string // excluded nodes that the user named as destroyed
+	versions  []preflight.Result // warnings of the plan about the snapshot's version of Kubernetes
+	destroyed []string           // excluded nodes that the user named as destroyed
 	command   func(string) string
 	aimed     func(string) string
 	change    func(args string) string // returns a kubectl command that changes the cluster
@@ -413,6 +415,7 @@ func (r clusterResult) Words() string {
 		return p.String()
 	}
 	r.bringBack(&p)
+	printVersionWarnings(&p, r.versions)
 	printKubelets(&p, r.kubelets, r.Downgrade)
 	if r.Unarchived != "" {
 		p.Section("The snapshot contains no archivers, so the cluster is no longer archived. To install them again:")

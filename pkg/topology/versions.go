@@ -1,0 +1,172 @@
+package topology
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/version"
+	"k8s.io/client-go/kubernetes"
+
+	"github.com/etcd-restore/etcd-restore/pkg/internal/components"
+	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
+)
+
+// The kinds of findings about versions. A version that is not known causes none.
+const (
+	versionsDiffer Kind = "versions-differ"
+	patchesDiffer  Kind = "patch-versions-differ" // Kubernetes supports this, so the control plane stays healthy
+)
+
+// askKubelets reads the versions of all kubelets. The list of a large cluster is slow, so it only gets half of the
+// remaining time, and cannot delay the other answers beyond their deadline.
+func (k *Kubernetes) askKubelets(ctx context.Context, client kubernetes.Interface) {
+	if deadline, ok := ctx.Deadline(); ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
+		defer cancel()
+	}
+	nodes, err := client.CoreV1().Nodes().List(ctx, metav1.ListOptions{ResourceVersion: "0"}) // from the API server's cache
+	if err != nil {
+		k.Errors = append(k.Errors, fmt.Sprintf("list the versions of the kubelets: %v", err))
+		return
+	}
+	k.kubelets = map[string]string{}
+	for i := range nodes.Items {
+		k.kubelets[nodes.Items[i].Name] = nodes.Items[i].Status.NodeInfo.KubeletVersion
+	}
+}
+
+// versions contains the names of nodes by a version that they run, such as 1.36.3.
+type versions map[string][]string
+
+// add adds a node, unless the text is not a version.
+func (vs versions) add(text, node string) {
+	v, err := version.ParseGeneric(text)
+	if err == nil && !slices.Contains(vs[v.String()], node) {
+		vs[v.String()] = append(vs[v.String()], node)
+	}
+}
+
+// sorted returns the versions, the oldest first.
+func (vs versions) sorted() (all []*version.Version) {
+	for text := range vs {
+		all = append(all, version.MustParseGeneric(text))
+	}
+	slices.SortFunc(all, func(a, b *version.Version) int { return slices.Compare(a.Components(), b.Components()) })
+	return all
+}
+
+// words returns a text such as "1.36.3 on cp2 and cp3, 1.37.2 on cp1", with a prefix before each version.
+func (vs versions) words(prefix string) string {
+	var texts []string
+	for _, v := range vs.sorted() {
+		nodes := slices.Sorted(slices.Values(vs[v.String()]))
+		if len(nodes) > 3 {
+			nodes = append(nodes[:2], fmt.Sprintf("%d more nodes", len(nodes)-2))
+		}
+		texts = append(texts, prefix+v.String()+" on "+enumerate(nodes))
+	}
+	return strings.Join(texts, ", ")
+}
+
+// minors returns the difference between two minor versions. It is positive if a is newer.
+func minors(a, b *version.Version) int { return int(a.Minor()) - int(b.Minor()) }
+
+// findVersions finds versions that contradict each other: after a restore without --downgrade, after a part of an
+// upgrade, and after a downgrade that has not reached the kubelets.
+func (c *ControlPlane) findVersions() {
+	if len(c.Runs) > 0 { // a downgrade may be exchanging the manifests
+		return
+	}
+	plane, servers, etcds := versions{}, versions{}, versions{}
+	for _, n := range slices.Concat(c.Nodes, c.clients) {
+		if n.Report == nil || n.Excluded {
+			continue
+		}
+		if n.Voter() && n.State == Serving {
+			etcds.add(n.Report.Health.Version, n.Name)
+		}
+		for _, k := range n.Report.Manifests.Components {
+			if k.Name == components.Etcd || k.File == "" || k.Container == nil {
+				continue
+			}
+			if v, err := kubeadm.ImageVersion(k.Container.Image); err == nil {
+				plane.add(v.String(), n.Name)
+				if k.Name == components.APIServer {
+					servers.add(v.String(), n.Name)
+				}
+			}
+		}
+	}
+	c.findPlaneVersions(plane)
+	c.findKubeletVersions(servers.sorted())
+	if all := etcds.sorted(); len(all) > 1 && minors(all[0], all[len(all)-1]) != 0 {
+		c.add(versionsDiffer, nil, false, "finish the upgrade of etcd, or undo it with a snapshot from before it", "the members run etcd %s", etcds.words(""))
+	}
+}
+
+// findPlaneVersions compares the components of all nodes with each other, and with kubeadm's configuration.
+func (c *ControlPlane) findPlaneVersions(plane versions) {
+	if len(plane) == 0 {
+		return
+	}
+	all, message := maps.Clone(plane), "the control plane runs "+plane.words("v")
+	if k := c.Kubernetes; k != nil && k.Version != "" {
+		all.add(k.Version, "")
+		message += ", and kubeadm-config has " + k.Version
+	}
+	sorted := all.sorted()
+	if len(sorted) == 1 {
+		return
+	}
+	oldest, newest, kind := sorted[0], sorted[len(sorted)-1], versionsDiffer
+	if minors(newest, oldest) == 0 {
+		kind = patchesDiffer
+	}
+	c.add(kind, nil, false, fmt.Sprintf("finish the upgrade to v%s with kubeadm, or return to v%s: restore a snapshot from before the upgrade with --downgrade", newest, oldest), "%s", message)
+}
+
+// oldestKubelet is the number of minor versions by which a kubelet may be older than an API server.
+const oldestKubelet = 3
+
+// findKubeletVersions finds kubelets that Kubernetes does not support with these API servers, which are sorted.
+func (c *ControlPlane) findKubeletVersions(servers []*version.Version) {
+	if c.Kubernetes == nil || len(servers) == 0 {
+		return
+	}
+	oldest, newest := servers[0], servers[len(servers)-1]
+	newer, older := versions{}, versions{}
+	for name, text := range c.Kubernetes.kubelets {
+		v, err := version.ParseGeneric(text)
+		switch n := c.Node(name); {
+		case err != nil, n != nil && n.Excluded:
+		case minors(v, oldest) > 0:
+			newer.add(text, name)
+		case minors(newest, v) > oldestKubelet:
+			older.add(text, name)
+		}
+	}
+	if len(newer) > 0 {
+		c.add(versionsDiffer, nil, false, "Kubernetes does not support this: downgrade these kubelets, as in docs/downgrade.md, or upgrade all API servers",
+			"kubelets are newer than an API server with v%s: %s", oldest, newer.words("v"))
+	}
+	if len(older) > 0 {
+		c.add(versionsDiffer, nil, false, "Kubernetes does not support this: upgrade these kubelets",
+			"kubelets are more than %d minor versions older than an API server with v%s: %s", oldestKubelet, newest, older.words("v"))
+	}
+}
+
+// versionSentences returns the findings about versions as sentences for the verdict, which is all that check shows.
+func (c *ControlPlane) versionSentences() (text string) {
+	for _, f := range c.Findings {
+		if f.Kind == versionsDiffer || f.Kind == patchesDiffer {
+			text += " " + strings.ToUpper(f.Message[:1]) + f.Message[1:] + "."
+		}
+	}
+	return text
+}
