@@ -35,7 +35,8 @@ func TestDowngrade(t *testing.T) {
 		r := f.cluster(t, "plan", fromCP1)
 		requireCode(t, refused, r)
 		requireText(t, r.Stderr, "runs etcd 3.7", "--downgrade")
-		output := f.followRunbook(t, "")
+		f.requireVersionsDiffer(t, "on cp2 and cp3, v"+newerRelease)
+		output := f.followRunbook(t, "", 99)
 		requireText(t, output, "cp2 keeps its manifests", "from /etc/kubernetes/tmp/kubeadm-backup-manifests-", "No kubelet is newer")
 		f.requireRestored(t)
 		f.requireRelease(t, olderRelease, "3.6")
@@ -51,10 +52,11 @@ func TestDowngrade(t *testing.T) {
 		r := f.cluster(t, "plan", fromCP1)
 		requireCode(t, done, r)
 		requireText(t, r.Stdout, "before the upgrade of this API server", "--downgrade # to restore only the data")
-		output := f.followRunbook(t, strings.Join(f.work.SSH(), " "))
+		output := f.followRunbook(t, strings.Join(f.work.SSH(), " "), 2)
 		requireText(t, output, "from the pods in the snapshot", "kube-scheduler gets "+manualFlag, "w2 v"+newerRelease, "apt-get install", "/var/lib/kubelet/config.yaml")
 		f.requireRestored(t)
 		f.requireRelease(t, olderRelease, "3.6")
+		f.requireVersionsDiffer(t, "kubelets are newer than an API server")
 		requireEqual(t, "the containers on the workers", running, f.containersOf(t, "first-"))
 	})
 	step(t, "upgraded again", f.testUpgradedAgain)
@@ -85,6 +87,7 @@ func (f *fleet) testUpgradedAgain(t *testing.T) {
 func TestDowngradeFails(t *testing.T) {
 	f := setUpFleet(t, lab.Options{Release: olderRelease})
 	f.prepareUpgrade(t, f.node)
+	f.changeMirrorPods(t)
 	archive := install(t, f.scene)
 	var moment int64
 	f.saveWith(t, func() {
@@ -133,6 +136,18 @@ func TestDowngradeFails(t *testing.T) {
 		requireBack(t, upgraded)
 		f.requireUpgraded(t)
 	})
+	step(t, "from mirror pods that admission has changed", func(t *testing.T) {
+		f.node.Must(t, "mv", "/etc/kubernetes/tmp", "/root/copies")
+		r := f.cluster(t, f.overSSH("run", fromCP1, "--downgrade", "--yes")...)
+		requireCode(t, done, r)
+		requireText(t, r.Stderr, "from the pods in the snapshot", "imagePullPolicy=Always", "resources.limits.memory=256Mi", "kube-scheduler gets "+manualFlag)
+		f.scene.requireRestored(t)
+		requireBack(t, old)
+		requireCode(t, done, f.cluster(t, f.overSSH("rollback", runName.FindString(r.Stdout), "--to-old-data", "--yes")...))
+		f.node.Must(t, "mv", "-T", "/root/copies", "/etc/kubernetes/tmp")
+		requireBack(t, upgraded)
+		f.requireUpgraded(t)
+	})
 	step(t, "the old API server does not start", func(t *testing.T) {
 		f.node.Shell(t, `cp -r /etc/kubernetes/tmp/kubeadm-backup-manifests-2* "$1"
 			sed -i 's/- --allow-privileged=true/- --no-such-flag/' "$1"/kube-apiserver.yaml`, "/etc/kubernetes/tmp/kubeadm-backup-manifests-old")
@@ -141,6 +156,12 @@ func TestDowngradeFails(t *testing.T) {
 		requireCode(t, done, f.cluster(t, f.overSSH("rollback", runName.FindString(r.Stderr), "--to-old-data", "--yes")...))
 		requireBack(t, upgraded)
 		f.requireUpgraded(t)
+	})
+	step(t, "without --downgrade", func(t *testing.T) {
+		r := f.cluster(t, f.overSSH("run", fromCP1, "--yes")...)
+		requireCode(t, done, r)
+		requireText(t, r.Stdout, "The snapshot is from another version of Kubernetes", "--downgrade")
+		f.requireVersionsDiffer(t, "kubeadm-config has v"+olderRelease)
 	})
 	step(t, "written by kubeadm, with a pulled image", func(t *testing.T) {
 		f.testWrittenByKubeadm(t, imageIn.FindStringSubmatch(old["kube-scheduler.yaml"])[1])
@@ -212,6 +233,40 @@ func (f *fleet) editManually(t *testing.T, n *lab.Node) {
 	})
 }
 
+// changeMirrorPods lets a LimitRange and the plugin AlwaysPullImages change the mirror pods of a single node. Then it removes
+// both again, because the lab has no registry for other pods. That replaces the pod of the API server, which only keeps the
+// limits.
+func (f *fleet) changeMirrorPods(t *testing.T) {
+	t.Helper()
+	const usual, always = "--enable-admission-plugins=NodeRestriction", "--enable-admission-plugins=AlwaysPullImages,NodeRestriction"
+	await := func(text, fields string) {
+		t.Helper()
+		f.eventually(t, func(ctx context.Context) error {
+			return prints(ctx, f.node, text, "get", "pods", "-n", "kube-system", "-l", "tier=control-plane", "-o", "jsonpath={range .items[*]}"+fields+",{end}")
+		})
+	}
+	const admitted = "{.spec.containers[0].imagePullPolicy} {.spec.containers[0].resources.limits.memory} {.status.containerStatuses[0].ready}"
+	f.node.Shell(t, `echo "$1" | kubectl --kubeconfig /etc/kubernetes/admin.conf create -f -`,
+		`{"apiVersion": "v1", "kind": "LimitRange", "metadata": {"name": "defaults", "namespace": "kube-system"},
+		"spec": {"limits": [{"type": "Container", "default": {"memory": "256Mi", "cpu": "500m"}}]}}`)
+	f.node.EditManifest(t, "kube-apiserver.yaml", func(text string) string { return strings.Replace(text, usual, always, 1) })
+	await(always, "{.spec.containers[0].command}")
+	f.kubectl(t, "delete", "pods", "-n", "kube-system", "-l", "tier=control-plane", "--force") // the kubelet creates them again
+	await(strings.Repeat("Always 256Mi true,", 4), admitted)
+	f.node.EditManifest(t, "kube-apiserver.yaml", func(text string) string { return strings.Replace(text, always, usual, 1) })
+	await("Always 256Mi true,IfNotPresent 256Mi true,Always 256Mi true,Always 256Mi true,", admitted)
+	f.kubectl(t, "delete", "limitrange", "-n", "kube-system", "defaults")
+}
+
+// requireVersionsDiffer checks that status and check report versions that contradict each other.
+func (f *fleet) requireVersionsDiffer(t *testing.T, text string) {
+	t.Helper()
+	requireText(t, f.cluster(t, f.overSSH("status")...).Stdout, "DEGRADED", text)
+	r := f.cluster(t, f.overSSH("check")...)
+	requireCode(t, needsPerson, r)
+	requireText(t, r.Stdout, text)
+}
+
 // syncOften shortens an upgrade by minutes: kubeadm waits for mirror pods, which a kubelet only retries once a minute.
 const syncOften = "s/syncFrequency: 0s/syncFrequency: 5s/"
 
@@ -242,14 +297,14 @@ func (f *fleet) upgrade(t *testing.T, nodes ...*lab.Node) {
 	f.everyReady(t)
 }
 
-// followRunbook runs the commands of the runbook on the workstation.
-func (f *fleet) followRunbook(t *testing.T, connection string) string {
+// followRunbook runs the commands of the runbook on the workstation, up to a step.
+func (f *fleet) followRunbook(t *testing.T, connection string, last int) string {
 	t.Helper()
 	shell := func(t etcdtest.T, script string, _ ...string) string {
 		r := f.work.Shell(t, strings.ReplaceAll(script, "kubectl etcd-restore", plugin))
 		return r.Stderr + r.Stdout
 	}
-	output := pasteSteps(t, shell, "bad-upgrade.md", 1, 99, "SNAPSHOT="+fromCP1, "NODES='"+connection+"'")
+	output := pasteSteps(t, shell, "bad-upgrade.md", 1, last, "SNAPSHOT="+fromCP1, "NODES='"+connection+"'")
 	requireCode(t, done, f.cluster(t, "cleanup")) // check has copied the program to the nodes again
 	return output
 }
