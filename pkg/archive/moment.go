@@ -3,6 +3,7 @@ package archive
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -10,7 +11,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
 )
 
-// ErrMoment is returned for a text that is not a moment, and for a local time that occurred twice.
+// ErrMoment is returned for a text that is not a moment, and for a local time that occurred twice or never.
 var ErrMoment = errors.New("not a moment")
 
 // Moment selects a state of a cluster. The zero value selects the newest one.
@@ -80,9 +81,9 @@ func parseMoment(text string, now time.Time) (Moment, error) {
 		}
 	}
 	for _, layout := range layouts() {
-		if at, err := time.ParseInLocation(layout, text, now.Location()); err == nil {
+		if at, err := time.Parse(layout, text); err == nil {
 			if !strings.Contains(layout, "Z") {
-				return once(text, at)
+				return localTime(text, at, now)
 			}
 			return Moment{Time: at}, nil
 		}
@@ -93,29 +94,41 @@ func parseMoment(text string, now time.Time) (Moment, error) {
 // timeOfDay returns the latest time in the past with this time of day.
 func timeOfDay(text string, clock, now time.Time) (Moment, error) {
 	for back := range 3 { // when daylight saving time begins, an hour of that day is missing
-		day := now.AddDate(0, 0, -back)
-		at := time.Date(day.Year(), day.Month(), day.Day(), clock.Hour(), clock.Minute(), clock.Second(), 0, now.Location())
-		if !at.After(now) && at.Hour() == clock.Hour() {
-			return once(text, at)
+		wall := time.Date(now.Year(), now.Month(), now.Day()-back, clock.Hour(), clock.Minute(), clock.Second(), 0, time.UTC)
+		if times := timesOf(wall, now.Location()); len(times) > 0 && !times[0].After(now) {
+			return localTime(text, wall, now)
 		}
 	}
 	return Moment{}, notMoment(text)
 }
 
-// once returns an error for a local time that occurred twice, because daylight saving time ended.
-func once(text string, at time.Time) (Moment, error) {
-	for _, shift := range []time.Duration{-2 * time.Hour, -time.Hour, -30 * time.Minute, 30 * time.Minute, time.Hour, 2 * time.Hour} {
-		other := at.Add(shift)
-		if other.Format(time.DateTime) == at.Format(time.DateTime) {
-			first, second := at, other
-			if other.Before(at) {
-				first, second = other, at
-			}
-			return Moment{}, hint.New(fmt.Errorf("%w: clocks showed %s twice", ErrMoment, text),
-				"write @%s or @%s", first.Format(time.RFC3339), second.Format(time.RFC3339))
+// localTime returns the time at which clocks in the zone of now showed the date and time of wall. It returns an
+// error if they skipped it, or have shown it twice by now.
+func localTime(text string, wall, now time.Time) (Moment, error) {
+	switch times := timesOf(wall, now.Location()); {
+	case len(times) == 0:
+		return Moment{}, hint.New(fmt.Errorf("%w: clocks skipped %s, because they were set forward", ErrMoment, text),
+			"write it with its offset, such as @2026-12-18T14:32:05+01:00")
+	case len(times) > 1 && !times[1].After(now):
+		return Moment{}, hint.New(fmt.Errorf("%w: clocks showed %s twice", ErrMoment, text),
+			"write @%s or @%s", times[0].Format(time.RFC3339), times[1].Format(time.RFC3339))
+	default:
+		return Moment{Time: times[0]}, nil
+	}
+}
+
+// timesOf returns all times at which clocks in a zone show the date and time that wall has in UTC, the earliest
+// first. There are none or two around a change of the clocks, for which time.Date would pick one.
+func timesOf(wall time.Time, zone *time.Location) (times []time.Time) {
+	const day = 24 * time.Hour // more than the offset of any zone
+	for _, near := range []time.Time{wall.Add(-day), wall.Add(day)} {
+		_, offset := near.In(zone).Zone()
+		at := wall.Add(-time.Duration(offset) * time.Second).In(zone)
+		if _, actual := at.Zone(); actual == offset && !slices.ContainsFunc(times, at.Equal) {
+			times = append(times, at)
 		}
 	}
-	return Moment{Time: at}, nil
+	return times
 }
 
 func notMoment(text string) error {

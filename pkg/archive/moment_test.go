@@ -58,6 +58,49 @@ func TestDoubledHour(t *testing.T) {
 	}
 }
 
+// TestClockChanges types the local time of every quarter of an hour around a change of the clocks, at every later
+// one. It compares the result with what the clocks have shown until then.
+func TestClockChanges(t *testing.T) {
+	t.Parallel()
+	const step = 15 * time.Minute
+	for _, name := range []string{"Europe/Berlin", "America/New_York", "America/Santiago", "America/Havana", "Australia/Lord_Howe", "Antarctica/Troll", "Pacific/Chatham"} {
+		zone, err := time.LoadLocation(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		change := time.Date(2025, 1, 1, 0, 0, 0, 0, zone)
+		for range 2 {
+			_, change = change.ZoneBounds()
+			shown := map[string][]time.Time{} // by local date and time
+			var typed []time.Time
+			for now := change.Add(-4 * time.Hour); now.Before(change.Add(4 * time.Hour)); now = now.Add(step) {
+				shown[now.Format(time.DateTime)], typed = append(shown[now.Format(time.DateTime)], now), append(typed, now)
+				for _, at := range typed {
+					twice := len(shown[at.Format(time.DateTime)]) > 1
+					for _, text := range []string{at.Format("15:04"), at.Format(time.DateTime)} {
+						m, err := archive.ParseMoment(text, now)
+						if twice && !errors.Is(err, archive.ErrMoment) || !twice && (err != nil || !m.Time.Equal(at)) {
+							t.Fatalf("%s at %s is %s, %v; clocks showed it at %s", text, now, m.Time, err, shown[at.Format(time.DateTime)])
+						}
+					}
+				}
+			}
+		}
+	}
+}
+
+// When daylight saving time begins, an hour is missing. A time in it must not select a state an hour away.
+func TestSkippedHour(t *testing.T) {
+	t.Parallel()
+	berlin, err := time.LoadLocation("Europe/Berlin")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if m, err := archive.ParseMoment("2026-03-29 02:30", time.Date(2026, 3, 29, 9, 0, 0, 0, berlin)); !errors.Is(err, archive.ErrMoment) {
+		t.Errorf("%v, %v", m, err)
+	}
+}
+
 func TestSplitMoment(t *testing.T) {
 	t.Parallel()
 	for arg, want := range map[string][2]string{

@@ -208,7 +208,7 @@ func (o *LogOptions) parseTimes(opts *kubelog.Options, moment string, now time.T
 	}
 	end := now
 	if !opts.Until.Time.IsZero() {
-		end = opts.Until.Time
+		end = opts.Until.Time.Local() // --since is a local time, whatever offset --until has
 	}
 	if ago, ok := archiveinput.Age(cmp.Or(o.Since, "1h")); ok {
 		opts.Last = ago
