@@ -23,7 +23,7 @@ spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
-        runAsUser: 0 # only root can read the key of the certificate
+        runAsUser: 0 # the key of the certificate is only readable by its owner, who is usually root
         runAsNonRoot: false
         seLinuxOptions: {type: spc_t} # the only type that can read files of the node
         seccompProfile: {type: RuntimeDefault}
@@ -42,7 +42,9 @@ spec:
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+            capabilities:
+              drop: [ALL]
+              add: [DAC_OVERRIDE] # the certificate may belong to the user etcd, and a directory for the archive to any user
           terminationMessagePolicy: FallbackToLogsOnError
           volumeMounts:
             - {name: ca, mountPath: /etc/kubernetes/pki/etcd/ca.crt, readOnly: true}

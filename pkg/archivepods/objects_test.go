@@ -46,3 +46,21 @@ func TestLiteral(t *testing.T) {
 		}
 	}
 }
+
+// TestFilesOfOtherUsers checks that root in the pods may use mounted files of other users, as kubespray's certificates
+// are, and that it still cannot change the certificates.
+func TestFilesOfOtherUsers(t *testing.T) {
+	t.Parallel()
+	objects, err := archivepods.Config{URL: "s3://backups/prod", Secret: "own"}.Objects()
+	kit.Must(t, err)
+	text, err := json.Marshal(objects)
+	kit.Must(t, err)
+	for _, want := range []string{
+		`"capabilities":{"add":["DAC_OVERRIDE"],"drop":["ALL"]}`,
+		`"name":"ca","readOnly":true`, `"name":"certificate","readOnly":true`, `"name":"certificate-key","readOnly":true`,
+	} {
+		if !strings.Contains(string(text), want) {
+			t.Errorf("%s is missing from\n%s", want, text)
+		}
+	}
+}

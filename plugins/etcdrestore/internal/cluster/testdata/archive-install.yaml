@@ -122,6 +122,8 @@ items:
           securityContext:
             allowPrivilegeEscalation: false
             capabilities:
+              add:
+              - DAC_OVERRIDE
               drop:
               - ALL
             readOnlyRootFilesystem: true
