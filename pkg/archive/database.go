@@ -249,7 +249,10 @@ func (d *database) grant() error {
 
 // finish completes the file. It removes the unused space that bbolt has allocated after the last page.
 func (d *database) finish() error {
-	if err := errors.Join(d.grant(), d.db.Close()); err != nil {
+	if err := d.grant(); err != nil { // the database may not be open, or may have a transaction for which Close waits
+		return err
+	}
+	if err := d.db.Close(); err != nil {
 		return err
 	}
 	size, err := boltfile.SizeIn(d.file)

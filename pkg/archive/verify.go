@@ -105,7 +105,7 @@ func (a *Archive) verify(ctx context.Context, f, next *Folder, p Progress) Verdi
 func hashAt(ctx context.Context, file string, b Base) (uint32, error) {
 	db, err := bbolt.Open(file, 0o600, &bbolt.Options{NoSync: true, NoFreelistSync: true})
 	if err != nil {
-		return 0, err
+		return 0, fmt.Errorf("open %s: %w", file, err)
 	}
 	err = db.Update(func(tx *bbolt.Tx) error {
 		if b.Compacted <= 1 { // it was never compacted

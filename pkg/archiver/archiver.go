@@ -83,7 +83,7 @@ func run(ctx context.Context, cfg Config, m statemachine.Machine) error {
 	defer release()
 	defer lowpriority.Begin()() // etcd comes first
 	place := *cfg.Archive
-	place.Bucket = withReserve(place.Bucket, cfg.Spool)
+	place.Bucket = watchedBucket{withReserve(place.Bucket, cfg.Spool), cfg.Listener}
 	cfg.Archive = &place
 	a := newArchiver(cfg, name, m)
 	source := &etcd{Client: cfg.Client, dial: cfg.Dial}
@@ -112,6 +112,9 @@ func lockSpool(dir string) (writer string, release func(), err error) {
 	}
 	if err := durable.Lock(f); err != nil {
 		f.Close()
+		if !errors.Is(err, durable.ErrLocked) {
+			return "", nil, hint.New(fmt.Errorf("%w %s cannot be locked: %w", ErrSpool, dir, err), "choose a directory on a local disk: --spool DIRECTORY")
+		}
 		return "", nil, hint.New(fmt.Errorf("%w %s is in use by another archiver", ErrSpool, dir), "stop that archiver, or give this one a separate directory: --spool DIRECTORY")
 	}
 	removeLeftovers(dir)

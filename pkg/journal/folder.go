@@ -89,14 +89,14 @@ func lock(dir *os.File) error {
 	}
 }
 
-// Busy reports whether a process uses the directory.
+// Busy reports whether a process uses the directory. On a file system without locks none does, because Open fails.
 func Busy(path string) bool {
 	dir, err := durable.OpenOwnDir(path)
 	if err != nil {
 		return false
 	}
 	defer dir.Close()
-	return durable.Locked(dir)
+	return errors.Is(durable.CheckUnlocked(dir), durable.ErrLocked)
 }
 
 // openSafe opens the directory. It returns ErrFolder if other users can write to it, because they could have

@@ -63,7 +63,7 @@ func removeSpool(ctx context.Context, spool string) (left int64, err error) {
 
 // lockSpool waits until no archiver uses a spool, and locks it. end unlocks it.
 func lockSpool(ctx context.Context, spool string) (end func(), err error) {
-	writer, err := os.Open(filepath.Join(spool, "writer"))
+	writer, err := os.OpenFile(filepath.Join(spool, "writer"), os.O_RDWR, 0) // NFS only locks files that are open for writing
 	if errors.Is(err, fs.ErrNotExist) { // no archiver has used it
 		return func() {}, nil
 	}
@@ -74,6 +74,10 @@ func lockSpool(ctx context.Context, spool string) (end func(), err error) {
 		err := durable.Lock(writer)
 		if err == nil {
 			return func() { writer.Close() }, nil
+		}
+		if !errors.Is(err, durable.ErrLocked) {
+			writer.Close()
+			return nil, fmt.Errorf("lock %s to find out whether an archiver uses it: %w", spool, err)
 		}
 		select {
 		case <-time.After(200 * time.Millisecond):

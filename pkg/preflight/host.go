@@ -69,8 +69,10 @@ func busy(folder string) error {
 		return fmt.Errorf("%w: %w", journal.ErrFolder, err)
 	}
 	defer dir.Close()
-	if durable.Locked(dir) {
+	if err := durable.CheckUnlocked(dir); errors.Is(err, durable.ErrLocked) {
 		return hint.InUse(fmt.Errorf("%w in %s", journal.ErrLocked, folder), folder)
+	} else if err != nil {
+		return hint.New(fmt.Errorf("%w: lock %s: %w", journal.ErrFolder, folder, err), "mount a file system that supports locks there, such as a local disk")
 	}
 	return nil
 }

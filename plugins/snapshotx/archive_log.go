@@ -37,11 +37,12 @@ type archiveLog struct {
 
 	begun chan struct{} // receives a value when the first snapshot of a timeline is stored
 
-	mu        sync.Mutex
-	status    archiverstatus.Status
-	reported  string // the last logged error, "" if it is over
-	refused   bool   // the last write to the archive failed
-	refreshed time.Time
+	mu         sync.Mutex
+	status     archiverstatus.Status
+	reported   string    // the last logged error, "" if it is over
+	refused    bool      // the last write to the archive failed
+	refreshed  time.Time // when refreshNow last began to read the archive
+	refreshing bool      // refreshNow still reads the archive
 }
 
 func newArchiveLog(w io.Writer, format output.Format, url string, encrypted bool) *archiveLog {
@@ -272,20 +273,27 @@ func (l *archiveLog) warn(found []bucket.Risk) {
 }
 
 // refreshNow calls refresh for a request, but at most once per second, because it costs requests to the
-// store.
+// store. It waits for a second at most, because a directory on NFS can block regardless of ctx, and the status is
+// needed most then.
 func (l *archiveLog) refreshNow(ctx context.Context, a *archive.Archive) {
 	l.mu.Lock()
-	again := time.Since(l.refreshed) < time.Second
+	again := l.refreshing || time.Since(l.refreshed) < time.Second
 	if !again {
-		l.refreshed = time.Now()
+		l.refreshed, l.refreshing = time.Now(), true
 	}
 	l.mu.Unlock()
 	if again {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	l.refresh(ctx, a)
+	go func() {
+		defer cancel()
+		l.refresh(ctx, a)
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.refreshing = false
+	}()
+	<-ctx.Done()
 }
 
 func (l *archiveLog) stopped() {

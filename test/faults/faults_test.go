@@ -133,6 +133,7 @@ func commands(t *testing.T) map[string]command {
 		"ls":              {kubectl, "ls", shop},
 		"get":             {kubectl, "get", shop, "deployments", "-n", "shop"},
 		"log":             {kubectl, "log", shop},
+		"save archive":    {"save", "new.db", "--from", shop, "--progress", "none"},
 		"restore archive": {"restore", shop, "--data-dir", "new", "--progress", "none"},
 		"drill":           {kubectl, "archive", "drill", snapshot, "--etcd", etcdtest.Binary(t, etcdtest.V37, "etcd"), "--progress", "none"},
 	} {

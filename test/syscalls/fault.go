@@ -23,7 +23,7 @@ type Site struct {
 
 func (s Site) String() string { return fmt.Sprintf("%s %s (%d)", s.Name, s.Path, s.Nth) }
 
-// Fault is a system call that fails.
+// Fault is a system call that fails. If its Site only has a name, all calls with that name fail.
 type Fault struct {
 	Site
 	Errno unix.Errno
@@ -64,7 +64,7 @@ func (l *Calls) answer(cmd *exec.Cmd, f *Fault, sites *[]Site) error {
 			site.Nth = seen[site]
 			*sites = append(*sites, site)
 		}
-		if f != nil && site == f.Site {
+		if f != nil && (site == f.Site || f.Site == Site{Name: site.Name}) {
 			err = l.Fail(c, f.Errno)
 		} else {
 			err = l.Continue(c)

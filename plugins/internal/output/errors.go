@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 	"strings"
+	"syscall"
 	"unicode/utf8"
 
 	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
@@ -34,6 +35,9 @@ func (h hinted) Hint() string  { return h.hint }
 func HintOf(err error) string {
 	if h := (interface{ Hint() string })(nil); errors.As(err, &h) {
 		return h.Hint()
+	}
+	if errors.Is(err, syscall.ENOLCK) { // any command that opens a database can get it, also from bbolt
+		return "this file system has no locks: use a directory on a local disk; or for NFS, start its lock service: systemctl start rpc-statd"
 	}
 	return ""
 }
