@@ -86,7 +86,16 @@ func testEtcdHosts(t *testing.T, o lab.Options) {
 		e.node.Must(t, "mkdir", "/var/lib/archive")
 		e.work.Must(t, plugin, "save", "pods.db")
 		e.work.Must(t, plugin, "archive", "install", "/var/lib/archive", "--unencrypted")
+		e.requireArchived(t)
 		e.work.Must(t, plugin, "archive", "remove", "--yes")
+		e.node.Must(t, "test", "!", "-e", "/var/lib/etcd-archive")
+	})
+	t.Run("archived with ssh to the host of etcd", func(t *testing.T) {
+		e.node.Must(t, "mkdir", "/var/lib/archive2")
+		ssh := e.work.SSH(e.hosts...)
+		e.work.Must(t, append([]string{plugin, "archive", "install", "/var/lib/archive2", "--unencrypted"}, ssh...)...)
+		e.requireArchived(t, ssh...)
+		e.work.Must(t, append([]string{plugin, "archive", "remove", "--yes"}, ssh...)...)
 	})
 	if o.Events {
 		t.Run("only the etcd for events is left", e.testOnlyEvents)
@@ -114,6 +123,14 @@ func testEtcdHosts(t *testing.T, o lab.Options) {
 	})
 	if o.Docker {
 		t.Run("Docker starts again", e.testDockerStarts)
+	}
+}
+
+// requireArchived checks that archive status finds the archiver, and misses none on the hosts of etcd.
+func (e *etcdHosts) requireArchived(t *testing.T, flags ...string) {
+	t.Helper()
+	if text := e.work.Must(t, append([]string{plugin, "archive", "status"}, flags...)...); !strings.Contains(text, "writes") || strings.Contains(text, "no archiver") {
+		t.Error(text)
 	}
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/buildinfo"
@@ -317,9 +318,14 @@ func (o *ArchiveInstallOptions) bringProgram(ctx context.Context, cluster *archi
 	if cfg.Image, err = cluster.Image(ctx); err != nil {
 		return nil, err
 	}
-	nodes, err := o.Connect(ctx)
+	nodes, err := connect(ctx, o.ClusterOptions)
 	if err != nil {
 		return nil, err
+	}
+	if len(cfg.Etcd.Endpoints) > 0 {
+		if err := dropEtcdHosts(ctx, nodes); err != nil {
+			return nil, err
+		}
 	}
 	if cfg.PKI == "" { // the note is missing if kubeadm did not create this cluster
 		reports, errs := askAll[toldStatus](ctx, nodes.All, "node", "status", "-o", "json")
@@ -341,6 +347,28 @@ func (o *ArchiveInstallOptions) bringProgram(ctx context.Context, cluster *archi
 	}
 	cfg.Program = paths[0] // the program has the same path on all nodes
 	return nodes, nil
+}
+
+// dropEtcdHosts closes the connections to hosts that only run etcd, because no pod runs there. It returns an error
+// if no other node is left.
+func dropEtcdHosts(ctx context.Context, nodes *shared.Nodes) error {
+	roles, errs := askAll[struct{ APIServer bool }](ctx, nodes.All, "node", "role")
+	var kept []transport.Node
+	for i, n := range nodes.All {
+		if errs[i] != nil || roles[i].APIServer {
+			kept = append(kept, n)
+		} else {
+			_ = n.Close() // nothing was changed on it
+		}
+	}
+	if nodes.All = kept; len(kept) > 0 {
+		return nil
+	}
+	causes := []error{errors.New("only hosts of etcd were reached, but archivers run on the control-plane nodes")}
+	for _, n := range nodes.Failed {
+		causes = append(causes, fmt.Errorf("%s: %w", n.Name, n.Err))
+	}
+	return output.WithHint(errors.Join(causes...), "add these nodes: --ssh root@HOST,root@HOST ...")
 }
 
 // inUnits returns the endpoints and certificates of an etcd that systemd units run on these nodes.

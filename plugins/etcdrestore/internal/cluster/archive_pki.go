@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
@@ -25,8 +26,9 @@ const (
 func pkiOf(plane *topology.ControlPlane) *pkiStatus {
 	var s *pkiStatus
 	var digest string
-	var known []string // nodes that have reported their hash
+	var all, known []string // known: nodes that have reported their hash
 	for _, n := range plane.Nodes {
+		all = append(all, n.Name)
 		if n.Report == nil {
 			continue
 		}
@@ -44,7 +46,10 @@ func pkiOf(plane *topology.ControlPlane) *pkiStatus {
 			s.State, s.Time, digest = pkiKept, a.PKI, a.PKIDigest
 		}
 	}
-	if digest != "" && len(known) == len(plane.Nodes) && digest != pkiDigest(plane, known) {
+	compared := withoutEtcdHosts(plane, all)
+	complete := !slices.ContainsFunc(compared, func(name string) bool { return !slices.Contains(known, name) })
+	// Earlier versions have stored the digest of all nodes.
+	if digest != "" && complete && digest != pkiDigest(plane, compared) && digest != pkiDigest(plane, known) {
 		s.State = pkiOutdated
 	}
 	return s

@@ -19,7 +19,7 @@ import (
 
 // NewCmdArchiveRemove returns the command "archive remove".
 func NewCmdArchiveRemove(streams shared.Streams, opts *shared.Options) *cobra.Command {
-	o := &ArchiveRemoveOptions{ClusterOptions: &shared.ClusterOptions{Options: opts, Streams: streams}}
+	o := &ArchiveRemoveOptions{ClusterOptions: &shared.ClusterOptions{Options: opts, Streams: streams, Pods: shared.PodOptions{Clients: true}}}
 	cmd := &cobra.Command{
 		Use:         "remove",
 		Aliases:     []string{"uninstall"},

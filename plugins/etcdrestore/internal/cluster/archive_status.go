@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,7 +23,7 @@ import (
 
 // NewCmdArchiveStatus returns the command "archive status".
 func NewCmdArchiveStatus(streams shared.Streams, opts *shared.Options) *cobra.Command {
-	o := &ArchiveStatusOptions{&shared.ClusterOptions{Options: opts, Streams: streams}}
+	o := &ArchiveStatusOptions{&shared.ClusterOptions{Options: opts, Streams: streams, Pods: shared.PodOptions{Clients: true}}}
 	cmd := &cobra.Command{
 		Use:         "status",
 		Short:       "Show whether this cluster is archived",
@@ -58,21 +59,54 @@ func (o *ArchiveStatusOptions) Run(ctx context.Context) error {
 	}
 	archive := archiveOf(plane)
 	if archive == nil {
-		return output.WithHint(errNoArchive, "%s", o.begin(plane))
+		return o.noArchiver(plane)
 	}
 	archive.program = o.Program
 	return o.Print(o.Streams.Out, archive)
 }
 
+// noArchiver returns the error if no node has reported an archiver. It only advises to install archivers if the
+// nodes on which they would run have answered.
+func (o *ArchiveStatusOptions) noArchiver(plane *topology.ControlPlane) error {
+	const ssh = "add the control-plane nodes, where archivers run: --ssh root@HOST,root@HOST ..."
+	var silent []string
+	asked := false
+	for _, n := range plane.Nodes {
+		if n.Report == nil {
+			silent = append(silent, n.Name)
+		}
+		asked = asked || mayArchive(n)
+	}
+	switch {
+	case asked || lastArchive(plane) != "":
+		return output.WithHint(errNoArchive, "%s", o.begin(plane))
+	case len(silent) > 0:
+		return output.WithHint(fmt.Errorf("it is not known whether this cluster is archived: no answer from %s", shared.AndList(silent)), ssh)
+	}
+	return output.WithHint(errors.New("it is not known whether this cluster is archived: only hosts of etcd were asked, and they run no archiver"), ssh)
+}
+
+// mayArchive reports whether a node has answered, and gets a pod from archive install. Hosts that only run etcd do
+// not, because they are not nodes in Kubernetes.
+func mayArchive(n topology.Node) bool { return n.Report != nil && n.Report.Role.HasAPIServer() }
+
+// lastArchive returns the URL of the archive that an archiver on the nodes has last used, or "".
+func lastArchive(plane *topology.ControlPlane) (url string) {
+	for _, n := range plane.Nodes {
+		if n.Report != nil {
+			url = cmp.Or(n.Report.Archive, url)
+		}
+	}
+	return url
+}
+
 // begin returns how to install archivers, or how to repair the cluster first.
 func (o *ArchiveStatusOptions) begin(plane *topology.ControlPlane) string {
 	url := "URL"
-	for _, n := range plane.Nodes {
-		if n.Report != nil && n.Report.Archive != "" {
-			url = output.Quote(n.Report.Archive)
-		}
+	if last := lastArchive(plane); last != "" {
+		url = output.Quote(last)
 	}
-	if url != "URL" && plane.Verdict.State != topology.StateHealthy {
+	if state := plane.Verdict.State; url != "URL" && state != topology.StateHealthy && state != topology.StateExternal {
 		return fmt.Sprintf("the last archiver wrote to %s; first repair the cluster: %s", url, o.Command("status"))
 	}
 	return fmt.Sprintf("to archive this cluster: %s archive install %s", o.Program, url)
@@ -135,7 +169,7 @@ func archiveOf(plane *topology.ControlPlane) *archiveStatus {
 	}
 	if a != nil {
 		for _, n := range plane.Nodes {
-			if a.Nodes[0].Pod && n.Report != nil && (n.Report.Archiver == nil || n.Report.Archiver.URL == "") {
+			if a.Nodes[0].Pod && mayArchive(n) && (n.Report.Archiver == nil || n.Report.Archiver.URL == "") {
 				a.Missing = append(a.Missing, n.Name)
 			}
 		}
@@ -207,6 +241,30 @@ func (a *archiveStatus) behind() string {
 	return shared.Ago(max(0, a.Time.Sub(*a.Until))) + " behind"
 }
 
+// late adds a warning if the archive is behind, with what is known about the cause.
+func (a *archiveStatus) late(p *shared.Page) {
+	if !a.Late {
+		return
+	}
+	const warning = "NOT ARCHIVING: "
+	if slices.ContainsFunc(a.Nodes, func(n nodeArchiver) bool { return n.Trouble != "" }) {
+		p.Fact("warning", warning+"the errors of the archivers are below")
+		return
+	}
+	cause := "no archiver reports an error"
+	if i := slices.IndexFunc(a.Nodes, func(n nodeArchiver) bool { return n.Spooled > 0 }); i >= 0 {
+		cause = fmt.Sprintf("the store has not confirmed %s from %s, so it is slow or does not answer", output.Size(a.Nodes[i].Spooled), a.Nodes[i].Node)
+	} else if a.Until == nil {
+		cause = "the first snapshot is not stored yet"
+	}
+	p.Fact("warning", warning+"%s. See the logs of the archivers:", cause)
+	if a.Nodes[0].Pod {
+		p.Command("kubectl -n " + archivepods.Namespace + " logs --prefix -l app.kubernetes.io/name=" + archivepods.Name)
+	} else {
+		p.Command("journalctl -u etcd-archive")
+	}
+}
+
 // drillEvery is the maximum age of the last restore test, before archive status recommends a new one.
 const drillEvery = 31 * 24 * time.Hour
 
@@ -230,6 +288,7 @@ func (a *archiveStatus) Words() string {
 	var p shared.Page
 	p.Fact("archive", "%s", cmp.Or(a.URL, "unknown: no archiver answers"))
 	p.Fact("up to", "revision %d, %s", a.Revision, a.behind())
+	a.late(&p)
 	if a.Proven != nil {
 		p.Fact("proof", "it matched a snapshot of another member %s ago", shared.Ago(a.Time.Sub(*a.Proven)))
 	}
@@ -248,6 +307,8 @@ func (a *archiveStatus) Words() string {
 	for _, n := range a.Nodes {
 		does := "stands by"
 		switch {
+		case n.Writing && a.Late:
+			does = "tries to write"
 		case n.Writing:
 			does = "writes"
 		case n.URL == "":

@@ -3,6 +3,7 @@ package cluster
 import (
 	"bytes"
 	"encoding/base64"
+	"encoding/json"
 	"io"
 	"os"
 	"path/filepath"
@@ -58,6 +59,50 @@ func TestArchiveOf(t *testing.T) {
 				t.Errorf("got  %s\nwant %s", got, tc.want)
 			}
 		})
+	}
+}
+
+// TestArchiveStatusIsLate checks that archive status warns whenever status does, and names the cause if it is known.
+func TestArchiveStatusIsLate(t *testing.T) {
+	t.Parallel()
+	now := time.Date(2026, 12, 20, 14, 32, 0, 0, time.UTC)
+	old := new(now.Add(-4 * time.Minute))
+	for want, s := range map[string]archiverstatus.Status{
+		"writes":                            {Until: &now, Spooled: 44000},
+		"the store has not confirmed 44 kB": {Until: old, Spooled: 44000},
+		"cp1: the store refuses":            {Until: old, Trouble: "the store refuses"},
+		"no archiver reports an error":      {Until: old},
+		"the first snapshot is not stored":  {},
+	} {
+		s.URL, s.Writing = "s3://backups/prod", true
+		a := archiveOf(archiving(now, &s))
+		if text := a.Words(); !strings.Contains(text, want) || strings.Contains(text, "NOT ARCHIVING") != strings.Contains(a.summary(), "NOT ARCHIVING") {
+			t.Errorf("want %q:\n%s\n%s", want, text, a.summary())
+		}
+	}
+}
+
+// TestArchiveStatusWithEtcdHosts checks that hosts that only run etcd need no archiver, and that their answers alone
+// do not show that the cluster has none.
+func TestArchiveStatusWithEtcdHosts(t *testing.T) {
+	t.Parallel()
+	now := time.Date(2026, 12, 20, 14, 32, 0, 0, time.UTC)
+	status := &archiverstatus.Status{URL: "s3://backups/prod", Pod: true, Until: &now, Encrypted: true, PKI: &now}
+	plane := archiving(now, status, nil)
+	kit.Must(t, json.Unmarshal([]byte(`{"role": {"apiServer": true}, "pkiDigest": "a"}`), plane.Nodes[0].Report),
+		json.Unmarshal([]byte(`{"role": {"etcd": true}, "pkiDigest": "b"}`), plane.Nodes[1].Report))
+	status.PKIDigest = pkiDigest(plane, withoutEtcdHosts(plane, []string{"cp1", "cp2"}))
+	for _, nodes := range [][]topology.Node{plane.Nodes, plane.Nodes[:1]} {
+		if a := archiveOf(&topology.ControlPlane{Time: now, Nodes: nodes}); len(a.Missing) > 0 || a.PKI.State != pkiKept {
+			t.Errorf("with %d nodes:\n%s", len(nodes), a.Words())
+		}
+	}
+	plane.Nodes[0].Report.Archiver = nil
+	o := &ArchiveStatusOptions{&shared.ClusterOptions{Options: shared.NewOptions()}}
+	for want, nodes := range map[string][]topology.Node{"archive install": plane.Nodes, "--ssh": plane.Nodes[1:]} {
+		if err := o.noArchiver(&topology.ControlPlane{Nodes: nodes}); !strings.Contains(output.HintOf(err), want) {
+			t.Errorf("want %s: %v; %s", want, err, output.HintOf(err))
+		}
 	}
 }
 
