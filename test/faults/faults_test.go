@@ -114,6 +114,9 @@ func commands(t *testing.T) map[string]command {
 	c.Start(t)
 	day := time.Date(2026, 12, 18, 0, 0, 0, 0, time.UTC)
 	shop := archivetest.Shop(t, archive.Key{}, day).Dir
+	unchanged := archivetest.New(t, archive.Key{}, day) // its newest state is a base, to which nothing is added
+	unchanged.Put("a", []byte("a"))
+	unchanged.Base()
 	all := map[string]command{
 		"archive": {args: []string{"archive", archiveDir, "--once", "--unencrypted", "--endpoints", c.Endpoints()[0], "--spool", "spool", "--progress", "none"}, archives: true},
 		"prune":   {args: []string{"archive", "prune", archiveDir, "--keep", "1h", "--yes"}, archives: true, copied: shop},
@@ -134,6 +137,7 @@ func commands(t *testing.T) map[string]command {
 		"get":             {kubectl, "get", shop, "deployments", "-n", "shop"},
 		"log":             {kubectl, "log", shop},
 		"save archive":    {"save", "new.db", "--from", shop, "--progress", "none"},
+		"save base":       {"save", "new.db", "--from", unchanged.Dir, "--progress", "none"},
 		"restore archive": {"restore", shop, "--data-dir", "new", "--progress", "none"},
 		"drill":           {kubectl, "archive", "drill", snapshot, "--etcd", etcdtest.Binary(t, etcdtest.V37, "etcd"), "--progress", "none"},
 	} {
