@@ -17,7 +17,7 @@ import (
 func TestEtcdManifest(t *testing.T) {
 	t.Parallel()
 	const folder = "/etc/kubernetes/manifests/"
-	skipped := []string{"EtcdFlags", "EtcdStorage", "EtcdVersion", "EtcdCertificateSANs", "Members", "MembersReachable", "SnapshotVersion", "Quota"}
+	skipped := []string{"EtcdFlags", "EtcdStorage", "EtcdVersion", "EtcdCertificateSANs", "Members", "MembersReachable", "SnapshotVersion", "Quota", "EtcdTokens"}
 	try(t, "EtcdManifest", map[string]wrong{
 		"valid": {change: func(*testing.T, *world) {}},
 		"missing": {
@@ -177,7 +177,7 @@ func TestEtcdFlags(t *testing.T) {
 	manifest := func(old, new string) func(*testing.T, *world) {
 		return func(t *testing.T, w *world) { w.manifest(t, old, new) }
 	}
-	skipped := []string{"EtcdStorage", "EtcdCertificateSANs", "Members", "Quota", "OldQuorum", "SameFilesystem", "SnapshotOrigin"}
+	skipped := []string{"EtcdStorage", "EtcdCertificateSANs", "Members", "Quota", "EtcdTokens", "OldQuorum", "SameFilesystem", "SnapshotOrigin"}
 	try(t, "EtcdFlags", map[string]wrong{
 		"a configuration file": {change: manifest("--name=cp1", "--config-file=/etc/etcd.yaml"), want: fails("configured by a file"), also: skipped},
 		"a shell":              {change: manifest("    - etcd\n", "    - sh\n    - -c\n    - etcd\n"), want: fails("started by another program"), also: skipped},

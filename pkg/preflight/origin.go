@@ -140,6 +140,7 @@ type Excerpt struct {
 	File      string                   `json:"file"`                // path of the snapshot
 	Namespace []byte                   `json:"namespace,omitempty"` // value of the key of kube-system
 	Samples   *encryptioncheck.Samples `json:"samples"`
+	OwnUsers  bool                     `json:"ownUsers,omitempty"` // etcd has users, so the restore does not lock the data
 }
 
 // TakeExcerpt returns the excerpt of a snapshot file.
@@ -159,6 +160,9 @@ func ExcerptOf(ctx context.Context, f *snapshot.File) (*Excerpt, error) {
 		return nil, err
 	}
 	e := &Excerpt{File: f.Name()}
+	if e.OwnUsers, err = f.HasOwnUsers(); err != nil {
+		return nil, err
+	}
 	if e.Samples, err = encryptioncheck.Take(ctx, view); err != nil {
 		return nil, err
 	}

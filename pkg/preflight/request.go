@@ -102,6 +102,7 @@ func Checks(r Request) []Check {
 		{Check{"ReplacementFiles", false, s.replacementFiles}, replaced},
 		{Check{"Encryption", false, s.encryption}, server},
 		{Check{"Quota", false, s.quota}, etcd},
+		{Check{"EtcdTokens", false, s.etcdTokens}, etcd},
 		{Check{"TargetAvailable", false, s.targetAvailable}, etcd},
 		{Check{"SameFilesystem", false, s.sameFilesystem}, etcd},
 		{Check{"FreeSpace", false, s.freeSpace}, etcd},

@@ -22,6 +22,8 @@ type contents struct {
 	whole bool // the file is an uncompressed copy of the database
 	facts snapshot.Facts
 
+	ownUsers bool // etcd has users, so the restore does not lock the data
+
 	report *snapshot.Report
 	err    error
 
@@ -64,6 +66,9 @@ func (s *subject) read(ctx context.Context) error {
 		return nil
 	}
 	c.encrypted, c.encryptedErr = s.survey(ctx, f)
+	if c.ownUsers, err = f.HasOwnUsers(); err != nil {
+		return err
+	}
 	if c.facts, err = f.Facts(); err != nil || len(s.Facts.Data.Source.Members) > 0 {
 		return err
 	}

@@ -196,9 +196,10 @@ func (c *Config) dropAuth(tx *bbolt.Tx, _ decision) error {
 	return put(tx, schema.AuthBucket, map[string][]byte{schema.AuthEnabledKey: {0}})
 }
 
+// lock removes the lock of an earlier restore, and sets a new one if [Config.Lock] is set.
 func (c *Config) lock(tx *bbolt.Tx, _ decision) error {
-	if !c.Lock {
-		return nil
+	if err := datalock.Remove(tx); err != nil || !c.Lock {
+		return err
 	}
 	return datalock.Set(tx)
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/datalock"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
@@ -32,6 +33,7 @@ type Snapshot struct {
 	Kubernetes bool             `json:"kubernetes"`
 	SHA256     string           `json:"sha256,omitempty"`
 	Trailer    snapshot.Trailer `json:"trailer,omitempty"`
+	Locked     bool             `json:"locked,omitempty"` // it had the lock of an unfinished restore, which is not copied
 }
 
 // Member describes a restored member of the new cluster.
@@ -65,6 +67,7 @@ type decision struct {
 	proof      revision.Proof
 	mark       bool  // mark everything up to the restored revision as compacted
 	compacted  int64 // compacted revision of the new cluster
+	locked     bool  // the snapshot has the lock of an unfinished restore
 	notes      []string
 }
 
@@ -84,6 +87,13 @@ func (c *Config) decide(f *snapshot.File, now time.Time, kubernetes kubernetesCh
 	d := decision{mark: c.MarkCompacted, compacted: base.Compacted(), notes: evidence.Notes(base, c.Seen)}
 	if d.kubernetes, err = kubernetes(f); err != nil {
 		return decision{}, err
+	}
+	facts, err := f.Facts()
+	if err != nil {
+		return decision{}, err
+	}
+	if d.locked = facts.Auth.Lock; d.locked {
+		d.notes = append(d.notes, datalock.Removed)
 	}
 	if n := len(c.Cluster.Learners()); n > 1 && !isBefore(c.TargetVersion, "3.6") {
 		d.notes = append(d.notes, fmt.Sprintf("there are %d learners: etcd 3.6 and later do not start with more than one, unless every member has --max-learners=%d", n, n))
@@ -138,7 +148,7 @@ func plannedMember(m membership.Member, t Target) Member {
 
 // setDecision sets the fields that depend on the content of the snapshot f.
 func (p *Plan) setDecision(f *snapshot.File, d decision) {
-	p.Snapshot.Size, p.Snapshot.Kubernetes = f.Size(), d.kubernetes
+	p.Snapshot.Size, p.Snapshot.Kubernetes, p.Snapshot.Locked = f.Size(), d.kubernetes, d.locked
 	p.Revision = Revision{Proof: d.proof, Restored: d.restored(), Compacted: d.compacted}
 	p.Notes = append([]string{}, d.notes...)
 }

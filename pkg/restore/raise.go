@@ -15,7 +15,7 @@ import (
 
 // Raise raises the revision in a snapshot, so that other programs can restore it without doing this themselves.
 // It changes file, which no other program may use yet, and writes a correct SHA-256 to its end. It does not
-// check the previous SHA-256, and file needs none.
+// check the previous SHA-256, and file needs none. It also removes the lock of an unfinished restore.
 //
 // Of cfg, it only uses Path, which is the name in messages, Bump, MarkCompacted, Seen and FS. [BumpDefault] does
 // not raise the revision. [BumpAuto] raises it by at least [revision.Margin], because the cluster may continue
@@ -39,10 +39,10 @@ func (r *run) raise(file *os.File) error {
 	if err != nil {
 		return err
 	}
-	if err := file.Truncate(r.plan.Snapshot.Size); err != nil || !d.mark {
+	if err := file.Truncate(r.plan.Snapshot.Size); err != nil || !d.mark && !d.locked {
 		return err
 	}
-	if err := r.editWith(file.Name(), d, r.bump); err != nil {
+	if err := r.editWith(file.Name(), d, r.lock, r.bump); err != nil {
 		return err
 	}
 	size, err := boltfile.SizeIn(file)

@@ -25,6 +25,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/datalock"
 )
 
 // store is etcd's own state machine, on a database that no other process uses. It consists of the parts of an
@@ -132,6 +133,22 @@ func (s *store) dropAlarms() (notes []string) {
 	return notes
 }
 
+// dropLock removes the lock of an unfinished restore, because no restore would unlock the snapshot. It returns a
+// note if there was a lock.
+func (s *store) dropLock() ([]string, error) {
+	tx := s.be.BatchTx()
+	tx.LockOutsideApply()
+	_, users := tx.UnsafeRange(schema.AuthUsers, []byte(datalock.User), nil, 0)
+	locked := len(users) == 1 && datalock.IsLock(users[0])
+	tx.Unlock()
+	if !locked {
+		return nil, nil
+	}
+	s.auth.AuthDisable()
+	_, err := s.auth.UserDelete(&pb.AuthUserDeleteRequest{Name: datalock.User})
+	return []string{datalock.Removed}, err
+}
+
 // setApplied sets the last entry that the database contains. A database of etcd 3.4 has no term, and would
 // look like one of etcd 3.5 if it had one.
 func (s *store) setApplied(index, term uint64, hasTerm bool) {
@@ -198,8 +215,11 @@ func (m *member) replay(ctx context.Context, path string, to uint64, keepAlarms 
 		if err == nil {
 			err = s.awaitCompaction(ctx)
 		}
+		if err == nil {
+			notes, err = s.dropLock()
+		}
 		if err == nil && !keepAlarms {
-			notes = s.dropAlarms()
+			notes = append(notes, s.dropAlarms()...)
 		}
 		return errors.Join(err, s.close())
 	})

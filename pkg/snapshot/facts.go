@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/etcd-restore/etcd-restore/pkg/internal/boltfile"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/datalock"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
@@ -33,6 +34,15 @@ type Alarm struct {
 type Auth struct {
 	Enabled  bool   `json:"enabled"`
 	Revision uint64 `json:"revision"`
+	Lock     bool   `json:"lock,omitempty"` // the data has the lock of an unfinished restore: the user root, with a public password
+}
+
+// Warnings returns what the user must know before another program restores the snapshot.
+func (a Auth) Warnings() []string {
+	if a.Lock {
+		return []string{datalock.Kept}
+	}
+	return nil
 }
 
 // Facts reads all buckets except the key bucket, even those that it does not know. They have few pages. This
@@ -47,11 +57,21 @@ func (s *File) Facts() (Facts, error) {
 	return r.facts, nil
 }
 
+// HasOwnUsers reports whether the cluster has users, apart from the lock of an unfinished restore.
+func (s *File) HasOwnUsers() (bool, error) {
+	r := factReader{db: s.db}
+	if err := r.read(); err != nil {
+		return false, s.explain(err)
+	}
+	return r.ownUsers, nil
+}
+
 type factReader struct {
 	db        *boltfile.File
 	facts     Facts
 	removed   []uint64 // members
 	confState schema.ConfState
+	ownUsers  bool
 }
 
 func (r *factReader) read() error {
@@ -64,6 +84,14 @@ func (r *factReader) read() error {
 		schema.MetaBucket:    r.meta,
 		schema.ClusterBucket: r.cluster,
 		schema.AuthBucket:    r.auth,
+		schema.AuthUsersBucket: func(_, v []byte) error {
+			if datalock.IsLock(v) {
+				r.facts.Auth.Lock = true
+			} else {
+				r.ownUsers = true
+			}
+			return nil
+		},
 		schema.MembersBucket: func(k, v []byte) error {
 			m, err := schema.ParseMember(k, v)
 			r.facts.Members = append(r.facts.Members, m)

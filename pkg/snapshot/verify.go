@@ -11,6 +11,7 @@ import (
 	"github.com/coreos/go-semver/semver"
 
 	"github.com/etcd-restore/etcd-restore/pkg/internal/boltfile"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/datalock"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/keyset"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
@@ -223,7 +224,7 @@ func (c *checker) bucket(scan *boltfile.Scan, b boltfile.Bucket) error {
 		schema.AlarmBucket:          c.alarm,
 		schema.ClusterBucket:        c.cluster,
 		schema.AuthBucket:           c.auth,
-		schema.AuthUsersBucket:      nothing,
+		schema.AuthUsersBucket:      checkUser,
 		schema.AuthRolesBucket:      nothing,
 	}[b.Name]
 	if check == nil {
@@ -413,6 +414,13 @@ func (c *checker) auth(k, v []byte) error {
 		return fmt.Errorf("%s has the value %x", name, clip(v))
 	default:
 		return warning(fmt.Sprintf("etcd 3.4 to 3.7 have no key %q there", clip(k)))
+	}
+	return nil
+}
+
+func checkUser(_, v []byte) error {
+	if datalock.IsLock(v) {
+		return warning(datalock.Kept)
 	}
 	return nil
 }

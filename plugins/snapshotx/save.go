@@ -189,6 +189,10 @@ func (o *SaveOptions) Run(ctx context.Context) error {
 		return err
 	}
 	reporter.Finish() // so that the result is printed below it
+	for _, w := range status.Auth.Warnings() {
+		fmt.Fprintf(o.streams.ErrOut, "warning: %s\n", w)
+		assured.Warnings = append(assured.Warnings, w)
+	}
 	return printDone(o.Options, o.streams, "saved "+saved.Path, saveReport{newSavedFile(saved.Path, saved.SHA256, status), saved.Took, member, why, assured}.result())
 }
 

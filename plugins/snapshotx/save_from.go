@@ -217,6 +217,9 @@ func (o *SaveOptions) fill(ctx context.Context, db *newfile.File, from source) (
 		bump.Mode = restore.BumpAuto
 	}
 	made, _, err := restore.Raise(ctx, db.OS(), restore.Config{Path: from.name, Bump: bump, MarkCompacted: o.raises(), Seen: from.seen})
+	if err == nil && made.Locked {
+		fmt.Fprintln(o.streams.ErrOut, "note: the lock of an unfinished restore is not copied: authentication is disabled, and the user root is removed")
+	}
 	if err != nil || o.File == stdout {
 		return savedFile{}, db.Explain(err)
 	}

@@ -153,11 +153,11 @@ func Table() []Row {
 		{newfile, []string{hint, durable}, ground()},
 		{revision, nil, append(ground(), Ban{"*.*/...", "revision is arithmetic: pass it plain numbers"})},
 		{keyspace, []string{hint, boltfile, keyset, schema}, ground()},
-		{snapshot, []string{ctxio, ioerr, hint, durable, boltfile, keyset, schema, membership, keyspace}, ground()},
+		{snapshot, []string{ctxio, ioerr, hint, durable, boltfile, keyset, schema, datalock, membership, keyspace}, ground()},
 		{datadir, []string{hint, durable, boltfile, schema, membership, snapshot}, ground()},
 		{evidence, []string{hint, schema, revision, snapshot, datadir}, ground()},
 		{restore, []string{hint, mounts, lowpriority, durable, boltfile, schema, datalock, membership, revision, keyspace, snapshot, datadir, evidence}, ground()},
-		{salvage, []string{hint, newfile, boltfile, schema, keyspace, snapshot, datadir}, ground()},
+		{salvage, []string{hint, newfile, boltfile, schema, datalock, keyspace, snapshot, datadir}, ground()},
 		{encryption, []string{hint}, ground()},
 
 		// Archives: the history of a cluster, in a directory or bucket.

@@ -17,6 +17,9 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcd-restore/etcd-restore/pkg/membership"
+	"github.com/etcd-restore/etcd-restore/pkg/restore"
+	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/certtest"
 	"github.com/etcd-restore/etcd-restore/test/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/kit"
@@ -62,7 +65,8 @@ func disasters() map[string]disaster {
 		"old snapshot": {[]string{
 			"etcdserver: mvcc: required revision has been compacted", "etcdserver: mvcc: required revision is a future revision",
 		}, revisions},
-		"users": {[]string{"etcdserver: user name is empty"}, users},
+		"users":       {[]string{"etcdserver: user name is empty"}, users},
+		"locked data": {[]string{"etcdserver: permission denied"}, lockedData},
 		"API server": {[]string{
 			"transport: Error while dialing: dial tcp …: connect: connection refused",
 			"The connection to the server … was refused - did you specify the right host or port?",
@@ -371,4 +375,31 @@ func users(t *testing.T) string {
 	_, err3 := client.AuthEnable(t.Context())
 	kit.Must(t, errors.Join(err, err2, err3))
 	return answer(t, func(ctx context.Context) error { _, err := client.Get(ctx, "k"); return err })
+}
+
+// lockedData reads the data of an unfinished restore with a client certificate. Then it removes the lock with the
+// commands of the page.
+func lockedData(t *testing.T) string {
+	certs, snapshot := etcdtest.NewTLS(t), filepath.Join(t.TempDir(), "snapshot.db")
+	kit.Must(t, fixture.Write(snapshot, fixture.Options{Keys: 10, Bytes: 10_000}))
+	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37, TLS: certs, Token: "t"})
+	members, err := membership.New(c.InitialCluster(), "t", nil)
+	kit.Must(t, err)
+	m := c.Members[0]
+	_, err = restore.Run(t.Context(), restore.Config{Path: snapshot, Cluster: members, Targets: []restore.Target{{Member: m.Name, DataDir: m.DataDir}}, Lock: true})
+	kit.Must(t, err)
+	m.Start(t)
+	waitFor(t, m, "serving client traffic securely")
+	etcdctl := func(line string) (string, error) {
+		args := []string{"--endpoints", m.ClientURL, "--cacert", certs.CA(), "--cert", certs.Cert("client"), "--key", certs.Key("client")}
+		out, err := exec.CommandContext(t.Context(), etcdtest.Binary(t, etcdtest.V37, "etcdctl"), append(args, strings.Fields(line)...)...).CombinedOutput()
+		return string(out), err
+	}
+	denied, _ := etcdctl("get k") // the caller checks the text of the error
+	for _, line := range []string{"--user root:etcd-restore auth disable", "user delete root", "get k"} {
+		if out, err := etcdctl(line); err != nil || line != "get k" && !strings.Contains(page(t), "etcdctl "+line+"\n") {
+			t.Errorf("etcdctl %s fails, or is not on the page: %v\n%s", line, err, out)
+		}
+	}
+	return denied
 }

@@ -35,7 +35,7 @@ func flagsOf(prefix string, section map[any]any) (flags []string) {
 		value, name := settings[key], strings.ToLower(key)
 		if inner, is := value.(map[any]any); is {
 			flags = append(flags, flagsOf("--"+strings.TrimPrefix(strings.TrimSuffix(name, "transport-security"), "client-"), inner)...)
-		} else if text := textOf(value); value != nil && (text != "" || name == "name") { // only the name can be empty
+		} else if text := textOf(value); value != nil && (text != "" || name == "name" || name == "auth-token") { // for other settings, an empty text means the default
 			flags = append(flags, prefix+name+"="+text)
 		}
 	}

@@ -212,6 +212,8 @@ func (o *NodeSaveOptions) saveLive(ctx context.Context, f *node.Facts) error {
 		return err
 	}
 	reporter.Finish() // the result is printed below the progress
+	o.printWarnings(status.Auth.Warnings())
+	assured.Warnings = append(assured.Warnings, status.Auth.Warnings()...)
 	file, err := o.lent(ctx)
 	if err != nil {
 		return err
