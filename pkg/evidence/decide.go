@@ -18,7 +18,16 @@ import (
 // Auto chooses the bump for a restore of the snapshot base (invariant I5). Every voting member that is listed
 // in base or in the evidence, but has no evidence itself, may have had the highest revision.
 func Auto(base Source, seen []revision.Evidence, now time.Time) (revision.Proof, error) {
-	p, err := revision.Auto(base.Proven, seen, missing(base, seen), now)
+	return withHint(revision.Auto(base.Proven, seen, missing(base, seen), now))
+}
+
+// Short is like [Auto], but keeps the revision at 14 digits, see [revision.Short].
+func Short(base Source, seen []revision.Evidence, now time.Time) (revision.Proof, error) {
+	return withHint(revision.Short(base.Proven, seen, missing(base, seen), now))
+}
+
+// withHint adds a hint to the error of choosing a bump.
+func withHint(p revision.Proof, err error) (revision.Proof, error) {
 	if errors.Is(err, revision.ErrOverflow) {
 		return p, hint.New(err, "no cluster reaches such a revision: check the evidence, or use another snapshot")
 	}

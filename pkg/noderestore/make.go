@@ -172,7 +172,7 @@ func (d *Decision) chooseRevision(b Basis) (notes []string, err error) {
 	d.ClusterID = hexID(cluster.ID)
 	r, err := restore.DecideOf(b.File, restore.Config{
 		Path: d.Snapshot.Path, Cluster: cluster, SkipHashCheck: d.Snapshot.SkipHashCheck,
-		Bump:          restore.Bump{Mode: restore.BumpAuto},
+		Bump:          restore.Bump{Mode: restore.BumpByData},
 		MarkCompacted: true,
 		Seen:          b.Seen,
 		TargetVersion: d.TargetVersion,
@@ -181,6 +181,11 @@ func (d *Decision) chooseRevision(b Basis) (notes []string, err error) {
 		return nil, err
 	}
 	d.Proof, d.Revision, d.Compacted = r.Revision.Proof, r.Revision.Restored, r.Revision.Compacted
+	if len(d.Proof.Missing) > 0 && d.Revision < revision.ShortEnd {
+		r.Notes = append(r.Notes, "the data is not that of Kubernetes, so the new revision is kept at 14 digits or fewer, for clients in Lua. "+
+			"If this cluster ever had a revision of 16 digits, restore a copy with such a revision instead: "+
+			"etcdctl-snapshot-x save safe.db --from "+hint.Path(d.Snapshot.Path)+" --bump-revision=auto")
+	}
 	d.Snapshot.Later, err = laterRevisions(b)
 	return r.Notes, err
 }

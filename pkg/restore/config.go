@@ -78,6 +78,8 @@ const (
 	BumpDefault BumpMode = iota // with Kubernetes data: BumpAuto with MarkCompacted; otherwise: not raised
 	BumpBy                      // by Bump.By revisions; 0: not raised
 	BumpAuto                    // by enough revisions to exceed the evidence
+	BumpShort                   // like BumpAuto, but to at most 14 digits, see [revision.Short]
+	BumpByData                  // with Kubernetes data: BumpAuto; otherwise: BumpShort
 )
 
 // Bump raises the revision of the restored cluster above the revision of the snapshot.

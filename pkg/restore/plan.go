@@ -104,10 +104,15 @@ func (c *Config) decide(f *snapshot.File, now time.Time, kubernetes kubernetesCh
 		d.notes = append(d.notes, "the snapshot contains Kubernetes data: the revision is raised, and everything up to it is marked as compacted, "+
 			"so that all informers list again (to switch this off: --bump-revision=0 --mark-compacted=false)")
 	}
-	if mode == BumpAuto {
+	switch {
+	case mode == BumpAuto, mode == BumpByData && d.kubernetes:
 		d.proof, err = evidence.Auto(base, c.Seen, now)
-	} else {
-		d.proof, err = evidence.Fixed(base, c.Bump.By, c.Seen)
+	case mode == BumpShort, mode == BumpByData:
+		d.proof, err = evidence.Short(base, c.Seen, now)
+	default:
+		if d.proof, err = evidence.Fixed(base, c.Bump.By, c.Seen); !d.kubernetes {
+			err = hint.New(err, "let the program choose the bump: --bump-revision=short")
+		}
 	}
 	if err != nil {
 		return decision{}, err

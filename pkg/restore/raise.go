@@ -18,8 +18,8 @@ import (
 // check the previous SHA-256, and file needs none. It also removes the lock of an unfinished restore.
 //
 // Of cfg, it only uses Path, which is the name in messages, Bump, MarkCompacted, Seen and FS. [BumpDefault] does
-// not raise the revision. [BumpAuto] raises it by at least [revision.Margin], because the cluster may continue
-// to write until the snapshot is restored.
+// not raise the revision. The modes that choose the bump raise it by at least [revision.Margin], because the
+// cluster may continue to write until the snapshot is restored.
 func Raise(ctx context.Context, file *os.File, cfg Config) (Snapshot, Revision, error) {
 	c := Config{Path: cfg.Path, Cluster: &membership.Cluster{}, Bump: cfg.Bump, MarkCompacted: cfg.MarkCompacted, Seen: cfg.Seen, FS: cfg.FS}
 	if c.Bump.Mode == BumpDefault {
@@ -60,11 +60,15 @@ func (r *run) decideRaise(path string) (decision, error) {
 		return decision{}, err
 	}
 	defer f.Close()
-	d, err := r.decide(f, time.Now(), (*snapshot.File).BeginsAsKubernetes)
+	kubernetes := (*snapshot.File).Kubernetes
+	if r.Bump.Mode == BumpBy { // the revision does not depend on it
+		kubernetes = (*snapshot.File).BeginsAsKubernetes
+	}
+	d, err := r.decide(f, time.Now(), kubernetes)
 	if err != nil {
 		return decision{}, err
 	}
-	if p := &d.proof; r.Bump.Mode == BumpAuto && p.First < p.Highest+revision.Margin {
+	if p := &d.proof; r.Bump.Mode != BumpBy && p.First < p.Highest+revision.Margin {
 		p.First, p.Floor = p.Highest+revision.Margin, false
 		p.Bump = uint64(p.First - p.Snapshot)
 		d.compacted = p.First

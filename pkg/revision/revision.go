@@ -27,6 +27,10 @@ const (
 	// become negative: enough for a hundred thousand years at a million writes per second.
 	Max = 1 << 62
 
+	// ShortEnd is the first revision with 15 digits. Clients in Lua, such as APISIX, write numbers with 14 digits,
+	// so they cannot use it or any higher one.
+	ShortEnd = 100_000_000_000_000
+
 	// clockEnd is above every revision that is taken from the clock. Clients that store a revision as a
 	// double-precision number have the exact value up to 2^53.
 	clockEnd = 1 << 53
@@ -72,7 +76,7 @@ type Proof struct {
 	HighestFrom string   `json:"highestFrom"`       // source of Highest
 	Bump        uint64   `json:"bump"`              // difference between First and Snapshot
 	First       int64    `json:"firstRevision"`     // revision at which the new cluster starts: every write gets a higher one
-	Floor       bool     `json:"floor"`             // First was taken from the clock, in microseconds since 1970
+	Floor       bool     `json:"floor"`             // First was taken from the clock, which counts faster than etcd can write
 	Missing     []string `json:"missing,omitempty"` // names of the voters without evidence
 }
 
@@ -86,6 +90,33 @@ type Proof struct {
 // than Highest+Margin. Otherwise a cluster that was restored twice within a short time would be up to a
 // quarter of an hour ahead of the clock, and a third restore, without evidence, could start below it.
 func Auto(snapshotRev int64, seen []Evidence, missing []string, now time.Time) (Proof, error) {
+	return choose(snapshotRev, seen, missing, now, time.Time.UnixMicro)
+}
+
+// Short is like [Auto], with a slower clock that stays below [ShortEnd] until 2056. It cannot know whether a voter
+// without evidence had a revision from the clock of Auto. If the evidence itself leaves no room below ShortEnd, Short
+// returns the result of Auto, because later restores of such a cluster have probably used that clock.
+func Short(snapshotRev int64, seen []Evidence, missing []string, now time.Time) (Proof, error) {
+	p, err := choose(snapshotRev, seen, missing, now, slowClock)
+	if err != nil || p.First < ShortEnd {
+		return p, err
+	}
+	return Auto(snapshotRev, seen, missing, now)
+}
+
+// slowClock returns the revision for a time in [Short]: 100,000 for each second since 2025, which is more than an
+// etcd writes for any length of time. Never make it slower or let it begin later, because restored clusters would
+// then be ahead of it.
+func slowClock(now time.Time) int64 {
+	return (now.UnixMicro() - time.Date(2025, time.January, 1, 0, 0, 0, 0, time.UTC).UnixMicro()) / 10
+}
+
+// AheadOfShort reports whether the new cluster starts above the clock of [Short], so that another restore by Short
+// needs evidence of it.
+func (p Proof) AheadOfShort(now time.Time) bool { return !p.Floor && p.First > slowClock(now) }
+
+// choose implements [Auto] and [Short]. revisionAt is their clock.
+func choose(snapshotRev int64, seen []Evidence, missing []string, now time.Time, revisionAt func(time.Time) int64) (Proof, error) {
 	p, err := weigh(snapshotRev, seen)
 	if err != nil {
 		return Proof{}, err
@@ -95,11 +126,11 @@ func Auto(snapshotRev int64, seen []Evidence, missing []string, now time.Time) (
 		return Proof{}, fmt.Errorf("%w: %s is at %d", ErrOverflow, p.HighestFrom, p.Highest)
 	}
 	p.First = p.Highest + Margin
-	clock, err := onClock(now)
+	err = checkClock(now)
 	if err != nil && len(missing) > 0 {
 		return Proof{}, err
 	}
-	if Clears(clock, p.Highest) && (clock < p.First || len(missing) > 0) {
+	if clock := revisionAt(now); err == nil && Clears(clock, p.Highest) && (clock < p.First || len(missing) > 0) {
 		p.First, p.Floor = clock, true
 	}
 	p.Bump = uint64(p.First - p.Snapshot)
@@ -151,14 +182,13 @@ func weigh(snapshotRev int64, seen []Evidence) (Proof, error) {
 // wrong, for example because the host's battery is dead.
 func firstRelease() time.Time { return time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC) }
 
-// onClock returns the time in microseconds since 1970: a revision that no cluster can have reached by writing
-// alone. It returns an error if the clock is obviously wrong.
-func onClock(now time.Time) (int64, error) {
+// checkClock returns an error if the clock is obviously wrong.
+func checkClock(now time.Time) error {
 	if now.Before(firstRelease()) || now.Unix() >= clockEnd/1_000_000 {
-		return 0, fmt.Errorf("%w: not all old data was read, and the clock, which could replace it, is wrong: %s",
+		return fmt.Errorf("%w: not all old data was read, and the clock, which could replace it, is wrong: %s",
 			ErrNotCleared, now.UTC().Format(time.RFC3339))
 	}
-	return now.UnixMicro(), nil
+	return nil
 }
 
 // Fact is one line of a proof, as text for the user.
@@ -174,7 +204,8 @@ func (p Proof) Facts() []Fact {
 		facts = append(facts, Fact{"revision unknown for", strings.Join(p.Missing, ", ")})
 	}
 	if p.Floor {
-		facts = append(facts, Fact{"clock", "used instead: no etcd reaches the microseconds since 1970"})
+		facts = append(facts, Fact{"clock", "the new revision is so large because it comes from the clock, " +
+			"which counts faster than etcd can write and so is ahead of the old cluster"})
 	}
 	return append(facts,
 		Fact{"bump", fmt.Sprint(p.Bump)},

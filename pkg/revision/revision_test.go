@@ -267,7 +267,7 @@ func TestProofString(t *testing.T) {
 	const want = `snapshot revision: 100
 highest revision seen: 500 (member a)
 revision unknown for: m2, m3
-clock: used instead: no etcd reaches the microseconds since 1970
+clock: the new revision is so large because it comes from the clock, which counts faster than etcd can write and so is ahead of the old cluster
 bump: 1795435199999900
 starts at revision: 1795435200000000`
 	if got := p.String(); got != want {

@@ -16,6 +16,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
 // member is a data directory and its content.
@@ -125,10 +126,24 @@ func withoutLog(cfg Config, src Source, err error) error {
 	others := slices.DeleteFunc(slices.Clone(cfg.Sources), func(other Source) bool { return other == src })
 	if len(others) == 0 {
 		return hint.New(err, "give its log as DIR,WAL-DIR; if that is lost, "+
-			"restore the database: etcdctl-snapshot-x restore %s --skip-hash-check --bump-revision=auto", hint.Path(path))
+			"restore the database: etcdctl-snapshot-x restore %s --skip-hash-check --bump-revision=%s", hint.Path(path), bumpFor(path))
 	}
 	cfg.Sources, cfg.Base = others, cmp.Or(cfg.Base, path)
 	return hint.New(err, "give its log as DIR,WAL-DIR; if that is lost, use only the database: %s", command(cfg, nil))
+}
+
+// bumpFor returns the value of --bump-revision for the database at path: short if it is known that the data is not
+// that of Kubernetes.
+func bumpFor(path string) string {
+	f, err := snapshot.Open(path)
+	if err != nil {
+		return "auto"
+	}
+	defer f.Close()
+	if kubernetes, err := f.Kubernetes(); kubernetes || err != nil {
+		return "auto"
+	}
+	return "short"
 }
 
 func (m *member) close() { _ = m.dir.Close() } // ignore the error, because the files were only read

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -42,10 +41,13 @@ members of a larger cluster one by one, they all need the same token: without
 one, the command changes nothing and lists the commands for all hosts.
 
 Clients must never see a revision lower than one they have already seen.
---bump-revision=auto raises the revision above all revisions that
---seen-data-dir, --seen-endpoint and --seen-revision show for the old cluster,
-and prints how it was computed. For the data of a Kubernetes cluster, this is
-the default.
+--bump-revision=auto or short raises the revision above all revisions that
+--seen-data-dir, --seen-endpoint and --seen-revision show for the old cluster.
+If these do not cover every member, the revision comes from the clock. With
+auto, it then has 16 digits: this is the default for the data of Kubernetes.
+Use short for other data, because clients in Lua, such as APISIX, only work with
+14 digits: this is the default for other data from an archive. If the cluster
+ever had a revision of 16 digits, it needs --seen-revision or auto.
 
 FILE can also be a copy of member/snap/db (with --skip-hash-check), compressed
 with zstd or gzip, or - for standard input. Only --seen-endpoint uses the
@@ -60,7 +62,7 @@ network.
   CLUSTER=m1=https://10.0.0.1:2380,m2=https://10.0.0.2:2380
   CLUSTER=$CLUSTER,m3=https://10.0.0.3:2380
   etcdctl-snapshot-x restore snapshot.db --all-members --output-dir new \
-    --initial-cluster $CLUSTER --bump-revision=auto \
+    --initial-cluster $CLUSTER --bump-revision=short \
     --seen-data-dir /var/lib/etcd
 
   # Only show what it would do
@@ -114,6 +116,7 @@ func (o *RestoreOptions) Run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		o.warnOfDigits(plan)
 		plan.Notes = append(plan.Notes, o.omittedMembers(ctx, cfg)...)
 		return planResult(plan, true, nil).Print(o.streams.Out, o.Format)
 	}
@@ -130,10 +133,16 @@ func (o *RestoreOptions) Run(ctx context.Context) error {
 		return err
 	}
 	reporter.Finish()
+	o.warnOfDigits(plan)
 	plan.Notes = slices.Concat(plan.Notes, o.owners(plan), o.omittedMembers(ctx, cfg))
 	others := o.otherHosts(cfg, plan)
 	o.warnOfOthers(others)
 	return printDone(o.Options, o.streams, "restored "+o.File, planResult(plan, false, others))
+}
+
+// warnOfDigits prints a warning if the new revision may be too long for clients, or too low after an earlier restore.
+func (o *RestoreOptions) warnOfDigits(plan *restore.Plan) {
+	printWarning(o.streams, digitsWarning(o.bump().Mode, plan.Snapshot.Kubernetes, plan.Revision.Proof))
 }
 
 // owners returns notes about restored directories that belong to root, although the directory of the old
@@ -175,7 +184,7 @@ func (o *RestoreOptions) config(ctx context.Context) (restore.Config, error) {
 		ExpectSHA256:  o.ExpectSHA256,
 		SkipHashCheck: o.SkipHashCheck,
 		Bump:          o.bump(),
-		MarkCompacted: o.MarkCompacted || o.bump().Mode == restore.BumpAuto,
+		MarkCompacted: o.MarkCompacted || chooses(o.bump().Mode),
 		Compact:       o.Compact,
 		KeepAlarms:    o.KeepAlarms,
 		ResetAuth:     o.ResetAuth,
@@ -331,63 +340,12 @@ func (o *RestoreOptions) initialCluster() string {
 
 func (o *RestoreOptions) bump() restore.Bump {
 	switch {
-	case o.BumpRevision.Auto:
-		return restore.Bump{Mode: restore.BumpAuto}
-	case o.given("bump-revision") || o.given("mark-compacted"):
-		return restore.Bump{Mode: restore.BumpBy, By: o.BumpRevision.By}
+	case chooses(o.BumpRevision.bump().Mode) || o.given("bump-revision") || o.given("mark-compacted"):
+		return o.BumpRevision.bump()
 	case o.Archives.Past(o.File) != nil: // clients have already seen later revisions
-		return restore.Bump{Mode: restore.BumpAuto}
+		return restore.Bump{Mode: restore.BumpByData}
 	}
 	return restore.Bump{Mode: restore.BumpDefault}
-}
-
-// BumpValue is the value of --bump-revision: a number or auto.
-type BumpValue struct {
-	Auto bool
-	By   uint64
-}
-
-// addFlags adds --bump-revision, and --mark-compacted, which sets mark.
-func (b *BumpValue) addFlags(fs *pflag.FlagSet, mark *bool) {
-	fs.Var(b, "bump-revision", "raise the revision by N, or as far as necessary (auto)")
-	fs.BoolVar(mark, "mark-compacted", false, "end all watches from the old cluster with \"compacted\"")
-}
-
-// validate reports a conflict with the value mark of --mark-compacted. given reports whether the user gave that
-// flag.
-func (b *BumpValue) validate(mark, given bool) error {
-	switch {
-	case b.Auto && given && !mark:
-		return errors.New("--bump-revision=auto needs --mark-compacted: without it, watches would wait forever")
-	case !b.Auto && mark != (b.By > 0):
-		return errors.New("--bump-revision and --mark-compacted must be used together: use both, or --bump-revision=auto")
-	}
-	return nil
-}
-
-// String implements pflag.Value.
-func (b *BumpValue) String() string {
-	if b.Auto {
-		return "auto"
-	}
-	return strconv.FormatUint(b.By, 10)
-}
-
-// Type returns the placeholder for the value in help texts.
-func (b *BumpValue) Type() string { return "N|auto" }
-
-// Set implements pflag.Value.
-func (b *BumpValue) Set(s string) error {
-	if s == "auto" {
-		*b = BumpValue{Auto: true}
-		return nil
-	}
-	n, err := strconv.ParseUint(s, 10, 64)
-	if err != nil {
-		return fmt.Errorf("must be a number from 0 to 2^64-1 or auto")
-	}
-	*b = BumpValue{By: n}
-	return nil
 }
 
 // evidence returns the highest revisions that the --seen flags show. A source that cannot be read is an

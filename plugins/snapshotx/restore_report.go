@@ -114,11 +114,15 @@ func reproduce(p *restore.Plan) []string {
 	return flags
 }
 
-// factLines returns the facts of a proof, one per line.
+// factLines returns the facts of a proof as lines.
 func factLines(p revision.Proof) []string {
 	var lines []string
 	for _, fact := range p.Facts() {
-		lines = append(lines, fact.Name+": "+fact.Value)
+		if line := fact.Name + ": " + fact.Value; fact.Name == "clock" { // a sentence; the other values contain paths
+			lines = append(lines, output.Wrap(line, 68)...)
+		} else {
+			lines = append(lines, line)
+		}
 	}
 	return lines
 }
@@ -217,6 +221,7 @@ func (o *RestoreOptions) refuseSplit(ctx context.Context, cfg restore.Config) er
 	if o.Token != "" && plan.Revision.Bump == 0 {
 		return nil // token and revision are the same for all members
 	}
+	o.warnOfDigits(plan)
 	if plan.Snapshot.SHA256 == "" {
 		if plan.Snapshot.SHA256, err = sumOf(ctx, o.File); err != nil {
 			return err

@@ -72,7 +72,9 @@ func TestBumpRevision(t *testing.T) {
 		"other keyspaces":           {plain, "", 2, 0, ""},
 		"other keyspaces, compact":  {plain, "--compact", 2, 0, ""},
 		"other keyspaces, auto":     {plain, "--bump-revision auto", 0, 0, ""},
-		"other keyspaces, evidence": {plain, "--seen-revision 3", 0, 6, "revisions could go back"},
+		"other keyspaces, evidence": {plain, "--seen-revision 3", 0, 6, "--bump-revision=short"},
+		"short without mark":        {plain, "--bump-revision short --mark-compacted=false", 0, 2, "--mark-compacted"},
+		"short, once 16 digits":     {plain, fmt.Sprint("--bump-revision short --seen-revision ", int64(high)), high + margin, 0, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -43,9 +43,10 @@ was taken before its member stopped, a torn log can have contained more entries,
 or a member is still running.
 
 --for SNAPSHOT also computes how far a restore of that snapshot must raise the
-revision, in the same way as "restore --bump-revision=auto". Nothing is ever
-modified. If a source cannot be read, the output still shows the other ones, but
-no bump is computed and the command fails.
+revision, in the same way as "restore --bump-revision=auto" for the data of
+Kubernetes, and as "restore --bump-revision=short" for other data. Nothing is
+ever modified. If a source cannot be read, the output still shows the other
+ones, but no bump is computed and the command fails.
 
 ` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
 		Example: `  # The highest revision of a stopped member, and of a snapshot
@@ -160,8 +161,9 @@ type survey struct {
 // base is the snapshot that is to be restored.
 type base struct {
 	evidence.Source
-	sum     string // SHA-256 of its database, in hex
-	trailer bool   // the file ends with this SHA-256
+	sum        string // SHA-256 of its database, in hex
+	trailer    bool   // the file ends with this SHA-256
+	kubernetes bool   // an API server has written some of the keys
 }
 
 // unread is a source that could not be read.
@@ -289,6 +291,9 @@ func readBase(ctx context.Context, path string) (base, error) {
 		return base{}, err
 	}
 	b := base{Source: s, trailer: f.HasTrailer()}
+	if b.kubernetes, err = f.Kubernetes(); err != nil {
+		return base{}, err
+	}
 	if b.trailer {
 		b.sum, err = f.ClaimedSHA256()
 	} else {
@@ -329,7 +334,11 @@ func (s *survey) seen() []revision.Evidence {
 
 // decide computes the bump in the same way as restore.
 func (s *survey) decide(now time.Time) error {
-	p, err := evidence.Auto(s.base.Source, s.seen(), now)
+	choose := evidence.Short
+	if s.base.kubernetes {
+		choose = evidence.Auto
+	}
+	p, err := choose(s.base.Source, s.seen(), now)
 	if err != nil {
 		return fmt.Errorf("no bump for %s: %w", s.base.Name, err)
 	}

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
+	"github.com/etcd-restore/etcd-restore/pkg/restore"
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -182,6 +183,11 @@ func (r revisionReport) notes() []string {
 	notes := []string{}
 	if r.base != nil {
 		notes = append(notes, evidence.Notes(r.base.Source, r.seen())...)
+	}
+	if r.proof != nil {
+		if note := digitsWarning(restore.BumpByData, r.base.kubernetes, *r.proof); note != "" {
+			notes = append(notes, note)
+		}
 	}
 	for i, s := range r.sources {
 		switch {

@@ -195,7 +195,7 @@ func infoOf(t *testing.T, dir string) *datadir.Info {
 }
 
 // TestRevisionAndRestoreDecideAlike checks invariant I5: from the same evidence, revision --for and restore
-// --bump-revision=auto compute the same bump with the same proof.
+// compute the same bump with the same proof: with auto for Kubernetes, and with short for other data.
 func TestRevisionAndRestoreDecideAlike(t *testing.T) {
 	t.Parallel()
 	kubernetes, plain := kubernetesSnapshot(t), plainSnapshot(t, true)
@@ -215,7 +215,7 @@ func TestRevisionAndRestoreDecideAlike(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			untouched(t, tc.file, dir)
-			survey, planning := []string{"--for", tc.file}, []string{tc.file, "--bump-revision=auto", "--dry-run", "--data-dir", filepath.Join(t.TempDir(), "m")}
+			survey, planning := []string{"--for", tc.file}, []string{tc.file, map[string]string{kubernetes: "--bump-revision=auto", plain: "--bump-revision=short"}[tc.file], "--dry-run", "--data-dir", filepath.Join(t.TempDir(), "m")}
 			for _, n := range tc.numbers {
 				survey, planning = append(survey, "--seen-revision", n), append(planning, "--seen-revision", n)
 			}

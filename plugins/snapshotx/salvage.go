@@ -57,10 +57,10 @@ The result is an ordinary snapshot for restore, verify and etcdutl. With
   etcdctl-snapshot-x salvage /var/lib/etcd -o salvaged.db --tail=include \
     --base backup.db
 
-  # Then restore it
+  # Then restore it; with the data of Kubernetes, use auto instead of short
   etcdctl-snapshot-x restore salvaged.db --data-dir /var/lib/etcd-new \
     --name m1 --initial-cluster m1=https://10.0.0.1:2380 \
-    --bump-revision=auto --seen-data-dir /var/lib/etcd`,
+    --bump-revision=short --seen-data-dir /var/lib/etcd`,
 		GroupID: groupOffline,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {

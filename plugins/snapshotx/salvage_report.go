@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -304,6 +305,17 @@ func needWords(r *salvage.Report, n salvage.Need) string {
 	return "--tail=include, to use the log up to the damage, or the directories of other members"
 }
 
+// mayBeKubernetes reports whether the snapshot at path has data of Kubernetes, or cannot be read.
+func mayBeKubernetes(path string) bool {
+	f, err := snapshot.Open(path)
+	if err != nil {
+		return true
+	}
+	defer f.Close()
+	kubernetes, err := f.Kubernetes()
+	return kubernetes || err != nil
+}
+
 // nextCommand returns the command that restores the cluster with its previous members, above all revisions
 // in the directories. Damaged directories are omitted, because restore cannot read them; it then knows that
 // a member is missing.
@@ -324,7 +336,7 @@ func (r salvageReport) nextCommand() string {
 	for _, name := range learners {
 		fmt.Fprintf(&b, " \\\n    --learner %s", output.Quote(name))
 	}
-	b.WriteString(" \\\n    --bump-revision=auto")
+	b.WriteString(" \\\n    " + bumpFlag(mayBeKubernetes(r.Path)))
 	for i, s := range r.sources {
 		if dir := s.Dir; r.Directories[i].Sound {
 			if s.WALDir != "" {

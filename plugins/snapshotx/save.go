@@ -50,7 +50,9 @@ with zstd or gzip, or - for standard input.
 If another program will restore FILE, such as k3s, RKE2, Talos or etcdutl, add
 --bump-revision=auto: the restored cluster then starts above the revisions that
 clients know, and they list all objects again. This leaves room for at least a
-billion revisions that the old cluster writes until then.
+billion revisions that the old cluster writes until then. For data that is not
+that of Kubernetes, use --bump-revision=short, which keeps the revision at 14
+digits for clients in Lua, unless the cluster ever had a revision of 16 digits.
 
 ` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
 		Example: `  # On a kubeadm control-plane node, which needs no flags for the connection
@@ -245,10 +247,12 @@ type savedFile struct {
 	TotalSize  int64  `json:"totalSize"`
 	Version    string `json:"version"`
 	SHA256     string `json:"sha256"`
+
+	kubernetes bool // an API server has written some of the keys
 }
 
 func newSavedFile(path, sum string, st *snapshot.Status) savedFile {
-	return savedFile{path, st.Hash, st.Revision, st.RaisedFrom, st.TotalKey, st.TotalSize, st.Version, sum}
+	return savedFile{path, st.Hash, st.Revision, st.RaisedFrom, st.TotalKey, st.TotalSize, st.Version, sum, st.Kubernetes}
 }
 
 // result returns the description in all output formats except JSON. The first line is the same as in etcdctl.

@@ -144,7 +144,7 @@ func archivedResult(saved savedFile, url string, s archive.State) output.Result 
 	of.Revision = saved.Revision // which can be higher
 	result.JSON = savedArchiveJSON{saved, url, of}
 	if s.Highest > saved.Revision { // the file does not contain this revision
-		result.Simple += fmt.Sprintf("\nThe cluster has reached revision %[1]d since then. To restore the file with a higher revision than that, add:\n  --bump-revision=auto --seen-revision %[1]d", s.Highest)
+		result.Simple += fmt.Sprintf("\nThe cluster has reached revision %[1]d since then. To restore the file with a higher revision than that, add:\n  %[2]s --seen-revision %[1]d", s.Highest, bumpFlag(saved.kubernetes))
 	}
 	return result
 }
@@ -156,7 +156,9 @@ type source struct {
 	write func(*newfile.File) error // writes its database to an empty file
 }
 
-func (o *SaveOptions) raises() bool { return o.BumpRevision.Auto || o.BumpRevision.By > 0 }
+func (o *SaveOptions) raises() bool {
+	return chooses(o.BumpRevision.bump().Mode) || o.BumpRevision.By > 0
+}
 
 // create writes a snapshot to FILE, raises its revision if the flags say so, and writes its SHA-256. If FILE is
 // compressed or standard output, create needs a temporary file, because the database changes while it is written.
@@ -172,7 +174,7 @@ func (o *SaveOptions) create(ctx context.Context, from source, p *progress.Repor
 		return savedFile{}, err
 	}
 	defer db.Discard()
-	saved, err := o.fill(ctx, db, from)
+	saved, err := o.fill(ctx, db, from, p)
 	p.Finish() // so that the result is printed below it
 	switch {
 	case err != nil && !direct && errors.Is(err, newfile.ErrNoSpace):
@@ -208,20 +210,22 @@ func (o *SaveOptions) create(ctx context.Context, from source, p *progress.Repor
 }
 
 // fill writes the complete snapshot to db.
-func (o *SaveOptions) fill(ctx context.Context, db *newfile.File, from source) (savedFile, error) {
+func (o *SaveOptions) fill(ctx context.Context, db *newfile.File, from source, p *progress.Reporter) (savedFile, error) {
 	if err := from.write(db); err != nil {
 		return savedFile{}, db.Explain(err)
 	}
-	bump := restore.Bump{Mode: restore.BumpBy, By: o.BumpRevision.By}
-	if o.BumpRevision.Auto {
-		bump.Mode = restore.BumpAuto
-	}
-	made, _, err := restore.Raise(ctx, db.OS(), restore.Config{Path: from.name, Bump: bump, MarkCompacted: o.raises(), Seen: from.seen})
+	bump := o.BumpRevision.bump()
+	made, raised, err := restore.Raise(ctx, db.OS(), restore.Config{Path: from.name, Bump: bump, MarkCompacted: o.raises(), Seen: from.seen})
 	if err == nil && made.Locked {
 		fmt.Fprintln(o.streams.ErrOut, "note: the lock of an unfinished restore is not copied: authentication is disabled, and the user root is removed")
 	}
-	if err != nil || o.File == stdout {
+	if err != nil {
 		return savedFile{}, db.Explain(err)
+	}
+	p.Finish() // so that the warning is printed below it
+	printWarning(o.streams, digitsWarning(bump.Mode, made.Kubernetes, raised.Proof))
+	if o.File == stdout {
+		return savedFile{}, nil
 	}
 	status, err := readStatus(ctx, db.Part())
 	if err != nil {

@@ -61,7 +61,7 @@ func FactName(name string) string {
 	case "highest revision seen":
 		return "highest seen"
 	case "revision unknown for":
-		return "not seen"
+		return "unknown for"
 	case "starts at revision":
 		return "starts at"
 	default:
