@@ -90,6 +90,40 @@ func TestSaveFromDistribution(t *testing.T) {
 	}
 }
 
+// TestSaveBesideEarlierInstallation checks that a distribution whose etcd has no usable configuration is not saved from the
+// directory of an earlier installation.
+func TestSaveBesideEarlierInstallation(t *testing.T) {
+	t.Parallel()
+	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V36, Size: 1})
+	c.Start(t)
+	c.Stop(t)
+	const k3s = "/var/lib/rancher/k3s/server/db/etcd"
+	for _, tc := range []struct{ file, own string }{ // own is "" if the distribution has no data
+		{k3s + "/config", k3s},
+		{k3s + "/config", ""},
+		{"/var/lib/rancher/rke2/server/token", ""},
+		{"/var/lib/k0s/pki/admin.conf", "/var/lib/k0s/etcd"},
+		{"/var/snap/k8s/common/args/kube-apiserver", ""},
+		{"/opt/kops/conf/kube_env.yaml", ""},
+	} {
+		n := nodetest.New(t)
+		kit.Must(t, os.RemoveAll(n.Path("/etc/kubernetes")), os.RemoveAll(n.Path("/var/lib/kubelet")), os.RemoveAll(n.Path("/var/lib/etcd")))
+		for _, dir := range []string{tc.own, "/var/lib/etcd"} {
+			if dir != "" {
+				kit.Must(t, os.CopyFS(n.Path(dir), os.DirFS(c.Members[0].DataDir)))
+			}
+		}
+		n.Write(t, tc.file, "name: [")
+		got := run(t, "node", "save", filepath.Join(t.TempDir(), "snap.db"), "--rootfs", n.Root, "--from", "data-dir")
+		if (got.code == 0) != (tc.own != "") || !strings.Contains(got.out, tc.own) {
+			t.Errorf("%+v: %+v", tc, got)
+		}
+		if tc.own == k3s && !strings.Contains(got.err, tc.file) {
+			t.Errorf("the warning does not name %s: %+v", tc.file, got)
+		}
+	}
+}
+
 // TestOtherDatabase checks that a distribution without etcd is named, with its database.
 func TestOtherDatabase(t *testing.T) {
 	t.Parallel()

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -294,6 +295,9 @@ func (o *NodeSaveOptions) sayWhy(f *node.Facts) {
 		why = fmt.Sprintf("since etcd does not answer (%v)", f.Live.Err)
 	}
 	others := ""
+	if cause := cmp.Or(f.Etcd.Err, f.Etcd.StorageErr); f.Data.Assumed && cause != nil {
+		others = fmt.Sprintf("; this directory is only assumed, because etcd's settings do not show one (%v)", cause)
+	}
 	for _, found := range f.Data.Found {
 		if found.Path != f.Data.Dir.Path {
 			others += fmt.Sprintf("; no manifest names it: etcd wrote there last, and there is also %s at revision %d", found.Path, found.Source.Changed())
