@@ -117,6 +117,11 @@ func TestDowngradeFails(t *testing.T) {
 	step(t, "from the archive, and undone", func(t *testing.T) {
 		archive.await(t, f.revision(t))
 		requireCode(t, refused, archive.try(t, plugin, "plan", archiveURL, "--downgrade")) // its newest state is upgraded
+		for _, prefix := range []string{"/registry/apiregistration.k8s.io/apiservices/", "/registry/clusterroles/system:"} {
+			r := archive.try(t, plugin, "plan", fmt.Sprintf("%s@rev:%d", archiveURL, f.firstCreated(t, prefix, moment)), "--downgrade")
+			requireCode(t, refused, r)
+			requireText(t, r.Stderr, "taken during an upgrade")
+		}
 		output := archive.must(t, plugin, "run", fmt.Sprintf("%s@rev:%d", archiveURL, moment), "--downgrade", "--yes")
 		f.scene.requireRestored(t)
 		requireBack(t, old)
@@ -256,6 +261,24 @@ func (f *fleet) changeMirrorPods(t *testing.T) {
 	f.node.EditManifest(t, "kube-apiserver.yaml", func(text string) string { return strings.Replace(text, always, usual, 1) })
 	await("Always 256Mi true,IfNotPresent 256Mi true,Always 256Mi true,Always 256Mi true,", admitted)
 	f.kubectl(t, "delete", "limitrange", "-n", "kube-system", "defaults")
+}
+
+// firstCreated returns the first revision after another one at which a key with a prefix was created.
+func (f *fleet) firstCreated(t *testing.T, prefix string, after int64) int64 {
+	t.Helper()
+	var answer struct {
+		Kvs []struct {
+			Created int64 `json:"create_revision"`
+		}
+	}
+	kit.Must(t, json.Unmarshal([]byte(f.node.Must(t, lab.Etcdctl("get", "--prefix", prefix, "--keys-only", "--sort-by=CREATE", "-w", "json")...)), &answer))
+	for _, kv := range answer.Kvs {
+		if kv.Created > after {
+			return kv.Created
+		}
+	}
+	t.Fatalf("no key below %s was created after revision %d", prefix, after)
+	return 0
 }
 
 // requireVersionsDiffer checks that status and check report versions that contradict each other.

@@ -22,13 +22,21 @@ func TestEtcdFlags(t *testing.T) {
 		text, _ := exec.CommandContext(t.Context(), etcdtest.Binary(t, v, "etcd"), args...).CombinedOutput() // the text shows errors
 		return string(text)
 	}
+	helps := map[etcdtest.Version]string{}
+	for _, v := range []etcdtest.Version{etcdtest.V3516, etcdtest.V35, etcdtest.V36, etcdtest.V37} {
+		helps[v] = output(v, "--help")
+	}
 	knows := func(v etcdtest.Version, flag string) bool {
+		name, _, _ := strings.Cut(flag, "=")
+		if !strings.HasPrefix(name, "--experimental") && name != "--feature-gates" && strings.Contains(helps[v], "  "+name+" ") && strings.Contains(helps[etcdtest.V3516], "  "+name+" ") {
+			return true // an old flag needs no process
+		}
 		text := output(v, flag, "--version")
 		return !strings.Contains(text, "not defined") && !strings.Contains(text, "unrecognized feature gate")
 	}
 	var flags []string
 	for _, v := range []etcdtest.Version{etcdtest.V36, etcdtest.V37} {
-		help := output(v, "--help")
+		help := helps[v]
 		for _, m := range regexp.MustCompile(`(?m)^\s+(--[a-z0-9-]+)`).FindAllStringSubmatch(help, -1) {
 			if knows(v, m[1]+"=1") {
 				flags = append(flags, m[1]+"=1")
