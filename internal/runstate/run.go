@@ -46,6 +46,7 @@ type Plan struct {
 	NewData    string   `json:"newDataDir"`
 	OldWAL     string   `json:"oldWALDir,omitempty"`
 	NewWAL     string   `json:"newWALDir,omitempty"`
+	Aside      string   `json:"oldDataMovedTo,omitempty"` // where the old data has moved from OldData in mode manifest
 
 	Downgrade   string `json:"downgrade,omitempty"`   // version of Kubernetes to which the manifests return
 	ManifestsOf string `json:"manifestsOf,omitempty"` // ID of an earlier restore whose replaced manifests return
@@ -57,13 +58,21 @@ type snapshot struct {
 	SHA256 string `json:"sha256"`
 }
 
+// aside returns the directory with the old data, unless it is one of the plan.
+func aside(p *noderestore.Part, old string) string {
+	if old == p.OldData || old == p.NewData {
+		return ""
+	}
+	return old
+}
+
 // NewPlan returns the summary of a plan in a journal, or nil if this version cannot read the plan.
 func NewPlan(text []byte) *Plan {
 	if plan, err := noderejoin.Decode(text); err == nil {
 		p := &plan.Node
 		return &Plan{
 			Kind: plan.Kind, DecisionID: plan.ID, ClusterID: plan.ClusterID, Member: p.Member, Members: []string{},
-			Mode: string(p.Mode), OldData: p.OldData, NewData: p.NewData, OldWAL: p.OldWAL, NewWAL: p.NewWAL,
+			Mode: string(p.Mode), OldData: p.OldData, NewData: p.NewData, OldWAL: p.OldWAL, NewWAL: p.NewWAL, Aside: aside(p, plan.OldDataDir()),
 		}
 	}
 	if plan, err := noderebuild.Decode(text); err == nil {
@@ -86,7 +95,7 @@ func NewPlan(text []byte) *Plan {
 	return &Plan{
 		Kind: plan.Kind, Members: members, DecisionID: d.ID, ClusterID: d.ClusterID, Member: p.Member, Revision: d.Revision,
 		Snapshot: snapshot{d.Snapshot.Path, d.Snapshot.Size, d.Snapshot.SHA256},
-		Mode:     string(p.Mode), OldData: p.OldData, NewData: p.NewData, OldWAL: p.OldWAL, NewWAL: p.NewWAL,
+		Mode:     string(p.Mode), OldData: p.OldData, NewData: p.NewData, OldWAL: p.OldWAL, NewWAL: p.NewWAL, Aside: aside(p, plan.OldDataDir()),
 		Downgrade: d.Downgrade, ManifestsOf: d.ManifestsOf,
 	}
 }

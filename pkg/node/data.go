@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/pkg/internal/barrier"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/layout"
@@ -134,7 +135,7 @@ type Found struct {
 }
 
 // findDataDirs finds data directories of etcd without its manifest. The first one is the directory that etcd
-// used last. That need not be the default path, because a restore leaves the old directory unchanged.
+// used last. That need not be the default path, because a restore creates another directory.
 func (l *inspector) findDataDirs(ctx context.Context) (all []Found) {
 	places := map[string]string{defaultData: ""} // log directories by data directory
 	parents := map[string]bool{filepath.Dir(defaultData): true}
@@ -148,6 +149,11 @@ func (l *inspector) findDataDirs(ctx context.Context) (all []Found) {
 		}
 		if part.NewDataDir != "" && r.State.Outcome != journal.Complete && !r.State.Committed {
 			unused[part.NewDataDir] = true // the run created it, but etcd was never started on it
+		}
+	}
+	for _, p := range barrier.Read(l.runs().Runs).Earlier {
+		if !p.Log { // in a mount point, the old data is below the path
+			places[filepath.Join(p.Dir, "old-"+p.Run)] += ""
 		}
 	}
 	for parent := range parents {

@@ -5,12 +5,17 @@
 // the plans of finished runs. These stay, and Find gives the reason:
 //
 //   - the directories that etcd uses, and their parent directories;
+//   - the barriers at the earlier paths of these directories (I11);
 //   - directories that an unfinished run needs;
 //   - the old data of the newest run, unless the user names that run;
 //   - the newest run itself, which records the highest known revision.
 package nodeprune
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/etcd-restore/etcd-restore/pkg/internal/barrier"
+)
 
 // ErrInUse is returned if a directory cannot be removed now.
 var ErrInUse = errors.New("in use")
@@ -34,4 +39,6 @@ type Item struct {
 	Path string `json:"path"`
 	Size int64  `json:"size"`           // of all files, in bytes
 	Keep string `json:"keep,omitempty"` // why it cannot be removed; "": it can
+
+	earlier barrier.Path // if the item is in a path that etcd had before; otherwise empty
 }

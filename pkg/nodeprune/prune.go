@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/barrier"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
@@ -28,7 +29,12 @@ type Request struct {
 
 // Find returns what the selected runs have left, the oldest first. It leaves out what no longer exists.
 func Find(r Request) ([]Item, error) {
-	f := finder{Request: r}
+	f := finder{Request: r, history: barrier.Read(r.Runs)}
+	for _, dir := range []string{f.history.Data, f.history.Log} { // a tool may have put an earlier path into the manifest
+		if dir != "" {
+			f.Current = append(slices.Clone(f.Current), dir)
+		}
+	}
 	for _, s := range r.Runs {
 		f.read(s)
 	}
@@ -45,78 +51,99 @@ func Find(r Request) ([]Item, error) {
 
 type finder struct {
 	Request
-	known  []known
-	needed []string // paths that unfinished runs need
-	newest string   // the newest committed run
-	items  []Item
+	history barrier.History
+	known   []known
+	needed  []string // paths that unfinished runs need
+	newest  string   // the newest committed run
+	items   []Item
 }
 
 // known is a run with the old directories that it has left.
 type known struct {
 	journal.Summary
-	id               string // of the plan
-	data, log, aside string // "" if there is none
-	isRebuild        bool
+	id        string // of the plan
+	dirs      []Item // with their kinds and paths
+	isRebuild bool
 }
 
 // read adds a run to the known ones.
 func (f *finder) read(s journal.Summary) {
 	k := known{Summary: s}
 	var part *noderestore.Part
-	swapped := false
+	aside := ""
 	if plan, err := noderejoin.Decode(s.Plan); err == nil {
-		k.id, part, k.aside = plan.ID, &plan.Node, plan.Aside
+		k.id, part, aside = plan.ID, &plan.Node, plan.Aside
 	} else if plan, err := noderestore.Decode(s.Plan); err == nil {
 		k.id, part = plan.Decision.ID, &plan.Node
 	} else if plan, err := noderebuild.Decode(s.Plan); err == nil {
 		k.id, k.isRebuild, part = plan.ID, true, &noderestore.Part{NewData: plan.DataDir} // a rebuild replaces no data
 	}
-	if part != nil {
-		swapped = part.Mode == noderestore.ModeSwap
-		k.data, k.log = part.OldData, part.OldWAL
-		if swapped {
-			k.data, k.log = part.NewData, part.NewWAL
-		}
-	}
-	switch {
+	switch { // a run that was rolled back has only left its own files
 	case s.Unfinished() != nil:
 		if part != nil {
 			f.needed = append(f.needed, part.OldData, part.NewData, part.OldWAL, part.NewWAL)
 		}
 	case s.State.Committed:
 		f.newest = s.Name
-	default: // rolled back: it has only left its own files
-		k.data, k.log, k.aside = "", "", ""
+		if part != nil {
+			k.dirs = append(f.replaced(part, k.id), Item{Kind: Data, Path: aside})
+		}
 	}
 	f.known = append(f.known, k)
+}
+
+// replaced returns the directories with the data that a committed run has replaced.
+func (f *finder) replaced(part *noderestore.Part, id string) (dirs []Item) {
+	left := []barrier.Path{{Dir: part.OldData, Run: id}, {Dir: part.OldWAL, Log: true, Run: id}}
+	if part.Mode == noderestore.ModeSwap {
+		dirs, left = []Item{{Kind: Data, Path: part.NewData}, {Kind: Log, Path: part.NewWAL}}, nil
+	}
+	for _, p := range f.history.Earlier {
+		if p.Run == id && !slices.Contains(left, p) && p.Old() != p.Dir {
+			left = append(left, p)
+		}
+	}
+	for _, p := range left {
+		item := Item{Kind: Data, Path: p.Old()}
+		if p.Log {
+			item.Kind = Log
+		}
+		if p.Dir != "" && isThere(p.Aside()+removed) {
+			item.Path = p.Aside()
+		}
+		if item.Path == p.Dir { // a version without barriers has left the data in its place
+			item.earlier = p
+		}
+		dirs = append(dirs, item)
+	}
+	return dirs
 }
 
 // find adds the items that a run has left.
 func (f *finder) find(k known) error {
 	open := k.Unfinished() != nil
-	for _, dir := range []struct {
-		kind Kind
-		path string
-	}{{Data, k.data}, {Log, k.log}, {Data, k.aside}} {
-		if dir.path == "" || open {
+	for _, item := range k.dirs {
+		if item.Path == "" {
 			continue
 		}
-		path := f.inside(dir.path)
-		keep := ""
+		barred, _ := barrier.Path{Dir: item.Path, Log: item.Kind == Log}.Stands() // reason reports a path that cannot be read
+		item.Run, item.Path = k.Name, f.inside(item.Path)
 		switch {
-		case f.has(path):
+		case f.has(item.Path), barred && !isData(item.Path, item.Kind):
 			continue
-		case isThere(path):
-			keep = f.reason(path, dir.kind)
-		case isThere(path + removed): // the process that was removing it was killed
-			path += removed
+		case barred:
+			item.Keep = "it cannot be moved from behind its barrier"
+		case isThere(item.Path):
+			item.Keep = f.reason(item.Path, item.Kind)
+		case isThere(item.Path + removed): // the process that was removing it was killed
+			item.Path += removed
 		default:
 			continue
 		}
-		if keep == "" && k.Name == f.newest && !f.named(k) {
-			keep = fmt.Sprintf("a rollback of the newest run needs it; `prune %s` removes it anyway", cmp.Or(k.id, k.Name))
+		if item.Keep == "" && k.Name == f.newest && !f.named(k) {
+			item.Keep = fmt.Sprintf("a rollback of the newest run needs it; `prune %s` removes it anyway", cmp.Or(k.id, k.Name))
 		}
-		if err := f.add(Item{Kind: dir.kind, Run: k.Name, Path: path, Keep: keep}); err != nil {
+		if err := f.add(item); err != nil {
 			return err
 		}
 	}
@@ -192,7 +219,7 @@ func (f *finder) reason(path string, kind Kind) string {
 			now = resolved
 		}
 		// In a mount point, a restore leaves the replaced data in a subdirectory of the directory that etcd uses.
-		aside := path != current && filepath.Base(datadir.Origin(path)) != filepath.Base(path)
+		aside := path != current && (barrier.IsAside(path) || filepath.Base(datadir.Origin(path)) != filepath.Base(path))
 		if within(real, now) || within(path, current) || !aside && (within(now, real) || within(current, path)) {
 			return "etcd uses it"
 		}
@@ -217,8 +244,7 @@ func (f *finder) reason(path string, kind Kind) string {
 // isData reports whether a directory has the files of its kind.
 func isData(path string, kind Kind) bool {
 	if kind == Log {
-		files, _ := filepath.Glob(filepath.Join(path, "*.wal"))
-		return len(files) > 0
+		return barrier.HasLog(path)
 	}
 	if filepath.Base(path) == "member" {
 		path = filepath.Dir(path)
@@ -267,7 +293,7 @@ func sizeOf(path string) (size int64, err error) {
 const removed = ".removed"
 
 // Remove removes an item permanently. It renames a directory first: if it is interrupted, no incomplete directory has
-// the original name.
+// the original name. An earlier path of etcd stays, with a barrier.
 func Remove(item Item) error {
 	files := durable.FS{}
 	if item.Keep != "" {
@@ -275,6 +301,16 @@ func Remove(item Item) error {
 	}
 	if item.Kind == Data && locked(item.Path) {
 		return fmt.Errorf("%w: %s", ErrInUse, item.Path)
+	}
+	if p := item.earlier; p.Dir != "" { // etcd would start an empty cluster at the path
+		if err := p.Put(files); err != nil {
+			return err
+		}
+		if !strings.HasSuffix(item.Path, removed) {
+			if item.Path = p.Old(); item.Path == p.Dir {
+				return fmt.Errorf("%w: the data in %s cannot be moved from behind its barrier", ErrInUse, p.Dir)
+			}
+		}
 	}
 	renamed := strings.TrimSuffix(item.Path, removed) + removed
 	if renamed != item.Path {

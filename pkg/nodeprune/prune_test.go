@@ -229,7 +229,7 @@ func TestRemove(t *testing.T) {
 	kit.Must(t, db.Close())
 	kit.Must(t, os.Rename(h.path("etcd"), h.path("etcd.removed"))) // as a process that was killed
 	kit.Must(t, Remove(find()))
-	if isThere(h.path("etcd")) || isThere(h.path("etcd.removed")) || !isThere(h.path("etcd-1")) {
+	if isThere(h.path("etcd", "member", "snap")) || isThere(h.path("etcd.removed")) || !isThere(h.path("etcd-1")) {
 		t.Error("the wrong directories were removed")
 	}
 }

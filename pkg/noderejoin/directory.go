@@ -58,6 +58,12 @@ func (m *machine) makeDirectory(context.Context) error {
 	}
 	for _, pair := range m.directories() {
 		fresh, old, aside := m.place(pair)
+		if m.inMount(fresh) {
+			if err := m.moveMember(fresh, aside); err != nil {
+				return err
+			}
+			continue
+		}
 		if aside != "" {
 			if err := m.moveAside(fresh, aside); err != nil {
 				return err
@@ -68,6 +74,28 @@ func (m *machine) makeDirectory(context.Context) error {
 		}
 	}
 	return datadir.Unbar(m.FS, aside)
+}
+
+// inMount reports whether dir is etcd's data directory and a mount point, so that its old data stays inside it.
+func (m *machine) inMount(dir string) bool {
+	if resolved, err := filepath.EvalSymlinks(dir); err == nil {
+		dir = resolved
+	}
+	return m.swaps() && filepath.Dir(m.Part.NewData) == dir
+}
+
+// member is the directory inside a data directory that contains all of etcd's data.
+const member = "member"
+
+// moveMember moves etcd's data from one data directory to another, if there is any.
+func (m *machine) moveMember(from, to string) error {
+	if !noderun.IsThere(filepath.Join(from, member)) {
+		return nil
+	}
+	if err := m.FS.MkdirLike(to, from); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return m.FS.Rename(filepath.Join(from, member), filepath.Join(to, member))
 }
 
 // moveAside renames a directory that is not empty. It does nothing if an interrupted process has already
@@ -151,6 +179,12 @@ func (m *machine) removeDirectory(context.Context) error {
 		if aside != "" && !noderun.IsThere(aside) { // there was no old data
 			continue
 		}
+		if m.inMount(fresh) {
+			if err := m.moveMember(aside, fresh); err != nil {
+				return err
+			}
+			fresh, aside = aside, "" // it is empty now
+		}
 		if err := os.Remove(fresh); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -182,6 +216,9 @@ func (m *machine) removeFetched() error {
 			return err
 		}
 		for _, e := range entries {
+			if m.inMount(dir) && e.Name() != member { // the old data, and other files on that disk
+				continue
+			}
 			if err := m.FS.RemoveAll(filepath.Join(dir, e.Name())); err != nil {
 				return err
 			}

@@ -105,3 +105,24 @@ func TestFollowKilled(t *testing.T) {
 		}
 	}
 }
+
+// A mount point cannot be renamed, so its old data moves into a directory in it. Other files on that disk stay.
+func TestMoveInMountKilled(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	m := &machine{Machine: &noderun.Machine{Part: &noderun.Part{Mode: noderun.ModeSwap, OldData: dir, NewData: filepath.Join(dir, "replaced-1")}}}
+	kit.Must(t, os.MkdirAll(datadir.SnapDir(dir), 0o700), os.WriteFile(datadir.DBPath(dir), nil, 0o600), os.Mkdir(filepath.Join(dir, "lost+found"), 0o700))
+	before := names(t, dir)
+	for n, killed := 1, true; killed; n++ {
+		killed = m.killedAt(t, n, func() {}, m.makeDirectory)
+		kit.Must(t, m.makeDirectory(t.Context()))
+		if noderun.IsThere(filepath.Join(dir, member)) || !noderun.IsThere(datadir.DBPath(m.Part.NewData)) {
+			t.Fatalf("killed at %d, then again: %v", n, names(t, dir))
+		}
+		killed = m.killedAt(t, n, func() {}, m.removeDirectory) || killed
+		kit.Must(t, m.removeDirectory(t.Context()))
+		if diff := cmp.Diff(before, names(t, dir)); diff != "" {
+			t.Fatalf("back, killed at %d, then again: %s", n, diff)
+		}
+	}
+}

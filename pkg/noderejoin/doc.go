@@ -10,7 +10,8 @@
 //	             the commit point
 //	start        start the API server and the controllers
 //	verify       wait until the API server is ready
-//	post-rejoin  remove the old manifest, because the run has a copy
+//	post-rejoin  put a barrier at the earlier paths of the data (I11); remove the old manifest, because
+//	             the run has a copy
 //
 // The old data is preserved next to the new data. If the new data needs the same path because of kubeadm's
 // configuration, the old data is moved aside. Like with kubeadm, this node's own certificates give access

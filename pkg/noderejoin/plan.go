@@ -83,12 +83,10 @@ func (p *Plan) wal() string {
 	return p.Node.NewWAL
 }
 
-// OldDataDir returns the directory in which etcd's old data will be, if there is any.
+// OldDataDir returns the directory of this node that contains etcd's old data after the rejoin, if there is any.
 func (p *Plan) OldDataDir() string {
-	if p.Node.Mode == noderun.ModeSwap {
-		return p.Node.NewData
-	}
-	return p.Node.OldData
+	dir, _ := noderun.OldDirs(&p.Node, p.ID)
+	return dir
 }
 
 // Request contains the user's choices for a rejoin.
@@ -231,12 +229,10 @@ func (p *Plan) place(ctx context.Context, facts *node.Facts, request Request) (e
 		return facts.Etcd.StorageErr
 	}
 	current := facts.Etcd.Storage.Data.HostPath()
-	stays := facts.Etcd.Unit != "" || request.DataDir == current || facts.Etcd.Pinned(request.DataDir) != ""
+	stays := facts.Etcd.Unit != "" || request.DataDir == current || facts.Etcd.Pinned(request.DataDir) != "" ||
+		noderun.Rewriter(facts) != "" && !misplaced(facts, request.DataDir)
 	if request.Mode == noderun.ModeSwap || request.Mode == "" && stays {
 		p.Node, err = noderun.NewPart(ctx, facts, noderun.ModeSwap, p.ID, "")
-		if err == nil && filepath.Dir(p.Node.NewData) == current {
-			err = hint.New(fmt.Errorf("%w: %s is a mount point", noderun.ErrSwap, current), "change the manifest instead: --data-dir-mode=manifest")
-		}
 		if err == nil || request.Mode != "" || !errors.Is(err, noderun.ErrSwap) {
 			// In this mode, the old data is moved to these directories.
 			p.Node.NewData, p.Node.NewWAL = replaced(p.Node.NewData, p.ID), replaced(p.Node.NewWAL, p.ID)

@@ -116,6 +116,7 @@ func (m *machine) phases() []workflow.Phase {
 			{Name: "ready", Do: m.WaitReady},
 		}},
 		{Name: "post-rejoin", Steps: []workflow.Step{
+			{Name: "barrier", Do: m.PutBarriers},
 			{Name: "tidy", Do: m.Tidy},
 		}},
 	}

@@ -12,7 +12,8 @@
 //	cutover       change etcd's manifest to the new directory, or exchange the names of the directories
 //	start         start etcd, then the commit point (I7), then start the API server and the controllers
 //	verify        check what clients see: ready, a revision above all earlier ones, old watches ended
-//	post-restore  update kubeadm-config, remove the endpoints of API servers that no longer exist
+//	post-restore  move the old data aside and leave a barrier (I11), update kubeadm-config, remove the
+//	              endpoints of API servers that no longer exist
 //
 // A downgrade also exchanges the manifests for those of the snapshot's version (replace.go).
 //

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/etcd-restore/etcd-restore/pkg/internal/barrier"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
@@ -76,15 +77,10 @@ func OldDataOf(run *journal.Run) (OldData, error) {
 	if state := run.State(); !state.Committed {
 		return OldData{}, hint.New(fmt.Errorf("%w: run %s", ErrNotCommitted, run.Name), "roll the run back to use the old data again: kubectl etcd-restore node rollback %s", run.Name)
 	}
-	old := OldData{
-		Mode: plan.Node.Mode, dir: plan.Node.OldData, wal: plan.Node.OldWAL,
-		file: filepath.Join(filepath.Dir(run.Dir()), "old-data-"+run.Name+".db"),
-	}
+	old := OldData{Mode: plan.Node.Mode, file: filepath.Join(filepath.Dir(run.Dir()), "old-data-"+run.Name+".db")}
+	old.dir, old.wal = noderun.OldDirs(&plan.Node, plan.Decision.ID)
 	if plan.Decision.Replaces() {
 		old.Replaced = plan.Decision.ID
-	}
-	if old.Mode == ModeSwap {
-		old.dir, old.wal = plan.Node.NewData, plan.Node.NewWAL
 	}
 	later, err := journal.List(filepath.Dir(run.Dir()))
 	for _, l := range later {
@@ -92,7 +88,17 @@ func OldDataOf(run *journal.Run) (OldData, error) {
 			old.dir = movedBy(l, old.dir)
 		}
 	}
+	if err == nil && old.dir == barrier.Read(later).Data && !noderun.IsThere(old.file) { // a rejoin has returned to the path
+		return OldData{}, hint.New(fmt.Errorf("the old data of run %s: %w: etcd uses %s again", run.Name, fs.ErrNotExist, old.dir),
+			"list the old data that is kept: kubectl etcd-restore node prune")
+	}
 	return old, err
+}
+
+// OldDataDir returns the directory of this node that contains the old data after the commit point.
+func (p *Plan) OldDataDir() string {
+	dir, _ := noderun.OldDirs(&p.Node, p.Decision.ID)
+	return dir
 }
 
 // movedBy returns where a directory was after a later run: a rejoin may have moved it because it needed the

@@ -106,7 +106,7 @@ func (m *machine) checks() []workflow.Phase {
 	if m.Server == "" { // the API servers run on other hosts, which do the rest
 		return []workflow.Phase{
 			{Name: "verify", Steps: []workflow.Step{{Name: "revision", Do: m.checkRevision}, {Name: "old-watches", Do: m.checkWatches}}},
-			{Name: "post-restore", Steps: []workflow.Step{{Name: "tidy", Do: m.tidy}}},
+			{Name: "post-restore", Steps: append(m.barrier(), workflow.Step{Name: "tidy", Do: m.tidy})},
 		}
 	}
 	return []workflow.Phase{
@@ -115,14 +115,22 @@ func (m *machine) checks() []workflow.Phase {
 			{Name: "revision", Do: m.checkRevision},
 			{Name: "old-watches", Do: m.checkWatches},
 		}},
-		{Name: "post-restore", Steps: []workflow.Step{
+		{Name: "post-restore", Steps: append(m.barrier(), []workflow.Step{
 			{Name: "nodes", Do: m.registerNodes},
 			{Name: "kubeadm-config", Do: m.updateConfig},
 			{Name: "endpoints", Do: m.cleanEndpoints},
 			{Name: "helper-pods", Do: m.removeHelpers},
 			{Name: "tidy", Do: m.tidy},
-		}},
+		}...)},
 	}
+}
+
+// barrier returns the step that blocks the earlier paths of etcd's data (I11), if the node has an etcd.
+func (m *machine) barrier() []workflow.Step {
+	if !m.runsEtcd() {
+		return nil
+	}
+	return []workflow.Step{{Name: "barrier", Do: m.PutBarriers}}
 }
 
 // These steps show other programs how far a node is. A rejoin has steps with the same names.

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/lowpriority"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
@@ -45,7 +46,27 @@ func (m *machine) stage(ctx context.Context) error {
 	if err == nil && done.Revision.Restored != d.Revision { // check this before any component is stopped
 		err = hint.New(fmt.Errorf("%w: its snapshot and bump result in revision %d instead of %d", ErrPlan, done.Revision.Restored, d.Revision), "make a new plan")
 	}
+	if err == nil && m.Part.Mode == ModeSwap {
+		err = m.tryExchange()
+	}
 	return err
+}
+
+// tryExchange checks that the file system can exchange two names, before any component is stopped.
+func (m *machine) tryExchange() error {
+	if _, err := os.Stat(m.Part.OldData); err != nil { // there is nothing to exchange
+		return nil
+	}
+	probe := filepath.Join(m.Part.NewData, member, "probe")
+	a, b := filepath.Join(probe, "a"), filepath.Join(probe, "b")
+	err := errors.Join(m.FS.Mkdir(probe), m.FS.Mkdir(a), m.FS.Mkdir(b))
+	if err == nil {
+		err = m.FS.Exchange(a, b)
+	}
+	if errors.Is(err, durable.ErrNoExchange) && m.Part.Service() == "" {
+		err = hint.New(fmt.Errorf("%w: %w", ErrSwap, err), "change the manifest instead: --data-dir-mode=manifest")
+	}
+	return errors.Join(err, m.FS.RemoveAll(probe))
 }
 
 // snapshot returns the current path of the plan's snapshot.

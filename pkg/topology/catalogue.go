@@ -54,6 +54,7 @@ func catalogue() []condition {
 		{name: "certificates are invalid", minor: (*Report).badCertificates},
 		{name: "the database is nearly full", etcd: true, minor: (*Report).nearlyFull},
 		{name: "the disk is full", etcd: true, minor: (*Report).diskFull},
+		{name: "an earlier path has no barrier", etcd: true, minor: (*Report).noBarrier},
 		{name: "a stray manifest", minor: (*Report).strayManifests},
 	}
 }

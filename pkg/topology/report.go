@@ -163,6 +163,10 @@ type Data struct {
 
 	Began     *time.Time `json:"began,omitempty"`     // when etcd created the data
 	Forgotten bool       `json:"forgotten,omitempty"` // the member had other data before, and continues without it
+
+	Barrier   string   `json:"barrier,omitempty"`   // Path or WALPath, if a barrier keeps etcd from starting there
+	MovedTo   string   `json:"movedTo,omitempty"`   // if there is a barrier: the directory with the current data; "" if it is not known
+	NoBarrier []string `json:"noBarrier,omitempty"` // paths that etcd had before a run, and at which it could start
 }
 
 // Found is a directory with data of etcd that no manifest names.
@@ -482,6 +486,7 @@ func dataOf(f *node.Facts) Data {
 		s.NoFiles = d.WAL.NoFiles
 	}
 	s.NoFiles = s.NoFiles || d.Dir.NoFiles
+	s.addBarriers(f)
 	if f.Etcd.Quota > 0 {
 		s.QuotaUse = float64(d.DBSize) / float64(f.Etcd.Quota)
 	}

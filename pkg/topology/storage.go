@@ -9,14 +9,14 @@ import (
 
 // misplaced applies if etcd's manifest names the wrong directory. Either the directory is not in a
 // volume of the node, as after a change of --data-dir alone. Or it contains the data from before the
-// last restore, as after an old manifest was put back. The data of the cluster is still in its old
+// last restore, as after an old manifest was put back, or the barrier that has replaced that data. The data of the cluster is still in its old
 // place.
 func (j nodeJudge) misplaced() (Advice, bool) {
 	text := j.misplacement()
 	if text == "" {
 		return Advice{}, false
 	}
-	steps := commands(j.openManifest())
+	steps := []Step{j.correctPath()}
 	if j.Health.Serves {
 		steps = append([]Step{{Do: DoSave}}, steps...)
 	}
@@ -30,6 +30,8 @@ func (r *Report) misplacement() string {
 		first = " The data that etcd has written since then is not there: save it first if you need it."
 	}
 	switch others := r.Data.Others; {
+	case r.Data.Barrier != "":
+		return r.atBarrier()
 	case r.beforeRestore():
 		return fmt.Sprintf("etcd.yaml names %s, but since restore %s the data is in %s.%s Correct the path in etcd.yaml, unless you went back to the old data on purpose.",
 			r.Data.Path, r.Restored.Run, r.Restored.DataDir, first)
@@ -78,7 +80,13 @@ func (c *ControlPlane) misplaced() bool {
 		c.step(DoSave, "", "")
 	}
 	for _, n := range nodes {
-		c.step(DoOn, n.Name, n.Report.openManifest())
+		step := n.Report.correctPath()
+		if step.Do == DoOn {
+			step.Node = n.Name
+		}
+		if !slices.Contains(c.Verdict.Steps, step) { // fix-paths is for all nodes
+			c.Verdict.Steps = append(c.Verdict.Steps, step)
+		}
 	}
 	c.step(DoStatus, "", "")
 	return true

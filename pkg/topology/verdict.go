@@ -52,6 +52,7 @@ const (
 	DoRejoin    Do = "rejoin"    // of Node
 	DoRebuild   Do = "rebuild"   // of a snapshot, on the machines that were asked
 	DoCheck     Do = "check"     // compares more than status does
+	DoFixPaths  Do = "fix-paths" // on all nodes
 	DoEtcdctl   Do = "etcdctl"   // with the arguments Arg, on a serving member, or on Node
 	DoRemove    Do = "remove"    // of the member with the ID Arg
 	DoOn        Do = "on"        // Arg is a command for Node

@@ -219,6 +219,7 @@ func clusterVerbs(streams shared.Streams, opts *shared.Options) []*cobra.Command
 		cluster.NewCmdReport(streams, opts),
 		cluster.NewCmdRejoin(streams, opts),
 		cluster.NewCmdRebuild(streams, opts),
+		cluster.NewCmdFixPaths(streams, opts),
 		cluster.NewCmdPrune(streams, opts),
 		cluster.NewCmdCleanup(streams, opts),
 		cluster.NewCmdHosts(streams, opts),

@@ -57,6 +57,7 @@ func whileServing() []nodeCommand {
 		everywhere("join", answer{6, "it already has"}),
 		{"invite", onlyEtcd, answer{0, `"--token"`}, answer{0, `"--token"`}},
 		{"pki", onlyEtcd, answer{0, `"files"`}, answer{0, `"files"`}},
+		everywhere("fix-paths", answer{0, "nothing to fix"}),
 		everywhere("prune RUN", answer{0, ""}),
 		everywhere("archiver --needs /etc/hosts", answer{0, "etcdctl-snapshot-x"}),
 		everywhere("archiver --remove", answer{0, "0"}),

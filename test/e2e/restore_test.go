@@ -66,8 +66,8 @@ func TestRestore(t *testing.T) {
 	})
 }
 
-// requireMoved checks that etcd uses another data directory than before, that the old one still exists, and
-// that the manifests are otherwise unchanged. It returns the new directory.
+// requireMoved checks that etcd uses another data directory than before, that the old data has made way for a
+// barrier, and that the manifests are otherwise unchanged. It returns the new directory.
 func (s *scene) requireMoved(t *testing.T) string {
 	t.Helper()
 	now := s.node.Manifests(t)
@@ -81,7 +81,8 @@ func (s *scene) requireMoved(t *testing.T) string {
 	}
 	want["etcd.yaml"] = strings.Replace(want["etcd.yaml"], "path: "+old, "path: "+dir, 1)
 	requireEqual(t, "the manifests but for the directory", want, now)
-	s.node.Must(t, "test", "-f", path.Join(old, "member/snap/db"))
+	s.node.Must(t, "test", "-f", path.Join(old, "member"))
+	s.node.Shell(t, "find "+old+"* -path '"+old+"[-/]old-*/member/snap/db' | grep .")
 	return dir
 }
 

@@ -24,7 +24,7 @@ import (
 var ErrSwap = errors.New("the directories cannot be exchanged")
 
 // NewPart returns the part of a plan for the node with these facts. If mode is "", NewPart chooses the mode
-// with which a later upgrade of kubeadm keeps the new data directory. It derives that from the manifest and
+// with which a later upgrade keeps the new data directory. It derives that from the files of the node and
 // from noted, the data directory in kubeadm's configuration, or "" if that is not known.
 func NewPart(ctx context.Context, facts *node.Facts, mode Mode, id, noted string) (Part, error) {
 	p := Part{
@@ -87,7 +87,7 @@ func (p *Part) place(ctx context.Context, facts *node.Facts, id, noted string) e
 		p.Mode = ModeSwap
 	case p.Mode == "":
 		p.Mode = ModeManifest
-		if p.Why = facts.Etcd.Pinned(noted); p.Why != "" {
+		if p.Why = cmp.Or(facts.Etcd.Pinned(noted), Rewriter(facts)); p.Why != "" {
 			p.Mode = ModeSwap
 		}
 	}

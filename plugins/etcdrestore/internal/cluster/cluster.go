@@ -26,6 +26,7 @@ func Results() map[string]any {
 		"ClusterRestore":     clusterResult{},
 		"ClusterSnapshot":    clusterSavedReport{},
 		"ControlPlaneStatus": clusterStatus{},
+		"FixPaths":           shared.FixPathsReport{},
 		"Hosts":              hostsReport{},
 		"Prune":              shared.PruneReport{},
 		"RestoreReport":      restoreReport{},

@@ -84,6 +84,8 @@ func (o *StatusOptions) command(plane *topology.ControlPlane, s topology.Step, s
 			off += " --members " + output.Quote(o.Members)
 		}
 		return ours("plan", o.planned(plane, s.Arg, saved)+off+leaveOut(plane))
+	case topology.DoFixPaths:
+		return ours(string(s.Do), "--yes")
 	case topology.DoRebuild:
 		return ours("rebuild", "SNAPSHOT")
 	case topology.DoLeaveOut:

@@ -546,7 +546,7 @@ func onNode(p noderestore.Part) string {
 		}
 		return text
 	}
-	text := fmt.Sprintf("%s stays; new %s", p.OldData, p.NewData)
+	text := fmt.Sprintf("%s moves aside at the end; new %s", p.OldData, p.NewData)
 	if p.NewWAL != "" {
 		text += fmt.Sprintf(", log %s", p.NewWAL)
 	}

@@ -72,7 +72,7 @@ func TestPlanOfNodesThatAreAlike(t *testing.T) {
 	got := r.Words()
 	kit.Fits(t, got)
 	for _, want := range []string{
-		"On the nodes\n  each node     /var/lib/etcd stays; new /var/lib/new\n",
+		"On the nodes\n  each node     /var/lib/etcd moves aside at the end; new /var/lib/new\n",
 		"Checks\n  each node     2 of 3 passed, 1 skipped: Quota\n",
 	} {
 		if !strings.Contains(got, want) {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -266,7 +267,7 @@ func rejoinJob(id string) string { return "rejoin-" + strings.ToLower(id) }
 func (o *RejoinOptions) ended(target transport.Node, s *runstate.Run, verb string) error {
 	report := shared.RejoinReport{
 		TypeMeta: shared.Kind("NodeRejoin"), Run: s.Name, Outcome: s.State, Member: s.Member, ClusterID: s.ClusterID,
-		DataDir: s.NewData, OldDataDir: s.OldData,
+		DataDir: s.NewData, OldDataDir: cmp.Or(s.Aside, s.OldData),
 	}
 	if s.Mode == "swap" {
 		report.DataDir, report.OldDataDir = s.OldData, s.NewData

@@ -331,11 +331,11 @@ func (r planReport) Words() string {
 		p.Section("On this node, whose API server uses the etcds of other hosts")
 	} else {
 		p.Section("On this node, member %s", part.Member)
-		p.Fact("old data", "%s stays as it is", part.OldData)
+		p.Fact("old data", "%s", shared.OldPathWords(part, part.OldData))
 		p.Fact("new data", "%s", part.NewData)
 	}
 	if part.OldWAL != "" {
-		p.Fact("old log", "%s stays as it is", part.OldWAL)
+		p.Fact("old log", "%s", shared.OldPathWords(part, part.OldWAL))
 		p.Fact("new log", "%s", part.NewWAL)
 	}
 	for _, e := range part.Edits {

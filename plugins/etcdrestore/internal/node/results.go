@@ -11,6 +11,7 @@ import (
 func Results() map[string]any {
 	return map[string]any{
 		"NodeCheck":    shared.CheckReport{},
+		"NodeFixPaths": shared.FixPathsReport{},
 		"NodePlan":     noderestore.Plan{},
 		"NodePrune":    shared.PruneReport{},
 		"NodeRebuild":  rebuildReport{},

@@ -249,10 +249,10 @@ func newWorkReport(run *journal.Run) workReport {
 	r.plan = plan
 	d, p := &plan.Decision, &plan.Node
 	r.Member, r.ClusterID, r.Revision = p.Member, d.ClusterID, d.Revision
-	r.OldDataDir, r.DataDir = p.OldData, p.NewData
+	r.OldDataDir, r.DataDir = plan.OldDataDir(), p.NewData
 	r.Missing = state.Missing
 	if p.Mode == noderestore.ModeSwap {
-		r.OldDataDir, r.DataDir = p.NewData, p.OldData
+		r.DataDir = p.OldData
 	}
 	if state.Outcome == journal.RolledBack {
 		r.DataDir, r.OldDataDir = p.OldData, ""
@@ -283,7 +283,7 @@ func (r workReport) Words() string {
 	} else {
 		p.Fact("member", "%s in the new cluster %s", r.Member, r.ClusterID)
 		p.Fact("data", "%s", r.DataDir)
-		p.Fact("old data", "%s, untouched", r.OldDataDir)
+		p.Fact("old data", "%s", r.OldDataDir)
 	}
 	if r.plan != nil && len(r.plan.Node.Replacements) > 0 {
 		p.Fact("manifests", "exchanged; the run keeps the previous ones")

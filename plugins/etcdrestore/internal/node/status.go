@@ -142,7 +142,7 @@ func restoredOf(f *node.Facts) *topology.Restored {
 			d := &plan.Decision
 			restored := &topology.Restored{Run: r.Name, Decision: d.ID, ClusterID: d.ClusterID, Time: r.State.Changed, LeftOut: d.LeftOut()}
 			root := strings.TrimSuffix(f.Data.Dir.Local, f.Data.Dir.Path)
-			if _, err := os.Stat(filepath.Join(root, plan.Node.NewData, "member")); err == nil && plan.Node.Mode != noderestore.ModeSwap { // with mode swap, the new data has the old path
+			if info, err := os.Stat(filepath.Join(root, plan.Node.NewData, "member")); err == nil && info.IsDir() && plan.Node.Mode != noderestore.ModeSwap { // with mode swap, the new data has the old path
 				restored.DataDir = plan.Node.NewData
 			}
 			return restored
@@ -174,6 +174,8 @@ func (s *nodeStatus) command(node string, step topology.Step) string {
 		return node + string(step.Do) + " SNAPSHOT"
 	case topology.DoResume, topology.DoRollback, topology.DoRuns:
 		return node + string(step.Do) + " " + output.Quote(step.Arg)
+	case topology.DoFixPaths:
+		return node + string(step.Do) + " --yes"
 	case topology.DoEtcdctl:
 		return shared.InEtcd(&s.Report, step.Arg)
 	}

@@ -25,7 +25,7 @@ func (r RejoinPlan) Words() string {
 	if r.Plan.Node.Mode == noderestore.ModeSwap {
 		p.Fact("old data", "%s moves to %s", r.Plan.Node.OldData, r.Plan.Node.NewData)
 	} else {
-		p.Fact("old data", "%s stays as it is", r.Plan.Node.OldData)
+		p.Fact("old data", "%s moves aside at the end, and a barrier keeps etcd from starting there", r.Plan.Node.OldData)
 	}
 	p.Fact("old member", "leaves the cluster, and does not come back if this fails")
 	if service := r.Plan.Node.Service(); service != "" {
@@ -79,6 +79,6 @@ func (r RejoinReport) Words() string {
 	p.Section("Rejoined: run %s", r.Run)
 	p.Fact("member", "%s of cluster %s, with a vote", r.Member, r.ClusterID)
 	p.Fact("data", "%s", r.DataDir)
-	p.Fact("old data", "%s, if there was any: untouched", r.OldDataDir)
+	p.Fact("old data", "%s, if there was any", r.OldDataDir)
 	return p.String()
 }

@@ -1,0 +1,114 @@
+package noderestore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/etcd-restore/etcd-restore/pkg/internal/barrier"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/node"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+)
+
+// PathFix is a change that FixPaths makes.
+type PathFix struct {
+	Path string `json:"path"`
+	// Data is the directory that etcd's manifest names instead of Path. If it is "", Path gets a barrier.
+	Data string `json:"dataDir,omitempty"`
+}
+
+// FixPaths makes a node agree with its last run (I11). If etcd's manifest names a path with a barrier, it gets the
+// directories of that run again. Earlier paths without a barrier get one. With dryRun, it only returns the changes.
+// The caller holds the lock of the runs.
+func FixPaths(ctx context.Context, facts *node.Facts, dryRun bool) (fixes []PathFix, err error) {
+	if !facts.Role().Etcd {
+		return nil, nil
+	}
+	for _, r := range facts.Runs.Runs {
+		if err := r.Unfinished(); err != nil {
+			return nil, err
+		}
+	}
+	if err := cmp.Or(facts.Runs.Err, facts.Etcd.Err, facts.Etcd.StorageErr); err != nil {
+		return nil, hint.New(fmt.Errorf("%w: it is not known which directory etcd uses: %w", ErrChanged, err), "show the next steps: kubectl etcd-restore node status")
+	}
+	history := barrier.Read(facts.Runs.Runs)
+	now := topology.NewReport(facts, nil).Data
+	var manifest []byte
+	if now.Barrier != "" {
+		if manifest, err = repointed(facts, now, history); err != nil {
+			return nil, err
+		}
+		fixes = append(fixes, PathFix{Path: now.Path, Data: history.Data})
+		now.NoBarrier = history.State("", history.Data, history.Log).Open
+	}
+	for _, path := range now.NoBarrier {
+		fixes = append(fixes, PathFix{Path: path})
+	}
+	if dryRun || len(fixes) == 0 {
+		return fixes, nil
+	}
+	if manifest != nil {
+		if err := replaceManifest(facts.Etcd.File.Path, manifest); err != nil {
+			return nil, err
+		}
+	}
+	return fixes, history.Put(ctx, durable.FS{}, func(barrier.Path) bool { return true })
+}
+
+// repointed returns etcd's manifest with the directories of the last run.
+func repointed(facts *node.Facts, now topology.Data, h barrier.History) ([]byte, error) {
+	e := facts.Etcd
+	refuse := func(why string) error {
+		return hint.New(fmt.Errorf("%w: %s has a barrier, and %s", ErrChanged, now.Barrier, why), "show the next steps: kubectl etcd-restore node status")
+	}
+	switch {
+	case now.MovedTo == "":
+		return nil, refuse("it is not known where the current data of etcd is")
+	case e.Unit != "":
+		return nil, refuse(e.Unit + " names it")
+	case (e.Storage.WAL != nil) != (h.Log != ""):
+		return nil, refuse("--wal-dir has changed since the last run")
+	}
+	edits, err := e.File.Manifest.Edits(e.Storage, h.Data, h.Log)
+	if err != nil {
+		return nil, hint.New(fmt.Errorf("%w: %w", ErrChanged, err), "the data is in %s: set that directory in %s", h.Data, e.File.Path)
+	}
+	edited, err := e.File.Manifest.Apply(edits...)
+	if err != nil {
+		return nil, err
+	}
+	return edited.Bytes(), nil
+}
+
+// replaceManifest replaces a manifest in one step, with a file from outside the kubelet's directory (I9).
+func replaceManifest(path string, text []byte) (err error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	var files durable.FS
+	if files.Owner, err = durable.OwnerOf(path); err != nil {
+		return err
+	}
+	folder := filepath.Dir(path)
+	part := filepath.Join(filepath.Dir(folder), ".etcd-restore-"+filepath.Base(path))
+	if err := files.RemoveAll(part); err != nil {
+		return err
+	}
+	if err = files.WriteFile(part, text); err == nil {
+		err = files.Chmod(part, info.Mode().Perm())
+	}
+	if err == nil {
+		err = os.Rename(part, path)
+	}
+	if err != nil {
+		return errors.Join(err, files.RemoveAll(part))
+	}
+	return files.SyncDir(folder)
+}

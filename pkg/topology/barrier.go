@@ -1,0 +1,74 @@
+package topology
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/pkg/internal/barrier"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/node"
+)
+
+// addBarriers adds the facts about the earlier paths of etcd's data (I11).
+func (s *Data) addBarriers(f *node.Facts) {
+	d := f.Data
+	if d.Assumed || d.Dir.Path == "" {
+		return
+	}
+	root := strings.TrimSuffix(d.Dir.Local, d.Dir.Path)
+	state := barrier.Read(f.Runs.Runs).State(root, s.Path, s.WALPath)
+	s.Barrier, s.MovedTo, s.NoBarrier = state.Blocked, state.Data, state.Open
+	// The user may have moved the member to another directory since the last run.
+	if i := slices.IndexFunc(d.Found, func(o node.Found) bool { return o.Path == state.Data }); i >= 0 {
+		last := d.Found[i].Source
+		if slices.ContainsFunc(d.Found, func(o node.Found) bool {
+			return o.Source.ClusterID == last.ClusterID && o.Source.ConsistentIndex > last.ConsistentIndex
+		}) {
+			s.MovedTo = ""
+		}
+	}
+}
+
+// atBarrier returns why etcd does not start at a barrier, and what to do. It returns "" if there is no barrier, or
+// if the node has no data to return to.
+func (r *Report) atBarrier() string {
+	d := r.Data
+	where := "etcd.yaml"
+	if r.Etcd.Unit != "" {
+		where = r.Etcd.Unit
+	}
+	text := fmt.Sprintf("%s names %s, an earlier path at which a barrier keeps etcd from serving old data.", where, d.Barrier)
+	switch {
+	case d.Barrier == "":
+		return ""
+	case d.MovedTo != "":
+		return text + fmt.Sprintf(" The data is in %s. Correct the path, also in the tool that has written %s: etcd.local.dataDir for kubeadm, etcd_data_dir for kubespray.", d.MovedTo, where)
+	case slices.ContainsFunc(d.Others, func(o Found) bool { return !barrier.IsAside(o.Path) }):
+		return text + " It is not known which of the other directories has the current data. Find out, and correct the path."
+	}
+	return ""
+}
+
+// correctPath returns the step that corrects the directory in etcd's manifest or unit.
+func (r *Report) correctPath() Step {
+	switch {
+	case r.Etcd.Unit != "" && r.Data.Barrier != "":
+		return Step{Do: DoOn, Arg: "systemctl cat " + hint.Path(r.Etcd.Unit)}
+	case r.Data.MovedTo != "":
+		return Step{Do: DoFixPaths}
+	}
+	return Step{Do: DoOn, Arg: r.openManifest()}
+}
+
+// noBarrier returns a problem if etcd could start at a path that it had before a run.
+func (r *Report) noBarrier() []problem {
+	if len(r.Data.NoBarrier) == 0 {
+		return nil
+	}
+	return []problem{{
+		message: fmt.Sprintf("there is no barrier at %s, where etcd had its data before: if a tool writes that path into its manifest again, etcd serves old data or an empty cluster",
+			enumerate(r.Data.NoBarrier)),
+		steps: []Step{{Do: DoFixPaths}},
+	}}
+}

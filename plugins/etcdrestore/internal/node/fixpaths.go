@@ -1,0 +1,73 @@
+package node
+
+import (
+	"context"
+	"errors"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+)
+
+// NewCmdNodeFixPaths returns the command "node fix-paths".
+func NewCmdNodeFixPaths(n *NodeOptions) *cobra.Command {
+	o := &NodeFixPathsOptions{NodeOptions: n}
+	cmd := &cobra.Command{
+		Use:   "fix-paths",
+		Short: "Keep etcd at its restored data, and block its earlier paths",
+		Long: shared.FixPathsLong + `
+
+` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused),
+		Example: `  # Show the changes
+  sudo kubectl etcd-restore node fix-paths
+
+  # Make them
+  sudo kubectl etcd-restore node fix-paths --yes`,
+		Args: command.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if o.RootFS != "" {
+				return command.UsageError(cmd, errors.New("--rootfs is only for inspecting a node"))
+			}
+			return o.Run(cmd.Context())
+		},
+	}
+	cmd.Flags().BoolVarP(&o.Yes, "yes", "y", false, "make the changes, instead of only showing them")
+	return cmd
+}
+
+// NodeFixPathsOptions contains the flags of node fix-paths.
+type NodeFixPathsOptions struct {
+	*NodeOptions
+	Yes bool
+}
+
+// Run shows the changes, or makes them.
+func (o *NodeFixPathsOptions) Run(ctx context.Context) error {
+	if o.Yes {
+		folder, err := journal.Open(o.StateDir, journal.Options{}) // the lock prevents a new run
+		if err != nil {
+			return err
+		}
+		defer folder.Close()
+	}
+	facts, err := o.look(ctx)
+	if err != nil {
+		return err
+	}
+	fixes, err := noderestore.FixPaths(ctx, facts, !o.Yes)
+	if err != nil {
+		return err
+	}
+	report := shared.FixPathsReport{TypeMeta: shared.Kind("NodeFixPaths"), DryRun: !o.Yes, Fixes: []shared.PathFix{}}
+	for _, f := range fixes {
+		report.Fixes = append(report.Fixes, shared.PathFix{PathFix: f})
+	}
+	if !o.Yes {
+		return o.Print(o.Streams.Out, report)
+	}
+	return o.PrintDone(o.Streams, "the paths are fixed", report)
+}

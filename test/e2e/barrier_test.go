@@ -1,0 +1,82 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
+)
+
+// Weeks after a restore, a tool generates etcd's manifest from its own file, with the first path. etcd refuses to
+// start there, before and after prune, and the command that status prints brings the restored data back (I11).
+func TestBarrier(t *testing.T) {
+	s := setUp(t, lab.Options{})
+	own := string(s.node.Read(t, "/opt/kubeadm.yaml"))
+	s.save(t)
+	requireCode(t, done, s.run(t, restore()...))
+	s.requireRestored(t)
+	s.meetBarrier(t, own)
+
+	requireCode(t, done, s.run(t, "prune", s.node.Runs(t)[0], "--yes"))
+	s.node.Shell(t, "! ls -d /var/lib/etcd-old-*")
+	s.meetBarrier(t, own)
+
+	// With the tool's file where kubespray keeps it, the next restore keeps the path.
+	s.node.Write(t, "/etc/kubernetes/kubeadm-config.yaml", []byte(own), 0o600)
+	s.save(t)
+	requireCode(t, done, s.run(t, restore()...))
+	s.requireRestored(t)
+	s.requireManifests(t)
+
+	// Versions without barriers have removed the whole directory.
+	s.node.Must(t, "rm", "-r", s.DataDir())
+	if r := s.run(t, "status"); !strings.Contains(r.Stdout, "node fix-paths --yes") {
+		t.Fatalf("status does not find the path without a barrier:\n%s", r.Stdout)
+	}
+	requireJSON(t, "NodeFixPaths", s.run(t, "fix-paths", "--yes", "-o", "json"))
+	s.node.Must(t, "test", "-f", s.DataDir()+"/member")
+	s.checked(t, s.node, done, "--wait", "2m")
+}
+
+// meetBarrier generates etcd's manifest from a configuration with the first path, and follows the advice of status.
+func (s *scene) meetBarrier(t *testing.T, config string) {
+	t.Helper()
+	s.remake(t, config)
+	s.eventually(t, func(context.Context) error {
+		if s.node.Run(t, "sh", "-c", "crictl logs $(crictl ps -lq --name '^etcd$') 2>&1 | grep -q 'member: not a directory'").Code != 0 {
+			return errors.New("etcd has not stopped at the barrier")
+		}
+		return nil
+	})
+	const fix = "kubectl etcd-restore node fix-paths --yes"
+	if r := s.run(t, "status"); !strings.Contains(r.Stdout, fix) {
+		t.Fatalf("status does not print the fix:\n%s", r.Stdout)
+	}
+	s.node.Shell(t, fix)
+	s.checked(t, s.node, done, "--wait", "4m")
+	s.requireRestored(t)
+}
+
+// The barrier also works if the data directory is a mount point, and kubeadm reset removes it.
+func TestBarrierInMountPoint(t *testing.T) {
+	s := setUp(t, lab.Options{})
+	own := string(s.node.Read(t, "/opt/kubeadm.yaml"))
+	s.node.OwnDisk(t, "1G")
+	s.wait(t, waitBoot)
+	s.save(t)
+	requireCode(t, done, s.run(t, restore()...))
+	s.requireRestored(t)
+	s.meetBarrier(t, own)
+
+	// kubeadm can empty the directory, as it must before it uses the machine again.
+	s.remake(t, own)
+	s.down(t)
+	s.node.Must(t, "kubeadm", "reset", "--force")
+	if left := s.node.Must(t, "ls", "-A", s.DataDir()); left != "" {
+		t.Errorf("kubeadm reset has left %s", left)
+	}
+}
