@@ -2,6 +2,7 @@ package nodeprune
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -235,8 +236,10 @@ func (f *finder) reason(path string, kind Kind) string {
 	if !isData(path, kind) {
 		return "it does not contain data of etcd"
 	}
-	if locked(path) {
+	if err := checkUnlocked(path); errors.Is(err, durable.ErrLocked) {
 		return "a process has it open"
+	} else if err != nil {
+		return "it is not known whether a process has it open: " + err.Error()
 	}
 	return ""
 }
@@ -252,17 +255,18 @@ func isData(path string, kind Kind) bool {
 	return isThere(datadir.SnapDir(path)) || isThere(datadir.WALDir(path))
 }
 
-// locked reports whether a process has the database in a directory locked, as a running etcd does.
-func locked(path string) bool {
+// checkUnlocked returns durable.ErrLocked if a process has locked the database in a directory, as a running etcd does,
+// and another error if the lock cannot be tested.
+func checkUnlocked(path string) error {
 	if filepath.Base(path) == "member" {
 		path = filepath.Dir(path)
 	}
 	db, err := os.Open(datadir.DBPath(path))
 	if err != nil {
-		return false
+		return nil // a directory without a database can be removed
 	}
 	defer db.Close()
-	return durable.Locked(db)
+	return durable.CheckUnlocked(db)
 }
 
 // within reports whether path is dir, or below it.
@@ -299,8 +303,12 @@ func Remove(item Item) error {
 	if item.Keep != "" {
 		return fmt.Errorf("%w: %s: %s", ErrInUse, item.Path, item.Keep)
 	}
-	if item.Kind == Data && locked(item.Path) {
-		return fmt.Errorf("%w: %s", ErrInUse, item.Path)
+	if item.Kind == Data {
+		if err := checkUnlocked(item.Path); errors.Is(err, durable.ErrLocked) {
+			return fmt.Errorf("%w: %s", ErrInUse, item.Path)
+		} else if err != nil {
+			return fmt.Errorf("lock %s to find out whether a process has it open: %w", item.Path, err)
+		}
 	}
 	if p := item.earlier; p.Dir != "" { // etcd would start an empty cluster at the path
 		if err := p.Put(files); err != nil {

@@ -8,9 +8,6 @@ import (
 // ErrLocked is returned if another process has locked the file.
 var ErrLocked = errors.New("another process holds the lock")
 
-// Locked reports whether f has an exclusive lock, or may have one because the lock cannot be tested.
-func Locked(f *os.File) bool { return CheckUnlocked(f) != nil }
-
 // CheckUnlocked returns [ErrLocked] if f has an exclusive lock, and another error if that is unknown, as on a file
 // system without locks. Concurrent calls do not affect each other, but a [Lock] at the same moment may fail.
 func CheckUnlocked(f *os.File) error {
