@@ -57,6 +57,7 @@ func disasters() map[string]disaster {
 			[]string{"invalid downgrade; server version is lower than determined cluster version"},
 			func(t *testing.T) string { return downgrade(t, etcdtest.V36, etcdtest.V35) },
 		},
+		"barrier":     {[]string{"cannot access member directory: … not a directory"}, atBarrier},
 		"port in use": {[]string{"bind: address already in use"}, portInUse},
 		"expired certificate": {[]string{
 			"tls: failed to verify certificate: x509: certificate has expired or is not yet valid: …", "remote error: tls: bad certificate",
@@ -304,6 +305,12 @@ func downgrade(t *testing.T, from, to etcdtest.Version) string {
 	waitFor(t, m, "cluster version is updated")
 	m.Stop(t)
 	m.Version = to
+	return refusal(t, m)
+}
+
+func atBarrier(t *testing.T) string {
+	m := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37}).Members[0]
+	kit.Must(t, os.MkdirAll(m.DataDir, 0o700), os.WriteFile(filepath.Join(m.DataDir, "member"), nil, 0o600))
 	return refusal(t, m)
 }
 
