@@ -57,7 +57,8 @@ func (p *Plan) isFree(host kubeadm.Node) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if len(data) > 0 {
+	barred := len(data) == 1 && data[0].Name() == "member" && data[0].Type().IsRegular() // kubeadm reset has emptied a later path
+	if len(data) > 0 && !barred {
 		return taken(filepath.Join(p.DataDir, data[0].Name()))
 	}
 	for _, name := range components.All() {
@@ -67,6 +68,10 @@ func (p *Plan) isFree(host kubeadm.Node) error {
 	}
 	if path := host.Path("/etc/kubernetes/kubelet.conf"); noderun.IsThere(path) {
 		return taken(path)
+	}
+	if barred { // only now is it certain that no etcd of this machine needs the barrier
+		path := filepath.Join(p.DataDir, "member")
+		return hint.New(fmt.Errorf("%w: it already has %s, the barrier of an earlier restore", ErrMachine, path), "it contains no data, so remove it: rm %s", hint.Path(path))
 	}
 	return p.compareFiles(host)
 }

@@ -145,6 +145,7 @@ func TestCheck(t *testing.T) {
 		"a new machine":     {func(*testing.T, *world) {}, ""},
 		"the CAs are there": {func(t *testing.T, w *world) { kit.Must(t, os.CopyFS(w.host.PKI(""), os.DirFS(w.plan.PKI))) }, ""},
 		"another CA":        {with("/etc/kubernetes/pki/ca.crt"), "ca.crt, of another cluster"},
+		"a barrier":         {with("/var/lib/etcd/member"), "the barrier of an earlier restore"},
 		"a manifest":        {with("/etc/kubernetes/manifests/etcd.yaml"), "it already has "},
 		"a worker":          {with("/etc/kubernetes/kubelet.conf"), "it already has "},
 		"kube-vip":          {with("/etc/kubernetes/manifests/kube-vip.yaml"), ""},
