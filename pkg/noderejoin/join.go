@@ -98,10 +98,15 @@ func (m *machine) edit(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return m.Edit(
-		noderun.Flag{Name: "initial-cluster", Value: initial, After: "name"},
-		noderun.Flag{Name: "initial-cluster-state", Value: "existing", After: "initial-cluster"},
-	)
+	return m.Edit(joinFlags(initial)...)
+}
+
+// joinFlags returns the flags with which etcd joins the members in initial.
+func joinFlags(initial string) []noderun.Flag {
+	return []noderun.Flag{
+		{Name: "initial-cluster", Value: initial, After: "name"},
+		{Name: "initial-cluster-state", Value: "existing", After: "initial-cluster"},
+	}
 }
 
 // unedit undoes edit.

@@ -3,13 +3,32 @@ package noderejoin
 import (
 	"context"
 
+	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
+	"github.com/etcd-restore/etcd-restore/pkg/node"
 )
 
 // prove checks that the old etcd is not running on this node (I6). The content of its data does not matter,
-// because the data is replaced.
+// because the data is replaced. Then it checks etcd's ports, which are free now, while the old member still exists.
 func (m *machine) prove(ctx context.Context) error {
-	return m.Prove(ctx, func(evidence.Source, error) error { return nil })
+	if err := m.Prove(ctx, func(evidence.Source, error) error { return nil }); err != nil {
+		return err
+	}
+	file, err := m.OldEtcd().Manifest()
+	if err != nil {
+		return err
+	}
+	var members []etcdclient.Member
+	err = m.cluster.retry(ctx, func(ctx context.Context, client *etcdclient.Client, endpoint string) (err error) {
+		members, err = client.MemberList(ctx, endpoint)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	e := node.EtcdOf(file)
+	_, isMember := m.plan.own(members)
+	return checkPorts(ctx, &e, isMember)
 }
 
 // serveAgain undoes the stop phase. The old etcd may not get a leader again, because the other members may

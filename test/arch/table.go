@@ -210,7 +210,7 @@ func Table() []Row {
 			kubeadm, journal, workflow, cri, control, apiserver, rendezvous, node, preflight, kubeobject, noderun,
 		}, silent()},
 		{noderejoin, []string{
-			runsettings, topology, ctxio, hint, typedjson, durable, datadir, evidence, etcdclient, consistency, journal, workflow, control, cri, kubeadm, node, noderun,
+			process, rendezvous, runsettings, topology, ctxio, hint, typedjson, durable, datadir, evidence, etcdclient, consistency, journal, workflow, control, cri, kubeadm, node, noderun,
 		}, silent()},
 		{rebuild, []string{
 			components, runsettings, machines, schema, encryption,

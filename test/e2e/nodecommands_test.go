@@ -66,6 +66,8 @@ func whileServing() []nodeCommand {
 		everywhere("drop one", answer{0, ""}),
 		everywhere("receive --size 0 --sha256 e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855", answer{0, ""}),
 		everywhere("agent-pod sweep", answer{0, ""}),
+		everywhere("peer-port URL", answer{0, ""}),
+		everywhere("sweep --check", answer{0, ""}),
 		everywhere("sweep", answer{0, ""}),
 		everywhere("leave --name version -- version", answer{0, "version"}),
 	}

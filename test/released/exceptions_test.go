@@ -3,5 +3,8 @@ package main
 // exceptions returns what changes have removed, changed or added on purpose since the release: the
 // reason, and what TestReleased reports for each.
 func exceptions() map[string][]string {
-	return map[string][]string{}
+	return map[string][]string{
+		"cleanup keeps the files of a workstation that is connected.":   {"pkg/transport/sweep.Check: new", "pkg/transport/sweep.Hold: new"},
+		"Before a rejoin, the other nodes try the peer port of a node.": {"pkg/noderejoin.Listen: new", "pkg/noderejoin.Reach: new"},
+	}
 }

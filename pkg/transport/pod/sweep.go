@@ -20,8 +20,18 @@ type Swept struct {
 }
 
 // Sweep deletes the helper pods of other processes. It identifies them by label and name.
-// This includes pods that are in use: then their process creates another one.
+// This includes pods that are in use, whose commands may then fail.
 func (c *Cluster) Sweep(ctx context.Context) ([]Swept, error) {
+	remove, err := c.SweepLater(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return remove()
+}
+
+// SweepLater is Sweep in two steps: it lists the pods, and returns a function that deletes them. In between, the caller
+// can make sure that they are not in use. Pods that are created meanwhile are kept.
+func (c *Cluster) SweepLater(ctx context.Context) (remove func() ([]Swept, error), err error) {
 	request, cancel := short(ctx)
 	defer cancel()
 	list, err := c.kube.CoreV1().Pods(namespace).List(request, metav1.ListOptions{
@@ -30,7 +40,7 @@ func (c *Cluster) Sweep(ctx context.Context) ([]Swept, error) {
 	if err != nil {
 		return nil, c.explain(ctx, "list pods", err)
 	}
-	return c.sweep(list.Items)
+	return func() ([]Swept, error) { return c.sweep(list.Items) }, nil
 }
 
 func (c *Cluster) sweep(pods []corev1.Pod) ([]Swept, error) {

@@ -14,7 +14,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
-// ErrBusy is returned if an upload or a job is running.
+// ErrBusy is returned if an upload or a job is running, or if a workstation is connected.
 var ErrBusy = errors.New("another command is at work on this node")
 
 // Swept lists the removed files.
@@ -37,11 +37,7 @@ func Sweep(dir string, keepProgram bool) (Swept, error) {
 	}
 	defer root.Close()
 	locks, err := lockAll(root)
-	defer func() {
-		for _, l := range locks {
-			l.Close()
-		}
-	}()
+	defer closeAll(locks)
 	if err != nil {
 		return swept, err
 	}
@@ -60,6 +56,20 @@ func Sweep(dir string, keepProgram bool) (Swept, error) {
 		swept.Removed = append(swept.Removed, dir)
 	}
 	return swept, nil
+}
+
+// Check returns ErrBusy if Sweep would. It removes nothing.
+func Check(dir string) error {
+	root, err := os.OpenRoot(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	defer root.Close()
+	locks, err := lockAll(root)
+	closeAll(locks)
+	return err
 }
 
 // folders returns the directories in transport.Dir, apart from the runs.
@@ -83,7 +93,7 @@ func running(dir string) (string, error) {
 	return rel, nil
 }
 
-// lockAll locks every upload and every job.
+// lockAll locks every upload, every job, and the directories that [Hold] locks.
 func lockAll(root *os.Root) ([]*os.File, error) {
 	var locks []*os.File
 	for _, folder := range folders() {
@@ -107,6 +117,15 @@ func lockAll(root *os.Root) ([]*os.File, error) {
 			} else if err != nil {
 				return locks, err
 			}
+		}
+		dir, err := root.OpenFile(folder, os.O_RDONLY|durable.NoFollow|durable.NoWait, 0)
+		if err != nil {
+			continue // it is missing, or no transport has created it
+		}
+		locks = append(locks, dir)
+		if errors.Is(durable.Lock(dir), durable.ErrLocked) { // on a disk without locks, Hold has none either
+			return locks, hint.New(fmt.Errorf("%w: a workstation is connected, and may need the files in %s", ErrBusy, root.Name()),
+				"try again when its command has ended, or %s after it has lost its connection", silence)
 		}
 	}
 	return locks, nil

@@ -3,7 +3,9 @@ package cluster
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -27,7 +29,8 @@ func NewCmdCleanup(streams shared.Streams, opts *shared.Options) *cobra.Command 
 pods, finished static pods, and unused uploads. The records of runs and etcd's
 old data are kept.
 
-If another workstation is still working, it loses its connection and reconnects.
+Nothing is removed while a command on another workstation is connected to the
+nodes, or while a run is unfinished on any node.
 
 ` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused, exitcode.Interrupted),
 		Example: `  kubectl etcd-restore cleanup
@@ -46,34 +49,84 @@ If another workstation is still working, it loses its connection and reconnects.
 // CleanupOptions contains the flags of cleanup.
 type CleanupOptions struct{ *shared.ClusterOptions }
 
-// Run removes the leftovers and reports them. After an error on one node, it continues with the other
-// nodes.
+// Run removes the leftovers and reports them. If they are in use on any node, it removes nothing. After another error
+// on one node, it continues with the other nodes.
 func (o *CleanupOptions) Run(ctx context.Context) error {
-	report := cleanupReport{TypeMeta: shared.Kind("Cleanup"), HelperPods: []helperpod.Swept{}, Nodes: []nodeCleanup{}}
-	var errs []error
+	var removePods func() ([]helperpod.Swept, error)
+	var listErr error
 	if len(o.SSH) == 0 && !o.Local {
 		cluster, err := o.Cluster()
 		if err != nil {
 			return err
 		}
-		swept, err := cluster.Sweep(ctx)
-		report.HelperPods = append(report.HelperPods, swept...)
-		errs = append(errs, err)
+		removePods, listErr = cluster.SweepLater(ctx)
 	}
 	nodes, err := connect(ctx, o.ClusterOptions)
 	if err != nil {
-		return errors.Join(append(errs, err, o.PrintDone(o.Streams, "the helper pods are removed", report))...)
+		return errors.Join(listErr, err)
 	}
-	report.Nodes = append(report.Nodes, o.sweep(ctx, nodes.All)...)
+	report, err := o.clean(ctx, nodes, removePods)
+	return errors.Join(listErr, err, nodes.Close(), o.PrintDone(o.Streams, "the nodes are clean", report))
+}
+
+// clean asks the nodes whether the leftovers are in use, and then removes them. removePods may be nil.
+func (o *CleanupOptions) clean(ctx context.Context, nodes *shared.Nodes, removePods func() ([]helperpod.Swept, error)) (cleanupReport, error) {
+	report := cleanupReport{TypeMeta: shared.Kind("Cleanup"), HelperPods: []helperpod.Swept{}, Nodes: []nodeCleanup{}}
+	checked := checkUnused(ctx, nodes.All)
+	var errs []error
+	if slices.ContainsFunc(checked, isRefused) {
+		for i, n := range nodes.All {
+			report.Nodes = append(report.Nodes, nodeCleanup{Node: n.Name(), Error: "nothing was removed, because another node is in use", Jobs: []string{}, Files: []string{}, err: checked[i]})
+		}
+	} else {
+		report.Nodes = append(report.Nodes, o.sweep(ctx, nodes.All)...)
+		inUse := slices.ContainsFunc(report.Nodes, func(n nodeCleanup) bool { return isRefused(n.err) })
+		if removePods != nil && !inUse && slices.Contains(checked, nil) { // a workstation is connected to all nodes, so one answer is enough
+			swept, err := removePods()
+			report.HelperPods, errs = append(report.HelperPods, swept...), append(errs, err)
+		}
+	}
 	for _, n := range nodes.Failed {
 		report.Nodes = append(report.Nodes, nodeCleanup{Node: n.Name, Jobs: []string{}, Files: []string{}, err: n.Err})
 	}
 	for i, n := range report.Nodes {
-		report.Nodes[i].Error = jsonfield.Error(n.err)
-		errs = append(errs, n.err)
+		if n.err != nil {
+			report.Nodes[i].Error = jsonfield.Error(n.err)
+			errs = append(errs, n.err)
+		}
 	}
-	errs = append(errs, nodes.Close())
-	return errors.Join(append(errs, o.PrintDone(o.Streams, "the nodes are clean", report))...)
+	return report, errors.Join(errs...)
+}
+
+// checkTries is how often a node is asked whether it is in use, with checkInterval in between. A command or a job that
+// has just ended keeps its lock for a moment.
+const (
+	checkTries    = 4
+	checkInterval = 500 * time.Millisecond
+)
+
+// checkUnused returns for each node why its files cannot be removed, or nil.
+func checkUnused(ctx context.Context, nodes []transport.Node) []error {
+	errs := make([]error, len(nodes))
+	var all sync.WaitGroup
+	for i, n := range nodes {
+		all.Go(func() {
+			for try := 1; ; try++ {
+				if errs[i] = n.Run(ctx, transport.Command{Args: []string{"node", "sweep", "--check"}}); !isRefused(errs[i]) || try == checkTries {
+					return
+				}
+				time.Sleep(checkInterval)
+			}
+		})
+	}
+	all.Wait()
+	return errs
+}
+
+// isRefused reports whether a command on a node has ended with the exit code for a refusal.
+func isRefused(err error) bool {
+	var exit *transport.ExitError
+	return errors.As(err, &exit) && exit.Code == int(exitcode.Refused)
 }
 
 func (o *CleanupOptions) sweep(ctx context.Context, nodes []transport.Node) []nodeCleanup {

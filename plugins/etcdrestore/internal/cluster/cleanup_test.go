@@ -1,10 +1,15 @@
 package cluster
 
 import (
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	helperpod "github.com/etcd-restore/etcd-restore/pkg/transport/pod"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
 
 // TestCleanupWords checks that each removed file has its own line, which is not wrapped.
@@ -31,5 +36,45 @@ cp3: no connection[2J to the node
 `
 	if got != want {
 		t.Errorf("it says\n%s\nwant\n%s", got, want)
+	}
+}
+
+// TestCleanupChecksFirst checks that neither helper pods nor files are removed if any node is in use, or if no node can
+// confirm the opposite.
+func TestCleanupChecksFirst(t *testing.T) {
+	t.Parallel()
+	busy := &transport.ExitError{Node: "cp2", Code: int(exitcode.Refused), Message: "in use"}
+	for name, tc := range map[string]struct {
+		answers []error
+		swept   int32 // number of nodes
+		pods    bool
+	}{
+		"unused":            {[]error{nil, nil}, 2, true},
+		"one is in use":     {[]error{nil, busy}, 0, false},
+		"one has no answer": {[]error{nil, transport.ErrConnection}, 1, true},
+		"none answers":      {[]error{transport.ErrConnection}, 0, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var swept atomic.Int32
+			nodes := &shared.Nodes{}
+			for _, answer := range tc.answers {
+				nodes.All = append(nodes.All, &hand{name: "cp", answer: func(args []string) (any, error) {
+					if answer == nil && args[1] == "sweep" && !slices.Contains(args, "--check") {
+						swept.Add(1)
+					}
+					return struct{}{}, answer
+				}})
+			}
+			pods := false
+			report, err := new(CleanupOptions).clean(t.Context(), nodes, func() ([]helperpod.Swept, error) {
+				pods = true
+				return nil, nil
+			})
+			failed := slices.ContainsFunc(tc.answers, func(err error) bool { return err != nil })
+			if pods != tc.pods || swept.Load() != tc.swept || (err != nil) != failed || tc.swept == 0 && strings.Contains(report.Words(), "nothing left") {
+				t.Errorf("pods removed: %t, nodes swept: %d, %v\n%s", pods, swept.Load(), err, report.Words())
+			}
+		})
 	}
 }

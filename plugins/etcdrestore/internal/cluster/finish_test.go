@@ -48,6 +48,9 @@ func (n *hand) Run(_ context.Context, c transport.Command) error {
 	if err != nil {
 		return err
 	}
+	if c.Stdout == nil {
+		return nil
+	}
 	if lines, ok := answer.(string); ok {
 		_, err = io.WriteString(c.Stdout, lines)
 		return err

@@ -113,6 +113,9 @@ func (o *RejoinOptions) Run(ctx context.Context, name string) error {
 	if err := askJSON(ctx, target, append(slices.Clone(args), "--dry-run", "-o", "json"), &plan); err != nil {
 		return err
 	}
+	if err := o.checkInbound(ctx, nodes.All, facts, target, &plan); err != nil {
+		return err
+	}
 	if o.DryRun {
 		return o.Print(o.Streams.Out, shared.RejoinPlan{Plan: &plan})
 	}

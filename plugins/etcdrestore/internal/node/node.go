@@ -64,6 +64,7 @@ as root.`,
 
 		// For workstations, through a transport:
 		NewCmdNodeRole(o),
+		NewCmdNodePeerPort(o),
 		NewCmdNodeReceive(o),
 		NewCmdNodeSend(o),
 		NewCmdNodeLeave(o),

@@ -29,6 +29,7 @@ func NewCmdNodeRejoin(n *NodeOptions) *cobra.Command {
 		Long: `Bring the etcd of this node into the running cluster of the other nodes, after a
 restore left this node out, or after it lost its data.
 
+First, the ports, the certificates, the version and the free space are checked.
 The static pods of the control plane are stopped. The old member is removed from
 the cluster, and etcd starts in an empty directory as a learner. When it has
 copied all data, it gets its vote, and the API server and the controllers start.
@@ -108,6 +109,9 @@ func (o *NodeRejoinOptions) Run(ctx context.Context) error {
 		Endpoints: endpoints, ClusterID: o.ClusterID, DataDir: o.OthersData, Mode: noderestore.Mode(o.Mode), ID: o.ID, Now: time.Now(),
 	})
 	if err != nil {
+		return err
+	}
+	if err := plan.Check(ctx, facts, o.Node()); err != nil {
 		return err
 	}
 	if o.DryRun {

@@ -17,6 +17,7 @@ import (
 // NewCmdNodeSweep returns the command "node sweep".
 func NewCmdNodeSweep(n *NodeOptions) *cobra.Command {
 	o := &NodeSweepOptions{NodeOptions: n}
+	var hold, check bool
 	cmd := &cobra.Command{
 		Use:    "sweep",
 		Hidden: true,
@@ -24,13 +25,24 @@ func NewCmdNodeSweep(n *NodeOptions) *cobra.Command {
 		Long: `Remove the files that workstations have copied to this node: programs, uploads
 and the logs of jobs. Also remove private keys of CAs that older versions have
 left in finished runs. The records of runs are kept, and so are all files that
-an unfinished run needs.
+an unfinished run needs. Nothing is removed while a workstation is connected.
 
 ` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused),
 		Args: command.NoArgs,
-		RunE: func(*cobra.Command, []string) error { return o.Run() },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			switch {
+			case hold:
+				sweep.Hold(cmd.Context(), o.StateDir, o.Streams.In)
+				return nil
+			case check:
+				return o.refuseInUse()
+			}
+			return o.Run()
+		},
 	}
 	cmd.Flags().BoolVar(&o.KeepProgram, "keep-program", false, "keep the running program")
+	cmd.Flags().BoolVar(&check, "check", false, "only check that the files are not in use")
+	cmd.Flags().BoolVar(&hold, "hold", false, "remove nothing, and protect the files for as long as bytes arrive on standard input")
 	return cmd
 }
 
@@ -42,7 +54,7 @@ type NodeSweepOptions struct {
 
 // Run removes the files.
 func (o *NodeSweepOptions) Run() error {
-	if err := o.refuseUnfinished(); err != nil {
+	if err := o.refuseInUse(); err != nil {
 		return err
 	}
 	keys, err := o.removeKeys()
@@ -74,6 +86,14 @@ func (o *NodeSweepOptions) removeKeys() (paths []string, err error) {
 		paths = append(paths, i.Path)
 	}
 	return paths, err
+}
+
+// refuseInUse returns an error if a run, an upload, a job or a workstation may need the files.
+func (o *NodeSweepOptions) refuseInUse() error {
+	if err := o.refuseUnfinished(); err != nil {
+		return err
+	}
+	return sweep.Check(o.StateDir)
 }
 
 // refuseUnfinished returns an error while a run is unfinished, because the run may need the files.
