@@ -149,6 +149,24 @@ func (m *machine) unlock(ctx context.Context) error {
 	})
 }
 
+// unlockTimeout limits tryUnlock.
+const unlockTimeout = 10 * time.Second
+
+// tryUnlock unlocks the data of a committed run that is given up, because no later step would. It ignores errors: the
+// run may be given up because its etcd does not start, and a restore of that data removes the lock.
+func (m *machine) tryUnlock() {
+	if !m.Run.State().Committed {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), unlockTimeout)
+	defer cancel()
+	for _, endpoint := range m.endpoints() {
+		if m.unlockAt(ctx, endpoint) == nil {
+			return
+		}
+	}
+}
+
 func (m *machine) unlockAt(ctx context.Context, endpoint string) error {
 	client, err := etcdclient.Dial(ctx, m.loggedIn(endpoint))
 	if err != nil {

@@ -102,6 +102,23 @@ func TestUnlock(t *testing.T) {
 	}
 }
 
+// A run that is given up unlocks its data, but only after the commit point (I7).
+func TestTryUnlock(t *testing.T) {
+	t.Parallel()
+	p := newTestCluster(t, 1)
+	for _, committed := range []bool{false, true} {
+		if committed {
+			kit.Must(t, p.nodes[0].Run.Commit())
+		}
+		p.nodes[0].tryUnlock()
+		status, err := p.cluster.Client(t).AuthStatus(t.Context())
+		kit.Must(t, err)
+		if status.Enabled == committed {
+			t.Errorf("committed: %t, locked: %t", committed, status.Enabled)
+		}
+	}
+}
+
 // A cluster with users of its own is not locked. unlock changes neither the users nor the authentication.
 func TestOwnUsers(t *testing.T) {
 	t.Parallel()

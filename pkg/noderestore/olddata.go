@@ -32,13 +32,14 @@ func wayBack(plan *Plan, run string) string {
 }
 
 // Abandon ends a committed run that cannot be finished, so that another run can begin. It moves all
-// manifests back into the kubelet's directory.
+// manifests back into the kubelet's directory, and unlocks the data if the new cluster answers.
 func Abandon(run *journal.Run, o Options) error {
 	m, err := open(run, o, o.work())
 	if err != nil {
 		return err
 	}
 	defer m.Close()
+	m.tryUnlock()
 	return m.abandon(context.Background()) // does not wait for anything, so it needs no timeout
 }
 
