@@ -43,6 +43,7 @@ func Table() []Row {
 		machines     = "pkg/internal/machines"
 		unitfile     = "pkg/internal/unitfile"
 		systemd      = "pkg/internal/systemd"
+		barrier      = "pkg/internal/barrier"
 		mounts       = "pkg/internal/mounts"
 		identity     = "pkg/internal/identity"
 		process      = "pkg/internal/process"
@@ -198,14 +199,15 @@ func Table() []Row {
 		{workflow, []string{journal}, ground()},
 
 		// Operations on one node.
-		{node, []string{components, hint, archstatus, schema, snapshot, datadir, evidence, etcdclient, staticpod, kubeadm, nodebackup, unitfile, systemd, process, layout, mounts, identity, journal, cri, kubelet}, live()},
-		{topology, []string{components, fact, hint, archstatus, jsonfield, etcdclient, consistency, revision, datadir, evidence, staticpod, kubeadm, systemd, layout, mounts, identity, cri, node}, live()},
+		{barrier, []string{hint, durable, mounts, datadir, journal}, silent()},
+		{node, []string{barrier, components, hint, archstatus, schema, snapshot, datadir, evidence, etcdclient, staticpod, kubeadm, nodebackup, unitfile, systemd, process, layout, mounts, identity, journal, cri, kubelet}, live()},
+		{topology, []string{barrier, components, fact, hint, archstatus, jsonfield, etcdclient, consistency, revision, datadir, evidence, staticpod, kubeadm, systemd, layout, mounts, identity, cri, node}, live()},
 		{preflight, []string{etcdca, components, topology, machines, hint, durable, schema, membership, snapshot, datadir, restore, encryption, enccheck, staticpod, kubeadm, unitfile, layout, cri, journal, apiserver, rendezvous, node}, silent()},
 		{noderun, []string{
-			components, runsettings, ctxio, hint, durable, datadir, evidence, etcdclient, staticpod, kubeadm, unitfile, systemd, process, mounts, journal, workflow, cri, kubelet, control, apiserver, localapi, node,
+			barrier, components, runsettings, ctxio, hint, durable, datadir, evidence, etcdclient, staticpod, kubeadm, unitfile, systemd, process, mounts, journal, workflow, cri, kubelet, control, apiserver, localapi, node,
 		}, silent()},
 		{noderest, []string{
-			components, runsettings, ctxio, archstatus, typedjson, staticpod, downgrade,
+			barrier, topology, components, runsettings, ctxio, archstatus, typedjson, staticpod, downgrade,
 			hint, lowpriority, durable, schema, datalock, membership, revision, keyspace, snapshot, datadir, evidence, restore, salvage, etcdclient,
 			kubeadm, journal, workflow, cri, control, apiserver, rendezvous, node, preflight, kubeobject, noderun,
 		}, silent()},
@@ -216,7 +218,7 @@ func Table() []Row {
 			components, runsettings, machines, schema, encryption,
 			typedjson, nodebackup, manualedits, kubeadmcmd, layout, cri, kubelet, ctxio, archstatus, hint, durable, membership, keyspace, snapshot, datadir, restore, kubeadm, journal, workflow, apiserver, kubeobject, noderun,
 		}, silent()},
-		{nodeprune, []string{durable, datadir, journal, noderest, noderejoin, rebuild}, silent()},
+		{nodeprune, []string{barrier, durable, datadir, journal, noderest, noderejoin, rebuild}, silent()},
 		{proof, []string{fact, hint, jsonfield, revision, datadir, etcdclient, consistency, layout, kubeadm, journal, apiserver, node, noderest, noderejoin}, silent()},
 
 		// A whole control plane.
