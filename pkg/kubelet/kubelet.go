@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
+	processes "github.com/etcd-restore/etcd-restore/pkg/internal/process"
 )
 
 // DefaultHealthz is the default address of the kubelet's health port.
@@ -156,11 +157,11 @@ func find(proc string) (process, error) {
 
 // sameRoot reports whether a process has the root directory of this process or of process 1.
 // In a container that sees the processes of its host, process 1 has the host's. Without the
-// permission to read the root directory, sameRoot returns true.
+// permission to read the root directory, sameRoot reports whether the process may use this network.
 func sameRoot(proc, dir string) bool {
 	other, err := os.Stat(filepath.Join(dir, "root", "."))
 	if err != nil {
-		return true
+		return !processes.OtherNetwork(proc, dir)
 	}
 	for _, process := range []string{"self", "1"} {
 		own, err := os.Stat(filepath.Join(proc, process, "root", "."))

@@ -111,6 +111,12 @@ func TestFindProcess(t *testing.T) {
 			p.process(t, 42, "kubelet", "S", 99000)
 			kit.Must(t, os.Remove(filepath.Join(string(p), "42/root")))
 		}, 42},
+		"of another network, whose root directory is not readable": {func(t *testing.T, p proc) {
+			p.process(t, 42, "kubelet", "S", 99000)
+			kit.Must(t, os.Remove(filepath.Join(string(p), "42/root")))
+			p.write(t, "42/net/dev", "")
+			p.write(t, "self/net/dev", "")
+		}, 0},
 		"that ends during the search": {func(t *testing.T, p proc) {
 			p.process(t, 42, "kubelet", "S", 99000)
 			kit.Must(t, os.Remove(filepath.Join(string(p), "42/stat")))

@@ -99,9 +99,12 @@ func (f *Facts) Nothing() bool { return f.Layout.Name == layout.None && len(f.Da
 // serverProcess is the sign of a layout if an API server runs, and it is not known what started it.
 const serverProcess = "process kube-apiserver"
 
-// Planeless reports whether the node has a kubelet or an etcd, but no control plane. That etcd may belong
-// to a cluster or to any other program.
+// Planeless reports whether the node has no control plane, but at most a kubelet, an etcd or empty directories. That
+// etcd may belong to a cluster or to any other program.
 func (f *Facts) Planeless() bool {
+	if f.Nothing() { // the package of the kubelet creates the directory for manifests, also on a workstation
+		return f.Manifests.Folder != nil && len(f.Runs.Runs) == 0 && len(f.Unmounted) == 0
+	}
 	return f.Layout.Name == layout.EtcdOnly || f.Layout.Name == layout.Worker || f.Layout.Name == layout.Unknown && f.Layout.Sign != serverProcess
 }
 

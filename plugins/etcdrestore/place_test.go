@@ -42,11 +42,12 @@ func TestPlace(t *testing.T) {
 		kubeconfig       string
 		state, has, next string
 	}{
-		"a node":                        {true, dead, topology.StateUnknown, "This machine is control-plane node ", "node plan SNAPSHOT"},
-		"an etcd alone, and no cluster": {true, "", topology.StateUnknown, "and has no control plane", "etcdctl-snapshot-x restore SNAPSHOT"},
-		"an unused etcd alone":          {true, "", topology.StateUnknown, "has no control plane. UNKNOWN: This machine has a kubelet", ""},
-		"an etcd alone, and a cluster":  {false, dead, topology.StateUnknown, "https://127.0.0.1:1: connection refused", "status --ssh root@HOST"},
-		"no cluster":                    {false, "", topology.StateUnknown, "no API server is known", "status --ssh root@HOST"},
+		"a node":                               {true, dead, topology.StateUnknown, "This machine is control-plane node ", "node plan SNAPSHOT"},
+		"an etcd alone, and no cluster":        {true, "", topology.StateUnknown, "and has no control plane", "etcdctl-snapshot-x restore SNAPSHOT"},
+		"an unused etcd alone":                 {true, "", topology.StateUnknown, "has no control plane. UNKNOWN: This machine has a kubelet", ""},
+		"an etcd alone, and a cluster":         {false, dead, topology.StateUnknown, "https://127.0.0.1:1: connection refused", "status --ssh root@HOST"},
+		"the kubelet's package, and a cluster": {false, dead, topology.StateUnknown, "https://127.0.0.1:1: connection refused", "status --ssh root@HOST"},
+		"no cluster":                           {false, "", topology.StateUnknown, "no API server is known", "status --ssh root@HOST"},
 		"a program that never has credentials": {
 			false, strings.TrimSuffix(dead, "}") + ", users: [{name: u, user: {exec: {apiVersion: client.authentication.k8s.io/v1, command: sleep, args: ['10'], interactiveMode: Never}}}]}",
 			topology.StateUnknown, "https://127.0.0.1:1 did not answer within 5s", "status --ssh root@HOST",
@@ -72,6 +73,9 @@ func TestPlace(t *testing.T) {
 				}
 				n.Write(t, "/lib/systemd/system/etcd.service", "[Service]\nEnvironment=ETCD_DATA_DIR=/var/lib/etcd/default\nExecStart=/usr/bin/etcd --initial-advertise-peer-urls=http://"+peer+":2380\n")
 				root = n.Root
+			}
+			if strings.Contains(name, "package") {
+				kit.Must(t, os.MkdirAll(root+"/etc/kubernetes/manifests", 0o755))
 			}
 			p, err := lookout{somewhere(t, root, tc.kubeconfig)}.look(t.Context())
 			kit.Must(t, err)

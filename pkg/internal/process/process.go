@@ -115,12 +115,19 @@ func belongs(proc procfs.Proc, root string) bool {
 	if same(own, dir(proc, "root")) {
 		return true
 	}
-	if own != "/" {
+	return own == "/" && !OtherNetwork(procfs.DefaultMountPoint, dir(proc))
+}
+
+// OtherNetwork reports whether a process is known to have another network namespace than this program. proc is the mount
+// point of the proc file system, and process is the directory of the process in it. Only root can read the link ns/net,
+// but the files in net are readable for all users, and each namespace has its own.
+func OtherNetwork(proc, process string) bool {
+	theirs, err := os.Stat(filepath.Join(process, "net", "dev"))
+	if err != nil {
 		return false
 	}
-	network, err := os.Readlink(dir(proc, "ns", "net"))
-	ours, _ := os.Readlink("/proc/self/ns/net")
-	return err != nil || network == ours // only root can read the network of a process
+	ours, err := os.Stat(filepath.Join(proc, "self", "net", "dev"))
+	return err == nil && !os.SameFile(theirs, ours)
 }
 
 func dir(proc procfs.Proc, below ...string) string {
