@@ -346,8 +346,12 @@ func (c *ControlPlane) findSameMember() {
 				continue
 			}
 			if id := a.Report.Data.MemberID; id != "" && id == b.Report.Data.MemberID {
-				c.add(MemberTwice, b, true, fmt.Sprintf("leave one out with --exclude-node %s or --exclude-node %s", a.Name, b.Name),
-					"%s and %s have the data of the same member, %s: only one may run", a.Name, b.Name, id)
+				first, second := a.Name, b.Name
+				if first == second { // a clone has the same name
+					first, second = a.Host, b.Host
+				}
+				c.add(MemberTwice, b, true, fmt.Sprintf("leave one out with --exclude-node %s or --exclude-node %s", first, second),
+					"%s and %s have the data of the same member, %s: only one may run", first, second, id)
 			}
 		}
 	}

@@ -591,3 +591,20 @@ func TestUnits(t *testing.T) {
 		t.Errorf("its unit names another directory: %+v", misled.Findings)
 	}
 }
+
+// TestClone checks that a finding distinguishes two machines with the same name and data, and that its hint works.
+func TestClone(t *testing.T) {
+	t.Parallel()
+	input := func() topology.Input {
+		in := topologytest.Input("cp1")
+		in.Answers = append(in.Answers, topology.Answer{Host: "10.0.0.9", Report: topologytest.Input("cp1").Answers[0].Report})
+		topologytest.Stopped(in.Answers[1].Report, 4, 900)
+		return in
+	}
+	if err := newPlane(t, input(), topology.Choice{}).Check(); err == nil || !strings.Contains(err.Error(), "10.0.0.1 and 10.0.0.9 have the data of the same member") {
+		t.Error(err)
+	}
+	if c := newPlane(t, input(), topology.Choice{Exclude: []string{"10.0.0.9"}}); c.Node("10.0.0.1").Excluded || !c.Node("10.0.0.9").Excluded {
+		t.Errorf("%+v", c.Nodes)
+	}
+}

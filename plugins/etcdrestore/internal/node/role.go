@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -21,7 +22,8 @@ var ErrRole = errors.New("not possible on this host")
 
 // NewCmdNodeRole returns the command "node role", which workstations use.
 func NewCmdNodeRole(o *NodeOptions) *cobra.Command {
-	return &cobra.Command{
+	machine := false
+	cmd := &cobra.Command{
 		Use:    "role",
 		Hidden: true,
 		Short:  "Print as JSON whether this node runs etcd, an API server or both",
@@ -30,9 +32,28 @@ func NewCmdNodeRole(o *NodeOptions) *cobra.Command {
 ` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage),
 		Args: command.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return json.NewEncoder(o.Streams.Out).Encode(node.LookRole(cmd.Context(), o.Config()))
+			if !machine {
+				return json.NewEncoder(o.Streams.Out).Encode(node.LookRole(cmd.Context(), o.Config()))
+			}
+			id, err := machineID(o.Node().Path("/"))
+			if err != nil {
+				return err
+			}
+			_, err = fmt.Fprintln(o.Streams.Out, id)
+			return err
 		},
 	}
+	cmd.Flags().BoolVar(&machine, "machine", false, "print a line that identifies this running machine instead")
+	return cmd
+}
+
+// machineID returns a text that differs between running machines, even between clones, which have the same
+// /etc/machine-id. Nodes in containers share the ID of the boot, but not the network.
+func machineID(root string) (string, error) {
+	boot, bootErr := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	network, networkErr := os.Readlink("/proc/self/ns/net")
+	name, nameErr := os.Hostname()
+	return strings.Join([]string{strings.TrimSpace(string(boot)), network, name, root}, " "), errors.Join(bootErr, networkErr, nameErr)
 }
 
 // needsEtcd returns ErrRole on a node whose API server uses the etcds of other hosts. instead is the command

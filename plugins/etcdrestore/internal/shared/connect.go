@@ -37,7 +37,8 @@ type ClusterOptions struct {
 	Streams Streams
 	Pods    PodOptions
 
-	inPods []string // nodes with helper pods
+	inPods  []string // nodes with helper pods
+	aliases []string // hosts that were reported as a second name of a machine
 }
 
 // AddFlags adds the flags to fs.
@@ -123,6 +124,7 @@ func (o *ClusterOptions) Connect(ctx context.Context) (*Nodes, error) {
 		}
 		nodes.All = append(nodes.All, node)
 	}
+	nodes.All = o.WithoutAliases(ctx, nodes.All)
 	if err := cmp.Or(ctx.Err(), LocalMistake(errs)); err != nil {
 		return nil, errors.Join(err, nodes.Close())
 	}
