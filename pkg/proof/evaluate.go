@@ -71,6 +71,11 @@ func Evaluate(facts []Facts, scope Scope) *Report {
 		c.ask(&f)
 		report.Results = append(report.Results, f.result(c.name))
 	}
+	if n, ok := e.witness(new(finding), func(a API) string { return a.NodesError }); ok {
+		for _, node := range n.API.Nodes {
+			report.Nodes = append(report.Nodes, node.Name)
+		}
+	}
 	return report
 }
 
@@ -274,6 +279,8 @@ type Result struct {
 type Report struct {
 	Run     string   `json:"run,omitempty"` // decision ID of the restore that was checked
 	Results []Result `json:"results"`
+
+	Nodes []string `json:"-"` // names of the Nodes in Kubernetes; empty if no API server has listed them
 }
 
 // Err returns ErrFailed if a check failed, ErrUnknown if a check could not be made, and otherwise nil.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/pkg/proof"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
 	"github.com/etcd-restore/etcd-restore/test/kit"
@@ -73,7 +74,9 @@ func TestAdviceOnOwnHosts(t *testing.T) {
 			}
 			texts := []string{v.Message}
 			for _, f := range plane.Findings {
-				texts = append(texts, f.Message, f.Resolve, f.Command)
+				if f.Node != topologytest.Client {
+					texts = append(texts, f.Message, f.Resolve, f.Command)
+				}
 			}
 			for _, s := range v.Steps {
 				command := o.command(plane, s, "snapshot.db")
@@ -197,6 +200,40 @@ func TestSaveWithoutEtcdHosts(t *testing.T) {
 		source, err := o.choose(plane)
 		if err != nil || source.node.Name != topologytest.Client || plane.Verdict.State != state || len(plane.External()) > 0 != (state == topology.StateExternal) {
 			t.Errorf("%s: %s, %+v, %v", situation, plane.Verdict.State, source, err)
+		}
+	}
+}
+
+// TestAdviceAfterRestore checks the advice for destroyed members: only a Node that exists is deleted.
+func TestAdviceAfterRestore(t *testing.T) {
+	t.Parallel()
+	const lost = "cp3 off, no API"
+	hosts, mixed := ownHosts(t, 3, lost, false), ownHosts(t, 3, lost, false)
+	hosts.Answers = hosts.Answers[:3]
+	mixed.Answers[0] = topologytest.Situation(t, 3, lost).Answers[0]
+	const urls, restart = "remove the URLs of cp3 from --etcd-servers", "No API server was restarted"
+	for name, tc := range map[string]struct {
+		in    topology.Input
+		nodes []string
+		want  []string
+	}{
+		"etcd on the control-plane nodes": {topologytest.Situation(t, 3, lost), []string{"cp1", "cp2", "cp3"}, []string{"delete node cp3"}},
+		"it joined after the snapshot":    {topologytest.Situation(t, 3, lost), []string{"cp1", "cp2"}, nil},
+		"only hosts of etcd were asked":   {hosts, nil, []string{urls, restart}},
+		"hosts of etcd and a node":        {ownHosts(t, 3, lost, false), []string{topologytest.Client}, []string{urls}},
+		"all three roles":                 {mixed, []string{"cp1", topologytest.Client}, []string{urls}},
+	} {
+		gone := []string{"cp3"}
+		plane, _ := advise(t, tc.in, topology.Choice{Exclude: gone})
+		r := clusterResult{
+			Outcome: "complete", Check: &proof.Report{Nodes: tc.nodes}, Excluded: gone, destroyed: gone, plane: plane,
+			command: strings.Clone, change: strings.Clone, aimed: strings.Clone, rejoin: strings.Clone,
+		}
+		got := strings.Join(strings.Fields(r.Words()), " ")
+		for _, advice := range []string{"delete node cp3", urls, restart} {
+			if strings.Contains(got, advice) != slices.Contains(tc.want, advice) {
+				t.Errorf("%s: %q is wrong or missing: %s", name, advice, got)
+			}
 		}
 	}
 }

@@ -245,9 +245,7 @@ func finish(ctx context.Context, o *shared.ClusterOptions, nodes *shared.Nodes, 
 	if plan != nil {
 		r.kubelets, r.versions = plan.Kubelets, versionWarnings(plan)
 	}
-	if !hasClients(plane) { // hosts that only run etcd have no Nodes
-		r.destroyed = destroyed
-	}
+	r.destroyed, r.plane = destroyed, plane
 	r.aimed, r.rejoin = o.Aimed, func(name string) string { return rejoinCommand(o, plane, name) }
 	r.change = func(args string) string { return changeCluster(o, plane, args) }
 	if err == nil && r.Outcome == string(journal.Complete) {
@@ -281,11 +279,6 @@ func finish(ctx context.Context, o *shared.ClusterOptions, nodes *shared.Nodes, 
 		return err
 	}
 	return errors.Join(err, o.PrintDone(o.Streams, "run "+result.Run+" is finished", r))
-}
-
-// hasClients reports whether etcd runs on other hosts than the API servers.
-func hasClients(plane *topology.ControlPlane) bool {
-	return plane != nil && slices.ContainsFunc(plane.Nodes, func(n topology.Node) bool { return n.Report != nil && n.Report.Role != nil && !n.Report.Role.Etcd })
 }
 
 // prove checks the restored control plane until all checks pass or the time is up.
@@ -351,8 +344,9 @@ type clusterResult struct {
 	Downgrade       string            `json:"downgrade,omitempty"`  // version of Kubernetes to which the run takes the control plane back
 
 	kubelets  *recovery.Kubelets
-	versions  []preflight.Result // warnings of the plan about the snapshot's version of Kubernetes
-	destroyed []string           // excluded nodes that the user named as destroyed
+	versions  []preflight.Result     // warnings of the plan about the snapshot's version of Kubernetes
+	destroyed []string               // excluded nodes that the user named as destroyed
+	plane     *topology.ControlPlane // before the restore; nil if it is not known
 	command   func(string) string
 	aimed     func(string) string
 	change    func(args string) string // returns a kubectl command that changes the cluster
@@ -414,6 +408,7 @@ func (r clusterResult) Words() string {
 	if r.Outcome != string(journal.Complete) {
 		return p.String()
 	}
+	r.restartOthers(&p)
 	r.bringBack(&p)
 	printVersionWarnings(&p, r.versions)
 	printKubelets(&p, r.kubelets, r.Downgrade)
@@ -431,31 +426,6 @@ func (r clusterResult) Words() string {
 	p.Line("Pods that were created after the snapshot are stopped, and pods that were deleted after it are started again. The old data is kept on the nodes. When everything works, remove it:")
 	p.Command(r.command("prune " + r.Run))
 	return p.String()
-}
-
-// bringBack adds how to bring back the nodes that the restore has left out.
-func (r clusterResult) bringBack(p *shared.Page) {
-	if len(r.Excluded) == 0 {
-		return
-	}
-	p.Section("Left out: %s. Such a node must not boot with its old data, unless it rejoins immediately", shared.AndList(r.Excluded))
-	if r.Downgrade != "" {
-		p.Line("It may still have the manifests of the upgrade. Give it those for Kubernetes %s first, from its /etc/kubernetes/tmp.", r.Downgrade)
-	}
-	for _, s := range topology.BringBack(r.Excluded...) {
-		if s.Do == topology.DoRejoin {
-			p.Command(r.rejoin(s.Node))
-		} else {
-			p.Command("# " + s.Arg + ":")
-		}
-	}
-	gone := slices.DeleteFunc(slices.Clone(r.Excluded), func(name string) bool { return !slices.Contains(r.destroyed, name) })
-	if len(gone) > 0 {
-		p.Line("If they are gone permanently, remove their Nodes, and join other machines with kubeadm:")
-	}
-	for _, name := range gone {
-		p.Command(r.change("delete node " + output.Quote(name)))
-	}
 }
 
 // nodeWords describes the result on a node.

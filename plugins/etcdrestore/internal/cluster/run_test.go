@@ -14,7 +14,7 @@ import (
 // the next commands come last.
 func TestResultEndsWithWhatCounts(t *testing.T) {
 	t.Parallel()
-	report := &proof.Report{Run: "20260102T030405Z-4f2a", Results: []proof.Result{
+	report := &proof.Report{Run: "20260102T030405Z-4f2a", Nodes: []string{"cp1", "cp2", "cp3"}, Results: []proof.Result{
 		{Check: "HashKV", State: proof.OK, Evidence: strings.Repeat("the same hash ", 20)},
 		{Check: "Alarms", State: proof.OK, Evidence: "cp1 none"},
 	}}
