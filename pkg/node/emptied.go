@@ -42,6 +42,29 @@ func (m *Manifests) Emptied(ctx context.Context, client *etcdclient.Client, endp
 	if !known {
 		return false, false, nil
 	}
+	return emptiedBelow(ctx, client, endpoint, prefix)
+}
+
+// emptied is like [Manifests.Emptied], but also works on a host of etcd, which has no manifest of an API server.
+// That etcd may belong to another program, so it only counts as emptied if an API server has written to it.
+func (l *inspector) emptied(ctx context.Context, client *etcdclient.Client, endpoint string) (emptied, anew bool, err error) {
+	if l.hasServer() || l.facts.Layout.Name != "" {
+		return l.facts.Manifests.Emptied(ctx, client, endpoint)
+	}
+	for _, below := range []string{"/namespaces/", "/masterleases/"} { // an etcd for events has neither
+		k, err := client.Oldest(ctx, endpoint, standardPrefix+below)
+		if err != nil {
+			return false, false, err
+		}
+		if k != nil {
+			return emptiedBelow(ctx, client, endpoint, standardPrefix)
+		}
+	}
+	return false, false, nil
+}
+
+// emptiedBelow returns the results of [Manifests.Emptied] for API servers whose keys have this prefix.
+func emptiedBelow(ctx context.Context, client *etcdclient.Client, endpoint, prefix string) (emptied, anew bool, err error) {
 	for _, below := range userKeys() {
 		if k, err := client.Oldest(ctx, endpoint, prefix+below); err != nil || k != nil {
 			return false, false, err

@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"os"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -51,6 +52,33 @@ func TestEmptied(t *testing.T) {
 		step.do()
 		if f := inspect(t, n.Node); f.Live.Err != nil || f.Live.Emptied != step.emptied || f.Live.Anew != step.anew || f.Data.Began.IsZero() {
 			t.Errorf("%s: emptied %v, anew %v, %v, began %v", step.name, f.Live.Emptied, f.Live.Anew, f.Live.Err, f.Data.Began)
+		}
+	}
+}
+
+// A host of etcd has no manifest of an API server, and notices from the keys that its cluster is gone.
+func TestEmptiedOnOwnHost(t *testing.T) {
+	t.Parallel()
+	n := nodetest.New(t)
+	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37, TLS: n.TLS(t)})
+	n.Host(t, c, c.Members[0])
+	for _, name := range []string{"apiserver", "controller-manager", "scheduler"} {
+		kit.Must(t, os.Remove(n.Path("/etc/kubernetes/manifests/kube-"+name+".yaml")))
+	}
+	c.Start(t)
+	client := c.Client(t)
+	for _, step := range []struct {
+		key     string
+		emptied bool
+	}{
+		{"/registry/events/default/x", false},
+		{"/registry/masterleases/10.0.0.1", true},
+		{"/registry/configmaps/kube-system/kubeadm-config", false},
+	} {
+		_, err := client.Put(t.Context(), step.key, "x")
+		kit.Must(t, err)
+		if f := inspect(t, n.Node); f.Role().APIServer || f.Live.Err != nil || f.Live.Emptied != step.emptied || f.Live.Anew != step.emptied {
+			t.Errorf("with %s: %+v, %+v", step.key, f.Role(), f.Live)
 		}
 	}
 }

@@ -35,6 +35,7 @@ type Facts struct {
 	Etcd         Etcd
 	Data         Data
 	Live         Live
+	Readiness    Readiness
 	Kubelet      Kubelet
 	Runtime      Runtime
 	Certificates []Certificate
@@ -130,6 +131,7 @@ type Live struct {
 	Emptied  bool  // etcd is running, but contains no cluster any longer: see [Manifests.Emptied]
 	Anew     bool  // etcd had no data and created a new, empty cluster
 	Err      error // why Status is missing
+	OtherCA  bool  // the certificates on the disk are valid, and the running etcd does not accept them
 
 	system string // see [Facts.System]
 }

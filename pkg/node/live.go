@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -132,11 +133,21 @@ func (l *inspector) live(ctx context.Context) (live Live) {
 	if live.Err == nil && live.Status.Leader != 0 {
 		reading, cancel := context.WithTimeout(context.WithoutCancel(ctx), l.cfg.Timeout)
 		defer cancel()
-		live.Emptied, live.Anew, err = l.facts.Manifests.Emptied(reading, client, live.Endpoint)
+		live.Emptied, live.Anew, err = l.emptied(reading, client, live.Endpoint)
 		if reading.Err() != nil { // without an answer, etcd must not be reported as healthy
 			live.Err = err
 		}
 		live.system = l.facts.Manifests.system(reading, client, live.Endpoint)
 	}
 	return live
+}
+
+// trustsOtherCA reports whether the TLS handshake with the node's running etcd fails, although the client
+// certificate is valid for the CA certificate on the disk. etcd reads its own certificate for each connection,
+// but the CA certificate only when it starts.
+func (f *Facts) trustsOtherCA() bool {
+	alert := new(net.OpError)
+	refused := errors.As(f.Live.Err, &alert) && alert.Op == "remote error" || errors.As(f.Live.Err, new(x509.UnknownAuthorityError))
+	invalid := func(c Certificate) bool { return c.Bad != nil && c.Name != "kubelet-client" }
+	return refused && f.Data.Running && !slices.ContainsFunc(f.Certificates, invalid)
 }

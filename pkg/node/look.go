@@ -115,6 +115,8 @@ func (l *inspector) inspect(ctx context.Context) {
 	f.Reset = l.reset()
 	f.System, f.Authorities = f.Live.system, l.authorities()
 	f.Layout = l.layout()
+	f.Live.OtherCA = f.trustsOtherCA()
+	f.Readiness = l.readiness(ctx)
 	if f.Live.Emptied || errors.Is(f.Data.SourceErr, datadir.ErrNotDataDir) && len(f.Data.Found) == 0 {
 		f.Data.Found = l.findDataDirs(ctx) // the old data may have been moved to another directory
 	}

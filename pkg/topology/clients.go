@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/layout"
 )
 
 // kubeadm can also run etcd on hosts of its own. Then the control-plane nodes are only clients of etcd: they
@@ -20,20 +23,38 @@ func (n *Node) isEtcdHost() bool {
 	return n.Report != nil && n.Report.Role != nil && n.Report.Role.Etcd && !n.Report.Role.APIServer
 }
 
-// onOwnHost reports whether a node is a host of etcd, and so not a node in Kubernetes. A node without a report counts
-// as one if etcd runs on its own hosts, and Kubernetes does not know the node.
+// showsRole reports whether the report of a node shows which part of a control plane it runs. A machine that was reset
+// has no files of either part.
+func (n *Node) showsRole() bool {
+	return n.Report != nil && !n.Report.ran(layout.None) && !n.Report.ran(layout.Worker)
+}
+
+// onOwnHost reports whether a node is a host of etcd, and so not a node in Kubernetes. A node that does not show its role
+// counts as one if etcd runs on its own hosts, and Kubernetes does not know the node.
 func (c *ControlPlane) onOwnHost(n *Node) bool {
-	if n.Report != nil {
+	if n.showsRole() {
 		return n.isEtcdHost()
 	}
-	return c.apart && n.Ready == nil
+	k := c.Kubernetes
+	external := k != nil && n.Member != nil && slices.Contains(hostsOf(k.External), address(n.Member))
+	return (c.apart || external) && n.Ready == nil
+}
+
+// deleteNode adds the step that deletes a Node from Kubernetes. It reports false, and adds nothing, if an API server
+// has shown that there is no such Node.
+func (c *ControlPlane) deleteNode(n *Node) bool {
+	if c.Kubernetes != nil && !c.Kubernetes.Unproven && n.Ready == nil {
+		return false
+	}
+	c.kubectl("delete node " + hint.Path(n.Name))
+	return true
 }
 
 // setClientsApart moves the clients from Nodes to clients. If all nodes with a report are clients or hosts of
 // etcd, so are the nodes that only Kubernetes knows.
 func (c *ControlPlane) setClientsApart() {
 	c.apart = slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.isClient() }) ||
-		slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.isEtcdHost() }) && !slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.Report != nil && !n.isEtcdHost() })
+		slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.isEtcdHost() }) && !slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.showsRole() && !n.isEtcdHost() })
 	if !c.apart {
 		return
 	}

@@ -197,10 +197,10 @@ func (c *ControlPlane) comeBackWithRejoin(nodes []string) {
 	}
 }
 
-// replace adds the steps for nodes that never come back.
+// replace adds the steps for nodes that never come back, if Kubernetes has a Node for them.
 func (c *ControlPlane) replace(away []string) {
-	away = slices.DeleteFunc(slices.Clone(away), func(name string) bool { return c.onOwnHost(cmp.Or(c.Node(name), &Node{})) })
-	if c.Kubernetes == nil || len(away) == 0 {
+	away = slices.DeleteFunc(slices.Clone(away), func(name string) bool { return cmp.Or(c.Node(name), &Node{}).Ready == nil })
+	if len(away) == 0 {
 		return
 	}
 	c.step(DoNote, "", "only for nodes that are gone permanently; then join a new machine with kubeadm")

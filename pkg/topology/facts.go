@@ -27,7 +27,7 @@ func (r *Report) etcd() fact.Of[Health] {
 		return fact.Unknown[Health]("it was not asked")
 	case h.Error == "":
 		return fact.Known(h)
-	case fact.Silent(h.Error):
+	case !h.OtherCA && fact.Silent(h.Error):
 		return fact.Absent[Health](h.Error)
 	default:
 		return fact.Unknown[Health](h.Error)

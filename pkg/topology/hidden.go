@@ -140,10 +140,12 @@ func (c *ControlPlane) runningOthers() (nodes []*Node) {
 func (c *ControlPlane) findOut(nodes []*Node) (text string) {
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n *Node) bool { return c.isLeftOut(n) || n.State == NotAsked && c.wereAsked() })
 	on := c.elsewhere() != "" && !c.quorate() // some of the nodes at whose address nothing answers must be running
+	otherCA := take(&nodes, func(n *Node) bool { return n.State == NoAnswer && n.Report.Health.OtherCA })
 	mute := take(&nodes, func(n *Node) bool { return n.State == NoAnswer || n.State == Hanging })
 	silent := take(&nodes, func(n *Node) bool { return n.State == Unreached && !on })
 	unasked := take(&nodes, func(n *Node) bool { return n.State == NotAsked })
 	podless := take(&nodes, func(n *Node) bool { return n.podless })
+	text = c.restartForCA(otherCA)
 	for _, n := range mute {
 		text += c.findWhyMute(n)
 	}

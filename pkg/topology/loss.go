@@ -21,7 +21,7 @@ type Loss struct {
 // Highest returns the highest revision that any node of the cluster has seen.
 func (c *ControlPlane) Highest() (revision int64) {
 	for _, n := range c.Nodes {
-		if n.Report != nil && n.State != Foreign && !n.Report.anew() && !n.Report.barren() {
+		if n.Report != nil && n.State != Foreign && !n.Report.anew() && !n.Report.barren() && !n.Report.blank() {
 			revision = max(revision, n.Report.Revision())
 		}
 	}
@@ -43,6 +43,8 @@ func (c *ControlPlane) compareSnapshots(snapshots []Snapshot) {
 			l.Error, l.Lost = "it is from another cluster, or from before its last restore", 0
 		case c.Highest() == 0:
 			l.Error = "no node has data to compare it with"
+		case s.Revision > c.Highest(): // the data that followed the snapshot is missing
+			l.Error = "it is newer than the data on the nodes, so the writes after it are unknown"
 		case l.Lost >= revision.Margin: // no cluster writes as much
 			l.Error, l.Lost = "a restore has raised the revision since then", 0
 		}

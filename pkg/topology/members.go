@@ -77,7 +77,7 @@ func (c *ControlPlane) listed() []Member {
 		return 0
 	}
 	holds := func(r *Report) int {
-		if r.emptied() || r.hidden() {
+		if r.emptied() || r.hidden() || r.blank() {
 			return 0
 		}
 		return 1

@@ -121,10 +121,13 @@ type Etcd struct {
 	Client map[string]string `json:"client,omitempty"` // for a systemd unit: files for etcdctl, with its flags cacert, cert and key as keys
 }
 
-// APIServer contains the settings in the manifest of the node's API server.
+// APIServer contains the settings in the manifest of the node's API server, and its readiness.
 type APIServer struct {
 	EtcdServers []string `json:"etcdServers"` // client URLs of etcd
 	Error       string   `json:"error,omitempty"`
+
+	Ready      *bool  `json:"ready,omitempty"`      // according to /readyz; absent if it was not asked, or if that is not known
+	ReadyError string `json:"readyError,omitempty"` // why it is not ready, or why that is not known
 }
 
 // Data describes the data directory and its database.
@@ -207,6 +210,8 @@ type Health struct {
 	Term     uint64   `json:"term"`
 	Alarms   []string `json:"alarms"`
 
+	OtherCA bool `json:"otherCA,omitempty"` // the certificates on the disk are valid, and the running etcd does not accept them
+
 	Emptied bool       `json:"emptied,omitempty"` // it serves, and the data of kubeadm's cluster was deleted from it
 	Began   *time.Time `json:"began,omitempty"`   // when etcd started an empty cluster, if it found no data
 }
@@ -250,7 +255,7 @@ func NewReport(f *node.Facts, evidence []revision.Evidence) Report {
 		Time: f.Time.UTC().Truncate(time.Second), Hostname: f.Hostname, Root: f.Root,
 		Manifests: manifestsOf(f),
 		Etcd:      etcdOf(f.Etcd),
-		APIServer: apiServerOf(f.Manifests),
+		APIServer: apiServerOf(f),
 		Data:      dataOf(f),
 		Health:    healthOf(f),
 		Kubelet: Kubelet{
@@ -333,10 +338,13 @@ func etcdOf(e node.Etcd) Etcd {
 	return s
 }
 
-// apiServerOf reads the URLs of etcd from the manifest of the API server.
-func apiServerOf(m node.Manifests) APIServer {
-	urls, err := m.EtcdServers()
-	return APIServer{EtcdServers: jsonfield.List(urls), Error: jsonfield.Error(err)}
+func apiServerOf(f *node.Facts) APIServer {
+	urls, err := f.Manifests.EtcdServers()
+	s := APIServer{EtcdServers: jsonfield.List(urls), Error: jsonfield.Error(err), ReadyError: jsonfield.Error(f.Readiness.Err)}
+	if f.Readiness.Known {
+		s.Ready = new(f.Readiness.Err == nil)
+	}
+	return s
 }
 
 func healthOf(f *node.Facts) Health {
@@ -344,7 +352,7 @@ func healthOf(f *node.Facts) Health {
 	h := Health{
 		Endpoint: l.Endpoint, Error: jsonfield.Error(l.Err), Serves: Serves(l),
 		Version: l.Status.Version, Revision: l.Status.Revision, DBInUse: l.Status.DBSizeInUse, Leader: jsonfield.ID(l.Status.Leader), IsLeader: l.Err == nil && l.Status.IsLeader(),
-		Learner: l.Status.Learner, Term: l.Status.Term, Alarms: jsonfield.List(l.Status.Alarms), Emptied: l.Emptied,
+		Learner: l.Status.Learner, Term: l.Status.Term, Alarms: jsonfield.List(l.Status.Alarms), Emptied: l.Emptied, OtherCA: l.OtherCA,
 	}
 	if l.Anew {
 		h.Began = jsonfield.Time(f.Data.Began)

@@ -35,6 +35,9 @@ func OnOwnHosts(in *topology.Input, size int, units bool) {
 		if r.Archiver != nil || r.Archive != "" { // archivers are pods on the control-plane nodes
 			client.Archiver, client.Archive, r.Archiver, r.Archive = r.Archiver, r.Archive, nil, ""
 		}
+		if r.APIServer.ReadyError != "" {
+			client.APIServer.Ready, client.APIServer.ReadyError = r.APIServer.Ready, r.APIServer.ReadyError
+		}
 		etcdOnly(r, units)
 	}
 	const host = "10.0.0.50"
@@ -48,6 +51,9 @@ func OnOwnHosts(in *topology.Input, size int, units bool) {
 func etcdOnly(r *topology.Report, unit bool) {
 	create(&r.Role).Etcd = true
 	create(&r.Layout).Name = "etcd"
+	if r.Reset { // no file is left that shows its role
+		r.Role.APIServer, r.Layout.Name = true, "none"
+	}
 	r.APIServer, r.Authorities = topology.APIServer{Error: "no manifest of kube-apiserver"}, nil
 	r.Manifests.Components = r.Manifests.Components[:1]
 	if !unit {

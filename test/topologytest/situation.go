@@ -278,6 +278,18 @@ func toOne() map[string]func(*topology.Input, int) {
 			NoKubelet(r)
 			r.Etcd.Error, r.Kubelet.ConfigError = "no manifest of etcd", "no such file or directory"
 		}),
+		"blank": report(func(r *topology.Report) { // etcd has found no data, and waits for the other members
+			r.Health, r.System = topology.Health{Error: "deadline exceeded"}, ""
+			r.Data.Revision, r.Data.HighestRevision, r.Data.ConsistentIndex = 1, 1, 3
+		}),
+		"unready": report(func(r *topology.Report) {
+			r.APIServer.Ready, r.APIServer.ReadyError = new(false), `API server not ready: "informer-sync"`
+		}),
+		"without admin.conf": report(func(r *topology.Report) { r.APIServer.ReadyError = "credentials not usable: no such file or directory" }),
+		"without a key":      report(func(r *topology.Report) { r.Data.Revision, r.Data.HighestRevision, r.Health.Revision = 1, 1, 1 }),
+		"with a new CA": report(func(r *topology.Report) { // etcd was not restarted
+			r.Health, r.System = topology.Health{Error: "certificate: remote error: tls: unknown certificate authority", OtherCA: true}, ""
+		}),
 		"leaderless": report(Leaderless),
 		"hangs":      report(func(r *topology.Report) { r.Health = topology.Health{Error: "deadline exceeded"} }),
 		"full":       report(func(r *topology.Report) { r.Health.Alarms, r.Health.DBInUse = []string{"NOSPACE"}, 4e6 }),
@@ -392,6 +404,9 @@ func toOne() map[string]func(*topology.Input, int) {
 			r.Data.ClusterID, r.Data.MemberID = "cdf8", "8e9e"
 			r.Data.Members = []topology.Member{{ID: "8e9e", Name: r.Hostname, PeerURLs: []string{"http://localhost:2380"}}}
 			r.Health.Leader, r.Health.IsLeader = "8e9e", true
+		}),
+		"at a lower revision": report(func(r *topology.Report) { // than the snapshot
+			r.Data.Revision, r.Data.HighestRevision, r.Health.Revision = 900, 900, 900
 		}),
 		"at an older revision": report(func(r *topology.Report) {
 			r.Data.Revision, r.Data.HighestRevision, r.Health.Revision = 46277, 46277, 46280

@@ -230,7 +230,7 @@ func (o *SaveOptions) choose(plane *topology.ControlPlane) (*source, error) {
 		return &source{node: best, why: "it is serving at the highest revision", args: []string{"--from", shared.FromLive}}, nil
 	}
 	s := plane.Salvage()
-	if s == nil && managed(plane) {
+	if s == nil && (managed(plane) || plane.Verdict.State == topology.StateUnknown) {
 		return nil, output.WithHint(fmt.Errorf("%w: %s", ErrNoSource, strings.TrimSuffix(plane.Verdict.Message, ".")), "check the status: %s", o.Program+" status"+o.Way())
 	}
 	if s == nil {
@@ -265,7 +265,7 @@ func (o *SaveOptions) salvaged(plane *topology.ControlPlane, s *topology.Salvage
 	n := plane.Node(s.From)
 	switch {
 	case s.Running:
-		return &source{node: n, why: "it has the highest revision of the members that answer; there is no leader", args: []string{"--from", shared.FromLive}}, nil
+		return o.running(plane, n)
 	case s.Complete:
 		tail := cmp.Or(o.Tail, string(salvage.TailInclude))
 		return &source{node: n, why: "its log reaches furthest of a majority", complete: tail == string(salvage.TailInclude), args: o.salvageArgs(tail)}, nil
@@ -276,6 +276,31 @@ func (o *SaveOptions) salvaged(plane *topology.ControlPlane, s *topology.Salvage
 		return nil, output.WithHint(fmt.Errorf("%w: the data on %s is damaged", ErrNoSource, s.From), "save the readable part: --allow-partial")
 	}
 	return &source{node: n, why: "its log reaches furthest of the remaining members", args: o.salvageArgs(o.Tail)}, nil
+}
+
+// running returns the member to save if newest, the member with the highest revision, is running, and too few members
+// are known to serve. Only a member that answers can send a snapshot.
+func (o *SaveOptions) running(plane *topology.ControlPlane, newest *topology.Node) (*source, error) {
+	var best *topology.Node
+	for i := range plane.Nodes {
+		n := &plane.Nodes[i]
+		if answers := n.State == topology.Serving || n.State == topology.NoLeader; answers && n.Voter() && (best == nil || n.Report.Revision() > best.Report.Revision()) {
+			best = n
+		}
+	}
+	s := &source{node: best, why: "it has the highest revision of the members that answer", args: []string{"--from", shared.FromLive}}
+	switch {
+	case best == nil && newest.State == topology.Hanging: // it may only be slow
+		s.node, s.why = newest, "no member has answered in time, and its database has the highest revision"
+	case best == nil:
+		return nil, output.WithHint(fmt.Errorf("no member can be asked for a snapshot: %s", strings.TrimSuffix(plane.Verdict.Message, ".")), "see the next steps: %s", o.Command("status"))
+	case best.State == topology.NoLeader:
+		s.why += "; it has no leader"
+	}
+	if newest.Report.Revision() > s.node.Report.Revision() {
+		s.why += fmt.Sprintf("; %s has newer data, at revision %d, but does not answer", newest.Name, newest.Report.Revision())
+	}
+	return s, nil
 }
 
 func (o *SaveOptions) salvageArgs(tail string) []string {

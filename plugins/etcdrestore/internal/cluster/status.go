@@ -317,6 +317,10 @@ func (s clusterStatus) apiServer(n *topology.Node) string {
 			return "?"
 		case c.Container == nil:
 			return "none"
+		case r.APIServer.Unready():
+			return "unready"
+		case c.Container.State == "running" && r.APIServer.ReadyError != "":
+			return "up?" // it could not be asked
 		case c.Container.State == "running" && (n.State != topology.Serving && n.State != topology.NoEtcd || s.Kubernetes == nil && s.KubernetesErr != ""):
 			return "up?" // it runs, but its etcd does not serve, or no API server answered
 		case c.Container.State == "running":

@@ -46,7 +46,19 @@ func (n nodePage) manifestWords(p *Page) {
 	for _, c := range n.Manifests.Components {
 		name := fmt.Sprintf("  %-25s", c.Name)
 		indent := strings.Repeat(" ", len(name))
-		p.Fold(name, indent, n.containerWords(c.Container)+fileWords(c))
+		p.Fold(name, indent, n.containerWords(c.Container)+n.readyWords(c)+fileWords(c))
+	}
+}
+
+// readyWords returns a note about an API server that is not known to be ready.
+func (n nodePage) readyWords(c topology.Component) string {
+	switch s := n.APIServer; {
+	case c.Name != "kube-apiserver" || s.ReadyError == "":
+		return ""
+	case s.Unready():
+		return "; not ready"
+	default:
+		return "; its readiness is unknown: " + s.ReadyError
 	}
 }
 

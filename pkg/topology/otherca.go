@@ -1,0 +1,33 @@
+package topology
+
+import "fmt"
+
+// otherCAAdvice explains why a running etcd refuses valid certificates, and what to do.
+const otherCAAdvice = "etcd reads its CA certificate only when it starts. If that was replaced since, restart etcd and the API servers. " +
+	"Members with different CAs do not connect, so the quorum may be lost until most of them have restarted. " +
+	"To save a snapshot first, give the old client certificate and its key to etcdctl-snapshot-x save."
+
+// otherCANote is the condition for the restart.
+const otherCANote = "only when all hosts have the new CA certificate, and certificates that it has signed"
+
+// restartForCA adds the steps for nodes whose etcd trusts another CA than the one on their disks, and returns a
+// description. It restarts the API servers of the nodes without etcd, too, because they also keep the old CA.
+func (c *ControlPlane) restartForCA(nodes []*Node) string {
+	if len(nodes) == 0 {
+		return ""
+	}
+	text := fmt.Sprintf(" The etcd on %s runs, and refuses the valid certificates on its disk. %s", enumerate(names(nodes)), otherCAAdvice)
+	for _, n := range c.withClients() {
+		if n.isClient() && !n.Report.Health.Serves {
+			nodes = append(nodes, n)
+		}
+	}
+	c.step(DoNote, "", otherCANote)
+	for _, n := range nodes {
+		for _, s := range n.Report.restart() {
+			c.step(s.Do, n.Name, s.Arg)
+		}
+	}
+	c.step(DoStatus, "", "")
+	return text
+}

@@ -1,0 +1,90 @@
+package cluster
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/test/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/topologytest"
+)
+
+// TestNewCA replaces the CA and all certificates of real members, which keep running with the old CA.
+func TestNewCA(t *testing.T) {
+	t.Parallel()
+	p := newTestPlane(t)
+	p.put(t, 3)
+	certificates := etcdtest.NewTLS(t)
+	for _, n := range p.nodes {
+		dir := n.root + "/etc/kubernetes/pki/etcd/"
+		for name, from := range map[string]string{"ca": "ca", "server": "server", "peer": "peer", "healthcheck-client": "client"} {
+			for _, extension := range []string{".crt", ".key"} {
+				if text, err := os.ReadFile(certificates.Dir + "/" + from + extension); err == nil { // the CA has no key file
+					kit.Must(t, os.WriteFile(dir+name+extension, text, 0o600))
+				}
+			}
+		}
+	}
+	const cause = "refuses the valid certificates on its disk"
+	if v := p.look(t).Verdict; v.State != topology.StateUnknown || !strings.Contains(v.Message, cause) {
+		t.Errorf("%s: %s", v.State, v.Message)
+	}
+	if _, err := p.save(t, ""); err == nil || !strings.Contains(err.Error(), cause) {
+		t.Errorf("save: %v", err)
+	}
+}
+
+// TestAllDataLost starts one real member after all have lost their data. It waits for the other members.
+func TestAllDataLost(t *testing.T) {
+	t.Parallel()
+	p := newTestPlane(t)
+	p.put(t, 3)
+	p.cluster.Kill(t)
+	for i := range p.nodes {
+		p.destroy(t, i)
+	}
+	p.cluster.Members[0].Start(t)
+	for {
+		c := p.look(t)
+		if d := c.Nodes[0].Report.Data; !d.InUse || d.Revision == 0 {
+			continue // it has not created its database yet
+		}
+		if v := c.Verdict; v.State != topology.StateDown || v.Salvage != nil || len(v.Steps) != 1 || v.Steps[0].Do != topology.DoPlan {
+			t.Errorf("%+v", v)
+		}
+		return
+	}
+}
+
+// TestReasonOfSave checks that save only says of a member what that member has answered.
+func TestReasonOfSave(t *testing.T) {
+	t.Parallel()
+	for situation, want := range map[string]string{
+		"cp2 cp3 without a login, no API":            "cp1: it has the highest revision of the members that answer",
+		"cp1 hangs, cp2 leaderless, cp3 off, no API": "cp2: it has the highest revision of the members that answer; it has no leader",
+		"cp1 cp2 cp3 hangs, no API":                  "cp1: no member has answered in time, and its database has the highest revision",
+	} {
+		plane, _ := advise(t, topologytest.Situation(t, 3, situation), topology.Choice{})
+		o, _ := saver(t, "")
+		s, err := o.choose(plane)
+		kit.Must(t, err)
+		if got := s.node.Name + ": " + s.why; got != want {
+			t.Errorf("%s: %s", situation, got)
+		}
+	}
+}
+
+// TestTwoNames reaches one machine under two names.
+func TestTwoNames(t *testing.T) {
+	t.Parallel()
+	p := newTestPlane(t)
+	alias := *p.nodes[0]
+	o, _ := saver(t, "")
+	all := p.all().All
+	if got := o.WithoutAliases(t.Context(), append(slices.Clone(all), &alias)); !slices.Equal(got, all) {
+		t.Errorf("%d nodes are left: %v", len(got), got)
+	}
+}
