@@ -146,6 +146,8 @@ func checkNode(facts *node.Facts) error {
 		o := all[0]
 		next := "see what to do: kubectl etcd-restore node status"
 		switch {
+		case o.Name == topology.NoManifest && !facts.Role().APIServer: // kubeadm only joins nodes of Kubernetes
+			next = "restore the manifest or the unit of etcd first: kubectl etcd-restore node status"
 		case o.Name == topology.NoManifest:
 			next = "restore the manifest of etcd first; or let kubeadm do everything: kubeadm join phase etcd-join --control-plane, " +
 				"which may fail after two minutes with \"can only promote a learner\" before Kubernetes 1.36, although etcd is a member then; before 1.33, use kubeadm join phase control-plane-join etcd --control-plane"

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -209,6 +210,16 @@ func TestDecide(t *testing.T) {
 	kit.Must(t, err)
 	if n, known := above.Lost(); n != 1000-d.Proof.Snapshot || !known || above.Revision <= above.Proof.Snapshot {
 		t.Errorf("with a raised revision, the same snapshot loses %d, known: %t; %+v", n, known, above.Proof)
+	}
+	emptied := basis
+	emptied.Seen = slices.Clone(basis.Seen)
+	for i := range emptied.Seen {
+		emptied.Seen[i].Revision = 1
+	}
+	behind, _, err := Decide(t.Context(), emptied)
+	kit.Must(t, err)
+	if !behind.Snapshot.Ahead || d.Snapshot.Ahead || above.Snapshot.Ahead {
+		t.Errorf("ahead of empty members: %t; of newer members: %t, and %t if it was raised", behind.Snapshot.Ahead, d.Snapshot.Ahead, above.Snapshot.Ahead)
 	}
 	restored := d
 	restored.Old = []Voter{{ID: "a1", Name: "cp1"}}

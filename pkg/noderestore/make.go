@@ -186,25 +186,24 @@ func (d *Decision) chooseRevision(b Basis) (notes []string, err error) {
 			"If this cluster ever had a revision of 16 digits, restore a copy with such a revision instead: "+
 			"etcdctl-snapshot-x save safe.db --from "+hint.Path(d.Snapshot.Path)+" --bump-revision=auto")
 	}
-	d.Snapshot.Later, err = laterRevisions(b)
-	return r.Notes, err
+	return r.Notes, d.Snapshot.compare(b)
 }
 
-// laterRevisions returns how far the old cluster is ahead of the last change in a snapshot whose revision was
-// raised above all known ones. For other snapshots, it returns 0.
-func laterRevisions(b Basis) (int64, error) {
+// compare compares the last change in the snapshot with the old data, and sets Later and Ahead.
+func (s *Snapshot) compare(b Basis) error {
 	view, err := b.File.Keyspace()
-	if err != nil || view.RaisedFrom() == 0 {
-		return 0, err
+	if err != nil {
+		return err
 	}
-	highest := view.RaisedFrom()
+	changed, highest := cmp.Or(view.RaisedFrom(), view.Revision()), int64(0)
 	for _, e := range b.Seen {
 		highest = max(highest, e.Revision)
 	}
-	if highest >= view.Revision() { // the old cluster was restored from it
-		return 0, nil
+	s.Ahead = len(b.Seen) > 0 && highest < changed
+	if highest < view.Revision() { // else its revision was not raised, or the old cluster was restored from it
+		s.Later = max(0, highest-changed)
 	}
-	return highest - view.RaisedFrom(), nil
+	return nil
 }
 
 // identify returns the properties that identify a snapshot. It does not check whether the snapshot is

@@ -90,6 +90,7 @@ type Snapshot struct {
 	DataDir       string    `json:"dataDir,omitempty"`        // etcd's data directory in its kubeadm-config, from which an upgrade generates the manifest
 	Kubernetes    string    `json:"kubernetes,omitempty"`     // version of Kubernetes in its kubeadm-config
 	Later         int64     `json:"laterRevisions,omitempty"` // if its revision was raised above the known ones: how many of them follow its last change
+	Ahead         bool      `json:"ahead,omitempty"`          // its last change is newer than all old data, so that data is incomplete
 	SkipHashCheck bool      `json:"skipHashCheck"`            // it has no hash at its end, because it is a copy of a database file
 }
 

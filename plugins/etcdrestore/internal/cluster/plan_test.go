@@ -29,6 +29,9 @@ func TestLost(t *testing.T) {
 			t.Errorf("%+v: got %q", p, got)
 		}
 	}
+	if got := shared.LostWords(&noderestore.Decision{Snapshot: noderestore.Snapshot{Ahead: true}}); !strings.Contains(got, "the old data is older than the snapshot") {
+		t.Errorf("after all members have lost their data: %q", got)
+	}
 	salvaged := noderestore.Decision{
 		Proof: revision.Proof{Snapshot: 411, Highest: 411, Missing: []string{"cp2", "cp3"}},
 		Old:   []noderestore.Voter{{Name: "cp1"}, {Name: "cp2"}, {Name: "cp3"}},

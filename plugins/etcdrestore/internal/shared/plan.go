@@ -76,6 +76,8 @@ func LostWords(d *noderestore.Decision) string {
 		return "all writes after the snapshot; the number is unknown, because a restore has raised the revision since"
 	case n > 0:
 		return fmt.Sprintf("%s after the snapshot", Count(int(n), "revision"))
+	case d.Snapshot.Ahead && len(d.Proof.Missing) == 0:
+		return "all writes after the snapshot; the number is unknown, because the old data is older than the snapshot"
 	case len(d.Proof.Missing) > 0 && len(d.Proof.Missing) < len(d.Old):
 		return "no known writes; but writes that only " + AndList(d.Proof.Missing) + " had may be lost"
 	case len(d.Proof.Missing) > 0:
