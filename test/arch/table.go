@@ -189,7 +189,7 @@ func Table() []Row {
 		{process, nil, live()},
 		{layout, []string{hint, process, kubeadm}, live()},
 		{cri, []string{hint, logerror}, live()},
-		{kubelet, []string{hint}, live()},
+		{kubelet, []string{hint, process}, live()},
 		{apiserver, []string{components, hint, staticpod, kubeadm}, live()},
 		{localapi, []string{apiserver}, live()},
 		{rendezvous, []string{hint}, silent()},
@@ -200,7 +200,7 @@ func Table() []Row {
 
 		// Operations on one node.
 		{barrier, []string{hint, durable, mounts, datadir, journal}, silent()},
-		{node, []string{barrier, components, hint, archstatus, schema, snapshot, datadir, evidence, etcdclient, staticpod, kubeadm, nodebackup, unitfile, systemd, process, layout, mounts, identity, journal, cri, kubelet}, live()},
+		{node, []string{barrier, components, hint, archstatus, schema, snapshot, datadir, evidence, etcdclient, staticpod, kubeadm, nodebackup, unitfile, systemd, process, layout, mounts, identity, journal, cri, kubelet, apiserver, localapi}, live()},
 		{topology, []string{barrier, components, fact, hint, archstatus, jsonfield, etcdclient, consistency, revision, datadir, evidence, staticpod, kubeadm, systemd, layout, mounts, identity, cri, node}, live()},
 		{preflight, []string{etcdca, components, topology, machines, hint, durable, schema, membership, snapshot, datadir, restore, encryption, enccheck, staticpod, kubeadm, unitfile, layout, cri, journal, apiserver, rendezvous, node}, silent()},
 		{noderun, []string{
