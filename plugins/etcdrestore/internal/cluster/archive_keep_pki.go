@@ -31,7 +31,7 @@ import (
 
 // NewCmdArchiveKeepPKI returns the command "archive keep-pki".
 func NewCmdArchiveKeepPKI(streams shared.Streams, opts *shared.Options) *cobra.Command {
-	o := &ArchiveKeepPKIOptions{ClusterOptions: &shared.ClusterOptions{Options: opts, Streams: streams, Pods: shared.PodOptions{DataOnly: true}}}
+	o := &ArchiveKeepPKIOptions{ClusterOptions: &shared.ClusterOptions{Options: opts, Streams: streams, Pods: shared.PodOptions{DataOnly: true, Clients: true}}}
 	cmd := &cobra.Command{
 		Use:   "keep-pki [URL]",
 		Short: "Store the certificates and keys that new machines need",
@@ -194,22 +194,8 @@ func (o *ArchiveKeepPKIOptions) collect(ctx context.Context, nodes *shared.Nodes
 	if len(kept.Nodes) == 0 {
 		return kept, nil, errors.Join(errs...)
 	}
-	kept.digest = pkiDigest(plane, withoutEtcdHosts(plane, kept.Nodes))
+	kept.digest = pkiDigest(plane, kept.Nodes)
 	return kept, all.Bytes(), out.Close()
-}
-
-// withoutEtcdHosts returns the nodes without the hosts that only run etcd, unless there are no others. archive status
-// does not need to reach these hosts, so its comparison must not depend on their files.
-func withoutEtcdHosts(plane *topology.ControlPlane, nodes []string) (others []string) {
-	for _, n := range plane.Nodes {
-		if slices.Contains(nodes, n.Name) && (n.Report == nil || mayArchive(n)) {
-			others = append(others, n.Name)
-		}
-	}
-	if len(others) == 0 {
-		return nodes
-	}
-	return others
 }
 
 // pkiDigest returns a hash that identifies the files of some nodes. Nodes with the same files count

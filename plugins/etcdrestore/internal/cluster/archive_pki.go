@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"slices"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
@@ -26,14 +25,15 @@ const (
 func pkiOf(plane *topology.ControlPlane) *pkiStatus {
 	var s *pkiStatus
 	var digest string
-	var all, known []string // known: nodes that have reported their hash
+	var known []string // nodes whose files are compared
+	complete := true   // all of them have reported their hash
 	for _, n := range plane.Nodes {
-		all = append(all, n.Name)
 		if n.Report == nil {
+			complete = false
 			continue
 		}
-		if n.Report.PKIDigest != "" {
-			known = append(known, n.Name)
+		if mayArchive(n) { // keep-pki stores no files of hosts that only run etcd
+			known, complete = append(known, n.Name), complete && n.Report.PKIDigest != ""
 		}
 		a := n.Report.Archiver
 		if a == nil || !a.Encrypted {
@@ -46,10 +46,7 @@ func pkiOf(plane *topology.ControlPlane) *pkiStatus {
 			s.State, s.Time, digest = pkiKept, a.PKI, a.PKIDigest
 		}
 	}
-	compared := withoutEtcdHosts(plane, all)
-	complete := !slices.ContainsFunc(compared, func(name string) bool { return !slices.Contains(known, name) })
-	// Earlier versions have stored the digest of all nodes.
-	if digest != "" && complete && digest != pkiDigest(plane, compared) && digest != pkiDigest(plane, known) {
+	if digest != "" && complete && len(known) > 0 && digest != pkiDigest(plane, known) {
 		s.State = pkiOutdated
 	}
 	return s

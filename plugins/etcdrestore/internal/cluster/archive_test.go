@@ -91,7 +91,7 @@ func TestArchiveStatusWithEtcdHosts(t *testing.T) {
 	plane := archiving(now, status, nil)
 	kit.Must(t, json.Unmarshal([]byte(`{"role": {"apiServer": true}, "pkiDigest": "a"}`), plane.Nodes[0].Report),
 		json.Unmarshal([]byte(`{"role": {"etcd": true}, "pkiDigest": "b"}`), plane.Nodes[1].Report))
-	status.PKIDigest = pkiDigest(plane, withoutEtcdHosts(plane, []string{"cp1", "cp2"}))
+	status.PKIDigest = pkiDigest(plane, []string{"cp1"})
 	for _, nodes := range [][]topology.Node{plane.Nodes, plane.Nodes[:1]} {
 		if a := archiveOf(&topology.ControlPlane{Time: now, Nodes: nodes}); len(a.Missing) > 0 || a.PKI.State != pkiKept {
 			t.Errorf("with %d nodes:\n%s", len(nodes), a.Words())
