@@ -35,7 +35,7 @@ type Facts struct {
 	Etcd         Etcd
 	Data         Data
 	Live         Live
-	Readiness    Readiness
+	Readiness    readiness
 	Kubelet      Kubelet
 	Runtime      Runtime
 	Certificates []Certificate

@@ -11,9 +11,9 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/internal/localapi"
 )
 
-// Readiness is the answer of the node's own API server at /readyz. It is the zero value if the API server was
+// readiness is the answer of the node's own API server at /readyz. It is the zero value if the API server was
 // not asked, because it does not run, or because its etcd is down.
-type Readiness struct {
+type readiness struct {
 	Known bool  // the API server is ready, or Err shows that it is not
 	Err   error // why it is not ready, or why that is not known
 }
@@ -22,28 +22,28 @@ const apiServer = "kube-apiserver"
 
 // readiness asks the API server whether it is ready. A running API server may be unable to serve, for example
 // if it cannot decrypt the Secrets.
-func (l *inspector) readiness(ctx context.Context) Readiness {
+func (l *inspector) readiness(ctx context.Context) readiness {
 	f := l.facts
 	file, err := f.Manifests.component(apiServer)
 	if serves := f.Live.Err == nil && f.Live.Status.Leader != 0; err != nil || !f.runsAPIServer() || !serves && !f.Live.OtherCA {
-		return Readiness{}
+		return readiness{}
 	}
 	server, err := apiserver.LocalServer(file.Manifest)
 	if err != nil {
-		return Readiness{Err: err}
+		return readiness{Err: err}
 	}
 	return l.askReady(ctx, server)
 }
 
 // askReady asks the API server at a URL, with the credentials of the node.
-func (l *inspector) askReady(ctx context.Context, server string) Readiness {
+func (l *inspector) askReady(ctx context.Context, server string) readiness {
 	ctx, cancel := context.WithTimeout(ctx, 2*l.cfg.Timeout) // the last request may begin just before the end of ReadyWithin
 	defer cancel()
 	err := localapi.Access{Server: server, Kubeconfigs: l.node.AdminConfigs()}.Ask(ctx, func(c *apiserver.Client, ctx context.Context) error {
 		return c.ReadyWithin(ctx, l.cfg.Timeout)
 	})
 	unready := errors.Is(err, apiserver.ErrNotReady) || errors.Is(err, apiserver.ErrUnreachable) || errors.As(err, new(x509.CertificateInvalidError))
-	return Readiness{Known: err == nil || unready, Err: err}
+	return readiness{Known: err == nil || unready, Err: err}
 }
 
 // runsAPIServer reports whether the service or a container of the API server is running.
