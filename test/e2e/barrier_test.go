@@ -7,8 +7,10 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
+	"github.com/etcd-restore/etcd-restore/test/kit"
 )
 
 // Weeks after a restore, a tool generates etcd's manifest from its own file, with the first path. etcd refuses to
@@ -46,12 +48,13 @@ func TestBarrier(t *testing.T) {
 func (s *scene) meetBarrier(t *testing.T, config string) {
 	t.Helper()
 	s.remake(t, config)
-	s.eventually(t, func(context.Context) error {
-		if s.node.Run(t, "sh", "-c", "crictl logs $(crictl ps -lq --name '^etcd$') 2>&1 | grep -q 'member: not a directory'").Code != 0 {
+	// The kubelet only starts the new pod after its requests to the API server have timed out.
+	kit.Must(t, lab.Eventually(t.Context(), 5*time.Minute, func(context.Context) error {
+		if s.node.Run(t, "sh", "-c", "crictl logs $(crictl ps -lq --name '^etcd$') 2>&1 | grep -q 'member.*not a directory'").Code != 0 {
 			return errors.New("etcd has not stopped at the barrier")
 		}
 		return nil
-	})
+	}))
 	const fix = "kubectl etcd-restore node fix-paths --yes"
 	if r := s.run(t, "status"); !strings.Contains(r.Stdout, fix) {
 		t.Fatalf("status does not print the fix:\n%s", r.Stdout)
