@@ -72,6 +72,7 @@ func (o *CleanupOptions) Run(ctx context.Context) error {
 // clean asks the nodes whether the leftovers are in use, and then removes them. removePods may be nil.
 func (o *CleanupOptions) clean(ctx context.Context, nodes *shared.Nodes, removePods func() ([]helperpod.Swept, error)) (cleanupReport, error) {
 	report := cleanupReport{TypeMeta: shared.Kind("Cleanup"), HelperPods: []helperpod.Swept{}, Nodes: []nodeCleanup{}}
+	nodes.Release()
 	checked := checkUnused(ctx, nodes.All)
 	var errs []error
 	if slices.ContainsFunc(checked, isRefused) {

@@ -42,7 +42,7 @@ func connect(ctx context.Context, o *shared.ClusterOptions) (*shared.Nodes, erro
 			nodes.Failed = append(nodes.Failed, shared.Unreached{Name: n.Name, Err: err, Pod: true})
 		}
 	default:
-		nodes.All, nodes.Failed = append(nodes.All, pods.All...), append(nodes.Failed, pods.Failed...)
+		nodes.Add(pods)
 	}
 	return nodes, nil
 }

@@ -304,6 +304,7 @@ func prove(ctx context.Context, o *shared.ClusterOptions, nodes *shared.Nodes, r
 // warnings.
 func sweepNodes(ctx context.Context, o *shared.ClusterOptions, nodes *shared.Nodes) {
 	defer o.Waiting("the nodes to remove the copied files")()
+	nodes.Release()
 	for _, way := range nodes.All {
 		limited, cancel := context.WithTimeout(ctx, shared.NodeTimeout)
 		err := sweepNode(limited, way)
@@ -318,7 +319,7 @@ func sweepNodes(ctx context.Context, o *shared.ClusterOptions, nodes *shared.Nod
 func sweepNode(ctx context.Context, n transport.Node) error {
 	for {
 		err := n.Run(ctx, transport.Command{Args: []string{"node", "sweep"}})
-		if exit := (*transport.ExitError)(nil); !errors.As(err, &exit) || exit.Code != int(exitcode.Refused) {
+		if !isRefused(err) {
 			return err
 		}
 		select {

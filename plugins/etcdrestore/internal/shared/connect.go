@@ -69,6 +69,8 @@ type Nodes struct {
 	All    []transport.Node
 	Failed []Unreached
 	Why    error // why there are no nodes, for callers that continue without them
+
+	releases []func() // end the protection of the files on the nodes, see hold
 }
 
 // Unreached is a node that cannot be reached.
@@ -80,6 +82,7 @@ type Unreached struct {
 
 // Close ends all connections.
 func (n *Nodes) Close() error {
+	n.Release()
 	var errs []error
 	for _, node := range n.All {
 		errs = append(errs, node.Close())
@@ -131,7 +134,7 @@ func (o *ClusterOptions) Connect(ctx context.Context) (*Nodes, error) {
 	if len(nodes.All) == 0 {
 		return nodes, fmt.Errorf("%w: %w", ErrNoWay, errors.Join(errs...)) // with the hosts that were tried
 	}
-	return nodes, nil
+	return nodes.hold(ctx), nil
 }
 
 // here returns this machine if --local is set.
@@ -223,5 +226,5 @@ func (o *ClusterOptions) ConnectPods(ctx context.Context, program transport.Prog
 	if len(nodes.All) == 0 {
 		return nil, fmt.Errorf("%w: %w", ErrNoWay, errors.Join(errs...))
 	}
-	return nodes, nil
+	return nodes.hold(ctx), nil
 }
