@@ -5,6 +5,7 @@ package e2e
 import (
 	"context"
 	"errors"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -48,13 +49,7 @@ func TestBarrier(t *testing.T) {
 func (s *scene) meetBarrier(t *testing.T, config string) {
 	t.Helper()
 	s.remake(t, config)
-	// The kubelet only starts the new pod after its requests to the API server have timed out.
-	kit.Must(t, lab.Eventually(t.Context(), 5*time.Minute, func(context.Context) error {
-		if s.node.Run(t, "sh", "-c", "crictl logs $(crictl ps -lq --name '^etcd$') 2>&1 | grep -q 'member.*not a directory'").Code != 0 {
-			return errors.New("etcd has not stopped at the barrier")
-		}
-		return nil
-	}))
+	requireBlocked(t, s.node)
 	const fix = "kubectl etcd-restore node fix-paths --yes"
 	if r := s.run(t, "status"); !strings.Contains(r.Stdout, fix) {
 		t.Fatalf("status does not print the fix:\n%s", r.Stdout)
@@ -82,4 +77,52 @@ func TestBarrierInMountPoint(t *testing.T) {
 	if left := s.node.Must(t, "ls", "-A", s.DataDir()); left != "" {
 		t.Errorf("kubeadm reset has left %s", left)
 	}
+}
+
+// One cluster with three nodes: a node that was left out gets its barrier when it rejoins, the workstation fixes a
+// manifest, a node joins again after kubeadm reset, and the old data can be restored from where it has moved.
+func TestBarrierInCluster(t *testing.T) {
+	f := setUpFleet(t, lab.Options{Nodes: 3})
+	f.save(t)
+	last := f.Node(3)
+	last.PowerOff(t)
+	r := f.cluster(t, f.overSSH("run", f.work.Path(fromCP1), "--yes", "--exclude-node", "cp3")...)
+	requireCode(t, done, r)
+	run := regexp.MustCompile(`restored-(\S+)`).FindStringSubmatch(hostPath(t, f.node.Manifests(t)["etcd.yaml"]))[1]
+	last.PowerOn(t)
+	f.work.Shell(t, pasted(t, r.Stdout, "rejoin cp3")+" --yes")
+	f.everyReady(t)
+	f.requireMovedEverywhere(t)
+
+	// The first path returns to the manifest of cp2. The other two members keep the quorum, so helper pods work.
+	f.Node(2).EditManifest(t, "etcd.yaml", func(string) string { return f.kept["cp2"]["etcd.yaml"] })
+	requireBlocked(t, f.Node(2))
+	r = f.cluster(t, f.overSSH("status")...)
+	t.Logf("output of status:\n%s", r.Stdout)
+	pasted(t, r.Stdout, "fix-paths --yes")
+	requireJSON(t, "FixPaths", f.cluster(t, "fix-paths", "--yes", "-o", "json"))
+	requireCode(t, done, f.cluster(t, f.overSSH("check", "--wait", "4m")...))
+
+	last.Must(t, "kubeadm", "reset", "--force")
+	join := f.node.Shell(t, "kubeadm token create --print-join-command --certificate-key $(kubeadm init phase upload-certs --upload-certs | tail -n 1)")
+	if out := last.Shell(t, strings.TrimSpace(join)+" --ignore-preflight-errors=all 2>&1"); strings.Contains(out, "DirAvailable--var-lib-etcd") {
+		t.Errorf("kubeadm would have refused the directory:\n%s", out)
+	}
+	requireCode(t, done, f.cluster(t, f.overSSH("check", "--wait", "4m")...))
+
+	requireCode(t, done, f.cluster(t, f.overSSH("rollback", run, "--to-old-data", "--yes")...))
+	f.everyReady(t)
+	f.requireEverywhere(t, after())
+}
+
+// requireBlocked waits until etcd has refused to start at a barrier. The kubelet only starts a changed pod after its
+// requests to the API server have timed out.
+func requireBlocked(t *testing.T, n *lab.Node) {
+	t.Helper()
+	kit.Must(t, lab.Eventually(t.Context(), 5*time.Minute, func(context.Context) error {
+		if n.Run(t, "sh", "-c", "crictl logs $(crictl ps -lq --name '^etcd$') 2>&1 | grep -q 'member.*not a directory'").Code != 0 {
+			return errors.New("etcd has not stopped at the barrier")
+		}
+		return nil
+	}))
 }

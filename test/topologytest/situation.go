@@ -344,6 +344,10 @@ func toOne() map[string]func(*topology.Input, int) {
 			r.Data.Began = &began
 			r.Restored = &topology.Restored{Run: "20261126T090000Z-abcdef", ClusterID: "c9", Time: Noon.Add(-time.Hour), DataDir: "/var/lib/etcd-restored-20261126T090000Z-abcdef"}
 		}),
+		"at a barrier": report(func(r *topology.Report) { // a tool has written the path from before a restore
+			r.Data.Barrier, r.Data.MovedTo = r.Data.Path, "/var/lib/etcd-restored-20261126T090000Z-4f2a"
+		}),
+		"without a barrier": report(func(r *topology.Report) { r.Data.NoBarrier = []string{"/var/lib/etcd0"} }),
 		"with two manifests": report(func(r *topology.Report) {
 			r.Etcd = topology.Etcd{Error: "more than one manifest: etcd.yaml and etcd.yaml.bak run etcd"}
 			r.Manifests.Stray = []topology.Stray{{File: "etcd.yaml.bak", Problem: "duplicate", Detail: "it is the same pod as etcd.yaml", Other: "etcd.yaml"}}
