@@ -94,7 +94,7 @@ func TestPlanOfNodesThatAreAlike(t *testing.T) {
 	}
 	part.OldData = "/data"
 	plan.Nodes["cp2"] = part
-	if got := r.Words(); !strings.Contains(got, "  cp2           /data stays") || !strings.Contains(got, "  cp3           /var/lib/etcd stays") {
+	if got := r.Words(); !strings.Contains(got, "  cp2           /data moves aside") || !strings.Contains(got, "  cp3           /var/lib/etcd moves aside") {
 		t.Errorf("nodes that differ:\n%s", got)
 	}
 }
