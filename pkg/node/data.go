@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/barrier"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/barrier"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/layout"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 )

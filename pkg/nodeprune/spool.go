@@ -64,7 +64,7 @@ func removeSpool(ctx context.Context, spool string) (left int64, err error) {
 // lockSpool waits until no archiver uses a spool, and locks it. end unlocks it.
 func lockSpool(ctx context.Context, spool string) (end func(), err error) {
 	writer, err := os.OpenFile(filepath.Join(spool, "writer"), os.O_RDWR, 0) // NFS only locks files that are open for writing
-	if errors.Is(err, fs.ErrNotExist) { // no archiver has used it
+	if errors.Is(err, fs.ErrNotExist) {                                      // no archiver has used it
 		return func() {}, nil
 	}
 	if err != nil {
