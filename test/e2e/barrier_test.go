@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
 	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/schematest"
 )
 
 // Weeks after a restore, a tool generates etcd's manifest from its own file, with the first path. etcd refuses to
@@ -94,13 +95,12 @@ func TestBarrierInCluster(t *testing.T) {
 	f.everyReady(t)
 	f.requireMovedEverywhere(t)
 
-	// The first path returns to the manifest of cp2. The other two members keep the quorum, so helper pods work.
+	// The first path returns to the manifest of cp2. Its kubelet then loses its API server, so only ssh reaches it.
 	f.Node(2).EditManifest(t, "etcd.yaml", func(string) string { return f.kept["cp2"]["etcd.yaml"] })
 	requireBlocked(t, f.Node(2))
 	r = f.cluster(t, f.overSSH("status")...)
 	t.Logf("output of status:\n%s", r.Stdout)
-	pasted(t, r.Stdout, "fix-paths --yes")
-	requireJSON(t, "FixPaths", f.cluster(t, "fix-paths", "--yes", "-o", "json"))
+	schematest.Require(t, "FixPaths", f.work.Shell(t, pasted(t, r.Stdout, "fix-paths --yes")+" -o json").Stdout)
 	requireCode(t, done, f.cluster(t, f.overSSH("check", "--wait", "4m")...))
 
 	last.Must(t, "kubeadm", "reset", "--force")
