@@ -58,7 +58,10 @@ func TestSilentStore(t *testing.T) {
 		"put": func(ctx context.Context, b bucket.Bucket) { _ = b.Put(ctx, "a", strings.NewReader("12345"), 5) },
 		"get": func(ctx context.Context, b bucket.Bucket) { _, _ = b.Get(ctx, "a") },
 		"list": func(ctx context.Context, b bucket.Bucket) {
-			for range b.List(ctx, "", "") {
+			for _, err := range b.List(ctx, "", "") {
+				if err != nil {
+					return
+				}
 				time.Sleep(time.Hour) // the time of the caller does not count
 			}
 		},

@@ -49,9 +49,11 @@ func (o *RejoinOptions) checkInbound(ctx context.Context, nodes []transport.Node
 func listenAsPeer(ctx context.Context, n transport.Node) (stop func(), err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	input, open := io.Pipe()
-	ready, ended := make(chan struct{}), make(chan error, 1)
+	ready, ended := make(chan struct{}), make(chan struct{})
+	var failure error // valid after ended is closed
 	go func() {
-		ended <- n.Run(ctx, transport.Command{Args: []string{"node", "peer-port"}, Stdin: input, Stdout: onWrite(sync.OnceFunc(func() { close(ready) }))})
+		defer close(ended)
+		failure = n.Run(ctx, transport.Command{Args: []string{"node", "peer-port"}, Stdin: input, Stdout: onWrite(sync.OnceFunc(func() { close(ready) }))})
 	}()
 	end := func() {
 		cancel()
@@ -60,9 +62,9 @@ func listenAsPeer(ctx context.Context, n transport.Node) (stop func(), err error
 	select {
 	case <-ready:
 		return func() { end(); <-ended }, nil
-	case err := <-ended: // without an error, it has no TCP port
+	case <-ended: // without an error, it has no TCP port
 		end()
-		return func() {}, err
+		return func() {}, failure
 	}
 }
 
