@@ -117,7 +117,7 @@ func findMember(dir string) (string, error) {
 	has := make(map[string]bool)
 	for _, e := range names {
 		if e.Name() == "member" && e.Type().IsRegular() {
-			return "", hint.New(fmt.Errorf("%w: its member is a file, the barrier at a path that etcd had before a restore", ErrNotDataDir),
+			return "", hint.New(fmt.Errorf("%w: it has no data, only the barrier at a path that etcd had before a restore", ErrNotDataDir),
 				"show where the data is now: kubectl etcd-restore node status")
 		}
 		has[e.Name()] = true

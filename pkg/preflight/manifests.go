@@ -13,6 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/internal/unitfile"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
 )
 
 // etcdManifest checks that one manifest runs etcd, and can be renamed.
@@ -196,7 +197,10 @@ func (s *subject) cutover() []Finding {
 // oldData checks the current data, which proves the highest revision and is needed for a rollback.
 func (s *subject) oldData() []Finding {
 	e, d := s.Facts.Etcd, s.Facts.Data
-	switch {
+	switch now := topology.NewReport(s.Facts, nil).Data; {
+	case now.MovedTo != "":
+		return bad(hint.New(fmt.Errorf("%w: etcd is configured with %s, which has a barrier, but its data is in %s: a restore would not see the writes there", ErrNode, now.Barrier, now.MovedTo),
+			"you probably need no restore; correct the path first: kubectl etcd-restore status"))
 	case errors.Is(d.Err, fs.ErrNotExist), errors.Is(d.Dir.Err, fs.ErrNotExist):
 		return warn(fmt.Errorf("the old data directory %s is gone: no revision can be read from it, and a rollback will not find any data", e.Storage.Data.HostPath()))
 	case d.Err != nil:

@@ -105,7 +105,9 @@ func digitsWarning(mode restore.BumpMode, kubernetes bool, p revision.Proof) str
 		}
 		return fmt.Sprintf("the new revision has %d digits, but clients in Lua, such as APISIX, only work with 14, and a revision can never be lowered again. "+
 			"If this etcd has such clients, do not start it with this revision: %s", len(strconv.FormatInt(p.First, 10)), instead)
-	case long || !short:
+	case long && short:
+		return "the old cluster already had a revision of more than 14 digits, so the new one has that many, too: a revision can never be lowered"
+	case !short:
 		return ""
 	case p.AheadOfShort(time.Now()):
 		return "the new revision is ahead of the clock of --bump-revision=short. If you restore this cluster again, give its last revision: --seen-revision N"

@@ -55,6 +55,9 @@ func (s *scene) meetBarrier(t *testing.T, config string) {
 	if r := s.run(t, "status"); !strings.Contains(r.Stdout, fix) {
 		t.Fatalf("status does not print the fix:\n%s", r.Stdout)
 	}
+	if r := s.run(t, "plan", snapshot); r.Code != refused || !strings.Contains(r.Stderr, "barrier") {
+		t.Errorf("a restore would ignore the current data:\n%s", r.Stderr)
+	}
 	s.node.Shell(t, fix)
 	s.checked(t, s.node, done, "--wait", "4m")
 	s.requireRestored(t)

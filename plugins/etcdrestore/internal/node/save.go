@@ -323,7 +323,7 @@ func (o *NodeSaveOptions) saveOldData(ctx context.Context) error {
 	dir, wal := old.Dirs()
 	err = o.salvageFrom(ctx, salvage.Source{Dir: dir, WALDir: wal}, dir)
 	if errors.Is(err, datadir.ErrNotDataDir) {
-		return output.WithHint(err, "this node had lost its data before the restore: leave it out, with --exclude-node")
+		return output.WithHint(err, "prune has removed the old data of this node, or the node had lost it before the restore; if other nodes have theirs, leave this one out with --exclude-node")
 	}
 	return err
 }

@@ -1,6 +1,10 @@
 package shared
 
-import "github.com/etcd-restore/etcd-restore/pkg/noderestore"
+import (
+	"fmt"
+
+	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+)
 
 // FixPathsLong is the help text of fix-paths and node fix-paths.
 const FixPathsLong = `Keep etcd at the directory that the last restore or rejoin has given it.
@@ -36,21 +40,25 @@ func (r FixPathsReport) Words() string {
 		p.Line("There is nothing to fix.")
 		return p.String()
 	}
-	manifest := false
+	manifest, state := false, "fixed"
+	if r.DryRun {
+		state = "to fix"
+	}
 	for _, f := range r.Fixes {
-		text := f.Path + " gets a barrier; old data there moves aside"
+		text := "a barrier at " + f.Path + ", whose old data moves aside"
 		if f.Data != "" {
-			text, manifest = "etcd's manifest gets "+f.Data+" instead of "+f.Path, true
+			text, manifest = f.Data+" in etcd's manifest, instead of "+f.Path, true
 		}
-		p.Fold("  ", "      ", Joined(" ", Prefixed(f.Node, ":"), text))
+		if f.Node != "" {
+			text = f.Node + ": " + text
+		}
+		p.Fold(fmt.Sprintf("  %-7s ", state), "          ", text)
 	}
 	switch {
 	case r.DryRun:
 		p.Section("Nothing was changed. Run it again with --yes.")
 	case manifest:
-		p.Section("Done: the kubelet starts etcd again. Set the same directory in the tool that has written the manifest, or its next run stops etcd again.")
-	default:
-		p.Section("Done.")
+		p.Section("The kubelet can take three minutes to start etcd: until then, status shows it as down. Set the same directory in the tool that has written the manifest, or its next run stops etcd again.")
 	}
 	return p.String()
 }
