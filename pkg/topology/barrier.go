@@ -34,16 +34,16 @@ func (s *Data) addBarriers(f *node.Facts) {
 // if the node has no data to return to.
 func (r *Report) atBarrier() string {
 	d := r.Data
-	where := "etcd.yaml"
+	where, settings := "etcd.yaml", "etcd.local.dataDir for kubeadm, etcd_data_dir for kubespray"
 	if r.Etcd.Unit != "" {
-		where = r.Etcd.Unit
+		where, settings = r.Etcd.Unit, "etcd_data_dir for kubespray"
 	}
 	text := fmt.Sprintf("%s names %s, an earlier path at which a barrier keeps etcd from serving old data.", where, d.Barrier)
 	switch {
 	case d.Barrier == "":
 		return ""
 	case d.MovedTo != "":
-		return text + fmt.Sprintf(" The data is in %s. Correct the path, also in the tool that has written %s: etcd.local.dataDir for kubeadm, etcd_data_dir for kubespray.", d.MovedTo, where)
+		return text + fmt.Sprintf(" The data is in %s. Correct the path, also in the tool that has written %s: %s.", d.MovedTo, where, settings)
 	case slices.ContainsFunc(d.Others, func(o Found) bool { return !barrier.IsAside(o.Path) }):
 		return text + " It is not known which of the other directories has the current data. Find out, and correct the path."
 	}
