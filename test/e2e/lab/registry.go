@@ -19,7 +19,8 @@ import (
 // node can pull it from a registry on this machine, which is the only one that nodes ask.
 func (n *Node) MoveToRegistry(t etcdtest.T, image string) (serve func()) {
 	t.Helper()
-	n.Shell(t, `ctr -n k8s.io images export /root/image.tar "$1"; crictl rmi "$1"`, image)
+	// Without --local, the archive comes through a stream of containerd, and can lack its end.
+	n.Shell(t, `ctr -n k8s.io images export --local /root/image.tar "$1"; crictl rmi "$1"`, image)
 	files, err := untar(n.Read(t, "/root/image.tar"))
 	var index struct {
 		Manifests []struct{ MediaType, Digest string }
