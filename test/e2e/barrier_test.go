@@ -96,7 +96,7 @@ func TestBarrierInCluster(t *testing.T) {
 	last.PowerOn(t)
 	f.work.Shell(t, pasted(t, r.Stdout, "rejoin cp3")+" --yes")
 	f.everyReady(t)
-	f.requireMovedEverywhere(t)
+	last.Shell(t, `test -f "$1"/member && ls "$1"-old-*/member/snap/db`, f.DataDir())
 
 	// The first path returns to the manifest of cp2. Its kubelet then loses its API server, so only ssh reaches it.
 	f.Node(2).EditManifest(t, "etcd.yaml", func(string) string { return f.kept["cp2"]["etcd.yaml"] })

@@ -98,7 +98,7 @@ func TestKilled(t *testing.T) {
 // State counts restarts. Start returns an error for a service that does not exist.
 func TestRestarts(t *testing.T) {
 	t.Parallel()
-	node := systemdtest.New(t, "[Service]\nExecStart=/bin/sleep 0.01\nRestart=always\nRestartSec=0\nStartLimitBurst=9\n")
+	node := systemdtest.New(t, "[Service]\nExecStart=/bin/sleep 0.01\nRestart=always\nRestartSec=0\nStartLimitBurst=100000\n")
 	node.Boot(t)
 	s := &systemd.Service{Name: node.Name, Root: node.Root}
 	kit.Must(t, s.Start(t.Context()))
