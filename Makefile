@@ -29,7 +29,7 @@ servers: ## Build the real etcd 3.5, 3.6 and 3.7 that the tests run
 ATONCE := $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
 
 .PHONY: test
-test: servers ## Run every test against real servers, TEST_FULL=1 with all that it takes samples of
+test: servers ## Run the unit and integration tests against real servers, with samples of their cases
 	go test -p $(ATONCE) -timeout 20m $(TESTFLAGS) ./...
 
 .PHONY: quick
@@ -45,6 +45,15 @@ RACE ?= ./pkg/controlplane ./pkg/cri ./pkg/etcdclient ./pkg/internal/... ./pkg/r
 race: export CGO_ENABLED = 1
 race: servers ## Run the tests of RACE with the race detector
 	go test -race -timeout 20m $(TESTFLAGS) $(RACE)
+
+.PHONY: race-packages
+race-packages: # for test/all
+	@echo $(RACE)
+
+.PHONY: test-all
+test-all: ## Run every test with all its cases, as root, in parts that are remembered (ARGS=-table, ARGS=PART)
+	@go build -o bin/tools/test-all ./test/all
+	@set -f; exec bin/tools/test-all $(ARGS)
 
 NODES ?= 1
 

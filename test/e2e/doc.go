@@ -3,6 +3,7 @@
 //	make e2e-ci      # the tests in ci.txt, which CI runs
 //	make e2e         # a selection, which takes a quarter of an hour with two cores
 //	make e2e-full    # also the tests in full.txt, and interruptions at every line of the journal
+//	make test-all    # the same and all other tests, in parts whose results are remembered
 //
 // The tests need root, Linux, and the programs in docs/lab.md. Each test creates its own cluster, and
 // several tests run in parallel. E2E_PLUGIN is the path of a built plugin to test instead of this source.

@@ -33,7 +33,7 @@ func azuriteDir(ctx context.Context) (dir, pins string, err error) {
 	if err != nil {
 		return "", "", err
 	}
-	cache, err := cacheDir()
+	cache, err := CacheDir()
 	if err != nil {
 		return "", "", err
 	}
@@ -46,7 +46,7 @@ func azuriteDir(ctx context.Context) (dir, pins string, err error) {
 		}
 		sum.Write(text)
 	}
-	return filepath.Join(cache, fmt.Sprintf("azurite-%x", sum.Sum(nil)[:8])), pins, nil
+	return filepath.Join(cache, "etcd", fmt.Sprintf("azurite-%x", sum.Sum(nil)[:8])), pins, nil
 }
 
 // BuildAzurite installs Azurite, Microsoft's emulator of Azure Blob Storage, if it is not in the cache, and returns its

@@ -88,11 +88,11 @@ func build(ctx context.Context, name, requires string) (dir string, err error) {
 	if err != nil {
 		return "", err
 	}
-	cache, err := cacheDir()
+	cache, err := CacheDir()
 	if err != nil {
 		return "", err
 	}
-	dir = filepath.Join(cache, full)
+	dir = filepath.Join(cache, "etcd", full)
 	if exists(dir) {
 		return dir, nil
 	}
@@ -157,13 +157,13 @@ func pinned(module, requires string) (string, error) {
 	return "", fmt.Errorf("%s/go.mod does not require %s", module, requires)
 }
 
-// cacheDir returns the directory for binaries, which is outside the repository.
-func cacheDir() (string, error) {
+// CacheDir returns the project's cache directory, which is outside the repository.
+func CacheDir() (string, error) {
 	if dir := os.Getenv("ETCD_RESTORE_CACHE"); dir != "" {
-		return filepath.Join(dir, "etcd"), nil
+		return dir, nil
 	}
 	dir, err := os.UserCacheDir()
-	return filepath.Join(dir, "etcd-restore", "etcd"), err
+	return filepath.Join(dir, "etcd-restore"), err
 }
 
 // lock takes an exclusive lock. The kernel releases it when the process ends.

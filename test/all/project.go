@@ -1,0 +1,121 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+)
+
+// limit is the time that a part may take.
+const limit = 44 * time.Minute
+
+// projectParts returns the parts of this project, in the order in which they run. A test belongs to the first part that
+// selects it. The last part of each list selects all remaining tests, so a new test needs no entry here.
+func projectParts(ctx context.Context, root string) ([]part, error) {
+	tests, err := findTests(ctx, root, "e2e", "release")
+	if err != nil {
+		return nil, err
+	}
+	parts, err := divide(slices.Concat(packageParts(), []part{releasePart()}, e2eParts()), tests)
+	if err != nil {
+		return nil, err
+	}
+	// The race detector repeats some of these tests.
+	racing, err := output(ctx, root, "make", "--silent", "--no-print-directory", "race-packages")
+	if err != nil {
+		return nil, err
+	}
+	race := racePart(strings.Fields(racing))
+	race.tests = slices.DeleteFunc(tests, func(t test) bool { return !race.selects(t) })
+	return slices.Insert(parts, len(packageParts()), race), nil
+}
+
+// environment returns the variables of all parts, followed by more. It clears the variables that would change what a
+// test proves, because the result is remembered for the commit.
+func environment(more ...string) []string {
+	return append([]string{
+		"TEST_FULL=", "SALVAGE_ROUNDS=", "SIMULATION=", "UPDATE_GOLDEN=",
+		"E2E_FULL=", "E2E_KEEP=", "E2E_REUSE=", "E2E_PLUGIN=", "KUBERNETES=", "ETCD=",
+	}, more...)
+}
+
+// packageParts returns the parts for the tests without a build tag.
+func packageParts() []part {
+	parts := []part{
+		{name: "faults-syscalls", packages: []string{"./test/faults"}, names: []string{"TestFaults"}},
+		{name: "faults-requests", packages: []string{"./test/faults"}, names: []string{"TestRequests"}},
+		{name: "faults", packages: []string{"./test/faults"}},
+		{name: "salvage", packages: []string{"./test/salvage", "./pkg/salvage"}},
+		{name: "archive", packages: []string{"./pkg/archive"}},
+		{name: "archiver", packages: []string{"./pkg/archiver"}},
+		{name: "noderestore", packages: []string{"./pkg/noderestore"}},
+		{name: "plugins", packages: []string{"./plugins/..."}},
+		{name: "integration", packages: []string{"./test/..."}},
+		{name: "packages"},
+	}
+	for i := range parts {
+		p := &parts[i]
+		p.limit, p.env = limit, environment("TEST_FULL=1", "SALVAGE_ROUNDS=20")
+		p.flags = []string{"-p", fmt.Sprint(2 * runtime.NumCPU())} // tests wait for their servers more than they compute
+		p.before = "make servers"
+		if p.name == "integration" {
+			p.before += " needs-lab" // test/errormessages runs programs of Kubernetes
+		}
+	}
+	return parts
+}
+
+// racePart returns the part for the race detector. It takes samples, because the detector makes tests much slower.
+func racePart(packages []string) part {
+	return part{name: "race", packages: packages, race: true, limit: limit, env: environment("CGO_ENABLED=1"), before: "make servers"}
+}
+
+func releasePart() part {
+	return part{name: "release", tag: "release", limit: limit, env: environment(), path: "bin/tools", before: "make release-tools"}
+}
+
+// e2eParts returns the parts for the end-to-end tests. The named tests have small clusters, three of which run
+// simultaneously. Each other test is a part of its own, and has the machine for itself.
+func e2eParts() []part {
+	parts := []part{
+		{name: "e2e-restore", names: []string{
+			"TestRestore", "TestHarness", "TestDataLost", "TestCrashLoop", "TestKubeletStopped", "TestSystemd", "TestPod", "TestPowerLoss",
+			"TestIPv6", "TestAPIServer",
+		}},
+		{name: "e2e-places", names: []string{
+			"TestMountPoint", "TestCustomDataDir", "TestSwap", "TestDisguisedManifest", "TestBackupInManifests", "TestBarrier",
+			"TestBarrierInMountPoint", "TestWrongSnapshot", "TestDiskFull", "TestBrokenImage", "TestNoRollback", "TestUpgradePatched",
+		}},
+		{name: "e2e-objects", names: []string{
+			"TestArchive", "TestKeepPKI", "TestObjects", "TestEveryKind", "TestEncryption", "TestJoinedSince", "TestWebhookInSnapshot",
+			"TestRebuildByHand", "TestAddressChanged",
+		}},
+		{name: "e2e-status", names: []string{
+			"TestNodeStatus", "TestCertificates", "TestAdviceWhenFull", "TestAdviceWithoutRoom", "TestAdviceWithArchive",
+			"TestUnits", "TestAllUnits", "TestUnitsInDocker",
+		}},
+		{name: "e2e-hosts", names: []string{"TestEtcdHosts", "TestEtcdHostsInUnits", "TestEtcdHostsInDocker", "TestEtcdHostsWithEvents"}},
+		{name: "e2e-released", names: []string{"TestReleased", "TestUpgradedArchivers"}},
+		{name: "e2e", each: true, split: map[string][]string{
+			"TestCluster": {"killed/workstation", "killed", "cut", "fails"},
+		}},
+	}
+	for i := range parts {
+		p := &parts[i]
+		// TEST_FULL=1 would make TestFaults restore a cluster once for each of its system calls.
+		p.tag, p.limit, p.env = "e2e", limit, environment("E2E_FULL=1", "LAB_NUMBER=100")
+		p.flags = []string{"-parallel", "3"}
+		p.before, p.after = "make needs-lab", destroyLabs
+	}
+	return parts
+}
+
+// destroyLabs is a script that deletes the clusters of tests that were killed. It leaves out the labs that a running
+// test has reserved, and the numbers below 100, which users and "make e2e" use.
+const destroyLabs = `for number in $(seq 100 115); do
+	lab=/var/tmp/etcd-restore-lab-$number
+	test ! -d $lab/nodes || LAB= LAB_NUMBER=$number flock --nonblock --conflict-exit-code 0 $lab.reserved test/lab/lab destroy || exit
+done`
