@@ -77,7 +77,7 @@ func TestBarrierInMountPoint(t *testing.T) {
 	// kubeadm can empty the directory, as it must before it uses the machine again.
 	s.remake(t, own)
 	s.down(t)
-	s.node.Must(t, "kubeadm", "reset", "--force")
+	reset(t, s.node)
 	if left := s.node.Must(t, "ls", "-A", s.DataDir()); left != "" {
 		t.Errorf("kubeadm reset has left %s", left)
 	}
@@ -106,7 +106,9 @@ func TestBarrierInCluster(t *testing.T) {
 	schematest.Require(t, "FixPaths", f.work.Shell(t, pasted(t, r.Stdout, "fix-paths --yes")+" -o json").Stdout)
 	requireCode(t, done, f.cluster(t, f.overSSH("check", "--wait", "4m")...))
 
-	last.Must(t, "kubeadm", "reset", "--force")
+	reset(t, last)
+	f.eventually(t, func(ctx context.Context) error { return prints(ctx, f.node, "deleted", "delete", "node", last.Name) })
+	last.Kubelet(t, "start")
 	join := f.node.Shell(t, "kubeadm token create --print-join-command --certificate-key $(kubeadm init phase upload-certs --upload-certs | tail -n 1)")
 	if out := last.Shell(t, strings.TrimSpace(join)+" --ignore-preflight-errors=all 2>&1"); strings.Contains(out, "DirAvailable--var-lib-etcd") {
 		t.Errorf("kubeadm would have refused the directory:\n%s", out)
@@ -116,6 +118,14 @@ func TestBarrierInCluster(t *testing.T) {
 	requireCode(t, done, f.cluster(t, f.overSSH("rollback", run, "--to-old-data", "--yes")...))
 	f.everyReady(t)
 	f.requireEverywhere(t, after())
+}
+
+// reset runs kubeadm reset. kubeadm can only stop a kubelet that systemd runs, and the lab's kubelet would start etcd
+// again in the emptied directory.
+func reset(t *testing.T, n *lab.Node) {
+	t.Helper()
+	n.Kubelet(t, "stop")
+	n.Must(t, "kubeadm", "reset", "--force")
 }
 
 // requireBlocked waits until etcd has refused to start at a barrier. The kubelet only starts a changed pod after its
