@@ -180,8 +180,10 @@ func (c *Cluster) Image(ctx context.Context) (string, error) {
 		return "", err
 	}
 	for _, pod := range pods.Items {
-		if pod.Status.Phase == corev1.PodRunning {
-			return pod.Spec.Containers[0].Image, nil
+		for _, c := range pod.Spec.Containers { // admission may have added others to the mirror pod
+			if pod.Status.Phase == corev1.PodRunning && (c.Name == "kube-apiserver" || len(pod.Spec.Containers) == 1) {
+				return c.Image, nil
+			}
 		}
 	}
 	config, err := c.kubeadm(ctx)

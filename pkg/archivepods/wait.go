@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +13,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
 )
@@ -105,34 +105,42 @@ func (c *Cluster) message(ctx context.Context, set *appsv1.DaemonSet) (string, e
 		return "", err
 	}
 	status := "the pods are being created"
+	if len(pods.Items) < int(set.Status.DesiredNumberScheduled) { // a quota or a policy may refuse them
+		if refusal := c.warning(ctx, set.UID); refusal != "" {
+			return refusal, nil
+		}
+	}
 	for _, pod := range pods.Items {
-		if pod.DeletionTimestamp != nil || len(pod.Status.ContainerStatuses) == 0 || !isCurrent(&pod, set) {
+		own := slices.IndexFunc(pod.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool { return s.Name == container })
+		if pod.DeletionTimestamp != nil || own < 0 || !isCurrent(&pod, set) {
 			continue
 		}
-		archiver := pod.Status.ContainerStatuses[0]
+		archiver := pod.Status.ContainerStatuses[own]
 		waits := archiver.State.Waiting
 		switch {
 		case archiver.Ready:
 			status = ""
 		case waits != nil && slices.Contains([]string{"ErrImagePull", "ImagePullBackOff", "InvalidImageName"}, waits.Reason):
 			return "", hint.New(fmt.Errorf("%w: %s cannot get the image: %s", ErrNotArchiving, pod.Spec.NodeName, waits.Message),
-				"omit --image, so that the archivers use an image that the nodes have")
+				"without --image, the archivers use an image that the nodes have; with the admission plugin AlwaysPullImages, its registry must also answer")
 		case waits != nil && waits.Reason == "CrashLoopBackOff":
 			return "", c.endedError(&pod, archiver.LastTerminationState.Terminated)
 		case archiver.State.Running != nil:
 			return pod.Spec.NodeName + ": " + c.lastLine(ctx, pod.Name), nil
 		case waits != nil:
-			return pod.Spec.NodeName + ": " + cmp.Or(c.warning(ctx, &pod), waits.Reason), nil
+			return pod.Spec.NodeName + ": " + cmp.Or(c.warning(ctx, pod.UID), waits.Reason), nil
 		}
 	}
 	return status, nil
 }
 
-// isCurrent reports whether a pod was created from the current version of the DaemonSet.
+// container is the name of the archiver's container. Admission may add other containers to its pod.
+const container = "archiver"
+
+// isCurrent reports whether a pod was created from the current version of the DaemonSet. It compares the numbers that
+// the controller compares, and not the pod with the template, because admission may have changed the pod.
 func isCurrent(pod *corev1.Pod, set *appsv1.DaemonSet) bool {
-	now := set.Spec.Template
-	return maps.Equal(now.Annotations, pod.Annotations) && slices.Equal(now.Spec.Containers[0].Args, pod.Spec.Containers[0].Args) &&
-		now.Spec.Containers[0].Image == pod.Spec.Containers[0].Image
+	return pod.Labels["pod-template-generation"] == set.Annotations[appsv1.DeprecatedTemplateGeneration]
 }
 
 // endedError returns the error of an archiver that has ended several times.
@@ -147,12 +155,12 @@ func (c *Cluster) endedError(pod *corev1.Pod, how *corev1.ContainerStateTerminat
 		message += "; " + next
 	}
 	return hint.New(fmt.Errorf("%w: %s: %s", ErrNotArchiving, pod.Spec.NodeName, message),
-		"see more: kubectl -n %s logs --previous %s", Namespace, pod.Name)
+		"see more: kubectl -n %s logs --previous -c %s %s", Namespace, container, pod.Name)
 }
 
-// warning returns why a pod does not start, or "" if there is no event about it.
-func (c *Cluster) warning(ctx context.Context, pod *corev1.Pod) (message string) {
-	events, err := c.kube.CoreV1().Events(Namespace).List(ctx, metav1.ListOptions{FieldSelector: "type=Warning,involvedObject.uid=" + string(pod.UID)})
+// warning returns the last warning about a pod or a DaemonSet, or "" if there is none.
+func (c *Cluster) warning(ctx context.Context, object types.UID) (message string) {
+	events, err := c.kube.CoreV1().Events(Namespace).List(ctx, metav1.ListOptions{FieldSelector: "type=Warning,involvedObject.uid=" + string(object)})
 	if err != nil || len(events.Items) == 0 {
 		return ""
 	}
@@ -162,7 +170,7 @@ func (c *Cluster) warning(ctx context.Context, pod *corev1.Pod) (message string)
 
 // lastLine returns the last message in the log of an archiver.
 func (c *Cluster) lastLine(ctx context.Context, pod string) (line string) {
-	log, err := c.kube.CoreV1().Pods(Namespace).GetLogs(pod, &corev1.PodLogOptions{TailLines: new(int64(1))}).Stream(ctx)
+	log, err := c.kube.CoreV1().Pods(Namespace).GetLogs(pod, &corev1.PodLogOptions{Container: container, TailLines: new(int64(1))}).Stream(ctx)
 	if err != nil {
 		return "starting"
 	}
@@ -181,7 +189,7 @@ func (c *Cluster) Warnings(ctx context.Context) (all []string) {
 		return nil
 	}
 	for _, pod := range pods.Items {
-		text, err := c.kube.CoreV1().Pods(Namespace).GetLogs(pod.Name, &corev1.PodLogOptions{LimitBytes: new(int64(1 << 16))}).DoRaw(ctx)
+		text, err := c.kube.CoreV1().Pods(Namespace).GetLogs(pod.Name, &corev1.PodLogOptions{Container: container, LimitBytes: new(int64(1 << 16))}).DoRaw(ctx)
 		if err != nil {
 			continue
 		}

@@ -288,6 +288,7 @@ func Table() []Row {
 		// The tests' own programs and helpers. What a test file imports is not checked.
 		{etcdtest, []string{"test/certtest"}, nil},
 		{"test/all", []string{etcdtest}, nil},
+		{"test/admissiontest", nil, nil},
 		{"test/arch", nil, nil},
 		{"test/archivetest", []string{schema, snapshot, bucket, archive, "test/encryptiontest", "test/kit"}, nil},
 		{"test/azuretest", nil, nil},

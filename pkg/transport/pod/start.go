@@ -119,9 +119,11 @@ func (c *Cluster) get(ctx context.Context, name string, uid types.UID) (*corev1.
 // errGone is returned for a helper pod that no longer exists.
 var errGone = errors.New("the helper pod is gone")
 
+// isRunning reports whether all containers of a pod run. Admission may have added some.
 func isRunning(p *corev1.Pod) bool {
-	return p.DeletionTimestamp == nil && p.Status.Phase == corev1.PodRunning &&
-		len(p.Status.ContainerStatuses) == 1 && p.Status.ContainerStatuses[0].State.Running != nil
+	statuses := p.Status.ContainerStatuses
+	return p.DeletionTimestamp == nil && p.Status.Phase == corev1.PodRunning && len(statuses) > 0 &&
+		!slices.ContainsFunc(statuses, func(s corev1.ContainerStatus) bool { return s.State.Running == nil })
 }
 
 // trouble returns an error for a pod that will not start by itself.
@@ -129,9 +131,13 @@ func trouble(p *corev1.Pod) error {
 	if p.DeletionTimestamp != nil {
 		return fmt.Errorf("%w: another user or program has deleted it", errGone)
 	}
-	image := p.Spec.Containers[0].Image
 	const other = "give another image that is on all control-plane nodes and contains sh, cat and chmod: --helper-image IMAGE; to list the images of a node: crictl images"
 	for _, s := range p.Status.ContainerStatuses {
+		i := slices.IndexFunc(p.Spec.Containers, func(c corev1.Container) bool { return c.Name == s.Name })
+		if i < 0 {
+			continue
+		}
+		image, policy := p.Spec.Containers[i].Image, p.Spec.Containers[i].ImagePullPolicy
 		reason, message := "", ""
 		if s.State.Waiting != nil {
 			reason, message = s.State.Waiting.Reason, s.State.Waiting.Message
@@ -140,12 +146,16 @@ func trouble(p *corev1.Pod) error {
 		}
 		switch reason {
 		case "ErrImageNeverPull", "ErrImagePull", "ImagePullBackOff", "ImageInspectError", "InvalidImageName":
+			if policy == corev1.PullAlways {
+				return hint.New(fmt.Errorf("%w: admission has set imagePullPolicy to Always, and the node cannot pull %s: %s", ErrImage, image, cmp.Or(message, reason)),
+					"connect to the nodes over ssh, which needs no image: --ssh root@HOST")
+			}
 			return hint.New(fmt.Errorf("%w: %s: %s", ErrImage, image, cmp.Or(message, reason)), other)
 		case "RunContainerError", "StartError", "ContainerCannotRun", "CreateContainerError":
 			if strings.Contains(message, "not found") || strings.Contains(message, "no such file") {
 				return hint.New(fmt.Errorf("%w: %s: %s", ErrImage, image, message), other)
 			}
-			return hint.New(fmt.Errorf("%w: %s: %s", ErrNotStarted, reason, message), "inspect it: kubectl -n %s describe pod %s", namespace, p.Name)
+			return hint.New(fmt.Errorf("%w: %s: %s", ErrNotStarted, reason, message), "connect to the nodes over ssh: --ssh root@HOST")
 		}
 	}
 	if p.Status.Phase == corev1.PodFailed || p.Status.Phase == corev1.PodSucceeded {

@@ -19,6 +19,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/test/admissiontest"
 	"github.com/etcd-restore/etcd-restore/test/kit"
 )
 
@@ -32,11 +33,11 @@ func serve(kube *fake.Clientset, status corev1.PodStatus) {
 }
 
 func running() corev1.PodStatus {
-	return corev1.PodStatus{Phase: corev1.PodRunning, ContainerStatuses: []corev1.ContainerStatus{{State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}}}
+	return corev1.PodStatus{Phase: corev1.PodRunning, ContainerStatuses: []corev1.ContainerStatus{{Name: ourName, State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}}}
 }
 
 func waiting(reason, message string) corev1.PodStatus {
-	return corev1.PodStatus{Phase: corev1.PodPending, ContainerStatuses: []corev1.ContainerStatus{{State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: reason, Message: message}}}}}
+	return corev1.PodStatus{Phase: corev1.PodPending, ContainerStatuses: []corev1.ContainerStatus{{Name: ourName, State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: reason, Message: message}}}}}
 }
 
 // If another pod has the same name, another name is tried, and the existing pod is not changed.
@@ -104,7 +105,7 @@ func TestNotStarted(t *testing.T) {
 	}{
 		"no image":   {waiting("ErrImageNeverPull", "Container image \"i\" is not present with pull policy of Never"), ErrImage, "not present", "--helper-image"},
 		"no cat":     {waiting("RunContainerError", `exec: "cat": executable file not found in $PATH`), ErrImage, "not found", "--helper-image"},
-		"runtime":    {waiting("CreateContainerError", "no such luck"), ErrNotStarted, "no such luck", "describe pod"},
+		"runtime":    {waiting("CreateContainerError", "no such luck"), ErrNotStarted, "no such luck", "--ssh"},
 		"evicted":    {corev1.PodStatus{Phase: corev1.PodFailed, Reason: "Evicted", Message: "disk"}, ErrNotStarted, "Evicted disk", ""},
 		"no kubelet": {corev1.PodStatus{Phase: corev1.PodPending}, ErrNotStarted, "has not reacted", "describe node cp1"},
 		"for a bit":  {waiting("ContainerCreating", ""), ErrNotStarted, "ContainerCreating", "describe node cp1"},
@@ -197,5 +198,32 @@ func TestSweepDead(t *testing.T) {
 	}
 	if _, err := kube.CoreV1().Pods(namespace).Get(t.Context(), alive.Name, metav1.GetOptions{}); err != nil {
 		t.Errorf("the one alive: %v", err)
+	}
+}
+
+// A helper pod works however admission has changed it. If it cannot get its image, the hint names a way that works.
+func TestAdmitted(t *testing.T) {
+	t.Parallel()
+	for name, change := range admissiontest.Changes() {
+		start := func(status corev1.PodStatus) error {
+			c, kube := cluster()
+			kube.PrependReactor("create", "pods", func(a clienttesting.Action) (bool, runtime.Object, error) {
+				change(a.(clienttesting.CreateAction).GetObject().(*corev1.Pod))
+				return false, nil, nil
+			})
+			serve(kube, status) // runs first
+			_, err := c.start(t.Context(), Target{Name: "cp1", Image: "i"}, Options{StartTimeout: time.Second})
+			return err
+		}
+		if err := start(running()); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+		want := "--helper-image"
+		if name == "AlwaysPullImages" {
+			want = "--ssh"
+		}
+		if err := start(waiting("ErrImagePull", "refused")); !errors.Is(err, ErrImage) || !strings.Contains(hint.Of(err), want) {
+			t.Errorf("%s: %v (%s)", name, err, hint.Of(err))
+		}
 	}
 }
