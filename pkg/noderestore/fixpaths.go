@@ -8,9 +8,12 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/etcd-restore/etcd-restore/pkg/controlplane"
+	"github.com/etcd-restore/etcd-restore/pkg/cri"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/barrier"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/kubelet"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 )
@@ -23,7 +26,7 @@ type PathFix struct {
 }
 
 // FixPaths makes a node agree with its last run (I11). If etcd's manifest names a path with a barrier, it gets the
-// directories of that run again. Earlier paths without a barrier get one. With dryRun, it only returns the changes.
+// directories of that run again, and etcd is started. Earlier paths without a barrier get one. With dryRun, it only returns the changes.
 // The caller holds the lock of the runs.
 func FixPaths(ctx context.Context, facts *node.Facts, dryRun bool) (fixes []PathFix, err error) {
 	if !facts.Role().Etcd {
@@ -54,11 +57,37 @@ func FixPaths(ctx context.Context, facts *node.Facts, dryRun bool) (fixes []Path
 		return fixes, nil
 	}
 	if manifest != nil {
-		if err := replaceManifest(facts.Etcd.File.Path, manifest); err != nil {
+		if err := restartWith(ctx, facts, manifest); err != nil {
 			return nil, err
 		}
 	}
 	return fixes, history.Put(ctx, durable.FS{}, func(barrier.Path) bool { return true })
+}
+
+// restartWith replaces etcd's manifest, and waits until the kubelet has started etcd with it.
+func restartWith(ctx context.Context, facts *node.Facts, manifest []byte) error {
+	file := facts.Etcd.File
+	write := func() error { return replaceManifest(file.Path, manifest) }
+	// Without a kubelet or a runtime, nothing can start now. An etcd that still serves has not reached the barrier yet.
+	if errors.Is(facts.Kubelet.Err, kubelet.ErrNotRunning) || facts.Runtime.Err != nil || facts.Live.Err == nil {
+		return write()
+	}
+	runtime, err := cri.Dial(facts.Runtime.Endpoint)
+	if err != nil {
+		return err
+	}
+	defer runtime.Close()
+	pods := controlplane.Node{
+		Runtime:        runtime,
+		RestartKubelet: func(ctx context.Context) error { return kubelet.Restart(ctx, facts.Kubelet.Config.Healthz) },
+	}
+	for _, f := range facts.Manifests.Folder.Files {
+		if f.Manifest != nil && f.Name != file.Name {
+			pods.Others = append(pods.Others, f.Manifest.Pod.Name)
+		}
+	}
+	etcd := controlplane.Pod{Component: controlplane.Etcd, File: file.Name, Namespace: cmp.Or(file.Manifest.Pod.Namespace, "default"), Name: file.Manifest.Pod.Name}
+	return pods.Edit(ctx, etcd, write)
 }
 
 // repointed returns etcd's manifest with the directories of the last run.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/kubelet"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
@@ -57,6 +58,7 @@ func TestFixPaths(t *testing.T) {
 	plan := w.plan(t, ModeManifest)
 	m := w.machine(t, plan)
 	kit.Must(t, m.stage(t.Context()), m.Run.Commit(), m.Run.Finish(journal.Complete))
+	w.facts.Kubelet.Err = kubelet.ErrNotRunning
 	file, original := w.facts.Etcd.File.Path, w.facts.Etcd.File.Manifest.Bytes()
 	restored, err := w.facts.Etcd.File.Manifest.Apply(plan.Node.Edits...)
 	kit.Must(t, err)

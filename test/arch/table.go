@@ -209,7 +209,7 @@ func Table() []Row {
 		{noderest, []string{
 			barrier, topology, components, runsettings, ctxio, archstatus, typedjson, staticpod, downgrade,
 			hint, lowpriority, durable, schema, datalock, membership, revision, keyspace, snapshot, datadir, evidence, restore, salvage, etcdclient,
-			kubeadm, journal, workflow, cri, control, apiserver, rendezvous, node, preflight, kubeobject, noderun,
+			kubeadm, journal, workflow, cri, kubelet, control, apiserver, rendezvous, node, preflight, kubeobject, noderun,
 		}, silent()},
 		{noderejoin, []string{
 			process, rendezvous, runsettings, topology, ctxio, hint, typedjson, durable, datadir, evidence, etcdclient, consistency, journal, workflow, control, cri, kubeadm, node, noderun,

@@ -13,8 +13,9 @@ A run moves the old data aside, and leaves a barrier at its path, at which etcd
 refuses to start. This command fixes two problems that status reports:
 
 - A tool has written etcd's manifest again, with a path that has a barrier. The
-  manifest gets the directory with the data. Set that directory in the tool,
-  too, or its next run stops etcd again.
+  manifest gets the directory with the data. If the kubelet does not start etcd
+  then, the command restarts the kubelet. Set that directory in the tool, too,
+  or its next run stops etcd again.
 - An earlier path has no barrier, because an older version has left it. The
   path gets one, and its old data moves to PATH-old-ID.
 
@@ -58,7 +59,7 @@ func (r FixPathsReport) Words() string {
 	case r.DryRun:
 		p.Section("Nothing was changed. Run it again with --yes.")
 	case manifest:
-		p.Section("The kubelet can take three minutes to start etcd: until then, status shows it as down. Set the same directory in the tool that has written the manifest, or its next run stops etcd again.")
+		p.Section("The API server can take a few minutes to return. Set the same directory in the tool that has written the manifest, or its next run stops etcd again.")
 	}
 	return p.String()
 }
