@@ -313,6 +313,8 @@ func Table() []Row {
 		{"test/kubelettest", []string{cri, control}, nil},
 		{"test/lab/image", nil, nil},
 		{"test/lab/pause", nil, nil},
+		{"test/lab/registry", nil, nil},
+		{"test/lab/tenant", nil, nil},
 		{"test/manual", []string{snapshotx, etcdrest}, nil},
 		{"test/nodetest", []string{etcdtest, kubeadm, "test/kit"}, nil},
 		{"test/systemdtest", []string{"test/kit"}, nil},

@@ -178,14 +178,14 @@ func TestDowngradeFails(t *testing.T) {
 func (f *fleet) testWrittenByKubeadm(t *testing.T, image string) {
 	f.node.Shell(t, `cd /etc/kubernetes/tmp; rm -rf kubeadm-backup-manifests-old kubeadm-backup-manifests-*/kube-*`)
 	f.editManually(t, f.node)
-	serve := f.node.MoveToRegistry(t, image)
+	f.node.Must(t, "crictl", "rmi", image) // as the kubelet's garbage collection does
 	r := f.cluster(t, "plan", "no-pods.db", "--downgrade")
 	requireCode(t, refused, r)
 	requireText(t, r.Stderr, "helper pods cannot use it", "--ssh")
 	r = f.cluster(t, f.overSSH("plan", "no-pods.db", "--downgrade")...)
 	requireCode(t, refused, r)
 	requireText(t, r.Stderr, image+" is not on this node, and cannot be pulled")
-	serve()
+	f.Registry(t, "start")
 	r = f.cluster(t, f.overSSH("run", "no-pods.db", "--downgrade", "--yes")...)
 	requireCode(t, done, r)
 	requireText(t, r.Stderr, "from kubeadm, with the configuration in the snapshot")
@@ -229,12 +229,12 @@ func withoutDirectory(t *testing.T, manifests map[string]string) map[string]stri
 // manualFlag is only in the scheduler's manifest, and not in kubeadm's configuration. So an upgrade removes it.
 const manualFlag = "--kube-api-qps=77"
 
-func (f *fleet) editManually(t *testing.T, n *lab.Node) {
+func (s *scene) editManually(t *testing.T, n *lab.Node) {
 	t.Helper()
 	const line, before = "    - " + manualFlag + "\n", "    - --leader-elect=true\n"
 	n.EditManifest(t, "kube-scheduler.yaml", func(text string) string { return strings.Replace(text, before, line+before, 1) })
-	f.eventually(t, func(ctx context.Context) error {
-		return prints(ctx, f.node, manualFlag, "get", "pod", "-n", "kube-system", "kube-scheduler-"+n.Name, "-o", "jsonpath={.spec.containers[0].command}")
+	s.eventually(t, func(ctx context.Context) error {
+		return prints(ctx, s.node, manualFlag, "get", "pod", "-n", "kube-system", "kube-scheduler-"+n.Name, "-o", "jsonpath={.spec.containers[0].command}")
 	})
 }
 
@@ -294,17 +294,17 @@ func (f *fleet) requireVersionsDiffer(t *testing.T, text string) {
 const syncOften = "s/syncFrequency: 0s/syncFrequency: 5s/"
 
 // prepareUpgrade lets kubeadm choose the version of etcd, as it does for users, and installs the newer programs.
-func (f *fleet) prepareUpgrade(t *testing.T, nodes ...*lab.Node) {
+func (s *scene) prepareUpgrade(t *testing.T, nodes ...*lab.Node) {
 	t.Helper()
-	f.node.Shell(t, `export KUBECONFIG=/etc/kubernetes/admin.conf
+	s.node.Shell(t, `export KUBECONFIG=/etc/kubernetes/admin.conf
 		kubectl -n kube-system get configmap kubeadm-config -o yaml | sed /imageTag:/d | kubectl replace -f -
 		kubectl -n kube-system get configmap kubelet-config -o yaml | sed "$1" | kubectl replace -f -`, syncOften)
-	for _, n := range f.Nodes() {
+	for _, n := range s.Nodes() {
 		n.Must(t, "sed", "-i", syncOften, "/var/lib/kubelet/config.yaml")
 		n.RestartKubelet(t)
-		f.editManually(t, n)
+		s.editManually(t, n)
 	}
-	f.Install(t, newerRelease, nodes...)
+	s.Install(t, newerRelease, nodes...)
 }
 
 // upgrade runs kubeadm upgrade on nodes. It does not restart their kubelets.

@@ -57,6 +57,9 @@ run_kubelet() {
 		--kubeconfig=/etc/kubernetes/kubelet.conf --config=/var/lib/kubelet/config.yaml $flags
 }
 
+# shellcheck disable=SC2046 # variables
+[ ! -f /etc/lab-proxy ] || export $(cat /etc/lab-proxy)
+
 # What ends is started again, as a service manager would.
 set +e
 /usr/sbin/sshd -D >>/var/log/sshd.log 2>&1 &

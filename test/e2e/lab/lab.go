@@ -29,6 +29,7 @@ type Options struct {
 	Docker    bool              // like Units, but the service starts etcd in a container of Docker
 	Events    bool              // a second etcd on each host of etcd stores the events; needs EtcdHosts or Units
 	AllUnits  bool              // all components are systemd services, like in "Kubernetes The Hard Way"
+	Inhabited bool              // DNS, volumes, an application, admission and a manager of the nodes, see docs/lab.md
 	Release   string            // minor version of Kubernetes, such as "1.36"; default: $KUBERNETES, or the newest one
 	Programs  map[string]string // programs to install on the PATH of every node: their files on this machine, by name
 }
@@ -84,8 +85,11 @@ func Up(t etcdtest.T, o Options) *Lab {
 	}
 	t.Cleanup(func() { l.end(t) })
 	if !l.kept() {
-		// The first call builds Kubernetes.
-		l.lab(t, 30*time.Minute, "up", strconv.Itoa(l.options.Nodes), "--workers", strconv.Itoa(o.Workers), "--etcd-hosts", strconv.Itoa(o.EtcdHosts))
+		up := []string{"up", strconv.Itoa(l.options.Nodes), "--workers", strconv.Itoa(o.Workers), "--etcd-hosts", strconv.Itoa(o.EtcdHosts)}
+		if o.Inhabited {
+			up = append(up, "--inhabited")
+		}
+		l.lab(t, 30*time.Minute, up...) // the first call builds Kubernetes
 	}
 	for n := range l.options.Nodes {
 		l.nodes = append(l.nodes, &Node{Name: fmt.Sprintf("cp%d", n+1), lab: l, number: 11 + n})

@@ -103,9 +103,8 @@ func (n *Node) Move(t etcdtest.T, number int) {
 		ip -n NETNS address add NEWPREFIX dev eth0
 		ip -n NETNS route replace default via GATEWAY
 		sed -i 's/ OLD:/ NEW:/' "$1/haproxy.cfg"
-		pkill -f -x "haproxy -D -f $1/haproxy.cfg"
-		while pgrep -f -x "haproxy -D -f $1/haproxy.cfg"; do sleep 0.1; done
-		haproxy -D -f "$1/haproxy.cfg"`))
+		"$0" balancer stop
+		"$0" balancer start`))
 }
 
 // Slow limits the bandwidth to the node. rate has the format of tc, such as 10mbit.

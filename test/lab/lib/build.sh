@@ -1,50 +1,61 @@
 # shellcheck shell=bash
 # Programs and images, built once a version.
 
+shell=(/bin/{sh,cat,chmod,cp,ls,mv,rm,sleep}=/bin/busybox) # files of an image
+
 build() {
 	mkdir -p "$lab" "$cache"
 	command -v go >/dev/null || die "needs Go on PATH"
 	settle_versions
 	install_packages
-	[[ ! -d $images || ! -d $containerd_bin || ! -d $crictl_bin || ! -d $kubernetes_bin || ! -d $etcd_bin ]] || return 0
-	local lock
-	exec {lock}>"$cache/lock" # another lab may share the cache
+	[[ -d $etcd_bin ]] || build_etcd "$etcd_minor" >/dev/null
+	once "$containerd_bin" build_module "$here/containerd" '' -tags=no_btrfs,no_zfs,no_devmapper,no_aufs tool
+	once "$crictl_bin" build_module "$here/crictl" '' tool
+	once "$kubernetes_bin" build_kubernetes k8s.io/kubernetes/cmd/kube{adm,ctl,let,-apiserver,-controller-manager,-scheduler}
+	once "$images" make_images
+	((!inhabited)) || build_inhabitants
+}
+
+# once OUT FUNCTION ARG... has a function fill the folder $part, unless OUT exists. The folder then becomes OUT, so OUT is
+# complete even if a build was killed. Each folder has its own lock, so a lab only waits for what it needs itself.
+once() {
+	local out=$1 part=$1.part lock
+	shift
+	[[ ! -d $out ]] || return 0
+	exec {lock}>"$out.lock"
 	flock "$lock"
-	build_etcd "$etcd_minor" >/dev/null
-	local version=k8s.io/component-base/version
-	local minor=${kubernetes#v1.}
-	build_module "$containerd_bin" "$here/containerd" '' \
-		-tags=no_btrfs,no_zfs,no_devmapper,no_aufs tool
-	build_module "$crictl_bin" "$here/crictl" '' tool
-	build_module "$kubernetes_bin" "$(patched_module)" \
-		"-X $version.gitVersion=$kubernetes -X $version.gitMajor=1 -X $version.gitMinor=${minor%%.*} -X $version.gitTreeState=clean" -mod=mod tool
-	make_images
+	if [[ ! -d $out ]]; then
+		say "building ${out##*/}"
+		rm -rf "$part"
+		mkdir "$part"
+		"$@"
+		mv -T "$part" "$out"
+	fi
 	exec {lock}>&-
 }
 
-# build_module OUT FOLDER LDFLAGS ARGS... builds into a folder beside OUT, so that
-# what stands at OUT is complete, whenever a build was killed.
+# build_module FOLDER LDFLAGS ARGS... builds into $part.
 build_module() {
-	local out=$1 folder=$2 ldflags=$3
-	shift 3
-	[[ ! -d $out ]] || return 0
-	say "building ${out##*/}"
-	local part=$out.part.$$
-	rm -rf "$out".part.*
-	quietly "$lab/build.log" env -C "$folder" CGO_ENABLED=0 GOFLAGS= GOWORK=off \
-		go build -trimpath -ldflags "-s -w $ldflags" -o "$part/" "$@" ||
-		die "building ${out##*/} failed: $lab/build.log"
-	mv -T "$part" "$out"
+	local folder=$1 ldflags=$2
+	shift 2
+	quietly "$out.log" env -C "$folder" CGO_ENABLED=0 GOFLAGS= GOWORK=off go build -trimpath -ldflags "-s -w $ldflags" -o "$part/" "$@" ||
+		die "building ${out##*/} failed: $out.log"
 }
 
-# patched_module prints a folder like $kubernetes_module, for the patch version that is wanted.
-patched_module() {
-	local pinned module=$lab/kubernetes
+# build_kubernetes PACKAGE... builds into $part, in a copy of $kubernetes_module that has the wanted patch version.
+build_kubernetes() {
+	local pinned module=$part/module version=k8s.io/component-base/version minor=${kubernetes#v1.}
 	pinned=$(pinned k8s.io/kubernetes "$kubernetes_module")
-	rm -rf "$module"
 	cp -r "$kubernetes_module" "$module"
 	sed -i "s/\.${pinned#v1.}\b/.${kubernetes#v1.}/" "$module/go.mod"
-	echo "$module"
+	build_module "$module" "-X $version.gitVersion=$kubernetes -X $version.gitMajor=1 -X $version.gitMinor=${minor%%.*} -X $version.gitTreeState=clean" \
+		-mod=mod "$@"
+	rm -r "$module"
+}
+
+# build_own PACKAGE builds a program of this repository into $lab/bin.
+build_own() {
+	env -C "$here" CGO_ENABLED=0 go build -trimpath -ldflags '-s -w' -o "$lab/bin/" "$1" || die "building $1 failed"
 }
 
 # build_etcd MINOR prints the folder of etcd, etcdctl and etcdutl.
@@ -56,15 +67,9 @@ build_etcd() {
 }
 
 make_images() {
-	[[ ! -d $images ]] || return 0
-	say "making images"
-	local part=$images.part.$$ references
-	rm -rf "$images".part.*
-	mkdir "$part"
+	local references name
 	env -C "$here" CGO_ENABLED=0 go build -trimpath -o "$part/" ./image ./pause || die "building the image maker failed"
-	references=$("$kubernetes_bin/kubeadm" config images list --kubernetes-version "$kubernetes" 2>/dev/null)
-
-	local name
+	references=$(kubeadm_images)
 	for name in kube-apiserver kube-controller-manager kube-scheduler; do
 		"$part/image" "$part/$name.tar" "$(name_of "$name")" - "/usr/local/bin/$name=$kubernetes_bin/$name"
 	done
@@ -75,15 +80,13 @@ make_images() {
 	etcd_image=$(name_of etcd)
 	for name in etcd etcdctl etcdutl; do etcd_files+=("/usr/local/bin/$name=$etcd_bin/$name"); done
 	"$part/image" "$part/etcd.tar" "${etcd_image%:*}:$(etcd_tag)" - "${etcd_files[@]}"
-	# The published image of kube-proxy is on every node and has a shell; here it
-	# has nothing else.
-	local shell=()
-	for name in sh cat chmod cp ls mv rm sleep; do shell+=("/bin/$name=/bin/busybox"); done
+	# The published image of kube-proxy is on every node and has a shell. Without inhabitants, it has nothing else.
 	"$part/image" "$part/kube-proxy.tar" "$(name_of kube-proxy)" - "${shell[@]}"
-	mv -T "$part" "$images"
 }
 
-# name_of COMPONENT is its image, of those that kubeadm uses.
+kubeadm_images() { "$kubernetes_bin/kubeadm" config images list --kubernetes-version "$kubernetes" 2>/dev/null; }
+
+# name_of COMPONENT is its image, of those in $references.
 name_of() { grep "/$1:" <<<"$references"; }
 
 etcd_tag() { echo "${etcd#v}-0"; }

@@ -7,11 +7,13 @@ certificate_key=e6a2eb8581237ab72a4f494f30285ec12a9694d750b9785706a83bfcbbbd2204
 
 cluster_up() {
 	local size=1 workers=0 etcd_hosts=0
+	inhabited=0
 	while (($#)); do
 		case $1=${2:-} in
 		[135]=*) size=$1; shift ;;
 		--workers=[0-5]) workers=$2; shift 2 ;;
 		--etcd-hosts=[0135]) etcd_hosts=$2; shift 2 ;;
+		--inhabited=*) inhabited=1; shift ;;
 		*) die "a cluster has 1, 3 or 5 nodes, up to 5 workers, and 0, 1, 3 or 5 etcd hosts, not '$*'" ;;
 		esac
 	done
@@ -21,8 +23,11 @@ cluster_up() {
 	((!events_etcd || etcd_hosts)) || [[ $etcd_run == systemd ]] || die "ETCD_EVENTS=1 needs ETCD_RUN=systemd or --etcd-hosts"
 	release=${KUBERNETES:-$newest} etcd_minor=${ETCD:-}
 	settle_network "${IP_FAMILY:-4}"
+	((!inhabited)) || [[ $ip_family == 4 && $all_run == pod && ! ${release#v} < 1.36 ]] ||
+		die "--inhabited needs IPv4, a control plane in static pods, and Kubernetes 1.36 or later"
 	build
 	destroy
+	echo "$inhabited" >"$lab/inhabited"
 	echo "$kubernetes" >"$lab/release"
 	echo "$etcd_minor" >"$lab/etcd"
 	echo "$number" >"$lab/number"
@@ -30,6 +35,7 @@ cluster_up() {
 	echo "$ip_family" >"$lab/family"
 	trap failed EXIT
 	make_disk
+	((!inhabited)) || { make_inhabitants; run_registry; }
 	local node
 	for node in $(seq -f 'cp%g' "$size") $(seq -f 'etcd%g' "$etcd_hosts") $(seq -f 'w%g' "$workers"); do boot_new "$node"; done
 	balance
@@ -44,6 +50,7 @@ cluster_up() {
 	[[ $all_run != systemd ]] || leave_kubeadm
 	say "waiting for every node, API server and etcd member"
 	until_true 180 all_ready || die "the cluster did not get ready"
+	((!inhabited)) || { take_inventory; move_in; }
 	trap - EXIT
 	kubectl get nodes
 }
@@ -96,8 +103,18 @@ boot_new() {
 	runs_containers "$1" || return 0
 	local image
 	for image in "$images"/*.tar; do
-		[[ $1 == etcd* && ${image##*/} != @(etcd|pause).tar ]] || import "$1" "$image"
+		! needs_image "$1" "${image##*/}" || import "$1" "$image"
 	done
+}
+
+# needs_image NODE ARCHIVE: a node of an inhabited cluster pulls the real kube-proxy.
+needs_image() {
+	case $1/$2 in
+	*/pause.tar) ;;
+	*/kube-proxy.tar) [[ $1 != etcd* ]] && ((!inhabited)) ;;
+	*/etcd.tar) [[ $1 != w* ]] ;;
+	*) [[ $1 == cp* ]] ;;
+	esac
 }
 
 # replace NODE, which is off. Its cable stays, and so its address.
@@ -121,12 +138,13 @@ cluster_install() {
 	each known "$@"
 	[[ $node_init == script ]] || die "install needs a cluster with INIT=script"
 	build
+	((!inhabited)) || make_inhabitants
 	local node image etcd_image
-	etcd_image=$("$kubernetes_bin/kubeadm" config images list --kubernetes-version "$kubernetes" 2>/dev/null | grep /etcd:)
+	etcd_image=$(kubeadm_images | grep /etcd:)
 	for node; do
 		install -D -t "$nodes/$node/opt/bin" "$kubernetes_bin"/{kubeadm,kubelet}
 		for image in "$images"/*.tar; do
-			[[ $node == w* && ${image##*/} != @(pause|kube-proxy).tar ]] || import "$node" "$image"
+			! needs_image "$node" "${image##*/}" || import "$node" "$image"
 		done
 		# kubeadm asks for this tag, unless its configuration has another one.
 		[[ $node == w* ]] || node_exec "$node" ctr -n k8s.io images tag --force "${etcd_image%:*}:$(etcd_tag)" "$etcd_image" >/dev/null
@@ -139,24 +157,6 @@ cluster_image() {
 	for node in $(node_names); do
 		! is_up "$node" || ! runs_containers "$node" || import "$node" "$1"
 	done
-}
-
-# balance puts all API servers behind one address, as kubeadm wants for
-# more than one.
-balance() {
-	local node
-	{
-		render haproxy.cfg "ADDRESS=$gateway"
-		for node in $(control_plane); do echo "  server $node $(address_of "$node"):6443"; done
-	} >"$lab/haproxy.cfg"
-	run_balancer
-}
-
-run_balancer() {
-	make_bridge
-	pgrep -f -x "haproxy -D -f $lab/haproxy.cfg" >/dev/null ||
-		quietly "$lab/haproxy.log" haproxy -D -f "$lab/haproxy.cfg" ||
-		die "haproxy does not start: $lab/haproxy.log"
 }
 
 # use_etcd CA CERTIFICATE KEY tells kubeadm init that etcd is already running.
@@ -175,8 +175,15 @@ initialise() {
 		use_etcd $pki/{etcd/ca.crt,apiserver-etcd-client.crt,apiserver-etcd-client.key}
 	fi
 	((!events_etcd)) || use_events_etcd
-	run_kubeadm cp1 init --skip-phases=addon --upload-certs
+	local skip=(--skip-phases=addon)
+	if ((inhabited)); then
+		skip=()
+		sed -i "/^networking:/r $here/config/kubeadm-hardened.yaml" "$nodes/cp1/opt/kubeadm.yaml"
+		render kube-proxy-config.yaml >>"$nodes/cp1/opt/kubeadm.yaml"
+	fi
+	run_kubeadm cp1 init "${skip[@]}" --upload-certs
 	install -m 600 "$nodes/cp1/etc-kubernetes/admin.conf" "$lab/admin.conf"
+	((!inhabited)) || return 0
 	# As the addon would, of which there is nothing else.
 	render kube-proxy.yaml "IMAGE=registry.k8s.io/kube-proxy:$kubernetes" >"$lab/kube-proxy.yaml"
 	quietly "$lab/kube-proxy.log" kubectl apply -f "$lab/kube-proxy.yaml" ||
@@ -198,6 +205,7 @@ configure() {
 		"TOKEN=$token" "KEY=$certificate_key" "KUBERNETES=$kubernetes" "ETCD_TAG=$(etcd_tag)" \
 		"PODS=$pods" "SERVICES=$services" "DATA_DIR=$etcd_data_dir" "EXTRA_ARGS=$etcd_extra_args" >"$opt/kubeadm.yaml"
 	mkdir -p "$opt/patches"
+	((!inhabited)) || [[ $1 != cp* ]] || harden_api_server "$1"
 	local last=$(($3 + (${#etcd_extra_args} > 0)))
 	[[ $etcd_minor != 3.5 ]] || render etcd-3.5.json GATES=5 "LAST=$last" >"$opt/patches/etcd+json.json"
 }
@@ -252,5 +260,5 @@ cluster_status() {
 
 print_env() {
 	settle_versions
-	echo "export KUBECONFIG='$lab/admin.conf' PATH='$programs':\"\$PATH\""
+	echo "export KUBECONFIG='$lab/admin.conf' PATH='$programs:$addons_bin':\"\$PATH\""
 }

@@ -9,13 +9,14 @@ destroy() {
 		ip netns del "$netns"
 		remove_cgroups "${netns#"$bridge"-}"
 	done
-	stop_balancer
+	each stop_service balancer registry
 	local link
 	for link in $(ip -o link show 2>/dev/null | grep -oE "\b$bridge-$any_node\b" | sort -u) "$bridge"; do
 		ip link del "$link" 2>/dev/null || true
 	done
 	unmount_all
-	rm -rf "$nodes" "$disk" "$lab"/{etcd,number,init,family} "$lab/admin.conf" "$lab/haproxy.cfg" "$lab/kube-proxy.yaml" "$lab"/kubeadm-*.log
+	rm -rf "$nodes" "$disk" "$lab"/{etcd,number,init,family,inhabited,admin.conf,haproxy.cfg,*.yaml,kubeadm-*.log} \
+		"$lab"/{bin,images,applied,inventory,helm,balancer.log,registry.log}
 }
 
 netns_names() { ip netns list | grep -oE "^$bridge-$any_node\b" || true; }
@@ -27,10 +28,6 @@ kill_all() {
 	pids=$(ip netns pids "$1")
 	# shellcheck disable=SC2086 # a list
 	[[ -z $pids ]] || { kill -KILL $pids; false; }
-}
-
-stop_balancer() {
-	pkill -KILL -f -x "haproxy -D -f $lab/haproxy.cfg" || true
 }
 
 unmount_all() {

@@ -53,10 +53,11 @@ node_exec() {
 }
 
 exec_at() {
-	local init=$1
+	local init=$1 proxy=()
 	shift
+	((!inhabited)) || read -ra proxy < <(proxy_variables)
 	nsenter --target "$init" --mount --uts --net --pid --cgroup --wdns=/root \
-		env -i PATH=/opt/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root TERM="${TERM:-dumb}" "$@"
+		env -i PATH=/opt/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root TERM="${TERM:-dumb}" "${proxy[@]}" "$@"
 }
 
 # node_kubelet NODE stop|start, as systemctl would: a stopped kubelet is back
@@ -148,8 +149,21 @@ connect() {
 	make_bridge
 	if [[ -e /run/netns/$netns ]]; then
 		ip link set "$netns" up
-		return
+	else
+		add_cable "$1"
 	fi
+	((!inhabited)) || route_pods "$netns"
+}
+
+# route_pods NETNS lets pods reach those of other nodes: a node answers ARP requests for the addresses of its own pods. The
+# namespace outlives a power cut, but the rules of kube-proxy must not.
+route_pods() {
+	ip -n "$1" route replace "$pods" dev eth0
+	ip netns exec "$1" sh -ec 'cd /proc/sys/net/ipv4; echo 1 >conf/eth0/proxy_arp; echo 0 >neigh/eth0/proxy_delay; iptables -w -t nat -F'
+}
+
+add_cable() {
+	local netns=$bridge-$1
 	ip netns add "$netns"
 	ip link add "$netns" type veth peer name eth0 netns "$netns"
 	ip link set "$netns" master "$bridge" up
@@ -186,4 +200,5 @@ install_node() {
 	mkdir -p "$dir/etc/systemd"
 	cp -r "$here/systemd" "$dir/etc/systemd/lab"
 	[[ $node != etcd* || $etcd_run != systemd ]] || rm "$dir"/etc/systemd/lab/{containerd,kubelet}.service
+	((!inhabited)) || harden_disks "$node"
 }

@@ -24,6 +24,8 @@ in_docker=0 # 1: the service that runs etcd starts a container of Docker
 [[ $etcd_run != docker ]] || etcd_run=systemd in_docker=1
 events_etcd=${ETCD_EVENTS:-0} # 1: events are in an etcd cluster of their own
 
+inhabited=$(cat "$lab/inhabited" 2>/dev/null || echo 0) # 1: see inhabitants.sh, hardening.sh and manager.sh
+
 # For kubeadm init, whose configuration the cluster keeps.
 etcd_data_dir=${ETCD_DATA_DIR:-/var/lib/etcd}
 etcd_extra_args=${ETCD_QUOTA:+"{name: quota-backend-bytes, value: '$ETCD_QUOTA'}"}
@@ -74,6 +76,8 @@ settle_versions() {
 	kubernetes_bin=$cache/kubernetes-$kubernetes
 	containerd_bin=$cache/containerd-$containerd
 	crictl_bin=$cache/crictl-$crictl
+	proxy_bin=$cache/kube-proxy-$kubernetes
+	addons_bin=$cache/addons-$(cat "$here"/addons/{go.mod,coredns/main.go} | sha256sum | head -c 12)
 	etcd_bin=$(dirname "$cache")/etcd/$etcd
 	images=$cache/images-$kubernetes-etcd-$etcd
 	programs=$etcd_bin:$containerd_bin:$crictl_bin:$kubernetes_bin

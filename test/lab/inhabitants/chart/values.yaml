@@ -1,0 +1,2 @@
+replicas: 2
+notice: installed # another text replaces the pods, and the operator publishes it
