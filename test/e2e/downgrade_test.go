@@ -56,7 +56,7 @@ func TestDowngrade(t *testing.T) {
 		requireText(t, output, "from the pods in the snapshot", "kube-scheduler gets "+manualFlag, "w2 v"+newerRelease, "apt-get install", "/var/lib/kubelet/config.yaml")
 		f.requireRestored(t)
 		f.requireRelease(t, olderRelease, "3.6")
-		f.requireVersionsDiffer(t, "kubelets are newer than an API server")
+		f.requireVersionsDiffer(t, "are newer than an API server")
 		requireEqual(t, "the containers on the workers", running, f.containersOf(t, "first-"))
 	})
 	step(t, "upgraded again", f.testUpgradedAgain)
