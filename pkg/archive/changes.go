@@ -244,6 +244,7 @@ type revisionReader struct {
 	in     *bufio.Reader
 	since  time.Time
 	buffer []byte // free space for the next small values, to save allocations
+	size   int    // the size in bytes with which buffer was allocated
 }
 
 func (r *revisionReader) next() (Revision, error) {
@@ -279,7 +280,8 @@ func (r *revisionReader) take(n int) []byte {
 		return make([]byte, n)
 	}
 	if n > len(r.buffer) {
-		r.buffer = make([]byte, bufferSize)
+		r.size = min(2*(r.size+n), bufferSize) // it starts small, because many segments have only a few values
+		r.buffer = make([]byte, r.size)
 	}
 	taken := r.buffer[:n:n]
 	r.buffer = r.buffer[n:]

@@ -22,6 +22,9 @@ import (
 // batchBytes is how many bytes one transaction writes. It limits the memory that the transaction needs.
 const batchBytes = 16 << 20
 
+// spoolBuffer is the size in bytes of the buffers for the file of a spool.
+const spoolBuffer = 64 << 10
+
 // unknownTTL is the TTL in seconds of a lease that had expired before the archiver could query it. The keys
 // with this lease are about to be deleted.
 const unknownTTL = 60
@@ -290,7 +293,7 @@ func newSpool(history bool) (*spool, error) {
 		return nil, hint.New(fmt.Errorf("create a temporary file for changes: %w", err), "set TMPDIR to a directory that you may write to")
 	}
 	return &spool{
-		history: history, file: f, out: bufio.NewWriterSize(ioerr.Temporary(f), 1<<20), last: map[[2]uint64]lastChange{},
+		history: history, file: f, out: bufio.NewWriterSize(ioerr.Temporary(f), spoolBuffer), last: map[[2]uint64]lastChange{},
 		seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()},
 	}, os.Remove(f.Name())
 }
@@ -350,7 +353,7 @@ func (k *spool) visit(put func(at schema.Revision, value []byte) error) error {
 	if _, err := k.file.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
-	in := bufio.NewReaderSize(k.file, 1<<20)
+	in := bufio.NewReaderSize(k.file, spoolBuffer)
 	var head [headSize]byte
 	for _, isLatest := range latest {
 		if _, err := io.ReadFull(in, head[:]); err != nil {
