@@ -1,6 +1,9 @@
 package node
 
 import (
+	"errors"
+	"io/fs"
+
 	"github.com/etcd-restore/etcd-restore/pkg/internal/nodebackup"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 )
@@ -10,6 +13,14 @@ import (
 func (f *Facts) PKI(root kubeadm.Node) (files []byte, left []string, err error) {
 	if f.Manifests.Err != nil {
 		return nil, nil, f.Manifests.Err
+	}
+	if f.Manifests.Folder != nil {
+		for _, file := range f.Manifests.Folder.Files {
+			// Without this manifest, the backup would lack it and the files that it names.
+			if failed := (*fs.PathError)(nil); file.Mode.IsRegular() && errors.As(file.Err, &failed) && !errors.Is(failed, fs.ErrNotExist) {
+				return nil, nil, file.Err
+			}
+		}
 	}
 	found, err := nodebackup.Find(root, f.Manifests.Folder)
 	if err != nil {

@@ -186,10 +186,14 @@ func write(files durable.FS, path string) error {
 	if err := files.RemoveAll(part); err != nil {
 		return err
 	}
-	if err := files.WriteFile(part, []byte(explanation)); err != nil {
-		return err
+	err := files.WriteFile(part, []byte(explanation))
+	if err == nil {
+		err = files.Rename(part, path)
 	}
-	return files.Rename(part, path)
+	if err != nil {
+		_ = os.Remove(part) // if this fails, the next attempt removes it
+	}
+	return err
 }
 
 // makeDir creates a directory and its parents, as the kubelet would for etcd.

@@ -187,11 +187,22 @@ func lastWords(log string) string {
 	return strings.Join(words, "\n")
 }
 
-// Running reports whether a job of that name is running on this machine.
+// Running reports whether a job of that name is running on this machine. It returns an error if that is unknown.
 func Running(folder, name string) (bool, error) {
 	p, err := open(folder, name)
 	if err != nil {
 		return false, err
 	}
-	return p.runs(), nil
+	lock, err := os.OpenFile(p.lock(), os.O_RDWR|durable.NoFollow|durable.NoWait, 0)
+	if err == nil {
+		err = durable.Lock(lock)
+		lock.Close()
+	}
+	switch {
+	case errors.Is(err, durable.ErrLocked):
+		return true, nil
+	case err == nil, errors.Is(err, os.ErrNotExist):
+		return false, nil
+	}
+	return false, fmt.Errorf("check the lock on %s to find out whether job %s is running: %w", p.lock(), name, err)
 }

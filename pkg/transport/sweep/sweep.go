@@ -106,21 +106,25 @@ func lockAll(root *os.Root) ([]*os.File, error) {
 			if !strings.HasSuffix(name, ".part") && !strings.HasSuffix(name, ".lock") {
 				continue
 			}
-			file, err := root.OpenFile(name, os.O_RDONLY|durable.NoFollow|durable.NoWait, 0)
+			file, err := openToLock(root, name)
 			if err != nil {
-				continue // not a file that a transport has created
+				return locks, err
+			} else if file == nil {
+				continue
 			}
 			locks = append(locks, file)
 			if err := durable.Lock(file); errors.Is(err, durable.ErrLocked) {
 				path := filepath.Join(root.Name(), name)
 				return locks, hint.InUse(fmt.Errorf("%w: %s is in use", ErrBusy, path), path)
 			} else if err != nil {
-				return locks, err
+				return locks, fmt.Errorf("lock %s to find out whether a command needs it: %w", filepath.Join(root.Name(), name), err)
 			}
 		}
-		dir, err := root.OpenFile(folder, os.O_RDONLY|durable.NoFollow|durable.NoWait, 0)
+		dir, err := openToLock(root, folder)
 		if err != nil {
-			continue // it is missing, or no transport has created it
+			return locks, err
+		} else if dir == nil {
+			continue
 		}
 		locks = append(locks, dir)
 		if errors.Is(durable.Lock(dir), durable.ErrLocked) { // on a disk without locks, Hold has none either
@@ -129,6 +133,20 @@ func lockAll(root *os.Root) ([]*os.File, error) {
 		}
 	}
 	return locks, nil
+}
+
+// openToLock opens a file or a directory. It returns nil if the name is missing or has another type, because a transport
+// cannot have locked it then.
+func openToLock(root *os.Root, name string) (*os.File, error) {
+	var file *os.File
+	info, err := root.Lstat(name)
+	if err == nil && (info.IsDir() || info.Mode().IsRegular()) {
+		file, err = root.OpenFile(name, os.O_RDONLY|durable.NoFollow|durable.NoWait, 0)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("open %s to find out whether a command needs it: %w", filepath.Join(root.Name(), name), err)
+	}
+	return file, nil
 }
 
 // remove deletes a directory with its contents, except for one path.

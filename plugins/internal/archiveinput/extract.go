@@ -56,7 +56,8 @@ func Extract(files []byte, dir string) (names []string, err error) {
 
 func writeNew(root *os.Root, name string, text []byte, mode fs.FileMode) error {
 	const folder = 0o755
-	if err := root.MkdirAll(path.Dir(name), folder); err != nil {
+	// MkdirAll also returns ErrExist if it cannot inspect an existing directory. OpenFile then reports the cause.
+	if err := root.MkdirAll(path.Dir(name), folder); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	file, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)

@@ -83,8 +83,11 @@ func (f *Fetcher) Close() {
 	for _, past := range f.pasts {
 		past.Close()
 	}
-	if f.dir != "" {
-		_ = os.RemoveAll(f.dir)
+	if f.dir == "" {
+		return
+	}
+	if err := os.RemoveAll(f.dir); err != nil {
+		fmt.Fprintf(f.streams.ErrOut, "warning: a temporary copy of the archive's data remains: %v\nhint: delete it: rm -rf %s\n", err, output.Quote(f.dir))
 	}
 }
 

@@ -27,7 +27,10 @@ func MakeKeys() (archive.Key, error) {
 	if err != nil {
 		return key, err
 	}
-	return key, writeKey(WriteKeyFile, key.WritingText(), false)
+	if err := writeKey(WriteKeyFile, key.WritingText(), false); err != nil {
+		return key, errors.Join(err, os.Remove(ReadKeyFile)) // nothing is encrypted for it yet, and it would block the next attempt
+	}
+	return key, nil
 }
 
 func makeReadKey() (archive.Key, error) {
@@ -57,7 +60,20 @@ func writeKey(path, text string, replace bool) error {
 	if err := f.Sync(); err != nil {
 		return err
 	}
-	return output.WithHint(f.Publish(replace), "keep that key as long as its archive, and create new ones in another directory")
+	written, err := f.OS().Stat()
+	if err != nil {
+		return err
+	}
+	err = f.Publish(replace)
+	if errors.Is(err, newfile.ErrExists) {
+		return output.WithHint(err, "keep that key as long as its archive, and create new ones in another directory")
+	}
+	if err != nil && !replace {
+		if found, statErr := os.Lstat(path); statErr == nil && os.SameFile(found, written) { // it has its name, but may not be on disk
+			return errors.Join(err, os.Remove(path))
+		}
+	}
+	return err
 }
 
 // Keygen contains the flags of "archive keygen".

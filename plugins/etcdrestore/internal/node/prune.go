@@ -120,7 +120,8 @@ func etcdDirectories(facts *node.Facts) ([]string, error) {
 		return nil, nil
 	}
 	if err := errors.Join(facts.Etcd.Err, facts.Etcd.StorageErr); err != nil {
-		return nil, output.WithHint(fmt.Errorf("%w: it is not known which directory etcd uses: %w", nodeprune.ErrInUse, err), "fix its manifest first")
+		// ErrInUse only sets the exit code. Its text is left out, because it would claim too much.
+		return nil, output.WithHint(fmt.Errorf("%.0wit is not known which directory etcd uses: %w", nodeprune.ErrInUse, err), "fix its manifest first")
 	}
 	dirs := []string{facts.Etcd.Storage.Data.HostPath()}
 	if wal := facts.Etcd.Storage.WAL; wal != nil {

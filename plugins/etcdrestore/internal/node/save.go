@@ -299,7 +299,11 @@ func (o *NodeSaveOptions) sayWhy(f *node.Facts) {
 		others = fmt.Sprintf("; this directory is only assumed, because etcd's settings do not show one (%v)", cause)
 	}
 	for _, found := range f.Data.Found {
-		if found.Path != f.Data.Dir.Path {
+		switch {
+		case found.Path == f.Data.Dir.Path:
+		case f.Etcd.Err == nil && f.Etcd.StorageErr == nil: // etcd's settings name the directory
+			others += fmt.Sprintf("; there is also %s at revision %d", found.Path, found.Source.Changed())
+		default:
 			others += fmt.Sprintf("; no manifest names it: etcd wrote there last, and there is also %s at revision %d", found.Path, found.Source.Changed())
 		}
 	}

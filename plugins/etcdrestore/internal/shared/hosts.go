@@ -247,7 +247,10 @@ func (o *Options) OpenHosts() (*hostsFile, error) {
 	if err == nil && info.Mode().IsRegular() && info.Mode().Perm()&0o022 != 0 { // the file specifies a program that runs as root on the nodes
 		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s: other users may write to it", f.Path), "chmod go-w %s", output.Quote(f.Path)))
 	}
-	text, err := os.ReadFile(f.Path)
+	var text []byte
+	if err == nil { // a file with unknown permissions is not read
+		text, err = os.ReadFile(f.Path)
+	}
 	if err == nil {
 		err = f.parse(text)
 	}
