@@ -214,7 +214,7 @@ func TestCalls(t *testing.T) {
 				what := fmt.Sprintf("%s, %s, late: %t, always: %t", f.Site, f.callFailure.name, f.late, f.always)
 				if wrong := r.blame(f.cause, "127.0.0.1"); wrong != "" {
 					t.Errorf("%s: %s (code %d)\n%s", what, wrong, r.code, r.output)
-				} else if left := r.partial(tc.archives); r.code != 0 && len(left) > 0 {
+				} else if left := r.partial(tc); r.code != 0 && len(left) > 0 {
 					t.Errorf("%s: it leaves %v\n%s", what, left, r.output)
 				}
 				for _, next := range [][]string{tc.args, {"verify", archiveDir, "--progress=none"}} {

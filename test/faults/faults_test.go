@@ -7,19 +7,20 @@ package faults
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
 	"github.com/etcd-restore/etcd-restore/plugins/snapshotx"
-	"github.com/etcd-restore/etcd-restore/test/archivetest"
-	"github.com/etcd-restore/etcd-restore/test/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/kit"
 	"github.com/etcd-restore/etcd-restore/test/sample"
 	"github.com/etcd-restore/etcd-restore/test/syscalls"
@@ -28,6 +29,10 @@ import (
 // asProgram is set in the environment if the test binary is to run a command of one of the programs.
 const asProgram = "FAULTS_PROGRAM"
 
+// onNode is set if the working directory is to be the command's root directory. So a command below "node" finds
+// nothing of this machine at its default paths.
+const onNode = "FAULTS_NODE"
+
 // kubectl is the first argument of the commands of kubectl etcd-restore.
 const kubectl = "kubectl"
 
@@ -35,6 +40,11 @@ func TestMain(m *testing.M) {
 	syscalls.Begin()
 	if os.Getenv(asProgram) != "" {
 		impatient()
+		if os.Getenv(onNode) != "" {
+			if err := errors.Join(syscall.Chroot("."), os.Chdir("/")); err != nil {
+				panic(err)
+			}
+		}
 		run, args := snapshotx.Run, os.Args[1:]
 		if args[0] == kubectl {
 			run, args = etcdrestore.Run, args[1:]
@@ -44,106 +54,69 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// TestFaults traces the system calls of each command, and repeats the command while one of them fails. The
-// data is intact. So no command may report damage, another process or another cluster. An error must name
-// its cause, and no partial file may remain. A command that writes an archive succeeds afterwards in the
-// same directory, and the archive is intact.
+// TestFaults traces the system calls of each command, and repeats the command while one of them fails, and on a
+// file system without locks. The data is intact. So no command may report damage, another process or another
+// cluster. An error must name its cause, and no partial file may remain. A command that succeeds anyway has the same
+// result, or names the cause. A command that writes an archive succeeds afterwards in the same directory, and the
+// archive is intact.
 func TestFaults(t *testing.T) {
 	t.Parallel()
-	for name, c := range commands(t) {
+	for name, c := range newFixtures(t).commands() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			intact := run(t, c.prepare(t), c.args, nil)
-			if intact.code != 0 {
+			if c.node != "" && os.Geteuid() != 0 {
+				t.Skip("SKIP a node: needs root to change the root directory")
+			}
+			intact := c.run(t, c.prepare(t), nil)
+			if intact.code != c.code {
 				t.Fatalf("without a fault it ends with %d:\n%s", intact.code, intact.output)
 			}
-			for _, f := range sample.Of(t, 15, syscalls.Faults(intact.calls)) {
-				dir := c.prepare(t)
-				r := run(t, dir, c.args, &f)
-				if wrong := r.judge(f); wrong != "" {
-					t.Errorf("%s: %s (code %d)\n%s", f, wrong, r.code, r.output)
-				} else if left := r.partial(c.archives); r.code != 0 && len(left) > 0 {
-					t.Errorf("%s: it leaves %v\n%s", f, left, r.output)
-				}
-				for _, next := range [][]string{c.args, {"verify", archiveDir, "--progress", "none"}} {
-					if !c.archives {
-						break
-					}
-					if again := run(t, dir, next, nil); again.code != 0 {
-						t.Errorf("after %s: %s ends with %d:\n%s\nbefore:\n%s", f, next[0], again.code, again.output, r.output)
-					}
+			for _, f := range append(sample.Of(t, 29, syscalls.Faults(intact.calls)), noLocks()) {
+				if c.locked == "" || f.Name != "flock" { // without locks, the other process would have none either
+					c.try(t, f, &intact)
 				}
 			}
 		})
 	}
 }
 
-// command reads intact data, and writes into its working directory.
-type command struct {
-	args     []string
-	archives bool   // it writes the archive in archiveDir
-	copied   string // the archive that is in archiveDir before; "" is none
-}
-
-const archiveDir = "backups"
-
-// prepare returns a working directory for the command.
-func (c command) prepare(t *testing.T) (dir string) {
+// try runs the command during a fault, and judges its result.
+func (c command) try(t *testing.T, f syscalls.Fault, intact *result) {
 	t.Helper()
-	dir = t.TempDir()
-	if c.copied != "" {
-		kit.Must(t, os.CopyFS(filepath.Join(dir, archiveDir), os.DirFS(c.copied)))
+	dir := c.prepare(t)
+	defer os.RemoveAll(dir) // thousands of them would fill the disk before the test ends
+	r := c.run(t, dir, &f)
+	unnoticed := r.code == intact.code && !strings.Contains(r.unwrapped(), f.Errno.Error())
+	silent, left := unnoticed && !c.varies, r.partial(c)
+	switch wrong := r.judge(f); {
+	case wrong != "" && (c.locked == "" || r.code != refused):
+		t.Errorf("%s: %s (code %d)\n%s", f, wrong, r.code, r.output)
+	case r.code != 0 && len(left) > 0:
+		t.Errorf("%s: it leaves %v\n%s", f, left, r.output)
+	case r.code != 0 && f == noLocks() && !strings.Contains(r.errors, "local disk"):
+		t.Errorf("%s: it has no hint\n%s", f, r.output)
+	case !c.archives && len(without(r.removed, intact.removed)) > 0:
+		t.Errorf("%s: it removes %v\n%s", f, without(r.removed, intact.removed), r.output)
+	case unnoticed && slices.ContainsFunc(r.left, func(file string) bool { return strings.HasPrefix(file, "/tmp/") }):
+		t.Errorf("%s: it leaves temporary files without a warning: %v\n%s", f, r.left, r.output)
+	case silent && r.printed != intact.printed:
+		t.Errorf("%s: it prints something else:\n%s\nwithout a fault:\n%s", f, r.output, intact.printed)
+	case silent && (!slices.Equal(r.left, intact.left) || !slices.Equal(r.removed, intact.removed)):
+		t.Errorf("%s: it creates %v and removes %v, and without a fault %v and %v\n%s", f, r.left, r.removed, intact.left, intact.removed, r.output)
 	}
-	return dir
-}
-
-func commands(t *testing.T) map[string]command {
-	t.Helper()
-	dir := t.TempDir()
-	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37})
-	c.Start(t)
-	_, err := etcdtest.LoadKubernetes(t.Context(), c.Client(t), etcdtest.KubernetesOptions{Nodes: 2, Pods: 10, Rounds: 2})
-	kit.Must(t, err)
-	snapshot := filepath.Join(dir, "intact.db")
-	if r := run(t, t.TempDir(), []string{"save", snapshot, "--endpoints", c.Endpoints()[0], "--progress", "none"}, nil); r.code != 0 {
-		t.Fatalf("save: %s", r.output)
+	if c.steps {
+		if again := c.run(t, dir, nil); again.code != 0 {
+			t.Errorf("after %s: the next call ends with %d:\n%s\nbefore:\n%s", f, again.code, again.output, r.output)
+		}
 	}
-	dead := filepath.Join(dir, "dead")
-	c.Kill(t)
-	kit.Must(t, os.CopyFS(dead, os.DirFS(c.Members[0].DataDir)))
-	c.Start(t)
-	day := time.Date(2026, 12, 18, 0, 0, 0, 0, time.UTC)
-	shop := archivetest.Shop(t, archive.Key{}, day).Dir
-	unchanged := archivetest.New(t, archive.Key{}, day) // its newest state is a base, to which nothing is added
-	unchanged.Put("a", []byte("a"))
-	unchanged.Base()
-	all := map[string]command{
-		"archive": {args: []string{"archive", archiveDir, "--once", "--unencrypted", "--endpoints", c.Endpoints()[0], "--spool", "spool", "--progress", "none"}, archives: true},
-		"prune":   {args: []string{"archive", "prune", archiveDir, "--keep", "1h", "--yes"}, archives: true, copied: shop},
+	if !c.archives {
+		return
 	}
-	for name, args := range map[string][]string{
-		"save":            {"save", "new.db", "--endpoints", c.Endpoints()[0], "--progress", "none"},
-		"save copy":       {"save", "new.db", "--from", snapshot, "--bump-revision=5", "--mark-compacted", "--progress", "none"},
-		"save compressed": {"save", "new.db.gz", "--from", snapshot, "--bump-revision=5", "--mark-compacted", "--progress", "none"},
-		"status":          {"status", snapshot},
-		"verify":          {"verify", snapshot, "--progress", "none"},
-		"hashkv":          {"hashkv", snapshot},
-		"restore":         {"restore", snapshot, "--data-dir", "new", "--progress", "none"},
-		"revision":        {"revision", dead},
-		"salvage":         {"salvage", dead, "-o", "new.db", "--progress", "none"},
-		"status archive":  {"status", shop},
-		"verify archive":  {"verify", shop, "--progress", "none"},
-		"ls":              {kubectl, "ls", shop},
-		"get":             {kubectl, "get", shop, "deployments", "-n", "shop"},
-		"log":             {kubectl, "log", shop},
-		"save archive":    {"save", "new.db", "--from", shop, "--progress", "none"},
-		"save base":       {"save", "new.db", "--from", unchanged.Dir, "--progress", "none"},
-		"restore archive": {"restore", shop, "--data-dir", "new", "--progress", "none"},
-		"drill":           {kubectl, "archive", "drill", snapshot, "--etcd", etcdtest.Binary(t, etcdtest.V37, "etcd"), "--progress", "none"},
-	} {
-		all[name] = command{args: args}
+	for _, next := range [][]string{c.args, x("verify", archiveDir)} {
+		if again := run(t, dir, next, nil); again.code != 0 {
+			t.Errorf("after %s: %s ends with %d:\n%s\nbefore:\n%s", f, next, again.code, again.output, r.output)
+		}
 	}
-	return all
 }
 
 type result struct {
@@ -153,30 +126,53 @@ type result struct {
 	output  string // both, as printed
 	calls   []syscalls.Site
 	left    []string // new files
+	removed []string // files that are gone
 }
 
 // partial returns the new files that a failed command must remove. If it archives, the archive and the
-// spool remain. If it cannot remove files, it must print how to do that.
-func (r *result) partial(archives bool) (files []string) {
-	if strings.Contains(r.output, "hint: delete it: rm -rf ") {
+// spool remain. If it cannot remove files, it must print how to do that. A complete snapshot may remain if the error
+// names it.
+func (r *result) partial(c command) (files []string) {
+	if strings.Contains(r.output, "hint: delete it: rm -rf ") || strings.Contains(r.errors, "salvaged into new.db, but") {
 		return nil
 	}
 	for _, file := range r.left {
-		if !archives || strings.HasSuffix(file, ".part") || strings.HasPrefix(file, "/tmp/") {
+		stays := c.stays != "" && regexp.MustCompile(c.stays).MatchString(file)
+		if !stays && (!c.archives && !c.steps || strings.HasSuffix(file, ".part") || strings.HasPrefix(file, "/tmp/")) {
 			files = append(files, file)
 		}
 	}
 	return files
 }
 
-// run runs a command in a directory. If f is not nil, that system call fails.
+// run runs a command line in a directory. If f is not nil, that system call fails.
 func run(t *testing.T, dir string, args []string, f *syscalls.Fault) result {
 	t.Helper()
-	var r result
-	r.in(t, dir, args, nil, func(cmd *exec.Cmd) (err error) {
+	return command{args: args}.run(t, dir, f)
+}
+
+// run runs the command in a directory. If f is not nil, that system call fails.
+func (c command) run(t *testing.T, dir string, f *syscalls.Fault) (r result) {
+	t.Helper()
+	var env []string
+	if c.node != "" {
+		env = []string{onNode + "=1", "TMPDIR=/tmp"}
+	}
+	if c.locked != "" {
+		lock, err := os.Open(filepath.Join(dir, c.locked))
+		kit.Must(t, err)
+		defer lock.Close()
+		kit.Must(t, syscall.Flock(int(lock.Fd()), syscall.LOCK_EX))
+	}
+	r.in(t, dir, c.args, env, func(cmd *exec.Cmd) (err error) {
+		cmd.Stdin = strings.NewReader(c.input)
 		r.calls, err = syscalls.Run(cmd, f)
 		return err
 	})
+	if c.log != "" {
+		log, _ := os.ReadFile(filepath.Join(dir, c.log)) // the fault may have prevented it
+		r.errors, r.output = r.errors+string(log), r.output+string(log)
+	}
 	return r
 }
 
@@ -185,22 +181,41 @@ func (r *result) in(t *testing.T, dir string, args, env []string, execute func(*
 	t.Helper()
 	temp := filepath.Join(dir, "tmp")
 	kit.Must(t, os.MkdirAll(temp, 0o700))
+	before := files(t, dir)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, os.Args[0], args...)
 	cmd.Dir = dir
-	cmd.Env = append(append(os.Environ(), asProgram+"=1", "TMPDIR="+temp, "GOMAXPROCS=1"), env...)
-	var output, errors bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &output, &errors
+	cmd.Env = slices.Concat(os.Environ(), []string{
+		asProgram + "=1", "TMPDIR=" + temp, "GOMAXPROCS=1", "KUBECONFIG=" + os.DevNull, "ETCD_RESTORE_HOSTS_FILE=" + filepath.Join(dir, "hosts.yaml"),
+	}, env)
+	var output, stderr bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &output, &stderr
 	kit.Must(t, execute(cmd))
-	r.code, r.errors, r.output = cmd.ProcessState.ExitCode(), errors.String(), errors.String()+output.String()
+	r.code, r.errors, r.output = cmd.ProcessState.ExitCode(), stderr.String(), stderr.String()+output.String()
 	r.printed = syscalls.Plain(output.String(), dir)
-	kit.Must(t, filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
-		if path != dir && path != temp {
-			r.left = append(r.left, syscalls.Plain(strings.TrimPrefix(path, dir), ""))
+	after := files(t, dir)
+	r.left, r.removed = without(after, before), without(before, after)
+	for _, list := range [][]string{r.left, r.removed} {
+		for i := range list {
+			list[i] = syscalls.Plain(list[i], "")
 		}
+	}
+}
+
+// files returns the files and directories below dir. Their paths begin with a slash.
+func files(t *testing.T, dir string) (all []string) {
+	t.Helper()
+	kit.Must(t, fs.WalkDir(os.DirFS(dir), ".", func(path string, _ fs.DirEntry, err error) error {
+		all = append(all, "/"+path)
 		return err
 	}))
+	return all
+}
+
+// without returns the elements of a that are not in b.
+func without(a, b []string) []string {
+	return slices.DeleteFunc(slices.Clone(a), func(s string) bool { return slices.Contains(b, s) })
 }
 
 // judge returns what is wrong with the result of a command during a fault, or "".
@@ -213,5 +228,9 @@ func (r *result) judge(f syscalls.Fault) string {
 	case r.code == 5:
 		return "it reports damage by its exit code"
 	}
-	return f.Judge(r.output)
+	// The JSON of a run that cannot be read has this state, whatever the cause is. Its field "error" names the cause.
+	return f.Judge(strings.ReplaceAll(r.unwrapped(), `"state":"damaged"`, ""))
 }
+
+// unwrapped returns the output as one line.
+func (r *result) unwrapped() string { return strings.Join(strings.Fields(r.output), " ") }

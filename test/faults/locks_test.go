@@ -5,7 +5,6 @@ package faults
 import (
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -17,24 +16,6 @@ import (
 // noLocks lets all locks fail, as on NFS without its lock service.
 func noLocks() syscalls.Fault {
 	return syscalls.Fault{Site: syscalls.Site{Name: "flock"}, Errno: unix.ENOLCK}
-}
-
-// TestWithoutLocks runs each command on a file system without locks. It either works, or names that cause with a
-// hint. It must not panic, blame another process or leave a partial file.
-func TestWithoutLocks(t *testing.T) {
-	t.Parallel()
-	f := noLocks()
-	for name, c := range commands(t) {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			r := run(t, c.prepare(t), c.args, &f)
-			if wrong := r.judge(f); wrong != "" {
-				t.Errorf("%s (code %d)\n%s", wrong, r.code, r.output)
-			} else if left := r.partial(c.archives); r.code != 0 && (len(left) > 0 || !strings.Contains(r.errors, "local disk")) {
-				t.Errorf("it leaves %v, or has no hint:\n%s", left, r.output)
-			}
-		})
-	}
 }
 
 // TestRunsWithoutLocks checks that an interrupted run does not count as running because its lock cannot be tested.

@@ -23,7 +23,8 @@ type Site struct {
 
 func (s Site) String() string { return fmt.Sprintf("%s %s (%d)", s.Name, s.Path, s.Nth) }
 
-// Fault is a system call that fails. If its Site only has a name, all calls with that name fail.
+// Fault is a system call that fails. If its Site only has a name, all calls with that name fail. For "flock",
+// these include the locks of fcntl.
 type Fault struct {
 	Site
 	Errno unix.Errno
@@ -35,7 +36,9 @@ func (f Fault) String() string { return fmt.Sprintf("%s, %s", f.Site, f.Errno) }
 // result of the command is in cmd.ProcessState.
 func Run(cmd *exec.Cmd, f *Fault) ([]Site, error) {
 	cmd.Env = append(cmd.Environ(), "GOMAXPROCS=1") // so that the calls have the same order each time
-	intercepted, err := Start(cmd, func(n uint32) bool { _, known := table()[int32(n)]; return known })
+	noLocks := f != nil && f.Site == Site{Name: "flock"}
+	known := table()
+	intercepted, err := Start(cmd, func(n uint32) bool { _, is := known[int32(n)]; return is || noLocks && n == unix.SYS_FCNTL })
 	if err != nil {
 		return nil, err
 	}
@@ -106,6 +109,13 @@ func Plain(path, dir string) string {
 // identify returns the name and the file of a call. It returns false for files that the Go runtime reads.
 func identify(c Call, dir string) (Site, bool) {
 	s := table()[c.Number]
+	if c.Number == unix.SYS_FCNTL {
+		locks := []uint64{unix.F_GETLK, unix.F_SETLK, unix.F_SETLKW, unix.F_OFD_GETLK, unix.F_OFD_SETLK, unix.F_OFD_SETLKW}
+		if !slices.Contains(locks, c.Args[1]) {
+			return Site{}, false
+		}
+		s = table()[unix.SYS_FLOCK]
+	}
 	path := ""
 	if s.named {
 		path = c.Text(c.Args[s.arg])
