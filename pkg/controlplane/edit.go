@@ -12,6 +12,10 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
 )
 
+// editTimeout limits the wait for the new pod. If an API server runs without its etcd, the kubelet first waits two minutes
+// for its own requests to time out.
+const editTimeout = restartTimeout + 2*time.Minute
+
 // Edit calls write, which replaces the manifest of an enabled pod that serves nothing, and waits until the container of
 // the new pod is running. A kubelet that has not reached an API server since its start never ends the old pod, and so
 // never starts the new one. Edit then removes the old pod, and restarts the kubelet.
@@ -28,7 +32,7 @@ func (n *Node) Edit(ctx context.Context, p Pod, write func() error) error {
 		// The kubelet may be removing the old pod, too. So these errors only count if the new pod does not start.
 		err = errors.Join(n.end(ctx, old, n.stopAndRemove), n.RestartKubelet(ctx))
 	}
-	if n.waitSuccessor(ctx, p, old, restartTimeout) == cri.Running {
+	if n.waitSuccessor(ctx, p, old, editTimeout) == cri.Running {
 		return nil
 	}
 	if ctx.Err() != nil {

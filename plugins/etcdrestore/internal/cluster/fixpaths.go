@@ -56,6 +56,7 @@ func (o *FixPathsOptions) Run(ctx context.Context) error {
 	args := []string{"node", "fix-paths", "-o", "json"}
 	if o.Yes {
 		args = append(args, "--yes")
+		fmt.Fprintln(o.Streams.ErrOut, shared.FixPathsWait)
 	}
 	reports, errs := askAll[shared.FixPathsReport](ctx, nodes.All, args...)
 	report := shared.FixPathsReport{TypeMeta: shared.Kind("FixPaths"), DryRun: !o.Yes, Fixes: []shared.PathFix{}}

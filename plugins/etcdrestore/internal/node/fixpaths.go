@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -57,6 +58,9 @@ func (o *NodeFixPathsOptions) Run(ctx context.Context) error {
 	facts, err := o.look(ctx)
 	if err != nil {
 		return err
+	}
+	if o.Yes && o.Format != shared.JSON { // a workstation asks for JSON, and has already printed this
+		fmt.Fprintln(o.Streams.ErrOut, shared.FixPathsWait)
 	}
 	fixes, err := noderestore.FixPaths(ctx, facts, !o.Yes)
 	if err != nil {

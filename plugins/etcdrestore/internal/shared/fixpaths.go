@@ -21,6 +21,9 @@ refuses to start. This command fixes two problems that status reports:
 
 Without --yes nothing is changed. No data is removed.`
 
+// FixPathsWait is printed before the changes are made.
+const FixPathsWait = "if a manifest has to change, the kubelet can take three minutes to start etcd"
+
 // FixPathsReport is the output of fix-paths -o json.
 type FixPathsReport struct {
 	TypeMeta
