@@ -300,9 +300,9 @@ func (s *scene) prepareUpgrade(t *testing.T, nodes ...*lab.Node) {
 		kubectl -n kube-system get configmap kubeadm-config -o yaml | sed /imageTag:/d | kubectl replace -f -
 		kubectl -n kube-system get configmap kubelet-config -o yaml | sed "$1" | kubectl replace -f -`, syncOften)
 	for _, n := range s.Nodes() {
+		s.editManually(t, n) // first, because a kubelet that is just starting can miss the change
 		n.Must(t, "sed", "-i", syncOften, "/var/lib/kubelet/config.yaml")
 		n.RestartKubelet(t)
-		s.editManually(t, n)
 	}
 	s.Install(t, newerRelease, nodes...)
 }
