@@ -18,8 +18,16 @@ func InitPhase(ctx context.Context, config string, phase ...string) error {
 	return err
 }
 
-// Run runs kubeadm and returns its standard output.
-func Run(ctx context.Context, args ...string) (string, error) { return runWith(ctx, nil, args...) }
+// Run runs kubeadm and returns its standard output. kubeadm only connects to the cluster, so it gets no proxy: the
+// exceptions in NO_PROXY rarely contain a new machine. Commands that write pods keep the variables, because kubeadm copies
+// them into these pods.
+func Run(ctx context.Context, args ...string) (string, error) {
+	writesPods := slices.ContainsFunc(args, func(word string) bool { return word == "join" || word == "control-plane" || word == "addon" })
+	if writesPods {
+		return runWith(ctx, nil, args...)
+	}
+	return runWith(ctx, []string{"NO_PROXY=*"}, args...)
+}
 
 // runWith is Run with additional environment variables.
 func runWith(ctx context.Context, variables []string, args ...string) (string, error) {
