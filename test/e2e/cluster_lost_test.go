@@ -3,8 +3,12 @@
 package e2e
 
 import (
+	"context"
+	"errors"
 	"strings"
 	"testing"
+
+	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
 )
 
 // Two of three nodes have lost their data, and no API server is ready. The cluster is restored from an old
@@ -30,6 +34,27 @@ func (f *fleet) testLost(t *testing.T) {
 		f.requireMovedEverywhere(t)
 		f.requireAlive(t)
 	})
+}
+
+// One of three nodes has lost its data, and rejoins with the command that status prints.
+func (f *fleet) testRejoined(t *testing.T) {
+	f.Node(3).SpoilData(t)
+	f.rejoinAsAdvised(t, f.work, f.Node(3))
+	f.everyReady(t)
+	f.requireOneCluster(t)
+}
+
+// rejoinAsAdvised waits until status advises to rejoin a node, runs that command, and returns what it has shown.
+func (s *scene) rejoinAsAdvised(t *testing.T, work *lab.Workstation, n *lab.Node) (plan string) {
+	t.Helper()
+	var status string
+	s.eventually(t, func(context.Context) error {
+		if status = work.Run(t, append([]string{plugin, "status"}, work.SSH()...)...).Stdout; !strings.Contains(status, "rejoin "+n.Name) {
+			return errors.New(status)
+		}
+		return nil
+	})
+	return work.Shell(t, pasted(t, status, "rejoin "+n.Name)+" --yes").Stderr
 }
 
 // lose destroys the data of two nodes, and checks that status describes the problem.

@@ -34,6 +34,7 @@ func testCluster(t *testing.T, o lab.Options) {
 		{"cut", f.testCut, true},
 		{"lost", f.testLost, false},
 		{"upload", f.testUpload, true},
+		{"rejoined", f.testRejoined, false},
 	} {
 		if part.pods && f.Units() {
 			continue
