@@ -157,3 +157,13 @@ func names(t *testing.T, dir string) (all []string) {
 	}
 	return all
 }
+
+// A host without a kubelet has no directory for manifests, and so no jobs.
+func TestSweepWithoutKubelet(t *testing.T) {
+	t.Parallel()
+	p := place(t)
+	kit.Must(t, os.Remove(p.Manifests))
+	if swept, err := p.Sweep(); len(swept) > 0 || err != nil {
+		t.Errorf("%v, %v", swept, err)
+	}
+}

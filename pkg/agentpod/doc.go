@@ -69,7 +69,7 @@ func (p Place) Placed(name string) bool {
 // Jobs returns the names of the jobs whose manifests are in the kubelet's directory.
 func (p Place) Jobs() ([]string, error) {
 	entries, err := os.ReadDir(p.Manifests)
-	if err != nil {
+	if err != nil && !errors.Is(err, os.ErrNotExist) { // a host without a kubelet has no such directory
 		return nil, err
 	}
 	var names []string

@@ -47,8 +47,13 @@ func isOfKubeadm(host kubeadm.Node) error {
 	return nil
 }
 
+// taken returns the error for a machine that has a file of a cluster.
 func taken(what string) error {
-	return hint.New(fmt.Errorf("%w: it already has %s", ErrMachine, what), "if none of its data is needed, remove it: kubeadm reset")
+	next := "use a new machine"
+	if _, err := exec.LookPath("kubeadm"); err == nil {
+		next += "; or if none of its data is needed, remove it on that machine: kubeadm reset"
+	}
+	return hint.New(fmt.Errorf("%w: it already has %s", ErrMachine, what), "%s", next)
 }
 
 // isFree checks that the machine has no files of a cluster: they would never be overwritten (I3).

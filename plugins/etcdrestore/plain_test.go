@@ -25,7 +25,7 @@ func TestPlainEtcd(t *testing.T) {
 	kit.Must(t, err)
 	file := filepath.Join(t.TempDir(), "plain.db")
 	kit.Must(t, os.WriteFile(file, content, 0o600))
-	for _, args := range [][]string{{"get", file, "pods", "web"}, {"diff", file, file}} {
+	for _, args := range [][]string{{"get", file, "pods", "web"}, {"diff", file, file}, {"ls", file, "pods"}} {
 		if got := run(t, args...); !strings.Contains(strings.Join(strings.Fields(got.out+got.err), " "), "contains no Kubernetes objects") {
 			t.Errorf("%v: %+v", args, got)
 		}

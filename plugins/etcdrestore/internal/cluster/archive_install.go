@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/client-go/rest"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
@@ -140,7 +141,7 @@ func (o *ArchiveInstallOptions) Run(ctx context.Context) error {
 		}
 		return o.show(cfg)
 	}
-	config, err := o.RESTConfig()
+	config, err := archiversConfig(o.ClusterOptions)
 	if err != nil {
 		return err
 	}
@@ -185,7 +186,7 @@ func (o *ArchiveInstallOptions) Run(ctx context.Context) error {
 	if err := cluster.Apply(ctx, objects); err != nil {
 		return errors.Join(shared.PlainError(config.Host, err), bringBack(ctx, cluster, before, objects))
 	}
-	report := archiveInstalled{TypeMeta: shared.Kind("ArchiveInstalled"), URL: cfg.URL, program: o.Program, encrypted: !o.Unencrypted}
+	report := archiveInstalled{TypeMeta: shared.Kind("ArchiveInstalled"), URL: cfg.URL, program: o.Program, way: o.Way(), encrypted: !o.Unencrypted}
 	if o.Timeout > 0 {
 		if err := o.await(ctx, left, cluster, &report); err != nil {
 			return o.unwell(ctx, err, before.Exists, func() error { return bringBack(ctx, cluster, before, objects) })
@@ -199,6 +200,18 @@ func (o *ArchiveInstallOptions) Run(ctx context.Context) error {
 		}
 	}
 	return o.PrintDone(o.Streams, "the archivers are installed", report)
+}
+
+// withoutKubernetes is the end of a hint for a user whose etcd may have no API servers.
+const withoutKubernetes = "; for an etcd without Kubernetes, see: etcdctl-snapshot-x archive --help"
+
+// archiversConfig returns the configuration for the API server that runs the archivers.
+func archiversConfig(o *shared.ClusterOptions) (*rest.Config, error) {
+	config, err := o.RESTConfig()
+	if err != nil && !errors.Is(err, shared.ErrKubeconfig) {
+		return nil, output.WithHint(fmt.Errorf("archivers are pods, so this command needs an API server: %w", err), "give a kubeconfig: --kubeconfig FILE"+withoutKubernetes)
+	}
+	return config, err
 }
 
 // checkSecret returns an error if the Secret in --secret is missing, because the pods would wait for
@@ -273,7 +286,7 @@ var (
 func (o *ArchiveInstallOptions) unwell(ctx context.Context, err error, existed bool, back func() error) error {
 	switch {
 	case ctx.Err() != nil:
-		return output.WithHint(err, "the new archivers are installed, and keep running; to see their progress: %s archive status", o.Program)
+		return output.WithHint(err, "the new archivers are installed, and keep running; to see their progress: %s", o.Command("archive status"))
 	case !existed:
 		return fmt.Errorf("%w %w", ErrUnwell, err)
 	}
@@ -445,6 +458,7 @@ type archiveInstalled struct {
 	Ready int    `json:"ready"` // number of archivers that are ready
 
 	program   string
+	way       string // flags that connect to the same cluster
 	encrypted bool
 }
 
@@ -457,8 +471,8 @@ func (a archiveInstalled) Words() string {
 	}
 	p.Line("next:")
 	if a.encrypted { // keys are not uploaded without a request
-		p.Command(a.program + " archive keep-pki " + output.Quote(a.URL))
+		p.Command(a.program + " archive keep-pki " + output.Quote(a.URL) + a.way)
 	}
-	p.Command(a.program + " archive status")
+	p.Command(a.program + " archive status" + a.way)
 	return p.String()
 }

@@ -70,6 +70,6 @@ func (a *archiveStatus) keptPKI(p *shared.Page) {
 		p.Fact("new machines", "their certificates and keys were stored %s ago", shared.Ago(max(0, a.Time.Sub(*a.PKI.Time))))
 	default:
 		p.Fact("new machines", "%s:", todo)
-		p.Command(a.program + " archive keep-pki " + output.Quote(a.URL))
+		p.Command(a.program + " archive keep-pki " + output.Quote(a.URL) + a.way)
 	}
 }

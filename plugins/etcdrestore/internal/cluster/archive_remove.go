@@ -52,7 +52,7 @@ func (o *ArchiveRemoveOptions) AddFlags(fs *pflag.FlagSet) {
 
 // Run removes the archivers.
 func (o *ArchiveRemoveOptions) Run(ctx context.Context) error {
-	config, err := o.RESTConfig()
+	config, err := archiversConfig(o.ClusterOptions)
 	if err != nil {
 		return err
 	}

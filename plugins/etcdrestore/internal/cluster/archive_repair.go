@@ -60,3 +60,5 @@ type archiveRepaired struct {
 	shared.TypeMeta
 	archiveinput.Repaired
 }
+
+func (r archiveRepaired) Words() string { return r.Repaired.Words() + "\n" }

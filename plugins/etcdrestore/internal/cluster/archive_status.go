@@ -61,7 +61,7 @@ func (o *ArchiveStatusOptions) Run(ctx context.Context) error {
 	if archive == nil {
 		return o.noArchiver(plane)
 	}
-	archive.program = o.Program
+	archive.program, archive.way = o.Program, o.Way()
 	return o.Print(o.Streams.Out, archive)
 }
 
@@ -83,7 +83,7 @@ func (o *ArchiveStatusOptions) noArchiver(plane *topology.ControlPlane) error {
 	case len(silent) > 0:
 		return output.WithHint(fmt.Errorf("it is not known whether this cluster is archived: no answer from %s", shared.AndList(silent)), ssh)
 	}
-	return output.WithHint(errors.New("it is not known whether this cluster is archived: only hosts of etcd were asked, and they run no archiver"), ssh)
+	return output.WithHint(errors.New("it is not known whether this cluster is archived: only hosts of etcd were asked, and they run no archiver"), ssh+withoutKubernetes)
 }
 
 // mayArchive reports whether a node has answered, and gets a pod from archive install. Hosts that only run etcd do
@@ -109,7 +109,7 @@ func (o *ArchiveStatusOptions) begin(plane *topology.ControlPlane) string {
 	if state := plane.Verdict.State; url != "URL" && state != topology.StateHealthy && state != topology.StateExternal {
 		return fmt.Sprintf("the last archiver wrote to %s; first repair the cluster: %s", url, o.Command("status"))
 	}
-	return fmt.Sprintf("to archive this cluster: %s archive install %s", o.Program, url)
+	return "to archive this cluster: " + o.Command("archive install "+url)
 }
 
 // archiveStatus is the output of archive status -o json.
@@ -128,6 +128,7 @@ type archiveStatus struct {
 	Risks    []bucket.Risk  `json:"risks,omitempty"`   // settings of the store with which the archive can be lost, or that could not be read
 
 	program string
+	way     string // flags that connect to the same cluster
 }
 
 type nodeArchiver struct {
@@ -329,7 +330,7 @@ func (a *archiveStatus) Words() string {
 		if a.URL != "" {
 			url = output.Quote(a.URL)
 		}
-		p.Command(a.program + " archive install " + url)
+		p.Command(a.program + " archive install " + url + a.way)
 	}
 	return p.String()
 }

@@ -49,7 +49,7 @@ func (o *StatusOptions) Commands(plane *topology.ControlPlane) []string {
 		}
 	}
 	if url := endedArchive(plane); url != "" && plane.Verdict.State == topology.StateHealthy {
-		all = append(all, o.Program+" archive install "+output.Quote(url))
+		all = append(all, o.Command("archive install "+output.Quote(url)))
 	}
 	return all
 }

@@ -175,7 +175,10 @@ func (w *clusterWork) leave(o *PlanOptions) {
 }
 
 func (w *clusterWork) report() clusterPlanReport {
-	return clusterPlanReport{plan: w.plan, now: w.plane.Time, loss: w.loss, asked: w.asked, serves: w.plane.Verdict.Serving >= max(w.plane.Verdict.Quorum, 1)}
+	return clusterPlanReport{
+		plan: w.plan, now: w.plane.Time, loss: w.loss, asked: w.asked,
+		serves: w.plane.Verdict.Serving >= max(w.plane.Verdict.Quorum, 1), onlyEtcd: !hasAPIServer(w.plane),
+	}
 }
 
 // decided returns the flags with which the plan was made, for a command that the user can paste.
@@ -391,8 +394,9 @@ type clusterPlanReport struct {
 	next string // command to run next, or ""
 	back string // command that plans a downgrade instead; "" unless the snapshot is from before an upgrade
 
-	asked  bool // the nodes have checked the plan
-	serves bool // etcd is serving with a quorum
+	asked    bool // the nodes have checked the plan
+	serves   bool // etcd is serving with a quorum
+	onlyEtcd bool // no node has an API server
 }
 
 // MarshalJSON encodes the plan.
@@ -403,7 +407,7 @@ func (r clusterPlanReport) Words() string {
 	plan, d := r.plan, &r.plan.Decision
 	p.Section("Restore of %s on %s", d.Snapshot.Path, shared.AndList(plan.Names()))
 	p.Fact("loses", "%s", r.lost())
-	p.Fact("downtime", "about %.0f s without any API server", plan.Estimates.DowntimeSeconds)
+	p.Fact("downtime", "%s", r.downtime())
 	p.Fact("Kubernetes", "%s", r.version())
 	r.loss.print(&p)
 	p.Section("Plan")
@@ -518,8 +522,17 @@ func (r clusterPlanReport) stakes() string {
 	if text := r.version(); text != "" {
 		p.Line("Kubernetes %s.", text)
 	}
-	p.Line("The restore loses %s. It takes about %.0f s without any API server.", shared.Joined(", and ", r.lost(), r.loss.namespaces()), r.plan.Estimates.DowntimeSeconds)
+	p.Line("The restore loses %s. It takes %s.", shared.Joined(", and ", r.lost(), r.loss.namespaces()), r.downtime())
 	return p.String()
+}
+
+// downtime returns how long the restore interrupts the clients.
+func (r clusterPlanReport) downtime() string {
+	without := "any API server"
+	if r.onlyEtcd {
+		without = "etcd"
+	}
+	return fmt.Sprintf("about %.0f s without %s", r.plan.Estimates.DowntimeSeconds, without)
 }
 
 // lost returns the loss in revisions and in time.

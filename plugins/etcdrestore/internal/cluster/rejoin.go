@@ -105,6 +105,9 @@ func (o *RejoinOptions) Run(ctx context.Context, name string) error {
 	if err := o.choose(ctx, nodes, name); err != nil {
 		return err
 	}
+	if own := facts[at].Etcd; own.MemberID != "" { // a node without etcd reports a member that its API server uses, which may be this one
+		others = slices.DeleteFunc(others, func(f proof.Facts) bool { return f.Etcd.MemberID == own.MemberID && f.Etcd.ClusterID == own.ClusterID })
+	}
 	args, err := o.arguments(others)
 	if err != nil {
 		return err
@@ -156,7 +159,7 @@ func (o *RejoinOptions) goOn(ctx context.Context, target transport.Node, name st
 		return fmt.Errorf("%w: a run of %s has disappeared", noderejoin.ErrNode, name)
 	case !r.IsA(noderejoin.Kind):
 		return output.WithHint(fmt.Errorf("%w: a restore of %s is not finished: run %s", noderejoin.ErrNode, name, r.Name),
-			"finish it first, which may solve the problem: %s resume", o.Program)
+			"finish it first, which may solve the problem: %s", o.Command("resume"))
 	default:
 		fmt.Fprintf(o.Streams.ErrOut, "Resuming run %s of %s.\n", r.Name, name)
 		s, err := o.follower(target, name, r.DecisionID).resume(ctx, r, "resume", o)
@@ -235,7 +238,7 @@ func (o *RejoinOptions) arguments(others []proof.Facts) ([]string, error) {
 	}
 	switch {
 	case len(endpoints) == 0:
-		return nil, output.WithHint(fmt.Errorf("%w: none of the other nodes has a serving etcd", noderejoin.ErrCluster), "see what to do: %s status", o.Program)
+		return nil, output.WithHint(fmt.Errorf("%w: none of the other nodes has a serving etcd", noderejoin.ErrCluster), "see what to do: %s", o.Command("status"))
 	case len(clusters) > 1:
 		return nil, output.WithHint(fmt.Errorf("%w: the other nodes serve several clusters: %s", noderejoin.ErrCluster, strings.Join(clusters, ", ")),
 			"name the right one: --cluster-id ID")

@@ -87,7 +87,7 @@ func (o *ReportOptions) Run(ctx context.Context, run, file string) error {
 	defer nodes.Close()
 	if run == "" {
 		if run, err = lastRestore(ctx, nodes); err != nil {
-			return err
+			return output.WithHint(err, "a report describes a restore; for the current state, run: %s", o.Command("status"))
 		}
 	}
 	r := restoreReport{TypeMeta: shared.Kind("RestoreReport"), Run: run, Time: time.Now().UTC().Truncate(time.Second), Nodes: []reportedNode{}}
@@ -287,17 +287,26 @@ func (r restoreReport) byName(m *markdown) {
 		return
 	}
 	n := r.Nodes[at]
+	if r.Decision.Snapshot.Kubernetes == "" && !slices.ContainsFunc(r.Nodes, reportedNode.hasAPIServer) { // the data may contain no objects
+		return
+	}
 	m.line("")
 	m.line("To list the lost objects, compare the old data with the cluster. `prune` removes the old data.")
 	m.line("")
 	m.line("```")
 	m.line("sudo kubectl etcd-restore node save old.db --old-data-of %s  # on %s", output.Quote(n.Name), output.Clean(n.Node))
-	if slices.ContainsFunc(r.Nodes, func(n reportedNode) bool { return n.Plan != nil && n.OldData == "" }) { // hosts of etcd have no kubeconfig
+	if !n.hasAPIServer() { // hosts of etcd have no kubeconfig
 		m.line("kubectl etcd-restore diff old.db --live  # on your workstation, with a copy of old.db")
 	} else {
-		m.line("sudo kubectl etcd-restore diff old.db --live --kubeconfig /etc/kubernetes/admin.conf")
+		m.line("sudo kubectl etcd-restore diff old.db --live --kubeconfig /etc/kubernetes/admin.conf  # on %s", output.Clean(n.Node))
 	}
 	m.line("```")
+}
+
+// hasAPIServer reports whether the run has stopped an API server on the node.
+func (n reportedNode) hasAPIServer() bool {
+	stopped, _ := n.down()
+	return !stopped.IsZero()
 }
 
 // durations adds the duration of each phase on each node.

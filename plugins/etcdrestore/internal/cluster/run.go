@@ -246,6 +246,7 @@ func finish(ctx context.Context, o *shared.ClusterOptions, nodes *shared.Nodes, 
 		r.kubelets, r.versions = plan.Kubelets, versionWarnings(plan)
 	}
 	r.destroyed, r.plane = destroyed, plane
+	r.onlyEtcd = r.Ready == nil && (plan == nil || plan.Decision.Snapshot.Kubernetes == "")
 	r.aimed, r.rejoin = o.Aimed, func(name string) string { return rejoinCommand(o, plane, name) }
 	r.change = func(args string) string { return changeCluster(o, plane, args) }
 	if err == nil && r.Outcome == string(journal.Complete) {
@@ -348,6 +349,7 @@ type clusterResult struct {
 	versions  []preflight.Result     // warnings of the plan about the snapshot's version of Kubernetes
 	destroyed []string               // excluded nodes that the user named as destroyed
 	plane     *topology.ControlPlane // before the restore; nil if it is not known
+	onlyEtcd  bool                   // neither the nodes nor the snapshot show that Kubernetes uses this etcd
 	command   func(string) string
 	aimed     func(string) string
 	change    func(args string) string // returns a kubectl command that changes the cluster
@@ -421,10 +423,10 @@ func (r clusterResult) Words() string {
 		p.Section("Until you prune this run, you can return to the upgraded cluster:")
 		p.Command(r.command("rollback " + r.Run + " --to-old-data"))
 	}
-	p.Section("Watch these for the next few minutes")
-	p.Command(r.aimed("kubectl get nodes"))
-	p.Command(r.aimed("kubectl get pods -A --field-selector=status.phase!=Running"))
-	p.Line("Pods that were created after the snapshot are stopped, and pods that were deleted after it are started again. The old data is kept on the nodes. When everything works, remove it:")
+	if !r.onlyEtcd {
+		p.Watch(r.aimed)
+	}
+	p.Section("The old data is kept on the nodes. When everything works, remove it:")
 	p.Command(r.command("prune " + r.Run))
 	return p.String()
 }

@@ -342,7 +342,7 @@ func (r planReport) Words() string {
 		p.Fact("etcd.yaml", "volume %s: hostPath %s becomes %s", e.Volume, e.From, e.To)
 	}
 	if part.Mode == noderestore.ModeSwap {
-		p.Fact("swap", "the two directories swap names; the paths in etcd.yaml stay as they are")
+		p.Fact("swap", "the two directories swap names; the paths in etcd's configuration do not change")
 		if part.Why != "" {
 			p.Fact("why", "%s", part.Why)
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -298,10 +299,13 @@ func (r workReport) Words() string {
 	if r.plan != nil && r.plan.Decision.Downgrade != "" {
 		p.Section("Kubelets that are newer than Kubernetes %s are not supported. The first command below shows their versions; install the old one on each of these nodes.", r.plan.Decision.Downgrade)
 	}
-	p.Section("Watch these for the next few minutes")
-	p.Command("kubectl get nodes")
-	p.Command("kubectl get pods -A --field-selector=status.phase!=Running")
-	p.Line("Pods created since the snapshot are being stopped, those deleted since are coming back. What the run has replaced is kept; once all is well, remove it:")
+	switch {
+	case !r.Ready.IsZero(): // this node has an API server, but root need not have a kubeconfig
+		p.Watch(func(command string) string { return strings.Replace(command, "kubectl ", shared.OwnKubectl, 1) })
+	case r.plan != nil && r.plan.Decision.Snapshot.Kubernetes != "":
+		p.Watch(func(command string) string { return command + "  # on your workstation" })
+	}
+	p.Section("What the run has replaced is kept. When everything works, remove it:")
 	p.Command(shared.ProgramName() + " node prune " + r.Run)
 	return p.String()
 }

@@ -1,10 +1,13 @@
 package node
 
 import (
+	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 )
 
 // The report of a host without etcd says nothing about data.
@@ -17,6 +20,20 @@ func TestWordsWithoutEtcd(t *testing.T) {
 		r.DataDir, r.OldDataDir = "/var/lib/etcd-new", "/var/lib/etcd"
 		if words := r.Words(); !strings.Contains(words, "/var/lib/etcd-new") {
 			t.Errorf("%s with etcd:\n%s", outcome, words)
+		}
+	}
+}
+
+// The report only suggests kubectl if Kubernetes uses the etcd, and only where kubectl finds a kubeconfig.
+func TestWordsWithKubectl(t *testing.T) {
+	ofKubernetes := &noderestore.Plan{Decision: noderestore.Decision{Snapshot: noderestore.Snapshot{Kubernetes: "v1.37.0"}}}
+	for want, r := range map[string]workReport{
+		"kubectl --kubeconfig /etc/kubernetes/admin.conf get nodes": {Ready: time.Unix(1, 0), plan: ofKubernetes},
+		"kubectl get nodes  # on your workstation":                  {plan: ofKubernetes},
+		"": {plan: &noderestore.Plan{}},
+	} {
+		if got := regexp.MustCompile(`kubectl.* get nodes.*`).FindString(r.Words()); got != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }

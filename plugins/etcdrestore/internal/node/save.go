@@ -225,7 +225,7 @@ func (o *NodeSaveOptions) saveLive(ctx context.Context, f *node.Facts) error {
 		Kubernetes: status.Kubernetes, Complete: assured.Complete, Warnings: jsonfield.List(assured.Warnings),
 		Endpoint: member.Endpoint, ServerVersion: member.Version,
 		MemberID: jsonfield.ID(member.MemberID), MemberName: f.Etcd.Name, ClusterID: jsonfield.ID(member.ClusterID),
-		Program: o.Program, Managed: o.managed,
+		Program: o.Program, Managed: o.managed, NoEtcd: !f.Role().Etcd,
 	})
 }
 

@@ -169,7 +169,7 @@ func (s *nodeStatus) command(node string, step topology.Step) string {
 	case topology.DoNote:
 		return "# " + step.Arg + ":"
 	case topology.DoSave:
-		return strings.TrimSpace(node + "save snapshot.db " + step.Arg)
+		return strings.TrimSpace(node + "save " + freeName() + " " + step.Arg)
 	case topology.DoPlan, topology.DoRun:
 		return node + string(step.Do) + " SNAPSHOT"
 	case topology.DoResume, topology.DoRollback, topology.DoRuns:
@@ -180,6 +180,17 @@ func (s *nodeStatus) command(node string, step topology.Step) string {
 		return shared.InEtcd(&s.Report, step.Arg)
 	}
 	return step.Arg
+}
+
+// freeName returns a name for a snapshot that no file in the current directory has, because save does not replace files.
+func freeName() string {
+	name := "snapshot.db"
+	for n := 2; ; n++ {
+		if _, err := os.Lstat(name); err != nil {
+			return name
+		}
+		name = fmt.Sprintf("snapshot-%d.db", n)
+	}
 }
 
 // Words returns the result as text that fits one screen. The verdict comes last, because the end of the

@@ -320,7 +320,7 @@ func (o *DiffOptions) compareLive(ctx context.Context, s *indexed, d *diffReport
 	cluster := &shared.ClusterOptions{Options: o.Options, Streams: o.streams}
 	config, err := cluster.RESTConfig()
 	if err != nil {
-		return output.WithHint(fmt.Errorf("--live needs an API server: %w", err), "give --kubeconfig, or save a snapshot to compare with: %s save now.db", o.Program)
+		return output.WithHint(fmt.Errorf("--live needs an API server: %w", err), "give --kubeconfig, or save a snapshot to compare with: %s save now.db --ssh root@HOST,root@HOST,root@HOST", o.Program)
 	}
 	if err := shared.AwaitServer(ctx, config); err != nil {
 		return err

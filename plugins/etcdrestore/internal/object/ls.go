@@ -159,17 +159,21 @@ func (o *LsOptions) Run(ctx context.Context) error {
 			return err
 		}
 		list.sort(o.SortBy)
-		o.printNotes(list)
+		o.printNotes(f, list)
 		return o.printAs(list, list.names)
 	})
 }
 
 // printNotes prints notes to stderr about an empty list, and about omitted values.
-func (o *LsOptions) printNotes(l *objectList) {
+func (o *LsOptions) printNotes(f *snapshot.File, l *objectList) {
 	if l.Unasked > 0 {
 		fmt.Fprintf(o.streams.ErrOut, "note: %s left out, because the labels cannot be read; to list them, omit -l\n", shared.Count(l.Unasked, "value"))
 	}
-	if len(l.Items) == 0 {
+	switch {
+	case len(l.Items) > 0:
+	case isPlain(f):
+		fmt.Fprintln(o.streams.ErrOut, "nothing found: "+plainEtcd(o.Snapshot))
+	default:
 		fmt.Fprintln(o.streams.ErrOut, "nothing found")
 	}
 }

@@ -65,7 +65,7 @@ func (r PruneReport) Words() string {
 		if i.Keep == "" {
 			size, n = size+i.Size, n+1
 		}
-		text := Joined(" ", Prefixed(i.Node, ":"), string(i.Kind), i.Path, Parens(output.Size(i.Size)))
+		text := Joined(": ", i.Node, Joined(" ", string(i.Kind), i.Path, Parens(output.Size(i.Size))))
 		if i.Keep != "" {
 			text += ": " + i.Keep
 		}

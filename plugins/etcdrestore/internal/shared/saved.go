@@ -54,6 +54,7 @@ type SavedReport struct {
 
 	Program string `json:"-"` // name of the program for the user
 	Managed bool   `json:"-"` // a distribution manages etcd, so its own command restores the snapshot
+	NoEtcd  bool   `json:"-"` // etcd runs on other hosts, so this node cannot restore the snapshot
 }
 
 // Words returns the result as text for the user.
@@ -75,6 +76,10 @@ func (r SavedReport) Words() string {
 		r.Salvage.Words(&p)
 	}
 	r.ManagedWords(&p)
+	if r.NoEtcd && !r.Managed {
+		p.Fact("restore", "from a workstation that can log in to the hosts of etcd, with a copy of the file")
+		return p.String()
+	}
 	p.Line("next:")
 	if r.Managed {
 		p.Command(SafeCopy(r.Path))
