@@ -82,21 +82,9 @@ func testEtcdHosts(t *testing.T, o lab.Options) {
 		t.Errorf("without the host of etcd:\n%s%s", r.Stdout, r.Stderr)
 	}
 
-	t.Run("without ssh", func(t *testing.T) {
-		e.node.Must(t, "mkdir", "/var/lib/archive")
-		e.work.Must(t, plugin, "save", "pods.db")
-		e.work.Must(t, plugin, "archive", "install", "/var/lib/archive", "--unencrypted")
-		e.requireArchived(t)
-		e.work.Must(t, plugin, "archive", "remove", "--yes")
-		e.node.Must(t, "test", "!", "-e", "/var/lib/etcd-archive")
-	})
-	t.Run("archived with ssh to the host of etcd", func(t *testing.T) {
-		e.node.Must(t, "mkdir", "/var/lib/archive2")
-		ssh := e.work.SSH(e.hosts...)
-		e.work.Must(t, append([]string{plugin, "archive", "install", "/var/lib/archive2", "--unencrypted"}, ssh...)...)
-		e.requireArchived(t, ssh...)
-		e.work.Must(t, append([]string{plugin, "archive", "remove", "--yes"}, ssh...)...)
-	})
+	if e.Units() { // TestLayoutsEtcdHosts does this for a static pod
+		e.testArchives(t)
+	}
 	if o.Events {
 		t.Run("only the etcd for events is left", e.testOnlyEvents)
 	}
@@ -124,6 +112,25 @@ func testEtcdHosts(t *testing.T, o lab.Options) {
 	if o.Docker {
 		t.Run("Docker starts again", e.testDockerStarts)
 	}
+}
+
+// testArchives saves and archives the cluster through helper pods, with and without ssh to the host of etcd.
+func (e *etcdHosts) testArchives(t *testing.T) {
+	t.Run("without ssh", func(t *testing.T) {
+		e.node.Must(t, "mkdir", "/var/lib/archive")
+		e.work.Must(t, plugin, "save", "pods.db")
+		e.work.Must(t, plugin, "archive", "install", "/var/lib/archive", "--unencrypted")
+		e.requireArchived(t)
+		e.work.Must(t, plugin, "archive", "remove", "--yes")
+		e.node.Must(t, "test", "!", "-e", "/var/lib/etcd-archive")
+	})
+	t.Run("archived with ssh to the host of etcd", func(t *testing.T) {
+		e.node.Must(t, "mkdir", "/var/lib/archive2")
+		ssh := e.work.SSH(e.hosts...)
+		e.work.Must(t, append([]string{plugin, "archive", "install", "/var/lib/archive2", "--unencrypted"}, ssh...)...)
+		e.requireArchived(t, ssh...)
+		e.work.Must(t, append([]string{plugin, "archive", "remove", "--yes"}, ssh...)...)
+	})
 }
 
 // requireArchived checks that archive status finds the archiver, and misses none on the hosts of etcd.

@@ -11,24 +11,26 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/kit"
 )
 
-// If systemd runs etcd, like in clusters of kubespray, the same commands work: on the node, through ssh and
-// through helper pods. The unit and its environment do not change.
+// If systemd runs etcd, like in clusters of kubespray, a restore survives a power failure, and works while etcd is
+// stopped. The unit and its environment do not change. TestLayoutsUnits runs the commands of a workstation.
 func TestUnits(t *testing.T) { testUnits(t, lab.Options{Units: true}) }
 
 // TestAllUnits is like TestUnits, but systemd runs all components of the control plane.
-func TestAllUnits(t *testing.T) { testUnits(t, lab.Options{AllUnits: true}) }
+func TestAllUnits(t *testing.T) { testUnits(t, lab.Options{AllUnits: true}, "pods", "ssh") }
 
 // TestUnitsInDocker is like TestUnits, but the unit starts etcd in a container.
-func TestUnitsInDocker(t *testing.T) { testUnits(t, lab.Options{Docker: true}) }
+func TestUnitsInDocker(t *testing.T) { testUnits(t, lab.Options{Docker: true}, "pods", "ssh") }
 
-func testUnits(t *testing.T, o lab.Options) {
+// testUnits first restores the cluster from a workstation, once with each of the connections "pods" and "ssh" that are given.
+func testUnits(t *testing.T, o lab.Options, connections ...string) {
 	s := setUp(t, o)
 	work := s.Workstation(t, programs())
 	files := func() string {
 		return s.node.Shell(t, "cat /etc/etcd.env /etc/systemd/system/*.service; ls -R /etc/systemd/system; systemctl is-enabled etcd")
 	}
 	unit := files()
-	for name, connection := range map[string][]string{"pods": nil, "ssh": work.SSH()} {
+	for _, name := range connections {
+		connection := map[string][]string{"ssh": work.SSH()}[name]
 		t.Run(name, func(t *testing.T) {
 			runPlugin := func(words ...string) string {
 				return work.Must(t, append(append([]string{plugin}, words...), connection...)...).Stdout
@@ -75,6 +77,7 @@ func testUnits(t *testing.T, o lab.Options) {
 		}
 		requireCode(t, done, s.run(t, restore()...))
 		s.requireRestored(t)
+		requireEqual(t, "the unit", unit, files())
 	})
 	t.Run("archive", func(t *testing.T) {
 		s.node.Must(t, "mkdir", "-p", "/var/lib/archive")
