@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -28,7 +29,7 @@ type inhabited struct {
 
 func setUpInhabited(t *testing.T, o lab.Options) *inhabited {
 	t.Helper()
-	o.Inhabited = true
+	o.Inhabited, o.Release = true, cmp.Or(o.Release, newerRelease) // $KUBERNETES may be too old for the inhabitants
 	c := &inhabited{scene: setUp(t, o)}
 	c.work = c.Workstation(t, programs())
 	c.requireRecords(t)

@@ -1,7 +1,7 @@
 // Package e2e restores real kubeadm clusters. Its tests have the build tag e2e. Run them with:
 //
 //	make e2e-ci      # the tests in ci.txt, which CI runs
-//	make e2e         # a selection, which takes a quarter of an hour with two cores
+//	make e2e         # all tests that are not in full.txt
 //	make e2e-full    # also the tests in full.txt, and interruptions at every line of the journal
 //	make test-all    # the same and all other tests, in parts whose results are remembered
 //

@@ -53,7 +53,7 @@ func exceptions() map[string]exception {
 
 	const kubelet = "it needs a kubelet, a container runtime or an API server"
 	add(kubelet, "test/e2e TestFaults", "kubectl node run", "kubectl node resume")
-	add(kubelet, "test/e2e TestRoles", "kubectl node plan", "kubectl node check", "kubectl node rollback", "kubectl node rejoin", "kubectl node rebuild",
+	add(kubelet, "test/e2e TestLayoutsStacked", "kubectl node plan", "kubectl node check", "kubectl node rollback", "kubectl node rejoin", "kubectl node rebuild",
 		"kubectl node invite", "kubectl node join")
 	add(kubelet, "test/e2e TestTopologies", "kubectl node agent-pod leave")
 	add("its work continues in another process, which systemd may start", "test/e2e TestSystemd", "kubectl node leave")

@@ -13,7 +13,7 @@ build() {
 	once "$crictl_bin" build_module "$here/crictl" '' tool
 	once "$kubernetes_bin" build_kubernetes k8s.io/kubernetes/cmd/kube{adm,ctl,let,-apiserver,-controller-manager,-scheduler}
 	once "$images" make_images
-	((!inhabited)) || build_inhabitants
+	((!inhabited)) || [[ ${kubernetes#v} < 1.36 ]] || build_inhabitants
 }
 
 # once OUT FUNCTION ARG... has a function fill the folder $part, unless OUT exists. The folder then becomes OUT, so OUT is
