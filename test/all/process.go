@@ -41,12 +41,16 @@ func execute(ctx context.Context, cmd *exec.Cmd) error {
 		return err
 	}
 	group := -cmd.Process.Pid
-	ended := make(chan error, 1)
-	go func() { ended <- cmd.Wait() }()
+	var result error // valid after ended is closed
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		result = cmd.Wait()
+	}()
 	select {
-	case err := <-ended:
+	case <-ended:
 		kill(group)
-		return err
+		return result
 	case <-ctx.Done():
 	}
 	// Children may have their own process groups. They must be found while their parents exist.
