@@ -171,7 +171,7 @@ func (c *inhabited) requireManaged(t *testing.T, objects map[string]string) {
 }
 
 // manifestWord matches a name, a number, a path or an address.
-var manifestWord = regexp.MustCompile(`[\w/.-]*\w`)
+var manifestWord = regexp.MustCompile(`\w([\w/.-]*\w)?`)
 
 // unplanned returns the words by which manifests differ from their originals, unless the plan contains them.
 func unplanned(originals, now map[string]string, plan string) (words []string) {

@@ -44,6 +44,7 @@ manage_control_plane() {
 	address=$(ip -n "$bridge-$1" -br address show dev eth0 scope global | awk -F '[ /]+' '{ print $3 }') # a replaced machine has another one
 	[[ $1 != cp1 ]] || phases=('upload-config kubeadm' "${phases[@]}")
 	harden_api_server "$1"
+	mkdir -p "$nodes/$1/opt/patches" # a replaced machine lacks it
 	sed -e "s/^  name: cp1$/  name: $1/" -e "s/advertiseAddress: \"[^\"]*\"/advertiseAddress: \"$address\"/" "$lab/inventory/kubeadm.yaml" |
 		generate "$1" "${phases[@]}"
 }
