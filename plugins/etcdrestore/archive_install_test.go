@@ -56,7 +56,7 @@ func (p *pods) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		metadata["name"] = "archiver"
 		_ = json.NewEncoder(w).Encode(map[string]any{"kind": "PodList", "apiVersion": "v1", "items": []any{map[string]any{
 			"metadata": metadata, "spec": template["spec"],
-			"status": map[string]any{"containerStatuses": []any{map[string]any{"state": map[string]any{"running": map[string]any{}}}}},
+			"status": map[string]any{"containerStatuses": []any{map[string]any{"name": "archiver", "state": map[string]any{"running": map[string]any{}}}}},
 		}}})
 		return
 	case r.Method == http.MethodPatch:

@@ -40,7 +40,6 @@ func suggested() map[string]string {
 		"kubeadm token":                    "TestAdviceOnMachines",
 		"kubeadm upgrade node":             "TestSuggestions",
 		"kubectl --kubeconfig":             "TestSuggestionsOnCertificates",
-		"kubectl -n %s describe":           "(only shows information, if a helper pod does not start)",
 		"kubectl -n %s edit":               "TestSuggestions",
 		"kubectl -n %s exec":               "TestSuggestions",
 		"kubectl -n kube-system edit":      "TestSuggestions",

@@ -5,7 +5,6 @@ package e2e
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -107,7 +106,7 @@ func (c *inhabited) requireObjects(t *testing.T, objects map[string]string) {
 // application must have all records that it has confirmed before.
 func (c *inhabited) requireRecords(t *testing.T) {
 	t.Helper()
-	name := "ask-" + strings.ToLower(rand.Text()[:8])
+	name := fmt.Sprint("ask-", time.Now().UnixMilli())
 	c.eventually(t, func(ctx context.Context) error { // the load balancer may still use an API server that has ended
 		return prints(ctx, c.node, "created", append([]string{"run", name, "--image=lab.test/tenant:1", "--restart=Never", "--", "ask", "http://records.records"}, c.receipts...)...)
 	})
@@ -128,7 +127,7 @@ func (c *inhabited) requireRecords(t *testing.T) {
 // requireUpgrade checks that Helm can upgrade the application, and that the operator and the reconciler notice changes.
 func (c *inhabited) requireUpgrade(t *testing.T) {
 	t.Helper()
-	text := "text-" + rand.Text()
+	text := fmt.Sprint("text-", time.Now().UnixMilli())
 	object := fmt.Sprintf("{apiVersion: v1, kind: ConfigMap, metadata: {name: applied, namespace: default}, data: {text: %s}}", text)
 	kit.Must(t, os.WriteFile(filepath.Join(c.Applied(), "changed.yaml"), []byte(object), 0o644))
 	c.UpgradeRecords(t, text)
