@@ -76,13 +76,12 @@ func (p Path) Stands() (bool, error) {
 
 // Aside returns the directory to which Put moves the old data: next to the path, or inside it if it is a mount
 // point.
-func (p Path) Aside() string {
-	dir := p.Dir
-	if resolved, err := filepath.EvalSymlinks(dir); err == nil { // the link may be on another file system
-		dir = resolved
-	}
+func (p Path) Aside() string { return p.aside(new(inspector)) }
+
+func (p Path) aside(disk *inspector) string {
+	dir := disk.resolve(p.Dir) // the link may be on another file system
 	inside, beside := filepath.Join(dir, "old-"+p.Run), dir+"-old-"+p.Run
-	if exists(inside) || !exists(beside) && !renames(dir) {
+	if disk.exists(inside) || !disk.exists(beside) && !disk.renames(dir) {
 		return inside
 	}
 	return beside
@@ -119,19 +118,23 @@ func (p Path) Put(files durable.FS) error {
 }
 
 func (p Path) putInData(files durable.FS) error {
+	var disk inspector
 	data, guard := filepath.Join(p.Dir, member), filepath.Join(p.Dir, proxy)
-	if info, err := os.Lstat(data); err == nil && info.Mode().IsRegular() {
+	info := disk.lstat(data)
+	if info != nil && info.Mode().IsRegular() {
 		return nil
 	}
 	if err := write(files, guard); err != nil {
 		return err
 	}
-	if exists(data) {
-		aside := p.Aside()
-		// A file system below the data would not be mounted after the next reboot.
-		if !renames(data) || !renames(datadir.SnapDir(p.Dir)) || !renames(datadir.WALDir(p.Dir)) || exists(filepath.Join(aside, member)) {
-			return nil
-		}
+	aside := p.aside(&disk)
+	// A file system below the data would not be mounted after the next reboot.
+	stays := info != nil && (!disk.renames(data) || !disk.renames(datadir.SnapDir(p.Dir)) || !disk.renames(datadir.WALDir(p.Dir)) ||
+		disk.exists(filepath.Join(aside, member)))
+	if stays || disk.err != nil {
+		return disk.err
+	}
+	if info != nil {
 		if err := files.MkdirLike(aside, p.Dir); err != nil && !errors.Is(err, fs.ErrExist) {
 			return err
 		}
@@ -147,17 +150,15 @@ func (p Path) putInLog(files durable.FS) error {
 	if stands, err := p.Stands(); stands || err != nil {
 		return err
 	}
-	dir, err := filepath.EvalSymlinks(p.Dir)
-	if err != nil {
-		return err
-	}
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return err
-	}
-	aside := p.Aside()
+	var disk inspector
+	dir, aside := disk.resolve(p.Dir), p.aside(&disk)
+	entries := disk.list(dir)
 	// A directory in it may be another one that etcd uses.
-	if len(entries) > 0 && !slices.ContainsFunc(entries, fs.DirEntry.IsDir) && renames(dir) && !HasLog(aside) {
+	moves := len(entries) > 0 && !slices.ContainsFunc(entries, fs.DirEntry.IsDir) && disk.renames(dir) && !disk.hasLog(aside)
+	if disk.err != nil {
+		return disk.err
+	}
+	if moves {
 		if err := files.MkdirLike(aside, dir); err != nil && !errors.Is(err, fs.ErrExist) {
 			return err
 		}
@@ -172,10 +173,7 @@ func (p Path) putInLog(files durable.FS) error {
 }
 
 // HasLog reports whether a directory contains segments of a log.
-func HasLog(dir string) bool {
-	entries, _ := os.ReadDir(dir) // a missing directory has none
-	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !e.IsDir() && filepath.Ext(e.Name()) == ".wal" })
-}
+func HasLog(dir string) bool { return new(inspector).hasLog(dir) }
 
 // write creates the file of a barrier, unless it exists.
 func write(files durable.FS, path string) error {
@@ -198,8 +196,9 @@ func write(files durable.FS, path string) error {
 
 // makeDir creates a directory and its parents, as the kubelet would for etcd.
 func makeDir(files durable.FS, dir string) error {
-	if exists(dir) {
-		return nil
+	var disk inspector
+	if disk.exists(dir) || disk.err != nil {
+		return disk.err
 	}
 	parent := filepath.Dir(dir)
 	if err := makeDir(files, parent); err != nil {
@@ -208,16 +207,4 @@ func makeDir(files durable.FS, dir string) error {
 	return files.MkdirLike(dir, parent)
 }
 
-// renames reports whether a directory can be renamed with its content. It cannot if it is a link or a mount point.
-func renames(dir string) bool {
-	if info, err := os.Lstat(dir); err == nil && info.Mode()&fs.ModeSymlink != 0 {
-		return false
-	}
-	mounted, err := datadir.MountPoint(dir)
-	return err == nil && !mounted
-}
-
-func exists(path string) bool {
-	_, err := os.Lstat(path)
-	return err == nil
-}
+func exists(path string) bool { return new(inspector).exists(path) }
