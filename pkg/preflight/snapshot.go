@@ -185,7 +185,7 @@ func (s *subject) etcdVersion(context.Context) []Finding {
 	case e.Err != nil:
 		return skip("there is no etcd to check, see EtcdManifest")
 	case e.VersionErr != nil:
-		see := "crictl inspecti " + hint.Path(e.Container.Image)
+		see := "crictl images --digests" // it also works if the node lacks the image
 		if e.Unit != "" {
 			see = "systemctl cat " + hint.Path(e.Unit)
 		}

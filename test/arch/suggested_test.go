@@ -14,7 +14,6 @@ func suggested() map[string]string {
 		"cp -":                             "TestRemedies",
 		"crictl exec":                      "TestAdviceWhenFull",
 		"crictl images":                    "TestPod",
-		"crictl inspecti":                  "(only shows information, if etcd is down and its image has a tag of its own)",
 		"crictl logs":                      "TestAdvice",
 		"crictl pods":                      "(only shows information, if a container does not end)",
 		"crictl ps":                        "TestBrokenImage",
