@@ -84,11 +84,14 @@ func TestHarness(t *testing.T) {
 	})
 	t.Run("checks kubeadm", func(t *testing.T) { s.requireKubeadm(t, s.DataDir()) })
 	t.Run("changes the format of a manifest", func(t *testing.T) {
-		s.node.EditManifest(t, "etcd.yaml", func(text string) string { return lab.CRLF(lab.Comment(text)) })
-		s.node.StopControlPlane(t)
-		s.node.StartControlPlane(t)
-		s.manifests = s.node.Manifests(t)
-		s.requireOld(t)
+		original := s.manifests["etcd.yaml"] // the other helpers can only edit this form
+		for _, text := range []string{lab.CRLF(lab.Comment(original)), original} {
+			s.node.EditManifest(t, "etcd.yaml", func(string) string { return text })
+			s.node.StopControlPlane(t)
+			s.node.StartControlPlane(t)
+			s.manifests = s.node.Manifests(t)
+			s.requireOld(t)
+		}
 	})
 	t.Run("crash loop", func(t *testing.T) {
 		before := s.node.Manifests(t)["etcd.yaml"]
