@@ -38,8 +38,9 @@ once() {
 build_module() {
 	local folder=$1 ldflags=$2
 	shift 2
-	quietly "$out.log" env -C "$folder" CGO_ENABLED=0 GOFLAGS= GOWORK=off go build -trimpath -ldflags "-s -w $ldflags" -o "$part/" "$@" ||
-		die "building ${out##*/} failed: $out.log"
+	quietly "$part/build.log" env -C "$folder" CGO_ENABLED=0 GOFLAGS= GOWORK=off go build -trimpath -ldflags "-s -w $ldflags" -o "$part/" "$@" ||
+		die "building ${out##*/} failed: $part/build.log"
+	rm "$part/build.log"
 }
 
 # build_kubernetes PACKAGE... builds into $part, in a copy of $kubernetes_module that has the wanted patch version.
