@@ -301,8 +301,8 @@ func (o *DiffOptions) open(ctx context.Context, path string) (_ *indexed, err er
 	}
 	defer func() {
 		if err != nil {
-			f.Close()
 			err = f.Explain(err)
+			f.Close()
 		}
 	}()
 	reporter := &shared.SlowProgress{Reporter: o.Reporter(o.streams)}
