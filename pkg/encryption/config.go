@@ -97,7 +97,11 @@ func (c *Config) Decrypt(resource string, etcdKey, value []byte) ([]byte, error)
 	if err == nil {
 		return out, nil
 	}
-	if stored, isEncrypted := Parse(value); isEncrypted {
+	stored, isEncrypted := Parse(value)
+	switch {
+	case errors.Is(err, ErrPlugin): // the API server probably can
+		return nil, fmt.Errorf("%s: %w", stored, err)
+	case isEncrypted:
 		return nil, fmt.Errorf("%w: %s: %w", ErrUnreadable, stored, err)
 	}
 	return nil, fmt.Errorf("%w: %w", ErrUnreadable, err)

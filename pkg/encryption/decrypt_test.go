@@ -118,7 +118,7 @@ func TestWhyUnreadable(t *testing.T) {
 			switch {
 			case tc.want == nil && (err != nil || string(got) != anObject):
 				t.Errorf("%q, %v", got, err)
-			case tc.want != nil && (!errors.Is(err, tc.want) || !errors.Is(err, ErrUnreadable)):
+			case tc.want != nil && (!errors.Is(err, tc.want) || errors.Is(err, ErrUnreadable) == (tc.want == ErrPlugin)): // the API server can ask a plugin
 				t.Errorf("%v, want %v", err, tc.want)
 			}
 		})

@@ -21,6 +21,10 @@ var (
 	// ErrConfig is returned if the API server would refuse the configuration.
 	ErrConfig = errors.New("invalid encryption configuration")
 
+	// ErrPlugin is returned if only a KMS plugin can decrypt the value. Whether it can is only known where
+	// the plugin runs.
+	ErrPlugin = errors.New("this program cannot ask a KMS plugin")
+
 	// ErrUnreadable is returned if the API server cannot read a value. The error also wraps one of the
 	// following reasons.
 	ErrUnreadable = errors.New("the API server cannot read it")
@@ -36,9 +40,6 @@ var (
 	ErrWrongKey = errors.New("authentication failed, it was encrypted with another key of that name")
 	// ErrDamaged is returned if a value is truncated, so that no key can decrypt it.
 	ErrDamaged = errors.New("the value is cut short")
-	// ErrPlugin is returned if only a KMS plugin can decrypt the value. Whether it can is only known where
-	// the plugin runs.
-	ErrPlugin = errors.New("its KMS plugin cannot be asked")
 	// ErrPlain is returned if a value is not encrypted, but the providers of its resource do not include
 	// identity.
 	ErrPlain = errors.New("it is not encrypted, and the resource has no provider identity")

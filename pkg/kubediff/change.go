@@ -1,6 +1,7 @@
 package kubediff
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,7 +32,8 @@ type Change struct {
 	Fields []Field // the differences, if Options.Fields is set
 	Err    error   // why the differences are not known
 
-	LoadBalancer bool // it is a Service with an external load balancer
+	LoadBalancer bool  // it is a Service with an external load balancer
+	Volume       Field // for a claim with another volume, both names; otherwise zero
 }
 
 // Options select the objects to compare.
@@ -57,6 +59,7 @@ func (o Options) wants(p kubeobject.Path) bool {
 type Tally struct {
 	byResource map[schema.GroupResource]*Counts
 	balancers  int
+	moved      []Change // claims with another volume
 }
 
 // Counts are the changes of one resource.
@@ -90,6 +93,9 @@ func (t *Tally) Add(c Change) {
 	}
 	if c.LoadBalancer && !c.Noise {
 		t.balancers++
+	}
+	if c.Volume.Path != "" {
+		t.moved = append(t.moved, Change{Path: c.Path, Volume: c.Volume})
 	}
 }
 
@@ -136,5 +142,8 @@ func (t *Tally) Warnings() (list []string) {
 	warn(nodes.Remove, "Node", "missing in the snapshot: a restore recreates it from the cluster's previous data if that can be read; otherwise, restart its kubelet")
 	warn(requests.Restore+requests.Remove+requests.Alter, "CertificateSigningRequest", "signed certificates stay valid, even if a restore removes or changes the request")
 	warn(t.balancers, "LoadBalancer Service", "the external load balancer may no longer exist, or may remain without a Service")
+	for _, c := range t.moved {
+		list = append(list, fmt.Sprintf("the claim %s/%s has the volume %s, and in the snapshot %s", c.Namespace, c.Name, cmp.Or(c.Volume.Was, "(none)"), cmp.Or(c.Volume.Will, "(none)")))
+	}
 	return list
 }

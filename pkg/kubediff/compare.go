@@ -104,7 +104,7 @@ func (c comparison) both(a, b kubeobject.Entry) (*Change, error) {
 		return nil, err
 	}
 	change := &Change{Op: Alter, Path: a.Path, Key: a.Key, Noise: IsNoise(a.Path)}
-	if a.Foreign || change.Noise && !c.Noise || !c.Fields && !c.Spec && !encrypted && !hasNoisyFields(a.Resource) && a.Resource != services() {
+	if a.Foreign || change.Noise && !c.Noise || !c.Fields && !c.Spec && !encrypted && !hasNoisyFields(a.Resource) && a.Resource != services() && a.Resource != claims() {
 		return change, nil
 	}
 	was, err := c.other.Object(b)
@@ -145,17 +145,21 @@ func Judge(p kubeobject.Path, will, was *unstructured.Unstructured, o Options) C
 // judge sets LoadBalancer and Noise for an object that exists in only one state.
 func (c *Change) judge(o *unstructured.Unstructured, options Options) {
 	c.LoadBalancer = isLoadBalancer(o)
-	c.Noise = c.Noise || options.Spec && !options.Made && !kubeobject.IsWritten(o)
+	c.Noise = c.Noise || options.Spec && !options.Made && !kubeobject.IsWritten(o) && c.Resource != claims()
 }
 
 // compare sets the differences between two versions of the object, and whether they are noise.
 func (c *Change) compare(will, was *unstructured.Unstructured, o Options) {
+	c.Volume = otherVolume(will, was)
 	if o.Spec {
 		c.Noise = c.Noise || !o.Made && !kubeobject.IsWritten(will) && !kubeobject.IsWritten(was)
 		will, was = kubeobject.Written(will), kubeobject.Written(was)
 	}
 	fields := Fields(will, was, o.Secret)
 	c.Noise = c.Noise || o.Spec && len(fields) == 0
+	if o.Spec && c.Volume.Path != "" { // a controller sets it, but it is where the user's data is
+		c.Noise, fields = false, append(fields, c.Volume)
+	}
 	c.Noise = c.Noise || hasNoisyFields(c.Resource) && onlyNoise(c.Resource, fields)
 	c.LoadBalancer = isLoadBalancer(will) || isLoadBalancer(was)
 	if o.Fields {

@@ -6,13 +6,14 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/etcd-restore/etcd-restore/pkg/internal/secretcopy"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 )
 
@@ -28,12 +29,18 @@ type Field struct {
 // unless secret is true (invariant I10).
 func Fields(will, was *unstructured.Unstructured, secret bool) []Field {
 	d := differ{hide: !secret && (kubeobject.IsSecret(will) || kubeobject.IsSecret(was))}
+	if d.hide {
+		for name := range secretcopy.Annotations(will.Object, was.Object) {
+			d.copies = append(d.copies, fieldPath("metadata.annotations", name))
+		}
+	}
 	d.object("", will.Object, was.Object)
 	return d.fields
 }
 
 type differ struct {
 	hide   bool
+	copies []string // paths of the annotations that contain hidden data
 	fields []Field
 }
 
@@ -134,7 +141,7 @@ func (d *differ) text(path string, v any) string {
 	if err != nil { // cannot happen: v was decoded from JSON
 		return "?"
 	}
-	if d.hide && isSecretPath(path) {
+	if d.hide && (isSecretPath(path) || slices.Contains(d.copies, path)) {
 		return fmt.Sprintf("*** (%d bytes of JSON)", len(b))
 	}
 	return string(b)
@@ -147,7 +154,7 @@ func isSecretPath(path string) bool {
 			return true
 		}
 	}
-	return slices.Contains([]string{"", "metadata", "metadata.annotations", "metadata.annotations[" + corev1.LastAppliedConfigAnnotation + "]"}, path)
+	return slices.Contains([]string{"", "metadata", "metadata.annotations"}, path)
 }
 
 // isNoisy reports whether the objects of a resource change all the time, even in an idle cluster.
@@ -203,6 +210,25 @@ func onlyNoise(r schema.GroupResource, fields []Field) bool {
 }
 
 func services() schema.GroupResource { return schema.GroupResource{Resource: "services"} }
+
+func claims() schema.GroupResource { return schema.GroupResource{Resource: "persistentvolumeclaims"} }
+
+// otherVolume returns the names of the volumes of two versions of a claim, if it was created again with another volume.
+// Otherwise it returns the zero Field.
+func otherVolume(will, was *unstructured.Unstructured) Field {
+	a, _, _ := unstructured.NestedString(will.Object, "spec", "volumeName")
+	b, _, _ := unstructured.NestedString(was.Object, "spec", "volumeName")
+	if a == b || will.GetKind() != "PersistentVolumeClaim" || (a == "" || b == "") && will.GetUID() == was.GetUID() {
+		return Field{}
+	}
+	quoted := func(name string) string {
+		if name == "" {
+			return ""
+		}
+		return strconv.Quote(name)
+	}
+	return Field{Path: "spec.volumeName", Was: quoted(b), Will: quoted(a)}
+}
 
 // isLoadBalancer reports whether o is a Service with an external load balancer.
 func isLoadBalancer(o *unstructured.Unstructured) bool {

@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 )
@@ -52,7 +53,7 @@ func (l Live) Compare(ctx context.Context, snapshot *kubeobject.Index, names *ku
 		c := liveComparison{Live: l, index: snapshot, resource: r, versions: all[r], Options: o}
 		changes, err := c.compare(ctx)
 		switch {
-		case isAnswer(err):
+		case isAnswer(err), errors.Is(err, errNotServed):
 			skipped = append(skipped, fmt.Errorf("%s: %w", r, err))
 			continue
 		case err != nil:
@@ -163,6 +164,11 @@ func (c *liveComparison) compare(ctx context.Context) ([]Change, error) {
 			left[object{e.Namespace, e.Name}] = e
 		}
 	}
+	if len(left) > 0 && len(c.versions) == 0 {
+		if err := c.requireDeleted(ctx); err != nil {
+			return nil, err
+		}
+	}
 	var changes []Change
 	seen := map[object]bool{}
 	err := c.list(ctx, func(o *unstructured.Unstructured) error {
@@ -200,6 +206,22 @@ func (c *liveComparison) compare(ctx context.Context) ([]Change, error) {
 		return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name))
 	})
 	return changes, nil
+}
+
+var errNotServed = errors.New("the API server does not serve it, so it is unknown whether its objects exist")
+
+// requireDeleted returns an error unless the CRD of a resource that is not served was deleted, and with it all objects.
+// If an API or the versions of a CRD are only disabled, the objects remain in etcd.
+func (c *liveComparison) requireDeleted(ctx context.Context) error {
+	crds := schema.GroupVersionResource{Group: "apiextensions.k8s.io", Version: "v1", Resource: "customresourcedefinitions"}
+	if scheme.Scheme.IsGroupRegistered(c.resource.Group) {
+		return errNotServed
+	}
+	_, err := c.Dynamic.Resource(crds).Get(ctx, c.resource.String(), metav1.GetOptions{})
+	if apierrors.IsNotFound(err) {
+		return nil
+	}
+	return cmp.Or(err, errNotServed)
 }
 
 // both returns the change for an object that exists in both states, or nil if it does not differ. The

@@ -146,13 +146,17 @@ func (r *reader) findPrefix(ctx context.Context, revisions []archive.Revision) e
 	if r.layout != nil || len(revisions) == 0 {
 		return nil
 	}
+	usual, other := false, false
 	for _, rev := range revisions {
 		for _, rec := range rev.Records {
-			if kv, err := schema.ParseKeyValue(rec.Value); err == nil && strings.HasPrefix(string(kv.Key), kubeobject.DefaultPrefix+"/") {
-				r.setPrefix(kubeobject.DefaultPrefix)
-				return nil
-			}
+			kv, err := schema.ParseKeyValue(rec.Value)
+			below := err == nil && strings.HasPrefix(string(kv.Key), kubeobject.DefaultPrefix+"/")
+			usual, other = usual || below, other || err == nil && !below && schema.IsObject(kv.Value)
 		}
+	}
+	if usual && !other {
+		r.setPrefix(kubeobject.DefaultPrefix)
+		return nil
 	}
 	_, err := r.stateOf(ctx, r.part)
 	return err

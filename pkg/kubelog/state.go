@@ -44,6 +44,9 @@ func (l *Log) stateOf(ctx context.Context, p *part) (*state, error) {
 		return nil, err
 	}
 	if l.layout == nil {
+		if err := p.state.index.OnePrefix(); err != nil {
+			return nil, err
+		}
 		l.setPrefix(p.state.index.Prefix)
 	}
 	return p.state, nil

@@ -180,11 +180,17 @@ var (
 type EncryptedError struct{ encryption.Stored }
 
 func (e *EncryptedError) Error() string {
-	return fmt.Sprintf("%v by %s with key %q", ErrEncrypted, e.Provider, e.Key)
+	text := fmt.Sprintf("%v by %s with key %q", ErrEncrypted, e.Provider, e.Key)
+	if e.Is(encryption.ErrPlugin) {
+		text += ": " + encryption.ErrPlugin.Error()
+	}
+	return text
 }
 
-// Is reports whether target is ErrEncrypted.
-func (e *EncryptedError) Is(target error) bool { return target == ErrEncrypted }
+// Is reports whether target is ErrEncrypted, or encryption.ErrPlugin for a value that a KMS plugin has encrypted.
+func (e *EncryptedError) Is(target error) bool {
+	return target == ErrEncrypted || target == encryption.ErrPlugin && e.Provider == "kms"
+}
 
 // IsOfValue reports whether err concerns a single value, and not the whole database.
 func IsOfValue(err error) bool {

@@ -3,6 +3,7 @@ package kubeobject
 import (
 	"bytes"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -136,13 +137,29 @@ func specialDirs() map[string]schema.GroupResource {
 // DefaultPrefix is the default of the API server's --etcd-prefix.
 const DefaultPrefix = "/registry"
 
+// systemKey is the end of a key that every cluster has.
+const systemKey = "/namespaces/kube-system"
+
+// otherCluster returns the prefix of another cluster, if the key is that of its namespace kube-system.
+func (l *Layout) otherCluster(key string, value []byte) (prefix string, is bool) {
+	prefix, is = strings.CutSuffix(key, systemKey)
+	if !is || prefix == l.Prefix() {
+		return "", false
+	}
+	m, err := Decoder{}.Metadata(key, value)
+	if errors.Is(err, ErrEncrypted) { // below the own prefix, it is an object in a namespace called "namespaces"
+		return prefix, !strings.HasPrefix(key, l.prefix)
+	}
+	return prefix, err == nil && m.APIVersion == "v1" && m.Kind == "Namespace"
+}
+
 // FindPrefix determines the --etcd-prefix of the API servers that write to a keyspace. It returns the
 // default if there are objects below it, and otherwise the prefix below which the namespace kube-system is
 // stored. Other programs may store keys in the same etcd, even below the default prefix.
 func FindPrefix(ctx context.Context, view *keyspace.View) (string, error) {
 	found := ""
 	usual, err := view.Any(ctx, func(kv etcdschema.KeyValue) bool {
-		prefix, system := bytes.CutSuffix(kv.Key, []byte("/namespaces/kube-system"))
+		prefix, system := bytes.CutSuffix(kv.Key, []byte(systemKey))
 		if bytes.HasPrefix(kv.Key, []byte(DefaultPrefix+"/")) {
 			return system || etcdschema.IsObject(kv.Value)
 		}

@@ -4,8 +4,9 @@ import (
 	"encoding/base64"
 	"fmt"
 
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/etcd-restore/etcd-restore/pkg/internal/secretcopy"
 )
 
 // IsSecret reports whether o is a Secret.
@@ -13,12 +14,15 @@ func IsSecret(o *unstructured.Unstructured) bool {
 	return o.GetAPIVersion() == "v1" && o.GetKind() == "Secret"
 }
 
-// Mask replaces the data of a Secret, and the copy of it in the annotation of kubectl apply (I10). API
+// Mask replaces the data of a Secret, and the annotations that contain a copy of it (I10). API
 // servers refuse the replaced data, so that it cannot be applied by mistake. Mask does not change other
 // objects.
 func Mask(o *unstructured.Unstructured) {
 	if !IsSecret(o) {
 		return
+	}
+	for name := range secretcopy.Annotations(o.Object) {
+		_ = unstructured.SetNestedField(o.Object, "***", "metadata", "annotations", name) // cannot fail: the annotation exists
 	}
 	for _, field := range []string{"data", "stringData"} {
 		value, found := o.Object[field]
@@ -35,9 +39,5 @@ func Mask(o *unstructured.Unstructured) {
 			plain, _ := base64.StdEncoding.DecodeString(s) // 0 bytes if s is not base64
 			data[name] = fmt.Sprintf("*** (%d bytes)", len(plain))
 		}
-	}
-	if annotations := o.GetAnnotations(); annotations[corev1.LastAppliedConfigAnnotation] != "" {
-		annotations[corev1.LastAppliedConfigAnnotation] = "***"
-		o.SetAnnotations(annotations)
 	}
 }

@@ -3,6 +3,8 @@ package kubeobject
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	kubeschema "k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
@@ -30,6 +33,21 @@ type Summary struct {
 	RaisedFrom int64   // revision of the last change, if Current was raised after it; 0: it was not
 	Compacted  int64   // older revisions have been compacted
 	Usage      []Usage // sorted by resource; foreign keys come last
+
+	others []string // prefixes of other clusters in the same etcd; nil if the caller has chosen Prefix
+}
+
+// ErrPrefixes is returned if a keyspace contains several clusters, and the caller has not chosen one.
+var ErrPrefixes = errors.New("several clusters share this etcd")
+
+// OnePrefix returns ErrPrefixes if Prefix is a guess among several.
+func (s *Summary) OnePrefix() error {
+	if len(s.others) == 0 {
+		return nil
+	}
+	all := slices.Sorted(slices.Values(append([]string{s.Prefix}, s.others...)))
+	return hint.New(fmt.Errorf("%w, below the prefixes %s", ErrPrefixes, strings.Join(all, ", ")),
+		"choose one, as in the flags of its API server: --etcd-prefix %s", hint.Path(all[0]))
 }
 
 // Usage is the space that one resource takes.
@@ -92,7 +110,8 @@ func count(ctx context.Context, view *keyspace.View, o Options, keep bool) (*cou
 	if err != nil {
 		return nil, err
 	}
-	if o.Prefix == "" {
+	detected := o.Prefix == ""
+	if detected {
 		if o.Prefix, err = FindPrefix(ctx, view); err != nil {
 			return nil, err
 		}
@@ -108,6 +127,9 @@ func count(ctx context.Context, view *keyspace.View, o Options, keep bool) (*cou
 	return c, view.History(ctx, at, o.Progress, func(change keyspace.Change) error {
 		key := string(change.Key)
 		dir, _ := c.layout.split(key)
+		if prefix, is := layout.otherCluster(key, change.Value); detected && is && change.Live {
+			c.head.others = append(c.head.others, prefix)
+		}
 		i := c.place(dir)
 		c.usage[i].add(change)
 		if c.keep && change.Live {

@@ -52,6 +52,7 @@ func exitTable() exitcode.Table {
 
 		{Is: journal.ErrNoRun, Code: exitcode.BadUsage},
 		{Is: kubeobject.ErrResource, Code: exitcode.BadUsage},
+		{Is: kubeobject.ErrPrefixes, Code: exitcode.BadUsage},
 		{Is: membership.ErrInvalid, Code: exitcode.BadUsage},
 		{Is: noderestore.ErrPlan, Code: exitcode.BadUsage},
 		{Is: noderestore.ErrFinished, Code: exitcode.BadUsage},

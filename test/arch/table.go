@@ -53,6 +53,7 @@ func Table() []Row {
 		answer       = "internal/answer"
 		runsettings  = "internal/settings"
 		components   = "pkg/internal/components"
+		secretcopy   = "pkg/internal/secretcopy"
 		etcdca       = "pkg/internal/etcdca"
 		shellword    = "pkg/shellword"
 		jsonfield    = "pkg/jsonfield"
@@ -148,6 +149,7 @@ func Table() []Row {
 		{runsettings, nil, ground()},
 		{components, nil, ground()},
 		{etcdca, nil, ground()},
+		{secretcopy, nil, ground()},
 		{schema, nil, ground()},
 		{datalock, []string{schema}, ground()},
 		{membership, []string{hint}, ground()},
@@ -237,11 +239,11 @@ func Table() []Row {
 		{recovery, []string{answer, runsettings, downgrade, noderun, restore, machines, ctxio, hint, typedjson, schema, membership, revision, snapshot, journal, workflow, preflight, noderest, transport, topology, runstate}, silent()},
 
 		// Kubernetes objects in a snapshot.
-		{kubeobject, []string{hint, schema, keyspace, encryption}, live()},
+		{kubeobject, []string{secretcopy, hint, schema, keyspace, encryption}, live()},
 		{enccheck, []string{hint, schema, keyspace, encryption, kubeobject}, live()},
 		{machines, []string{schema, keyspace, snapshot, kubeobject}, live()},
 		{downgrade, []string{components, hint, yamledit, keyspace, snapshot, staticpod, kubeadm, kubeadmcmd, manualedits, kubeobject}, live()},
-		{kubediff, []string{encryption, kubeobject}, live()},
+		{kubediff, []string{secretcopy, encryption, kubeobject}, live()},
 		{kubelog, []string{ioerr, hint, schema, keyspace, snapshot, archive, kubeobject, kubediff}, live()},
 		{undo, []string{kubeobject, kubediff}, live()},
 

@@ -7,6 +7,9 @@ func exceptions() map[string][]string {
 		"Clients in Lua cannot use revisions with more than 14 digits.": {
 			"pkg/evidence.Short: new", "pkg/restore.BumpByData: new", "pkg/restore.BumpShort: new", "pkg/revision.Short: new", "pkg/revision.ShortEnd: new",
 		},
+		"undo and get convert old API versions, and the commands for objects guess no prefix.": {
+			"pkg/kubeobject.Upgrade: new", "pkg/kubeobject.ErrPrefixes: new",
+		},
 		"The command fix-paths needs them.":                             {"pkg/topology.DoFixPaths: new", "pkg/noderestore.FixPaths: new", "pkg/noderestore.PathFix: new"},
 		"cleanup keeps the files of a workstation that is connected.":   {"pkg/transport/sweep.Check: new", "pkg/transport/sweep.Hold: new"},
 		"Before a rejoin, the other nodes try the peer port of a node.": {"pkg/noderejoin.Listen: new", "pkg/noderejoin.Reach: new"},

@@ -113,6 +113,15 @@ func (o *CheckEncryptionOptions) check(ctx context.Context, path string, source 
 	}
 	reporter := &shared.SlowProgress{Reporter: o.Reporter(o.streams)}
 	defer reporter.Finish()
+	if source.prefix == "" {
+		summary, err := kubeobject.Summarize(ctx, view, kubeobject.Options{Progress: reporter})
+		if err == nil {
+			err = summary.OnePrefix()
+		}
+		if err != nil {
+			return nil, f.Explain(err)
+		}
+	}
 	result, err := encryptioncheck.Check(ctx, view, source.config, encryptioncheck.Options{Prefix: source.prefix, All: o.All, Progress: reporter})
 	if err != nil {
 		return nil, f.Explain(err)

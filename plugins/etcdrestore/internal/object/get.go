@@ -246,8 +246,8 @@ func (g *getter) one(e kubeobject.Entry) error {
 	o, err := g.object(e)
 	if err != nil {
 		err = fmt.Errorf("%s: %w", e.Key, err)
-		if errors.Is(err, kubeobject.ErrEncrypted) && g.Config == "" {
-			err = output.WithHint(err, "use a copy of the kube-apiserver's configuration: --%s FILE", providerConfigFlag)
+		if advice := g.howToDecrypt(err); advice != "" {
+			return output.WithHint(err, "%s", advice)
 		}
 		return err
 	}
@@ -332,6 +332,7 @@ func (g *getter) object(e kubeobject.Entry) (*unstructured.Unstructured, error) 
 		o.SetAPIVersion(output.Clean(o.GetAPIVersion()))
 	}
 	if g.ForApply {
+		kubeobject.Upgrade(o)
 		kubeobject.ForApply(o, func(ref metav1.OwnerReference) bool { return g.ix.Owns(g.names, e.Namespace, ref) })
 	}
 	return o, nil

@@ -185,6 +185,9 @@ func (o *LsOptions) count(ctx context.Context, f *snapshot.File, opts kubeobject
 		return err
 	}
 	s, err := kubeobject.Summarize(ctx, view, opts)
+	if err == nil {
+		err = s.OnePrefix()
+	}
 	if err != nil {
 		return err
 	}

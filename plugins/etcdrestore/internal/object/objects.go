@@ -136,6 +136,17 @@ func (d decrypter) Decrypt(key string, value []byte) ([]byte, error) {
 	return plain, nil
 }
 
+// howToDecrypt returns a hint for an error of an object that is encrypted, or "".
+func (o *ObjectsOptions) howToDecrypt(err error) string {
+	switch {
+	case errors.Is(err, encryption.ErrPlugin):
+		return "an API server with that plugin can decrypt it: restore the snapshot into a separate etcd, start such an API server on it, and use kubectl get"
+	case errors.Is(err, kubeobject.ErrEncrypted) && o.Config == "":
+		return "use a copy of the kube-apiserver's configuration: --" + providerConfigFlag + " FILE"
+	}
+	return ""
+}
+
 // complete returns a completer for words that are read from a snapshot.
 func (o *ObjectsOptions) complete(file string, words func(*kubeobject.Index, *kubeobject.Names) ([]string, error)) shared.Completer {
 	return shared.CompleteWith(func(ctx context.Context, _ []string) ([]string, error) {

@@ -14,6 +14,9 @@ func IndexOf(ctx context.Context, f *snapshot.File, opts kubeobject.Options) (*k
 		return nil, nil, err
 	}
 	ix, err := kubeobject.Open(ctx, view, opts)
+	if err == nil {
+		err = ix.OnePrefix()
+	}
 	if err != nil {
 		return nil, nil, err
 	}
