@@ -133,6 +133,9 @@ func TestSend(t *testing.T) {
 			t.Errorf("dry run %t: %v, %q", dry, err, i.Notes)
 		}
 	}
+	if err := c.complete(t.Context(), i); err != nil {
+		t.Fatal(err)
+	}
 	if made != "10.0.0.1" {
 		t.Errorf("the address is %v", made)
 	}

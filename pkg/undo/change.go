@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -20,13 +21,16 @@ import (
 )
 
 // errChangedAgain is returned if the fields of a change that is to be reverted have been changed again.
-var errChangedAgain = errors.New("another client has just changed the same fields")
+const errChangedAgain = refusal("another client has just changed the same fields")
 
 // Change is a change of an object. It can be reverted without reverting later changes.
 type Change struct {
 	kubeobject.Path
 	Revision int64
 	Fields   []string // the fields that were changed
+	// Values contains the same fields with their values before and after the change. Those of Secrets are masked.
+	Values []kubediff.Field
+	Time   time.Time // when it was made, to a few seconds; zero: unknown
 
 	was, is kubeobject.Entry
 }
@@ -38,9 +42,13 @@ func (s Snapshot) Changes(ctx context.Context, want Selection) (changes []Change
 		kubeobject.Entry
 		object *unstructured.Unstructured
 	}
-	next := map[string]state{} // the next newer version, by key
+	next := map[string]state{}    // the next newer version, by key
+	var leases []kubeobject.Entry // renewals, the last one first
 	err = s.Index.History(ctx, func(e kubeobject.Entry, deleted bool) error {
-		if e.Mod > s.Index.Revision || e.Foreign || !want.Wanted(e.Path) {
+		if e.Resource.Resource == "leases" && strings.HasPrefix(e.Namespace, "kube-") && !deleted {
+			leases = append(leases, e)
+		}
+		if e.Mod > s.Index.Revision || e.Foreign || !want.Wanted(e.Path) || isFleeting(e.Resource) {
 			return nil
 		}
 		after, known := next[e.Key]
@@ -61,29 +69,56 @@ func (s Snapshot) Changes(ctx context.Context, want Selection) (changes []Change
 		if !known {
 			return nil
 		}
-		if fields := paths(kubeobject.Written(after.object), kubeobject.Written(o)); len(fields) > 0 {
-			changes = append(changes, Change{Path: e.Path, Revision: after.Mod, Fields: fields, was: e, is: after.Entry})
+		c := Change{Path: e.Path, Revision: after.Mod, Time: managedAt(o, after.object), was: e, is: after.Entry}
+		c.Values = kubediff.Fields(kubeobject.Written(after.object), kubeobject.Written(o), false)
+		for _, f := range c.Values {
+			c.Fields = append(c.Fields, f.Path)
+		}
+		if len(c.Fields) > 0 {
+			changes = append(changes, c)
 		}
 		return nil
 	})
 	slices.SortFunc(changes, func(a, b Change) int { return cmp.Compare(b.Revision, a.Revision) })
+	for n := range changes {
+		if c := &changes[n]; c.Time.IsZero() {
+			c.Time = s.renewedBefore(leases, c.Revision)
+		}
+	}
 	return changes, err
 }
 
-func paths(a, b *unstructured.Unstructured) (fields []string) {
-	for _, f := range kubediff.Fields(a, b, false) {
-		fields = append(fields, f.Path)
+// managedAt returns the time that the managed fields have recorded for a change, or zero. They record none for a removed
+// field, or for the subresource "scale".
+func managedAt(was, is *unstructured.Unstructured) (at time.Time) {
+	for _, now := range is.GetManagedFields() {
+		known := slices.ContainsFunc(was.GetManagedFields(), func(old metav1.ManagedFieldsEntry) bool { return sameManager(old, now) && old.Time.Equal(now.Time) })
+		if !known && now.Time != nil && now.Time.After(at) {
+			at = now.Time.Time
+		}
 	}
-	return fields
+	return at.UTC()
+}
+
+// renewedBefore returns when a lease was last renewed before a revision, or zero. The control plane renews its leases
+// every few seconds.
+func (s Snapshot) renewedBefore(leases []kubeobject.Entry, revision int64) time.Time {
+	n, _ := slices.BinarySearchFunc(leases, revision, func(e kubeobject.Entry, revision int64) int { return cmp.Compare(revision, e.Mod) })
+	if n == len(leases) {
+		return time.Time{}
+	}
+	lease, err := s.Index.Object(leases[n])
+	if err != nil {
+		return time.Time{}
+	}
+	return kubeobject.Renewed(lease).UTC().Truncate(time.Second)
 }
 
 // PlanChange plans to revert a change, without changing the cluster. If the same fields have been changed
-// again since, the result is a conflict. With force, these fields are reverted, too.
+// again since, the result is a conflict. With force, these fields are reverted, too. If the object then needs missing
+// objects, such as the claims of more replicas, they are restored from s. So s should be the state before the change.
 func (c *Cluster) PlanChange(ctx context.Context, s Snapshot, change Change, force bool) (*Plan, error) {
-	if err := c.learn(); err != nil {
-		return nil, err
-	}
-	i, err := s.item(change.was)
+	i, err := s.item(ctx, change.was)
 	if err != nil {
 		return nil, err
 	}
@@ -97,17 +132,7 @@ func (c *Cluster) PlanChange(ctx context.Context, s Snapshot, change Change, for
 	}
 	i.Action, i.Reason, i.owners = Create, "", nil
 	i.change = &reversal{was: was, is: is, force: force}
-	if err := c.inspect(ctx, i, force); err != nil {
-		return nil, err
-	}
-	if i.live == nil && i.Action == Create {
-		i.fail("it no longer exists: restore it first")
-	}
-	p := &Plan{Items: []*Item{i}, cluster: c, force: force, byPath: map[kubeobject.Path]*Item{i.Path: i}}
-	if err := p.compareClusters(ctx, s); err != nil {
-		return nil, err
-	}
-	return p, p.rehearse(ctx, func(int, int) {})
+	return c.plan(ctx, s, []*Item{i}, force, nil)
 }
 
 // reversal reverts the change of an object from was to is.

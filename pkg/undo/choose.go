@@ -1,13 +1,16 @@
 package undo
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strconv"
 
-	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 )
@@ -24,107 +27,113 @@ type Selection struct {
 	Labels labels.Selector // nil: any
 }
 
-// choose reads the selected objects. If an object cannot be read, its item fails. But if objects are
-// selected by labels, such an object is not selected.
+func (want Selection) byLabels() bool { return want.Labels != nil && !want.Labels.Empty() }
+
+// selects reports whether an object is selected, or may be because its labels cannot be read.
+func (s Snapshot) selects(want Selection, e kubeobject.Entry) bool {
+	if e.Foreign || !want.Wanted(e.Path) || kubeobject.Unserved(e.Resource) {
+		return false
+	}
+	if !want.byLabels() {
+		return true
+	}
+	m, err := s.Index.Metadata(e)
+	return err != nil || want.Labels.Matches(labels.Set(m.Labels))
+}
+
+// choose reads the selected objects. If an object cannot be read, its item fails.
 func (s Snapshot) choose(ctx context.Context, want Selection) (items []*Item, err error) {
 	for e := range s.Index.All() {
-		if e.Foreign || !want.Wanted(e.Path) || kubeobject.Unserved(e.Resource) {
-			continue
-		}
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		if want.Labels != nil && !want.Labels.Empty() {
-			m, err := s.Index.Metadata(e)
-			if err != nil && !kubeobject.IsOfValue(err) {
-				return nil, err
-			}
-			if err != nil || !want.Labels.Matches(labels.Set(m.Labels)) {
-				continue
-			}
+		if !s.selects(want, e) {
+			continue
 		}
-		item, err := s.item(e)
+		i, err := s.item(ctx, e)
 		if err != nil {
 			return nil, err
 		}
-		items = append(items, item)
+		if _, unread := s.Index.Metadata(e); unread != nil && want.byLabels() {
+			i.selector, i.Reason = want.Labels, "it is unknown whether it has the labels: "+i.Reason
+		}
+		items = append(items, i)
 	}
 	return items, nil
 }
 
+// find returns the entry of an object. If the resource has no namespaces, it ignores the namespace of the path.
+func (s Snapshot) find(path kubeobject.Path) (kubeobject.Entry, bool) {
+	const none = "-" // without a namespace, Find would search all objects of the resource
+	found := s.Index.Find(path.Resource, cmp.Or(path.Namespace, none), path.Name)
+	if len(found) == 0 {
+		return kubeobject.Entry{}, false
+	}
+	return found[0], true
+}
+
+// ofDatabase returns err unless it concerns only one value.
+func ofDatabase(err error) error {
+	if kubeobject.IsOfValue(err) {
+		return nil
+	}
+	return err
+}
+
 // item reads an object from the snapshot.
-func (s Snapshot) item(e kubeobject.Entry) (*Item, error) {
-	i := &Item{Path: e.Path, Action: Create}
+func (s Snapshot) item(ctx context.Context, e kubeobject.Entry) (*Item, error) {
+	i := &Item{Path: e.Path, Action: Create, step: stepOf(e.Resource, false), mod: strconv.FormatInt(e.Mod, 10)}
 	o, err := s.Index.Object(e)
 	if err != nil {
-		if kubeobject.IsOfValue(err) {
-			i.fail(err.Error())
-			return i, nil
+		i.fail(err.Error())
+		i.Cause = err
+		return i, ofDatabase(err)
+	}
+	if isRecord(e.Path) {
+		if o, err = s.beforeUninstall(ctx, i, e, o); err != nil {
+			return nil, err
 		}
-		return nil, err
 	}
 	if crd, ok := s.Names.Definition(o.GroupVersionKind().GroupKind()); ok {
-		i.crd = crd
+		i.crd, i.step = crd, stepOf(e.Resource, true)
 	}
-	i.step = stepOf(e.Resource, i.crd.Name != "")
-	i.was, i.mod = o.GetUID(), strconv.FormatInt(e.Mod, 10)
+	i.was, i.going = o.GetUID(), o.GetDeletionTimestamp() != nil
 	if reason := leftOut(o); reason != "" {
 		i.leave(reason)
 	}
 	for _, ref := range o.GetOwnerReferences() {
-		i.owners = append(i.owners, owner{OwnerReference: ref, controls: ref.Controller != nil && *ref.Controller})
+		i.owners = append(i.owners, owner{OwnerReference: ref, controls: isController(ref)})
+	}
+	if volume := text(o, "spec", "volumeName"); volume != "" && i.isA(claimResource) {
+		i.claim = &claim{volume: volume, wasBound: isBound(o)}
+	}
+	if _, found, _ := unstructured.NestedSlice(o.Object, "spec", "ephemeralContainers"); found && i.isA("pods") {
+		i.anew = append(i.anew, "its ephemeral containers are not restored")
 	}
 	if restarts(o) {
 		i.anew = append(i.anew, "it had not finished, and starts again")
 	}
-	if _, found, _ := unstructured.NestedSlice(o.Object, "spec", "ephemeralContainers"); found && o.GetKind() == "Pod" {
-		i.anew = append(i.anew, "its ephemeral containers are not restored")
-	}
-	for _, m := range o.GetManagedFields() {
-		if m.Subresource != "status" { // the status is not restored; "scale" is, because its manager owns the replicas
-			i.managed = append(i.managed, m)
-		}
-	}
+	// The status is not restored. The subresource "scale" is, because its manager owns the replicas.
+	i.managed = slices.DeleteFunc(o.GetManagedFields(), func(m metav1.ManagedFieldsEntry) bool { return m.Subresource == "status" })
 	status, found := o.Object["status"]
 	asNew(o)
-	if found && i.crd.Name != "" {
+	if found && i.crd.Name != "" { // the API server keeps it if the CRD has no subresource for it
 		o.Object["status"] = status
 	}
 	i.object = o
 	return i, nil
 }
 
-// need adds the namespaces and CRDs that the items depend on, if the snapshot contains them. Whether the
-// cluster already has them is checked later.
-func (s Snapshot) need(items []*Item) ([]*Item, error) {
-	have := map[kubeobject.Path]*Item{}
-	for _, i := range items {
-		have[i.Path] = i
+// revive plans to restore an object that was being deleted, because other objects need it.
+func (i *Item) revive() {
+	i.Action, i.Reason, i.going = Create, "", false
+	i.anew = append(i.anew, "it was already being deleted")
+	ofDeletion := []string{metav1.FinalizerDeleteDependents, metav1.FinalizerOrphanDependents, "customresourcecleanup.apiextensions.k8s.io"}
+	kept := slices.DeleteFunc(i.object.GetFinalizers(), func(f string) bool { return slices.Contains(ofDeletion, f) })
+	if len(kept) == 0 {
+		kept = nil
 	}
-	for _, i := range slices.Clone(items) {
-		if !i.puts() {
-			continue
-		}
-		for _, path := range []kubeobject.Path{namespaceOf(i.Namespace), i.crd} {
-			n, known := have[path]
-			if !known && path.Name != "" {
-				for _, e := range s.Index.Find(path.Resource, "", path.Name) {
-					var err error
-					if n, err = s.item(e); err != nil {
-						return nil, err
-					}
-					n.Needed = true
-					items = append(items, n)
-				}
-				have[path] = n
-			}
-			if n != nil && n.Action == Leave { // a namespace that was being deleted may be incomplete, which is better than nothing
-				n.Action, n.Reason = Create, ""
-				n.note("it was already being deleted")
-			}
-		}
-	}
-	return items, nil
+	i.object.SetFinalizers(kept)
 }
 
 // leftOut returns why an object is not restored, or "". Either a controller recreates it, or restoring it
@@ -133,36 +142,18 @@ func leftOut(o *unstructured.Unstructured) string {
 	if o.GetDeletionTimestamp() != nil {
 		return "it was already being deleted"
 	}
-	switch o.GroupVersionKind().GroupKind().String() {
-	case "Job.batch":
-		if has(o, "Complete") || has(o, "Failed") {
-			return "it has finished, and would run again"
-		}
-	case "Pod":
-		if phase, _, _ := unstructured.NestedString(o.Object, "status", "phase"); phase == string(corev1.PodSucceeded) || phase == string(corev1.PodFailed) {
-			return "it has finished, and would run again"
-		}
+	if finishedJob(o) {
+		return runsAgain
 	}
 	return kubeobject.MadeBy(o)
 }
 
-// has reports whether a condition of an object is true.
-func has(o *unstructured.Unstructured, condition string) bool {
-	conditions, _, _ := unstructured.NestedSlice(o.Object, "status", "conditions")
-	for _, c := range conditions {
-		if m, _ := c.(map[string]any); m["type"] == condition && m["status"] == "True" {
-			return true
-		}
-	}
-	return false
-}
-
 // isRecreated reports whether an existing controller recreates an object that it owns.
 func isRecreated(controller string, o *unstructured.Unstructured) bool {
-	switch o.GetKind() {
-	case "Pod", "EndpointSlice":
+	switch groupKind(o) {
+	case "Pod", "EndpointSlice.discovery.k8s.io":
 		return true
-	case "Job":
+	case "Job.batch":
 		return controller == "CronJob" && o.GetAnnotations()["cronjob.kubernetes.io/instantiate"] != "manual"
 	}
 	return false
@@ -172,18 +163,19 @@ func isRecreated(controller string, o *unstructured.Unstructured) bool {
 // with that controller. If the controller still exists, it has rolled out other versions since: an old
 // ReplicaSet would start old pods, or stop the current ones.
 func isHistory(o *unstructured.Unstructured) bool {
-	return slices.Contains([]string{"ReplicaSet.apps", "ControllerRevision.apps"}, o.GroupVersionKind().GroupKind().String())
+	return groupKind(o) == "ReplicaSet.apps" || groupKind(o) == "ControllerRevision.apps"
 }
 
-// restarts reports whether an object is an unfinished job or pod, which starts again from the beginning.
-func restarts(o *unstructured.Unstructured) bool {
-	policy, _, _ := unstructured.NestedString(o.Object, "spec", "restartPolicy")
-	switch o.GroupVersionKind().GroupKind().String() {
-	case "Job.batch":
-		suspended, _, _ := unstructured.NestedBool(o.Object, "spec", "suspend")
-		return !suspended
-	case "Pod":
-		return policy == string(corev1.RestartPolicyNever) || policy == string(corev1.RestartPolicyOnFailure)
+func groupKind(o *unstructured.Unstructured) string { return o.GroupVersionKind().GroupKind().String() }
+
+// ownerPath returns the path of an owner of an object in namespace. The path has that namespace even if the owner
+// has none.
+func (s Snapshot) ownerPath(namespace string, ref metav1.OwnerReference) kubeobject.Path {
+	gvk := schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind)
+	resource, known := s.Names.Stored(gvk.GroupKind())
+	if !known { // its CRD was deleted
+		plural, _ := meta.UnsafeGuessKindToResource(gvk)
+		resource = plural.GroupResource()
 	}
-	return false
+	return kubeobject.Path{Resource: resource, Namespace: namespace, Name: ref.Name}
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"sync"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -14,17 +16,24 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/restmapper"
 )
 
-// errNotServed is returned if the API server does not serve a kind in this version.
-var errNotServed = errors.New("not served by the API server")
+const (
+	errNotServed = refusal("not served by the API server")
+	errName      = refusal("not a valid name of an object") // it cannot be part of a URL
+)
 
 // Cluster is the cluster in which objects are restored.
 type Cluster struct {
 	discovery discovery.DiscoveryInterface
 	dynamic   dynamic.Interface
 	mapper    meta.RESTMapper // the resources that the API server serves
+	down      map[string]bool // groups whose API servers do not answer
+
+	mu    sync.Mutex
+	lists map[schema.GroupVersionResource][]unstructured.Unstructured // the results of all
 }
 
 // NewCluster returns the cluster to which both clients are connected.
@@ -32,19 +41,32 @@ func NewCluster(d discovery.DiscoveryInterface, client dynamic.Interface) *Clust
 	return &Cluster{discovery: d, dynamic: client}
 }
 
-// learn asks the API server which resources it serves. It omits the groups of other API servers that do not
-// answer.
+// learn asks the API server which resources it serves.
 func (c *Cluster) learn() error {
-	groups, err := restmapper.GetAPIGroupResources(c.discovery)
-	if err != nil {
+	groups, lists, err := c.discovery.ServerGroupsAndResources()
+	c.down, c.lists = map[string]bool{}, map[schema.GroupVersionResource][]unstructured.Unstructured{}
+	if failed := (*discovery.ErrGroupDiscoveryFailed)(nil); errors.As(err, &failed) {
+		for gv := range failed.Groups {
+			c.down[gv.Group] = true
+		}
+	} else if err != nil {
 		return err
 	}
-	c.mapper = restmapper.NewDiscoveryRESTMapper(groups)
+	byVersion := map[string][]metav1.APIResource{}
+	for _, list := range lists {
+		byVersion[list.GroupVersion] = list.APIResources
+	}
+	var served []*restmapper.APIGroupResources
+	for _, g := range groups {
+		resources := map[string][]metav1.APIResource{}
+		for _, v := range g.Versions {
+			resources[v.Version] = byVersion[v.GroupVersion]
+		}
+		served = append(served, &restmapper.APIGroupResources{Group: *g, VersionedResources: resources})
+	}
+	c.mapper = restmapper.NewDiscoveryRESTMapper(served)
 	return nil
 }
-
-// manager is the field manager under which the API server records this program's changes.
-const manager = "kubectl-etcd-restore"
 
 // client returns a client for the objects of a kind, in the version of gvk.
 func (c *Cluster) client(gvk schema.GroupVersionKind, namespace string) (dynamic.ResourceInterface, error) {
@@ -64,7 +86,8 @@ func (c *Cluster) of(o *unstructured.Unstructured) (dynamic.ResourceInterface, e
 	return c.client(o.GroupVersionKind(), o.GetNamespace())
 }
 
-// get returns an object, or nil if it does not exist.
+// get returns an object, or nil if it does not exist. If its kind is not served, that is unknown, unless the CRD of the
+// kind is missing.
 func (c *Cluster) get(ctx context.Context, gvk schema.GroupVersionKind, namespace, name string) (*unstructured.Unstructured, error) {
 	for _, part := range []string{namespace, name} {
 		if len(content.IsPathSegmentName(part)) > 0 {
@@ -72,7 +95,7 @@ func (c *Cluster) get(ctx context.Context, gvk schema.GroupVersionKind, namespac
 		}
 	}
 	client, err := c.client(gvk, namespace)
-	if errors.Is(err, errNotServed) {
+	if errors.Is(err, errNotServed) && c.undefined(ctx, gvk) {
 		return nil, nil
 	}
 	if err != nil {
@@ -83,6 +106,39 @@ func (c *Cluster) get(ctx context.Context, gvk schema.GroupVersionKind, namespac
 		return nil, nil
 	}
 	return o, err
+}
+
+// undefined reports whether a kind that is not served is known to have no objects. Objects remain in etcd if their
+// API or all versions of their CRD are disabled, and elsewhere if the API server of their group is down.
+func (c *Cluster) undefined(ctx context.Context, gvk schema.GroupVersionKind) bool {
+	if scheme.Scheme.IsGroupRegistered(gvk.Group) || c.down[gvk.Group] {
+		return false
+	}
+	crds, err := c.crds(ctx)
+	return err == nil && !slices.ContainsFunc(crds, func(crd unstructured.Unstructured) bool {
+		return text(&crd, "spec", "group") == gvk.Group && text(&crd, "spec", "names", "kind") == gvk.Kind
+	})
+}
+
+func (c *Cluster) crds(ctx context.Context) ([]unstructured.Unstructured, error) {
+	return c.all(ctx, schema.ParseGroupResource(crdResource).WithVersion("v1"))
+}
+
+// all returns all objects of a resource without namespaces. It asks the API server only once after each learn.
+func (c *Cluster) all(ctx context.Context, resource schema.GroupVersionResource) ([]unstructured.Unstructured, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if objects, known := c.lists[resource]; known {
+		return objects, nil
+	}
+	list, err := c.dynamic.Resource(resource).List(ctx, metav1.ListOptions{})
+	if apierrors.IsNotFound(err) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	c.lists[resource] = list.Items
+	return list.Items, nil
 }
 
 const (
@@ -111,7 +167,6 @@ func (c *Cluster) established(ctx context.Context, crds []*Item) error {
 					return err
 				}
 				i.fail(fmt.Sprintf("it was created, but is not served after %s", establishWait))
-				i.Done = false
 			case <-ticks.C:
 			}
 		}
@@ -138,14 +193,25 @@ func (c *Cluster) serves(ctx context.Context, crd *Item) (bool, error) {
 
 // defined returns the kinds that a CRD defines, one for each served version.
 func defined(crd *unstructured.Unstructured) (kinds []schema.GroupVersionKind) {
-	group, _, _ := unstructured.NestedString(crd.Object, "spec", "group")
-	kind, _, _ := unstructured.NestedString(crd.Object, "spec", "names", "kind")
-	versions, _, _ := unstructured.NestedSlice(crd.Object, "spec", "versions")
-	for _, v := range versions {
-		m, _ := v.(map[string]any)
-		if name, _ := m["name"].(string); name != "" && m["served"] == true {
-			kinds = append(kinds, schema.GroupVersionKind{Group: group, Version: name, Kind: kind})
+	for _, v := range versionsOf(crd) {
+		if name, _ := v["name"].(string); name != "" && v["served"] == true {
+			kinds = append(kinds, schema.GroupVersionKind{Group: text(crd, "spec", "group"), Version: name, Kind: text(crd, "spec", "names", "kind")})
 		}
 	}
 	return kinds
+}
+
+// versionsOf returns the versions in a CRD, which may be nil. They are not copied.
+func versionsOf(crd *unstructured.Unstructured) (versions []map[string]any) {
+	if crd == nil {
+		return nil
+	}
+	field, _, _ := unstructured.NestedFieldNoCopy(crd.Object, "spec", "versions")
+	list, _ := field.([]any)
+	for _, v := range list {
+		if version, ok := v.(map[string]any); ok {
+			versions = append(versions, version)
+		}
+	}
+	return versions
 }

@@ -1,12 +1,14 @@
 // Package undo restores selected objects from a snapshot to a running cluster, through its API server.
 //
-// It deletes nothing, and replaces existing objects only on request. A [Plan] contains an action for each
-// object, which the API server has checked in a dry run. The plan is carried out in steps, so that each
-// object is created before the objects that depend on it:
+// It deletes nothing, and replaces existing objects only on request. A [Plan] contains an action for each selected
+// object, for the objects that were deleted with it, and for those that it needs. The API server has checked the
+// actions in a dry run. The plan is carried out in steps:
 //
-//	CRDs, namespaces, accounts, settings, services, custom resources, workloads, guards
+//	CRDs, namespaces and volumes, claims, accounts, settings, services, custom resources, workloads, guards
 //
-// An object that is created again gets a new UID. References from the objects that it owns are changed to
-// this UID, because otherwise the garbage collector would delete them. Objects that a controller recreates
-// by itself are not restored.
+// A controller replaces a missing claim or Secret by an empty or new one. So an object is created before the workload
+// or custom resource that owns it, and gets the reference to its owner afterwards. Objects that a controller
+// recreates without a loss are not restored.
+//
+// At the end, all objects are read again. Each difference from the snapshot is in the item of its object.
 package undo

@@ -1,13 +1,13 @@
 package undo
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"reflect"
 	"slices"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 )
@@ -25,24 +25,35 @@ type Moment struct {
 	Revision        int64
 	kubeobject.Path      // the object that was deleted or changed, or the first of several
 	Deleted         bool // true: deleted; false: changed
+	Routine         bool // only objects that controllers create were affected
 	// Earlier is the number of selected objects that had already been deleted at Revision. Before is the
 	// revision that still has most of them.
 	Earlier int
 	Before  int64
 }
 
-// Has reports whether the snapshot contains any selected object.
+// Has reports whether the snapshot contains a selected object that was not being deleted, and that a user would miss.
 func (s Snapshot) Has(want Selection) bool {
 	for e := range s.Index.All() {
-		if !e.Foreign && want.Wanted(e.Path) {
+		if isFleeting(e.Resource) || !s.selects(want, e) {
+			continue
+		}
+		o, err := s.Index.Object(e)
+		if err != nil && !want.byLabels() || err == nil && isWorthRestoring(o) {
 			return true
 		}
 	}
 	return false
 }
 
-// Whole reports whether the snapshot contains selected objects, and none of their namespaces was being
-// deleted.
+// isWorthRestoring reports whether a user would miss an object. A StatefulSet recreates a claim that it owns, but not
+// the data in it.
+func isWorthRestoring(o *unstructured.Unstructured) bool {
+	ofPod := slices.ContainsFunc(o.GetOwnerReferences(), func(r metav1.OwnerReference) bool { return r.Kind == "Pod" })
+	return leftOut(o) == "" && (kubeobject.IsWritten(o) || groupKind(o) == "PersistentVolumeClaim" && !ofPod)
+}
+
+// Whole reports whether the snapshot has selected objects, and none of their namespaces was being deleted.
 func (s Snapshot) Whole(want Selection) (bool, error) {
 	within := map[string]bool{}
 	for e := range s.Index.All() {
@@ -65,12 +76,12 @@ func (s Snapshot) Whole(want Selection) (bool, error) {
 			}
 		}
 	}
-	return len(within) > 0, nil
+	return s.Has(want), nil
 }
 
 // Before returns the last moment at which the selected objects were complete, before the revision of the
 // index. A deletion begins when it is requested, not when the object disappears. If an object was deleted
-// with its namespace, its deletion began with that of the namespace. If no object is missing, Before returns
+// with its namespace, its CRD, its owner or its Helm release, its deletion began with theirs. If no object is missing, Before returns
 // the moment before the last change that a user made.
 func (s Snapshot) Before(ctx context.Context, want Selection) (Moment, error) {
 	pasts, err := s.pasts(ctx, want)
@@ -79,12 +90,14 @@ func (s Snapshot) Before(ctx context.Context, want Selection) (Moment, error) {
 	}
 	var missing, changed, recreated, made, ends []*past
 	known := false
-	for _, p := range pasts {
-		if !p.wanted || want.Labels != nil && !want.Labels.Matches(p.labels) {
+	for path, p := range pasts {
+		// If the labels of a missing object cannot be read, it may be selected.
+		if !p.wanted || path != p.Path || want.byLabels() && !want.Labels.Matches(p.labels) && (!p.unread || !p.missing) {
 			continue
 		}
 		known = true
-		if n := pasts[s.Index.Prefix+"/namespaces/"+p.Namespace]; n != nil && p.went(n) {
+		s.blame(pasts, p)
+		if n := pasts[namespaceOf(p.Namespace)]; n != nil && p.went(n) {
 			p.within, p.until, p.deleted, p.missing = n, n.until, true, p.missing || n.missing
 		}
 		switch {
@@ -117,7 +130,7 @@ func (s Snapshot) Before(ctx context.Context, want Selection) (Moment, error) {
 	if first == nil || first.until <= s.Index.Compacted {
 		return Moment{}, ErrForgotten
 	}
-	m := Moment{Revision: first.until - 1, Path: first.Path, Deleted: first.deleted}
+	m := Moment{Revision: first.until - 1, Path: cmp.Or(first.origin, first.Path), Deleted: first.deleted, Routine: first.made}
 	earlier := slices.DeleteFunc(missing, func(p *past) bool { return !p.whole || p.until > m.Revision })
 	if p := last(earlier); p != nil && m.Deleted {
 		m.Earlier, m.Before = len(earlier), p.until-1
@@ -162,83 +175,4 @@ func last(ends []*past) (at *past) {
 		}
 	}
 	return at
-}
-
-// past is the history of an object, read backwards from the revision of the index.
-type past struct {
-	kubeobject.Path
-	wanted  bool
-	missing bool // it does not exist, or is being deleted
-	deleted bool // its deletion began at until; false: it was changed then
-	made    bool // a controller recreates it
-	whole   bool // it existed unchanged from revision from until before revision until
-	from    int64
-	until   int64
-	within  *past // the namespace with which it was deleted
-
-	labels labels.Set
-	now    map[string]any // the fields that users wrote, in the newest state
-	done   bool
-}
-
-// went reports whether an object was deleted with the namespace n, or will be.
-func (p *past) went(n *past) bool {
-	if !n.deleted || !p.deleted {
-		return n.deleted && n.missing
-	}
-	return n.until <= p.until && (!p.whole || p.from < n.until)
-}
-
-// pasts returns the histories of the selected objects and of all namespaces, by key.
-func (s Snapshot) pasts(ctx context.Context, want Selection) (map[string]*past, error) {
-	pasts := map[string]*past{}
-	err := s.Index.History(ctx, func(e kubeobject.Entry, deleted bool) error {
-		p := pasts[e.Key]
-		if e.Mod > s.Index.Revision || p != nil && p.done || e.Foreign {
-			return nil
-		}
-		if p == nil {
-			wanted := want.Wanted(e.Path) && !kubeobject.Unserved(e.Resource) && e.Resource.Resource != "events" && e.Resource.Resource != "leases"
-			if !wanted && e.Path != namespaceOf(e.Name) {
-				return nil
-			}
-			p = &past{Path: e.Path, wanted: wanted}
-			pasts[e.Key] = p
-		}
-		if deleted {
-			p.missing = p.missing || p.until == 0
-			p.done = p.deleted // this is an earlier deletion, and no state between the two is known
-			p.until, p.deleted, p.now = e.Mod, true, nil
-			return nil
-		}
-		o, err := s.Index.Object(e)
-		if err != nil && !kubeobject.IsOfValue(err) {
-			return err
-		}
-		p.follow(e, o)
-		return nil
-	})
-	return pasts, err
-}
-
-// follow adds an older state of the object. o is nil if it cannot be read.
-func (p *past) follow(e kubeobject.Entry, o *unstructured.Unstructured) {
-	var written map[string]any
-	if o != nil {
-		written, p.labels = kubeobject.Written(o).Object, o.GetLabels()
-		p.made = leftOut(o) != "" || !kubeobject.IsWritten(o)
-	}
-	switch {
-	case o != nil && o.GetDeletionTimestamp() != nil:
-		p.missing = p.missing || p.until == 0
-		p.until, p.deleted = e.Mod, true
-	case p.deleted:
-		p.whole, p.from, p.done = true, e.Create, true
-	case p.until == 0:
-		p.until, p.now, p.done = e.Mod, written, p.made
-	case written != nil && reflect.DeepEqual(written, p.now):
-		p.until = e.Mod
-	default:
-		p.whole, p.from, p.done = true, e.Mod, true
-	}
 }

@@ -150,6 +150,18 @@ func TestBefore(t *testing.T) {
 	s.drop("pods/busy/r-1") // a rollout
 	s.put("configmaps/calm/a", "ConfigMap", "", "")
 
+	const ofSet = `"ownerReferences":[{"apiVersion":"apps/v1","kind":"StatefulSet","name":"db","uid":"u","controller":true}]`
+	s.put("statefulsets/owned/db", "apps/v1:StatefulSet", "", "")
+	s.put("persistentvolumeclaims/owned/data", "PersistentVolumeClaim", ofSet, "")
+	owner := s.drop("statefulsets/owned/db")
+	s.drop("persistentvolumeclaims/owned/data")
+
+	const crd = "apiextensions.k8s.io/customresourcedefinitions/widgets.example.com"
+	s.put(crd, "apiextensions.k8s.io/v1:CustomResourceDefinition", "", "")
+	s.put("example.com/widgets/custom/w", "example.com/v1:Widget", "", "")
+	defined := s.put(crd, "apiextensions.k8s.io/v1:CustomResourceDefinition", going, "")
+	s.drop("example.com/widgets/custom/w")
+
 	now := s.at(0)
 	for name, tc := range map[string]struct {
 		want    Selection
@@ -163,6 +175,8 @@ func TestBefore(t *testing.T) {
 		"an object deleted with it": {want: one("configmaps/gone/b"), until: gone, deleted: true},
 		"an object deleted earlier": {want: one("configmaps/gone/early"), until: early, deleted: true},
 		"an object with finalizers": {want: one("configmaps/shop/held"), until: held, deleted: true},
+		"with its owner":            {want: one("persistentvolumeclaims/owned/data"), until: owner, deleted: true},
+		"with its CRD":              {want: within("custom", false), until: defined, deleted: true},
 		"a changed object":          {want: one("deployments/shop/web"), until: changed},
 		"in a rollout":              {want: within("busy", false), until: busy, deleted: true},
 		"an unchanged object":       {want: within("calm", false), err: ErrUntouched},

@@ -7,7 +7,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
 // findRange checks whether a Node can get back its range of pod addresses, for which its network is
@@ -39,14 +38,12 @@ func (c *Cluster) findRange(ctx context.Context, i *Item) error {
 
 // findNode checks whether the node that a user has set for a pod still exists. Kubernetes deletes pods whose
 // node does not exist.
-func (c *Cluster) findNode(ctx context.Context, i *Item, items []*Item) error {
-	name, _, _ := unstructured.NestedString(i.object.Object, "spec", "nodeName")
-	if name == "" || slices.ContainsFunc(items, func(o *Item) bool {
-		return o.Resource == (schema.GroupResource{Resource: "nodes"}) && o.Name == name && o.puts()
-	}) {
+func (p *Plan) findNode(ctx context.Context, i *Item) error {
+	name := text(i.object, "spec", "nodeName")
+	if name == "" || p.byPath[pathOf("nodes", "", name)].pending() {
 		return nil
 	}
-	live, err := c.get(ctx, corev1.SchemeGroupVersion.WithKind("Node"), "", name)
+	live, err := p.cluster.get(ctx, corev1.SchemeGroupVersion.WithKind("Node"), "", name)
 	if err != nil && !isAnswer(err) {
 		return err
 	}

@@ -2,20 +2,23 @@ package undo
 
 import (
 	"context"
+	"reflect"
 	"slices"
-	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// owner is a reference to the owner of an object.
+// owner is a reference to the owner of an object. checkOwners copies the state of the owner's item into it, so that
+// items can be written simultaneously.
 type owner struct {
 	metav1.OwnerReference
 	controls bool      // it is the controller of the object
-	item     *Item     // the owner, if it was selected
-	uid      types.UID // UID of the owner in the cluster, if it was not selected; "": it does not exist
+	item     *Item     // the owner, if the plan contains it
+	uid      types.UID // UID of the owner in the cluster; "": it does not exist
+	awaited  bool      // the plan has yet to create it
 }
 
 func (o owner) String() string { return o.Kind + " " + o.Name }
@@ -25,108 +28,199 @@ func (o owner) lived() bool {
 	return o.item != nil && o.item.live != nil || o.item == nil && o.uid != ""
 }
 
-// link finds the owners of all items, among the items and in the cluster.
-func (c *Cluster) link(ctx context.Context, items []*Item) error {
+// link finds the owners of all items, among the items and in the cluster. It plans to add the references that existing
+// objects lack: their owners were deleted without them, or an earlier undo was interrupted.
+func (p *Plan) link(ctx context.Context) error {
 	chosen := map[types.UID]*Item{}
-	for _, i := range items {
+	for _, i := range p.Items {
 		if i.was != "" { // the object could be read
 			chosen[i.was] = i
 		}
 	}
-	type object struct{ version, kind, namespace, name string }
-	type found struct {
-		uid types.UID
-		err error
-	}
-	living := map[object]found{}
-	for _, i := range items {
+	living := map[ownerName]ownerState{}
+	for _, i := range only(p.Items, (*Item).active) {
 		for n := range i.owners {
 			o := &i.owners[n]
-			if o.item = chosen[o.UID]; o.item != nil || !i.puts() {
-				continue
+			if o.item = chosen[o.UID]; o.item != nil {
+				o.item.owned = append(o.item.owned, i)
+				o.refresh()
+			} else if err := p.cluster.findOwner(ctx, i, o, living); err != nil {
+				return err
 			}
-			id := object{o.APIVersion, o.Kind, i.Namespace, o.Name}
-			is, known := living[id]
-			if !known {
-				live, err := c.get(ctx, c.served(schema.FromAPIVersionAndKind(o.APIVersion, o.Kind)), i.Namespace, o.Name)
-				if err != nil && !isAnswer(err) {
-					return err
-				}
-				if is.err = err; live != nil {
-					is.uid = live.GetUID()
-				}
-				living[id] = is
-			}
-			switch o.uid = is.uid; {
-			case i.Action == Replace: // it keeps its current owners
-			case is.err != nil:
-				i.note("its owner " + o.String() + " could not be checked: it is restored without an owner")
-			case is.uid == "":
-				i.note("its owner " + o.String() + " no longer exists: it is restored without an owner")
-			}
+		}
+		if i.live != nil && !i.Needed && i.lacksOwner(i.live) {
+			i.planAdoption(p.force)
 		}
 	}
 	return nil
 }
 
-// checkOwners sets the actions of items that depend on the actions of their owners. The owners must come
-// first.
+type (
+	ownerName  struct{ version, kind, namespace, name string }
+	ownerState struct {
+		uid types.UID
+		err error
+	}
+)
+
+// findOwner looks up an owner that is not in the plan. living contains the earlier results.
+func (c *Cluster) findOwner(ctx context.Context, i *Item, o *owner, living map[ownerName]ownerState) error {
+	if i.live != nil {
+		if n := slices.IndexFunc(i.live.GetOwnerReferences(), o.names); n >= 0 {
+			o.uid = i.live.GetOwnerReferences()[n].UID
+			return nil
+		}
+	}
+	name := ownerName{o.APIVersion, o.Kind, i.Namespace, o.Name}
+	state, known := living[name]
+	if !known {
+		live, err := c.get(ctx, c.served(schema.FromAPIVersionAndKind(o.APIVersion, o.Kind)), i.Namespace, o.Name)
+		if err := ofConnection(err); err != nil {
+			return err
+		}
+		if state.err = err; live != nil && live.GetDeletionTimestamp() == nil {
+			state.uid = live.GetUID()
+		}
+		living[name] = state
+	}
+	switch o.uid = state.uid; {
+	case state.err != nil:
+		i.note("its owner " + o.String() + " could not be checked: it is restored without this owner")
+	case state.uid == "":
+		i.note("its owner " + o.String() + " no longer exists: it is restored without this owner")
+	}
+	return nil
+}
+
+// planAdoption sets the action of an existing object that lacks an owner. If neither has been deleted, a user has
+// removed the reference.
+func (i *Item) planAdoption(force bool) {
+	i.Fields = append(i.Fields, "metadata.ownerReferences")
+	removed := !i.deleted() && !slices.ContainsFunc(i.owners, func(o owner) bool { return o.awaited || o.uid != o.UID })
+	switch {
+	case i.Action != Same:
+	case removed && !force:
+		i.Action = Conflict
+	default:
+		i.Action = Replace
+	}
+}
+
+func (o *owner) refresh() {
+	o.uid, o.awaited = o.item.is, o.item.is == "" && o.item.Action == Create
+	if o.item.Ending && !o.item.Done { // the garbage collector would delete what it owns
+		o.uid = ""
+	}
+}
+
+// checkOwners sets the actions of items that depend on the actions of their owners.
 func checkOwners(items []*Item) {
+	checked := map[*Item]bool{}
+	var check func(*Item)
+	check = func(i *Item) {
+		if checked[i] {
+			return
+		}
+		checked[i] = true // set before the recursion, because owners may refer to each other in a circle
+		for n := range i.owners {
+			if o := &i.owners[n]; o.item != nil {
+				check(o.item)
+				o.refresh()
+			}
+		}
+		if i.puts() || i.Action == Conflict {
+			i.followOwners()
+		}
+	}
 	for _, i := range items {
-		for _, o := range i.owners {
-			if o.controls && o.lived() && isHistory(i.object) && (i.puts() || i.Action == Conflict) {
-				i.leave("its " + o.Kind + " still exists, and creates its own")
-			}
-			if !i.puts() {
-				break
-			}
-			switch {
-			case o.item != nil && o.item.is == "" && (o.item.Action == Fail || o.item.Action == Leave):
-				i.leave("its owner " + o.String() + " is not restored")
-			case o.controls && isRecreated(o.Kind, i.object) && (o.item != nil || o.uid != ""):
-				i.leave("its " + o.Kind + " recreates it")
-			}
-		}
+		check(i)
 	}
 }
 
-// managers returns the managed fields from the snapshot, in which it replaces the UIDs of owners by the
-// current ones.
-func (i *Item) managers() []metav1.ManagedFieldsEntry {
-	var renamed []string
+// followOwners leaves out an item that its controller creates, or whose owners are not restored.
+func (i *Item) followOwners() {
+	var lost []owner
 	for _, o := range i.owners {
-		is := o.uid
-		if o.item != nil {
-			is = o.item.is
-		}
-		if is != "" {
-			renamed = append(renamed, `{\"uid\":\"`+string(o.UID)+`\"}`, `{\"uid\":\"`+string(is)+`\"}`)
+		switch {
+		case o.item != nil && !o.awaited && o.uid == "":
+			lost = append(lost, o)
+		case i.Done || !o.controls:
+		case o.lived() && isHistory(i.object):
+			i.leave("its " + o.Kind + " still exists, and creates its own")
+			return
+		case isRecreated(o.Kind, i.object) && (o.awaited || o.uid != ""):
+			i.leave("its " + o.Kind + " recreates it")
+			i.recreated = true
+			return
+		case o.lived() && (i.patches || i.Action == Conflict):
+			i.note("its controller " + o.String() + " may revert the undo")
 		}
 	}
-	names := strings.NewReplacer(renamed...)
-	all := slices.Clone(i.managed)
-	for n := range all {
-		if f := all[n].FieldsV1; f != nil {
-			all[n].FieldsV1 = metav1.NewFieldsV1(names.Replace(string(f.GetRawBytes())))
-		}
+	if len(lost) == 0 {
+		return
 	}
-	return all
+	hasData := i.claim != nil && lost[0].Kind != "Pod" // the ephemeral claim of a pod would block the next pod of that name
+	if i.Action == Create && !i.Done && len(lost) == len(i.owners) && !i.used && !hasData {
+		i.leave("its owner " + lost[0].String() + " is not restored")
+		return
+	}
+	for _, o := range lost {
+		i.note("its owner " + o.String() + " is not restored: it is restored without this owner")
+	}
 }
 
-// references returns the references to the owners, with their current UIDs. In a dry run, an owner that has
-// not been created yet keeps its old UID.
-func (i *Item) references(dry bool) (refs []metav1.OwnerReference) {
+// withOwners returns references to which it has added the owners that exist. It adds no second controller.
+func (i *Item) withOwners(refs []metav1.OwnerReference) []metav1.OwnerReference {
+	refs = slices.Clone(refs)
 	for _, o := range i.owners {
 		ref := o.OwnerReference
-		switch {
-		case o.item == nil:
-			ref.UID = o.uid
-		case o.item.is != "" || !dry:
-			ref.UID = o.item.is
-		}
-		if ref.UID != "" {
+		switch ref.UID = o.uid; {
+		case o.uid == "":
+		case slices.ContainsFunc(refs, o.names):
+			refs[slices.IndexFunc(refs, o.names)].UID = o.uid
+		case !o.controls || !slices.ContainsFunc(refs, isController):
 			refs = append(refs, ref)
 		}
 	}
 	return refs
+}
+
+func isController(ref metav1.OwnerReference) bool { return ref.Controller != nil && *ref.Controller }
+
+func (i *Item) awaitsOwner() bool {
+	return slices.ContainsFunc(i.owners, func(o owner) bool { return o.awaited })
+}
+
+// lacksOwner reports whether a live object lacks the reference to an owner that exists or will be created.
+func (i *Item) lacksOwner(live *unstructured.Unstructured) bool {
+	refs := live.GetOwnerReferences()
+	return i.awaitsOwner() || len(i.owners) > 0 && !reflect.DeepEqual(i.withOwners(refs), refs)
+}
+
+// completable reports whether an object has been written, and its owners exist, but it has not been completed.
+func (i *Item) completable() bool { return i.written != nil && !i.awaitsOwner() }
+
+// complete gives a written object its owners and the managers of its fields.
+func (c *Cluster) complete(ctx context.Context, i *Item) error {
+	client, err := c.of(i.object)
+	o := i.written
+	if err == nil {
+		o, err = update(ctx, client, o, nil, func(o *unstructured.Unstructured) (map[string]any, error) {
+			if !i.lacksOwner(o) {
+				return nil, nil
+			}
+			return map[string]any{"metadata": map[string]any{"ownerReferences": i.withOwners(o.GetOwnerReferences())}}, nil
+		})
+	}
+	if isAnswer(err) {
+		i.fail("it exists, but its owner cannot be set: " + reason(err))
+	} else if err == nil {
+		if err = restoreManagers(ctx, client, o, i.managers()); isAnswer(err) {
+			i.note("its managed fields could not be restored: " + reason(err))
+		}
+	}
+	if err = ofConnection(err); err == nil {
+		i.written = nil
+	}
+	return err
 }

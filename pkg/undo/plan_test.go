@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"strings"
 	"testing"
 
@@ -61,6 +60,7 @@ func living(t *testing.T, objects map[string]map[string]any) *Cluster {
 		}},
 		"/apis/apps/v1": m{"kind": "APIResourceList", "groupVersion": "apps/v1", "resources": []m{resource("replicasets", "ReplicaSet", true)}},
 	}
+	served["/api/v1/persistentvolumes"] = m{"kind": "PersistentVolumeList", "apiVersion": "v1"}
 	for path, o := range objects {
 		words := strings.Split(path, "/")
 		version, at := "v1", "/api/v1/"
@@ -111,6 +111,7 @@ func TestPlanWhileThingsGo(t *testing.T) {
 	s.put("pods/shop/r-1", "Pod", ofReplicaSet, "")
 	s.put("configmaps/shop/a", "ConfigMap", "", "")
 	s.put("persistentvolumeclaims/shop/shelf", "PersistentVolumeClaim", `"uid":"c"`, `"spec":{"volumeName":"pv"}`)
+	s.put("persistentvolumes/retained", "PersistentVolume", `"uid":"now"`, "")
 	s.put("persistentvolumeclaims/shop/kept", "PersistentVolumeClaim", `"uid":"k"`, `"spec":{"volumeName":"retained"}`)
 	snapshot := s.at(0)
 
@@ -126,7 +127,7 @@ func TestPlanWhileThingsGo(t *testing.T) {
 	}{
 		"a rollout": {
 			map[string]map[string]any{"namespaces/shop": {}, "replicasets/shop/r": {}, "pods/shop/r-1": ending, "configmaps/shop/a": {}},
-			map[string]Action{"r": Same, "r-1": Leave, "a": Same, "shelf": Create, "kept": Create},
+			map[string]Action{"r": Same, "r-1": Leave, "a": Same, "shelf": Fail, "retained": Create, "kept": Create},
 		},
 		"the namespace": {
 			map[string]map[string]any{
@@ -144,7 +145,7 @@ func TestPlanWhileThingsGo(t *testing.T) {
 			t.Errorf("%s: %d items, want %d", name, len(plan.Items), len(tc.want))
 		}
 		for _, i := range plan.Items {
-			if i.Action != tc.want[i.Name] || (i.Doomed != "") != (i.Action == Fail) {
+			if i.Action != tc.want[i.Name] || (i.Doomed != "") != (i.Action == Fail && name == "the namespace") {
 				t.Errorf("%s: %s is %s (%s), want %s", name, i.Name, i.Action, i.Reason, tc.want[i.Name])
 			}
 		}
@@ -156,6 +157,7 @@ func item(resource, name string, isCustom bool, owners ...*Item) *Item {
 	i := &Item{Path: kubeobject.Path{Resource: r, Namespace: "shop", Name: name}, Action: Create, step: stepOf(r, isCustom)}
 	for _, o := range owners {
 		i.owners = append(i.owners, owner{OwnerReference: metav1.OwnerReference{Name: o.Name}, item: o})
+		o.owned = append(o.owned, i)
 	}
 	return i
 }
@@ -170,98 +172,87 @@ func names(items []*Item) (all []string) {
 func TestOrder(t *testing.T) {
 	t.Parallel()
 	widget := item("widgets.example.com", "widget", true)
-	deployment := item("deployments.apps", "deployment", false)
+	deployment := item("deployments.apps", "deployment", false, widget)
 	items := []*Item{
 		item("validatingwebhookconfigurations.admissionregistration.k8s.io", "webhook", false),
-		item("replicasets.apps", "a-set", false, deployment),
+		item("replicasets.apps", "set", false, deployment),
 		deployment, widget,
-		item("configmaps", "a-part-of-widget", false, widget), // its owner comes later by itself
+		item("gadgets.example.com", "gadget", true),
+		item("secrets", "password", false, widget), // its operator would generate another one
 		item("services", "service", false),
 		item("resourcequotas", "quota", false), // refuses everything until its controller has counted the objects
-		item("secrets", "secret", false),
+		item("persistentvolumeclaims", "data", false, widget),
 		item("namespaces", "shop", false),
 		item("customresourcedefinitions.apiextensions.k8s.io", "definition", false),
 	}
-	want := []string{"definition", "shop", "secret", "service", "a-part-of-widget", "widget", "deployment", "a-set", "quota", "webhook"}
-	got := names(sort(items))
-	// Within a step, only the order of owners matters.
-	if i := slices.Index(got, "a-part-of-widget"); i < slices.Index(got, "widget") {
-		t.Errorf("before its owner: %v", got)
+	sort(items)
+	var got []string
+	for turn := range turns(items) {
+		got = append(got, strings.Join(names(turn), "+"))
 	}
-	slices.Sort(got[4:6])
-	if !slices.Equal(got, want) {
+	if want := "definition shop data password service gadget set deployment widget quota+webhook"; strings.Join(got, " ") != want {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
 
-// TestOrderOfWhatOperatorsOwn checks that objects come after their namespace and CRD, even if an operator
-// owns these.
+// TestOrderOfWhatOperatorsOwn checks that objects come after their namespace and CRD, even if these own them or have
+// owners themselves.
 func TestOrderOfWhatOperatorsOwn(t *testing.T) {
 	t.Parallel()
 	tenant := item("tenants.example.com", "tenant", true)
 	home := item("namespaces", "shop", false, tenant)
 	definition := item("customresourcedefinitions.apiextensions.k8s.io", "definition", false, tenant)
-	for _, i := range []*Item{tenant, home, definition} {
-		i.Namespace = ""
-	}
-	widget := item("widgets.example.com", "widget", true)
-	widget.crd = definition.Path
-	got := sort([]*Item{item("secrets", "secret", false), widget, home, definition, tenant, item("pods", "pod", false)})
-	for n, i := range got {
-		for _, needed := range got[n:] {
-			if i.Namespace != "" && (needed == home || needed == definition) {
-				t.Errorf("%s is before %s", i.Name, needed.Name)
-			}
-		}
-		if i.Namespace != "" && i.step <= home.step {
-			t.Errorf("%s comes before its namespace exists", i.Name)
-		}
+	widget := item("widgets.example.com", "widget", true, home, definition)
+	tenant.needs, widget.needs = []*Item{definition}, []*Item{home, definition}
+	items := []*Item{widget, tenant, home, definition}
+	if sort(items); strings.Join(names(items), " ") != "definition shop tenant widget" {
+		t.Errorf("got %v", names(items))
 	}
 }
 
-// TestOwnersInACircle checks that sort ends if owners refer to each other.
+// TestOwnersInACircle checks that sort and checkOwners end if owners refer to each other.
 func TestOwnersInACircle(t *testing.T) {
 	t.Parallel()
-	a, b := item("configmaps", "a", false), item("configmaps", "b", false)
-	a.owners, b.owners = []owner{{item: b}, {item: a}}, []owner{{item: a}}
-	if got := sort([]*Item{a, b}); len(got) != 2 {
-		t.Errorf("got %v", names(got))
+	a := item("widgets.example.com", "a", true)
+	b := item("widgets.example.com", "b", true, a)
+	a.owners, a.owned, b.owned = []owner{{item: b}, {item: a}}, append(a.owned, a), []*Item{a}
+	items := []*Item{a, b}
+	sort(items)
+	if checkOwners(items); a.Action != Create || b.Action != Create || !a.awaitsOwner() {
+		t.Errorf("%+v and %+v", a, b)
 	}
 }
 
 func TestOwners(t *testing.T) {
 	t.Parallel()
 	set := item("replicasets.apps", "set", false)
-	set.was = "old"
 	pod := item("pods", "pod", false, set)
 	pod.object = object("v1", "Pod", nil)
 	pod.owners[0].controls, pod.owners[0].UID = true, "old"
-	claim := item("configmaps", "part", false, set)
-	claim.object = object("v1", "ConfigMap", nil)
-	claim.owners[0].UID = "old"
+	part, data := item("configmaps", "part", false, set), item("persistentvolumeclaims", "data", false, set)
+	part.object, data.claim = object("v1", "ConfigMap", nil), &claim{volume: "disk"}
+	part.owners[0].UID = "old"
+	all := []*Item{pod, part, data, set}
 
-	if got := claim.references(true); len(got) != 1 || got[0].UID != types.UID("old") {
-		t.Errorf("in a dry run it refers to %v", got)
+	if checkOwners(all); pod.Action != Leave || part.Action != Create || len(part.withOwners(nil)) != 0 || !part.awaitsOwner() {
+		t.Errorf("before the owner exists: pod %s, part %+v", pod.Action, part)
 	}
 	set.is = "new"
-	if got := claim.references(false); len(got) != 1 || got[0].UID != types.UID("new") {
+	checkOwners(all)
+	if got := part.withOwners([]metav1.OwnerReference{part.owners[0].OwnerReference}); len(got) != 1 || got[0].UID != types.UID("new") {
 		t.Errorf("it refers to %v", got)
 	}
-	claim.managed = []metav1.ManagedFieldsEntry{{FieldsV1: metav1.NewFieldsV1(`{"f:ownerReferences":{"k:{\"uid\":\"old\"}":{}}}`)}}
-	if got := string(claim.managers()[0].FieldsV1.GetRawBytes()); got != `{"f:ownerReferences":{"k:{\"uid\":\"new\"}":{}}}` {
+	part.managed = []metav1.ManagedFieldsEntry{{FieldsV1: metav1.NewFieldsV1(`{"f:ownerReferences":{"k:{\"uid\":\"old\"}":{}}}`)}}
+	if got := string(part.managers()[0].FieldsV1.GetRawBytes()); got != `{"f:ownerReferences":{"k:{\"uid\":\"new\"}":{}}}` {
 		t.Errorf("its reference is managed as %s", got)
 	}
-	checkOwners([]*Item{set, pod, claim})
-	if pod.Action != Leave || claim.Action != Create {
-		t.Errorf("pod %s, part %s", pod.Action, claim.Action)
-	}
 	set.fail("no")
-	if checkOwners([]*Item{claim}); claim.Action != Create {
+	if checkOwners(all); part.Action != Create {
 		t.Error("an object is left out because its owner could not be replaced, although the owner exists")
 	}
 	set.is = ""
-	if checkOwners([]*Item{claim}); claim.Action != Leave {
-		t.Error("an object is restored without its owner: nothing would ever delete a ReplicaSet without its Deployment")
+	if checkOwners(all); part.Action != Leave || data.Action != Create {
+		t.Errorf("without their owner: part %s, claim %s", part.Action, data.Action)
 	}
 }
 

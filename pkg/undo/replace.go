@@ -3,11 +3,9 @@ package undo
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -15,7 +13,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/jsonmergepatch"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/util/retry"
@@ -37,79 +34,88 @@ func asNew(o *unstructured.Unstructured) {
 	}
 }
 
-// differs returns the fields in which the live object differs from the planned one.
-func (i *Item) differs() (fields []string) {
-	if i.change != nil {
-		will := i.change.apply(i.live)
-		if len(i.change.conflicts) > 0 && !i.change.force {
-			return i.change.conflicts
-		}
-		return paths(will, kubeobject.Written(i.live))
-	}
-	if i.live.GetUID() == i.was && i.live.GetResourceVersion() == i.mod {
-		return nil
-	}
-	return paths(kubeobject.Written(i.object), kubeobject.Written(i.live))
-}
-
 // oftenWritten allows many retries, because controllers write some objects all the time. A try is only
 // refused if the object has been written since it was read.
 var oftenWritten = wait.Backoff{Steps: 12, Duration: 5 * time.Millisecond, Factor: 1.5, Jitter: 1}
 
-// replace changes the live object to its state in the snapshot, or reverts the change.
-func (i *Item) replace(ctx context.Context, client dynamic.ResourceInterface, dry []string) (made *unstructured.Unstructured, err error) {
-	err = retry.RetryOnConflict(oftenWritten, func() error {
-		patch, err := i.patch()
+// update sends the JSON merge patch that change returns for an object, unless that is nil. If the object has changed
+// since it was read, update reads it again, and repeats this. It returns the newest state of the object.
+func update(ctx context.Context, client dynamic.ResourceInterface, o *unstructured.Unstructured, dry []string,
+	change func(*unstructured.Unstructured) (map[string]any, error),
+) (*unstructured.Unstructured, error) {
+	err := retry.RetryOnConflict(oftenWritten, func() error {
+		patch, err := change(o)
+		if err != nil || patch == nil {
+			return err
+		}
+		metadata := map[string]any{"uid": o.GetUID(), "resourceVersion": o.GetResourceVersion()}
+		changed, _ := patch["metadata"].(map[string]any)
+		maps.Copy(metadata, changed)
+		patch["metadata"] = metadata
+		body, err := json.Marshal(patch)
 		if err != nil {
 			return err
 		}
-		made, err = client.Patch(ctx, i.Name, types.MergePatchType, patch, metav1.PatchOptions{DryRun: dry, FieldManager: manager})
-		if apierrors.IsConflict(err) {
-			if live, gone := client.Get(ctx, i.Name, metav1.GetOptions{}); gone == nil && live.GetUID() == i.live.GetUID() {
-				i.live = live
+		patched, err := client.Patch(ctx, o.GetName(), types.MergePatchType, body, metav1.PatchOptions{DryRun: dry, FieldManager: manager})
+		if err == nil {
+			o = patched
+		} else if apierrors.IsConflict(err) {
+			if live, gone := client.Get(ctx, o.GetName(), metav1.GetOptions{}); gone == nil && live.GetUID() == o.GetUID() {
+				o = live
 			}
 		}
 		return err
 	})
-	return made, err
+	return o, err
 }
 
-// patch returns a JSON merge patch that restores the fields of the live object that are compared, and no
-// others. The API server refuses it if the object has changed since it was read.
-func (i *Item) patch() ([]byte, error) {
+// replace changes the live object to its state in the snapshot, or reverts the change.
+func (i *Item) replace(ctx context.Context, client dynamic.ResourceInterface, dry []string) (*unstructured.Unstructured, error) {
+	return update(ctx, client, i.live, dry, i.patch)
+}
+
+// patch returns a JSON merge patch that restores the fields of the live object that are compared, and no others.
+func (i *Item) patch(live *unstructured.Unstructured) (map[string]any, error) {
 	written, annotations := kubeobject.Written(i.object), i.object.GetAnnotations()
 	if i.change != nil {
-		written, annotations, i.managed = i.change.apply(i.live), i.change.applied(i.live), i.change.managers(i.live)
+		written, annotations, i.managed = i.change.apply(live), i.change.applied(live), i.change.managers(live)
 		if len(i.change.conflicts) > 0 && !i.change.force {
 			return nil, errChangedAgain
 		}
 	}
-	will, _ := restored(i.live.DeepCopy().Object, kubeobject.Written(i.live).Object, written.Object).(map[string]any)
+	i.want = written.DeepCopy()
+	will, _ := restored(live.DeepCopy().Object, kubeobject.Written(live).Object, written.Object).(map[string]any)
 	if err := setLastApplied(will, annotations); err != nil {
 		return nil, err
 	}
-	from, err := json.Marshal(i.live.Object)
-	if err != nil {
-		return nil, err
-	}
-	to, err := json.Marshal(will)
-	if err != nil {
-		return nil, err
-	}
-	text, err := jsonmergepatch.CreateThreeWayJSONMergePatch(from, to, from)
-	if err != nil {
-		return nil, err
-	}
-	patch := map[string]any{}
-	if err := json.Unmarshal(text, &patch); err != nil {
-		return nil, err
-	}
-	for field, value := range map[string]string{"uid": string(i.live.GetUID()), "resourceVersion": i.live.GetResourceVersion()} {
-		if err := unstructured.SetNestedField(patch, value, "metadata", field); err != nil {
+	if i.claim != nil && i.claim.volume != "" && i.change == nil && volumeOf(live) == "" {
+		if err := unstructured.SetNestedField(will, i.claim.volume, "spec", "volumeName"); err != nil {
 			return nil, err
 		}
 	}
-	return json.Marshal(patch)
+	return mergePatch(live.Object, will), nil
+}
+
+// mergePatch returns the JSON merge patch (RFC 7386) that turns from into to. The libraries for this work on JSON
+// texts, and round integers above 2^53.
+func mergePatch(from, to map[string]any) map[string]any {
+	patch := map[string]any{}
+	for field := range from {
+		if _, kept := to[field]; !kept {
+			patch[field] = nil
+		}
+	}
+	for field, value := range to {
+		old, wasMap := from[field].(map[string]any)
+		switch now, isMap := value.(map[string]any); {
+		case reflect.DeepEqual(from[field], value):
+		case wasMap && isMap:
+			patch[field] = mergePatch(old, now)
+		default:
+			patch[field] = value
+		}
+	}
+	return patch
 }
 
 // restored returns the live value, in which the fields that users write have the value was. All other fields
@@ -157,49 +163,4 @@ func setLastApplied(o map[string]any, annotations map[string]string) error {
 	}
 	unstructured.RemoveNestedField(o, "metadata", "annotations", corev1.LastAppliedConfigAnnotation)
 	return nil
-}
-
-// dropAddress removes the address or the ports from a Service that the API server has refused with err. They
-// are in use, or belong to the range of another cluster. dropAddress reports whether it has removed
-// anything.
-func dropAddress(o *unstructured.Unstructured, err error) bool {
-	var status apierrors.APIStatus
-	if !errors.As(err, &status) || o.GetKind() != "Service" || status.Status().Details == nil {
-		return false
-	}
-	dropped := false
-	for _, cause := range status.Status().Details.Causes {
-		taken := strings.Contains(cause.Message, "already allocated") || strings.Contains(cause.Message, "not in the valid range")
-		switch {
-		case !taken:
-		case strings.Contains(strings.ToLower(cause.Field), "clusterip"):
-			dropped = dropFields(o, "clusterIP", "clusterIPs") || dropped
-		case strings.Contains(cause.Message, "HealthCheck NodePort"): // this cause has no field
-			dropped = dropFields(o, "healthCheckNodePort") || dropped
-		case strings.Contains(cause.Field, "nodePort"):
-			dropped = dropNodePorts(o) || dropped
-		}
-	}
-	return dropped
-}
-
-func dropFields(o *unstructured.Unstructured, fields ...string) bool {
-	spec, _ := o.Object["spec"].(map[string]any)
-	before := len(spec)
-	for _, f := range fields {
-		delete(spec, f)
-	}
-	return len(spec) < before
-}
-
-func dropNodePorts(o *unstructured.Unstructured) (dropped bool) {
-	spec, _ := o.Object["spec"].(map[string]any)
-	ports, _ := spec["ports"].([]any)
-	for _, p := range ports {
-		if port, _ := p.(map[string]any); port["nodePort"] != nil {
-			delete(port, "nodePort")
-			dropped = true
-		}
-	}
-	return dropped
 }

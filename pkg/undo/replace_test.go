@@ -40,7 +40,7 @@ func TestPatch(t *testing.T) {
 		if diff := cmp.Diff([]string{"metadata.labels.app"}, i.differs()); diff != "" {
 			t.Errorf("%s: -want +got\n%s", tc.kind, diff)
 		}
-		text, err := i.patch()
+		text, err := patchOf(i)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -48,7 +48,7 @@ func TestPatch(t *testing.T) {
 		if err := json.Unmarshal(text, &got); err != nil {
 			t.Fatal(err)
 		}
-		want := map[string]any{"metadata": map[string]any{"labels": map[string]any{"app": "old"}, "uid": "2", "resourceVersion": "21"}}
+		want := map[string]any{"metadata": map[string]any{"labels": map[string]any{"app": "old"}}}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%s: -want +got\n%s", tc.kind, diff)
 		}
@@ -77,7 +77,7 @@ func TestPatchBesideOthers(t *testing.T) {
 	} {
 		i := &Item{object: tc.was, live: tc.is}
 		asNew(i.object)
-		text, err := i.patch()
+		text, err := patchOf(i)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -108,7 +108,7 @@ func TestPatchOfSelectors(t *testing.T) {
 	}
 	i := &Item{object: pod(map[string]any{"app": "a"}), live: pod(map[string]any{"app": "a", "b": "c"})}
 	asNew(i.object)
-	text, err := i.patch()
+	text, err := patchOf(i)
 	if err != nil || strings.Contains(string(text), "spec") || !strings.Contains(string(text), `"b":null`) {
 		t.Errorf("%s, %v", text, err)
 	}
@@ -155,5 +155,27 @@ func TestReplaceOftenWritten(t *testing.T) {
 	want := map[string]any{"data": map[string]any{"colour": "green", "ticks": nil}, "metadata": map[string]any{"uid": "u", "resourceVersion": fmt.Sprint(conflicts + 1)}}
 	if diff := cmp.Diff(want, sent); diff != "" {
 		t.Errorf("-want +got\n%s", diff)
+	}
+}
+
+func patchOf(i *Item) ([]byte, error) {
+	patch, err := i.patch(i.live)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(patch)
+}
+
+// TestPatchOfNumbers checks that integers above 2^53 stay exact.
+func TestPatchOfNumbers(t *testing.T) {
+	t.Parallel()
+	topic := func(keep, share int64) *unstructured.Unstructured {
+		return object("example.com/v1", "Topic", map[string]any{"name": "x"}, map[string]any{"spec": map[string]any{
+			"keep": keep, "same": int64(1<<53 + 1), "readers": []any{map[string]any{"id": int64(1<<53 + 1), "share": share}},
+		}})
+	}
+	text, err := patchOf(&Item{object: topic(1<<63-1, 1), live: topic(1<<63-2, 2)})
+	if want := `{"spec":{"keep":9223372036854775807,"readers":[{"id":9007199254740993,"share":1}]}}`; err != nil || string(text) != want {
+		t.Errorf("%s, %v", text, err)
 	}
 }

@@ -3,7 +3,11 @@ package undo
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 
+	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -22,24 +26,54 @@ func (c *Cluster) served(gvk schema.GroupVersionKind) schema.GroupVersionKind {
 	return gvk
 }
 
+// kindOf returns the kind under which the API server serves the object of an item, if it does. The group of a stored
+// object can be an earlier one.
+func (c *Cluster) kindOf(i *Item) (gvk schema.GroupVersionKind) {
+	if i.object != nil {
+		gvk = i.object.GroupVersionKind()
+		if _, err := c.client(gvk, ""); err == nil {
+			return gvk
+		}
+	}
+	kinds, _ := c.mapper.KindsFor(i.Resource.WithVersion("")) // none if the resource is not served
+	for _, served := range kinds {
+		if served.Group == i.Resource.Group {
+			return served
+		}
+	}
+	if i.object == nil {
+		return i.Resource.WithVersion("").GroupVersion().WithKind(i.Resource.Resource)
+	}
+	return gvk
+}
+
 // serve converts an item to a version that is served. Objects are stored in the version in which they were
-// last written, and API servers can read more versions than they serve. serve only changes the name of the
-// version, which requires that both versions have the same fields.
+// last written, and API servers can read more versions than they serve.
 func (c *Cluster) serve(ctx context.Context, i *Item) error {
-	stored := i.object.GroupVersionKind()
-	served := c.served(stored)
+	if i.isA(crdResource) && isOldCRD(i.object) && !isOldCRD(i.live) && kubeobject.Upgrade(i.object) {
+		i.oldCRD = true
+		i.note("it was created before Kubernetes 1.22 and kept unknown fields: its schema now does that with x-kubernetes-preserve-unknown-fields")
+	}
+	stored, served := i.object.GroupVersionKind(), c.kindOf(i)
 	if served == stored {
 		return nil
 	}
-	same, err := c.sameFields(ctx, i, served)
-	if err != nil {
-		return err
-	}
-	if !same {
-		return fmt.Errorf("%w: it is stored as %s, and %s has different fields: write it to a file with get -o yaml, and convert that with kubectl convert",
-			errNotServed, stored.GroupVersion(), served.GroupVersion())
+	if i.crd.Name != "" {
+		if err := c.checkConversion(ctx, i); err != nil {
+			return err
+		}
+	} else if kubeobject.Upgrade(i.object) {
+		i.anew = append(i.anew, fmt.Sprintf("it is converted from %s, and keeps its meaning", stored.GroupVersion()))
+	} else if typed, err := scheme.Scheme.New(served); err != nil || runtime.DefaultUnstructuredConverter.FromUnstructuredWithValidation(i.object.Object, typed, true) != nil {
+		return fmt.Errorf("%w: it is stored as %s, and %s has different fields", ErrOldVersion, stored.GroupVersion(), served.GroupVersion())
 	}
 	i.object.SetGroupVersionKind(served)
+	if i.change != nil {
+		for _, o := range []*unstructured.Unstructured{i.change.was, i.change.is} {
+			kubeobject.Upgrade(o)
+			o.SetGroupVersionKind(served)
+		}
+	}
 	for n := range i.managed { // the API server drops entries with an unknown version
 		if m := &i.managed[n]; m.APIVersion == stored.GroupVersion().String() {
 			m.APIVersion = served.GroupVersion().String()
@@ -48,16 +82,40 @@ func (c *Cluster) serve(ctx context.Context, i *Item) error {
 	return nil
 }
 
-// sameFields reports whether an item is valid in another version of its kind without changes.
-func (c *Cluster) sameFields(ctx context.Context, i *Item, served schema.GroupVersionKind) (bool, error) {
-	if i.crd.Name == "" {
-		typed, err := scheme.Scheme.New(served)
-		return err == nil && runtime.DefaultUnstructuredConverter.FromUnstructuredWithValidation(i.object.Object, typed, true) == nil, nil
+// ErrOldVersion is the cause if an object is stored in an API version that is no longer served, and cannot be converted.
+var ErrOldVersion error = refusal("its version is no longer served")
+
+// checkConversion returns an error if the versions of a custom resource differ in more than their names.
+func (c *Cluster) checkConversion(ctx context.Context, i *Item) error {
+	crds, err := c.crds(ctx)
+	for _, crd := range crds {
+		if crd.GetName() == i.crd.Name && text(&crd, "spec", "conversion", "strategy") == "Webhook" {
+			return fmt.Errorf("%w: it is stored as %s, which only the webhook of its CRD can convert; if the CRD still lists this version, set served to true there",
+				ErrOldVersion, i.object.GetAPIVersion())
+		}
 	}
-	crd, err := c.get(ctx, schema.GroupVersionKind{Group: i.crd.Resource.Group, Version: "v1", Kind: "CustomResourceDefinition"}, "", i.crd.Name)
-	if err != nil || crd == nil {
-		return false, err
+	return err
+}
+
+// isOldCRD reports whether a CRD keeps unknown fields in the way that only apiextensions.k8s.io/v1beta1 allowed.
+func isOldCRD(crd *unstructured.Unstructured) bool {
+	if crd == nil {
+		return false
 	}
-	strategy, _, _ := unstructured.NestedString(crd.Object, "spec", "conversion", "strategy")
-	return strategy != "Webhook", nil // without a webhook, API servers also change only the name of the version
+	keeps, _, _ := unstructured.NestedBool(crd.Object, "spec", "preserveUnknownFields")
+	return keeps
+}
+
+// dropSchemas replaces the schemas of an old CRD by one that accepts everything, if the API server has refused them
+// with err. Old CRDs did not need structural schemas. It reports whether it has changed the item.
+func (i *Item) dropSchemas(err error) bool {
+	if !i.oldCRD || !slices.ContainsFunc(causesOf(err), func(c metav1.StatusCause) bool { return strings.Contains(c.Field, "openAPIV3Schema") }) {
+		return false
+	}
+	for _, v := range versionsOf(i.object) {
+		v["schema"] = map[string]any{"openAPIV3Schema": map[string]any{"type": "object", "x-kubernetes-preserve-unknown-fields": true}}
+	}
+	i.oldCRD = false
+	i.note("the API server no longer accepts its schema, so its objects are not validated: install a current version of the CRD")
+	return true
 }

@@ -4,12 +4,16 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
+	"path"
+	"strings"
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/restmapper"
 
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
 // TestServe converts objects that are stored in a version which is no longer served.
@@ -18,8 +22,9 @@ func TestServe(t *testing.T) {
 	type m = map[string]any
 	strategy := "None"
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		crd := object("apiextensions.k8s.io/v1", "CustomResourceDefinition", m{"name": "widgets.example.com"}, m{"spec": m{"conversion": m{"strategy": strategy}}})
 		w.Header().Set("Content-Type", "application/json")
-		if err := json.NewEncoder(w).Encode(object("apiextensions.k8s.io/v1", "CustomResourceDefinition", m{"name": "x"}, m{"spec": m{"conversion": m{"strategy": strategy}}})); err != nil {
+		if err := json.NewEncoder(w).Encode(m{"apiVersion": "v1", "kind": "List", "items": []any{crd}}); err != nil {
 			t.Error(err)
 		}
 	}))
@@ -43,13 +48,15 @@ func TestServe(t *testing.T) {
 	}{
 		"a served version":  {"networking.k8s.io/v1", "Ingress", "", m{}, "networking.k8s.io/v1"},
 		"the same fields":   {"storage.k8s.io/v1beta1", "VolumeAttributesClass", "", m{"driverName": "a", "parameters": m{"iops": "7"}}, "storage.k8s.io/v1"},
-		"different fields":  {"networking.k8s.io/v1beta1", "Ingress", "", m{"spec": m{"backend": m{"serviceName": "web", "servicePort": int64(80)}}}, ""},
+		"different fields":  {"storage.k8s.io/v1beta1", "VolumeAttributesClass", "", m{"driver": "a"}, ""},
+		"converted fields":  {"extensions/v1beta1", "Ingress", "", m{"spec": m{"backend": m{"serviceName": "web", "servicePort": int64(80)}}}, "networking.k8s.io/v1"},
 		"a custom resource": {"example.com/v1alpha1", "Widget", "None", m{"spec": m{"size": int64(7)}}, "example.com/v1"},
 		"with a webhook":    {"example.com/v1alpha1", "Widget", "Webhook", m{"spec": m{"size": int64(7)}}, ""},
 		"a removed kind":    {"example.org/v1", "Gizmo", "", m{}, "example.org/v1"}, // the API server refuses it later
 	} {
-		strategy = tc.strategy
+		strategy, c.lists = tc.strategy, map[schema.GroupVersionResource][]unstructured.Unstructured{}
 		i := &Item{object: object(tc.version, tc.kind, m{"name": "x"}, tc.more), managed: []metav1.ManagedFieldsEntry{{Manager: "git", APIVersion: tc.version}}}
+		i.Resource = schema.GroupResource{Group: strings.Replace(path.Dir(tc.version), "extensions", "networking.k8s.io", 1), Resource: "things"}
 		if tc.strategy != "" {
 			i.crd = kubeobject.Path{Resource: item("customresourcedefinitions.apiextensions.k8s.io", "", false).Resource, Name: "widgets.example.com"}
 		}

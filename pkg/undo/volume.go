@@ -2,80 +2,226 @@ package undo
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
-	"slices"
+	"fmt"
+	"reflect"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/types"
 )
 
-// volume is a PersistentVolume that is still reserved for a deleted claim. It is not bound to a new claim
-// with the same name, which has another UID, before release removes the UID.
-type volume struct{ name, version string }
+// claim describes the volume that a PersistentVolumeClaim had.
+type claim struct {
+	volume    string // name of the PersistentVolume; "": the claim cannot get it back, and the user is told
+	wasBound  bool
+	reserves  bool // the volume must be reserved for the claim before it is written
+	elsewhere bool // the claim exists, but not on this volume
+	waits     bool // the claim has been written, and the controller has yet to bind it
+}
 
-// findVolume checks the state of a claim's volume, unless the volume is restored, too.
-func (c *Cluster) findVolume(ctx context.Context, i *Item, items []*Item) error {
-	name, _, _ := unstructured.NestedString(i.object.Object, "spec", "volumeName")
-	if name == "" || slices.ContainsFunc(items, func(o *Item) bool {
-		return o.Resource == (schema.GroupResource{Resource: "persistentvolumes"}) && o.Name == name && o.live == nil && o.puts()
-	}) {
+func volumeKind() schema.GroupVersionKind {
+	return corev1.SchemeGroupVersion.WithKind("PersistentVolume")
+}
+
+// volumeOf returns the name of a claim's volume. The claim may be nil.
+func volumeOf(claim *unstructured.Unstructured) string { return text(claim, "spec", "volumeName") }
+
+// isBound reports whether a claim or a volume is bound. It may be nil.
+func isBound(o *unstructured.Unstructured) bool {
+	return text(o, "status", "phase") == string(corev1.ClaimBound)
+}
+
+func isRetained(volume *unstructured.Unstructured) bool {
+	return text(volume, "spec", "persistentVolumeReclaimPolicy") == string(corev1.PersistentVolumeReclaimRetain)
+}
+
+// storageDeleted reports whether an object is a volume whose provisioner deletes its storage with it.
+func storageDeleted(o *unstructured.Unstructured) bool {
+	return o != nil && groupKind(o) == "PersistentVolume" && !isRetained(o) && o.GetAnnotations()["pv.kubernetes.io/provisioned-by"] != ""
+}
+
+// findVolume plans how a claim gets its old volume back, and fails the claim if it would not.
+func (p *Plan) findVolume(ctx context.Context, i *Item) error {
+	name, has := i.claim.volume, volumeOf(i.live)
+	if i.change != nil || has == name && isBound(i.live) {
 		return nil
 	}
-	live, err := c.get(ctx, corev1.SchemeGroupVersion.WithKind("PersistentVolume"), "", name)
-	switch {
-	case err != nil && isAnswer(err):
-		i.note("its volume " + name + " could not be checked: " + reason(err))
-		return nil
-	case err != nil:
+	old := p.byPath[pathOf(volumeResource, "", name)]
+	live, err := p.cluster.get(ctx, volumeKind(), "", name)
+	if err := ofConnection(err); err != nil {
 		return err
-	case live == nil:
-		unstructured.RemoveNestedField(i.object.Object, "spec", "volumeName")
-		i.note("its volume " + name + " no longer exists: it gets a new, empty one")
-		return nil
 	}
-	claim, bound, _ := unstructured.NestedMap(live.Object, "spec", "claimRef")
-	phase, _, _ := unstructured.NestedString(live.Object, "status", "phase")
-	policy, _, _ := unstructured.NestedString(live.Object, "spec", "persistentVolumeReclaimPolicy")
-	released := phase == string(corev1.VolumeReleased) || phase == string(corev1.VolumeFailed)
+	exists := err != nil || live != nil || old != nil && old.Action != Leave // or it may, or it will
 	switch {
-	case live.GetDeletionTimestamp() != nil || released && policy != string(corev1.PersistentVolumeReclaimRetain):
-		i.Doomed = name
-		i.fail("its volume " + name + " is being deleted: wait until it no longer exists, or set its reclaim policy to Retain, if it is not too late")
-	case !bound:
-	case claim["namespace"] != i.Namespace || claim["name"] != i.Name:
-		i.fail("its volume " + name + " belongs to another claim now")
-	case claim["uid"] == nil:
-	case phase == string(corev1.VolumeBound) && policy != string(corev1.PersistentVolumeReclaimRetain):
-		i.Doomed = name
-		i.fail("its volume " + name + " will be deleted with the old claim, whose deletion has begun: to keep its data, set its reclaim policy to Retain immediately")
+	case !exists && i.live != nil:
+		i.noteLostVolume(has)
+	case !exists:
+		return p.cluster.findNewVolume(ctx, i, old)
+	case has != "" && has != name:
+		i.failOnOtherVolume(has)
+	case err != nil:
+		i.note("its volume " + name + " could not be checked: " + reason(err))
+	case live == nil:
+		if storageDeleted(old.object) {
+			i.note("the reclaim policy of its volume " + name + " was not Retain, so the storage may no longer exist")
+		}
+		i.planBinding(p.force)
 	default:
-		i.volume = &volume{name, live.GetResourceVersion()}
-		i.note("its volume " + name + " is kept, and bound to it again")
+		i.checkVolume(live, old)
+		if i.Action != Fail {
+			i.claim.reserves = true
+			i.planBinding(p.force)
+		}
 	}
 	return nil
 }
 
-// release lets a volume bind to any claim with the name that it is reserved for, by removing the UID.
-func (c *Cluster) release(ctx context.Context, v volume, dry []string) error {
-	client, err := c.client(corev1.SchemeGroupVersion.WithKind("PersistentVolume"), "")
-	if err != nil {
-		return err
+// noteLostVolume handles an existing claim whose old volume no longer exists.
+func (i *Item) noteLostVolume(has string) {
+	note := "its volume " + i.claim.volume + " no longer exists"
+	if has != "" && has != i.claim.volume {
+		note += ": its spec.volumeName is " + has + " now"
 	}
-	patch, err := json.Marshal(map[string]any{
-		"metadata": map[string]any{"resourceVersion": v.version},
-		"spec":     map[string]any{"claimRef": map[string]any{"uid": nil, "resourceVersion": nil}},
-	})
-	if err != nil {
-		return err
+	i.note(note)
+	i.claim.volume = ""
+}
+
+func (i *Item) failOnOtherVolume(has string) {
+	i.Fields, i.claim.elsewhere = append(i.Fields, "spec.volumeName"), true
+	i.fail(fmt.Sprintf("it has the volume %s, and had %s. To get that back, save what you need from %[1]s, stop the pods that use the claim, "+
+		"delete the claim, and run undo again", has, i.claim.volume))
+}
+
+// planBinding sets the action of a claim whose volume is free for it.
+func (i *Item) planBinding(force bool) {
+	switch name := i.claim.volume; {
+	case i.live == nil:
+	case volumeOf(i.live) == name && i.Action != Conflict:
+		i.Action, i.Fields = Replace, append(i.Fields, "status.phase")
+	case !force:
+		i.claim.elsewhere = true
+		i.fail("it exists, but is not bound to its volume " + name + "; --force binds it")
+		return
+	default:
+		i.Action, i.patches, i.Fields = Replace, true, append(i.Fields, "spec.volumeName")
 	}
-	_, err = client.Patch(ctx, v.name, types.MergePatchType, patch, metav1.PatchOptions{DryRun: dry, FieldManager: manager})
-	if apierrors.IsConflict(err) {
-		return errors.Join(errors.New("the volume "+v.name+" has changed in the meantime"), err)
+	if i.claim.reserves {
+		i.note("its volume " + i.claim.volume + " is kept, and bound to it again")
 	}
-	return err
+}
+
+// checkVolume fails a claim that cannot be bound to the live volume. old is the volume in the snapshot, or nil.
+func (i *Item) checkVolume(live *unstructured.Unstructured, old *Item) {
+	replaced := old != nil && old.object != nil && old.was != live.GetUID()
+	why, doomed := i.obstacle(live)
+	switch {
+	case why != "":
+		if i.fail(why); doomed {
+			i.Doomed = live.GetName()
+		}
+	case replaced && !reflect.DeepEqual(storageOf(old.object), storageOf(live)):
+		i.fail("its volume " + live.GetName() + " was deleted, and the one that has this name now refers to other storage")
+	case replaced && storageDeleted(old.object):
+		i.note("its volume " + live.GetName() + " was deleted and created again, so it may be empty")
+	}
+}
+
+// storageOf returns the fields of a volume that say where its data is.
+func storageOf(volume *unstructured.Unstructured) map[string]any {
+	spec, _, _ := unstructured.NestedMap(volume.Object, "spec")
+	for _, field := range strings.Fields("accessModes capacity claimRef mountOptions persistentVolumeReclaimPolicy storageClassName volumeAttributesClassName volumeMode") {
+		delete(spec, field)
+	}
+	return spec
+}
+
+// obstacle returns why a claim cannot be bound to a volume, or "". doomed is true if Retain would keep the volume's data.
+func (i *Item) obstacle(volume *unstructured.Unstructured) (why string, doomed bool) {
+	its := "its volume " + volume.GetName()
+	phase := corev1.PersistentVolumePhase(text(volume, "status", "phase"))
+	namespace, name, uid := text(volume, "spec", "claimRef", "namespace"), text(volume, "spec", "claimRef", "name"), text(volume, "spec", "claimRef", "uid")
+	switch {
+	case volume.GetDeletionTimestamp() != nil && isRetained(volume):
+		return its + " is being deleted: wait until it no longer exists, and run undo again", false
+	case volume.GetDeletionTimestamp() != nil || (phase == corev1.VolumeReleased || phase == corev1.VolumeFailed) && !isRetained(volume):
+		return its + " is being deleted: wait until it no longer exists, or set its reclaim policy to Retain, if it is not too late", true
+	case name != "" && (namespace != i.Namespace || name != i.Name):
+		return its + " belongs to another claim now: " + namespace + "/" + name, false
+	case uid != "" && uid != string(i.is) && !isRetained(volume):
+		return its + " will be deleted with the old claim, whose deletion has begun: to keep its data, set its reclaim policy to Retain immediately", true
+	}
+	return "", false
+}
+
+// findNewVolume handles a missing claim whose storage was deleted. Without a volume's name, a claim takes any free
+// volume of its class, which may contain another user's data. old is its volume in the snapshot, or nil.
+func (c *Cluster) findNewVolume(ctx context.Context, i *Item, old *Item) error {
+	lost := "its volume " + i.claim.volume + " no longer exists"
+	className := text(i.object, "spec", "storageClassName")
+	var class *unstructured.Unstructured
+	var free []string
+	var err error
+	if className != "" {
+		class, err = c.get(ctx, storagev1.SchemeGroupVersion.WithKind("StorageClass"), "", className)
+	}
+	if err == nil {
+		free, err = c.freeVolumes(ctx, className)
+	}
+	provisioner := text(class, "provisioner")
+	provisions := provisioner != "" && provisioner != "kubernetes.io/no-provisioner"
+	switch {
+	case err != nil:
+		i.note(lost + ": it gets another one, and it is unknown which: " + reason(err))
+	case len(free) > 0 && (provisions || old != nil && storageDeleted(old.object)):
+		i.note(lost + ": it may get one of the free volumes of its class, with the data that is on it: " + cut(strings.Join(free, ", "), 200))
+	case provisions || old != nil && storageDeleted(old.object):
+		i.note(lost + ": it gets a new, empty one")
+	default:
+		i.fail(lost + ", and its class has no provisioner, so the claim would take any free volume: create a volume with that name, and run undo again")
+	}
+	dropFields(i.object, "volumeName")
+	i.claim.volume = ""
+	return ofConnection(err)
+}
+
+// freeVolumes returns the names of the volumes of a class that are not reserved for a claim.
+func (c *Cluster) freeVolumes(ctx context.Context, class string) (names []string, err error) {
+	volumes, err := c.all(ctx, corev1.SchemeGroupVersion.WithResource(volumeResource))
+	for _, v := range volumes {
+		if text(&v, "spec", "claimRef", "name") == "" && text(&v, "spec", "storageClassName") == class {
+			names = append(names, v.GetName())
+		}
+	}
+	return names, err
+}
+
+// checkData holds back an item that would start without its data, because a claim that it needs is not restored. Its
+// controller would create an empty one. The items before it must have been checked.
+func (p *Plan) checkData(i *Item) {
+	if i.isA(claimResource) {
+		for _, n := range i.needs {
+			if i.pending() && n.isA(volumeResource) && n.Action == Fail && n.live == nil {
+				i.fail("its volume " + n.Name + ": " + n.Reason)
+			}
+		}
+		if i.Action == Fail && (i.live == nil || i.Ending || i.claim != nil && i.claim.elsewhere && !p.force) {
+			i.dataless = i
+		}
+		return
+	}
+	for _, earlier := range i.before() {
+		if earlier.dataless != nil && (i.returns() || i.Action == Fail) {
+			i.dataless = earlier.dataless
+		}
+	}
+	if i.dataless == nil || !i.pending() || i.Action == Replace && !i.patches {
+		return
+	}
+	why := "it would start without the data of the claim " + i.dataless.Name
+	if i.dataless.claim != nil && i.dataless.claim.elsewhere {
+		why += "; --force restores it anyway"
+	}
+	i.fail(why)
 }

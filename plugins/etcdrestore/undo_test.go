@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -102,7 +103,8 @@ func empty(t *testing.T) string {
 				{"name":"configmaps","kind":"ConfigMap","namespaced":true,"verbs":["get","create"]}]}`,
 		}[r.URL.Path]
 		if r.Method == http.MethodPost && r.URL.Query().Get("dryRun") == "All" {
-			answer, found = `{"kind":"Namespace","apiVersion":"v1","metadata":{"name":"x"}}`, true
+			object, _ := io.ReadAll(r.Body)
+			answer, found = string(object), true
 		}
 		if !found {
 			w.WriteHeader(http.StatusNotFound)
@@ -180,5 +182,52 @@ func TestUndoFindsTheMoment(t *testing.T) {
 	}
 	if got := undo("namespaces/mall", "--revision", fmt.Sprint(partial)); got.code != 0 || !strings.Contains(got.out, "+ configmaps/mall/b\n") || !strings.Contains(got.out, "+ namespaces/mall\n") {
 		t.Errorf("--revision in the middle of the deletion, after the compaction: %+v", got)
+	}
+}
+
+// TestSeveralPrefixes checks that no command for objects guesses which of two clusters in one etcd is meant.
+func TestSeveralPrefixes(t *testing.T) {
+	t.Parallel()
+	_, client := shop(t)
+	for key, object := range map[string]string{
+		"/tenant/namespaces/kube-system":              `{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"kube-system"}}`,
+		"/registry/configmaps/namespaces/kube-system": `{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"kube-system"}}`,
+		"/tenant/secrets/default/login":               "k8s:enc:kms:v2:vault:data",
+	} {
+		if _, err := client.Put(t.Context(), key, object); err != nil {
+			t.Fatal(err)
+		}
+	}
+	snapshot, keys := later(t, client, "x"), filepath.Join(t.TempDir(), "keys.json")
+	const config = `{"apiVersion": "apiserver.config.k8s.io/v1", "kind": "EncryptionConfiguration",
+		"resources": [{"resources": ["secrets"], "providers": [{"kms": {"apiVersion": "v2", "name": "vault", "endpoint": "unix:///kms.sock"}}]}]}`
+	if err := os.WriteFile(keys, []byte(config), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, args := range [][]string{
+		{"ls", snapshot},
+		{"ls", snapshot, "secrets"},
+		{"get", snapshot, "secrets"},
+		{"diff", snapshot, snapshot},
+		{"undo", snapshot, "secrets", "--server", empty(t)},
+		{"check-encryption", snapshot, "--encryption-provider-config", keys},
+	} {
+		if got := run(t, args...); got.code != 2 || !strings.Contains(got.err, "the prefixes /registry, /tenant\n") || !strings.Contains(got.err, "--etcd-prefix /registry") {
+			t.Errorf("%v: %+v", args, got)
+		}
+		if got := run(t, append(args, "--etcd-prefix", "/tenant")...); got.code == 2 {
+			t.Errorf("%v with a prefix: %+v", args, got)
+		}
+	}
+
+	// The API server can ask a KMS plugin, and its configuration does not help this program.
+	for _, flags := range [][]string{nil, {"--encryption-provider-config", keys}} {
+		for _, command := range [][]string{{"get"}, {"undo", "--server", empty(t)}} {
+			got := run(t, slices.Concat(command, []string{snapshot, "secret/login", "--etcd-prefix", "/tenant"}, flags)...)
+			text := strings.Join(strings.Fields(got.out+got.err), " ")
+			if got.code == 0 || !strings.Contains(text, "this program cannot ask a KMS plugin") || !strings.Contains(text, "an API server with that plugin can") {
+				t.Errorf("%v %v: %+v", command, flags, got)
+			}
+		}
 	}
 }

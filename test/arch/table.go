@@ -245,7 +245,7 @@ func Table() []Row {
 		{downgrade, []string{components, hint, yamledit, keyspace, snapshot, staticpod, kubeadm, kubeadmcmd, manualedits, kubeobject}, live()},
 		{kubediff, []string{secretcopy, encryption, kubeobject}, live()},
 		{kubelog, []string{ioerr, hint, schema, keyspace, snapshot, archive, kubeobject, kubediff}, live()},
-		{undo, []string{kubeobject, kubediff}, live()},
+		{undo, []string{shellword, kubeobject, kubediff}, live()},
 
 		// The command trees.
 		{iostreams, nil, tree()},
@@ -312,6 +312,9 @@ func Table() []Row {
 		{"test/integration", nil, nil},
 		{"test/kubeadm", []string{kubeadm}, nil},
 		{"test/kit", nil, nil},
+		{"test/kubetest", []string{etcdtest}, nil},
+		{"test/undo", nil, nil},
+		{"test/bench/undo", []string{etcdtest, "test/kubetest"}, nil},
 		{"test/kubelettest", []string{cri, control}, nil},
 		{"test/lab/image", nil, nil},
 		{"test/lab/pause", nil, nil},

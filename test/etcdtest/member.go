@@ -252,3 +252,13 @@ func (m *Member) flags() []string {
 	flags = append(flags, cfg.Args...)
 	return append(flags, m.Args...)
 }
+
+// Background starts a program that is killed when the test ends.
+func Background(t T, cmd *exec.Cmd) {
+	t.Helper()
+	p := start(t, cmd)
+	t.Cleanup(func() {
+		_ = cmd.Process.Kill() // it may have ended
+		<-p.done
+	})
+}

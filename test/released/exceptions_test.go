@@ -8,7 +8,7 @@ func exceptions() map[string][]string {
 			"pkg/evidence.Short: new", "pkg/restore.BumpByData: new", "pkg/restore.BumpShort: new", "pkg/revision.Short: new", "pkg/revision.ShortEnd: new",
 		},
 		"undo and get convert old API versions, and the commands for objects guess no prefix.": {
-			"pkg/kubeobject.Upgrade: new", "pkg/kubeobject.ErrPrefixes: new",
+			"pkg/kubeobject.Upgrade: new", "pkg/kubeobject.ErrPrefixes: new", "pkg/undo.ErrOldVersion: new",
 		},
 		"The command fix-paths needs them.":                             {"pkg/topology.DoFixPaths: new", "pkg/noderestore.FixPaths: new", "pkg/noderestore.PathFix: new"},
 		"cleanup keeps the files of a workstation that is connected.":   {"pkg/transport/sweep.Check: new", "pkg/transport/sweep.Hold: new"},

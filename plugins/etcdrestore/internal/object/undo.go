@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -14,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"k8s.io/apimachinery/pkg/labels"
-	kubeschema "k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
 
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
@@ -62,15 +60,20 @@ use an older snapshot, or an archive (URL@MOMENT).
 namespaces/NAME selects a namespace and everything in it. Other arguments select
 a RESOURCE, by any name that kubectl accepts, or one of its objects; -n and -l
 restrict the selection. Without -n, a RESOURCE is selected in all namespaces,
-and a NAME must be unique; you can also write RESOURCE/NAMESPACE/NAME. If the
-objects need a missing namespace or CRD, that is restored as well.
+and a NAME must be unique; you can also write RESOURCE/NAMESPACE/NAME. undo also
+restores the objects that a deleted object owned, the objects of a deleted CRD,
+and missing objects that these need, such as claims, Secrets and the namespace.
 
 Without --yes, undo only prints a plan, after a dry run on the API server. With
---yes, it restores CRDs first, then namespaces, settings, services, custom
-resources and workloads. Existing objects that differ are not changed unless you
-give --force. References to owners get the new UIDs. Objects that a controller
-creates, such as the pods of a Deployment, are left to that controller, and
-finished Jobs are skipped. The status is not restored.
+--yes, it restores the objects, binds claims to their old volumes before any
+workload starts, and reads everything back. Existing objects that differ are not
+changed unless you give --force. Objects that a controller creates, such as the
+pods of a Deployment, are left to that controller, and finished jobs are skipped.
+The status is not restored.
+
+Exit code 0 means that the selected objects are as they were, except for the
+differences in the output. It is 4, also in a dry run, if an object cannot be
+restored or read, or if a claim is not on its old volume although that exists.
 
 ` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
 		Example: `  # A namespace was just deleted, and there is no backup
@@ -193,7 +196,11 @@ func (o *UndoOptions) choose(ctx context.Context, f *snapshot.File, opts kubeobj
 	if o.Change == 0 {
 		s, want, err := o.findState(ctx, f, opts)
 		return s, func(ctx context.Context, c *undo.Cluster) (*undo.Plan, error) {
-			return c.Plan(ctx, s, want, o.Force, o.progressOf("checked on the API server"))
+			plan, err := c.Plan(ctx, s, want, o.Force, o.progressOf("checked on the API server"))
+			if err == nil && o.Revision == 0 && len(plan.Items) == plan.Count(undo.Same)+plan.Count(undo.Leave) {
+				err = o.warnOfDeletion(ctx, s, want)
+			}
+			return plan, err
 		}, err
 	}
 	s, want, err := o.stateAt(ctx, f, opts, 0)
@@ -208,8 +215,12 @@ func (o *UndoOptions) choose(ctx context.Context, f *snapshot.File, opts kubeobj
 	if n < 0 {
 		return s, nil, o.errNoChange(changes)
 	}
+	before, _, _ := o.stateAt(ctx, f, opts, o.Change-1) // if it was compacted, missing objects are not restored
+	if before.Index == nil {
+		before = s
+	}
 	return s, func(ctx context.Context, c *undo.Cluster) (*undo.Plan, error) {
-		return c.PlanChange(ctx, s, changes[n], o.Force)
+		return c.PlanChange(ctx, before, changes[n], o.Force)
 	}, nil
 }
 
@@ -221,16 +232,7 @@ func (o *UndoOptions) errNoChange(changes []undo.Change) error {
 	}
 	last := *o
 	last.Change = changes[0].Revision
-	return output.WithHint(err, "the last changes are\n%s\nto revert the first one in this list: %s", strings.Join(changeLines(changes), "\n"), last.command(0))
-}
-
-// changeLines describes the first changes in the list, which are the most recent ones.
-func changeLines(changes []undo.Change) (lines []string) {
-	const most = 5
-	for _, c := range changes[:min(most, len(changes))] {
-		lines = append(lines, fmt.Sprintf("%d  %s: %s", c.Revision, pathWords(c.Path), few(c.Fields)))
-	}
-	return lines
+	return output.WithHint(err, "the last changes are\n%s\nto revert the first one in this list: %s", strings.Join(changeLines(changeFacts(changes)), "\n"), last.command(0))
 }
 
 func (o *UndoOptions) config() (*rest.Config, error) {
@@ -239,7 +241,9 @@ func (o *UndoOptions) config() (*rest.Config, error) {
 	if err != nil {
 		return nil, output.WithHint(fmt.Errorf("undo needs an API server: %w", err), "give --kubeconfig")
 	}
-	return shared.ForManyRequests(config), nil
+	config = shared.ForManyRequests(config)
+	config.QPS = -1 // no limit: undo sends few requests at a time, and the API server has its own flow control
+	return config, nil
 }
 
 func (o *UndoOptions) undo(ctx context.Context, config *rest.Config, s undo.Snapshot, find planner) error {
@@ -295,222 +299,4 @@ func (o *UndoOptions) nothing() error {
 		return errNothing
 	}
 	return output.WithHint(errNothing, "list the resources: %s ls %s", o.Program, output.Quote(o.Snapshot))
-}
-
-// choice is one argument: a resource, or one of its objects.
-type choice struct {
-	resource  kubeschema.GroupResource
-	namespace string // "": any
-	name      string // "": any
-}
-
-// chooses reports whether an object is selected. A selected namespace includes everything in it.
-func (c choice) chooses(p kubeobject.Path) bool {
-	if c.name != "" && isNamespace(c.resource) && p.Namespace == c.name {
-		return true
-	}
-	return c.is(p)
-}
-
-func (c choice) is(p kubeobject.Path) bool {
-	return c.resource == p.Resource && (c.name == "" || c.name == p.Name) && (c.namespace == "" || p.Namespace == "" || c.namespace == p.Namespace)
-}
-
-func isNamespace(r kubeschema.GroupResource) bool { return r.String() == "namespaces" }
-
-// selection returns the objects that the arguments and flags select. If some of them do not exist, it
-// returns both the selection and the error.
-func (o *UndoOptions) selection(ix *kubeobject.Index, names *kubeobject.Names) (undo.Selection, error) {
-	var choices []choice
-	var missing error
-	for n, arg := range o.Chosen {
-		words := strings.Split(arg, "/")
-		if len(words) > 3 || slices.Contains(words, "") {
-			return undo.Selection{}, exitcode.Usage(fmt.Errorf("RESOURCE or RESOURCE/NAME expected, got %q", arg))
-		}
-		resources, err := o.resources(names, words[0])
-		if err != nil && n > 0 && !strings.Contains(o.Chosen[n-1]+arg, "/") { // in kubectl, this argument would be a NAME
-			err = output.WithHint(err, "write it as %s", output.Quote(o.Chosen[n-1]+"/"+arg))
-		}
-		if err != nil {
-			return undo.Selection{}, err
-		}
-		for _, r := range resources {
-			c := choice{resource: r}
-			if len(words) > 1 {
-				c.namespace, c.name = o.namespace(), words[len(words)-1]
-			}
-			if len(words) > 2 {
-				c.namespace = words[1]
-			}
-			if isNamespace(r) {
-				c.namespace = ""
-			}
-			switch err := o.requireOne(ix, c); {
-			case errors.Is(err, kubeobject.ErrNotFound):
-				missing = cmp.Or(missing, err)
-			case err != nil:
-				return undo.Selection{}, err
-			}
-			choices = append(choices, c)
-		}
-	}
-	namespace := o.namespace()
-	return undo.Selection{Labels: o.selector, Wanted: func(p kubeobject.Path) bool {
-		if namespace != "" && p.Namespace != namespace && (p.Namespace != "" || len(choices) == 0) {
-			return false
-		}
-		return len(choices) == 0 || slices.ContainsFunc(choices, func(c choice) bool { return c.chooses(p) })
-	}}, missing
-}
-
-// requireOne returns an error if a named object does not exist, or exists in several namespaces, because
-// the name may be misspelled.
-func (o *UndoOptions) requireOne(ix *kubeobject.Index, c choice) error {
-	if c.name == "" {
-		return nil
-	}
-	found := ix.Find(c.resource, c.namespace, c.name)
-	switch {
-	case len(found) == 0:
-		return output.WithHint(
-			fmt.Errorf("%w: %s %q%s, at revision %d", kubeobject.ErrNotFound, c.resource, c.name, shared.Prefixed(" in namespace ", c.namespace), ix.Revision),
-			"list the existing ones: %s ls %s %s", o.Program, output.Quote(o.Snapshot), c.resource)
-	case len(found) > 1:
-		return exitcode.Usage(output.WithHint(
-			fmt.Errorf("%s %q is in several namespaces, such as %s and %s", c.resource, c.name, found[0].Namespace, found[1].Namespace),
-			"add -n %s", output.Quote(found[0].Namespace)))
-	}
-	return nil
-}
-
-// saveLive saves the history of the live etcd if the argument is "live" instead of a snapshot. The next
-// compaction, which is at most minutes away, would remove that history.
-func (o *UndoOptions) saveLive(ctx context.Context) error {
-	if _, err := os.Lstat(o.Snapshot); o.Snapshot != shared.FromLive || err == nil {
-		return nil
-	}
-	if _, err := o.config(); err != nil {
-		return err
-	}
-	file, err := o.save(ctx, o.Nodes)
-	if err != nil {
-		return fmt.Errorf("save the history of etcd: %w", err)
-	}
-	o.Snapshot, o.live = file, true
-	o.Nodes.Say("saved %s: it contains the history, which etcd will soon remove, and the cluster's Secrets. Delete it when you no longer need it", o.Snapshot)
-	return nil
-}
-
-// deleteUseless deletes the file of saveLive if it does not contain the objects, unless a hint refers to
-// it.
-func (o *UndoOptions) deleteUseless(err error) error {
-	useless := errors.Is(err, errNothing) || errors.Is(err, kubeobject.ErrNotFound) || errors.Is(err, undo.ErrUntouched)
-	if !o.live || !useless || strings.Contains(output.HintOf(err), o.Snapshot) {
-		return err
-	}
-	if removed := os.Remove(o.Snapshot); removed != nil {
-		return errors.Join(err, removed)
-	}
-	fmt.Fprintf(o.streams.ErrOut, "deleted %s again, because it does not help here\n", o.Snapshot)
-	return err
-}
-
-// stateAt returns the state at a revision, and the selected objects. If the error is ErrNotFound, both are
-// valid anyway.
-func (o *UndoOptions) stateAt(ctx context.Context, f *snapshot.File, opts kubeobject.Options, revision int64) (s undo.Snapshot, want undo.Selection, err error) {
-	opts.Revision = revision
-	if s.Index, s.Names, err = shared.IndexOf(ctx, f, opts); err == nil {
-		want, err = o.selection(s.Index, s.Names)
-	}
-	return s, want, err
-}
-
-// findState returns the state to restore from: the one at --revision, or the last one in which the selected
-// objects are complete.
-func (o *UndoOptions) findState(ctx context.Context, f *snapshot.File, opts kubeobject.Options) (undo.Snapshot, undo.Selection, error) {
-	s, want, err := o.stateAt(ctx, f, opts, o.Revision)
-	missing := errors.Is(err, kubeobject.ErrNotFound)
-	if err != nil && !missing {
-		return s, want, err
-	}
-	chosen := o.Revision > 0
-	if !missing && (chosen || !o.live) {
-		broad := o.namespace() == "" && !strings.Contains(strings.Join(o.Chosen, ""), "/") && s.Has(want)
-		if whole, err := s.Whole(want); err != nil || whole || broad {
-			return s, want, err
-		}
-	}
-	m, lost := s.Before(ctx, want)
-	switch {
-	case lost != nil && !isLost(lost):
-		return s, want, lost
-	case lost == nil && !chosen && (m.Deleted || o.live):
-		if !m.Deleted {
-			if o.changes, err = s.Changes(ctx, want); err != nil {
-				return s, want, err
-			}
-		}
-		o.Revision, o.moment = m.Revision, &m
-		return o.stateAt(ctx, f, opts, m.Revision)
-	case lost == nil && missing:
-		return s, want, output.WithHint(err, "the last revision before the deletion is %d: %s", m.Revision, o.command(m.Revision))
-	case lost == nil && m.Deleted:
-		o.warn("at revision %d, the deletion of %s had already started, so some objects may be missing; for the last revision before that, add --revision %d",
-			s.Index.Revision, pathWords(m.Path), m.Revision)
-	case missing && !o.live && !errors.Is(lost, undo.ErrForgotten):
-		return s, want, err
-	case missing || o.live && !chosen:
-		return s, want, o.errForgotten(ctx, f, opts, s, lost)
-	case errors.Is(lost, undo.ErrForgotten):
-		o.warn("the deletion had already started, so some objects may be missing; the history does not go back further")
-	}
-	return s, want, nil
-}
-
-// isLost reports whether the error means that the history contains no state to restore from.
-func isLost(err error) bool {
-	return errors.Is(err, undo.ErrUntouched) || errors.Is(err, undo.ErrForgotten) || errors.Is(err, kubeobject.ErrNotFound)
-}
-
-// errForgotten returns the error if the history contains no complete state. The hint names other sources.
-func (o *UndoOptions) errForgotten(ctx context.Context, f *snapshot.File, opts kubeobject.Options, s undo.Snapshot, why error) error {
-	first := max(1, s.Index.Compacted)
-	oldest, want, err := o.stateAt(ctx, f, opts, first)
-	if oldest.Index == nil {
-		return err
-	}
-	since := fmt.Sprint("revision ", first)
-	if at, err := oldest.Index.Time(); err == nil && !at.IsZero() {
-		since += fmt.Sprintf(", %s ago", shared.Ago(time.Since(at)))
-	}
-	what := shared.Joined(" ", strings.Join(o.Chosen, " "), shared.Prefixed("-n ", o.namespace()), shared.Prefixed("-l ", o.Selector))
-	older := *o
-	older.Snapshot = "SNAPSHOT"
-	hint := "use a snapshot or an archive (URL@MOMENT) from before the deletion: " + older.command(0)
-	if err == nil && errors.Is(why, undo.ErrForgotten) && oldest.Has(want) {
-		hint += "\nif there is none, restore the objects that were left at that time: " + o.command(first)
-	}
-	return output.WithHint(fmt.Errorf("%s: %w; the history of etcd begins at %s", what, why, since), "%s", hint)
-}
-
-func (o *UndoOptions) warn(format string, args ...any) {
-	o.warnings = append(o.warnings, fmt.Sprintf(format, args...))
-}
-
-// pathWords returns RESOURCE/NAMESPACE/NAME, as undo accepts it.
-func pathWords(p kubeobject.Path) string {
-	return p.Resource.String() + "/" + shared.Joined("/", p.Namespace, p.Name)
-}
-
-// momentWords describes the state that was found.
-func momentWords(m *undo.Moment, at *time.Time) string {
-	when := ""
-	if at != nil {
-		when = fmt.Sprintf(": %s UTC, %s ago", at.Format(time.DateTime), shared.Ago(time.Since(*at)))
-	}
-	if m.Deleted {
-		return "The last moment before " + pathWords(m.Path) + " was deleted" + when
-	}
-	return "Nothing was deleted. The last moment before " + pathWords(m.Path) + " was changed" + when
 }

@@ -1,11 +1,17 @@
 package object
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
+	"github.com/etcd-restore/etcd-restore/pkg/kubediff"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/undo"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
@@ -25,11 +31,17 @@ type undoReport struct {
 	Objects  []undoFact `json:"objects"`
 	Warnings []string   `json:"warnings"`
 
+	Omitted        []string     `json:"omitted,omitempty"`        // objects that were deleted together with these, and are not restored, as RESOURCE/NAMESPACE/NAME
+	OmittedCommand string       `json:"omittedCommand,omitempty"` // the command that restores them
+	Changes        []changeFact `json:"changes,omitempty"`        // the last changes of the objects, if none was deleted
+
 	command        string // the same command, without --yes
 	connection     string // flags for the connection to the same cluster
 	force          bool
 	moment         *undo.Moment
-	changes        []undo.Change
+	options        *UndoOptions
+	advice         []string // how to deal with the causes of failures
+	editable       bool     // advice explains how to edit an object
 	waitCommands   []string // commands that wait until deletions are complete
 	retainCommands []string // commands that keep the data of volumes
 }
@@ -46,15 +58,81 @@ type undoFact struct {
 	Fields    []string    `json:"fields,omitempty"` // fields that differ
 	Notes     []string    `json:"notes,omitempty"`
 	Untried   string      `json:"untried,omitempty"` // why the dry run did not include it
+	// Altered contains the fields that the API server or another client has changed in the restored object, or in the dry run.
+	Altered []fieldFact `json:"altered,omitempty"`
+}
+
+// fieldFact is a field with two values. The data of Secrets is masked.
+type fieldFact struct {
+	Path string `json:"path"`
+	Was  string `json:"was,omitempty"` // the earlier value, as JSON; absent if the field was missing
+	Is   string `json:"is,omitempty"`  // the later value, as JSON; absent if the field is missing
+}
+
+func fieldFacts(fields []kubediff.Field) (facts []fieldFact) {
+	for _, f := range shortened(fields) {
+		facts = append(facts, fieldFact{f.Path, f.Was, f.Will})
+	}
+	return facts
+}
+
+func (f fieldFact) String() string {
+	value := func(text string) string {
+		const most = 120
+		if len(text) > most {
+			return strings.ToValidUTF8(text[:most], "") + "…"
+		}
+		return cmp.Or(text, "(none)")
+	}
+	return f.Path + ": " + value(f.Was) + " -> " + value(f.Is)
+}
+
+// changeFact is a change that --change can revert.
+type changeFact struct {
+	Revision int64       `json:"revision"`
+	Time     *time.Time  `json:"time,omitempty"` // to a few seconds; absent if it is unknown
+	Object   string      `json:"object"`         // RESOURCE/NAMESPACE/NAME
+	Fields   []fieldFact `json:"fields"`
+}
+
+// changeFacts describes the first changes in the list, which are the most recent ones.
+func changeFacts(changes []undo.Change) (facts []changeFact) {
+	const most = 5
+	for _, c := range changes[:min(most, len(changes))] {
+		facts = append(facts, changeFact{c.Revision, jsonfield.Time(c.Time), pathWords(c.Path), fieldFacts(c.Values)})
+	}
+	return facts
+}
+
+// changeLines returns a line for each change, followed by indented lines for its first fields.
+func changeLines(changes []changeFact) (lines []string) {
+	const most = 5
+	for _, c := range changes {
+		when := "time unknown"
+		if c.Time != nil {
+			when = c.Time.Format(time.DateTime) + " UTC"
+		}
+		lines = append(lines, fmt.Sprintf("%d  %s  %s", c.Revision, when, c.Object))
+		for _, f := range c.Fields[:min(most, len(c.Fields))] {
+			lines = append(lines, "    "+f.String())
+		}
+		if more := len(c.Fields) - most; more > 0 {
+			lines = append(lines, fmt.Sprintf("    and %d more", more))
+		}
+	}
+	return lines
 }
 
 // command returns this command line for the state at a revision, or for the latest state if revision is 0.
-func (o *UndoOptions) command(revision int64) string {
+func (o *UndoOptions) command(revision int64) string { return o.commandIn(o.namespace(), revision) }
+
+// commandIn is like command, with another value of -n.
+func (o *UndoOptions) commandIn(namespace string, revision int64) string {
 	words := []string{o.Program, "undo", output.Quote(o.Snapshot)}
 	for _, c := range o.Chosen {
 		words = append(words, output.Quote(c))
 	}
-	for _, f := range [][2]string{{"-n", o.namespace()}, {"-l", o.Selector}, {"--" + providerConfigFlag, o.Config}, {"--etcd-prefix", o.Prefix}} {
+	for _, f := range [][2]string{{"-n", namespace}, {"-l", o.Selector}, {"--" + providerConfigFlag, o.Config}, {"--etcd-prefix", o.Prefix}} {
 		if f[1] != "" {
 			words = append(words, f[0], output.Quote(f[1]))
 		}
@@ -74,7 +152,8 @@ func (o *UndoOptions) command(revision int64) string {
 func newUndoReport(o *UndoOptions, server string, state *kubeobject.Index) (*undoReport, error) {
 	r := &undoReport{
 		TypeMeta: shared.Kind("Undo"), Snapshot: o.Snapshot, Revision: state.Revision, Change: o.Change, Server: server, DryRun: !o.Yes,
-		Objects: []undoFact{}, Warnings: jsonfield.List(o.warnings), command: o.command(o.Revision), force: o.Force, moment: o.moment, changes: o.changes, connection: o.Connection(),
+		Objects: []undoFact{}, Warnings: jsonfield.List(o.warnings), command: o.command(o.Revision), force: o.Force, moment: o.moment, Changes: changeFacts(o.changes),
+		connection: o.Connection(), options: o,
 	}
 	if o.moment == nil {
 		return r, nil
@@ -92,11 +171,60 @@ func (r *undoReport) setPlan(p *undo.Plan) {
 	for _, i := range p.Items {
 		r.Objects = append(r.Objects, undoFact{
 			Action: i.Action, Done: i.Done, Resource: i.Resource.String(), Namespace: i.Namespace, Name: i.Name, Needed: i.Needed,
-			Reason: i.Reason, Fields: i.Fields, Notes: i.Notes, Untried: i.Untried,
+			Reason: i.Reason, Fields: i.Fields, Notes: i.Notes, Untried: i.Untried, Altered: fieldFacts(i.Altered),
 		})
+		r.advise(i)
 	}
+	r.setOmitted(p)
 	r.Warnings = append(r.Warnings, p.Warnings...)
 	r.waitCommands, r.retainCommands = waitCommands(p, r.connection), retainCommands(p, r.connection)
+}
+
+// advise adds the way around the cause of a failure, once for each kind of cause.
+func (r *undoReport) advise(i *undo.Item) {
+	if i.Action != undo.Fail {
+		return
+	}
+	if advice := r.options.howToDecrypt(i.Cause); advice != "" && !slices.Contains(r.advice, advice) {
+		r.advice = append(r.advice, advice)
+	}
+	if !r.editable && (apierrors.IsInvalid(i.Cause) && i.Fields == nil || errors.Is(i.Cause, undo.ErrOldVersion)) {
+		r.editable = true
+		r.advice = append(r.advice, "to correct an object by hand, print it, edit it and pass it to kubectl create: "+r.options.getCommand(i.Path, r.Revision))
+	}
+}
+
+// getCommand returns the command that prints an object for kubectl create.
+func (o *UndoOptions) getCommand(p kubeobject.Path, revision int64) string {
+	words := []string{o.Program, "get", output.Quote(o.Snapshot), output.Quote(p.Resource.String() + "/" + p.Name), "--for-apply"}
+	for _, f := range [][2]string{{"-n", p.Namespace}, {"--" + providerConfigFlag, o.Config}, {"--etcd-prefix", o.Prefix}} {
+		if f[1] != "" {
+			words = append(words, f[0], output.Quote(f[1]))
+		}
+	}
+	if o.Revision > 0 {
+		words = append(words, fmt.Sprintf("--revision %d", revision))
+	}
+	if p.Resource.String() == "secrets" {
+		words = append(words, "--show-secrets")
+	}
+	return strings.Join(words, " ")
+}
+
+// setOmitted adds the objects that were deleted together with those of the plan, and the command for them.
+func (r *undoReport) setOmitted(p *undo.Plan) {
+	if len(p.Omitted) == 0 {
+		return
+	}
+	for _, path := range p.Omitted {
+		r.Omitted = append(r.Omitted, pathWords(path))
+	}
+	all := *r.options
+	all.Chosen, all.Selector, all.Force = nil, "", false
+	for _, path := range p.Origins {
+		all.Chosen = append(all.Chosen, pathWords(path))
+	}
+	r.OmittedCommand = all.commandIn("", all.Revision)
 }
 
 // retainCommands returns commands that keep volumes which are about to be deleted.
@@ -136,16 +264,16 @@ func (r *undoReport) failure(err error) error {
 		return output.WithHint(err, "run it again to continue: %s --yes", r.command)
 	}
 	n := r.count(undo.Fail)
-	if n > 0 && r.DryRun {
-		return output.WithHint(fmt.Errorf("%w: %s would fail", ErrUndone, shared.Count(n, "object")), "fix the problems marked with x above, or select only the other objects")
+	what, next := "failed", "fix the problems marked with x above, then run it again. It continues with the remaining objects"
+	switch {
+	case n == 0:
+		return nil
+	case r.DryRun:
+		what, next = "would fail", "fix the problems marked with x above, or select only the other objects"
+	case len(r.waitCommands) > 0:
+		next = fmt.Sprintf("wait until the deletion is complete: %s\nthen run it again: %s --yes", r.waitCommands[0], r.command)
 	}
-	if n > 0 && len(r.waitCommands) > 0 {
-		return output.WithHint(fmt.Errorf("%w: %s failed", ErrUndone, shared.Count(n, "object")), "wait until the deletion is complete: %s\nthen run it again: %s --yes", r.waitCommands[0], r.command)
-	}
-	if n > 0 {
-		return output.WithHint(fmt.Errorf("%w: %s failed", ErrUndone, shared.Count(n, "object")), "fix the problems marked with x above, then run it again. It continues with the remaining objects")
-	}
-	return nil
+	return output.WithHint(fmt.Errorf("%w: %s %s", ErrUndone, shared.Count(n, "object"), what), "%s", strings.Join(append([]string{next}, r.advice...), "\n"))
 }
 
 func (r *undoReport) count(actions ...undo.Action) (n int) {
@@ -187,13 +315,15 @@ func (r *undoReport) Words() string {
 	if r.moment != nil {
 		p.Fold("", "", momentWords(r.moment, r.Time))
 	}
-	if len(r.changes) > 1 {
+	if len(r.Changes) > 0 {
 		p.Section("The last changes. To revert only one of them, add --change REVISION:")
-		for _, line := range changeLines(r.changes) {
-			p.Fold("  ", "    ", line)
+		for _, line := range changeLines(r.Changes) {
+			text := strings.TrimLeft(line, " ")
+			indent := "  " + line[:len(line)-len(text)]
+			p.Fold(indent, indent+"  ", text)
 		}
 	}
-	if shown := r.count(undo.Create, undo.Replace, undo.Conflict, undo.Fail); shown > 0 {
+	if slices.ContainsFunc(r.Objects, func(f undoFact) bool { return f.sign() != "" }) {
 		p.Section("")
 	}
 	for _, f := range r.Objects {
@@ -202,6 +332,12 @@ func (r *undoReport) Words() string {
 	r.printTotals(&p)
 	for _, w := range r.Warnings {
 		p.Fold("warning: ", "         ", w)
+	}
+	if len(r.Omitted) > 0 {
+		p.Section("Also missing, but not selected:")
+		p.Fold("  ", "  ", few(r.Omitted))
+		p.Line("To see and restore them:")
+		p.Command(r.OmittedCommand)
 	}
 	if len(r.retainCommands) > 0 {
 		p.Section("Run this now to keep the data in the volumes:")
@@ -222,10 +358,17 @@ func (r *undoReport) Words() string {
 	return p.String()
 }
 
-// print writes a line for an object and below it the details. Unchanged objects have no line, they are only
-// counted.
+// sign returns the sign of the object's line. It returns "" for an object that is only counted.
+func (f undoFact) sign() string {
+	if f.Action == undo.Same && len(f.Notes)+len(f.Altered) > 0 {
+		return "="
+	}
+	return map[undo.Action]string{undo.Create: "+", undo.Replace: "~", undo.Conflict: "!", undo.Fail: "x"}[f.Action]
+}
+
+// print writes a line for an object and below it the details.
 func (f undoFact) print(p *shared.Page, r *undoReport) {
-	sign := map[undo.Action]string{undo.Create: "+", undo.Replace: "~", undo.Conflict: "!", undo.Fail: "x"}[f.Action]
+	sign := f.sign()
 	if sign == "" {
 		return
 	}
@@ -240,7 +383,8 @@ func (f undoFact) print(p *shared.Page, r *undoReport) {
 		below("differs in " + few(f.Fields))
 	case f.Action == undo.Fail:
 		below(f.Reason)
-	case !r.DryRun && !f.Done:
+	}
+	if !r.DryRun && !f.Done && (f.Action == undo.Create || f.Action == undo.Replace) {
 		below("not done: undo stopped earlier")
 	}
 	if f.Needed {
@@ -248,6 +392,13 @@ func (f undoFact) print(p *shared.Page, r *undoReport) {
 	}
 	for _, n := range f.Notes {
 		below(n)
+	}
+	for _, field := range f.Altered {
+		verb := "changes "
+		if field.Is == "" {
+			verb = "drops "
+		}
+		below("the cluster " + verb + field.String())
 	}
 }
 

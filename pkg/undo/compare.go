@@ -1,0 +1,134 @@
+package undo
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/etcd-restore/etcd-restore/pkg/kubediff"
+	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
+)
+
+// inspect compares items with the objects in the cluster, and sets their actions.
+func (c *Cluster) inspect(ctx context.Context, items []*Item, force bool, tell func(done, total int)) error {
+	return c.read(ctx, items, tell, func(i *Item, live *unstructured.Unstructured, err error) error {
+		if i.live, i.is = live, ""; live != nil {
+			i.is = live.GetUID()
+		}
+		if err == nil && i.object != nil && i.Action != Leave && (live == nil || !i.Needed && !i.untouched()) {
+			err = c.serve(ctx, i)
+		}
+		switch {
+		case i.Action == Leave:
+		case err != nil && i.Needed && i.claim == nil: // if it is missing, the API server or the kubelet will say so
+			i.leave("it could not be checked")
+		case i.object == nil:
+			i.compareUnread()
+		case err != nil:
+			return i.refuse(err)
+		case live == nil && i.change != nil:
+			i.fail("it no longer exists: restore it first")
+		case live != nil:
+			i.compare(force)
+		}
+		return ofConnection(err)
+	})
+}
+
+// compareUnread sets the action of an item that cannot be read from the snapshot. If the live object was last written
+// at the same revision, it is the same.
+func (i *Item) compareUnread() {
+	switch {
+	case i.live == nil || !i.Needed && i.live.GetResourceVersion() != i.mod:
+	case i.selector != nil && !i.selector.Matches(labels.Set(i.live.GetLabels())):
+		i.leave("it is not selected")
+	default:
+		i.Action, i.Reason, i.Cause, i.was = Same, "", nil, i.is
+	}
+}
+
+// compare sets the action of an item whose object exists.
+func (i *Item) compare(force bool) {
+	if i.Ending = i.live.GetDeletionTimestamp() != nil; i.Ending {
+		i.fail("it is being deleted: wait until it no longer exists, or check which finalizer blocks it")
+		return
+	}
+	i.Fields = i.differs()
+	patches := true
+	uninstalled := isRecord(i.Path) && !i.deleted() && isUninstalled(i.live) && !isUninstalled(i.object)
+	switch {
+	case uninstalled: // this is how Helm deletes with --keep-history
+		i.Action = Replace
+		i.note("helm uninstall has marked this record, so Helm could not upgrade the release")
+	case len(i.Fields) == 0 && i.lacksManagers():
+		i.Action, i.Fields, patches = Replace, []string{"metadata.managedFields"}, false
+	case i.Needed, len(i.Fields) == 0:
+		i.Action, i.Fields = Same, nil
+	case force, i.change != nil && len(i.change.conflicts) == 0:
+		i.Action = Replace
+	default:
+		i.Action = Conflict
+	}
+	i.patches, i.want = patches && i.Action == Replace, kubeobject.Written(i.live)
+	if !i.Needed && i.change == nil {
+		i.noteAssigned(i.live)
+	}
+}
+
+// untouched reports whether the live object has not been written since the snapshot.
+func (i *Item) untouched() bool {
+	return i.change == nil && !i.deleted() && i.live.GetResourceVersion() == i.mod
+}
+
+// differs returns the fields in which the live object differs from the planned one.
+func (i *Item) differs() (fields []string) {
+	if i.change != nil {
+		will := i.change.apply(i.live)
+		if len(i.change.conflicts) > 0 && !i.change.force {
+			return i.change.conflicts
+		}
+		return paths(will, kubeobject.Written(i.live))
+	}
+	if i.untouched() {
+		return nil
+	}
+	return paths(kubeobject.Written(i.object), kubeobject.Written(i.live))
+}
+
+func paths(a, b *unstructured.Unstructured) (fields []string) {
+	for _, f := range kubediff.Fields(a, b, false) {
+		fields = append(fields, f.Path)
+	}
+	return fields
+}
+
+// noteAssigned adds notes about values that the cluster assigns, and that undo does not change in an existing object.
+func (i *Item) noteAssigned(live *unstructured.Unstructured) {
+	differs := func(what string, field ...string) {
+		if was, is := text(i.object, field...), text(live, field...); was != is && was != "" && is != "" {
+			i.note(fmt.Sprintf("its %s is %s now, and was %s", what, is, was))
+		}
+	}
+	switch groupKind(live) {
+	case "Service":
+		differs("clusterIP", "spec", "clusterIP")
+	case "Node":
+		differs("podCIDR", "spec", "podCIDR")
+		differs("providerID", "spec", "providerID")
+	case "PersistentVolume":
+		differs("claim", "spec", "claimRef", "name")
+		differs("claim's namespace", "spec", "claimRef", "namespace")
+	}
+	for _, ref := range live.GetOwnerReferences() {
+		if !slices.ContainsFunc(i.owners, func(o owner) bool { return o.names(ref) }) {
+			i.note("it has a new owner in ownerReferences: " + ref.Kind + " " + ref.Name)
+		}
+	}
+}
+
+// names reports whether a reference names this owner, with any UID.
+func (o owner) names(ref metav1.OwnerReference) bool { return o.Kind == ref.Kind && o.Name == ref.Name }

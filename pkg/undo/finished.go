@@ -1,0 +1,121 @@
+package undo
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+)
+
+// runsAgain is the reason to leave out an object whose work is finished. A new object has no status, so its controller
+// would do the work again.
+const runsAgain = "it has finished, and would run again"
+
+// finishedJob reports whether an object is a Job or a pod that has finished.
+func finishedJob(o *unstructured.Unstructured) bool {
+	switch groupKind(o) {
+	case "Job.batch":
+		return has(o, "Complete", "SuccessCriteriaMet", "Failed", "FailureTarget")
+	case "Pod":
+		phase := corev1.PodPhase(text(o, "status", "phase"))
+		return phase == corev1.PodSucceeded || phase == corev1.PodFailed
+	}
+	return false
+}
+
+// restarts reports whether an object is an unfinished job or pod, which starts again from the beginning.
+func restarts(o *unstructured.Unstructured) bool {
+	switch groupKind(o) {
+	case "Job.batch":
+		suspended, _, _ := unstructured.NestedBool(o.Object, "spec", "suspend")
+		return !suspended
+	case "Pod":
+		policy := corev1.RestartPolicy(text(o, "spec", "restartPolicy"))
+		return policy == corev1.RestartPolicyNever || policy == corev1.RestartPolicyOnFailure
+	}
+	return false
+}
+
+// has reports whether one of these conditions of an object is true.
+func has(o *unstructured.Unstructured, types ...string) bool {
+	return slices.ContainsFunc(types, func(t string) bool { return condition(o, t) == "True" })
+}
+
+// condition returns the status of a condition, or "".
+func condition(o *unstructured.Unstructured, name string) string {
+	conditions, _, _ := unstructured.NestedSlice(o.Object, "status", "conditions")
+	for _, c := range conditions {
+		if m, _ := c.(map[string]any); m["type"] == name {
+			status, _ := m["status"].(string)
+			return status
+		}
+	}
+	return ""
+}
+
+// outcome is what the status of a custom resource says about its work.
+type outcome int
+
+const (
+	continues outcome = iota
+	perhaps           // it has failed, which a service can do as well as a job
+	finished
+)
+
+// outcomeOf reads the status of a custom resource. There is no standard for it, so it looks for the usual fields and
+// values of jobs, workflows, backups and restores.
+func outcomeOf(o *unstructured.Unstructured) (result outcome) {
+	if has(o, "Complete", "Completed", "Finished", "Succeeded") || condition(o, "Succeeded") == "False" {
+		return finished
+	}
+	for _, field := range strings.Fields("completionTime completionTimestamp completedAt completed finishedAt finishTime finished endTime stoppedAt terminationTime") {
+		if done, _, _ := unstructured.NestedBool(o.Object, "status", field); done || text(o, "status", field) != "" {
+			return finished
+		}
+	}
+	for _, field := range []string{"phase", "state", "status", "stage", "result"} {
+		switch strings.ToLower(text(o, "status", field)) {
+		case "succeeded", "successful", "completed", "complete", "finished", "done", "partiallyfailed":
+			return finished
+		case "failed", "error", "aborted", "canceled", "cancelled", "success":
+			result = perhaps
+		}
+	}
+	if has(o, "Failed") {
+		return perhaps
+	}
+	return result
+}
+
+// checkFinished leaves out a custom resource that has finished, unless it comes back with its status.
+func (g *gatherer) checkFinished(ctx context.Context, i *Item) error {
+	if i.Action != Create || i.crd.Name == "" || outcomeOf(i.object) == continues {
+		return nil
+	}
+	crd, err := g.add(ctx, i.crd, true)
+	if err != nil || crd != nil && keepsStatus(crd, i.object.GroupVersionKind().Version) {
+		return err
+	}
+	if outcomeOf(i.object) == finished {
+		i.leave(runsAgain)
+	} else {
+		i.anew = append(i.anew, "its status suggests that it had finished: it comes back without that status, and may run again")
+	}
+	return nil
+}
+
+// keepsStatus reports whether a new object of a CRD can have a status.
+func keepsStatus(crd *Item, version string) bool {
+	definition := crd.live
+	if definition == nil {
+		definition = crd.object
+	}
+	for _, v := range versionsOf(definition) {
+		if _, separate, _ := unstructured.NestedMap(v, "subresources", "status"); v["name"] == version {
+			return !separate
+		}
+	}
+	return false
+}

@@ -1,0 +1,138 @@
+package undo
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
+)
+
+// candidates are objects outside of the plan that may have been deleted together with its items.
+type candidates struct {
+	paths  []kubeobject.Path
+	origin map[kubeobject.Path]kubeobject.Path // the path to select for each
+}
+
+// add adds objects. If origin is zero, each object is its own origin.
+func (c *candidates) add(origin kubeobject.Path, paths ...kubeobject.Path) {
+	for _, path := range paths {
+		if _, known := c.origin[path]; !known {
+			c.paths, c.origin[path] = append(c.paths, path), origin
+		}
+	}
+}
+
+// findOmitted sets Omitted and Origins. It checks the other objects in the namespaces, CRDs and Helm releases of the
+// items, and their owners.
+func (g *gatherer) findOmitted(ctx context.Context) error {
+	c := &candidates{origin: map[kubeobject.Path]kubeobject.Path{}}
+	restored := only(g.Items, func(i *Item) bool { return i.object != nil && i.change == nil && i.returns() && i.deleted() })
+	if len(restored) == 0 {
+		return nil
+	}
+	if err := g.readKin(ctx); err != nil {
+		return err
+	}
+	homes := map[*Item]bool{}
+	for _, i := range restored {
+		for _, home := range []*Item{i, g.byPath[namespaceOf(i.Namespace)], g.byPath[i.crd]} {
+			if home == nil || homes[home] || !home.deleted() {
+				continue
+			}
+			homes[home] = true
+			origin := home.Path
+			if home.isA(crdResource) {
+				origin = pathOf(home.Name, "", "")
+			}
+			c.add(origin, g.content(home)...)
+		}
+	}
+	releases := map[release]bool{}
+	for _, i := range restored {
+		if r, is := releaseOf(i.object.GetAnnotations()); is && !releases[r] {
+			releases[r] = true
+			c.add(kubeobject.Path{}, g.kin.released[r]...)
+		}
+		g.addOwners(c, i)
+	}
+	for len(c.paths) > 0 {
+		if err := g.checkCandidates(ctx, c); err != nil {
+			return err
+		}
+	}
+	return g.warnOfUnread(ctx, restored, c)
+}
+
+func (g *gatherer) addOwners(c *candidates, i *Item) {
+	for _, o := range i.owners {
+		if e, found := g.from.find(g.from.ownerPath(i.Namespace, o.OwnerReference)); found {
+			c.add(kubeobject.Path{}, e.Path)
+		}
+	}
+}
+
+// checkCandidates adds the missing candidates to Omitted. Their owners become the next candidates.
+func (g *gatherer) checkCandidates(ctx context.Context, c *candidates) error {
+	missing, err := g.missing(ctx, c.paths)
+	c.paths = nil
+	for _, i := range missing {
+		g.addOwners(c, i)
+		if i.object != nil && (!kubeobject.IsWritten(i.object) || slices.ContainsFunc(i.owners, func(o owner) bool { return o.controls })) && i.claim == nil {
+			continue
+		}
+		origin := c.origin[i.Path]
+		if origin == (kubeobject.Path{}) {
+			origin = i.Path
+		}
+		if g.Omitted = append(g.Omitted, i.Path); origin == i.Path || !slices.Contains(g.Origins, origin) {
+			g.Origins = append(g.Origins, origin)
+		}
+	}
+	return err
+}
+
+// missing returns items for those of the objects that the plan does not contain and the cluster does not have.
+func (g *gatherer) missing(ctx context.Context, paths []kubeobject.Path) ([]*Item, error) {
+	var items []*Item
+	for _, path := range paths {
+		e, found := g.from.find(path)
+		if planned := g.byPath[path]; !found || planned != nil && (!planned.Needed || planned.Action != Leave) {
+			continue
+		}
+		i, err := g.from.item(ctx, e)
+		if err != nil {
+			return nil, err
+		}
+		if i.Action != Leave {
+			items = append(items, i)
+		}
+	}
+	err := g.cluster.read(ctx, items, nil, func(i *Item, live *unstructured.Unstructured, err error) error {
+		if home := g.byPath[namespaceOf(i.Namespace)]; err != nil || live != nil && live.GetDeletionTimestamp() == nil && (home == nil || !home.Ending) {
+			i.leave("it exists, or that is unknown")
+		}
+		return nil
+	})
+	return only(items, func(i *Item) bool { return i.Action != Leave }), err
+}
+
+// warnOfUnread adds a warning about missing objects that cannot be read. A restored workload or custom resource in the
+// same namespace may have owned them.
+func (g *gatherer) warnOfUnread(ctx context.Context, restored []*Item, c *candidates) error {
+	for _, i := range restored {
+		if i.step >= custom {
+			c.add(kubeobject.Path{}, g.kin.unread[i.Namespace]...)
+			delete(g.kin.unread, i.Namespace)
+		}
+	}
+	missing, err := g.missing(ctx, c.paths)
+	if len(missing) > 0 {
+		first := missing[0]
+		g.Warnings = append(g.Warnings, fmt.Sprintf("it is unknown whether missing objects belong to the selected ones, because they cannot be read (%d), such as %s/%s: %s",
+			len(missing), first.Resource, first.Name, first.Reason))
+	}
+	return err
+}

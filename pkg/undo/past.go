@@ -1,0 +1,148 @@
+package undo
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"reflect"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
+)
+
+// past is the history of an object, read backwards from the revision of the index.
+type past struct {
+	kubeobject.Path
+	wanted  bool
+	missing bool // it does not exist, or is being deleted
+	deleted bool // its deletion began at until; false: it was changed then
+	made    bool // a controller recreates it
+	whole   bool // it existed unchanged from revision from until before revision until
+	from    int64
+	until   int64
+	within  *past // the namespace with which it was deleted
+
+	causes []kubeobject.Path // its CRD, its owners and its release, with which it may have been deleted
+	origin kubeobject.Path   // the object whose deletion has caused this one; zero: none
+	marked int64             // revision at which helm uninstall has marked this record; 0: it has not
+	unread bool              // a state cannot be read
+	labels labels.Set
+	now    map[string]any // the fields that users wrote, in the newest state
+	done   bool
+}
+
+// went reports whether an object was deleted with the namespace n, or will be.
+func (p *past) went(n *past) bool {
+	if !n.deleted || !p.deleted {
+		return n.deleted && n.missing
+	}
+	return n.until <= p.until && (!p.whole || p.from < n.until)
+}
+
+// blame moves the beginning of a deletion to that of the CRD, owner or release with which the object was deleted.
+func (s Snapshot) blame(pasts map[kubeobject.Path]*past, p *past) {
+	causes := p.causes
+	p.causes = nil // owners may refer to each other in a circle
+	for _, path := range causes {
+		cause := pasts[path]
+		if cause == nil || !cause.whole || !p.went(cause) {
+			continue
+		}
+		if s.blame(pasts, cause); cause.until > s.Index.Compacted && p.went(cause) {
+			p.until, p.origin = cause.until, cmp.Or(cause.origin, cause.Path)
+		}
+	}
+}
+
+// pasts returns the histories of the selected objects, of all namespaces, and of the causes of deletions.
+func (s Snapshot) pasts(ctx context.Context, want Selection) (map[kubeobject.Path]*past, error) {
+	wanted := func(path kubeobject.Path) bool { return want.Wanted(path) && !isFleeting(path.Resource) }
+	pasts := map[kubeobject.Path]*past{}
+	err := s.trace(ctx, pasts, func(path kubeobject.Path) bool { return wanted(path) || path == namespaceOf(path.Name) })
+	for path, p := range pasts {
+		p.wanted = wanted(path)
+	}
+	for asked := (map[kubeobject.Path]bool{}); err == nil; {
+		causes := map[kubeobject.Path]bool{}
+		for _, p := range pasts {
+			for _, path := range p.causes {
+				causes[path] = causes[path] || !asked[path]
+				asked[path] = true
+			}
+		}
+		if maps.DeleteFunc(causes, func(_ kubeobject.Path, fresh bool) bool { return !fresh }); len(causes) == 0 {
+			break
+		}
+		known := maps.Clone(pasts)
+		err = s.trace(ctx, pasts, func(path kubeobject.Path) bool {
+			r, _, isRecord := recordOf(path)
+			return known[path] == nil && (causes[path] || isRecord && causes[r.path()])
+		})
+	}
+	for _, p := range maps.Clone(pasts) { // helm uninstall begins by marking a record of the release
+		if r, _, is := recordOf(p.Path); is && p.marked > 0 && (pasts[r.path()] == nil || pasts[r.path()].marked < p.marked) {
+			pasts[r.path()] = p
+		}
+	}
+	return pasts, err
+}
+
+// trace adds the histories of the objects for which traced returns true.
+func (s Snapshot) trace(ctx context.Context, pasts map[kubeobject.Path]*past, traced func(kubeobject.Path) bool) error {
+	return s.Index.History(ctx, func(e kubeobject.Entry, deleted bool) error {
+		if e.Mod > s.Index.Revision || e.Foreign || !traced(e.Path) {
+			return nil
+		}
+		p := pasts[e.Path]
+		if p == nil {
+			p = &past{Path: e.Path}
+			pasts[e.Path] = p
+		}
+		switch {
+		case p.done:
+			return nil
+		case deleted:
+			p.missing = p.missing || p.until == 0
+			p.done = p.deleted // this is an earlier deletion, and no state between the two is known
+			p.until, p.deleted, p.now = e.Mod, true, nil
+			return nil
+		}
+		o, err := s.Index.Object(e)
+		if p.follow(e, o); p.whole && p.deleted && o != nil {
+			p.causes = append(p.causes, pathOf(crdResource, "", e.Resource.String()))
+			for _, ref := range o.GetOwnerReferences() {
+				p.causes = append(p.causes, s.ownerPath(e.Namespace, ref), s.ownerPath("", ref))
+			}
+			if r, is := releaseOf(o.GetAnnotations()); is {
+				p.causes = append(p.causes, r.path())
+			}
+		}
+		return ofDatabase(err)
+	})
+}
+
+// follow adds an older state of the object. o is nil if it cannot be read.
+func (p *past) follow(e kubeobject.Entry, o *unstructured.Unstructured) {
+	var written map[string]any
+	if p.unread = o == nil; o != nil {
+		written, p.labels = kubeobject.Written(o).Object, o.GetLabels()
+		p.made = !isWorthRestoring(o)
+	}
+	switch {
+	case o != nil && o.GetDeletionTimestamp() != nil:
+		p.missing = p.missing || p.until == 0
+		p.until, p.deleted = e.Mod, true
+	case o != nil && isRecord(e.Path) && isUninstalled(o):
+		p.until, p.deleted, p.marked = e.Mod, true, e.Mod
+	case p.deleted:
+		p.whole, p.from, p.done = true, e.Create, true
+	case p.until == 0:
+		p.until, p.now, p.done = e.Mod, written, p.made
+	case written != nil && reflect.DeepEqual(written, p.now):
+		p.until = e.Mod
+	default:
+		p.whole, p.from, p.done = true, e.Mod, true
+	}
+}

@@ -1,0 +1,99 @@
+package undo
+
+import (
+	"context"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
+)
+
+// kin lists the objects of a snapshot by the object or release with which they are deleted.
+type kin struct {
+	owned    map[types.UID][]kubeobject.Path
+	within   map[string][]kubeobject.Path // by namespace
+	released map[release][]kubeobject.Path
+	records  map[release][]kubeobject.Path // Helm's records of each release
+	unread   map[string][]kubeobject.Path  // objects whose owners cannot be read, by namespace
+}
+
+// readKin reads the metadata of all objects, once.
+func (g *gatherer) readKin(ctx context.Context) error {
+	if g.kin != nil {
+		return nil
+	}
+	k := &kin{
+		owned: map[types.UID][]kubeobject.Path{}, within: map[string][]kubeobject.Path{}, unread: map[string][]kubeobject.Path{},
+		released: map[release][]kubeobject.Path{}, records: map[release][]kubeobject.Path{},
+	}
+	for e := range g.from.Index.All() {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if e.Foreign || isFleeting(e.Resource) {
+			continue
+		}
+		k.within[e.Namespace] = append(k.within[e.Namespace], e.Path)
+		if r, _, is := recordOf(e.Path); is {
+			k.records[r] = append(k.records[r], e.Path)
+		}
+		m, err := g.from.Index.Metadata(e)
+		if err := ofDatabase(err); err != nil {
+			return err
+		}
+		if err != nil {
+			k.unread[e.Namespace] = append(k.unread[e.Namespace], e.Path)
+			continue
+		}
+		for _, ref := range m.OwnerReferences {
+			k.owned[ref.UID] = append(k.owned[ref.UID], e.Path)
+		}
+		if r, is := releaseOf(m.Annotations); is && len(m.OwnerReferences) == 0 { // a ReplicaSet copies the annotations
+			k.released[r] = append(k.released[r], e.Path)
+		}
+	}
+	g.kin = k
+	return nil
+}
+
+// isFleeting reports whether no object of a resource is ever restored.
+func isFleeting(r schema.GroupResource) bool {
+	return kubeobject.Unserved(r) || r.String() == "events" || r.String() == "leases.coordination.k8s.io"
+}
+
+// addDependents adds the objects that Kubernetes deletes with an item: those that it owns, and the objects of a CRD.
+func (g *gatherer) addDependents(ctx context.Context, i *Item) error {
+	if err := g.readKin(ctx); err != nil {
+		return err
+	}
+	paths := g.kin.owned[i.was]
+	if i.isA(crdResource) {
+		paths = slices.Concat(paths, g.content(i))
+	}
+	for _, path := range paths {
+		known := g.byPath[path]
+		d, err := g.add(ctx, path, false)
+		if err != nil {
+			return err
+		}
+		if d != nil && (known == nil || d.Needed) {
+			d.Needed, d.anew = false, append(d.anew, "it belongs to "+i.Resource.String()+"/"+i.Name)
+		}
+	}
+	return nil
+}
+
+// content returns the objects in a namespace or of a CRD. It returns none for other items.
+func (g *gatherer) content(home *Item) (paths []kubeobject.Path) {
+	switch {
+	case home.isA(crdResource):
+		for e := range g.from.Index.Of(schema.ParseGroupResource(home.Name)) {
+			paths = append(paths, e.Path)
+		}
+	case home.isA("namespaces"):
+		return g.kin.within[home.Name]
+	}
+	return paths
+}

@@ -1,0 +1,159 @@
+package object
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/undo"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// saveLive saves the history of the live etcd if the argument is "live" instead of a snapshot. The next
+// compaction, which is at most minutes away, would remove that history.
+func (o *UndoOptions) saveLive(ctx context.Context) error {
+	if _, err := os.Lstat(o.Snapshot); o.Snapshot != shared.FromLive || err == nil {
+		return nil
+	}
+	if _, err := o.config(); err != nil {
+		return err
+	}
+	file, err := o.save(ctx, o.Nodes)
+	if err != nil {
+		return fmt.Errorf("save the history of etcd: %w", err)
+	}
+	o.Snapshot, o.live = file, true
+	o.Nodes.Say("saved %s: it contains the history, which etcd will soon remove, and the cluster's Secrets. Delete it when you no longer need it", o.Snapshot)
+	return nil
+}
+
+// deleteUseless deletes the file of saveLive if it does not contain the objects, unless a hint refers to
+// it.
+func (o *UndoOptions) deleteUseless(err error) error {
+	useless := errors.Is(err, errNothing) || errors.Is(err, kubeobject.ErrNotFound) || errors.Is(err, undo.ErrUntouched)
+	if !o.live || !useless || strings.Contains(output.HintOf(err), o.Snapshot) {
+		return err
+	}
+	if removed := os.Remove(o.Snapshot); removed != nil {
+		return errors.Join(err, removed)
+	}
+	fmt.Fprintf(o.streams.ErrOut, "deleted %s again, because it does not help here\n", o.Snapshot)
+	return err
+}
+
+// stateAt returns the state at a revision, and the selected objects. If the error is ErrNotFound, both are
+// valid anyway.
+func (o *UndoOptions) stateAt(ctx context.Context, f *snapshot.File, opts kubeobject.Options, revision int64) (s undo.Snapshot, want undo.Selection, err error) {
+	opts.Revision = revision
+	if s.Index, s.Names, err = shared.IndexOf(ctx, f, opts); err == nil {
+		want, err = o.selection(s.Index, s.Names)
+	}
+	return s, want, err
+}
+
+// findState returns the state to restore from: the one at --revision, or the last one in which the selected
+// objects are complete.
+func (o *UndoOptions) findState(ctx context.Context, f *snapshot.File, opts kubeobject.Options) (undo.Snapshot, undo.Selection, error) {
+	s, want, err := o.stateAt(ctx, f, opts, o.Revision)
+	missing := errors.Is(err, kubeobject.ErrNotFound)
+	if err != nil && !missing {
+		return s, want, err
+	}
+	chosen := o.Revision > 0
+	if !missing && (chosen || !o.live) {
+		broad := o.namespace() == "" && !strings.Contains(strings.Join(o.Chosen, ""), "/") && s.Has(want)
+		if whole, err := s.Whole(want); err != nil || whole || broad {
+			return s, want, err
+		}
+	}
+	m, lost := s.Before(ctx, want)
+	switch {
+	case lost != nil && !isLost(lost):
+		return s, want, lost
+	case lost == nil && !chosen && (m.Deleted || o.live):
+		if !m.Deleted {
+			if o.changes, err = s.Changes(ctx, want); err != nil {
+				return s, want, err
+			}
+		}
+		o.Revision, o.moment = m.Revision, &m
+		return o.stateAt(ctx, f, opts, m.Revision)
+	case lost == nil && missing:
+		return s, want, output.WithHint(err, "the last revision before the deletion is %d: %s", m.Revision, o.command(m.Revision))
+	case lost == nil && m.Deleted:
+		o.warn("at revision %d, the deletion of %s had already started, so some objects may be missing; for the last revision before that, add --revision %d",
+			s.Index.Revision, pathWords(m.Path), m.Revision)
+	case missing && !o.live && !errors.Is(lost, undo.ErrForgotten):
+		return s, want, err
+	case missing || o.live && !chosen:
+		return s, want, o.errForgotten(ctx, f, opts, s, lost)
+	case errors.Is(lost, undo.ErrForgotten):
+		o.warn("the deletion had already started, so some objects may be missing; the history does not go back further")
+	}
+	return s, want, nil
+}
+
+// warnOfDeletion adds a warning if the snapshot was taken after some of the selected objects were deleted.
+func (o *UndoOptions) warnOfDeletion(ctx context.Context, s undo.Snapshot, want undo.Selection) error {
+	m, err := s.Before(ctx, want)
+	if err == nil && m.Deleted && !m.Routine {
+		o.warn("%s was deleted before the snapshot was taken; for the state before that, add --revision %d", pathWords(m.Path), m.Revision)
+	}
+	if isLost(err) {
+		return nil
+	}
+	return err
+}
+
+// isLost reports whether the error means that the history contains no state to restore from.
+func isLost(err error) bool {
+	return errors.Is(err, undo.ErrUntouched) || errors.Is(err, undo.ErrForgotten) || errors.Is(err, kubeobject.ErrNotFound)
+}
+
+// errForgotten returns the error if the history contains no complete state. The hint names other sources.
+func (o *UndoOptions) errForgotten(ctx context.Context, f *snapshot.File, opts kubeobject.Options, s undo.Snapshot, why error) error {
+	first := max(1, s.Index.Compacted)
+	oldest, want, err := o.stateAt(ctx, f, opts, first)
+	if oldest.Index == nil {
+		return err
+	}
+	since := fmt.Sprint("revision ", first)
+	if at, err := oldest.Index.Time(); err == nil && !at.IsZero() {
+		since += fmt.Sprintf(", %s ago", shared.Ago(time.Since(at)))
+	}
+	what := shared.Joined(" ", strings.Join(o.Chosen, " "), shared.Prefixed("-n ", o.namespace()), shared.Prefixed("-l ", o.Selector))
+	older := *o
+	older.Snapshot = "SNAPSHOT"
+	hint := "use a snapshot or an archive (URL@MOMENT) from before the deletion: " + older.command(0)
+	if err == nil && errors.Is(why, undo.ErrForgotten) && oldest.Has(want) {
+		hint += "\nif there is none, restore the objects that were left at that time: " + o.command(first)
+	}
+	return output.WithHint(fmt.Errorf("%s: %w; the history of etcd begins at %s", what, why, since), "%s", hint)
+}
+
+func (o *UndoOptions) warn(format string, args ...any) {
+	o.warnings = append(o.warnings, fmt.Sprintf(format, args...))
+}
+
+// pathWords returns RESOURCE/NAMESPACE/NAME, as undo accepts it.
+func pathWords(p kubeobject.Path) string {
+	return shared.Joined("/", p.Resource.String(), p.Namespace, p.Name)
+}
+
+// momentWords describes the state that was found.
+func momentWords(m *undo.Moment, at *time.Time) string {
+	when := ""
+	if at != nil {
+		when = fmt.Sprintf(": %s UTC, %s ago", at.Format(time.DateTime), shared.Ago(time.Since(*at)))
+	}
+	if m.Deleted {
+		return "The last moment before " + pathWords(m.Path) + " was deleted" + when
+	}
+	return "Nothing was deleted. The last moment before " + pathWords(m.Path) + " was changed" + when
+}
