@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/etcd-restore/etcd-restore/pkg/internal/secretcopy"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
@@ -29,6 +30,8 @@ type Field struct {
 // unless secret is true (invariant I10).
 func Fields(will, was *unstructured.Unstructured, secret bool) []Field {
 	d := differ{hide: !secret && (kubeobject.IsSecret(will) || kubeobject.IsSecret(was))}
+	group := will.GroupVersionKind().Group
+	d.nulls = !scheme.Scheme.IsGroupRegistered(group) && group != "apiextensions.k8s.io" && group != "apiregistration.k8s.io"
 	if d.hide {
 		for name := range secretcopy.Annotations(will.Object, was.Object) {
 			d.copies = append(d.copies, fieldPath("metadata.annotations", name))
@@ -40,6 +43,7 @@ func Fields(will, was *unstructured.Unstructured, secret bool) []Field {
 
 type differ struct {
 	hide   bool
+	nulls  bool     // null differs from a missing field, as in custom resources
 	copies []string // paths of the annotations that contain hidden data
 	fields []Field
 }
@@ -72,8 +76,16 @@ func (d *differ) object(path string, will, was map[string]any) {
 	names := slices.AppendSeq(slices.Collect(maps.Keys(will)), maps.Keys(was))
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		d.value(fieldPath(path, name), will[name], was[name])
+		d.value(fieldPath(path, name), d.field(will, name), d.field(was, name))
 	}
+}
+
+// field returns the value of a field, or nil if it is missing.
+func (d *differ) field(m map[string]any, name string) any {
+	if v, found := m[name]; !found || v != nil || !d.nulls || name == "creationTimestamp" {
+		return v
+	}
+	return json.RawMessage("null")
 }
 
 // fieldPath returns the path of a field. A name that contains dots is put in brackets.

@@ -1,51 +1,57 @@
 package undo
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
+// isTaken ends the note for an address or a port that a Service cannot get back.
+const isTaken = " is taken now: it gets a new one"
+
 // dropAddress removes the address or the ports from a Service that the API server has refused with err. They
-// are in use, or belong to the range of another cluster. dropAddress reports whether it has removed
-// anything.
-func dropAddress(o *unstructured.Unstructured, err error) bool {
+// are in use, or belong to the range of another cluster. dropAddress returns a note for each.
+func dropAddress(o *unstructured.Unstructured, err error) (notes []string) {
+	spec, _ := o.Object["spec"].(map[string]any)
 	if groupKind(o) != "Service" {
-		return false
+		return nil
 	}
-	dropped := false
+	drop := func(from map[string]any, field string) {
+		if value, found := from[field]; found {
+			notes = append(notes, fmt.Sprint("its ", field, " ", value, isTaken))
+			delete(from, field)
+		}
+	}
 	for _, cause := range causesOf(err) {
-		taken := strings.Contains(cause.Message, "already allocated") || strings.Contains(cause.Message, "not in the valid range")
-		switch {
+		ports, _ := spec["ports"].([]any)
+		var n int
+		_, noPort := fmt.Sscanf(cause.Field, "spec.ports[%d].nodePort", &n)
+		switch taken := strings.Contains(cause.Message, "already allocated") || strings.Contains(cause.Message, "not in the valid range"); {
 		case !taken:
 		case strings.Contains(strings.ToLower(cause.Field), "clusterip"):
-			dropped = dropFields(o, "clusterIP", "clusterIPs") || dropped
+			drop(spec, "clusterIP")
+			delete(spec, "clusterIPs")
 		case strings.Contains(cause.Message, "HealthCheck NodePort"): // this cause has no field
-			dropped = dropFields(o, "healthCheckNodePort") || dropped
-		case strings.Contains(cause.Field, "nodePort"):
-			dropped = dropNodePorts(o) || dropped
+			drop(spec, "healthCheckNodePort")
+		case noPort == nil && n >= 0 && n < len(ports):
+			port, _ := ports[n].(map[string]any)
+			drop(port, "nodePort")
 		}
 	}
-	return dropped
+	return notes
 }
 
-func dropFields(o *unstructured.Unstructured, fields ...string) bool {
-	spec, _ := o.Object["spec"].(map[string]any)
-	before := len(spec)
-	for _, f := range fields {
-		delete(spec, f)
-	}
-	return len(spec) < before
+// forgetAddress removes the notes of dropAddress, because an address that is in use during the dry run may be free
+// later.
+func (i *Item) forgetAddress() {
+	i.Notes = slices.DeleteFunc(i.Notes, func(note string) bool { return slices.Contains(i.taken, note) })
+	i.taken = nil
 }
 
-func dropNodePorts(o *unstructured.Unstructured) (dropped bool) {
-	spec, _ := o.Object["spec"].(map[string]any)
-	ports, _ := spec["ports"].([]any)
-	for _, p := range ports {
-		if port, _ := p.(map[string]any); port["nodePort"] != nil {
-			delete(port, "nodePort")
-			dropped = true
-		}
+func dropFields(o *unstructured.Unstructured, fields ...string) {
+	for _, field := range fields {
+		unstructured.RemoveNestedField(o.Object, "spec", field)
 	}
-	return dropped
 }

@@ -45,7 +45,7 @@ func TestAddresses(t *testing.T) {
 			"clusterIP": "10.0.0.1", "clusterIPs": []any{"10.0.0.1"}, "healthCheckNodePort": int64(30001),
 			"ports": []any{map[string]any{"port": int64(80), "nodePort": int64(30000)}},
 		}})
-		dropped := dropAddress(web, tc.err)
+		dropped := len(dropAddress(web, tc.err)) > 0
 		var left []string
 		for _, f := range []string{"clusterIP", "clusterIPs", "healthCheckNodePort"} {
 			if _, found, _ := unstructured.NestedFieldNoCopy(web.Object, "spec", f); found {

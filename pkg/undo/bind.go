@@ -21,20 +21,20 @@ func (c *Cluster) reserve(ctx context.Context, i *Item, dry []string) error {
 	if err != nil {
 		return err
 	}
-	_, err = update(ctx, client, volume, dry, func(volume *unstructured.Unstructured) (map[string]any, error) {
+	_, err = update(ctx, client, volume, dry, func(volume *unstructured.Unstructured) error {
 		// The claim is read after the volume, so that the patch cannot undo a binding that was made in between.
 		live, err := c.get(ctx, i.object.GroupVersionKind(), i.Namespace, i.Name)
 		if has := volumeOf(live); err != nil || live != nil && (isBound(live) || has != "" && has != volume.GetName()) {
-			return nil, err
+			return err
 		}
 		if why, _ := i.obstacle(volume); why != "" {
-			return nil, refusal(why)
+			return refusal(why)
 		}
-		ref := map[string]any{"apiVersion": "v1", "kind": "PersistentVolumeClaim", "namespace": i.Namespace, "name": i.Name, "uid": nil, "resourceVersion": nil}
+		ref := map[string]any{"apiVersion": "v1", "kind": "PersistentVolumeClaim", "namespace": i.Namespace, "name": i.Name}
 		if volumeOf(live) != "" {
-			ref["uid"] = live.GetUID()
+			ref["uid"] = string(live.GetUID())
 		}
-		return map[string]any{"spec": map[string]any{"claimRef": ref}}, nil
+		return unstructured.SetNestedMap(volume.Object, ref, "spec", "claimRef")
 	})
 	return err
 }

@@ -145,8 +145,8 @@ type reversal struct {
 // apply returns a live object without the change, with only the fields that users write.
 func (r *reversal) apply(live *unstructured.Unstructured) *unstructured.Unstructured {
 	r.conflicts = nil
-	will, _ := r.back("", kubeobject.Written(r.was).Object, kubeobject.Written(r.is).Object, kubeobject.Written(live).Object).(map[string]any)
-	return &unstructured.Unstructured{Object: will}
+	back := func(was, is, live any) any { return r.back("", was, is, live) }
+	return &unstructured.Unstructured{Object: merge(kubeobject.Written(r.was), kubeobject.Written(r.is), kubeobject.Written(live), back)}
 }
 
 // applied returns the annotations from which the live object gets its annotation of kubectl apply.

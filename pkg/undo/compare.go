@@ -116,6 +116,9 @@ func (i *Item) noteAssigned(live *unstructured.Unstructured) {
 	switch groupKind(live) {
 	case "Service":
 		differs("clusterIP", "spec", "clusterIP")
+		if (text(i.object, "spec", "clusterIP") == "None") != (text(live, "spec", "clusterIP") == "None") {
+			i.note("only one of them is headless, which cannot be changed: delete the Service, and run undo again")
+		}
 	case "Node":
 		differs("podCIDR", "spec", "podCIDR")
 		differs("providerID", "spec", "providerID")

@@ -7,6 +7,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 )
 
 // runsAgain is the reason to leave out an object whose work is finished. A new object has no status, so its controller
@@ -67,13 +69,8 @@ const (
 // outcomeOf reads the status of a custom resource. There is no standard for it, so it looks for the usual fields and
 // values of jobs, workflows, backups and restores.
 func outcomeOf(o *unstructured.Unstructured) (result outcome) {
-	if has(o, "Complete", "Completed", "Finished", "Succeeded") || condition(o, "Succeeded") == "False" {
+	if has(o, "Complete", "Completed", "Finished", "Succeeded") || condition(o, "Succeeded") == "False" || hasEndTime(o) {
 		return finished
-	}
-	for _, field := range strings.Fields("completionTime completionTimestamp completedAt completed finishedAt finishTime finished endTime stoppedAt terminationTime") {
-		if done, _, _ := unstructured.NestedBool(o.Object, "status", field); done || text(o, "status", field) != "" {
-			return finished
-		}
 	}
 	for _, field := range []string{"phase", "state", "status", "stage", "result"} {
 		switch strings.ToLower(text(o, "status", field)) {
@@ -89,21 +86,44 @@ func outcomeOf(o *unstructured.Unstructured) (result outcome) {
 	return result
 }
 
+func hasEndTime(o *unstructured.Unstructured) bool {
+	const fields = "completionTime completionTimestamp completedAt completed finishedAt finishTime finished endTime stoppedAt terminationTime"
+	return slices.ContainsFunc(strings.Fields(fields), func(field string) bool {
+		done, _, _ := unstructured.NestedBool(o.Object, "status", field)
+		return done || text(o, "status", field) != ""
+	})
+}
+
+// outcome returns the outcome of a custom resource. One that is ready, or owns a workload that does not end, is a service
+// whatever its status says: the Operator Lifecycle Manager gives a running operator the phase Succeeded.
+func (g *gatherer) outcome(ctx context.Context, i *Item) (outcome, error) {
+	if i.crd.Name == "" || outcomeOf(i.object) == continues {
+		return continues, nil
+	}
+	if err := g.readKin(ctx); err != nil {
+		return continues, err
+	}
+	if has(i.object, "Ready", "Available") && !hasEndTime(i.object) || slices.ContainsFunc(g.kin.owned[i.was], func(p kubeobject.Path) bool { return p.Resource.Group == "apps" }) {
+		return perhaps, nil
+	}
+	return outcomeOf(i.object), nil
+}
+
 // checkFinished leaves out a custom resource that has finished, unless it comes back with its status.
 func (g *gatherer) checkFinished(ctx context.Context, i *Item) error {
-	if i.Action != Create || i.crd.Name == "" || outcomeOf(i.object) == continues {
+	if i.Action != Create {
 		return nil
 	}
-	crd, err := g.add(ctx, i.crd, true)
-	if err != nil || crd != nil && keepsStatus(crd, i.object.GroupVersionKind().Version) {
-		return err
-	}
-	if outcomeOf(i.object) == finished {
+	result, err := g.outcome(ctx, i)
+	switch crd := g.byPath[i.crd]; {
+	case result == continues, crd != nil && keepsStatus(crd, i.object.GroupVersionKind().Version):
+	case result == finished:
 		i.leave(runsAgain)
-	} else {
+		i.Missed = true
+	default:
 		i.anew = append(i.anew, "its status suggests that it had finished: it comes back without that status, and may run again")
 	}
-	return nil
+	return err
 }
 
 // keepsStatus reports whether a new object of a CRD can have a status.

@@ -11,9 +11,9 @@ import (
 type gatherer struct {
 	*Plan
 	from     Snapshot
-	fresh    []*Item          // items that are not yet compared with the cluster
-	kin      *kin             // nil until it is needed
-	releases map[release]bool // whether the cluster has a usable record of a release
+	fresh    []*Item         // items that are not yet compared with the cluster
+	kin      *kin            // nil until it is needed
+	versions map[release]int // the results of installed
 }
 
 // gather adds the selected items and their relatives, and compares all with the cluster.
@@ -44,7 +44,7 @@ func (g *gatherer) gather(ctx context.Context, selected []*Item, tell func(done,
 		}
 	}
 	g.Items = slices.DeleteFunc(g.Items, func(i *Item) bool { return i.selector != nil && i.Action == Leave })
-	return nil
+	return g.checkReleases(ctx)
 }
 
 // follow adds the relatives of an item that has been compared with the cluster.

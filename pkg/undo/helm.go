@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
@@ -79,8 +77,7 @@ func (s Snapshot) beforeUninstall(ctx context.Context, i *Item, e kubeobject.Ent
 	}
 	if status := statusOf(record); status == "uninstalling" || strings.HasPrefix(status, "pending-") {
 		r, version, _ := recordOf(e.Path)
-		i.anew = append(i.anew, fmt.Sprintf("Helm cannot upgrade a release with the status %s; afterwards, run: helm rollback %s %d --namespace %s",
-			status, shellword.Quote(r.name), version, shellword.Quote(r.namespace)))
+		i.anew = append(i.anew, "Helm cannot upgrade a release with the status "+status+"; afterwards, run: "+r.rollback(version))
 	}
 	return record, nil
 }
@@ -91,19 +88,8 @@ func (g *gatherer) needRecords(ctx context.Context, i *Item) error {
 	if !is || len(i.owners) > 0 || len(g.kin.records[r]) == 0 {
 		return nil
 	}
-	installed, known := g.releases[r]
-	if !known {
-		var err error
-		if installed, err = g.cluster.isInstalled(ctx, r, g.kin.records[r][0]); err != nil {
-			return err
-		}
-		if g.releases == nil {
-			g.releases = map[release]bool{}
-		}
-		g.releases[r] = installed
-	}
-	if installed {
-		return nil
+	if version, err := g.installed(ctx, r); err != nil || version != notInstalled {
+		return err
 	}
 	for _, path := range g.kin.records[r] {
 		record, err := g.add(ctx, path, true)
@@ -115,17 +101,84 @@ func (g *gatherer) needRecords(ctx context.Context, i *Item) error {
 	return nil
 }
 
-// isInstalled reports whether the cluster has a current record of a release, or whether that is unknown. Old records
-// would then hide it.
-func (c *Cluster) isInstalled(ctx context.Context, r release, record kubeobject.Path) (bool, error) {
-	selector, err := labels.ValidatedSelectorFromSet(labels.Set{"owner": "helm", "name": r.name})
-	if err != nil {
-		return true, nil // Helm has not written this name
+// The results of installed that are not versions.
+const (
+	notInstalled   = 0
+	unknownVersion = -1
+)
+
+// installed returns the current version in the cluster of a release that the snapshot has records of.
+func (g *gatherer) installed(ctx context.Context, r release) (current int, err error) {
+	if version, known := g.versions[r]; known {
+		return version, nil
 	}
-	list, err := c.dynamic.Resource(corev1.SchemeGroupVersion.WithResource(record.Resource.Resource)).Namespace(r.namespace).
-		List(ctx, metav1.ListOptions{LabelSelector: selector.String()})
+	resource := g.kin.records[r][0].Resource
+	list, err := g.cluster.dynamic.Resource(resource.WithVersion("v1")).Namespace(r.namespace).
+		List(ctx, metav1.ListOptions{LabelSelector: labels.Set{"owner": "helm", "name": r.name}.String()})
 	if err != nil {
-		return true, ofConnection(err)
+		g.versions[r] = unknownVersion
+		return unknownVersion, ofConnection(err)
 	}
-	return slices.ContainsFunc(list.Items, func(o unstructured.Unstructured) bool { return statusOf(&o) != "superseded" && !isUninstalled(&o) }), nil
+	for _, o := range list.Items {
+		_, version, _ := recordOf(kubeobject.Path{Resource: resource, Name: o.GetName()})
+		if statusOf(&o) != "superseded" && !isUninstalled(&o) && o.GetDeletionTimestamp() == nil {
+			current = max(current, version)
+		}
+	}
+	g.versions[r] = current
+	return current, nil
+}
+
+// checkReleases leaves out the records of releases that Helm has upgraded or installed since the snapshot. They would
+// give a release two current versions.
+func (g *gatherer) checkReleases(ctx context.Context) error {
+	warned := map[release]bool{}
+	for _, i := range only(g.Items, func(i *Item) bool { return i.puts() || i.Action == Conflict }) {
+		r, _, is := recordOf(i.Path)
+		if !is {
+			r, is = releaseOf(i.object.GetAnnotations())
+		}
+		if !is || i.change != nil {
+			continue
+		}
+		if err := g.readKin(ctx); err != nil {
+			return err
+		}
+		was := 0
+		for _, path := range g.kin.records[r] {
+			_, version, _ := recordOf(path)
+			was = max(was, version)
+		}
+		if was == 0 {
+			continue
+		}
+		now, err := g.installed(ctx, r)
+		if err != nil {
+			return err
+		}
+		if home := g.byPath[namespaceOf(r.namespace)]; now <= notInstalled || now == was || home != nil && home.Ending {
+			continue
+		}
+		if isRecord(i.Path) {
+			i.leave("Helm has a newer record of its release")
+		}
+		if !warned[r] {
+			warned[r] = true
+			g.Warnings = append(g.Warnings, r.newer(was, now))
+		}
+	}
+	return nil
+}
+
+// newer returns the warning for a release that has another version now.
+func (r release) newer(was, now int) string {
+	text := fmt.Sprintf("the Helm release %s had the version %d, and has %d now; undo leaves its records unchanged", r.name, was, now)
+	if now > was {
+		text += ". To take them back, too, run: " + r.rollback(was)
+	}
+	return text
+}
+
+func (r release) rollback(version int) string {
+	return fmt.Sprintf("helm rollback %s %d --namespace %s", shellword.Quote(r.name), version, shellword.Quote(r.namespace))
 }

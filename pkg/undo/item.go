@@ -41,6 +41,7 @@ type Item struct {
 	// Untried is the reason why the API server has not checked the item in a dry run. If it is "", the API
 	// server has accepted the item.
 	Untried string
+	Missed  bool // for Leave: it is missing, and the cluster does not create it again
 	Done    bool // it has been restored
 	Ending  bool // it is being deleted, and can be created again after that
 
@@ -64,6 +65,7 @@ type Item struct {
 	// From the cluster.
 	live    *unstructured.Unstructured // before the plan is carried out; nil: it did not exist
 	is      types.UID                  // its current UID; "": it does not exist
+	taken   []string                   // the notes about its addresses and ports
 	patches bool                       // Replace changes more than its owners and the reservation of its volume
 	want    *unstructured.Unstructured // the fields that users write, as they must be at the end
 	written *unstructured.Unstructured // the API server's answer; nil once it has its owners and managed fields

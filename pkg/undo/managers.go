@@ -57,19 +57,19 @@ func restoreManagers(ctx context.Context, client dynamic.ResourceInterface, o *u
 	if len(wanted) == 0 {
 		return nil
 	}
-	_, err := update(ctx, client, o, nil, func(o *unstructured.Unstructured) (map[string]any, error) {
+	_, err := update(ctx, client, o, nil, func(o *unstructured.Unstructured) error {
 		all := slices.Clone(wanted)
 		for _, now := range o.GetManagedFields() {
 			if now.Manager != manager && !slices.ContainsFunc(wanted, func(m metav1.ManagedFieldsEntry) bool { return sameManager(m, now) }) {
 				all = append(all, now)
 			}
 		}
-		if slices.EqualFunc(all, o.GetManagedFields(), func(a, b metav1.ManagedFieldsEntry) bool {
+		if !slices.EqualFunc(all, o.GetManagedFields(), func(a, b metav1.ManagedFieldsEntry) bool {
 			return sameManager(a, b) && reflect.DeepEqual(a.FieldsV1, b.FieldsV1)
 		}) {
-			return nil, nil
+			o.SetManagedFields(all)
 		}
-		return map[string]any{"metadata": map[string]any{"managedFields": all}}, nil
+		return nil
 	})
 	return err
 }

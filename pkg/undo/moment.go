@@ -25,7 +25,7 @@ type Moment struct {
 	Revision        int64
 	kubeobject.Path      // the object that was deleted or changed, or the first of several
 	Deleted         bool // true: deleted; false: changed
-	Routine         bool // only objects that controllers create were affected
+	Missing         int  // number of selected objects that exist at Revision and are missing now, without those of controllers
 	// Earlier is the number of selected objects that had already been deleted at Revision. Before is the
 	// revision that still has most of them.
 	Earlier int
@@ -130,7 +130,12 @@ func (s Snapshot) Before(ctx context.Context, want Selection) (Moment, error) {
 	if first == nil || first.until <= s.Index.Compacted {
 		return Moment{}, ErrForgotten
 	}
-	m := Moment{Revision: first.until - 1, Path: cmp.Or(first.origin, first.Path), Deleted: first.deleted, Routine: first.made}
+	m := Moment{Revision: first.until - 1, Path: cmp.Or(first.origin, first.Path), Deleted: first.deleted}
+	for _, p := range missing {
+		if p.whole && p.until > m.Revision {
+			m.Missing++
+		}
+	}
 	earlier := slices.DeleteFunc(missing, func(p *past) bool { return !p.whole || p.until > m.Revision })
 	if p := last(earlier); p != nil && m.Deleted {
 		m.Earlier, m.Before = len(earlier), p.until-1

@@ -106,7 +106,7 @@ func (g *gatherer) missing(ctx context.Context, paths []kubeobject.Path) ([]*Ite
 		if err != nil {
 			return nil, err
 		}
-		if i.Action != Leave {
+		if result, _ := g.outcome(ctx, i); i.Action != Leave && result != finished { // it has no error, because kin is read
 			items = append(items, i)
 		}
 	}

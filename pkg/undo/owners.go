@@ -162,6 +162,7 @@ func (i *Item) followOwners() {
 	hasData := i.claim != nil && lost[0].Kind != "Pod" // the ephemeral claim of a pod would block the next pod of that name
 	if i.Action == Create && !i.Done && len(lost) == len(i.owners) && !i.used && !hasData {
 		i.leave("its owner " + lost[0].String() + " is not restored")
+		i.Missed = !i.isA("pods")
 		return
 	}
 	for _, o := range lost {
@@ -205,11 +206,11 @@ func (c *Cluster) complete(ctx context.Context, i *Item) error {
 	client, err := c.of(i.object)
 	o := i.written
 	if err == nil {
-		o, err = update(ctx, client, o, nil, func(o *unstructured.Unstructured) (map[string]any, error) {
-			if !i.lacksOwner(o) {
-				return nil, nil
+		o, err = update(ctx, client, o, nil, func(o *unstructured.Unstructured) error {
+			if i.lacksOwner(o) {
+				o.SetOwnerReferences(i.withOwners(o.GetOwnerReferences()))
 			}
-			return map[string]any{"metadata": map[string]any{"ownerReferences": i.withOwners(o.GetOwnerReferences())}}, nil
+			return nil
 		})
 	}
 	if isAnswer(err) {

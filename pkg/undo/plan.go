@@ -48,7 +48,7 @@ func (c *Cluster) plan(ctx context.Context, s Snapshot, selected []*Item, force 
 		return nil, err
 	}
 	p := &Plan{cluster: c, force: force, byPath: map[kubeobject.Path]*Item{}}
-	g := &gatherer{Plan: p, from: s}
+	g := &gatherer{Plan: p, from: s, versions: map[release]int{}}
 	if err := g.gather(ctx, selected, tell); err != nil {
 		return nil, err
 	}

@@ -2,20 +2,14 @@ package undo
 
 import (
 	"context"
-	"encoding/json"
 	"maps"
 	"reflect"
 	"slices"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/dynamic"
-	"k8s.io/client-go/util/retry"
 
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 )
@@ -34,88 +28,58 @@ func asNew(o *unstructured.Unstructured) {
 	}
 }
 
-// oftenWritten allows many retries, because controllers write some objects all the time. A try is only
-// refused if the object has been written since it was read.
-var oftenWritten = wait.Backoff{Steps: 12, Duration: 5 * time.Millisecond, Factor: 1.5, Jitter: 1}
+// null stands for an explicit null while objects are merged, where nil is a missing field.
+type null struct{}
 
-// update sends the JSON merge patch that change returns for an object, unless that is nil. If the object has changed
-// since it was read, update reads it again, and repeats this. It returns the newest state of the object.
-func update(ctx context.Context, client dynamic.ResourceInterface, o *unstructured.Unstructured, dry []string,
-	change func(*unstructured.Unstructured) (map[string]any, error),
-) (*unstructured.Unstructured, error) {
-	err := retry.RetryOnConflict(oftenWritten, func() error {
-		patch, err := change(o)
-		if err != nil || patch == nil {
-			return err
+// swap returns a copy of a value in which the fields with the value from have the value to.
+func swap(value, from, to any) any {
+	switch value := value.(type) {
+	case map[string]any:
+		fields := maps.Clone(value)
+		for name, v := range value {
+			fields[name] = swap(v, from, to)
 		}
-		metadata := map[string]any{"uid": o.GetUID(), "resourceVersion": o.GetResourceVersion()}
-		changed, _ := patch["metadata"].(map[string]any)
-		maps.Copy(metadata, changed)
-		patch["metadata"] = metadata
-		body, err := json.Marshal(patch)
-		if err != nil {
-			return err
+		return fields
+	case []any:
+		elements := slices.Clone(value)
+		for n, v := range value {
+			elements[n] = swap(v, from, to)
 		}
-		patched, err := client.Patch(ctx, o.GetName(), types.MergePatchType, body, metav1.PatchOptions{DryRun: dry, FieldManager: manager})
-		if err == nil {
-			o = patched
-		} else if apierrors.IsConflict(err) {
-			if live, gone := client.Get(ctx, o.GetName(), metav1.GetOptions{}); gone == nil && live.GetUID() == o.GetUID() {
-				o = live
-			}
-		}
-		return err
-	})
-	return o, err
+		return elements
+	}
+	if value == from {
+		return to
+	}
+	return value
+}
+
+// merge calls a function that merges three versions of an object, and keeps their explicit nulls.
+func merge(a, b, c *unstructured.Unstructured, of func(a, b, c any) any) map[string]any {
+	merged, _ := swap(of(swap(a.Object, nil, null{}), swap(b.Object, nil, null{}), swap(c.Object, nil, null{})), null{}, nil).(map[string]any)
+	return merged
 }
 
 // replace changes the live object to its state in the snapshot, or reverts the change.
 func (i *Item) replace(ctx context.Context, client dynamic.ResourceInterface, dry []string) (*unstructured.Unstructured, error) {
-	return update(ctx, client, i.live, dry, i.patch)
+	return update(ctx, client, i.live, dry, i.restore)
 }
 
-// patch returns a JSON merge patch that restores the fields of the live object that are compared, and no others.
-func (i *Item) patch(live *unstructured.Unstructured) (map[string]any, error) {
+// restore restores the fields of a live object that are compared, and no others.
+func (i *Item) restore(live *unstructured.Unstructured) error {
 	written, annotations := kubeobject.Written(i.object), i.object.GetAnnotations()
 	if i.change != nil {
 		written, annotations, i.managed = i.change.apply(live), i.change.applied(live), i.change.managers(live)
 		if len(i.change.conflicts) > 0 && !i.change.force {
-			return nil, errChangedAgain
+			return errChangedAgain
 		}
 	}
-	i.want = written.DeepCopy()
-	will, _ := restored(live.DeepCopy().Object, kubeobject.Written(live).Object, written.Object).(map[string]any)
-	if err := setLastApplied(will, annotations); err != nil {
-		return nil, err
-	}
+	i.want, live.Object = written, merge(live, kubeobject.Written(live), written, restored)
 	if i.claim != nil && i.claim.volume != "" && i.change == nil && volumeOf(live) == "" {
-		if err := unstructured.SetNestedField(will, i.claim.volume, "spec", "volumeName"); err != nil {
-			return nil, err
+		if err := unstructured.SetNestedField(live.Object, i.claim.volume, "spec", "volumeName"); err != nil {
+			return err
 		}
 	}
-	return mergePatch(live.Object, will), nil
-}
-
-// mergePatch returns the JSON merge patch (RFC 7386) that turns from into to. The libraries for this work on JSON
-// texts, and round integers above 2^53.
-func mergePatch(from, to map[string]any) map[string]any {
-	patch := map[string]any{}
-	for field := range from {
-		if _, kept := to[field]; !kept {
-			patch[field] = nil
-		}
-	}
-	for field, value := range to {
-		old, wasMap := from[field].(map[string]any)
-		switch now, isMap := value.(map[string]any); {
-		case reflect.DeepEqual(from[field], value):
-		case wasMap && isMap:
-			patch[field] = mergePatch(old, now)
-		default:
-			patch[field] = value
-		}
-	}
-	return patch
+	return setLastApplied(live.Object, annotations)
 }
 
 // restored returns the live value, in which the fields that users write have the value was. All other fields

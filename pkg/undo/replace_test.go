@@ -159,10 +159,11 @@ func TestReplaceOftenWritten(t *testing.T) {
 }
 
 func patchOf(i *Item) ([]byte, error) {
-	patch, err := i.patch(i.live)
-	if err != nil {
+	will := i.live.DeepCopy()
+	if err := i.restore(will); err != nil {
 		return nil, err
 	}
+	patch, _ := mergePatch(i.live.Object, will.Object)
 	return json.Marshal(patch)
 }
 

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/dynamic"
 
+	"github.com/etcd-restore/etcd-restore/pkg/kubediff"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 )
 
@@ -46,17 +47,15 @@ func (c *Cluster) send(ctx context.Context, i *Item, dry bool) error {
 		return err
 	case dry:
 		i.noteAltered(actual)
+		// The port of a dry run is not the one that the Service will get.
+		i.Altered = slices.DeleteFunc(i.Altered, func(f kubediff.Field) bool { return len(i.taken) > 0 && strings.HasSuffix(f.Path, ".nodePort") })
 	default:
 		i.is, i.written = actual.GetUID(), actual
 	}
 	return nil
 }
 
-// otherAddress is the note for a Service that cannot get its old address or port.
-const otherAddress = "its address or port is taken now: it gets a new one"
-
-// create creates an object with the owners that exist. It does not change the address in the item, because an address
-// that is in use during the dry run may be free later.
+// create creates an object with the owners that exist. It does not change the address in the item.
 func (c *Cluster) create(ctx context.Context, i *Item, client dynamic.ResourceInterface, dry []string) (*unstructured.Unstructured, error) {
 	o := i.object.DeepCopy()
 	if refs := i.withOwners(nil); len(refs) > 0 {
@@ -67,14 +66,14 @@ func (c *Cluster) create(ctx context.Context, i *Item, client dynamic.ResourceIn
 			return nil, err
 		}
 	}
-	i.Notes = slices.DeleteFunc(i.Notes, func(n string) bool { return n == otherAddress })
+	i.forgetAddress()
 	for {
 		i.want = kubeobject.Written(i.object)
 		created, err := client.Create(ctx, o, metav1.CreateOptions{DryRun: dry, FieldManager: i.creator()})
-		switch {
-		case err != nil && dropAddress(o, err):
-			i.note(otherAddress)
-		case err != nil && i.dropSchemas(err):
+		switch taken := dropAddress(o, err); {
+		case len(taken) > 0:
+			i.taken, i.Notes = append(i.taken, taken...), append(i.Notes, taken...)
+		case i.dropSchemas(err):
 			o.Object["spec"] = i.object.Object["spec"]
 		default:
 			return created, err

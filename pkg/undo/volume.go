@@ -90,7 +90,7 @@ func (i *Item) noteLostVolume(has string) {
 
 func (i *Item) failOnOtherVolume(has string) {
 	i.Fields, i.claim.elsewhere = append(i.Fields, "spec.volumeName"), true
-	i.fail(fmt.Sprintf("it has the volume %s, and had %s. To get that back, save what you need from %[1]s, stop the pods that use the claim, "+
+	i.fail(fmt.Sprintf("it has the volume %s, and had %s. To get %[2]s back, save what you need from %[1]s, stop the pods that use the claim, "+
 		"delete the claim, and run undo again", has, i.claim.volume))
 }
 

@@ -99,7 +99,7 @@ func (s *scene) testUndone(t *testing.T) {
 	}
 
 	output := s.node.Must(t, append(undo, "--yes")...)
-	if !strings.Contains(output, "its address or port is taken now") {
+	if !strings.Contains(output, "is taken now") {
 		t.Errorf("got the output\n%s", output)
 	}
 	s.eventually(t, s.marketOpen)

@@ -24,6 +24,7 @@ func TestUndoCases(t *testing.T) {
 		"foreign-volume": (*scene).foreignVolume, "new-volume": (*scene).newVolume, "lost-claim": (*scene).lostClaim, "one-change": (*scene).oneChange,
 		"finished": (*scene).finished, "managed": (*scene).managed, "marked-release": (*scene).markedRelease, "unreadable": (*scene).unreadable,
 		"unserved": (*scene).unserved, "old-versions": (*scene).oldVersions, "old-crds": (*scene).oldCRDs,
+		"nulls": (*scene).nulls, "taken-port": (*scene).takenPort, "upgraded-release": (*scene).upgradedRelease, "survivors": (*scene).survivors,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -279,15 +280,20 @@ func (s *scene) finished() {
 		`{apiVersion: NS.test/v1, kind: Plain, metadata: {name: p}, status: {phase: Succeeded}}`)
 	for name, status := range map[string]string{
 		"workflow": `{"phase":"Succeeded"}`, "pipeline": `{"conditions":[{"type":"Succeeded","status":"False"}]}`, "restore": `{"completionTimestamp":"2026-01-01T00:00:00Z"}`,
-		"failing": `{"state":"Error"}`, "running": `{"phase":"Running"}`,
+		"failing": `{"state":"Error"}`, "running": `{"phase":"Running"}`, "operator": `{"phase":"Succeeded"}`,
 	} {
 		s.apply(`{apiVersion: NS.test/v1, kind: Task, metadata: {name: ` + name + `}}`)
 		s.k("patch tasks.NS.test/" + name + ` --subresource=status --type=merge -p {"status":` + status + "}")
 	}
+	s.apply(fmt.Sprintf(`{apiVersion: apps/v1, kind: Deployment, metadata: {name: operator, ownerReferences: [{apiVersion: NS.test/v1, kind: Task, name: operator, uid: %s}]},
+  spec: {selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, spec: {containers: [{name: a, image: a}]}}}}`, s.k("get tasks.NS.test/operator -o jsonpath={.metadata.uid}")))
 	s.save()
+	s.k("delete deployment/operator --cascade=foreground")
 	s.k("delete tasks.NS.test,plains.NS.test --all")
-	s.require(done, "tasks.NS.test plains.NS.test --yes", "it has finished, and would run again (3)", "/failing its status suggests that it had finished")
-	s.equal("get tasks.NS.test -o jsonpath={.items[*].metadata.name}", "failing running")
+	r := s.require(done, "tasks.NS.test plains.NS.test --yes", "- tasks.NS.test/NS/workflow it has finished, and would run again", "/failing its status suggests that it had finished")
+	s.equal("get tasks.NS.test,deployments -o jsonpath={.items[*].metadata.name}", "failing operator running operator")
+	printed := s.follow(s.t, regexp.MustCompile(`kubectl etcd-restore get .*`).FindString(r.Stdout))
+	s.Must(s.t, printed.Stdout, "kubectl", "create", "--validate=false", "-f", "-")
 	s.equal("get plains.NS.test/p -o jsonpath={.status.phase}", "Succeeded")
 }
 
@@ -390,4 +396,53 @@ func (s *scene) oldCRDs() {
 	s.k("delete crd bares.NS.test partials.NS.test looses.NS.test")
 	s.require(done, "crd/bares.NS.test crd/partials.NS.test crd/looses.NS.test --yes", "x-kubernetes-preserve-unknown-fields", "no longer accepts its schema")
 	s.equal(show, before)
+}
+
+// In the values of a chart, null removes a default. So it differs from a missing field.
+func (s *scene) nulls() {
+	const show = "get topic/values -o jsonpath={.spec}"
+	s.Must(s.t, `{"apiVersion": "lab.test/v1", "kind": "Topic", "metadata": {"name": "values"}, "spec": {"a": null, "b": null, "c": 1}}`,
+		"kubectl", "create", "--validate=false", "-n", s.namespace, "-f", "-")
+	before := s.k(show)
+	s.save()
+	s.k(`patch topic/values --type=merge -p {"spec":{"a":null,"b":3}}`)
+	s.require(done, "topic/values --force --yes", "differs in spec.a, spec.b")
+	s.equal(show, before)
+
+	s.k(`patch topic/values --type=json -p [{"op":"add","path":"/spec/c","value":2}]`)
+	change := s.k("get topic/values -o jsonpath={.metadata.resourceVersion}")
+	s.k(`patch topic/values --type=json -p [{"op":"add","path":"/spec/d","value":1}]`)
+	s.save()
+	s.require(done, "topic/values --yes --change "+change)
+	s.equal(show, `{"a":null,"b":null,"c":1,"d":1}`)
+}
+
+func (s *scene) takenPort() {
+	s.apply(`{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {type: NodePort, ports: [{name: a, port: 1, nodePort: 30001}, {name: b, port: 2, nodePort: 30002}]}}`)
+	s.save()
+	s.k("delete service/web")
+	s.k("create service nodeport other --tcp=80 --node-port=30001")
+	s.require(done, "service/web --yes", "its nodePort 30001 is taken now", "spec.ports[a].nodePort: 30001 ->")
+	s.equal("get service/web -o jsonpath={.spec.ports[1].nodePort}", "30002")
+	s.require(incomplete, "service/web --force", "or a port that is in use")
+}
+
+// The records of a release that Helm has upgraded since are left to Helm.
+func (s *scene) upgradedRelease() {
+	s.Must(s.t, "", "helm", "install", "records", chart, "-n", s.namespace)
+	s.await("get pvc -o jsonpath={.items[*].status.phase}", "Bound Bound")
+	s.save()
+	s.Must(s.t, "", "helm", "upgrade", "records", chart, "-n", s.namespace, "--set", "notice=wrong")
+	s.require(done, "--force --yes", "run: helm rollback records 1 --namespace NS")
+	s.equal("get secrets -l owner=helm -o jsonpath={.items[*].metadata.labels.status}", "superseded deployed")
+	s.Must(s.t, "", "helm", "rollback", "records", "1", "--namespace", s.namespace)
+}
+
+// The newest state of a snapshot counts if it has some of the selected objects.
+func (s *scene) survivors() {
+	s.apply(settings, strings.Replace(settings, "settings", "a", 1), strings.Replace(settings, "settings", "b", 1))
+	s.k("delete configmaps a b")
+	s.save()
+	r := s.require(done, "configmaps", "after the deletion of 2 objects")
+	s.require(done, "configmaps "+regexp.MustCompile(`--revision\s+\d+`).FindString(r.Stdout), "2 objects to restore")
 }

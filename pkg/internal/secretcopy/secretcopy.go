@@ -12,6 +12,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"io"
+	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -62,7 +63,7 @@ func valuesOf(secret map[string]any) (forms []string) {
 				continue
 			}
 			quoted, _ := json.Marshal(plain) // a string always has a JSON form
-			forms = append(forms, plain, string(quoted[1:len(quoted)-1]), strings.TrimRight(stored, "="))
+			forms = append(forms, plain, string(quoted[1:len(quoted)-1]), strings.TrimRight(stored, "="), url.QueryEscape(plain), url.PathEscape(plain), url.User(plain).String())
 		}
 	}
 	slices.Sort(forms)

@@ -55,6 +55,7 @@ func TestAnnotations(t *testing.T) {
 	kit.Must(t, err)
 	for text, isCopy := range map[string]bool{
 		password: true,
+		"postgres://shop:a%20%22long%22%20%3Cpassword%3E@db":        true,
 		"postgres://shop:" + strings.TrimSpace(password) + "@db":    true,
 		`{"values":{"pw":` + string(quoted) + `}}`:                  true,
 		"pw=" + base64.StdEncoding.EncodeToString([]byte(password)): true,

@@ -41,6 +41,7 @@ type undoReport struct {
 	moment         *undo.Moment
 	options        *UndoOptions
 	advice         []string // how to deal with the causes of failures
+	missedCommand  string   // prints an object that is left out
 	editable       bool     // advice explains how to edit an object
 	waitCommands   []string // commands that wait until deletions are complete
 	retainCommands []string // commands that keep the data of volumes
@@ -60,6 +61,8 @@ type undoFact struct {
 	Untried   string      `json:"untried,omitempty"` // why the dry run did not include it
 	// Altered contains the fields that the API server or another client has changed in the restored object, or in the dry run.
 	Altered []fieldFact `json:"altered,omitempty"`
+
+	missed bool // it is left out, and nothing else brings it back
 }
 
 // fieldFact is a field with two values. The data of Secrets is masked.
@@ -171,7 +174,7 @@ func (r *undoReport) setPlan(p *undo.Plan) {
 	for _, i := range p.Items {
 		r.Objects = append(r.Objects, undoFact{
 			Action: i.Action, Done: i.Done, Resource: i.Resource.String(), Namespace: i.Namespace, Name: i.Name, Needed: i.Needed,
-			Reason: i.Reason, Fields: i.Fields, Notes: i.Notes, Untried: i.Untried, Altered: fieldFacts(i.Altered),
+			Reason: i.Reason, Fields: i.Fields, Notes: i.Notes, Untried: i.Untried, Altered: fieldFacts(i.Altered), missed: i.Missed,
 		})
 		r.advise(i)
 	}
@@ -182,8 +185,16 @@ func (r *undoReport) setPlan(p *undo.Plan) {
 
 // advise adds the way around the cause of a failure, once for each kind of cause.
 func (r *undoReport) advise(i *undo.Item) {
+	if i.Missed && r.missedCommand == "" {
+		r.missedCommand = r.options.getCommand(i.Path, r.Revision)
+	}
 	if i.Action != undo.Fail {
 		return
+	}
+	const immutable = "an existing object cannot get another value in an immutable field, or a port that is in use: " +
+		"if it is not a claim, delete it, and run undo again"
+	if apierrors.IsInvalid(i.Cause) && i.Fields != nil && !slices.Contains(r.advice, immutable) {
+		r.advice = append(r.advice, immutable)
 	}
 	if advice := r.options.howToDecrypt(i.Cause); advice != "" && !slices.Contains(r.advice, advice) {
 		r.advice = append(r.advice, advice)
@@ -333,6 +344,10 @@ func (r *undoReport) Words() string {
 	for _, w := range r.Warnings {
 		p.Fold("warning: ", "         ", w)
 	}
+	if r.missedCommand != "" {
+		p.Section("To create an object marked with - anyway, print it for kubectl create:")
+		p.Command(r.missedCommand)
+	}
 	if len(r.Omitted) > 0 {
 		p.Section("Also missing, but not selected:")
 		p.Fold("  ", "  ", few(r.Omitted))
@@ -360,6 +375,9 @@ func (r *undoReport) Words() string {
 
 // sign returns the sign of the object's line. It returns "" for an object that is only counted.
 func (f undoFact) sign() string {
+	if f.missed {
+		return "-"
+	}
 	if f.Action == undo.Same && len(f.Notes)+len(f.Altered) > 0 {
 		return "="
 	}
@@ -381,7 +399,7 @@ func (f undoFact) print(p *shared.Page, r *undoReport) {
 		below("it exists and differs in " + few(f.Fields) + "; --force replaces it")
 	case f.Action == undo.Replace:
 		below("differs in " + few(f.Fields))
-	case f.Action == undo.Fail:
+	case f.Action == undo.Fail, f.missed:
 		below(f.Reason)
 	}
 	if !r.DryRun && !f.Done && (f.Action == undo.Create || f.Action == undo.Replace) {
@@ -415,7 +433,7 @@ func few(words []string) string {
 func (r *undoReport) printTotals(p *shared.Page) {
 	left, untried := counter{}, counter{}
 	for _, f := range r.Objects {
-		if f.Action == undo.Leave {
+		if f.Action == undo.Leave && !f.missed {
 			left.add(f.Resource + ", " + f.Reason)
 		}
 		if r.DryRun && f.Untried != "" && (f.Action == undo.Create || f.Action == undo.Replace) {

@@ -102,8 +102,8 @@ func (o *UndoOptions) findState(ctx context.Context, f *snapshot.File, opts kube
 // warnOfDeletion adds a warning if the snapshot was taken after some of the selected objects were deleted.
 func (o *UndoOptions) warnOfDeletion(ctx context.Context, s undo.Snapshot, want undo.Selection) error {
 	m, err := s.Before(ctx, want)
-	if err == nil && m.Deleted && !m.Routine {
-		o.warn("%s was deleted before the snapshot was taken; for the state before that, add --revision %d", pathWords(m.Path), m.Revision)
+	if err == nil && m.Missing > 0 {
+		o.warn("the snapshot was taken after the deletion of %s that you have selected; to restore from before that, add --revision %d", shared.Count(m.Missing, "object"), m.Revision)
 	}
 	if isLost(err) {
 		return nil
