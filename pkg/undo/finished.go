@@ -69,7 +69,7 @@ const (
 // outcomeOf reads the status of a custom resource. There is no standard for it, so it looks for the usual fields and
 // values of jobs, workflows, backups and restores.
 func outcomeOf(o *unstructured.Unstructured) (result outcome) {
-	if has(o, "Complete", "Completed", "Finished", "Succeeded") || condition(o, "Succeeded") == "False" || hasEndTime(o) {
+	if has(o, "Complete", "Completed", "Finished", "Succeeded") || condition(o, "Succeeded") == "False" || hasEnded(o) {
 		return finished
 	}
 	for _, field := range []string{"phase", "state", "status", "stage", "result"} {
@@ -86,8 +86,9 @@ func outcomeOf(o *unstructured.Unstructured) (result outcome) {
 	return result
 }
 
-func hasEndTime(o *unstructured.Unstructured) bool {
-	const fields = "completionTime completionTimestamp completedAt completed finishedAt finishTime finished endTime stoppedAt terminationTime"
+// hasEnded reports whether the status has a time or a flag for the end of the work.
+func hasEnded(o *unstructured.Unstructured) bool {
+	const fields = "completionTime completionTimestamp completedAt completed finishedAt finishTime finished endTime stoppedAt terminationTime succeeded readyToUse"
 	return slices.ContainsFunc(strings.Fields(fields), func(field string) bool {
 		done, _, _ := unstructured.NestedBool(o.Object, "status", field)
 		return done || text(o, "status", field) != ""
@@ -103,7 +104,7 @@ func (g *gatherer) outcome(ctx context.Context, i *Item) (outcome, error) {
 	if err := g.readKin(ctx); err != nil {
 		return continues, err
 	}
-	if has(i.object, "Ready", "Available") && !hasEndTime(i.object) || slices.ContainsFunc(g.kin.owned[i.was], func(p kubeobject.Path) bool { return p.Resource.Group == "apps" }) {
+	if has(i.object, "Ready", "Available") && !hasEnded(i.object) || slices.ContainsFunc(g.kin.owned[i.was], func(p kubeobject.Path) bool { return p.Resource.Group == "apps" }) {
 		return perhaps, nil
 	}
 	return outcomeOf(i.object), nil

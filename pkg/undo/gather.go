@@ -74,6 +74,9 @@ func (g *gatherer) follow(ctx context.Context, i *Item) error {
 		o = i.change.apply(i.live)
 	}
 	paths := g.from.needs(i.Path, o)
+	if i.crd.Name != "" && i.Action == Create {
+		paths = append(paths, g.namedClaims(i)...) // addDependents has read the kin
+	}
 	if i.Action == Conflict { // the object that has replaced it may have other settings, but not other data
 		paths = slices.DeleteFunc(paths, func(p kubeobject.Path) bool { return p.Resource.String() != claimResource })
 	}

@@ -2,7 +2,10 @@ package undo
 
 import (
 	"context"
+	"fmt"
 	"slices"
+
+	"k8s.io/apimachinery/pkg/util/version"
 
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 )
@@ -69,6 +72,7 @@ func (c *Cluster) plan(ctx context.Context, s Snapshot, selected []*Item, force 
 		return nil, err
 	}
 	p.Warnings = append(p.Warnings, revertWarnings(p.Items)...)
+	p.compareVersions()
 	return p, p.compareClusters(ctx, s)
 }
 
@@ -131,6 +135,21 @@ func (p *Plan) propagate() {
 	}
 	checkOwners(p.Items)
 }
+
+// compareVersions adds a warning if the API server is newer than the types with which this program decodes objects.
+func (p *Plan) compareVersions() {
+	info, err := p.cluster.discovery.ServerVersion()
+	if err != nil { // the other requests have the same error, if it matters
+		return
+	}
+	if server, err := version.ParseGeneric(info.GitVersion); err == nil && server.Minor() > knownMinor {
+		p.Warnings = append(p.Warnings, fmt.Sprintf("the API server is %s, and this program only reads the fields of Kubernetes 1.%d from a snapshot: "+
+			"newer fields of built-in kinds are not restored", info.GitVersion, knownMinor))
+	}
+}
+
+// knownMinor is the minor version of k8s.io/api in go.mod.
+const knownMinor = 37
 
 // compareClusters adds a warning if the snapshot is from another cluster, because this may be intended or a
 // mistake.

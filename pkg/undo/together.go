@@ -3,7 +3,9 @@ package undo
 import (
 	"context"
 	"slices"
+	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -14,6 +16,7 @@ import (
 type kin struct {
 	owned    map[types.UID][]kubeobject.Path
 	within   map[string][]kubeobject.Path // by namespace
+	claims   map[string][]kubeobject.Path // by namespace
 	released map[release][]kubeobject.Path
 	records  map[release][]kubeobject.Path // Helm's records of each release
 	unread   map[string][]kubeobject.Path  // objects whose owners cannot be read, by namespace
@@ -25,7 +28,7 @@ func (g *gatherer) readKin(ctx context.Context) error {
 		return nil
 	}
 	k := &kin{
-		owned: map[types.UID][]kubeobject.Path{}, within: map[string][]kubeobject.Path{}, unread: map[string][]kubeobject.Path{},
+		owned: map[types.UID][]kubeobject.Path{}, within: map[string][]kubeobject.Path{}, claims: map[string][]kubeobject.Path{}, unread: map[string][]kubeobject.Path{},
 		released: map[release][]kubeobject.Path{}, records: map[release][]kubeobject.Path{},
 	}
 	for e := range g.from.Index.All() {
@@ -36,6 +39,9 @@ func (g *gatherer) readKin(ctx context.Context) error {
 			continue
 		}
 		k.within[e.Namespace] = append(k.within[e.Namespace], e.Path)
+		if e.Resource.String() == claimResource {
+			k.claims[e.Namespace] = append(k.claims[e.Namespace], e.Path)
+		}
 		if r, _, is := recordOf(e.Path); is {
 			k.records[r] = append(k.records[r], e.Path)
 		}
@@ -50,6 +56,9 @@ func (g *gatherer) readKin(ctx context.Context) error {
 		for _, ref := range m.OwnerReferences {
 			k.owned[ref.UID] = append(k.owned[ref.UID], e.Path)
 		}
+		if account := types.UID(m.Annotations[corev1.ServiceAccountUIDKey]); account != "" { // the token controller deletes it with its account
+			k.owned[account] = append(k.owned[account], e.Path)
+		}
 		if r, is := releaseOf(m.Annotations); is && len(m.OwnerReferences) == 0 { // a ReplicaSet copies the annotations
 			k.released[r] = append(k.released[r], e.Path)
 		}
@@ -63,7 +72,8 @@ func isFleeting(r schema.GroupResource) bool {
 	return kubeobject.Unserved(r) || r.String() == "events" || r.String() == "leases.coordination.k8s.io"
 }
 
-// addDependents adds the objects that Kubernetes deletes with an item: those that it owns, and the objects of a CRD.
+// addDependents adds the objects that Kubernetes deletes with an item: those that it owns, the objects of a CRD,
+// and the Endpoints of a Service.
 func (g *gatherer) addDependents(ctx context.Context, i *Item) error {
 	if err := g.readKin(ctx); err != nil {
 		return err
@@ -71,6 +81,9 @@ func (g *gatherer) addDependents(ctx context.Context, i *Item) error {
 	paths := g.kin.owned[i.was]
 	if i.isA(crdResource) {
 		paths = slices.Concat(paths, g.content(i))
+	}
+	if i.isA("services") { // also those that a user has written
+		paths = append(slices.Clone(paths), pathOf("endpoints", i.Namespace, i.Name))
 	}
 	for _, path := range paths {
 		known := g.byPath[path]
@@ -94,6 +107,17 @@ func (g *gatherer) content(home *Item) (paths []kubeobject.Path) {
 		}
 	case home.isA("namespaces"):
 		return g.kin.within[home.Name]
+	}
+	return paths
+}
+
+// namedClaims returns the claims that have the name of a custom resource in their names. Many operators create claims
+// or StatefulSets without an owner, and delete them in a finalizer.
+func (g *gatherer) namedClaims(i *Item) (paths []kubeobject.Path) {
+	for _, path := range g.kin.claims[i.Namespace] {
+		if strings.Contains("-"+path.Name+"-", "-"+i.Name+"-") {
+			paths = append(paths, path)
+		}
 	}
 	return paths
 }

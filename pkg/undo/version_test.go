@@ -2,8 +2,10 @@ package undo
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path"
 	"strings"
 	"testing"
@@ -67,5 +69,22 @@ func TestServe(t *testing.T) {
 		if err == nil && (i.object.GetAPIVersion() != tc.want || i.managed[0].APIVersion != tc.want) {
 			t.Errorf("%s: %s, managed in %s", name, i.object.GetAPIVersion(), i.managed[0].APIVersion)
 		}
+	}
+}
+
+// TestNewerServer checks the warning about fields that this program does not know, and that it follows go.mod.
+func TestNewerServer(t *testing.T) {
+	t.Parallel()
+	modules, err := os.ReadFile("../../go.mod")
+	if err != nil || !strings.Contains(string(modules), fmt.Sprintf("k8s.io/api v0.%d.", knownMinor)) {
+		t.Errorf("knownMinor is not the version of k8s.io/api: %v", err)
+	}
+	for minor, want := range map[int]int{knownMinor: 0, knownMinor + 1: 1} {
+		server := httptest.NewServer(api{t, map[string]any{"/version": map[string]any{"gitVersion": fmt.Sprintf("v1.%d.0+k3s1", minor)}}})
+		p := &Plan{cluster: clusterAt(t, server.URL)}
+		if p.compareVersions(); len(p.Warnings) != want {
+			t.Errorf("1.%d: %q", minor, p.Warnings)
+		}
+		server.Close()
 	}
 }

@@ -93,7 +93,7 @@ func (s *scene) testOneChange(t *testing.T) {
 	s.kubectl(t, "scale", deployment, namespace, "--replicas=1")
 	undo := []string{plugin, "undo", "live", deployment, namespace, kubeconfig}
 	output := s.node.Must(t, undo...)
-	change := regexp.MustCompile(`(\d+)\s+deployments.apps/every-server/every:\s+spec.template.spec.containers\[every\].image`).FindStringSubmatch(output)
+	change := regexp.MustCompile(`(\d+)\s+\S+ \S+ UTC\s+deployments.apps/every-server/every\s+spec.template.spec.containers\[every\].image:\s+"\S+"\s+->\s+"nowhere:1"`).FindStringSubmatch(output)
 	if change == nil {
 		t.Fatalf("the output does not contain the change of the image:\n%s", output)
 	}

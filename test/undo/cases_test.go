@@ -25,6 +25,7 @@ func TestUndoCases(t *testing.T) {
 		"finished": (*scene).finished, "managed": (*scene).managed, "marked-release": (*scene).markedRelease, "unreadable": (*scene).unreadable,
 		"unserved": (*scene).unserved, "old-versions": (*scene).oldVersions, "old-crds": (*scene).oldCRDs,
 		"nulls": (*scene).nulls, "taken-port": (*scene).takenPort, "upgraded-release": (*scene).upgradedRelease, "survivors": (*scene).survivors,
+		"without-owners": (*scene).withoutOwners,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -445,4 +446,22 @@ func (s *scene) survivors() {
 	s.save()
 	r := s.require(done, "configmaps", "after the deletion of 2 objects")
 	s.require(done, "configmaps "+regexp.MustCompile(`--revision\s+\d+`).FindString(r.Stdout), "2 objects to restore")
+}
+
+// Controllers and finalizers also delete objects that have no owner.
+func (s *scene) withoutOwners() {
+	const show = "get secret/token endpoints/outside pvc/data-acid-0 -o jsonpath={.items[*]['type','subsets','spec']}"
+	s.apply(`{apiVersion: v1, kind: ServiceAccount, metadata: {name: robot}}`,
+		`{apiVersion: v1, kind: Secret, type: kubernetes.io/service-account-token, metadata: {name: token, annotations: {kubernetes.io/service-account.name: robot}}}`,
+		`{apiVersion: v1, kind: Service, metadata: {name: outside}, spec: {ports: [{port: 80}]}}`,
+		`{apiVersion: v1, kind: Endpoints, metadata: {name: outside}, subsets: [{addresses: [{ip: 192.0.2.1}], ports: [{port: 80}]}]}`,
+		`{apiVersion: lab.test/v1, kind: Topic, metadata: {name: acid}}`, strings.Replace(claim("disks", ""), "files", "data-acid-0", 1))
+	s.await("get pvc", "Bound")
+	s.await("get secret/token -o yaml", "service-account.uid")
+	before := s.k(show)
+	s.save()
+	s.k("delete serviceaccount/robot service/outside topic/acid pvc/data-acid-0")
+	s.await("get secrets,endpoints", "No resources")
+	s.require(done, "serviceaccount/robot service/outside topic/acid --yes")
+	s.equal(show, before)
 }
