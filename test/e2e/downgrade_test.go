@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
 	"github.com/etcd-restore/etcd-restore/test/etcdtest"
@@ -74,7 +75,6 @@ func (f *fleet) testUpgradedAgain(t *testing.T) {
 		n.RestartKubelet(t)
 	}
 	f.requireKubelets(t, olderRelease)
-	f.everyReady(t)
 	f.Install(t, newerRelease, all...)
 	f.upgrade(t, all...)
 	f.requireRelease(t, newerRelease, "3.7")
@@ -371,10 +371,12 @@ func (f *fleet) requireRelease(t *testing.T, kubernetes, etcd string) {
 func (f *fleet) requireKubelets(t *testing.T, release string) {
 	t.Helper()
 	for _, n := range slices.Concat(f.Nodes(), f.Workers()) {
-		f.eventually(t, func(ctx context.Context) error {
+		// A kubelet of another version replaces the static pods, so the whole control plane starts again.
+		kit.Must(t, lab.Eventually(t.Context(), 6*time.Minute, func(ctx context.Context) error {
 			return prints(ctx, f.node, "True v"+release+".", "get", "node", n.Name, "-o", `jsonpath={.status.conditions[?(@.type=="Ready")].status} {.status.nodeInfo.kubeletVersion}`)
-		})
+		}))
 	}
+	f.everyReady(t)
 }
 
 // prints returns an error unless kubectl prints a text on a node.
