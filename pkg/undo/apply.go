@@ -107,10 +107,10 @@ func (p *Plan) put(ctx context.Context, i *Item) error {
 func (p *Plan) overtaken(ctx context.Context, i *Item) error {
 	home := p.byPath[namespaceOf(i.Namespace)]
 	ours := home != nil && home.Done && home.Action == Create
-	needed := i.Needed
-	i.Needed, i.Notes = false, nil
+	needed, dependent := i.Needed, i.Dependent
+	i.Needed, i.Dependent, i.Notes = false, false, nil
 	err := p.cluster.inspect(ctx, []*Item{i}, p.force || ours, nil)
-	if i.Needed = needed; err != nil {
+	if i.Needed, i.Dependent = needed, dependent; err != nil {
 		return err
 	}
 	if i.Path != pathOf("serviceaccounts", i.Namespace, "default") { // a controller creates it in every namespace

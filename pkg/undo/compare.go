@@ -68,7 +68,7 @@ func (i *Item) compare(force bool) {
 		i.Action, i.Fields, patches = Replace, []string{"metadata.managedFields"}, false
 	case i.Needed, len(i.Fields) == 0:
 		i.Action, i.Fields = Same, nil
-	case force, i.change != nil && len(i.change.conflicts) == 0:
+	case force && !i.Dependent, i.change != nil && len(i.change.conflicts) == 0:
 		i.Action = Replace
 	default:
 		i.Action = Conflict

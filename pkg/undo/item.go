@@ -30,11 +30,13 @@ const (
 type Item struct {
 	kubeobject.Path
 	Needed bool // not selected, but a selected object depends on it
-	Action Action
-	Reason string   // for Leave and Fail
-	Cause  error    // for Fail: the error of the decoder or of the API server; nil if there was none
-	Fields []string // for Replace and Conflict: the fields that differ
-	Notes  []string // differences from the object in the snapshot, with the reason
+	// Dependent is true if it is not selected, but is deleted with a selected object. force does not replace it.
+	Dependent bool
+	Action    Action
+	Reason    string   // for Leave and Fail
+	Cause     error    // for Fail: the error of the decoder or of the API server; nil if there was none
+	Fields    []string // for Replace and Conflict: the fields that differ
+	Notes     []string // differences from the object in the snapshot, with the reason
 	// Altered contains the fields that the API server or another client has changed in the restored object, or in the
 	// dry run. Was is the value in the snapshot, Will the one in the cluster.
 	Altered []kubediff.Field

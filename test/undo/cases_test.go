@@ -25,7 +25,7 @@ func TestUndoCases(t *testing.T) {
 		"finished": (*scene).finished, "managed": (*scene).managed, "marked-release": (*scene).markedRelease, "unreadable": (*scene).unreadable,
 		"unserved": (*scene).unserved, "old-versions": (*scene).oldVersions, "old-crds": (*scene).oldCRDs,
 		"nulls": (*scene).nulls, "taken-port": (*scene).takenPort, "upgraded-release": (*scene).upgradedRelease, "survivors": (*scene).survivors,
-		"without-owners": (*scene).withoutOwners,
+		"without-owners": (*scene).withoutOwners, "new-password": (*scene).newPassword,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -464,4 +464,21 @@ func (s *scene) withoutOwners() {
 	s.await("get secrets,endpoints", "No resources")
 	s.require(done, "serviceaccount/robot service/outside topic/acid --yes")
 	s.equal(show, before)
+}
+
+// The owner was applied again, and its operator has generated another password. Only the user replaces that.
+func (s *scene) newPassword() {
+	const notice, show = `{apiVersion: lab.test/v1, kind: Notice, metadata: {name: sale}}`, "get secret/notice-sale -o jsonpath={.data}"
+	s.apply(notice)
+	s.await(show, "password")
+	old := s.k(show)
+	s.save()
+	s.k("delete notice/sale --cascade=foreground")
+	s.apply(notice)
+	s.await(show, "password")
+	generated := s.k(show)
+	s.require(done, "notice/sale --force --yes", "! secrets/NS/notice-sale it belongs to a selected object, and differs in data.password")
+	s.equal(show, generated)
+	s.require(done, "secret/notice-sale --force --yes")
+	s.equal(show, old)
 }

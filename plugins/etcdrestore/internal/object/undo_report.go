@@ -54,7 +54,8 @@ type undoFact struct {
 	Resource  string      `json:"resource"`
 	Namespace string      `json:"namespace,omitempty"`
 	Name      string      `json:"name"`
-	Needed    bool        `json:"needed,omitempty"` // not selected, but needed by selected objects
+	Needed    bool        `json:"needed,omitempty"`    // not selected, but needed by selected objects
+	Dependent bool        `json:"dependent,omitempty"` // not selected, but Kubernetes deletes it with a selected object
 	Reason    string      `json:"reason,omitempty"`
 	Fields    []string    `json:"fields,omitempty"` // fields that differ
 	Notes     []string    `json:"notes,omitempty"`
@@ -172,8 +173,11 @@ func newUndoReport(o *UndoOptions, server string, state *kubeobject.Index) (*und
 // setPlan adds the objects and warnings of the plan.
 func (r *undoReport) setPlan(p *undo.Plan) {
 	for _, i := range p.Items {
+		if i.Dependent && (i.Action == undo.Leave && !i.Missed || i.Action == undo.Same && len(i.Notes)+len(i.Altered) == 0) {
+			continue
+		}
 		r.Objects = append(r.Objects, undoFact{
-			Action: i.Action, Done: i.Done, Resource: i.Resource.String(), Namespace: i.Namespace, Name: i.Name, Needed: i.Needed,
+			Action: i.Action, Done: i.Done, Resource: i.Resource.String(), Namespace: i.Namespace, Name: i.Name, Needed: i.Needed, Dependent: i.Dependent,
 			Reason: i.Reason, Fields: i.Fields, Notes: i.Notes, Untried: i.Untried, Altered: fieldFacts(i.Altered), missed: i.Missed,
 		})
 		r.advise(i)
@@ -395,6 +399,8 @@ func (f undoFact) print(p *shared.Page, r *undoReport) {
 	switch {
 	case f.Action == undo.Conflict && r.Change > 0:
 		below("changed again since then: " + few(f.Fields) + "; --force reverts that as well")
+	case f.Action == undo.Conflict && f.Dependent:
+		below("it belongs to a selected object, and differs in " + few(f.Fields) + "; to replace it, select it and give --force")
 	case f.Action == undo.Conflict:
 		below("it exists and differs in " + few(f.Fields) + "; --force replaces it")
 	case f.Action == undo.Replace:
