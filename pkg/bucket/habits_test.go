@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
+	"github.com/etcd-restore/etcd-restore/test/kit"
 	"github.com/etcd-restore/etcd-restore/test/s3test"
 )
 
@@ -177,5 +179,65 @@ func TestPageAnswers(t *testing.T) {
 		if err == nil || errors.Is(err, bucket.ErrNotFound) || errors.Is(err, bucket.ErrURL) || !strings.Contains(err.Error(), "a web page answers") {
 			t.Errorf("%d: %v", status, err)
 		}
+	}
+}
+
+// TestStrict stores an empty object, and lists a folder from its beginning, in a store that accepts only the plain
+// form of these requests.
+func TestStrict(t *testing.T) {
+	t.Parallel()
+	b, _ := store(t, s3test.Habits{Strict: true})
+	const objects = 20 // enough for the bucket to rely on the order of lists
+	for n := range objects {
+		put(t, b, fmt.Sprintf("day/%02d", n), "")
+	}
+	for _, after := range []string{"", "day/"} {
+		listed := 0
+		for _, err := range b.List(t.Context(), "day/", after) {
+			kit.Must(t, err)
+			listed++
+		}
+		if listed != objects {
+			t.Errorf("after %q: %d objects", after, listed)
+		}
+	}
+}
+
+// TestCold expects that the storage class is blamed for an object that cannot be read, and not the credentials.
+func TestCold(t *testing.T) {
+	t.Parallel()
+	b, s := store(t, s3test.Habits{})
+	put(t, b, "a", "text")
+	s.Change(s3test.Habits{Cold: true})
+	_, err := b.Get(t.Context(), "a")
+	if errors.Is(err, bucket.ErrDenied) || !strings.Contains(hint.Of(err), "--key prod/a --restore-request Days=7") {
+		t.Errorf("%v: %s", err, hint.Of(err))
+	}
+}
+
+// TestVersionIsStreamed expects the beginning of an earlier version before the store has sent its end.
+func TestVersionIsStreamed(t *testing.T) {
+	t.Parallel()
+	opened := make(chan struct{})
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Last-Modified", time.Now().UTC().Format(http.TimeFormat))
+		w.Header().Set("Content-Length", "2")
+		_, _ = io.WriteString(w, "a")
+		_ = http.NewResponseController(w).Flush()
+		select {
+		case <-opened:
+			_, _ = io.WriteString(w, "b")
+		case <-time.After(time.Minute):
+			t.Error("the client waits for the whole object")
+		}
+	}))
+	t.Cleanup(server.Close)
+	b := open(t, "s3://backups/prod", bucket.S3Options{Endpoint: server.URL, Region: "us-east-1"}).(bucket.Versioned)
+	object, err := b.GetVersion(t.Context(), "a", "earlier")
+	close(opened)
+	kit.Must(t, err)
+	content, err := io.ReadAll(object)
+	if kit.Must(t, err, object.Close()); string(content) != "ab" {
+		t.Errorf("got %q", content)
 	}
 }

@@ -31,6 +31,8 @@ type Habits struct {
 	Plain       bool // requests for encryption are ignored
 	Locked      bool // existing objects cannot be replaced, which is checked before conditions
 	Generations bool // versions are listed in the format of Google Cloud Storage
+	Strict      bool // writes need Content-Length, as in rclone; a list that starts after its own prefix is empty, much as in SeaweedFS
+	Cold        bool // objects are in a storage class in which they cannot be read
 	Page        int  // maximum number of objects in one response to a list; 0 means 100
 
 	// With n, the following errors occur in every nth request in which they can occur; 0 means never.
@@ -179,6 +181,10 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintf(w, "<ListBucketResult><IsTruncated>false</IsTruncated><Version><Key>%sdeleted</Key><Generation>1</Generation><IsLatest>false</IsLatest></Version></ListBucketResult>", q.Get("prefix"))
 	case name == "":
 		s.list(w, r)
+	case r.Method == http.MethodPut && s.habits.Strict && r.ContentLength < 0:
+		fail(w, http.StatusLengthRequired, "MissingContentLength")
+	case r.Method == http.MethodGet && s.habits.Cold:
+		fail(w, http.StatusForbidden, "InvalidObjectState")
 	case r.Method == http.MethodPut:
 		s.write(w, r, name, body, encryption(r))
 	case r.Method == http.MethodDelete:
@@ -336,7 +342,7 @@ func (s *Store) list(w http.ResponseWriter, r *http.Request) {
 	seen := map[string]bool{}
 	for _, name := range slices.SortedFunc(maps.Keys(s.objects), func(a, b string) int { return strings.Compare(s.order(a), s.order(b)) }) {
 		rest, below := strings.CutPrefix(name, q.Get("prefix"))
-		if !below || after != "" && s.order(name) <= s.order(after) {
+		if !below || s.habits.Strict && after != "" && after == q.Get("prefix") || after != "" && s.order(name) <= s.order(after) {
 			continue
 		}
 		if len(l.Contents) == cmp.Or(s.habits.Page, page) {

@@ -107,6 +107,11 @@ func (b *bucket) expiry(ctx context.Context, names []string, unversioned bool) (
 		found := len(risks)
 		if when := expires(r); when != "" {
 			risks = append(risks, store.Risk{Kind: store.RiskExpiry, Text: fmt.Sprintf("the lifecycle rule %q deletes %s %s", r.ID, which, when)})
+		} else if to := r.Transition; isCold(to.StorageClass) {
+			risks = append(risks, store.Risk{Kind: store.RiskExpiry, Text: fmt.Sprintf("the lifecycle rule %q moves %s to %s, where they cannot be read", r.ID, which, to.StorageClass)})
+		}
+		if to := r.NoncurrentVersionTransition; isCold(to.StorageClass) && int(to.NoncurrentDays) < store.NoticeDays && !unversioned {
+			risks = append(risks, store.Risk{Kind: store.RiskVersionExpiry, Text: fmt.Sprintf("the lifecycle rule %q moves earlier versions of %s to %s, where they cannot be read", r.ID, which, to.StorageClass)})
 		}
 		if when := versionsExpire(r); when != "" && !unversioned {
 			risks = append(risks, store.Risk{Kind: store.RiskVersionExpiry, Text: fmt.Sprintf("the lifecycle rule %q removes earlier versions of %s %s", r.ID, which, when)})
@@ -141,6 +146,9 @@ func (b *bucket) applies(r lifecycle.Rule, names []string) (which string, applie
 		return strings.HasPrefix(name, prefix) || strings.HasSuffix(name, "/") && strings.HasPrefix(prefix, name)
 	})
 }
+
+// isCold reports whether objects of a storage class can only be read after a request, and hours later.
+func isCold(class string) bool { return class == "GLACIER" || class == "DEEP_ARCHIVE" }
 
 // expires returns when a rule deletes objects, or "" if it does not.
 func expires(r lifecycle.Rule) string {

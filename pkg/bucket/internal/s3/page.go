@@ -27,7 +27,7 @@ func (s storeOnly) RoundTrip(r *http.Request) (*http.Response, error) {
 	case isPage(response):
 		response.Body.Close()
 		return nil, errPage
-	case r.Method == http.MethodGet && r.URL.RawQuery == "": // an object
+	case r.Method == http.MethodGet && (r.URL.RawQuery == "" || r.URL.Query().Has("versionId")): // an object
 		return response, nil
 	}
 	body, err := io.ReadAll(response.Body)

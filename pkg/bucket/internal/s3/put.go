@@ -63,6 +63,7 @@ func (b *bucket) put(ctx context.Context, name string, body io.ReaderAt, size in
 	}
 	return b.commit(ctx, name, body, size, func(opts minio.PutObjectOptions) error {
 		opts.SendContentMd5 = true
+		opts.DisableContentSha256 = size == 0 // without TLS, minio-go would send a signed chunk and no Content-Length
 		_, err := b.client.Client.PutObject(ctx, b.name, b.prefix+name, io.NewSectionReader(body, 0, size), size, opts)
 		return err
 	})

@@ -54,7 +54,7 @@ func (b *bucket) list(ctx context.Context, folder, after string) (entries []stor
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	opts := minio.ListObjectsOptions{Prefix: b.prefix + folder}
-	if after != "" && b.ordered.Load() {
+	if after > folder && b.ordered.Load() { // SeaweedFS leaves out objects if the folder itself is named
 		opts.StartAfter = b.prefix + after
 	}
 	last, objects, ordered := "", 0, true
@@ -108,6 +108,9 @@ func (b *bucket) explain(ctx context.Context, name string, err error) error {
 		return fmt.Errorf("%w: %s", store.ErrNotFound, at)
 	case "NoSuchBucket":
 		return hint.New(fmt.Errorf("%w: there is no bucket %s", store.ErrURL, b.name), "check its name; to create it: aws s3 mb s3://%s", b.name)
+	case "InvalidObjectState":
+		return hint.New(fmt.Errorf("%s: %w", at, err), "this object is in a cold storage class such as Glacier: request a copy, and wait until it is ready, which takes hours: %s",
+			b.command("restore-object", "--key", b.prefix+name, "--restore-request", "Days=7"))
 	case "RequestTimeTooSkewed":
 		return hint.New(fmt.Errorf("%s: %w: %w", at, store.ErrDenied, err), "the clock of this machine is wrong, so set it: chronyc makestep")
 	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidTokenId":

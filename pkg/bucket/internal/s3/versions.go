@@ -78,6 +78,10 @@ func (b *bucket) MakeCurrent(ctx context.Context, name, id string) error {
 	if b.hasCustomerKey() {
 		from.Encryption = encrypt.SSECopy(b.encryption)
 	}
-	_, err := b.client.ComposeObject(ctx, minio.CopyDestOptions{Bucket: b.name, Object: b.prefix + name, Encryption: b.encryption}, from)
+	to := minio.CopyDestOptions{Bucket: b.name, Object: b.prefix + name, Encryption: b.encryption}
+	_, err := b.client.Client.CopyObject(ctx, to, from)
+	if statusOf(err) == http.StatusBadRequest { // one request copies at most 5 GB; stores refuse ranges of small objects
+		_, err = b.client.ComposeObject(ctx, to, from)
+	}
 	return b.explain(ctx, name, err)
 }
