@@ -68,8 +68,8 @@ Without --yes, undo only prints a plan, after a dry run on the API server. With
 --yes, it restores the objects, binds claims to their old volumes before any
 workload starts, and reads everything back. Existing objects that differ are not
 changed unless you give --force. Objects that a controller creates, such as the
-pods of a Deployment, are left to that controller, and finished jobs are skipped.
-The status is not restored.
+pods of a Deployment, are left to that controller, and finished jobs are
+skipped. The status is not restored.
 
 Exit code 0 means that the selected objects are as they were, except for the
 differences in the output. It is 4, also in a dry run, if an object cannot be
