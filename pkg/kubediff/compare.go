@@ -157,7 +157,7 @@ func (c *Change) compare(will, was *unstructured.Unstructured, o Options) {
 	}
 	fields := Fields(will, was, o.Secret)
 	c.Noise = c.Noise || o.Spec && len(fields) == 0
-	if o.Spec && c.Volume.Path != "" { // a controller sets it, but it is where the user's data is
+	if o.Spec && c.Volume.Path != "" { // a controller sets the volume, but another volume has other data
 		c.Noise, fields = false, append(fields, c.Volume)
 	}
 	c.Noise = c.Noise || hasNoisyFields(c.Resource) && onlyNoise(c.Resource, fields)

@@ -140,7 +140,7 @@ const DefaultPrefix = "/registry"
 // systemKey is the end of a key that every cluster has.
 const systemKey = "/namespaces/kube-system"
 
-// otherCluster returns the prefix of another cluster, if the key is that of its namespace kube-system.
+// otherCluster returns the prefix of another cluster, if the key stores its namespace kube-system.
 func (l *Layout) otherCluster(key string, value []byte) (prefix string, is bool) {
 	prefix, is = strings.CutSuffix(key, systemKey)
 	if !is || prefix == l.Prefix() {

@@ -121,7 +121,7 @@ func setDefault(m map[string]any, field string, value any) {
 	}
 }
 
-// upgradeCRD converts a CRD that keeps unknown fields. In v1, its schemas must say that for each object.
+// upgradeCRD converts a CRD that keeps unknown fields. In v1, each object in its schemas needs a setting for that.
 func upgradeCRD(o *unstructured.Unstructured, spec map[string]any) bool {
 	if spec["preserveUnknownFields"] != true {
 		return false

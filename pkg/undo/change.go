@@ -28,7 +28,7 @@ type Change struct {
 	kubeobject.Path
 	Revision int64
 	Fields   []string // the fields that were changed
-	// Values contains the same fields with their values before and after the change. Those of Secrets are masked.
+	// Values contains the same fields with their values before and after the change. The data of Secrets is masked.
 	Values []kubediff.Field
 	Time   time.Time // when it was made, to a few seconds; zero: unknown
 
