@@ -327,6 +327,9 @@ func (e sinkError) Unwrap() error { return e.error }
 // explain adds the endpoint and the next step to the error of a stream. It returns errors of the sink
 // unchanged.
 func (s *stream) explain(ctx context.Context, m *member, err error) error {
+	if deadline, ok := ctx.Deadline(); ok && !time.Now().Before(deadline) {
+		<-ctx.Done() // gRPC sends the deadline to the member, whose timer can fire before that of ctx
+	}
 	switch {
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
 		return hint.New(fmt.Errorf("snapshot of %s: %w", m.endpoint, ctx.Err()), "allow more time for the whole transfer, or set no limit")

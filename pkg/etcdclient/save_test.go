@@ -462,11 +462,22 @@ func TestTimeLimitOfTheCaller(t *testing.T) {
 		<-s.Context().Done()
 		return s.Context().Err()
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
-	_, err := client.Snapshot(ctx, endpoint, new(buffer), etcdclient.StreamOptions{})
-	check(t, err, context.DeadlineExceeded, endpoint)
+	for _, delay := range []time.Duration{0, 200 * time.Millisecond} {
+		deadline := time.Now().Add(100 * time.Millisecond)
+		ctx, cancel := context.WithDeadline(t.Context(), deadline.Add(delay))
+		_, err := client.Snapshot(lateTimer{ctx, deadline}, endpoint, new(buffer), etcdclient.StreamOptions{})
+		cancel()
+		check(t, err, context.DeadlineExceeded, endpoint)
+	}
 }
+
+// lateTimer is a context that ends some time after its deadline, as on a busy machine.
+type lateTimer struct {
+	context.Context
+	deadline time.Time
+}
+
+func (c lateTimer) Deadline() (time.Time, bool) { return c.deadline, true }
 
 func TestServerError(t *testing.T) {
 	t.Parallel()

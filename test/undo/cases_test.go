@@ -96,9 +96,10 @@ func (s *scene) check(r kubetest.Result, code int, texts ...string) {
 	}
 }
 
+// equal compares the output of kubectl. It does not expand want, which can be an earlier output with "NS" in base64.
 func (s *scene) equal(line, want string) {
 	s.t.Helper()
-	if got := s.k(line); got != s.expand(want) {
+	if got := s.k(line); got != want {
 		s.t.Errorf("%s: %q, want %q", line, got, want)
 	}
 }
@@ -223,7 +224,7 @@ func (s *scene) foreignVolume() {
 	s.k("delete pv/NS-own")
 	s.apply(volume("free", "NS", ""))
 	s.require(done, "pvc/files --yes", "+ persistentvolumes/NS-own needed by selected objects")
-	s.equal("get pvc/files -o jsonpath={.status.phase},{.spec.volumeName}", "Bound,NS-own")
+	s.equal("get pvc/files -o jsonpath={.status.phase},{.spec.volumeName}", "Bound,"+s.namespace+"-own")
 }
 
 // The storage of a volume that is not retained is deleted with it.
@@ -251,7 +252,7 @@ func (s *scene) lostClaim() {
 	s.await("get pvc", "Lost")
 	s.require(done, "pvc/files --yes", "+ persistentvolumes/NS-own")
 	for _, name := range []string{"NS-own", ""} {
-		s.equal("get pvc/files -o jsonpath={.status.phase},{.spec.volumeName}", "Bound,NS-own")
+		s.equal("get pvc/files -o jsonpath={.status.phase},{.spec.volumeName}", "Bound,"+s.namespace+"-own")
 		s.k("delete pvc/files")
 		s.apply(claim("NS", name))
 		if name == "" {
@@ -259,7 +260,7 @@ func (s *scene) lostClaim() {
 		}
 		s.require(done, "pvc/files --force --yes", "its volume NS-own is kept, and bound to it again")
 	}
-	s.equal("get pvc/files -o jsonpath={.status.phase},{.spec.volumeName}", "Bound,NS-own")
+	s.equal("get pvc/files -o jsonpath={.status.phase},{.spec.volumeName}", "Bound,"+s.namespace+"-own")
 }
 
 // Reverting a change brings back the claim that the change has deleted.
