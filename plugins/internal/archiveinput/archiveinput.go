@@ -195,12 +195,15 @@ func (a *Access) warn(format string, args ...any) {
 	}
 }
 
-// Age parses a duration, which can be in days or weeks: 90m, 12h, 7d, 8w.
+// longest is the longest age in hours. A Duration ends after 292 years.
+const longest = 200 * 366 * 24
+
+// Age parses a duration, which can be in days, weeks or years: 90m, 12h, 7d, 8w, 2y.
 func Age(text string) (time.Duration, bool) {
-	for unit, hours := range map[string]int{"d": 24, "w": 7 * 24} {
+	for unit, hours := range map[string]int{"d": 24, "w": 7 * 24, "y": 366 * 24} {
 		if number, ok := strings.CutSuffix(text, unit); ok {
 			if n, err := strconv.ParseUint(number, 10, 16); err == nil {
-				return time.Duration(n) * time.Duration(hours) * time.Hour, true
+				return time.Duration(min(int(n)*hours, longest)) * time.Hour, true
 			}
 		}
 	}

@@ -30,6 +30,7 @@ type bucket struct {
 	login             *http.Client           // sends the requests that are not for the blob service
 
 	refusedLists atomic.Int32 // how many of the kinds of lists with versions the storage account refuses
+	refusesStart atomic.Bool  // it refuses lists that begin at a name
 }
 
 func (b *bucket) URL() string { return b.url }
@@ -46,7 +47,7 @@ func (b *bucket) List(ctx context.Context, folder, after string) iter.Seq2[store
 }
 
 func (b *bucket) list(ctx context.Context, folder, after string) (entries []store.Entry, err error) {
-	folders, items, err := b.items(ctx, folder, container.ListBlobsInclude{})
+	folders, items, err := b.items(ctx, folder, after, container.ListBlobsInclude{})
 	for _, name := range folders {
 		entries = append(entries, store.Entry{Name: name})
 	}
@@ -56,11 +57,21 @@ func (b *bucket) list(ctx context.Context, folder, after string) (entries []stor
 	return slices.DeleteFunc(entries, func(e store.Entry) bool { return e.Name <= after || e.Name == folder }), err
 }
 
-// items returns the folders and the blobs directly in folder.
-func (b *bucket) items(ctx context.Context, folder string, include container.ListBlobsInclude) (folders []string, items []*container.BlobItem, err error) {
-	prefix := b.prefix + folder
-	for pages := b.client.NewListBlobsHierarchyPager("/", &container.ListBlobsHierarchyOptions{Prefix: &prefix, Include: include}); pages.More(); {
+// items returns the folders and the blobs directly in folder. It asks Azure to leave out the names before from.
+// Emulators and older gateways return them anyway.
+func (b *bucket) items(ctx context.Context, folder, from string, include container.ListBlobsInclude) (folders []string, items []*container.BlobItem, err error) {
+	opts := &container.ListBlobsHierarchyOptions{Prefix: new(b.prefix + folder), Include: include}
+	if from > folder && !b.refusesStart.Load() {
+		opts.StartFrom = new(b.prefix + from)
+	}
+	for pages := b.client.NewListBlobsHierarchyPager("/", opts); pages.More(); {
 		page, err := pages.NextPage(ctx)
+		if err != nil && opts.StartFrom != nil && answerOf(err).status == http.StatusBadRequest {
+			if folders, items, err = b.items(ctx, folder, "", include); err == nil {
+				b.refusesStart.Store(true)
+			}
+			return folders, items, err
+		}
 		if err != nil {
 			return nil, nil, err
 		}

@@ -83,7 +83,7 @@ func (b *bucket) writesVersions(ctx context.Context, names []string) (versions b
 		}
 	}
 	for {
-		folders, items, err := b.items(ctx, folder, container.ListBlobsInclude{Versions: true})
+		folders, items, err := b.items(ctx, folder, "", container.ListBlobsInclude{Versions: true})
 		if err != nil {
 			return false, reason(ctx, err)
 		}

@@ -3,6 +3,7 @@ package azure
 import (
 	"cmp"
 	"context"
+	"encoding/hex"
 	"fmt"
 	"io"
 	"net/http"
@@ -33,12 +34,17 @@ func listed() []container.ListBlobsInclude {
 
 // Versions implements store.Versioned.
 func (b *bucket) Versions(ctx context.Context, folder string) ([]store.Version, error) {
+	return b.VersionsAfter(ctx, folder, "")
+}
+
+// VersionsAfter is Versions for the names after another one.
+func (b *bucket) VersionsAfter(ctx context.Context, folder, after string) ([]store.Version, error) {
 	for i := int(b.refusedLists.Load()); ; i++ {
-		folders, items, err := b.items(ctx, folder, listed()[i])
+		folders, items, err := b.items(ctx, folder, after, listed()[i])
 		switch {
 		case err == nil:
 			b.refusedLists.Store(int32(i))
-			return b.versionsOf(folder, folders, items), ctx.Err()
+			return slices.DeleteFunc(b.versionsOf(folder, folders, items), func(v store.Version) bool { return v.Name <= after }), ctx.Err()
 		case answerOf(err).status != http.StatusBadRequest && answerOf(err).status != http.StatusConflict:
 			return nil, b.explain(ctx, folder, err)
 		case i+1 == len(listed()):
@@ -51,7 +57,7 @@ func (b *bucket) Versions(ctx context.Context, folder string) ([]store.Version, 
 func (b *bucket) versionsOf(folder string, folders []string, items []*container.BlobItem) (all []store.Version) {
 	newest := map[string]string{} // ID, by name
 	for _, o := range items {
-		v := store.Version{Entry: b.entryOf(o), ID: blobID, SoftDeleted: valueOf(o.Deleted) || o.Properties.DeletedTime != nil}
+		v := store.Version{Entry: b.entryOf(o), ID: blobID, Tag: hex.EncodeToString(o.Properties.ContentMD5), SoftDeleted: valueOf(o.Deleted) || o.Properties.DeletedTime != nil}
 		switch {
 		case v.Name == folder:
 			continue

@@ -165,6 +165,8 @@ func (d *directory) List(ctx context.Context, folder, after string) iter.Seq2[st
 			entry := store.Entry{Name: folder + f.Name()}
 			if f.IsDir() {
 				entry.Name += "/"
+			} else if entry.Name <= after {
+				continue
 			} else if info, err := f.Info(); err == nil {
 				entry.Size, entry.Written = info.Size(), info.ModTime()
 			} else if errors.Is(err, fs.ErrNotExist) { // deleted since ReadDir

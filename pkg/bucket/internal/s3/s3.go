@@ -48,35 +48,55 @@ func (b *bucket) List(ctx context.Context, folder, after string) iter.Seq2[store
 // orderedNames is the number of names in order after which a store is assumed to always sort them.
 const orderedNames = 16
 
-// list asks the store to begin after a name only if the store is known to list names in order. Otherwise some
-// names would be missing.
+// order finds out whether the objects in a list are sorted by name.
+type order struct {
+	last     string
+	objects  int
+	unsorted bool
+}
+
+func (o *order) add(key string) {
+	if !strings.HasSuffix(key, "/") && key != o.last {
+		o.unsorted = o.unsorted || key < o.last
+		o.last = key
+		o.objects++
+	}
+}
+
+// noteOrder remembers what a list shows about the store, and reports whether the list was sorted.
+func (b *bucket) noteOrder(o order) bool {
+	if o.objects >= orderedNames || o.unsorted {
+		b.ordered.Store(!o.unsorted)
+	}
+	return !o.unsorted
+}
+
+// startAfter returns the key after which the store should begin a list. It returns "" unless the store is known to
+// list names in order. Otherwise some names would be missing.
+func (b *bucket) startAfter(folder, after string) string {
+	if after > folder && b.ordered.Load() { // SeaweedFS leaves out objects if the folder itself is named
+		return b.prefix + after
+	}
+	return ""
+}
+
 func (b *bucket) list(ctx context.Context, folder, after string) (entries []store.Entry, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	opts := minio.ListObjectsOptions{Prefix: b.prefix + folder}
-	if after > folder && b.ordered.Load() { // SeaweedFS leaves out objects if the folder itself is named
-		opts.StartAfter = b.prefix + after
-	}
-	last, objects, ordered := "", 0, true
+	opts := minio.ListObjectsOptions{Prefix: b.prefix + folder, StartAfter: b.startAfter(folder, after)}
+	var seen order
 	for o := range b.client.ListObjectsIter(ctx, b.name, opts) {
 		if o.Err != nil {
 			return nil, o.Err
 		}
-		if !strings.HasSuffix(o.Key, "/") {
-			ordered = ordered && o.Key > last
-			last = o.Key
-			objects++
-		}
+		seen.add(o.Key)
 		name := strings.TrimPrefix(o.Key, b.prefix)
 		// Skip the folder that contains after, and an object that represents folder itself.
 		if name > after && name != folder {
 			entries = append(entries, store.Entry{Name: name, Size: o.Size, Written: o.LastModified})
 		}
 	}
-	if objects >= orderedNames || !ordered {
-		b.ordered.Store(ordered)
-	}
-	if !ordered && opts.StartAfter != "" {
+	if !b.noteOrder(seen) && opts.StartAfter != "" {
 		return b.list(ctx, folder, after)
 	}
 	return entries, ctx.Err()

@@ -21,11 +21,18 @@ import (
 const needVersions = "to read earlier versions, these credentials need s3:ListBucketVersions for the bucket, and s3:GetObjectVersion for its objects"
 
 // Versions implements store.Versioned.
-func (b *bucket) Versions(ctx context.Context, folder string) (all []store.Version, err error) {
+func (b *bucket) Versions(ctx context.Context, folder string) ([]store.Version, error) {
+	return b.VersionsAfter(ctx, folder, "")
+}
+
+// VersionsAfter is Versions for the names after another one.
+func (b *bucket) VersionsAfter(ctx context.Context, folder, after string) (all []store.Version, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	opts := minio.ListObjectsOptions{Prefix: b.prefix + folder, WithVersions: true, StartAfter: b.startAfter(folder, after)}
+	var seen order
 	latest := map[string]string{} // ID of the newest version, by name; stores may list delete markers last
-	for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + folder, WithVersions: true}) {
+	for o := range b.client.ListObjectsIter(ctx, b.name, opts) {
 		switch {
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
@@ -38,15 +45,21 @@ func (b *bucket) Versions(ctx context.Context, folder string) (all []store.Versi
 		default: // the store refuses this request, or answers another one
 			return nil, fmt.Errorf("%w: %w", store.ErrNoVersions, b.explain(ctx, folder, o.Err))
 		}
-		if name := strings.TrimPrefix(o.Key, b.prefix); name != folder {
+		if !o.IsDeleteMarker {
+			seen.add(o.Key)
+		}
+		if name := strings.TrimPrefix(o.Key, b.prefix); name > after && name != folder {
 			if o.VersionID == "" && !strings.HasSuffix(name, "/") { // Google has generations instead
 				return nil, fmt.Errorf("%w: %s lists them in a format of its own", store.ErrNoVersions, b.url)
 			}
 			if o.IsLatest {
 				latest[name] = o.VersionID
 			}
-			all = append(all, store.Version{Entry: store.Entry{Name: name, Size: o.Size, Written: o.LastModified}, ID: o.VersionID, Deleted: o.IsDeleteMarker})
+			all = append(all, store.Version{Entry: store.Entry{Name: name, Size: o.Size, Written: o.LastModified}, ID: o.VersionID, Tag: o.ETag, Deleted: o.IsDeleteMarker})
 		}
+	}
+	if !b.noteOrder(seen) && opts.StartAfter != "" {
+		return b.VersionsAfter(ctx, folder, after)
 	}
 	slices.SortStableFunc(all, func(a, b store.Version) int {
 		older := func(v store.Version) int {
