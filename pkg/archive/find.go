@@ -14,14 +14,36 @@ import (
 // Find returns the base from which to rebuild the state at a moment. If two timelines cover the moment, it
 // returns ErrAmbiguous with the URLs of both.
 func (a *Archive) Find(ctx context.Context, m Moment) (*Folder, error) {
-	lines, err := a.Lines(ctx)
+	lines, err := a.LinesAt(ctx, m)
 	if err != nil {
 		return nil, err
 	}
 	return a.find(ctx, lines, m)
 }
 
+// find is Find in the result of LinesAt. That has only the ends of the timelines that were over before the moment.
 func (a *Archive) find(ctx context.Context, lines []*Line, m Moment) (*Folder, error) {
+	f, err := a.choose(ctx, lines, m)
+	if err != nil || !f.Partial() || !f.precedes(m) {
+		return f, err
+	}
+	l := lineOf(lines, f)
+	if err := a.listAt(ctx, l, m); err != nil {
+		return nil, err
+	}
+	if l.bridged {
+		l.bridged = false
+		l.bridge()
+	}
+	return a.choose(ctx, lines, m)
+}
+
+func lineOf(lines []*Line, f *Folder) *Line {
+	return lines[slices.IndexFunc(lines, func(l *Line) bool { return l.Name == f.Line })]
+}
+
+// choose selects the base for a moment by what was listed.
+func (a *Archive) choose(ctx context.Context, lines []*Line, m Moment) (*Folder, error) {
 	if m.Revision > 0 {
 		return a.findRevision(ctx, lines, m)
 	}
@@ -54,11 +76,12 @@ func (a *Archive) findRevision(ctx context.Context, lines []*Line, m Moment) (*F
 	for _, l := range lines {
 		f := l.base(m)
 		if reach, _ := f.Reach(); f.Revision > m.Revision || reach < m.Revision {
-			i := slices.IndexFunc(l.Bases, func(f *Folder) bool { return f.Revision > m.Revision })
-			if i < 0 {
+			var err error
+			if f, err = a.baseAfter(ctx, l, m); err != nil {
+				return nil, err
+			} else if f == nil {
 				continue
 			}
-			f = l.Bases[i]
 			b, err := a.ReadBase(ctx, f)
 			if err != nil {
 				return nil, err
@@ -71,7 +94,7 @@ func (a *Archive) findRevision(ctx context.Context, lines []*Line, m Moment) (*F
 	}
 	switch len(found) {
 	case 0:
-		return nil, a.notCovered(lines, m)
+		return nil, cmp.Or(a.prunedRevision(ctx, lines, m), a.notCovered(lines, m))
 	case 1:
 		return found[0], nil
 	}
@@ -143,7 +166,7 @@ func (l *Line) base(m Moment) *Folder {
 // bases in tried, and returns nil if there is no other.
 func (l *Line) beyond(m Moment, revision int64, tried []*Folder) (best *Folder) {
 	for _, f := range l.Bases {
-		if m.Revision > 0 && f.Revision > m.Revision || !m.Time.IsZero() && f.Taken.After(m.Time) || slices.Contains(tried, f) {
+		if !f.precedes(m) || slices.Contains(tried, f) {
 			continue
 		}
 		reach := f.reachAt(m.Time)

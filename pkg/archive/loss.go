@@ -170,7 +170,7 @@ func (a *Archive) checkLoss(ctx context.Context, lines []*Line, newest *Past) er
 	now := newest.tally.now
 	if newest.tally.lost(now.keys) {
 		before, _ := newest.tally.before()
-		return a.newLossError(ctx, lines, newest.State.Line, before, now)
+		return a.newLossError(ctx, newest.State.Line, before, now)
 	}
 	for i, f := range foldersBefore(lines, newest.folder) {
 		if i == lookBack || i > 0 && f.Taken.Before(newest.State.Until.Add(-unnoticed)) {
@@ -193,7 +193,7 @@ func (a *Archive) checkLoss(ctx context.Context, lines []*Line, newest *Past) er
 			}
 		}
 		if lostNearlyAll(before.keys, now.keys, part) {
-			return a.newLossError(ctx, lines, f.Line, before, now)
+			return a.newLossError(ctx, f.Line, before, now)
 		}
 	}
 	return nil
@@ -207,6 +207,9 @@ func (a *Archive) earlier(ctx context.Context, f *Folder, recount bool, now int6
 		return nil, err
 	}
 	if err := a.ensureCounted(ctx, f, &base); err != nil || !recount && !lostNearlyAll(*base.Keys, now, half) {
+		return nil, err
+	}
+	if err := a.listWhole(ctx, f); err != nil {
 		return nil, err
 	}
 	return a.recall(ctx, f, base, Moment{}, nil, false, func(Link) {})
@@ -236,10 +239,10 @@ func (e *lossError) Is(target error) bool { return target == ErrAmbiguous }
 // Before returns the URL of the last state before the loss.
 func (e *lossError) Before() string { return e.before }
 
-func (a *Archive) newLossError(ctx context.Context, lines []*Line, line string, before, now keyCount) error {
+func (a *Archive) newLossError(ctx context.Context, line string, before, now keyCount) error {
 	m := Moment{Revision: before.revision}
 	url := a.momentURL(line, m)
-	if f, err := a.find(ctx, lines, m); err == nil && f.Line == line && a.Line == "" {
+	if f, err := a.Find(ctx, m); err == nil && f.Line == line && a.Line == "" {
 		url = fmt.Sprintf("%s@%s", a.Bucket.URL(), m)
 	}
 	err := fmt.Errorf("nearly all keys are missing from the newest state in %s: %d at revision %d, of %s; there were %d at revision %d, of %s",

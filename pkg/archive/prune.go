@@ -3,97 +3,191 @@ package archive
 import (
 	"context"
 	"errors"
+	"fmt"
+	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
 )
 
-// unfinishedTimeout is how long an archiver may take to complete a base. After that, the base is outdated.
-const unfinishedTimeout = 24 * time.Hour
+// Size returns how many bytes the plan frees.
+func (p *Plan) Size() (size int64) {
+	for _, f := range p.Delete {
+		size += f.Size
+	}
+	for _, f := range p.Thin {
+		size += f.ChangesSize()
+	}
+	return size
+}
 
-// Outdated returns the bases, with their changes, that are not needed to restore any moment since a time,
-// and bases that were never completed. The last base of each timeline is always needed, whatever its age and
-// whatever the clock shows (A5). Only an intact base replaces an earlier one.
-func (a *Archive) Outdated(ctx context.Context, since time.Time) (out []*Folder, err error) {
-	lines, err := a.list(ctx)
+// ChangesSize returns the size of the segments in bytes.
+func (f *Folder) ChangesSize() int64 { return f.Size - f.snapshot - f.description }
+
+// Prune deletes what a plan lists, the oldest first, and returns what it has deleted. It reads each snapshot before
+// it keeps it alone. If that is damaged, it keeps another one. After an interruption, the next plan lists the rest.
+func (a *Archive) Prune(ctx context.Context, plan *Plan, p Progress) (*Plan, error) {
+	p = orSilent(p)
+	defer p.Finish()
+	if plan.policy.thins() {
+		sealed, err := a.checksSeals(ctx, basesOf(plan.lines))
+		if err != nil {
+			return nil, err
+		}
+		if !sealed {
+			return nil, fmt.Errorf("the records of what is deleted cannot be sealed: %w", a.Key.sealError())
+		}
+	}
+	plan, err := a.checkKept(ctx, plan, p)
 	if err != nil {
 		return nil, err
 	}
-	lines = slices.DeleteFunc(lines, func(l *Line) bool { return len(l.Bases)+len(l.Unfinished) == 0 })
-	surveyed := *a
-	if _, err := surveyed.examineAll(ctx, lines); err != nil {
-		return nil, err
-	}
-	for n, l := range lines {
-		if n+1 < len(lines) && a.isReplaced(ctx, l, lines[n+1], since) {
-			out = append(out, l.Bases...)
-			continue
+	p.Start("deleting", plan.Size())
+	folders := slices.Concat(plan.Delete, plan.Thin)
+	slices.SortFunc(folders, func(a, b *Folder) int { return strings.Compare(a.path(""), b.path("")) })
+	for _, f := range folders {
+		thin, kind := slices.Contains(plan.Thin, f), ""
+		if thin {
+			kind = prunedChanges
+		} else if plan.policy.thins() || f.thinned {
+			kind = prunedAll
 		}
-		replaced := func(f *Folder, by []*Folder) bool {
-			return slices.ContainsFunc(by, func(later *Folder) bool { return later.complete && f.replacedBy(later, since) })
+		if err := a.notePruned(ctx, f, kind, plan.ends[f]); err != nil {
+			return nil, err
 		}
-		for _, f := range l.Unfinished {
-			// If only the description is lost, an earlier base leads to the changes.
-			needed := len(f.Changes) > 0 && !replaced(f, l.Bases) && (len(l.Bases) > 0 || n+1 == len(lines))
-			if f.Taken.Before(since.Add(-unfinishedTimeout)) && !needed {
-				out = append(out, f)
-			}
-		}
-		for i, f := range l.Bases[:max(0, len(l.Bases)-1)] {
-			if replaced(f, l.Bases[i+1:]) {
-				out = append(out, f)
-			}
+		if err := a.remove(ctx, f, thin, p); err != nil {
+			return nil, err
 		}
 	}
-	return out, nil
+	return plan, nil
 }
 
-// replacedBy reports whether a later base leads to every state since a time to which f leads. The snapshot
-// of a later base alone does not: another archiver may still store changes after f, and some changes after
-// the later base may have been received only after that time.
-func (f *Folder) replacedBy(later *Folder, since time.Time) bool {
-	if later.Taken.After(since) || later.Taken.Before(f.Taken) {
-		return false
-	}
-	known := later.Revision // up to this revision, later has the changes that were received until since
-	for _, p := range later.Changes {
-		if p.From <= known && !p.Until.After(since) {
-			known = max(known, p.To)
+// checkKept reads the snapshots that a plan begins to keep alone. It returns a plan that keeps no damaged ones.
+func (a *Archive) checkKept(ctx context.Context, plan *Plan, p Progress) (*Plan, error) {
+	checked := map[*Folder]bool{}
+	for {
+		fresh := slices.DeleteFunc(slices.Clone(plan.Thin), func(f *Folder) bool { return f.thinned || checked[f] })
+		if len(fresh) == 0 {
+			return plan, nil
 		}
+		var size int64
+		for _, f := range fresh {
+			checked[f], size = true, size+f.snapshot
+		}
+		p.Start("checking the snapshots to keep", size)
+		err := eachLimited(ctx, daysAtOnce, fresh, func(ctx context.Context, f *Folder) error {
+			err := a.checkSnapshot(ctx, f)
+			if p.Add(f.snapshot); isDamage(err) {
+				f.complete, err = false, nil
+			}
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+		plan = a.plan(ctx, plan.lines, plan.policy)
 	}
-	return !slices.ContainsFunc(slices.Concat(f.Changes, f.lost), func(p Piece) bool { return p.To > known || p.Until.After(since) })
 }
 
-// Forgotten is the reason in an Origin if the new timeline has the same history as the one before. Only the
-// changes in between are missing, because the cluster had compacted them before an archiver could read them.
-const Forgotten = "the cluster no longer had what came after it"
-
-// isReplaced reports whether the next timeline has the same history, and is old enough to replace l.
-func (a *Archive) isReplaced(ctx context.Context, l, next *Line, since time.Time) bool {
-	if len(l.Bases) == 0 || len(next.Bases) == 0 || !next.Bases[0].complete || next.Bases[0].Taken.After(since) {
-		return false
+// notePruned records what is about to be deleted. If only the oldest bases go, it does not need to: so a user who may
+// not write can still delete them.
+func (a *Archive) notePruned(ctx context.Context, f *Folder, kind string, to int64) error {
+	err := a.note(ctx, f, kind, to)
+	switch {
+	case kind == "" && errors.Is(err, bucket.ErrDenied):
+		return nil
+	case errors.Is(err, bucket.ErrDenied):
+		return hint.New(fmt.Errorf("record what is deleted: %w", err), "to thin out an archive, these credentials must be allowed to write into its folder %s", prunedFolder)
 	}
-	first, err := a.ReadBase(ctx, next.Bases[0])
-	return err == nil && first.Continues != nil && first.Continues.Line == l.Name && first.Continues.Why == Forgotten
+	return err
 }
 
 // Delete removes a base and its changes. It removes the description first, so that readers never find an
 // incomplete base.
 func (a *Archive) Delete(ctx context.Context, f *Folder) error {
-	if err := a.notePruned(ctx, f); err != nil && !errors.Is(err, bucket.ErrDenied) { // deleting does not need the permission to write
+	kind := ""
+	if f.thinned {
+		kind = prunedAll
+	}
+	if err := a.notePruned(ctx, f, kind, 0); err != nil {
 		return err
 	}
-	a.deleted = append(a.deleted, f)
-	if err := a.Bucket.Delete(ctx, f.path(baseName)); err != nil {
-		return err
+	return a.remove(ctx, f, false, silent{})
+}
+
+// remove deletes the objects of a folder. With thin, it only deletes the segments, the last ones first: those that
+// are left can still be read.
+func (a *Archive) remove(ctx context.Context, f *Folder, thin bool, p Progress) error {
+	if !thin {
+		a.deleted = append(a.deleted, f)
+		if err := a.Bucket.Delete(ctx, f.path(baseName)); err != nil {
+			return err
+		}
 	}
+	var objects []bucket.Entry
 	for e, err := range a.Bucket.List(ctx, f.path(""), "") {
 		if err != nil {
 			return err
 		}
-		if err := a.Bucket.Delete(ctx, e.Name); err != nil {
-			return err
+		if _, _, segment := ParsePiece(path.Base(e.Name)); segment || !thin {
+			objects = append(objects, e)
+		}
+	}
+	slices.Reverse(objects)
+	return each(ctx, objects, func(ctx context.Context, e bucket.Entry) error {
+		defer p.Add(e.Size)
+		return a.Bucket.Delete(ctx, e.Name)
+	})
+}
+
+// RecordPruned records the bases that are outdated since a time and that only exist as earlier versions, because they
+// were deleted without a record: without the key, without the permission to write, or by an earlier program. Readers
+// would report them as lost. It returns an error if such bases remain. Call it after Delete.
+func (a *Archive) RecordPruned(ctx context.Context, since time.Time) error {
+	return a.RecordOutdated(ctx, Policy{Since: since})
+}
+
+// RecordOutdated is RecordPruned for a policy.
+func (a *Archive) RecordOutdated(ctx context.Context, p Policy) error {
+	store, is := a.Bucket.(bucket.Versioned)
+	if !is {
+		return nil
+	}
+	reader := &Archive{Bucket: store, Key: a.Key, Line: a.Line}
+	reader.UseVersions()
+	lines, err := reader.list(ctx, reader.listLast)
+	if err != nil {
+		return err
+	}
+	sealed, err := reader.checksSeals(ctx, basesOf(lines))
+	if err != nil {
+		return err
+	}
+	if !sealed { // such readers accept every record, so look for the versions of what was deleted
+		for _, f := range a.deleted {
+			if kept, err := store.Versions(ctx, f.path("")); err == nil && len(kept) > 0 {
+				return reader.Key.sealError()
+			}
+		}
+		return nil
+	}
+	old := slices.DeleteFunc(foldersOf(lines), func(f *Folder) bool { return f.Taken.After(p.Since) || f.thinned })
+	if err := each(ctx, old, reader.listBase); err != nil || len(reader.Lost())+len(reader.SoftDeleted()) == 0 {
+		return err
+	}
+	lost := slices.Concat(reader.Lost(), reader.SoftDeleted())
+	plan, err := reader.PlanPrune(ctx, p, nil)
+	if err != nil {
+		return err
+	}
+	for _, f := range plan.Delete {
+		if slices.Contains(lost, f.path(baseName)) && !f.thinned {
+			if err := a.note(ctx, f, "", 0); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

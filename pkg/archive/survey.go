@@ -4,10 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 )
@@ -18,6 +19,21 @@ const (
 	fewBytes    = 16 << 20
 )
 
+// If more objects than these were written again, somebody has copied or repaired the archive. Survey then reads a
+// sample of the segments of each folder, and no snapshots of partial folders.
+const (
+	fewRewritten = 3
+	sampleSize   = 64
+)
+
+// sampleOf returns at most about sampleSize values from all parts of a list, including the last one.
+func sampleOf[T any](all []T) (some []T) {
+	for i := len(all) - 1; i >= 0; i -= (len(all) + sampleSize - 1) / sampleSize {
+		some = append(some, all[i])
+	}
+	return some
+}
+
 // Survey returns the same as Lines, but only with snapshots and changes that were not damaged in the store, so that
 // every moment between the ends and outside the gaps can be restored. damaged has an error for each object that was
 // left out.
@@ -27,59 +43,124 @@ const (
 // in order. It also reads the last changes after each snapshot. If some changes are damaged, it reads all others after
 // that snapshot, too. Without the key, it checks everything except the seals.
 func (a *Archive) Survey(ctx context.Context) (lines []*Line, damaged []error, err error) {
+	return a.survey(ctx, a.listAll)
+}
+
+// Overview is Survey in a time that hardly grows with the archive. It lists all segments of the newest days. Of
+// older days it only lists the last ones, which show whether the day leads to the next: see [Folder.Partial].
+func (a *Archive) Overview(ctx context.Context) (lines []*Line, damaged []error, err error) {
+	return a.survey(ctx, a.listRecent)
+}
+
+func (a *Archive) survey(ctx context.Context, fill filler) (lines []*Line, damaged []error, err error) {
 	a.damaged = nil
-	if lines, err = a.Lines(ctx); err != nil {
-		return nil, nil, err
-	}
-	if damaged, err = a.examineAll(ctx, lines); err != nil {
+	if lines, err = a.lines(ctx, fill); err != nil {
 		return nil, nil, err
 	}
 	for _, l := range lines {
-		l.separate()
-		l.bridge()
+		for _, f := range l.missingSnapshots() {
+			damaged = append(damaged, errKept(f))
+		}
 	}
-	if lines = slices.DeleteFunc(lines, func(l *Line) bool { return len(l.Bases) == 0 }); len(lines) == 0 {
+	found, err := a.examineListed(ctx, lines)
+	if err != nil {
+		return nil, nil, err
+	}
+	damaged = append(found, damaged...)
+	if lines = intact(lines); len(lines) == 0 {
 		return nil, damaged, fmt.Errorf("no snapshot in %s is intact: %w", a.Bucket.URL(), damaged[0])
 	}
 	return lines, damaged, nil
 }
 
-// examineAll examines all folders, sets a.damaged, and returns why objects are damaged.
-func (a *Archive) examineAll(ctx context.Context, lines []*Line) (damaged []error, err error) {
+// surveyAt is Survey for the folders that a moment needs. If a snapshot is damaged, it needs the ones before it.
+func (a *Archive) surveyAt(ctx context.Context, m Moment) ([]*Line, error) {
+	lines, err := a.LinesAt(ctx, m)
+	for known := -1; err == nil && len(a.damaged) > known; {
+		known = len(a.damaged)
+		lines = slices.DeleteFunc(lines, func(l *Line) bool { return len(l.Bases) == 0 })
+		for i, l := range lines {
+			if err == nil && (m != Moment{} || i+1 == len(lines)) {
+				err = a.listAt(ctx, l, m)
+			}
+		}
+		if err == nil {
+			_, err = a.examineListed(ctx, lines)
+		}
+	}
+	if lines = intact(lines); err == nil && len(lines) == 0 {
+		err = ErrEmpty
+	}
+	return lines, err
+}
+
+// examineListed examines the folders that were listed since the last call. The changes after a damaged snapshot
+// continue the folder before it, so it lists all of them.
+func (a *Archive) examineListed(ctx context.Context, lines []*Line) ([]error, error) {
+	fresh := slices.DeleteFunc(foldersOf(lines), func(f *Folder) bool { return f.examined || f.listed == onlyName })
+	damaged, err := a.examineAll(ctx, lines, fresh)
+	if err != nil {
+		return nil, err
+	}
+	for _, l := range lines {
+		l.separate()
+	}
+	broken := slices.DeleteFunc(fresh, func(f *Folder) bool { return f.complete || !f.Partial() })
+	if err := eachLimited(ctx, daysAtOnce, broken, a.listWhole); err != nil || len(broken) == 0 {
+		return damaged, err
+	}
+	more, err := a.examineAll(ctx, lines, broken)
+	return append(damaged, more...), err
+}
+
+// intact returns the timelines that have an intact base, after they were examined.
+func intact(lines []*Line) []*Line {
+	for _, l := range lines {
+		l.bridge()
+	}
+	return slices.DeleteFunc(lines, func(l *Line) bool { return len(l.Bases) == 0 })
+}
+
+func foldersOf(lines []*Line) (all []*Folder) {
+	for _, l := range lines {
+		all = append(append(all, l.Bases...), l.Unfinished...)
+	}
+	return all
+}
+
+// examineAll examines folders of the timelines, adds to a.damaged, and returns why objects are damaged.
+func (a *Archive) examineAll(ctx context.Context, lines []*Line, folders []*Folder) (damaged []error, err error) {
 	reader := *a
 	sealed, err := a.checksSeals(ctx, basesOf(lines))
 	if err != nil {
 		return nil, err
 	}
 	reader.Key.ignoresSeals = !sealed
-	var folders []*Folder
-	for _, l := range lines {
-		folders = slices.Concat(folders, l.Bases, l.Unfinished)
-	}
-	segments, size := 0, int64(0)
+	segments, size, rewritten := 0, int64(0), 0
 	for _, f := range folders {
 		segments, size = segments+len(f.Changes), size+f.Size
+		if f.rewritten() {
+			rewritten++
+		}
 	}
+	small := segments <= fewSegments && size <= fewBytes && !a.large
 	names := map[string]bool{}
+	maps.Copy(names, a.damaged)
 	var mu sync.Mutex
-	group, examining := errgroup.WithContext(ctx)
-	group.SetLimit(listings)
-	for _, f := range folders {
-		group.Go(func() error {
-			found, err := reader.examine(examining, f, segments <= fewSegments && size <= fewBytes && !a.large)
-			mu.Lock()
-			defer mu.Unlock()
-			for name, why := range found {
-				if errors.Is(why, ErrKey) { // another key would not help
-					why = fmt.Errorf("%w: its seal is wrong", ErrForged)
-				}
-				names[f.path(name)] = true
-				damaged = append(damaged, withName(f.path(name), why))
+	err = each(ctx, folders, func(ctx context.Context, f *Folder) error {
+		found, err := reader.examine(ctx, f, small, small || f.rewritten() && (!f.Partial() || rewritten <= fewRewritten))
+		mu.Lock()
+		defer mu.Unlock()
+		for name, why := range found {
+			if errors.Is(why, ErrKey) { // another key would not help
+				why = fmt.Errorf("%w: its seal is wrong", ErrForged)
 			}
-			return err
-		})
-	}
-	if err := group.Wait(); err != nil {
+			names[f.path(name)] = true
+			damaged = append(damaged, withName(f.path(name), why))
+		}
+		return err
+	})
+	if err != nil {
 		return nil, err
 	}
 	a.damaged = names
@@ -90,7 +171,7 @@ func (a *Archive) examineAll(ctx context.Context, lines []*Line) (damaged []erro
 // NeedsKey reports whether the archive is encrypted, and has no key or the wrong one. It is false if that cannot be
 // determined: reading the archive then returns the reason.
 func (a *Archive) NeedsKey(ctx context.Context) bool {
-	lines, err := a.list(ctx)
+	lines, err := a.list(ctx, a.listLast)
 	if err != nil {
 		return false
 	}
@@ -124,25 +205,28 @@ func isDamage(err error) bool {
 }
 
 // examine removes damaged changes from a folder, and sets complete to false if its snapshot is damaged. It returns
-// why, by object. With all, it reads all objects.
-func (a *Archive) examine(ctx context.Context, f *Folder, all bool) (damaged map[string]error, err error) {
-	damaged = map[string]error{}
+// why, by object. With all, it reads all segments, and with snapshot the snapshot.
+func (a *Archive) examine(ctx context.Context, f *Folder, all, snapshot bool) (damaged map[string]error, err error) {
+	damaged, f.examined = map[string]error{}, true
 	if f.complete {
 		b, err := a.readComplete(ctx, f)
-		if err == nil && (all || f.rewritten()) {
-			err = a.checkDigest(ctx, f, b)
+		if err == nil && !a.Key.ignoresSeals {
+			f.described = &b
+		}
+		if err == nil && snapshot {
+			err = a.checkDigest(ctx, f, b, io.Discard)
 		} else if err == nil {
 			f.unread++
 		}
-		if f.compacted = b.Compacted; isDamage(err) {
+		if f.compacted, f.follows = b.Compacted, b.Follows; isDamage(err) {
 			f.complete, damaged[snapshotName] = false, err
 		} else if err != nil {
 			return nil, err
 		}
 	}
-	selected := make([]bool, len(f.Changes))
-	for i := range f.Changes {
-		selected[i] = all || i+1 == len(f.Changes) || !f.Changes[i].written.Before(f.Changes[i+1].written)
+	selected := slices.Repeat([]bool{all}, len(f.Changes))
+	for _, i := range f.suspects() {
+		selected[i] = true
 	}
 	bad, err := a.unreadable(ctx, f, selected)
 	if err == nil && slices.Contains(selected, false) && slices.ContainsFunc(bad, func(err error) bool { return err != nil }) {
@@ -167,6 +251,16 @@ func (a *Archive) examine(ctx context.Context, f *Folder, all bool) (damaged map
 	return damaged, nil
 }
 
+// suspects returns the indexes of the last segment, and of a sample of those that were stored after the next one.
+func (f *Folder) suspects() (indexes []int) {
+	for i, p := range f.Changes {
+		if i+1 == len(f.Changes) || !f.Partial() && !p.written.Before(f.Changes[i+1].written) {
+			indexes = append(indexes, i)
+		}
+	}
+	return sampleOf(indexes)
+}
+
 // rewritten reports whether the snapshot was stored after its description, and so not by its archiver.
 func (f *Folder) rewritten() bool { return f.snapshotWritten.After(f.baseWritten) }
 
@@ -183,7 +277,7 @@ func (a *Archive) readComplete(ctx context.Context, f *Folder) (Base, error) {
 func (a *Archive) unreadable(ctx context.Context, f *Folder, selected []bool) ([]error, error) {
 	bad, like := make([]error, len(f.Changes)), make([]string, len(f.Changes))
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(listings)
+	group.SetLimit(atOnce)
 	for i, p := range f.Changes {
 		if !selected[i] {
 			continue
@@ -205,7 +299,7 @@ func (a *Archive) unreadable(ctx context.Context, f *Folder, selected []bool) ([
 	// otherwise there is a gap before it anyway.
 	intact, reach := map[string]bool{"": true}, f.Revision
 	for i, p := range f.Changes {
-		if bad[i] == nil && !intact[like[i]] && p.From <= reach {
+		if bad[i] == nil && !intact[like[i]] && p.From <= reach && !f.Partial() {
 			bad[i] = fmt.Errorf("%w: it needs %s, which is missing or damaged", ErrForged, like[i])
 		}
 		if intact[p.Name] = bad[i] == nil; bad[i] == nil && p.From <= reach {
@@ -248,30 +342,4 @@ func (l *Line) Unread() (n int) {
 		n += f.unread
 	}
 	return n
-}
-
-// LostPeriods returns the beginning and the end of each period that was archived, but whose changes are missing or
-// damaged. No time between them can be restored. A later snapshot may still contain the revisions, but not their
-// times. It needs a Line from Survey.
-func (l *Line) LostPeriods() (periods [][2]time.Time) {
-	for _, f := range l.Bases {
-		reach, from := f.Reach()
-		var to time.Time
-		for _, p := range slices.Concat(f.Changes, f.lost) {
-			if p.To > reach {
-				to = later(to, p.Until)
-			}
-		}
-		if to.IsZero() || slices.ContainsFunc(l.Bases, func(other *Folder) bool {
-			_, until := other.Reach()
-			return other != f && !other.Taken.After(from) && until.After(from)
-		}) {
-			continue
-		}
-		if i := slices.IndexFunc(l.Bases, func(next *Folder) bool { return next.Taken.After(from) }); i >= 0 {
-			to = l.Bases[i].Taken
-		}
-		periods = append(periods, [2]time.Time{from, to})
-	}
-	return slices.Compact(periods)
 }

@@ -1,10 +1,15 @@
 package archive
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 
 	"go.etcd.io/bbolt"
 
@@ -19,20 +24,28 @@ import (
 // intact.
 type Verdict struct {
 	Line     string `json:"line"`
-	Base     string `json:"base"`
+	Base     string `json:"base"` // empty if the result is about objects that are missing
 	From     int64  `json:"from"`
 	To       int64  `json:"to"`               // the last revision that could be rebuilt
 	HashKV   uint32 `json:"hashKV"`           // hash at the compared revision
 	Compared int64  `json:"comparedRevision"` // revision at which HashKV was compared with a snapshot, usually of another member
 	Err      error  `json:"-"`
+	Content  string `json:"-"` // identifies the objects that were verified
 }
 
 // Verify rebuilds everything, and calls report with the result for each base when it is done (A4). It
 // compares the state after the last change with the next base, which was taken from another member: the
 // chain value and the hash that etcd computes must be equal. If no base follows, it compares the snapshot
-// with its own description.
+// with its own description. What is missing between two bases or timelines has a Verdict without a Base, unless prune has
+// recorded it.
 func (a *Archive) Verify(ctx context.Context, p Progress, report func(Verdict)) error {
-	lines, err := a.Lines(ctx)
+	return a.VerifyRest(ctx, nil, p, report)
+}
+
+// VerifyRest is Verify after an interruption. done has earlier results without an error, by their Content. It reports
+// them again for the folders that have not changed.
+func (a *Archive) VerifyRest(ctx context.Context, done map[string]Verdict, p Progress, report func(Verdict)) error {
+	lines, err := a.lines(ctx, a.listRecent)
 	if err != nil {
 		return err
 	}
@@ -44,18 +57,141 @@ func (a *Archive) Verify(ctx context.Context, p Progress, report func(Verdict)) 
 	if a.Key.Encrypts() && !a.Key.Reads() {
 		return writesOnly()
 	}
+	var size int64
+	for _, f := range basesOf(lines) {
+		size += f.Size
+	}
+	v := &verifier{Archive: a, done: done, progress: onlyBytes{orSilent(p)}, report: report}
+	v.progress.Progress.Start("verifying the archive", size)
+	defer v.progress.Progress.Finish()
 	for _, l := range lines {
-		for i, f := range l.Bases {
-			var next *Folder
-			if i+1 < len(l.Bases) {
-				next = l.Bases[i+1]
-			}
-			v := a.verify(ctx, f, next, p)
-			if ctx.Err() != nil {
-				return ctx.Err()
-			}
-			report(v)
+		if err := v.line(ctx, l); err != nil {
+			return err
 		}
+	}
+	return v.timelines(ctx, lines)
+}
+
+// onlyBytes counts the bytes of several tasks as those of one.
+type onlyBytes struct{ Progress }
+
+func (onlyBytes) Start(string, int64) {}
+func (onlyBytes) Finish()             {}
+
+type verifier struct {
+	*Archive
+	done     map[string]Verdict
+	progress onlyBytes
+	report   func(Verdict)
+}
+
+// line verifies the folders of a timeline, one at a time.
+func (v *verifier) line(ctx context.Context, l *Line) error {
+	var at int64 // the last revision of the folders so far
+	for i, f := range l.Bases {
+		var next *Folder
+		if i+1 < len(l.Bases) {
+			next = l.Bases[i+1]
+		}
+		verdicts, err := v.folder(ctx, l, at, f, next)
+		if err == nil && slices.ContainsFunc(verdicts, func(v Verdict) bool { return v.Err != nil }) {
+			verdicts, err = v.again(ctx, l, at, f, next, verdicts)
+		}
+		if err = cmp.Or(ctx.Err(), err); err != nil {
+			return err
+		}
+		for _, verdict := range verdicts {
+			v.report(verdict)
+		}
+		if f.complete {
+			at = max(at, f.Revision)
+			for _, p := range f.Changes {
+				at = max(at, p.To)
+			}
+		}
+		f.Changes = nil
+		v.release(f)
+	}
+	for _, f := range l.missingSnapshots() {
+		v.report(Verdict{Line: l.Name, From: f.Revision, To: f.Revision, Err: errKept(f)})
+	}
+	return nil
+}
+
+// again repeats the result for a folder, unless prune has deleted something since it was listed.
+func (v *verifier) again(ctx context.Context, l *Line, at int64, f, next *Folder, found []Verdict) ([]Verdict, error) {
+	before := l.prunings
+	if err := v.readPrunings(ctx, l, true); err != nil || maps.Equal(before, l.prunings) {
+		return found, nil
+	}
+	f.listed = onlyName
+	return v.folder(ctx, l, at, f, next)
+}
+
+// folder verifies a folder, and that it continues the changes up to revision at.
+func (v *verifier) folder(ctx context.Context, l *Line, at int64, f, next *Folder) (verdicts []Verdict, err error) {
+	if err := v.listWhole(ctx, f); err != nil || !f.complete || l.deleted(f) && f.snapshot == 0 {
+		return nil, err
+	}
+	if b, err := v.ReadBase(ctx, f); err == nil { // otherwise verify reports why
+		f.compacted, f.follows, f.described = b.Compacted, b.Follows, &b
+		if at > 0 && l.lostBefore(at, f) {
+			verdicts = append(verdicts, Verdict{Line: l.Name, From: at + 1, To: f.Revision, Err: l.errHole(at, f)})
+		}
+	}
+	if _, pruned := l.prunings[f.Name]; pruned {
+		next = nil // prune may be deleting it
+	}
+	content := f.content(next)
+	verdict, done := v.done[content]
+	if done {
+		v.progress.Add(f.Size)
+	} else {
+		verdict = v.verify(ctx, f, next, v.progress)
+	}
+	verdict.Content = content
+	return append(verdicts, verdict), nil
+}
+
+// errHole describes the loss of the changes between revision at and a base.
+func (l *Line) errHole(at int64, f *Folder) error {
+	for _, broken := range l.Unfinished {
+		if len(broken.Changes) > 0 && broken.Revision <= at && broken.Name < f.Name && broken.Changes[len(broken.Changes)-1].To > at {
+			return fmt.Errorf("%w: %s is missing", ErrGap, broken.path(baseName))
+		}
+	}
+	return fmt.Errorf("%w: the changes before the snapshot of %s are missing, and prune has no record of them", ErrGap, formatTime(f.Taken))
+}
+
+// content identifies the objects of a folder as the store lists them, and the base with which they are compared.
+func (f *Folder) content(next *Folder) string {
+	h := sha256.New()
+	fmt.Fprintln(h, f.path(""), f.Size, f.snapshotWritten.UnixNano(), f.baseWritten.UnixNano(), cmp.Or(next, f).Name)
+	for _, p := range f.Changes {
+		fmt.Fprintln(h, p.Name, p.Size, p.written.UnixNano())
+	}
+	return hex.EncodeToString(h.Sum(nil))
+}
+
+// timelines reports the timelines that another one names, and of which no object is left.
+func (v *verifier) timelines(ctx context.Context, lines []*Line) error {
+	if v.Line != "" {
+		return nil
+	}
+	names, err := listNames(ctx, v.Bucket, "")
+	if err != nil {
+		return err
+	}
+	for _, l := range lines {
+		next, err := v.readNext(ctx, &Origin{Line: l.Name})
+		if err != nil && !isDamage(err) {
+			return err
+		}
+		if err != nil || slices.Contains(names, next.Line+"/") {
+			continue
+		}
+		err = fmt.Errorf("%w: the timeline %s, which follows %s, is missing", ErrGap, next.Line, l.Name)
+		v.report(Verdict{Line: next.Line, From: next.At.Revision, To: next.At.Revision, Err: err})
 	}
 	return nil
 }

@@ -109,7 +109,7 @@ func (a *archiver) examine(ctx context.Context, s *saving, as statemachine.Exami
 		return statemachine.Failed{Err: err}
 	}
 	taken := statemachine.Examined{Base: archive.Base{
-		Line: as.Line, Taken: s.at, Member: s.member, Users: facts.Auth.Revision,
+		Line: as.Line, Follows: as.Folder, Taken: s.at, Member: s.member, Users: facts.Auth.Revision,
 		HashKV: hash.Hash, Compacted: max(hash.CompactRevision, 1), // an empty etcd has revision 1
 	}}
 	if as.Line != "" {
@@ -120,7 +120,7 @@ func (a *archiver) examine(ctx context.Context, s *saving, as statemachine.Exami
 	}
 	err = taken.Fits
 	if as.Line == "" || errors.Is(err, archive.ErrUnlinked) || errors.Is(err, archive.ErrForged) {
-		taken.Base.Line = archive.NewLine(s.at)
+		taken.Base.Line, taken.Base.Follows = archive.NewLine(s.at), ""
 		err = a.Archive.Key.Trace(ctx, file, &taken.Base, nil)
 	}
 	if err == nil {

@@ -86,11 +86,11 @@ type Log struct {
 
 // part is the requested part of a stretch of a timeline.
 type part struct {
-	name  string          // of the base snapshot with which the stretch begins
-	base  *archive.Folder // the last base snapshot before the steps
-	back  []archive.Step  // the steps between base and the requested ones
-	steps []archive.Step  // the requested ones
-	state *state          // the content of base; nil: not yet read
+	bases []*archive.Folder // of the stretch
+	base  *archive.Folder   // the last base snapshot before the steps
+	back  []archive.Step    // the steps between base and the requested ones
+	steps []archive.Step    // the requested ones
+	state *state            // the content of base; nil: not yet read
 
 	// These are only set if the stretch begins in the requested period:
 	gap   *Gap  // before the stretch
@@ -102,7 +102,7 @@ func newPart(s *archive.Stretch, since time.Time) *part {
 	for first < len(s.Steps) && s.Steps[first].Until.Before(since) {
 		first++
 	}
-	p := &part{name: s.Bases[0].Name, base: s.Bases[0], back: s.Steps[:first], steps: s.Steps[first:]}
+	p := &part{bases: s.Bases, base: s.Bases[0], back: s.Steps[:first], steps: s.Steps[first:]}
 	for _, b := range s.Bases {
 		if len(p.steps) == 0 || b.Revision <= p.steps[0].From {
 			p.base = b
@@ -116,7 +116,7 @@ func newPart(s *archive.Stretch, since time.Time) *part {
 
 // Open determines which parts of an archive cover the requested period. It does not read their changes.
 func Open(ctx context.Context, a *archive.Archive, o Options) (*Log, error) {
-	lines, err := a.Lines(ctx)
+	lines, err := a.LinesAt(ctx, o.Until)
 	if err != nil {
 		return nil, err
 	}
@@ -143,6 +143,9 @@ func Open(ctx context.Context, a *archive.Archive, o Options) (*Log, error) {
 		const full = "2006-01-02 15:04:05 -07:00"
 		return nil, hint.New(fmt.Errorf("%w: %s in %s", archive.ErrNotCovered, l.Since.Local().Format(full), a.Bucket.URL()),
 			"it ends at %s; leave out --since for the hour before", l.Ends.Local().Format(full))
+	}
+	if err := a.ListPeriod(ctx, lines, l.Since, l.Until.Time); err != nil {
+		return nil, err
 	}
 	l.parts, err = l.divide(ctx, lines, l.Since)
 	return l, err
@@ -264,7 +267,7 @@ func (l *Log) Read(ctx context.Context, v Visitor) error {
 // already begun to read the first part, read continues with it.
 func (l *Log) read(ctx context.Context, r *reader, v Visitor) (*reader, error) {
 	for _, p := range l.parts {
-		if r != nil && r.name == p.name {
+		if r != nil && slices.ContainsFunc(p.bases, func(f *archive.Folder) bool { return f.Name == r.folder.Name }) {
 			if err := r.follow(ctx, p.steps, v); err != nil {
 				return r, err
 			}

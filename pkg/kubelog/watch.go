@@ -7,7 +7,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 )
 
-// patience is the number of requests without new changes after which the whole archive is listed. An
+// patience is the number of requests without new changes after which other folders are listed. An
 // archiver stores something every few seconds, even if nothing changes. After a new base snapshot, it
 // continues in another folder.
 const patience = 10
@@ -36,7 +36,10 @@ func (l *Log) waitForMore(ctx context.Context, r *reader, v Visitor) (*reader, e
 		}
 		return r, v.Pause()
 	}
-	lines, err := l.archive.Lines(ctx)
+	lines, err := l.archive.LinesAt(ctx, archive.Moment{})
+	if err == nil {
+		err = l.archive.ListPeriod(ctx, lines, r.folder.Taken, time.Time{})
+	}
 	if err != nil {
 		return r, err
 	}

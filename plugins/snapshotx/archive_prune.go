@@ -20,7 +20,11 @@ func newCmdArchivePrune(streams Streams, opts *Options) *cobra.Command {
 		Short: "Delete snapshots and changes that are no longer needed",
 		Long:  archiveinput.PruneHelp + "\n\n" + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused, exitcode.Interrupted),
 		Example: `  etcdctl-snapshot-x archive prune s3://backups/prod --keep 30d
-  etcdctl-snapshot-x archive prune s3://backups/prod --keep 30d --yes`,
+  etcdctl-snapshot-x archive prune s3://backups/prod --keep 30d --yes
+
+  # Every moment of 14 days, a snapshot a day for 90 days, then one a month
+  etcdctl-snapshot-x archive prune s3://backups/prod --yes \
+    --keep 14d --keep-daily 90d --keep-monthly forever`,
 		Annotations: map[string]string{archiveinput.Whole: ""},
 		Args:        oneArchive,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -55,6 +59,7 @@ func (o *archivePruneOptions) Run(ctx context.Context) error {
 			{Name: "Bases", Column: "bases", Value: len(pruned.Bases)},
 			{Name: "Size", Column: "size", Value: pruned.Size, Text: output.Size(pruned.Size)},
 			{Name: "Unfinished", Column: "unfinished", Value: pruned.Unfinished},
+			{Name: "Thinned", Column: "thinned", Value: len(pruned.Thinned)},
 		},
 	})
 }

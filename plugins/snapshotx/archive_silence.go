@@ -24,7 +24,11 @@ const minSilence = time.Minute
 func silences(l *archive.Line) []silence {
 	all := []silence{}
 	var heard, changes []time.Time
+	var unlisted []silence
 	for _, f := range l.Bases {
+		if f.Partial() && len(f.Changes) > 0 {
+			unlisted = append(unlisted, silence{f.Taken, f.Changes[0].Until})
+		}
 		heard = append(heard, f.Taken)
 		for _, p := range f.Changes {
 			changes = append(changes, p.Until)
@@ -49,7 +53,9 @@ func silences(l *archive.Line) []silence {
 			all = append(all, silence{from, to})
 		}
 	}
-	return all
+	return slices.DeleteFunc(all, func(s silence) bool {
+		return slices.ContainsFunc(unlisted, func(u silence) bool { return s.From.Before(u.To) && s.To.After(u.From) })
+	})
 }
 
 // inactiveLines returns the most recent silences as text for the user.

@@ -173,7 +173,14 @@ func (o *VerifyOptions) verifyArchive(ctx context.Context, url string) error {
 	defer reporter.Finish()
 	report := verifiedArchive{URL: url, OK: true, Bases: []verifiedBase{}}
 	var unchecked error // the first reason
-	err = a.Verify(ctx, reporter, func(v archive.Verdict) {
+	notes := openVerifyNotes(url, a.Key)
+	defer notes.close()
+	if n := len(notes.done); n > 0 {
+		fmt.Fprintf(o.streams.ErrOut, "continuing a verify that was interrupted: it has checked %s since %s. To check them again, delete %s\n",
+			output.Count(n, "snapshot"), notes.began.Local().Format(localTime), output.Quote(notes.path))
+	}
+	err = a.VerifyRest(ctx, notes.done, reporter, func(v archive.Verdict) {
+		notes.add(v)
 		b := verifiedBase{Verdict: v, Result: resultOf(v)}
 		if v.Err != nil {
 			b.Error = v.Err.Error()
@@ -190,6 +197,9 @@ func (o *VerifyOptions) verifyArchive(ctx context.Context, url string) error {
 	if err != nil {
 		return err
 	}
+	if unchecked == nil {
+		notes.remove()
+	}
 	if err := report.result().Print(o.streams.Out, o.Format); err != nil {
 		return err
 	}
@@ -204,8 +214,11 @@ func (o *VerifyOptions) verifyArchive(ctx context.Context, url string) error {
 
 func (r verifiedArchive) result() output.Result {
 	t := &factSheet{}
-	bad := 0
+	bad, snapshots := 0, 0
 	for _, b := range r.Bases {
+		if b.Base != "" {
+			snapshots++
+		}
 		switch b.Result {
 		case baseOK:
 			t.add("ok", fmt.Sprintf("revisions %d to %d, hash %x at revision %d matches a member's", b.From, b.To, b.HashKV, b.Compared))
@@ -225,12 +238,12 @@ func (r verifiedArchive) result() output.Result {
 	case !r.OK:
 		verdict = "NOT ALL CHECKED"
 	}
-	fmt.Fprintf(&t.text, "%s: %s, snapshots with their changes: %d", r.URL, verdict, len(r.Bases))
+	fmt.Fprintf(&t.text, "%s: %s, snapshots with their changes: %d", r.URL, verdict, snapshots)
 	return output.Result{
 		JSON: r, Simple: t.text.String(),
 		Fields: []output.Field{
 			{Name: "OK", Column: "ok", Value: r.OK},
-			{Name: "Snapshots", Column: "snapshots", Value: len(r.Bases)},
+			{Name: "Snapshots", Column: "snapshots", Value: snapshots},
 			{Name: "Findings", Column: "findings", Value: bad},
 		},
 	}

@@ -7,6 +7,7 @@ func exceptions() map[string][]string {
 		"Clients in Lua cannot use revisions with more than 14 digits.": {
 			"pkg/evidence.Short: new", "pkg/restore.BumpByData: new", "pkg/restore.BumpShort: new", "pkg/revision.Short: new", "pkg/revision.ShortEnd: new",
 		},
+		"prune thins out an archive by a policy.": {"pkg/archive.Plan: new", "pkg/archive.Policy: new"},
 		"undo and get convert old API versions, and the commands for objects guess no prefix.": {
 			"pkg/kubeobject.Upgrade: new", "pkg/kubeobject.ErrPrefixes: new", "pkg/undo.ErrOldVersion: new",
 		},

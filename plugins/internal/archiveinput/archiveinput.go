@@ -188,6 +188,14 @@ func (a *Access) logOnce(text string) {
 	}
 }
 
+// progress returns what shows the progress of a task, or nil.
+func (a *Access) progress() archive.Progress {
+	if a.fetcher == nil {
+		return nil
+	}
+	return a.fetcher.progress()
+}
+
 // warn prints a line for the user.
 func (a *Access) warn(format string, args ...any) {
 	if a.fetcher != nil {

@@ -3,8 +3,11 @@ package archiveinput
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/spf13/pflag"
+
+	"github.com/etcd-restore/etcd-restore/pkg/archive"
 )
 
 // Policy contains the flags that say what an archive keeps.
@@ -67,4 +70,19 @@ func (p *Policy) Validate() error {
 		}
 	}
 	return nil
+}
+
+// at returns what the flags keep at a time. They must be valid.
+func (p *Policy) at(now time.Time) archive.Policy {
+	since := func(text string) time.Time {
+		age, ok := Age(text)
+		switch {
+		case text == forever:
+			return time.Unix(0, 0)
+		case !ok:
+			return time.Time{}
+		}
+		return now.Add(-age)
+	}
+	return archive.Policy{Since: since(p.Keep), Daily: since(p.Daily), Weekly: since(p.Weekly), Monthly: since(p.Monthly)}
 }

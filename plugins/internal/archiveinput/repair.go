@@ -24,7 +24,8 @@ Other commands read the earlier versions anyway, and print a warning; only
 soft-deleted objects need the repair first. Archivers do not read them: after a
 loss, they take a new snapshot and begin a new timeline, which the repair
 connects with the old ones. It adds a new version of each object, and deletes
-none. Give the key of the archive: it shows which version is authentic.`
+none. Give the key of the archive: it shows which version is authentic.
+If repair is interrupted, run it again: it brings back the remaining objects.`
 
 // AddFlags adds the flags to fs.
 func (r *Repair) AddFlags(fs *pflag.FlagSet) { fs.BoolVar(&r.Yes, "yes", false, "bring them back") }
@@ -42,11 +43,11 @@ func (r *Repair) Run(ctx context.Context, access *Access, url string) (Repaired,
 		return Repaired{}, err
 	}
 	done := Repaired{Repaired: r.Yes, Objects: []string{}}
-	names, err := a.Repair(ctx, !r.Yes)
+	names, err := a.RepairWith(ctx, !r.Yes, access.progress())
 	if errors.Is(err, archive.ErrKey) && len(names) > 0 && !a.Key.Encrypts() {
 		// Only the undeleted objects show that a key is needed. It may be in the current directory.
 		if a, err = access.open(ctx, url); err == nil {
-			_, err = a.Repair(ctx, false)
+			_, err = a.RepairWith(ctx, false, access.progress())
 		}
 	}
 	if errors.Is(err, bucket.ErrNoVersions) && errors.Is(err, bucket.ErrDenied) {
@@ -66,7 +67,7 @@ func (r *Repair) Run(ctx context.Context, access *Access, url string) (Repaired,
 
 // stillDamaged returns an error if objects of the archive are missing or damaged, and the store has no earlier versions.
 func stillDamaged(ctx context.Context, a *archive.Archive, url string) error {
-	_, damaged, err := a.Survey(ctx)
+	_, damaged, err := a.Overview(ctx)
 	if err == nil && len(damaged) > 0 {
 		err = fmt.Errorf("%w: the store has no earlier version of %s, such as %w", archive.ErrForged, output.Count(len(damaged), "damaged object"), damaged[0])
 		err = output.WithHint(err, "see what can still be restored: etcdctl-snapshot-x status %s", output.Quote(url))

@@ -168,8 +168,11 @@ func newCredentials(o store.Options, t *http.Transport) *credentials.Credentials
 // newTransport returns a transport that trusts the CA certificates in caFile in addition to the system's.
 func newTransport(caFile string) (*http.Transport, error) {
 	t, err := minio.DefaultTransport(true)
-	if err != nil || caFile == "" {
-		return t, err
+	if err != nil {
+		return nil, err
+	}
+	if t.MaxIdleConnsPerHost = store.IdleConnections; caFile == "" {
+		return t, nil
 	}
 	pem, err := os.ReadFile(caFile)
 	if err != nil {

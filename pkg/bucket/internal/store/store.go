@@ -34,6 +34,10 @@ var (
 	ErrSetting = errors.New("settings of the store")
 )
 
+// IdleConnections is how many connections to a store stay open. With fewer than there are requests at the same time,
+// most requests would wait for a TLS handshake.
+const IdleConnections = 64
+
 // Bucket holds objects.
 type Bucket interface {
 	// URL returns the URL or path with which the bucket was opened.

@@ -20,7 +20,11 @@ func NewCmdArchivePrune(streams shared.Streams, opts *shared.Options) *cobra.Com
 		Short: "Delete old data from an archive",
 		Long:  archiveinput.PruneHelp + "\n\n" + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused, exitcode.Interrupted),
 		Example: `  kubectl etcd-restore archive prune s3://backups/prod --keep 30d
-  kubectl etcd-restore archive prune s3://backups/prod --keep 30d --yes`,
+  kubectl etcd-restore archive prune s3://backups/prod --keep 30d --yes
+
+  # Every moment of 14 days, a snapshot a day for 90 days, then one a month
+  kubectl etcd-restore archive prune s3://backups/prod --yes \
+    --keep 14d --keep-daily 90d --keep-monthly forever`,
 		Annotations: map[string]string{archiveinput.Whole: ""},
 		Args:        oneURL,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -1,0 +1,45 @@
+package archive
+
+import "time"
+
+// Policy says what an archive keeps. Each field is the time from which on it applies. The tiers keep the first
+// snapshot of each day, week and month in UTC. So the same snapshots are kept whenever prune runs.
+type Policy struct {
+	Since time.Time // every moment
+
+	Daily, Weekly, Monthly time.Time // zero: no such snapshots
+}
+
+// thins reports whether the policy keeps any snapshots before Since.
+func (p Policy) thins() bool { return !p.Daily.IsZero() || !p.Weekly.IsZero() || !p.Monthly.IsZero() }
+
+// keeps returns the names of the folders that the tiers keep. A period is kept as long as any part of it is in its tier.
+func (p Policy) keeps(folders []*Folder) map[string]bool {
+	kept := map[string]bool{}
+	for _, tier := range []struct {
+		from  time.Time
+		begin func(time.Time) time.Time
+	}{{p.Daily, dayOf}, {p.Weekly, weekOf}, {p.Monthly, monthOf}} {
+		if tier.from.IsZero() {
+			continue
+		}
+		first := map[time.Time]*Folder{}
+		for _, f := range folders {
+			period := tier.begin(f.Taken)
+			if other := first[period]; !period.Before(tier.begin(tier.from)) && (other == nil || f.Taken.Before(other.Taken)) {
+				first[period] = f
+			}
+		}
+		for _, f := range first {
+			kept[f.Name] = true
+		}
+	}
+	return kept
+}
+
+func dayOf(t time.Time) time.Time { return t.UTC().Truncate(24 * time.Hour) }
+
+// weekOf returns the Monday before t.
+func weekOf(t time.Time) time.Time { return dayOf(t).AddDate(0, 0, -(int(t.UTC().Weekday())+6)%7) }
+
+func monthOf(t time.Time) time.Time { return dayOf(t).AddDate(0, 0, 1-t.UTC().Day()) }

@@ -1,0 +1,200 @@
+package snapshotx
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/pkg/bucket"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// archiveStatus is the output of status -w json for an archive.
+type archiveStatus struct {
+	URL     string          `json:"url"`
+	Lines   []archiveLineOf `json:"lines"`             // the timelines of the archive, the oldest first
+	Lost    []string        `json:"lost,omitempty"`    // objects that were overwritten or deleted in the store, and are read from earlier versions
+	Damaged []string        `json:"damaged,omitempty"` // objects that are missing or damaged; nothing here depends on them
+	Risks   []bucket.Risk   `json:"risks,omitempty"`   // settings of the store with which the archive can be lost, or that could not be read
+
+	SoftDeleted  []string `json:"softDeleted,omitempty"`  // objects that were overwritten or deleted in the store, and can be read after archive repair
+	Unchecked    int      `json:"unchecked,omitempty"`    // number of objects of a large archive that exist, but were not read
+	WriteOnlyKey bool     `json:"writeOnlyKey,omitempty"` // the given key cannot restore anything
+}
+
+type archiveLineOf struct {
+	Line        string          `json:"line"`  // name of the timeline
+	First       time.Time       `json:"first"` // the first time that can be restored
+	Last        time.Time       `json:"last"`  // the last time that can be restored; all between them can be, except for gaps, and lost and thinned periods
+	From        int64           `json:"fromRevision"`
+	To          int64           `json:"toRevision"`
+	Bases       int             `json:"bases"` // number of snapshots
+	Size        int64           `json:"size"`  // bytes
+	Gaps        []archive.Gap   `json:"gaps"`
+	LostPeriods []silence       `json:"lostPeriods,omitempty"` // periods whose changes are missing or damaged: no time in them can be restored
+	Silences    []silence       `json:"silences"`              // periods without an archiver: changes of that time have a later date
+	Proven      *time.Time      `json:"proven,omitempty"`      // when a snapshot of another member last matched the archived changes
+	Continues   *archive.Origin `json:"continues,omitempty"`   // the previous timeline, if there is one
+	Unread      string          `json:"unread,omitempty"`      // why proven and continues may be missing
+
+	Thinned  []silence      `json:"thinned,omitempty"`  // periods whose changes prune has deleted: only the snapshots in kept can be restored
+	Kept     []keptSnapshot `json:"kept,omitempty"`     // snapshots that prune has kept without their changes
+	Unlisted int            `json:"unlisted,omitempty"` // number of older snapshots of which only the last changes were listed; size is then an estimate
+}
+
+type keptSnapshot struct {
+	Revision int64     `json:"revision"`
+	Taken    time.Time `json:"taken"`
+}
+
+// archiveStatus prints the status of an archive.
+func (o *StatusOptions) archiveStatus(ctx context.Context, url string) error {
+	a, err := o.Archives.Open(ctx, url)
+	if err != nil {
+		return err
+	}
+	lines, damaged, err := a.Overview(ctx)
+	if err != nil {
+		return err
+	}
+	st := archiveStatus{URL: url, Lost: a.Lost(), SoftDeleted: a.SoftDeleted(), Risks: a.Risks(ctx, false), WriteOnlyKey: a.Key.Encrypts() && !a.Key.Reads()}
+	for _, why := range damaged {
+		st.Damaged = append(st.Damaged, why.Error())
+	}
+	for _, l := range lines {
+		st.Unchecked += l.Unread()
+		st.Lines = append(st.Lines, lineStatus(ctx, a, l))
+	}
+	return st.result().Print(o.streams.Out, o.Format)
+}
+
+func lineStatus(ctx context.Context, a *archive.Archive, l *archive.Line) archiveLineOf {
+	s := archiveLineOf{Line: l.Name, Bases: len(l.Bases), Gaps: append([]archive.Gap{}, l.Gaps()...), Silences: silences(l)}
+	s.First, s.Last, s.From, s.To = l.Ends()
+	for _, p := range l.LostPeriods() {
+		s.LostPeriods = append(s.LostPeriods, silence{p[0], p[1]})
+	}
+	for _, p := range l.ThinnedPeriods() {
+		s.Thinned = append(s.Thinned, silence{p[0], p[1]})
+	}
+	for _, p := range slices.Concat(s.LostPeriods, s.Thinned) {
+		s.Silences = slices.DeleteFunc(s.Silences, func(quiet silence) bool { return !quiet.From.Before(p.From) && !quiet.To.After(p.To) })
+	}
+	for _, f := range l.Thinned() {
+		s.Kept = append(s.Kept, keptSnapshot{f.Revision, f.Taken})
+	}
+	var err error
+	for i, f := range l.Bases {
+		s.Size += f.Size
+		if f.Partial() {
+			s.Unlisted++
+		}
+		if errors.Is(err, archive.ErrKey) {
+			continue
+		}
+		var b archive.Base
+		if b, err = a.ReadBase(ctx, f); err != nil {
+			s.Unread = err.Error()
+		}
+		if b.Proven {
+			s.Proven = &b.Taken
+		}
+		if i == 0 {
+			s.Continues = b.Continues
+		}
+	}
+	return s
+}
+
+func (s archiveStatus) result() output.Result {
+	first, last := s.Lines[0], s.Lines[len(s.Lines)-1]
+	var all archiveLineOf
+	for _, l := range s.Lines {
+		all.Bases += l.Bases
+		all.Size += l.Size
+		all.Gaps = append(all.Gaps, l.Gaps...)
+	}
+	return output.Result{
+		JSON: s, Simple: s.text(),
+		Fields: []output.Field{
+			{Name: "Histories", Column: "histories", Value: len(s.Lines)},
+			{Name: "First", Column: "first", Value: first.First.Format(time.RFC3339)},
+			{Name: "Last", Column: "last", Value: last.Last.Format(time.RFC3339)},
+			{Name: "From revision", Column: "from revision", Value: first.From},
+			{Name: "To revision", Column: "to revision", Value: last.To},
+			{Name: "Snapshots", Column: "snapshots", Value: all.Bases},
+			{Name: "Gaps", Column: "gaps", Value: len(all.Gaps)},
+			{Name: "Size", Column: "size", Value: all.Size, Text: output.Size(all.Size)},
+		},
+	}
+}
+
+func (s archiveStatus) text() string {
+	t := &factSheet{}
+	for i, l := range s.Lines {
+		if i > 0 {
+			t.text.WriteString("\n")
+		}
+		if len(s.Lines) > 1 {
+			t.add("timeline", l.Line)
+		}
+		t.add("restorable", "from "+l.First.Local().Format(localTime), "to   "+l.Last.Local().Format(localTime))
+		t.add("revisions", fmt.Sprintf("%d to %d", l.From, l.To))
+		for _, g := range l.Gaps {
+			t.add("GAP", fmt.Sprintf("revisions %d to %d are missing", g.From, g.To))
+		}
+		for _, p := range l.LostPeriods {
+			t.add("LOST", "from "+p.From.Local().Format(localTime), "to   "+p.To.Local().Format(localTime), "its changes are missing: no time in between can be restored")
+		}
+		for _, p := range l.Thinned {
+			t.add("thinned", "from "+p.From.Local().Format(localTime), "to   "+p.To.Local().Format(localTime))
+		}
+		if n := len(l.Kept); n > 0 {
+			t.add("", "prune has only kept "+output.Count(n, "snapshot")+" of that time; -w json lists them")
+		}
+		if n := len(l.Silences); n > 0 {
+			t.add("inactive", inactiveLines(l.Silences)...)
+		}
+		if l.Unlisted == 0 {
+			t.add("snapshots", fmt.Sprintf("%d, %s with all changes", l.Bases, output.Size(l.Size)))
+		} else {
+			t.add("snapshots", fmt.Sprintf("%d, about %s with all changes", l.Bases, output.Size(l.Size)))
+			t.add("not listed", output.Wrap(fmt.Sprintf("the changes after %s, except the last ones; verify finds gaps in them", output.Count(l.Unlisted, "older snapshot")), 68)...)
+		}
+		switch {
+		case l.Unread != "":
+			t.add("proof", output.Wrap("not read: "+l.Unread, 68)...)
+		case l.Proven != nil:
+			t.add("proof", "a snapshot matched all changes on "+l.Proven.Local().Format(localTime))
+		default:
+			t.add("proof", "no snapshot was compared with the changes yet; to do this now, run verify")
+		}
+		if l.Continues != nil {
+			t.add("began", output.Wrap(fmt.Sprintf("because %s; %s ends at revision %d", l.Continues.Why, l.Continues.Line, l.Continues.Revision), 68)...)
+		}
+	}
+	if n := len(s.Damaged); n > 0 {
+		t.add("DAMAGED", output.Wrap(fmt.Sprintf("%s, such as %s", output.Count(n, "object"), s.Damaged[0]), 68)...)
+	}
+	if s.Unchecked > 0 {
+		t.add("not read", fmt.Sprintf("%s without a sign of a change; verify reads everything", output.Count(s.Unchecked, "object")))
+	}
+	if s.WriteOnlyKey {
+		t.add("key", "this key can only write: a restore needs "+archiveinput.ReadKeyFile)
+	}
+	for _, r := range s.Risks {
+		if r.Text != "" {
+			t.add("at risk", output.Wrap(r.Text+"; to fix this:", 68)...)
+			t.add("", r.Fix)
+		}
+	}
+	return strings.TrimSuffix(t.text.String(), "\n")
+}
+
+// localTime is the format of local times, with date and offset.
+const localTime = "2006-01-02 15:04:05 -07:00"
