@@ -181,7 +181,7 @@ func (p *Process) File(name string) string {
 // HostPath returns the path on this machine for a directory of the process. It returns ErrHidden if the
 // directory exists only in the container.
 func (p *Process) HostPath(name string) (string, error) {
-	if p.File(name) == name {
+	if p.File(name) == name || same(name, p.File(name)) {
 		return name, nil
 	}
 	theirs, err := p.proc.MountInfo()
@@ -203,6 +203,8 @@ func (p *Process) HostPath(name string) (string, error) {
 	}
 	rest, _ := below(theirs[at].MountPoint, name)
 	source := path.Join(theirs[at].Root, rest) // path on its file system
+	// A directory can have several paths, as /var has with OSTree. Manifests name the one in the bind mount.
+	slices.SortStableFunc(ours, func(a, b *procfs.MountInfo) int { return len(b.Root) - len(a.Root) })
 	for _, m := range ours {
 		if rest, inside := below(m.Root, source); inside && m.MajorMinorVer == theirs[at].MajorMinorVer {
 			if here := path.Join(m.MountPoint, rest); same(here, p.File(name)) {
