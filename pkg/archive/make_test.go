@@ -20,7 +20,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
-// history simulates a cluster that changes one key per second, and its archiver. The tests of package
+// history simulates a cluster that changes one key per step, and its archiver. The tests of package
 // archiver compare the hashes with the ones that a real etcd computes.
 type history struct {
 	t       *testing.T
@@ -30,6 +30,7 @@ type history struct {
 	after   *archive.Origin // the timeline that this one continues
 	begun   bool            // it has a base
 	began   time.Time       // time of revision 1
+	step    time.Duration   // between two revisions
 	salt    string          // part of all values, so that they differ between histories
 	counts  bool            // the archiver counts keys; earlier versions did not
 
@@ -44,7 +45,7 @@ func newHistory(t *testing.T, dir string, key archive.Key, began time.Time, salt
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &history{t: t, archive: &archive.Archive{Bucket: b, Key: key}, dir: dir, line: archive.NewLine(began), began: began, salt: salt, counts: true, recorders: map[string]*archive.Recorder{}, until: map[string]time.Time{}}
+	return &history{t: t, archive: &archive.Archive{Bucket: b, Key: key}, dir: dir, line: archive.NewLine(began), began: began, step: time.Second, salt: salt, counts: true, recorders: map[string]*archive.Recorder{}, until: map[string]time.Time{}}
 }
 
 func newKey(t *testing.T) archive.Key {
@@ -57,7 +58,7 @@ func newKey(t *testing.T) archive.Key {
 }
 
 func (h *history) at(revision int64) time.Time {
-	return h.began.Add(time.Duration(revision-1) * time.Second)
+	return h.began.Add(time.Duration(revision-1) * h.step)
 }
 
 // records returns the changes of a revision: a put, a put with a lease, or a delete.
@@ -91,7 +92,7 @@ func (h *history) base(revision int64) (folder string, at archive.Link) {
 func (h *history) tryBase(revision int64) (folder string, at archive.Link, err error) {
 	h.t.Helper()
 	path := filepath.Join(h.t.TempDir(), "base.db")
-	db, err := bbolt.Open(path, 0o600, nil)
+	db, err := bbolt.Open(path, 0o600, &bbolt.Options{NoSync: true})
 	if err != nil {
 		h.t.Fatal(err)
 	}

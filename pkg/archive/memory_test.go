@@ -3,6 +3,9 @@ package archive_test
 import (
 	"bytes"
 	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
 	"io"
 	"iter"
 	"maps"
@@ -22,6 +25,10 @@ type memory struct {
 	clock   time.Time
 	soft    bool // earlier versions can only be read after Undelete
 	locked  bool // Delete is refused
+	tags    bool // versions with the same content have the same tag
+
+	cost    cost
+	changes int // if positive, the change with this number fails, and all after it
 }
 
 type memoryVersion struct {
@@ -30,11 +37,33 @@ type memoryVersion struct {
 	deletion, deleted bool // it stands for a deletion; it is soft-deleted
 }
 
+// cost counts what was asked of a store.
+type cost struct{ requests, entries, bytes int }
+
+func (m *memory) count(entries, bytes int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.cost = cost{m.cost.requests + 1, m.cost.entries + entries, m.cost.bytes + bytes}
+}
+
+var errInterrupted = errors.New("interrupted")
+
+// change returns an error after the test has interrupted the work.
+func (m *memory) change() error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.changes == 1 {
+		return errInterrupted
+	}
+	m.changes = max(0, m.changes-1)
+	return nil
+}
+
 // withoutVersions hides the methods for versions.
 type withoutVersions struct{ bucket.Bucket }
 
 func (m *memory) clone() *memory {
-	other := &memory{objects: map[string][]memoryVersion{}, clock: m.clock}
+	other := &memory{objects: map[string][]memoryVersion{}, clock: m.clock, tags: m.tags}
 	for name, all := range m.objects {
 		other.objects[name] = slices.Clone(all)
 	}
@@ -76,6 +105,9 @@ func (m *memory) Put(_ context.Context, name string, body io.ReaderAt, size int6
 	if _, exists := m.current(name); exists {
 		return bucket.ErrExists
 	}
+	if err := m.change(); err != nil {
+		return err
+	}
 	content, err := io.ReadAll(io.NewSectionReader(body, 0, size))
 	m.add(name, memoryVersion{content: content})
 	return err
@@ -83,7 +115,7 @@ func (m *memory) Put(_ context.Context, name string, body io.ReaderAt, size int6
 
 func (m *memory) Get(_ context.Context, name string) (io.ReadCloser, error) {
 	content, exists := m.current(name)
-	if !exists {
+	if m.count(0, len(content)); !exists {
 		return nil, bucket.ErrNotFound
 	}
 	return io.NopCloser(bytes.NewReader(content)), nil
@@ -93,34 +125,52 @@ func (m *memory) Delete(_ context.Context, name string) error {
 	if m.locked {
 		return bucket.ErrDenied
 	}
+	if err := m.change(); err != nil {
+		return err
+	}
 	m.add(name, memoryVersion{deletion: true})
 	return nil
 }
 
 // list returns the versions directly in a folder, in the order of bucket.Versioned.
-func (m *memory) list(folder string, earlier bool) (found []bucket.Version) {
+func (m *memory) list(folder, after string, earlier bool) (found []bucket.Version) {
+	defer func() { m.count(len(found), 0) }()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, name := range slices.Sorted(maps.Keys(m.objects)) {
-		rest, inside := strings.CutPrefix(name, folder)
+	var names []string
+	for name := range m.objects {
+		if strings.HasPrefix(name, folder) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	for _, name := range names {
+		rest := strings.TrimPrefix(name, folder)
 		for i, v := range slices.Backward(m.objects[name]) {
-			if !inside || !earlier && (v.deletion || i+1 < len(m.objects[name])) {
+			if !earlier && (v.deletion || i+1 < len(m.objects[name])) {
 				continue
 			}
 			if below, _, is := strings.Cut(rest, "/"); is {
 				found = append(found, bucket.Version{Entry: bucket.Entry{Name: folder + below + "/"}})
 			} else {
-				found = append(found, bucket.Version{Entry: bucket.Entry{Name: name, Size: int64(len(v.content)), Written: v.written}, ID: strconv.Itoa(i), Deleted: v.deletion, SoftDeleted: v.deleted})
+				found = append(found, bucket.Version{Entry: bucket.Entry{Name: name, Size: int64(len(v.content)), Written: v.written}, ID: strconv.Itoa(i), Tag: m.tag(v.content), Deleted: v.deletion, SoftDeleted: v.deleted})
 			}
 		}
 	}
-	return slices.Compact(found)
+	return slices.DeleteFunc(slices.Compact(found), func(v bucket.Version) bool { return v.Name <= after })
+}
+
+func (m *memory) tag(content []byte) string {
+	if !m.tags {
+		return ""
+	}
+	return fmt.Sprint(crc32.ChecksumIEEE(content))
 }
 
 func (m *memory) List(_ context.Context, folder, after string) iter.Seq2[bucket.Entry, error] {
 	return func(yield func(bucket.Entry, error) bool) {
-		for _, v := range m.list(folder, false) {
-			if v.Name > after && !yield(v.Entry, nil) {
+		for _, v := range m.list(folder, after, false) {
+			if !yield(v.Entry, nil) {
 				return
 			}
 		}
@@ -128,7 +178,11 @@ func (m *memory) List(_ context.Context, folder, after string) iter.Seq2[bucket.
 }
 
 func (m *memory) Versions(_ context.Context, folder string) ([]bucket.Version, error) {
-	return m.list(folder, true), nil
+	return m.list(folder, "", true), nil
+}
+
+func (m *memory) VersionsAfter(_ context.Context, folder, after string) ([]bucket.Version, error) {
+	return m.list(folder, after, true), nil
 }
 
 func (m *memory) GetVersion(_ context.Context, name, id string) (io.ReadCloser, error) {
@@ -138,10 +192,14 @@ func (m *memory) GetVersion(_ context.Context, name, id string) (io.ReadCloser, 
 	if err != nil || m.objects[name][i].deletion || m.objects[name][i].deleted {
 		return nil, bucket.ErrNotFound
 	}
+	m.cost.requests, m.cost.bytes = m.cost.requests+1, m.cost.bytes+len(m.objects[name][i].content)
 	return io.NopCloser(bytes.NewReader(m.objects[name][i].content)), nil
 }
 
 func (m *memory) MakeCurrent(ctx context.Context, name, id string) error {
+	if err := m.change(); err != nil {
+		return err
+	}
 	object, err := m.GetVersion(ctx, name, id)
 	if err != nil {
 		return err

@@ -94,8 +94,8 @@ func (a *Archive) surveyAt(ctx context.Context, m Moment) ([]*Line, error) {
 	return lines, err
 }
 
-// examineListed examines the folders that were listed since the last call. The changes after a damaged snapshot
-// continue the folder before it, so it lists all of them.
+// examineListed examines the folders that were listed since the last call. If it finds damage in a partial folder, it
+// lists all changes: the others may still lead somewhere.
 func (a *Archive) examineListed(ctx context.Context, lines []*Line) ([]error, error) {
 	fresh := slices.DeleteFunc(foldersOf(lines), func(f *Folder) bool { return f.examined || f.listed == onlyName })
 	damaged, err := a.examineAll(ctx, lines, fresh)
@@ -105,7 +105,7 @@ func (a *Archive) examineListed(ctx context.Context, lines []*Line) ([]error, er
 	for _, l := range lines {
 		l.separate()
 	}
-	broken := slices.DeleteFunc(fresh, func(f *Folder) bool { return f.complete || !f.Partial() })
+	broken := slices.DeleteFunc(fresh, func(f *Folder) bool { return f.complete && len(f.lost) == 0 || !f.Partial() })
 	if err := eachLimited(ctx, daysAtOnce, broken, a.listWhole); err != nil || len(broken) == 0 {
 		return damaged, err
 	}

@@ -193,7 +193,7 @@ func TestTruth(t *testing.T) {
 
 func (o *original) check(t *testing.T, l loss, random *rand.Rand) {
 	store := o.store.clone()
-	store.soft = l.store == "soft delete"
+	store.soft, store.tags = l.store == "soft delete", random.IntN(2) == 0
 	open := func(key archive.Key, versions bool) *archive.Archive {
 		a := &archive.Archive{Bucket: store, Key: key}
 		if l.store == "plain" {

@@ -121,7 +121,8 @@ func (v *verifier) line(ctx context.Context, l *Line) error {
 // again repeats the result for a folder, unless prune has deleted something since it was listed.
 func (v *verifier) again(ctx context.Context, l *Line, at int64, f, next *Folder, found []Verdict) ([]Verdict, error) {
 	before := l.prunings
-	if err := v.readPrunings(ctx, l, true); err != nil || maps.Equal(before, l.prunings) {
+	err := v.readPrunings(ctx, l, true)
+	if _, pruned := l.prunings[f.Name]; err != nil || !pruned && maps.Equal(before, l.prunings) {
 		return found, nil
 	}
 	f.listed = onlyName

@@ -33,6 +33,8 @@ type Cluster struct {
 	Dir     string    // of the archive
 	Now     time.Time // time of the next changes; the test sets it
 
+	Released bool // a base does not name the one before it, as in archives of the first releases
+
 	t         testing.TB
 	revision  int64
 	live      map[string]*mvccpb.KeyValue
@@ -42,6 +44,7 @@ type Cluster struct {
 	line      string                      // the timeline
 	origin    *archive.Origin             // of the timeline that the next base begins; nil if it begins none after another
 	folder    string                      // of the last base snapshot; "" if changes are not archived
+	last      string                      // folder of the last base snapshot of the timeline
 	trail     []archive.Link              // since the last compaction
 	recorder  *archive.Recorder
 }
@@ -132,7 +135,7 @@ func (c *Cluster) Restored(why string) {
 	c.t.Helper()
 	c.Away()
 	c.origin = &archive.Origin{Line: c.line, Revision: c.revision, Why: why}
-	c.line, c.trail = archive.NewLine(c.Now), nil
+	c.line, c.last, c.trail = archive.NewLine(c.Now), "", nil
 }
 
 // Base archives a base snapshot. Cut then archives the changes after it.
@@ -148,7 +151,7 @@ func (c *Cluster) Base() {
 	defer s.Close()
 	hash, err := s.HashKV(c.t.Context(), 0, nil)
 	kit.Must(c.t, err)
-	b := archive.Base{Line: c.line, Continues: c.origin, Proven: c.trail != nil, Taken: c.Now, Compacted: c.compacted, HashKV: hash.Hash}
+	b := archive.Base{Line: c.line, Continues: c.origin, Proven: c.trail != nil, Follows: c.last, Taken: c.Now, Compacted: c.compacted, HashKV: hash.Hash}
 	kit.Must(c.t, c.Archive.Key.Trace(c.t.Context(), s, &b, c.trail))
 	b.Name = archive.NewBase(b.At.Revision, c.Now)
 	file, err := os.Open(path)
@@ -159,7 +162,10 @@ func (c *Cluster) Base() {
 	defer packed.Close()
 	b.Snapshot, err = c.Archive.Key.Pack(file, packed)
 	kit.Must(c.t, err, c.Archive.PutBase(c.t.Context(), b, packed))
-	c.folder, c.origin = b.Name, nil
+	c.folder, c.last, c.origin = b.Name, b.Name, nil
+	if c.Released {
+		c.last = ""
+	}
 	c.recorder, err = archive.NewRecorder(c.Archive.Key, c.line, "tester")
 	kit.Must(c.t, err, c.recorder.Begin(b.At, c.Now))
 }

@@ -1,0 +1,275 @@
+package archive_test
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
+	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/sample"
+)
+
+func (d *days) prune(t *testing.T, store *memory, p archive.Policy) error {
+	t.Helper()
+	a := &archive.Archive{Bucket: store, Key: d.Archive.Key}
+	plan, err := a.PlanPrune(t.Context(), p, nil)
+	if err == nil {
+		_, err = a.Prune(t.Context(), plan, nil)
+	}
+	if err == nil {
+		err = a.RecordOutdated(t.Context(), p)
+	}
+	return err
+}
+
+// policy keeps every moment for 3 days, a snapshot a day for 6 days, and one a month for 50 days.
+func (d *days) policy() archive.Policy {
+	return archive.Policy{Since: d.Now.AddDate(0, 0, -3), Daily: d.Now.AddDate(0, 0, -6), Monthly: d.Now.AddDate(0, 0, -50)}
+}
+
+// snapshots returns the dates of the snapshots in a store. Those without changes end with a "!".
+func snapshots(store *memory) (dates []string) {
+	names := store.names()
+	for i, name := range names {
+		if path.Base(name) == "base" {
+			date := strings.Split(path.Base(path.Dir(name)), "-")[1][4:8]
+			if i == 0 || path.Dir(names[i-1]) != path.Dir(name) {
+				date += "!"
+			}
+			dates = append(dates, date)
+		}
+	}
+	return dates
+}
+
+// checkKept checks a pruned archive as its readers see it: nothing is lost, and each moment is right or refused.
+func (d *days) checkKept(t *testing.T, store *memory, since time.Time) {
+	t.Helper()
+	a := d.open(t, store)
+	lines, damaged, err := a.Overview(t.Context())
+	kit.Must(t, err)
+	for _, l := range lines {
+		if len(damaged)+len(l.Gaps())+len(l.LostPeriods()) > 0 {
+			t.Errorf("status reports %v, %v, %v", damaged, l.Gaps(), l.LostPeriods())
+		}
+	}
+	if found := findings(t, a); found != nil || len(a.Lost()) > 0 {
+		t.Errorf("verify finds %v, and reads earlier versions of %q", found, a.Lost())
+	}
+	if names, err := d.open(t, store).Repair(t.Context(), true); err != nil || len(names) > 0 {
+		t.Errorf("repair would bring back %q, %v", names, err)
+	}
+	first, _, _, _ := lines[0].Ends()
+	for revision, at := range d.times {
+		if at = at.Add(time.Minute); at.Before(first) {
+			continue
+		}
+		past, err := a.Recall(t.Context(), archive.Moment{Time: at}, nil)
+		if err == nil {
+			past.Close()
+		}
+		switch {
+		case err == nil && past.State.Revision == revision:
+		case err == nil || !at.Before(since) || !errors.Is(err, archive.ErrNotCovered):
+			t.Fatalf("%s, revision %d: %+v, %v", at, revision, past, err)
+		}
+	}
+}
+
+// TestPolicy prunes every day for ten weeks. The result is that of a single run at the end.
+func TestPolicy(t *testing.T) {
+	t.Parallel()
+	d := newDays(t, newKey(t), time.Date(2026, 2, 20, 0, 0, 0, 0, time.UTC))
+	whole := newMemory()
+	for range 69 {
+		d.add(1, 2, true)
+		for name, versions := range d.store.objects {
+			if !strings.HasPrefix(name, "pruned/") {
+				whole.objects[name] = versions[:1:1]
+			}
+		}
+		kit.Must(t, d.prune(t, d.store, d.policy()))
+	}
+	kit.Must(t, d.prune(t, whole, d.policy()))
+	for _, store := range []*memory{d.store, whole} {
+		if got, want := fmt.Sprint(snapshots(store)), "[0301! 0401! 0424! 0425! 0426! 0427 0428 0429]"; got != want {
+			t.Errorf("it keeps %s, want %s", got, want)
+		}
+		d.checkKept(t, store, d.policy().Since)
+	}
+
+	march := time.Date(2026, 3, 10, 12, 0, 0, 0, time.UTC)
+	for _, m := range []archive.Moment{{Time: march}, {Revision: d.bases[20]}} {
+		_, _, err := rebuild(t, d.open(t, d.store), m)
+		nearest := regexp.MustCompile(`s3://memory@rev:(\d+)`).FindAllStringSubmatch(hint.Of(err), -1)
+		if !errors.Is(err, archive.ErrNotCovered) || len(nearest) != 2 {
+			t.Fatalf("%s: %v: %s", m, err, hint.Of(err))
+		}
+		for i, day := range []int{9, 40} { // March 1 and April 1
+			revision, _ := strconv.ParseInt(nearest[i][1], 10, 64)
+			if _, err := restored(t, d.open(t, d.store), revision); err != nil || revision != d.bases[day] {
+				t.Errorf("%s: %s: %v", m, hint.Of(err), err)
+			}
+		}
+	}
+}
+
+func TestWeeks(t *testing.T) {
+	t.Parallel()
+	d := newDays(t, archive.Key{}, time.Date(2026, 12, 19, 0, 0, 0, 0, time.UTC))
+	d.add(20, 2, true)
+	kit.Must(t, d.prune(t, d.store, archive.Policy{Since: d.Now, Weekly: d.Now.AddDate(0, 0, -14)}))
+	if got := fmt.Sprint(snapshots(d.store)); got != "[1221! 1228! 0104! 0107]" { // Mondays, and the last one
+		t.Error(got)
+	}
+}
+
+// TestPolicyOfManyTimelines is for "archive --once" from cron, which begins a timeline each time.
+func TestPolicyOfManyTimelines(t *testing.T) {
+	t.Parallel()
+	d := newDays(t, archive.Key{}, time.Date(2026, 1, 25, 0, 0, 0, 0, time.UTC))
+	for range 20 {
+		d.add(1, 2, true)
+		d.Restored(archive.Forgotten)
+		kit.Must(t, d.prune(t, d.store, d.policy()))
+	}
+	if got := fmt.Sprint(snapshots(d.store)); got != "[0125! 0201! 0208! 0209! 0210! 0211 0212 0213]" {
+		t.Error(got)
+	}
+	d.checkKept(t, d.store, d.policy().Since)
+}
+
+// TestPruneInterrupted lets each change of the store be the last one. The archive must be intact, and the next run
+// must lead to the same objects.
+func TestPruneInterrupted(t *testing.T) {
+	t.Parallel()
+	d := newDays(t, newKey(t), time.Date(2026, 1, 29, 0, 0, 0, 0, time.UTC))
+	d.add(9, 3, true)
+	kit.Must(t, d.prune(t, d.store, d.policy()))
+	d.add(3, 3, true)
+	done := d.store.clone()
+	const many = 1000
+	done.changes = many
+	kit.Must(t, d.prune(t, done, d.policy()))
+	var all []int
+	for n := range many - done.changes {
+		all = append(all, n+1)
+	}
+	for _, n := range sample.Of(t, 3, all) {
+		t.Run(fmt.Sprint(n), func(t *testing.T) {
+			t.Parallel()
+			store := d.store.clone()
+			store.changes = n
+			if err := d.prune(t, store, d.policy()); !errors.Is(err, errInterrupted) {
+				t.Fatal(err)
+			}
+			store.changes = 0
+			d.checkKept(t, store, d.policy().Since)
+			kit.Must(t, d.prune(t, store, d.policy()))
+			if got, want := store.names(), done.names(); !slices.Equal(got, want) {
+				t.Errorf("the second run leaves\n%s\nand not\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+			}
+		})
+	}
+}
+
+// TestLossInThinnedArchive harms what prune keeps. A record must not hide that, and the next prune must not make it final.
+func TestLossInThinnedArchive(t *testing.T) {
+	t.Parallel()
+	d := newDays(t, newKey(t), time.Date(2026, 1, 29, 0, 0, 0, 0, time.UTC))
+	d.add(12, 3, true)
+	kit.Must(t, d.prune(t, d.store, d.policy()))
+	for name, harmed := range map[string]func(string) bool{
+		"a monthly snapshot":  d.inDay(3),
+		"only its content":    func(name string) bool { return d.inDay(3)(name) && path.Base(name) == "snapshot" },
+		"the first whole day": d.inDay(9),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			plain := d.store.clone()
+			n := plain.forget(harmed)
+			if found := findings(t, d.open(t, plain)); len(found) == 0 {
+				t.Error("verify finds nothing")
+			}
+			versioned := d.store.clone()
+			for _, name := range slices.DeleteFunc(versioned.names(), func(name string) bool { return !harmed(name) }) {
+				kit.Must(t, versioned.Delete(t.Context(), name))
+			}
+			kit.Must(t, d.prune(t, versioned, d.policy()))
+			if names, err := d.open(t, versioned).Repair(t.Context(), false); err != nil || len(names) != n {
+				t.Errorf("repair brings back %q of %d objects, %v", names, n, err)
+			}
+			d.checkKept(t, versioned, d.policy().Since)
+		})
+	}
+}
+
+// TestKeepsNoDamagedSnapshot finds damage that the store has not noticed, before the other snapshots of the month go.
+func TestKeepsNoDamagedSnapshot(t *testing.T) {
+	t.Parallel()
+	d := newDays(t, newKey(t), time.Date(2026, 2, 1, 0, 0, 0, 0, time.UTC))
+	d.add(5, 2, true)
+	for name, versions := range d.store.objects {
+		if d.inDay(0)(name) && path.Base(name) == "snapshot" {
+			versions[0].content[len(versions[0].content)-1] ^= 1
+		}
+	}
+	d.Archive.TreatAsLarge()
+	plan, err := d.Archive.PlanPrune(t.Context(), archive.Policy{Since: d.Now, Monthly: time.Unix(0, 0)}, nil)
+	kit.Must(t, err)
+	_, err = d.Archive.Prune(t.Context(), plan, nil)
+	if got := fmt.Sprint(snapshots(d.store)); err != nil || got != "[0202! 0205]" {
+		t.Error(got, err)
+	}
+}
+
+// TestThinningNeedsTheKey refuses to make holes that readers would take for losses.
+func TestThinningNeedsTheKey(t *testing.T) {
+	t.Parallel()
+	d := newDays(t, newKey(t), time.Date(2026, 1, 29, 0, 0, 0, 0, time.UTC))
+	d.add(8, 2, true)
+	before := d.store.names()
+	for _, key := range []archive.Key{{}, newKey(t)} {
+		a := &archive.Archive{Bucket: d.store, Key: key}
+		a.Admit(t.Context())
+		plan, err := a.PlanPrune(t.Context(), d.policy(), nil)
+		kit.Must(t, err)
+		if _, err := a.Prune(t.Context(), plan, nil); !errors.Is(err, archive.ErrKey) || !slices.Equal(d.store.names(), before) {
+			t.Errorf("%v; %d of %d objects are left", err, len(d.store.names()), len(before))
+		}
+	}
+}
+
+// TestRepairInterrupted continues a repair after each change of the store.
+func TestRepairInterrupted(t *testing.T) {
+	t.Parallel()
+	d := newDays(t, newKey(t), time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
+	d.add(6, 2, true)
+	all := d.store.names()
+	for _, name := range all {
+		kit.Must(t, d.store.Delete(t.Context(), name))
+	}
+	for n := range all {
+		store := d.store.clone()
+		store.changes = n + 1
+		if _, err := d.open(t, store).Repair(t.Context(), false); !errors.Is(err, errInterrupted) {
+			t.Fatal(n, err)
+		}
+		store.changes = 0
+		if got, err := rebuilt(t, d.open(t, store)); err != nil || got != slices.Max(slices.Collect(maps.Keys(d.times))) {
+			t.Errorf("after %d objects: revision %d, %v", n, got, err)
+		}
+		if rest, err := d.open(t, store).Repair(t.Context(), false); err != nil || len(rest) != len(all)-n || !slices.Equal(store.names(), all) {
+			t.Errorf("after %d of %d objects, it brings back %d: %v", n, len(all), len(rest), err)
+		}
+	}
+}
