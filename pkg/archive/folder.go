@@ -33,21 +33,26 @@ type Folder struct {
 	Changes  []Piece // sorted by revision
 	Size     int64   // size of all objects in bytes
 
-	listed      extent
-	complete    bool   // it has a snapshot and the description, which is written last; assumed until it is listed
-	thinned     bool   // prune has given up its changes, and keeps its snapshot
-	segments    int    // number of listed segments, including those that are not in Changes
-	snapshot    int64  // size of the snapshot in bytes; 0 if it is missing
-	description int64  // size of the description in bytes
-	compacted   int64  // first revision in the history that the snapshot contains; 0 if Survey has not read it
-	follows     string // Base.Follows, if Survey has read it
-	described   *Base  // the description, if Survey has read and authenticated it
+	thinned   bool   // prune has given up its changes, and keeps its snapshot
+	compacted int64  // first revision in the history that the snapshot contains; 0 if Survey has not read it
+	follows   string // Base.Follows, if Survey has read it
 
+	contents
+}
+
+// contents is what the last list of a folder has shown, and what Survey has found in these objects.
+type contents struct {
+	listed   extent
+	complete bool // it has a snapshot and the description, which is written last; assumed until it is listed
+	segments int  // number of listed segments, including those that are not in Changes
+
+	snapshot, description        int64     // their sizes in bytes; 0 if they are missing
 	snapshotWritten, baseWritten time.Time // when they were stored, by the clock of the store
 
-	lost     []Piece // changes that Survey has found damaged
-	unread   int     // number of objects that Survey has not read
-	examined bool    // by Survey
+	examined  bool
+	described *Base   // the description, if it is authentic
+	lost      []Piece // damaged changes
+	unread    int     // number of objects that were not read
 }
 
 // extent is how much of a folder was listed.
