@@ -295,6 +295,8 @@ func Table() []Row {
 		{"test/archivetest", []string{schema, snapshot, bucket, archive, "test/encryptiontest", "test/kit"}, nil},
 		{"test/azuretest", nil, nil},
 		{"test/bench", []string{"test/bench/fixture", etcdtest}, nil},
+		{"test/bench/age", []string{etcdtest, "test/bench/age/internal/virtual"}, nil},
+		{"test/bench/age/internal/virtual", []string{schema, snapshot, archive, "test/s3test"}, nil},
 		{"test/bench/downtime", []string{etcdtest, "test/e2e/lab", "test/e2e/probe"}, nil},
 		{"test/bench/fixture", []string{schema}, nil},
 		{"test/bench/gen", []string{snapshot, bucket, archive, "test/bench/fixture"}, nil},
