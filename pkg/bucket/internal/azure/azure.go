@@ -61,12 +61,13 @@ func (b *bucket) list(ctx context.Context, folder, after string) (entries []stor
 // Emulators and older gateways return them anyway.
 func (b *bucket) items(ctx context.Context, folder, from string, include container.ListBlobsInclude) (folders []string, items []*container.BlobItem, err error) {
 	opts := &container.ListBlobsHierarchyOptions{Prefix: new(b.prefix + folder), Include: include}
+	start := ""
 	if from > folder && !b.refusesStart.Load() {
-		opts.StartFrom = new(b.prefix + from)
+		start = b.prefix + from
 	}
 	for pages := b.client.NewListBlobsHierarchyPager("/", opts); pages.More(); {
-		page, err := pages.NextPage(ctx)
-		if err != nil && opts.StartFrom != nil && answerOf(err).status == http.StatusBadRequest {
+		page, err := pages.NextPage(startingAt(ctx, start))
+		if err != nil && start != "" && answerOf(err).status == http.StatusBadRequest {
 			if folders, items, err = b.items(ctx, folder, "", include); err == nil {
 				b.refusesStart.Store(true)
 			}

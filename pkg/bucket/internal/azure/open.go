@@ -110,7 +110,7 @@ func prepare(place string, o store.Options) (*bucket, error) {
 	if o.UploadLimit > 0 {
 		limited = &httplimit.Rate{RoundTripper: limited, PerSecond: o.UploadLimit}
 	}
-	options := &service.ClientOptions{ClientOptions: policy.ClientOptions{Transport: &http.Client{Transport: limited}, Retry: retries()}}
+	options := &service.ClientOptions{ClientOptions: policy.ClientOptions{Transport: &http.Client{Transport: limited}, Retry: retries(), PerCallPolicies: []policy.Policy{listStart{}}}}
 	b.login = &http.Client{Transport: transport}
 	if b.service, b.token, err = s.connect(options, b.login); err != nil {
 		return nil, err
