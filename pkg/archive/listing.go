@@ -127,7 +127,7 @@ func (a *Archive) listBack(ctx context.Context, l *Line, m Moment, list func(con
 		for ; end > begin; end-- {
 			f := before[end-1]
 			if f.complete && len(f.Changes) > 0 {
-				return a.listRivals(ctx, f, before[max(0, end-1-rivals):end-1], m)
+				return a.listRivals(ctx, l, f, before[:end-1], m)
 			}
 			if f.complete && latest == nil {
 				latest = f
@@ -151,25 +151,25 @@ func (a *Archive) listBack(ctx context.Context, l *Line, m Moment, list func(con
 const rivals = 2
 
 // listRivals lists those of the earlier folders whose last segments lead farther toward a moment than f.
-func (a *Archive) listRivals(ctx context.Context, f *Folder, earlier []*Folder, m Moment) error {
+func (a *Archive) listRivals(ctx context.Context, l *Line, f *Folder, earlier []*Folder, m Moment) error {
 	reach, until := f.reachUntil(m.Time)
-	if m.Revision > 0 && reach >= m.Revision {
-		return nil
-	}
-	return each(ctx, earlier, func(ctx context.Context, rival *Folder) error {
-		if !rival.Partial() {
-			return nil
+	farther := func(p Piece) bool { return p.To > reach || p.To == reach && p.Until.After(until) }
+	left, needsBase := rivals, false
+	for _, rival := range slices.Backward(earlier) {
+		if left--; left < 0 {
+			break
 		}
-		end := &Folder{Line: rival.Line, Name: rival.Name}
-		from := reach - (f.Revision-rival.Revision)/256 // a segment can begin before reach, and end after it
-		if _, err := a.changes(ctx, end, end.path(changesFrom(from, until))); err != nil {
+		if err := a.listEnd(ctx, l, rival); err != nil {
 			return err
 		}
-		if slices.ContainsFunc(end.Changes, func(p Piece) bool { return p.To > reach || p.To == reach && p.Until.After(until) }) {
-			return a.listWhole(ctx, rival)
+		if needsBase || slices.ContainsFunc(rival.Changes, farther) {
+			if err := a.listWhole(ctx, rival); err != nil {
+				return err
+			}
+			left, needsBase = rivals, !rival.complete // its changes can continue the folder before it
 		}
-		return nil
-	})
+	}
+	return nil
 }
 
 // listEnd lists the last segments of a folder. Stores only list forward. So it guesses where the folder ends: at the

@@ -3,6 +3,7 @@ package archive_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -42,7 +43,7 @@ func TestPartialLists(t *testing.T) {
 			}
 			for _, m := range moments {
 				if got, want := describe(h.archive.Recall(t.Context(), m, nil)), describe(h.archive.RecallFromAll(t.Context(), m)); got != want {
-					t.Errorf("%v:\n got %s\nwant %s\nin %s", m, got, want, strings.Join(h.archive.Bucket.(*memory).names(), "\n"))
+					t.Errorf("%v:\n got %s\nwant %s\nin %s", m, got, want, regexp.MustCompile(`0{9,}|-?2026\S{16}(-\w+)?`).ReplaceAllString(fmt.Sprint(h.archive.Bucket.(*memory).names()), ""))
 					break
 				}
 			}
@@ -158,7 +159,7 @@ func TestCostOfAge(t *testing.T) {
 				kit.Must(t, task(d.open(t, store)))
 			}
 			// Each day adds its name to a list. Only status looks at each of them. How far a restore reads ahead varies.
-			allowed := cost{2 + stores[young].cost.requests/10, 2 * (old - young), stores[young].cost.bytes / 10}
+			allowed := cost{2 + stores[young].cost.requests/10, 2*(old-young) + stores[young].cost.entries/10, stores[young].cost.bytes / 10}
 			if name == "status" {
 				allowed = cost{12 * (old - young), 16 * (old - young), 6000 * (old - young)}
 			}
