@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
+	keys "github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
@@ -27,7 +27,7 @@ func TestReleasedReadsThinned(t *testing.T) {
 	t.Parallel()
 	const url = "s3://backups/prod"
 	server := etcdtest.StartS3(t)
-	client, err := minio.New(strings.TrimPrefix(server.URL, "http://"), &minio.Options{Creds: credentials.NewStaticV4(etcdtest.S3AccessKey, etcdtest.S3SecretKey, ""), Region: "us-east-1"})
+	client, err := minio.New(strings.TrimPrefix(server.URL, "http://"), &minio.Options{Creds: keys.NewStaticV4(etcdtest.S3AccessKey, etcdtest.S3SecretKey, ""), Region: "us-east-1"})
 	kit.Must(t, err, client.MakeBucket(t.Context(), "backups", minio.MakeBucketOptions{}), client.EnableVersioning(t.Context(), "backups"))
 	key, err := archive.NewKey()
 	keyFile := filepath.Join(t.TempDir(), "key")
