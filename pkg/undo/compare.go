@@ -25,6 +25,7 @@ func (c *Cluster) inspect(ctx context.Context, items []*Item, force bool, tell f
 		switch {
 		case i.Action == Leave:
 		case err != nil && i.Needed && i.claim == nil: // if it is missing, the API server or the kubelet will say so
+			i.unseen = err
 			i.leave("it could not be checked")
 		case i.object == nil:
 			i.compareUnread()

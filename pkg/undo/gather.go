@@ -12,6 +12,7 @@ type gatherer struct {
 	*Plan
 	from     Snapshot
 	fresh    []*Item         // items that are not yet compared with the cluster
+	unseen   []*Item         // related objects that the cluster does not show to this user
 	kin      *kin            // nil until it is needed
 	versions map[release]int // the results of installed
 }

@@ -67,6 +67,7 @@ type Item struct {
 	// From the cluster.
 	live    *unstructured.Unstructured // before the plan is carried out; nil: it did not exist
 	is      types.UID                  // its current UID; "": it does not exist
+	unseen  error                      // why it is unknown whether an object that was not selected exists
 	taken   []string                   // the notes about its addresses and ports
 	patches bool                       // Replace changes more than its owners and the reservation of its volume
 	want    *unstructured.Unstructured // the fields that users write, as they must be at the end

@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
@@ -39,7 +41,7 @@ func (g *gatherer) findOmitted(ctx context.Context) error {
 	homes := map[*Item]bool{}
 	for _, i := range restored {
 		for _, home := range []*Item{i, g.byPath[namespaceOf(i.Namespace)], g.byPath[i.crd]} {
-			if home == nil || homes[home] || !home.deleted() {
+			if home == nil || homes[home] || !home.deleted() || home.unseen != nil {
 				continue
 			}
 			homes[home] = true
@@ -112,10 +114,12 @@ func (g *gatherer) missing(ctx context.Context, paths []kubeobject.Path) ([]*Ite
 	}
 	err := g.cluster.read(ctx, items, nil, func(i *Item, live *unstructured.Unstructured, err error) error {
 		if home := g.byPath[namespaceOf(i.Namespace)]; err != nil || live != nil && live.GetDeletionTimestamp() == nil && (home == nil || !home.Ending) {
+			i.unseen = err
 			i.leave("it exists, or that is unknown")
 		}
 		return nil
 	})
+	g.unseen = append(g.unseen, only(items, func(i *Item) bool { return i.unseen != nil })...)
 	return only(items, func(i *Item) bool { return i.Action != Leave }), err
 }
 
@@ -135,4 +139,20 @@ func (g *gatherer) warnOfUnread(ctx context.Context, restored []*Item, c *candid
 			len(missing), first.Resource, first.Name, first.Reason))
 	}
 	return err
+}
+
+// warnOfUnseen adds a warning about related objects that may be missing, if the plan restores any object.
+func (g *gatherer) warnOfUnseen() {
+	// If the namespace is missing, the API server says so.
+	unseen := only(g.unseen, func(i *Item) bool { return i.Path != namespaceOf(i.Name) && apierrors.IsForbidden(i.unseen) })
+	if len(unseen) == 0 || !slices.ContainsFunc(g.Items, (*Item).active) {
+		return
+	}
+	var names []string
+	for _, i := range unseen {
+		names = append(names, i.Resource.String()+"/"+i.Name)
+	}
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	g.Warnings = append(g.Warnings, fmt.Sprintf("it is unknown whether related objects are missing, because you may not read them (%d), such as %s",
+		len(names), strings.Join(names[:min(3, len(names))], ", ")))
 }

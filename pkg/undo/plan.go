@@ -59,6 +59,7 @@ func (c *Cluster) plan(ctx context.Context, s Snapshot, selected []*Item, force 
 		return nil, err
 	}
 	checkOwners(p.Items)
+	g.unseen = only(p.Items, func(i *Item) bool { return i.unseen != nil })
 	p.dropUnneeded()
 	if err := each(ctx, only(p.Items, (*Item).active), nil, p.prepare); err != nil {
 		return nil, err
@@ -71,6 +72,7 @@ func (c *Cluster) plan(ctx context.Context, s Snapshot, selected []*Item, force 
 	if err := g.findOmitted(ctx); err != nil {
 		return nil, err
 	}
+	g.warnOfUnseen()
 	p.Warnings = append(p.Warnings, revertWarnings(p.Items)...)
 	p.compareVersions()
 	return p, p.compareClusters(ctx, s)

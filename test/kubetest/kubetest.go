@@ -47,7 +47,7 @@ func Start(t etcdtest.T, flags ...string) *Cluster {
 	c.start(t, "kube-apiserver", append([]string{
 		"--etcd-servers=" + c.Etcd.Endpoints()[0], "--etcd-compaction-interval=0", fmt.Sprint("--secure-port=", port),
 		"--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", "--cert-dir=" + c.dir,
-		"--token-auth-file=" + c.Write(t, "tokens", "admin,admin,1,system:masters\n"), "--service-cluster-ip-range=10.96.0.0/16",
+		"--token-auth-file=" + c.Write(t, "tokens", "admin,admin,1,system:masters\n"), "--authorization-mode=RBAC", "--service-cluster-ip-range=10.96.0.0/16",
 		"--service-account-issuer=https://127.0.0.1", "--service-account-key-file=" + accounts, "--service-account-signing-key-file=" + accounts,
 	}, flags...)...)
 	c.Kubeconfig = c.writeKubeconfig(t, fmt.Sprint("https://127.0.0.1:", port))

@@ -25,7 +25,7 @@ func TestUndoCases(t *testing.T) {
 		"finished": (*scene).finished, "managed": (*scene).managed, "marked-release": (*scene).markedRelease, "unreadable": (*scene).unreadable,
 		"unserved": (*scene).unserved, "old-versions": (*scene).oldVersions, "old-crds": (*scene).oldCRDs,
 		"nulls": (*scene).nulls, "taken-port": (*scene).takenPort, "upgraded-release": (*scene).upgradedRelease, "survivors": (*scene).survivors,
-		"without-owners": (*scene).withoutOwners, "new-password": (*scene).newPassword,
+		"without-owners": (*scene).withoutOwners, "new-password": (*scene).newPassword, "few-rights": (*scene).fewRights,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -482,4 +482,17 @@ func (s *scene) newPassword() {
 	s.equal(show, generated)
 	s.require(done, "secret/notice-sale --force --yes")
 	s.equal(show, old)
+}
+
+// The user may restore a Deployment, but not see that the Secret which it needs is missing, too.
+func (s *scene) fewRights() {
+	s.apply(`{apiVersion: v1, kind: Secret, metadata: {name: login}}`,
+		`{apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {replicas: 0, selector: {matchLabels: {app: web}},
+  template: {metadata: {labels: {app: web}}, spec: {containers: [{name: web, image: web, envFrom: [{secretRef: {name: login}}]}]}}}}`)
+	s.k("create role deploy --verb=* --resource=deployments,replicasets")
+	s.k("create rolebinding deploy --role=deploy --user=developer")
+	s.await("auth can-i create deployments --as developer", "yes")
+	s.save()
+	s.k("delete deployment/web secret/login")
+	s.require(done, "deployment/web --yes --as developer", "you may not read them (1), such as secrets/login")
 }
