@@ -204,3 +204,18 @@ func TestOverview(t *testing.T) {
 		}
 	}
 }
+
+// TestCostOfThinnedDays does not list the versions of the segments that prune has deleted.
+func TestCostOfThinnedDays(t *testing.T) {
+	t.Parallel()
+	const thinned, segments = 10, 50
+	d := newDays(t, archive.Key{}, time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
+	d.add(thinned, segments, true)
+	d.add(1, 2, true)
+	kit.Must(t, d.prune(t, d.store, archive.Policy{Since: d.Now, Daily: time.Unix(0, 0)}))
+	d.store.cost = cost{}
+	lines, _, err := d.open(t, d.store).Overview(t.Context())
+	if kit.Must(t, err); len(lines[0].Thinned()) != thinned || d.store.cost.entries > thinned*segments/2 {
+		t.Errorf("%d snapshots are kept; status costs %+v", len(lines[0].Thinned()), d.store.cost)
+	}
+}

@@ -148,31 +148,46 @@ func (v *versions) pruned(ctx context.Context, line string, again bool) (map[str
 	return all, nil
 }
 
-// withoutPruned removes from a list the versions that prune has deleted. A record does not hide objects that still
+// withoutPruned is list without the versions that prune has deleted. A record does not hide objects that still
 // exist: the store may have refused to delete them.
-func (v *versions) withoutPruned(ctx context.Context, folder string, all []bucket.Version) ([]bucket.Version, error) {
+func (v *versions) withoutPruned(ctx context.Context, folder, after string) ([]bucket.Version, error) {
 	line, base, _ := strings.Cut(strings.TrimSuffix(folder, "/"), "/")
 	if _, _, ok := parseName(line, linePattern); !ok {
-		return all, nil
+		return v.list(ctx, folder, after)
 	}
 	prunings, err := v.pruned(ctx, line, base == "")
-	if err != nil || len(prunings) == 0 {
+	if err != nil {
+		return nil, err
+	}
+	if p, is := prunings[base]; is {
+		return v.remainder(ctx, folder, after, p)
+	}
+	all, err := v.list(ctx, folder, after)
+	if err != nil || base != "" || len(prunings) == 0 {
 		return all, err
 	}
-	if base == "" {
-		current, err := listNames(ctx, v.Versioned, folder)
-		return slices.DeleteFunc(all, func(e bucket.Version) bool {
-			p, is := prunings[path.Base(e.Name)]
-			_, exists := slices.BinarySearch(current, e.Name)
-			return is && p.deleted() && !exists
-		}), err
-	}
-	p, is := prunings[base]
-	last := ""
+	current, err := listNames(ctx, v.Versioned, folder)
 	return slices.DeleteFunc(all, func(e bucket.Version) bool {
-		newest, file := e.Name != last, path.Base(e.Name)
-		last = e.Name
-		given := is && (p.deleted() || file != baseName && file != snapshotName)
-		return given && (!newest || e.Deleted || e.SoftDeleted)
-	}), nil
+		p, is := prunings[path.Base(e.Name)]
+		_, exists := slices.BinarySearch(current, e.Name)
+		return is && p.deleted() && !exists
+	}), err
+}
+
+// remainder lists the objects that prune has left in a folder, and the versions of a snapshot that it keeps. It does
+// not list the versions of the segments, which stores keep for months.
+func (v *versions) remainder(ctx context.Context, folder, after string, p pruning) (all []bucket.Version, err error) {
+	for e, err := range v.Versioned.List(ctx, folder, after) {
+		if err != nil {
+			return nil, err
+		}
+		if p.deleted() || e.Name < folder+afterChanges {
+			all = append(all, bucket.Version{Entry: e})
+		}
+	}
+	if p.deleted() {
+		return all, nil
+	}
+	kept, err := v.list(ctx, folder, folder+afterChanges)
+	return append(all, kept...), err
 }

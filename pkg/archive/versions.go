@@ -179,11 +179,8 @@ func (v *versions) List(ctx context.Context, folder, after string) iter.Seq2[buc
 
 // entries returns the objects and folders directly in folder, each object with the size of its authentic version.
 func (v *versions) entries(ctx context.Context, folder, after string) ([]bucket.Entry, error) {
-	all, err := v.list(ctx, folder, after)
+	all, err := v.withoutPruned(ctx, folder, after)
 	if err != nil {
-		return nil, err
-	}
-	if all, err = v.withoutPruned(ctx, folder, all); err != nil {
 		return nil, err
 	}
 	objects := v.note(folder, after, all)
