@@ -41,6 +41,20 @@ func (w *world) check() {
 	if err != nil && !errors.Is(err, archive.ErrNotCovered) && !errors.Is(err, archive.ErrAmbiguous) && !errors.Is(err, archive.ErrGap) && !w.damaged {
 		w.fail("%s: %v", moment, err)
 	}
+	w.checkJoins(place)
+}
+
+// checkJoins fails if a base seems to follow lost changes, although nobody has deleted any.
+func (w *world) checkJoins(place *archive.Archive) {
+	lines, _, err := place.Overview(w.t.Context())
+	if err != nil || w.damaged {
+		return
+	}
+	for _, l := range lines {
+		if lost := l.LostPeriods(); len(lost) > 0 && !slices.ContainsFunc(l.Bases, func(f *archive.Folder) bool { return len(f.Gaps()) > 0 }) {
+			w.fail("%s seems to have lost %v", l.Name, lost)
+		}
+	}
 }
 
 // delayed is how long an archiver can watch without receiving anything.
@@ -107,7 +121,7 @@ func (w *world) at(t time.Time) *history {
 
 // checkHighest fails if the archive lacks a revision that an archiver has reported as archived.
 func (w *world) checkHighest(who string, revision int64) {
-	lines, err := w.place().Lines(w.t.Context())
+	lines, err := w.place().LinesAt(w.t.Context(), archive.Moment{})
 	if !w.damaged && err == nil && archive.Highest(lines) < revision {
 		w.fail("%s has reported a revision that is not archived: the archive ends at %d", who, archive.Highest(lines))
 	}
