@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Plan is what prune deletes for a policy. The folders are sorted by age. They only have their last changes.
+// Plan lists the folders that a policy does not keep whole, the oldest first. Their Changes are incomplete.
 type Plan struct {
 	Delete []*Folder // with all their objects
 	Thin   []*Folder // their changes are deleted, and their snapshots kept

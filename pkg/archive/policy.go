@@ -2,7 +2,7 @@ package archive
 
 import "time"
 
-// Policy says what an archive keeps. Each field is the time from which on it applies. The tiers keep the first
+// Policy selects the moments that an archive keeps. Each field is the earliest time for a rule. The tiers keep the first
 // snapshot of each day, week and month in UTC. So the same snapshots are kept whenever prune runs.
 type Policy struct {
 	Since time.Time // every moment

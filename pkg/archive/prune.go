@@ -27,8 +27,9 @@ func (p *Plan) Size() (size int64) {
 // ChangesSize returns the size of the segments in bytes.
 func (f *Folder) ChangesSize() int64 { return f.Size - f.snapshot - f.description }
 
-// Prune deletes what a plan lists, the oldest first, and returns what it has deleted. It reads each snapshot before
-// it keeps it alone. If that is damaged, it keeps another one. After an interruption, the next plan lists the rest.
+// Prune carries out a plan, the oldest folder first. It reads each snapshot before it deletes its changes. If a
+// snapshot is damaged, Prune keeps another one, and returns the changed plan. After an interruption, the next plan
+// lists the remaining objects.
 func (a *Archive) Prune(ctx context.Context, plan *Plan, p Progress) (*Plan, error) {
 	p = orSilent(p)
 	defer p.Finish()
@@ -38,7 +39,7 @@ func (a *Archive) Prune(ctx context.Context, plan *Plan, p Progress) (*Plan, err
 			return nil, err
 		}
 		if !sealed {
-			return nil, fmt.Errorf("the records of what is deleted cannot be sealed: %w", a.Key.sealError())
+			return nil, fmt.Errorf("prune must seal its records to keep older snapshots: %w", a.Key.sealError())
 		}
 	}
 	plan, err := a.checkKept(ctx, plan, p)
@@ -92,15 +93,15 @@ func (a *Archive) checkKept(ctx context.Context, plan *Plan, p Progress) (*Plan,
 	}
 }
 
-// notePruned records what is about to be deleted. If only the oldest bases go, it does not need to: so a user who may
-// not write can still delete them.
+// notePruned stores the records for a folder. A policy without tiers leaves no holes, so its records are optional:
+// a user who may not write can still prune.
 func (a *Archive) notePruned(ctx context.Context, f *Folder, kind string, to int64) error {
 	err := a.note(ctx, f, kind, to)
 	switch {
 	case kind == "" && errors.Is(err, bucket.ErrDenied):
 		return nil
 	case errors.Is(err, bucket.ErrDenied):
-		return hint.New(fmt.Errorf("record what is deleted: %w", err), "to thin out an archive, these credentials must be allowed to write into its folder %s", prunedFolder)
+		return hint.New(fmt.Errorf("store a record of prune: %w", err), "to thin out an archive, these credentials must be allowed to write into its folder %s", prunedFolder)
 	}
 	return err
 }

@@ -28,7 +28,7 @@ const (
 	prunedAll     = "all"
 )
 
-// pruning is what the records say about a base.
+// pruning summarizes the records of a base.
 type pruning struct {
 	thinned bool  // prune has deleted the changes
 	all     bool  // there is a record of the third kind
@@ -63,7 +63,7 @@ func (a *Archive) note(ctx context.Context, f *Folder, kind string, to int64) er
 	return nil
 }
 
-// parsePrunings returns what the authentic records of a timeline say, by the name of the folder.
+// parsePrunings summarizes the authentic records of a timeline, by the name of the folder.
 func (k Key) parsePrunings(line string, names []string) map[string]pruning {
 	all := map[string]pruning{}
 	for _, name := range names {
@@ -86,7 +86,7 @@ func (k Key) parsePrunings(line string, names []string) map[string]pruning {
 	return all
 }
 
-// readPrunings reads the records of a timeline. With again, it does not use what it has read before.
+// readPrunings reads the records of a timeline. With again, it lists them again.
 func (a *Archive) readPrunings(ctx context.Context, l *Line, again bool) (err error) {
 	store, err := a.Bucket, bucket.ErrNoVersions
 	if v, is := store.(*versions); is {

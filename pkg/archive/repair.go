@@ -115,7 +115,7 @@ func (r *repair) look(ctx context.Context, folder string, count func(bytes int64
 			lost = append(lost, pick(kept, h.chosen[name]))
 		}
 	}
-	if strings.Count(folder, "/") > 1 { // objects of the others authenticate these
+	if strings.Count(folder, "/") > 1 { // free the memory for the segments of a base
 		delete(v.folders, folder)
 	}
 	return lost, slices.Sorted(maps.Keys(h.softDeleted)), nil

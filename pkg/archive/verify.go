@@ -36,7 +36,7 @@ type Verdict struct {
 // Verify rebuilds everything, and calls report with the result for each base when it is done (A4). It
 // compares the state after the last change with the next base, which was taken from another member: the
 // chain value and the hash that etcd computes must be equal. If no base follows, it compares the snapshot
-// with its own description. What is missing between two bases or timelines has a Verdict without a Base, unless prune has
+// with its own description. A missing day, snapshot or timeline has a Verdict without a Base, unless prune has
 // recorded it.
 func (a *Archive) Verify(ctx context.Context, p Progress, report func(Verdict)) error {
 	return a.VerifyRest(ctx, nil, p, report)

@@ -90,7 +90,7 @@ type versions struct {
 	prunings map[string]map[string]pruning // by timeline and folder
 }
 
-// folderVersions is what is known about the versions of the objects in a folder.
+// folderVersions contains the listed versions of the objects in a folder.
 type folderVersions struct {
 	listed      bool
 	after       string                      // the objects after this name are listed
@@ -110,7 +110,7 @@ func (h *folderVersions) lost() []string {
 	return names
 }
 
-// of returns what is known about the folder with an object, or of a folder itself. The caller holds the lock.
+// of returns the versions in the folder with an object, or of a folder itself. The caller holds the lock.
 func (v *versions) of(name string) *folderVersions {
 	folder := folderOf(name)
 	if v.folders[folder] == nil {
