@@ -119,8 +119,15 @@ func (l *Line) ThinnedPeriods() (periods [][2]time.Time) {
 // missingSnapshots returns the bases that prune has kept, and that are gone.
 func (l *Line) missingSnapshots() []*Folder {
 	return slices.DeleteFunc(l.recorded(), func(f *Folder) bool {
-		return l.deleted(f) || slices.ContainsFunc(l.Bases, func(b *Folder) bool { return b.Name == f.Name })
+		return l.deleted(f) || l.beingCopied(f) || slices.ContainsFunc(l.Bases, func(b *Folder) bool { return b.Name == f.Name })
 	})
+}
+
+// beingCopied reports whether a folder is unfinished, and follows all bases of the newest timeline. Prune never thins
+// out such a folder, but Copy stores the record of a thinned folder before its description.
+func (l *Line) beingCopied(f *Folder) bool {
+	return !l.continued && !slices.ContainsFunc(l.Bases, func(b *Folder) bool { return b.Name >= f.Name }) &&
+		slices.ContainsFunc(l.Unfinished, func(u *Folder) bool { return u.Name == f.Name && u.snapshot > 0 && u.description == 0 })
 }
 
 func errKept(f *Folder) error {

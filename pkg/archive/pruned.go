@@ -48,14 +48,20 @@ func (k Key) prunedName(record string) string {
 	return fmt.Sprintf("%s.%x", record, k.mac("pruned", []byte(record))[:16])
 }
 
-// note stores the record of the first kind for a base. Unless kind is "", it stores one of that kind before it.
-func (a *Archive) note(ctx context.Context, f *Folder, kind string, to int64) error {
-	records := []string{f.Line + "/" + f.Name}
+// recordNames returns the name of the record of the first kind for a base. Unless kind is "", the name of one of that
+// kind comes before it.
+func (k Key) recordNames(f *Folder, kind string, to int64) (names []string) {
+	record := f.Line + "/" + f.Name
 	if kind != "" {
-		records = slices.Insert(records, 0, fmt.Sprintf("%s.%s-%d", records[0], kind, to))
+		names = append(names, prunedFolder+k.prunedName(fmt.Sprintf("%s.%s-%d", record, kind, to)))
 	}
-	for _, record := range records {
-		err := a.Bucket.Put(ctx, prunedFolder+a.Key.prunedName(record), strings.NewReader(""), 0)
+	return append(names, prunedFolder+k.prunedName(record))
+}
+
+// note stores the records of recordNames.
+func (a *Archive) note(ctx context.Context, f *Folder, kind string, to int64) error {
+	for _, name := range a.Key.recordNames(f, kind, to) {
+		err := a.Bucket.Put(ctx, name, strings.NewReader(""), 0)
 		if err != nil && !errors.Is(err, bucket.ErrExists) {
 			return err
 		}
@@ -74,8 +80,9 @@ func (k Key) parsePrunings(line string, names []string) map[string]pruning {
 		}
 		folder := strings.TrimPrefix(record, line+"/")
 		kind, number, _ := strings.Cut(strings.TrimPrefix(path.Ext(folder), "."), "-")
-		to, _ := strconv.ParseInt(number, 10, 64)
+		var to int64
 		if kind == prunedChanges || kind == prunedAll {
+			to, _ = strconv.ParseInt(number, 10, 64)
 			folder = strings.TrimSuffix(folder, path.Ext(folder))
 		}
 		if _, ok := parseFolder(line, folder); ok {

@@ -63,7 +63,7 @@ replaces the first one.
 		},
 	}
 	o.AddFlags(cmd.Flags())
-	cmd.AddCommand(newCmdArchiveKeygen(streams, opts), newCmdArchivePrune(streams, opts), newCmdArchiveRepair(streams, opts))
+	cmd.AddCommand(newCmdArchiveKeygen(streams, opts), newCmdArchiveCopy(streams, opts), newCmdArchivePrune(streams, opts), newCmdArchiveRepair(streams, opts))
 	return cmd
 }
 

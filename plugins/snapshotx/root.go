@@ -175,6 +175,7 @@ func versionResult(v buildinfo.Info) output.Result {
 // Results returns an empty result for each command that prints JSON, by the name of its schema.
 func Results() map[string]any {
 	return map[string]any{
+		"archive-copy":   archiveinput.Copied{},
 		"archive-keygen": archiveinput.Keys{},
 		"archive-prune":  archiveinput.Pruned{},
 		"archive-status": archiveStatus{},

@@ -109,6 +109,7 @@ func archiving() []row {
 		enter("archive get-pki ARCHIVE kept", works(inCluster, "kept"), ends(plain, 1, "are not stored in")),
 		enter("archive drill ARCHIVE", works(anyWorkstation, "The archive can be restored")),
 		enter("log ARCHIVE", works(anyWorkstation, "the archive begins here")),
+		enter("archive copy ARCHIVE second-copy", works(anyWorkstation, "The copy ends at revision")),
 		enter("archive repair ARCHIVE", works(anyWorkstation, "No object was overwritten or deleted")),
 		enter("archive prune ARCHIVE --keep 1h", works(anyWorkstation, "Nothing is outdated")),
 		enter("archive remove --yes", works(inCluster, "daemonset"), noPods),

@@ -68,6 +68,7 @@ func (f fixtures) commands() map[string]command {
 	all := map[string]command{
 		"archive":         {args: x("archive", archiveDir, "--once", "--unencrypted", "--endpoints", f.endpoint, "--spool", "spool"), archives: true, varies: true},
 		"prune":           {args: x("archive prune", archiveDir, "--keep 1h --yes"), archives: true, copied: f.aged, varies: true},
+		"copy":            {args: x("archive copy", f.shop, archiveDir), archives: true, varies: true},
 		"keygen":          {args: x("archive keygen"), varies: true},
 		"save":            {args: x("save new.db --endpoints", f.endpoint), varies: true},
 		"save copy":       {args: x("save new.db --bump-revision=5 --mark-compacted --from", f.snapshot), varies: true},
@@ -91,6 +92,7 @@ func (f fixtures) commands() map[string]command {
 		"check-encryption": {args: k("check-encryption", f.shop, "--encryption-provider-config", f.encryption)},
 		"drill":            {args: k("archive drill", f.snapshot, "--etcd", f.etcd), varies: true},
 		"kubectl prune":    {args: k("archive prune", archiveDir, "--keep 1h --yes"), archives: true, copied: f.aged, varies: true},
+		"kubectl copy":     {args: k("archive copy", f.aged, archiveDir, "--keep 1h"), archives: true, varies: true},
 		"add a key holder": {
 			args:  k("archive keygen --add", "other="+holder),
 			files: map[string]string{"archive-read.key": f.readKey, "archive-write.key": f.writeKey}, varies: true,

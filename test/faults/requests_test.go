@@ -206,6 +206,7 @@ func TestRequests(t *testing.T) {
 		"archive":       {s3test.New(s3test.Habits{Page: 2}), once, true},
 		"archive again": {begun, once, true},
 		"drill":         {shop, []string{kubectl, "archive", "drill", storeURL, "--etcd", etcdtest.Binary(t, etcdtest.V37, "etcd")}, true},
+		"archive copy":  {shop, []string{"archive", "copy", storeURL, storeURL + "-copy"}, true},
 		"archive prune": {shop, []string{"archive", "prune", storeURL, "--keep", "1h", "--yes"}, true},
 	} {
 		t.Run(name, func(t *testing.T) {

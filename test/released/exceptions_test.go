@@ -8,6 +8,7 @@ func exceptions() map[string][]string {
 			"pkg/evidence.Short: new", "pkg/restore.BumpByData: new", "pkg/restore.BumpShort: new", "pkg/revision.Short: new", "pkg/revision.ShortEnd: new",
 		},
 		"prune thins out an archive by a policy.": {"pkg/archive.Plan: new", "pkg/archive.Policy: new"},
+		"The command archive copy needs them.":    {"pkg/archive.Copied: new", "pkg/archive.CopyOptions: new", "pkg/archive.DestinationError: new", "pkg/archive.ErrOtherArchive: new"},
 		"undo and get convert old API versions, and the commands for objects guess no prefix.": {
 			"pkg/kubeobject.Upgrade: new", "pkg/kubeobject.ErrPrefixes: new", "pkg/undo.ErrOldVersion: new",
 		},

@@ -29,7 +29,8 @@ type Access struct {
 	CustomerKeyFile string
 	Writing
 
-	fetcher *Fetcher // nil: moments of archives are not supported
+	fetcher   *Fetcher   // nil: moments of archives are not supported
+	variables *variables // nil: the environment of the process
 }
 
 // keyVariable is the environment variable for the path of the key file.
@@ -229,5 +230,6 @@ func Codes() exitcode.Table {
 		{Is: archive.ErrForged, Code: exitcode.Integrity},
 		{Is: archive.ErrGap, Code: exitcode.Integrity},
 		{Is: archive.ErrAmbiguous, Code: exitcode.Refused},
+		{Is: archive.ErrOtherArchive, Code: exitcode.Refused},
 	}
 }

@@ -66,22 +66,22 @@ func (a *Access) store(url string) (o bucket.S3Options, err error) {
 		}
 		return o, err
 	}
-	o.Getenv = os.Getenv
-	o.Encryption.Kind = cmp.Or(a.SSE, os.Getenv(sseVariable))
-	o.Encryption.KeyID = cmp.Or(a.SSEKeyID, os.Getenv(sseKeyVariable))
+	o.Getenv = a.getenv
+	o.Encryption.Kind = cmp.Or(a.SSE, a.getenv(sseVariable))
+	o.Encryption.KeyID = cmp.Or(a.SSEKeyID, a.getenv(sseKeyVariable))
 	o.Unencrypted = func() {
 		a.warn("warning: the store ignores the request to encrypt: at most, objects in %s are encrypted with the key of the archive", url)
 	}
 	if o.Encryption.CustomerKey, err = a.CustomerKey(); err != nil {
 		return o, err
 	}
-	o.UploadLimit, err = rate(cmp.Or(a.LimitUpload, os.Getenv(limitVariable)))
+	o.UploadLimit, err = rate(cmp.Or(a.LimitUpload, a.getenv(limitVariable)))
 	return o, err
 }
 
 // CustomerKey returns the key for SSE-C, which each request contains, or nil if there is none.
 func (a *Access) CustomerKey() ([]byte, error) {
-	given := cmp.Or(a.CustomerKeyFile, os.Getenv(CustomerKeyVariable))
+	given := cmp.Or(a.CustomerKeyFile, a.getenv(CustomerKeyVariable))
 	if given == "" {
 		return nil, nil
 	}

@@ -34,7 +34,7 @@ commands that accept a SNAPSHOT also accept URL@TIME.`,
 	}
 	command.Group(cmd)
 	cmd.AddCommand(NewCmdArchiveInstall(streams, opts), NewCmdArchiveStatus(streams, opts), NewCmdArchiveDrill(streams, opts),
-		NewCmdArchiveKeepPKI(streams, opts), NewCmdArchiveGetPKI(streams, opts),
+		NewCmdArchiveKeepPKI(streams, opts), NewCmdArchiveGetPKI(streams, opts), NewCmdArchiveCopy(streams, opts),
 		NewCmdArchivePrune(streams, opts), NewCmdArchiveRepair(streams, opts), NewCmdArchiveRemove(streams, opts), newCmdArchiveKeygen(streams, opts))
 	return cmd
 }

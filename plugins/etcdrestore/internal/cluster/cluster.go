@@ -14,6 +14,7 @@ func Results() map[string]any {
 		"ArchiveKeys":        archiveKeys{},
 		"ArchivePKI":         archivePKI{},
 		"ArchivePKIKept":     archivePKIKept{},
+		"ArchiveCopied":      archiveCopied{},
 		"ArchivePruned":      archivePruned{},
 		"ArchiveRepaired":    archiveRepaired{},
 		"ArchiveRemoved":     archiveRemoved{},

@@ -1,0 +1,265 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/etcd-restore/etcd-restore/pkg/bucket"
+)
+
+// folderPair is a folder in the source and in the destination, while it is copied. Either may have no objects.
+type folderPair struct {
+	*copier
+	line         *linePair
+	source, copy *Folder
+	next         int64 // revision of the next base; 0 if there is none
+
+	description []byte // of a new base whose snapshot the destination has; nil otherwise
+	baseErr     error  // why a new base could not be copied
+	whole       bool   // the destination has all segments, and the source had pruned none
+}
+
+// copyFolder copies what the destination lacks of a folder. next is the revision of the base after it, or 0.
+func (c *copier) copyFolder(ctx context.Context, l *linePair, f *Folder, next int64) error {
+	p := &folderPair{copier: c, line: l, source: f, copy: l.to.folder(f.Name), next: next}
+	if p.copy == nil {
+		p.copy = &Folder{Line: f.Line, Name: f.Name, Revision: f.Revision, Taken: f.Taken, thinned: l.to.prunings[f.Name].thinned}
+	}
+	defer p.finish()
+	if l.to.deleted(f) {
+		return p.completeRecords(ctx)
+	}
+	if p.copy.listed == onlyName || !p.copy.complete {
+		if err := c.to.listWhole(ctx, p.copy); err != nil {
+			return err
+		}
+	}
+	if p.copy.complete {
+		return p.extend(ctx)
+	}
+	return p.create(ctx)
+}
+
+// finish notes how far the destination reaches, and frees the memory for the lists.
+func (p *folderPair) finish() {
+	if p.copy.complete && p.copy.listed != onlyName {
+		reach, until := p.copy.Reach()
+		if until.After(p.result.Until) {
+			p.result.Revision, p.result.Until = reach, until
+		}
+		p.line.at = max(p.line.at, reach)
+		for _, segment := range p.copy.Changes {
+			p.line.at = max(p.line.at, segment.To)
+		}
+	}
+	p.source.Changes, p.copy.Changes = nil, nil
+	p.from.release(p.source)
+}
+
+// extend adds segments to a folder that readers of the destination already use, so it stores them in order.
+func (p *folderPair) extend(ctx context.Context) error {
+	if p.copy.thinned {
+		return p.completeRecords(ctx)
+	}
+	news, err := p.listNews(ctx)
+	if err != nil {
+		return err
+	}
+	if news {
+		if err := p.addSegments(ctx); err != nil {
+			return err
+		}
+	}
+	if !news && p.next > 0 && p.source.Name >= p.line.last { // prune may have just deleted the new segments
+		if _, err := p.prunedMeanwhile(ctx, false); err != nil {
+			return err
+		}
+	}
+	return p.recordLacking(ctx)
+}
+
+// addSegments copies the missing segments in order.
+func (p *folderPair) addSegments(ctx context.Context) error {
+	missing := p.missing()
+	p.start("copying new changes", missing, 0)
+	damaged, err := p.copyInOrder(ctx, missing, true)
+	if err != nil {
+		return err
+	}
+	// A gap only becomes part of the copy when it is certain that prune is not making it.
+	pruned, err := p.prunedMeanwhile(ctx, len(damaged) > 0 || len(p.missing()) > 0)
+	if err == nil && !pruned {
+		damaged, err = p.copyInOrder(ctx, p.missing(), false)
+		p.report(damaged)
+	}
+	return err
+}
+
+// listNews reports whether the source may have segments that the destination lacks. If so, both folders are listed
+// completely.
+func (p *folderPair) listNews(ctx context.Context) (bool, error) {
+	if p.line.from.folder(p.source.Name) == nil {
+		return false, nil
+	}
+	if p.copy.Partial() && len(p.copy.Changes) > 0 && !p.All {
+		reach, until := p.copy.Reach()
+		end := &Folder{Line: p.source.Line, Name: p.source.Name}
+		after := changesFrom(p.copy.Changes[0].From-(reach-p.copy.Revision)/256, p.copy.Taken) // a segment can begin before reach, and end after it
+		if _, err := p.from.changes(ctx, end, end.path(after)); err != nil {
+			return false, err
+		}
+		if !slices.ContainsFunc(end.Changes, func(s Piece) bool { return s.To > reach || s.Until.After(until) }) {
+			return false, nil
+		}
+	}
+	err := each(ctx, []func() error{
+		func() error { return p.to.listWhole(ctx, p.copy) },
+		func() error { return p.from.listFolder(ctx, p.source, "") },
+	}, func(_ context.Context, list func() error) error { return list() })
+	return err == nil && len(p.missing()) > 0, err
+}
+
+// missing returns the segments of the source that the destination lacks, or has with another size.
+func (p *folderPair) missing() []Piece {
+	sizes := make(map[string]int64, len(p.copy.Changes))
+	for _, s := range p.copy.Changes {
+		sizes[s.Name] = s.Size
+	}
+	return slices.DeleteFunc(slices.Clone(p.source.Changes), func(s Piece) bool {
+		size, exists := sizes[s.Name]
+		return exists && size == s.Size
+	})
+}
+
+// start begins to show the progress for segments and a snapshot of a size.
+func (p *folderPair) start(what string, segments []Piece, size int64) {
+	for _, s := range segments {
+		size += s.Size
+	}
+	p.Progress.Start(what, size)
+}
+
+// create copies a folder of which the destination has no base. Readers ignore it until its description is stored.
+func (p *folderPair) create(ctx context.Context) error {
+	complete, given := p.source.complete, p.outdated[p.source.path("")]
+	if complete {
+		p.begun++
+	}
+	switch {
+	case complete && given.kind == prunedAll && !p.copy.thinned:
+		return p.sealRecord(ctx, given)
+	case !complete && (len(p.line.to.Bases) == 0 || p.line.from.folder(p.source.Name) == nil || p.sourceRecords().deleted()):
+		return p.recordAbsent(ctx)
+	}
+	if err := p.from.listFolder(ctx, p.source, ""); err != nil {
+		return err
+	}
+	thin := p.copy.thinned || complete && given.kind == prunedChanges
+	if err := p.fill(ctx, complete, thin); err != nil {
+		return err
+	}
+	if p.description == nil {
+		return p.recordAbsent(ctx)
+	}
+	var err error
+	if given.kind == prunedChanges {
+		err = p.sealRecord(ctx, given)
+	} else {
+		err = p.recordLacking(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return p.completeBase(ctx)
+}
+
+// fill copies the snapshot if the base is complete, and the segments unless thin is set. It also copies segments
+// whose base is lost, because they continue the base before them.
+func (p *folderPair) fill(ctx context.Context, complete, thin bool) error {
+	missing := p.missing()
+	if thin {
+		missing = nil
+	}
+	if complete {
+		p.start(fmt.Sprintf("copying snapshot %d of %d", p.begun, p.total), missing, p.source.snapshot)
+		if p.description, p.baseErr = p.copySnapshot(ctx, p.source, p.copy); p.baseErr != nil && !isCopyDamage(p.baseErr) {
+			return p.baseErr
+		}
+	}
+	damaged, err := p.copyAtOnce(ctx, missing)
+	if err != nil {
+		return err
+	}
+	pruned, err := p.prunedMeanwhile(ctx, p.baseErr != nil || len(damaged) > 0 || complete && !p.source.complete)
+	if err != nil {
+		return err
+	}
+	if p.baseErr != nil && !p.sourceRecords().deleted() && !errors.Is(p.baseErr, errDeleting) {
+		p.leaveOut(p.source.path(""), p.baseErr)
+		p.outdated = nil // the policy needs another snapshot instead of this one
+	}
+	if !pruned && complete {
+		p.report(damaged)
+	}
+	p.whole = !thin && p.source.complete && len(damaged) == 0 && !p.sourceRecords().merged().thinned
+	if pruned && !p.whole && !thin && !p.canRecordChanges() {
+		p.description = nil // the base would have a gap without a record
+	}
+	return nil
+}
+
+// prunedMeanwhile reads the records of the source again, and reports whether prune has begun to delete objects of
+// the folder. With suspect, it also checks whether the description was deleted, which prune may do without a record.
+func (p *folderPair) prunedMeanwhile(ctx context.Context, suspect bool) (bool, error) {
+	all, err := p.from.records(ctx, p.source.Line, p.source.Name)
+	if err != nil {
+		return false, err
+	}
+	p.line.sourceRecords[p.source.Name] = all[p.source.Name]
+	if recorded := len(p.sourceRecords()) > 0; recorded || !suspect {
+		return recorded, nil
+	}
+	object, err := p.from.Bucket.Get(ctx, p.source.path(baseName))
+	if err == nil {
+		return false, object.Close()
+	} else if errors.Is(err, bucket.ErrNotFound) {
+		return true, nil
+	}
+	return false, err
+}
+
+// report adds the damaged segments to the result, or else the gaps between the segments.
+func (p *folderPair) report(damaged map[string]error) {
+	for name, why := range damaged {
+		p.leaveOut(p.source.path(name), why)
+	}
+	if len(damaged) > 0 {
+		return
+	}
+	for _, gap := range p.copy.Gaps() {
+		p.leaveOut(p.source.path(""), fmt.Errorf("%w: revisions %d to %d are missing", ErrGap, gap.From, gap.To))
+	}
+}
+
+// completeBase stores the description of a new base, and reports if changes before it are missing.
+func (p *folderPair) completeBase(ctx context.Context) error {
+	l := p.line
+	if err := p.storeLinks(ctx, l.to.Name); err != nil {
+		return err
+	}
+	if err := p.storeBytes(ctx, p.copy.path(baseName), p.description); errors.Is(err, bucket.ErrDiffers) {
+		p.leaveOut(p.copy.path(baseName), err)
+	} else if err != nil {
+		return err
+	}
+	p.copy.complete = true
+	if l.at > 0 && p.copy.Name > l.last && l.to.lostBefore(l.at, p.copy) {
+		p.leaveOut(l.to.Name, fmt.Errorf("%w: revisions %d to %d, before %s, are missing, and prune has no record of them", ErrGap, l.at+1, p.copy.Revision, p.copy.path("")))
+	}
+	if !slices.Contains(l.to.Bases, p.copy) {
+		l.to.Bases = append(l.to.Bases, p.copy)
+	}
+	return nil
+}

@@ -1,0 +1,385 @@
+package archive
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/bucket"
+)
+
+const (
+	// largeSegment is the size in bytes above which a segment is copied through a temporary file.
+	largeSegment = 8 << 20
+	// copyMemory is how many bytes of segments are in memory at the same time.
+	copyMemory = 16 << 20
+	// ageHeader begins each object that is encrypted with age.
+	ageHeader = "age-encryption.org/v1\n"
+)
+
+var (
+	errDeleting = fmt.Errorf("%w: the base is being deleted", bucket.ErrNotFound)
+	errDiffers  = fmt.Errorf("%w: the copy has this object, %w", ErrForged, bucket.ErrDiffers)
+)
+
+// isCopyDamage is isDamage, except for failed requests to the destination.
+func isCopyDamage(err error) bool { return isDamage(err) && !errors.As(err, new(DestinationError)) }
+
+// store stores an object that was checked, and counts it.
+func (c *copier) store(ctx context.Context, name string, body io.ReaderAt, size int64) error {
+	switch err := c.to.Bucket.Put(ctx, name, body, size); {
+	case errors.Is(err, bucket.ErrDiffers):
+		return errDiffers
+	case err != nil && !errors.Is(err, bucket.ErrExists):
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.result.Size += size
+	switch file := path.Base(name); {
+	case file == snapshotName:
+		c.result.Snapshots++
+	case changePattern.MatchString(file):
+		c.result.Segments++
+	default:
+		c.result.Others++
+	}
+	return nil
+}
+
+func (c *copier) storeBytes(ctx context.Context, name string, object []byte) error {
+	return c.store(ctx, name, bytes.NewReader(object), int64(len(object)))
+}
+
+// fetched is a bucket whose Get returns an object that was read before.
+type fetched struct {
+	bucket.Bucket
+	object []byte
+}
+
+func (f fetched) Get(context.Context, string) (io.ReadCloser, error) {
+	return io.NopCloser(bytes.NewReader(f.object)), nil
+}
+
+// fetchDescription reads the description of a base, and an archive with which exactly these bytes can be checked.
+func (c *copier) fetchDescription(ctx context.Context, name string) ([]byte, *Archive, error) {
+	object, err := c.from.Bucket.Get(ctx, name)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer object.Close()
+	in := bufio.NewReader(object)
+	var text []byte
+	for range 2 { // the JSON object and its seal
+		line, err := readLine(in)
+		if err != nil {
+			return nil, nil, withName(name, err)
+		}
+		text = append(text, line...)
+	}
+	return text, &Archive{Bucket: fetched{c.from.Bucket, text}, Key: c.from.Key}, nil
+}
+
+// copySnapshot checks and stores the snapshot of a base, unless the destination has it. It returns the description.
+func (c *copier) copySnapshot(ctx context.Context, from, to *Folder) ([]byte, error) {
+	description, reader, err := c.fetchDescription(ctx, from.path(baseName))
+	if errors.Is(err, bucket.ErrNotFound) {
+		return nil, errDeleting
+	} else if err != nil {
+		return nil, err
+	}
+	b, err := reader.ReadBase(ctx, from)
+	if err != nil {
+		return nil, err
+	}
+	to.compacted, to.follows = b.Compacted, b.Follows
+	if to.snapshot > 0 && to.snapshot == b.Snapshot.Size {
+		c.Progress.Add(to.snapshot)
+		return description, nil
+	}
+	err = c.from.withTempFile(from.path(snapshotName), func(file *os.File) error {
+		if err := c.from.checkDigest(ctx, from, b, file); errors.Is(err, bucket.ErrNotFound) && !errors.Is(err, ErrForged) {
+			return errDeleting
+		} else if err != nil {
+			return err
+		}
+		c.Progress.Add(b.Snapshot.Size / 2)
+		defer c.Progress.Add(b.Snapshot.Size - b.Snapshot.Size/2)
+		return c.store(bucket.Unhurried(ctx), to.path(snapshotName), file, b.Snapshot.Size)
+	})
+	if err != nil {
+		return nil, withName(from.path(snapshotName), err)
+	}
+	return description, nil
+}
+
+// copySegment fetches a segment, checks it, and stores it after ready has returned nil.
+func (c *copier) copySegment(ctx context.Context, f *Folder, s Piece, ready func() error) error {
+	defer c.Progress.Add(s.Size)
+	store := func(body io.ReaderAt, size int64, err error) error {
+		if err == nil {
+			err = ready()
+		}
+		if err != nil {
+			return err
+		}
+		return c.store(ctx, f.path(s.Name), body, size)
+	}
+	if s.Size > largeSegment {
+		return c.from.withTempFile(f.path(s.Name), func(file *os.File) error {
+			size, err := c.fetchSegment(ctx, f, s, file)
+			return store(file, size, err)
+		})
+	}
+	object := bytes.NewBuffer(make([]byte, 0, s.Size+1))
+	size, err := c.fetchSegment(ctx, f, s, object)
+	return store(bytes.NewReader(object.Bytes()), size, err)
+}
+
+// fetchSegment writes a segment to out, and returns its size. It checks the seal, the name and the digest.
+func (c *copier) fetchSegment(ctx context.Context, f *Folder, s Piece, out io.Writer) (int64, error) {
+	object, err := c.from.Bucket.Get(ctx, f.path(s.Name))
+	if err != nil {
+		return 0, err
+	}
+	defer object.Close()
+	var size int64
+	in := bufio.NewReader(io.TeeReader(io.LimitReader(&countingReader{ctx, object, func(n int64) { size += n }}, s.Size+1), out))
+	var header Changes
+	if err := c.from.Key.unseal(in, &header); err != nil {
+		return 0, err
+	}
+	if header.Line != f.Line || changesName(&header) != s.Name {
+		return 0, fmt.Errorf("%w: it was archived under a different name", ErrForged)
+	}
+	body := newDigester(io.Discard)
+	if _, err := in.WriteTo(body); err != nil {
+		return 0, err
+	}
+	if body.sum() != header.Body {
+		return 0, fmt.Errorf("%w: the SHA-256 of its %d bytes differs from the one in its header", ErrForged, body.size)
+	}
+	return size, nil
+}
+
+// errNotStored is returned for a segment that would follow a gap.
+var errNotStored = errors.New("the segment follows a gap")
+
+// copyAtOnce copies segments in any order. It returns why some are damaged, by name.
+func (p *folderPair) copyAtOnce(ctx context.Context, segments []Piece) (map[string]error, error) {
+	return p.copySegments(ctx, segments, func(int) error { return nil }, func(int, error) {})
+}
+
+// copyInOrder fetches several segments at the same time, and stores each after the one before it. With untilGap, it
+// stores none that does not continue the changes of the destination.
+func (p *folderPair) copyInOrder(ctx context.Context, segments []Piece, untilGap bool) (map[string]error, error) {
+	turns := make([]chan struct{}, len(segments)+1) // each is closed when the segments before it are done
+	for i := range turns {
+		turns[i] = make(chan struct{})
+	}
+	close(turns[0])
+	reach, _ := p.copy.Reach()
+	stopped := false
+	return p.copySegments(ctx, segments, func(i int) error {
+		if <-turns[i]; stopped || untilGap && segments[i].From > reach {
+			return errNotStored
+		}
+		return nil
+	}, func(i int, err error) {
+		if <-turns[i]; err == nil {
+			reach = max(reach, segments[i].To)
+		} else if untilGap || !isCopyDamage(err) {
+			stopped = true
+		}
+		close(turns[i+1])
+	})
+}
+
+// copySegments copies several segments at the same time, and adds them to the list of the destination. It begins them
+// in order. It calls ready with the index of a segment before it is stored, and done in any case.
+func (p *folderPair) copySegments(ctx context.Context, segments []Piece, ready func(int) error, done func(int, error)) (map[string]error, error) {
+	running, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	errs := slices.Repeat([]error{errNotStored}, len(segments))
+	slots := make(chan struct{}, atOnce)
+	var all sync.WaitGroup
+	for i := 0; i < len(segments) && running.Err() == nil; i++ {
+		share := min(segments[i].Size/(copyMemory/atOnce)+1, atOnce)
+		for range share {
+			slots <- struct{}{}
+		}
+		all.Go(func() {
+			err := p.copySegment(running, p.source, segments[i], func() error { return ready(i) })
+			if errs[i] = err; err != nil && !isCopyDamage(err) && !errors.Is(err, errNotStored) {
+				cancel(err)
+			}
+			done(i, err)
+			for range share {
+				<-slots
+			}
+		})
+	}
+	all.Wait()
+	if err := cmp.Or(ctx.Err(), context.Cause(running)); err != nil {
+		return nil, err
+	}
+	damaged := map[string]error{}
+	for i, s := range segments {
+		if errs[i] == nil {
+			p.copy.Changes = append(p.copy.Changes, s)
+		} else if !errors.Is(errs[i], errNotStored) {
+			damaged[s.Name] = errs[i]
+		}
+	}
+	slices.SortFunc(p.copy.Changes, func(a, b Piece) int { return strings.Compare(a.Name, b.Name) })
+	return damaged, nil
+}
+
+// link is an object that names the timeline after another one.
+type link struct {
+	after, line string // names of the timelines; after is "" for the first one
+	object      []byte
+}
+
+func (l link) origin() *Origin {
+	if l.after == "" {
+		return nil
+	}
+	return &Origin{Line: l.after}
+}
+
+// readLinks reads the links that the destination lacks. An archiver stores a link before the description of the
+// base, so this finds those of all bases that selectFolders has found.
+func (c *copier) readLinks(ctx context.Context) error {
+	var wanted []link
+	if _, err := c.to.readNext(ctx, nil); errors.Is(err, bucket.ErrNotFound) {
+		wanted = append(wanted, link{})
+	} else if err != nil && !isDamage(err) {
+		return err
+	}
+	for _, l := range c.lines {
+		if !l.to.continued {
+			wanted = append(wanted, link{after: l.from.Name})
+		}
+	}
+	return each(ctx, wanted, func(ctx context.Context, l link) error {
+		object, reader, err := c.fetchDescription(ctx, nextAfter(l.origin()))
+		var b Base
+		if err == nil {
+			b, err = reader.readNext(ctx, l.origin())
+		}
+		switch {
+		case err == nil:
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.links = append(c.links, link{l.after, b.Line, object})
+		case errors.Is(err, bucket.ErrNotFound):
+		case isDamage(err):
+			c.leaveOut(nextAfter(l.origin()), err)
+		default:
+			return err
+		}
+		return nil
+	})
+}
+
+// linkTo returns the index of a link that names a timeline, or -1.
+func (c *copier) linkTo(line string) int {
+	return slices.IndexFunc(c.links, func(l link) bool { return l.line == line })
+}
+
+// storeLinks stores the links that lead to a timeline, which has an object in the destination. It begins with the last
+// one, so that no link names a timeline without objects.
+func (c *copier) storeLinks(ctx context.Context, line string) error {
+	for i := c.linkTo(line); i >= 0; i = c.linkTo(line) {
+		l := c.links[i]
+		c.links = slices.Delete(c.links, i, i+1)
+		if err := c.storeBytes(ctx, nextAfter(l.origin()), l.object); err != nil {
+			return withName(nextAfter(l.origin()), err)
+		}
+		if err := c.storeLinks(ctx, l.after); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// newNames returns the objects in a folder that only the source has.
+func (c *copier) newNames(ctx context.Context, folder string) ([]string, error) {
+	names, err := listNames(ctx, c.from.Bucket, folder)
+	if err != nil || len(names) == 0 {
+		return nil, err
+	}
+	there, err := listNames(ctx, c.to.Bucket, folder)
+	return slices.DeleteFunc(names, func(name string) bool {
+		_, exists := slices.BinarySearch(there, name)
+		return exists
+	}), err
+}
+
+// copyPKIs copies the certificate authorities. Of several versions of an object that it cannot authenticate, the
+// source returns the oldest one.
+func (c *copier) copyPKIs(ctx context.Context) error {
+	names, err := c.newNames(ctx, pkiFolder)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		v, ok := parsePKI(path.Base(name))
+		if !ok {
+			continue
+		}
+		if err := c.copyPKI(ctx, v); isCopyDamage(err) {
+			c.leaveOut(name, err)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *copier) copyPKI(ctx context.Context, v PKI) error {
+	in, err := c.from.Bucket.Get(ctx, pkiFolder+v.name())
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	object, err := io.ReadAll(io.LimitReader(in, copyMemory+1))
+	if err != nil {
+		return err
+	}
+	if len(object) > copyMemory || !bytes.HasPrefix(object, []byte(ageHeader)) {
+		return fmt.Errorf("%w: it is not an encrypted file with certificate authorities", ErrForged)
+	}
+	if c.from.Key.Reads() {
+		reader := &Archive{Bucket: fetched{c.from.Bucket, object}, Key: c.from.Key}
+		if _, err := reader.GetPKI(ctx, v); err != nil && !errors.Is(err, errNotRecipient) {
+			return err
+		}
+	}
+	return c.storeBytes(ctx, pkiFolder+v.name(), object)
+}
+
+// copyDrills copies the records of restore tests, which have no content.
+func (c *copier) copyDrills(ctx context.Context) error {
+	names, err := c.newNames(ctx, drillFolder)
+	if err != nil {
+		return err
+	}
+	return each(ctx, names, func(ctx context.Context, name string) error {
+		if _, err := time.Parse(timeFormat, strings.TrimPrefix(name, drillFolder)); err != nil {
+			return nil
+		}
+		return c.storeBytes(ctx, name, nil)
+	})
+}

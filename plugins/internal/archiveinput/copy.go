@@ -1,0 +1,194 @@
+package archiveinput
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// Copy contains the arguments and flags of "archive copy".
+type Copy struct {
+	Policy
+	From, To string
+	All      bool
+}
+
+// CopyHelp returns the description of the command.
+func CopyHelp() string {
+	return `Copy what is new in the archive FROM to TO. Each is s3://BUCKET/PREFIX,
+azure://CONTAINER/PREFIX or a directory. Run it regularly for a second copy, or
+to move an archive. If it is interrupted, the copy is valid: run it again.
+
+Each object is checked before it is stored. Damaged objects are left out and
+named, and what is deleted in FROM stays in TO. Give the writing key: without
+a key, copy finds accidental damage, but not forged objects.
+
+With --keep, copy then deletes from TO what archive prune would delete, and
+never fetches it again. Without --keep, it deletes nothing.
+
+For settings of TO alone, put TO_ before the name of an environment variable,
+such as TO_AWS_ENDPOINT_URL and TO_AWS_ACCESS_KEY_ID. TO then gets none of the
+credentials of FROM. --sse and --limit-upload apply to TO.
+
+` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted)
+}
+
+// CopyExample returns the examples for a program.
+func CopyExample(program string) string {
+	return fmt.Sprintf(`  export ETCDCTL_ARCHIVE_KEY=archive-write.key
+  %[1]s archive copy s3://backups/prod /mnt/disk/prod
+
+  # To another provider, which keeps a snapshot of each month
+  export TO_AWS_PROFILE=offsite
+  %[1]s archive copy s3://backups/prod s3://offsite/prod \
+    --keep 7d --keep-monthly forever`, program)
+}
+
+// AddFlags adds the flags to fs.
+func (c *Copy) AddFlags(fs *pflag.FlagSet) {
+	c.Policy.AddFlags(fs)
+	fs.BoolVar(&c.All, "all", false, "also compare the older days, and copy what TO lacks of them")
+}
+
+// SetArgs checks and stores the arguments of the command.
+func (c *Copy) SetArgs(args []string) error {
+	if len(args) != 2 {
+		return fmt.Errorf("the URLs of an archive and of its copy expected, got %s", output.Count(len(args), "argument"))
+	}
+	for _, arg := range args {
+		if url, _, ok := Named(arg); ok && url != arg {
+			return fmt.Errorf("%s is a point in time of an archive: give %s", arg, url)
+		}
+	}
+	c.From, c.To = args[0], args[1]
+	return nil
+}
+
+// Validate reports invalid and conflicting flags.
+func (c *Copy) Validate() error {
+	if c.IsZero() {
+		return nil
+	}
+	return c.Policy.Validate()
+}
+
+// Copied is the result of Copy.
+type Copied struct {
+	Snapshots int   `json:"snapshots"` // number of snapshots that were stored
+	Segments  int   `json:"segments"`  // number of objects with changes that were stored
+	Objects   int   `json:"objects"`   // number of all objects that were stored
+	Size      int64 `json:"size"`      // of these objects, in bytes
+
+	Revision int64     `json:"revision"`       // the last revision in the copy; 0 if it has no snapshot
+	Until    time.Time `json:"until,omitzero"` // the copy has the changes that were made until then
+
+	Authenticated bool     `json:"authenticated"`    // false: the key was missing, so only digests and names were checked
+	Damaged       []string `json:"damaged"`          // the objects that were left out, each with the reason
+	Pruned        *Pruned  `json:"pruned,omitempty"` // what was deleted from the copy; missing without --keep
+}
+
+// Run copies the archive, and prunes the copy if there is a policy. Damage is no error: see [Copy.Failure].
+func (c *Copy) Run(ctx context.Context, access *Access) (Copied, error) {
+	source, destination := access.forCopy(c.From, c.To)
+	if err := checkApart(source, destination, c.From, c.To); err != nil {
+		return Copied{}, err
+	}
+	to, err := destination.Place(ctx, c.To)
+	if errors.Is(err, archive.ErrKey) {
+		return Copied{}, err
+	} else if err != nil {
+		return Copied{}, aboutDestination(c.To, err)
+	}
+	from, err := source.Open(ctx, c.From)
+	if err != nil {
+		return Copied{}, err
+	}
+	options := archive.CopyOptions{All: c.All, Progress: access.progress()}
+	if !c.IsZero() {
+		options.Policy = c.at(time.Now())
+	}
+	done, err := from.Copy(ctx, to, options)
+	if err != nil {
+		return Copied{}, c.explain(err)
+	}
+	copied := resultOf(done)
+	if !done.Sealed {
+		access.warn("warning: without a key, only digests and names were checked, so forged objects would be copied. Give the writing key: --archive-key FILE")
+	}
+	if c.IsZero() || done.Revision == 0 {
+		return copied, nil
+	}
+	to.Key = from.Key
+	pruned, listErr, err := (&Prune{Policy: c.Policy, Yes: true}).run(ctx, destination, to)
+	if err != nil {
+		return copied, fmt.Errorf("everything was copied, but %s was not pruned: %w", c.To, err)
+	}
+	if listErr != nil {
+		access.warn("warning: the copy was not checked for unfinished uploads: %v", listErr)
+	}
+	copied.Pruned = &pruned
+	return copied, nil
+}
+
+// explain adds to an error of the destination that it is about the copy.
+func (c *Copy) explain(err error) error {
+	if failed := new(archive.DestinationError); errors.As(err, failed) {
+		return aboutDestination(c.To, failed.Err)
+	}
+	return err
+}
+
+func resultOf(done archive.Copied) Copied {
+	copied := Copied{
+		Snapshots: done.Snapshots, Segments: done.Segments, Objects: done.Snapshots + done.Segments + done.Others, Size: done.Size,
+		Revision: done.Revision, Until: done.Until, Authenticated: done.Sealed, Damaged: []string{},
+	}
+	for _, err := range done.Damaged {
+		copied.Damaged = append(copied.Damaged, err.Error())
+	}
+	return copied
+}
+
+// Failure returns an error if objects were left out. Call it after the result is printed.
+func (c *Copy) Failure(copied Copied) error {
+	if len(copied.Damaged) == 0 {
+		return nil
+	}
+	// ErrForged only sets the exit code.
+	return output.WithHint(fmt.Errorf("%.0wthe copy is incomplete, because of %s with damaged or missing objects", archive.ErrForged, output.Count(len(copied.Damaged), "place")),
+		"if you can bring them back, copy again with --all. To check the source: etcdctl-snapshot-x status %s", output.Quote(c.From))
+}
+
+// shownDamage is how many damaged objects the text names.
+const shownDamage = 20
+
+// Words returns the result as text for the user.
+func (c Copied) Words() string {
+	var text strings.Builder
+	for _, why := range c.Damaged[:min(len(c.Damaged), shownDamage)] {
+		fmt.Fprintf(&text, "Not copied: %s\n", output.Clean(why))
+	}
+	if more := len(c.Damaged) - shownDamage; more > 0 {
+		fmt.Fprintf(&text, "Not copied: %d more, which the output in JSON names\n", more)
+	}
+	if c.Objects > 0 {
+		fmt.Fprintf(&text, "Copied %s and %s of changes, %s\n", output.Count(c.Snapshots, "snapshot"), output.Count(c.Segments, "segment"), output.Size(c.Size))
+	} else if len(c.Damaged) == 0 {
+		text.WriteString("Nothing is new\n")
+	}
+	if p := c.Pruned; p != nil && len(p.Bases)+len(p.Thinned)+p.Unfinished > 0 {
+		text.WriteString("Outdated in the copy:\n" + p.Words())
+	}
+	if c.Revision > 0 {
+		fmt.Fprintf(&text, "The copy ends at revision %d, %s\n", c.Revision, c.Until.Local().Format("2006-01-02 15:04:05 -07:00"))
+	}
+	return text.String()
+}
