@@ -112,6 +112,12 @@ nfpms:
       - { src: bin/share/completions/etcdctl-snapshot-x.bash, dst: /usr/share/bash-completion/completions/etcdctl-snapshot-x, file_info: { mode: 0644 } }
       - { src: cmd/etcdctl-snapshot-x/etcd-archive.service, dst: /usr/lib/systemd/system/etcd-archive.service, file_info: { mode: 0644 } }
       - { src: cmd/etcdctl-snapshot-x/etcd-archive.default, dst: /etc/default/etcd-archive, type: config|noreplace, file_info: { mode: 0600 } }
+      - { src: cmd/etcdctl-snapshot-x/etcd-archive-prune.service, dst: /usr/lib/systemd/system/etcd-archive-prune.service, file_info: { mode: 0644 } }
+      - { src: cmd/etcdctl-snapshot-x/etcd-archive-prune.timer, dst: /usr/lib/systemd/system/etcd-archive-prune.timer, file_info: { mode: 0644 } }
+      - { src: cmd/etcdctl-snapshot-x/etcd-archive-prune.default, dst: /etc/default/etcd-archive-prune, type: config|noreplace, file_info: { mode: 0600 } }
+      - { src: cmd/etcdctl-snapshot-x/etcd-archive-copy.service, dst: /usr/lib/systemd/system/etcd-archive-copy.service, file_info: { mode: 0644 } }
+      - { src: cmd/etcdctl-snapshot-x/etcd-archive-copy.timer, dst: /usr/lib/systemd/system/etcd-archive-copy.timer, file_info: { mode: 0644 } }
+      - { src: cmd/etcdctl-snapshot-x/etcd-archive-copy.default, dst: /etc/default/etcd-archive-copy, type: config|noreplace, file_info: { mode: 0600 } }
       - { src: bin/share/completions/etcdctl-snapshot-x.fish, dst: /usr/share/fish/vendor_completions.d/etcdctl-snapshot-x.fish, file_info: { mode: 0644 } }
       - { src: bin/share/completions/etcdctl-snapshot-x.zsh, dst: /usr/share/zsh/vendor-completions/_etcdctl-snapshot-x, packager: deb, file_info: { mode: 0644 } }
       - { src: bin/share/completions/etcdctl-snapshot-x.zsh, dst: /usr/share/zsh/site-functions/_etcdctl-snapshot-x, packager: rpm, file_info: { mode: 0644 } }

@@ -63,11 +63,16 @@ func requireService(t *testing.T, dist, root string) {
 		call string
 	}{
 		{[]string{"--install", filepath.Join(dist, deb(pkg, runtime.GOARCH))}, true, "try-restart etcd-archive.service"},
-		{[]string{"--remove", pkg}, true, "stop etcd-archive.service"},
+		{[]string{"--remove", pkg}, true, "stop etcd-archive.service etcd-archive-prune.timer etcd-archive-copy.timer"},
 		{[]string{"--purge", pkg}, false, ""},
 	}
-	if _, err := os.Lstat(link); err == nil {
-		t.Error("the installation has enabled the service")
+	if enabled, err := filepath.Glob(root + "/etc/systemd/system/*.wants/*"); err != nil || len(enabled) > 0 {
+		t.Errorf("the installation has enabled %q: %v", enabled, err)
+	}
+	for _, name := range []string{"etcd-archive-prune", "etcd-archive-copy"} {
+		read(t, root, "usr/lib/systemd/system", name+".timer")
+		read(t, root, "usr/lib/systemd/system", name+".service")
+		read(t, root, "etc/default", name)
 	}
 	if err := errors.Join(os.MkdirAll(filepath.Dir(link), 0o755), os.Symlink("/usr/lib/systemd/system/etcd-archive.service", link)); err != nil { // systemctl enable
 		t.Fatal(err)
