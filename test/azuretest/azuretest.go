@@ -273,6 +273,9 @@ func (s *Server) getOrDelete(w http.ResponseWriter, r *http.Request, name string
 		refuse(w, http.StatusNotFound, "BlobNotFound")
 	case !deletes:
 		w.Header().Set("ETag", fmt.Sprintf(`"%x"`, it.written.UnixNano()))
+		if part := r.Header.Get("x-ms-range"); part != "" {
+			r.Header.Set("Range", part)
+		}
 		http.ServeContent(w, r, "", it.written, bytes.NewReader(it.content))
 	case s.settings.Immutable:
 		refuse(w, http.StatusConflict, "BlobImmutableDueToPolicy")

@@ -12,6 +12,9 @@ func exceptions() map[string][]string {
 		"undo and get convert old API versions, and the commands for objects guess no prefix.": {
 			"pkg/kubeobject.Upgrade: new", "pkg/kubeobject.ErrPrefixes: new", "pkg/undo.ErrOldVersion: new",
 		},
+		"archive install tries the store, and reports how the archive grows and whether it is on etcd's disk.": {
+			"pkg/bucket.Probe: new",
+		},
 		"The command fix-paths needs them.":                             {"pkg/topology.DoFixPaths: new", "pkg/noderestore.FixPaths: new", "pkg/noderestore.PathFix: new"},
 		"cleanup keeps the files of a workstation that is connected.":   {"pkg/transport/sweep.Check: new", "pkg/transport/sweep.Hold: new"},
 		"Before a rejoin, the other nodes try the peer port of a node.": {"pkg/noderejoin.Listen: new", "pkg/noderejoin.Reach: new"},

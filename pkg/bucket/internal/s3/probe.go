@@ -1,0 +1,50 @@
+package s3
+
+import (
+	"context"
+	"io"
+	"net/http"
+
+	"github.com/minio/minio-go/v7"
+
+	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/httplimit"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/ctxio"
+)
+
+// PutInParts implements store.Prober.
+func (b *bucket) PutInParts(ctx context.Context, name string, body io.ReaderAt, size int64) error {
+	b.limited, ctx = true, httplimit.Unhurried(ctx) // so that inParts is true for a small object
+	for try := 1; ; try++ {
+		if err := b.putParts(ctx, name, body, size); statusOf(err) != http.StatusConflict || try == maxConflicts {
+			return b.explain(ctx, name, err)
+		}
+		ctxio.Wait(ctx, conflictPause)
+	}
+}
+
+// GetFrom implements store.Prober.
+func (b *bucket) GetFrom(ctx context.Context, name string, offset int64) (io.ReadCloser, error) {
+	r, err := b.open(ctx, name, "")
+	if err != nil {
+		return nil, b.explain(ctx, name, err)
+	}
+	r.body.Close()
+	r.at = offset
+	if err := r.reopen(r); err != nil {
+		return nil, b.explain(ctx, name, err)
+	}
+	return r, nil
+}
+
+// LearnOrder implements store.OrderLearner.
+func (b *bucket) LearnOrder(ctx context.Context, folder string) error {
+	seen := order{objects: orderedNames}
+	for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + folder}) {
+		if o.Err != nil {
+			return b.explain(ctx, folder, o.Err)
+		}
+		seen.add(o.Key)
+	}
+	b.noteOrder(seen)
+	return nil
+}
