@@ -18,7 +18,17 @@ func (a *Archive) NoteDrill(ctx context.Context, at time.Time) error {
 
 // LastDrill returns the time of the last successful restore test, or zero if none was recorded.
 func (a *Archive) LastDrill(ctx context.Context) (last time.Time, err error) {
-	for e, err := range a.Bucket.List(ctx, drillFolder, "") {
+	// Only an archive that is tested regularly has many of these objects, and then the last one is recent.
+	const recent = 36 * time.Hour
+	if last, err = a.lastDrillAfter(ctx, drillFolder+time.Now().Add(-recent).UTC().Format(timeFormat)); err != nil || !last.IsZero() {
+		return last, err
+	}
+	return a.lastDrillAfter(ctx, "")
+}
+
+// lastDrillAfter returns the time of the last restore test whose object follows a name, or zero.
+func (a *Archive) lastDrillAfter(ctx context.Context, after string) (last time.Time, err error) {
+	for e, err := range a.Bucket.List(ctx, drillFolder, after) {
 		if err != nil {
 			return last, err
 		}

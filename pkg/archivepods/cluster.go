@@ -17,6 +17,8 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/yaml"
+
+	"github.com/etcd-restore/etcd-restore/internal/podspec"
 )
 
 const manager = "etcd-restore"
@@ -75,7 +77,7 @@ func (c *Cluster) Installation(ctx context.Context) (is Installation, err error)
 	if err != nil {
 		return is, err
 	}
-	object, err := plain(set)
+	object, err := podspec.Plain(set)
 	if err != nil {
 		return is, err
 	}

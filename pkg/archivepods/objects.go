@@ -18,9 +18,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/yaml"
 
+	"github.com/etcd-restore/etcd-restore/internal/podspec"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 )
 
@@ -78,7 +78,7 @@ func (c Config) Objects() ([]*unstructured.Unstructured, error) {
 	var objects []*unstructured.Unstructured
 	if c.Secret == "" {
 		c.Secret = Name
-		secret, err := plain(&corev1.Secret{
+		secret, err := podspec.Plain(&corev1.Secret{
 			TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"},
 			ObjectMeta: metav1.ObjectMeta{Name: Name, Namespace: Namespace, Labels: set.Labels},
 			Data:       c.Data,
@@ -90,7 +90,7 @@ func (c Config) Objects() ([]*unstructured.Unstructured, error) {
 		set.Spec.Template.Annotations = map[string]string{"etcd-restore/secret": c.digest()} // so that a changed Secret creates new pods
 	}
 	c.complete(&set.Spec.Template.Spec)
-	object, err := plain(set)
+	object, err := podspec.Plain(set)
 	return append(objects, object), err
 }
 
@@ -113,9 +113,7 @@ func (c Config) complete(pod *corev1.PodSpec) {
 		archiver.Env = append(archiver.Env, corev1.EnvVar{Name: name, Value: c.Settings[name]})
 	}
 	for _, name := range SecretVariables() {
-		archiver.Env = append(archiver.Env, corev1.EnvVar{Name: name, ValueFrom: &corev1.EnvVarSource{SecretKeyRef: &corev1.SecretKeySelector{
-			LocalObjectReference: corev1.LocalObjectReference{Name: c.Secret}, Key: name, Optional: new(true),
-		}}})
+		archiver.Env = append(archiver.Env, podspec.FromSecret(name, c.Secret, name))
 	}
 	if len(c.Etcd.Endpoints) > 0 {
 		const pki = defaultPKI + "/etcd/" // in the pods
@@ -132,46 +130,17 @@ func (c Config) complete(pod *corev1.PodSpec) {
 			v.HostPath.Path = c.PKI + file
 		}
 	}
-	for i, text := range archiver.Args {
-		archiver.Args[i] = literal(text)
-	}
-	for i, v := range archiver.Env {
-		archiver.Env[i].Value = literal(v.Value)
-	}
+	podspec.Escape(archiver)
 	if c.Program != "" {
-		const here = "/usr/local/bin/etcdctl-snapshot-x" // the program selects its commands by this name
-		archiver.Command = []string{here}
-		pod.Volumes = append(pod.Volumes, corev1.Volume{Name: "program", VolumeSource: corev1.VolumeSource{
-			HostPath: &corev1.HostPathVolumeSource{Path: c.Program, Type: new(corev1.HostPathFile)},
-		}})
-		archiver.VolumeMounts = append(archiver.VolumeMounts, corev1.VolumeMount{Name: "program", MountPath: here, ReadOnly: true})
+		podspec.UseProgram(pod, c.Program)
 	}
-	if c.Directory != "" { // the pods wait until it is mounted, and do not create it
-		pod.Volumes = append(pod.Volumes, corev1.Volume{Name: "archive", VolumeSource: corev1.VolumeSource{
-			HostPath: &corev1.HostPathVolumeSource{Path: c.Directory, Type: new(corev1.HostPathDirectory)},
-		}})
-		archiver.VolumeMounts = append(archiver.VolumeMounts, corev1.VolumeMount{Name: "archive", MountPath: c.Directory})
+	if c.Directory != "" {
+		podspec.MountDirectory(pod, "archive", c.Directory, false)
 	}
 }
-
-// literal escapes $(NAME) in an argument or a variable, because the kubelet would replace it.
-func literal(text string) string { return strings.ReplaceAll(text, "$", "$$") }
 
 // digest returns a text that changes with the data of the Secret.
 func (c Config) digest() string {
 	data, _ := json.Marshal(c.Data) // never fails
 	return fmt.Sprintf("%x", sha256.Sum256(data))[:16]
-}
-
-// plain returns the object without the fields that only the API server sets.
-func plain(object runtime.Object) (*unstructured.Unstructured, error) {
-	fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(object)
-	if err != nil {
-		return nil, err
-	}
-	delete(fields, "status")
-	for _, path := range [][]string{{"metadata"}, {"spec", "template", "metadata"}} {
-		unstructured.RemoveNestedField(fields, append(path, "creationTimestamp")...)
-	}
-	return &unstructured.Unstructured{Object: fields}, nil
 }

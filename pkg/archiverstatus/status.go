@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/growth"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 )
 
@@ -48,6 +49,9 @@ type Status struct {
 	PKIDigest string     `json:"pkiDigest,omitempty"` // digest of these files
 
 	Risks []bucket.Risk `json:"risks,omitempty"` // settings of the store with which the archive can be lost, or that could not be read
+
+	Growth *growth.Sample `json:"growth,omitempty"` // sizes from which the growth of the archive is estimated; absent if this archiver has not written yet
+	Device uint64         `json:"device,omitempty"` // device number of the file system with the archive; absent for a bucket
 }
 
 // patience is how far an archive may be behind before it counts as late.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/coreos/go-semver/semver"
 
+	"github.com/etcd-restore/etcd-restore/internal/disk"
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
@@ -111,6 +112,7 @@ func (l *inspector) inspect(ctx context.Context) {
 	if f.Etcd.Unit != "" && f.Live.Err != nil {
 		f.Etcd.Ended = l.state(ctx, f.Etcd.Unit).Error
 	}
+	f.addDiskRisk(disk.Sysfs)
 	f.Unmounted = l.unmounted(ctx)
 	f.Reset = l.reset()
 	f.System, f.Authorities = f.Live.system, l.authorities()

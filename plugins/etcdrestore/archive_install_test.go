@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"sigs.k8s.io/yaml"
 
@@ -28,6 +29,7 @@ type pods struct {
 	objects map[string]map[string]any // by path
 	sick    map[string]string
 	writes  int
+	url     string // of the server
 }
 
 const (
@@ -50,6 +52,9 @@ func (p *pods) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case strings.HasSuffix(r.URL.Path, "/log"):
 		fmt.Fprintf(w, "2026-12-21 14:32:00  %s\n", p.says())
 		return
+	case strings.HasSuffix(r.URL.Path, "/jobs"):
+		fmt.Fprint(w, `{"kind":"JobList","apiVersion":"batch/v1"}`)
+		return
 	case strings.HasSuffix(r.URL.Path, "/pods"):
 		template := p.objects[ofSet]["spec"].(map[string]any)["template"].(map[string]any)
 		metadata := maps.Clone(template["metadata"].(map[string]any))
@@ -66,8 +71,11 @@ func (p *pods) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			w.WriteHeader(http.StatusBadRequest)
 			return
 		}
-		p.objects[r.URL.Path] = object
-		p.writes++
+		if !r.URL.Query().Has("dryRun") {
+			object["metadata"].(map[string]any)["creationTimestamp"] = time.Now().UTC().Format(time.RFC3339)
+			p.objects[r.URL.Path] = object
+			p.writes++
+		}
 	case r.Method == http.MethodDelete:
 		delete(p.objects, r.URL.Path)
 		p.writes++
@@ -111,6 +119,7 @@ func installing(t *testing.T) (p *pods, install func(flags ...string) transcript
 	p = &pods{objects: map[string]map[string]any{}, sick: map[string]string{}}
 	server := httptest.NewServer(p)
 	t.Cleanup(server.Close)
+	p.url = server.URL
 	t.Chdir(t.TempDir())
 	for name, value := range map[string]string{
 		"HOME": t.TempDir(), "AWS_ENDPOINT_URL_S3": s3test.Start(t, s3test.Habits{}).URL, "AWS_REGION": "us-east-1",

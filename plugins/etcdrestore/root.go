@@ -175,6 +175,9 @@ func markSecrets(root *cobra.Command) {
 		"node-program", "old-data-of", "others-data-dir", "output", "pki", "proxy-url", "remove", "request-timeout", "rootfs", "secret", "selector",
 		"server", "sha256", "since", "snapshot", "sort-by", "sse", "sse-kms-key-id", "ssh", "ssh-config", "state-dir", "tail", "template", "tls-server-name", "to",
 		"until", "user")
+	secret.Mark(root, secret.Open, // the CronJobs of archive install
+		"copy-keep", "copy-keep-daily", "copy-keep-monthly", "copy-keep-weekly", "copy-schedule", "copy-secret", "copy-to",
+		"keep-daily", "keep-monthly", "keep-weekly", "prune-schedule", "prune-secret")
 }
 
 // addGroup adds commands under a heading.

@@ -168,6 +168,7 @@ func (o *ArchiveOptions) Run(ctx context.Context) error {
 		return err
 	}
 	log := newArchiveLog(o.streams.ErrOut, o.Format, o.URL, !o.Unencrypted)
+	log.meter.sample.SnapshotSeconds = o.BaseEvery.Seconds()
 	if o.Metrics != "" {
 		stop, err := log.serve(o.Metrics, place)
 		if err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/etcd-restore/etcd-restore/internal/disk"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/archiver"
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
@@ -39,6 +40,7 @@ type archiveLog struct {
 
 	mu         sync.Mutex
 	status     archiverstatus.Status
+	meter      growthMeter
 	reported   string    // the last logged error, "" if it is over
 	refused    bool      // the last write to the archive failed
 	refreshed  time.Time // when refreshNow last began to read the archive
@@ -95,7 +97,9 @@ func seconds(t *time.Time) float64 {
 func (l *archiveLog) now() archiverstatus.Status {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.status
+	s := l.status
+	s.Growth = l.meter.current()
+	return s
 }
 
 // change updates the status.
@@ -154,6 +158,7 @@ func (l *archiveLog) Follow(endpoint string, h *archive.Head) {
 		s.Writing, s.Trouble, l.reported = true, "", ""
 		if h != nil {
 			s.Revision, s.Until, s.Taken = revision, new(h.Until), new(h.Taken)
+			l.meter.follow(h)
 		}
 	})
 	l.logLine("follow", text, map[string]any{"endpoint": endpoint, "revision": revision})
@@ -172,7 +177,7 @@ func (l *archiveLog) Line(name string, origin *archive.Origin) {
 // Base is called when a snapshot is in the archive.
 func (l *archiveLog) Base(b archive.Base) {
 	l.change(func(s *archiverstatus.Status) {
-		s.Taken = &b.Taken
+		s.Taken, l.meter.sample.SnapshotBytes = &b.Taken, b.Snapshot.Size
 		if !b.Proven || s.Revision < b.At.Revision { // a new timeline can start at a lower revision than the previous one
 			s.Revision = b.At.Revision
 		}
@@ -198,6 +203,7 @@ func (l *archiveLog) Archived(revision int64, until time.Time) {
 	l.change(func(s *archiverstatus.Status) {
 		again, l.refused = l.refused, false
 		s.Revision, s.Until = revision, &until
+		l.meter.archived(until)
 		if again {
 			s.Trouble, l.reported = "", ""
 		}
@@ -210,12 +216,12 @@ func (l *archiveLog) Archived(revision int64, until time.Time) {
 // refresh reads from the archive when a restore was last tested and which files for new machines are
 // stored. It ignores errors, because the archiver gets the same ones and reports them.
 func (l *archiveLog) refresh(ctx context.Context, a *archive.Archive) {
-	if last, err := a.LastDrill(ctx); err == nil && !last.IsZero() {
-		l.change(func(s *archiverstatus.Status) { s.Drilled = &last })
-	}
 	if all, err := a.PKIs(ctx); err == nil && len(all) > 0 {
 		last := all[len(all)-1]
 		l.change(func(s *archiverstatus.Status) { s.PKI, s.PKIDigest = &last.Time, last.Digest })
+	}
+	if last, err := a.LastDrill(ctx); err == nil && !last.IsZero() {
+		l.change(func(s *archiverstatus.Status) { s.Drilled = &last })
 	}
 }
 
@@ -238,15 +244,24 @@ const examineInterval = 24 * time.Hour
 
 func (l *archiveLog) examineRegularly(ctx context.Context, a *archive.Archive) {
 	for {
-		if found := a.Risks(ctx, true); ctx.Err() == nil {
-			l.warn(found)
-		}
+		l.examine(ctx, a)
 		select {
 		case <-time.After(examineInterval):
 		case <-l.begun:
 		case <-ctx.Done():
 			return
 		}
+	}
+}
+
+// examine reads the settings of the store, or finds the file system of a directory.
+func (l *archiveLog) examine(ctx context.Context, a *archive.Archive) {
+	if dir, err := bucket.Directory(a.Bucket.URL()); err == nil && dir != "" {
+		device := disk.Device(dir)
+		l.change(func(s *archiverstatus.Status) { s.Device = device })
+	}
+	if found := a.Risks(ctx, true); ctx.Err() == nil {
+		l.warn(found)
 	}
 }
 
@@ -303,7 +318,10 @@ func (l *archiveLog) stopped() {
 
 // Spooled is called with the size of the changes that are not in the archive yet.
 func (l *archiveLog) Spooled(bytes int64) {
-	l.change(func(s *archiverstatus.Status) { s.Spooled = bytes })
+	l.change(func(s *archiverstatus.Status) {
+		l.meter.spooled(s.Spooled, bytes)
+		s.Spooled = bytes
+	})
 }
 
 // StandBy is called with the progress of another archiver, while that one writes.

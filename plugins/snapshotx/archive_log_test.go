@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/disk"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
@@ -60,6 +61,9 @@ func TestArchiverStatus(t *testing.T) {
 		case <-time.After(50 * time.Millisecond):
 			status, _ = archiverstatus.Ask(t.Context(), address)
 		}
+	}
+	if g := status.Growth; g == nil || g.SnapshotBytes == 0 || g.ChangeBytes == 0 || g.SnapshotSeconds != 86400 || status.Device != disk.Device(dir) {
+		t.Errorf("%+v, device %d", g, status.Device)
 	}
 	stop()
 	if got := <-ended; got.code != 0 || strings.Contains(got.err, "up to revision 0\n") {

@@ -90,7 +90,7 @@ func e2eParts() []part {
 			"TestBarrierInMountPoint", "TestWrongSnapshot", "TestDiskFull", "TestBrokenImage", "TestNoRollback", "TestUpgradePatched",
 		}},
 		{name: "e2e-objects", names: []string{
-			"TestArchive", "TestKeepPKI", "TestObjects", "TestEveryKind", "TestEncryption", "TestJoinedSince", "TestWebhookInSnapshot",
+			"TestArchive", "TestArchiveJobs", "TestKeepPKI", "TestObjects", "TestEveryKind", "TestEncryption", "TestJoinedSince", "TestWebhookInSnapshot",
 			"TestRebuildByHand", "TestAddressChanged",
 		}},
 		{name: "e2e-status", names: []string{

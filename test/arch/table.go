@@ -51,6 +51,10 @@ func Table() []Row {
 		fact         = "pkg/internal/fact"
 		runstate     = "internal/runstate"
 		answer       = "internal/answer"
+		growth       = "internal/growth"
+		disk         = "internal/disk"
+		podspec      = "internal/podspec"
+		archivejobs  = "internal/archivejobs"
 		runsettings  = "internal/settings"
 		components   = "pkg/internal/components"
 		secretcopy   = "pkg/internal/secretcopy"
@@ -147,6 +151,8 @@ func Table() []Row {
 		{jsonfield, nil, ground()},
 		{fact, nil, ground()},
 		{runsettings, nil, ground()},
+		{growth, nil, ground()},
+		{disk, nil, ground()},
 		{components, nil, ground()},
 		{etcdca, nil, ground()},
 		{secretcopy, nil, ground()},
@@ -172,7 +178,7 @@ func Table() []Row {
 		{azure, []string{shellword, hint, bktstore, httplimit}, library()},
 		{bucket, []string{hint, bktstore, httplimit, directory, s3, azure}, library()},
 		{archive, []string{ioerr, hint, textencoding, boltfile, zstdframes, schema, keyspace, snapshot, bucket}, library()},
-		{archstatus, []string{bucket}, library()},
+		{archstatus, []string{growth, bucket}, library()},
 		{statemachine, []string{hint, bucket, archive}, library()},
 		{archiver, []string{ctxio, hint, archstatus, lowpriority, durable, keyspace, snapshot, etcdclient, bucket, archive, statemachine}, library()},
 
@@ -202,7 +208,7 @@ func Table() []Row {
 
 		// Operations on one node.
 		{barrier, []string{hint, durable, mounts, datadir, journal}, silent()},
-		{node, []string{barrier, components, hint, archstatus, schema, snapshot, datadir, evidence, etcdclient, staticpod, kubeadm, nodebackup, unitfile, systemd, process, layout, mounts, identity, journal, cri, kubelet, apiserver, localapi}, live()},
+		{node, []string{disk, bucket, barrier, components, hint, archstatus, schema, snapshot, datadir, evidence, etcdclient, staticpod, kubeadm, nodebackup, unitfile, systemd, process, layout, mounts, identity, journal, cri, kubelet, apiserver, localapi}, live()},
 		{topology, []string{barrier, components, fact, hint, archstatus, jsonfield, etcdclient, consistency, revision, datadir, evidence, staticpod, kubeadm, systemd, layout, mounts, identity, cri, node}, live()},
 		{preflight, []string{etcdca, components, topology, machines, hint, durable, schema, membership, snapshot, datadir, restore, encryption, enccheck, staticpod, kubeadm, unitfile, layout, cri, journal, apiserver, rendezvous, node}, silent()},
 		{noderun, []string{
@@ -233,7 +239,9 @@ func Table() []Row {
 		{sweep, []string{hint, durable, transport}, live()},
 		{helperpod, []string{hint, kubeadm, layout, apiserver, transport}, live()},
 		{agentpod, []string{hint, durable, staticpod, transport, detached}, live()},
-		{archpods, []string{bucket, hint}, live()},
+		{podspec, nil, live()},
+		{archpods, []string{bucket, hint, podspec}, live()},
+		{archivejobs, []string{bucket, podspec, archpods}, live()},
 		{answer, []string{transport}, live()},
 		{runstate, []string{jsonfield, journal, topology, noderest, noderejoin, rebuild, transport}, silent()},
 		{recovery, []string{answer, runsettings, downgrade, noderun, restore, machines, ctxio, hint, typedjson, schema, membership, revision, snapshot, journal, workflow, preflight, noderest, transport, topology, runstate}, silent()},
@@ -259,7 +267,7 @@ func Table() []Row {
 		{buildinfo, nil, tree()},
 		{archiveinput, []string{bucket, archive, archstatus, newfile, iostreams, exitcode, output}, tree()},
 		{snapshotx, []string{
-			bucket, archive, archiver, archstatus, archiveinput, hint, jsonfield, durable, schema, membership, newfile, revision, keyspace, snapshot, datadir, evidence, restore, salvage, etcdclient,
+			disk, growth, bucket, archive, archiver, archstatus, archiveinput, hint, jsonfield, durable, schema, membership, newfile, revision, keyspace, snapshot, datadir, evidence, restore, salvage, etcdclient,
 			iostreams, exitcode, output, progress, command, buildinfo, secret,
 		}, tree()},
 		{"cmd/etcdctl-snapshot-x", []string{snapshotx}, tree()},
@@ -268,7 +276,7 @@ func Table() []Row {
 			helperpod, iostreams, exitcode, output, progress, command, archiveinput, kubediff,
 		}, printing()},
 		{"plugins/etcdrestore/internal/cluster", []string{
-			answer, runstate, runsettings, rebuild, bucket, archive, archpods, archstatus, drill, archiveinput, buildinfo, jsonfield, newfile, snapshot, evidence, restore, salvage, kubeadm, journal, workflow, node, preflight, noderest, noderejoin, proof, topology, recovery,
+			answer, runstate, runsettings, disk, growth, archivejobs, rebuild, bucket, archive, archpods, archstatus, drill, archiveinput, buildinfo, jsonfield, newfile, snapshot, evidence, restore, salvage, kubeadm, journal, workflow, node, preflight, noderest, noderejoin, proof, topology, recovery,
 			kubeobject, transport, ssh, helperpod, iostreams, exitcode, output, progress, command, kubediff, shared,
 		}, printing()},
 		{"plugins/etcdrestore/internal/node", []string{

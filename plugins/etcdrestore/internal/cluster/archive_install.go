@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/rest"
 
+	"github.com/etcd-restore/etcd-restore/internal/archivejobs"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
@@ -57,9 +58,23 @@ credentials, the pods use the role of their machines.
 The archive is encrypted. If you do not give a key, two keys are created in the
 current directory. Keep archive-read.key safe, and not in the cluster.
 
+With --keep, a CronJob runs "archive prune" once a day. It needs credentials of
+its own, in variables such as PRUNE_AWS_ACCESS_KEY_ID, or in --prune-secret.
+With --copy-to, a CronJob runs "archive copy" once an hour, with variables such
+as TO_AWS_ACCESS_KEY_ID. If you install again without these flags, the CronJobs
+keep their settings. --no-prune and --no-copy remove them.
+
+First, the command tries each kind of request with the new credentials. This
+leaves two small objects in the folder probe/ of each store.
+
 ` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.RolledBack, exitcode.NeedsPerson, exitcode.Refused, exitcode.Interrupted),
 		Example: `  export AWS_ACCESS_KEY_ID=... AWS_SECRET_ACCESS_KEY=...
   kubectl etcd-restore archive install s3://backups/prod
+
+  # Keep every point in time for 14 days, and one a day for 90 days
+  export PRUNE_AWS_ACCESS_KEY_ID=... PRUNE_AWS_SECRET_ACCESS_KEY=...
+  kubectl etcd-restore archive install s3://backups/prod \
+    --keep 14d --keep-daily 90d
 
   # For GitOps, with a Secret of your own
   kubectl etcd-restore archive install s3://backups/prod --secret etcd-archive \
@@ -87,6 +102,12 @@ type ArchiveInstallOptions struct {
 	Metrics     string
 	DryRun      string
 	Timeout     time.Duration
+
+	prune, copy jobFlags
+	noProbe     bool
+
+	key     archive.Key // of the archivers; zero if it is in the user's Secret
+	reached bool        // this machine has read the archive with the new credentials of the archivers
 }
 
 // AddFlags adds the flags to fs.
@@ -99,6 +120,9 @@ func (o *ArchiveInstallOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.Continue, "continue", "", "continue the `TIMELINE` of another cluster's archive, which this cluster replaces")
 	fs.StringVar(&o.Metrics, "metrics", "127.0.0.1:9379", "`ADDRESS` on the nodes for Prometheus; :9379 if it runs elsewhere")
 	o.Archives.Writing.AddFlags(fs)
+	o.prune.addFlags(fs, archivejobs.Prune)
+	o.copy.addFlags(fs, archivejobs.Copy)
+	fs.BoolVar(&o.noProbe, "no-probe", false, "do not try each kind of request from this machine, because the store only accepts some of them from the nodes")
 	fs.StringVar(&o.DryRun, "dry-run", "none", "client: only list the objects; with -o yaml, print them")
 	fs.Lookup("dry-run").NoOptDefVal = "client"
 	fs.DurationVar(&o.Timeout, "timeout", 5*time.Minute, "how long to wait for the first snapshot; 0 does not wait")
@@ -122,84 +146,140 @@ func (o *ArchiveInstallOptions) Validate() error {
 	case o.Secret != "" && o.Archives.CustomerKeyFile != "":
 		return errors.New("--secret and --sse-c-key contradict each other: the key is in the Secret, as " + archiveinput.CustomerKeyVariable)
 	}
-	return cmp.Or(archiveinput.CheckLine(o.Continue), o.ClusterOptions.Validate())
+	return cmp.Or(archiveinput.CheckLine(o.Continue), o.prune.validate(o.URL), o.copy.validate(o.URL), o.ClusterOptions.Validate())
 }
 
 // imageName matches image names that kubelets accept.
 var imageName = regexp.MustCompile(`^(([a-zA-Z0-9.-]+|\[[0-9a-fA-F:]+\])(:\d+)?/)?[a-z0-9]+([._/-]+[a-z0-9]+)*(:\w[\w.-]{0,127})?(@[a-z0-9]+:[0-9a-f]{32,})?$`)
 
-// Run installs the archivers and waits until they archive.
+// Run installs the archivers, waits until they archive, and installs the CronJobs.
 func (o *ArchiveInstallOptions) Run(ctx context.Context) error {
-	begun := time.Now()
-	cfg, err := o.describe()
-	if err != nil {
+	in := &installation{begun: time.Now()}
+	var err error
+	if in.cfg, err = o.describe(); err != nil {
 		return err
 	}
 	if o.DryRun == "client" {
-		if err := o.useSecrets(ctx, &cfg, archivepods.Installation{}); err != nil {
+		return o.dryRun(ctx, in.cfg)
+	}
+	if err := o.inspect(ctx, in); err != nil {
+		return err
+	}
+	if err := o.prepare(ctx, in); err != nil {
+		return err
+	}
+	nodes := &shared.Nodes{}
+	if o.Image == "" {
+		if nodes, err = o.bringProgram(ctx, in.cluster, &in.cfg); err != nil {
 			return err
 		}
-		return o.show(cfg)
+		defer o.Leave(nodes)
 	}
+	if err := checkJobs(ctx, in.jobs, in.plans, in.cfg); err != nil {
+		return err
+	}
+	report := archiveInstalled{TypeMeta: shared.Kind("ArchiveInstalled"), URL: o.URL, program: o.Program, way: o.Way(), encrypted: !o.Unencrypted}
+	if err := o.applyArchivers(ctx, in, &report); err != nil {
+		if len(in.plans) > 0 {
+			o.Say("no CronJob was installed or changed")
+		}
+		return err
+	}
+	if report.Jobs, err = o.applyJobs(ctx, in.jobs, in.plans, in.cfg); err != nil {
+		return err
+	}
+	if o.Timeout > 0 {
+		o.finish(ctx, in, nodes, &report)
+	}
+	return o.PrintDone(o.Streams, "the archivers are installed", report)
+}
+
+// installation contains what the steps of archive install have in common.
+type installation struct {
+	begun   time.Time
+	host    string // of the API server
+	cluster *archivepods.Cluster
+	jobs    archivejobs.Cluster
+	before  archivepods.Installation
+	cfg     archivepods.Config
+	plans   []*jobPlan
+}
+
+// inspect connects to the cluster, and reads its archivers and the settings of its etcd.
+func (o *ArchiveInstallOptions) inspect(ctx context.Context, in *installation) error {
 	config, err := archiversConfig(o.ClusterOptions)
 	if err != nil {
 		return err
 	}
-	cluster, err := archivepods.Connect(shared.ForManyRequests(config))
-	if err != nil {
+	in.host = config.Host
+	if in.cluster, err = archivepods.Connect(shared.ForManyRequests(config)); err != nil {
+		return err
+	}
+	if in.jobs, err = connectJobs(config); err != nil {
 		return err
 	}
 	if err := shared.AwaitServer(ctx, config); err != nil {
 		return err
 	}
-	before, err := cluster.Installation(ctx)
+	if in.before, err = in.cluster.Installation(ctx); err != nil {
+		return shared.PlainError(in.host, err)
+	}
+	if in.cfg.PKI, err = in.cluster.PKI(ctx); err != nil {
+		return shared.PlainError(in.host, err)
+	}
+	if in.cfg.Etcd, err = in.cluster.External(ctx); err != nil {
+		return shared.PlainError(in.host, err)
+	}
+	return nil
+}
+
+// prepare determines the credentials and the CronJobs, and tries the stores.
+func (o *ArchiveInstallOptions) prepare(ctx context.Context, in *installation) (err error) {
+	if err := o.useSecrets(ctx, &in.cfg, in.before); err != nil {
+		return err
+	}
+	if err := o.checkSecret(ctx, in.cluster); err != nil {
+		return err
+	}
+	if in.plans, err = o.planJobs(ctx, &in.jobs, in.cfg); err != nil {
+		return err
+	}
+	return o.probeStores(ctx, in.cluster, in.cfg, in.plans)
+}
+
+// applyArchivers installs the archivers and waits for them. If they fail, it installs the previous ones again.
+func (o *ArchiveInstallOptions) applyArchivers(ctx context.Context, in *installation, report *archiveInstalled) error {
+	objects, err := in.cfg.Objects()
 	if err != nil {
-		return shared.PlainError(config.Host, err)
-	}
-	if err := o.useSecrets(ctx, &cfg, before); err != nil {
 		return err
 	}
-	if err := o.checkSecret(ctx, cluster); err != nil {
-		return err
-	}
-	if cfg.PKI, err = cluster.PKI(ctx); err != nil {
-		return shared.PlainError(config.Host, err)
-	}
-	if cfg.Etcd, err = cluster.External(ctx); err != nil {
-		return shared.PlainError(config.Host, err)
-	}
-	nodes := &shared.Nodes{}
-	if o.Image == "" {
-		if nodes, err = o.bringProgram(ctx, cluster, &cfg); err != nil {
-			return err
-		}
-		defer o.Leave(nodes)
-	}
-	objects, err := cfg.Objects()
-	if err != nil {
-		return err
-	}
-	left := o.Timeout - time.Since(begun)
+	left := o.Timeout - time.Since(in.begun)
 	if o.Timeout > 0 && left <= 0 {
 		return output.WithHint(fmt.Errorf("nothing was changed: it took longer than --timeout %s to reach the nodes", o.Timeout), "use a longer --timeout")
 	}
-	if err := cluster.Apply(ctx, objects); err != nil {
-		return errors.Join(shared.PlainError(config.Host, err), bringBack(ctx, cluster, before, objects))
+	back := func() error { return bringBack(ctx, in.cluster, in.before, objects) }
+	if err := in.cluster.Apply(ctx, objects); err != nil {
+		return errors.Join(shared.PlainError(in.host, err), back())
 	}
-	report := archiveInstalled{TypeMeta: shared.Kind("ArchiveInstalled"), URL: cfg.URL, program: o.Program, way: o.Way(), encrypted: !o.Unencrypted}
-	if o.Timeout > 0 {
-		if err := o.await(ctx, left, cluster, &report); err != nil {
-			return o.unwell(ctx, err, before.Exists, func() error { return bringBack(ctx, cluster, before, objects) })
-		}
-		for _, warning := range cluster.Warnings(ctx) {
-			o.Say("%s", warning)
-		}
-		_, errs := askAll[string](ctx, nodes.All, "node", "archiver", "--only", "--needs", cfg.Etcd.CertFile) // no archiver uses older programs any more
-		if err := errors.Join(errs...); err != nil {
-			o.Say("warning: older programs are left on the nodes: %v", err)
-		}
+	if o.Timeout <= 0 {
+		return nil
 	}
-	return o.PrintDone(o.Streams, "the archivers are installed", report)
+	if err := o.await(ctx, left, in.cluster, report); err != nil {
+		return o.unwell(ctx, err, in.before.Exists, back)
+	}
+	return nil
+}
+
+// finish reports what the running archivers have found, and removes older programs, which no pod uses any more.
+func (o *ArchiveInstallOptions) finish(ctx context.Context, in *installation, nodes *shared.Nodes, report *archiveInstalled) {
+	for _, warning := range in.cluster.Warnings(ctx) {
+		o.Say("%s", warning)
+	}
+	o.addOutlook(ctx, nodes, in.cfg, report)
+	_, errs := askAll[string](ctx, nodes.All, "node", "archiver", "--only", "--needs", in.cfg.Etcd.CertFile)
+	if err := errors.Join(errs...); err != nil {
+		o.Say("warning: older programs are left on the nodes: %v", err)
+	}
 }
 
 // withoutKubernetes is the end of a hint for a user whose etcd may have no API servers.
@@ -417,10 +497,16 @@ func releaseImage() (string, error) {
 	return "ghcr.io/etcd-restore/etcd-restore:" + version, nil
 }
 
-// show prints the objects in the format of kubectl.
-func (o *ArchiveInstallOptions) show(cfg archivepods.Config) error {
+// dryRun prints the objects, without contacting the cluster or a store.
+func (o *ArchiveInstallOptions) dryRun(ctx context.Context, cfg archivepods.Config) error {
+	if err := o.useSecrets(ctx, &cfg, archivepods.Installation{}); err != nil {
+		return err
+	}
+	plans, err := o.planJobs(ctx, nil, cfg)
+	if err != nil {
+		return err
+	}
 	if cfg.Image == "" && o.Format != shared.Text {
-		var err error
 		if cfg.Image, err = releaseImage(); err != nil {
 			return err
 		}
@@ -429,6 +515,21 @@ func (o *ArchiveInstallOptions) show(cfg archivepods.Config) error {
 	if err != nil {
 		return err
 	}
+	for _, p := range plans {
+		more, err := p.job.Objects(cfg)
+		if err != nil {
+			return err
+		}
+		objects = append(objects, more...)
+		if p.job.Deletes() {
+			o.warnOfDeletion(storeUse{who: "archive " + string(p.job.Kind), url: p.job.Target()}, unknownVersions("a dry run does not contact the store"), false)
+		}
+	}
+	return o.show(objects)
+}
+
+// show prints the objects in the format of kubectl.
+func (o *ArchiveInstallOptions) show(objects []*unstructured.Unstructured) error {
 	if o.Format != shared.Text {
 		list := &unstructured.UnstructuredList{Object: map[string]any{"apiVersion": "v1", "kind": "List"}}
 		for _, object := range objects {
@@ -456,6 +557,7 @@ type archiveInstalled struct {
 	URL   string `json:"url"`
 	Nodes int    `json:"nodes"`
 	Ready int    `json:"ready"` // number of archivers that are ready
+	archiveOutlook
 
 	program   string
 	way       string // flags that connect to the same cluster
@@ -469,9 +571,10 @@ func (a archiveInstalled) Words() string {
 	} else {
 		p.Line("installed, to archive to %s", a.URL)
 	}
+	a.describe(&p, a.URL, time.Now())
 	p.Line("next:")
 	if a.encrypted { // keys are not uploaded without a request
-		p.Command(a.program + " archive keep-pki " + output.Quote(a.URL) + a.way)
+		p.Command(a.program + " archive keep-pki " + keepPKIArguments(a.URL, time.Now()) + a.way)
 	}
 	p.Command(a.program + " archive status" + a.way)
 	return p.String()

@@ -5,7 +5,6 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // pkiStatus describes whether the archive has the files of archive keep-pki.
@@ -69,7 +68,10 @@ func (a *archiveStatus) keptPKI(p *shared.Page) {
 	case todo == "":
 		p.Fact("new machines", "their certificates and keys were stored %s ago", shared.Ago(max(0, a.Time.Sub(*a.PKI.Time))))
 	default:
+		if onlyOnNodes(a.URL) {
+			todo += ". This machine does not have the directory of the archive, so keep them in a file"
+		}
 		p.Fact("new machines", "%s:", todo)
-		p.Command(a.program + " archive keep-pki " + output.Quote(a.URL) + a.way)
+		p.Command(a.program + " archive keep-pki " + keepPKIArguments(a.URL, a.Time.Local()) + a.way)
 	}
 }

@@ -6,7 +6,10 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/client-go/rest"
 
+	"github.com/etcd-restore/etcd-restore/internal/archivejobs"
 	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
@@ -26,8 +29,9 @@ func NewCmdArchiveRemove(streams shared.Streams, opts *shared.Options) *cobra.Co
 		Short:       "Stop archiving this cluster",
 		Annotations: map[string]string{shared.AnnotationCluster: ""},
 		Long: `Stop archiving this cluster: remove the archivers, their Secret, their program
-and /var/lib/etcd-archive. Changes that are not stored in the archive yet stay
-on the nodes. The archive itself is not changed.
+and /var/lib/etcd-archive, and the CronJobs that prune and copy the archive.
+Changes that are not stored in the archive yet stay on the nodes. The archive
+itself is not changed.
 
 ` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Interrupted),
 		Example: `  kubectl etcd-restore archive remove`,
@@ -66,12 +70,35 @@ func (o *ArchiveRemoveOptions) Run(ctx context.Context) error {
 	if err := shared.AwaitServer(ctx, config); err != nil {
 		return err
 	}
+	jobs, err := o.removeJobs(ctx, config) // first, because a job would continue to delete from an archive that no longer grows
+	if err != nil {
+		return shared.PlainError(config.Host, err)
+	}
 	removed, err := cluster.Remove(ctx)
 	if err != nil {
 		return shared.PlainError(config.Host, err)
 	}
+	removed = append(removed, jobs...)
 	o.removeFiles(ctx)
 	return o.PrintDone(o.Streams, "the archivers are removed", archiveRemoved{shared.Kind("ArchiveRemoved"), jsonfield.List(removed)})
+}
+
+// removeJobs removes the CronJobs, and returns the deleted objects.
+func (o *ArchiveRemoveOptions) removeJobs(ctx context.Context, config *rest.Config) (all []string, err error) {
+	cluster, err := connectJobs(config)
+	if err != nil {
+		return nil, err
+	}
+	for _, kind := range archivejobs.Kinds() {
+		removed, err := cluster.Remove(ctx, kind)
+		if apierrors.IsForbidden(err) { // removing archivers needs no permission for CronJobs
+			o.Say("warning: if the CronJob %s or its Secret exists, it was not removed: %v", kind.Name(), err)
+		} else if err != nil {
+			return nil, err
+		}
+		all = append(all, removed...)
+	}
+	return all, nil
 }
 
 // removeFiles removes the files of the archivers from the nodes.

@@ -63,6 +63,7 @@ func (o *ArchiveInstallOptions) useSecrets(ctx context.Context, cfg *archivepods
 		}
 		o.Say("created %s and %s: keep the first one safe, and not in the cluster. Without it, the archive cannot be restored.", archiveinput.ReadKeyFile, archiveinput.WriteKeyFile)
 	}
+	o.key = key
 	cfg.Data[archivepods.KeyName] = []byte(key.WritingText())
 	return nil
 }
@@ -146,6 +147,7 @@ func (o *ArchiveInstallOptions) tryStore(ctx context.Context, key archive.Key) e
 	}
 	switch {
 	case err == nil:
+		o.reached = true
 		return nil
 	case errors.Is(err, archive.ErrKey), errors.Is(err, archive.ErrSeal):
 		return exitcode.Usage(output.WithHint(fmt.Errorf("nothing was changed: the archive in %s was created with another key", o.URL),

@@ -31,6 +31,9 @@ func NewCmdArchiveStatus(streams shared.Streams, opts *shared.Options) *cobra.Co
 		Long: `Show the state of the archive, as reported by the archivers on the nodes. This
 also works without an API server, with --ssh HOST for each node.
 
+It also shows the CronJobs that prune and copy the archive, and warns if one
+fails or is overdue. If none prunes, it estimates how much the archive grows.
+
 To inspect the content of the archive without the cluster, use
 "etcdctl-snapshot-x status URL".
 
@@ -62,6 +65,11 @@ func (o *ArchiveStatusOptions) Run(ctx context.Context) error {
 		return o.noArchiver(plane)
 	}
 	archive.program, archive.way = o.Program, o.Way()
+	archive.JobsUnknown = "the archivers are not pods, and timers of systemd are not checked"
+	if slices.ContainsFunc(archive.Nodes, func(n nodeArchiver) bool { return n.Pod }) {
+		archive.Jobs, archive.JobsUnknown = jobStates(ctx, o.ClusterOptions, plane)
+	}
+	archive.estimate(archive.URL, archive.sample())
 	return o.Print(o.Streams.Out, archive)
 }
 
@@ -126,6 +134,7 @@ type archiveStatus struct {
 	Nodes    []nodeArchiver `json:"nodes"`
 	Missing  []string       `json:"missing,omitempty"` // nodes where no archiver answers; they may be new
 	Risks    []bucket.Risk  `json:"risks,omitempty"`   // settings of the store with which the archive can be lost, or that could not be read
+	archiveOutlook
 
 	program string
 	way     string // flags that connect to the same cluster
@@ -278,7 +287,11 @@ func (a *archiveStatus) drilled(p *shared.Page) {
 	if a.Drilled != nil {
 		said = "a restore worked " + shared.Ago(max(0, a.Time.Sub(*a.Drilled))) + " ago"
 	}
-	if a.Drilled == nil || a.Time.Sub(*a.Drilled) > drillEvery {
+	switch {
+	case a.Drilled != nil && a.Time.Sub(*a.Drilled) <= drillEvery:
+	case onlyOnNodes(a.URL):
+		said += ". This machine does not have the directory of the archive: mount it here, or run archive drill on a machine that has it"
+	default:
 		said += ". To check that you still have the right key, test a restore:"
 		defer p.Command(a.program + " archive drill " + output.Quote(a.URL))
 	}
@@ -295,6 +308,7 @@ func (a *archiveStatus) Words() string {
 	}
 	a.drilled(&p)
 	a.keptPKI(&p)
+	a.describe(&p, a.URL, a.Time)
 	for _, r := range a.Risks {
 		switch {
 		case r.Fix != "":

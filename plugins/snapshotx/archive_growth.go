@@ -1,0 +1,42 @@
+package snapshotx
+
+import (
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/growth"
+	"github.com/etcd-restore/etcd-restore/pkg/archive"
+)
+
+// growthMeter measures how much an archiver writes, without any request to the store.
+type growthMeter struct {
+	sample growth.Sample
+	until  time.Time // end of the measured period; zero if there is none yet
+}
+
+// follow continues the measurement at the end of the archive. The changes after the newest snapshot replace the
+// sample if they cover a longer period.
+func (m *growthMeter) follow(h *archive.Head) {
+	m.sample.SnapshotBytes, m.until = h.Size, h.Until
+	if period := h.Until.Sub(h.Taken).Seconds(); period > m.sample.ChangeSeconds {
+		m.sample.ChangeBytes, m.sample.ChangeSeconds = h.Since, period
+	}
+}
+
+// spooled counts the changes by which the spool has grown.
+func (m *growthMeter) spooled(before, now int64) { m.sample = m.sample.Add(max(0, now-before), 0) }
+
+// archived extends the measured period.
+func (m *growthMeter) archived(until time.Time) {
+	if !m.until.IsZero() {
+		m.sample = m.sample.Add(0, max(0, until.Sub(m.until)))
+	}
+	m.until = until
+}
+
+// current returns the sample, or nil before the first snapshot.
+func (m *growthMeter) current() *growth.Sample {
+	if m.sample.SnapshotBytes == 0 {
+		return nil
+	}
+	return new(m.sample)
+}
