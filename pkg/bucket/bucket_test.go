@@ -1,19 +1,17 @@
 package bucket_test
 
 import (
-	"bytes"
 	"errors"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
 	"github.com/etcd-restore/etcd-restore/test/azuretest"
+	"github.com/etcd-restore/etcd-restore/test/buckettest"
 	"github.com/etcd-restore/etcd-restore/test/etcdtest"
 )
 
@@ -83,91 +81,19 @@ func open(t *testing.T, url string, o bucket.S3Options) bucket.Bucket {
 	return b
 }
 
-func put(t *testing.T, b bucket.Bucket, name, content string) {
-	t.Helper()
-	if err := b.Put(t.Context(), name, strings.NewReader(content), int64(len(content))); !stored(err) {
-		t.Fatalf("put %s: %v", name, err)
-	}
-}
-
-// stored reports whether the object with this content exists after a Put that returned err. An earlier try may
-// have stored it, if its response was lost.
-func stored(err error) bool {
-	return err == nil || errors.Is(err, bucket.ErrExists) && !errors.Is(err, bucket.ErrDiffers)
-}
-
-func read(t *testing.T, b bucket.Bucket, name string) string {
-	t.Helper()
-	body, err := b.Get(t.Context(), name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer body.Close()
-	text, err := io.ReadAll(body)
-	if err != nil {
-		t.Fatalf("read %s: %v", name, err)
-	}
-	return string(text)
-}
-
-func list(t *testing.T, b bucket.Bucket, folder, after string) (names []string) {
-	t.Helper()
-	for e, err := range b.List(t.Context(), folder, after) {
-		if err != nil {
-			t.Fatal(err)
-		}
-		names = append(names, e.Name)
-	}
-	return names
-}
+var (
+	put      = buckettest.Put
+	read     = buckettest.Read
+	list     = buckettest.List
+	contents = buckettest.Contents
+)
 
 // TestConformance checks what archives rely on (A1), with every kind of bucket.
 func TestConformance(t *testing.T) {
 	t.Parallel()
 	each(t, func(t *testing.T, b bucket.Bucket) {
-		if names := list(t, b, "", ""); names != nil {
-			t.Errorf("an empty bucket lists %q", names)
-		}
-		if _, err := b.Get(t.Context(), "line/none"); !errors.Is(err, bucket.ErrNotFound) {
-			t.Errorf("get a missing object: %v", err)
-		}
-		for _, name := range []string{"line/b/2", "line/b/1", "line/b-", "line/a", "other/x"} {
-			put(t, b, name, "content of "+name)
-		}
-		for content, differs := range map[string]bool{"x": true, "content of line/b": true, "content of line/a": false} {
-			err := b.Put(t.Context(), "line/a", strings.NewReader(content), int64(len(content)))
-			if !errors.Is(err, bucket.ErrExists) || errors.Is(err, bucket.ErrDiffers) != differs {
-				t.Errorf("put %q over another object: %v", content, err)
-			}
-		}
-		if text := read(t, b, "line/a"); text != "content of line/a" {
-			t.Errorf("got %q", text)
-		}
-		for _, c := range []struct {
-			folder, after string
-			want          []string
-		}{
-			{"", "", []string{"line/", "other/"}},
-			{"line/", "", []string{"line/a", "line/b-", "line/b/"}},
-			{"line/b/", "", []string{"line/b/1", "line/b/2"}},
-			{"line/b/", "line/b/1", []string{"line/b/2"}},
-			{"none/", "", nil},
-		} {
-			if got := list(t, b, c.folder, c.after); !slices.Equal(got, c.want) {
-				t.Errorf("list %q after %q: %q, want %q", c.folder, c.after, got, c.want)
-			}
-		}
-		for e, err := range b.List(t.Context(), "line/", "") {
-			if err != nil || !e.Folder() && (e.Size != int64(len("content of "+e.Name)) || time.Since(e.Written).Abs() > time.Hour) {
-				t.Errorf("%+v, %v", e, err)
-			}
-		}
-		for range 2 { // the second time the object does not exist
-			if err := b.Delete(t.Context(), "other/x"); err != nil {
-				t.Errorf("delete: %v", err)
-			}
-		}
-		if got := list(t, b, "", ""); !slices.Equal(got, []string{"line/"}) {
+		buckettest.Conformance(t, b)
+		if got := list(t, b, "", ""); !slices.Equal(got, []string{"line/"}) { // these stores list no empty folders
 			t.Errorf("after the delete: %q", got)
 		}
 	})
@@ -176,17 +102,7 @@ func TestConformance(t *testing.T) {
 // TestLarge stores an object that is uploaded in parts.
 func TestLarge(t *testing.T) {
 	t.Parallel()
-	each(t, func(t *testing.T, b bucket.Bucket) {
-		large := bytes.Repeat([]byte("0123456789abcdef"), 33<<20/16)
-		put(t, b, "large", string(large))
-		if got := read(t, b, "large"); got != string(large) {
-			t.Errorf("read %d of %d bytes", len(got), len(large))
-		}
-		err := b.Put(t.Context(), "large", bytes.NewReader(large[1:]), int64(len(large)-1))
-		if !errors.Is(err, bucket.ErrDiffers) {
-			t.Errorf("put other content over it: %v", err)
-		}
-	})
+	each(t, buckettest.Large)
 }
 
 // TestInvalidURL refuses URLs that do not name a bucket.

@@ -10,12 +10,11 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
+	"github.com/etcd-restore/etcd-restore/test/buckettest"
 	"github.com/etcd-restore/etcd-restore/test/kit"
 	"github.com/etcd-restore/etcd-restore/test/s3test"
 )
@@ -66,28 +65,10 @@ func TestAlwaysCut(t *testing.T) {
 	}
 }
 
-// TestOneOfSeveral writes the same name several times simultaneously. One call succeeds, and the others return
-// ErrExists.
+// TestOneOfSeveral writes the same name several times simultaneously.
 func TestOneOfSeveral(t *testing.T) {
 	t.Parallel()
-	each(t, func(t *testing.T, b bucket.Bucket) {
-		const writers = 4
-		var writing sync.WaitGroup
-		errs := make([]error, writers)
-		for i := range writers {
-			writing.Go(func() {
-				text := fmt.Sprint("writer ", i)
-				errs[i] = b.Put(t.Context(), "next", strings.NewReader(text), int64(len(text)))
-			})
-		}
-		writing.Wait()
-		content := read(t, b, "next")
-		for i, err := range errs {
-			if won := content == fmt.Sprint("writer ", i); won != stored(err) || !won && !errors.Is(err, bucket.ErrExists) {
-				t.Errorf("writer %d got %v, and %q was stored", i, err, content)
-			}
-		}
-	})
+	each(t, buckettest.OneOfSeveral)
 }
 
 // TestListedInOrder lists several pages, from the beginning and from a name in the middle.
@@ -200,18 +181,6 @@ func TestStrict(t *testing.T) {
 		if listed != objects {
 			t.Errorf("after %q: %d objects", after, listed)
 		}
-	}
-}
-
-// TestCold expects that the storage class is blamed for an object that cannot be read, and not the credentials.
-func TestCold(t *testing.T) {
-	t.Parallel()
-	b, s := store(t, s3test.Habits{})
-	put(t, b, "a", "text")
-	s.Change(s3test.Habits{Cold: true})
-	_, err := b.Get(t.Context(), "a")
-	if errors.Is(err, bucket.ErrDenied) || !strings.Contains(hint.Of(err), "--key prod/a --restore-request Days=7") {
-		t.Errorf("%v: %s", err, hint.Of(err))
 	}
 }
 

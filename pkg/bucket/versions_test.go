@@ -1,8 +1,6 @@
 package bucket_test
 
 import (
-	"context"
-	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -13,36 +11,10 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/test/azuretest"
+	"github.com/etcd-restore/etcd-restore/test/buckettest"
 	"github.com/etcd-restore/etcd-restore/test/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/kit"
 )
-
-// contents returns the content of each version of the objects in a folder, or why it has none.
-func contents(t *testing.T, b bucket.Versioned, folder string) (all []string, ids map[string]string) {
-	t.Helper()
-	versions, err := b.Versions(t.Context(), folder)
-	kit.Must(t, err)
-	ids = map[string]string{}
-	for _, v := range versions {
-		text := v.Name
-		switch {
-		case v.Deleted:
-			text = "deletion"
-		case v.SoftDeleted:
-			text = "soft-deleted"
-		case !v.Folder():
-			object, err := b.GetVersion(t.Context(), v.Name, v.ID)
-			kit.Must(t, err)
-			content, err := io.ReadAll(object)
-			kit.Must(t, err, object.Close())
-			if text = string(content); v.Size != int64(len(content)) {
-				t.Errorf("%+v contains %q", v, text)
-			}
-		}
-		all, ids[text] = append(all, text), v.ID
-	}
-	return all, ids
-}
 
 // TestVersions checks what archives rely on, with every kind of store that keeps versions.
 func TestVersions(t *testing.T) {
@@ -64,34 +36,7 @@ func TestVersions(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			b := start(t).(bucket.Versioned)
-			for _, content := range []string{"first", "the second"} {
-				put(t, b, "line/a", content)
-				kit.Must(t, b.Delete(t.Context(), "line/a"))
-			}
-			if got, _ := contents(t, b, ""); !slices.Equal(got, []string{"line/"}) || list(t, b, "line/", "") != nil {
-				t.Errorf("the folders are %q", got)
-			}
-			got, ids := contents(t, b, "line/")
-			if strings.Contains(name, "soft") {
-				if !slices.Equal(got, []string{"deletion", "soft-deleted", "soft-deleted"}) {
-					t.Errorf("%q", got)
-				}
-				kit.Must(t, b.(interface {
-					Undelete(ctx context.Context, name string) error
-				}).Undelete(t.Context(), "line/a"))
-				got, ids = contents(t, b, "line/")
-			} else if got[0] != "deletion" {
-				t.Errorf("%q", got)
-			}
-			if got = slices.DeleteFunc(got, func(text string) bool { return text == "deletion" }); !slices.Equal(got, []string{"the second", "first"}) {
-				t.Errorf("%q", got)
-			}
-			kit.Must(t, b.MakeCurrent(t.Context(), "line/a", ids["first"]))
-			if got, _ := contents(t, b, "line/"); read(t, b, "line/a") != "first" || got[0] != "first" || got[len(got)-1] != "first" {
-				t.Errorf("after the first one was made current: %q", got)
-			}
-			kit.Must(t, b.Delete(t.Context(), "line/a"))
+			buckettest.Versions(t, start(t).(bucket.Versioned), strings.Contains(name, "soft"))
 		})
 	}
 }

@@ -36,7 +36,7 @@ func TestGoogle(t *testing.T) {
 	}{
 		{[]string{"status", "gs://backups/prod"}, 2, "use the URL " + url},
 		{[]string{"archive", url, "--once", "--spool", t.TempDir(), "--endpoints", strings.Join(c.Endpoints(), ",")}, 0, "snapshot archived"},
-		{[]string{"status", url, "-w", "json"}, 0, "its rules in a format of its own"},
+		{[]string{"status", url, "-w", "json"}, 0, "lifecycle rule 1 deletes objects of the archive 30 days after they were written"},
 		{[]string{"restore", url, "--data-dir", filepath.Join(t.TempDir(), "new")}, 0, "revision 2,"},
 		{[]string{"archive", "repair", url}, 1, "lists them in a format of its own"},
 	} {

@@ -26,6 +26,7 @@ type Settings struct {
 	SoftDays     int      // for how long soft delete keeps data; 0: it is disabled. Nothing expires.
 	Immutable    bool     // the container has an immutability policy
 	Inherits     bool     // the container supports immutability policies for versions
+	Archived     bool     // all blobs are in the archive tier
 	Hierarchical bool     // lists cannot include versions
 	Denied       []string // requests that the credentials do not allow: service, container, list, delete, deleteVersion
 }
@@ -271,7 +272,10 @@ func (s *Server) getOrDelete(w http.ResponseWriter, r *http.Request, name string
 	case deletes && version == "" && s.denies(w, "delete"), deletes && version != "" && s.denies(w, "deleteVersion"):
 	case it == nil:
 		refuse(w, http.StatusNotFound, "BlobNotFound")
+	case r.Method == http.MethodGet && s.settings.Archived:
+		refuse(w, http.StatusConflict, "BlobArchived")
 	case !deletes:
+		w.Header().Set("x-ms-access-tier", s.tier())
 		w.Header().Set("ETag", fmt.Sprintf(`"%x"`, it.written.UnixNano()))
 		if part := r.Header.Get("x-ms-range"); part != "" {
 			r.Header.Set("Range", part)
@@ -306,7 +310,7 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request) {
 			if !matches || it.deleted && !includes("deleted") || it.snapshot != "" && !includes("snapshots") || it.snapshot == "" && !it.base && !includes("versions") {
 				continue
 			}
-			e := entry{fmt.Sprintf("%s %04d", name, i), it.describe(name, includes("versions"))}
+			e := entry{fmt.Sprintf("%s %04d", name, i), it.describe(name, s.tier(), includes("versions"))}
 			if folder, _, below := strings.Cut(rest, "/"); below {
 				e = entry{prefix + folder + "/", "<BlobPrefix><Name>" + escape(prefix+folder) + "/</Name></BlobPrefix>"}
 			}
@@ -327,8 +331,16 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprintf(w, "</Blobs><NextMarker>%s</NextMarker></EnumerationResults>", escape(next))
 }
 
+// tier returns the access tier of all blobs.
+func (s *Server) tier() string {
+	if s.settings.Archived {
+		return "Archive"
+	}
+	return "Hot"
+}
+
 // describe returns the element for an item in a list.
-func (it *item) describe(name string, versions bool) string {
+func (it *item) describe(name, tier string, versions bool) string {
 	text := "<Blob><Name>" + escape(name) + "</Name>"
 	if it.snapshot != "" {
 		text += "<Snapshot>" + it.snapshot + "</Snapshot>"
@@ -342,7 +354,7 @@ func (it *item) describe(name string, versions bool) string {
 	if it.deleted {
 		text += "<Deleted>true</Deleted>"
 	}
-	return text + fmt.Sprintf("<Properties><Last-Modified>%s</Last-Modified><Content-Length>%d</Content-Length></Properties></Blob>", it.written.Format(http.TimeFormat), len(it.content))
+	return text + fmt.Sprintf("<Properties><Last-Modified>%s</Last-Modified><Content-Length>%d</Content-Length><AccessTier>%s</AccessTier></Properties></Blob>", it.written.Format(http.TimeFormat), len(it.content), tier)
 }
 
 func escape(text string) string {

@@ -33,7 +33,10 @@ type Habits struct {
 	Generations bool // versions are listed in the format of Google Cloud Storage
 	Strict      bool // writes need Content-Length, as in rclone; a list that starts after its own prefix is empty, much as in SeaweedFS
 	Cold        bool // objects are in a storage class in which they cannot be read
+	Versions    bool // overwritten and deleted objects are kept
 	Page        int  // maximum number of objects in one response to a list; 0 means 100
+
+	Contradictions Contradictions // only with Versions
 
 	// With n, the following errors occur in every nth request in which they can occur; 0 means never.
 	Conflict int // a write returns 409, because of another write
@@ -67,6 +70,9 @@ type Store struct {
 	settings map[string]string
 	denied   map[string]bool
 	markers  int
+	history  map[string][]version // with Habits.Versions, by name, the newest first
+	changes  int                  // versions and delete markers that were created
+	heads    int                  // HEAD requests
 }
 
 type upload struct {
@@ -77,7 +83,7 @@ type upload struct {
 
 // New returns an empty store without a server. It is an [http.Handler].
 func New(h Habits) *Store {
-	return &Store{habits: h, objects: map[string][]byte{}, written: map[string]time.Time{}, keys: map[string]string{}, uploads: map[string]*upload{}, happened: map[string]int{}, settings: map[string]string{}}
+	return &Store{habits: h, objects: map[string][]byte{}, written: map[string]time.Time{}, history: map[string][]version{}, keys: map[string]string{}, uploads: map[string]*upload{}, happened: map[string]int{}, settings: map[string]string{}}
 }
 
 // Copy returns a store with the same objects, without a server.
@@ -86,6 +92,7 @@ func (s *Store) Copy() *Store {
 	defer s.mu.Unlock()
 	c := New(s.habits)
 	c.objects, c.keys, c.written = maps.Clone(s.objects), maps.Clone(s.keys), maps.Clone(s.written)
+	c.history, c.changes = maps.Clone(s.history), s.changes
 	return c
 }
 
@@ -179,6 +186,7 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.part(w, r, name, body)
 	case q.Has("versions") && s.habits.Generations:
 		fmt.Fprintf(w, "<ListBucketResult><IsTruncated>false</IsTruncated><Version><Key>%sdeleted</Key><Generation>1</Generation><IsLatest>false</IsLatest></Version></ListBucketResult>", q.Get("prefix"))
+	case s.habits.Versions && s.serveVersioned(w, r, name):
 	case name == "":
 		s.list(w, r)
 	case r.Method == http.MethodPut && s.habits.Strict && r.ContentLength < 0:
@@ -189,6 +197,7 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.write(w, r, name, body, encryption(r))
 	case r.Method == http.MethodDelete:
 		delete(s.objects, name)
+		s.addVersion(name, nil)
 		if strings.Contains(s.settings["versioning"], "<Status>") && !q.Has("versionId") {
 			s.markers++
 		}
@@ -217,6 +226,7 @@ func (s *Store) write(w http.ResponseWriter, r *http.Request, name string, body 
 		return false
 	}
 	s.objects[name], s.keys[name], s.written[name] = body, key, time.Now()
+	s.addVersion(name, body)
 	if s.happens("lost", s.habits.Lost) {
 		panic(http.ErrAbortHandler)
 	}
@@ -230,6 +240,14 @@ func (s *Store) tag(body []byte) string {
 	}
 	sum := md5.Sum(body)
 	return fmt.Sprintf("%q", hex.EncodeToString(sum[:]))
+}
+
+// class returns the storage class of all objects.
+func (s *Store) class() string {
+	if s.habits.Cold {
+		return "GLACIER"
+	}
+	return "STANDARD"
 }
 
 func (s *Store) read(w http.ResponseWriter, r *http.Request, name string) {
@@ -246,6 +264,7 @@ func (s *Store) read(w http.ResponseWriter, r *http.Request, name string) {
 	if is := s.keys[name]; is != "" && !s.habits.Plain {
 		w.Header().Set("X-Amz-Server-Side-Encryption", strings.Fields(is)[0])
 	}
+	w.Header().Set("X-Amz-Storage-Class", s.class())
 	w.Header().Set("Last-Modified", "Thu, 01 Jan 2026 00:00:00 GMT")
 	w.Header().Set("ETag", s.tag(object))
 	status := http.StatusOK
@@ -310,6 +329,7 @@ type entry struct {
 	Key          string
 	Size         int
 	LastModified string `xml:",omitempty"`
+	StorageClass string `xml:",omitempty"`
 	UploadId     string `xml:",omitempty"` //nolint:revive // as S3 calls it
 	// Initiated is the start time of an upload.
 	Initiated string `xml:",omitempty"`
@@ -351,7 +371,7 @@ func (s *Store) list(w http.ResponseWriter, r *http.Request) {
 		}
 		l.NextContinuationToken = name
 		if folder, _, is := strings.Cut(rest, "/"); !is {
-			l.Contents = append(l.Contents, entry{Key: name, Size: len(s.objects[name]), LastModified: s.written[name].UTC().Format(time.RFC3339Nano)})
+			l.Contents = append(l.Contents, entry{Key: name, Size: len(s.objects[name]), StorageClass: s.class(), LastModified: s.written[name].UTC().Format(time.RFC3339Nano)})
 		} else if !seen[folder] {
 			seen[folder] = true
 			l.CommonPrefixes = append(l.CommonPrefixes, prefix{q.Get("prefix") + folder + "/"})

@@ -31,6 +31,8 @@ type bucket struct {
 
 	refusedLists atomic.Int32 // how many of the kinds of lists with versions the storage account refuses
 	refusesStart atomic.Bool  // it refuses lists that begin at a name
+
+	cold atomic.Pointer[string] // name of an object that a list has shown in the archive tier; nil: none
 }
 
 func (b *bucket) URL() string { return b.url }
@@ -81,6 +83,7 @@ func (b *bucket) items(ctx context.Context, folder, from string, include contain
 		}
 		items = append(items, page.Segment.BlobItems...)
 	}
+	b.noteCold(items)
 	slices.Sort(folders)
 	return slices.Compact(folders), items, nil
 }

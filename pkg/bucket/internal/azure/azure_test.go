@@ -113,6 +113,7 @@ func TestInvalid(t *testing.T) {
 		{url: "azure://a--b/prod", is: store.ErrURL, want: "azure://CONTAINER/PREFIX"},
 		{url: "azure://backups", is: store.ErrSetting, want: "export AZURE_STORAGE_ACCOUNT=NAME"},
 		{url: "azure://backups", getenv: env("AZURE_STORAGE_ACCOUNT", "acme", "AZURE_STORAGE_KEY", "?"), is: store.ErrSetting, want: "az storage account keys list --account-name acme"},
+		{url: "azure://backups", getenv: env("AZURE_STORAGE_CONNECTION_STRING", "AccountName=acme;AccountKey=a2V5;BlobEndpoint=acme"), is: store.ErrSetting, want: "set BlobEndpoint in AZURE_STORAGE_CONNECTION_STRING to a URL"},
 		{url: "azure://backups", getenv: env("AZURE_STORAGE_CONNECTION_STRING", "AccountName=acme"), is: store.ErrSetting, want: "az storage account show-connection-string --name acme"},
 		{url: "azure://backups", getenv: env("AZURE_STORAGE_SERVICE_ENDPOINT", "acme", "AZURE_STORAGE_KEY", key), is: store.ErrSetting, want: "https://ACCOUNT.blob.core.windows.net"},
 		{url: "azure://backups", getenv: env("AZURE_STORAGE_ACCOUNT", "acme", "REQUESTS_CA_BUNDLE", "/none"), is: store.ErrSetting, want: "correct REQUESTS_CA_BUNDLE"},
@@ -163,16 +164,22 @@ func TestCredentials(t *testing.T) {
 			}
 		})
 	}
+	connection := func(text string) func(string) string {
+		return env("AZURE_STORAGE_CONNECTION_STRING", "AccountName="+etcdtest.AzureAccount+";"+text)
+	}
 	for name, tc := range map[string]struct {
 		getenv func(string) string
 		url    string
 		is     error
 		want   string
 	}{
-		"wrong key":     {env("AZURE_STORAGE_ACCOUNT", etcdtest.AzureAccount, "AZURE_STORAGE_SERVICE_ENDPOINT", server.URL, "AZURE_STORAGE_KEY", "a2V5"), "azure://backups", store.ErrDenied, "check AZURE_STORAGE_ACCOUNT and AZURE_STORAGE_KEY"},
-		"wrong token":   {env("AZURE_STORAGE_ACCOUNT", etcdtest.AzureAccount, "AZURE_STORAGE_SERVICE_ENDPOINT", server.URL, "AZURE_STORAGE_SAS_TOKEN", token+"x"), "azure://backups", store.ErrDenied, "check AZURE_STORAGE_SAS_TOKEN"},
-		"no container":  {server.Getenv, "azure://none", store.ErrURL, "az storage container create --account-name tester --name none"},
-		"nothing there": {env("AZURE_STORAGE_ACCOUNT", "a", "AZURE_STORAGE_SERVICE_ENDPOINT", "http://127.0.0.1:1", "AZURE_STORAGE_KEY", "a2V5"), "azure://backups", nil, "check the network, and AZURE_STORAGE_SERVICE_ENDPOINT"},
+		"wrong key":                    {env("AZURE_STORAGE_ACCOUNT", etcdtest.AzureAccount, "AZURE_STORAGE_SERVICE_ENDPOINT", server.URL, "AZURE_STORAGE_KEY", "a2V5"), "azure://backups", store.ErrDenied, "check AZURE_STORAGE_ACCOUNT and AZURE_STORAGE_KEY"},
+		"wrong token":                  {env("AZURE_STORAGE_ACCOUNT", etcdtest.AzureAccount, "AZURE_STORAGE_SERVICE_ENDPOINT", server.URL, "AZURE_STORAGE_SAS_TOKEN", token+"x"), "azure://backups", store.ErrDenied, "check AZURE_STORAGE_SAS_TOKEN"},
+		"string with a wrong key":      {connection("AccountKey=a2V5;BlobEndpoint=" + server.URL), "azure://backups", store.ErrDenied, "check AZURE_STORAGE_CONNECTION_STRING; to show it"},
+		"string with a wrong token":    {connection("SharedAccessSignature=" + token + "x;BlobEndpoint=" + server.URL), "azure://backups", store.ErrDenied, "check SharedAccessSignature in AZURE_STORAGE_CONNECTION_STRING"},
+		"string with a wrong endpoint": {connection("AccountKey=a2V5;BlobEndpoint=http://127.0.0.1:1"), "azure://backups", nil, "check the network, and BlobEndpoint in AZURE_STORAGE_CONNECTION_STRING"},
+		"no container":                 {server.Getenv, "azure://none", store.ErrURL, "az storage container create --account-name tester --name none"},
+		"nothing there":                {env("AZURE_STORAGE_ACCOUNT", "a", "AZURE_STORAGE_SERVICE_ENDPOINT", "http://127.0.0.1:1", "AZURE_STORAGE_KEY", "a2V5"), "azure://backups", nil, "check the network, and AZURE_STORAGE_SERVICE_ENDPOINT"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

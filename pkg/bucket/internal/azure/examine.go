@@ -42,6 +42,7 @@ func (b *bucket) Examine(ctx context.Context, e store.Examination) []store.Risk 
 	if why == "" {
 		risks = b.expiry(ctx, account, e.Names, p)
 	}
+	risks = append(risks, b.coldRisk(ctx)...)
 	risks = append(risks, b.noVersions(p)...)
 	risks = append(risks, b.retention(ctx)...)
 	if e.Credentials {

@@ -106,6 +106,8 @@ func TestLifecycle(t *testing.T) {
 		account = "/subscriptions/paid/resourceGroups/vault/providers/Microsoft.Storage/storageAccounts/acme"
 		week    = `"actions": {"baseBlob": {"delete": {"daysAfterModificationGreaterThan": 7}}}`
 		expires = `expiry: the lifecycle rule "x" deletes objects of the archive 7 days after they were written`
+		soft    = ", even if the objects were deleted only a day ago az storage account blob-service-properties update --account-name acme --enable-delete-retention true --delete-retention-days 30"
+		old     = `"actions": {"version": {"delete": {"daysAfterCreationGreaterThan": 120}}}`
 		all     = " az storage account management-policy delete --account-name acme --resource-group vault"
 	)
 	rule := func(filters, actions string) string {
@@ -130,15 +132,25 @@ func TestLifecycle(t *testing.T) {
 			`expiry: the lifecycle rule "x" moves objects of the archive to the archive tier, where they cannot be read, 9 days after they were last read` + all,
 		}},
 		"versions": {rule("", `"actions": {"version": {"delete": {"daysAfterCreationGreaterThan": 3}}}`), "paid", []string{
-			`versionExpiry: the lifecycle rule "x" removes earlier versions of objects of the archive 3 days after they were written` + all,
+			`versionExpiry: the lifecycle rule "x" removes earlier versions of objects of the archive 3 days after they were written` + soft,
 		}},
-		"old versions":         {rule("", `"actions": {"version": {"delete": {"daysAfterCreationGreaterThan": 120}}}`), "paid", nil},
+		"old versions": {rule("", old), "paid", []string{
+			`versionExpiry: the lifecycle rule "x" removes earlier versions of objects of the archive 120 days after they were written` + soft,
+		}},
+		"old versions, a month of soft delete": {rule("", old), "paid", nil},
+		"cold versions": {rule("", `"actions": {"version": {"tierToArchive": {"daysAfterCreationGreaterThan": 90}}}`), "paid", []string{
+			`versionExpiry: the lifecycle rule "x" moves earlier versions of objects of the archive to the archive tier, where they cannot be read, 90 days after they were written` + all,
+		}},
 		"no role":              {"denied", "paid", unknown(denied)},
 		"no subscription":      {rule("", week), "", unknown("? only Azure Resource Manager has the lifecycle rules, and AZURE_SUBSCRIPTION_ID is not set")},
 		"another subscription": {rule("", week), "free", unknown("? the storage account is not in this subscription, or the credentials lack the role Reader for it")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			softDays := 7
+			if strings.Contains(name, "a month") {
+				softDays = 30
+			}
 			blobs := azuretest.Start(t, recommended())
 			blobs.Write("prod/line/1/object", nil)
 			server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -157,7 +169,7 @@ func TestLifecycle(t *testing.T) {
 				case path == "/second":
 					fmt.Fprintf(w, `{"value": [{"id": %q, "name": "acme"}]}`, account)
 				case path == account+"/blobServices/default":
-					fmt.Fprint(w, `{"properties": {"isVersioningEnabled": true, "deleteRetentionPolicy": {"enabled": true, "days": 7}}}`)
+					fmt.Fprintf(w, `{"properties": {"isVersioningEnabled": true, "deleteRetentionPolicy": {"enabled": true, "days": %d}}}`, softDays)
 				case path != account+"/managementPolicies/default":
 					fmt.Fprint(w, `{"value": []}`)
 				case tc.rules == "":

@@ -71,7 +71,7 @@ func (b *bucket) explain(ctx context.Context, name string, err error) error {
 		return hint.New(fmt.Errorf("%w: there is no container %s in the storage account %s", store.ErrURL, b.name, account),
 			"check its name; to create it: az storage container create --account-name %s --name %s", account, b.name)
 	case bloberror.BlobArchived, bloberror.BlobBeingRehydrated:
-		return hint.New(fmt.Errorf("%s: %s", at, a.text), "this object was moved to the archive tier, where it cannot be read: change its tier to Hot, and wait until Azure has moved it")
+		return hint.New(fmt.Errorf("%s: %w: %s", at, errArchived, a.text), "change its tier to Hot, and wait until Azure has moved it, which takes hours: %s", b.rehydrate(name))
 	case bloberror.BlobImmutableDueToPolicy:
 		return hint.New(denied, "an immutability policy protects this object: for archive prune, give a --keep that is longer than the period of the policy")
 	case bloberror.AuthorizationPermissionMismatch, bloberror.InsufficientAccountPermissions:
@@ -82,7 +82,10 @@ func (b *bucket) explain(ctx context.Context, name string, err error) error {
 		}
 		return hint.New(denied, "allow this machine in the network settings of the storage account %s, and check what the SAS token permits", account)
 	case "KeyBasedAuthenticationNotPermitted":
-		return hint.New(denied, "this storage account accepts no keys: unset AZURE_STORAGE_KEY, and log in: az login")
+		if b.settings.fromString {
+			return hint.New(denied, "this storage account accepts no keys: unset %s, set %s, and log in: az login", connectionVariable, accountVariable)
+		}
+		return hint.New(denied, "this storage account accepts no keys: unset %s, and log in: az login", keyVariable)
 	}
 	switch {
 	case (a.status == http.StatusForbidden || a.status == http.StatusUnauthorized) && a.skew > maxSkew:
@@ -96,10 +99,10 @@ func (b *bucket) explain(ctx context.Context, name string, err error) error {
 		return hint.New(fmt.Errorf("%s: %w", b.url, unknown), "trust the CA that signed the store's certificate: export %s=FILE", caVariable)
 	}
 	if dns := (*net.DNSError)(nil); errors.As(err, &dns) && dns.IsNotFound {
-		return hint.New(fmt.Errorf("%s: %w", b.url, dns), "is there a storage account %s? Check AZURE_STORAGE_ACCOUNT, and the network", account)
+		return hint.New(fmt.Errorf("%s: %w", b.url, dns), "is there a storage account %s? Check %s, and the network", account, b.settings.source(accountVariable))
 	}
 	if failed := (*url.Error)(nil); errors.As(err, &failed) {
-		return hint.New(fmt.Errorf("%s: %w", b.url, failed.Err), "check the network, and %s", endpointVariable)
+		return hint.New(fmt.Errorf("%s: %w", b.url, failed.Err), "check the network, and %s", b.settings.source(endpointVariable))
 	}
 	return fmt.Errorf("%s: %w", at, err)
 }

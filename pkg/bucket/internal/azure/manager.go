@@ -177,17 +177,8 @@ func (b *bucket) expiry(ctx context.Context, m managed, names []string, p protec
 		if !b.applies(r, names) {
 			continue
 		}
-		before, do := len(risks), r.Definition.Actions
-		if when := do.BaseBlob.Delete; when != nil {
-			risks = append(risks, store.Risk{Kind: store.RiskExpiry, Text: fmt.Sprintf("the lifecycle rule %q deletes objects of the archive %s", r.Name, when)})
-		} else if when := do.BaseBlob.TierToArchive; when != nil {
-			risks = append(risks, store.Risk{Kind: store.RiskExpiry, Text: fmt.Sprintf("the lifecycle rule %q moves objects of the archive to the archive tier, where they cannot be read, %s", r.Name, when)})
-		}
-		// Soft delete also keeps the versions that a rule removes.
-		if when := do.Version.Delete; when != nil && (p.versions || p.versionsUnknown != "") && max(when.days(), p.softDays) < store.NoticeDays {
-			risks = append(risks, store.Risk{Kind: store.RiskVersionExpiry, Text: fmt.Sprintf("the lifecycle rule %q removes earlier versions of objects of the archive %s", r.Name, when)})
-		}
-		if len(risks) > before {
+		found := b.ruleRisks(r, p)
+		if risks = append(risks, found...); slices.ContainsFunc(found, func(r store.Risk) bool { return r.Fix == "" }) {
 			harmful++
 			remove = append([]string{"--remove", "policy.rules", strconv.Itoa(i)}, remove...)
 		}
@@ -197,7 +188,36 @@ func (b *bucket) expiry(ctx context.Context, m managed, names []string, p protec
 		action, remove = "delete", nil
 	}
 	for i := range risks {
-		risks[i].Fix = az(append([]string{"storage", "account", "management-policy", action, "--account-name", b.settings.account, "--resource-group", m.group}, remove...)...)
+		if risks[i].Fix == "" {
+			risks[i].Fix = az(append([]string{"storage", "account", "management-policy", action, "--account-name", b.settings.account, "--resource-group", m.group}, remove...)...)
+		}
+	}
+	return risks
+}
+
+// ruleRisks returns the risks from one rule. Those without a Fix only end if the rule is removed.
+//
+// Azure counts the age of a version from its creation, and not from the deletion of the blob. So no age in a rule leaves
+// time to notice that an old object was deleted. Only soft delete does, which also keeps the versions that a rule removes.
+func (b *bucket) ruleRisks(r rule, p protection) (risks []store.Risk) {
+	do, rule := r.Definition.Actions, fmt.Sprintf("the lifecycle rule %q", r.Name)
+	if when := do.BaseBlob.Delete; when != nil {
+		risks = append(risks, store.Risk{Kind: store.RiskExpiry, Text: fmt.Sprintf("%s deletes objects of the archive %s", rule, when)})
+	} else if when := do.BaseBlob.TierToArchive; when != nil {
+		risks = append(risks, store.Risk{Kind: store.RiskExpiry, Text: fmt.Sprintf("%s moves objects of the archive to the archive tier, where they cannot be read, %s", rule, when)})
+	}
+	if !p.versions && p.versionsUnknown == "" {
+		return risks
+	}
+	if when := do.Version.TierToArchive; when != nil {
+		risks = append(risks, store.Risk{Kind: store.RiskVersionExpiry, Text: fmt.Sprintf("%s moves earlier versions of objects of the archive to the archive tier, where they cannot be read, %s", rule, when)})
+	}
+	if when := do.Version.Delete; when != nil && p.softDays < store.NoticeDays {
+		risks = append(risks, store.Risk{
+			Kind: store.RiskVersionExpiry, Text: fmt.Sprintf("%s removes earlier versions of objects of the archive %s, even if the objects were deleted only a day ago", rule, when),
+			Fix: az("storage", "account", "blob-service-properties", "update", "--account-name", b.settings.account,
+				"--enable-delete-retention", "true", "--delete-retention-days", strconv.Itoa(store.NoticeDays)),
+		})
 	}
 	return risks
 }

@@ -52,6 +52,8 @@ type settings struct {
 	key, sas string // at most one of them
 	caFile   string
 
+	fromString bool // a connection string has set the account, the endpoint and the credentials
+
 	// Only used without key and sas:
 	client, tenant, secret string
 	tokenFile              string // of a pod with a workload identity
@@ -78,7 +80,7 @@ func readSettings(o store.Options) (s settings, err error) {
 	if s.key != "" {
 		s.sas = ""
 		if _, err := base64.StdEncoding.DecodeString(s.key); err != nil {
-			return s, hint.New(fmt.Errorf("%w: %s is not the key of a storage account: %w", store.ErrSetting, keyVariable, err), "to show the keys: az storage account keys list --account-name %s", cmp.Or(s.account, "ACCOUNT"))
+			return s, hint.New(fmt.Errorf("%w: %s is not the key of a storage account: %w", store.ErrSetting, s.source(keyVariable), err), "to show the keys: az storage account keys list --account-name %s", cmp.Or(s.account, "ACCOUNT"))
 		}
 	}
 	s.sas = strings.TrimPrefix(s.sas, "?")
@@ -90,7 +92,7 @@ func readSettings(o store.Options) (s settings, err error) {
 	}
 	u, err := url.Parse(s.endpoint)
 	if err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" {
-		return s, hint.New(fmt.Errorf("%w: the endpoint %q is not a URL", store.ErrSetting, s.endpoint), "give a URL such as https://ACCOUNT.blob.core.windows.net")
+		return s, hint.New(fmt.Errorf("%w: the endpoint %q is not a URL", store.ErrSetting, s.endpoint), "set %s to a URL such as https://ACCOUNT.blob.core.windows.net", s.source(endpointVariable))
 	}
 	s.endpoint = strings.TrimRight(s.endpoint, "/")
 	if s.account == "" {
@@ -109,6 +111,7 @@ func (s *settings) useConnectionString(text string) error {
 		parts[strings.ToLower(name)] = value
 	}
 	s.account, s.key, s.sas = cmp.Or(parts["accountname"], s.account), parts["accountkey"], parts["sharedaccesssignature"]
+	s.fromString = true
 	if s.key == "" && s.sas == "" || s.account == "" && parts["blobendpoint"] == "" {
 		return hint.New(fmt.Errorf("%w: %s needs AccountName, and AccountKey or SharedAccessSignature", store.ErrSetting, connectionVariable),
 			"to show it: az storage account show-connection-string --name %s", cmp.Or(s.account, "ACCOUNT"))
@@ -120,13 +123,24 @@ func (s *settings) useConnectionString(text string) error {
 	return nil
 }
 
+// source returns where the user has set the value of a variable. A connection string overrides the variables.
+func (s settings) source(variable string) string {
+	if !s.fromString {
+		return variable
+	}
+	part := map[string]string{accountVariable: "AccountName", keyVariable: "AccountKey", sasVariable: "SharedAccessSignature", endpointVariable: "BlobEndpoint"}[variable]
+	return part + " in " + connectionVariable
+}
+
 // check returns the hint for credentials that Azure does not accept.
 func (s settings) check() string {
 	switch {
+	case s.key != "" && s.fromString:
+		return fmt.Sprintf("check %s; to show it: az storage account show-connection-string --name %s", connectionVariable, s.account)
 	case s.key != "":
 		return fmt.Sprintf("check %s and %s; to show the keys: az storage account keys list --account-name %s", accountVariable, keyVariable, s.account)
 	case s.sas != "":
-		return "check " + sasVariable + ": it may have expired, or be for another account or container"
+		return "check " + s.source(sasVariable) + ": it may have expired, or be for another account or container"
 	}
 	return fmt.Sprintf("check %s, %s and %s, or log in: az login", clientVariable, tenantVariable, secretVariable)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -112,7 +113,11 @@ func (b *bucket) GetVersion(ctx context.Context, name, id string) (io.ReadCloser
 	if err != nil {
 		return nil, b.explain(ctx, name, err)
 	}
-	return b.download(ctx, name, o)
+	content, err := b.download(ctx, name, o)
+	if errors.Is(err, errArchived) && id != blobID { // the command for the blob does not change this version
+		return nil, hint.New(err, "in the Azure portal, change the tier of its version or snapshot of %s to Hot, and wait until Azure has moved it, which takes hours", strings.Fields(id)[0])
+	}
+	return content, err
 }
 
 // MakeCurrent implements store.Versioned. It uploads the content again, because a copy within Azure continues in the

@@ -2,6 +2,7 @@ package s3
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -35,8 +36,19 @@ func (s storeOnly) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the answer of the store broke off: %w", err)
 	}
+	if text, wanted := r.Context().Value(bodyKey{}).(*[]byte); wanted {
+		*text = body
+	}
 	response.Body = io.NopCloser(bytes.NewReader(body))
 	return response, nil
+}
+
+type bodyKey struct{}
+
+// withBody returns a context whose requests store the body of their response in text. It is for responses of which
+// minio-go decodes only a part.
+func withBody(ctx context.Context, text *[]byte) context.Context {
+	return context.WithValue(ctx, bodyKey{}, text)
 }
 
 func isPage(response *http.Response) bool {

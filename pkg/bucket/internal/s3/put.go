@@ -23,8 +23,10 @@ import (
 // partSize is the size of the parts in which large objects are uploaded. Smaller objects are sent in one request.
 const partSize = 16 << 20
 
+const contentType = "application/octet-stream"
+
 func (b *bucket) putOptions() minio.PutObjectOptions {
-	return minio.PutObjectOptions{ContentType: "application/octet-stream", ServerSideEncryption: b.encryption}
+	return minio.PutObjectOptions{ContentType: contentType, ServerSideEncryption: b.encryption}
 }
 
 func (b *bucket) Put(ctx context.Context, name string, body io.ReaderAt, size int64) error {
@@ -75,11 +77,11 @@ func (b *bucket) inParts(ctx context.Context, size int64) bool {
 	return size >= partSize || b.limited && httplimit.IsUnhurried(ctx)
 }
 
-// Support of a store for conditional writes ("only if the object does not exist").
+// Support of a store for a feature, such as conditional writes ("only if the object does not exist").
 const (
 	unknown     = iota
-	supported   // the store obeys the condition
-	unsupported // the store refuses conditional writes, or ignores the condition
+	supported   // the store has the feature
+	unsupported // the store refuses such requests, or ignores the feature
 )
 
 // commitTime is the minimum time that other callers have to finish writing the same name, in a store without
@@ -147,6 +149,10 @@ func (b *bucket) requireSame(ctx context.Context, name string, body io.ReaderAt,
 	return nil
 }
 
+// alwaysRead is the size in bytes up to which compare does not rely on the ETag. After simultaneous writes, rclone can
+// return the ETag of one of them with the content of another.
+const alwaysRead = 1 << 20
+
 // compare always returns an error: store.ErrNotFound if the object does not exist, and else store.ErrExists, together with
 // store.ErrDiffers if it does not have the content of body.
 func (b *bucket) compare(ctx context.Context, name string, body io.ReaderAt, size int64) error {
@@ -159,6 +165,9 @@ func (b *bucket) compare(ctx context.Context, name string, body io.ReaderAt, siz
 	defer func() { _ = existing.Close() }()
 	if existing.size != size {
 		return store.ErrExistsDiffers
+	}
+	if size <= alwaysRead {
+		return store.Compare(existing, body, size)
 	}
 	if tag, err := etag(body, size); err != nil {
 		return err
@@ -232,6 +241,9 @@ func (b *bucket) Unfinished(ctx context.Context) iter.Seq2[store.Unfinished, err
 		key, id := "", ""
 		for more := true; more; {
 			page, err := b.client.ListMultipartUploads(ctx, b.name, b.prefix, key, id, "", 1000)
+			if minio.ToErrorResponse(err).Code == minio.NoSuchUpload { // rclone's response if there are none
+				return
+			}
 			if err != nil {
 				yield(store.Unfinished{}, b.explain(ctx, "", err))
 				return

@@ -6,7 +6,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"iter"
 	"net/http"
 	"net/url"
 	"strings"
@@ -28,79 +27,12 @@ type bucket struct {
 	limited           bool               // there is a rate limit, so low-priority uploads take long
 
 	conditions        atomic.Int32 // support for conditional writes: unknown, supported or unsupported
-	ordered           atomic.Bool  // the store is known to list names in order
+	sorting           atomic.Int32 // support for lists that are sorted by name
 	encryptionChecked atomic.Bool
+	cold              atomic.Pointer[string] // name of an object that a list has shown in cold storage; nil: none
 }
 
 func (b *bucket) URL() string { return b.url }
-
-func (b *bucket) List(ctx context.Context, folder, after string) iter.Seq2[store.Entry, error] {
-	return func(yield func(store.Entry, error) bool) {
-		entries, err := b.list(ctx, folder, after)
-		if err != nil {
-			yield(store.Entry{}, b.explain(ctx, folder, err))
-			return
-		}
-		store.Visit(ctx, entries, yield)
-	}
-}
-
-// orderedNames is the number of names in order after which a store is assumed to always sort them.
-const orderedNames = 16
-
-// order finds out whether the objects in a list are sorted by name.
-type order struct {
-	last     string
-	objects  int
-	unsorted bool
-}
-
-func (o *order) add(key string) {
-	if !strings.HasSuffix(key, "/") && key != o.last {
-		o.unsorted = o.unsorted || key < o.last
-		o.last = key
-		o.objects++
-	}
-}
-
-// noteOrder remembers what a list shows about the store, and reports whether the list was sorted.
-func (b *bucket) noteOrder(o order) bool {
-	if o.objects >= orderedNames || o.unsorted {
-		b.ordered.Store(!o.unsorted)
-	}
-	return !o.unsorted
-}
-
-// startAfter returns the key after which the store should begin a list. It returns "" unless the store is known to
-// list names in order. Otherwise some names would be missing.
-func (b *bucket) startAfter(folder, after string) string {
-	if after > folder && b.ordered.Load() { // SeaweedFS leaves out objects if the folder itself is named
-		return b.prefix + after
-	}
-	return ""
-}
-
-func (b *bucket) list(ctx context.Context, folder, after string) (entries []store.Entry, err error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	opts := minio.ListObjectsOptions{Prefix: b.prefix + folder, StartAfter: b.startAfter(folder, after)}
-	var seen order
-	for o := range b.client.ListObjectsIter(ctx, b.name, opts) {
-		if o.Err != nil {
-			return nil, o.Err
-		}
-		seen.add(o.Key)
-		name := strings.TrimPrefix(o.Key, b.prefix)
-		// Skip the folder that contains after, and an object that represents folder itself.
-		if name > after && name != folder {
-			entries = append(entries, store.Entry{Name: name, Size: o.Size, Written: o.LastModified})
-		}
-	}
-	if !b.noteOrder(seen) && opts.StartAfter != "" {
-		return b.list(ctx, folder, after)
-	}
-	return entries, ctx.Err()
-}
 
 func (b *bucket) Delete(ctx context.Context, name string) error {
 	return b.explain(ctx, name, b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{}))
@@ -121,6 +53,9 @@ func (b *bucket) explain(ctx context.Context, name string, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
+	if isColdError(err) {
+		return b.explainCold(name, "", err)
+	}
 	at := b.objectURL(name)
 	answer := minio.ToErrorResponse(err)
 	switch answer.Code {
@@ -128,9 +63,6 @@ func (b *bucket) explain(ctx context.Context, name string, err error) error {
 		return fmt.Errorf("%w: %s", store.ErrNotFound, at)
 	case "NoSuchBucket":
 		return hint.New(fmt.Errorf("%w: there is no bucket %s", store.ErrURL, b.name), "check its name; to create it: aws s3 mb s3://%s", b.name)
-	case "InvalidObjectState":
-		return hint.New(fmt.Errorf("%s: %w", at, err), "this object is in a cold storage class such as Glacier: request a copy, and wait until it is ready, which takes hours: %s",
-			b.command("restore-object", "--key", b.prefix+name, "--restore-request", "Days=7"))
 	case "RequestTimeTooSkewed":
 		return hint.New(fmt.Errorf("%s: %w: %w", at, store.ErrDenied, err), "the clock of this machine is wrong, so set it: chronyc makestep")
 	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidTokenId":

@@ -1,7 +1,6 @@
 package s3
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +8,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
@@ -25,52 +23,48 @@ func (b *bucket) Versions(ctx context.Context, folder string) ([]store.Version, 
 	return b.VersionsAfter(ctx, folder, "")
 }
 
-// VersionsAfter is Versions for the names after another one.
-func (b *bucket) VersionsAfter(ctx context.Context, folder, after string) (all []store.Version, err error) {
-	ctx, cancel := context.WithCancel(ctx)
+// VersionsAfter is Versions for the names after another one. It compares the list of versions with the list of objects.
+func (b *bucket) VersionsAfter(ctx context.Context, folder, after string) ([]store.Version, error) {
+	listCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	opts := minio.ListObjectsOptions{Prefix: b.prefix + folder, WithVersions: true, StartAfter: b.startAfter(folder, after)}
-	var seen order
-	latest := map[string]string{} // ID of the newest version, by name; stores may list delete markers last
-	for o := range b.client.ListObjectsIter(ctx, b.name, opts) {
-		switch {
-		case ctx.Err() != nil:
-			return nil, ctx.Err()
-		case o.Err == nil:
-		case minio.ToErrorResponse(o.Err).Code == minio.NoSuchBucket, statusOf(o.Err) >= http.StatusInternalServerError && statusOf(o.Err) != http.StatusNotImplemented,
-			errors.As(o.Err, new(*url.Error)):
-			return nil, b.explain(ctx, folder, o.Err)
-		case minio.ToErrorResponse(o.Err).Code == minio.AccessDenied:
-			return nil, hint.New(fmt.Errorf("%w: %s: %w: %w", store.ErrNoVersions, b.objectURL(folder), store.ErrDenied, o.Err), needVersions)
-		default: // the store refuses this request, or answers another one
-			return nil, fmt.Errorf("%w: %w", store.ErrNoVersions, b.explain(ctx, folder, o.Err))
-		}
-		if !o.IsDeleteMarker {
-			seen.add(o.Key)
-		}
-		if name := strings.TrimPrefix(o.Key, b.prefix); name > after && name != folder {
-			if o.VersionID == "" && !strings.HasSuffix(name, "/") { // Google has generations instead
-				return nil, fmt.Errorf("%w: %s lists them in a format of its own", store.ErrNoVersions, b.url)
-			}
-			if o.IsLatest {
-				latest[name] = o.VersionID
-			}
-			all = append(all, store.Version{Entry: store.Entry{Name: name, Size: o.Size, Written: o.LastModified}, ID: o.VersionID, Tag: o.ETag, Deleted: o.IsDeleteMarker})
-		}
+	var objects []listed
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		objects, err = b.list(listCtx, folder, after, false)
+		done <- err
+	}()
+	versions, err := b.listVersions(ctx, folder, after)
+	if err != nil {
+		cancel()
+		<-done
+		return nil, err
 	}
-	if !b.noteOrder(seen) && opts.StartAfter != "" {
-		return b.VersionsAfter(ctx, folder, after)
+	if err := <-done; err != nil {
+		return nil, b.explain(ctx, folder, err)
 	}
-	slices.SortStableFunc(all, func(a, b store.Version) int {
-		older := func(v store.Version) int {
-			if v.ID == latest[v.Name] {
-				return 0
-			}
-			return 1
-		}
-		return cmp.Or(strings.Compare(a.Name, b.Name), cmp.Compare(older(a), older(b)), b.Written.Compare(a.Written))
-	})
-	return all, ctx.Err()
+	return b.reconcile(ctx, objects, versions)
+}
+
+// listVersions returns the list of versions, or store.ErrNoVersions if the store has none that can be used.
+func (b *bucket) listVersions(ctx context.Context, folder, after string) ([]listed, error) {
+	versions, err := b.list(ctx, folder, after, true)
+	switch answer := minio.ToErrorResponse(err); {
+	case ctx.Err() != nil:
+		return nil, ctx.Err()
+	case err == nil:
+	case answer.Code == minio.NoSuchBucket, answer.StatusCode >= http.StatusInternalServerError && answer.StatusCode != http.StatusNotImplemented,
+		errors.As(err, new(*url.Error)):
+		return nil, b.explain(ctx, folder, err)
+	case answer.Code == minio.AccessDenied:
+		return nil, hint.New(fmt.Errorf("%w: %s: %w: %w", store.ErrNoVersions, b.objectURL(folder), store.ErrDenied, err), needVersions)
+	default: // the store refuses this request, or answers another one
+		return nil, fmt.Errorf("%w: %w", store.ErrNoVersions, b.explain(ctx, folder, err))
+	}
+	if slices.ContainsFunc(versions, func(v listed) bool { return v.ID == "" && !v.Folder() }) { // Google has generations instead
+		return nil, fmt.Errorf("%w: %s lists them in a format of its own", store.ErrNoVersions, b.url)
+	}
+	return versions, nil
 }
 
 // GetVersion implements store.Versioned.
@@ -78,6 +72,9 @@ func (b *bucket) GetVersion(ctx context.Context, name, id string) (io.ReadCloser
 	r, err := b.open(ctx, name, id)
 	if minio.ToErrorResponse(err).Code == minio.AccessDenied {
 		return nil, hint.New(b.explain(ctx, name, err), needVersions)
+	}
+	if isColdError(err) {
+		return nil, b.explainCold(name, id, err)
 	}
 	if err != nil {
 		return nil, b.explain(ctx, name, err)
@@ -91,10 +88,14 @@ func (b *bucket) MakeCurrent(ctx context.Context, name, id string) error {
 	if b.hasCustomerKey() {
 		from.Encryption = encrypt.SSECopy(b.encryption)
 	}
-	to := minio.CopyDestOptions{Bucket: b.name, Object: b.prefix + name, Encryption: b.encryption}
+	// SeaweedFS refuses a copy to the same name unless it replaces the metadata, also from an earlier version.
+	to := minio.CopyDestOptions{Bucket: b.name, Object: b.prefix + name, Encryption: b.encryption, ReplaceMetadata: true, ContentType: contentType}
 	_, err := b.client.Client.CopyObject(ctx, to, from)
 	if statusOf(err) == http.StatusBadRequest { // one request copies at most 5 GB; stores refuse ranges of small objects
 		_, err = b.client.ComposeObject(ctx, to, from)
+	}
+	if isColdError(err) {
+		return b.explainCold(name, id, err)
 	}
 	return b.explain(ctx, name, err)
 }

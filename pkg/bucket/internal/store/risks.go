@@ -7,7 +7,7 @@ type RiskKind string
 
 // The kinds of risks. Stores of every kind use the same ones.
 const (
-	RiskExpiry        RiskKind = "expiry"        // a rule of the store deletes objects because of their age
+	RiskExpiry        RiskKind = "expiry"        // a rule of the store deletes objects because of their age, or objects are in cold storage
 	RiskVersionExpiry RiskKind = "versionExpiry" // a rule removes overwritten and deleted objects before somebody notices the loss
 	RiskNoVersions    RiskKind = "noVersions"    // the store does not keep overwritten and deleted objects
 	RiskNoRetention   RiskKind = "noRetention"   // administrators of the store can delete objects permanently at any time

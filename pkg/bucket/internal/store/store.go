@@ -54,7 +54,8 @@ type Bucket interface {
 	// Get reads an object. The caller must close it.
 	Get(ctx context.Context, name string) (io.ReadCloser, error)
 	// List returns the objects and folders directly in folder, sorted by name. folder is "" or ends in a
-	// slash. If after is not empty, only names after it are returned.
+	// slash. If after is not empty, only names after it are returned. A folder may be empty: SeaweedFS and MinIO
+	// keep listing it after its objects were deleted.
 	List(ctx context.Context, folder, after string) iter.Seq2[Entry, error]
 	// Delete removes an object. It returns no error if the object does not exist.
 	Delete(ctx context.Context, name string) error

@@ -14,7 +14,7 @@ type Version struct {
 	Entry
 	ID      string
 	Tag     string // versions of an object with the same tag have the same content; "": unknown
-	Deleted bool // the object was deleted then; this version has no content
+	Deleted bool   // the object was deleted then; this version has no content
 	// SoftDeleted is true if the store has the content, but returns it only after a request that changes the store. The
 	// bucket then has a method Undelete(ctx, name) error.
 	SoftDeleted bool

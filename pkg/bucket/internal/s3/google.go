@@ -1,0 +1,89 @@
+package s3
+
+import (
+	"encoding/xml"
+	"fmt"
+	"slices"
+
+	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
+	"github.com/etcd-restore/etcd-restore/pkg/shellword"
+)
+
+// googleRule is a lifecycle rule of Google Cloud Storage. Its action runs if all conditions are met. Only deleting is a
+// risk, because objects of all storage classes can be read immediately.
+type googleRule struct {
+	Action    *struct{ Delete *struct{} }
+	Condition struct {
+		Age           *int // days since the object was written
+		CreatedBefore string
+		MatchesPrefix []string
+		MatchesSuffix []string
+
+		// For earlier versions:
+		IsLive                  *bool // true: only for current objects; nil: for both
+		DaysSinceNoncurrentTime *int
+		NoncurrentTimeBefore    string
+		NumberOfNewerVersions   int
+
+		// For objects with a custom time, which those of an archive do not have:
+		DaysSinceCustomTime *int
+		CustomTimeBefore    string
+	}
+}
+
+// googleExpiry returns the risks from lifecycle rules that are not in the format of S3.
+func (b *bucket) googleExpiry(text []byte, names []string, unversioned bool) (risks []store.Risk) {
+	var config struct{ Rule []googleRule }
+	if xml.Unmarshal(text, &config) != nil || slices.ContainsFunc(config.Rule, func(r googleRule) bool { return r.Action == nil }) {
+		return rulesUnknown("the store describes its rules in a format of its own")
+	}
+	harmful := 0
+	for i, r := range config.Rule {
+		if !b.googleDeletes(r, names) {
+			continue
+		}
+		risk := r.risk(fmt.Sprint("lifecycle rule ", i+1))
+		if risk.Kind == "" || risk.Kind == store.RiskVersionExpiry && unversioned {
+			continue
+		}
+		if risks = append(risks, risk); risk.Text != "" {
+			harmful++
+		}
+	}
+	if harmful == len(config.Rule) { // gcloud has no command that removes a single rule
+		for i := range risks {
+			risks[i].Fix = "gcloud storage buckets update " + shellword.Quote("gs://"+b.name) + " --clear-lifecycle"
+		}
+	}
+	return risks
+}
+
+// googleDeletes reports whether a rule may delete some of the names, or their versions.
+func (b *bucket) googleDeletes(r googleRule, names []string) bool {
+	c := r.Condition
+	return r.Action.Delete != nil && c.DaysSinceCustomTime == nil && c.CustomTimeBefore == "" &&
+		(len(c.MatchesPrefix) == 0 || slices.ContainsFunc(c.MatchesPrefix, func(prefix string) bool { return b.matches(prefix, names) }))
+}
+
+// risk returns the risk from a rule that deletes, or the zero value if it leaves enough time to notice a loss.
+func (r googleRule) risk(name string) store.Risk {
+	c, when := r.Condition, ""
+	switch {
+	case c.DaysSinceNoncurrentTime != nil && *c.DaysSinceNoncurrentTime >= store.NoticeDays:
+		return store.Risk{}
+	case c.DaysSinceNoncurrentTime != nil:
+		when = fmt.Sprintf(" %d days after a change", *c.DaysSinceNoncurrentTime)
+	case c.Age != nil:
+		when = fmt.Sprintf(" %d days after they were written", *c.Age)
+	case c.CreatedBefore != "":
+		when = " that were written before " + c.CreatedBefore
+	}
+	risk := store.Risk{Kind: store.RiskExpiry, Text: name + " deletes objects of the archive" + when}
+	if c.IsLive != nil && !*c.IsLive || c.DaysSinceNoncurrentTime != nil || c.NoncurrentTimeBefore != "" || c.NumberOfNewerVersions > 0 {
+		risk = store.Risk{Kind: store.RiskVersionExpiry, Text: name + " removes earlier versions of objects of the archive" + when}
+	}
+	if len(c.MatchesSuffix) > 0 {
+		return store.Risk{Kind: risk.Kind, Unknown: name + " selects objects by the end of their names, which is not checked"}
+	}
+	return risk
+}
