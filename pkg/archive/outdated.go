@@ -144,6 +144,9 @@ func (a *Archive) outdated(ctx context.Context, l *Line, after []*Line, since ti
 		return whollyReplaced || slices.ContainsFunc(by, func(later *Folder) bool { return later.complete && f.replacedBy(later, since) })
 	}
 	for _, f := range l.Unfinished {
+		if l.deleted(f) && !f.Partial() && f.Size == 0 && f.segments == 0 {
+			continue // SeaweedFS and MinIO keep listing a folder that prune has emptied
+		}
 		// If only the description is lost, an earlier base leads to the changes.
 		needed := len(f.Changes) > 0 && !replaced(f, l.Bases) && (len(l.Bases) > 0 || len(after) == 0)
 		if (f.Taken.Before(since.Add(-unfinishedTimeout)) || l.deleted(f) && !f.Taken.After(since)) && !needed {

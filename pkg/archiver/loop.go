@@ -507,9 +507,7 @@ func (a *archiver) inspect() {
 		if err != nil {
 			return around // the spool reports errors of the archive
 		}
-		around.Gone = !others.Whole || slices.ContainsFunc(stored, func(name string) bool {
-			return !slices.ContainsFunc(others.Changes, func(p archive.Piece) bool { return p.Name == name })
-		})
+		around.Gone = isGone(ctx, a.Archive.Bucket, at, stored, others)
 		around.Rival = others.Continued || a.mustStop(ctx, at, mine, others)
 		return around
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/pflag"
 
@@ -59,10 +60,29 @@ func (r *Repair) Run(ctx context.Context, access *Access, url string) (Repaired,
 	done.Objects = append(done.Objects, names...)
 	if err == nil && (len(names) == 0 || r.Yes) {
 		if err = stillDamaged(ctx, a, url); err != nil && len(names) > 0 {
+			if isRepaired(ctx, a, url) {
+				return done, nil
+			}
 			err = fmt.Errorf("brought back %s, but: %w", output.Count(len(names), "object"), err)
 		}
 	}
+	if errors.Is(err, archive.ErrEmpty) && keepsNoVersions(ctx, a) {
+		err = output.WithHint(fmt.Errorf("%w, and %w", err, bucket.ErrNoVersions), "check the name. Deleted objects cannot be brought back, because versioning is disabled: see docs/stores.md")
+	}
 	return done, err
+}
+
+// isRepaired reports whether readers find the archive intact. They compare the lists of a store with its objects, and
+// so do not depend on a list of objects that is outdated.
+func isRepaired(ctx context.Context, a *archive.Archive, url string) bool {
+	reader := &archive.Archive{Bucket: a.Bucket, Key: a.Key, Line: a.Line}
+	reader.UseVersions()
+	return stillDamaged(ctx, reader, url) == nil && len(reader.Lost()) == 0
+}
+
+// keepsNoVersions reports whether the settings of the store show that it does not keep deleted objects.
+func keepsNoVersions(ctx context.Context, a *archive.Archive) bool {
+	return slices.ContainsFunc(a.Risks(ctx, false), func(r bucket.Risk) bool { return r.Kind == "noVersions" && r.Text != "" })
 }
 
 // stillDamaged returns an error if objects of the archive are missing or damaged, and the store has no earlier versions.

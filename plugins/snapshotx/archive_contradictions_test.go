@@ -1,0 +1,115 @@
+package snapshotx_test
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/pkg/bucket"
+	"github.com/etcd-restore/etcd-restore/test/archivetest"
+	"github.com/etcd-restore/etcd-restore/test/buckettest"
+	"github.com/etcd-restore/etcd-restore/test/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/s3test"
+)
+
+// uploadArchive stores the archive in dir at url in a new store, and returns the store, the bucket and the names of the
+// objects. It sets the environment variables for the store.
+func uploadArchive(t *testing.T, dir, url string, h s3test.Habits) (s *s3test.Store, b bucket.Bucket, names []string) {
+	t.Helper()
+	s = s3test.Start(t, h)
+	for name, value := range map[string]string{
+		"AWS_ENDPOINT_URL_S3": s.URL, "AWS_REGION": "us-east-1", "AWS_EC2_METADATA_DISABLED": "true", "HOME": t.TempDir(),
+		"AWS_ACCESS_KEY_ID": etcdtest.S3AccessKey, "AWS_SECRET_ACCESS_KEY": etcdtest.S3SecretKey, "ETCDCTL_ARCHIVE_KEY": archiveKey,
+	} {
+		t.Setenv(name, value)
+	}
+	b, err := bucket.Open(t.Context(), url, bucket.S3Options{Getenv: os.Getenv})
+	kit.Must(t, err, fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		content, err := os.ReadFile(filepath.Join(dir, name))
+		buckettest.Put(t, b, name, string(content))
+		names = append(names, name)
+		return err
+	}))
+	return s, b, names
+}
+
+// TestStoreContradictsItself reads an archive in a store with wrong lists. An intact archive causes no warning, and a
+// deleted one always does.
+//
+// Not parallel: it changes the environment.
+func TestStoreContradictsItself(t *testing.T) {
+	const url = "s3://backups/prod"
+	for name, wrong := range s3test.AllContradictions() {
+		t.Run(name, func(t *testing.T) {
+			s, b, objects := uploadArchive(t, archived, url, s3test.Habits{Versions: true})
+			intact := runWith(t.Context(), nil, "status", url)
+			requireIntact := func(when string) {
+				if got := runWith(t.Context(), nil, "status", url); got != intact || got.code != 0 || got.err != "" {
+					t.Errorf("status %s: %+v", when, got)
+				}
+			}
+			s.Change(s3test.Habits{Versions: true, Page: 5, Contradictions: wrong})
+			requireIntact("at first")
+			if got := runWith(t.Context(), nil, "verify", url); got.code != 0 || strings.Contains(got.err, "warning") {
+				t.Errorf("verify: %+v", got)
+			}
+			for _, object := range objects {
+				kit.Must(t, b.Delete(t.Context(), object))
+			}
+			if got := runWith(t.Context(), nil, "status", url); got.out != intact.out || !strings.Contains(got.err, "archive repair "+url) {
+				t.Errorf("status after the deletion: %+v", got)
+			}
+			if got := runWith(t.Context(), nil, "archive", "repair", url, "--yes"); got.code != 0 {
+				t.Errorf("repair: %+v", got)
+			}
+			requireIntact("after the repair")
+		})
+	}
+}
+
+// TestRepairWithoutVersions empties a bucket that answers requests for versions, but keeps none. The error must name
+// that reason.
+//
+// Not parallel: it changes the environment.
+func TestRepairWithoutVersions(t *testing.T) {
+	const url = "s3://backups/prod"
+	s, _, objects := uploadArchive(t, archived, url, s3test.Habits{Versions: true})
+	for _, object := range objects {
+		s.Purge("prod/" + object)
+	}
+	if got := runWith(t.Context(), nil, "archive", "repair", url, "--yes"); got.code == 0 || !strings.Contains(got.err, "versioning is disabled") {
+		t.Errorf("%+v", got)
+	}
+}
+
+// TestPruneWithEmptyFolders prunes twice in a store that keeps listing the folders of deleted objects.
+//
+// Not parallel: it changes the environment.
+func TestPruneWithEmptyFolders(t *testing.T) {
+	const url = "s3://backups/prod"
+	c := archivetest.New(t, archive.Key{}, time.Now().AddDate(0, 0, -10))
+	for range 3 {
+		c.Put("key", []byte("value"))
+		c.Put("other", []byte("value"))
+		c.Base()
+		c.Now = c.Now.AddDate(0, 0, 1)
+	}
+	uploadArchive(t, c.Dir, url, s3test.Habits{Versions: true, Contradictions: s3test.Contradictions{EmptyFolders: true}})
+	t.Setenv("ETCDCTL_ARCHIVE_KEY", "")
+	for _, want := range []string{"Deleted 2 snapshots", "Nothing is outdated"} {
+		if got := runWith(t.Context(), nil, "archive", "prune", url, "--keep", "1d", "--yes"); got.code != 0 || got.err != "" || !strings.Contains(got.out, want) {
+			t.Errorf("want %q: %+v", want, got)
+		}
+	}
+	if got := runWith(t.Context(), nil, "verify", url); got.code != 0 || got.err != "" {
+		t.Errorf("verify: %+v", got)
+	}
+}
