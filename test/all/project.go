@@ -15,11 +15,11 @@ const limit = 44 * time.Minute
 // projectParts returns the parts of this project, in the order in which they run. A test belongs to the first part that
 // selects it. The last part of each list selects all remaining tests, so a new test needs no entry here.
 func projectParts(ctx context.Context, root string) ([]part, error) {
-	tests, err := findTests(ctx, root, "e2e", "release")
+	tests, err := findTests(ctx, root, "e2e", "release", "stores")
 	if err != nil {
 		return nil, err
 	}
-	parts, err := divide(slices.Concat(packageParts(), []part{releasePart()}, e2eParts()), tests)
+	parts, err := divide(slices.Concat(packageParts(), []part{storesPart(), releasePart()}, e2eParts()), tests)
 	if err != nil {
 		return nil, err
 	}
@@ -71,6 +71,11 @@ func packageParts() []part {
 // racePart returns the part for the race detector. It takes samples, because the detector makes tests much slower.
 func racePart(packages []string) part {
 	return part{name: "race", packages: packages, race: true, limit: limit, env: environment("CGO_ENABLED=1"), before: "make servers"}
+}
+
+// storesPart returns the part for real S3 servers of other makers, which its tests install.
+func storesPart() part {
+	return part{name: "stores", tag: "stores", limit: limit, env: environment(), before: "make servers"}
 }
 
 func releasePart() part {
