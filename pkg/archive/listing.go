@@ -3,7 +3,6 @@ package archive
 import (
 	"context"
 	"slices"
-	"sync/atomic"
 	"time"
 )
 
@@ -136,7 +135,7 @@ func (a *Archive) listBack(ctx context.Context, l *Line, m Moment, list func(con
 				return nil
 			}
 		}
-		if latest == nil && len(a.SoftDeleted()) > manySegments { // only a repair helps, so do not list the rest
+		if latest == nil && len(a.SoftDeleted()) > 2*manySegments { // only a repair helps, so do not list the rest
 			for _, f := range before {
 				f.complete = false
 			}
@@ -199,25 +198,22 @@ func (a *Archive) listEnd(ctx context.Context, l *Line, f *Folder) error {
 	return a.listWhole(ctx, f)
 }
 
-// manySegments is after how many segments Overview only lists the ends of folders. These are three and a half days.
-const manySegments = 30_000
+// Overview lists whole folders until it has this many segments, which is almost two days, or this many folders.
+const (
+	manySegments = 15_000
+	manyFolders  = 32
+)
 
 // listRecent is the filler that lists the newest folders, and the ends of the others.
 func (a *Archive) listRecent(ctx context.Context, lines []*Line) error {
-	var segments atomic.Int64
+	segments := 0
 	folders := slices.DeleteFunc(basesOf(lines), func(f *Folder) bool { return f.thinned })
-	slices.Reverse(folders)
-	for some := range slices.Chunk(folders, daysAtOnce) {
-		if segments.Load() >= manySegments || a.old && segments.Load() > 0 {
-			break
+	for _, f := range slices.Backward(folders[max(0, len(folders)-manyFolders):]) {
+		if err := a.listWhole(ctx, f); err != nil {
+			return err
 		}
-		err := each(ctx, some, func(ctx context.Context, f *Folder) error {
-			err := a.listWhole(ctx, f)
-			segments.Add(int64(f.segments))
-			return err
-		})
-		if err != nil {
-			return err
+		if segments += f.segments; segments >= manySegments || a.old {
+			break
 		}
 	}
 	err := each(ctx, basesOf(lines), func(ctx context.Context, f *Folder) error { return a.listEnd(ctx, lineOf(lines, f), f) })
