@@ -8,8 +8,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
 )
 
 // Copy keeps the destination valid after each request, by the order in which it stores objects. Timelines and their
@@ -313,34 +311,4 @@ func (c *copier) leaveOut(name string, why error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.result.Damaged = append(c.result.Damaged, withName(name, why))
-}
-
-// checkSameArchive returns ErrOtherArchive unless the destination is empty, or was copied from this archive.
-func (c *copier) checkSameArchive(ctx context.Context) error {
-	own := slices.DeleteFunc(slices.Clone(c.existing), func(l *Line) bool { return c.line(l.Name) != nil })
-	from, to := c.from.Bucket.URL(), c.to.Bucket.URL()
-	switch {
-	case len(own) == 0:
-		return nil
-	case len(own) == len(c.existing):
-		return hint.New(fmt.Errorf("%s contains %w: it has no timeline in common with %s", to, ErrOtherArchive, from),
-			"copy into an empty place. If the source was emptied and begun again, keep this copy: it has the earlier history")
-	}
-	for _, l := range c.lines {
-		if !l.from.continued || !l.to.continued {
-			continue
-		}
-		ours, err := c.from.readNext(ctx, &Origin{Line: l.from.Name})
-		theirs, failed := c.to.readNext(ctx, &Origin{Line: l.from.Name})
-		for _, err := range []error{err, failed} {
-			if err != nil && !isDamage(err) {
-				return err
-			}
-		}
-		if err == nil && failed == nil && ours.Line != theirs.Line {
-			return hint.New(fmt.Errorf("%s has become %w: its timeline %s continues with %s, but in %s with %s", to, ErrOtherArchive, l.from.Name, theirs.Line, from, ours.Line),
-				"archivers have written to both: copy into an empty place")
-		}
-	}
-	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
@@ -230,10 +231,17 @@ func (p *folderPair) prunedMeanwhile(ctx context.Context, suspect bool) (bool, e
 	return false, err
 }
 
+// namedSegments is how many damaged segments of a folder the result names. An archive can have millions.
+const namedSegments = 100
+
 // report adds the damaged segments to the result, or else the gaps between the segments.
 func (p *folderPair) report(damaged map[string]error) {
-	for name, why := range damaged {
-		p.leaveOut(p.source.path(name), why)
+	names := slices.Sorted(maps.Keys(damaged))
+	for _, name := range names[:min(len(names), namedSegments)] {
+		p.leaveOut(p.source.path(name), damaged[name])
+	}
+	if more := len(names) - namedSegments; more > 0 {
+		p.leaveOut(p.source.path(""), fmt.Errorf("%w: %d more segments", ErrForged, more))
 	}
 	if len(damaged) > 0 {
 		return

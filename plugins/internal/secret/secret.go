@@ -183,6 +183,7 @@ func inEnvironment(root *cobra.Command, environment []string) (secrets []string)
 		if value == "" {
 			continue
 		}
+		name = strings.TrimPrefix(name, "TO_") // for the destination of archive copy
 		flag := strings.TrimPrefix(strings.TrimPrefix(name, "ETCDCTL_"), "ETCD_RESTORE_")
 		switch f := known[strings.ToLower(strings.ReplaceAll(flag, "_", "-"))]; {
 		case f != nil && flag != name:

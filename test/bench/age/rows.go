@@ -60,6 +60,9 @@ func ageRows() (all []row) {
 func bulkRows() []row {
 	return []row{
 		{name: "verify", measure: func(r *trial) []sample { return r.bulk(r.archive.Days(), "verify", r.url) }},
+		{name: "copy, to a directory", measure: func(r *trial) []sample {
+			return r.bulk(r.archive.Days(), "archive", "copy", r.url, filepath.Join(r.dir, "copy"))
+		}},
 		{"repair", virtual.Deleted, func(r *trial) []sample { return r.bulk(r.archive.Days(), "archive", "repair", r.url, "--yes") }},
 		{name: "prune", measure: func(r *trial) []sample { return r.prune(r.archive.Days() - 1) }},
 	}

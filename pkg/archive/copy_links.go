@@ -1,0 +1,110 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/etcd-restore/etcd-restore/pkg/bucket"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
+)
+
+// link is an object that names the timeline after another one.
+type link struct {
+	after, line string // names of the timelines; after is "" for the first one
+	object      []byte
+}
+
+func (l link) origin() *Origin {
+	if l.after == "" {
+		return nil
+	}
+	return &Origin{Line: l.after}
+}
+
+// readLinks reads the links that the destination lacks. An archiver stores a link before the description of the
+// base, so this finds those of all bases that selectFolders has found.
+func (c *copier) readLinks(ctx context.Context) error {
+	var wanted []link
+	if _, err := c.to.readNext(ctx, nil); errors.Is(err, bucket.ErrNotFound) {
+		wanted = append(wanted, link{})
+	} else if err != nil && !isDamage(err) {
+		return err
+	}
+	for _, l := range c.lines {
+		if !l.to.continued {
+			wanted = append(wanted, link{after: l.from.Name})
+		}
+	}
+	return each(ctx, wanted, func(ctx context.Context, l link) error {
+		object, reader, err := c.fetchDescription(ctx, nextAfter(l.origin()))
+		var b Base
+		if err == nil {
+			b, err = reader.readNext(ctx, l.origin())
+		}
+		switch {
+		case err == nil:
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.links = append(c.links, link{l.after, b.Line, object})
+		case errors.Is(err, bucket.ErrNotFound):
+		case isDamage(err):
+			c.leaveOut(nextAfter(l.origin()), err)
+		default:
+			return err
+		}
+		return nil
+	})
+}
+
+// linkTo returns the index of a link that names a timeline, or -1.
+func (c *copier) linkTo(line string) int {
+	return slices.IndexFunc(c.links, func(l link) bool { return l.line == line })
+}
+
+// storeLinks stores the links that lead to a timeline, which has an object in the destination. It begins with the last
+// one, so that no link names a timeline without objects.
+func (c *copier) storeLinks(ctx context.Context, line string) error {
+	for i := c.linkTo(line); i >= 0; i = c.linkTo(line) {
+		l := c.links[i]
+		c.links = slices.Delete(c.links, i, i+1)
+		if err := c.storeBytes(ctx, nextAfter(l.origin()), l.object); err != nil {
+			return withName(nextAfter(l.origin()), err)
+		}
+		if err := c.storeLinks(ctx, l.after); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkSameArchive returns ErrOtherArchive unless the destination is empty, or was copied from this archive.
+func (c *copier) checkSameArchive(ctx context.Context) error {
+	own := slices.DeleteFunc(slices.Clone(c.existing), func(l *Line) bool { return c.line(l.Name) != nil })
+	from, to := c.from.Bucket.URL(), c.to.Bucket.URL()
+	switch {
+	case len(own) == 0:
+		return nil
+	case len(own) == len(c.existing):
+		return hint.New(fmt.Errorf("%s contains %w: it has no timeline in common with %s", to, ErrOtherArchive, from),
+			"copy into an empty place. If the source was emptied and begun again, keep this copy: it has the earlier history")
+	}
+	for _, l := range c.lines {
+		if !l.from.continued || !l.to.continued {
+			continue
+		}
+		ours, err := c.from.readNext(ctx, &Origin{Line: l.from.Name})
+		theirs, failed := c.to.readNext(ctx, &Origin{Line: l.from.Name})
+		for _, err := range []error{err, failed} {
+			if err != nil && !isDamage(err) {
+				return err
+			}
+		}
+		if err == nil && failed == nil && ours.Line != theirs.Line {
+			return hint.New(fmt.Errorf("%s has become %w: its timeline %s continues with %s, but in %s with %s", to, ErrOtherArchive, l.from.Name, theirs.Line, from, ours.Line),
+				"archivers have written to both: copy into an empty place")
+		}
+	}
+	return nil
+}
