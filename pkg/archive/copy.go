@@ -294,10 +294,10 @@ func (c *copier) copyLine(ctx context.Context, l *linePair) error {
 			return err
 		}
 	}
-	if len(l.to.Bases) == 0 {
+	if len(l.to.Bases) == 0 && !l.to.continued {
 		return nil
 	}
-	return c.storeLinks(ctx, l.from.Name) // repair adds links to timelines that were copied before
+	return c.storeLinks(ctx, l.from.Name) // those that an interruption has left out, or that repair has added
 }
 
 // leaveOut records that an object is damaged or missing.

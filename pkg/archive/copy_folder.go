@@ -147,6 +147,10 @@ func (p *folderPair) create(ctx context.Context) error {
 	complete, given := p.source.complete, p.outdated[p.source.path("")]
 	if complete {
 		p.begun++
+	} else if !p.sourceRecords().deleted() {
+		if _, err := p.prunedMeanwhile(ctx, false); err != nil {
+			return err
+		}
 	}
 	switch {
 	case complete && given.kind == prunedAll && !p.copy.thinned:

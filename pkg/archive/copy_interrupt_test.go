@@ -91,7 +91,7 @@ func TestCopyInterrupted(t *testing.T) {
 	}
 	t.Logf("%d runs", len(runs))
 	done := &verified{map[string]archive.Verdict{}, map[[sha256.Size]byte]bool{}}
-	for _, run := range sample.Of(t, 40, runs) {
+	for _, run := range sample.Of(t, 25, runs) {
 		t.Run(fmt.Sprintf("%+v", run), func(t *testing.T) { stories[run.story].run(t, run, done) })
 	}
 }

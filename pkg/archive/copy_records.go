@@ -165,8 +165,6 @@ func (p *folderPair) recordLacking(ctx context.Context) error {
 		return p.storeRecords(ctx, slices.DeleteFunc(slices.Clone(all), func(r record) bool { return r.all }))
 	case p.result.Sealed: // the records of the source would also give up the snapshot
 		return p.sealRecord(ctx, given{prunedChanges, end})
-	case all.merged().all:
-		return p.storeRecords(ctx, all)
 	}
-	return nil
+	return p.storeRecords(ctx, all)
 }

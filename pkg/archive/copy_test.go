@@ -404,6 +404,18 @@ func TestCopyHidesNoLoss(t *testing.T) {
 	}
 }
 
+// TestCopyOfDeletedDayWithoutKey is TestCopyKeepsSnapshotOfDeletedDay with the records of the source.
+func TestCopyOfDeletedDayWithoutKey(t *testing.T) {
+	t.Parallel()
+	s, to := newSource(t).days(1), newMemory()
+	s.writeKey = archive.Key{}
+	s.copy(to, archive.CopyOptions{})
+	s.segments(2)
+	s.days(1).prune(s.store, archive.Policy{Since: copyDay(1).Add(time.Hour)})
+	s.copy(to, archive.CopyOptions{})
+	s.requireValid(to)
+}
+
 // TestCopyKeepsSnapshotOfDeletedDay copies a part of a day, which the source then deletes with its snapshot.
 func TestCopyKeepsSnapshotOfDeletedDay(t *testing.T) {
 	t.Parallel()

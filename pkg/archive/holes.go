@@ -24,7 +24,7 @@ func (l *Line) accounted(at int64, f *Folder) int64 {
 		case name >= f.Name:
 		case p.to > 0:
 			reach = max(reach, min(p.to, f.Revision))
-		case !slices.ContainsFunc(l.Bases, func(kept *Folder) bool { return name <= kept.Name && kept.Name < f.Name }):
+		case !slices.ContainsFunc(l.Bases, func(kept *Folder) bool { return name < kept.Name && kept.Name < f.Name }):
 			return max(at, f.Revision) // the record does not say where the hole ends
 		}
 	}
