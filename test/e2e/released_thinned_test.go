@@ -54,8 +54,8 @@ func TestReleasedReadsThinned(t *testing.T) {
 	kit.Must(t, err)
 	var moments []int64
 	for range 20 {
-		c.Put("day", []byte(c.Now.String()))
 		c.Compact()
+		c.Put("day", []byte(c.Now.String()))
 		c.Base()
 		c.Now = c.Now.Add(24 * time.Hour)
 		moments = []int64{c.Put("hour", []byte(c.Now.String()))}
