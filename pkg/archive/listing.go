@@ -20,7 +20,7 @@ func (a *Archive) LinesAt(ctx context.Context, m Moment) ([]*Line, error) {
 					return err
 				}
 			}
-			return a.listBack(ctx, l, Moment{}, func(ctx context.Context, f *Folder) error { return a.listEnd(ctx, l, f) })
+			return a.listEnds(ctx, []*Line{l})
 		})
 	})
 }
@@ -109,7 +109,7 @@ func (a *Archive) listAt(ctx context.Context, l *Line, m Moment) error {
 }
 
 // longestFolder is how long before a base without changes another folder is expected to have begun that is still
-// being written. "archive --once" adds such bases beside a running archiver.
+// being written. "archive --once" adds such bases beside a running archiver. Base.Alone ends the search earlier.
 const longestFolder = 8 * 24 * time.Hour
 
 // listBack calls list for the folders before a moment, the latest first, until one is complete and has changes. It
@@ -134,6 +134,9 @@ func (a *Archive) listBack(ctx context.Context, l *Line, m Moment, list func(con
 			if latest != nil && (f.thinned || latest.Taken.Sub(f.Taken) > longestFolder) {
 				return nil
 			}
+			if latest != nil && slices.Index(before, latest)-(end-1) == rivals && a.isAlone(ctx, latest) {
+				return nil
+			}
 		}
 		if latest == nil && len(a.SoftDeleted()) > 2*manySegments { // only a repair helps, so do not list the rest
 			for _, f := range before {
@@ -143,6 +146,19 @@ func (a *Archive) listBack(ctx context.Context, l *Line, m Moment, list func(con
 		}
 	}
 	return nil
+}
+
+// isAlone reports whether a base is known to follow no changes.
+func (a *Archive) isAlone(ctx context.Context, f *Folder) bool {
+	b, err := a.ReadBase(ctx, f)
+	return err == nil && b.Alone
+}
+
+// listEnds is the filler that lists the last segments of each timeline.
+func (a *Archive) listEnds(ctx context.Context, lines []*Line) error {
+	return each(ctx, lines, func(ctx context.Context, l *Line) error {
+		return a.listBack(ctx, l, Moment{}, func(ctx context.Context, f *Folder) error { return a.listEnd(ctx, l, f) })
+	})
 }
 
 // rivals is how many folders before the latest one may still have been written. An archiver that could not reach

@@ -219,3 +219,24 @@ func TestCostOfThinnedDays(t *testing.T) {
 		t.Errorf("%d snapshots are kept; status costs %+v", len(lines[0].Thinned()), d.store.cost)
 	}
 }
+
+// TestManySnapshots takes snapshots as "archive --once" does, alone and beside an archiver that stores changes.
+func TestManySnapshots(t *testing.T) {
+	t.Parallel()
+	for _, beside := range []bool{false, true} {
+		h, store := newHistory(t, t.TempDir(), archive.Key{}, time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), ""), newMemory()
+		h.archive.Bucket = store
+		folder, at := h.base(2)
+		want := int64(20)
+		for revision := int64(3); revision <= want; revision++ {
+			if h.base(revision); beside {
+				_, at = h.changes(folder, at, revision+1)
+			}
+		}
+		store.cost = cost{}
+		head, err := h.archive.Head(t.Context())
+		if kit.Must(t, err); head.At.Revision != max(want, at.Revision) || !beside && store.cost.requests > 8 {
+			t.Errorf("beside an archiver: %v; it ends at revision %d, after %+v", beside, head.At.Revision, store.cost)
+		}
+	}
+}
