@@ -166,6 +166,9 @@ func (j Job) useCredentials(pod *corev1.PodSpec) {
 	secret := cmp.Or(j.Secret, j.Kind.Name())
 	c := &pod.Containers[0]
 	c.Env = append(c.Env, environment(j.Kind.prefix(), j.Settings, secret, credentialsDir, j.Data)...)
+	if j.Kind == Copy {
+		c.Env = append(c.Env, podspec.FromSecret(j.Kind.prefix()+customerKey, secret, customerKey))
+	}
 	mountSecret(pod, credentialsVolume, credentialsDir, secret, nil)
 }
 

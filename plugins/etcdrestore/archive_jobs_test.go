@@ -18,6 +18,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/etcd-restore/etcd-restore/plugins/snapshotx"
+	"github.com/etcd-restore/etcd-restore/test/azuretest"
 	"github.com/etcd-restore/etcd-restore/test/kit"
 	"github.com/etcd-restore/etcd-restore/test/s3test"
 )
@@ -204,6 +205,19 @@ func TestJobsRun(t *testing.T) {
 	if used := store.requests(); !strings.Contains(used, "PRUNER GET") || strings.Contains(used, "KEY") {
 		t.Errorf("archive prune: %s", used)
 	}
+	setCredentials(t, "PRUNE_", "")
+	setCredentials(t, "TO_", "COPIER")
+	t.Setenv("TO_ETCDCTL_SSE", "AES256")
+	second := watchStore(t, "TO_AWS_ENDPOINT_URL")
+	if got := install("--copy-to", "s3://backups/prod", "--copy-keep", "7d"); got.code != 0 {
+		t.Fatalf("%+v", got)
+	}
+	t.Setenv("TO_ETCDCTL_SSE", "")
+	store.requests()
+	p.runJob(t, copyJob)
+	if from, to := store.requests(), second.requests(); from != "KEY GET" || strings.Contains(to, "KEY") || second.Encryption()["prod/next"] != "AES256" {
+		t.Errorf("archive copy: %s; %s; %v", from, to, second.Encryption())
+	}
 }
 
 // TestJobsInstalledAgain checks what each later installation does with the CronJobs, and that it says so.
@@ -336,5 +350,32 @@ func TestInstallWarnsOfDeletion(t *testing.T) {
 	got := run(t, "archive", "remove", "--yes", "--server", p.url, "--node-program", "missing")
 	if left := slices.Collect(maps.Keys(p.objects)); got.code != 0 || !says(got, "cronjob/"+pruneJob) || !slices.Equal(left, []string{ofSecrets + "mine"}) {
 		t.Errorf("%+v: %q are left", got, left)
+	}
+}
+
+// TestJobsOnAzure checks that the job that prunes finds the account in the archivers' connection string, but does
+// not get their key.
+func TestJobsOnAzure(t *testing.T) {
+	p, _ := installing(t)
+	store := azuretest.Start(t, azuretest.Settings{Versioning: true})
+	t.Setenv("AZURE_STORAGE_CONNECTION_STRING", "AccountName=acme;AccountKey=a2V5;BlobEndpoint="+store.Getenv("AZURE_STORAGE_SERVICE_ENDPOINT"))
+	t.Setenv("PRUNE_AZURE_STORAGE_SAS_TOKEN", "sig=pruner")
+	got := run(t, "archive", "install", "azure://backups/prod", "--server", p.url, "--image", "etcd-restore:test", "--keep", "14d")
+	data := p.secret(t, pruneJob)
+	if got.code != 0 || !says(got, "it is not known whether azure://backups/prod keeps versions") || len(data) != 1 || string(data["AZURE_STORAGE_SAS_TOKEN"]) != "sig=pruner" {
+		t.Errorf("%+v: %s", got, data)
+	}
+}
+
+// TestJobsForGitOps checks that a dry run with the user's Secrets prints the CronJobs, and no credentials.
+func TestJobsForGitOps(t *testing.T) {
+	p, install := installing(t)
+	store := watchStore(t, "AWS_ENDPOINT_URL_S3")
+	got := install("--secret", "a", "--keep", "14d", "--prune-secret", "b", "--copy-to", "s3://second", "--copy-secret", "c", "--dry-run", "-o", "yaml")
+	if got.code != 0 || strings.Count(got.out, "kind: CronJob") != 2 || strings.Contains(got.out, "kind: Secret") || !says(got, "a dry run does not contact the store") {
+		t.Errorf("%+v", got)
+	}
+	if used := store.requests(); used != "" || p.writes > 0 {
+		t.Errorf("%d objects were written; requests: %s", p.writes, used)
 	}
 }

@@ -16,7 +16,7 @@ func TestTimerCommands(t *testing.T) {
 	kit.Must(t, os.CopyFS(archive, os.DirFS("../../pkg/archive/testdata/v2/archive")))
 	t.Setenv("ETCDCTL_ARCHIVE_KEY", "../../pkg/archive/testdata/v2/archive-read.key")
 	values := map[string]string{"ARCHIVE_URL": archive, "ARCHIVE_POLICY": "--keep 14d --keep-daily 90d", "COPY_URL": t.TempDir(), "COPY_POLICY": ""}
-	for _, name := range []string{"etcd-archive-prune"} {
+	for _, name := range []string{"etcd-archive-prune", "etcd-archive-copy"} {
 		service, err := os.ReadFile("../../cmd/etcdctl-snapshot-x/" + name + ".service")
 		kit.Must(t, err)
 		settings, err := os.ReadFile("../../cmd/etcdctl-snapshot-x/" + name + ".default")

@@ -83,6 +83,12 @@
                     key: AZURE_CLIENT_SECRET
                     name: mine
                     optional: true
+              - name: TO_ETCDCTL_SSE_C_KEY
+                valueFrom:
+                  secretKeyRef:
+                    key: ETCDCTL_SSE_C_KEY
+                    name: mine
+                    optional: true
               image: kube-apiserver
               name: job
               resources:

@@ -8,10 +8,24 @@ import (
 
 // Bucket opens the bucket at a URL with the flags of a, but with the credentials and settings in getenv.
 func (a *Access) Bucket(ctx context.Context, url string, getenv func(string) string) (bucket.Bucket, error) {
-	store, err := a.store(url)
+	own := *a
+	own.variables = &variables{values: map[string]string{}}
+	for _, name := range append(WritingVariables(), CustomerKeyVariable) {
+		own.variables.values[name] = getenv(name)
+	}
+	store, err := own.store(url)
 	if err != nil {
 		return nil, err
 	}
 	store.Getenv, store.Unencrypted = getenv, nil
 	return bucket.Open(ctx, url, store)
+}
+
+// WritingVariables returns the environment variables for the fields of Writing.
+func WritingVariables() []string { return []string{sseVariable, sseKeyVariable, limitVariable} }
+
+// DestinationEnvironment returns the environment with which archive copy opens the destination.
+func DestinationEnvironment(from, to string) func(string) string {
+	_, destination := new(Access).forCopy(from, to)
+	return destination.getenv
 }

@@ -3,8 +3,8 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"encoding/base64"
 	"fmt"
-	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -13,6 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -45,27 +46,32 @@ func withSecret(getenv func(string) string, settings map[string]string, data map
 			return string(data[name])
 		case selectsIdentity(name):
 			return settings[name]
+		case name == archiveinput.CustomerKeyVariable:
+			return cmp.Or(string(data[name]), getenv(name))
 		}
 		return cmp.Or(settings[name], getenv(name))
 	}
 }
 
-// environment returns the environment of the job on this machine. Variables with the job's prefix come first. Without
-// the prefix, only those count that select the store, so that the job never gets the credentials of the archivers.
+// environment returns the environment of the job on this machine. Only variables with the job's prefix select its
+// identity, so that the job never gets the credentials of the archivers.
 func (p *jobPlan) environment(archivers archivepods.Config) func(string) string {
 	own := func(name string) string { return os.Getenv(p.flags.prefix() + name) }
-	store := map[string]string{}
-	if p.job.Kind == archivejobs.Prune { // the same store, even if a profile or a connection string has named it
-		if local, err := bucket.SettingsFor(archivers.URL, os.Getenv); err == nil {
-			store = local
+	if p.job.Kind == archivejobs.Copy {
+		destination := archiveinput.DestinationEnvironment(p.job.URL, p.job.To)
+		return func(name string) string {
+			if selectsIdentity(name) || strings.HasPrefix(name, "ETCDCTL_") {
+				return own(name)
+			}
+			return destination(name)
 		}
-		maps.Copy(store, archivers.Settings)
 	}
+	local, _ := bucket.SettingsFor(archivers.URL, os.Getenv) // with the paths of CA files on this machine; it has succeeded before
 	return func(name string) string {
-		if selectsIdentity(name) || name == "AWS_ENDPOINT_URL_S3" && own("AWS_ENDPOINT_URL") != "" {
+		if selectsIdentity(name) {
 			return own(name)
 		}
-		return cmp.Or(own(name), store[name], os.Getenv(name))
+		return cmp.Or(archivers.Settings[name], own(name), local[name], os.Getenv(name)) // the same store, even if a profile has named it
 	}
 }
 
@@ -122,8 +128,16 @@ func (p *jobPlan) useSettings(getenv func(string) string, archivers archivepods.
 	for _, file := range bucket.SecretFiles() {
 		delete(p.job.Settings, file.Variable) // a path on this machine, not on the nodes
 	}
-	if p.job.To != "" && normalURL(p.job.To) == normalURL(p.job.URL) && sameEndpoint(p.job.Settings, archivers.Settings) {
-		return output.WithHint(fmt.Errorf("--copy-to is the archive itself, %s", target), "give another URL, or another store: export TO_AWS_ENDPOINT_URL=https://HOST")
+	if p.job.Kind != archivejobs.Copy {
+		return nil
+	}
+	for _, name := range archiveinput.WritingVariables() {
+		if value := getenv(name); value != "" {
+			p.job.Settings[name] = value
+		}
+	}
+	if overlap(p.job.To, p.job.URL) && sameEndpoint(p.job.Settings, archivers.Settings) {
+		return output.WithHint(fmt.Errorf("--copy-to %s is the archive itself, or one is inside the other", target), "give another URL, or another store: export TO_AWS_ENDPOINT_URL=https://HOST")
 	}
 	return nil
 }
@@ -153,6 +167,11 @@ func (p *jobPlan) useVariables(ctx context.Context, getenv func(string) string, 
 	}
 	for name, value := range identity.Variables {
 		p.job.Data[name] = []byte(value)
+	}
+	if file := getenv(archiveinput.CustomerKeyVariable); file != "" && p.job.Kind == archivejobs.Copy {
+		key, err := (&archiveinput.Access{CustomerKeyFile: file}).CustomerKey()
+		p.job.Data[archiveinput.CustomerKeyVariable] = []byte(base64.StdEncoding.EncodeToString(key))
+		return err
 	}
 	return nil
 }

@@ -86,13 +86,12 @@ func (f *jobFlags) validateCopy(url string) error {
 	if f.to == "" {
 		return errors.New("--copy-to is missing: the policy of a copy needs its URL")
 	}
-	from, to := normalURL(url)+"/", normalURL(f.to)+"/"
 	switch directory, err := bucket.Directory(f.to); {
 	case err != nil:
 		return fmt.Errorf("--copy-to: %w", err)
 	case directory != "" && !path.IsAbs(directory):
 		return fmt.Errorf("--copy-to must be the URL of a bucket, or the absolute path of a directory on the nodes, not %s", f.to)
-	case directory != "" && (strings.HasPrefix(from, to) || strings.HasPrefix(to, from)):
+	case directory != "" && overlap(url, f.to):
 		return errors.New("--copy-to must be outside the archive, and must not contain it")
 	case f.policy.IsZero():
 		return nil
@@ -101,6 +100,12 @@ func (f *jobFlags) validateCopy(url string) error {
 		return errors.New(strings.ReplaceAll(err.Error(), "--keep", "--copy-keep"))
 	}
 	return nil
+}
+
+// overlap reports whether two URLs name the same place in a store, or one inside the other.
+func overlap(a, b string) bool {
+	a, b = normalURL(a)+"/", normalURL(b)+"/"
+	return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
 }
 
 // normalURL returns the same text for all spellings of the URL of an archive.
