@@ -21,6 +21,9 @@ func TestBuckets(t *testing.T) {
 	eachServer(t, func(t *testing.T, s *server) {
 		for name, test := range map[string]func(*testing.T, bucket.Bucket){
 			"conformance": buckettest.Conformance, "large": buckettest.Large, "one of several": buckettest.OneOfSeveral,
+			"probe": func(t *testing.T, b bucket.Bucket) {
+				kit.Must(t, bucket.Probe(t.Context(), b, false), bucket.Probe(t.Context(), b, true))
+			},
 		} {
 			t.Run(name, func(t *testing.T) {
 				s.eachBucket(t, func(t *testing.T, name string, _ bool) { test(t, s.open(t, name)) })
