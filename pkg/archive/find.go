@@ -94,7 +94,7 @@ func (a *Archive) findRevision(ctx context.Context, lines []*Line, m Moment) (*F
 	}
 	switch len(found) {
 	case 0:
-		return nil, cmp.Or(a.prunedRevision(ctx, lines, m), a.notCovered(lines, m))
+		return nil, cmp.Or(a.holeError(ctx, lines, m), a.notCovered(lines, m))
 	case 1:
 		return found[0], nil
 	}
@@ -202,7 +202,7 @@ func (a *Archive) notCovered(lines []*Line, m Moment) error {
 		from, to = min(from, lowest), max(to, highest)
 	}
 	return hint.New(fmt.Errorf("%w: %s in %s, which has revisions %d to %d", ErrNotCovered, m, a.Bucket.URL(), from, to),
-		"it covers %s to %s; see: etcdctl-snapshot-x status %s", formatTime(first), formatTime(last), hint.Path(a.Bucket.URL()))
+		"it covers %s to %s; see: etcdctl-snapshot-x status %s", formatTime(first.Add(time.Second-1)), formatTime(last), hint.Path(a.Bucket.URL()))
 }
 
 func (a *Archive) ambiguous(lines []*Line, m Moment) error {

@@ -131,7 +131,7 @@ func (l *Line) beingCopied(f *Folder) bool {
 }
 
 func errKept(f *Folder) error {
-	return fmt.Errorf("%w: %s is missing, although prune has kept this snapshot", ErrGap, f.path(baseName))
+	return fmt.Errorf("%w: %s is missing, although prune has kept this snapshot", ErrForged, f.path(baseName))
 }
 
 // checkHole examines a time after the end of the changes that lead to past. It returns an error if the changes of
@@ -184,14 +184,19 @@ func (a *Archive) errPruned(m Moment) error {
 	return prunedError{fmt.Errorf("%s is no longer in %s: archive prune has deleted the changes of that time", m, a.Bucket.URL())}
 }
 
-// prunedRevision returns an error if a revision is in a hole that prune has made, and else nil.
-func (a *Archive) prunedRevision(ctx context.Context, lines []*Line, m Moment) error {
+// holeError returns an error if a revision that no base leads to is between two bases of a timeline, and else nil.
+func (a *Archive) holeError(ctx context.Context, lines []*Line, m Moment) error {
 	for _, l := range lines {
-		_, _, from, to := l.Ends()
-		if f := l.base(m); from < m.Revision && m.Revision < to && prunedAt([]*Line{l}, f, m, false) {
-			reach, until := f.Reach()
-			return a.hintNearest(ctx, a.errPruned(m), lines, State{Line: l.Name, Revision: reach, Until: until}, m)
+		if _, _, from, to := l.Ends(); m.Revision <= from || m.Revision >= to {
+			continue
 		}
+		f := l.base(m)
+		reach, until := f.Reach()
+		err := a.errPruned(m)
+		if !prunedAt([]*Line{l}, f, m, false) {
+			err = fmt.Errorf("%w: %s is missing from %s", ErrGap, m, a.Bucket.URL())
+		}
+		return a.hintNearest(ctx, err, lines, State{Line: l.Name, Revision: reach, Until: until}, m)
 	}
 	return nil
 }

@@ -81,6 +81,9 @@ func TestJoins(t *testing.T) {
 			if !errors.Is(err, archive.ErrGap) || !strings.Contains(hint.Of(err), fmt.Sprintf("@rev:%d ", d.bases[3])) {
 				t.Errorf("a time in the hole: %v: %s", err, hint.Of(err))
 			}
+			if _, err = restored(t, d.open(t, d.store), d.bases[2]+3); c.compact != errors.Is(err, archive.ErrGap) {
+				t.Errorf("a revision in the hole: %v", err)
+			}
 		})
 	}
 }

@@ -33,14 +33,8 @@ func (f *Folder) ChangesSize() int64 { return f.Size - f.snapshot - f.descriptio
 func (a *Archive) Prune(ctx context.Context, plan *Plan, p Progress) (*Plan, error) {
 	p = orSilent(p)
 	defer p.Finish()
-	if plan.policy.thins() {
-		sealed, err := a.checksSeals(ctx, basesOf(plan.lines))
-		if err != nil {
-			return nil, err
-		}
-		if !sealed {
-			return nil, fmt.Errorf("prune must seal its records to keep older snapshots: %w", a.Key.sealError())
-		}
+	if err := a.CheckRecords(ctx, plan); err != nil {
+		return nil, err
 	}
 	plan, err := a.checkKept(ctx, plan, p)
 	if err != nil {
@@ -64,6 +58,18 @@ func (a *Archive) Prune(ctx context.Context, plan *Plan, p Progress) (*Plan, err
 		}
 	}
 	return plan, nil
+}
+
+// CheckRecords returns an error if a plan needs records, and the key cannot seal them.
+func (a *Archive) CheckRecords(ctx context.Context, plan *Plan) error {
+	if !plan.policy.thins() && !slices.ContainsFunc(plan.Delete, func(f *Folder) bool { return f.thinned }) {
+		return nil
+	}
+	sealed, err := a.checksSeals(ctx, basesOf(plan.lines))
+	if err == nil && !sealed {
+		err = fmt.Errorf("prune must seal its records in an archive that it thins out: %w", a.Key.sealError())
+	}
+	return err
 }
 
 // checkKept reads the snapshots that a plan begins to keep alone. It returns a plan that keeps no damaged ones.

@@ -247,6 +247,11 @@ func TestThinningNeedsTheKey(t *testing.T) {
 			t.Errorf("%v; %d of %d objects are left", err, len(d.store.names()), len(before))
 		}
 	}
+	kit.Must(t, d.prune(t, d.store, d.policy()))
+	d.Archive.Key = archive.Key{}
+	if err := d.prune(t, d.store, archive.Policy{Since: d.Now}); !errors.Is(err, archive.ErrKey) {
+		t.Errorf("kept snapshots are deleted without a record: %v", err)
+	}
 }
 
 // TestRepairInterrupted continues a repair after each change of the store.

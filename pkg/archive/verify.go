@@ -136,8 +136,12 @@ func (v *verifier) folder(ctx context.Context, l *Line, at int64, f, next *Folde
 	}
 	if b, err := v.ReadBase(ctx, f); err == nil { // otherwise verify reports why
 		f.compacted, f.follows, f.described = b.Compacted, b.Follows, &b
+		last := f.begin() - 1
+		if last <= at { // only the times of the changes are lost
+			last = f.Revision
+		}
 		if at > 0 && l.lostBefore(at, f) {
-			verdicts = append(verdicts, Verdict{Line: l.Name, From: at + 1, To: f.Revision, Err: l.errHole(at, f)})
+			verdicts = append(verdicts, Verdict{Line: l.Name, From: at + 1, To: last, Err: l.errHole(at, f)})
 		}
 	}
 	if _, pruned := l.prunings[f.Name]; pruned {

@@ -95,14 +95,24 @@ func (a *Access) open(ctx context.Context, url string) (*archive.Archive, error)
 		return nil, err
 	}
 	place.UseVersions()
-	if _, missing := os.Stat(ReadKeyFile); missing == nil && !place.Key.Encrypts() && place.NeedsKey(ctx) {
-		if place.Key, err = (&Access{KeyFile: ReadKeyFile}).Key(); err != nil {
-			return nil, err
-		}
-		a.logOnce("using " + ReadKeyFile + " in this directory")
+	if err := a.useKeyHere(ctx, place, ReadKeyFile); err != nil {
+		return nil, err
 	}
 	place.Admit(ctx)
 	return place, nil
+}
+
+// useKeyHere gives an archive that needs a key the first of the key files that is in the current directory.
+func (a *Access) useKeyHere(ctx context.Context, place *archive.Archive, files ...string) (err error) {
+	for _, file := range files {
+		if _, missing := os.Stat(file); missing == nil && !place.Key.Encrypts() && place.NeedsKey(ctx) {
+			if place.Key, err = (&Access{KeyFile: file}).Key(); err != nil {
+				return err
+			}
+			a.logOnce("using " + file + " in this directory")
+		}
+	}
+	return nil
 }
 
 // Place opens an archive for writing. It uses only the key that the user gave.

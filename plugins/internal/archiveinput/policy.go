@@ -3,6 +3,8 @@ package archiveinput
 import (
 	"errors"
 	"fmt"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -53,6 +55,15 @@ func (p *Policy) Args() (args []string) {
 
 // Validate reports invalid and missing flags. Where a policy is optional, check IsZero first.
 func (p *Policy) Validate() error {
+	for _, f := range p.flags() {
+		if n, err := strconv.Atoi(strings.TrimSuffix(*f.value, "m")); err == nil && n > 0 && strings.HasSuffix(*f.value, "m") {
+			return fmt.Errorf("--%s %s could mean months or minutes: give %dd or %ds", f.name, *f.value, 31*n, 60*n)
+		}
+	}
+	return p.validateTimes()
+}
+
+func (p *Policy) validateTimes() error {
 	if p.Keep == "" {
 		return errors.New("--keep is missing: give the period that you want to be able to restore, such as 7d")
 	}
@@ -65,7 +76,7 @@ func (p *Policy) Validate() error {
 		case *f.value == "", *f.value == forever:
 		case !ok:
 			return fmt.Errorf("--%s must be a time such as 90d, 26w or 2y, or %s, not %q", f.name, forever, *f.value)
-		case age <= keep: // 12m is twelve minutes
+		case age <= keep:
 			return fmt.Errorf("--%s %s keeps nothing, because it is not longer than --keep %s: give a time in days, weeks or years, such as 90d, 26w or 2y", f.name, *f.value, p.Keep)
 		}
 	}

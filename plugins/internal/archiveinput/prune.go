@@ -42,6 +42,14 @@ func (p *Prune) AddFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&p.Yes, "yes", false, "delete")
 }
 
+// Validate reports invalid and missing flags. --keep alone may be in minutes, as in the first release.
+func (p *Prune) Validate() error {
+	if p.Policy == (Policy{Keep: p.Keep}) {
+		return p.validateTimes()
+	}
+	return p.Policy.Validate()
+}
+
 // Pruned is the result of Prune.
 type Pruned struct {
 	Deleted bool         `json:"deleted"`           // false: nothing was deleted, because --yes is missing
@@ -49,7 +57,8 @@ type Pruned struct {
 	Thinned []PrunedBase `json:"thinned,omitempty"` // snapshots that are kept without their changes; size is that of the changes
 	Size    int64        `json:"size"`              // in bytes
 
-	Unfinished int `json:"unfinished"` // number of uploads that were never finished
+	Unfinished int       `json:"unfinished"`     // number of uploads that were never finished
+	Since      time.Time `json:"since,omitzero"` // every moment from then on is kept
 }
 
 // PrunedBase is a snapshot with the changes after it.
@@ -68,6 +77,9 @@ func (p *Prune) Run(ctx context.Context, access *Access, url string) (pruned Pru
 	if err != nil {
 		return pruned, nil, err
 	}
+	if err := access.useKeyHere(ctx, a, WriteKeyFile, ReadKeyFile); err != nil {
+		return pruned, nil, err
+	}
 	return p.run(ctx, access, a)
 }
 
@@ -80,13 +92,16 @@ func (p *Prune) run(ctx context.Context, access *Access, a *archive.Archive) (pr
 	if errors.Is(err, archive.ErrEmpty) {
 		err = whyEmpty(ctx, *a, err)
 	}
+	if err == nil && !p.Yes {
+		err = a.CheckRecords(ctx, plan)
+	}
 	if err == nil && p.Yes {
 		plan, err = a.Prune(ctx, plan, progress)
 	}
 	if err != nil {
 		return pruned, nil, err
 	}
-	pruned = Pruned{Deleted: p.Yes, Bases: []PrunedBase{}, Size: plan.Size()}
+	pruned = Pruned{Deleted: p.Yes, Bases: []PrunedBase{}, Size: plan.Size(), Since: policy.Since}
 	for _, f := range plan.Delete {
 		pruned.Bases = append(pruned.Bases, PrunedBase{f.Line, f.Name, f.Revision, f.Taken, f.Size})
 	}
@@ -120,6 +135,9 @@ const unfinishedFor = 24 * time.Hour
 // Words returns the result as text for the user.
 func (p Pruned) Words() string {
 	var text strings.Builder
+	if !p.Since.IsZero() {
+		fmt.Fprintf(&text, "Keeps every moment since %s\n", p.Since.Local().Format("2006-01-02 15:04:05 -07:00"))
+	}
 	all := slices.Concat(p.Bases, p.Thinned)
 	slices.SortStableFunc(all, func(a, b PrunedBase) int { return a.Taken.Compare(b.Taken) })
 	for _, b := range all {
