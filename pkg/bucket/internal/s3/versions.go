@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"sync"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
@@ -28,20 +30,16 @@ func (b *bucket) VersionsAfter(ctx context.Context, folder, after string) ([]sto
 	listCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var objects []listed
-	done := make(chan error, 1)
-	go func() {
-		var err error
-		objects, err = b.list(listCtx, folder, after, false)
-		done <- err
-	}()
+	var objectsErr error
+	var listing sync.WaitGroup
+	listing.Go(func() { objects, objectsErr = b.list(listCtx, folder, after, false) })
 	versions, err := b.listVersions(ctx, folder, after)
 	if err != nil {
 		cancel()
-		<-done
-		return nil, err
 	}
-	if err := <-done; err != nil {
-		return nil, b.explain(ctx, folder, err)
+	listing.Wait()
+	if err := cmp.Or(err, b.explain(ctx, folder, objectsErr)); err != nil {
+		return nil, err
 	}
 	return b.reconcile(ctx, objects, versions)
 }
