@@ -48,6 +48,7 @@ func (a *Archive) Copy(ctx context.Context, to *Archive, o CopyOptions) (Copied,
 	defer c.Progress.Finish()
 	for _, step := range []func(context.Context) error{
 		c.readSource, c.readDestination, c.checkSameArchive, c.selectFolders, c.readLinks, c.planPolicy, c.copyLines, c.copyPKIs, c.copyDrills,
+		c.reportHoles,
 	} {
 		if err := step(ctx); err != nil {
 			return c.result, err
@@ -55,6 +56,20 @@ func (a *Archive) Copy(ctx context.Context, to *Archive, o CopyOptions) (Copied,
 	}
 	slices.SortFunc(c.result.Damaged, func(a, b error) int { return strings.Compare(a.Error(), b.Error()) })
 	return c.result, nil
+}
+
+// reportHoles adds the losses that earlier calls have reported, if everything was compared and nothing else was found.
+func (c *copier) reportHoles(ctx context.Context) error {
+	if !c.All || len(c.result.Damaged) > 0 {
+		return nil
+	}
+	lines, _, err := (&Archive{Bucket: c.to.Bucket, Key: c.to.Key}).Overview(ctx)
+	for _, l := range lines {
+		for _, p := range l.LostPeriods() {
+			c.leaveOut(l.Name, fmt.Errorf("%w: the changes from %s to %s are missing", ErrGap, formatTime(p[0]), formatTime(p[1])))
+		}
+	}
+	return err
 }
 
 // copier is one call of Copy.

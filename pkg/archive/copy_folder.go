@@ -78,7 +78,11 @@ func (p *folderPair) extend(ctx context.Context) error {
 			return err
 		}
 	}
-	return p.recordLacking(ctx)
+	err = p.recordLacking(ctx)
+	if p.All && !news && !p.copy.thinned {
+		p.report(nil)
+	}
+	return err
 }
 
 // addSegments copies the missing segments in order.

@@ -398,7 +398,9 @@ func TestCopyHidesNoLoss(t *testing.T) {
 	s.copy(to, archive.CopyOptions{})
 	to.drop(to.day(1)...)
 	s.prune(s.store, archive.Policy{Since: copyDay(3).Add(time.Hour), Weekly: copyDay(0)})
-	s.copy(to, archive.CopyOptions{All: true})
+	if got, err := s.try(to, archive.CopyOptions{All: true}, &requests{}); err != nil || len(got.Damaged) != 1 {
+		t.Errorf("copy: %v, %v", got.Damaged, err)
+	}
 	if found := s.problems(to, nil); len(found) != 1 || !errors.Is(found[0], archive.ErrGap) {
 		t.Errorf("verify: %v", found)
 	}
@@ -507,5 +509,17 @@ func TestCopyCost(t *testing.T) {
 	t.Logf("%d requests that list %d entries", len(old.all), old.listed)
 	if len(old.all) != len(young.all) || old.listed > young.listed+2*10 || young.listed > 3*perDay {
 		t.Errorf("5 days: %d requests, %d entries; 15 days: %d entries in\n%s", len(young.all), young.listed, old.listed, strings.Join(old.all, "\n"))
+	}
+}
+
+// TestCopyRemembersHoles reports a lost day again when it compares everything.
+func TestCopyRemembersHoles(t *testing.T) {
+	t.Parallel()
+	s, to := newSource(t).days(5), newMemory()
+	s.store.drop(s.store.day(2)...)
+	for _, o := range []archive.CopyOptions{{}, {All: true}} {
+		if got, err := s.try(to, o, &requests{}); err != nil || len(got.Damaged) != 1 || !errors.Is(got.Damaged[0], archive.ErrGap) {
+			t.Errorf("%+v: %v, %v", o, got.Damaged, err)
+		}
 	}
 }
