@@ -16,7 +16,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/kit"
 )
 
-// The archives are smaller than those of the benchmark. A cost for each day still shows, because a day costs less, too.
+// The archives have fewer days than those of the benchmark. Their days are shorter, too, so listing each day exceeds the ratio.
 const (
 	testDays = 30
 	maxRatio = 1.2

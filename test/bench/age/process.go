@@ -20,8 +20,9 @@ type process struct {
 	cpu    time.Duration
 }
 
-// start starts a program that only knows the store of the trial. stop kills it, and waits for its end.
-func (r *trial) start(stderr io.Writer, program string, args ...string) (p *process, stop func()) {
+// start starts a program that only knows the store of the trial. log also receives its output. stop kills the
+// program, and waits for its end.
+func (r *trial) start(log io.Writer, program string, args ...string) (p *process, stop func()) {
 	ctx, cancel := context.WithCancel(r.t.Context())
 	p = &process{Cmd: exec.CommandContext(ctx, filepath.Join(r.bin, program), args...), ended: make(chan struct{})}
 	p.Env = []string{"HOME=" + r.dir, "TMPDIR=" + r.dir, "ETCDCTL_ARCHIVE_KEY=" + r.keyFile("read.key", r.archive.Key.ReadingText())}
@@ -30,7 +31,8 @@ func (r *trial) start(stderr io.Writer, program string, args ...string) (p *proc
 			p.Env = append(p.Env, name+"="+value)
 		}
 	}
-	p.Stdout, p.Stderr, p.WaitDelay = r.output, io.MultiWriter(r.output, stderr), time.Second
+	p.Stdout, p.WaitDelay = io.MultiWriter(r.output, log), time.Second
+	p.Stderr = p.Stdout
 	r.must(p.Start())
 	go func() {
 		_ = p.Wait() // ProcessState has the result

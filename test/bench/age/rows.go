@@ -1,7 +1,9 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
+	"io"
 	"path/filepath"
 	"time"
 
@@ -33,6 +35,17 @@ func (r *trial) restore(url string) []sample {
 	return r.command(snapshotX, "restore", url, "--data-dir", filepath.Join(r.dir, "restored"), "--bump-revision=auto")
 }
 
+// status checks that status finds no damage, because it would then read other objects, and succeed anyway.
+func (r *trial) status() []sample {
+	var output bytes.Buffer
+	r.output = io.MultiWriter(r.output, &output)
+	s := r.command(snapshotX, "status", r.url, "-w", "json")
+	if s[0].problem == "" && bytes.Contains(output.Bytes(), []byte(`"damaged":`)) {
+		s[0].problem = "reports damage"
+	}
+	return s
+}
+
 // ageRows returns the rows that compare an old archive with one of a day. The rows that write come last, because all
 // rows use the same directory.
 func ageRows() (all []row) {
@@ -40,7 +53,7 @@ func ageRows() (all []row) {
 		all = append(all,
 			row{"restore, newest" + suffix, virtual.State(state), func(r *trial) []sample { return r.restore(r.url) }},
 			row{"restore, middle of a day" + suffix, virtual.State(state), func(r *trial) []sample { return r.restore(r.at(12 * time.Hour)) }},
-			row{"status" + suffix, virtual.State(state), func(r *trial) []sample { return r.command(snapshotX, "status", r.url) }},
+			row{"status" + suffix, virtual.State(state), (*trial).status},
 		)
 	}
 	return append(all,

@@ -1,8 +1,8 @@
 // Package virtual computes the objects of an archive of many days instead of storing them, and serves them as an S3
 // store and as an Azure container, which count their requests.
 //
-// It writes the objects as docs/archive-format.md describes them, and not with the archiver's code. So they stay those
-// of the first release when that code changes.
+// It writes the objects as docs/archive-format.md describes them, and not with the archiver's code. So they keep the
+// released format when that code changes.
 package virtual
 
 import (
