@@ -32,7 +32,7 @@ func copyStories(t *testing.T) map[string]copyStory {
 	middle := s.store.clone()
 	s.segments(2)
 	s.Restored(archive.Forgotten)
-	s.days(6).putPKI("files")
+	s.days(6).putPKI()
 	pruned := func(p archive.Policy) *memory {
 		store := s.store.clone()
 		s.prune(store, p)
@@ -129,7 +129,7 @@ func (story copyStory) run(t *testing.T, run copyRun, done *verified) {
 	}
 	s.store.become(story.after)
 	s.copy(to, story.options)
-	if r := s.copy(to, story.options); r.count("to put") > 0 {
+	if r := s.copy(to, story.options); r.puts() > 0 {
 		t.Errorf("a third copy stores more: %q", r.all)
 	}
 	s.verifySteps(story.copied, to, done)

@@ -103,8 +103,8 @@ func (r *requests) add(text string) error {
 	return r.before(len(r.all) - 1)
 }
 
-func (r *requests) count(prefix string) int {
-	return len(slices.DeleteFunc(slices.Clone(r.all), func(text string) bool { return !strings.HasPrefix(text, prefix) }))
+func (r *requests) puts() int {
+	return len(slices.DeleteFunc(slices.Clone(r.all), func(text string) bool { return !strings.HasPrefix(text, "to put") }))
 }
 
 // observed is a store that reports its requests, and has versions if versions is set.
@@ -260,9 +260,9 @@ func (m *memory) flip(name string) {
 // day returns the objects in the folder of a day.
 func (m *memory) day(n int) []string { return m.below(path.Dir(m.named("snapshot")[n]) + "/") }
 
-func (s *source) putPKI(files string) string {
+func (s *source) putPKI() string {
 	s.t.Helper()
-	kit.Must(s.t, s.Archive.PutPKI(s.t.Context(), archive.PKI{Time: s.Now, Digest: strings.Repeat("a", 32)}, []byte(files)))
+	kit.Must(s.t, s.Archive.PutPKI(s.t.Context(), archive.PKI{Time: s.Now, Digest: strings.Repeat("a", 32)}, []byte("files")))
 	return slices.Max(s.store.below("pki/"))
 }
 
@@ -274,7 +274,7 @@ func TestCopyEverything(t *testing.T) {
 			s.writeKey = archive.Key{}
 		}
 		s.Restored("a restore")
-		s.days(2).putPKI("files")
+		s.days(2).putPKI()
 		kit.Must(t, s.Archive.NoteDrill(t.Context(), s.Now))
 		copied, err := s.try(to, archive.CopyOptions{}, &requests{})
 		kit.Must(t, err)
@@ -282,7 +282,7 @@ func TestCopyEverything(t *testing.T) {
 		if copied.Sealed != keyed || copied.Snapshots != 4 || copied.Segments != len(to.named("segment")) || copied.Revision != s.ends[3] || !copied.Until.Equal(s.Now) {
 			t.Errorf("%+v", copied)
 		}
-		if r := s.copy(to, archive.CopyOptions{}); r.count("to put") > 0 {
+		if r := s.copy(to, archive.CopyOptions{}); r.puts() > 0 {
 			t.Errorf("without news: %q", r.all)
 		}
 		s.segments(2)
@@ -307,7 +307,7 @@ func TestCopyLateSegments(t *testing.T) {
 func TestCopyLeavesDamageOut(t *testing.T) {
 	t.Parallel()
 	s := newSource(t).days(6)
-	day, pki := s.store.day(1), s.putPKI("files")
+	day, pki := s.store.day(1), s.putPKI()
 	segment, base, snapshot := day[1], day[len(day)-2], day[len(day)-1]
 	for name, tc := range map[string]struct {
 		harm    func(*memory)
@@ -357,7 +357,7 @@ func TestCopyLeavesDamageOut(t *testing.T) {
 func TestCopyKeepsFirstPKI(t *testing.T) {
 	t.Parallel()
 	s, to := newSource(t).days(1), newMemory()
-	name := s.putPKI("files")
+	name := s.putPKI()
 	want := s.store.clone()
 	s.copy(to, archive.CopyOptions{})
 	s.store.flip(name)
@@ -441,7 +441,7 @@ func TestCopyFetchesNothingPruned(t *testing.T) {
 	s.copy(to, archive.CopyOptions{})
 	s.prune(to, policy)
 	for _, all := range []bool{false, true} {
-		if r := s.copy(to, archive.CopyOptions{All: all}); r.count("to put") > 0 {
+		if r := s.copy(to, archive.CopyOptions{All: all}); r.puts() > 0 {
 			t.Errorf("after prune: %q", r.all)
 		}
 	}
@@ -451,7 +451,7 @@ func TestCopyFetchesNothingPruned(t *testing.T) {
 
 	s.prune(to, archive.Policy{Since: policy.Since})
 	to.drop(to.below("pruned/")...) // as if prune was not allowed to write
-	if r := s.copy(to, archive.CopyOptions{}); r.count("to put") > 0 {
+	if r := s.copy(to, archive.CopyOptions{}); r.puts() > 0 {
 		t.Errorf("after prune without records: %q", r.all)
 	}
 }
@@ -481,7 +481,7 @@ func TestCopyRefuses(t *testing.T) {
 	} {
 		s.writeKey = tc.key
 		r := &requests{}
-		if _, err := s.try(tc.to, archive.CopyOptions{Policy: tc.policy}, r); !errors.Is(err, tc.want) || r.count("to put") > 0 {
+		if _, err := s.try(tc.to, archive.CopyOptions{Policy: tc.policy}, r); !errors.Is(err, tc.want) || r.puts() > 0 {
 			t.Errorf("%s: %v, after %q", name, err, r.all)
 		}
 	}
