@@ -155,7 +155,7 @@ func (d *directory) List(ctx context.Context, folder, after string) iter.Seq2[st
 		if folder == "" {
 			d.setKnown("") // the caller now learns the current content
 		}
-		files, err := os.ReadDir(d.file(folder))
+		files, err := d.readAfter(folder, after)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // a missing folder is empty, as in an S3 store
 			yield(store.Entry{}, denied(err))
 			return
@@ -165,8 +165,6 @@ func (d *directory) List(ctx context.Context, folder, after string) iter.Seq2[st
 			entry := store.Entry{Name: folder + f.Name()}
 			if f.IsDir() {
 				entry.Name += "/"
-			} else if entry.Name <= after {
-				continue
 			} else if info, err := f.Info(); err == nil {
 				entry.Size, entry.Written = info.Size(), info.ModTime()
 			} else if errors.Is(err, fs.ErrNotExist) { // deleted since ReadDir
@@ -186,6 +184,29 @@ func (d *directory) List(ctx context.Context, folder, after string) iter.Seq2[st
 			}
 		}
 		store.Visit(ctx, entries, yield)
+	}
+}
+
+// readAfter returns the files in a folder whose names may follow after, unsorted. Most callers need the last few of
+// ten thousand.
+func (d *directory) readAfter(folder, after string) (files []fs.DirEntry, err error) {
+	rest, inside := strings.CutPrefix(after, folder)
+	if !inside || rest == "" {
+		return os.ReadDir(d.file(folder))
+	}
+	dir, err := os.Open(d.file(folder))
+	if err != nil {
+		return nil, err
+	}
+	defer dir.Close()
+	for {
+		some, err := dir.ReadDir(256)
+		files = append(files, slices.DeleteFunc(some, func(f fs.DirEntry) bool { return !f.IsDir() && f.Name() <= rest })...)
+		if errors.Is(err, io.EOF) {
+			return files, nil
+		} else if err != nil {
+			return nil, err
+		}
 	}
 }
 
