@@ -165,13 +165,19 @@ func (a *Archive) listEnds(ctx context.Context, lines []*Line) error {
 // the store uploads its changes later, into the folder that it knows.
 const rivals = 2
 
+// If bases are frequent, there are more rivals.
+const (
+	shortRivals       = 8
+	shortRivalsWithin = 36 * time.Hour
+)
+
 // listRivals lists those of the earlier folders whose last segments lead farther toward a moment than f.
 func (a *Archive) listRivals(ctx context.Context, l *Line, f *Folder, earlier []*Folder, m Moment) error {
 	reach, until := f.reachUntil(m.Time)
 	farther := func(p Piece) bool { return p.To > reach || p.To == reach && p.Until.After(until) }
 	left, needsBase := rivals, false
-	for _, rival := range slices.Backward(earlier) {
-		if left--; left < 0 {
+	for i, rival := range slices.Backward(earlier) {
+		if left--; left < 0 && (left < rivals-shortRivals || f.Taken.Sub(earlier[i+1].Taken) > shortRivalsWithin) {
 			break
 		}
 		if err := a.listEnd(ctx, l, rival); err != nil {
