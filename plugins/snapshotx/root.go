@@ -131,7 +131,8 @@ func markSecrets(root *cobra.Command) {
 	secret.Mark(root, secret.File, "archive-key", "cacert", "cert", "key", "sse-c-key")
 	secret.Mark(root, secret.Open,
 		"add", "base", "continue", "data-dir", "discovery-srv", "discovery-srv-name", "endpoints", "expect-sha256", "for", "from",
-		"initial-advertise-peer-urls", "initial-cluster", "initial-cluster-token", "keep", "learner", "limit-upload", "metrics", "name",
+		"initial-advertise-peer-urls", "initial-cluster", "initial-cluster-token", "keep", "keep-daily", "keep-monthly", "keep-weekly",
+		"learner", "limit-upload", "metrics", "name",
 		"output", "output-dir", "remove", "seen-data-dir", "seen-endpoint", "seen-revision", "spool", "sse", "sse-kms-key-id", "tail", "target-version", "wal-dir")
 }
 
