@@ -102,7 +102,7 @@ func TestNewMachine(t *testing.T) {
 		"env", "AWS_ACCESS_KEY_ID=" + etcdtest.S3AccessKey, "AWS_SECRET_ACCESS_KEY=" + etcdtest.S3SecretKey,
 		"AWS_ENDPOINT_URL_S3=" + a.store.URL, "AWS_REGION=us-east-1", plugin, "rebuild", archiveURL, "--archive-key", a.key(), "--assert-destroyed", "cp1,cp2,cp3", "--yes", strings.TrimSpace(anyMachine),
 	}, a.work.SSH()...)...)
-	first.Until(t, "join/kubeadm ...")
+	first.Until(t, "join/kubeadm") // printed while it runs
 	first.Kill()
 	work := a.Workstation(t, tools) // another workstation can continue the rebuild
 	pasteSteps(t, func(t etcdtest.T, script string, _ ...string) string {
