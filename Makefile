@@ -18,7 +18,7 @@ build: ## Build static binaries into bin/
 
 .PHONY: demo
 demo: build ## Lose a real three-member etcd cluster and restore it, in under a minute
-	@go run ./test/demo
+	@go run ./test/cmd/demo
 
 .PHONY: servers
 servers: ## Build the real etcd 3.5, 3.6 and 3.7 that the tests run
@@ -38,7 +38,7 @@ quick: ## Run what needs no server and no disk of its own, in a minute or two
 
 # Packages in which goroutines share memory, but for those that would have client-go or
 # etcd's server compiled once more: RACE=./... takes them, too. It needs a C compiler.
-RACE ?= ./pkg/controlplane ./pkg/cri ./pkg/etcdclient ./pkg/internal/... ./pkg/rendezvous \
+RACE ?= ./internal/hint ./pkg/controlplane ./pkg/cri ./pkg/etcdclient ./pkg/internal/... ./pkg/rendezvous \
 	./pkg/transport ./pkg/transport/detached ./pkg/transport/ssh ./pkg/transport/store ./plugins/internal/...
 
 .PHONY: race
@@ -47,12 +47,12 @@ race: servers ## Run the tests of RACE with the race detector
 	go test -race -timeout 20m $(TESTFLAGS) $(RACE)
 
 .PHONY: race-packages
-race-packages: # for test/all
+race-packages: # for test/cmd/all
 	@echo $(RACE)
 
 .PHONY: test-all
 test-all: ## Run every test with all its cases, as root, in parts that are remembered (ARGS=-table, ARGS=PART)
-	@go build -o bin/tools/test-all ./test/all
+	@go build -o bin/tools/test-all ./test/cmd/all
 	@set -f; exec bin/tools/test-all $(ARGS)
 
 NODES ?= 1
@@ -105,7 +105,7 @@ ROUNDS ?= 20
 
 .PHONY: test-busy
 test-busy: servers ## Run tests with time limits ROUNDS times (default 20) beside 18 busy loops
-	go run ./test/busy -rounds $(ROUNDS) $$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.Dir}}{{end}}' ./pkg/... ./plugins/... ./test/etcdtest)
+	go run ./test/cmd/busy -rounds $(ROUNDS) $$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.Dir}}{{end}}' ./pkg/... ./plugins/... ./test/support/etcdtest)
 
 .PHONY: fuzz
 fuzz: ## Fuzz every parser, FUZZTIME each (default 1m)
@@ -148,12 +148,12 @@ deadcode:
 
 .PHONY: docs
 docs: ## Write docs/cli, what --help says, and docs/schemas, what JSON looks like
-	go run ./test/manual
-	go run ./test/schemas
+	go run ./test/cmd/manual
+	go run ./test/cmd/schemas
 
 .PHONY: goldens
-goldens: ## Write test/kubeadm/testdata: what a real kubeadm makes of its configuration
-	go run ./test/kubeadm
+goldens: ## Write test/cmd/kubeadm/testdata: what a real kubeadm makes of its configuration
+	go run ./test/cmd/kubeadm
 
 PROGRAMS := kubectl-etcd_restore etcdctl-snapshot-x
 SHELLS := bash fish zsh
@@ -162,7 +162,7 @@ VERSION ?= 0.0.0
 .PHONY: share
 share: build ## Write what packages hold beside the programs, man pages and completions, into bin/share
 	rm -rf bin/share && mkdir -p bin/share/man bin/share/completions
-	go run ./test/manual -man bin/share/man
+	go run ./test/cmd/manual -man bin/share/man
 	gzip -9 -n bin/share/man/*.1
 	for program in $(PROGRAMS); do for shell in $(SHELLS); do \
 		bin/$$program completion $$shell > bin/share/completions/$$program.$$shell || exit 1; \

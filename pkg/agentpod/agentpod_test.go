@@ -14,7 +14,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/agentpod"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 const manifest = `{"apiVersion":"v1","kind":"Pod","metadata":{"namespace":"kube-system","name":"etcd-restore-a-1",

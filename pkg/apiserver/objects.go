@@ -12,7 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/components"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
 )
 
 // Lease shows that its holder is running, because the holder renews it regularly.

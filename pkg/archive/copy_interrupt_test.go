@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
-	"github.com/etcd-restore/etcd-restore/test/sample"
+	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
 // copyStory is a source in several states, and a copy of an earlier one.

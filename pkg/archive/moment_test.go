@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
 )
 
 func TestParseMoment(t *testing.T) {

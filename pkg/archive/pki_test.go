@@ -15,7 +15,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // pkiOf returns a version with one file that contains text.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
 )
 
 const (

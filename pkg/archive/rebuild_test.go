@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
-	"github.com/etcd-restore/etcd-restore/test/sample"
+	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
 // TestRebuiltIsAsEtcdWrote checks that etcd itself could have written the rebuilt database at that revision.

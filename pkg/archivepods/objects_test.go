@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // TestExternal checks that archivers use the client certificate of the API servers if the etcd is external.

@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/kubernetes/fake"
 
-	"github.com/etcd-restore/etcd-restore/test/admissiontest"
+	"github.com/etcd-restore/etcd-restore/test/support/admissiontest"
 )
 
 // TestProgress checks that Wait only waits for archivers that can run.

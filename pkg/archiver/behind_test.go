@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // behind is a follower that lacks the last entries of the Raft log until a majority confirms a read. It has

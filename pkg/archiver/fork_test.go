@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
-	"github.com/etcd-restore/etcd-restore/test/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 )
 
 // write writes n keys, and returns the last revision.

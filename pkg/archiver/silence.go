@@ -7,8 +7,8 @@ import (
 	"iter"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
 )
 
 // silenceTimeout is how long a request to the store may make no progress before that is reported. It is shorter

@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/durable"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // ignoreSpooled is a Listener that only supports Spooled.

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
-	"github.com/etcd-restore/etcd-restore/test/azuretest"
-	"github.com/etcd-restore/etcd-restore/test/buckettest"
-	"github.com/etcd-restore/etcd-restore/test/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/azuretest"
+	"github.com/etcd-restore/etcd-restore/test/support/buckettest"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 )
 
 // TestMain sets the credentials of the S3 client in the environment, and prevents it from using the machine's role.

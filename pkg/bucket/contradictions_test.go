@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
-	"github.com/etcd-restore/etcd-restore/test/buckettest"
-	"github.com/etcd-restore/etcd-restore/test/kit"
-	"github.com/etcd-restore/etcd-restore/test/s3test"
+	"github.com/etcd-restore/etcd-restore/test/support/buckettest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/s3test"
 )
 
 // eventful returns a bucket with versions, and with an object for each thing that can happen to one.

@@ -23,8 +23,8 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
-	"github.com/etcd-restore/etcd-restore/test/kit"
-	"github.com/etcd-restore/etcd-restore/test/s3test"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/s3test"
 )
 
 // onlyLoopback makes connections to other machines fail, also those to default endpoints. It resolves names below

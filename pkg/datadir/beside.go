@@ -9,8 +9,8 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/durable"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 )
 
 // ErrNoPlace is returned if there is no suitable place for a new data directory near the old one.

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/test/encryptiontest"
+	"github.com/etcd-restore/etcd-restore/test/support/encryptiontest"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/encryption"
-	"github.com/etcd-restore/etcd-restore/test/encryptiontest"
+	"github.com/etcd-restore/etcd-restore/test/support/encryptiontest"
 )
 
 const (

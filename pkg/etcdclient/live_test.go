@@ -16,7 +16,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
-	"github.com/etcd-restore/etcd-restore/test/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 )
 
 // eachVersion runs f as a parallel subtest for every supported etcd.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
-	"github.com/etcd-restore/etcd-restore/test/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 )
 
 // TestVotersThatWereLearners checks members that joined as learners, as kubeadm does it, and were promoted.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/boltfile"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/keyset"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/keyset"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
 

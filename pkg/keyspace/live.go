@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/boltfile"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/keyset"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/keyset"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
 

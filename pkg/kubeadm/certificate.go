@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/etcdca"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/etcdca"
 )
 
 // Files are the paths of a certificate, its key and its CA certificate, as returned by Node.Path.

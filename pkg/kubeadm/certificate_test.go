@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
-	"github.com/etcd-restore/etcd-restore/test/certtest"
+	"github.com/etcd-restore/etcd-restore/test/support/certtest"
 )
 
 var (

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/yamledit"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/yamledit"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
-	"github.com/etcd-restore/etcd-restore/test/certtest"
+	"github.com/etcd-restore/etcd-restore/test/support/certtest"
 )
 
 func TestEtcdVersion(t *testing.T) {

@@ -15,9 +15,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/unitfile"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/yamledit"
+	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/unitfile"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/yamledit"
 )
 
 // Kubelet has the settings of the kubelet that matter to etcd and its pods.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
-	"github.com/etcd-restore/etcd-restore/test/certtest"
+	"github.com/etcd-restore/etcd-restore/test/support/certtest"
 )
 
 // TestKubeletConfig reads the kubelet's certificate, which kubelet.conf names or contains.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/coreos/go-semver/semver"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/yamledit"
+	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/yamledit"
 )
 
 // Node is the file system of a control-plane node.

@@ -14,7 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/kubernetes/scheme"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/secretcopy"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/secretcopy"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 )
 

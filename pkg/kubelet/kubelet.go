@@ -17,8 +17,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
-	processes "github.com/etcd-restore/etcd-restore/pkg/internal/process"
+	"github.com/etcd-restore/etcd-restore/internal/hint"
+	processes "github.com/etcd-restore/etcd-restore/pkg/internal/host/process"
 )
 
 // DefaultHealthz is the default address of the kubelet's health port.

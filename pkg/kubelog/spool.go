@@ -8,8 +8,8 @@ import (
 	"os"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/ioerr"
+	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ioerr"
 )
 
 // version is the value of a key from a revision on.

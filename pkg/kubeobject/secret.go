@@ -6,7 +6,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/secretcopy"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/secretcopy"
 )
 
 // IsSecret reports whether o is a Secret.

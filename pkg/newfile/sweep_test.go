@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // TestRemovesLeftovers checks that Create removes the part of a killed process, but neither a part that is in

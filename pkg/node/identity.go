@@ -5,7 +5,7 @@ import (
 	"context"
 
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/identity"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/identity"
 )
 
 // authorities returns the digests of the CAs that kubeadm configures for API servers.

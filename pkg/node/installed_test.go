@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/node"
-	"github.com/etcd-restore/etcd-restore/test/nodetest"
+	"github.com/etcd-restore/etcd-restore/test/support/nodetest"
 )
 
 // TestOnlyInstalled checks that the etcd unit of Debian's package is ignored after its installation. It

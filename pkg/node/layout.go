@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/layout"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/process"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/unitfile"
+	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/process"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/unitfile"
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
 )
 

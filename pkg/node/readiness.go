@@ -8,7 +8,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/localapi"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/localapi"
 )
 
 // readiness is the answer of the node's own API server at /readyz. It is the zero value if the API server was

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/test/nodetest"
+	"github.com/etcd-restore/etcd-restore/test/support/nodetest"
 )
 
 // TestAskReady distinguishes an API server that is not ready from one that cannot be asked.

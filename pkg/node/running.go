@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/process"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/unitfile"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/process"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/unitfile"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
 )

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/components"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/mounts"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/systemd"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/unitfile"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/mounts"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/systemd"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/unitfile"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
 )

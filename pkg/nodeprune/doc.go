@@ -14,7 +14,7 @@ package nodeprune
 import (
 	"errors"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/barrier"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/barrier"
 )
 
 // ErrInUse is returned if a directory cannot be removed now.

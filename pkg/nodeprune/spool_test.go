@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/durable"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // TestRemoveSpool checks that only files stay that were not uploaded yet, and that nothing is removed while an

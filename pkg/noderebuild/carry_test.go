@@ -9,14 +9,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"sigs.k8s.io/yaml"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/components"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/machines"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/manualedits"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/nodebackup"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/machines"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/manualedits"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/nodebackup"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
-const testdata = "../../test/kubeadm/testdata/plain/"
+const testdata = "../../test/cmd/kubeadm/testdata/plain/"
 
 func manifest(t *testing.T, component string) string {
 	t.Helper()

@@ -12,13 +12,13 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/kubeadmcmd"
+	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/kubeadmcmd"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
-	"github.com/etcd-restore/etcd-restore/test/certtest"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/certtest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // world has a new machine, as a directory, and the backup of a cluster.

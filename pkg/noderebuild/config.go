@@ -14,10 +14,10 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	"sigs.k8s.io/yaml"
 
+	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/encryption"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/kubeadmcmd"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/manualedits"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/kubeadmcmd"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/manualedits"
 	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"

@@ -10,8 +10,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
-	"github.com/etcd-restore/etcd-restore/test/kit"
-	"github.com/etcd-restore/etcd-restore/test/nodetest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/nodetest"
 )
 
 // After a rejoin, etcd's data is in the directory in kubeadm's configuration, wherever it was before, and

@@ -7,7 +7,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // TestDigitsByData checks that the clock only gives 16 digits to the data of Kubernetes, and that a note explains the

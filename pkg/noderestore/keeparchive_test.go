@@ -7,7 +7,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // The archivers may continue the archive only if the snapshot is from the same cluster, and not if the node

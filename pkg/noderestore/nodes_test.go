@@ -21,7 +21,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // nodesOnly is a fake API server that returns a list of Nodes, and records which Nodes and CSINodes are

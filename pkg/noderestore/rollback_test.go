@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/rendezvous"
-	"github.com/etcd-restore/etcd-restore/test/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 )
 
 // The other nodes were restored again without this node, so its old cluster will not get a leader.

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/etcdca"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/etcdca"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 )

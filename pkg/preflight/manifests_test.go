@@ -10,8 +10,8 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
-	"github.com/etcd-restore/etcd-restore/test/encryptiontest"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/encryptiontest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 func TestEtcdManifest(t *testing.T) {

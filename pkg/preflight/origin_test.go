@@ -11,8 +11,8 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
-	"github.com/etcd-restore/etcd-restore/test/etcdtest"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 func TestSnapshotOrigin(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // images is a container runtime that has all images except those with the tags "there" and "nowhere". It can pull the first.

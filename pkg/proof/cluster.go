@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/fact"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/fact"
 )
 
 func (e *evaluation) servers(f *finding) {

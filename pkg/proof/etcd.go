@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/fact"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/fact"
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
 )
 

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/consistency"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/layout"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/consistency"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
 )
 
 // Facts contains the facts about one node. They are sent as JSON. If an error field is set, the fields

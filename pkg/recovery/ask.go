@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/answer"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/downgrade"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/downgrade"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"

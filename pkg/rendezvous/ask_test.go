@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/rendezvous"
-	"github.com/etcd-restore/etcd-restore/test/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 )
 
 // allStopped returns true when all nodes have stopped, like the function of a restore.

@@ -10,11 +10,11 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/boltfile"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/durable"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/lowpriority"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/lowpriority"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 

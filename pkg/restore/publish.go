@@ -7,8 +7,8 @@ import (
 	"os"
 	"slices"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/durable"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 )
 
 // sweepAll removes the parts that killed restores to the same targets have left.

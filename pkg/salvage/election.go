@@ -10,8 +10,8 @@ import (
 
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 
+	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
 )
 
 // election is the result of comparing all directories.

@@ -25,7 +25,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/datalock"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/datalock"
 )
 
 // store is etcd's own state machine, on a database that no other process uses. It consists of the parts of an

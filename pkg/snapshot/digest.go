@@ -11,8 +11,8 @@ import (
 	"io"
 	"path/filepath"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/ctxio"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
 )
 
 // Trailer is the result of comparing the database with the SHA-256 after it.

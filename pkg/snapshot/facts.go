@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/boltfile"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/datalock"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/datalock"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
 

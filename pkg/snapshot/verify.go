@@ -10,10 +10,10 @@ import (
 
 	"github.com/coreos/go-semver/semver"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/boltfile"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/datalock"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/keyset"
+	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/datalock"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/keyset"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
 

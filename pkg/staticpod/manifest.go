@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/yamledit"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/yamledit"
 )
 
 // Manifest is a pod, and the text from which it was read.

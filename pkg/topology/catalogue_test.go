@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
-	"github.com/etcd-restore/etcd-restore/test/topologytest"
+	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
 
 // TestObstacle checks which conditions prevent a restore or a rejoin.

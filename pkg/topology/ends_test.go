@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
-	"github.com/etcd-restore/etcd-restore/test/sample"
-	"github.com/etcd-restore/etcd-restore/test/topologytest"
+	"github.com/etcd-restore/etcd-restore/test/support/sample"
+	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
 
 // TestAdviceEnds simulates a user who follows the advice of status, as printed, in thousands of

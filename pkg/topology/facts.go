@@ -4,7 +4,7 @@ import (
 	"regexp"
 
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/fact"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/fact"
 )
 
 // A Report has an error field for each value that could not be determined. The functions below combine

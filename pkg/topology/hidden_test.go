@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
-	"github.com/etcd-restore/etcd-restore/test/sample"
+	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
 // reasons returns errors with which a node cannot be asked. None of them shows the state of its etcd.

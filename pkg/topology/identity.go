@@ -7,7 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/identity"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/identity"
 )
 
 // askIdentity reads the values that distinguish the cluster from other clusters. Without permission to

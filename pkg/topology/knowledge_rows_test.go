@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
-	"github.com/etcd-restore/etcd-restore/test/topologytest"
+	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
 
 // TestLessKnowledgeOfSituations hides one fact at a time in each situation of testdata/situations.txt.

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
-	"github.com/etcd-restore/etcd-restore/test/sample"
-	"github.com/etcd-restore/etcd-restore/test/topologytest"
+	"github.com/etcd-restore/etcd-restore/test/support/sample"
+	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
 
 // facts returns functions that each hide one fact of a node, as a report does that could not determine it.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/layout"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
 )
 
 // distribution returns the distribution that manages the node's etcd.

@@ -12,7 +12,7 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
-	"github.com/etcd-restore/etcd-restore/test/topologytest"
+	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
 
 // TestAskAboutEmptyCluster checks an API server that uses an empty etcd: it answers, and has no nodes.

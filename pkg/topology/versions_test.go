@@ -10,8 +10,8 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
-	"github.com/etcd-restore/etcd-restore/test/kit"
-	"github.com/etcd-restore/etcd-restore/test/topologytest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
 
 // The verdict names versions that contradict each other. Differences that Kubernetes supports, and versions that are not

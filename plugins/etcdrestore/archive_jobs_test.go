@@ -18,9 +18,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/etcd-restore/etcd-restore/plugins/snapshotx"
-	"github.com/etcd-restore/etcd-restore/test/azuretest"
-	"github.com/etcd-restore/etcd-restore/test/kit"
-	"github.com/etcd-restore/etcd-restore/test/s3test"
+	"github.com/etcd-restore/etcd-restore/test/support/azuretest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/s3test"
 )
 
 const (

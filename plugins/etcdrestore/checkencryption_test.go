@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
-	"github.com/etcd-restore/etcd-restore/test/encryptiontest"
+	"github.com/etcd-restore/etcd-restore/test/support/encryptiontest"
 )
 
 // encryptedSnapshot returns a snapshot with Secrets that are encrypted with two keys, by a plugin and

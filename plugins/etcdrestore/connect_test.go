@@ -15,7 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cluster"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // TestConnectLocal checks that --local adds this machine as a node.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
-	"github.com/etcd-restore/etcd-restore/test/encryptiontest"
+	"github.com/etcd-restore/etcd-restore/test/support/encryptiontest"
 )
 
 // TestKeysFromPipe reads the keys from a pipe, which can be read only once. The API servers use another

@@ -10,7 +10,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/etcd-restore/etcd-restore/test/encryptiontest"
+	"github.com/etcd-restore/etcd-restore/test/support/encryptiontest"
 )
 
 // later returns another snapshot of the shop, after some changes.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
 	"github.com/etcd-restore/etcd-restore/plugins/snapshotx"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // TestMistakes makes mistakes that are found before a node is asked, and follows the hints.

@@ -19,8 +19,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cluster"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/node"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
-	"github.com/etcd-restore/etcd-restore/test/kit"
-	"github.com/etcd-restore/etcd-restore/test/nodetest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/nodetest"
 )
 
 // somewhere returns options for a machine with its own file system and kubeconfig.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
-	"github.com/etcd-restore/etcd-restore/test/archivetest"
-	"github.com/etcd-restore/etcd-restore/test/schematest"
+	"github.com/etcd-restore/etcd-restore/test/support/archivetest"
+	"github.com/etcd-restore/etcd-restore/test/support/schematest"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
-	"github.com/etcd-restore/etcd-restore/test/archivetest"
+	"github.com/etcd-restore/etcd-restore/test/support/archivetest"
 )
 
 // luaCanName reports whether a revision stays the same in the format in which clients in Lua write numbers.

@@ -11,10 +11,10 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
-	"github.com/etcd-restore/etcd-restore/test/etcdtest"
-	"github.com/etcd-restore/etcd-restore/test/kit"
-	"github.com/etcd-restore/etcd-restore/test/s3test"
-	"github.com/etcd-restore/etcd-restore/test/sample"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/s3test"
+	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
 // prefixes returns URL prefixes that stores, shells or this program could interpret.

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
-	"github.com/etcd-restore/etcd-restore/test/sample"
+	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
 // TestRestoreInterruptedBySignal checks invariant I2: if a signal interrupts a restore, the exit code is

@@ -17,7 +17,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
-	"github.com/etcd-restore/etcd-restore/test/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 )
 
 // proofOf is the proof in the output of restore and revision.

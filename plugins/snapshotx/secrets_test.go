@@ -10,7 +10,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/plugins/internal/secret/secrettest"
 	"github.com/etcd-restore/etcd-restore/plugins/snapshotx"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // TestSecrets puts a secret into every flag and variable, and checks that no error contains it.

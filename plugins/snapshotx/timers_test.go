@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/plugins/snapshotx"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // TestTimerCommands runs the command of each timer's service, with values for the empty variables of its file.

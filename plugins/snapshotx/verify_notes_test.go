@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // TestVerifyNotes kills verify twice, the first time in the middle of a line.

@@ -21,34 +21,34 @@ type Ban struct {
 // Table returns a row for every package, by level, the lowest first.
 func Table() []Row {
 	const (
-		hint         = "pkg/internal/hint"
-		textencoding = "pkg/internal/textencoding"
-		typedjson    = "pkg/internal/typedjson"
-		durable      = "pkg/internal/durable"
-		yamledit     = "pkg/internal/yamledit"
-		boltfile     = "pkg/internal/boltfile"
-		lowpriority  = "pkg/internal/lowpriority"
-		keyset       = "pkg/internal/keyset"
-		zstdframes   = "pkg/internal/zstdframes"
-		ctxio        = "pkg/internal/ctxio"
-		datalock     = "pkg/internal/datalock"
-		ioerr        = "pkg/internal/ioerr"
-		logerror     = "pkg/internal/logerror"
-		localapi     = "pkg/internal/localapi"
-		consistency  = "pkg/internal/consistency"
-		nodebackup   = "pkg/internal/nodebackup"
-		manualedits  = "pkg/internal/manualedits"
-		kubeadmcmd   = "pkg/internal/kubeadmcmd"
-		downgrade    = "pkg/internal/downgrade"
-		machines     = "pkg/internal/machines"
-		unitfile     = "pkg/internal/unitfile"
-		systemd      = "pkg/internal/systemd"
-		barrier      = "pkg/internal/barrier"
-		mounts       = "pkg/internal/mounts"
-		identity     = "pkg/internal/identity"
-		process      = "pkg/internal/process"
-		layout       = "pkg/internal/layout"
-		fact         = "pkg/internal/fact"
+		hint         = "internal/hint"
+		textencoding = "pkg/internal/base/textencoding"
+		typedjson    = "pkg/internal/base/typedjson"
+		durable      = "pkg/internal/base/durable"
+		yamledit     = "pkg/internal/kube/yamledit"
+		boltfile     = "pkg/internal/db/boltfile"
+		lowpriority  = "pkg/internal/base/lowpriority"
+		keyset       = "pkg/internal/db/keyset"
+		zstdframes   = "pkg/internal/db/zstdframes"
+		ctxio        = "pkg/internal/base/ctxio"
+		datalock     = "pkg/internal/db/datalock"
+		ioerr        = "pkg/internal/base/ioerr"
+		logerror     = "pkg/internal/base/logerror"
+		localapi     = "pkg/internal/kube/localapi"
+		consistency  = "pkg/internal/db/consistency"
+		nodebackup   = "pkg/internal/kube/nodebackup"
+		manualedits  = "pkg/internal/kube/manualedits"
+		kubeadmcmd   = "pkg/internal/kube/kubeadmcmd"
+		downgrade    = "pkg/internal/kube/downgrade"
+		machines     = "pkg/internal/kube/machines"
+		unitfile     = "pkg/internal/host/unitfile"
+		systemd      = "pkg/internal/host/systemd"
+		barrier      = "pkg/internal/host/barrier"
+		mounts       = "pkg/internal/host/mounts"
+		identity     = "pkg/internal/host/identity"
+		process      = "pkg/internal/host/process"
+		layout       = "pkg/internal/host/layout"
+		fact         = "pkg/internal/base/fact"
 		runstate     = "internal/runstate"
 		answer       = "internal/answer"
 		growth       = "internal/growth"
@@ -56,9 +56,9 @@ func Table() []Row {
 		podspec      = "internal/podspec"
 		archivejobs  = "internal/archivejobs"
 		runsettings  = "internal/settings"
-		components   = "pkg/internal/components"
-		secretcopy   = "pkg/internal/secretcopy"
-		etcdca       = "pkg/internal/etcdca"
+		components   = "pkg/internal/kube/components"
+		secretcopy   = "pkg/internal/kube/secretcopy"
+		etcdca       = "pkg/internal/kube/etcdca"
 		shellword    = "pkg/shellword"
 		jsonfield    = "pkg/jsonfield"
 		schema       = "pkg/schema"
@@ -112,7 +112,7 @@ func Table() []Row {
 		snapshotx    = "plugins/snapshotx"
 		etcdrest     = "plugins/etcdrestore"
 		shared       = "plugins/etcdrestore/internal/shared"
-		etcdtest     = "test/etcdtest"
+		etcdtest     = "test/support/etcdtest"
 		bucket       = "pkg/bucket"
 		bktstore     = "pkg/bucket/internal/store"
 		httplimit    = "pkg/bucket/internal/httplimit"
@@ -296,56 +296,56 @@ func Table() []Row {
 		{"cmd/kubectl-etcd_restore", []string{etcdrest}, nil},
 
 		// The tests' own programs and helpers. What a test file imports is not checked.
-		{etcdtest, []string{"test/certtest"}, nil},
-		{"test/all", []string{etcdtest}, nil},
-		{"test/admissiontest", nil, nil},
+		{etcdtest, []string{"test/support/certtest"}, nil},
+		{"test/cmd/all", []string{etcdtest}, nil},
+		{"test/support/admissiontest", nil, nil},
 		{"test/arch", nil, nil},
-		{"test/archivetest", []string{schema, snapshot, bucket, archive, "test/encryptiontest", "test/kit"}, nil},
-		{"test/azuretest", nil, nil},
+		{"test/support/archivetest", []string{schema, snapshot, bucket, archive, "test/support/encryptiontest", "test/support/kit"}, nil},
+		{"test/support/azuretest", nil, nil},
 		{"test/bench", []string{"test/bench/fixture", etcdtest}, nil},
 		{"test/bench/age", []string{etcdtest, "test/bench/age/internal/virtual"}, nil},
-		{"test/bench/age/internal/virtual", []string{schema, snapshot, archive, "test/s3test"}, nil},
+		{"test/bench/age/internal/virtual", []string{schema, snapshot, archive, "test/support/s3test"}, nil},
 		{"test/bench/downtime", []string{etcdtest, "test/e2e/lab", "test/e2e/probe"}, nil},
 		{"test/bench/fixture", []string{schema}, nil},
 		{"test/bench/gen", []string{snapshot, bucket, archive, "test/bench/fixture"}, nil},
-		{"test/buckettest", []string{bucket, "test/kit"}, nil},
-		{"test/busy", nil, nil},
-		{"test/certtest", nil, nil},
+		{"test/support/buckettest", []string{bucket, "test/support/kit"}, nil},
+		{"test/cmd/busy", nil, nil},
+		{"test/support/certtest", nil, nil},
 		{"test/connection", nil, nil},
-		{"test/demo", []string{etcdtest}, nil},
-		{"test/encryptiontest", nil, nil},
+		{"test/cmd/demo", []string{etcdtest}, nil},
+		{"test/support/encryptiontest", nil, nil},
 		{"test/e2e", nil, nil},
 		{"test/e2e/lab", []string{etcdtest}, nil},
 		{"test/e2e/probe", nil, nil},
-		{"test/e2e/stopat", []string{"test/syscalls"}, nil},
+		{"test/e2e/stopat", []string{"test/support/syscalls"}, nil},
 		{"test/errormessages", nil, nil},
 		{"test/faults", nil, nil},
 		{"test/integration", nil, nil},
-		{"test/kubeadm", []string{kubeadm}, nil},
-		{"test/kit", nil, nil},
-		{"test/kubetest", []string{etcdtest}, nil},
+		{"test/cmd/kubeadm", []string{kubeadm}, nil},
+		{"test/support/kit", nil, nil},
+		{"test/support/kubetest", []string{etcdtest}, nil},
 		{"test/undo", nil, nil},
-		{"test/bench/undo", []string{etcdtest, "test/kubetest"}, nil},
-		{"test/kubelettest", []string{cri, control}, nil},
+		{"test/bench/undo", []string{etcdtest, "test/support/kubetest"}, nil},
+		{"test/support/kubelettest", []string{cri, control}, nil},
 		{"test/lab/image", nil, nil},
 		{"test/lab/pause", nil, nil},
 		{"test/lab/registry", nil, nil},
 		{"test/lab/tenant", nil, nil},
-		{"test/manual", []string{snapshotx, etcdrest}, nil},
-		{"test/nodetest", []string{etcdtest, kubeadm, "test/kit"}, nil},
-		{"test/systemdtest", []string{"test/kit"}, nil},
-		{"test/topologytest", []string{archstatus, proof, topology}, nil},
+		{"test/cmd/manual", []string{snapshotx, etcdrest}, nil},
+		{"test/support/nodetest", []string{etcdtest, kubeadm, "test/support/kit"}, nil},
+		{"test/support/systemdtest", []string{"test/support/kit"}, nil},
+		{"test/support/topologytest", []string{archstatus, proof, topology}, nil},
 		{"test/release", nil, nil},
 		{"test/released", []string{noderest, noderejoin, rebuild, snapshotx, etcdrest}, nil},
-		{"test/s3test", nil, nil},
+		{"test/support/s3test", nil, nil},
 		{"test/salvage", nil, nil},
-		{"test/sample", nil, nil},
-		{"test/schemas", []string{revision, snapshotx, etcdrest}, nil},
-		{"test/schematest", nil, nil},
+		{"test/support/sample", nil, nil},
+		{"test/cmd/schemas", []string{revision, snapshotx, etcdrest}, nil},
+		{"test/support/schematest", nil, nil},
 		{"test/stores", nil, nil},
-		{"test/syscalls", nil, nil},
-		{"test/torn", []string{"test/kit"}, nil},
-		{"test/yamlstyle", nil, nil},
+		{"test/support/syscalls", nil, nil},
+		{"test/support/torn", []string{"test/support/kit"}, nil},
+		{"test/support/yamlstyle", nil, nil},
 		{"test/servers", []string{etcdtest}, nil},
 	}
 }

@@ -19,9 +19,9 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
 	"github.com/etcd-restore/etcd-restore/plugins/snapshotx"
-	"github.com/etcd-restore/etcd-restore/test/kit"
-	"github.com/etcd-restore/etcd-restore/test/nodetest"
-	"github.com/etcd-restore/etcd-restore/test/sample"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/nodetest"
+	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
 // lines has the command lines of each command that connects to an etcd. ENDPOINT, FILES and USER stand for

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // inhabited is a scene on a cluster in which applications, admission and a manager of the nodes act, with a workstation.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // All machines of the control plane are destroyed with their disks, twice, and replaced by machines with

@@ -13,8 +13,8 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
-	"github.com/etcd-restore/etcd-restore/test/encryptiontest"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/encryptiontest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // Manual edits to the manifests, including encryption keys for Secrets, and an additional static pod are

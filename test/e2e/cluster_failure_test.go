@@ -15,7 +15,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // harm is a fault on one node when its journal reaches a line.

@@ -23,8 +23,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	etcdsnapshot "github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
-	"github.com/etcd-restore/etcd-restore/test/encryptiontest"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/encryptiontest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // encrypter configures the node's API server to encrypt Secrets.

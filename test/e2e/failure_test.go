@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
-	"github.com/etcd-restore/etcd-restore/test/etcdtest"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 const corrupt = 5 // exit code for a damaged or incomplete snapshot

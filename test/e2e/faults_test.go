@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
-	"github.com/etcd-restore/etcd-restore/test/kit"
-	"github.com/etcd-restore/etcd-restore/test/sample"
-	"github.com/etcd-restore/etcd-restore/test/syscalls"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/sample"
+	"github.com/etcd-restore/etcd-restore/test/support/syscalls"
 )
 
 // TestFaults records the system calls of a restore on a node, which include its connections to etcd, the API

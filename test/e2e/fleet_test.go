@@ -17,7 +17,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
 	"github.com/etcd-restore/etcd-restore/test/e2e/probe"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // fleet is a scene with three nodes that are restored from a workstation. It has an informer for every API

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // The CA files of a cluster are stored next to its archive. status reports when they have changed, and

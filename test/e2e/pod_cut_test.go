@@ -15,7 +15,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // unstable is a proxy for an API server. It breaks a connection each time that another number of bytes was

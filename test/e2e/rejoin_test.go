@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // needsPerson is the exit code of a check that has found problems.

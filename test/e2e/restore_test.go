@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
-	"github.com/etcd-restore/etcd-restore/test/schematest"
+	"github.com/etcd-restore/etcd-restore/test/support/schematest"
 )
 
 // After a restore, the cluster has the objects from the time of the snapshot and no later ones, the

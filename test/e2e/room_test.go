@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // room returns a semaphore for the clusters that the machine can run in parallel, and its size: -parallel

@@ -14,7 +14,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
 	"github.com/etcd-restore/etcd-restore/test/e2e/probe"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // Three members are restored with one plan, without a workstation. Without the plan, a node refuses. With

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // The same disasters hit clusters whose etcd runs on the control-plane nodes, and clusters whose etcd runs on

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/test/kit"
-	"github.com/etcd-restore/etcd-restore/test/schematest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/schematest"
 )
 
 // makeMarket creates a namespace with a workload that uses a volume, and the objects that it needs. A

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // If systemd runs etcd, like in clusters of kubespray, a restore survives a power failure, and works while etcd is

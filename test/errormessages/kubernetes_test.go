@@ -17,9 +17,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/test/certtest"
-	"github.com/etcd-restore/etcd-restore/test/etcdtest"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/certtest"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // program returns the path of a program of Kubernetes, which test/lab/lab build has built.

@@ -5,7 +5,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 func TestMain(m *testing.M) {

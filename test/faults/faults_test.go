@@ -21,9 +21,9 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
 	"github.com/etcd-restore/etcd-restore/plugins/snapshotx"
-	"github.com/etcd-restore/etcd-restore/test/kit"
-	"github.com/etcd-restore/etcd-restore/test/sample"
-	"github.com/etcd-restore/etcd-restore/test/syscalls"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/sample"
+	"github.com/etcd-restore/etcd-restore/test/support/syscalls"
 )
 
 // asProgram is set in the environment if the test binary is to run a command of one of the programs.

@@ -25,12 +25,12 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
-	"github.com/etcd-restore/etcd-restore/test/archivetest"
-	"github.com/etcd-restore/etcd-restore/test/etcdtest"
-	"github.com/etcd-restore/etcd-restore/test/kit"
-	"github.com/etcd-restore/etcd-restore/test/s3test"
-	"github.com/etcd-restore/etcd-restore/test/sample"
-	"github.com/etcd-restore/etcd-restore/test/syscalls"
+	"github.com/etcd-restore/etcd-restore/test/support/archivetest"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/s3test"
+	"github.com/etcd-restore/etcd-restore/test/support/sample"
+	"github.com/etcd-restore/etcd-restore/test/support/syscalls"
 )
 
 // impatient shortens the limits and the pauses of the S3 client, so that a store that does not answer takes

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/test/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 )
 
 // TestEveryFlagOfTheirs reads the flags of the snapshot commands from the help of etcdctl and etcdutl. etcdctl-snapshot-x

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/plugins/snapshotx"
-	"github.com/etcd-restore/etcd-restore/test/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 )
 
 // parallel is the number of subtests that run simultaneously. It may exceed the number of processors, because the tests

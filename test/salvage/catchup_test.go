@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/test/etcdtest"
-	"github.com/etcd-restore/etcd-restore/test/sample"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
 // TestCaughtUpBySnapshot stops a follower for so long that the leader sends it the database instead of the

@@ -21,8 +21,8 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/test/etcdtest"
-	"github.com/etcd-restore/etcd-restore/test/sample"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
 // parallel is the number of simultaneous disasters. Each of them uses two cores, but only while its writers

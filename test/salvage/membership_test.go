@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/test/etcdtest"
-	"github.com/etcd-restore/etcd-restore/test/sample"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
 // TestMemberChange replaces a member while writers are writing. It salvages the new member and one of the old

@@ -3,7 +3,7 @@ package salvage
 import (
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/test/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 )
 
 // The following functions show how etcd itself starts with the old directories. They use copies of the

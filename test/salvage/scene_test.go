@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/test/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 )
 
 // workTimeout is how long to wait for acknowledgements. Even on a slow disk, there are dozens per second.

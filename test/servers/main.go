@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/etcd-restore/etcd-restore/test/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 )
 
 func main() {

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/test/sample"
+	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
 // disaster is a mistake in the namespace of a round, and what the user then selects.

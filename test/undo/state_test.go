@@ -15,7 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/etcd-restore/etcd-restore/test/kubetest"
+	"github.com/etcd-restore/etcd-restore/test/support/kubetest"
 )
 
 // state contains all objects of a cluster, by RESOURCE/NAMESPACE/NAME.

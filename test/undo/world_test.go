@@ -20,9 +20,9 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/watch"
 
-	"github.com/etcd-restore/etcd-restore/test/kit"
-	"github.com/etcd-restore/etcd-restore/test/kubetest"
-	"github.com/etcd-restore/etcd-restore/test/schematest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kubetest"
+	"github.com/etcd-restore/etcd-restore/test/support/schematest"
 )
 
 // The exit codes of undo.

@@ -12,11 +12,11 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/controlplane"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/systemd"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/systemd"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
-	"github.com/etcd-restore/etcd-restore/test/kit"
-	"github.com/etcd-restore/etcd-restore/test/kubelettest"
-	"github.com/etcd-restore/etcd-restore/test/systemdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kubelettest"
+	"github.com/etcd-restore/etcd-restore/test/support/systemdtest"
 )
 
 // running is a node with running components. Its functions simulate faults of etcd.

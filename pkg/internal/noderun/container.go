@@ -9,11 +9,11 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/controlplane"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/ctxio"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/process"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/process"
 )
 
 // A unit can start etcd in a container, as kubespray's does with Docker. Then etcd is not a process of the

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/controlplane"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/systemd"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/systemd"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
-	"github.com/etcd-restore/etcd-restore/test/kit"
-	"github.com/etcd-restore/etcd-restore/test/systemdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/systemdtest"
 )
 
 func boot(t *testing.T, unit string) *systemd.Service {

@@ -11,8 +11,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/layout"
+	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
 )
 
 // Target is a control-plane node, according to the API server.

@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 

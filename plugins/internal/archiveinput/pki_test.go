@@ -10,7 +10,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // TestPKIFolder reads the files from a directory, from a tar, and from a file of keep-pki. The output must

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // TestCommandsAreNotWrapped checks that each printed command is on one line, however narrow the terminal
@@ -49,7 +49,7 @@ func suggestedCommands(t *testing.T) (commands []string) {
 	behindColon := regexp.MustCompile(`[:;] ([a-z][a-z-]+) ([^ ;]+)[^;]*`)
 	prose := regexp.MustCompile(`^(diff|node|write|kubeadm (says|knows|does|reports))\b`)
 	known := strings.Fields("aws chronyc crictl etcdctl etcdctl-snapshot-x kubeadm kubectl systemctl")
-	for _, pattern := range strings.Fields("../../../pkg/*/*.go ../../../pkg/*/*/*.go ../../*/*.go ../../*/*/*.go ../../*/*/*/*.go") {
+	for _, pattern := range strings.Fields("../../../pkg/*/*.go ../../../pkg/*/*/*.go ../../../pkg/*/*/*/*.go ../../../internal/*/*.go ../../*/*.go ../../*/*/*.go ../../*/*/*/*.go") {
 		files, err := filepath.Glob(pattern)
 		kit.Must(t, err)
 		for _, file := range files {

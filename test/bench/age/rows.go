@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/test/bench/age/internal/virtual"
-	"github.com/etcd-restore/etcd-restore/test/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 )
 
 const (

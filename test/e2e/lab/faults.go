@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/test/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 )
 
 // SpoilData destroys etcd's data while the control plane is stopped, like a broken disk: the database

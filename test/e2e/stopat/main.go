@@ -11,7 +11,7 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/etcd-restore/etcd-restore/test/syscalls"
+	"github.com/etcd-restore/etcd-restore/test/support/syscalls"
 )
 
 func main() {

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
-	"github.com/etcd-restore/etcd-restore/test/syscalls"
+	"github.com/etcd-restore/etcd-restore/test/support/syscalls"
 )
 
 // The test binary runs as a test, as stopat, or as the program that writes a journal. standIn is the

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // The end-to-end tests rely on ask to notice each way in which a member can lose its records.

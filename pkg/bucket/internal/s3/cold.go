@@ -6,8 +6,8 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
+	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
 )
 
 // tiering is the storage class whose objects become cold only if the bucket enables its archive tiers.

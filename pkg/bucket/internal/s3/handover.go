@@ -7,9 +7,9 @@ import (
 	"os"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/s3/awsconfig"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
 )
 
 // Settings returns the environment variables with which another machine finds the same S3 store as with getenv.

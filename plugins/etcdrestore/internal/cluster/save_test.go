@@ -25,9 +25,9 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/progress"
-	"github.com/etcd-restore/etcd-restore/test/etcdtest"
-	"github.com/etcd-restore/etcd-restore/test/nodetest"
-	"github.com/etcd-restore/etcd-restore/test/topologytest"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/nodetest"
+	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
 
 // rooted is a node in a directory of this machine.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // The result of a restore only suggests kubectl if Kubernetes is known to use the etcd.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
-	"github.com/etcd-restore/etcd-restore/test/topologytest"
+	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
 
 // numbers calls visit for each integer below v, with its path.

@@ -28,9 +28,9 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
-	"github.com/etcd-restore/etcd-restore/test/certtest"
-	"github.com/etcd-restore/etcd-restore/test/kit"
-	"github.com/etcd-restore/etcd-restore/test/nodetest"
+	"github.com/etcd-restore/etcd-restore/test/support/certtest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/nodetest"
 )
 
 var noon = time.Date(2026, 11, 26, 12, 0, 0, 0, time.UTC)

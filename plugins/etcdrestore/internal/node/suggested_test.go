@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // node status suggests a file that save accepts, also after the user has followed its last suggestion.

@@ -12,8 +12,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/kubelog"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
-	"github.com/etcd-restore/etcd-restore/test/archivetest"
-	"github.com/etcd-restore/etcd-restore/test/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/archivetest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // TestLogPage compares the whole output for a cluster in which the namespace shop was deleted at 14:32.

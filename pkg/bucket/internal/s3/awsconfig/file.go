@@ -10,8 +10,8 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/textencoding"
+	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/textencoding"
 )
 
 // unread lists settings that this package reads itself, because AWS's module for Go does not return them correctly. It

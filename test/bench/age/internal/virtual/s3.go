@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/test/s3test"
+	"github.com/etcd-restore/etcd-restore/test/support/s3test"
 )
 
 // s3Time is the format of times in lists. Amazon S3 rounds them to seconds.

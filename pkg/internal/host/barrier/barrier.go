@@ -1,0 +1,210 @@
+// Package barrier keeps etcd from starting at the paths that its data or its log had before a run (I11).
+//
+// Tools such as kubespray write etcd's manifest again from their own files, which still have the earlier path.
+// etcd would start there with the old data, or as an empty cluster if that data was removed. So the old data
+// moves to PATH-old-ID, and the path gets a barrier:
+//
+//	data directory   a file "member", where etcd needs a directory
+//	log directory    a directory with the name of a segment, where etcd needs a file
+//
+// A barrier is an ordinary entry of the directory. So it also works in a mount point, and kubeadm reset can
+// remove it.
+package barrier
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
+)
+
+const (
+	member = "member" // the directory with all of etcd's data in a data directory
+	// proxy is the name of the barrier while the data is still there: etcd refuses a data directory with both names.
+	proxy = "proxy"
+)
+
+const explanation = `This file keeps etcd from starting in this directory.
+
+etcd-restore has given etcd another data directory. Here, etcd would serve old
+data or start an empty cluster.
+
+If etcd does not start, do not delete this file. This command prints the fix:
+
+    kubectl etcd-restore node status
+
+Only if you set up this machine again, for example after kubeadm reset, delete
+the file. It contains no data.
+`
+
+// Path is a directory in which etcd had its data or its log.
+type Path struct {
+	Dir string
+	Log bool   // it is the directory of --wal-dir
+	Run string // ID of the run with which etcd has left it
+}
+
+// mark returns the barrier in a log directory. Its name differs from the temporary one of datadir.Bar.
+func mark(dir string) string {
+	return filepath.Join(dir, datadir.WALName(math.MaxUint64, math.MaxUint64-1))
+}
+
+// Stands reports whether the path has a barrier.
+func (p Path) Stands() (bool, error) {
+	names := []string{filepath.Join(p.Dir, member), filepath.Join(p.Dir, proxy)}
+	if p.Log {
+		names = []string{mark(p.Dir)}
+	}
+	for _, name := range names {
+		switch info, err := os.Lstat(name); {
+		case errors.Is(err, fs.ErrNotExist):
+		case err != nil:
+			return false, err
+		case p.Log || info.Mode().IsRegular():
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// Aside returns the directory to which Put moves the old data: next to the path, or inside it if it is a mount
+// point.
+func (p Path) Aside() string { return p.aside(new(inspector)) }
+
+func (p Path) aside(disk *inspector) string {
+	dir := disk.resolve(p.Dir) // the link may be on another file system
+	inside, beside := filepath.Join(dir, "old-"+p.Run), dir+"-old-"+p.Run
+	if disk.exists(inside) || !disk.exists(beside) && !disk.renames(dir) {
+		return inside
+	}
+	return beside
+}
+
+// Old returns the directory with the old data or log of the path: Aside if Put has moved it, or else the path itself.
+func (p Path) Old() string {
+	if p.Dir == "" {
+		return ""
+	}
+	if aside := p.Aside(); p.Log && HasLog(aside) || !p.Log && exists(filepath.Join(aside, member)) {
+		return aside
+	}
+	return p.Dir
+}
+
+// Put puts a barrier at the path, and moves the old data to Aside. It completes the work of an interrupted call.
+// The path never lacks both its data and its barrier. Data that cannot be renamed as a whole stays behind
+// the barrier.
+func (p Path) Put(files durable.FS) error {
+	if err := datadir.InUse(p.Dir); errors.Is(err, datadir.ErrInUse) {
+		return hint.InUse(fmt.Errorf("%s: %w", p.Dir, err), datadir.DBPath(p.Dir))
+	}
+	err := makeDir(files, p.Dir)
+	if err == nil && p.Log {
+		err = p.putInLog(files)
+	} else if err == nil {
+		err = p.putInData(files)
+	}
+	if err != nil {
+		return hint.Default(fmt.Errorf("put a barrier at %s: %w", p.Dir, err), "inspect it: ls -la %s", hint.Path(p.Dir))
+	}
+	return nil
+}
+
+func (p Path) putInData(files durable.FS) error {
+	var disk inspector
+	data, guard := filepath.Join(p.Dir, member), filepath.Join(p.Dir, proxy)
+	info := disk.lstat(data)
+	if info != nil && info.Mode().IsRegular() {
+		return nil
+	}
+	if err := write(files, guard); err != nil {
+		return err
+	}
+	aside := p.aside(&disk)
+	// A file system below the data would not be mounted after the next reboot.
+	stays := info != nil && (!disk.renames(data) || !disk.renames(datadir.SnapDir(p.Dir)) || !disk.renames(datadir.WALDir(p.Dir)) ||
+		disk.exists(filepath.Join(aside, member)))
+	if stays || disk.err != nil {
+		return disk.err
+	}
+	if info != nil {
+		if err := files.MkdirLike(aside, p.Dir); err != nil && !errors.Is(err, fs.ErrExist) {
+			return err
+		}
+		if err := files.Rename(data, filepath.Join(aside, member)); err != nil {
+			return err
+		}
+	}
+	return files.Rename(guard, data)
+}
+
+// putInLog exchanges the log directory for one with a barrier, or else adds the barrier to it.
+func (p Path) putInLog(files durable.FS) error {
+	if stands, err := p.Stands(); stands || err != nil {
+		return err
+	}
+	var disk inspector
+	dir, aside := disk.resolve(p.Dir), p.aside(&disk)
+	entries := disk.list(dir)
+	// A directory in it may be another one that etcd uses.
+	moves := len(entries) > 0 && !slices.ContainsFunc(entries, fs.DirEntry.IsDir) && disk.renames(dir) && !disk.hasLog(aside)
+	if disk.err != nil {
+		return disk.err
+	}
+	if moves {
+		if err := files.MkdirLike(aside, dir); err != nil && !errors.Is(err, fs.ErrExist) {
+			return err
+		}
+		if err := makeDir(files, mark(aside)); err != nil {
+			return err
+		}
+		if err := files.Exchange(aside, dir); !errors.Is(err, durable.ErrNoExchange) {
+			return err
+		}
+	}
+	return makeDir(files, mark(dir))
+}
+
+// HasLog reports whether a directory contains segments of a log.
+func HasLog(dir string) bool { return new(inspector).hasLog(dir) }
+
+// write creates the file of a barrier, unless it exists.
+func write(files durable.FS, path string) error {
+	if info, err := os.Lstat(path); err == nil && info.Mode().IsRegular() {
+		return nil
+	}
+	part := path + ".part"
+	if err := files.RemoveAll(part); err != nil {
+		return err
+	}
+	err := files.WriteFile(part, []byte(explanation))
+	if err == nil {
+		err = files.Rename(part, path)
+	}
+	if err != nil {
+		_ = os.Remove(part) // if this fails, the next attempt removes it
+	}
+	return err
+}
+
+// makeDir creates a directory and its parents, as the kubelet would for etcd.
+func makeDir(files durable.FS, dir string) error {
+	var disk inspector
+	if disk.exists(dir) || disk.err != nil {
+		return disk.err
+	}
+	parent := filepath.Dir(dir)
+	if err := makeDir(files, parent); err != nil {
+		return err
+	}
+	return files.MkdirLike(dir, parent)
+}
+
+func exists(path string) bool { return new(inspector).exists(path) }

@@ -1,0 +1,154 @@
+package barrier
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+
+	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/mounts"
+	"github.com/etcd-restore/etcd-restore/pkg/journal"
+)
+
+// History contains the paths that etcd has had on a node, according to its committed runs.
+type History struct {
+	Data, Log string // directories since the last run; Data is "" without a run, Log if the log is in Data
+	Earlier   []Path // all other ones, each once
+}
+
+// plan contains the fields with etcd's directories in the plans of restores, rejoins and rebuilds.
+type plan struct {
+	ID       string
+	Decision struct{ ID string }
+	DataDir  string // only in a rebuild
+	Node     struct{ Mode, OldDataDir, NewDataDir, OldWALDir, NewWALDir string }
+}
+
+const idForm = `[0-9]{8}T[0-9]{6}Z-[0-9a-f]{4}`
+
+var (
+	isID      = regexp.MustCompile(`^` + idForm + `$`)
+	madeByRun = regexp.MustCompile(`[-/]restored-` + idForm + `(/|$)`)
+	asideName = regexp.MustCompile(`[-/](old|replaced)-` + idForm + `$`)
+)
+
+// IsAside reports whether a run has moved old data to this directory.
+func IsAside(dir string) bool { return asideName.MatchString(dir) }
+
+// Read returns the history of a node from its runs, which are in the order of their start.
+func Read(runs []journal.Summary) History {
+	var h History
+	for _, r := range runs {
+		if r.State.Committed {
+			h.Add(r.Plan)
+		}
+	}
+	return h
+}
+
+// Add adds the plan of a committed run. It ignores a plan that names no directory of etcd.
+func (h *History) Add(text []byte) {
+	var p plan
+	if json.Unmarshal(text, &p) != nil {
+		return
+	}
+	n, id := p.Node, cmp.Or(p.Decision.ID, p.ID)
+	if p.DataDir != "" { // the machine was set up again
+		*h = History{Data: p.DataDir}
+	}
+	if n.OldDataDir == "" || !isID.MatchString(id) { // the ID becomes part of paths
+		return
+	}
+	left := []Path{{h.Data, false, id}, {h.Log, true, id}, {n.OldDataDir, false, id}, {n.OldWALDir, true, id}}
+	h.Data, h.Log = n.NewDataDir, n.NewWALDir
+	if n.Mode == "swap" {
+		h.Data, h.Log = n.OldDataDir, n.OldWALDir
+	}
+	for _, now := range left[2:] { // the run that has left the first path may have been pruned
+		if madeByRun.MatchString(now.Dir) {
+			left = append(left, Path{datadir.Origin(now.Dir), now.Log, id})
+		}
+	}
+	h.Earlier = slices.DeleteFunc(h.Earlier, func(e Path) bool { return e.Dir == n.OldDataDir || e.Dir == n.OldWALDir }) // etcd had returned to them
+	for _, path := range left {
+		if filepath.IsAbs(path.Dir) && !slices.ContainsFunc(h.Earlier, func(e Path) bool { return e.Dir == path.Dir }) {
+			h.Earlier = append(h.Earlier, path)
+		}
+	}
+	h.Earlier = slices.DeleteFunc(h.Earlier, func(e Path) bool { return e.Dir == h.Data || e.Dir == h.Log })
+}
+
+// below returns the history of a node whose files are below root.
+func (h History) below(root string) History {
+	in := func(dir string) string {
+		if dir == "" {
+			return ""
+		}
+		return filepath.Join(root, dir)
+	}
+	local := History{Data: in(h.Data), Log: in(h.Log)}
+	for _, p := range h.Earlier {
+		local.Earlier = append(local.Earlier, Path{in(p.Dir), p.Log, p.Run})
+	}
+	return local
+}
+
+// leads reports whether an earlier path leads to the current data or log, through a link or a bind mount.
+func (h History) leads(p Path) bool {
+	if p.Log {
+		return same(p.Dir, cmp.Or(h.Log, datadir.WALDir(h.Data)))
+	}
+	return same(filepath.Join(p.Dir, member), filepath.Join(h.Data, member))
+}
+
+// same reports whether two paths lead to the same existing directory.
+func same(a, b string) bool {
+	first, err := os.Stat(a)
+	if err != nil {
+		return false
+	}
+	second, err := os.Stat(b)
+	return err == nil && os.SameFile(first, second)
+}
+
+// hidden reports whether a missing directory may only be missing in this process's view. A helper pod has some
+// directories of the node, in a root file system that is read-only.
+func hidden(dir string) bool {
+	above := dir
+	for !exists(above) && above != filepath.Dir(above) {
+		above = filepath.Dir(above)
+	}
+	return above != dir && readOnly(above)
+}
+
+// open returns the earlier paths at which etcd could start. It leaves out those that cannot be inspected.
+func (h History) open() (paths []Path) {
+	for _, p := range h.Earlier {
+		if stands, err := p.Stands(); err == nil && !stands && !h.leads(p) && !hidden(p.Dir) {
+			paths = append(paths, p)
+		}
+	}
+	return paths
+}
+
+// Put puts a barrier at the earlier paths that want selects. A path that fails does not stop it.
+func (h History) Put(ctx context.Context, files durable.FS, want func(Path) bool) error {
+	var errs []error
+	for _, p := range h.Earlier {
+		if !want(p) || h.leads(p) || hidden(p.Dir) {
+			continue
+		}
+		err := mounts.Check(ctx, "", p.Dir) // the disk would hide the barrier
+		if err == nil {
+			err = p.Put(files)
+		}
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
+}

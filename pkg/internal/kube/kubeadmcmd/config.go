@@ -1,0 +1,73 @@
+package kubeadmcmd
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
+)
+
+// Machine is a control-plane node in kubeadm's configuration.
+type Machine struct {
+	Name    string
+	Address string // of its API server
+	Port    int
+}
+
+// Config returns a configuration file for this machine, with a ClusterConfiguration and more documents.
+func (m Machine) Config(cluster map[string]any, more ...any) (string, error) {
+	own := map[string]any{
+		"apiVersion": cluster["apiVersion"], "kind": "InitConfiguration",
+		"localAPIEndpoint": map[string]any{"advertiseAddress": m.Address, "bindPort": m.Port},
+		"nodeRegistration": map[string]any{"name": m.Name},
+	}
+	var texts []string
+	for _, part := range append([]any{own, cluster}, more...) {
+		text, err := yaml.Marshal(part)
+		if err != nil {
+			return "", err
+		}
+		texts = append(texts, string(text))
+	}
+	return strings.Join(texts, "---\n"), nil
+}
+
+// Manifests returns the manifests that kubeadm would write for this machine, by component. There is none of
+// etcd if it runs on other hosts. variables are added to kubeadm's environment. The node is not changed.
+func (m Machine) Manifests(ctx context.Context, cluster map[string]any, variables ...string) (map[string][]byte, error) {
+	dir, err := os.MkdirTemp("", "etcd-restore-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	text, err := m.Config(cluster)
+	if err != nil {
+		return nil, err
+	}
+	config := filepath.Join(dir, "kubeadm.yaml")
+	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
+		return nil, err
+	}
+	variables = append(variables, "KUBEADM_INIT_DRYRUN_DIR="+dir)
+	for _, phase := range [][2]string{{"control-plane", "all"}, {"etcd", "local"}} {
+		if _, err := runWith(ctx, variables, "init", "phase", phase[0], phase[1], "--dry-run", "--config", config); err != nil {
+			return nil, err
+		}
+	}
+	made := map[string][]byte{}
+	for _, component := range components.All() {
+		text, err := os.ReadFile(filepath.Join(dir, component+".yaml"))
+		if err == nil {
+			made[component] = text
+		} else if component != components.Etcd || !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
+	}
+	return made, nil
+}

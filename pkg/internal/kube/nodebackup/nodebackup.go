@@ -1,0 +1,140 @@
+// Package nodebackup finds the files of a control-plane node, besides etcd's data, that kubeadm cannot
+// recreate on a new machine: the CA certificates of the cluster with their keys, additional static pods,
+// the files that static pods read, and kubeadm's own manifests, which can have manual edits.
+package nodebackup
+
+import (
+	"bytes"
+	"errors"
+	"io/fs"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
+	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
+	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
+)
+
+// Files are the files to back up from one node.
+type Files struct {
+	Left []string // files that a static pod names, but that are not backed up, with the reason
+
+	node  kubeadm.Node
+	taken map[string]file // by path on the node
+}
+
+type file struct {
+	mode     fs.FileMode
+	data     []byte
+	why      string // what needs the file
+	hidden   bool   // from helper pods, which do not mount its directory
+	compared []byte // replaces data in the digest; nil: the digest uses data
+}
+
+// maxSize is the limit for a file, in bytes. Configuration files are smaller.
+const maxSize = 1 << 20
+
+// Authorities returns the files in /etc/kubernetes/pki that all control-plane nodes of a cluster have in
+// common. With other ones, the certificates and tokens of the cluster would be invalid.
+func Authorities() []string {
+	return []string{"ca.crt", "ca.key", "front-proxy-ca.crt", "front-proxy-ca.key", "etcd/ca.crt", "etcd/ca.key", "sa.key", "sa.pub"}
+}
+
+// OldManifests is the directory for kubeadm's manifests in the backup, where no kubelet runs them. On a new
+// machine, kubeadm writes new ones, into which the manual edits of these are carried over.
+const OldManifests = "/etc/kubernetes/old"
+
+var remade = regexp.MustCompile(`^/etc/kubernetes/(pki/(apiserver|front-proxy-client|etcd/(server|peer|healthcheck-client)).*|(admin|super-admin|controller-manager|scheduler|kubelet|bootstrap-kubelet)\.conf|(manifests|old)/(` + strings.Join(components.All(), "|") + `)\.yaml)$`)
+
+// IsRemade reports whether kubeadm writes a new version of the file for each machine.
+func IsRemade(path string) bool { return remade.MatchString(path) }
+
+// Find finds and reads the files of a node with these static pods. It returns an error if there is no API
+// server among them, as during a restore.
+func Find(node kubeadm.Node, pods *staticpod.Folder) (*Files, error) {
+	server, err := pods.Component("kube-apiserver")
+	if err != nil {
+		return nil, err
+	}
+	f := &Files{node: node, taken: map[string]file{}}
+	for _, name := range Authorities() {
+		if _, err := f.take("/etc/kubernetes/pki/"+name, "authority", false); err != nil {
+			return nil, err
+		}
+	}
+	for _, pod := range pods.Files {
+		if pod.Manifest == nil || pod.Manifest.Pod.Labels["app.kubernetes.io/name"] == "etcd-restore" {
+			continue
+		}
+		text, component := pod.Manifest.Bytes(), componentOf(pods, pod)
+		switch {
+		case len(text) == 0: // a service of systemd has no manifest
+		case component != "":
+			f.taken[path.Join(OldManifests, component+".yaml")] = file{mode: 0o600, data: text, why: "its flags", compared: commonFlags(pod.Manifest)}
+		default:
+			if _, err := f.take(strings.TrimPrefix(pod.Path, node.Root), "static pod", false); err != nil {
+				return nil, err
+			}
+		}
+		if err := f.readBy(pod.Manifest, pod.Name == server.Name); err != nil {
+			return nil, err
+		}
+	}
+	return f, nil
+}
+
+// componentOf returns the component of the control plane that a static pod runs, "" if it is another pod.
+func componentOf(pods *staticpod.Folder, pod staticpod.File) string {
+	for _, name := range components.All() {
+		if c, err := pods.Component(name); err == nil && c.Name == pod.Name {
+			return name
+		}
+	}
+	return ""
+}
+
+// perMachine matches flags that differ between the machines of a cluster, or that a restore changes.
+var perMachine = regexp.MustCompile(`^--(advertise-address|name|data-dir|initial-[a-z-]+|(advertise|listen)-[a-z]+-urls)=`)
+
+// commonFlags returns the flags in a manifest that are equal on all machines of a cluster, except for manual edits.
+func commonFlags(m *staticpod.Manifest) []byte {
+	var words []string
+	for _, c := range m.Pod.Containers {
+		words = append(words, slices.DeleteFunc(slices.Concat(c.Command, c.Args), perMachine.MatchString)...)
+	}
+	return []byte(strings.Join(words, "\n"))
+}
+
+// take adds a file and returns its content. It ignores what is not a regular file. A missing file is
+// reported in Left only if its name has an extension: without one, it can be a directory.
+func (f *Files) take(name, why string, hidden bool) ([]byte, error) {
+	info, err := os.Stat(f.node.Path(name))
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		if path.Ext(name) != "" {
+			f.leave(name + " is not there")
+		}
+		return nil, nil
+	case err != nil || !info.Mode().IsRegular():
+		return nil, err
+	case info.Size() > maxSize:
+		f.leave(name + " is larger than 1 MB")
+		return nil, nil
+	}
+	data, err := os.ReadFile(f.node.Path(name))
+	// With the restored data, admin.conf has the same rights, and machines that join only have that one.
+	data = bytes.ReplaceAll(data, []byte("/etc/kubernetes/super-admin.conf"), []byte("/etc/kubernetes/admin.conf"))
+	if err == nil {
+		f.taken[name] = file{mode: info.Mode().Perm(), data: data, why: why, hidden: hidden}
+	}
+	return data, err
+}
+
+func (f *Files) leave(what string) {
+	if !slices.Contains(f.Left, what) {
+		f.Left = append(f.Left, what)
+	}
+}
