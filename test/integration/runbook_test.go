@@ -156,7 +156,7 @@ func TestRunbookQuorumLost(t *testing.T) {
 	c, load := runbookCluster(t)
 	want := c.Keys(t, 0)
 	c.Kill(t)
-	r := openRunbook(t, "quorum-lost.md", map[string]string{
+	r := openRunbook(t, "members-lost.md", map[string]string{
 		"OLD": c.Members[0].DataDir, "NEW": filepath.Join(t.TempDir(), "new"), "CLUSTER": c.InitialCluster(),
 		"ETCDCTL_ENDPOINTS": c.Endpoints()[0],
 	})
@@ -169,19 +169,14 @@ func TestRunbookQuorumLost(t *testing.T) {
 func TestRunbookAllMembersDead(t *testing.T) {
 	t.Parallel()
 	c, load := runbookCluster(t)
-	snapshot := filepath.Join(t.TempDir(), "snapshot.db")
-	save(t, c, snapshot)
-	if err := load.Churn(t.Context(), 1); err != nil {
-		t.Fatal(err)
-	}
 	want := c.Keys(t, 0)
 	c.Kill(t)
 	if err := os.Truncate(filepath.Join(c.Members[0].DataDir, "member/snap/db"), 0); err != nil { // a power failure can have this effect
 		t.Fatal(err)
 	}
-	r := openRunbook(t, "all-members-dead.md", map[string]string{
-		"OLD":      strings.Join([]string{c.Members[0].DataDir, c.Members[1].DataDir, c.Members[2].DataDir}, " "),
-		"SNAPSHOT": snapshot, "NEW": filepath.Join(t.TempDir(), "new"), "CLUSTER": c.InitialCluster(),
+	r := openRunbook(t, "members-lost.md", map[string]string{
+		"OLD": strings.Join([]string{c.Members[0].DataDir, c.Members[1].DataDir, c.Members[2].DataDir}, " "),
+		"NEW": filepath.Join(t.TempDir(), "new"), "CLUSTER": c.InitialCluster(),
 		"ETCDCTL_ENDPOINTS": c.Endpoints()[0],
 	})
 	requireSays(t, r.follow(), "Every acknowledged write is included: 3 of the 3 voters", "Salvaged into salvaged.db", "Restored salvaged.db")
@@ -196,12 +191,13 @@ func TestRunbookNothingBackedUp(t *testing.T) {
 	want := c.Keys(t, 0)
 	c.Kill(t)
 	one := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37})
-	r := openRunbook(t, "nothing-backed-up.md", map[string]string{
-		"OLD": c.Members[1].DataDir, "NEW": one.Members[0].DataDir, "NAME": one.Members[0].Name, "URL": one.Members[0].PeerURL,
+	r := openRunbook(t, "members-lost.md", map[string]string{
+		"OLD": c.Members[1].DataDir, "NEW": filepath.Join(t.TempDir(), "new"), "CLUSTER": one.InitialCluster(),
 		"ETCDCTL_ENDPOINTS": one.Endpoints()[0],
 	})
 	requireSays(t, r.follow(), "1 of the 3 voters", "Salvaged into salvaged.db", "Restored salvaged.db")
 
+	r.moveTo(one)
 	r.requireBack(one, want, load.Revision)
 }
 
