@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
@@ -16,18 +17,19 @@ import (
 
 // Run describes a run in the output of node runs.
 type Run struct {
-	Name      string     `json:"name"`
-	State     string     `json:"state"` // complete, rolled back, abandoned, unfinished, going back, damaged
-	Committed bool       `json:"committed"`
-	Begun     *time.Time `json:"begun,omitempty"`
-	Changed   *time.Time `json:"changed,omitempty"`
-	GoingBack bool       `json:"goingBack,omitempty"`
-	Working   bool       `json:"working,omitempty"`   // a process is working on the run
-	Step      string     `json:"step,omitempty"`      // step of the last event
-	StepError string     `json:"stepError,omitempty"` // error of the last step that failed
-	Missing   []string   `json:"missing,omitempty"`   // members that had not joined the new cluster before the commit
-	PlanHash  string     `json:"planSHA256,omitempty"`
-	Error     string     `json:"error,omitempty"` // why the run cannot be read
+	Name      string      `json:"name"`
+	State     string      `json:"state"` // complete, rolled back, abandoned, unfinished, going back, damaged
+	Committed bool        `json:"committed"`
+	Begun     *time.Time  `json:"begun,omitempty"`
+	Changed   *time.Time  `json:"changed,omitempty"`
+	GoingBack bool        `json:"goingBack,omitempty"`
+	Working   bool        `json:"working,omitempty"`   // a process is working on the run
+	Step      string      `json:"step,omitempty"`      // step of the last event
+	StepError string      `json:"stepError,omitempty"` // error of the last step that failed
+	Missing   []string    `json:"missing,omitempty"`   // members that had not joined the new cluster before the commit
+	PlanHash  string      `json:"planSHA256,omitempty"`
+	Error     string      `json:"error,omitempty"`  // why the run cannot be read
+	Reason    reason.Code `json:"reason,omitempty"` // of Error
 
 	*Plan // nil if the node cannot read the plan
 }
@@ -106,7 +108,7 @@ func New(s journal.Summary, busy bool) Run {
 	r := Run{
 		Name: s.Name, State: string(s.State.Outcome), Committed: s.State.Committed, GoingBack: s.State.GoingBack,
 		Begun: jsonfield.Time(s.State.Begun), Changed: jsonfield.Time(s.State.Changed),
-		Error: jsonfield.Error(s.Err), Missing: s.State.Missing, Plan: NewPlan(s.Plan),
+		Error: jsonfield.Error(s.Err), Reason: reason.Of(s.Err), Missing: s.State.Missing, Plan: NewPlan(s.Plan),
 	}
 	switch {
 	case s.Err != nil:

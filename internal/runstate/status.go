@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
@@ -12,24 +13,25 @@ import (
 
 // Status is the last known state of a node.
 type Status struct {
-	Node      string    `json:"node"`
-	Run       string    `json:"run,omitempty"` // name of the run on the node
-	Phase     string    `json:"phase"`         // "upload" before there is a run
-	Step      string    `json:"step"`
-	Event     string    `json:"event"` // last event of the step in the journal: intent, done, failed, undoing, undone, ...
-	Since     time.Time `json:"since"` // time of the event, by the node's clock
-	Committed bool      `json:"committed"`
-	GoingBack bool      `json:"goingBack"`         // the run is being rolled back
-	Held      bool      `json:"held"`              // staged, and waiting for the signal to continue
-	Gone      bool      `json:"gone"`              // the node has received the signal to continue, or does not need it
-	Outcome   string    `json:"outcome,omitempty"` // set when the run has ended
-	Still     bool      `json:"still"`             // the run has not ended, but no process is working on it
-	Error     string    `json:"error,omitempty"`   // why a step failed
-	Absent    string    `json:"absent,omitempty"`  // why the node has no run, and will not have one
-	Lost      string    `json:"lost,omitempty"`    // why the node cannot be reached
-	LostSince time.Time `json:"lostSince,omitzero"`
-	Refused   bool      `json:"refused,omitempty"` // the node cannot be reached because the API server rejects the helper pod
-	Remedy    string    `json:"remedy,omitempty"`  // what the user can do if Refused is set
+	Node      string      `json:"node"`
+	Run       string      `json:"run,omitempty"` // name of the run on the node
+	Phase     string      `json:"phase"`         // "upload" before there is a run
+	Step      string      `json:"step"`
+	Event     string      `json:"event"` // last event of the step in the journal: intent, done, failed, undoing, undone, ...
+	Since     time.Time   `json:"since"` // time of the event, by the node's clock
+	Committed bool        `json:"committed"`
+	GoingBack bool        `json:"goingBack"`         // the run is being rolled back
+	Held      bool        `json:"held"`              // staged, and waiting for the signal to continue
+	Gone      bool        `json:"gone"`              // the node has received the signal to continue, or does not need it
+	Outcome   string      `json:"outcome,omitempty"` // set when the run has ended
+	Still     bool        `json:"still"`             // the run has not ended, but no process is working on it
+	Error     string      `json:"error,omitempty"`   // why a step failed
+	Reason    reason.Code `json:"reason,omitempty"`  // of Error
+	Absent    string      `json:"absent,omitempty"`  // why the node has no run, and will not have one
+	Lost      string      `json:"lost,omitempty"`    // why the node cannot be reached
+	LostSince time.Time   `json:"lostSince,omitzero"`
+	Refused   bool        `json:"refused,omitempty"` // the node cannot be reached because the API server rejects the helper pod
+	Remedy    string      `json:"remedy,omitempty"`  // what the user can do if Refused is set
 
 	Stopped time.Time `json:"stopped,omitzero"` // when the node's control plane was stopped
 	Ready   time.Time `json:"ready,omitzero"`   // when the node's API server was ready again
@@ -80,12 +82,12 @@ func (s *Status) take(r journal.Record) {
 	case journal.Intent:
 		s.Held = r.Step == noderestore.StepGo
 		s.Gone = s.Gone || !strings.HasPrefix(r.Step, "stage/")
-		s.Error = ""
+		s.Error, s.Reason = "", ""
 	case journal.Done:
 		s.Held = false
 		s.Gone = s.Gone || r.Step == noderestore.StepGo
 	case journal.Failed:
-		s.Held, s.Error = false, r.Error
+		s.Held, s.Error, s.Reason = false, r.Error, r.Reason
 	case journal.Undoing:
 		s.Held, s.GoingBack = false, true
 	case journal.Committed:
@@ -102,7 +104,7 @@ func (s *Status) take(r journal.Record) {
 func (s *Status) end(r *Run) {
 	s.Run, s.Committed, s.GoingBack = r.Name, r.Committed, r.GoingBack
 	if r.Error != "" {
-		s.Error = r.Error
+		s.Error, s.Reason = r.Error, r.Reason
 	}
 	if r.Finished() {
 		s.Outcome = r.State

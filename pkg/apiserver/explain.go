@@ -13,6 +13,7 @@ import (
 	"k8s.io/klog/v2"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 )
 
 // Errors of requests to an API server.
@@ -23,7 +24,7 @@ var (
 	// ErrForbidden is returned if the API server accepts the credentials, but does not allow the request.
 	ErrForbidden = errors.New("forbidden")
 	// ErrCertificate is returned if the API server's certificate is not valid.
-	ErrCertificate = errors.New("certificate of the API server")
+	ErrCertificate = reason.New(reason.APICertificate, "certificate of the API server")
 	// ErrUnreachable is returned if the API server does not answer.
 	ErrUnreachable = errors.New("API server unreachable")
 	// ErrAddress is returned if the URL of an API server is invalid, or cannot be determined from its
@@ -34,11 +35,11 @@ var (
 // Errors of the checks after a restore.
 var (
 	// ErrNotReady is returned if an API server answers, but is not ready.
-	ErrNotReady = errors.New("API server not ready")
+	ErrNotReady = reason.New(reason.APINotReady, "API server not ready")
 	// ErrNotCompacted is returned if a revision of the old cluster can still be read or watched.
-	ErrNotCompacted = errors.New("revision is not compacted")
+	ErrNotCompacted = reason.New(reason.NotCompacted, "revision is not compacted")
 	// ErrRevision is returned if a revision is not from before the restore. Checking it would prove nothing.
-	ErrRevision = errors.New("revision is not one before the restore")
+	ErrRevision = reason.New(reason.RevisionNotOld, "revision is not one before the restore")
 	// ErrNoConfig is returned if the cluster does not contain kubeadm's configuration.
 	ErrNoConfig = errors.New("no configuration of kubeadm in the cluster")
 	// ErrConflict is returned if other clients change an object repeatedly.
@@ -63,10 +64,11 @@ func (c *Client) explain(ctx context.Context, what string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%s: %s: %w", what, c.server, c.reason(ctx, err))
+	return fmt.Errorf("%s: %s: %w", what, c.server, c.classify(ctx, reason.Relayed(err)))
 }
 
-func (c *Client) reason(ctx context.Context, err error) error {
+// classify adds the sentinel and the hint to an error of client-go.
+func (c *Client) classify(ctx context.Context, err error) error {
 	var answer apierrors.APIStatus
 	switch {
 	case errors.Is(ctx.Err(), context.Canceled):
@@ -121,7 +123,7 @@ func disconnected(err error) error {
 // plainURL removes the URL from an error, because the message already contains it.
 func plainURL(err error) error {
 	if asked := (*url.Error)(nil); errors.As(err, &asked) {
-		return asked.Err
+		return reason.Relayed(asked.Err)
 	}
 	return err
 }

@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 )
 
 // ErrNotArchiving is returned if archivers are not ready.
@@ -25,6 +26,7 @@ var ErrNotArchiving = errors.New("nothing is archived")
 type Progress struct {
 	Ready, Nodes int
 	Says         string
+	Reason       reason.Code // of the error in Says; "" if the archiver has logged none
 
 	done bool
 }
@@ -75,7 +77,7 @@ func (c *Cluster) progress(ctx context.Context) (p Progress, err error) {
 	}
 	p.done = s.ObservedGeneration >= set.Generation && up > 0 && int(s.UpdatedNumberScheduled) >= up && p.Ready >= up
 	if !p.done {
-		p.Says, err = c.message(ctx, set)
+		p.Says, p.Reason, err = c.message(ctx, set)
 	}
 	return p, err
 }
@@ -97,17 +99,17 @@ func (c *Cluster) countDown(ctx context.Context) (n int) {
 	return n
 }
 
-// message returns the last message of an archiver that is not ready. It returns an error if the archiver
-// cannot start without help.
-func (c *Cluster) message(ctx context.Context, set *appsv1.DaemonSet) (string, error) {
+// message returns the last message of an archiver that is not ready, and its reason. It returns an error if
+// the archiver cannot start without help.
+func (c *Cluster) message(ctx context.Context, set *appsv1.DaemonSet) (string, reason.Code, error) {
 	pods, err := c.kube.CoreV1().Pods(Namespace).List(ctx, metav1.ListOptions{LabelSelector: metav1.FormatLabelSelector(set.Spec.Selector)})
 	if err != nil {
-		return "", err
+		return "", "", err
 	}
 	status := "the pods are being created"
 	if len(pods.Items) < int(set.Status.DesiredNumberScheduled) { // a quota or a policy may refuse them
 		if refusal := c.warning(ctx, set.UID); refusal != "" {
-			return refusal, nil
+			return refusal, "", nil
 		}
 	}
 	for _, pod := range pods.Items {
@@ -121,17 +123,18 @@ func (c *Cluster) message(ctx context.Context, set *appsv1.DaemonSet) (string, e
 		case archiver.Ready:
 			status = ""
 		case waits != nil && slices.Contains([]string{"ErrImagePull", "ImagePullBackOff", "InvalidImageName"}, waits.Reason):
-			return "", hint.New(fmt.Errorf("%w: %s cannot get the image: %s", ErrNotArchiving, pod.Spec.NodeName, waits.Message),
+			return "", "", hint.New(fmt.Errorf("%w: %s cannot get the image: %s", ErrNotArchiving, pod.Spec.NodeName, waits.Message),
 				"without --image, the archivers use an image that the nodes have; with the admission plugin AlwaysPullImages, its registry must also answer")
 		case waits != nil && waits.Reason == "CrashLoopBackOff":
-			return "", c.endedError(&pod, archiver.LastTerminationState.Terminated)
+			return "", "", c.endedError(&pod, archiver.LastTerminationState.Terminated)
 		case archiver.State.Running != nil:
-			return pod.Spec.NodeName + ": " + c.lastLine(ctx, pod.Name), nil
+			why, text := reason.CutLabel(c.lastLine(ctx, pod.Name))
+			return pod.Spec.NodeName + ": " + text, why, nil
 		case waits != nil:
-			return pod.Spec.NodeName + ": " + cmp.Or(c.warning(ctx, pod.UID), waits.Reason), nil
+			return pod.Spec.NodeName + ": " + cmp.Or(c.warning(ctx, pod.UID), waits.Reason), "", nil
 		}
 	}
-	return status, nil
+	return status, "", nil
 }
 
 // container is the name of the archiver's container. Admission may add other containers to its pod.

@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
 
@@ -156,10 +157,10 @@ var (
 	ErrNotDataDir = errors.New("not an etcd data directory")
 
 	// ErrInUse is returned if a running etcd uses the data directory.
-	ErrInUse = errors.New("data directory in use by a running etcd")
+	ErrInUse = reason.New(reason.DataInUse, "data directory in use by a running etcd")
 
 	// ErrCorrupt is returned if a log is damaged, but not if only its last write was interrupted.
-	ErrCorrupt = errors.New("log corrupt")
+	ErrCorrupt = reason.New(reason.LogCorrupt, "log corrupt")
 
 	// ErrIncomplete is returned if a log is intact, but entries between the db and the beginning of the log
 	// are missing.

@@ -35,7 +35,7 @@ func (c *Client) Assure(ctx context.Context, m MemberStatus) Assurance {
 			"to save all remaining data, stop the members and give their data directories to etcdctl-snapshot-x salvage")
 	default:
 		a.Warnings = append(a.Warnings, fmt.Sprintf("%s cannot prove that it is up to date%s: the snapshot may lack writes that other members acknowledged (%v)",
-			m.Endpoint, behind(m), reason(err)))
+			m.Endpoint, behind(m), messageOf(err)))
 	}
 	if how := c.v2Keys(ctx, m); how != "" {
 		a.Complete = false
@@ -62,7 +62,7 @@ func (c *Client) catchUp(ctx context.Context, endpoint string) error {
 	if _, err = m.client.Get(request, "\x00", clientv3.WithCountOnly()); err == nil {
 		return nil
 	}
-	return cmp.Or(m.denied(reason(err)), err)
+	return cmp.Or(m.denied(messageOf(err)), err)
 }
 
 // v2Keys returns a command that saves the keys of etcd's v2 API, or "" if the member has none. Only etcd

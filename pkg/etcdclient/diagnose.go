@@ -21,6 +21,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/shellword"
 )
 
@@ -276,9 +277,10 @@ func (m *member) withoutCluster(ctx context.Context, why string) error {
 	case leader == 0:
 		return errWithoutLeader
 	case brokenOff.MatchString(why):
-		return hint.New(fmt.Errorf("the connection broke off: %s", why), "try again")
+		return hint.New(fmt.Errorf("the connection broke off: %w", reason.Relayed(errors.New(why))), "try again")
 	}
-	return hint.New(fmt.Errorf("%s, although the member answers: its cluster may be busy, or have lost its leader just now", why), "try again in a few seconds")
+	return hint.New(fmt.Errorf("%w, although the member answers: its cluster may be busy, or have lost its leader just now", reason.Relayed(errors.New(why))),
+		"try again in a few seconds")
 }
 
 // brokenOff matches errors of a connection that worked before.

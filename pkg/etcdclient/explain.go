@@ -12,18 +12,19 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 )
 
 // Errors of a connection.
 var (
 	// ErrCertificate is returned if a certificate or key file cannot be used, or if the client or the server
 	// refuses the other's certificate.
-	ErrCertificate = errors.New("certificate")
+	ErrCertificate = reason.New(reason.EtcdCertificate, "certificate")
 	// ErrUnreachable is returned if an endpoint does not answer, or if it is not an etcd that serves clients.
-	ErrUnreachable = errors.New("unreachable")
+	ErrUnreachable = reason.New(reason.EtcdUnreachable, "unreachable")
 	// ErrDenied is returned if the member refuses the user, the password or the token, or if the user lacks
 	// the permission.
-	ErrDenied = errors.New("denied")
+	ErrDenied = reason.New(reason.EtcdDenied, "denied")
 )
 
 // Errors of the choice of a member.
@@ -66,7 +67,7 @@ func (m *member) explain(ctx context.Context, err error) error {
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return fmt.Errorf("%s: %w", m.endpoint, ctx.Err())
 	}
-	why := reason(err)
+	why := messageOf(err)
 	if denied := m.denied(why); denied != nil {
 		return fmt.Errorf("%s: %w", m.endpoint, denied)
 	}
@@ -75,15 +76,15 @@ func (m *member) explain(ctx context.Context, err error) error {
 		if leader, err := m.leader(ctx); err == nil && leader == 0 {
 			return fmt.Errorf("%s: %w", m.endpoint, errWithoutLeader)
 		}
-		return hint.New(fmt.Errorf("%s: %s", m.endpoint, why), "try again; if it fails again, look for slow disks in the logs of the members")
+		return hint.New(fmt.Errorf("%s: %w", m.endpoint, reason.Relayed(errors.New(why))), "try again; if it fails again, look for slow disks in the logs of the members")
 	case strings.Contains(why, "not supported for learner"):
 		return m.cfg.advise(fmt.Errorf("%s: %w: %s", m.endpoint, ErrLearner, why), "give the endpoint of a voting member", "--endpoints https://HOST:"+clientPort)
 	case answered, !disconnected(err):
-		return fmt.Errorf("%s: %s", m.endpoint, why)
+		return fmt.Errorf("%s: %w", m.endpoint, reason.Relayed(errors.New(why)))
 	}
 	// gRPC returns only a text, which often describes a symptom: "broken pipe" if the server has refused the
 	// certificate.
-	unknown := hint.New(fmt.Errorf("%w: %s", ErrUnreachable, why), "find the reason in the log of that etcd")
+	unknown := hint.New(fmt.Errorf("%w: %w", ErrUnreachable, reason.Relayed(errors.New(why))), "find the reason in the log of that etcd")
 	if !speaksGRPC(err) {
 		unknown = m.cfg.notEtcd()
 	}
@@ -99,7 +100,7 @@ func (m *member) denied(why string) error {
 	err, rights := fmt.Errorf("%w: %s", ErrDenied, why), has("user name is empty", "user name not found", "permission denied")
 	switch {
 	case has("authentication failed"):
-		return m.cfg.advise(err, "check the user and the password", "--user NAME --password PASSWORD")
+		return m.cfg.advise(reason.With(err, reason.WrongPassword), "check the user and the password", "--user NAME --password PASSWORD")
 	case has("auth token") && m.cfg.Token != "":
 		return m.cfg.advise(err, "get a new token", "--auth-jwt-token TOKEN")
 	case has("auth token"):
@@ -118,8 +119,19 @@ func (c Config) advise(err error, what, flags string) error {
 	if c.Found {
 		return hint.New(err, "%s", what)
 	}
-	return hint.New(err, "%s: %s", what, flags)
+	return &advised{hint.New(err, "%s: %s", what, flags), what, flags}
 }
+
+// advised is an error whose hint ends with flags.
+type advised struct {
+	error
+	what, flags string
+}
+
+func (a *advised) Unwrap() error { return a.error }
+
+// Advice returns both parts of the hint, for commands that take the endpoint in another way.
+func (a *advised) Advice() (what, flags string) { return a.what, a.flags }
 
 // notEtcd is the error of an endpoint where another program serves.
 func (c Config) notEtcd() error {
@@ -128,7 +140,7 @@ func (c Config) notEtcd() error {
 
 // disconnected reports whether err is an error of the connection, or comes from a server that is not an etcd.
 func disconnected(err error) bool {
-	code, late := status.Code(err), reason(err) == context.DeadlineExceeded.Error() // etcd 3.4 returns its own timeout without a code
+	code, late := status.Code(err), messageOf(err) == context.DeadlineExceeded.Error() // etcd 3.4 returns its own timeout without a code
 	return code == codes.Unavailable || code == codes.DeadlineExceeded || late || errors.Is(err, context.DeadlineExceeded) || !speaksGRPC(err)
 }
 
@@ -138,8 +150,8 @@ func speaksGRPC(err error) bool {
 		!slices.ContainsFunc([]string{"looked like an HTTP/1.1 header", "unexpected HTTP status code", "ALPN"}, func(text string) bool { return strings.Contains(err.Error(), text) })
 }
 
-// reason returns the text of an error without gRPC's wrapping.
-func reason(err error) string {
+// messageOf returns the text of an error without gRPC's wrapping.
+func messageOf(err error) string {
 	s, ok := status.FromError(err)
 	if !ok {
 		return err.Error()

@@ -19,17 +19,21 @@
 // (I10). Only their owner can read the directory.
 package journal
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/etcd-restore/etcd-restore/internal/reason"
+)
 
 var (
 	// ErrLocked is returned while another process uses the directory.
-	ErrLocked = errors.New("another process is at work")
+	ErrLocked = reason.New(reason.RunLocked, "another process is at work")
 	// ErrUnfinished is returned by Create if an earlier run is not finished.
-	ErrUnfinished = errors.New("a run is not finished")
+	ErrUnfinished = reason.New(reason.RunUnfinished, "a run is not finished")
 	// ErrNoRun is returned if there is no run with this name, or no unfinished run.
 	ErrNoRun = errors.New("no such run")
 	// ErrCorrupt is returned if files of a run are missing, changed or damaged.
-	ErrCorrupt = errors.New("run is damaged")
+	ErrCorrupt = reason.New(reason.RunDamaged, "run is damaged")
 	// ErrFolder is returned for a directory that other users can write to.
 	ErrFolder = errors.New("folder is not safe")
 	// ErrOrder is returned for an event that cannot follow the earlier ones. This is a bug in the caller.

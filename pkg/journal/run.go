@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 )
 
@@ -144,7 +145,7 @@ func (r *Run) Done(step string) error { return r.append(Record{Event: Done, Step
 
 // Failed records that a step could not be done or undone.
 func (r *Run) Failed(step string, why error) error {
-	return r.append(Record{Event: Failed, Step: step, Error: why.Error()})
+	return r.append(Record{Event: Failed, Step: step, Error: why.Error(), Reason: reason.Of(why)})
 }
 
 // Undoing records that undoing a step begins.

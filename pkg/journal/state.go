@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 )
 
 // Outcome is the result of a finished run.
@@ -182,15 +184,16 @@ const (
 
 // Record is a line of the journal.
 type Record struct {
-	Seq     int       `json:"seq"` // from 1, without gaps
-	Time    time.Time `json:"time"`
-	Event   Event     `json:"event"`
-	Plan    string    `json:"planSHA256,omitempty"` // set if Event is Created
-	Step    string    `json:"step,omitempty"`
-	Error   string    `json:"error,omitempty"`
-	Outcome Outcome   `json:"outcome,omitempty"` // set if Event is Finished
-	File    *File     `json:"file,omitempty"`    // set if Event is Kept
-	Member  string    `json:"member,omitempty"`  // set if Event is Missing
+	Seq     int         `json:"seq"` // from 1, without gaps
+	Time    time.Time   `json:"time"`
+	Event   Event       `json:"event"`
+	Plan    string      `json:"planSHA256,omitempty"` // set if Event is Created
+	Step    string      `json:"step,omitempty"`
+	Error   string      `json:"error,omitempty"`
+	Reason  reason.Code `json:"reason,omitempty"`  // of Error; absent in journals of older versions
+	Outcome Outcome     `json:"outcome,omitempty"` // set if Event is Finished
+	File    *File       `json:"file,omitempty"`    // set if Event is Kept
+	Member  string      `json:"member,omitempty"`  // set if Event is Missing
 }
 
 // parse reads a journal. good is the length of its valid lines in bytes. An incomplete write may follow

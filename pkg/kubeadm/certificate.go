@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/etcdca"
 )
 
@@ -40,7 +41,8 @@ type Certificate struct {
 	intermediates *x509.CertPool
 
 	caNotAfter time.Time // zero if the CA certificate cannot be parsed
-	first      string    // what the user has to do for its renewal besides the command
+	note       string    // what the user has to do for its renewal besides the command
+	noteReason reason.Code
 }
 
 // ReadCertificate reads a certificate and its CA certificate, and checks that its key matches.
@@ -61,7 +63,8 @@ func (n Node) ReadCertificate(f Files) (*Certificate, error) {
 	if err != nil {
 		return nil, hint.Default(fmt.Errorf("CA certificate of %s: %w", f.Name, err), "restore it from a backup or copy it from another control-plane node")
 	}
-	c := &Certificate{Files: f, Leaf: pair.Leaf, roots: x509.NewCertPool(), intermediates: x509.NewCertPool(), first: etcdca.Elsewhere(n.PKI(""), f.Cert, f.CA)}
+	c := &Certificate{Files: f, Leaf: pair.Leaf, roots: x509.NewCertPool(), intermediates: x509.NewCertPool()}
+	c.note, c.noteReason = etcdca.Elsewhere(n.PKI(""), f.Cert, f.CA)
 	if !c.roots.AppendCertsFromPEM(ca) {
 		return nil, fmt.Errorf("%w: %s contains no certificate", ErrCertificate, f.CA)
 	}
@@ -82,19 +85,15 @@ func (n Node) ReadCertificate(f Files) (*Certificate, error) {
 // not signed it.
 func (c *Certificate) Check(at time.Time) error {
 	const day = "2006-01-02 15:04 MST"
-	renewal := c.Renewal()
-	if c.Outlived(at) {
-		renewal = "renewing it does not help, because " + c.CA + " has expired; for the next steps, run: kubectl etcd-restore node status"
-	}
 	switch {
 	case at.After(c.Leaf.NotAfter):
-		return hint.New(fmt.Errorf("%w: %s expired on %s", ErrCertificate, c.Cert, c.Leaf.NotAfter.UTC().Format(day)), "%s", renewal)
+		return c.withRenewal(fmt.Errorf("%w: %s expired on %s", ErrCertificate, c.Cert, c.Leaf.NotAfter.UTC().Format(day)), at)
 	case at.Before(c.Leaf.NotBefore):
 		return hint.New(fmt.Errorf("%w: %s is not valid before %s", ErrCertificate, c.Cert, c.Leaf.NotBefore.UTC().Format(day)), "correct the clock of the node")
 	}
 	_, err := c.Leaf.Verify(x509.VerifyOptions{Roots: c.roots, Intermediates: c.intermediates, CurrentTime: at, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
 	if err != nil {
-		return hint.New(fmt.Errorf("%w: %s cannot be verified with %s: %w", ErrCertificate, c.Cert, c.CA, err), "%s", renewal)
+		return c.withRenewal(fmt.Errorf("%w: %s cannot be verified with %s: %w", ErrCertificate, c.Cert, c.CA, err), at)
 	}
 	return nil
 }
@@ -118,17 +117,46 @@ const SameVersion = `--kubernetes-version "$(kubeadm version -o short)"`
 
 // Renewal returns a hint with the command that renews the certificate.
 func (c *Certificate) Renewal() string {
+	switch command, note, _ := c.renewal(); {
+	case command == "":
+		return "renew it with the tool that created it: kubeadm does not manage it"
+	case note != "":
+		return note + ": " + command
+	default:
+		return "run " + command
+	}
+}
+
+// renewal returns the command that renews the certificate, or "" if kubeadm does not manage it. note is what the
+// user has to do besides that command, and why is the reason for the note.
+func (c *Certificate) renewal() (command, note string, why reason.Code) {
 	switch {
 	case c.Name == kubeletClient:
-		return "run " + NewKubeletClient(c.Leaf.Subject.CommonName, c.Cert)
+		return NewKubeletClient(c.Leaf.Subject.CommonName, c.Cert), "", ""
 	case !strings.Contains(c.Cert, "/etc/kubernetes/pki/"):
-		return "renew it with the tool that created it: kubeadm does not manage it"
+		return "", "", ""
 	}
-	if c.first != "" {
-		return c.first + ": kubeadm certs renew " + c.Name
-	}
-	return "run kubeadm certs renew " + c.Name
+	return "kubeadm certs renew " + c.Name, c.note, c.noteReason
 }
+
+// withRenewal adds to err how to renew the certificate, unless its CA certificate has expired at a time.
+func (c *Certificate) withRenewal(err error, at time.Time) error {
+	if c.Outlived(at) {
+		return hint.New(err, "renewing it does not help, because %s has expired; for the next steps, run: kubectl etcd-restore node status", c.CA)
+	}
+	return &renewable{hint.New(err, "%s", c.Renewal()), c}
+}
+
+// renewable is the error of a certificate that a renewal fixes.
+type renewable struct {
+	error
+	certificate *Certificate
+}
+
+func (r *renewable) Unwrap() error { return r.error }
+
+// Renewal returns the parts of the hint, for the report of the node.
+func (r *renewable) Renewal() (command, note string, why reason.Code) { return r.certificate.renewal() }
 
 // Authority reads the first certificate of a file, such as a CA certificate.
 func (n Node) Authority(path string) (*x509.Certificate, error) {

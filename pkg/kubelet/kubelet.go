@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	processes "github.com/etcd-restore/etcd-restore/pkg/internal/host/process"
 )
 
@@ -26,7 +27,7 @@ const DefaultHealthz = "127.0.0.1:10248"
 
 var (
 	// ErrNotRunning is returned if no kubelet runs on the node.
-	ErrNotRunning = errors.New("the kubelet is not running")
+	ErrNotRunning = reason.New(reason.NoKubelet, "the kubelet is not running")
 	// ErrUnhealthy is returned for a kubelet that runs, but is not healthy or does not answer.
 	ErrUnhealthy = errors.New("the kubelet is not healthy")
 	// ErrRestart is returned if the kubelet could not be restarted.

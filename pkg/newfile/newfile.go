@@ -15,16 +15,17 @@ import (
 	"syscall"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 )
 
 var (
 	// ErrExists is returned if the file exists and must not be replaced.
-	ErrExists = errors.New("file exists")
+	ErrExists = reason.New(reason.FileExists, "file exists")
 	// ErrTarget is returned if the path cannot be the name of a new file.
 	ErrTarget = errors.New("not a place for a file")
 	// ErrNoSpace is returned if the file system has too little free space.
-	ErrNoSpace = errors.New("not enough space")
+	ErrNoSpace = reason.New(reason.NoSpaceForFile, "not enough space")
 )
 
 // File is a file that is being written under a temporary name.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/datalock"
@@ -187,7 +188,7 @@ func (m *machine) unlockAt(ctx context.Context, endpoint string) error {
 // hasOwnUsers reports whether an etcd has refused the password of the lock. Then the data is not locked,
 // because the cluster has users of its own.
 func hasOwnUsers(err error) bool {
-	return errors.Is(err, etcdclient.ErrDenied) && strings.Contains(err.Error(), "authentication failed")
+	return reason.Has(err, reason.WrongPassword)
 }
 
 // loggedClaim is the state of the key according to the log of a member.

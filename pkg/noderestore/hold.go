@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
@@ -20,8 +21,8 @@ import (
 var (
 	// ErrHeld is returned if a run does not receive the signal to continue in time.
 	ErrHeld = errors.New("this node was not told to continue")
-	// ErrToldBack is returned if a run receives the signal to abort. Package recovery compares its text.
-	ErrToldBack = errors.New("told to give the restore up")
+	// ErrToldBack is returned if a run receives the signal to abort.
+	ErrToldBack = reason.New(reason.AbortedOnRequest, "told to give the restore up")
 )
 
 // signalInterval is the interval at which a run checks for signals.

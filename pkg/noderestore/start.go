@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
@@ -15,8 +16,8 @@ import (
 var (
 	// ErrEtcd is returned if etcd does not become ready as planned.
 	ErrEtcd = noderun.ErrEtcd
-	// ErrAborted is returned if another node rolls back. Package recovery compares its text.
-	ErrAborted = errors.New("the restore was given up by another node")
+	// ErrAborted is returned if another node rolls back.
+	ErrAborted = reason.New(reason.AbortedByPeer, "the restore was given up by another node")
 )
 
 // startEtcd starts etcd with the new directory and waits until it is ready in the new cluster, at the

@@ -84,7 +84,7 @@ func (s *subject) anew(f kubeadm.Files) string {
 			away += fmt.Sprintf("mv %s %s && ", hint.Path(file), hint.Path(hint.Aside(file)))
 		}
 	}
-	first := etcdca.Elsewhere(s.Node.PKI(""), f.Cert, f.CA)
+	first, _ := etcdca.Elsewhere(s.Node.PKI(""), f.Cert, f.CA)
 	switch {
 	case first != "" && !s.role().Etcd:
 		return "copy it and its key from another control-plane node, or from a host of etcd"

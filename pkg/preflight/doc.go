@@ -10,11 +10,15 @@
 // The checks write nothing. The facts about the node come from package node.
 package preflight
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/etcd-restore/etcd-restore/internal/reason"
+)
 
 var (
 	// ErrPreflight is returned if a check failed.
-	ErrPreflight = errors.New("preflight checks failed")
+	ErrPreflight = reason.New(reason.Preflight, "preflight checks failed")
 	// ErrIgnore is returned if a check to ignore does not exist or cannot be ignored.
 	ErrIgnore = errors.New("invalid name of a check to ignore")
 

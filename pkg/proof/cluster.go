@@ -3,13 +3,12 @@ package proof
 import (
 	"cmp"
 	"fmt"
-	"io/fs"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/fact"
 )
 
 func (e *evaluation) servers(f *finding) {
@@ -30,9 +29,7 @@ func (e *evaluation) servers(f *finding) {
 // isDown reports whether the error shows that the API server does not serve its clients. After any other
 // error, such as an unreadable kubeconfig, its state is unknown.
 func (a API) isDown() bool {
-	return fact.Silent(a.Error) || slices.ContainsFunc([]error{apiserver.ErrNotReady, apiserver.ErrCertificate, fs.ErrNotExist}, func(err error) bool {
-		return strings.Contains(a.Error, err.Error())
-	})
+	return reason.Stored(a.Reason, a.Error).Is(reason.NoAnswer, reason.APINotReady, reason.APICertificate, reason.NoManifest)
 }
 
 // controllers checks that the controller manager and the scheduler have renewed their leases after the

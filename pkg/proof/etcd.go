@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/fact"
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
 )
 
@@ -108,7 +108,7 @@ func (e *evaluation) leader(f *finding) {
 	leader, term := "", uint64(0)
 	for _, n := range e.etcds {
 		switch {
-		case n.Etcd.Error != "" && !fact.Silent(n.Etcd.Error):
+		case n.Etcd.Error != "" && !reason.Stored(n.Etcd.Reason, n.Etcd.Error).Is(reason.NoAnswer):
 			f.doubt("%s: %s", n.Node, n.Etcd.Error)
 			f.next = next
 		case n.Etcd.Error != "":
@@ -238,7 +238,7 @@ func (e *evaluation) compacted(f *finding) {
 		switch {
 		case n.Run == nil:
 		case n.API.Expired || n.API.ExpiredError == "":
-		case !strings.Contains(n.API.ExpiredError, apiserver.ErrNotCompacted.Error()) && !strings.Contains(n.API.ExpiredError, apiserver.ErrRevision.Error()):
+		case !reason.Stored(n.API.ExpiredReason, n.API.ExpiredError).Is(reason.NotCompacted, reason.RevisionNotOld):
 			f.doubt("%s: %s", n.Node, n.API.ExpiredError)
 		default:
 			f.fail("%s: %s", n.Node, n.API.ExpiredError)

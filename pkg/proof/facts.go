@@ -3,6 +3,7 @@ package proof
 import (
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/consistency"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
@@ -33,16 +34,17 @@ type Facts struct {
 // Etcd contains the answers of the node's member, or of the etcd on another host that serves its API server. IDs are
 // hexadecimal.
 type Etcd struct {
-	Error     string   `json:"error,omitempty"`
-	MemberID  string   `json:"memberID,omitempty"`
-	ClusterID string   `json:"clusterID,omitempty"`
-	Leader    string   `json:"leader,omitempty"`
-	Term      uint64   `json:"term"`
-	RaftIndex uint64   `json:"raftIndex"`
-	Revision  int64    `json:"revision"`
-	Learner   bool     `json:"learner"`
-	Alarms    []string `json:"alarms"`
-	Members   []Member `json:"members"` // in the member's own list
+	Error     string      `json:"error,omitempty"`
+	Reason    reason.Code `json:"reason,omitempty"` // of Error
+	MemberID  string      `json:"memberID,omitempty"`
+	ClusterID string      `json:"clusterID,omitempty"`
+	Leader    string      `json:"leader,omitempty"`
+	Term      uint64      `json:"term"`
+	RaftIndex uint64      `json:"raftIndex"`
+	Revision  int64       `json:"revision"`
+	Learner   bool        `json:"learner"`
+	Alarms    []string    `json:"alarms"`
+	Members   []Member    `json:"members"` // in the member's own list
 
 	MembersError   string `json:"membersError,omitempty"`
 	Compacted      bool   `json:"compacted"` // the member no longer serves the last revision of the old cluster
@@ -63,9 +65,10 @@ type Hash = consistency.Hash
 
 // API contains the answers of the node's own API server.
 type API struct {
-	Server string `json:"server,omitempty"`
-	Error  string `json:"error,omitempty"` // why it is not ready
-	Next   string `json:"next,omitempty"`  // remedy for Error, if it is known
+	Server string      `json:"server,omitempty"`
+	Error  string      `json:"error,omitempty"`  // why it is not ready
+	Reason reason.Code `json:"reason,omitempty"` // of Error
+	Next   string      `json:"next,omitempty"`   // remedy for Error, if it is known
 
 	Revision    int64             `json:"revision"` // of etcd, according to the API server
 	Expired     bool              `json:"expired"`  // a watch from before the restore was refused as expired
@@ -83,6 +86,8 @@ type API struct {
 	HelpersError     string `json:"helpersError,omitempty"`
 	DataDirError     string `json:"dataDirError,omitempty"`
 	DataDirNext      string `json:"dataDirNext,omitempty"`
+
+	ExpiredReason reason.Code `json:"expiredReason,omitempty"` // of ExpiredError
 }
 
 // Files contains files of this program on the node.

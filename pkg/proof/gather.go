@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
@@ -71,7 +72,7 @@ func Gather(ctx context.Context, r Request) (Facts, error) {
 	parts.Go(func() { f.Etcd, f.Hashes = gatherEtcd(ctx, r, f.Run) })
 	switch {
 	case !role.APIServer:
-		f.API.Error = noServer
+		f.API.Error, f.API.Reason = "no API server runs here", reason.NoAPIServer
 	case r.HashRevision == 0: // otherwise the other facts are known already
 		parts.Go(func() { f.API = gatherAPI(ctx, r, f.Run) })
 	}
@@ -89,7 +90,7 @@ func gatherEtcd(ctx context.Context, r Request, run *Run) (Etcd, []Hash) {
 	e, hashes := Etcd{Alarms: []string{}, Members: []Member{}}, []Hash{}
 	client, err := dialEtcd(ctx, r)
 	if err != nil {
-		e.Error = err.Error()
+		e.Error, e.Reason = err.Error(), reason.OfRequest(err)
 		return e, hashes
 	}
 	defer client.Close()
@@ -98,7 +99,7 @@ func gatherEtcd(ctx context.Context, r Request, run *Run) (Etcd, []Hash) {
 	s := statuses[max(serving, 0)]
 	endpoint := s.Endpoint
 	if s.Err != nil {
-		e.Error = s.Err.Error()
+		e.Error, e.Reason = s.Err.Error(), reason.OfRequest(s.Err)
 		return e, hashes
 	}
 	e.MemberID, e.ClusterID, e.Leader = jsonfield.ID(s.MemberID), jsonfield.ID(s.ClusterID), jsonfield.ID(s.Leader)
@@ -162,7 +163,7 @@ func gatherAPI(ctx context.Context, r Request, run *Run) API {
 	a := silent()
 	client, err := dialAPI(ctx, r, &a)
 	if err != nil {
-		a.Error, a.Next = err.Error(), hint.Of(err)
+		a.Error, a.Reason, a.Next = err.Error(), reason.OfRequest(err), hint.Of(err)
 		return a
 	}
 	defer client.Close()
@@ -170,7 +171,7 @@ func gatherAPI(ctx context.Context, r Request, run *Run) API {
 	a.RevisionError = jsonfield.Error(err)
 	if run != nil && run.Highest > 0 {
 		err = client.Canary(ctx, run.Highest)
-		a.Expired, a.ExpiredError = err == nil, jsonfield.Error(err)
+		a.Expired, a.ExpiredError, a.ExpiredReason = err == nil, jsonfield.Error(err), reason.Of(err)
 	}
 	a.Controllers, err = client.Controllers(ctx)
 	a.ControllersError = jsonfield.Error(err)
@@ -188,9 +189,6 @@ func gatherAPI(ctx context.Context, r Request, run *Run) API {
 	return a
 }
 
-// noServer is the API.Error of hosts without an API server.
-const noServer = "no API server runs here"
-
 // unready is how long an API server must be unready before it is reported. The kubelet waits about as
 // long before it restarts it.
 const unready = 15 * time.Second
@@ -201,6 +199,9 @@ func dialAPI(ctx context.Context, r Request, a *API) (*apiserver.Client, error) 
 		return nil, r.Facts.Manifests.Err
 	}
 	file, err := r.Facts.Manifests.Folder.Component("kube-apiserver")
+	if unreadable := errors.As(err, new(*fs.PathError)); errors.Is(err, fs.ErrNotExist) && !unreadable {
+		return nil, reason.With(err, reason.NoManifest)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
@@ -24,7 +25,7 @@ func apart() (etcds, servers []Facts) {
 	api.Nodes = []apiserver.Node{{Name: "api1", Ready: true}, {Name: "api2", Ready: true}}
 	api.Kubelets = []apiserver.Lease{{Name: "api1", Renewed: noon}, {Name: "api2", Renewed: noon}}
 	for i := range etcds {
-		etcds[i].Role, etcds[i].API = &layout.Role{Etcd: true}, API{Error: noServer}
+		etcds[i].Role, etcds[i].API = &layout.Role{Etcd: true}, API{Error: "no API server runs here", Reason: reason.NoAPIServer}
 	}
 	for _, name := range []string{"api1", "api2"} {
 		f := etcds[0] // the etcd that answers it

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/internal/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
@@ -45,7 +46,7 @@ func Find(ctx context.Context, nodes []transport.Node, run string) (*Found, Node
 	for i, list := range lists {
 		for j, r := range list.Items {
 			switch {
-			case r.State == "damaged" && strings.Contains(r.Error, journal.ErrCorrupt.Error()):
+			case r.State == "damaged" && reason.Stored(r.Reason, r.Error).Is(reason.RunDamaged):
 				return nil, nil, fmt.Errorf("%s: run %s: %w: %s", nodes[i].Name(), r.Name, journal.ErrCorrupt, r.Error)
 			case r.State == "damaged": // the node could not read the journal
 				return nil, nil, fmt.Errorf("%s: run %s: %s", nodes[i].Name(), r.Name, r.Error)

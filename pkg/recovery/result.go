@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
@@ -76,7 +77,7 @@ func (d *driver) why(cause error) error {
 			continue
 		}
 		last = fmt.Errorf("%s: %s", name, s.Error)
-		if !strings.Contains(s.Error, "given up by another node") && !strings.Contains(s.Error, "told to give the restore up") {
+		if !reason.Stored(s.Reason, s.Error).Is(reason.AbortedByPeer, reason.AbortedOnRequest) {
 			return last
 		}
 	}

@@ -224,7 +224,7 @@ func (n *node) do(ctx context.Context, step string) error {
 			return errors.New("the nodes have not met")
 		}
 		if n.w.givenUp() && !n.mustGiveUp() {
-			return errors.New("the restore was given up by another node: cp1")
+			return fmt.Errorf("%w: cp1", noderestore.ErrAborted)
 		}
 	case "start/commit": // waits until all nodes serve
 		served := func() bool {
@@ -234,11 +234,11 @@ func (n *node) do(ctx context.Context, step string) error {
 		}
 		_ = n.w.await(ctx, func() bool { return n.w.oneIsBack() || served() || told("abort") })
 		if n.w.givenUp() {
-			return errors.New("the restore was given up by another node: cp1")
+			return fmt.Errorf("%w: cp1", noderestore.ErrAborted)
 		}
 	}
 	if step != "post-restore/tidy" && n.mustGiveUp() {
-		return errors.New("told to give the restore up")
+		return noderestore.ErrToldBack
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/coreos/go-semver/semver"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
@@ -19,9 +20,9 @@ import (
 
 var (
 	// ErrTarget is returned for a target that is not an empty directory, or cannot be used.
-	ErrTarget = errors.New("the target is not an empty directory")
+	ErrTarget = reason.New(reason.TargetNotEmpty, "the target is not an empty directory")
 	// ErrSpace is returned if there is not enough free space for the targets.
-	ErrSpace = errors.New("not enough free space")
+	ErrSpace = reason.New(reason.NoSpaceForRestore, "not enough free space")
 	// ErrOther is returned if the snapshot is not the expected one.
 	ErrOther = errors.New("this is another snapshot")
 	// ErrConfig is returned for invalid or conflicting settings.

@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 )
@@ -148,7 +149,7 @@ var (
 	ErrConflict = errors.New("the directories do not belong together")
 	// ErrNoMajority is returned if there are too few directories to prove that they contain every
 	// acknowledged write, and the user has not decided what to do in this case.
-	ErrNoMajority = errors.New("no majority of the voters")
+	ErrNoMajority = reason.New(reason.NoMajority, "no majority of the voters")
 	// ErrConfig is returned for invalid or conflicting settings.
 	ErrConfig = errors.New("invalid settings")
 	// ErrVersion is returned for data that a later etcd has written.

@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
 	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
@@ -20,14 +21,14 @@ import (
 
 var (
 	// ErrNotSnapshot is returned for a file that is not a snapshot at all.
-	ErrNotSnapshot = errors.New("not an etcd snapshot")
+	ErrNotSnapshot = reason.New(reason.NotSnapshot, "not an etcd snapshot")
 	// ErrWrongFile is returned instead of ErrNotSnapshot for something that may be intact, but that the user
 	// must first unpack, or copy to a file: a directory, a device, an archive of files.
 	ErrWrongFile = fmt.Errorf("%w", ErrNotSnapshot)
 	// ErrCorrupt is returned for a snapshot that is damaged.
-	ErrCorrupt = errors.New("the snapshot is corrupt")
+	ErrCorrupt = reason.New(reason.SnapshotCorrupt, "the snapshot is corrupt")
 	// ErrNoTrailer is returned for a file without a SHA-256 if the hash is to be checked.
-	ErrNoTrailer = errors.New("the snapshot has no SHA-256 trailer")
+	ErrNoTrailer = reason.New(reason.NoTrailer, "the snapshot has no SHA-256 trailer")
 	// ErrInUse is returned for the database of a running etcd.
 	ErrInUse = errors.New("a running etcd has this database open")
 	// ErrChanged is returned if the file was changed while it was being read.

@@ -13,7 +13,11 @@
 // moment.
 package staticpod
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/etcd-restore/etcd-restore/internal/reason"
+)
 
 // Errors of manifests.
 var (
@@ -23,7 +27,7 @@ var (
 	// ErrNoEtcd is returned if no pod runs etcd.
 	ErrNoEtcd = errors.New("no etcd found")
 	// ErrSeveral is returned if several files or containers run the same program of the control plane.
-	ErrSeveral = errors.New("more than one manifest")
+	ErrSeveral = reason.New(reason.SeveralManifests, "more than one manifest")
 )
 
 // Errors of etcd's flags.

@@ -1,8 +1,7 @@
 package topology
 
 import (
-	"regexp"
-
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/fact"
 )
@@ -12,13 +11,10 @@ import (
 
 // translate sets what a report of an older version of the program only has in the text of its errors.
 func (r *Report) translate() {
-	if d := &r.Data; r.Layout == nil && denied.MatchString(d.Error+d.DatabaseError) {
+	if d := &r.Data; r.Layout == nil && reason.WasUnread(d.Error+d.DatabaseError) {
 		d.Unread = true
 	}
 }
-
-// denied matches errors of the operating system that say nothing about the data.
-var denied = regexp.MustCompile(`permission denied|input/output error|stale file handle|too many open files|deadline exceeded`)
 
 // etcd returns the status of the node's etcd. It is absent if the etcd does not answer.
 func (r *Report) etcd() fact.Of[Health] {
@@ -27,7 +23,7 @@ func (r *Report) etcd() fact.Of[Health] {
 		return fact.Unknown[Health]("it was not asked")
 	case h.Error == "":
 		return fact.Known(h)
-	case !h.OtherCA && fact.Silent(h.Error):
+	case !h.OtherCA && reason.Stored(h.Reason, h.Error).Is(reason.NoAnswer):
 		return fact.Absent[Health](h.Error)
 	default:
 		return fact.Unknown[Health](h.Error)
@@ -39,14 +35,12 @@ func (r *Report) kubelet() fact.Of[Kubelet] {
 	switch k := r.Kubelet; {
 	case k.Running:
 		return fact.Known(k)
-	case k.Error == "" || noKubelet.MatchString(k.Error):
+	case k.Error == "" || reason.Stored(k.Reason, k.Error).Is(reason.NoKubelet):
 		return fact.Absent[Kubelet](k.Error)
 	default:
 		return fact.Unknown[Kubelet](k.Error)
 	}
 }
-
-var noKubelet = regexp.MustCompile(`not running|no kubelet`)
 
 // container returns the newest container of a component. It is absent if the runtime has none.
 func (r *Report) container(component string) fact.Of[Container] {

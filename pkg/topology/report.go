@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
@@ -103,20 +103,21 @@ type Stray struct {
 
 // Etcd contains the settings of etcd in its manifest or systemd unit.
 type Etcd struct {
-	Error            string   `json:"error,omitempty"`
-	Unit             string   `json:"unit,omitempty"`  // systemd unit that runs etcd; "" if a static pod does
-	Ended            string   `json:"ended,omitempty"` // the error with which that unit has ended; "" if it runs
-	Image            string   `json:"image,omitempty"`
-	Version          string   `json:"version,omitempty"`
-	Name             string   `json:"name,omitempty"`
-	PeerURLs         []string `json:"peerURLs"`
-	ClientURLs       []string `json:"clientURLs"`
-	ListenPeerURLs   []string `json:"listenPeerURLs"`
-	ListenClientURLs []string `json:"listenClientURLs"`
-	InitialCluster   string   `json:"initialCluster,omitempty"`
-	Quota            int64    `json:"quotaBytes"`
-	FlagsError       string   `json:"flagsError,omitempty"`
-	StorageError     string   `json:"storageError,omitempty"` // why the data is not on the node, and is lost with the container
+	Error            string      `json:"error,omitempty"`
+	Reason           reason.Code `json:"reason,omitempty"` // of Error
+	Unit             string      `json:"unit,omitempty"`   // systemd unit that runs etcd; "" if a static pod does
+	Ended            string      `json:"ended,omitempty"`  // the error with which that unit has ended; "" if it runs
+	Image            string      `json:"image,omitempty"`
+	Version          string      `json:"version,omitempty"`
+	Name             string      `json:"name,omitempty"`
+	PeerURLs         []string    `json:"peerURLs"`
+	ClientURLs       []string    `json:"clientURLs"`
+	ListenPeerURLs   []string    `json:"listenPeerURLs"`
+	ListenClientURLs []string    `json:"listenClientURLs"`
+	InitialCluster   string      `json:"initialCluster,omitempty"`
+	Quota            int64       `json:"quotaBytes"`
+	FlagsError       string      `json:"flagsError,omitempty"`
+	StorageError     string      `json:"storageError,omitempty"` // why the data is not on the node, and is lost with the container
 
 	Client map[string]string `json:"client,omitempty"` // for a systemd unit: files for etcdctl, with its flags cacert, cert and key as keys
 }
@@ -198,17 +199,18 @@ type Member struct {
 // Health is the status of the running member. On a host without etcd, it is the status of the first etcd of the other hosts
 // that has a leader.
 type Health struct {
-	Endpoint string   `json:"endpoint,omitempty"`
-	Error    string   `json:"error,omitempty"`
-	Serves   bool     `json:"serves"` // it answers and has a leader
-	Version  string   `json:"version,omitempty"`
-	Revision int64    `json:"revision"`
-	DBInUse  int64    `json:"dbInUseBytes,omitempty"` // without free pages, which only a defragmentation returns
-	Leader   string   `json:"leader,omitempty"`       // hexadecimal
-	IsLeader bool     `json:"isLeader"`
-	Learner  bool     `json:"learner"`
-	Term     uint64   `json:"term"`
-	Alarms   []string `json:"alarms"`
+	Endpoint string      `json:"endpoint,omitempty"`
+	Error    string      `json:"error,omitempty"`
+	Reason   reason.Code `json:"reason,omitempty"` // of Error
+	Serves   bool        `json:"serves"`           // it answers and has a leader
+	Version  string      `json:"version,omitempty"`
+	Revision int64       `json:"revision"`
+	DBInUse  int64       `json:"dbInUseBytes,omitempty"` // without free pages, which only a defragmentation returns
+	Leader   string      `json:"leader,omitempty"`       // hexadecimal
+	IsLeader bool        `json:"isLeader"`
+	Learner  bool        `json:"learner"`
+	Term     uint64      `json:"term"`
+	Alarms   []string    `json:"alarms"`
 
 	OtherCA bool `json:"otherCA,omitempty"` // the certificates on the disk are valid, and the running etcd does not accept them
 
@@ -218,12 +220,13 @@ type Health struct {
 
 // Kubelet is the kubelet of the node.
 type Kubelet struct {
-	Running     bool       `json:"running"`
-	Healthy     bool       `json:"healthy"`
-	PID         int        `json:"pid,omitempty"`
-	Started     *time.Time `json:"started,omitempty"`
-	Error       string     `json:"error,omitempty"`
-	ConfigError string     `json:"configError,omitempty"`
+	Running     bool        `json:"running"`
+	Healthy     bool        `json:"healthy"`
+	PID         int         `json:"pid,omitempty"`
+	Started     *time.Time  `json:"started,omitempty"`
+	Error       string      `json:"error,omitempty"`
+	Reason      reason.Code `json:"reason,omitempty"` // of Error
+	ConfigError string      `json:"configError,omitempty"`
 }
 
 // Runtime is the container runtime of the node.
@@ -244,13 +247,15 @@ type Certificate struct {
 	Renew   string     `json:"renew,omitempty"` // command that renews it
 
 	// RenewNote is what the user has to do besides that command, because the key of the CA is on another host.
-	RenewNote string `json:"renewNote,omitempty"`
+	RenewNote   string      `json:"renewNote,omitempty"`
+	RenewReason reason.Code `json:"renewReason,omitempty"` // why there is a RenewNote
 
 	AuthorityExpired bool `json:"authorityExpired,omitempty"` // the CA certificate has expired, so renewing this certificate does not help
 }
 
 // NewReport returns the report of a node from its facts.
 func NewReport(f *node.Facts, evidence []revision.Evidence) Report {
+	kubeletErr := cmp.Or(f.Kubelet.Err, f.Kubelet.State.Healthy)
 	r := Report{
 		Time: f.Time.UTC().Truncate(time.Second), Hostname: f.Hostname, Root: f.Root,
 		Manifests: manifestsOf(f),
@@ -261,7 +266,7 @@ func NewReport(f *node.Facts, evidence []revision.Evidence) Report {
 		Kubelet: Kubelet{
 			Running: f.Kubelet.Err == nil, Healthy: f.Kubelet.Err == nil && f.Kubelet.State.Healthy == nil,
 			PID: f.Kubelet.State.PID, Started: jsonfield.Time(f.Kubelet.State.Started),
-			Error: jsonfield.Error(cmp.Or(f.Kubelet.Err, f.Kubelet.State.Healthy)), ConfigError: jsonfield.Error(f.Kubelet.ConfigErr),
+			Error: jsonfield.Error(kubeletErr), Reason: reason.Of(kubeletErr), ConfigError: jsonfield.Error(f.Kubelet.ConfigErr),
 		},
 		Runtime:      Runtime{f.Runtime.Endpoint, f.Runtime.Name, f.Runtime.Version, jsonfield.Error(f.Runtime.Err)},
 		Certificates: []Certificate{},
@@ -275,9 +280,9 @@ func NewReport(f *node.Facts, evidence []revision.Evidence) Report {
 	role := f.Role()
 	r.Role = &role
 	if !role.Etcd {
-		r.Etcd.Error = "no etcd runs here: the API server uses the etcds of other hosts"
+		r.Etcd.Error, r.Etcd.Reason = "no etcd runs here: the API server uses the etcds of other hosts", reason.Other
 		if r.APIServer.Error != "" { // Live is the answer at kubeadm's default address
-			r.Health = Health{Error: "the etcds of the other hosts are not known: " + r.APIServer.Error, Alarms: []string{}}
+			r.Health = Health{Error: "the etcds of the other hosts are not known: " + r.APIServer.Error, Reason: reason.Other, Alarms: []string{}}
 		}
 	}
 	if f.Layout.Name != "" {
@@ -315,7 +320,10 @@ func archiverOf(f *node.Facts) *archiverstatus.Status {
 
 func etcdOf(e node.Etcd) Etcd {
 	if e.Err != nil {
-		return Etcd{Error: e.Err.Error(), PeerURLs: jsonfield.List(nil), ClientURLs: jsonfield.List(nil), ListenPeerURLs: jsonfield.List(nil), ListenClientURLs: jsonfield.List(nil)}
+		return Etcd{
+			Error: e.Err.Error(), Reason: reason.Of(e.Err),
+			PeerURLs: []string{}, ClientURLs: []string{}, ListenPeerURLs: []string{}, ListenClientURLs: []string{},
+		}
 	}
 	s := Etcd{
 		Image: e.Container.Image, Name: e.Name,
@@ -350,7 +358,7 @@ func apiServerOf(f *node.Facts) APIServer {
 func healthOf(f *node.Facts) Health {
 	l := f.Live
 	h := Health{
-		Endpoint: l.Endpoint, Error: jsonfield.Error(l.Err), Serves: Serves(l),
+		Endpoint: l.Endpoint, Error: jsonfield.Error(l.Err), Reason: reason.OfRequest(l.Err), Serves: Serves(l),
 		Version: l.Status.Version, Revision: l.Status.Revision, DBInUse: l.Status.DBSizeInUse, Leader: jsonfield.ID(l.Status.Leader), IsLeader: l.Err == nil && l.Status.IsLeader(),
 		Learner: l.Status.Learner, Term: l.Status.Term, Alarms: jsonfield.List(l.Status.Alarms), Emptied: l.Emptied, OtherCA: l.OtherCA,
 	}
@@ -374,11 +382,11 @@ func certificateOf(c node.Certificate, now time.Time) Certificate {
 	case c.Err != nil:
 		s.State = "unreadable"
 	}
-	remedy := hint.Of(cmp.Or(c.Err, c.Bad))
-	if command, found := strings.CutPrefix(remedy, "run "); found {
-		s.Renew = command
-	} else if note, name, found := strings.Cut(remedy, ": "+renewOne); found {
-		s.Renew, s.RenewNote = renewOne+name, note
+	var renewable interface {
+		Renewal() (command, note string, why reason.Code)
+	}
+	if errors.As(cmp.Or(c.Err, c.Bad), &renewable) {
+		s.Renew, s.RenewNote, s.RenewReason = renewable.Renewal()
 	}
 	return s
 }

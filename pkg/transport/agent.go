@@ -11,6 +11,8 @@ import (
 	"os"
 	"strings"
 	"unicode"
+
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 )
 
 // AgentVerb is the only argument of the program when a transport starts it.
@@ -131,6 +133,9 @@ type exitLine struct {
 	MessageType string `json:"message_type"`
 	Message     string `json:"message"`
 	Hint        string `json:"hint"`
+
+	Reason reason.Code   `json:"reason"`
+	Causes []reason.Code `json:"causes"`
 }
 
 const exitError = "exit_error"
@@ -177,6 +182,7 @@ func (o *Outcome) take() error {
 	var e exitLine
 	if bytes.HasPrefix(line, []byte("{")) && json.Unmarshal(line, &e) == nil && e.MessageType == exitError {
 		o.exit = &ExitError{Node: o.node, Message: clean(e.Message), Next: clean(e.Hint)}
+		o.exit.reasons = reason.Received(e.Reason, e.Causes, e.Message)
 		return nil
 	}
 	text := clean(string(line))

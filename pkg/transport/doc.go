@@ -20,19 +20,21 @@ package transport
 import (
 	"errors"
 	"fmt"
+
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 )
 
 var (
 	// ErrConnection is returned if a node cannot be reached, or if the connection broke.
 	// Then it is unknown whether the program there has succeeded, failed or still runs.
-	ErrConnection = errors.New("no connection to the node")
+	ErrConnection = reason.New(reason.NoConnection, "no connection to the node")
 	// ErrSilent is returned, with ErrConnection, if nothing answers at the address of a node. The
 	// node may be off, but it may also run behind a firewall or a broken network. No other error
 	// indicates whether the node runs.
 	ErrSilent = errors.New("nothing answers at its address")
 	// ErrRefused is returned if the node could be reached, but a rule, such as admission control of
 	// the API server, forbids it. The user may have to change that rule.
-	ErrRefused = errors.New("not admitted")
+	ErrRefused = reason.New(reason.NotAdmitted, "not admitted")
 	// ErrProgram is returned if this program cannot be used on a node.
 	ErrProgram = errors.New("the program cannot be used on the node")
 	// ErrRequest is returned by the agent if its input does not come from a transport.
@@ -41,12 +43,15 @@ var (
 	ErrGone = errors.New("the caller has gone")
 )
 
-// ExitError is a failure of the program on a node.
+// ExitError is a failure of the program on a node. errors.Is finds the sentinels of that failure if they have
+// a reason, see docs/json.md.
 type ExitError struct {
 	Node    string
 	Code    int    // see the table of exit codes
 	Message string // error message of the program, in one or more lines
 	Next    string // its hint; "" if there is none
+
+	reasons error // nil if the program has sent none
 }
 
 func (e *ExitError) Error() string {
@@ -58,3 +63,6 @@ func (e *ExitError) Error() string {
 
 // Hint returns the hint of the program on the node.
 func (e *ExitError) Hint() string { return e.Next }
+
+// Unwrap returns an error with the reasons that the program on the node has sent, or nil.
+func (e *ExitError) Unwrap() error { return e.reasons }

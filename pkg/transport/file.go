@@ -14,6 +14,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
 )
 
@@ -22,7 +23,7 @@ var (
 	// changed.
 	ErrFile = errors.New("not a file to be sent")
 	// ErrDigest is returned if a file has arrived damaged twice.
-	ErrDigest = errors.New("the file did not arrive as it was sent")
+	ErrDigest = reason.New(reason.TransferDamaged, "the file did not arrive as it was sent")
 )
 
 // File is a local file to be sent to nodes.

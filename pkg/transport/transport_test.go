@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
@@ -100,6 +101,18 @@ func TestOutcome(t *testing.T) {
 	}
 	if err := transport.NewOutcome("cp1", nil).Err(0); err != nil {
 		t.Error(err)
+	}
+}
+
+// The sentinels of an error on a node are found by their reasons, whatever the message is.
+func TestOutcomeWithReasons(t *testing.T) {
+	t.Parallel()
+	o := transport.NewOutcome("cp1", nil)
+	if _, err := io.WriteString(o, `{"message_type":"exit_error","message":"reworded","reason":"run-locked","causes":["transfer-damaged"]}`); err != nil {
+		t.Fatal(err)
+	}
+	if err := o.Err(1); reason.Of(err) != reason.RunLocked || !errors.Is(err, transport.ErrDigest) || errors.Is(err, transport.ErrConnection) {
+		t.Errorf("got the reasons %q, want run-locked and transfer-damaged", reason.All(err))
 	}
 }
 

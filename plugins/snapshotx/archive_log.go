@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/etcd-restore/etcd-restore/internal/disk"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/archiver"
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
@@ -357,6 +358,7 @@ func (l *archiveLog) Trouble(err error) {
 		l.refused = l.refused || errors.Is(err, archiver.ErrStore)
 	})
 	if !again {
-		l.logLine("trouble", text, map[string]any{"error": err.Error()})
+		why := reason.Of(err)
+		l.logLine("trouble", reason.Label(why, text), map[string]any{"error": err.Error(), "reason": why})
 	}
 }

@@ -88,7 +88,12 @@ func askMembers(ctx context.Context, conn Connection, streams Streams, endpoints
 // inPlace changes a hint to add --endpoints. The endpoint is an argument or the value of another flag, which
 // another one has to replace.
 func inPlace(endpoint string, err error) error {
-	what, flags, found := strings.Cut(output.HintOf(err), ": --endpoints ")
+	var advised interface{ Advice() (what, flags string) }
+	if !errors.As(err, &advised) {
+		return err
+	}
+	what, flags := advised.Advice()
+	flags, found := strings.CutPrefix(flags, "--endpoints ")
 	if !found {
 		return err
 	}

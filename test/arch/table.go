@@ -5,6 +5,9 @@ import "slices"
 // Module is the path of the module under test.
 const Module = "github.com/etcd-restore/etcd-restore"
 
+// anywhere is the package that every package may import.
+const anywhere = "internal/reason"
+
 // Row has the rules for the imports of one package.
 type Row struct {
 	Package string   // relative to the module
@@ -135,6 +138,7 @@ func Table() []Row {
 	)
 	return []Row{
 		// The lowest level: only files.
+		{anywhere, nil, ground()},
 		{shellword, nil, ground()},
 		{hint, []string{shellword}, ground()},
 		{textencoding, nil, ground()},

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/controlplane"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
@@ -23,7 +24,7 @@ import (
 )
 
 // ErrChanged is returned if the node has changed since the plan was made.
-var ErrChanged = errors.New("the node has changed since the plan was made")
+var ErrChanged = reason.New(reason.NodeChanged, "the node has changed since the plan was made")
 
 // manifest returns the manifest of a component.
 func (p *Part) manifest(component string) Manifest {

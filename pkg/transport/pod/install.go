@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"debug/elf"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -21,6 +22,7 @@ import (
 	"k8s.io/streaming/pkg/httpstream"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
@@ -82,30 +84,48 @@ func (c *Cluster) copy(ctx context.Context, pod string, p transport.Program) err
 	} else if code != 0 {
 		return fmt.Errorf("%w: cannot write it: %s", transport.ErrProgram, out)
 	}
-	code, out, err := c.script(ctx, pod, "exec "+arrived+" node install "+p.SHA256, nil)
+	code, out, err := c.script(ctx, pod, "exec "+arrived+" node install "+p.SHA256+" -o json", nil)
 	if err != nil || code == 0 {
 		return err
 	}
-	if !damaged(code, out) { // copying it again would not help
-		what, next, _ := strings.Cut(out, "\nhint: ")
-		err := fmt.Errorf("%w: cannot install it: %s", transport.ErrProgram, strings.TrimPrefix(what, "error: "))
-		if next != "" {
-			err = hint.New(err, "%s", next)
+	failure := failureIn(out)
+	if !failure.damaged(code) { // copying it again would not help
+		err := fmt.Errorf("%w: cannot install it: %s", transport.ErrProgram, failure.Message)
+		if failure.Hint != "" {
+			err = hint.New(err, "%s", failure.Hint)
 		}
 		return err
 	}
 	if _, _, err := c.script(ctx, pod, ": > "+arrived, nil); err != nil {
 		return err
 	}
-	return fmt.Errorf("%w: %w: exit code %d: %s", transport.ErrProgram, errDamaged, code, out)
+	return fmt.Errorf("%w: %w: exit code %d: %s", transport.ErrProgram, errDamaged, code, failure.Message)
+}
+
+// installFailure is the error of the command "node install".
+type installFailure struct {
+	Type    string `json:"message_type"` // "" if the program has not printed an error in JSON
+	Message string
+	Hint    string
+	Reason  reason.Code
+}
+
+// failureIn returns the error in the last line of an output. If there is none, the message is the whole output.
+func failureIn(out string) (f installFailure) {
+	last := out[strings.LastIndexByte(out, '\n')+1:]
+	if json.Unmarshal([]byte(last), &f) != nil || f.Type == "" {
+		return installFailure{Message: out}
+	}
+	return f
 }
 
 // damaged reports whether a program has failed because it arrived damaged. Then it reports another SHA-256, or
 // it crashes without an error message. This happens if the node still writes the data of an attempt that was cut
 // off while the next attempt continues. If the shell cannot run the program, the exit code is 126 or 127, and the
 // program is not damaged.
-func damaged(code int, out string) bool {
-	return strings.Contains(out, transport.ErrDigest.Error()) || !strings.HasPrefix(out, "error: ") && code != 126 && code != 127
+func (f installFailure) damaged(code int) bool {
+	crashed := f.Type == "" && code != 126 && code != 127
+	return crashed || reason.Stored(f.Reason, f.Message).Is(reason.TransferDamaged)
 }
 
 // script runs a shell script and returns its output. The script must not contain text from

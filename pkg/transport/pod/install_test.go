@@ -30,13 +30,14 @@ func TestDamaged(t *testing.T) {
 		code int
 		want bool
 	}{
-		"error: " + transport.ErrDigest.Error(): {1, true},
-		"":                                      {139, true}, // it crashed
-		"fatal error: runtime: no module data":  {2, true},
-		"error: the directory belongs to another user\nhint: inspect it": {1, false},
-		"sh: /tmp/kubectl-etcd_restore: Permission denied":               {126, false},
+		`{"message_type":"exit_error","message":"reworded","reason":"transfer-damaged"}`:   {1, true},
+		`{"message_type":"exit_error","message":"the file did not arrive as it was sent"}`: {1, true},
+		"":                                     {139, true}, // it crashed
+		"fatal error: runtime: no module data": {2, true},
+		`{"message_type":"exit_error","message":"the directory belongs to another user","reason":"other"}`: {1, false},
+		"sh: /tmp/kubectl-etcd_restore: Permission denied":                                                 {126, false},
 	} {
-		if got := damaged(tc.code, out); got != tc.want {
+		if got := failureIn(out).damaged(tc.code); got != tc.want {
 			t.Errorf("%d, %q: %t", tc.code, out, got)
 		}
 	}

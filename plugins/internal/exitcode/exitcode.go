@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 )
 
 // Code is the exit status of a process.
@@ -73,7 +75,8 @@ type Rule struct {
 type Table []Rule
 
 // Of returns the code for err. If the command was interrupted, that takes precedence over errors that
-// resulted from it. Errors without a rule are Failed.
+// resulted from it. Errors without a rule are Failed. The rules do not apply to an error from a node, which
+// has its own exit code.
 func Of(err error, table Table) Code {
 	switch {
 	case err == nil:
@@ -84,7 +87,7 @@ func Of(err error, table Table) Code {
 		return BadUsage
 	}
 	for _, rule := range table {
-		if errors.Is(err, rule.Is) {
+		if reason.IsLocal(err, rule.Is) {
 			return rule.Code
 		}
 	}
@@ -92,7 +95,7 @@ func Of(err error, table Table) Code {
 }
 
 // Interrupt returns the error after Ctrl-C, with the text "interrupted" instead of "context canceled".
-func Interrupt(err error) error { return interruption{err} }
+func Interrupt(err error) error { return reason.With(interruption{err}, reason.Interrupted) }
 
 type interruption struct{ error }
 
@@ -107,7 +110,7 @@ func Usage(err error) error {
 	if err == nil {
 		return nil
 	}
-	return usageError{err}
+	return usageError{reason.Default(err, reason.Usage)}
 }
 
 type usageError struct{ error }

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"unicode/utf8"
 
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
 )
 
@@ -70,12 +71,16 @@ type exitError struct {
 	Code        int    `json:"code"`
 	Message     string `json:"message"`
 	Hint        string `json:"hint,omitempty"`
+
+	Reason reason.Code   `json:"reason"`
+	Causes []reason.Code `json:"causes,omitempty"` // the other reasons of the error
 }
 
 // ErrorJSON prints err as one JSON object on one line.
 func ErrorJSON(w io.Writer, err error, code int) {
+	reasons := reason.All(err)
 	line, marshalErr := json.Marshal(exitError{
-		MessageType: "exit_error", Code: code, Message: err.Error(), Hint: HintOf(err),
+		MessageType: "exit_error", Code: code, Message: err.Error(), Hint: HintOf(err), Reason: reasons[0], Causes: reasons[1:],
 	})
 	if marshalErr != nil { // impossible for strings and an int
 		Error(w, err)

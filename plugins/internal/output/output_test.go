@@ -132,7 +132,7 @@ func TestErrorJSON(t *testing.T) {
 	if err := json.Unmarshal(got.Bytes(), &object); err != nil {
 		t.Fatalf("%v: %s", err, got.String())
 	}
-	want := map[string]any{"message_type": "exit_error", "code": 6.0, "message": "no\nspace", "hint": "free some"}
+	want := map[string]any{"message_type": "exit_error", "code": 6.0, "message": "no\nspace", "hint": "free some", "reason": "other"}
 	if diff := cmp.Diff(want, object); diff != "" {
 		t.Errorf("-want +got\n%s", diff)
 	}

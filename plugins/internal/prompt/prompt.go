@@ -8,12 +8,13 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
 )
 
 var (
 	// ErrNoTerminal is returned if there is no terminal on which to ask the user.
-	ErrNoTerminal = errors.New("there is no terminal to ask on")
+	ErrNoTerminal = reason.New(reason.NoTerminal, "there is no terminal to ask on")
 	// ErrDeclined is returned if the answer is not "y" or "yes".
 	ErrDeclined = errors.New("not confirmed, nothing was changed")
 )

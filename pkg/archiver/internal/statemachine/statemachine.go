@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 )
 
@@ -160,7 +161,7 @@ type (
 )
 
 // ErrOther is returned if the archive belongs to another cluster, so that nothing of this one is archived.
-var ErrOther = errors.New("this is the archive of another cluster")
+var ErrOther = reason.New(reason.OtherCluster, "this is the archive of another cluster")
 
 // errUnlinked is returned for a snapshot that contains no revision that would show whether it belongs to the
 // timeline.

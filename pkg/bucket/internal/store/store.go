@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 )
 
 var (
@@ -27,11 +29,11 @@ var (
 	// the root has been listed, because the caller must first find out what the directory contains now.
 	ErrGone = errors.New("an object that was stored here before has disappeared")
 	// ErrDenied is returned if the store refuses a request because a permission is missing.
-	ErrDenied = errors.New("the store refuses")
+	ErrDenied = reason.New(reason.StoreDenied, "the store refuses")
 	// ErrURL is returned if a URL does not name a bucket or directory.
-	ErrURL = errors.New("not a place for an archive")
+	ErrURL = reason.New(reason.StoreURL, "not a place for an archive")
 	// ErrSetting is returned if a setting of the store is invalid or not supported.
-	ErrSetting = errors.New("settings of the store")
+	ErrSetting = reason.New(reason.StoreSetting, "settings of the store")
 )
 
 // IdleConnections is how many connections to a store stay open. With fewer than there are requests at the same time,

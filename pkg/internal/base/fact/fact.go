@@ -2,14 +2,6 @@
 // does not exist from a value that could not be determined.
 package fact
 
-import "regexp"
-
-// Silent reports whether an error shows that a server is down or hangs: nothing listens, or no answer comes.
-// After any other error, such as an unreadable certificate, the state of the server is unknown.
-func Silent(err string) bool { return silent.MatchString(err) }
-
-var silent = regexp.MustCompile(`refused|deadline|timed? ?out|reset by peer|EOF`)
-
 // Of is a fact: known, absent or unknown. The zero value is unknown.
 type Of[T any] struct {
 	value T

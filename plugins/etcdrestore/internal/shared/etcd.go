@@ -1,17 +1,17 @@
 package shared
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // ErrNoNode is returned on a machine that is not a kubeadm control-plane node.
-var ErrNoNode = errors.New("not a kubeadm control-plane node")
+var ErrNoNode = reason.New(reason.NotControlPlane, "not a kubeadm control-plane node")
 
 // Verdict summarizes the state and contains the next steps.
 type Verdict struct {

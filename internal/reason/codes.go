@@ -1,0 +1,76 @@
+package reason
+
+// The values are released: scripts compare them, and journals store them. docs/json.md lists them.
+
+// Reasons of any command.
+const (
+	Other          Code = "other"             // the error has no more specific reason
+	Usage          Code = "usage"             // the command line is invalid
+	Interrupted    Code = "interrupted"       // a signal has ended the command
+	NoTerminal     Code = "no-terminal"       // a confirmation is necessary, and there is no terminal
+	FileExists     Code = "file-exists"       // the file to write exists
+	NoSpaceForFile Code = "no-space-for-file" // the disk has no space for the file to write
+)
+
+// Reasons about snapshots and data directories.
+const (
+	NotSnapshot       Code = "not-a-snapshot"       // the file is not a snapshot of etcd
+	SnapshotCorrupt   Code = "snapshot-corrupt"     // the snapshot is damaged
+	NoTrailer         Code = "no-trailer"           // the snapshot has no SHA-256 at its end
+	LogCorrupt        Code = "log-corrupt"          // a member's log is damaged
+	DataInUse         Code = "data-in-use"          // an etcd runs on the data directory
+	TargetNotEmpty    Code = "target-not-empty"     // the target of a restore is not an empty directory
+	NoSpaceForRestore Code = "no-space-for-restore" // the disk has no space for the restored data
+	NoMajority        Code = "no-majority"          // the directories to salvage are not from a majority of the voters
+)
+
+// Reasons about servers.
+const (
+	NoAnswer        Code = "no-answer"             // a server refuses connections, closes them, or does not answer in time
+	EtcdUnreachable Code = "etcd-unreachable"      // no etcd serves clients at the endpoint
+	EtcdCertificate Code = "etcd-certificate"      // a certificate for etcd is unusable or refused
+	EtcdDenied      Code = "etcd-denied"           // etcd refuses the user
+	WrongPassword   Code = "wrong-password"        // etcd does not know the user or the password
+	APINotReady     Code = "apiserver-not-ready"   // an API server reports that it is not ready
+	APICertificate  Code = "apiserver-certificate" // an API server's certificate is not valid
+	NotCompacted    Code = "not-compacted"         // an API server still serves a revision from before the restore
+	RevisionNotOld  Code = "revision-not-old"      // etcd's revision is not above the revisions from before the restore
+	NoKubelet       Code = "no-kubelet"            // the kubelet is not running
+)
+
+// Reasons about nodes.
+const (
+	NoConnection     Code = "no-connection"      // a node cannot be reached, or the connection broke
+	NotAdmitted      Code = "not-admitted"       // the API server rejects the helper pod
+	TransferDamaged  Code = "transfer-damaged"   // a file did not arrive on a node as it was sent
+	NotControlPlane  Code = "not-control-plane"  // the machine has no control plane and no etcd
+	NoAPIServer      Code = "no-apiserver"       // the host only runs etcd
+	NoManifest       Code = "no-manifest"        // a component has no manifest
+	SeveralManifests Code = "several-manifests"  // a component has more than one manifest
+	NoCAKey          Code = "no-ca-key"          // renewing a certificate needs the key of etcd's CA from another host
+	RenewOnEtcdHost  Code = "renew-on-etcd-host" // a certificate can only be renewed on a host of etcd
+)
+
+// Reasons about runs.
+const (
+	Preflight        Code = "preflight-failed"   // a check before the run has failed
+	NodeChanged      Code = "node-changed"       // a node has changed since the plan was made
+	RunLocked        Code = "run-locked"         // another process works on a run of the node
+	RunUnfinished    Code = "run-unfinished"     // an earlier run has to be resumed or rolled back first
+	RunDamaged       Code = "run-damaged"        // the journal or the plan of a run is damaged
+	AbortedByPeer    Code = "aborted-by-peer"    // a node has stopped because another node rolls back
+	AbortedOnRequest Code = "aborted-on-request" // a node has received the signal to roll back
+)
+
+// Reasons about archives.
+const (
+	StoreURL      Code = "store-url"      // the URL is not a place for an archive
+	StoreSetting  Code = "store-setting"  // a setting for the store is invalid
+	StoreDenied   Code = "store-denied"   // the store refuses the request
+	NoArchive     Code = "no-archive"     // there is no archive at the URL
+	NotArchived   Code = "not-archived"   // the archive does not cover the point in time
+	ArchiveGap    Code = "archive-gap"    // a segment of the archive is missing
+	ArchiveKey    Code = "archive-key"    // the key of the archive is missing or wrong
+	ArchiveForged Code = "archive-forged" // an object of the archive is not what was archived
+	OtherCluster  Code = "other-cluster"  // the archive belongs to another cluster
+)

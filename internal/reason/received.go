@@ -1,0 +1,42 @@
+package reason
+
+import (
+	"fmt"
+	"slices"
+)
+
+// Received returns an error with the reasons that another process has printed in the JSON of its error, or nil if
+// that error has none. errors.Is finds the sentinels with these reasons in it. message is only used if first is "",
+// because then an older version has printed the error.
+func Received(first Code, causes []Code, message string) error {
+	if first == "" && Stored("", message).Is(NotControlPlane) { // no other reason of an older version is needed
+		first = NotControlPlane
+	}
+	if first == "" || first == Other {
+		return nil
+	}
+	return &received{append([]Code{first}, causes...)}
+}
+
+type received struct{ codes []Code }
+
+func (r *received) Error() string { return fmt.Sprintf("reasons from another process: %q", r.codes) }
+
+// Is reports whether target is a sentinel with one of the reasons.
+func (r *received) Is(target error) bool {
+	sentinel, ok := target.(*coded)
+	return ok && slices.Contains(r.codes, sentinel.code)
+}
+
+// IsLocal is like errors.Is for a sentinel, but ignores the reasons from other processes.
+func IsLocal(err, sentinel error) bool {
+	for wrapped := range tree(err) {
+		if _, remote := wrapped.(*received); remote {
+			continue
+		}
+		if e, ok := wrapped.(interface{ Is(error) bool }); wrapped == sentinel || ok && e.Is(sentinel) {
+			return true
+		}
+	}
+	return false
+}
