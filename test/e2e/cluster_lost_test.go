@@ -3,8 +3,6 @@
 package e2e
 
 import (
-	"context"
-	"errors"
 	"strings"
 	"testing"
 
@@ -47,13 +45,7 @@ func (f *fleet) testRejoined(t *testing.T) {
 // rejoinAsAdvised waits until status advises to rejoin a node, runs that command, and returns what it has shown.
 func (s *scene) rejoinAsAdvised(t *testing.T, work *lab.Workstation, n *lab.Node) (plan string) {
 	t.Helper()
-	var status string
-	s.eventually(t, func(context.Context) error {
-		if status = work.Run(t, append([]string{plugin, "status"}, work.SSH()...)...).Stdout; !strings.Contains(status, "rejoin "+n.Name) {
-			return errors.New(status)
-		}
-		return nil
-	})
+	status := awaitStatus(t, work, work.SSH(), "rejoin "+n.Name)
 	return work.Shell(t, pasted(t, status, "rejoin "+n.Name)+" --yes").Stderr
 }
 

@@ -35,6 +35,7 @@ func testCluster(t *testing.T, o lab.Options) {
 		{"lost", f.testLost, false},
 		{"upload", f.testUpload, true},
 		{"rejoined", f.testRejoined, false},
+		{"runbooks", f.testRunbooks, false},
 	} {
 		if part.pods && f.Units() {
 			continue

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
-	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
@@ -323,11 +322,7 @@ func (f *fleet) upgrade(t *testing.T, nodes ...*lab.Node) {
 // followRunbook runs the commands of the runbook on the workstation, up to a step.
 func (f *fleet) followRunbook(t *testing.T, connection string, last int) string {
 	t.Helper()
-	shell := func(t etcdtest.T, script string, _ ...string) string {
-		r := f.work.Shell(t, strings.ReplaceAll(script, "kubectl etcd-restore", plugin))
-		return r.Stderr + r.Stdout
-	}
-	output := pasteSteps(t, shell, "bad-upgrade.md", 1, last, "SNAPSHOT="+fromCP1, "NODES='"+connection+"'")
+	output := pasteSteps(t, shellOf(f.work), "bad-upgrade.md", 1, last, "SNAPSHOT="+fromCP1, "NODES='"+connection+"'")
 	requireCode(t, done, f.cluster(t, "cleanup")) // check has copied the program to the nodes again
 	return output
 }

@@ -48,15 +48,10 @@ func TestLayoutsUnits(t *testing.T) {
 }
 
 // TestLayoutsPlain runs the table on an etcd in a systemd unit, without a kubelet, an API server or a kubeconfig.
-// The lab always creates a control-plane node, so the test switches it off, and starts etcd again without data.
 func TestLayoutsPlain(t *testing.T) {
 	t.Parallel()
-	o := lab.Options{EtcdHosts: 1, Units: true, Programs: programs()}
-	takeRoom(t, o)
-	cluster := lab.Up(t, o)
+	cluster := upWithoutKubernetes(t, 1)
 	host := cluster.EtcdHosts()[0]
-	cluster.Node(1).PowerOff(t)
-	host.Shell(t, `systemctl stop etcd; rm -rf "$1" "$1"-*; systemctl start etcd`, cluster.DataDir())
 	l := newLayout(t, cluster, keyData{host}, cluster.EtcdHosts())
 	l.workstation(t, plainPods)
 	l.workstation(t, plainSSH, host)

@@ -104,7 +104,7 @@ func e2eParts() []part {
 		}},
 		{name: "e2e-hosts", names: []string{"TestEtcdHosts", "TestEtcdHostsInUnits", "TestEtcdHostsInDocker", "TestEtcdHostsWithEvents"}},
 		{name: "e2e-layouts", names: []string{"TestLayoutsStacked", "TestLayoutsEtcdHosts", "TestLayoutsUnits", "TestLayoutsPlain"}},
-		{name: "e2e-undo", names: []string{"TestUndoAnything", "TestUndoCases"}},
+		{name: "e2e-undo", names: []string{"TestUndoAnything", "TestUndoCases", "TestRoles"}},
 		{name: "e2e-released", names: []string{"TestReleased", "TestUpgradedArchivers", "TestReleasedReadsThinned"}},
 		{name: "e2e", each: true, split: map[string][]string{
 			"TestCluster": {"killed/workstation", "killed", "cut", "fails"},
