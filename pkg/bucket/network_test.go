@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -81,8 +82,8 @@ func TestNetworks(t *testing.T) {
 	}
 }
 
-// TestEverySetting checks that docs/stores.md lists each setting that AWS documents, and that each one that is obeyed
-// or refused is in a test.
+// TestEverySetting checks that docs/stores.md lists each setting that AWS documents, unless it has no effect, and that
+// each listed one is in a test.
 func TestEverySetting(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/stores.md")
@@ -93,22 +94,29 @@ func TestEverySetting(t *testing.T) {
 		kit.Must(t, err)
 		tests += strings.ToLower(string(text))
 	}
-	rows := regexp.MustCompile(`(?m)^\| (obeyed|refused|without effect) \|.*$`).FindAllStringSubmatch(string(page), -1)
+	rows := regexp.MustCompile(`(?m)^\| (obeyed|refused) \|.*$`).FindAllStringSubmatch(string(page), -1)
 	found := map[string]bool{}
 	for _, row := range rows {
 		for _, name := range regexp.MustCompile("`([a-z0-9_]+)`").FindAllStringSubmatch(row[0], -1) {
 			found[name[1]] = true
-			if row[1] != "without effect" && !strings.Contains(tests, name[1]) {
+			if !strings.Contains(tests, name[1]) {
 				t.Errorf("%s is %s, but not tested", name[1], row[1])
 			}
 		}
 	}
 	for _, name := range strings.Fields(documented) {
-		if !found[name] {
+		if !found[name] && !slices.Contains(strings.Fields(withoutEffect), name) {
 			t.Errorf("%s is not in docs/stores.md", name)
 		}
 	}
 }
+
+// withoutEffect lists the settings that change how requests are sent, but not the endpoint or the credentials.
+const withoutEffect = `account_id_endpoint_mode auth_scheme_preference aws_account_id defaults_mode disable_clock_skew_correction
+	disable_request_compression endpoint_discovery_enabled max_attempts max_bandwidth max_concurrent_requests multipart_chunksize
+	multipart_threshold output payload_signing_enabled request_checksum_calculation request_min_compression_size_bytes
+	response_checksum_validation retry_mode s3_disable_express_session_auth s3_disable_multiregion_access_points s3_use_arn_region
+	sdk_ua_app_id sigv4a_signing_region_set sso_registration_scopes`
 
 // documented lists the settings in AWS's shared files that its tools for S3 read.
 const documented = `account_id_endpoint_mode addressing_style auth_scheme_preference aws_access_key_id aws_account_id
