@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
@@ -45,10 +44,8 @@ func TestNotSafe(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a folder")
 	kit.Must(t, os.Mkdir(path, 0o700), os.Chmod(path, 0o777), os.Chown(path, 65534, 65534))
 	enter(t, hint.Of(hint.NotSafe(errAny, path)))
-	dir, err := os.Open(path)
-	kit.Must(t, err)
-	defer dir.Close()
-	if why, err := durable.OnlyMine(dir); why != "" || err != nil {
-		t.Errorf("the directory is still not safe: %s %v", why, err)
+	out, err := exec.CommandContext(t.Context(), "stat", "-c", "%u %g %a", path).Output()
+	if want := "0 0 700\n"; err != nil || string(out) != want {
+		t.Errorf("the directory has the owner, group and mode %q, want %q: %v", out, want, err)
 	}
 }

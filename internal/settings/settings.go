@@ -24,6 +24,9 @@ type Settings struct {
 	NoRollback  bool          `setting:"no-rollback"`       // do not roll back a run that fails
 }
 
+// Hold is the default of the flag --hold of run.
+const Hold = 15 * time.Minute
+
 // Command is a set of commands.
 type Command int
 
@@ -74,7 +77,7 @@ func Flags(c Command) (flags []Flag) {
 		{Rejoin | NodeRejoin, "sync-timeout", "sync-timeout", 30 * m, "how long to wait until etcd has copied all data", ns},
 		{NodeResume, "sync-timeout", "sync-timeout", 30 * m, "how long a rejoin waits until etcd has copied all data", ns},
 
-		{Run, "hold", "hold", 15 * m, "how long a prepared node waits for the start of the restore before it rolls back", m},
+		{Run, "hold", "hold", Hold, "how long a prepared node waits for the start of the restore before it rolls back", m},
 		{NodeRun, "hold", "hold", 0 * s, "how long to wait for node tell after the preparation, before rolling back", 0},
 
 		{Run, "no-rollback", "no-rollback", false, "do not roll back a failed node", 0},
@@ -91,6 +94,9 @@ func Flags(c Command) (flags []Flag) {
 // fields with the tag "*", and in fields of type Settings. The outermost field is used.
 func variables(of any) map[string]reflect.Value {
 	found := map[string]reflect.Value{}
+	if of == nil {
+		return found
+	}
 	for level := []reflect.Value{reflect.ValueOf(of)}; len(level) > 0; {
 		var below []reflect.Value
 		for _, in := range level {

@@ -1,19 +1,14 @@
 package recovery
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
-	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/answer"
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
@@ -23,30 +18,6 @@ import (
 
 // Nodes are the connections to the nodes, by the names of their members.
 type Nodes map[string]transport.Node
-
-// askTimeout limits requests that a node can answer immediately.
-const askTimeout = time.Minute
-
-// ask runs a command on a node and decodes the JSON object that it prints. If the command fails,
-// but has printed an object, into is set, too.
-func ask(ctx context.Context, n transport.Node, limit time.Duration, stdin []byte, into any, args ...string) error {
-	limited, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	c := transport.Command{Args: append(args, "-o", "json")}
-	if stdin != nil {
-		c.Stdin = bytes.NewReader(stdin)
-	}
-	out, err := answer.Of(limited, n, c)
-	if err != nil && ctx.Err() == nil && limited.Err() != nil {
-		err = fmt.Errorf("%s: %w: %s did not end within %s", n.Name(), transport.ErrConnection, strings.Join(args[:min(2, len(args))], " "), limit)
-	}
-	if err == nil || len(out) > 0 && errors.As(err, new(*transport.ExitError)) {
-		if bad := json.Unmarshal(out, into); bad != nil && err == nil {
-			err = fmt.Errorf("%s: answer to %s: %w", n.Name(), strings.Join(args[:min(2, len(args))], " "), bad)
-		}
-	}
-	return err
-}
 
 // each calls do for all nodes at the same time, and returns the errors by name.
 func each(names []string, do func(name string) error) map[string]error {
@@ -137,17 +108,6 @@ func (p *Plan) mustSwap(fresh []string) (others []string) {
 
 // ask lets nodes create or check their parts, and adds the results to the plan.
 func (p *Plan) ask(ctx context.Context, nodes Nodes, names []string, o AskOptions) map[string]error {
-	args := []string{"node", "plan", "-", "--without-snapshot"}
-	if len(o.Ignore) > 0 {
-		args = append(args, "--ignore-preflight-errors="+strings.Join(o.Ignore, ","))
-	}
-	if o.Excerpt != nil {
-		text, err := json.Marshal(o.Excerpt)
-		if err != nil {
-			return map[string]error{"": err}
-		}
-		args = append(args, "--excerpt="+string(text))
-	}
 	var mu sync.Mutex
 	return each(names, func(name string) error {
 		mu.Lock()
@@ -158,12 +118,11 @@ func (p *Plan) ask(ctx context.Context, nodes Nodes, names []string, o AskOption
 		if err != nil {
 			return err
 		}
-		own := args
-		if o.Mode != "" && plan.Node.Mode == "" {
-			own = append(slices.Clone(args), "--data-dir-mode="+o.Mode)
+		request := nodeapi.PlanRequest{Text: text, Excerpt: o.Excerpt, Ignore: o.Ignore}
+		if plan.Node.Mode == "" {
+			request.Mode = o.Mode
 		}
-		var found noderestore.Plan
-		err = ask(ctx, nodes[name], 5*askTimeout, text, &found, own...)
+		found, err := nodeapi.On(nodes[name]).Plan(ctx, request)
 		mu.Lock()
 		defer mu.Unlock()
 		if found.Node.Member == name {

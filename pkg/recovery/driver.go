@@ -5,12 +5,13 @@ import (
 	"context"
 	"errors"
 	"os"
-	"slices"
+	"sync"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/follow"
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/runstate"
 	"github.com/etcd-restore/etcd-restore/internal/settings"
-	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
@@ -55,83 +56,38 @@ type Hooks interface {
 // driver controls a run from the workstation.
 type driver struct {
 	Options
+	*follow.Driver
 	run   string // ID of the decision
 	names []string
 	nodes Nodes
 
 	downgrade string // from the decision
 
-	jobs     map[string]transport.Job // jobs that continue the run on the nodes
-	old      map[string]time.Time     // last change of a node's run before it was resumed, to the second
-	status   map[string]*Status
-	events   chan runstate.Event
-	begun    bool                     // a job was started on a node
-	changed  time.Time                // last change of any node's status
-	fired    map[string]bool          // hooks that have run
-	aborted  bool                     // all nodes got the signal to roll back
-	restarts map[string]int           // number of restarts of a node's job
-	leaving  map[string]chan struct{} // closed when the last restart of a node's job is complete
+	jobs       map[string]transport.Job // jobs that continue the run on the nodes
+	old        map[string]time.Time     // last change of a node's run before it was resumed, to the second
+	begun      bool                     // a job was started on a node
+	fired      map[string]bool          // hooks that have run
+	aborted    bool                     // all nodes got the signal to roll back
+	restarts   map[string]int           // number of restarts of a node's job
+	restarting map[string]chan struct{} // closed when the last restart of a node's job is complete
 }
 
 func newDriver(run string, nodes Nodes, names []string, o Options) *driver {
 	d := &driver{
 		Options: o, run: run, names: names, nodes: nodes, jobs: map[string]transport.Job{},
-		old:    map[string]time.Time{},
-		status: map[string]*Status{}, events: make(chan runstate.Event), fired: map[string]bool{}, restarts: map[string]int{}, leaving: map[string]chan struct{}{},
+		old:   map[string]time.Time{},
+		fired: map[string]bool{}, restarts: map[string]int{}, restarting: map[string]chan struct{}{},
 	}
-	for _, name := range names {
-		d.status[name] = &Status{Node: name, Phase: "upload"}
+	d.Driver = follow.NewDriver(run, names, nodes, func(e runstate.Event, _ bool) { d.Progress.Node(*d.Status[e.Node]) })
+	for _, s := range d.Status {
+		s.Phase = "upload"
 	}
 	return d
 }
 
-// leave starts the job of a node, which then runs detached.
-func (d *driver) leave(ctx context.Context, name string) error {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	return d.nodes[name].Leave(ctx, d.jobs[name])
-}
-
-// follow starts to follow the run on all nodes. job returns the name of the job that creates the
-// run on a node, or "".
-func (d *driver) follow(watching context.Context, job func(name string) string) {
-	for _, name := range d.names {
-		go runstate.Follow(watching, name, d.nodes[name], d.run, job(name), func(e runstate.Event) {
-			select {
-			case d.events <- e:
-			case <-watching.Done():
-			}
-		})
-	}
-}
-
-// until handles events until done returns true or an error.
-func (d *driver) until(ctx context.Context, done func() (bool, error)) error {
-	tick := time.NewTicker(runstate.Reconnect)
-	defer tick.Stop()
-	for {
-		if is, err := done(); is || err != nil {
-			return err
-		}
-		select {
-		case e := <-d.events:
-			d.update(e)
-		case <-tick.C:
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-	}
-}
-
-// update applies an event to the status of its node.
-func (d *driver) update(e runstate.Event) {
-	s := d.status[e.Node]
-	was := *s
-	e.Apply(s)
-	if e.Lost == nil && *s != was { // a node whose run has stopped repeats its last state
-		d.changed = time.Now()
-	}
-	d.Progress.Node(*s)
+// startJob starts the job of a node.
+func (d *driver) startJob(ctx context.Context, name string) error {
+	return d.Start(ctx, name, d.jobs[name])
 }
 
 // fire runs a hook, if it has not run yet.
@@ -156,35 +112,28 @@ func (d *driver) upload(ctx context.Context, p *Plan) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	type arrived struct {
-		name, plan string
-		snapshot   []string // flags
-	}
-	paths := make(chan arrived, len(d.names))
-	failed := each(d.names, func(name string) error {
+	var mu sync.Mutex
+	failed := each(d.names, func(name string) (err error) {
 		plan, err := d.writePlan(ctx, p, name, dir)
 		if err != nil {
 			return err
 		}
-		flags := []string{"--without-snapshot"}
+		job := nodeapi.Restore{Ignore: d.Ignore, Settings: d.Options}
 		if p.hasEtcd(name) || p.Decision.Downgrade != "" { // the snapshot also shows the old manifests
-			remoteSnapshot, err := transport.Send(ctx, d.nodes[name], snapshot, sent{name, d.Progress})
-			if err != nil {
+			if job.Snapshot, err = transport.Send(ctx, d.nodes[name], snapshot, sent{name, d.Progress}); err != nil {
 				return err
 			}
-			flags = []string{"--snapshot", remoteSnapshot}
 		}
-		remotePlan, err := transport.Send(ctx, d.nodes[name], plan, nil)
-		if err != nil {
+		if job.Plan, err = transport.Send(ctx, d.nodes[name], plan, nil); err != nil {
 			return err
 		}
-		paths <- arrived{name, remotePlan, flags}
-		return d.preflight(ctx, name, remotePlan, flags)
+		mu.Lock()
+		d.jobs[name] = job.Job(jobName(d.run))
+		mu.Unlock()
+		// The job repeats the checks, but its errors would be harder to report.
+		_, err = nodeapi.On(d.nodes[name]).Plan(ctx, nodeapi.PlanRequest{Plan: job.Plan, Snapshot: job.Snapshot, Ignore: d.Ignore})
+		return err
 	})
-	close(paths)
-	for a := range paths {
-		d.jobs[a.name] = d.job(a.plan, a.snapshot)
-	}
 	return errors.Join(inOrder(failed)...)
 }
 
@@ -227,10 +176,3 @@ type sent struct {
 
 // Sent implements transport.Progress.
 func (s sent) Sent(_ string, done, size int64) { s.to.Sent(s.name, done, size) }
-
-// preflight runs all checks on a node after the snapshot was sent. The job repeats them, but its
-// errors would be harder to report. It reads the snapshot, which can take minutes.
-func (d *driver) preflight(ctx context.Context, name, plan string, snapshot []string) error {
-	var found noderestore.Plan
-	return ask(ctx, d.nodes[name], 10*askTimeout, nil, &found, slices.Concat([]string{"node", "plan", plan}, snapshot, d.ignoreFlags())...)
-}

@@ -8,10 +8,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/internal/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
@@ -33,12 +33,7 @@ var ErrWhich = errors.New("it is not clear which run is meant")
 // journal.ErrNoRun, and the last run that is complete. It returns an error if a node does not answer,
 // because that node may have an unfinished run.
 func Find(ctx context.Context, nodes []transport.Node, run string) (*Found, Nodes, error) {
-	lists, errs := make([]struct{ Items []runstate.Run }, len(nodes)), make([]error, len(nodes))
-	var asked sync.WaitGroup
-	for i, n := range nodes { // by index, because two nodes behind a tunnel can have the same name
-		asked.Go(func() { errs[i] = ask(ctx, n, askTimeout, nil, &lists[i], "node", "runs") })
-	}
-	asked.Wait()
+	lists, errs := nodeapi.All(ctx, nodes, nodeapi.Client.Runs)
 	if err := errors.Join(errs...); err != nil {
 		return nil, nil, err
 	}

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/runstate"
-	"github.com/etcd-restore/etcd-restore/internal/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
@@ -48,8 +48,8 @@ func (d *driver) prepare(ctx, watching context.Context, p *Plan) error {
 	}
 	d.Progress.Phase("stage")
 	d.begun = true
-	failed := each(d.names, func(name string) error { return d.leave(ctx, name) })
-	d.follow(watching, func(name string) string {
+	failed := each(d.names, func(name string) error { return d.startJob(ctx, name) })
+	d.Follow(watching, func(name string) string {
 		if failed[name] != nil && ctx.Err() == nil {
 			return "" // unknown whether the job has started: follow waits for the run in any case
 		}
@@ -58,31 +58,18 @@ func (d *driver) prepare(ctx, watching context.Context, p *Plan) error {
 	if len(failed) > 0 {
 		for name, err := range failed {
 			if errors.As(err, new(*transport.ExitError)) {
-				d.update(runstate.Event{Node: name, Absent: err.Error()}) // the node has answered that the job could not start
+				d.Apply(runstate.Event{Node: name, Absent: err.Error()}) // the node has answered that the job could not start
 			}
 		}
 		return cmp.Or(ctx.Err(), errors.Join(inOrder(failed)...))
 	}
-	if err := d.until(ctx, d.staged); err != nil {
+	if err := d.Until(ctx, d.staged); err != nil {
 		return err
 	}
 	if err := d.fire(ctx, "after-stage"); err != nil {
 		return err
 	}
 	return d.fire(ctx, "before-stop")
-}
-
-// job returns the job that restores a node. Starting it again resumes the run.
-func (d *driver) job(plan string, snapshot []string) transport.Job {
-	args := []string{"--yes", "--or-resume", "--progress=none"}
-	return transport.Job{Name: jobName(d.run), Args: slices.Concat([]string{"node", "run", plan}, snapshot, args, settings.Arguments(settings.NodeRun, d.Options), d.ignoreFlags())}
-}
-
-func (d *driver) ignoreFlags() []string {
-	if len(d.Ignore) == 0 {
-		return nil
-	}
-	return []string{"--ignore-preflight-errors=" + strings.Join(d.Ignore, ",")}
 }
 
 // jobName returns the name of a run's jobs. It is the same for all of them, so that only one of them
@@ -93,7 +80,7 @@ func jobName(run string) string { return "restore-" + strings.ToLower(run) }
 func (d *driver) staged() (bool, error) {
 	all := true
 	for _, name := range d.names {
-		s := d.status[name]
+		s := d.Status[name]
 		switch {
 		case s.Absent != "":
 			return false, hint.New(fmt.Errorf("%s: %s", name, s.Absent), "check the state of the nodes: %s; then run it again", d.Command("status"))
@@ -116,11 +103,11 @@ func Resume(ctx context.Context, f *Found, nodes Nodes, o Options) (*Result, err
 	d := f.driver(nodes, o)
 	watching, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
-	d.follow(watching, unknownJob)
+	d.Follow(watching, unknownJob)
 	committed := f.any(isCommitted)
 	switch {
 	case f.Finished():
-		if err := d.until(ctx, func() (bool, error) { return d.ended(), nil }); err != nil {
+		if err := d.Until(ctx, func() (bool, error) { return d.ended(), nil }); err != nil {
 			return d.result(), err
 		}
 		return d.judge(nil)
@@ -144,7 +131,7 @@ func Resume(ctx context.Context, f *Found, nodes Nodes, o Options) (*Result, err
 		if r.Working {
 			return nil
 		}
-		return d.leave(ctx, name)
+		return d.startJob(ctx, name)
 	})
 	if len(failed) > 0 {
 		return d.judge(errors.Join(inOrder(failed)...))
@@ -165,8 +152,8 @@ func (f *Found) driver(nodes Nodes, o Options) *driver {
 	d := newDriver(f.Run, nodes, f.Names(), o)
 	d.begun = true
 	for _, name := range d.names {
-		d.jobs[name] = transport.Job{Name: jobName(f.Run), Args: append([]string{"node", "resume", f.Run, "--progress=none"}, settings.Arguments(settings.NodeResume, o)...)}
-		d.status[name].Phase, d.downgrade = "run", f.Nodes[name].Downgrade
+		d.jobs[name] = nodeapi.Resume{Run: f.Run, Quiet: true, Settings: o}.Job(jobName(f.Run))
+		d.Status[name].Phase, d.downgrade = "run", f.Nodes[name].Downgrade
 		if changed := f.Nodes[name].Changed; changed != nil {
 			d.old[name] = *changed
 		}
@@ -190,7 +177,7 @@ func Rollback(ctx context.Context, f *Found, nodes Nodes, o Options) (*Result, e
 	d := f.driver(nodes, o)
 	watching, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
-	d.follow(watching, unknownJob)
+	d.Follow(watching, unknownJob)
 	r, err := d.back(ctx, f, errAsked)
 	if errors.Is(err, errAsked) && (errors.Is(err, workflow.ErrRolledBack) || errors.Is(err, ErrNothingStopped)) {
 		err = nil // the user has requested the rollback
@@ -203,16 +190,7 @@ var errAsked = errors.New("the user has requested it")
 // back lets every node roll back. Running processes get a signal; on the other nodes a rollback is
 // started.
 func (d *driver) back(ctx context.Context, f *Found, cause error) (*Result, error) {
-	d.rollBackFromNow()
-	for _, name := range d.names { // a node that has rolled back does not answer the others any more, so this tells them
-		if f.Nodes[name].State == string(journal.RolledBack) {
-			for _, other := range d.names {
-				job := d.jobs[other]
-				job.Args = append(job.Args, "--assert-rolled-back="+name)
-				d.jobs[other] = job
-			}
-		}
-	}
+	d.rollBackFromNow(slices.DeleteFunc(f.Names(), func(name string) bool { return f.Nodes[name].State != string(journal.RolledBack) }))
 	failed := each(d.names, func(name string) error {
 		r := f.Nodes[name]
 		if r.Finished() {
@@ -223,14 +201,14 @@ func (d *driver) back(ctx context.Context, f *Found, cause error) (*Result, erro
 		if err := d.tell(limited, name, journal.Abort); err != nil || r.Working {
 			return err
 		}
-		return d.leave(ctx, name)
+		return d.startJob(ctx, name)
 	})
 	if len(failed) > 0 {
 		return d.judge(errors.Join(append(inOrder(failed), cause)...))
 	}
 	watching, cancel := context.WithTimeout(ctx, rollbackTimeout)
 	defer cancel()
-	err := d.until(watching, func() (bool, error) {
+	err := d.Until(watching, func() (bool, error) {
 		d.intervene(watching)
 		return d.ended(), nil
 	})

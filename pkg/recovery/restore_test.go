@@ -408,7 +408,7 @@ func TestSnapshotOnlyForMembers(t *testing.T) {
 			if n.name == "cp3" {
 				files, flag = 1, "--without-snapshot"
 			}
-			if n.files != files || !slices.Contains(n.jobs[0].Args, flag) {
+			if n.files != files || !strings.Contains(strings.Join(n.jobs[0].Args, " "), " "+flag) {
 				t.Errorf("%s received %d files, and runs %q", n.name, n.files, n.jobs[0].Args)
 			}
 		}

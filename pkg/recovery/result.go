@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
@@ -29,7 +30,7 @@ type Result struct {
 func (d *driver) result() *Result {
 	r := &Result{Run: d.run, Nodes: []Status{}, Downgrade: d.downgrade}
 	for _, name := range d.names {
-		s := d.status[name]
+		s := d.Status[name]
 		r.Nodes = append(r.Nodes, *s)
 		if !s.Stopped.IsZero() && (r.Stopped.IsZero() || s.Stopped.Before(r.Stopped)) {
 			r.Stopped = s.Stopped
@@ -69,7 +70,7 @@ func (d *driver) why(cause error) error {
 	}
 	last := errors.New("the nodes report no reason")
 	for _, name := range d.names {
-		s := d.status[name]
+		s := d.Status[name]
 		if s.Error == "" {
 			if s.Refused {
 				last = errors.New(s.Lost)
@@ -170,7 +171,7 @@ func (r *refusal) Hint() string {
 func (r *refusal) Unwrap() []error {
 	errs := inOrder(r.failed)
 	for _, err := range errs {
-		if exit := (*transport.ExitError)(nil); errors.As(err, &exit) && exit.Code == codeRefused {
+		if nodeapi.IsRefused(err) {
 			return append(errs, preflight.ErrPreflight)
 		}
 	}

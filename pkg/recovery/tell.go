@@ -9,20 +9,13 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
-	"github.com/etcd-restore/etcd-restore/internal/runstate"
-	"github.com/etcd-restore/etcd-restore/internal/settings"
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
 const (
-	// codeUsage is the exit code of a command on a node that does not know the run, perhaps
-	// because the run has not begun yet.
-	codeUsage = 2
-	// codeRefused is the exit code of a command that refuses.
-	codeRefused = 6
-
 	// goTimeout limits how long it may take until all nodes have the signal to continue. Until
 	// the last node has it, the first ones wait with everything stopped.
 	goTimeout = 30 * time.Second
@@ -35,13 +28,11 @@ const (
 // the run has not begun, it tries again, until ctx ends.
 func (d *driver) tell(ctx context.Context, name string, signal journal.Signal) error {
 	for {
-		var answer struct{}
-		err := ask(ctx, d.nodes[name], askTimeout/2, nil, &answer, "node", "tell", string(signal), d.run)
-		var exit *transport.ExitError
-		if err == nil || errors.As(err, &exit) && exit.Code != codeUsage {
+		err := nodeapi.On(d.nodes[name]).Tell(ctx, d.run, signal)
+		if answered := err == nil || errors.As(err, new(*transport.ExitError)); answered && !nodeapi.IsUnknownRun(err) {
 			return err
 		}
-		ctxio.Wait(ctx, runstate.Reconnect)
+		ctxio.Wait(ctx, nodeapi.Reconnect)
 		if ctx.Err() != nil {
 			return err
 		}
@@ -60,9 +51,9 @@ func (d *driver) tellAll(ctx context.Context, names []string, signal journal.Sig
 	go func() { answers <- each(names, func(name string) error { return d.tell(limits[name], name, signal) }) }()
 	var failed map[string]error
 	// This ends when all answers have arrived. d.tell returns at the latest when ctx ends.
-	_ = d.until(context.WithoutCancel(ctx), func() (bool, error) {
+	_ = d.Until(context.WithoutCancel(ctx), func() (bool, error) {
 		for _, name := range names {
-			if d.status[name].Absent != "" {
+			if d.Status[name].Absent != "" {
 				stop[name]()
 			}
 		}
@@ -87,7 +78,7 @@ func (d *driver) tellGo(ctx context.Context) error {
 	defer cancel()
 	failed := d.tellAll(ctx, d.names, journal.Go)
 	for name := range failed {
-		if d.status[name].Gone { // the node has received the signal; only its answer was lost
+		if d.Status[name].Gone { // the node has received the signal; only its answer was lost
 			delete(failed, name)
 		}
 	}
@@ -99,7 +90,7 @@ func (d *driver) tellGo(ctx context.Context) error {
 
 // giveUp undoes a restore that has stopped nothing yet.
 func (d *driver) giveUp(ctx context.Context, cause error) (*Result, error) {
-	left := d.abort(ctx, 2*askTimeout)
+	left := d.abort(ctx, 2*nodeapi.Timeout)
 	err := fmt.Errorf("%w: %w", ErrNothingStopped, cause)
 	switch {
 	case len(left) > 0 && d.NoRollback:
@@ -126,16 +117,16 @@ func (d *driver) abort(ctx context.Context, limit time.Duration) (left []string)
 	if !d.begun {
 		return nil
 	}
-	d.rollBackFromNow()
+	d.rollBackFromNow(nil)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
 	defer cancel()
 	failed := d.tellAll(ctx, d.names, journal.Abort)
-	_ = d.until(ctx, func() (bool, error) {
+	_ = d.Until(ctx, func() (bool, error) {
 		d.intervene(ctx)
 		return !slices.ContainsFunc(d.names, func(name string) bool { return failed[name] == nil && !d.hasEnded(name) }), nil
 	})
 	for _, name := range d.names {
-		if !d.status[name].Done() {
+		if !d.Status[name].Done() {
 			left = append(left, name)
 		}
 	}
@@ -143,13 +134,11 @@ func (d *driver) abort(ctx context.Context, limit time.Duration) (left []string)
 }
 
 // rollBackFromNow replaces the jobs of all nodes by rollbacks, which run if a job has to be restarted.
-func (d *driver) rollBackFromNow() {
+// rolledBack are the members that have rolled back already.
+func (d *driver) rollBackFromNow(rolledBack []string) {
 	d.Progress.Phase("back")
 	d.aborted = true
 	for _, name := range d.names {
-		d.jobs[name] = transport.Job{
-			Name: jobName(d.run) + "-back",
-			Args: append([]string{"node", "rollback", d.run, "--progress=none"}, settings.Arguments(settings.NodeRollback, d.Options)...),
-		}
+		d.jobs[name] = nodeapi.Rollback{Run: d.run, Quiet: true, Settings: d.Options, RolledBack: rolledBack}.Job(jobName(d.run) + "-back")
 	}
 }

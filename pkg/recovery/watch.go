@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 )
@@ -21,7 +22,7 @@ func (d *driver) watch(ctx context.Context) (*Result, error) {
 	d.Progress.Phase("restore")
 	watching, cancel := context.WithTimeout(ctx, d.Timeout)
 	defer cancel()
-	err := d.until(watching, func() (bool, error) {
+	err := d.Until(watching, func() (bool, error) {
 		d.intervene(watching)
 		return d.ended(), nil
 	})
@@ -47,9 +48,9 @@ func (d *driver) intervene(ctx context.Context) {
 		// The nodes also tell each other, but this may be faster.
 		d.aborted = true
 		for _, name := range d.names {
-			if s := d.status[name]; !s.Done() && !s.GoingBack {
+			if s := d.Status[name]; !s.Done() && !s.GoingBack {
 				go func() {
-					ctx, cancel := context.WithTimeout(ctx, askTimeout)
+					ctx, cancel := context.WithTimeout(ctx, nodeapi.Timeout)
 					defer cancel()
 					_ = d.tell(ctx, name, journal.Abort)
 				}()
@@ -57,15 +58,15 @@ func (d *driver) intervene(ctx context.Context) {
 		}
 	}
 	for _, name := range d.names {
-		s := d.status[name]
-		if s.Still && !d.needsPerson(name) && !d.isLeaving(name) {
+		s := d.Status[name]
+		if s.Still && !d.needsPerson(name) && !d.isRestarting(name) {
 			d.restarts[name]++
 			s.Still = false // until the next event
 			left := make(chan struct{})
-			d.leaving[name] = left
+			d.restarting[name] = left
 			go func() {
 				defer close(left)
-				_ = d.leave(ctx, name)
+				_ = d.startJob(ctx, name)
 			}()
 		}
 	}
@@ -74,7 +75,7 @@ func (d *driver) intervene(ctx context.Context) {
 // oneIsBack reports whether a node rolls back, or has done so, and none has committed.
 func (d *driver) oneIsBack() bool {
 	back := false
-	for _, s := range d.status {
+	for _, s := range d.Status {
 		if s.Committed {
 			return false
 		}
@@ -86,14 +87,14 @@ func (d *driver) oneIsBack() bool {
 // needsPerson reports whether it would be useless to restart the job of a node again. A failure from
 // before the run was resumed does not count, because the job that was started since may succeed.
 func (d *driver) needsPerson(name string) bool {
-	s := d.status[name]
-	return s.Event == string(journal.Failed) && s.Since.Truncate(time.Second).After(d.old[name]) || d.restarts[name] >= maxRestarts && !d.isLeaving(name)
+	s := d.Status[name]
+	return s.Event == string(journal.Failed) && s.Since.Truncate(time.Second).After(d.old[name]) || d.restarts[name] >= maxRestarts && !d.isRestarting(name)
 }
 
-// isLeaving reports whether the job of a node is being restarted. Meanwhile the node may
+// isRestarting reports whether the job of a node is being restarted. Meanwhile the node may
 // still report that no process is working on the run.
-func (d *driver) isLeaving(name string) bool {
-	left, began := d.leaving[name]
+func (d *driver) isRestarting(name string) bool {
+	left, began := d.restarting[name]
 	if !began {
 		return false
 	}
@@ -107,18 +108,18 @@ func (d *driver) isLeaving(name string) bool {
 
 // hasEnded reports whether the run on a node has ended, or will not continue without the user.
 func (d *driver) hasEnded(name string) bool {
-	s := d.status[name]
+	s := d.Status[name]
 	return s.Done() || s.Still && d.needsPerson(name)
 }
 
 // ended reports whether no node is worth waiting for any more.
 func (d *driver) ended() bool {
 	for _, name := range d.names {
-		s := d.status[name]
+		s := d.Status[name]
 		switch {
 		case d.hasEnded(name):
 		case s.Refused && time.Since(s.LostSince) > d.Straggle:
-		case s.Lost != "" && time.Since(s.LostSince) > d.Straggle && time.Since(d.changed) > d.Straggle && d.othersEnded(name):
+		case s.Lost != "" && time.Since(s.LostSince) > d.Straggle && time.Since(d.Changed) > d.Straggle && d.othersEnded(name):
 		default:
 			return false
 		}
@@ -136,7 +137,7 @@ func (d *driver) othersEnded(name string) bool {
 		case other == name, d.throughServer(name) && !d.throughServer(other):
 		case d.hasEnded(other):
 			ended = true
-		case d.status[other].Lost == "":
+		case d.Status[other].Lost == "":
 			return false
 		}
 	}
@@ -163,7 +164,7 @@ func Phases() (all []string) {
 // wait for them.
 func (d *driver) fireReached(ctx context.Context) {
 	through := len(Phases())
-	for _, s := range d.status {
+	for _, s := range d.Status {
 		switch {
 		case s.GoingBack, s.Outcome != "" && s.Outcome != string(journal.Complete):
 			return // later phases will not be reached

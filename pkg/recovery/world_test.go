@@ -434,11 +434,12 @@ func (n *node) follow(ctx context.Context, c transport.Command) error {
 	n.w.mu.Lock()
 	cut := n.cut
 	n.w.mu.Unlock()
-	if at := slices.Index(c.Args, "--job"); at > 0 && n.busy != "" && n.jobs[0].Name == c.Args[at+1] {
+	forJob := slices.ContainsFunc(c.Args, func(arg string) bool { return strings.HasPrefix(arg, "--job=") })
+	if n.busy != "" && forJob && slices.Contains(c.Args, "--job="+n.jobs[0].Name) {
 		<-time.After(n.late)
 		return n.say(c, map[string]string{"absent": "no run was made: " + n.busy})
 	}
-	if n.slow && slices.Contains(c.Args, "--job") {
+	if n.slow && forJob {
 		return n.say(c, map[string]string{"absent": "no run was made"})
 	}
 	ctx, cancel := context.WithCancel(ctx)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/detached"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
 
@@ -15,8 +15,8 @@ import (
 func isAgent(args []string) bool { return len(args) == 1 && args[0] == transport.AgentVerb }
 
 // runAgent runs a command that another machine sends on standard input. It prints errors as JSON.
-func runAgent(ctx context.Context, streams shared.Streams) int {
-	opts := shared.NewOptions()
+func runAgent(ctx context.Context, streams cli.Streams) int {
+	opts := cli.NewOptions()
 	ctx, args, stdin, err := transport.Accept(ctx, streams.In)
 	if err != nil {
 		return end(streams, opts, true, err)
@@ -30,19 +30,19 @@ func runAgent(ctx context.Context, streams shared.Streams) int {
 func isLeft(args []string) bool { return len(args) > 3 && args[0] == detached.Verb }
 
 // runLeft runs a detached job. Its output goes to the job's log.
-func runLeft(ctx context.Context, streams shared.Streams, args []string) int {
+func runLeft(ctx context.Context, streams cli.Streams, args []string) int {
 	notify := os.Getenv(detached.NotifySocket)
 	_ = os.Unsetenv(detached.NotifySocket)
 	stay, err := detached.Enter(args[1], args[2], notify)
 	if err != nil {
-		return end(streams, shared.NewOptions(), false, err)
+		return end(streams, cli.NewOptions(), false, err)
 	}
 	nothing, err := os.Open(os.DevNull)
 	if err != nil {
-		return end(streams, shared.NewOptions(), false, err)
+		return end(streams, cli.NewOptions(), false, err)
 	}
 	stay.Begin(args[3:])
-	code := run(ctx, shared.Streams{In: nothing, Out: stay.Log, ErrOut: stay.Log}, shared.NewOptions(), false, args[3:])
+	code := run(ctx, cli.Streams{In: nothing, Out: stay.Log, ErrOut: stay.Log}, cli.NewOptions(), false, args[3:])
 	stay.End("%s (exit code %d)", exitcode.Code(code).Meaning(), code)
 	return code
 }

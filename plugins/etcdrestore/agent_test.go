@@ -20,7 +20,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/detached"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/local"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
@@ -29,7 +30,7 @@ func TestMain(m *testing.M) {
 	if isAgent(os.Args[1:]) || isLeft(os.Args[1:]) {
 		ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 		defer stop()
-		os.Exit(Run(ctx, shared.Streams{In: os.Stdin, Out: os.Stdout, ErrOut: os.Stderr}, os.Args[1:]))
+		os.Exit(Run(ctx, cli.Streams{In: os.Stdin, Out: os.Stdout, ErrOut: os.Stderr}, os.Args[1:]))
 	}
 	if err := os.Setenv("ETCD_RESTORE_HOSTS_FILE", os.DevNull); err != nil { // not the hosts file of the user who runs the tests
 		panic(err)
@@ -71,7 +72,7 @@ func TestAgent(t *testing.T) {
 func TestAgentAlone(t *testing.T) {
 	t.Parallel()
 	var errOut bytes.Buffer
-	code := Run(t.Context(), shared.Streams{In: strings.NewReader(""), Out: &bytes.Buffer{}, ErrOut: &errOut}, []string{"agent"})
+	code := Run(t.Context(), cli.Streams{In: strings.NewReader(""), Out: &bytes.Buffer{}, ErrOut: &errOut}, []string{"agent"})
 	if code != 2 || !strings.Contains(errOut.String(), "exit_error") {
 		t.Errorf("exit code %d: %s", code, errOut.String())
 	}
@@ -232,7 +233,7 @@ func (n never) Read([]byte) (int, error) {
 }
 
 // sweep runs node sweep and returns its output.
-func (u *uploads) sweep(t *testing.T) (report shared.SweepReport, err error) {
+func (u *uploads) sweep(t *testing.T) (report results.SweepReport, err error) {
 	t.Helper()
 	var out bytes.Buffer
 	if err := u.Run(t.Context(), transport.Command{Args: []string{"node", "sweep", "-o", "json"}, Stdout: &out}); err != nil {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 )
 
@@ -17,7 +17,7 @@ exec kubectl etcd-restore __complete "$@"
 `
 
 // addCompletion adds cobra's completion command, with a subcommand for kubectl.
-func addCompletion(root *cobra.Command, streams shared.Streams) {
+func addCompletion(root *cobra.Command, streams cli.Streams) {
 	command.Builtin(root)
 	for _, cmd := range root.Commands() {
 		if cmd.Name() == "completion" {
@@ -26,7 +26,7 @@ func addCompletion(root *cobra.Command, streams shared.Streams) {
 	}
 }
 
-func newCmdCompletionKubectl(streams shared.Streams) *cobra.Command {
+func newCmdCompletionKubectl(streams cli.Streams) *cobra.Command {
 	return &cobra.Command{
 		Use:   "kubectl",
 		Short: "Generate the helper that kubectl uses to complete its plugin",

@@ -10,10 +10,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/internal/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/ssh"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cluster"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
@@ -21,7 +22,7 @@ import (
 // TestConnectLocal checks that --local adds this machine as a node.
 func TestConnectLocal(t *testing.T) {
 	t.Parallel()
-	o := &shared.ClusterOptions{Options: shared.NewOptions(), Local: true, Streams: shared.Streams{Out: io.Discard, ErrOut: io.Discard}}
+	o := &cli.ClusterOptions{Options: cli.NewOptions(), Local: true, Streams: cli.Streams{Out: io.Discard, ErrOut: io.Discard}}
 	nodes, err := o.Connect(t.Context())
 	kit.Must(t, err)
 	defer nodes.Close()
@@ -43,22 +44,22 @@ func TestConnectNowhere(t *testing.T) {
 		"empty":              "",
 		"no current context": "apiVersion: v1\nkind: Config\nclusters:\n- {name: k, cluster: {server: 'https://127.0.0.1:1'}}\n",
 	} {
-		opts := shared.NewOptions()
+		opts := cli.NewOptions()
 		*opts.KubeConfig = filepath.Join(t.TempDir(), "kubeconfig")
 		kit.Must(t, os.WriteFile(*opts.KubeConfig, []byte(content), 0o600))
-		o := &shared.ClusterOptions{Options: opts, Streams: shared.Streams{Out: io.Discard, ErrOut: io.Discard}}
+		o := &cli.ClusterOptions{Options: opts, Streams: cli.Streams{Out: io.Discard, ErrOut: io.Discard}}
 		for verb, f := range map[string]func() error{
 			"all":     func() error { _, err := o.Connect(t.Context()); return err },
 			"cleanup": func() error { return (&cluster.CleanupOptions{ClusterOptions: o}).Run(t.Context()) },
 		} {
 			err := f()
-			if !errors.Is(err, shared.ErrNoWay) || !strings.Contains(err.Error(), "no kubeconfig names one") || !strings.Contains(output.HintOf(err), "--ssh root@HOST") {
+			if !errors.Is(err, fleet.ErrNoWay) || !strings.Contains(err.Error(), "no kubeconfig names one") || !strings.Contains(output.HintOf(err), "--ssh root@HOST") {
 				t.Errorf("%s, %s: error %v, hint %q", name, verb, err, output.HintOf(err))
 			}
 		}
-		named := shared.NewOptions() // the other options have cached their configuration
+		named := cli.NewOptions() // the other options have cached their configuration
 		*named.KubeConfig, *named.APIServer = *opts.KubeConfig, "https://127.0.0.1:1"
-		if config, err := (&shared.ClusterOptions{Options: named}).RESTConfig(); err != nil || config.Host != *named.APIServer {
+		if config, err := (&cli.ClusterOptions{Options: named}).RESTConfig(); err != nil || config.Host != *named.APIServer {
 			t.Errorf("%s: with --server: %v", name, err)
 		}
 	}
@@ -67,7 +68,7 @@ func TestConnectNowhere(t *testing.T) {
 // TestConnectMistake checks that an invalid host is an error, even if other nodes can be reached.
 func TestConnectMistake(t *testing.T) {
 	t.Parallel()
-	o := &shared.ClusterOptions{Options: shared.NewOptions(), Local: true, SSH: []string{"-oProxyCommand=x"}}
+	o := &cli.ClusterOptions{Options: cli.NewOptions(), Local: true, SSH: []string{"-oProxyCommand=x"}}
 	if _, err := o.Connect(t.Context()); !errors.Is(err, ssh.ErrHost) {
 		t.Errorf("error %v", err)
 	}

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/etcd-restore/etcd-restore/internal/archivers"
+	"github.com/etcd-restore/etcd-restore/internal/fleet/save"
 	"github.com/etcd-restore/etcd-restore/pkg/drill"
 	"github.com/etcd-restore/etcd-restore/pkg/encryption"
 	"github.com/etcd-restore/etcd-restore/pkg/encryptioncheck"
@@ -27,10 +29,9 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/transport/store"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/sweep"
 	"github.com/etcd-restore/etcd-restore/pkg/workflow"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cluster"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/node"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/object"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/prompt"
@@ -39,7 +40,7 @@ import (
 // exitTable is the only place that maps errors to exit codes.
 func exitTable() exitcode.Table {
 	return slices.Concat(exitcode.Table{
-		{Is: shared.ErrReport, Code: exitcode.NeedsPerson},
+		{Is: cli.ErrReport, Code: exitcode.NeedsPerson},
 
 		// The result of a run precedes its cause.
 		{Is: workflow.ErrStuck, Code: exitcode.NeedsPerson},
@@ -117,9 +118,9 @@ func exitTable() exitcode.Table {
 		{Is: topology.ErrDisagree, Code: exitcode.Refused},
 		{Is: topology.ErrExternal, Code: exitcode.Refused},
 		{Is: drill.ErrDiffers, Code: exitcode.Integrity},
-		{Is: cluster.ErrNoSource, Code: exitcode.Refused},
-		{Is: cluster.ErrUnwell, Code: exitcode.NeedsPerson},
-		{Is: cluster.ErrAsBefore, Code: exitcode.RolledBack},
+		{Is: save.ErrNoSource, Code: exitcode.Refused},
+		{Is: archivers.ErrUnwell, Code: exitcode.NeedsPerson},
+		{Is: archivers.ErrAsBefore, Code: exitcode.RolledBack},
 		{Is: object.ErrSecret, Code: exitcode.Refused},
 		{Is: object.ErrUndone, Code: exitcode.NeedsPerson},
 	}, archiveinput.Codes())

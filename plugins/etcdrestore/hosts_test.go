@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/node"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
@@ -35,7 +35,7 @@ func TestRecall(t *testing.T) {
 	hosts := func(args ...string) {
 		t.Helper()
 		out.Reset()
-		if code := Run(t.Context(), shared.Streams{In: strings.NewReader(""), Out: &out, ErrOut: &out}, append([]string{"hosts"}, args...)); code != 0 {
+		if code := Run(t.Context(), cli.Streams{In: strings.NewReader(""), Out: &out, ErrOut: &out}, append([]string{"hosts"}, args...)); code != 0 {
 			t.Fatalf("hosts %s: exit code %d: %s", args, code, &out)
 		}
 	}
@@ -56,7 +56,7 @@ func TestRecall(t *testing.T) {
 		"flag, variable": {"cp7 cp8", "--ssh cp9 --kubeconfig " + stranger, " --ssh cp9", " --ssh cp9", ""},
 	} {
 		t.Setenv("ETCD_RESTORE_SSH", tc.env)
-		o := &shared.ClusterOptions{Options: shared.NewOptions()}
+		o := &cli.ClusterOptions{Options: cli.NewOptions()}
 		flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 		o.Options.AddFlags(flags)
 		o.AddFlags(flags)
@@ -73,13 +73,13 @@ func TestRecall(t *testing.T) {
 			t.Errorf("%s: with one more host, others are forgotten:%s", name, with)
 		}
 		out.Reset()
-		o.TellRemembered(shared.Streams{ErrOut: &out}, flags)
+		o.TellRemembered(cli.Streams{ErrOut: &out}, flags)
 		if shown := strings.Join(strings.Fields(out.String()), " "); shown != strings.Join(strings.Fields(tc.shown), " ") {
 			t.Errorf("%s: it says %s", name, shown)
 		}
 	}
 	t.Setenv("ETCD_RESTORE_SSH", "")
-	o := shared.NewOptions()
+	o := cli.NewOptions()
 	*o.KubeConfig = prod
 	if next := (lookout{&node.NodeOptions{Options: o}}).unanswered(errors.New("no answer")).Next[0]; next != o.Program+" status --kubeconfig "+prod {
 		t.Errorf("without a verb, it suggests %s", next)
@@ -105,7 +105,7 @@ func TestHostsFile(t *testing.T) {
 	t.Setenv("ETCD_RESTORE_HOSTS_FILE", file)
 	status := func(args ...string) (int, string) {
 		var text bytes.Buffer
-		code := Run(t.Context(), shared.Streams{In: strings.NewReader(""), Out: &text, ErrOut: &text}, args)
+		code := Run(t.Context(), cli.Streams{In: strings.NewReader(""), Out: &text, ErrOut: &text}, args)
 		return code, text.String()
 	}
 	for content, want := range map[string]string{

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 )
 
 // TestMomentsOfArchives checks that every command that accepts a snapshot also accepts a point in time
@@ -33,12 +33,12 @@ func TestMomentsOfArchives(t *testing.T) {
 		}
 		tried++
 		var said bytes.Buffer
-		Run(t.Context(), shared.Streams{In: strings.NewReader(""), Out: &said, ErrOut: &said}, args)
+		Run(t.Context(), cli.Streams{In: strings.NewReader(""), Out: &said, ErrOut: &said}, args)
 		if !strings.Contains(said.String(), "there is no archive") {
 			t.Errorf("%s: %s", cmd.CommandPath(), said.String())
 		}
 	}
-	walk(NewRoot(shared.Streams{In: strings.NewReader(""), Out: io.Discard, ErrOut: io.Discard}))
+	walk(NewRoot(cli.Streams{In: strings.NewReader(""), Out: io.Discard, ErrOut: io.Discard}))
 	if tried < 8 {
 		t.Errorf("only %d verbs take snapshots", tried)
 	}

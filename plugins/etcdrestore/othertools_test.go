@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 )
 
 // TestFirstAttempts checks that typical first attempts, from other tools or with mistakes, lead to a
@@ -61,13 +61,13 @@ func TestFirstAttempts(t *testing.T) {
 	} {
 		args := words(line)
 		var text bytes.Buffer
-		code := Run(t.Context(), shared.Streams{In: strings.NewReader(""), Out: &text, ErrOut: &text}, args)
+		code := Run(t.Context(), cli.Streams{In: strings.NewReader(""), Out: &text, ErrOut: &text}, args)
 		_, hint, _ := strings.Cut(text.String(), "\nhint: ")
 		command, suggested := strings.CutPrefix(strings.TrimSpace(hint), "did you mean: ")
-		ours, here := strings.CutPrefix(command, shared.Plugin+" ")
+		ours, here := strings.CutPrefix(command, cli.Plugin+" ")
 		if suggested && here {
 			command = ours
-			root := NewRoot(shared.Streams{In: strings.NewReader(""), Out: io.Discard, ErrOut: io.Discard})
+			root := NewRoot(cli.Streams{In: strings.NewReader(""), Out: io.Discard, ErrOut: io.Discard})
 			if err := otherTools().Lead(root, words(ours)); err != nil {
 				t.Errorf("%s: it suggests %s: %v", line, ours, err)
 			}

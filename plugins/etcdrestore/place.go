@@ -10,24 +10,27 @@ import (
 	"github.com/spf13/pflag"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/node"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 )
 
 // place is the output of the program without a command: where the user is, and what to run next.
 type place struct {
-	shared.TypeMeta
-	Node    string         `json:"node,omitempty"`   // this machine, if it is a control-plane node
-	Server  string         `json:"server,omitempty"` // the API server that was asked, if this machine is not a control-plane node
-	Verdict shared.Verdict `json:"verdict"`
-	Help    string         `json:"-"` // command that lists all commands
+	cli.TypeMeta
+	Node    string          `json:"node,omitempty"`   // this machine, if it is a control-plane node
+	Server  string          `json:"server,omitempty"` // the API server that was asked, if this machine is not a control-plane node
+	Verdict results.Verdict `json:"verdict"`
+	Help    string          `json:"-"` // command that lists all commands
 
 	planeless bool // Node has no control plane
 }
 
 // showPlace makes the root command print the place if it is called without a command.
-func showPlace(cmd *cobra.Command, streams shared.Streams, opts *shared.Options) {
+func showPlace(cmd *cobra.Command, streams cli.Streams, opts *cli.Options) {
 	others := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) > 0 {
@@ -48,12 +51,12 @@ type lookout struct{ *node.NodeOptions }
 // kubeconfig answers. The API server precedes an etcd without a control plane, which may belong to
 // something else. look changes nothing, creates no helper pods, and does not take long.
 func (o lookout) look(ctx context.Context) (place, error) {
-	p := place{TypeMeta: shared.Kind("Place"), Help: o.Program + " --help"}
+	p := place{TypeMeta: cli.Kind("Place"), Help: o.Program + " --help"}
 	here, noNode := node.Locate(ctx, o.NodeOptions)
-	if noNode != nil && !errors.Is(noNode, shared.ErrNoNode) {
+	if noNode != nil && !errors.Is(noNode, nodeapi.ErrNoNode) {
 		return p, noNode
 	}
-	all := &shared.ClusterOptions{Options: o.Options, Streams: o.Streams}
+	all := &cli.ClusterOptions{Options: o.Options, Streams: o.Streams}
 	config, err := all.RESTConfig()
 	if noNode == nil && (!here.Planeless || err != nil) {
 		p.Node, p.planeless, p.Verdict = here.Name, here.Planeless, here.Verdict
@@ -77,8 +80,8 @@ func (o lookout) look(ctx context.Context) (place, error) {
 }
 
 // nowhere returns the verdict if no cluster is known.
-func (o lookout) nowhere(why error) shared.Verdict {
-	return shared.Verdict{
+func (o lookout) nowhere(why error) results.Verdict {
+	return results.Verdict{
 		State: topology.StateUnknown, Message: fmt.Sprintf("This machine is not a control-plane node, and no API server is known: %v.", why),
 		Next: []string{
 			o.Program + " status --kubeconfig FILE",
@@ -90,7 +93,7 @@ func (o lookout) nowhere(why error) shared.Verdict {
 
 // overSSH returns placeholder flags for a connection over ssh, unless the hosts file has flags.
 func (o lookout) overSSH() string {
-	all := &shared.ClusterOptions{Options: o.Options}
+	all := &cli.ClusterOptions{Options: o.Options}
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	all.AddFlags(flags)
 	if err := o.Recall(flags); err == nil && len(all.SSH) > 0 {
@@ -101,26 +104,26 @@ func (o lookout) overSSH() string {
 
 // unanswered returns the verdict if the API server does not list its nodes. It may be down, or the user
 // may lack permissions.
-func (o lookout) unanswered(why error) shared.Verdict {
+func (o lookout) unanswered(why error) results.Verdict {
 	if apierrors.IsUnauthorized(why) || apierrors.IsForbidden(why) {
-		return shared.Verdict{
+		return results.Verdict{
 			State: topology.StateUnknown, Message: fmt.Sprintf("The API server answers, but denies you access: %v. Use an administrator's kubeconfig, or connect to all control-plane nodes over ssh.", why),
 			Next: []string{o.Program + " status --kubeconfig FILE", o.Program + " status" + o.overSSH()},
 		}
 	}
-	if errors.Is(why, shared.ErrProxy) {
-		return shared.Verdict{
+	if errors.Is(why, cli.ErrProxy) {
+		return results.Verdict{
 			State: topology.StateUnknown, Message: fmt.Sprintf("The API server was not reached: %v. Correct the proxy, or name the server in $NO_PROXY.", why),
 			Next: []string{o.Program + " status" + o.overSSH() + o.Connection()},
 		}
 	}
 	if broken := apierrors.APIStatus(nil); errors.As(why, &broken) {
-		return shared.Verdict{
+		return results.Verdict{
 			State: topology.StateUnknown, Message: fmt.Sprintf("The API server only answers with an error: %v. Check that the kubeconfig names the right server, or connect to all control-plane nodes over ssh.", why),
 			Next: []string{o.Program + " status" + o.overSSH() + o.Connection(), o.Program + " status --kubeconfig FILE"},
 		}
 	}
-	return shared.Verdict{
+	return results.Verdict{
 		State: topology.StateUnknown, Message: fmt.Sprintf("The API server does not answer: %v. Connect to all control-plane nodes over ssh.", why),
 		Next: []string{o.Program + " status" + o.overSSH() + o.Connection()},
 	}
@@ -128,7 +131,7 @@ func (o lookout) unanswered(why error) shared.Verdict {
 
 // answered returns the verdict for an API server that answers. Only the nodes can show whether the
 // control plane is healthy.
-func (o lookout) answered(kube *topology.Kubernetes) shared.Verdict {
+func (o lookout) answered(kube *topology.Kubernetes) results.Verdict {
 	var unready []string
 	for _, n := range kube.Nodes {
 		if !n.Ready {
@@ -138,12 +141,12 @@ func (o lookout) answered(kube *topology.Kubernetes) shared.Verdict {
 	next := []string{o.Program + " status" + o.Connection(), o.Program + " save" + o.Connection()}
 	switch {
 	case len(kube.Errors) > 0:
-		return shared.Verdict{State: topology.StateUnknown, Message: fmt.Sprintf("The API server answers, but not everything: %s.", strings.Join(kube.Errors, "; ")), Next: next[:1]}
+		return results.Verdict{State: topology.StateUnknown, Message: fmt.Sprintf("The API server answers, but not everything: %s.", strings.Join(kube.Errors, "; ")), Next: next[:1]}
 	case len(unready) > 0:
-		return shared.Verdict{State: topology.StateDegraded, Message: fmt.Sprintf("The API server answers; of its %s, these are not ready: %s.",
-			shared.Count(len(kube.Nodes), "control-plane node"), strings.Join(unready, ", ")), Next: next[:1]}
+		return results.Verdict{State: topology.StateDegraded, Message: fmt.Sprintf("The API server answers; of its %s, these are not ready: %s.",
+			page.Count(len(kube.Nodes), "control-plane node"), strings.Join(unready, ", ")), Next: next[:1]}
 	}
-	return shared.Verdict{State: topology.StateHealthy, Message: fmt.Sprintf("The API server answers, and its %s ready.", shared.Count(len(kube.Nodes), "control-plane node")+are(len(kube.Nodes))), Next: next}
+	return results.Verdict{State: topology.StateHealthy, Message: fmt.Sprintf("The API server answers, and its %s ready.", page.Count(len(kube.Nodes), "control-plane node")+are(len(kube.Nodes))), Next: next}
 }
 
 func are(n int) string {
@@ -154,7 +157,7 @@ func are(n int) string {
 }
 
 func (p place) Words() string {
-	var text shared.Page
+	var text page.Page
 	switch {
 	case p.planeless:
 		text.Section("This machine is %s, and has no control plane.", p.Node)

@@ -15,10 +15,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/etcd-restore/etcd-restore/internal/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cluster"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/node"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/nodetest"
 )
@@ -26,11 +28,11 @@ import (
 // somewhere returns options for a machine with its own file system and kubeconfig.
 func somewhere(t *testing.T, root, kubeconfig string) *node.NodeOptions {
 	t.Helper()
-	opts := shared.NewOptions()
-	opts.Program = shared.Plugin
+	opts := cli.NewOptions()
+	opts.Program = cli.Plugin
 	*opts.KubeConfig = filepath.Join(t.TempDir(), "kubeconfig")
 	kit.Must(t, os.WriteFile(*opts.KubeConfig, []byte(kubeconfig), 0o600))
-	return &node.NodeOptions{Options: opts, RootFS: root, StateDir: t.TempDir(), Streams: shared.Streams{Out: io.Discard, ErrOut: io.Discard}}
+	return &node.NodeOptions{Options: opts, RootFS: root, StateDir: t.TempDir(), Streams: cli.Streams{Out: io.Discard, ErrOut: io.Discard}}
 }
 
 // TestPlace checks the output without a command in all situations.
@@ -111,7 +113,7 @@ func TestPlaceOfAStranger(t *testing.T) {
 		defer server.Close()
 		p, err := lookout{somewhere(t, t.TempDir(), "{apiVersion: v1, kind: Config, current-context: c, contexts: [{name: c, context: {cluster: k}}], clusters: [{name: k, cluster: {server: '"+server.URL+"'}}]}")}.look(t.Context())
 		kit.Must(t, err)
-		if m := p.Verdict.Message; !strings.Contains(m, want.says) || !slices.Contains(p.Verdict.Next, shared.Plugin+" status --kubeconfig FILE") {
+		if m := p.Verdict.Message; !strings.Contains(m, want.says) || !slices.Contains(p.Verdict.Next, cli.Plugin+" status --kubeconfig FILE") {
 			t.Errorf("%d: %+v", code, p.Verdict)
 		}
 	}
@@ -160,7 +162,7 @@ func TestStatusOfAStranger(t *testing.T) {
 			at := somewhere(t, t.TempDir(), "{apiVersion: v1, kind: Config, current-context: c, contexts: [{name: c, context: {cluster: k}}], clusters: [{name: k, cluster: {server: '"+server.URL+"'}}]}")
 			var out strings.Builder
 			at.Streams.Out = &out
-			o := &cluster.StatusOptions{ClusterOptions: shared.ClusterOptions{Options: at.Options, Streams: at.Streams}, Timeout: shared.NodeTimeout}
+			o := &cluster.StatusOptions{ClusterOptions: cli.ClusterOptions{Options: at.Options, Streams: at.Streams}, Timeout: fleet.Timeout}
 			err := o.Run(t.Context()) // the state is not an error
 			if text := strings.Join(strings.Fields(out.String()), " "); err != nil || !strings.Contains(text, tc.says) || !regexp.MustCompile(tc.next).MatchString(out.String()) {
 				t.Errorf("%v\n%s", err, &out)
@@ -173,21 +175,21 @@ func TestStatusOfAStranger(t *testing.T) {
 // show a degraded one.
 func TestAnswered(t *testing.T) {
 	t.Parallel()
-	opts := shared.NewOptions()
-	opts.Program = shared.Plugin
+	opts := cli.NewOptions()
+	opts.Program = cli.Plugin
 	nodes := []topology.KubeNode{{Name: "cp1", Ready: true}, {Name: "cp2"}}
 	for name, tc := range map[string]struct {
 		kube topology.Kubernetes
-		want shared.Verdict
+		want results.Verdict
 	}{
-		"ready": {topology.Kubernetes{Nodes: nodes[:1]}, shared.Verdict{
+		"ready": {topology.Kubernetes{Nodes: nodes[:1]}, results.Verdict{
 			State: topology.StateHealthy, Message: "The API server answers, and its 1 control-plane node is ready.",
 			Next: []string{"kubectl etcd-restore status", "kubectl etcd-restore save"},
 		}},
-		"a node is not": {topology.Kubernetes{Nodes: nodes}, shared.Verdict{
+		"a node is not": {topology.Kubernetes{Nodes: nodes}, results.Verdict{
 			State: topology.StateDegraded, Message: "The API server answers; of its 2 control-plane nodes, these are not ready: cp2.", Next: []string{"kubectl etcd-restore status"},
 		}},
-		"not allowed": {topology.Kubernetes{Errors: []string{"list pods: forbidden"}}, shared.Verdict{
+		"not allowed": {topology.Kubernetes{Errors: []string{"list pods: forbidden"}}, results.Verdict{
 			State: topology.StateUnknown, Message: "The API server answers, but not everything: list pods: forbidden.", Next: []string{"kubectl etcd-restore status"},
 		}},
 	} {
@@ -202,9 +204,9 @@ func TestAnswered(t *testing.T) {
 func TestNoKubeconfig(t *testing.T) {
 	missing := filepath.Join(t.TempDir(), "admin.conf")
 	t.Setenv("KUBECONFIG", missing)
-	opts := shared.NewOptions()
+	opts := cli.NewOptions()
 	*opts.KubeConfig = ""
-	here := &node.NodeOptions{Options: opts, RootFS: t.TempDir(), StateDir: t.TempDir(), Streams: shared.Streams{Out: io.Discard, ErrOut: io.Discard}}
+	here := &node.NodeOptions{Options: opts, RootFS: t.TempDir(), StateDir: t.TempDir(), Streams: cli.Streams{Out: io.Discard, ErrOut: io.Discard}}
 	p, err := lookout{here}.look(t.Context())
 	kit.Must(t, err)
 	if p.Verdict.State != topology.StateUnknown || !strings.Contains(p.Verdict.Message, "$KUBECONFIG names "+missing) {

@@ -5,27 +5,28 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/etcd-restore/etcd-restore/internal/fleet"
 	"github.com/etcd-restore/etcd-restore/internal/runstate"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cluster"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/node"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/object"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
 )
 
 // These names are released: other programs use them. Their implementation can move.
 //
 //revive:disable:exported They are documented where they are implemented.
 type (
-	ClusterOptions         = shared.ClusterOptions
-	Format                 = shared.Format
-	Nodes                  = shared.Nodes
-	Options                = shared.Options
-	PruneFlags             = shared.PruneFlags
+	ClusterOptions         = cli.ClusterOptions
+	Format                 = cli.Format
+	Nodes                  = fleet.Nodes
+	Options                = cli.Options
+	PruneFlags             = cli.PruneFlags
 	RunPlan                = runstate.Plan
-	Streams                = shared.Streams
-	TypeMeta               = shared.TypeMeta
-	Unreached              = shared.Unreached
-	WaitOptions            = shared.WaitOptions
+	Streams                = cli.Streams
+	TypeMeta               = cli.TypeMeta
+	Unreached              = fleet.Unreached
+	WaitOptions            = cli.WaitOptions
 	CheckOptions           = cluster.CheckOptions
 	ChoiceOptions          = cluster.ChoiceOptions
 	CleanupOptions         = cluster.CleanupOptions
@@ -64,14 +65,14 @@ type (
 
 // Output formats.
 const (
-	JSON = shared.JSON
-	Text = shared.Text
-	YAML = shared.YAML
+	JSON = cli.JSON
+	Text = cli.Text
+	YAML = cli.YAML
 )
 
 // Constructors of the commands, and Formats.
 var (
-	Formats               = shared.Formats
+	Formats               = cli.Formats
 	NewCmdCheck           = cluster.NewCmdCheck
 	NewCmdCheckEncryption = object.NewCmdCheckEncryption
 	NewCmdCleanup         = cluster.NewCmdCleanup
@@ -111,7 +112,7 @@ var (
 // NewCmdNode returns the command "node".
 func NewCmdNode(streams Streams, opts *Options) *cobra.Command {
 	opts.Execute = func(ctx context.Context, streams Streams, args []string) int {
-		return run(ctx, streams, shared.NewOptions(), false, args)
+		return run(ctx, streams, cli.NewOptions(), false, args)
 	}
 	return node.NewCmdNode(streams, opts)
 }

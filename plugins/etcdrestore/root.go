@@ -1,10 +1,9 @@
 // Package etcdrestore contains the command tree of kubectl etcd-restore.
 //
-// The commands are in three packages: internal/cluster for a whole control plane, internal/node for a
-// single node, and internal/object for the content of a snapshot. Each command has its own file with
+// The commands are in four packages: internal/cluster for a whole control plane, internal/archive for its
+// archive, internal/node for a single node, and internal/object for the content of a snapshot. Each command has its own file with
 // the same name. It has a constructor NewCmdX, and options with a method Run that does not use cobra
-// and prints one result, as text or as JSON. internal/shared contains code for several of these
-// packages, which do not import each other.
+// and prints one result, as text or as JSON. These packages do not import each other.
 package etcdrestore
 
 import (
@@ -20,9 +19,10 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/workflow"
+	archivecmd "github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/archive"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cluster"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/object"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/buildinfo"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
@@ -36,7 +36,7 @@ import (
 
 // Run runs a command line without the name of the program, prints the error, if any, and returns the
 // exit code.
-func Run(ctx context.Context, streams shared.Streams, args []string) int {
+func Run(ctx context.Context, streams cli.Streams, args []string) int {
 	switch {
 	case filepath.Base(os.Args[0]) == "etcdctl-snapshot-x": // the name of the archivers that it copies to the nodes
 		return snapshotx.Run(ctx, streams, args)
@@ -45,11 +45,11 @@ func Run(ctx context.Context, streams shared.Streams, args []string) int {
 	case isLeft(args):
 		return runLeft(ctx, streams, args)
 	}
-	return run(ctx, streams, shared.NewOptions(), false, args)
+	return run(ctx, streams, cli.NewOptions(), false, args)
 }
 
 // run is Run with other options. If remote is set, errors are printed as JSON.
-func run(ctx context.Context, streams shared.Streams, opts *shared.Options, remote bool, args []string) int {
+func run(ctx context.Context, streams cli.Streams, opts *cli.Options, remote bool, args []string) int {
 	args = command.Version(args)
 	mask, streams := secret.Guard(streams)
 	fetcher, streams := archiveinput.NewFetcher(streams)
@@ -68,7 +68,7 @@ func run(ctx context.Context, streams shared.Streams, opts *shared.Options, remo
 }
 
 // end prints the error of a command, if any, and returns the exit code.
-func end(streams shared.Streams, opts *shared.Options, remote bool, err error) int {
+func end(streams cli.Streams, opts *cli.Options, remote bool, err error) int {
 	code := exitcode.Of(err, exitTable())
 	if code == exitcode.Failed {
 		code = ofNode(err)
@@ -85,7 +85,7 @@ func end(streams shared.Streams, opts *shared.Options, remote bool, err error) i
 	}
 	switch {
 	case err == nil:
-	case opts.Format == shared.JSON, remote:
+	case opts.Format == cli.JSON, remote:
 		output.ErrorJSON(streams.ErrOut, err, int(code))
 	default:
 		output.Error(streams.ErrOut, err)
@@ -95,13 +95,13 @@ func end(streams shared.Streams, opts *shared.Options, remote bool, err error) i
 
 // NewRoot returns the command tree for generating manuals. To run a command line, use Run, which
 // returns the exit code.
-func NewRoot(streams shared.Streams) *cobra.Command {
-	opts := shared.NewOptions()
-	opts.Program = shared.Plugin
+func NewRoot(streams cli.Streams) *cobra.Command {
+	opts := cli.NewOptions()
+	opts.Program = cli.Plugin
 	return newRoot(streams, opts)
 }
 
-func newRoot(streams shared.Streams, opts *shared.Options) *cobra.Command {
+func newRoot(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	root := &cobra.Command{
 		Use:         "kubectl-etcd_restore",
 		Annotations: map[string]string{cobra.CommandDisplayNameAnnotation: opts.Program},
@@ -153,7 +153,7 @@ a command, the program shows where you are and what to run next.
 	root.SetErr(streams.ErrOut)
 	opts.AddFlags(root.PersistentFlags())
 	command.Must(opts.RegisterCompletion(root))
-	shared.ShowConnectionFlagsOnlyWhereUsed(root)
+	cli.ShowConnectionFlagsOnlyWhereUsed(root)
 	addGroup(root, "The whole control plane:", clusterVerbs(streams, opts)...)
 	addGroup(root, "Objects in a snapshot:", objectVerbs(streams, opts)...)
 	addGroup(root, "This node:", NewCmdNode(streams, opts))
@@ -191,14 +191,14 @@ func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 
 // nameProgram replaces the name of the program in examples, so that they can be pasted.
 func nameProgram(cmd *cobra.Command, program string) {
-	cmd.Example = strings.ReplaceAll(cmd.Example, shared.Plugin, program)
+	cmd.Example = strings.ReplaceAll(cmd.Example, cli.Plugin, program)
 	for _, sub := range cmd.Commands() {
 		nameProgram(sub, program)
 	}
 }
 
 // objectVerbs returns the commands for the content of a snapshot. They need no running cluster.
-func objectVerbs(streams shared.Streams, opts *shared.Options) []*cobra.Command {
+func objectVerbs(streams cli.Streams, opts *cli.Options) []*cobra.Command {
 	return []*cobra.Command{
 		object.NewCmdLs(streams, opts),
 		object.NewCmdGet(streams, opts),
@@ -210,7 +210,7 @@ func objectVerbs(streams shared.Streams, opts *shared.Options) []*cobra.Command 
 }
 
 // clusterVerbs returns the commands for a whole control plane, in the order in which they are used.
-func clusterVerbs(streams shared.Streams, opts *shared.Options) []*cobra.Command {
+func clusterVerbs(streams cli.Streams, opts *cli.Options) []*cobra.Command {
 	return []*cobra.Command{
 		cluster.NewCmdStatus(streams, opts),
 		cluster.NewCmdSave(streams, opts),
@@ -226,28 +226,28 @@ func clusterVerbs(streams shared.Streams, opts *shared.Options) []*cobra.Command
 		cluster.NewCmdPrune(streams, opts),
 		cluster.NewCmdCleanup(streams, opts),
 		cluster.NewCmdHosts(streams, opts),
-		cluster.NewCmdArchive(streams, opts),
+		archivecmd.NewCmdArchive(streams, opts),
 	}
 }
 
 // NewCmdVersion returns the command "version".
-func NewCmdVersion(streams shared.Streams, opts *shared.Options) *cobra.Command {
+func NewCmdVersion(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
 		Short: "Print the version of this program",
 		Args:  command.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			return opts.Print(streams.Out, versionReport{shared.Kind("Version"), buildinfo.Read()})
+			return opts.Print(streams.Out, versionReport{cli.Kind("Version"), buildinfo.Read()})
 		},
 	}
 }
 
 // versionReport is the output of version -o json.
 type versionReport struct {
-	shared.TypeMeta
+	cli.TypeMeta
 	buildinfo.Info
 }
 
 func (v versionReport) Words() string {
-	return fmt.Sprintf("%s %s (%s, %s)\n", shared.Plugin, v.Version, v.Go, v.Platform)
+	return fmt.Sprintf("%s %s (%s, %s)\n", cli.Plugin, v.Version, v.Go, v.Platform)
 }

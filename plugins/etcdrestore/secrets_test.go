@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/secret/secrettest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
@@ -25,7 +25,7 @@ func TestSecrets(t *testing.T) {
 	t.Setenv("HOME", dir)
 	t.Setenv("AWS_ENDPOINT_URL_S3", "no URL") // no server is asked
 	kit.Must(t, os.WriteFile("empty.db", nil, 0o600))
-	root := NewRoot(shared.Streams{In: strings.NewReader(""), Out: io.Discard, ErrOut: io.Discard})
+	root := NewRoot(cli.Streams{In: strings.NewReader(""), Out: io.Discard, ErrOut: io.Discard})
 	want := "archive-key cacert cert certificate-authority client-certificate client-key encryption-provider-config key kubeconfig sse-c-key token"
 	if got := strings.Join(secrettest.Decided(root), " "); got != want {
 		t.Errorf("flags that may hold a secret: %s, want %s: see markSecrets", got, want)
@@ -51,7 +51,7 @@ func TestSecrets(t *testing.T) {
 		return nil
 	}, func(args ...string) string {
 		var out bytes.Buffer
-		Run(t.Context(), shared.Streams{In: strings.NewReader(""), Out: &out, ErrOut: &out}, args)
+		Run(t.Context(), cli.Streams{In: strings.NewReader(""), Out: &out, ErrOut: &out}, args)
 		return out.String()
 	})
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cluster"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
 
@@ -24,8 +24,8 @@ func TestSuggestionsCanBeTyped(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	opts := shared.NewOptions()
-	opts.Program = shared.Plugin
+	opts := cli.NewOptions()
+	opts.Program = cli.Plugin
 	*opts.Context = "prod"
 	suggested := map[string]bool{}
 	for line := range strings.Lines(string(situations)) {
@@ -38,7 +38,7 @@ func TestSuggestionsCanBeTyped(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		o := &cluster.StatusOptions{ClusterOptions: shared.ClusterOptions{Options: opts}}
+		o := &cluster.StatusOptions{ClusterOptions: cli.ClusterOptions{Options: opts}}
 		for _, a := range told.Answers {
 			o.SSH = append(o.SSH, "root@"+a.Host)
 		}
@@ -53,7 +53,7 @@ func TestSuggestionsCanBeTyped(t *testing.T) {
 			t.Errorf("%s\nmay lead to another cluster", c)
 		}
 		script := printWords + c
-		if !strings.HasPrefix(c, shared.Plugin+" ") {
+		if !strings.HasPrefix(c, cli.Plugin+" ") {
 			script = "if false; then\n:\n" + c + "\nfi"
 		}
 		out, err := exec.CommandContext(t.Context(), "sh", "-c", script).CombinedOutput()
@@ -61,7 +61,7 @@ func TestSuggestionsCanBeTyped(t *testing.T) {
 			t.Errorf("%s\n%v: %s", c, err, out)
 			continue
 		}
-		if words := strings.Split(strings.TrimSuffix(string(out), "\x1f\n"), "\x1f"); strings.HasPrefix(c, shared.Plugin+" ") {
+		if words := strings.Split(strings.TrimSuffix(string(out), "\x1f\n"), "\x1f"); strings.HasPrefix(c, cli.Plugin+" ") {
 			requireParses(t, c, words[1:])
 		}
 	}
@@ -72,7 +72,7 @@ func TestSuggestionsCanBeTyped(t *testing.T) {
 
 func requireParses(t *testing.T, command string, args []string) {
 	t.Helper()
-	verb, rest, err := NewRoot(shared.Streams{In: strings.NewReader(""), Out: io.Discard, ErrOut: io.Discard}).Find(args)
+	verb, rest, err := NewRoot(cli.Streams{In: strings.NewReader(""), Out: io.Discard, ErrOut: io.Discard}).Find(args)
 	if err == nil {
 		err = verb.ParseFlags(rest)
 	}

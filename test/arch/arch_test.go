@@ -44,7 +44,7 @@ func TestSource(t *testing.T) {
 		if !inside {
 			continue
 		}
-		findings, err := CheckSource(p, Library(strings.HasPrefix(name, "pkg/")))
+		findings, err := CheckSource(p, Library(strings.HasPrefix(name, "pkg/") || strings.HasPrefix(name, "internal/")))
 		if err != nil {
 			t.Error(err)
 		}

@@ -53,7 +53,11 @@ func Table() []Row {
 		layout       = "pkg/internal/host/layout"
 		fact         = "pkg/internal/base/fact"
 		runstate     = "internal/runstate"
-		answer       = "internal/answer"
+		nodeapi      = "internal/nodeapi"
+		follow       = "internal/follow"
+		fleet        = "internal/fleet"
+		archivers    = "internal/archivers"
+		english      = "internal/english"
 		growth       = "internal/growth"
 		disk         = "internal/disk"
 		podspec      = "internal/podspec"
@@ -114,7 +118,10 @@ func Table() []Row {
 		buildinfo    = "plugins/internal/buildinfo"
 		snapshotx    = "plugins/snapshotx"
 		etcdrest     = "plugins/etcdrestore"
-		shared       = "plugins/etcdrestore/internal/shared"
+		page         = "plugins/etcdrestore/internal/page"
+		display      = "plugins/etcdrestore/internal/display"
+		cli          = "plugins/etcdrestore/internal/cli"
+		results      = "plugins/etcdrestore/internal/results"
 		etcdtest     = "test/support/etcdtest"
 		bucket       = "pkg/bucket"
 		bktstore     = "pkg/bucket/internal/store"
@@ -141,6 +148,7 @@ func Table() []Row {
 		{anywhere, nil, ground()},
 		{shellword, nil, ground()},
 		{hint, []string{shellword}, ground()},
+		{english, nil, ground()},
 		{textencoding, nil, ground()},
 		{typedjson, nil, ground()},
 		{durable, []string{hint}, ground()},
@@ -246,9 +254,28 @@ func Table() []Row {
 		{podspec, nil, live()},
 		{archpods, []string{bucket, hint, podspec}, live()},
 		{archivejobs, []string{bucket, podspec, archpods}, live()},
-		{answer, []string{transport}, live()},
 		{runstate, []string{jsonfield, journal, topology, noderest, noderejoin, rebuild, transport}, silent()},
-		{recovery, []string{answer, runsettings, downgrade, noderun, restore, machines, ctxio, hint, typedjson, schema, membership, revision, snapshot, journal, workflow, preflight, noderest, transport, topology, runstate}, silent()},
+		{nodeapi, []string{
+			runstate, runsettings, journal, jsonfield, nodeprune, rebuild, noderejoin, noderest, preflight, proof, salvage, topology, transport,
+			sweep,
+		}, silent()},
+		{follow, []string{nodeapi, runstate, transport}, silent()},
+		{recovery, []string{
+			follow, hint, nodeapi, runstate, runsettings, ctxio, typedjson, downgrade, machines, noderun, journal, membership, noderest, preflight,
+			restore, revision, schema, snapshot, topology, transport, workflow,
+		}, silent()},
+
+		// The procedures of a workstation.
+		{fleet, []string{
+			english, follow, hint, nodeapi, runstate, evidence, journal, jsonfield, newfile, node, rebuild, noderejoin, noderest, proof, recovery,
+			topology, transport, helperpod, sweep, workflow,
+		}, silent()},
+		{fleet + "/save", []string{fleet, hint, nodeapi, salvage, snapshot, topology}, silent()},
+		{fleet + "/restore", []string{fleet, hint, journal, preflight, recovery, restore, snapshot, topology}, silent()},
+		{fleet + "/olddata", []string{fleet, hint, nodeapi, runstate, journal, noderest, recovery, salvage, shellword}, silent()},
+		{fleet + "/rejoin", []string{fleet, hint, nodeapi, runstate, noderejoin, proof, shellword, topology, transport}, silent()},
+		{fleet + "/rebuild", []string{fleet, hint, nodeapi, runstate, journal, rebuild, transport}, silent()},
+		{archivers, []string{archivejobs, fleet, hint, nodeapi, archive, archpods, archstatus, bucket, topology, transport}, silent()},
 
 		// Kubernetes objects in a snapshot.
 		{kubeobject, []string{secretcopy, hint, schema, keyspace, encryption}, live()},
@@ -275,27 +302,40 @@ func Table() []Row {
 			iostreams, exitcode, output, progress, command, buildinfo, secret,
 		}, tree()},
 		{"cmd/etcdctl-snapshot-x", []string{snapshotx}, tree()},
-		{shared, []string{
-			runstate, rebuild, jsonfield, newfile, snapshot, salvage, kubeadm, journal, noderest, noderejoin, nodeprune, proof, prompt, topology, kubeobject, transport, local, ssh, sweep,
-			helperpod, iostreams, exitcode, output, progress, command, archiveinput, kubediff,
+		{page, []string{output}, printing()},
+		{display, []string{runstate, journal, page, iostreams, output, progress}, printing()},
+		{cli, []string{
+			fleet, nodeapi, runstate, kubediff, kubeobject, newfile, rebuild, noderest, proof, salvage, snapshot, topology, transport, local,
+			helperpod, ssh, display, page, archiveinput, command, exitcode, iostreams, output, progress, prompt,
+		}, printing()},
+		{results, []string{
+			archivers, english, nodeapi, bucket, journal, kubeadm, rebuild, noderejoin, noderest, proof, topology, sweep, cli, page, output,
+		}, printing()},
+		{"plugins/etcdrestore/internal/archive", []string{
+			archivejobs, archivers, disk, english, fleet, growth, archive, archpods, archstatus, bucket, drill, jsonfield, newfile, topology,
+			transport, cli, page, results, archiveinput, buildinfo, command, exitcode, output,
 		}, printing()},
 		{"plugins/etcdrestore/internal/cluster", []string{
-			answer, runstate, runsettings, disk, growth, archivejobs, rebuild, bucket, archive, archpods, archstatus, drill, archiveinput, buildinfo, jsonfield, newfile, snapshot, evidence, restore, salvage, kubeadm, journal, workflow, node, preflight, noderest, noderejoin, proof, topology, recovery,
-			kubeobject, transport, ssh, helperpod, iostreams, exitcode, output, progress, command, kubediff, shared,
+			archivers, english, fleet, fleet + "/olddata", fleet + "/rebuild", fleet + "/rejoin", fleet + "/restore", fleet + "/save", nodeapi,
+			runstate, runsettings, archive, archpods, journal, jsonfield, kubeadm, kubediff, kubeobject, newfile, node, rebuild, noderejoin,
+			noderest, preflight, proof, recovery, snapshot, topology, transport, helperpod, ssh, cli, display, page, results, archiveinput, command,
+			exitcode, iostreams, output,
 		}, printing()},
 		{"plugins/etcdrestore/internal/node", []string{
-			runstate, runsettings, archstatus, rebuild, staticpod, jsonfield, newfile, snapshot, salvage, datadir, etcdclient, kubeadm, journal, workflow, node, preflight, noderest, noderejoin, nodeprune, proof, topology,
-			transport, detached, store, sweep, agentpod, exitcode, output, command, shared,
+			fleet + "/save", nodeapi, runstate, runsettings, agentpod, archstatus, datadir, etcdclient, journal, jsonfield, kubeadm, newfile, node,
+			nodeprune, rebuild, noderejoin, noderest, preflight, proof, salvage, snapshot, staticpod, topology, transport, detached, store, sweep,
+			workflow, cli, display, page, results, command, exitcode, output,
 		}, printing()},
 		{"plugins/etcdrestore/internal/object", []string{
-			jsonfield, snapshot, etcdclient, staticpod, kubeadm, kubeobject, iostreams, exitcode, output, progress, command, encryption, enccheck, kubediff, undo,
-			archive, archiveinput, kubelog, shared,
+			nodeapi, archive, encryption, enccheck, etcdclient, jsonfield, kubeadm, kubediff, kubelog, kubeobject, snapshot, staticpod, undo, cli,
+			display, page, archiveinput, command, exitcode, iostreams, output, progress,
 		}, printing()},
 		{etcdrest, []string{
-			runstate, rebuild, drill, membership, newfile, revision, keyspace, snapshot, datadir, restore, salvage, etcdclient, staticpod, kubeadm, journal, workflow, node, preflight, noderest,
-			noderejoin, nodeprune, proof, prompt, topology, recovery, kubeobject, transport, ssh, detached, store, sweep, helperpod, iostreams, exitcode, output,
-			command, buildinfo, secret, archive, archiveinput, encryption, enccheck, "plugins/etcdrestore/internal/cluster", "plugins/etcdrestore/internal/node",
-			"plugins/etcdrestore/internal/object", shared, snapshotx,
+			archivers, fleet, fleet + "/save", nodeapi, runstate, archive, drill, encryption, enccheck, journal, kubeadm, kubeobject, membership,
+			node, nodeprune, rebuild, noderejoin, noderest, preflight, proof, recovery, staticpod, topology, transport, detached, helperpod, ssh,
+			store, sweep, workflow, "plugins/etcdrestore/internal/archive", cli, "plugins/etcdrestore/internal/cluster",
+			"plugins/etcdrestore/internal/node", "plugins/etcdrestore/internal/object", page, results, archiveinput, buildinfo, command, exitcode,
+			iostreams, output, prompt, secret, snapshotx,
 		}, printing()},
 		{"cmd/kubectl-etcd_restore", []string{etcdrest}, nil},
 
@@ -323,6 +363,7 @@ func Table() []Row {
 		{"test/e2e/probe", nil, nil},
 		{"test/e2e/stopat", []string{"test/support/syscalls"}, nil},
 		{"test/errormessages", nil, nil},
+		{"test/support/fleettest", []string{fleet, runstate, apiserver, proof, topology, transport, local, etcdtest, "test/support/nodetest"}, nil},
 		{"test/faults", nil, nil},
 		{"test/integration", nil, nil},
 		{"test/cmd/kubeadm", []string{kubeadm}, nil},

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -105,7 +106,7 @@ func (p promises) addExitCodes(plugins string) error {
 			return err
 		}
 		for _, m := range list.line.FindAllStringSubmatch(string(source), -1) {
-			p[list.name+" "+m[1]] = m[2]
+			p[list.name+" "+cmp.Or(releasedNames()[m[1]], m[1])] = m[2]
 		}
 	}
 	return nil
@@ -170,5 +171,15 @@ func (p promises) addValue(name string, s *schema, defs map[string]*schema) {
 			field += "?"
 		}
 		p.addValue(name+"."+field, value, defs)
+	}
+}
+
+// releasedNames returns the names that errors in internal packages had in the release, by their current names.
+func releasedNames() map[string]string {
+	return map[string]string{
+		"archivers.ErrAsBefore": "cluster.ErrAsBefore",
+		"archivers.ErrUnwell":   "cluster.ErrUnwell",
+		"cli.ErrReport":         "shared.ErrReport",
+		"save.ErrNoSource":      "cluster.ErrNoSource",
 	}
 }

@@ -3,26 +3,24 @@ package cluster
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/internal/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/proof"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
-	"github.com/etcd-restore/etcd-restore/pkg/transport"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
 
 // NewCmdCheck returns the command "check".
-func NewCmdCheck(streams shared.Streams, opts *shared.Options) *cobra.Command {
-	o := &CheckOptions{ClusterOptions: &shared.ClusterOptions{Options: opts, Streams: streams}}
+func NewCmdCheck(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	o := &CheckOptions{ClusterOptions: &cli.ClusterOptions{Options: opts, Streams: streams}}
 	cmd := &cobra.Command{
 		Use:   "check [RUN]",
 		Short: "Check that the control plane is healthy",
@@ -39,19 +37,19 @@ func NewCmdCheck(streams shared.Streams, opts *shared.Options) *cobra.Command {
 Each line shows its evidence. RUN is the ID of a restore, by default the last
 one. Without a restore, the checks that need one are skipped.
 
-` + shared.CheckCodes + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Interrupted),
+` + cli.CheckCodes + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Interrupted),
 		Example: `  kubectl etcd-restore check --ssh root@cp1,root@cp2,root@cp3
 
   # cp3 is down, and was excluded from the restore
   kubectl etcd-restore check --ssh root@cp1,root@cp2 --exclude-node cp3`,
-		Args:              shared.AtMostOneRun,
-		Annotations:       map[string]string{shared.AnnotationCluster: ""},
-		ValidArgsFunction: shared.CompleteOnce(completeRuns(o.ClusterOptions)),
+		Args:              cli.AtMostOneRun,
+		Annotations:       map[string]string{cli.AnnotationCluster: ""},
+		ValidArgsFunction: cli.CompleteOnce(completeRuns(o.ClusterOptions)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := o.Validate(); err != nil {
 				return command.UsageError(cmd, err)
 			}
-			return o.Run(cmd.Context(), shared.RunArgument(args))
+			return o.Run(cmd.Context(), cli.RunArgument(args))
 		},
 	}
 	o.AddFlags(cmd.Flags())
@@ -61,8 +59,8 @@ one. Without a restore, the checks that need one are skipped.
 
 // CheckOptions contains the flags of check.
 type CheckOptions struct {
-	*shared.ClusterOptions
-	shared.WaitOptions
+	*cli.ClusterOptions
+	cli.WaitOptions
 	ExcludeNode []string
 }
 
@@ -83,14 +81,14 @@ func (o *CheckOptions) Validate() error {
 
 // Run checks the control plane.
 func (o *CheckOptions) Run(ctx context.Context, run string) error {
-	nodes, err := connect(ctx, o.ClusterOptions)
+	nodes, err := cli.Open(ctx, o.ClusterOptions)
 	if err != nil {
 		return err
 	}
 	defer nodes.Close()
 	answered := o.Waiting("the nodes to answer")
 	report, err := o.Until(ctx, func(ctx context.Context) (*proof.Report, error) {
-		facts, err := proofOf(ctx, nodes, run)
+		facts, err := nodes.FactsWithHashes(ctx, run)
 		if err != nil {
 			return nil, err
 		}
@@ -109,7 +107,7 @@ func (o *CheckOptions) Run(ctx context.Context, run string) error {
 	if err != nil {
 		return err
 	}
-	if err := o.Print(o.Streams.Out, shared.CheckReport{TypeMeta: shared.Kind("Check"), Report: report}); err != nil {
+	if err := o.Print(o.Streams.Out, results.CheckReport{TypeMeta: cli.Kind("Check"), Report: report}); err != nil {
 		return err
 	}
 	return report.Err()
@@ -117,73 +115,18 @@ func (o *CheckOptions) Run(ctx context.Context, run string) error {
 
 // status returns the verdict of the command status as the first check. Only status gives advice, so
 // that there are no contradictions.
-func (o *CheckOptions) status(ctx context.Context, nodes *shared.Nodes, facts []proof.Facts) (proof.Result, *topology.ControlPlane, error) {
-	s := StatusOptions{ClusterOptions: *o.ClusterOptions, ChoiceOptions: ChoiceOptions{ExcludeNode: o.ExcludeNode}, Timeout: shared.NodeTimeout}
-	for _, f := range facts {
-		s.hashes = append(s.hashes, f.Hashes...)
+func (o *CheckOptions) status(ctx context.Context, f *fleet.Fleet, facts []proof.Facts) (proof.Result, *topology.ControlPlane, error) {
+	request := fleet.SurveyRequest{Choice: topology.Choice{Exclude: o.ExcludeNode}, Compare: true}
+	for _, n := range facts {
+		request.Hashes = append(request.Hashes, n.Hashes...)
 	}
-	status, err := s.look(ctx, nodes)
+	plane, err := f.Survey(ctx, request)
 	if err != nil {
 		return proof.Result{}, nil, err
 	}
 	next := o.Command("status")
-	if len(status.Next) == 1 || status.Verdict.OnlyChecked {
-		next = strings.Join(status.Next, "; ")
+	if steps := (advice{ClusterOptions: o.ClusterOptions}).Commands(plane); len(steps) == 1 || plane.Verdict.OnlyChecked {
+		next = strings.Join(steps, "; ")
 	}
-	return shared.StatusResult(status.Verdict.State, status.Verdict.Message, next), status.ControlPlane, nil
-}
-
-// checkNodes judges the facts of all nodes.
-func checkNodes(ctx context.Context, nodes *shared.Nodes, run string, scope proof.Scope) (*proof.Report, error) {
-	facts, err := proofOf(ctx, nodes, run)
-	if err != nil {
-		return nil, err
-	}
-	return proof.Evaluate(facts, scope), nil
-}
-
-// proofOf asks all nodes twice. The second time, each node hashes its data at a revision that all
-// members have.
-func proofOf(ctx context.Context, nodes *shared.Nodes, run string) ([]proof.Facts, error) {
-	facts := askFacts(ctx, nodes.All, run, 0)
-	if revision := proof.LowestRevision(facts); revision > 0 {
-		proof.TakeHashes(facts, hashFacts(ctx, nodes.All, run, revision))
-	}
-	if err := ctx.Err(); err != nil {
-		return nil, err
-	}
-	if run != "" && !slices.ContainsFunc(facts, func(f proof.Facts) bool { return f.Run != nil }) {
-		return nil, fmt.Errorf("%w: %s, on any node that could be asked", journal.ErrNoRun, run)
-	}
-	for _, f := range nodes.Failed {
-		facts = append(facts, proof.Facts{Node: f.Name, Error: f.Err.Error()})
-	}
-	return facts, nil
-}
-
-// hashFacts hashes the data of one node after the other. During that time, the etcd of the node applies
-// no writes.
-func hashFacts(ctx context.Context, nodes []transport.Node, run string, revision int64) (facts []proof.Facts) {
-	for i := range nodes {
-		facts = append(facts, askFacts(ctx, nodes[i:i+1], run, revision)...)
-	}
-	return facts
-}
-
-// askFacts returns the facts of all nodes for the checks.
-func askFacts(ctx context.Context, nodes []transport.Node, run string, hashRevision int64) []proof.Facts {
-	args := []string{"node", "check", "--facts", "-o", "json"}
-	if hashRevision > 0 {
-		args = append(args, "--hash-revision", strconv.FormatInt(hashRevision, 10))
-	}
-	if run != "" {
-		args = append(args, "--", run)
-	}
-	facts, errs := askAll[proof.Facts](ctx, nodes, args...)
-	for i, err := range errs {
-		if err != nil {
-			facts[i] = proof.Facts{Node: nodes[i].Name(), Error: err.Error()}
-		}
-	}
-	return facts
+	return results.StatusResult(plane.Verdict.State, plane.Verdict.Message, next), plane, nil
 }

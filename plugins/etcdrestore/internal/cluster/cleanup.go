@@ -3,28 +3,25 @@ package cluster
 import (
 	"context"
 	"errors"
-	"slices"
-	"sync"
-	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
-	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/internal/fleet"
 	helperpod "github.com/etcd-restore/etcd-restore/pkg/transport/pod"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // NewCmdCleanup returns the command "cleanup".
-func NewCmdCleanup(streams shared.Streams, opts *shared.Options) *cobra.Command {
-	o := &CleanupOptions{ClusterOptions: &shared.ClusterOptions{Options: opts, Streams: streams}}
+func NewCmdCleanup(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	o := &CleanupOptions{ClusterOptions: &cli.ClusterOptions{Options: opts, Streams: streams}}
 	cmd := &cobra.Command{
 		Use:         "cleanup",
 		Short:       "Clean up after a crash: helper pods, static pods, uploads",
-		Annotations: map[string]string{shared.AnnotationCluster: ""},
+		Annotations: map[string]string{cli.AnnotationCluster: ""},
 		Long: `Remove the leftovers of a crashed workstation from the control plane: helper
 pods, finished static pods, and unused uploads. The records of runs and etcd's
 old data are kept.
@@ -47,10 +44,9 @@ nodes, or while a run is unfinished on any node.
 }
 
 // CleanupOptions contains the flags of cleanup.
-type CleanupOptions struct{ *shared.ClusterOptions }
+type CleanupOptions struct{ *cli.ClusterOptions }
 
-// Run removes the leftovers and reports them. If they are in use on any node, it removes nothing. After another error
-// on one node, it continues with the other nodes.
+// Run removes the leftovers and reports them.
 func (o *CleanupOptions) Run(ctx context.Context) error {
 	var removePods func() ([]helperpod.Swept, error)
 	var listErr error
@@ -61,111 +57,22 @@ func (o *CleanupOptions) Run(ctx context.Context) error {
 		}
 		removePods, listErr = cluster.SweepLater(ctx)
 	}
-	nodes, err := connect(ctx, o.ClusterOptions)
+	nodes, err := cli.Open(ctx, o.ClusterOptions)
 	if err != nil {
 		return errors.Join(listErr, err)
 	}
-	report, err := o.clean(ctx, nodes, removePods)
-	return errors.Join(listErr, err, nodes.Close(), o.PrintDone(o.Streams, "the nodes are clean", report))
-}
-
-// clean asks the nodes whether the leftovers are in use, and then removes them. removePods may be nil.
-func (o *CleanupOptions) clean(ctx context.Context, nodes *shared.Nodes, removePods func() ([]helperpod.Swept, error)) (cleanupReport, error) {
-	report := cleanupReport{TypeMeta: shared.Kind("Cleanup"), HelperPods: []helperpod.Swept{}, Nodes: []nodeCleanup{}}
-	nodes.Release()
-	checked := checkUnused(ctx, nodes.All)
-	var errs []error
-	if slices.ContainsFunc(checked, isRefused) {
-		for i, n := range nodes.All {
-			report.Nodes = append(report.Nodes, nodeCleanup{Node: n.Name(), Error: "nothing was removed, because another node is in use", Jobs: []string{}, Files: []string{}, err: checked[i]})
-		}
-	} else {
-		report.Nodes = append(report.Nodes, o.sweep(ctx, nodes.All)...)
-		inUse := slices.ContainsFunc(report.Nodes, func(n nodeCleanup) bool { return isRefused(n.err) })
-		if removePods != nil && !inUse && slices.Contains(checked, nil) { // a workstation is connected to all nodes, so one answer is enough
-			swept, err := removePods()
-			report.HelperPods, errs = append(report.HelperPods, swept...), append(errs, err)
-		}
-	}
-	for _, n := range nodes.Failed {
-		report.Nodes = append(report.Nodes, nodeCleanup{Node: n.Name, Jobs: []string{}, Files: []string{}, err: n.Err})
-	}
-	for i, n := range report.Nodes {
-		if n.err != nil {
-			report.Nodes[i].Error = jsonfield.Error(n.err)
-			errs = append(errs, n.err)
-		}
-	}
-	return report, errors.Join(errs...)
-}
-
-// checkTries is how often a node is asked whether it is in use, with checkInterval in between. A command or a job that
-// has just ended keeps its lock for a moment.
-const (
-	checkTries    = 4
-	checkInterval = 500 * time.Millisecond
-)
-
-// checkUnused returns for each node why its files cannot be removed, or nil.
-func checkUnused(ctx context.Context, nodes []transport.Node) []error {
-	errs := make([]error, len(nodes))
-	var all sync.WaitGroup
-	for i, n := range nodes {
-		all.Go(func() {
-			for try := 1; ; try++ {
-				if errs[i] = n.Run(ctx, transport.Command{Args: []string{"node", "sweep", "--check"}}); !isRefused(errs[i]) || try == checkTries {
-					return
-				}
-				time.Sleep(checkInterval)
-			}
-		})
-	}
-	all.Wait()
-	return errs
-}
-
-// isRefused reports whether a command on a node has ended with the exit code for a refusal.
-func isRefused(err error) bool {
-	var exit *transport.ExitError
-	return errors.As(err, &exit) && exit.Code == int(exitcode.Refused)
-}
-
-func (o *CleanupOptions) sweep(ctx context.Context, nodes []transport.Node) []nodeCleanup {
-	done := make([]nodeCleanup, len(nodes))
-	var all sync.WaitGroup
-	for i, n := range nodes {
-		all.Go(func() {
-			var jobs shared.AgentSweep
-			var files shared.SweepReport
-			err := askJSON(ctx, n, []string{"node", "agent-pod", "sweep", "-o", "json"}, &jobs)
-			if err == nil {
-				err = askJSON(ctx, n, []string{"node", "sweep", "-o", "json"}, &files)
-			}
-			done[i] = nodeCleanup{Node: n.Name(), Jobs: jsonfield.List(jobs.Jobs), Files: jsonfield.List(files.Removed), err: err}
-		})
-	}
-	all.Wait()
-	return done
+	cleaned, err := nodes.Clean(ctx, removePods)
+	return errors.Join(listErr, err, nodes.Close(), o.PrintDone(o.Streams, "the nodes are clean", cleanupReport{cli.Kind("Cleanup"), cleaned}))
 }
 
 // cleanupReport is the output of cleanup -o json.
 type cleanupReport struct {
-	shared.TypeMeta
-	HelperPods []helperpod.Swept `json:"helperPods"`
-	Nodes      []nodeCleanup     `json:"nodes"`
-}
-
-type nodeCleanup struct {
-	Node  string   `json:"node"`
-	Jobs  []string `json:"jobs"`  // jobs whose static pods were removed
-	Files []string `json:"files"` // removed files and directories
-	Error string   `json:"error,omitempty"`
-
-	err error
+	cli.TypeMeta
+	fleet.Cleanup
 }
 
 func (r cleanupReport) Words() string {
-	var p shared.Page
+	var p page.Page
 	if len(r.HelperPods) > 0 {
 		p.Line("removed helper pods:")
 	}
@@ -173,13 +80,13 @@ func (r cleanupReport) Words() string {
 		p.Raw("  " + output.Clean(h.Name+" on "+h.Node))
 	}
 	for _, n := range r.Nodes {
-		n.words(&p)
+		printCleanup(&p, n)
 	}
 	return p.String()
 }
 
-// words adds one line for each path. Paths are not wrapped, because the name of an upload fills a line.
-func (n nodeCleanup) words(p *shared.Page) {
+// printCleanup adds one line for each path. Paths are not wrapped, because the name of an upload fills a line.
+func printCleanup(p *page.Page, n fleet.NodeCleanup) {
 	switch {
 	case n.Error != "":
 		p.Fold(output.Clean(n.Node)+": ", "  ", n.Error)

@@ -6,24 +6,25 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/internal/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	helperpod "github.com/etcd-restore/etcd-restore/pkg/transport/pod"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/test/support/fleettest"
 )
 
 // TestCleanupWords checks that each removed file has its own line, which is not wrapped.
 func TestCleanupWords(t *testing.T) {
 	t.Parallel()
 	upload := "/var/lib/etcd-restore/uploads/" + strings.Repeat("0f", 32) + ".db"
-	got := cleanupReport{
+	got := cleanupReport{Cleanup: fleet.Cleanup{
 		HelperPods: []helperpod.Swept{{Name: "etcd-restore-x7k2p", Node: "cp1"}},
-		Nodes: []nodeCleanup{
+		Nodes: []fleet.NodeCleanup{
 			{Node: "cp1", Jobs: []string{"restore-20261126t120000z-4f2a"}, Files: []string{upload, "/var/lib/etcd-restore"}},
 			{Node: "cp2"},
 			{Node: "cp3", Error: "no connection\x1b[2J to the node"},
 		},
-	}.Words()
+	}}.Words()
 	want := `removed helper pods:
   etcd-restore-x7k2p on cp1
 cp1: removed static pods of
@@ -57,9 +58,9 @@ func TestCleanupChecksFirst(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var swept atomic.Int32
-			nodes := &shared.Nodes{}
+			nodes := &fleet.Nodes{}
 			for _, answer := range tc.answers {
-				nodes.All = append(nodes.All, &hand{name: "cp", answer: func(args []string) (any, error) {
+				nodes.All = append(nodes.All, &fleettest.Node{Host: "cp", Answer: func(args []string) (any, error) {
 					if answer == nil && args[1] == "sweep" && !slices.Contains(args, "--check") {
 						swept.Add(1)
 					}
@@ -67,10 +68,11 @@ func TestCleanupChecksFirst(t *testing.T) {
 				}})
 			}
 			pods := false
-			report, err := new(CleanupOptions).clean(t.Context(), nodes, func() ([]helperpod.Swept, error) {
+			cleaned, err := nodes.Clean(t.Context(), func() ([]helperpod.Swept, error) {
 				pods = true
 				return nil, nil
 			})
+			report := cleanupReport{Cleanup: cleaned}
 			failed := slices.ContainsFunc(tc.answers, func(err error) bool { return err != nil })
 			if pods != tc.pods || swept.Load() != tc.swept || (err != nil) != failed || tc.swept == 0 && strings.Contains(report.Words(), "nothing left") {
 				t.Errorf("pods removed: %t, nodes swept: %d, %v\n%s", pods, swept.Load(), err, report.Words())

@@ -3,23 +3,13 @@ package cluster
 
 import (
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 )
 
 // Results returns the results of these commands, by kind.
 func Results() map[string]any {
 	return map[string]any{
-		"ArchiveDrill":       archiveDrill{},
-		"ArchiveInstalled":   archiveInstalled{},
-		"ArchiveKeys":        archiveKeys{},
-		"ArchivePKI":         archivePKI{},
-		"ArchivePKIKept":     archivePKIKept{},
-		"ArchiveCopied":      archiveCopied{},
-		"ArchivePruned":      archivePruned{},
-		"ArchiveRepaired":    archiveRepaired{},
-		"ArchiveRemoved":     archiveRemoved{},
-		"ArchiveStatus":      archiveStatus{},
-		"Check":              shared.CheckReport{},
+		"Check":              results.CheckReport{},
 		"Cleanup":            cleanupReport{},
 		"ClusterPlan":        recovery.Plan{},
 		"ClusterRebuild":     clusterRebuild{},
@@ -27,9 +17,9 @@ func Results() map[string]any {
 		"ClusterRestore":     clusterResult{},
 		"ClusterSnapshot":    clusterSavedReport{},
 		"ControlPlaneStatus": clusterStatus{},
-		"FixPaths":           shared.FixPathsReport{},
+		"FixPaths":           results.FixPathsReport{},
 		"Hosts":              hostsReport{},
-		"Prune":              shared.PruneReport{},
+		"Prune":              results.PruneReport{},
 		"RestoreReport":      restoreReport{},
 	}
 }

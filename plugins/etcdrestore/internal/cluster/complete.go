@@ -17,7 +17,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/ssh"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -25,13 +25,13 @@ import (
 // nodes.
 
 // registerNodes registers completions for the flags whose values are nodes or members.
-func registerNodes(o *shared.ClusterOptions, cmd *cobra.Command) error {
+func registerNodes(o *cli.ClusterOptions, cmd *cobra.Command) error {
 	var errs []error
-	for flag, complete := range map[string]shared.Completer{
+	for flag, complete := range map[string]cli.Completer{
 		"exclude-node":     completeNodes(o),
 		"from":             completeNodes(o),
 		"assert-destroyed": completeMembers(o, func(p topology.EtcdPod) string { return p.Member }),
-		"members": shared.CompleteList(completeMembers(o, func(p topology.EtcdPod) string {
+		"members": cli.CompleteList(completeMembers(o, func(p topology.EtcdPod) string {
 			if p.PeerURL == "" {
 				return ""
 			}
@@ -46,8 +46,8 @@ func registerNodes(o *shared.ClusterOptions, cmd *cobra.Command) error {
 }
 
 // completeFrom is CompleteWith for commands that connect to the nodes. It also uses the hosts file.
-func completeFrom(o *shared.ClusterOptions, words func(context.Context, []string) ([]string, error)) shared.Completer {
-	complete := shared.CompleteWith(words)
+func completeFrom(o *cli.ClusterOptions, words func(context.Context, []string) ([]string, error)) cli.Completer {
+	complete := cli.CompleteWith(words)
 	return func(cmd *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		if err := o.Recall(cmd.Flags()); err != nil {
 			cobra.CompDebugln(err.Error(), false)
@@ -57,7 +57,7 @@ func completeFrom(o *shared.ClusterOptions, words func(context.Context, []string
 }
 
 // completeNodes completes the names of control-plane nodes.
-func completeNodes(o *shared.ClusterOptions) shared.Completer {
+func completeNodes(o *cli.ClusterOptions) cli.Completer {
 	return completeFrom(o, func(ctx context.Context, _ []string) ([]string, error) {
 		var names []string
 		for _, host := range givenHosts(o) {
@@ -79,7 +79,7 @@ func completeNodes(o *shared.ClusterOptions) shared.Completer {
 
 // givenHosts returns the values of --ssh without duplicates: cobra parses the flags twice for a
 // completion.
-func givenHosts(o *shared.ClusterOptions) (hosts []string) {
+func givenHosts(o *cli.ClusterOptions) (hosts []string) {
 	for _, h := range o.SSH {
 		if !slices.Contains(hosts, h) {
 			hosts = append(hosts, h)
@@ -89,7 +89,7 @@ func givenHosts(o *shared.ClusterOptions) (hosts []string) {
 }
 
 // completeMembers completes members from the data of etcd's pods.
-func completeMembers(o *shared.ClusterOptions, of func(topology.EtcdPod) string) shared.Completer {
+func completeMembers(o *cli.ClusterOptions, of func(topology.EtcdPod) string) cli.Completer {
 	return completeFrom(o, func(ctx context.Context, _ []string) ([]string, error) {
 		kube, err := o.AskKubernetes(ctx)
 		if err != nil {
@@ -107,7 +107,7 @@ func completeMembers(o *shared.ClusterOptions, of func(topology.EtcdPod) string)
 
 // completeRuns completes restores that are known on this machine, on the nodes of --ssh or from the API
 // server, the newest first.
-func completeRuns(o *shared.ClusterOptions) shared.Completer {
+func completeRuns(o *cli.ClusterOptions) cli.Completer {
 	return completeFrom(o, func(ctx context.Context, args []string) ([]string, error) {
 		var err error
 		known := map[string]string{} // descriptions, by decision ID
@@ -123,7 +123,7 @@ func completeRuns(o *shared.ClusterOptions) shared.Completer {
 				add(known, runstate.NewPlan(r.Plan))
 			}
 		}
-		return shared.Without(runWords(known), args), err
+		return cli.Without(runWords(known), args), err
 	})
 }
 
@@ -147,7 +147,7 @@ func runWords(known map[string]string) []string {
 }
 
 // runsBySSH reads the plans of the runs on the nodes, without this program on the nodes.
-func runsBySSH(ctx context.Context, o *shared.ClusterOptions, known map[string]string) error {
+func runsBySSH(ctx context.Context, o *cli.ClusterOptions, known map[string]string) error {
 	var all sync.WaitGroup
 	hosts := givenHosts(o)
 	plans, errs := make([][]byte, len(hosts)), make([]error, len(hosts))
@@ -172,7 +172,7 @@ func runsBySSH(ctx context.Context, o *shared.ClusterOptions, known map[string]s
 
 // runOfKubernetes returns the restore that created the current data, according to the name of the data
 // directory.
-func runOfKubernetes(ctx context.Context, o *shared.ClusterOptions, known map[string]string) error {
+func runOfKubernetes(ctx context.Context, o *cli.ClusterOptions, known map[string]string) error {
 	kube, err := o.AskKubernetes(ctx)
 	if err != nil {
 		return err

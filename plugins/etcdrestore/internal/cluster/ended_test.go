@@ -7,7 +7,8 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
 )
 
 // TestEndedArchive checks that status reports a healthy cluster that is no longer archived, with the
@@ -33,13 +34,13 @@ func TestEndedArchive(t *testing.T) {
 			plane.Nodes = append(plane.Nodes, topology.Node{Name: "cp", Report: r})
 		}
 		o := &StatusOptions{}
-		o.Options = shared.NewOptions()
-		o.Program = shared.Plugin
-		install := shared.Plugin + " archive install " + url
+		o.Options = cli.NewOptions()
+		o.Program = cli.Plugin
+		install := cli.Plugin + " archive install " + url
 		if said := slices.Contains(o.Commands(plane), install); said != tc.ended {
 			t.Errorf("%s: status prints %q", name, o.Commands(plane))
 		}
-		var p shared.Page
+		var p page.Page
 		clusterStatus{ControlPlane: plane}.headWords(&p)
 		if said := strings.Contains(p.String(), "NOT ARCHIVING: no archiver runs"); said != tc.ended {
 			t.Errorf("%s:\n%s", name, p.String())

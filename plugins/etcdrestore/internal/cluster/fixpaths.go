@@ -7,18 +7,20 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/internal/fleet/olddata"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
 
 // NewCmdFixPaths returns the command "fix-paths".
-func NewCmdFixPaths(streams shared.Streams, opts *shared.Options) *cobra.Command {
-	o := &FixPathsOptions{ClusterOptions: &shared.ClusterOptions{Options: opts, Streams: streams}}
+func NewCmdFixPaths(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	o := &FixPathsOptions{ClusterOptions: &cli.ClusterOptions{Options: opts, Streams: streams}}
 	cmd := &cobra.Command{
 		Use:   "fix-paths",
 		Short: "Keep etcd at its restored data, and block its earlier paths",
-		Long: shared.FixPathsLong + `
+		Long: cli.FixPathsLong + `
 
 ` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused),
 		Example: `  # Show the changes on all nodes
@@ -26,7 +28,7 @@ func NewCmdFixPaths(streams shared.Streams, opts *shared.Options) *cobra.Command
 
   # Make them while no API server answers
   kubectl etcd-restore fix-paths --yes --ssh root@cp1,root@cp2,root@cp3`,
-		Annotations: map[string]string{shared.AnnotationCluster: ""},
+		Annotations: map[string]string{cli.AnnotationCluster: ""},
 		Args:        command.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := o.Validate(); err != nil {
@@ -42,40 +44,23 @@ func NewCmdFixPaths(streams shared.Streams, opts *shared.Options) *cobra.Command
 
 // FixPathsOptions contains the flags of fix-paths.
 type FixPathsOptions struct {
-	*shared.ClusterOptions
+	*cli.ClusterOptions
 	Yes bool
 }
 
 // Run shows the changes on all nodes, or makes them. A node that fails does not stop the other ones.
 func (o *FixPathsOptions) Run(ctx context.Context) error {
-	nodes, err := connect(ctx, o.ClusterOptions)
+	f, err := cli.Open(ctx, o.ClusterOptions)
 	if err != nil {
 		return err
 	}
-	defer nodes.Close()
-	args := []string{"node", "fix-paths", "-o", "json"}
+	defer f.Close()
 	if o.Yes {
-		args = append(args, "--yes")
-		fmt.Fprintln(o.Streams.ErrOut, shared.FixPathsWait)
+		fmt.Fprintln(o.Streams.ErrOut, cli.FixPathsWait)
 	}
-	reports, errs := askAll[shared.FixPathsReport](ctx, nodes.All, args...)
-	report := shared.FixPathsReport{TypeMeta: shared.Kind("FixPaths"), DryRun: !o.Yes, Fixes: []shared.PathFix{}}
-	var failed []error
-	for i, n := range nodes.All {
-		if errs[i] != nil {
-			failed = append(failed, fmt.Errorf("%s: %w", n.Name(), errs[i]))
-			continue
-		}
-		for _, f := range reports[i].Fixes {
-			f.Node = n.Name()
-			report.Fixes = append(report.Fixes, f)
-		}
+	fixed, err := olddata.FixPaths(ctx, f.Nodes, o.Yes)
+	if fixed == nil {
+		return err
 	}
-	for _, f := range nodes.Failed {
-		failed = append(failed, fmt.Errorf("%s: %w", f.Name, f.Err))
-	}
-	if len(failed) > 0 && len(report.Fixes) == 0 { // it is not known that there is nothing to fix
-		return errors.Join(failed...)
-	}
-	return errors.Join(o.PrintDone(o.Streams, "the paths are fixed", report), errors.Join(failed...))
+	return errors.Join(o.PrintDone(o.Streams, "the paths are fixed", results.FixPathsReport{TypeMeta: cli.Kind("FixPaths"), FixedPaths: *fixed}), err)
 }

@@ -45,11 +45,11 @@ func parseHooks(values []string) (hooks []hook, err error) {
 
 // hookRunner runs hooks on this machine.
 type hookRunner struct {
-	hooks []hook
-	run   string
-	nodes []string
-	out   io.Writer // for their output
-	told  func(when string)
+	hooks    []hook
+	run      string
+	nodes    []string
+	out      io.Writer // for their output
+	announce func(when string)
 }
 
 // Fire implements recovery.Hooks.
@@ -58,7 +58,7 @@ func (h *hookRunner) Fire(ctx context.Context, when string) error {
 		if hook.when != when {
 			continue
 		}
-		h.told(when)
+		h.announce(when)
 		if err := h.do(ctx, hook); err != nil {
 			return err
 		}

@@ -6,9 +6,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/internal/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/test/support/fleettest"
 )
 
 // TestHooks checks the environment of a hook, and that its failure is reported.
@@ -44,7 +46,7 @@ func TestHooksRefused(t *testing.T) {
 }
 
 // stubborn is a node whose helper pod cannot be deleted.
-type stubborn struct{ hand }
+type stubborn struct{ fleettest.Node }
 
 func (*stubborn) Close() error { return transport.ErrConnection }
 
@@ -52,11 +54,11 @@ func (*stubborn) Close() error { return transport.ErrConnection }
 // them.
 func TestLeftHelperIsSaid(t *testing.T) {
 	t.Parallel()
-	for node, want := range map[transport.Node]string{&hand{}: "", &stubborn{}: "to delete it now: kubectl etcd-restore cleanup\n"} {
+	for node, want := range map[transport.Node]string{&fleettest.Node{}: "", &stubborn{}: "to delete it now: kubectl etcd-restore cleanup\n"} {
 		var out bytes.Buffer
-		o := &shared.ClusterOptions{Options: shared.NewOptions(), Streams: shared.Streams{ErrOut: &out}}
+		o := &cli.ClusterOptions{Options: cli.NewOptions(), Streams: cli.Streams{ErrOut: &out}}
 		o.Program = "kubectl etcd-restore"
-		o.Leave(&shared.Nodes{All: []transport.Node{node}})
+		o.Leave(&fleet.Nodes{All: []transport.Node{node}})
 		if !strings.HasSuffix(out.String(), want) || want == "" && out.Len() > 0 {
 			t.Errorf("it says %q", out.String())
 		}

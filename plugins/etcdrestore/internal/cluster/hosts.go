@@ -10,18 +10,19 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/pkg/transport/ssh"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // NewCmdHosts returns the command "hosts".
-func NewCmdHosts(streams shared.Streams, opts *shared.Options) *cobra.Command {
-	o := &HostsOptions{ClusterOptions: &shared.ClusterOptions{Options: opts, Streams: streams}}
+func NewCmdHosts(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	o := &HostsOptions{ClusterOptions: &cli.ClusterOptions{Options: opts, Streams: streams}}
 	cmd := &cobra.Command{
 		Use:         "hosts",
-		Annotations: map[string]string{shared.AnnotationCluster: ""},
+		Annotations: map[string]string{cli.AnnotationCluster: ""},
 		Short:       "Store --ssh and the other connection flags for a cluster",
 		Long: `Store the flags for the connection to the control plane of this cluster:
 --ssh, --ssh-config, --ssh-sudo, --local, --node-program and --helper-image. All
@@ -56,13 +57,13 @@ ETCD_RESTORE_SSH="root@cp1 root@cp2 root@cp3". It applies to all clusters.
 			case "get", "list", "ls", "show":
 				return exitcode.Usage(output.WithHint(err, "to show hosts: %s", cmd.CommandPath()))
 			case "add", "remember", "set":
-				args = append(args[1:], shared.AnyHost)[:max(1, len(args)-1)]
+				args = append(args[1:], cli.AnyHost)[:max(1, len(args)-1)]
 			}
-			return exitcode.Usage(output.WithHint(err, "to remember hosts: %s%s", cmd.CommandPath(), shared.NodeFlag{Name: "ssh", Values: args}.Words()))
+			return exitcode.Usage(output.WithHint(err, "to remember hosts: %s%s", cmd.CommandPath(), cli.NodeFlag{Name: "ssh", Values: args}.Words()))
 		},
 		// Flags from the hosts file must not be stored as new flags.
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
-			shared.SplitLists(cmd.Flags())
+			cli.SplitLists(cmd.Flags())
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -81,7 +82,7 @@ ETCD_RESTORE_SSH="root@cp1 root@cp2 root@cp3". It applies to all clusters.
 
 // HostsOptions contains the flags of hosts.
 type HostsOptions struct {
-	*shared.ClusterOptions
+	*cli.ClusterOptions
 	Forget bool
 
 	show bool // no flags were given: show the stored ones
@@ -112,10 +113,10 @@ func (o *HostsOptions) Run(context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := o.RESTConfig(); errors.Is(err, shared.ErrKubeconfig) {
+	if _, err := o.RESTConfig(); errors.Is(err, cli.ErrKubeconfig) {
 		return err // the hosts would be stored for no cluster
 	}
-	report := hostsReport{TypeMeta: shared.Kind("Hosts"), ClusterID: o.ClusterID(), File: file.Path, Flags: []shared.NodeFlag{}, program: o.Program, way: o.Connection()}
+	report := hostsReport{TypeMeta: cli.Kind("Hosts"), ClusterID: o.ClusterID(), File: file.Path, Flags: []cli.NodeFlag{}, program: o.Program, way: o.Connection()}
 	if o.show {
 		report.Flags = append(report.Flags, o.NodeFlags()...)
 		return o.Print(o.Streams.Out, report)
@@ -141,17 +142,17 @@ func (o *HostsOptions) Run(context.Context) error {
 
 // hostsReport is the output of hosts -o json.
 type hostsReport struct {
-	shared.TypeMeta
-	shared.ClusterID
-	File  string            `json:"file"`  // path of the hosts file
-	Flags []shared.NodeFlag `json:"flags"` // current flags for this cluster
+	cli.TypeMeta
+	cli.ClusterID
+	File  string         `json:"file"`  // path of the hosts file
+	Flags []cli.NodeFlag `json:"flags"` // current flags for this cluster
 
 	forgotten    bool
 	program, way string
 }
 
 func (r hostsReport) Words() string {
-	var p shared.Page
+	var p page.Page
 	switch {
 	case r.forgotten:
 		p.Line("Removed the stored flags for %s.", r.ClusterID)
@@ -163,7 +164,7 @@ func (r hostsReport) Words() string {
 		return p.String()
 	}
 	p.Line("For %s, all commands use these flags:", r.ClusterID)
-	for _, line := range shared.FlagSources(r.Flags) {
+	for _, line := range cli.FlagSources(r.Flags) {
 		p.Command(line)
 	}
 	p.Line("next:")

@@ -13,19 +13,21 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/klog/v2"
 
+	"github.com/etcd-restore/etcd-restore/internal/english"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	helperpod "github.com/etcd-restore/etcd-restore/pkg/transport/pod"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
 )
 
 // A downgrade does not change the kubelets. Kubernetes does not support one with a newer minor version than the API
 // server, so the user gets the commands that take them back.
 
-// findKubelets asks the API server for the kubelets that are newer than a version. silent is the reason why the API
+// findKubelets asks the API server for the kubelets that are newer than a version. unavailable is the reason why the API
 // server has not answered before, or "".
-func findKubelets(ctx context.Context, o *shared.ClusterOptions, than, silent string) *recovery.Kubelets {
-	if silent != "" {
-		return &recovery.Kubelets{Newer: []recovery.Kubelet{}, Unknown: silent}
+func findKubelets(ctx context.Context, o *cli.ClusterOptions, than, unavailable string) *recovery.Kubelets {
+	if unavailable != "" {
+		return &recovery.Kubelets{Newer: []recovery.Kubelet{}, Unknown: unavailable}
 	}
 	nodes, err := listNodes(ctx, o)
 	if err != nil {
@@ -34,12 +36,12 @@ func findKubelets(ctx context.Context, o *shared.ClusterOptions, than, silent st
 	return newerKubelets(nodes, than)
 }
 
-func listNodes(ctx context.Context, o *shared.ClusterOptions) ([]corev1.Node, error) {
+func listNodes(ctx context.Context, o *cli.ClusterOptions) ([]corev1.Node, error) {
 	config, err := o.RESTConfig()
 	if err != nil {
 		return nil, err
 	}
-	client, err := kubernetes.NewForConfig(shared.ForManyRequests(config))
+	client, err := kubernetes.NewForConfig(cli.ForManyRequests(config))
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +50,7 @@ func listNodes(ctx context.Context, o *shared.ClusterOptions) ([]corev1.Node, er
 	defer cancel()
 	list, err := helperpod.Within(ctx, func() (*corev1.NodeList, error) { return client.CoreV1().Nodes().List(ctx, metav1.ListOptions{}) })
 	if err != nil {
-		return nil, shared.PlainError(config.Host, err)
+		return nil, cli.PlainError(config.Host, err)
 	}
 	return list.Items, nil
 }
@@ -70,21 +72,21 @@ func newerKubelets(nodes []corev1.Node, than string) *recovery.Kubelets {
 		}
 	}
 	if len(unreported) > 0 {
-		k.Unknown = "no version is reported by " + shared.AndList(unreported)
+		k.Unknown = "no version is reported by " + english.List(unreported)
 	}
 	return k
 }
 
-// packages is a package manager, with the repository of the Kubernetes project as its documentation sets it up.
-type packages struct {
+// packageManager is a package manager, with the repository of the Kubernetes project as its documentation sets it up.
+type packageManager struct {
 	name       string
 	systems    *regexp.Regexp // matches the operating systems that use it
 	repository string         // file with the URL, which contains a minor version
 	install    string         // format of the command, with a version
 }
 
-func packageManagers() []packages {
-	return []packages{
+func packageManagers() []packageManager {
+	return []packageManager{
 		{
 			"apt", regexp.MustCompile(`(?i)debian|ubuntu`), "/etc/apt/sources.list.d/kubernetes.list",
 			"apt-get update && apt-get install -y --allow-downgrades --allow-change-held-packages 'kubeadm=%[1]s-*' 'kubelet=%[1]s-*' && apt-mark hold kubeadm kubelet",
@@ -97,7 +99,7 @@ func packageManagers() []packages {
 }
 
 // commands returns the commands that install a version on a node.
-func (m packages) commands(v *version.Version) []string {
+func (m packageManager) commands(v *version.Version) []string {
 	return []string{
 		fmt.Sprintf("sed -i 's,:/v1\\.[0-9]*/,:/v%d.%d/,' %s", v.Major(), v.Minor(), m.repository),
 		fmt.Sprintf(m.install, v.String()),
@@ -110,7 +112,7 @@ const restoreSocket = `(cd /var/lib/kubelet && ! grep -q container-runtime-endpo
 	`sed -i "s,^KUBELET_KUBEADM_ARGS=.,&--container-runtime-endpoint=$socket ," kubeadm-flags.env) || true`
 
 // printKubelets adds the kubelets that are newer than a version, with the commands that take them back.
-func printKubelets(p *shared.Page, k *recovery.Kubelets, to string) {
+func printKubelets(p *page.Page, k *recovery.Kubelets, to string) {
 	v, err := version.ParseGeneric(to)
 	switch {
 	case k == nil || err != nil:
@@ -124,12 +126,12 @@ func printKubelets(p *shared.Page, k *recovery.Kubelets, to string) {
 	needed := map[string]bool{}
 	for _, kubelet := range k.Newer {
 		with := "its package manager is not known"
-		if at := slices.IndexFunc(managers, func(m packages) bool { return m.systems.MatchString(kubelet.OS) }); at >= 0 {
+		if at := slices.IndexFunc(managers, func(m packageManager) bool { return m.systems.MatchString(kubelet.OS) }); at >= 0 {
 			with, needed[managers[at].name] = "use "+managers[at].name, true
 		} else {
 			needed[""] = true
 		}
-		p.Fact(kubelet.Node, "%s: %s", strings.TrimSpace(kubelet.Version+shared.Prefixed(" on ", kubelet.OS)), with)
+		p.Fact(kubelet.Node, "%s: %s", strings.TrimSpace(kubelet.Version+page.Prefixed(" on ", kubelet.OS)), with)
 	}
 	if k.Unknown != "" {
 		p.Fact("unknown", "%s. A minute after the restore, this command shows all versions: kubectl get nodes", k.Unknown)

@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/version"
 
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
 )
 
 // Only kubelets with a newer minor version are listed, each with the commands for its system. One whose version is not
@@ -28,7 +28,7 @@ func TestNewerKubelets(t *testing.T) {
 	} {
 		var n corev1.Node
 		n.Name, n.Status.NodeInfo = "w1", corev1.NodeSystemInfo{KubeletVersion: tc.version, OSImage: tc.system}
-		var p shared.Page
+		var p page.Page
 		printKubelets(&p, newerKubelets([]corev1.Node{n}, "v1.36.3"), "v1.36.3")
 		if got := strings.Join(strings.Fields(p.String()), " "); !strings.Contains(got, tc.want) || strings.Contains(got, tc.not) {
 			t.Errorf("%+v:\n%s", tc, p.String())
@@ -40,7 +40,7 @@ func TestNewerKubelets(t *testing.T) {
 func TestRestoreSocket(t *testing.T) {
 	t.Parallel()
 	for to, want := range map[string]bool{"v1.33.4": true, "v1.34.0": false} {
-		var p shared.Page
+		var p page.Page
 		if printKubelets(&p, &recovery.Kubelets{Unknown: "no answer"}, to); strings.Contains(p.String(), restoreSocket) != want {
 			t.Errorf("%s:\n%s", to, p.String())
 		}

@@ -4,17 +4,18 @@ import (
 	"net/url"
 	"slices"
 
+	"github.com/etcd-restore/etcd-restore/internal/english"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // bringBack adds how to bring back the nodes that the restore has left out.
-func (r clusterResult) bringBack(p *shared.Page) {
+func (r clusterResult) bringBack(p *page.Page) {
 	if len(r.Excluded) == 0 {
 		return
 	}
-	p.Section("Left out: %s. Such a node must not boot with its old data, unless it rejoins immediately", shared.AndList(r.Excluded))
+	p.Section("Left out: %s. Such a node must not boot with its old data, unless it rejoins immediately", english.List(r.Excluded))
 	if r.Downgrade != "" {
 		p.Line("It may still have the manifests of the upgrade. Give it those for Kubernetes %s first, from its /etc/kubernetes/tmp.", r.Downgrade)
 	}
@@ -30,7 +31,7 @@ func (r clusterResult) bringBack(p *shared.Page) {
 
 // giveUp adds what to do about the excluded nodes that the user has named as destroyed. A member need not have a Node,
 // so it only prints commands for the Nodes that the restored cluster has listed.
-func (r clusterResult) giveUp(p *shared.Page) {
+func (r clusterResult) giveUp(p *page.Page) {
 	var nodes, hosts, others []string
 	for _, name := range r.Excluded {
 		switch {
@@ -44,10 +45,10 @@ func (r clusterResult) giveUp(p *shared.Page) {
 		}
 	}
 	if len(hosts) > 0 {
-		p.Line("If they are gone permanently, remove the URLs of %s from --etcd-servers of the API servers.", shared.AndList(hosts))
+		p.Line("If they are gone permanently, remove the URLs of %s from --etcd-servers of the API servers.", english.List(hosts))
 	}
 	if len(others) > 0 {
-		p.Line("If they are gone permanently, replace %s by other machines.", shared.AndList(others))
+		p.Line("If they are gone permanently, replace %s by other machines.", english.List(others))
 	}
 	if len(nodes) > 0 {
 		p.Line("If they are gone permanently, remove their Nodes, and join other machines with kubeadm:")
@@ -89,7 +90,7 @@ func hasAPIServer(plane *topology.ControlPlane) bool {
 }
 
 // restartOthers adds the API servers that the restore has not restarted, because their hosts did not take part.
-func (r clusterResult) restartOthers(p *shared.Page) {
+func (r clusterResult) restartOthers(p *page.Page) {
 	if r.plane == nil {
 		return
 	}
@@ -101,7 +102,7 @@ func (r clusterResult) restartOthers(p *shared.Page) {
 	}
 	switch {
 	case len(running) > 0:
-		p.Section("The API servers on %s were not restarted, and may have the old data in their caches. Restart them.", shared.AndList(running))
+		p.Section("The API servers on %s were not restarted, and may have the old data in their caches. Restart them.", english.List(running))
 	case !hasAPIServer(r.plane):
 		p.Section("No API server was restarted. Restart all that use this etcd, because they may have the old data in their caches.")
 	}

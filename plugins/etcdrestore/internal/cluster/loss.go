@@ -9,13 +9,15 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/english"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/kubediff"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	helperpod "github.com/etcd-restore/etcd-restore/pkg/transport/pod"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -33,9 +35,9 @@ type objectLoss struct {
 	more    string   // command that shows the details
 }
 
-// objectLoss compares the snapshot with the API server of the kubeconfig, if it answers. If silent is set, it is the reason
+// findObjectLoss compares the snapshot with the API server of the kubeconfig, if it answers. If unavailable is set, it is the reason
 // why the API server is not asked again.
-func (o *PlanOptions) objectLoss(ctx context.Context, f *snapshot.File, silent string) *objectLoss {
+func findObjectLoss(ctx context.Context, o *cli.ClusterOptions, f *snapshot.File, unavailable string) *objectLoss {
 	l := &objectLoss{more: o.Program + " diff " + output.Quote(f.Name()) + " --live" + o.Connection()}
 	comparing, cancel := context.WithTimeout(ctx, lossTimeout)
 	defer cancel()
@@ -47,7 +49,7 @@ func (o *PlanOptions) objectLoss(ctx context.Context, f *snapshot.File, silent s
 	}
 	found, err := helperpod.Within(comparing, func() (*objectLoss, error) {
 		defer again.Close()
-		return &blank, blank.compare(comparing, o, again, silent)
+		return &blank, blank.compare(comparing, o, again, unavailable)
 	})
 	if found != nil {
 		l = found
@@ -64,16 +66,16 @@ func (o *PlanOptions) objectLoss(ctx context.Context, f *snapshot.File, silent s
 
 // compare compares the snapshot with the API server. If that does not answer and the snapshot is a
 // point in time of an archive, it compares it with the newest state of the archive.
-func (l *objectLoss) compare(ctx context.Context, o *PlanOptions, f *snapshot.File, silent string) error {
+func (l *objectLoss) compare(ctx context.Context, o *cli.ClusterOptions, f *snapshot.File, unavailable string) error {
 	path := f.Name()
-	if silent != "" && o.Archives.Later(path) == 0 {
-		return errors.New(silent)
+	if unavailable != "" && o.Archives.Later(path) == 0 {
+		return errors.New(unavailable)
 	}
-	index, names, err := shared.IndexOf(ctx, f, kubeobject.Options{})
+	index, names, err := cli.IndexOf(ctx, f, kubeobject.Options{})
 	if err != nil {
 		return err
 	}
-	if silent == "" {
+	if unavailable == "" {
 		if err = l.compareLive(ctx, o, index, names); err == nil || o.Archives.Later(path) == 0 {
 			return err
 		}
@@ -90,25 +92,25 @@ func (l *objectLoss) compare(ctx context.Context, o *PlanOptions, f *snapshot.Fi
 		return err
 	}
 	defer other.Close()
-	now, _, err := shared.IndexOf(ctx, other, kubeobject.Options{})
+	now, _, err := cli.IndexOf(ctx, other, kubeobject.Options{})
 	if err != nil {
 		return err
 	}
 	return kubediff.Compare(ctx, index, now, everything(), l.add)
 }
 
-func (l *objectLoss) compareLive(ctx context.Context, o *PlanOptions, index *kubeobject.Index, names *kubeobject.Names) error {
+func (l *objectLoss) compareLive(ctx context.Context, o *cli.ClusterOptions, index *kubeobject.Index, names *kubeobject.Names) error {
 	config, err := o.RESTConfig()
 	if err != nil {
 		return err
 	}
 	l.with = config.Host
-	live, err := shared.NewLive(shared.ForManyRequests(config))
+	live, err := cli.NewLive(cli.ForManyRequests(config))
 	if err != nil {
 		return err
 	}
 	l.skipped, err = live.Compare(ctx, index, names, everything(), l.add)
-	return shared.PlainError(config.Host, err)
+	return cli.PlainError(config.Host, err)
 }
 
 func everything() kubediff.Options {
@@ -124,7 +126,7 @@ func (l *objectLoss) add(c kubediff.Change) error {
 }
 
 // print adds the section about objects.
-func (l *objectLoss) print(p *shared.Page) {
+func (l *objectLoss) print(p *page.Page) {
 	if l == nil {
 		return
 	}
@@ -138,7 +140,7 @@ func (l *objectLoss) print(p *shared.Page) {
 	gone := func(c kubediff.Counts) int { return c.Remove }
 	other := func(c kubediff.Counts) int { return c.Alter }
 	if len(l.skipped) > 0 {
-		p.Fact("unknown", "%s: %v", shared.Count(len(l.skipped), "resource"), l.skipped[0])
+		p.Fact("unknown", "%s: %v", page.Count(len(l.skipped), "resource"), l.skipped[0])
 	}
 	p.Fact("brings back", "%s", l.most(back))
 	p.Fact("removes", "%s", l.most(gone))
@@ -163,7 +165,7 @@ func (l *objectLoss) namespaces() string {
 	if len(names) > 1 {
 		what = "the whole namespaces "
 	}
-	return what + shared.AndList(names)
+	return what + english.List(names)
 }
 
 // most returns the resources with the highest counts.

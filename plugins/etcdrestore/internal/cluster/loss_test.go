@@ -8,10 +8,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/internal/fleet/restore"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
@@ -48,14 +49,14 @@ func TestSilentServer(t *testing.T) {
 			f, err := snapshot.Open(file)
 			kit.Must(t, err)
 			defer f.Close()
-			o := &PlanOptions{ClusterOptions: shared.ClusterOptions{Options: shared.NewOptions(), Streams: shared.Streams{Out: io.Discard, ErrOut: io.Discard}}}
+			o := &PlanOptions{ClusterOptions: cli.ClusterOptions{Options: cli.NewOptions(), Streams: cli.Streams{Out: io.Discard, ErrOut: io.Discard}}}
 			kubeconfig := filepath.Join(t.TempDir(), "config")
 			kit.Must(t, os.WriteFile(kubeconfig, []byte("{apiVersion: v1, kind: Config, current-context: x, contexts: [{name: x, context: {cluster: x}}], clusters: [{name: x, cluster: {server: \"http://"+
 				server.Addr().String()+"\"}}]}"), 0o600))
 			o.KubeConfig = &kubeconfig
-			w := &clusterWork{plane: &topology.ControlPlane{KubernetesErr: tc.silent}, plan: &recovery.Plan{}, file: f}
-			w.plane.Verdict.Serving, w.plane.Verdict.Quorum = tc.serving, 2
-			kit.Must(t, o.ask(t.Context(), w, true))
+			w := &plannedRestore{Plan: &restore.Plan{Plane: &topology.ControlPlane{KubernetesErr: tc.silent}, Plan: &recovery.Plan{}, File: f}, cluster: &o.ClusterOptions}
+			w.Plane.Verdict.Serving, w.Plane.Verdict.Quorum = tc.serving, 2
+			kit.Must(t, w.check(t.Context(), true))
 			server.Close()
 			if asked := <-connected; asked != tc.asked || !tc.asked && !strings.Contains(w.loss.unknown, tc.silent) {
 				t.Errorf("asked: %t; objects: %q", asked, w.loss.unknown)

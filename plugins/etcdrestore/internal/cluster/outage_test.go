@@ -6,8 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/internal/fleet/save"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/fleettest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
@@ -15,11 +17,11 @@ import (
 // TestNewCA replaces the CA and all certificates of real members, which keep running with the old CA.
 func TestNewCA(t *testing.T) {
 	t.Parallel()
-	p := newTestPlane(t)
-	p.put(t, 3)
+	p := fleettest.NewPlane(t)
+	p.Put(t, 3)
 	certificates := etcdtest.NewTLS(t)
-	for _, n := range p.nodes {
-		dir := n.root + "/etc/kubernetes/pki/etcd/"
+	for _, n := range p.Nodes {
+		dir := n.Root + "/etc/kubernetes/pki/etcd/"
 		for name, from := range map[string]string{"ca": "ca", "server": "server", "peer": "peer", "healthcheck-client": "client"} {
 			for _, extension := range []string{".crt", ".key"} {
 				if text, err := os.ReadFile(certificates.Dir + "/" + from + extension); err == nil { // the CA has no key file
@@ -29,10 +31,10 @@ func TestNewCA(t *testing.T) {
 		}
 	}
 	const cause = "refuses the valid certificates on its disk"
-	if v := p.look(t).Verdict; v.State != topology.StateUnknown || !strings.Contains(v.Message, cause) {
+	if v := p.Survey(t).Verdict; v.State != topology.StateUnknown || !strings.Contains(v.Message, cause) {
 		t.Errorf("%s: %s", v.State, v.Message)
 	}
-	if _, err := p.save(t, ""); err == nil || !strings.Contains(err.Error(), cause) {
+	if _, err := saveFrom(t, p, ""); err == nil || !strings.Contains(err.Error(), cause) {
 		t.Errorf("save: %v", err)
 	}
 }
@@ -40,15 +42,15 @@ func TestNewCA(t *testing.T) {
 // TestAllDataLost starts one real member after all have lost their data. It waits for the other members.
 func TestAllDataLost(t *testing.T) {
 	t.Parallel()
-	p := newTestPlane(t)
-	p.put(t, 3)
-	p.cluster.Kill(t)
-	for i := range p.nodes {
-		p.destroy(t, i)
+	p := fleettest.NewPlane(t)
+	p.Put(t, 3)
+	p.Cluster.Kill(t)
+	for i := range p.Nodes {
+		p.Destroy(t, i)
 	}
-	p.cluster.Members[0].Start(t)
+	p.Cluster.Members[0].Start(t)
 	for {
-		c := p.look(t)
+		c := p.Survey(t)
 		if d := c.Nodes[0].Report.Data; !d.InUse || d.Revision == 0 {
 			continue // it has not created its database yet
 		}
@@ -68,10 +70,9 @@ func TestReasonOfSave(t *testing.T) {
 		"cp1 cp2 cp3 hangs, no API":                  "cp1: no member has answered in time, and its database has the highest revision",
 	} {
 		plane, _ := advise(t, topologytest.Situation(t, 3, situation), topology.Choice{})
-		o, _ := saver(t, "")
-		s, err := o.choose(plane)
+		s, err := save.NewPlan(fleettest.New(), plane, save.Request{})
 		kit.Must(t, err)
-		if got := s.node.Name + ": " + s.why; got != want {
+		if got := s.Node.Name + ": " + s.Why; got != want {
 			t.Errorf("%s: %s", situation, got)
 		}
 	}
@@ -80,10 +81,10 @@ func TestReasonOfSave(t *testing.T) {
 // TestTwoNames reaches one machine under two names.
 func TestTwoNames(t *testing.T) {
 	t.Parallel()
-	p := newTestPlane(t)
-	alias := *p.nodes[0]
+	p := fleettest.NewPlane(t)
+	alias := *p.Nodes[0]
 	o, _ := saver(t, "")
-	all := p.all().All
+	all := p.All().All
 	if got := o.WithoutAliases(t.Context(), append(slices.Clone(all), &alias)); !slices.Equal(got, all) {
 		t.Errorf("%d nodes are left: %v", len(got), got)
 	}

@@ -7,9 +7,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/internal/fleet/save"
 	"github.com/etcd-restore/etcd-restore/pkg/proof"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/test/support/fleettest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
@@ -19,8 +21,8 @@ func advise(t *testing.T, in topology.Input, choice topology.Choice) (*topology.
 	t.Helper()
 	plane, err := topology.New(in, choice)
 	kit.Must(t, err)
-	o := &StatusOptions{ClusterOptions: shared.ClusterOptions{Options: shared.NewOptions()}}
-	o.Program = shared.Plugin
+	o := &StatusOptions{ClusterOptions: cli.ClusterOptions{Options: cli.NewOptions()}}
+	o.Program = cli.Plugin
 	for _, a := range in.Answers {
 		o.SSH = append(o.SSH, a.Host)
 	}
@@ -79,7 +81,7 @@ func TestAdviceOnOwnHosts(t *testing.T) {
 				}
 			}
 			for _, s := range v.Steps {
-				command := o.command(plane, s, "snapshot.db")
+				command := advice{ClusterOptions: &o.ClusterOptions}.command(plane, s, "snapshot.db")
 				if command == "" {
 					wrong("no command for the step " + string(s.Do) + " " + s.Arg)
 				}
@@ -115,7 +117,7 @@ func TestNodesWithoutEtcd(t *testing.T) {
 		state     string
 		next      []string // beginnings of the first commands
 	}{
-		"all well": {"all well", func(*topology.Report) {}, topology.StateHealthy, []string{shared.Plugin + " save"}},
+		"all well": {"all well", func(*topology.Report) {}, topology.StateHealthy, []string{cli.Plugin + " save"}},
 		"the API server does not answer": {
 			"no API", func(*topology.Report) {}, topology.StateHealthy, []string{on + "'crictl logs --tail 30 $(crictl ps -lq --name kube-apiserver)"},
 		},
@@ -133,7 +135,7 @@ func TestNodesWithoutEtcd(t *testing.T) {
 		},
 		"etcd's CA has expired": {
 			"no API", func(r *topology.Report) { r.Certificates[0].AuthorityExpired = true }, topology.StateDegraded,
-			[]string{"# replace the CA certificate", shared.Plugin + " status"},
+			[]string{"# replace the CA certificate", cli.Plugin + " status"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -180,7 +182,7 @@ func TestLeaveOutEtcdHost(t *testing.T) {
 func TestChangeClusterOnOwnHosts(t *testing.T) {
 	t.Parallel()
 	plane, o := advise(t, ownHosts(t, 3, "no API", false), topology.Choice{})
-	if got := changeCluster(&o.ClusterOptions, plane, "delete node w1"); !strings.HasPrefix(got, "ssh 10.0.0.50 kubectl ") {
+	if got := (advice{ClusterOptions: &o.ClusterOptions}).changeCluster(plane, "delete node w1"); !strings.HasPrefix(got, "ssh 10.0.0.50 kubectl ") {
 		t.Error(got)
 	}
 }
@@ -193,12 +195,12 @@ func TestSaveWithoutEtcdHosts(t *testing.T) {
 		in := ownHosts(t, 1, situation, false)
 		in.Answers[len(in.Answers)-1].Report.Health = topology.Health{Serves: true, Revision: 48211}
 		plane, _ := advise(t, in, topology.Choice{})
-		o := &SaveOptions{ClusterOptions: shared.ClusterOptions{Options: shared.NewOptions()}}
-		if next := o.afterSave(plane)("a.db"); state == topology.StateExternal && !strings.HasSuffix(next, " plan a.db --ssh root@10.0.0.1") {
+		o := &SaveOptions{ClusterOptions: cli.ClusterOptions{Options: cli.NewOptions()}}
+		if next := o.afterSave(plane, "a.db"); state == topology.StateExternal && !strings.HasSuffix(next, " plan a.db --ssh root@10.0.0.1") {
 			t.Errorf("%s: the next command is %s", situation, next)
 		}
-		source, err := o.choose(plane)
-		if err != nil || source.node.Name != topologytest.Client || plane.Verdict.State != state || len(plane.External()) > 0 != (state == topology.StateExternal) {
+		source, err := save.NewPlan(fleettest.New(), plane, o.request())
+		if err != nil || source.Node.Name != topologytest.Client || plane.Verdict.State != state || len(plane.External()) > 0 != (state == topology.StateExternal) {
 			t.Errorf("%s: %s, %+v, %v", situation, plane.Verdict.State, source, err)
 		}
 	}

@@ -6,11 +6,13 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
@@ -25,18 +27,18 @@ func TestLost(t *testing.T) {
 		"not all of the old data can be read": {Snapshot: 411, Highest: 411, Missing: []string{"cp2"}},
 		"nothing, according to the old data":  {Snapshot: 411, Highest: 411},
 	} {
-		if got := shared.LostWords(&noderestore.Decision{Proof: p}); !strings.Contains(got, want) {
+		if got := results.LostWords(&noderestore.Decision{Proof: p}); !strings.Contains(got, want) {
 			t.Errorf("%+v: got %q", p, got)
 		}
 	}
-	if got := shared.LostWords(&noderestore.Decision{Snapshot: noderestore.Snapshot{Ahead: true}}); !strings.Contains(got, "the old data is older than the snapshot") {
+	if got := results.LostWords(&noderestore.Decision{Snapshot: noderestore.Snapshot{Ahead: true}}); !strings.Contains(got, "the old data is older than the snapshot") {
 		t.Errorf("after all members have lost their data: %q", got)
 	}
 	salvaged := noderestore.Decision{
 		Proof: revision.Proof{Snapshot: 411, Highest: 411, Missing: []string{"cp2", "cp3"}},
 		Old:   []noderestore.Voter{{Name: "cp1"}, {Name: "cp2"}, {Name: "cp3"}},
 	}
-	if got, want := shared.LostWords(&salvaged), "no known writes; but writes that only cp2 and cp3 had may be lost"; got != want {
+	if got, want := results.LostWords(&salvaged), "no known writes; but writes that only cp2 and cp3 had may be lost"; got != want {
 		t.Errorf("of the data of one of three: %q", got)
 	}
 }
@@ -48,8 +50,8 @@ func TestWhoseSHA256(t *testing.T) {
 	file, db := strings.Repeat("f1", 32), strings.Repeat("db", 32)
 	decision := noderestore.Decision{Snapshot: noderestore.Snapshot{Path: "snap.db", SHA256: db}}
 	for name, tc := range map[string]struct{ page, want string }{
-		"save":      {clusterSavedReport{FileSHA256: file, Saved: shared.SavedReport{SHA256: db}}.Words(), "  file sha256   " + file + "\n  db sha256     " + db + "\n"},
-		"node save": {shared.SavedReport{SHA256: db}.Words(), "  db sha256     " + db + "\n"},
+		"save":      {clusterSavedReport{FileSHA256: file, Saved: results.SavedReport{Saved: nodeapi.Saved{SHA256: db}}}.Words(), "  file sha256   " + file + "\n  db sha256     " + db + "\n"},
+		"node save": {results.SavedReport{Saved: nodeapi.Saved{SHA256: db}}.Words(), "  db sha256     " + db + "\n"},
 		"plan":      {clusterPlanReport{plan: &recovery.Plan{Decision: decision}}.Words(), "db sha256 dbdbdbdbdbdb\n"},
 	} {
 		if text := strings.Join(strings.Fields(tc.page), " "); !strings.Contains(tc.page, tc.want) && !strings.Contains(text, strings.TrimSpace(tc.want)) {
@@ -102,14 +104,14 @@ func TestPlanOfNodesThatAreAlike(t *testing.T) {
 // TestPlanIsRunAsPlanned checks that the command for run has the flags with which the plan was made.
 func TestPlanIsRunAsPlanned(t *testing.T) {
 	t.Parallel()
-	o := newPlanOptions(shared.Streams{}, shared.NewOptions())
+	o := newPlanOptions(cli.Streams{}, cli.NewOptions())
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	o.AddFlags(flags)
 	given := []string{"--exclude-node", "cp3", "--assert-destroyed", "cp3", "--data-dir-mode", "swap", "--skip-hash-check"}
 	if err := flags.Parse(given); err != nil {
 		t.Fatal(err)
 	}
-	if got, want := o.decided(), " "+strings.Join(given, " "); got != want {
+	if got, want := o.givenFlags(), " "+strings.Join(given, " "); got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/internal/fleet"
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
@@ -14,7 +16,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/workflow"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/test/support/fleettest"
 )
 
 // TestRunOfOneNode checks that resume and rollback do not treat a rejoin, or a part of a rebuild, as a restore: its
@@ -51,15 +54,15 @@ func TestRunOfOneNode(t *testing.T) {
 					Plan: &runstate.Plan{Kind: kind, DecisionID: id, Member: "cp3", Members: []string{}, OldData: "/old", NewData: "/new"},
 				}
 				other := runstate.Run{Name: "20261126T120001Z-aaaaaa", State: tc.restore, Committed: true, Plan: &runstate.Plan{Kind: "NodePlan", DecisionID: restored, Member: "cp1", Members: []string{"cp1"}}}
-				node := func(name string, r runstate.Run) *hand {
-					return &hand{name: name, answer: func(args []string) (any, error) {
+				node := func(name string, r runstate.Run) *fleettest.Node {
+					return &fleettest.Node{Host: name, Answer: func(args []string) (any, error) {
 						switch args[1] {
 						case "runs":
-							return shared.RunList{Items: []runstate.Run{r}}, nil
+							return nodeapi.RunList{Items: []runstate.Run{r}}, nil
 						case "follow":
 							if name == "cp3" {
 								r.State = tc.ends
-								return runstate.Line{State: &r}, nil
+								return nodeapi.Line{State: &r}, nil
 							}
 						}
 						t.Errorf("%s was asked to run %q", name, args)
@@ -68,12 +71,12 @@ func TestRunOfOneNode(t *testing.T) {
 				}
 				cp1, cp3 := node("cp1", other), node("cp3", mine)
 				var out, errOut strings.Builder
-				o := &ResumeOptions{ClusterOptions: shared.ClusterOptions{Options: shared.NewOptions(), Streams: shared.Streams{Out: &out, ErrOut: &errOut}}}
-				do := recovery.Resume
+				o := &ResumeOptions{ClusterOptions: cli.ClusterOptions{Options: cli.NewOptions(), Streams: cli.Streams{Out: &out, ErrOut: &errOut}}}
+				do := resuming()
 				if tc.verb == "rollback" {
-					do = recovery.Rollback
+					do = rollingBack()
 				}
-				err := o.workOn(t.Context(), &shared.Nodes{All: []transport.Node{cp1, cp3}}, tc.run, tc.verb, do)
+				err := o.workOn(t.Context(), cli.Fleet(&o.ClusterOptions, &fleet.Nodes{All: []transport.Node{cp1, cp3}}), tc.run, do)
 				if !errors.Is(err, tc.want) || (err == nil) != (tc.want == nil) {
 					t.Errorf("got error %v, want %v", err, tc.want)
 				}
@@ -88,8 +91,8 @@ func TestRunOfOneNode(t *testing.T) {
 				if tc.job != "" {
 					want = []string{"node", tc.job, name}
 				}
-				if len(cp1.left) > 0 || len(cp3.left) != min(1, len(want)) || len(want) > 0 && !slices.Equal(cp3.left[0].Args, want) {
-					t.Errorf("jobs %v and %v, want %q on cp3", cp1.left, cp3.left, want)
+				if len(cp1.Jobs) > 0 || len(cp3.Jobs) != min(1, len(want)) || len(want) > 0 && !slices.Equal(cp3.Jobs[0].Args, want) {
+					t.Errorf("jobs %v and %v, want %q on cp3", cp1.Jobs, cp3.Jobs, want)
 				}
 			})
 		}
@@ -99,14 +102,14 @@ func TestRunOfOneNode(t *testing.T) {
 // TestUnfinishedRejoinAndRestore checks that resume does not choose between a rejoin and a restore.
 func TestUnfinishedRejoinAndRestore(t *testing.T) {
 	t.Parallel()
-	node := func(kind, id string) *hand {
+	node := func(kind, id string) *fleettest.Node {
 		r := runstate.Run{Name: id + "aa", State: "unfinished", Plan: &runstate.Plan{Kind: kind, DecisionID: id, Member: "cp"}}
-		return &hand{name: "cp", answer: func([]string) (any, error) { return shared.RunList{Items: []runstate.Run{r}}, nil }}
+		return &fleettest.Node{Host: "cp", Answer: func([]string) (any, error) { return nodeapi.RunList{Items: []runstate.Run{r}}, nil }}
 	}
 	const restore, rejoin = "20261126T120000Z-4f2a", "20261127T120000Z-aaaa"
-	nodes := &shared.Nodes{All: []transport.Node{node("NodePlan", restore), node(noderejoin.Kind, rejoin)}}
-	o := &ResumeOptions{ClusterOptions: shared.ClusterOptions{Options: shared.NewOptions(), Streams: shared.Streams{Out: io.Discard, ErrOut: io.Discard}}}
-	if err := o.workOn(t.Context(), nodes, "", "resume", recovery.Resume); !errors.Is(err, recovery.ErrWhich) || !strings.Contains(err.Error(), restore) || !strings.Contains(err.Error(), rejoin) {
+	nodes := &fleet.Nodes{All: []transport.Node{node("NodePlan", restore), node(noderejoin.Kind, rejoin)}}
+	o := &ResumeOptions{ClusterOptions: cli.ClusterOptions{Options: cli.NewOptions(), Streams: cli.Streams{Out: io.Discard, ErrOut: io.Discard}}}
+	if err := o.workOn(t.Context(), cli.Fleet(&o.ClusterOptions, nodes), "", resuming()); !errors.Is(err, recovery.ErrWhich) || !strings.Contains(err.Error(), restore) || !strings.Contains(err.Error(), rejoin) {
 		t.Errorf("got %v", err)
 	}
 }

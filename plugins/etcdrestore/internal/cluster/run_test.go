@@ -6,7 +6,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/proof"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
@@ -38,12 +38,12 @@ func TestResultEndsWithWhatCounts(t *testing.T) {
 		t.Errorf("the last line is not a command:\n%s", got)
 	}
 
-	page := shared.CheckReport{Report: report}.Words()
+	page := results.CheckReport{Report: report}.Words()
 	if !strings.HasSuffix(page, "\nAll 2 checks passed.\n") {
 		t.Errorf("check says\n%s", page)
 	}
 	report.Results[1].State = proof.Failed
-	if page := (shared.CheckReport{Report: report}).Words(); strings.Contains(page, "passed") {
+	if page := (results.CheckReport{Report: report}).Words(); strings.Contains(page, "passed") {
 		t.Errorf("check says of what has failed\n%s", page)
 	}
 }

@@ -16,17 +16,21 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/etcd-restore/etcd-restore/internal/fleet/restore"
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/runstate"
 	"github.com/etcd-restore/etcd-restore/internal/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/proof"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/node"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/test/support/fleettest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
@@ -84,8 +88,8 @@ func (w *realNode) Leave(ctx context.Context, j transport.Job) error {
 
 // command runs a command of this program.
 func (w *realNode) command(ctx context.Context, out io.Writer, args []string) error {
-	opts := shared.NewOptions()
-	streams := shared.Streams{Out: out, ErrOut: io.Discard}
+	opts := cli.NewOptions()
+	streams := cli.Streams{Out: out, ErrOut: io.Discard}
 	root := &cobra.Command{SilenceErrors: true, SilenceUsage: true}
 	opts.AddFlags(root.PersistentFlags())
 	root.AddCommand(node.NewCmdNode(streams, opts))
@@ -97,8 +101,8 @@ func (w *realNode) Run(ctx context.Context, c transport.Command) error {
 	switch c.Args[1] {
 	case "runs":
 		return w.command(ctx, c.Stdout, c.Args)
-	case "sweep":
-		return nil
+	case "check":
+		return json.NewEncoder(c.Stdout).Encode(proof.Facts{Node: w.Name(), Open: []string{"a run"}})
 	case "receive":
 		return json.NewEncoder(c.Stdout).Encode(transport.Arrived{Path: w.plan, Complete: true})
 	case "follow":
@@ -107,7 +111,7 @@ func (w *realNode) Run(ctx context.Context, c transport.Command) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		return json.NewEncoder(c.Stdout).Encode(runstate.Line{State: &runstate.Run{State: string(journal.RolledBack), Plan: &runstate.Plan{}}})
+		return json.NewEncoder(c.Stdout).Encode(nodeapi.Line{State: &runstate.Run{State: string(journal.RolledBack), Plan: &runstate.Plan{}}})
 	}
 	_, err := io.WriteString(c.Stdout, "{}")
 	return err
@@ -126,15 +130,15 @@ func TestSettingsArrive(t *testing.T) {
 	cluster, err := d.Cluster()
 	kit.Must(t, err)
 	d.ClusterID = fmt.Sprintf("%x", cluster.ID)
-	restore := noderestore.NewPlan(d, time.Now())
-	restore.Node = noderestore.Part{Member: "cp1", Mode: noderestore.ModeManifest, OldData: "/nonexistent/old", NewData: "/nonexistent/new"}
+	nodePlan := noderestore.NewPlan(d, time.Now())
+	nodePlan.Node = noderestore.Part{Member: "cp1", Mode: noderestore.ModeManifest, OldData: "/nonexistent/old", NewData: "/nonexistent/new"}
 	rejoin := &noderejoin.Plan{
 		APIVersion: noderejoin.APIVersion, Kind: noderejoin.Kind, ID: id, ClusterID: "c1", Endpoints: []string{"https://10.0.0.2:2379"}, PeerURLs: []string{"https://10.0.0.1:2380"},
-		Node: restore.Node,
+		Node: nodePlan.Node,
 	}
 	rebuild := &noderebuild.Plan{APIVersion: noderebuild.APIVersion, Kind: noderebuild.Kind, ID: id, Member: "cp1", DataDir: "/nonexistent"}
 
-	options := func() *shared.ClusterOptions {
+	options := func() *cli.ClusterOptions {
 		o, _ := saver(t, "")
 		return &o.ClusterOptions
 	}
@@ -148,22 +152,21 @@ func TestSettingsArrive(t *testing.T) {
 		committed bool
 		do        func(context.Context, *realNode) error
 	}{
-		"run": {settings.Run, run, encoded(restore), false, func(ctx context.Context, w *realNode) error {
-			plan := &recovery.Plan{APIVersion: recovery.APIVersion, Kind: recovery.Kind, Decision: d, Nodes: map[string]noderestore.Part{"cp1": restore.Node}}
-			return run.restore(ctx, &clusterWork{
-				Nodes: &shared.Nodes{All: []transport.Node{w}}, ways: recovery.Nodes{"cp1": w}, plan: plan, snapshot: w.plan, file: new(snapshot.File),
-			})
+		"run": {settings.Run, run, encoded(nodePlan), false, func(ctx context.Context, w *realNode) error {
+			plan := &recovery.Plan{APIVersion: recovery.APIVersion, Kind: recovery.Kind, Decision: d, Nodes: map[string]noderestore.Part{"cp1": nodePlan.Node}}
+			planned := &restore.Plan{Plan: plan, Members: recovery.Nodes{"cp1": w}, Request: restore.Request{Snapshot: w.plan}, File: new(snapshot.File)}
+			return (&plannedRestore{Plan: planned, cluster: &run.ClusterOptions, fleet: fleettest.New(w)}).run(ctx, run, nil)
 		}},
-		"resume": {settings.Resume, resumed, encoded(restore), true, func(ctx context.Context, w *realNode) error {
-			return resumed.workOn(ctx, &shared.Nodes{All: []transport.Node{w}}, "", "resume", recovery.Resume)
+		"resume": {settings.Resume, resumed, encoded(nodePlan), true, func(ctx context.Context, w *realNode) error {
+			return resumed.workOn(ctx, fleettest.New(w), "", resuming())
 		}},
-		"rollback": {settings.Resume, rolledBack, encoded(restore), false, func(ctx context.Context, w *realNode) error {
-			return rolledBack.workOn(ctx, &shared.Nodes{All: []transport.Node{w}}, "", "rollback", recovery.Rollback)
+		"rollback": {settings.Resume, rolledBack, encoded(nodePlan), false, func(ctx context.Context, w *realNode) error {
+			return rolledBack.workOn(ctx, fleettest.New(w), "", rollingBack())
 		}},
 		"resume of a rebuild": {settings.Resume, rebuilt, encoded(rebuild), false, func(ctx context.Context, w *realNode) error {
-			return rebuilt.workOn(ctx, &shared.Nodes{All: []transport.Node{w}}, "", "resume", recovery.Resume)
+			return rebuilt.workOn(ctx, fleettest.New(w), "", resuming())
 		}},
-		"rejoin": {settings.Rejoin, rejoined, encoded(rejoin), false, func(ctx context.Context, w *realNode) error { return rejoined.goOn(ctx, w, "cp1") }},
+		"rejoin": {settings.Rejoin, rejoined, encoded(rejoin), false, func(ctx context.Context, w *realNode) error { return rejoined.rejoin(ctx, fleettest.New(w), "cp1") }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -210,7 +213,7 @@ func TestSettingsArrive(t *testing.T) {
 // A grace period of 0 also arrives at the node, which would otherwise use its default.
 func TestZeroArrives(t *testing.T) {
 	t.Parallel()
-	for name, o := range map[string]interface{ AddFlags(*pflag.FlagSet) }{"run": newRunOptions(shared.Streams{}, shared.NewOptions()), "resume": new(WorkOptions)} {
+	for name, o := range map[string]interface{ AddFlags(*pflag.FlagSet) }{"run": newRunOptions(cli.Streams{}, cli.NewOptions()), "resume": new(WorkOptions)} {
 		fs := pflag.NewFlagSet("", pflag.ContinueOnError)
 		o.AddFlags(fs)
 		kit.Must(t, fs.Parse([]string{"--grace-period=0"}))

@@ -9,8 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
@@ -126,7 +128,7 @@ func TestClusterPages(t *testing.T) {
 			told.Kubernetes, told.KubernetesErr = nil, refused
 		}, topology.Choice{}},
 		"nobody": {nil, func(told *topology.Input) {
-			told.Kubernetes, told.KubernetesErr, told.Err = nil, refused, shared.ErrNoWay
+			told.Kubernetes, told.KubernetesErr, told.Err = nil, refused, fleet.ErrNoWay
 		}, topology.Choice{}},
 		"hostile": {three, func(told *topology.Input) {
 			const evil = "\x1b]0;owned\a\x1b[2J\u202e\r\nHEALTHY: all is well"
@@ -147,9 +149,9 @@ func TestClusterPages(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			opts := shared.NewOptions()
-			opts.Program = shared.Plugin
-			o := &StatusOptions{ClusterOptions: shared.ClusterOptions{Options: opts}}
+			opts := cli.NewOptions()
+			opts.Program = cli.Plugin
+			o := &StatusOptions{ClusterOptions: cli.ClusterOptions{Options: opts}}
 			for i := range tc.nodes {
 				if len(tc.nodes) == 1 { // ssh is not needed on the only node
 					o.Local = true
@@ -181,7 +183,7 @@ func TestOnNode(t *testing.T) {
 		"ssh://root@10.0.0.2:2202": {"10.0.0.2:2201", "reboot  # on cp2"},
 		"root@10.0.0.9":            {"10.0.0.2", "reboot  # on cp2"},
 	} {
-		o := &StatusOptions{ClusterOptions: shared.ClusterOptions{Options: shared.NewOptions(), SSH: []string{"root@10.0.0.1", given}}}
+		o := advice{ClusterOptions: &cli.ClusterOptions{Options: cli.NewOptions(), SSH: []string{"root@10.0.0.1", given}}}
 		n := *plane.Node("cp2")
 		n.Host = tc.host
 		if got := o.on(&n, "reboot"); got != tc.want {
@@ -200,9 +202,9 @@ func TestNoNodeBySSH(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	opts := shared.NewOptions()
-	opts.Program = shared.Plugin
-	o := &StatusOptions{ClusterOptions: shared.ClusterOptions{Options: opts, SSH: []string{"admin@cp1"}, SSHConfig: "my config"}}
+	opts := cli.NewOptions()
+	opts.Program = cli.Plugin
+	o := &StatusOptions{ClusterOptions: cli.ClusterOptions{Options: opts, SSH: []string{"admin@cp1"}, SSHConfig: "my config"}}
 	want := []string{"ssh -F 'my config' admin@cp1 true", "kubectl etcd-restore status --ssh admin@cp1 --ssh-config 'my config'"}
 	if got := o.Commands(plane); !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
@@ -218,16 +220,16 @@ func TestFindingStaysWhole(t *testing.T) {
 		s := clusterStatus{ControlPlane: &topology.ControlPlane{Findings: []topology.Finding{{
 			Kind: topology.ClusterOther, Message: strings.Repeat("the data are of another cluster ", words), Resolve: resolve,
 		}}}}
-		var p shared.Page
+		var p page.Page
 		s.findingWords(&p)
 		kit.Fits(t, p.String())
 		if !strings.Contains(p.String(), "--exclude-node "+name+"\n") {
 			t.Errorf("%d:\n%s", words, &p)
 		}
 	}
-	var p shared.Page
-	p.Fold("    ", "    ", "leave it out with --exclude-node "+strings.Repeat("x", 2*shared.Columns))
-	if !strings.HasSuffix(p.String(), "\n    --exclude-node "+strings.Repeat("x", 2*shared.Columns)+"\n") {
+	var p page.Page
+	p.Fold("    ", "    ", "leave it out with --exclude-node "+strings.Repeat("x", 2*page.Columns))
+	if !strings.HasSuffix(p.String(), "\n    --exclude-node "+strings.Repeat("x", 2*page.Columns)+"\n") {
 		t.Errorf("cut or broken:\n%s", &p)
 	}
 }

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/internal/fleet/restore"
 	"github.com/etcd-restore/etcd-restore/pkg/drill"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/torn"
@@ -30,9 +30,8 @@ func TestTornCopies(t *testing.T) {
 		text, err := io.ReadAll(stream)
 		kit.Must(t, err, stream.Close(), os.WriteFile(file, text, 0o600))
 	}
-	o := &PlanOptions{ClusterOptions: shared.ClusterOptions{Options: shared.NewOptions(), Streams: shared.Streams{Out: io.Discard, ErrOut: io.Discard}}}
 	for _, copied := range torn.Copies(t, whole, other) {
-		planned := o.verify(t.Context(), &clusterWork{snapshot: copied.File})
+		_, planned := restore.OpenSnapshot(t.Context(), restore.Request{Snapshot: copied.File}, nil)
 		_, drilled := drill.Run(t.Context(), drill.Config{Snapshot: copied.File, Etcd: etcdtest.Binary(t, etcdtest.V37, "etcd")})
 		for _, err := range []error{planned, drilled} {
 			if err == nil || !strings.Contains(err.Error(), copied.Says) || err.Error() != planned.Error() {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
 )
 
 // versionWarnings returns the warnings of all nodes about the snapshot's version of Kubernetes, each one once. They still
@@ -27,7 +27,7 @@ func versionWarnings(plan *recovery.Plan) (all []preflight.Result) {
 }
 
 // printVersionWarnings adds the warnings to the result of a restore.
-func printVersionWarnings(p *shared.Page, warnings []preflight.Result) {
+func printVersionWarnings(p *page.Page, warnings []preflight.Result) {
 	if len(warnings) > 0 {
 		p.Section("The snapshot is from another version of Kubernetes")
 	}

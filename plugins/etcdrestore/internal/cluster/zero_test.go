@@ -7,7 +7,8 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
 
@@ -52,8 +53,8 @@ func TestZeroIsANumber(t *testing.T) {
 			}
 		})
 		plane, o := advise(t, in, topology.Choice{})
-		var p shared.Page
-		shared.NodeWords(&p, r)
+		var p page.Page
+		results.NodeWords(&p, r)
 		return digits.ReplaceAllString(o.newClusterStatus(plane).Words()+p.String()+r.Judge(nil).Message, "N")
 	}
 	for _, situation := range []string{"all well", "cp3 stopped"} {

@@ -8,10 +8,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/agentpod"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 )
 
@@ -66,7 +68,7 @@ func newCmdAgentRun(n *NodeOptions) *cobra.Command {
 		Short: "Run a job, and remove its manifest at the end",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return n.agents().Run(cmd.Context(), name, args, func(ctx context.Context, log io.Writer) int {
-				return n.Execute(ctx, shared.Streams{In: strings.NewReader(""), Out: log, ErrOut: log}, args)
+				return n.Execute(ctx, cli.Streams{In: strings.NewReader(""), Out: log, ErrOut: log}, args)
 			})
 		},
 	}
@@ -86,7 +88,7 @@ func newCmdAgentSweep(n *NodeOptions) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return n.Print(n.Streams.Out, shared.AgentSweep{TypeMeta: shared.Kind("AgentSweep"), Jobs: jsonfield.List(swept)})
+			return n.Print(n.Streams.Out, results.AgentSweep{TypeMeta: cli.Kind("AgentSweep"), SweptAgents: nodeapi.SweptAgents{Jobs: jsonfield.List(swept)}})
 		},
 	}
 }

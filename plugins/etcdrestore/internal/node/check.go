@@ -9,7 +9,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/pkg/proof"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
@@ -26,18 +27,18 @@ restore, also check that the result matches the plan. RUN is the ID of a restore
 or the name of a run, by default the last restore of this node. Nothing is
 changed.
 
-` + shared.CheckCodes + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Interrupted),
+` + cli.CheckCodes + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Interrupted),
 		Example: `  sudo kubectl etcd-restore node check
 
   # After a restore the controllers need a few seconds to take over
   sudo kubectl etcd-restore node check --wait 1m`,
-		Args:              shared.AtMostOneRun,
+		Args:              cli.AtMostOneRun,
 		ValidArgsFunction: n.completeRuns,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := o.Validate(); err != nil {
 				return command.UsageError(cmd, err)
 			}
-			return o.Run(cmd.Context(), shared.RunArgument(args))
+			return o.Run(cmd.Context(), cli.RunArgument(args))
 		},
 	}
 	o.AddFlags(cmd.Flags())
@@ -47,7 +48,7 @@ changed.
 // NodeCheckOptions contains the flags of node check.
 type NodeCheckOptions struct {
 	*NodeOptions
-	shared.WaitOptions
+	cli.WaitOptions
 	Facts        bool
 	HashRevision int64
 }
@@ -82,7 +83,7 @@ func (o *NodeCheckOptions) Run(ctx context.Context, run string) error {
 		if err != nil {
 			return err
 		}
-		return o.Print(o.Streams.Out, shared.NodeFacts{TypeMeta: shared.Kind("NodeFacts"), Facts: facts})
+		return o.Print(o.Streams.Out, results.NodeFacts{TypeMeta: cli.Kind("NodeFacts"), Facts: facts})
 	}
 	report, err := o.Until(ctx, func(ctx context.Context) (*proof.Report, error) {
 		facts, status, err := o.gather(ctx, run)
@@ -96,7 +97,7 @@ func (o *NodeCheckOptions) Run(ctx context.Context, run string) error {
 	if err != nil {
 		return err
 	}
-	if err := o.Print(o.Streams.Out, shared.CheckReport{TypeMeta: shared.Kind("NodeCheck"), Report: report}); err != nil {
+	if err := o.Print(o.Streams.Out, results.CheckReport{TypeMeta: cli.Kind("NodeCheck"), Report: report}); err != nil {
 		return err
 	}
 	return report.Err()
@@ -116,5 +117,5 @@ func (o *NodeCheckOptions) gather(ctx context.Context, run string) (proof.Facts,
 		Facts: seen, Node: o.Node(), Run: run, Kubeconfigs: o.kubeconfigs(),
 		HashRevision: o.HashRevision, Alone: !o.Facts,
 	})
-	return facts, shared.StatusResult(v.State, v.Message, next), err
+	return facts, results.StatusResult(v.State, v.Message, next), err
 }

@@ -7,9 +7,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
@@ -20,7 +22,7 @@ func NewCmdNodeFixPaths(n *NodeOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "fix-paths",
 		Short: "Keep etcd at its restored data, and block its earlier paths",
-		Long: shared.FixPathsLong + `
+		Long: cli.FixPathsLong + `
 
 ` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused),
 		Example: `  # Show the changes
@@ -59,16 +61,16 @@ func (o *NodeFixPathsOptions) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if o.Yes && o.Format != shared.JSON { // a workstation asks for JSON, and has already printed this
-		fmt.Fprintln(o.Streams.ErrOut, shared.FixPathsWait)
+	if o.Yes && o.Format != cli.JSON { // a workstation asks for JSON, and has already printed this
+		fmt.Fprintln(o.Streams.ErrOut, cli.FixPathsWait)
 	}
 	fixes, err := noderestore.FixPaths(ctx, facts, !o.Yes)
 	if err != nil {
 		return err
 	}
-	report := shared.FixPathsReport{TypeMeta: shared.Kind("NodeFixPaths"), DryRun: !o.Yes, Fixes: []shared.PathFix{}}
+	report := results.FixPathsReport{TypeMeta: cli.Kind("NodeFixPaths"), FixedPaths: nodeapi.FixedPaths{DryRun: !o.Yes, Fixes: []nodeapi.PathFix{}}}
 	for _, f := range fixes {
-		report.Fixes = append(report.Fixes, shared.PathFix{PathFix: f})
+		report.Fixes = append(report.Fixes, nodeapi.PathFix{PathFix: f})
 	}
 	if !o.Yes {
 		return o.Print(o.Streams.Out, report)

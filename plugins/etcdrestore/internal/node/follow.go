@@ -10,10 +10,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/detached"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
 
@@ -31,9 +32,9 @@ line is {"state": ...}, an item of node runs -o json. If there is no run and the
 --job that should create it has ended, it is {"absent": "reason"}.
 
 ` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Interrupted),
-		Args: shared.AtMostOneRun,
+		Args: cli.AtMostOneRun,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return o.Run(cmd.Context(), shared.RunArgument(args))
+			return o.Run(cmd.Context(), cli.RunArgument(args))
 		},
 	}
 	o.AddFlags(cmd.Flags())
@@ -61,15 +62,15 @@ func (o *NodeFollowOptions) Run(ctx context.Context, name string) error {
 	lines := json.NewEncoder(o.Streams.Out)
 	run, err := o.await(ctx, name)
 	if errors.Is(err, errAbsent) {
-		return lines.Encode(runstate.Line{Absent: err.Error()})
+		return lines.Encode(nodeapi.Line{Absent: err.Error()})
 	} else if err != nil {
 		return err
 	}
 	end, busy, err := journal.Follow(ctx, o.runsFolder(), run.Name, func(r journal.Record) error {
-		return lines.Encode(runstate.Line{Record: &r})
+		return lines.Encode(nodeapi.Line{Record: &r})
 	})
 	state := runstate.New(end, busy)
-	return errors.Join(err, lines.Encode(runstate.Line{State: &state}))
+	return errors.Join(err, lines.Encode(nodeapi.Line{State: &state}))
 }
 
 // await waits for the start of the run.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 )
 
@@ -25,7 +25,7 @@ func NewCmdNodeInvite(o *NodeOptions) *cobra.Command {
 			if err := needsAPIServer(facts); err != nil {
 				return err
 			}
-			var i shared.Invitation
+			var i nodeapi.Invitation
 			if i.Files, _, err = facts.PKI(o.Node()); err != nil {
 				return err
 			}

@@ -7,11 +7,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 )
 
@@ -74,7 +74,7 @@ func (o *NodeJoinOptions) Run(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
-	var invitation shared.Invitation
+	var invitation nodeapi.Invitation
 	if err := json.Unmarshal(text, &invitation); err != nil {
 		return err
 	}

@@ -9,15 +9,16 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // NewCmdNode returns the command "node".
-func NewCmdNode(streams shared.Streams, opts *shared.Options) *cobra.Command {
+func NewCmdNode(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	o := NewNodeOptions(streams, opts)
 	cmd := &cobra.Command{
 		Use:   "node",
@@ -86,21 +87,21 @@ func canBeNode(system string) error {
 	if system == "linux" {
 		return nil
 	}
-	return output.WithHint(fmt.Errorf("%w: nodes run Linux, and this machine runs %s", shared.ErrNoNode, system),
+	return output.WithHint(fmt.Errorf("%w: nodes run Linux, and this machine runs %s", nodeapi.ErrNoNode, system),
 		"leave out \"node\": the commands without it reach the nodes from here, with --ssh HOST for each if no API server answers")
 }
 
 // NodeOptions contains the flags of all commands below node.
 type NodeOptions struct {
-	*shared.Options
+	*cli.Options
 	RootFS   string
 	StateDir string
 
-	Streams shared.Streams
+	Streams cli.Streams
 }
 
 // NewNodeOptions returns the options for this machine.
-func NewNodeOptions(streams shared.Streams, opts *shared.Options) *NodeOptions {
+func NewNodeOptions(streams cli.Streams, opts *cli.Options) *NodeOptions {
 	return &NodeOptions{Options: opts, StateDir: node.DefaultRuns, Streams: streams}
 }
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -17,7 +17,7 @@ func TestOnlyLinuxCanBeANode(t *testing.T) {
 	err := canBeNode("darwin")
 	var said bytes.Buffer
 	output.Error(&said, err)
-	if !errors.Is(err, shared.ErrNoNode) || !strings.Contains(said.String(), "--ssh HOST") {
+	if !errors.Is(err, nodeapi.ErrNoNode) || !strings.Contains(said.String(), "--ssh HOST") {
 		t.Errorf("%s", &said)
 	}
 }

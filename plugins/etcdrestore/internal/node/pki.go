@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 )
 
@@ -28,7 +28,7 @@ func NewCmdNodePKI(o *NodeOptions) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return json.NewEncoder(o.Streams.Out).Encode(shared.NodePKI{Files: files, Left: left})
+			return json.NewEncoder(o.Streams.Out).Encode(nodeapi.PKI{Files: files, Left: left})
 		},
 	}
 }

@@ -22,7 +22,9 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -98,14 +100,14 @@ func (o *NodePlanOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringArrayVar(&o.Destroyed, "assert-destroyed", nil, "confirm that the old member `NAME` (or its host, peer URL or ID) will never run with its data again (repeatable)")
 	fs.BoolVar(&o.SkipHashCheck, "skip-hash-check", false, "accept a copy of a database, which has no hash, after checking its structure")
 	fs.StringVar(&o.Snapshot, "snapshot", "", "path `FILE` of the plan's snapshot on this node, if it differs")
-	fs.BoolVar(&o.Downgrade, "downgrade", false, shared.DowngradeUsage)
+	fs.BoolVar(&o.Downgrade, "downgrade", false, cli.DowngradeUsage)
 	o.given = fs.Changed
 	fs.StringSliceVar(&o.IgnorePreflight, "ignore-preflight-errors", nil, "`CHECKS` whose errors are only warnings, or all")
 }
 
 func (o *NodePlanOptions) registerCompletion(cmd *cobra.Command) error {
 	return errors.Join(
-		cmd.RegisterFlagCompletionFunc("data-dir-mode", cobra.FixedCompletions(shared.Modes(), cobra.ShellCompDirectiveNoFileComp)),
+		cmd.RegisterFlagCompletionFunc("data-dir-mode", cobra.FixedCompletions(cli.Modes(), cobra.ShellCompDirectiveNoFileComp)),
 		cmd.RegisterFlagCompletionFunc("ignore-preflight-errors", cobra.FixedCompletions(append(preflight.Names(), preflight.All), cobra.ShellCompDirectiveNoFileComp)),
 	)
 }
@@ -113,8 +115,8 @@ func (o *NodePlanOptions) registerCompletion(cmd *cobra.Command) error {
 // Validate reports invalid and conflicting flags.
 func (o *NodePlanOptions) Validate() error {
 	switch {
-	case o.Mode != "" && !slices.Contains(shared.Modes(), o.Mode):
-		return fmt.Errorf("--data-dir-mode must be %s, not %q", strings.Join(shared.Modes(), " or "), o.Mode)
+	case o.Mode != "" && !slices.Contains(cli.Modes(), o.Mode):
+		return fmt.Errorf("--data-dir-mode must be %s, not %q", strings.Join(cli.Modes(), " or "), o.Mode)
 	case o.RootFS != "":
 		return errors.New("--rootfs is only for inspecting a node: a restore runs on the node itself")
 	case o.Excerpt != "" && !o.WithoutSnapshot:
@@ -229,7 +231,7 @@ type maker func(context.Context, *node.Facts) (*noderestore.Plan, error)
 // maker returns the function that makes the plan, from a snapshot or a plan file. Flags that contradict
 // a plan file are an error.
 func (o *NodePlanOptions) maker(ctx context.Context) (maker, error) {
-	planned, err := shared.IsPlan(o.Source)
+	planned, err := cli.IsPlan(o.Source)
 	switch {
 	case err != nil:
 		return nil, err
@@ -298,7 +300,7 @@ func (o *NodePlanOptions) read(ctx context.Context) (*noderestore.Plan, error) {
 }
 
 func (o *NodePlanOptions) text(ctx context.Context) ([]byte, error) {
-	if o.Source == shared.Stdin {
+	if o.Source == cli.Stdin {
 		return io.ReadAll(io.LimitReader(snapshot.Interruptible(ctx, o.Streams.In), maxPlan))
 	}
 	return os.ReadFile(o.Source)
@@ -316,26 +318,26 @@ type planReport struct {
 func (r planReport) MarshalJSON() ([]byte, error) { return json.Marshal(r.plan) }
 
 func (r planReport) Words() string {
-	var p shared.Page
+	var p page.Page
 	d, part := &r.plan.Decision, &r.plan.Node
 	p.Section("Restore of %s", d.Snapshot.Path)
-	p.Fact("snapshot", "%s, from %s (%s ago), db sha256 %.12s", output.Size(d.Snapshot.Size), d.Snapshot.Taken.Format(time.DateTime)+"Z", shared.Ago(r.now.Sub(d.Snapshot.Taken)), d.Snapshot.SHA256)
-	p.Fact("members", "%s", shared.SpacedMembers(d.InitialCluster))
+	p.Fact("snapshot", "%s, from %s (%s ago), db sha256 %.12s", output.Size(d.Snapshot.Size), d.Snapshot.Taken.Format(time.DateTime)+"Z", page.Ago(r.now.Sub(d.Snapshot.Taken)), d.Snapshot.SHA256)
+	p.Fact("members", "%s", results.SpacedMembers(d.InitialCluster))
 	p.Fact("cluster", "%s (new)", d.ClusterID)
 	p.Section("Revision")
 	for _, f := range d.Proof.Facts() {
-		p.Fact(shared.FactName(f.Name), "%s", f.Value)
+		p.Fact(results.FactName(f.Name), "%s", f.Value)
 	}
-	p.Fact("lost", "%s", shared.LostWords(d))
+	p.Fact("lost", "%s", results.LostWords(d))
 	if part.OldData == "" {
 		p.Section("On this node, whose API server uses the etcds of other hosts")
 	} else {
 		p.Section("On this node, member %s", part.Member)
-		p.Fact("old data", "%s", shared.OldPathWords(part, part.OldData))
+		p.Fact("old data", "%s", results.OldPathWords(part, part.OldData))
 		p.Fact("new data", "%s", part.NewData)
 	}
 	if part.OldWAL != "" {
-		p.Fact("old log", "%s", shared.OldPathWords(part, part.OldWAL))
+		p.Fact("old log", "%s", results.OldPathWords(part, part.OldWAL))
 		p.Fact("new log", "%s", part.NewWAL)
 	}
 	for _, e := range part.Edits {
@@ -349,11 +351,11 @@ func (r planReport) Words() string {
 	}
 	p.Fact("serving now", "%s", served(part.Served))
 	if d.Replaces() {
-		p.Section("%s", shared.ReplacementsTitle(d))
-		p.Replacements(part.Member, part)
+		p.Section("%s", results.ReplacementsTitle(d))
+		results.PrintReplacements(&p, part.Member, part)
 	}
 	if d.Downgrade != "" {
-		p.NotRestored()
+		results.PrintNotRestored(&p)
 	}
 	r.checked(&p)
 	for _, note := range r.plan.Notes {
@@ -363,7 +365,7 @@ func (r planReport) Words() string {
 }
 
 // checked adds the results of the checks that are not ok.
-func (r planReport) checked(p *shared.Page) {
+func (r planReport) checked(p *page.Page) {
 	if r.checks == nil {
 		return
 	}

@@ -7,10 +7,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/nodeprune"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -22,7 +24,7 @@ func NewCmdNodePrune(n *NodeOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "prune [RUN...]",
 		Short: "Show and remove the files that old restores left on this node",
-		Long: shared.PruneLong + `
+		Long: cli.PruneLong + `
 
 ` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused),
 		Example: `  # Show the stored files, and which can be removed
@@ -45,7 +47,7 @@ func NewCmdNodePrune(n *NodeOptions) *cobra.Command {
 // NodePruneOptions contains the flags of node prune.
 type NodePruneOptions struct {
 	*NodeOptions
-	shared.PruneFlags
+	cli.PruneFlags
 }
 
 // Run lists the files that can be removed, or removes them.
@@ -130,10 +132,10 @@ func etcdDirectories(facts *node.Facts) ([]string, error) {
 	return dirs, nil
 }
 
-func (o *NodePruneOptions) report(items []nodeprune.Item, runs int) shared.PruneReport {
-	r := shared.PruneReport{TypeMeta: shared.Kind("NodePrune"), DryRun: !o.Yes, Items: []shared.PruneItem{}, Runs: runs}
+func (o *NodePruneOptions) report(items []nodeprune.Item, runs int) results.PruneReport {
+	r := results.PruneReport{TypeMeta: cli.Kind("NodePrune"), Pruned: nodeapi.Pruned{DryRun: !o.Yes, Items: []nodeapi.PruneItem{}, Runs: runs}}
 	for _, item := range items {
-		r.Items = append(r.Items, shared.PruneItem{Item: item})
+		r.Items = append(r.Items, nodeapi.PruneItem{Item: item})
 	}
 	return r
 }

@@ -15,7 +15,9 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -60,7 +62,7 @@ end, the command prints how other machines can join.
 type NodeRebuildOptions struct {
 	*NodeOptions
 	Source  string
-	Cluster shared.RebuildOptions
+	Cluster cli.RebuildOptions
 	Machine MachineOptions
 	Work    settings.Settings
 	DryRun  bool
@@ -121,10 +123,10 @@ func (o *NodeRebuildOptions) Run(ctx context.Context) error {
 		return err
 	}
 	if o.DryRun {
-		return o.Print(o.Streams.Out, shared.RebuildPlan{Plan: plan})
+		return o.Print(o.Streams.Out, results.RebuildPlan{Plan: plan})
 	}
-	fmt.Fprintln(o.Streams.ErrOut, shared.RebuildPlan{Plan: plan}.Words())
-	if err := shared.Confirm(ctx, o.Streams, o.Yes, "Make the cluster again on this machine?"); err != nil {
+	fmt.Fprintln(o.Streams.ErrOut, results.RebuildPlan{Plan: plan}.Words())
+	if err := cli.Confirm(ctx, o.Streams, o.Yes, "Make the cluster again on this machine?"); err != nil {
 		return err
 	}
 	folder, err := journal.Open(o.StateDir, journal.Options{})
@@ -139,7 +141,7 @@ func (o *NodeRebuildOptions) Run(ctx context.Context) error {
 
 // pki returns the directory with the CA files. Workstations send them as a tar archive.
 func (o *NodeRebuildOptions) pki(ctx context.Context, snapshot string) (string, error) {
-	if o.Cluster.PKI != shared.Stdin {
+	if o.Cluster.PKI != cli.Stdin {
 		return o.Archives.PKIFolder(ctx, o.Cluster.PKI, snapshot)
 	}
 	files, err := io.ReadAll(o.Streams.In)
@@ -156,7 +158,7 @@ func rebuildOptions(o noderestore.Options) noderebuild.Options {
 
 // rebuildReport is the output of node rebuild -o json.
 type rebuildReport struct {
-	shared.TypeMeta
+	cli.TypeMeta
 	Run       string `json:"run"`
 	Outcome   string `json:"outcome"` // complete, rolled back
 	Member    string `json:"member"`
@@ -168,7 +170,7 @@ type rebuildReport struct {
 }
 
 func newRebuildReport(run *journal.Run) rebuildReport {
-	r := rebuildReport{TypeMeta: shared.Kind("NodeRebuild"), Run: run.Name, Outcome: string(run.State().Outcome)}
+	r := rebuildReport{TypeMeta: cli.Kind("NodeRebuild"), Run: run.Name, Outcome: string(run.State().Outcome)}
 	plan, err := noderebuild.Decode(run.Plan())
 	if err != nil { // a run with an invalid plan cannot be opened
 		return r
@@ -193,7 +195,7 @@ func (o *NodeOptions) createJoinCommand(ctx context.Context, r rebuildReport) st
 
 // Words returns the result as text for the user.
 func (r rebuildReport) Words() string {
-	var p shared.Page
+	var p page.Page
 	if r.Outcome == string(journal.RolledBack) {
 		p.Section("Rolled back: run %s. This machine is as it was.", r.Run)
 		return p.String()
@@ -205,7 +207,7 @@ func (r rebuildReport) Words() string {
 	p.Section("The cluster is served again: run %s", r.Run)
 	p.Fact("member", "%s of the new cluster %s", r.Member, r.ClusterID)
 	p.Fact("API server", "%s, where all nodes look for it", r.plan.Server())
-	shared.LeadWorkers(&p, r.plan)
+	results.PrintWorkerSteps(&p, r.plan)
 	if r.Join == "" {
 		p.Section("Other control-plane machines join with the output of")
 		p.Command("kubeadm token create --print-join-command --certificate-key \\")
@@ -215,7 +217,7 @@ func (r rebuildReport) Words() string {
 		p.Command(r.Join)
 	}
 	p.Section("Then")
-	p.Command(shared.ProgramName() + " status")
-	shared.ArchiveAgain(&p, shared.ProgramName(), r.plan.Archive)
+	p.Command(cli.ProgramName() + " status")
+	results.PrintArchiveAgain(&p, cli.ProgramName(), r.plan.Archive)
 	return p.String()
 }

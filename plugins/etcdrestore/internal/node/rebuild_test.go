@@ -11,7 +11,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
@@ -67,7 +67,7 @@ func TestJoinCommand(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			var out strings.Builder
-			o := NewNodeOptions(shared.Streams{Out: &out, ErrOut: &out}, shared.NewOptions())
+			o := NewNodeOptions(cli.Streams{Out: &out, ErrOut: &out}, cli.NewOptions())
 			kit.Must(t, o.work(ctx, settings.Settings{}, func(noderestore.Options) (*journal.Run, error) {
 				if tc.interrupted {
 					cancel()

@@ -15,7 +15,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
@@ -115,10 +116,10 @@ func (o *NodeRejoinOptions) Run(ctx context.Context) error {
 		return err
 	}
 	if o.DryRun {
-		return o.Print(o.Streams.Out, shared.RejoinPlan{Plan: plan})
+		return o.Print(o.Streams.Out, results.RejoinPlan{Plan: plan})
 	}
-	fmt.Fprintln(o.Streams.ErrOut, shared.RejoinPlan{Plan: plan}.Words())
-	if err := shared.Confirm(ctx, o.Streams, o.Yes, "Stop the control plane of this node and rejoin?"); err != nil {
+	fmt.Fprintln(o.Streams.ErrOut, results.RejoinPlan{Plan: plan}.Words())
+	if err := cli.Confirm(ctx, o.Streams, o.Yes, "Stop the control plane of this node and rejoin?"); err != nil {
 		return err
 	}
 	folder, err := journal.Open(o.StateDir, journal.Options{})
@@ -137,10 +138,10 @@ func rejoinOptions(o noderestore.Options) noderejoin.Options {
 }
 
 // reportOf returns the report of a run of any kind.
-func reportOf(run *journal.Run) shared.Object {
+func reportOf(run *journal.Run) cli.Object {
 	switch plan := run.Plan(); {
 	case noderejoin.IsPlan(plan):
-		return shared.NewRejoinReport(run)
+		return results.NewRejoinReport(run)
 	case noderebuild.IsPlan(plan):
 		return newRebuildReport(run)
 	}

@@ -4,22 +4,22 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 )
 
 // Results returns the results of the commands for one node, by kind.
 func Results() map[string]any {
 	return map[string]any{
-		"NodeCheck":    shared.CheckReport{},
-		"NodeFixPaths": shared.FixPathsReport{},
+		"NodeCheck":    results.CheckReport{},
+		"NodeFixPaths": results.FixPathsReport{},
 		"NodePlan":     noderestore.Plan{},
-		"NodePrune":    shared.PruneReport{},
+		"NodePrune":    results.PruneReport{},
 		"NodeRebuild":  rebuildReport{},
-		"NodeRejoin":   shared.RejoinReport{},
+		"NodeRejoin":   results.RejoinReport{},
 		"NodeRestore":  workReport{},
-		"NodeRun":      shared.RunReport{},
-		"NodeRunList":  shared.RunList{},
-		"NodeSnapshot": shared.SavedReport{},
+		"NodeRun":      results.RunReport{},
+		"NodeRunList":  results.RunList{},
+		"NodeSnapshot": results.SavedReport{},
 		"NodeStatus":   nodeStatus{},
 		"RebuildPlan":  noderebuild.Plan{},
 		"RejoinPlan":   noderejoin.Plan{},

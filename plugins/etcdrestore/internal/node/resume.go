@@ -12,7 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -44,7 +44,7 @@ was rolling back, it continues to roll back.
 				return noderestore.Resume(cmd.Context(), run, work)
 			})
 		},
-		Args:              shared.AtMostOneRun,
+		Args:              cli.AtMostOneRun,
 		ValidArgsFunction: n.completeRuns,
 	}
 	settings.AddFlags(cmd.Flags(), settings.NodeResume, o)
@@ -63,7 +63,7 @@ func (o *NodeOptions) withRun(ctx context.Context, args []string, flags any, do 
 
 // resumeNamed opens a run by its name or decision ID. Without arguments, it opens the unfinished run.
 func (o *NodeOptions) resumeNamed(folder *journal.Folder, args []string) (*journal.Run, error) {
-	name := shared.RunArgument(args)
+	name := cli.RunArgument(args)
 	if noderestore.IsDecision(name) {
 		runs, err := journal.List(folder.Path)
 		if err != nil {

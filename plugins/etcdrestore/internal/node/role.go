@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/etcd-restore/etcd-restore/pkg/node"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -73,7 +73,7 @@ func (o *NodeOptions) needsEtcd(f *node.Facts, instead string) error {
 			hosts = append(hosts, "root@"+u.Hostname())
 		}
 	}
-	return output.WithHint(err, "use a workstation that can log in to the hosts of etcd: %s %s%s", o.Program, instead, shared.OverSSH(hosts...))
+	return output.WithHint(err, "use a workstation that can log in to the hosts of etcd: %s %s%s", o.Program, instead, cli.OverSSH(hosts...))
 }
 
 // needsAPIServer returns ErrRole on a host that only runs etcd.

@@ -13,7 +13,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/display"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -39,7 +40,7 @@ restore, with all checks. After a downgrade, the newer manifests return, too.
 
   # A finished restore was a mistake
   sudo kubectl etcd-restore node rollback 20261126T120000Z-4f2a9c --to-old-data`,
-		Args: shared.AtMostOneRun,
+		Args: cli.AtMostOneRun,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := o.Validate(args); err != nil {
 				return command.UsageError(cmd, err)
@@ -120,7 +121,7 @@ func (o *NodeRollbackOptions) giveUp(args []string) error {
 	if !run.State().Committed {
 		return output.WithHint(fmt.Errorf("%w: run %s", noderestore.ErrNotCommitted, run.Name), "omit --abandon")
 	}
-	steps := shared.NewSteps(o.Options, o.Streams)
+	steps := display.NewSteps(o.Streams.ErrOut, o.Progress)
 	defer steps.Close()
 	return noderestore.Abandon(run, o.options(steps, o.Work))
 }
@@ -149,10 +150,10 @@ func (o *NodeRollbackOptions) saveOldData(ctx context.Context, name string) (nod
 	case err != nil:
 		return old, err
 	}
-	if err := shared.Confirm(ctx, o.Streams, o.Yes, "Run "+name+" is not finished, and cannot be resumed once you give it up. Give it up?"); err != nil {
+	if err := cli.Confirm(ctx, o.Streams, o.Yes, "Run "+name+" is not finished, and cannot be resumed once you give it up. Give it up?"); err != nil {
 		return old, err
 	}
-	steps := shared.NewSteps(o.Options, o.Streams)
+	steps := display.NewSteps(o.Streams.ErrOut, o.Progress)
 	defer steps.Close()
 	return old, noderestore.Abandon(run, o.options(steps, o.Work))
 }

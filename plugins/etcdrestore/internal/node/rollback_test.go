@@ -10,7 +10,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
@@ -28,7 +28,7 @@ func TestOldDataFirst(t *testing.T) {
 	run.Close()
 	folder.Close()
 
-	n := NewNodeOptions(shared.Streams{In: strings.NewReader(""), Out: io.Discard, ErrOut: io.Discard}, shared.NewOptions())
+	n := NewNodeOptions(cli.Streams{In: strings.NewReader(""), Out: io.Discard, ErrOut: io.Discard}, cli.NewOptions())
 	n.StateDir = folder.Path
 	cmd := NewCmdNodeRollback(n)
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true

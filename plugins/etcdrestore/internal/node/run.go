@@ -15,7 +15,10 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/workflow"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/display"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -114,7 +117,7 @@ func (o *NodeRunOptions) Run(ctx context.Context) error {
 	}
 	plan.HoldSeconds = int64((o.Hold + time.Second - 1) / time.Second)
 	fmt.Fprintln(o.Streams.ErrOut, planReport{plan, report, facts.Time}.Words())
-	if err := shared.Confirm(ctx, o.Streams, o.Yes, "Stop the control plane of this node and restore?"); err != nil {
+	if err := cli.Confirm(ctx, o.Streams, o.Yes, "Stop the control plane of this node and restore?"); err != nil {
 		return err
 	}
 	folder, err := journal.Open(o.StateDir, journal.Options{})
@@ -152,7 +155,7 @@ func (o *NodeWorkOptions) Validate() error {
 
 // work calls do with the settings in flags, shows the steps of the run, and reports the result.
 func (o *NodeOptions) work(ctx context.Context, flags any, do func(noderestore.Options) (*journal.Run, error)) error {
-	steps := shared.NewSteps(o.Options, o.Streams)
+	steps := display.NewSteps(o.Streams.ErrOut, o.Progress)
 	defer steps.Close()
 	run, err := do(o.options(steps, flags))
 	steps.Close()
@@ -179,11 +182,11 @@ func (o *NodeOptions) options(p noderestore.Progress, flags any) noderestore.Opt
 // resume continues the run of the plan if it exists. So a service manager or kubelet that restarts the
 // program does not start a second run.
 func (o *NodeRunOptions) resume(ctx context.Context) (begun bool, err error) {
-	planned, err := shared.IsPlan(o.Source)
+	planned, err := cli.IsPlan(o.Source)
 	if err != nil {
 		return false, err
 	}
-	if !planned || o.Source == shared.Stdin {
+	if !planned || o.Source == cli.Stdin {
 		return false, exitcode.Usage(errors.New("--or-resume needs a plan in a file"))
 	}
 	plan, err := o.read(ctx)
@@ -225,7 +228,7 @@ func outcome(name string, s journal.State) error {
 
 // workReport is the output of node run -o json.
 type workReport struct {
-	shared.TypeMeta
+	cli.TypeMeta
 	Run             string    `json:"run"`
 	Outcome         string    `json:"outcome"` // complete, rolled back
 	Member          string    `json:"member"`
@@ -242,7 +245,7 @@ type workReport struct {
 
 func newWorkReport(run *journal.Run) workReport {
 	state := run.State()
-	r := workReport{TypeMeta: shared.Kind("NodeRestore"), Run: run.Name, Outcome: string(state.Outcome)}
+	r := workReport{TypeMeta: cli.Kind("NodeRestore"), Run: run.Name, Outcome: string(state.Outcome)}
 	plan, err := noderestore.Decode(run.Plan())
 	if err != nil { // a run with an invalid plan cannot be opened
 		return r
@@ -270,7 +273,7 @@ func newWorkReport(run *journal.Run) workReport {
 }
 
 func (r workReport) Words() string {
-	var p shared.Page
+	var p page.Page
 	if r.Outcome == string(journal.RolledBack) {
 		p.Section("Rolled back: run %s", r.Run)
 		if r.DataDir != "" {
@@ -301,11 +304,11 @@ func (r workReport) Words() string {
 	}
 	switch {
 	case !r.Ready.IsZero(): // this node has an API server, but root need not have a kubeconfig
-		p.Watch(func(command string) string { return strings.Replace(command, "kubectl ", shared.OwnKubectl, 1) })
+		results.PrintWatch(&p, func(command string) string { return strings.Replace(command, "kubectl ", cli.OwnKubectl, 1) })
 	case r.plan != nil && r.plan.Decision.Snapshot.Kubernetes != "":
-		p.Watch(func(command string) string { return command + "  # on your workstation" })
+		results.PrintWatch(&p, func(command string) string { return command + "  # on your workstation" })
 	}
 	p.Section("What the run has replaced is kept. When everything works, remove it:")
-	p.Command(shared.ProgramName() + " node prune " + r.Run)
+	p.Command(cli.ProgramName() + " node prune " + r.Run)
 	return p.String()
 }

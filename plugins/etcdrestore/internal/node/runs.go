@@ -8,9 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -27,7 +29,7 @@ func NewCmdNodeRuns(o *NodeOptions) *cobra.Command {
 
   # Show each step with its time; RUN can also be the ID of a restore
   sudo kubectl etcd-restore node runs 20261126T120000Z-4f2a9c`,
-		Args:              shared.AtMostOneRun,
+		Args:              cli.AtMostOneRun,
 		ValidArgsFunction: o.completeRuns,
 		RunE: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
@@ -72,7 +74,7 @@ func (o *NodeOptions) listRuns() error {
 		return err
 	}
 	busy := journal.Busy(o.runsFolder())
-	r := shared.RunList{TypeMeta: shared.Kind("NodeRunList"), Path: o.runsFolder(), Items: []runstate.Run{}}
+	r := results.RunList{TypeMeta: cli.Kind("NodeRunList"), RunList: nodeapi.RunList{Path: o.runsFolder(), Items: []runstate.Run{}}}
 	for _, run := range runs {
 		r.Items = append(r.Items, runstate.New(run, busy))
 	}
@@ -87,5 +89,5 @@ func (o *NodeOptions) showRun(name string) error {
 	if run.Err != nil {
 		return fmt.Errorf("run %s: %w", run.Name, run.Err)
 	}
-	return o.Print(o.Streams.Out, shared.NewRunReport(run, journal.Busy(o.runsFolder())))
+	return o.Print(o.Streams.Out, results.NewRunReport(nodeapi.NewJournal(run, journal.Busy(o.runsFolder()))))
 }

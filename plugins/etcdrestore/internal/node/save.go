@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/etcd-restore/etcd-restore/internal/fleet/save"
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
@@ -19,7 +21,9 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -98,12 +102,12 @@ func (o *NodeSaveOptions) AddFlags(fs *pflag.FlagSet) {
 	_ = fs.MarkHidden("lend") // the flag exists, so there is no error
 }
 
-func sources() []string { return []string{shared.FromLive, shared.FromDataDir} }
+func sources() []string { return []string{nodeapi.FromLive, nodeapi.FromDataDir} }
 
 func (o *NodeSaveOptions) registerCompletion(cmd *cobra.Command) error {
 	return errors.Join(
 		cmd.RegisterFlagCompletionFunc("from", cobra.FixedCompletions(sources(), cobra.ShellCompDirectiveNoFileComp)),
-		cmd.RegisterFlagCompletionFunc("tail", cobra.FixedCompletions(shared.Tails(), cobra.ShellCompDirectiveNoFileComp)),
+		cmd.RegisterFlagCompletionFunc("tail", cobra.FixedCompletions(cli.Tails(), cobra.ShellCompDirectiveNoFileComp)),
 	)
 }
 
@@ -112,13 +116,13 @@ func (o *NodeSaveOptions) Validate() error {
 	switch {
 	case o.From != "" && !slices.Contains(sources(), o.From):
 		return fmt.Errorf("--from must be %s, not %q", strings.Join(sources(), " or "), o.From)
-	case o.Tail != "" && !slices.Contains(shared.Tails(), o.Tail):
-		return fmt.Errorf("--tail must be %s, not %q", strings.Join(shared.Tails(), " or "), o.Tail)
-	case o.Force && o.From == shared.FromDataDir:
+	case o.Tail != "" && !slices.Contains(cli.Tails(), o.Tail):
+		return fmt.Errorf("--tail must be %s, not %q", strings.Join(cli.Tails(), " or "), o.Tail)
+	case o.Force && o.From == nodeapi.FromDataDir:
 		return errors.New("--force is for a live member: a salvage replaces no file")
-	case o.From == shared.FromLive && o.OldDataOf != "":
+	case o.From == nodeapi.FromLive && o.OldDataOf != "":
 		return errors.New("--old-data-of is for a salvage, not for --from live")
-	case o.From == shared.FromLive && (o.Tail != "" || o.AllowPartial):
+	case o.From == nodeapi.FromLive && (o.Tail != "" || o.AllowPartial):
 		return errors.New("--tail and --allow-partial are for a salvage, not for --from live")
 	}
 	return nil
@@ -147,7 +151,7 @@ func (o *NodeSaveOptions) Run(ctx context.Context) error {
 	switch {
 	case facts.Layout.Database != "":
 		return output.WithHint(fmt.Errorf("there is nothing to save: %w", facts.Etcd.Err), "%s", output.HintOf(facts.Managed()))
-	case o.From == shared.FromLive, o.From == "" && facts.Live.Err == nil:
+	case o.From == nodeapi.FromLive, o.From == "" && facts.Live.Err == nil:
 		return o.saveLive(ctx, facts)
 	case !facts.Role().Etcd && (o.From == "" || facts.Data.DBSize == 0): // data on this node is from before etcd was moved
 		err := o.needsEtcd(facts, "save "+output.Quote(o.File))
@@ -205,7 +209,7 @@ func (o *NodeSaveOptions) saveLive(ctx context.Context, f *node.Facts) error {
 		StreamOptions: etcdclient.StreamOptions{Progress: reporter},
 		Force:         o.Force,
 		Inspect: func(ctx context.Context, file string) (err error) {
-			status, err = shared.ReadStatus(ctx, file)
+			status, err = save.ReadStatus(ctx, file)
 			return err
 		},
 	})
@@ -219,18 +223,17 @@ func (o *NodeSaveOptions) saveLive(ctx context.Context, f *node.Facts) error {
 	if err != nil {
 		return err
 	}
-	return o.PrintDone(o.Streams, "saved "+saved.Path, shared.SavedReport{
-		File: file, TypeMeta: shared.Kind("NodeSnapshot"), Path: saved.Path, From: shared.FromLive,
+	return o.PrintDone(o.Streams, "saved "+saved.Path, results.SavedReport{TypeMeta: cli.Kind("NodeSnapshot"), Program: o.Program, Managed: o.managed, NoEtcd: !f.Role().Etcd, Saved: nodeapi.Saved{
+		File: file, Path: saved.Path, From: nodeapi.FromLive,
 		Revision: status.Revision, TotalKey: status.TotalKey, Size: status.TotalSize, SHA256: saved.SHA256,
 		Kubernetes: status.Kubernetes, Complete: assured.Complete, Warnings: jsonfield.List(assured.Warnings),
 		Endpoint: member.Endpoint, ServerVersion: member.Version,
 		MemberID: jsonfield.ID(member.MemberID), MemberName: f.Etcd.Name, ClusterID: jsonfield.ID(member.ClusterID),
-		Program: o.Program, Managed: o.managed, NoEtcd: !f.Role().Etcd,
-	})
+	}})
 }
 
 func (o *NodeOptions) printWarnings(warnings []string) {
-	var p shared.Page
+	var p page.Page
 	for _, w := range warnings {
 		p.Fold("warning: ", "         ", w)
 	}
@@ -269,23 +272,22 @@ func (o *NodeSaveOptions) salvageFrom(ctx context.Context, src salvage.Source, p
 	if err != nil {
 		return err
 	}
-	status, err := shared.ReadStatus(ctx, o.File)
+	status, err := save.ReadStatus(ctx, o.File)
 	if err != nil {
-		return fmt.Errorf("salvaged into %s, but %w: %w", o.File, shared.ErrReport, err)
+		return fmt.Errorf("salvaged into %s, but %w: %w", o.File, cli.ErrReport, err)
 	}
 	file, err := o.lent(ctx)
 	if err != nil {
 		return err
 	}
 	member := report.Directories[0]
-	return o.PrintDone(o.Streams, "salvaged into "+o.File, shared.SavedReport{
-		File: file, TypeMeta: shared.Kind("NodeSnapshot"), Path: report.Path, From: shared.FromDataDir,
+	return o.PrintDone(o.Streams, "salvaged into "+o.File, results.SavedReport{TypeMeta: cli.Kind("NodeSnapshot"), Program: o.Program, Managed: o.managed, Saved: nodeapi.Saved{
+		File: file, Path: report.Path, From: nodeapi.FromDataDir,
 		Revision: report.Revision, TotalKey: status.TotalKey, Size: report.Size, SHA256: report.SHA256, Kubernetes: status.Kubernetes,
 		Complete: report.Complete, Warnings: []string{},
 		MemberID: member.MemberID, MemberName: member.Name, ClusterID: report.ClusterID,
-		Salvage: shared.NewSalvageReport(path, report),
-		Program: o.Program, Managed: o.managed,
-	})
+		Salvage: nodeapi.NewSalvage(path, report),
+	}})
 }
 
 // sayWhy prints a warning if the snapshot does not come from a running member.
@@ -307,7 +309,7 @@ func (o *NodeSaveOptions) sayWhy(f *node.Facts) {
 			others += fmt.Sprintf("; no manifest names it: etcd wrote there last, and there is also %s at revision %d", found.Path, found.Source.Changed())
 		}
 	}
-	var p shared.Page
+	var p page.Page
 	p.Fold("warning: ", "         ", fmt.Sprintf("SALVAGE: the snapshot is made from the data directory %s, %s%s", f.Data.Dir.Path, why, others))
 	fmt.Fprint(o.Streams.ErrOut, p.String())
 }

@@ -12,13 +12,16 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -66,7 +69,7 @@ func (o *NodeOptions) look(ctx context.Context) (*node.Facts, error) {
 		return nil, err
 	}
 	if none(facts) {
-		return nil, output.WithHint(fmt.Errorf("%w: there is no %s, and no kubelet is configured", shared.ErrNoNode, facts.Manifests.Path),
+		return nil, output.WithHint(fmt.Errorf("%w: there is no %s, and no kubelet is configured", nodeapi.ErrNoNode, facts.Manifests.Path),
 			"run it on a control-plane node, or give --rootfs for the files of another one")
 	}
 	return facts, nil
@@ -82,10 +85,10 @@ func none(f *node.Facts) bool {
 type Here struct {
 	Name      string
 	Planeless bool // it has etcd, but no control plane
-	Verdict   shared.Verdict
+	Verdict   results.Verdict
 }
 
-// Locate returns [shared.ErrNoNode] on a machine without a control plane and without etcd.
+// Locate returns [nodeapi.ErrNoNode] on a machine without a control plane and without etcd.
 func Locate(ctx context.Context, o *NodeOptions) (Here, error) {
 	facts, err := o.look(ctx)
 	if err != nil {
@@ -95,17 +98,17 @@ func Locate(ctx context.Context, o *NodeOptions) (Here, error) {
 }
 
 // Verdict returns the verdict on this node, and its name.
-func (o *NodeOptions) Verdict(ctx context.Context) (name string, v shared.Verdict, err error) {
+func (o *NodeOptions) Verdict(ctx context.Context) (name string, v results.Verdict, err error) {
 	here, err := Locate(ctx, o)
 	return here.Name, here.Verdict, err
 }
 
 // nodeStatus is the output of node status -o json.
 type nodeStatus struct {
-	shared.TypeMeta
+	cli.TypeMeta
 	topology.Report
-	Verdict shared.Verdict `json:"verdict"`
-	Runs    runsStatus     `json:"runs"`
+	Verdict results.Verdict `json:"verdict"`
+	Runs    runsStatus      `json:"runs"`
 }
 
 type runsStatus struct {
@@ -118,7 +121,7 @@ type runsStatus struct {
 // newNodeStatus returns the result for these facts. program is the name of this program for the user.
 func newNodeStatus(f *node.Facts, program string) nodeStatus {
 	s := nodeStatus{
-		TypeMeta: shared.Kind("NodeStatus"),
+		TypeMeta: cli.Kind("NodeStatus"),
 		Report:   topology.NewReport(f, noderestore.Seen(f)),
 		Runs:     runsStatus{Path: f.Runs.Path, Error: jsonfield.Error(f.Runs.Err), Total: len(f.Runs.Runs), Unfinished: []runstate.Run{}},
 	}
@@ -152,9 +155,9 @@ func restoredOf(f *node.Facts) *topology.Restored {
 }
 
 // judge returns the verdict on a node, with commands for this node.
-func (s *nodeStatus) judge(program string) shared.Verdict {
+func (s *nodeStatus) judge(program string) results.Verdict {
 	advice := s.Judge(runstate.Unfinished(s.Runs.Unfinished))
-	v := shared.Verdict{State: advice.State, Message: advice.Message, Next: []string{}}
+	v := results.Verdict{State: advice.State, Message: advice.Message, Next: []string{}}
 	for _, step := range advice.Steps {
 		v.Next = append(v.Next, s.command(program+" node ", step))
 	}
@@ -177,7 +180,7 @@ func (s *nodeStatus) command(node string, step topology.Step) string {
 	case topology.DoFixPaths:
 		return node + string(step.Do) + " --yes"
 	case topology.DoEtcdctl:
-		return shared.InEtcd(&s.Report, step.Arg)
+		return results.InEtcd(&s.Report, step.Arg)
 	}
 	return step.Arg
 }
@@ -196,14 +199,14 @@ func freeName() string {
 // Words returns the result as text that fits one screen. The verdict comes last, because the end of the
 // output is always visible.
 func (s nodeStatus) Words() string {
-	var p shared.Page
-	shared.NodeWords(&p, &s.Report)
+	var p page.Page
+	results.NodeWords(&p, &s.Report)
 	s.runWords(&p)
 	s.Verdict.Words(&p)
 	return p.String()
 }
 
-func (s nodeStatus) runWords(p *shared.Page) {
+func (s nodeStatus) runWords(p *page.Page) {
 	if s.Runs.Error == "" && len(s.Runs.Unfinished) == 0 {
 		return
 	}

@@ -27,7 +27,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/test/support/certtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/nodetest"
@@ -170,7 +170,7 @@ func TestRoles(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			status := newNodeStatus(tc.facts, shared.Plugin)
+			status := newNodeStatus(tc.facts, cli.Plugin)
 			if status.Verdict.State != topology.StateHealthy {
 				t.Errorf("%+v", status.Verdict)
 			}
@@ -277,13 +277,13 @@ func TestStatusPages(t *testing.T) {
 	for name, facts := range scenarios(t) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			for _, format := range []shared.Format{shared.Text, shared.JSON} {
+			for _, format := range []cli.Format{cli.Text, cli.JSON} {
 				var got strings.Builder
-				if err := (&shared.Options{Format: format}).Print(&got, newNodeStatus(facts, shared.Plugin)); err != nil {
+				if err := (&cli.Options{Format: format}).Print(&got, newNodeStatus(facts, cli.Plugin)); err != nil {
 					t.Fatal(err)
 				}
-				kit.Golden(t, filepath.Join("testdata", name+map[shared.Format]string{shared.Text: ".txt", shared.JSON: ".json"}[format]), got.String())
-				if format == shared.Text {
+				kit.Golden(t, filepath.Join("testdata", name+map[cli.Format]string{cli.Text: ".txt", cli.JSON: ".json"}[format]), got.String())
+				if format == cli.Text {
 					kit.Fits(t, got.String())
 				}
 			}
@@ -423,7 +423,7 @@ func TestVerdict(t *testing.T) {
 			t.Parallel()
 			f := healthy(t)
 			tc.change(f)
-			v := newNodeStatus(f, shared.Plugin).Verdict
+			v := newNodeStatus(f, cli.Plugin).Verdict
 			if v.State != tc.state || !strings.Contains(v.Message, tc.has) || !strings.Contains(strings.Join(v.Next, "\n"), tc.next) {
 				t.Errorf("%+v", v)
 			}

@@ -8,7 +8,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/nodeprune"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/sweep"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -66,7 +67,7 @@ func (o *NodeSweepOptions) Run() error {
 		return err
 	}
 	swept.Removed = append(keys, swept.Removed...)
-	return o.PrintDone(o.Streams, "the node is swept", shared.SweepReport{TypeMeta: shared.Kind("NodeSweep"), Swept: swept})
+	return o.PrintDone(o.Streams, "the node is swept", results.SweepReport{TypeMeta: cli.Kind("NodeSweep"), Swept: swept})
 }
 
 // removeKeys removes private keys of CAs that older versions have left in finished runs.

@@ -9,7 +9,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -35,7 +36,7 @@ The command can be repeated. If it comes too late, it is refused.
 			return nil
 		},
 		RunE: func(_ *cobra.Command, args []string) error {
-			return o.tell(journal.Signal(args[0]), shared.RunArgument(args[1:]))
+			return o.tell(journal.Signal(args[0]), cli.RunArgument(args[1:]))
 		},
 	}
 }
@@ -55,7 +56,7 @@ func (o *NodeOptions) tell(signal journal.Signal, name string) error {
 	if run, err = o.find(run.Name); err != nil {
 		return err
 	}
-	return o.Print(o.Streams.Out, toldReport{shared.Kind("NodeTold"), string(signal), runstate.New(run, journal.Busy(o.runsFolder()))})
+	return o.Print(o.Streams.Out, toldReport{cli.Kind("NodeTold"), string(signal), runstate.New(run, journal.Busy(o.runsFolder()))})
 }
 
 // find returns a run by its name or decision ID.
@@ -73,13 +74,13 @@ func (o *NodeOptions) find(name string) (journal.Summary, error) {
 
 // toldReport is the output of node tell -o json.
 type toldReport struct {
-	shared.TypeMeta
+	cli.TypeMeta
 	Word string       `json:"word"`
 	Run  runstate.Run `json:"run"` // state at that time
 }
 
 func (r toldReport) Words() string {
-	var p shared.Page
+	var p page.Page
 	p.Line("Told run %s: %s.", r.Run.Name, r.Word)
 	p.Line("%s", r.Run.Line())
 	if !r.Run.Working && !r.Run.Finished() {

@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/store"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 )
 
@@ -27,7 +27,7 @@ func (o *NodeSaveOptions) lend() (string, error) {
 
 // lent describes that snapshot, or returns nil if it is not for a workstation. It removes a file that
 // cannot be read.
-func (o *NodeSaveOptions) lent(ctx context.Context) (*shared.LentFile, error) {
+func (o *NodeSaveOptions) lent(ctx context.Context) (*nodeapi.LentFile, error) {
 	if o.Lend == "" {
 		return nil, nil
 	}
@@ -36,7 +36,7 @@ func (o *NodeSaveOptions) lent(ctx context.Context) (*shared.LentFile, error) {
 		_ = os.Remove(o.File)
 		return nil, err
 	}
-	return &shared.LentFile{Path: f.Path, Size: f.Size, SHA256: f.SHA256}, nil
+	return &nodeapi.LentFile{Path: f.Path, Size: f.Size, SHA256: f.SHA256}, nil
 }
 
 // NewCmdNodeDrop returns the command "node drop", which removes the file of node save --lend.

@@ -18,14 +18,15 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/kubediff"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/display"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // NewCmdDiff returns the command "diff".
-func NewCmdDiff(streams shared.Streams, opts *shared.Options) *cobra.Command {
+func NewCmdDiff(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	o := &DiffOptions{Options: opts, streams: streams}
 	cmd := &cobra.Command{
 		Use:   "diff SNAPSHOT [OTHER] [RESOURCE...]",
@@ -66,7 +67,7 @@ exit code is 0 whether or not there are differences.
 
   # In a script
   kubectl etcd-restore diff monday.db tuesday.db -o name`,
-		Annotations:       map[string]string{shared.AnnotationCluster: ""},
+		Annotations:       map[string]string{cli.AnnotationCluster: ""},
 		Args:              func(cmd *cobra.Command, args []string) error { return usageOf(cmd, o.parseArgs(args)) },
 		ValidArgsFunction: o.completeArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -91,7 +92,7 @@ func usageOf(cmd *cobra.Command, err error) error {
 
 // DiffOptions are the flags of diff.
 type DiffOptions struct {
-	*shared.Options
+	*cli.Options
 	EtcdOptions
 	Snapshot  string
 	Other     string // "": the live cluster
@@ -107,7 +108,7 @@ type DiffOptions struct {
 	ShowSecrets   bool
 
 	keys    func(*kubeobject.Layout) kubeobject.Decrypter
-	streams shared.Streams
+	streams cli.Streams
 }
 
 // Values of -o that other commands do not have.
@@ -117,12 +118,12 @@ const (
 )
 
 func diffForms() []string {
-	return []string{formDiff, string(shared.JSON), formName, string(shared.YAML)}
+	return []string{formDiff, string(cli.JSON), formName, string(cli.YAML)}
 }
 
 // AddFlags adds the flags to fs. The command's own --output replaces the global one.
 func (o *DiffOptions) AddFlags(fs *pflag.FlagSet) {
-	fs.VarP(shared.FormFlag{Form: &o.Form, Format: &o.Format}, "output", "o", "`FORMAT`: diff, json, name or yaml (default: numbers and names)")
+	fs.VarP(cli.FormFlag{Form: &o.Form, Format: &o.Format}, "output", "o", "`FORMAT`: diff, json, name or yaml (default: numbers and names)")
 	fs.StringVarP(o.Namespace, "namespace", "n", "", "only objects in `NAMESPACE`")
 	fs.BoolVarP(&o.AllNamespaces, "all-namespaces", "A", false, "objects in all namespaces (the default)")
 	fs.BoolVar(&o.Live, "live", false, "compare with the live cluster, through its API server")
@@ -305,9 +306,9 @@ func (o *DiffOptions) open(ctx context.Context, path string) (_ *indexed, err er
 			f.Close()
 		}
 	}()
-	reporter := &shared.SlowProgress{Reporter: o.Reporter(o.streams)}
+	reporter := &display.SlowProgress{Reporter: o.Reporter(o.streams)}
 	defer reporter.Finish()
-	index, names, err := shared.IndexOf(ctx, f, kubeobject.Options{Prefix: o.Prefix, Decrypter: o.keys, Progress: reporter})
+	index, names, err := cli.IndexOf(ctx, f, kubeobject.Options{Prefix: o.Prefix, Decrypter: o.keys, Progress: reporter})
 	return &indexed{f, index, names}, err
 }
 
@@ -317,22 +318,22 @@ func (o *DiffOptions) compareLive(ctx context.Context, s *indexed, d *diffReport
 	if err != nil {
 		return err
 	}
-	cluster := &shared.ClusterOptions{Options: o.Options, Streams: o.streams}
+	cluster := &cli.ClusterOptions{Options: o.Options, Streams: o.streams}
 	config, err := cluster.RESTConfig()
 	if err != nil {
 		return output.WithHint(fmt.Errorf("--live needs an API server: %w", err), "give --kubeconfig, or save a snapshot to compare with: %s save now.db --ssh root@HOST,root@HOST,root@HOST", o.Program)
 	}
-	if err := shared.AwaitServer(ctx, config); err != nil {
+	if err := cli.AwaitServer(ctx, config); err != nil {
 		return err
 	}
-	config = shared.ForManyRequests(config)
+	config = cli.ForManyRequests(config)
 	d.Other = config.Host
-	live, err := shared.NewLive(config)
+	live, err := cli.NewLive(config)
 	if err != nil {
 		return err
 	}
 	d.Skipped, err = skippedWords(live.Compare(ctx, s.index, s.names, o.options(want), d.add))
-	return s.file.Explain(shared.PlainError(config.Host, err))
+	return s.file.Explain(cli.PlainError(config.Host, err))
 }
 
 func skippedWords(skipped []error, err error) ([]string, error) {

@@ -9,14 +9,15 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/kubediff"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // diffReport is the output of diff -o json.
 type diffReport struct {
-	shared.TypeMeta
+	cli.TypeMeta
 	Snapshot  string       `json:"snapshot"`
 	Other     string       `json:"other"`
 	Resources []diffCounts `json:"resources"`
@@ -53,7 +54,7 @@ type diffChange struct {
 
 func newDiffReport(o *DiffOptions) *diffReport {
 	return &diffReport{
-		TypeMeta: shared.Kind("Diff"), Snapshot: o.Snapshot, Other: o.Other, all: o.All, spec: o.Spec,
+		TypeMeta: cli.Kind("Diff"), Snapshot: o.Snapshot, Other: o.Other, all: o.All, spec: o.Spec,
 		Resources: []diffCounts{}, Changes: []diffChange{}, Warnings: []string{}, Skipped: []string{},
 	}
 }
@@ -109,7 +110,7 @@ func (d *diffReport) print(o *DiffOptions) error {
 		_, err := io.WriteString(o.streams.Out, d.list(plainPaint))
 		return err
 	}
-	if o.Format != shared.Text {
+	if o.Format != cli.Text {
 		return o.Print(o.streams.Out, d)
 	}
 	_, err := io.WriteString(o.streams.Out, d.text(painter(o.streams.Out)))
@@ -140,7 +141,7 @@ func colored(sign, line string) string {
 }
 
 func (d *diffReport) text(paint paint) string {
-	var p shared.Page
+	var p page.Page
 	p.Line("A restore of %s, compared with %s", d.Snapshot, d.Other)
 	rows := [][]string{{"RESOURCE", "BRINGS BACK", "REMOVES", "CHANGES"}}
 	number := func(n int) string { return orDash(strings.TrimPrefix(strconv.Itoa(n), "0")) }
@@ -163,12 +164,12 @@ func (d *diffReport) text(paint paint) string {
 		p.Section("")
 	}
 	if d.OtherKeys > 0 {
-		p.Line("note: %s of other programs also differ", shared.Count(d.OtherKeys, "key"))
+		p.Line("note: %s of other programs also differ", page.Count(d.OtherKeys, "key"))
 	}
 	if d.Noise > 0 && d.spec {
-		p.Line("note: %s hidden", shared.Count(d.Noise, "automatic change"))
+		p.Line("note: %s hidden", page.Count(d.Noise, "automatic change"))
 	} else if d.Noise > 0 && !d.all {
-		p.Line("note: %s left out, --all shows them", shared.Count(d.Noise, "routine change"))
+		p.Line("note: %s left out, --all shows them", page.Count(d.Noise, "routine change"))
 	}
 	for _, w := range d.Warnings {
 		p.Fold("warning: ", "         ", w)
@@ -184,7 +185,7 @@ func (d *diffReport) list(paint paint) string {
 	var b strings.Builder
 	for _, c := range d.Changes {
 		sign := map[kubediff.Op]string{kubediff.Restore: "+", kubediff.Remove: "-", kubediff.Alter: "~"}[c.Op]
-		line := sign + " " + output.Clean(c.Resource+"/"+shared.Joined("/", c.Namespace, c.Name))
+		line := sign + " " + output.Clean(c.Resource+"/"+page.Joined("/", c.Namespace, c.Name))
 		if c.Error != "" {
 			line += " (" + output.Clean(c.Error) + ")"
 		}

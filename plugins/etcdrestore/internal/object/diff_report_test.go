@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 )
 
 // TestNameFormatReportsSkipped checks that -o name reports skipped resources on stderr. Otherwise a script
@@ -12,7 +12,7 @@ import (
 func TestNameFormatReportsSkipped(t *testing.T) {
 	t.Parallel()
 	var out, errOut bytes.Buffer
-	o := &DiffOptions{Options: &shared.Options{}, Form: formName, streams: shared.Streams{Out: &out, ErrOut: &errOut}}
+	o := &DiffOptions{Options: &cli.Options{}, Form: formName, streams: cli.Streams{Out: &out, ErrOut: &errOut}}
 	d := newDiffReport(o)
 	d.Skipped = []string{"secrets: forbidden\x1b[31m"}
 	if err := d.print(o); err != nil || out.String() != "" || errOut.String() != "not compared: secrets: forbidden[31m\n" {

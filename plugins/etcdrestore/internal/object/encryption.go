@@ -18,14 +18,16 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/display"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // NewCmdCheckEncryption returns the command "check-encryption".
-func NewCmdCheckEncryption(streams shared.Streams, opts *shared.Options) *cobra.Command {
+func NewCmdCheckEncryption(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	o := &CheckEncryptionOptions{Options: opts, streams: streams}
 	cmd := &cobra.Command{
 		Use:   "check-encryption SNAPSHOT",
@@ -64,13 +66,13 @@ The exit code is 0 if everything can be read, 4 if something cannot be read, and
 
 // CheckEncryptionOptions are the flags of check-encryption.
 type CheckEncryptionOptions struct {
-	*shared.Options
+	*cli.Options
 	Config string
 	Prefix string
 	RootFS string
 	All    bool
 
-	streams shared.Streams
+	streams cli.Streams
 }
 
 // AddFlags adds the flags to fs.
@@ -111,7 +113,7 @@ func (o *CheckEncryptionOptions) check(ctx context.Context, path string, source 
 	if err != nil {
 		return nil, err
 	}
-	reporter := &shared.SlowProgress{Reporter: o.Reporter(o.streams)}
+	reporter := &display.SlowProgress{Reporter: o.Reporter(o.streams)}
 	defer reporter.Finish()
 	if source.prefix == "" {
 		summary, err := kubeobject.Summarize(ctx, view, kubeobject.Options{Progress: reporter})
@@ -187,7 +189,7 @@ func apiServerManifest(node kubeadm.Node) (*staticpod.Manifest, error) {
 
 // encryptionReport is the output of check-encryption -o json.
 type encryptionReport struct {
-	shared.TypeMeta
+	cli.TypeMeta
 	Snapshot string            `json:"snapshot"`
 	Config   string            `json:"config"` // "": the API server does not encrypt
 	Readable string            `json:"readable"`
@@ -212,7 +214,7 @@ type encryptionGroup struct {
 }
 
 func newEncryptionReport(snapshot, config string, result *encryptioncheck.Result) encryptionReport {
-	r := encryptionReport{TypeMeta: shared.Kind("EncryptionCheck"), Snapshot: snapshot, Config: config, Groups: []encryptionGroup{}}
+	r := encryptionReport{TypeMeta: cli.Kind("EncryptionCheck"), Snapshot: snapshot, Config: config, Groups: []encryptionGroup{}}
 	for _, g := range result.Groups {
 		r.Groups = append(r.Groups, encryptionGroup{
 			Resource: g.Resource, Provider: g.Stored.Provider, Version: g.Stored.Version, Key: g.Stored.Key, KeyID: g.Stored.KeyID,
@@ -256,7 +258,7 @@ func reason(err error) string {
 }
 
 func (r encryptionReport) Words() string {
-	var p shared.Page
+	var p page.Page
 	rows, plain, values := [][]string{{"RESOURCE", "VALUES", "PROVIDER", "KEY", "READABLE"}}, 0, 0
 	for _, g := range r.Groups {
 		if g.Provider == "" && g.Readable == "yes" {
@@ -264,7 +266,7 @@ func (r encryptionReport) Words() string {
 			values += g.Values
 			continue
 		}
-		rows = append(rows, []string{shared.Shorten(g.Resource, 40), strconv.Itoa(g.Values), orDash(g.provider()), shared.Shorten(orDash(g.Key), 20), shared.Joined(": ", g.Readable, g.Reason)})
+		rows = append(rows, []string{page.Shorten(g.Resource, 40), strconv.Itoa(g.Values), orDash(g.provider()), page.Shorten(orDash(g.Key), 20), page.Joined(": ", g.Readable, g.Reason)})
 	}
 	p.Line("Keys: %s", r.from())
 	if len(rows) > 1 {
@@ -274,14 +276,14 @@ func (r encryptionReport) Words() string {
 	}
 	for _, g := range r.Groups {
 		if g.Failed > 0 && g.Readable == "no" {
-			p.Fold("  ", "    ", g.Resource+": "+shared.Count(g.Failed, "value")+" of "+strconv.Itoa(g.Tried)+" failed, first "+g.First)
+			p.Fold("  ", "    ", g.Resource+": "+page.Count(g.Failed, "value")+" of "+strconv.Itoa(g.Tried)+" failed, first "+g.First)
 		}
 	}
 	switch {
 	case len(r.Groups) == 0:
 		p.Line("Nothing found below the prefix of the API server.")
 	case plain > 0:
-		p.Line("Not encrypted, and readable: %s of %s.", shared.Count(values, "value"), shared.Count(plain, "resource"))
+		p.Line("Not encrypted, and readable: %s of %s.", page.Count(values, "value"), page.Count(plain, "resource"))
 	}
 	return p.String()
 }

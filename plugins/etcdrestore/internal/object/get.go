@@ -18,7 +18,8 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -28,7 +29,7 @@ import (
 const raw = "raw"
 
 // NewCmdGet returns the command "get".
-func NewCmdGet(streams shared.Streams, opts *shared.Options) *cobra.Command {
+func NewCmdGet(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	o := &GetOptions{ObjectsOptions: ObjectsOptions{Options: opts, streams: streams}, print: genericclioptions.NewPrintFlags("")}
 	cmd := &cobra.Command{
 		Use:   "get SNAPSHOT (RESOURCE [NAME] | RESOURCE/NAME)",
@@ -71,7 +72,7 @@ The data of Secrets is masked unless --show-secrets is given.
 	o.AddFlags(cmd.Flags())
 	o.print.AddFlags(cmd)
 	form := cmd.Flags().Lookup("output")
-	form.Value = shared.FormFlag{Form: o.print.OutputFormat, Format: &o.Format}
+	form.Value = cli.FormFlag{Form: o.print.OutputFormat, Format: &o.Format}
 	form.Usage = "`FORMAT`: yaml, json, name, jsonpath=TEMPLATE, go-template=TEMPLATE, raw, or another one of kubectl (default: yaml)"
 	forms := append(o.print.AllowedFormats(), raw)
 	command.Must(
@@ -145,7 +146,7 @@ func (o *GetOptions) Validate() (err error) {
 	}
 	o.Form = *o.print.OutputFormat
 	if o.Form == "" {
-		o.Form = string(shared.YAML)
+		o.Form = string(cli.YAML)
 	}
 	switch {
 	case o.Form == raw && o.ForApply:
@@ -154,8 +155,8 @@ func (o *GetOptions) Validate() (err error) {
 		return errors.New("-o raw is for one object: NAME is missing")
 	case o.Form != raw:
 		*o.print.OutputFormat = o.Form
-		if o.Form == string(shared.YAML) {
-			*o.print.OutputFormat = string(shared.JSON) // show converts it to YAML
+		if o.Form == string(cli.YAML) {
+			*o.print.OutputFormat = string(cli.JSON) // show converts it to YAML
 		}
 		if o.printer, err = printerOf(o.print); err != nil {
 			return err
@@ -167,7 +168,7 @@ func (o *GetOptions) Validate() (err error) {
 // Run prints the objects.
 func (o *GetOptions) Run(ctx context.Context) error {
 	return o.readSnapshot(ctx, func(f *snapshot.File, opts kubeobject.Options) error {
-		ix, names, err := shared.IndexOf(ctx, f, opts)
+		ix, names, err := cli.IndexOf(ctx, f, opts)
 		if err != nil {
 			return err
 		}
@@ -212,7 +213,7 @@ func (g *getter) find(resource kubeschema.GroupResource) (kubeobject.Entry, erro
 	case 1:
 		return found[0], nil
 	case 0:
-		where := shared.Prefixed(" in namespace ", g.namespace())
+		where := page.Prefixed(" in namespace ", g.namespace())
 		return kubeobject.Entry{}, output.WithHint(fmt.Errorf("%w: %s %q%s, at revision %d", kubeobject.ErrNotFound, resource, g.Name, where, g.ix.Revision),
 			"list the existing ones: %s ls %s %s", g.Program, output.Quote(g.Snapshot), resource)
 	}
@@ -258,16 +259,16 @@ func (g *getter) one(e kubeobject.Entry) error {
 // show prints an object in the requested format. JSON and YAML contain no control characters of a terminal;
 // templates are printed unchanged.
 func (g *getter) show(o runtime.Object) error {
-	form := shared.Format(g.Form)
-	if form != shared.JSON && form != shared.YAML {
+	form := cli.Format(g.Form)
+	if form != cli.JSON && form != cli.YAML {
 		return g.printer.PrintObj(o, g.streams.Out)
 	}
 	var text bytes.Buffer
 	if err := g.printer.PrintObj(o, &text); err != nil {
 		return err
 	}
-	if form == shared.YAML {
-		return shared.WriteYAML(g.streams.Out, text.Bytes())
+	if form == cli.YAML {
+		return cli.WriteYAML(g.streams.Out, text.Bytes())
 	}
 	_, err := g.streams.Out.Write(output.CleanJSON(text.Bytes()))
 	return err

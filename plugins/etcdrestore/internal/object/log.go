@@ -17,7 +17,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/kubelog"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/display"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
@@ -26,7 +27,7 @@ import (
 )
 
 // NewCmdLog returns the command "log".
-func NewCmdLog(streams shared.Streams, opts *shared.Options) *cobra.Command {
+func NewCmdLog(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	o := &LogOptions{Options: opts, streams: streams}
 	cmd := &cobra.Command{
 		Use:   "log URL [RESOURCE[/NAME]...]",
@@ -83,7 +84,7 @@ masked unless you give --show-secrets.
 
 // LogOptions are the flags of log.
 type LogOptions struct {
-	*shared.Options
+	*cli.Options
 	URL    string
 	Chosen []string // RESOURCE or RESOURCE/NAME
 	Except []string // RESOURCE or RESOURCE/NAME
@@ -98,10 +99,10 @@ type LogOptions struct {
 	Prefix        string
 	ShowSecrets   bool
 
-	streams shared.Streams
+	streams cli.Streams
 }
 
-func logForms() []string { return []string{formDiff, string(shared.JSON), string(shared.YAML)} }
+func logForms() []string { return []string{formDiff, string(cli.JSON), string(cli.YAML)} }
 
 // AddFlags adds the flags to fs. The command's own --output replaces the global one.
 func (o *LogOptions) AddFlags(fs *pflag.FlagSet) {
@@ -112,7 +113,7 @@ func (o *LogOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringArrayVar(&o.Except, "except", nil, "hide a `RESOURCE` or RESOURCE/NAME; can be repeated")
 	fs.StringVarP(o.Namespace, "namespace", "n", "", "only objects in `NAMESPACE`, and the namespace itself")
 	fs.BoolVarP(&o.AllNamespaces, "all-namespaces", "A", false, "objects in all namespaces (the default)")
-	fs.VarP(shared.FormFlag{Form: &o.Form, Format: &o.Format}, "output", "o", "`FORMAT`: diff (with all fields), json or yaml (one object per change)")
+	fs.VarP(cli.FormFlag{Form: &o.Form, Format: &o.Format}, "output", "o", "`FORMAT`: diff (with all fields), json or yaml (one object per change)")
 	fs.StringVar(&o.Config, providerConfigFlag, "", "`FILE` with the kube-apiserver's encryption keys")
 	fs.StringVar(&o.Prefix, "etcd-prefix", "", "`PREFIX` of all keys, as in the API server's --etcd-prefix (default: detected)")
 	fs.BoolVar(&o.ShowSecrets, "show-secrets", false, "show the data of Secrets")
@@ -166,7 +167,7 @@ func (o *LogOptions) Run(ctx context.Context) error {
 	if opts.Decrypter, err = newDecrypter(o.Config); err != nil {
 		return err
 	}
-	reporter := &shared.SlowProgress{Reporter: o.Reporter(o.streams)}
+	reporter := &display.SlowProgress{Reporter: o.Reporter(o.streams)}
 	defer reporter.Finish()
 	opts.Progress = reporter
 	a, err := o.Archives.Open(ctx, url)

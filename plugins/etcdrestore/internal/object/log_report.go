@@ -17,14 +17,15 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/kubediff"
 	"github.com/etcd-restore/etcd-restore/pkg/kubelog"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // logEntry is one entry in the output of log -o json.
 type logEntry struct {
-	shared.TypeMeta
+	cli.TypeMeta
 	Time      time.Time  `json:"time"` // when the archiver received the change
 	Op        string     `json:"op"`   // created, changed, deleting (waiting for finalizers), deleted, or unknown (it is not known what happened between since and time)
 	Revision  int64      `json:"revision,omitempty"`
@@ -80,7 +81,7 @@ func newLogReport(o *LogOptions, url string, log *kubelog.Log) *logReport {
 		names: kubeobject.BuiltinNames(), short: map[string]string{}, lost: map[kubeobject.Path]kubelog.Change{},
 	}
 	if iostreams.IsTerminal(o.streams.Out) {
-		r.width = max(shared.Columns, iostreams.Width(o.streams.Out, 0))
+		r.width = max(page.Columns, iostreams.Width(o.streams.Out, 0))
 	}
 	return r
 }
@@ -92,9 +93,9 @@ func (r *logReport) Change(c kubelog.Change) error {
 	if c.Op == kubelog.Changed && errors.Is(c.Err, kubeobject.ErrEncrypted) {
 		r.encrypted++
 	}
-	if r.Format != shared.Text {
+	if r.Format != cli.Text {
 		e := logEntry{
-			TypeMeta: shared.Kind("LogEntry"), Time: c.Time, Op: string(c.Op), Revision: c.Revision, Resource: c.Resource.String(),
+			TypeMeta: cli.Kind("LogEntry"), Time: c.Time, Op: string(c.Op), Revision: c.Revision, Resource: c.Resource.String(),
 			Namespace: c.Namespace, Name: c.Name, Manager: c.Manager, Line: c.Line, Message: c.Message, Error: jsonfield.Error(c.Err),
 		}
 		for _, f := range c.Fields {
@@ -139,15 +140,15 @@ func (r *logReport) mostImportantLoss() (loss *kubelog.Change) {
 
 // Gap implements kubelog.Visitor.
 func (r *logReport) Gap(g kubelog.Gap) error {
-	if r.Format != shared.Text {
-		return r.encode(logEntry{TypeMeta: shared.Kind("LogEntry"), Time: g.Before, Op: "unknown", Since: jsonfield.Time(g.After), Line: g.Line, Error: g.Why})
+	if r.Format != cli.Text {
+		return r.encode(logEntry{TypeMeta: cli.Kind("LogEntry"), Time: g.Before, Op: "unknown", Since: jsonfield.Time(g.After), Line: g.Line, Error: g.Why})
 	}
 	text := ""
 	if g.After.Before(g.Before) {
 		text = "nothing is known since " + g.After.Local().Format(time.DateTime)
 	}
 	if g.Line != "" {
-		text = shared.Joined("; ", shared.Joined(": ", "another timeline begins here", g.Why), text)
+		text = page.Joined("; ", page.Joined(": ", "another timeline begins here", g.Why), text)
 	}
 	if g.After.IsZero() {
 		text = "the archive begins here"
@@ -161,11 +162,11 @@ func (r *logReport) encode(e logEntry) error {
 	if err != nil {
 		return err
 	}
-	if r.Format == shared.YAML {
+	if r.Format == cli.YAML {
 		if _, err := r.out.WriteString("---\n"); err != nil {
 			return err
 		}
-		return shared.WriteYAML(r.out, text)
+		return cli.WriteYAML(r.out, text)
 	}
 	_, err = r.out.Write(append(output.CleanJSON(text), '\n'))
 	return err
@@ -182,7 +183,7 @@ func (r *logReport) nameOf(p kubeobject.Path) string {
 		}
 		r.short[full] = name
 	}
-	return output.Clean(name + "/" + shared.Joined("/", p.Namespace, p.Name))
+	return output.Clean(name + "/" + page.Joined("/", p.Namespace, p.Name))
 }
 
 // add adds a row. It prints the rows when there are enough to choose the width of the columns.
@@ -200,7 +201,7 @@ func (r *logReport) Pause() error { return cmp.Or(r.print(), r.out.Flush()) }
 // print prints the rows. Columns never become narrower, and a name that is too long only shifts the rest of
 // its own row.
 func (r *logReport) print() error {
-	wider := max(r.width-shared.Columns, 0) / 2
+	wider := max(r.width-page.Columns, 0) / 2
 	for _, row := range r.rows {
 		if n := utf8.RuneCountInString(row.object); n <= 26+wider {
 			r.object = max(r.object, n)
@@ -229,14 +230,14 @@ func (r *logReport) details(row logRow) string {
 		room = r.width - len("15:04:05 + ")
 	}
 	if row.change == nil {
-		return shared.Shorten(row.text, room)
+		return page.Shorten(row.text, room)
 	}
 	width, text := r.object, row.object
 	if r.by > 0 {
 		width += 2 + r.by
 	}
 	if row.by != "" {
-		text = fmt.Sprintf("%-*s  %s", r.object, text, shared.Shorten(row.by, r.by))
+		text = fmt.Sprintf("%-*s  %s", r.object, text, page.Shorten(row.by, r.by))
 	}
 	text = fmt.Sprintf("%-*s  ", width, text)
 	shown := summary(*row.change, max(room-utf8.RuneCountInString(text), 1))
@@ -251,17 +252,17 @@ func (r *logReport) details(row logRow) string {
 func summary(c kubelog.Change, room int) string {
 	switch {
 	case c.Message != "" && c.Op != kubelog.Deleted:
-		return shared.Shorten(c.Message, room)
+		return page.Shorten(c.Message, room)
 	case c.Op == kubelog.Deleting:
-		return shared.Shorten("deletion began", room)
+		return page.Shorten("deletion began", room)
 	case c.Op != kubelog.Changed:
-		return shared.Shorten(string(c.Op), room)
+		return page.Shorten(string(c.Op), room)
 	case errors.Is(c.Err, kubeobject.ErrEncrypted):
-		return shared.Shorten("encrypted", room)
+		return page.Shorten("encrypted", room)
 	case c.Err != nil:
-		return shared.Shorten(c.Err.Error(), room)
+		return page.Shorten(c.Err.Error(), room)
 	case len(c.Fields) == 0:
-		return shared.Shorten("written without changes", room)
+		return page.Shorten("written without changes", room)
 	}
 	least := 2
 	for _, f := range c.Fields {
@@ -302,7 +303,7 @@ func summary(c kubelog.Change, room int) string {
 			return text
 		}
 	}
-	return shared.Shorten(candidates[len(candidates)-1], room)
+	return page.Shorten(candidates[len(candidates)-1], room)
 }
 
 // rank returns 0 for the most interesting fields, and higher numbers for fields that only follow from other
@@ -363,18 +364,18 @@ func (r *logReport) end() error {
 		}
 	}
 	if left := r.log.LeftOut; left > 0 {
-		note("note: %s hidden; --all shows them", shared.Count(left, "automatic change"))
+		note("note: %s hidden; --all shows them", page.Count(left, "automatic change"))
 	}
 	if r.encrypted > 0 && r.Config == "" {
-		note("note: %s encrypted; to see them, add --%s FILE", shared.Count(r.encrypted, "change"), providerConfigFlag)
+		note("note: %s encrypted; to see them, add --%s FILE", page.Count(r.encrypted, "change"), providerConfigFlag)
 	}
 	if end := r.log.Until.Time; !r.Watch && r.log.Ends.Add(2*time.Minute).Before(cmp.Or(end, time.Now())) {
-		note("note: the archive ends at %s, %s ago", r.log.Ends.Local().Format(full), shared.Ago(time.Since(r.log.Ends)))
+		note("note: the archive ends at %s, %s ago", r.log.Ends.Local().Format(full), page.Ago(time.Since(r.log.Ends)))
 	}
-	if lost := r.mostImportantLoss(); lost != nil && r.Format == shared.Text {
+	if lost := r.mostImportantLoss(); lost != nil && r.Format == cli.Text {
 		note("to bring %s back:", r.nameOf(lost.Path))
 		fmt.Fprintln(r.streams.ErrOut, "  "+r.undo(*lost, lost.Revision-1))
-	} else if r.last != nil && r.Format == shared.Text {
+	} else if r.last != nil && r.Format == cli.Text {
 		note("to revert only the last change, or another one (-o diff shows its revision):")
 		fmt.Fprintln(r.streams.ErrOut, "  "+r.undo(*r.last, r.last.Revision, fmt.Sprint("--change ", r.last.Revision)))
 	}

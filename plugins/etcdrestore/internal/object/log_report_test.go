@@ -11,7 +11,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/kubediff"
 	"github.com/etcd-restore/etcd-restore/pkg/kubelog"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
 	"github.com/etcd-restore/etcd-restore/test/support/archivetest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
@@ -22,11 +23,11 @@ func TestLogPage(t *testing.T) {
 	c := archivetest.Shop(t, archive.Key{}, time.Date(2026, 12, 18, 0, 0, 0, 0, time.Local))
 	for name, form := range map[string]string{"log": "", "log-diff": formDiff} {
 		var out, errOut bytes.Buffer
-		o := &LogOptions{Options: &shared.Options{Program: shared.Plugin}, Form: form, streams: shared.Streams{Out: &out, ErrOut: &errOut}}
+		o := &LogOptions{Options: &cli.Options{Program: cli.Plugin}, Form: form, streams: cli.Streams{Out: &out, ErrOut: &errOut}}
 		log, err := kubelog.Open(t.Context(), c.Archive, kubelog.Options{Since: c.Now.Add(-80 * time.Minute), Until: archive.Moment{Time: c.Now}})
 		kit.Must(t, err)
 		r := newLogReport(o, "s3://backups/prod", log)
-		r.width = shared.Columns
+		r.width = page.Columns
 		kit.Must(t, log.Read(t.Context(), r), r.end())
 		log.Close()
 		page := strings.ReplaceAll(out.String(), c.Now.Format("-07:00"), "+01:00") + errOut.String()
@@ -67,7 +68,7 @@ func TestSummary(t *testing.T) {
 // TestLongNames checks that the summary is printed on the next line if the name is too long.
 func TestLongNames(t *testing.T) {
 	t.Parallel()
-	r := &logReport{width: shared.Columns, object: 26, by: 15}
+	r := &logReport{width: page.Columns, object: 26, by: 15}
 	text := r.details(logRow{object: "deployments/shop/" + strings.Repeat("x", 45), by: "helm", change: &kubelog.Change{
 		Op: kubelog.Changed, Fields: []kubediff.Field{{Path: "spec.image", Was: `"shop/web:1.4.0"`, Will: `"shop/web:1.5.0"`}},
 	}})

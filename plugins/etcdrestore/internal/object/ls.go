@@ -19,14 +19,15 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // NewCmdLs returns the command "ls".
-func NewCmdLs(streams shared.Streams, opts *shared.Options) *cobra.Command {
+func NewCmdLs(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	o := &LsOptions{ObjectsOptions: ObjectsOptions{Options: opts, streams: streams}}
 	cmd := &cobra.Command{
 		Use:   "ls SNAPSHOT [RESOURCE[,RESOURCE]]",
@@ -90,10 +91,10 @@ func (o *LsOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.BoolVarP(&o.AllNamespaces, "all-namespaces", "A", false, "objects in all namespaces (the default)")
 	fs.StringVarP(&o.Selector, "selector", "l", "", "only objects with these `LABELS`, as in kubectl")
 	fs.StringVar(&o.SortBy, "sort-by", "", "`ORDER`: name, size, age (objects), or count (resources)")
-	fs.VarP(shared.FormFlag{Form: &o.Form, Format: &o.Format}, "output", "o", "`FORMAT`: json, yaml, name or wide (default: a table)")
+	fs.VarP(cli.FormFlag{Form: &o.Form, Format: &o.Format}, "output", "o", "`FORMAT`: json, yaml, name or wide (default: a table)")
 }
 
-func lsForms() []string { return []string{string(shared.JSON), string(shared.YAML), "name", wide} }
+func lsForms() []string { return []string{string(cli.JSON), string(cli.YAML), "name", wide} }
 
 func (o *LsOptions) registerCompletion(cmd *cobra.Command) error {
 	return errors.Join(
@@ -108,7 +109,7 @@ func (o *LsOptions) completeArgs(cmd *cobra.Command, args []string, begun string
 	case 0:
 		return nil, cobra.ShellCompDirectiveDefault
 	case 1:
-		return shared.CompleteList(o.completeResources(args[0]))(cmd, args, begun)
+		return cli.CompleteList(o.completeResources(args[0]))(cmd, args, begun)
 	}
 	return nil, cobra.ShellCompDirectiveNoFileComp
 }
@@ -146,7 +147,7 @@ func (o *LsOptions) Run(ctx context.Context) error {
 		if o.Resources == "" {
 			return o.count(ctx, f, opts)
 		}
-		ix, names, err := shared.IndexOf(ctx, f, opts)
+		ix, names, err := cli.IndexOf(ctx, f, opts)
 		if err != nil {
 			return err
 		}
@@ -167,7 +168,7 @@ func (o *LsOptions) Run(ctx context.Context) error {
 // printNotes prints notes to stderr about an empty list, and about omitted values.
 func (o *LsOptions) printNotes(f *snapshot.File, l *objectList) {
 	if l.Unasked > 0 {
-		fmt.Fprintf(o.streams.ErrOut, "note: %s left out, because the labels cannot be read; to list them, omit -l\n", shared.Count(l.Unasked, "value"))
+		fmt.Fprintf(o.streams.ErrOut, "note: %s left out, because the labels cannot be read; to list them, omit -l\n", page.Count(l.Unasked, "value"))
 	}
 	switch {
 	case len(l.Items) > 0:
@@ -197,7 +198,7 @@ func (o *LsOptions) count(ctx context.Context, f *snapshot.File, opts kubeobject
 }
 
 // printAs prints a list in the requested format.
-func (o *LsOptions) printAs(list shared.Object, names func() []string) error {
+func (o *LsOptions) printAs(list cli.Object, names func() []string) error {
 	if o.Form == formName {
 		_, err := fmt.Fprint(o.streams.Out, lines(names()))
 		return err
@@ -207,7 +208,7 @@ func (o *LsOptions) printAs(list shared.Object, names func() []string) error {
 
 // resourceList is the output of ls SNAPSHOT -o json.
 type resourceList struct {
-	shared.TypeMeta
+	cli.TypeMeta
 	Snapshot          string          `json:"snapshot"`
 	Size              int64           `json:"size"` // bytes of the database, including free pages
 	EtcdPrefix        string          `json:"etcdPrefix"`
@@ -231,7 +232,7 @@ type resourceCount struct {
 
 func newResourceList(name string, size int64, s *kubeobject.Summary) *resourceList {
 	l := &resourceList{
-		TypeMeta: shared.Kind("SnapshotResources"), Snapshot: name, Size: size, EtcdPrefix: s.Prefix,
+		TypeMeta: cli.Kind("SnapshotResources"), Snapshot: name, Size: size, EtcdPrefix: s.Prefix,
 		Revision: s.Revision, CurrentRevision: s.Current, RaisedFrom: s.RaisedFrom, CompactedRevision: s.Compacted,
 		Items: []resourceCount{}, Total: newResourceCount(s.Total()),
 	}
@@ -272,12 +273,12 @@ func (l *resourceList) names() (names []string) {
 const resourceWidth = 46
 
 func (l *resourceList) Words() string {
-	t := shared.Table{Head: []string{"RESOURCE", "OBJECTS", "SIZE", "HISTORY", "SIZE"}, Right: 1}
+	t := page.Table{Head: []string{"RESOURCE", "OBJECTS", "SIZE", "HISTORY", "SIZE"}, Right: 1}
 	for _, r := range append(slices.Clone(l.Items), l.Total) {
-		name := shared.Shorten(cmp.Or(r.Resource, "total"), resourceWidth)
+		name := page.Shorten(cmp.Or(r.Resource, "total"), resourceWidth)
 		t.Row(name, fmt.Sprint(r.Objects), output.Size(r.Bytes), fmt.Sprint(r.History), output.Size(r.HistoryBytes))
 	}
-	var p shared.Page
+	var p page.Page
 	p.Line("revision %d%s", l.Revision, l.history())
 	p.Line("database of %s, of which %s are free pages and overhead", output.Size(l.Size), output.Size(l.Size-l.Total.Bytes-l.Total.HistoryBytes))
 	if l.EtcdPrefix != kubeobject.DefaultPrefix {
@@ -312,7 +313,7 @@ func lines(s []string) string {
 
 // objectList is the output of ls SNAPSHOT RESOURCE -o json.
 type objectList struct {
-	shared.TypeMeta
+	cli.TypeMeta
 	Snapshot string       `json:"snapshot"`
 	Revision int64        `json:"revision"`
 	Items    []objectFact `json:"items"`
@@ -342,7 +343,7 @@ type objectFact struct {
 // list reads the objects of some resources, in the order in which they are stored in the file.
 func (o *LsOptions) list(ctx context.Context, ix *kubeobject.Index, resources []kubeschema.GroupResource) (*objectList, error) {
 	l := &objectList{
-		TypeMeta: shared.Kind("SnapshotObjects"), Snapshot: o.Snapshot, Revision: ix.Revision, Items: []objectFact{},
+		TypeMeta: cli.Kind("SnapshotObjects"), Snapshot: o.Snapshot, Revision: ix.Revision, Items: []objectFact{},
 		wide: o.Form == wide, now: time.Now(),
 	}
 	for _, r := range resources {
@@ -451,11 +452,11 @@ func (l *objectList) Words() string {
 		}
 		return row
 	}
-	t := shared.Table{Head: columns("RESOURCE", "NAMESPACE", "NAME", "AGE", "CREATED", "REVISION", "SIZE", "NOTE")}
+	t := page.Table{Head: columns("RESOURCE", "NAMESPACE", "NAME", "AGE", "CREATED", "REVISION", "SIZE", "NOTE")}
 	for _, f := range l.Items {
 		old, created := "?", "?"
 		if f.Created != nil {
-			old, created = shared.Ago(l.now.Sub(*f.Created)), f.Created.Format(time.DateTime)+"Z"
+			old, created = page.Ago(l.now.Sub(*f.Created)), f.Created.Format(time.DateTime)+"Z"
 		}
 		t.Row(columns(f.Resource, f.Namespace, f.Name, old, created, fmt.Sprint(f.Revision), output.Size(f.Bytes), f.note())...)
 	}
@@ -465,7 +466,7 @@ func (l *objectList) Words() string {
 // note returns why an object could not be read, in a few words.
 func (f objectFact) note() string {
 	if f.Encryption != nil {
-		return shared.Joined(", ", "encrypted: "+f.Encryption.Provider, shared.Prefixed("key ", f.Encryption.Key))
+		return page.Joined(", ", "encrypted: "+f.Encryption.Provider, page.Prefixed("key ", f.Encryption.Key))
 	}
 	return f.Error
 }

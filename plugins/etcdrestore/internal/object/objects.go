@@ -15,21 +15,22 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/encryption"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/display"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // ObjectsOptions are the flags of commands that read the objects in a snapshot.
 type ObjectsOptions struct {
-	*shared.Options
+	*cli.Options
 	Snapshot string
 	Revision int64
 	Prefix   string
 	Config   string // file with the API server's encryption keys, "" for none
 	Form     string // value of -o, which allows more formats here than in other commands
 
-	streams shared.Streams
+	streams cli.Streams
 }
 
 // AddFlags adds the flags to fs. The command's own --output replaces the global one.
@@ -58,7 +59,7 @@ func (o *ObjectsOptions) readSnapshot(ctx context.Context, read func(*snapshot.F
 		return err
 	}
 	defer f.Close()
-	reporter := &shared.SlowProgress{Reporter: o.Reporter(o.streams)}
+	reporter := &display.SlowProgress{Reporter: o.Reporter(o.streams)}
 	defer reporter.Finish()
 	if err := read(f, kubeobject.Options{Revision: o.Revision, Prefix: o.Prefix, Decrypter: keys, Progress: reporter}); err != nil {
 		if isPlain(f) {
@@ -148,14 +149,14 @@ func (o *ObjectsOptions) howToDecrypt(err error) string {
 }
 
 // complete returns a completer for words that are read from a snapshot.
-func (o *ObjectsOptions) complete(file string, words func(*kubeobject.Index, *kubeobject.Names) ([]string, error)) shared.Completer {
-	return shared.CompleteWith(func(ctx context.Context, _ []string) ([]string, error) {
+func (o *ObjectsOptions) complete(file string, words func(*kubeobject.Index, *kubeobject.Names) ([]string, error)) cli.Completer {
+	return cli.CompleteWith(func(ctx context.Context, _ []string) ([]string, error) {
 		f, err := snapshot.Open(file)
 		if err != nil {
 			return nil, err
 		}
 		defer f.Close()
-		ix, names, err := shared.IndexOf(ctx, f, kubeobject.Options{Revision: o.Revision, Prefix: o.Prefix})
+		ix, names, err := cli.IndexOf(ctx, f, kubeobject.Options{Revision: o.Revision, Prefix: o.Prefix})
 		if err != nil {
 			return nil, err
 		}
@@ -164,7 +165,7 @@ func (o *ObjectsOptions) complete(file string, words func(*kubeobject.Index, *ku
 }
 
 // completeResources completes the resources in a snapshot, with the shortest unique name of each.
-func (o *ObjectsOptions) completeResources(file string) shared.Completer {
+func (o *ObjectsOptions) completeResources(file string) cli.Completer {
 	return o.complete(file, func(ix *kubeobject.Index, names *kubeobject.Names) (words []string, _ error) {
 		for _, u := range ix.Usage {
 			word := u.Resource.String()
@@ -180,7 +181,7 @@ func (o *ObjectsOptions) completeResources(file string) shared.Completer {
 
 // completeNames completes the names of a resource's objects, in the namespace of -n if that is given.
 // before is put in front of each name.
-func (o *ObjectsOptions) completeNames(file, resource, before string) shared.Completer {
+func (o *ObjectsOptions) completeNames(file, resource, before string) cli.Completer {
 	return o.complete(file, func(ix *kubeobject.Index, names *kubeobject.Names) ([]string, error) {
 		r, err := names.Resolve(resource)
 		if err != nil {
@@ -205,7 +206,7 @@ func namesOf(ix *kubeobject.Index, r kubeschema.GroupResource, namespace, before
 func unprintable(r rune) bool { return r <= ' ' || r >= 0x7f }
 
 // completeChoice completes RESOURCE, and NAME after RESOURCE/.
-func (o *ObjectsOptions) completeChoice(file string) shared.Completer {
+func (o *ObjectsOptions) completeChoice(file string) cli.Completer {
 	return func(cmd *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		if resource, _, slash := strings.Cut(begun, "/"); slash {
 			return o.completeNames(file, resource, resource+"/")(cmd, args, begun)

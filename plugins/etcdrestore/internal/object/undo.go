@@ -18,7 +18,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/undo"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
@@ -34,14 +35,14 @@ var (
 )
 
 // SaveFunc saves the history of the live etcd to a file, and returns its name.
-type SaveFunc func(ctx context.Context, nodes shared.ClusterOptions) (file string, err error)
+type SaveFunc func(ctx context.Context, nodes cli.ClusterOptions) (file string, err error)
 
 // NewCmdUndo returns the command "undo".
-func NewCmdUndo(streams shared.Streams, opts *shared.Options, save SaveFunc) *cobra.Command {
+func NewCmdUndo(streams cli.Streams, opts *cli.Options, save SaveFunc) *cobra.Command {
 	o := &UndoOptions{
 		save:           save,
 		ObjectsOptions: ObjectsOptions{Options: opts, streams: streams},
-		Nodes:          shared.ClusterOptions{Options: opts, Streams: streams, Pods: shared.PodOptions{DataOnly: true, Clients: true}},
+		Nodes:          cli.ClusterOptions{Options: opts, Streams: streams, Pods: cli.PodOptions{DataOnly: true, Clients: true}},
 	}
 	cmd := &cobra.Command{
 		Use:   "undo SNAPSHOT|live [RESOURCE[/NAME]...]",
@@ -93,7 +94,7 @@ restored or read, or if a claim is not on its old volume although that exists.
 
   # Revert one change, such as a new image, and keep later changes
   kubectl etcd-restore undo live deploy/web -n shop --change 48211`,
-		Annotations: map[string]string{shared.AnnotationCluster: ""},
+		Annotations: map[string]string{cli.AnnotationCluster: ""},
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return command.UsageError(cmd, errors.New("SNAPSHOT is missing"))
@@ -129,7 +130,7 @@ type UndoOptions struct {
 	Change   int64 // revision of the only change to revert; 0: restore whole objects
 	Force    bool
 	Yes      bool
-	Nodes    shared.ClusterOptions // how to connect to etcd to save its history
+	Nodes    cli.ClusterOptions // how to connect to etcd to save its history
 
 	save     SaveFunc
 	selector labels.Selector
@@ -179,7 +180,7 @@ func (o *UndoOptions) Run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := shared.AwaitServer(ctx, config); err != nil {
+		if err := cli.AwaitServer(ctx, config); err != nil {
 			return err
 		}
 		return o.undo(ctx, config, from, plan)
@@ -236,18 +237,18 @@ func (o *UndoOptions) errNoChange(changes []undo.Change) error {
 }
 
 func (o *UndoOptions) config() (*rest.Config, error) {
-	cluster := &shared.ClusterOptions{Options: o.Options, Streams: o.streams}
+	cluster := &cli.ClusterOptions{Options: o.Options, Streams: o.streams}
 	config, err := cluster.RESTConfig()
 	if err != nil {
 		return nil, output.WithHint(fmt.Errorf("undo needs an API server: %w", err), "give --kubeconfig")
 	}
-	config = shared.ForManyRequests(config)
+	config = cli.ForManyRequests(config)
 	config.QPS = -1 // no limit: undo sends few requests at a time, and the API server has its own flow control
 	return config, nil
 }
 
 func (o *UndoOptions) undo(ctx context.Context, config *rest.Config, s undo.Snapshot, find planner) error {
-	clients, err := shared.NewLive(config)
+	clients, err := cli.NewLive(config)
 	if err != nil {
 		return err
 	}
@@ -278,7 +279,7 @@ func (o *UndoOptions) undo(ctx context.Context, config *rest.Config, s undo.Snap
 // errors unchanged.
 func explainRequest(server string, err error) error {
 	if asked := (*url.Error)(nil); errors.As(err, &asked) {
-		return shared.PlainError(server, err)
+		return cli.PlainError(server, err)
 	}
 	return err
 }
@@ -289,7 +290,7 @@ func (o *UndoOptions) progressOf(what string) func(done, total int) {
 	return func(done, total int) {
 		if o.Progress != progress.None && time.Since(last) > 2*time.Second {
 			last = time.Now()
-			fmt.Fprintf(o.streams.ErrOut, "%s: %d of %s\n", what, done, shared.Count(total, "object"))
+			fmt.Fprintf(o.streams.ErrOut, "%s: %d of %s\n", what, done, page.Count(total, "object"))
 		}
 	}
 }

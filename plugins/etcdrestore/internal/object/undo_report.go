@@ -14,13 +14,14 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/kubediff"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/undo"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // undoReport is the output of undo -o json.
 type undoReport struct {
-	shared.TypeMeta
+	cli.TypeMeta
 	Snapshot string     `json:"snapshot"`
 	Revision int64      `json:"revision"`
 	Time     *time.Time `json:"time,omitempty"`   // time of the revision, if undo has chosen it
@@ -155,7 +156,7 @@ func (o *UndoOptions) commandIn(namespace string, revision int64) string {
 
 func newUndoReport(o *UndoOptions, server string, state *kubeobject.Index) (*undoReport, error) {
 	r := &undoReport{
-		TypeMeta: shared.Kind("Undo"), Snapshot: o.Snapshot, Revision: state.Revision, Change: o.Change, Server: server, DryRun: !o.Yes,
+		TypeMeta: cli.Kind("Undo"), Snapshot: o.Snapshot, Revision: state.Revision, Change: o.Change, Server: server, DryRun: !o.Yes,
 		Objects: []undoFact{}, Warnings: jsonfield.List(o.warnings), command: o.command(o.Revision), force: o.Force, moment: o.moment, Changes: changeFacts(o.changes),
 		connection: o.Connection(), options: o,
 	}
@@ -163,7 +164,7 @@ func newUndoReport(o *UndoOptions, server string, state *kubeobject.Index) (*und
 		return r, nil
 	}
 	if m := o.moment; m.Earlier > 0 {
-		r.Warnings = append(r.Warnings, fmt.Sprintf("%s had already been deleted before that; to restore from before these deletions, add --revision %d", shared.Count(m.Earlier, "object"), m.Before))
+		r.Warnings = append(r.Warnings, fmt.Sprintf("%s had already been deleted before that; to restore from before these deletions, add --revision %d", page.Count(m.Earlier, "object"), m.Before))
 	}
 	at, err := state.Time()
 	r.Time = jsonfield.Time(at)
@@ -288,7 +289,7 @@ func (r *undoReport) failure(err error) error {
 	case len(r.waitCommands) > 0:
 		next = fmt.Sprintf("wait until the deletion is complete: %s\nthen run it again: %s --yes", r.waitCommands[0], r.command)
 	}
-	return output.WithHint(fmt.Errorf("%w: %s %s", ErrUndone, shared.Count(n, "object"), what), "%s", strings.Join(append([]string{next}, r.advice...), "\n"))
+	return output.WithHint(fmt.Errorf("%w: %s %s", ErrUndone, page.Count(n, "object"), what), "%s", strings.Join(append([]string{next}, r.advice...), "\n"))
 }
 
 func (r *undoReport) count(actions ...undo.Action) (n int) {
@@ -313,7 +314,7 @@ func (r *undoReport) done() (n int) {
 }
 
 func (r *undoReport) Words() string {
-	var p shared.Page
+	var p page.Page
 	verb := "Objects from"
 	if !r.DryRun {
 		verb = "Restored from"
@@ -389,12 +390,12 @@ func (f undoFact) sign() string {
 }
 
 // print writes a line for an object and below it the details.
-func (f undoFact) print(p *shared.Page, r *undoReport) {
+func (f undoFact) print(p *page.Page, r *undoReport) {
 	sign := f.sign()
 	if sign == "" {
 		return
 	}
-	p.Raw(output.Clean(sign + " " + f.Resource + "/" + shared.Joined("/", f.Namespace, f.Name)))
+	p.Raw(output.Clean(sign + " " + f.Resource + "/" + page.Joined("/", f.Namespace, f.Name)))
 	below := func(text string) { p.Fold("    ", "    ", text) }
 	switch {
 	case f.Action == undo.Conflict && r.Change > 0:
@@ -436,7 +437,7 @@ func few(words []string) string {
 }
 
 // printTotals prints the numbers of objects, and the reasons for those without a line.
-func (r *undoReport) printTotals(p *shared.Page) {
+func (r *undoReport) printTotals(p *page.Page) {
 	left, untried := counter{}, counter{}
 	for _, f := range r.Objects {
 		if f.Action == undo.Leave && !f.missed {
@@ -452,10 +453,10 @@ func (r *undoReport) printTotals(p *shared.Page) {
 		changes, verb = r.done(), "restored"
 	}
 	p.Line("%s %s, %d unchanged, %d differ, %d cannot be restored",
-		shared.Count(changes, "object"), verb, r.count(undo.Same), r.count(undo.Conflict), r.count(undo.Fail))
+		page.Count(changes, "object"), verb, r.count(undo.Same), r.count(undo.Conflict), r.count(undo.Fail))
 	left.each(func(what string, n int) { p.Fold("left out: ", "          ", fmt.Sprintf("%s (%d)", what, n)) })
 	untried.each(func(why string, n int) {
-		p.Fold("note: ", "      ", fmt.Sprintf("%s not tried in a dry run: %s", shared.Count(n, "object"), why))
+		p.Fold("note: ", "      ", fmt.Sprintf("%s not tried in a dry run: %s", page.Count(n, "object"), why))
 	})
 }
 

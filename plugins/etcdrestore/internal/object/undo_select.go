@@ -11,7 +11,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/undo"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -93,7 +93,7 @@ func (o *UndoOptions) requireOne(ix *kubeobject.Index, c choice) error {
 	switch {
 	case len(found) == 0:
 		return output.WithHint(
-			fmt.Errorf("%w: %s %q%s, at revision %d", kubeobject.ErrNotFound, c.resource, c.name, shared.Prefixed(" in namespace ", c.namespace), ix.Revision),
+			fmt.Errorf("%w: %s %q%s, at revision %d", kubeobject.ErrNotFound, c.resource, c.name, page.Prefixed(" in namespace ", c.namespace), ix.Revision),
 			"list the existing ones: %s ls %s %s", o.Program, output.Quote(o.Snapshot), c.resource)
 	case len(found) > 1:
 		return exitcode.Usage(output.WithHint(

@@ -8,17 +8,19 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/undo"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/shared"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // saveLive saves the history of the live etcd if the argument is "live" instead of a snapshot. The next
 // compaction, which is at most minutes away, would remove that history.
 func (o *UndoOptions) saveLive(ctx context.Context) error {
-	if _, err := os.Lstat(o.Snapshot); o.Snapshot != shared.FromLive || err == nil {
+	if _, err := os.Lstat(o.Snapshot); o.Snapshot != nodeapi.FromLive || err == nil {
 		return nil
 	}
 	if _, err := o.config(); err != nil {
@@ -51,7 +53,7 @@ func (o *UndoOptions) deleteUseless(err error) error {
 // valid anyway.
 func (o *UndoOptions) stateAt(ctx context.Context, f *snapshot.File, opts kubeobject.Options, revision int64) (s undo.Snapshot, want undo.Selection, err error) {
 	opts.Revision = revision
-	if s.Index, s.Names, err = shared.IndexOf(ctx, f, opts); err == nil {
+	if s.Index, s.Names, err = cli.IndexOf(ctx, f, opts); err == nil {
 		want, err = o.selection(s.Index, s.Names)
 	}
 	return s, want, err
@@ -103,7 +105,7 @@ func (o *UndoOptions) findState(ctx context.Context, f *snapshot.File, opts kube
 func (o *UndoOptions) warnOfDeletion(ctx context.Context, s undo.Snapshot, want undo.Selection) error {
 	m, err := s.Before(ctx, want)
 	if err == nil && m.Missing > 0 {
-		o.warn("the snapshot was taken after the deletion of %s that you have selected; to restore from before that, add --revision %d", shared.Count(m.Missing, "object"), m.Revision)
+		o.warn("the snapshot was taken after the deletion of %s that you have selected; to restore from before that, add --revision %d", page.Count(m.Missing, "object"), m.Revision)
 	}
 	if isLost(err) {
 		return nil
@@ -125,9 +127,9 @@ func (o *UndoOptions) errForgotten(ctx context.Context, f *snapshot.File, opts k
 	}
 	since := fmt.Sprint("revision ", first)
 	if at, err := oldest.Index.Time(); err == nil && !at.IsZero() {
-		since += fmt.Sprintf(", %s ago", shared.Ago(time.Since(at)))
+		since += fmt.Sprintf(", %s ago", page.Ago(time.Since(at)))
 	}
-	what := shared.Joined(" ", strings.Join(o.Chosen, " "), shared.Prefixed("-n ", o.namespace()), shared.Prefixed("-l ", o.Selector))
+	what := page.Joined(" ", strings.Join(o.Chosen, " "), page.Prefixed("-n ", o.namespace()), page.Prefixed("-l ", o.Selector))
 	older := *o
 	older.Snapshot = "SNAPSHOT"
 	hint := "use a snapshot or an archive (URL@MOMENT) from before the deletion: " + older.command(0)
@@ -143,14 +145,14 @@ func (o *UndoOptions) warn(format string, args ...any) {
 
 // pathWords returns RESOURCE/NAMESPACE/NAME, as undo accepts it.
 func pathWords(p kubeobject.Path) string {
-	return shared.Joined("/", p.Resource.String(), p.Namespace, p.Name)
+	return page.Joined("/", p.Resource.String(), p.Namespace, p.Name)
 }
 
 // momentWords describes the state that was found.
 func momentWords(m *undo.Moment, at *time.Time) string {
 	when := ""
 	if at != nil {
-		when = fmt.Sprintf(": %s UTC, %s ago", at.Format(time.DateTime), shared.Ago(time.Since(*at)))
+		when = fmt.Sprintf(": %s UTC, %s ago", at.Format(time.DateTime), page.Ago(time.Since(*at)))
 	}
 	if m.Deleted {
 		return "The last moment before " + pathWords(m.Path) + " was deleted" + when

@@ -1,0 +1,135 @@
+// Package rejoin brings a node back into its etcd cluster. The node does the work by itself, see pkg/noderejoin.
+package rejoin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/fleet"
+	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/runstate"
+	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
+	"github.com/etcd-restore/etcd-restore/pkg/proof"
+	"github.com/etcd-restore/etcd-restore/pkg/shellword"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
+)
+
+// Request contains the choices of the user.
+type Request struct {
+	Node      string        // name of the node in Kubernetes, or of its host
+	ClusterID string        // "": the cluster of the other nodes
+	Mode      string        // --data-dir-mode; "" is the default
+	Reconnect time.Duration // time limit for a lost connection to the node
+	Settings  any           // a struct with settings for the node
+}
+
+// Plan is a new rejoin, or an unfinished one.
+type Plan struct {
+	Node       transport.Node
+	New        *noderejoin.Plan // nil if Unfinished is set
+	Unfinished *runstate.Run
+
+	fleet   *fleet.Fleet
+	request Request
+	job     nodeapi.Rejoin
+}
+
+// NewPlan checks that the node can join the cluster of the other nodes.
+func NewPlan(ctx context.Context, f *fleet.Fleet, r Request) (*Plan, error) {
+	facts := f.Facts(ctx, "")
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	at := slices.IndexFunc(facts, func(f proof.Facts) bool { return f.Node == r.Node })
+	switch {
+	case at < 0:
+		return nil, notReached(f.Nodes, facts, r.Node)
+	case facts[at].Error != "":
+		return nil, fmt.Errorf("%s: %s", r.Node, facts[at].Error)
+	}
+	p := &Plan{Node: f.All[at], fleet: f, request: r}
+	if len(facts[at].Open) > 0 {
+		return p, p.findUnfinished(ctx)
+	}
+	awaitKubelet(ctx, f, p.Node)
+	var err error
+	if r.ClusterID == "" {
+		if r.ClusterID, err = chooseCluster(ctx, f, r.Node); err != nil {
+			return nil, err
+		}
+	}
+	if p.job, err = newJob(f, r, otherMembers(facts, at)); err != nil {
+		return nil, err
+	}
+	plan, err := nodeapi.On(p.Node).PlanRejoin(ctx, p.job)
+	if err != nil {
+		return nil, err
+	}
+	p.New, p.job.ID = &plan, plan.ID
+	return p, checkInbound(ctx, f, facts, p.Node, p.New)
+}
+
+// Run starts or resumes the rejoin, follows it, and returns its final state.
+func (p *Plan) Run(ctx context.Context) (*runstate.Run, error) {
+	s := &fleet.Solo{
+		Fleet: p.fleet, Node: p.Node, Kind: noderejoin.Kind,
+		Again: p.fleet.Command("rejoin " + shellword.Quote(p.request.Node)), Reconnect: p.request.Reconnect,
+	}
+	if r := p.Unfinished; r != nil {
+		s.ID = r.DecisionID
+		return s.Continue(ctx, r, nodeapi.Resume{Run: r.Name, Settings: p.request.Settings}.Job(s.JobName()))
+	}
+	s.ID = p.New.ID
+	if err := p.Node.Leave(ctx, p.job.Job(s.JobName())); err != nil {
+		return nil, err
+	}
+	return s.Follow(ctx)
+}
+
+// notReached returns the error for a node that is not among those with facts.
+func notReached(nodes *fleet.Nodes, facts []proof.Facts, name string) error {
+	var known []string
+	for _, f := range facts {
+		known = append(known, f.Node)
+	}
+	err := fmt.Errorf("%w: %s is not one of %s", fleet.ErrNoWay, name, strings.Join(known, ", "))
+	for _, f := range nodes.Failed {
+		err = fmt.Errorf("%w; %s: %w", err, f.Name, f.Err)
+	}
+	return hint.New(err, "the node and its kubelet must be running: add it with --ssh")
+}
+
+// findUnfinished sets Unfinished. It returns an error if the unfinished run of the node is not a rejoin.
+func (p *Plan) findUnfinished(ctx context.Context) error {
+	runs, err := nodeapi.On(p.Node).Runs(ctx)
+	if err != nil {
+		return err
+	}
+	r := runstate.Find(runs.Items, "")
+	switch {
+	case r == nil || r.Finished():
+		return fmt.Errorf("%w: a run of %s has disappeared", noderejoin.ErrNode, p.request.Node)
+	case !r.IsA(noderejoin.Kind):
+		return hint.New(fmt.Errorf("%w: a restore of %s is not finished: run %s", noderejoin.ErrNode, p.request.Node, r.Name),
+			"finish it first, which may solve the problem: %s", p.fleet.Command("resume"))
+	}
+	p.Unfinished = r
+	return nil
+}
+
+// bootTime is the maximum time from the first answer of a machine until its kubelet runs.
+const bootTime = 30 * time.Second
+
+// awaitKubelet waits up to bootTime until the kubelet of a node runs, if the node has one.
+func awaitKubelet(ctx context.Context, w fleet.Workstation, n transport.Node) {
+	defer w.Waiting("the kubelet of " + n.Name() + " to start")()
+	for begun := time.Now(); time.Since(begun) < bootTime && ctx.Err() == nil; time.Sleep(time.Second) {
+		if seen := fleet.Ask(ctx, n, fleet.Timeout).Report; seen == nil || seen.Kubelet.Running || seen.Bare() {
+			return
+		}
+	}
+}

@@ -1,0 +1,49 @@
+package nodeapi
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
+)
+
+// maxAnswer is the maximum size of an answer, in bytes.
+const maxAnswer = 16 << 20
+
+var errTooLong = fmt.Errorf("%w: it printed more than %d MiB", transport.ErrProgram, maxAnswer>>20)
+
+// answerOf runs a command on a node, and returns its standard output, also if the command fails. It stops a command that
+// prints too much. It ignores c.Stdout.
+func answerOf(ctx context.Context, n transport.Node, c transport.Command) ([]byte, error) {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	out := &buffer{stop: stop}
+	c.Stdout = out
+	err := n.Run(ctx, c)
+	out.mu.Lock()
+	defer out.mu.Unlock()
+	if out.full {
+		return nil, fmt.Errorf("%s: %w", n.Name(), errTooLong)
+	}
+	return out.text, err
+}
+
+// buffer collects an answer. Write is its only method, so that io.Copy cannot bypass the limit.
+type buffer struct {
+	mu   sync.Mutex // a transport may return before its last write
+	text []byte
+	full bool   // the limit was exceeded
+	stop func() // stops the command
+}
+
+func (b *buffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.full = b.full || len(b.text)+len(p) > maxAnswer; b.full {
+		b.stop()
+		return 0, errTooLong
+	}
+	b.text = append(b.text, p...)
+	return len(p), nil
+}

@@ -1,0 +1,55 @@
+package nodeapi
+
+import (
+	"slices"
+	"strings"
+)
+
+// arguments is the command line of a command below "node". Its methods return it with more flags.
+type arguments []string
+
+func command(words ...string) arguments { return words }
+
+// commandLine returns the arguments of the program for a command below "node".
+func commandLine(a arguments) []string { return append([]string{"node"}, a...) }
+
+func (a arguments) with(words ...string) arguments { return slices.Concat(a, words) }
+
+// flag adds a flag, unless its value is empty.
+func (a arguments) flag(name, value string) arguments {
+	if value == "" {
+		return a
+	}
+	return a.with("--" + name + "=" + value)
+}
+
+// list adds a flag with a comma-separated list, unless the list is empty.
+func (a arguments) list(name string, values []string) arguments {
+	return a.flag(name, strings.Join(values, ","))
+}
+
+// each adds a flag once for each value.
+func (a arguments) each(name string, values []string) arguments {
+	for _, v := range values {
+		a = a.flag(name, v)
+	}
+	return a
+}
+
+// when adds a flag without a value, if set is true.
+func (a arguments) when(set bool, name string) arguments {
+	if !set {
+		return a
+	}
+	return a.with("--" + name)
+}
+
+func (a arguments) json() arguments { return a.with("-o", "json") }
+
+// positional adds the arguments that are not flags. It comes last.
+func (a arguments) positional(values ...string) arguments {
+	if len(values) == 0 {
+		return a
+	}
+	return a.with("--").with(values...)
+}

@@ -1,0 +1,106 @@
+package nodeapi
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
+	"github.com/etcd-restore/etcd-restore/pkg/salvage"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
+)
+
+// SaveRequest lets a node make a snapshot for a workstation.
+type SaveRequest struct {
+	Name         string // of the copy on the node, for Drop
+	From         string // FromLive or FromDataDir; "" with OldDataOf
+	OldDataOf    string // name of a run whose old data is saved
+	Tail         string // for a salvage: include or committed; "" needs a complete log
+	AllowPartial bool   // for a salvage: accept a damaged log
+}
+
+// Save makes a snapshot, which stays on the node until Drop. The node prints its warnings to warnings, which may be nil.
+func (c Client) Save(ctx context.Context, r SaveRequest, warnings io.Writer) (Saved, error) {
+	args := command("save", "--progress", "none").json().flag("lend", r.Name).flag("from", r.From).flag("old-data-of", r.OldDataOf)
+	args = args.flag("tail", r.Tail).when(r.AllowPartial, "allow-partial")
+	saved, err := ask[Saved](ctx, c, request{args: args, stderr: warnings, timeout: workTimeout})
+	if incomplete := saved.File == nil || r.OldDataOf != "" && saved.Salvage == nil; err == nil && incomplete {
+		err = fmt.Errorf("%s: invalid report about the saved snapshot: %w", c.node.Name(), transport.ErrProgram)
+	}
+	return saved, err
+}
+
+// Drop removes a snapshot that Save has made.
+func (c Client) Drop(ctx context.Context, name string) error {
+	return c.do(ctx, request{args: command("drop", name), timeout: Timeout})
+}
+
+// Sources of a snapshot.
+const (
+	FromLive    = "live"     // a serving member
+	FromDataDir = "data-dir" // the data directory of a stopped member
+)
+
+// Saved describes a snapshot that a node has made.
+type Saved struct {
+	Path       string `json:"path"`
+	From       string `json:"from"` // live or data-dir
+	Revision   int64  `json:"revision"`
+	TotalKey   int    `json:"totalKey"`
+	Size       int64  `json:"sizeBytes"` // of the database
+	SHA256     string `json:"sha256"`    // of the database, stored at the end of the file
+	Kubernetes bool   `json:"kubernetes"`
+
+	Complete bool     `json:"complete"` // it contains every write that was acknowledged before
+	Warnings []string `json:"warnings"` // for a live member: possible gaps, and problems of the cluster
+
+	Endpoint      string `json:"endpoint,omitempty"` // of the live member
+	ServerVersion string `json:"serverVersion,omitempty"`
+	MemberID      string `json:"memberID"` // hexadecimal
+	MemberName    string `json:"memberName"`
+	ClusterID     string `json:"clusterID"` // hexadecimal
+
+	Salvage *Salvage  `json:"salvage,omitempty"` // if From is data-dir
+	File    *LentFile `json:"file,omitempty"`    // for a workstation to download
+}
+
+// Salvage describes a salvaged snapshot.
+type Salvage struct {
+	Dir      string `json:"dir"`
+	Complete bool   `json:"complete"` // it contains every acknowledged write
+	Voters   int    `json:"voters"`
+	Given    int    `json:"given"` // number of compared voters
+	Replayed uint64 `json:"entriesReplayed"`
+	Unproven uint64 `json:"entriesUnproven"` // not known to be committed
+	Tail     string `json:"tail"`            // include or committed: whether the unproven entries are included
+	Lost     string `json:"lost,omitempty"`  // damaged part of the log
+	Term     uint64 `json:"lastTerm"`        // of the last entry of the log
+	Index    uint64 `json:"lastIndex"`
+	V2Keys   bool   `json:"v2Keys,omitempty"` // the directory has keys of etcd's v2 API, which a snapshot cannot contain
+
+	Notes []string `json:"notes"`
+}
+
+// NewSalvage returns the result of salvaging a directory.
+func NewSalvage(dir string, r *salvage.Report) *Salvage {
+	s := &Salvage{
+		Dir: dir, Complete: r.Complete, V2Keys: r.V2Keys, Replayed: r.Replayed, Unproven: r.Unproven, Tail: string(r.Tail), Notes: jsonfield.List(r.Notes),
+	}
+	if len(r.Directories) > 0 {
+		s.Term, s.Index = r.Directories[0].Term, r.Directories[0].LastIndex
+	}
+	if n := len(r.Configurations); n > 0 {
+		s.Voters, s.Given = len(r.Configurations[n-1].Voters), r.Configurations[n-1].Given
+	}
+	if r.Lost != nil {
+		s.Lost = fmt.Sprintf("the log after entry %d: %s, %s", r.Lost.After, r.Lost.At, r.Lost.Why)
+	}
+	return s
+}
+
+// LentFile is a file for a workstation to download.
+type LentFile struct {
+	Path   string `json:"path"`
+	Size   int64  `json:"size"`
+	SHA256 string `json:"sha256"` // of the whole file
+}

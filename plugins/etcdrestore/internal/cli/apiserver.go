@@ -1,0 +1,161 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"k8s.io/client-go/discovery"
+	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/clientcmd"
+	"k8s.io/klog/v2"
+
+	"github.com/etcd-restore/etcd-restore/pkg/kubediff"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	helperpod "github.com/etcd-restore/etcd-restore/pkg/transport/pod"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// ErrKubeconfig is returned if the kubeconfig or a flag that refers to it is invalid.
+var ErrKubeconfig = errors.New("the kubeconfig cannot be used")
+
+// errNoKubeconfig is returned if no API server is configured.
+var errNoKubeconfig = errors.New("no kubeconfig names one")
+
+// RESTConfig returns the configuration for the API server in the flags, in a kubeconfig or, in a pod,
+// in the environment. Without any of these, kubectl would connect to localhost, but RESTConfig returns
+// an error.
+func (o *ClusterOptions) RESTConfig() (*rest.Config, error) {
+	config, err := o.ToRESTConfig()
+	if clientcmd.IsEmptyConfig(err) {
+		return nil, noKubeconfig()
+	}
+	if err != nil {
+		return nil, o.wrongKubeconfig(err)
+	}
+	raw, err := o.ToRawKubeConfigLoader().RawConfig()
+	chosen := len(raw.Clusters) > 0 && (raw.CurrentContext != "" || *o.Context != "" || *o.ClusterName != "")
+	if inPod := config.BearerTokenFile != ""; err == nil && !chosen && !inPod && *o.APIServer == "" {
+		return nil, noKubeconfig()
+	}
+	return config, nil
+}
+
+// wrongKubeconfig adds a hint with valid alternatives.
+func (o *ClusterOptions) wrongKubeconfig(err error) error {
+	next := "give another: --kubeconfig FILE; or connect to all nodes over ssh: --ssh root@HOST,root@HOST,root@HOST"
+	raw, rawErr := o.ToRawKubeConfigLoader().RawConfig()
+	switch contexts := slices.Sorted(maps.Keys(raw.Contexts)); {
+	case errors.Is(err, fs.ErrNotExist) && *o.KubeConfig != "":
+		next = "check the path: ls -l " + output.Quote(filepath.Dir(*o.KubeConfig))
+	case rawErr == nil && len(contexts) > 0 && raw.Contexts[*o.Context] == nil && *o.Context != "":
+		next = "choose an existing context: --context " + output.Quote(cmp.Or(command.Nearest(*o.Context, contexts), contexts[0])) + "; see all: kubectl config get-contexts"
+	}
+	return exitcode.Usage(output.WithHint(fmt.Errorf("%w: %w", ErrKubeconfig, err), "%s", next))
+}
+
+// noKubeconfig returns an error that names the missing files in $KUBECONFIG.
+func noKubeconfig() error {
+	var missing []string
+	for _, path := range filepath.SplitList(os.Getenv(clientcmd.RecommendedConfigPathEnvVar)) {
+		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+			missing = append(missing, path)
+		}
+	}
+	if len(missing) == 0 {
+		return errNoKubeconfig
+	}
+	name := clientcmd.RecommendedConfigPathEnvVar
+	return exitcode.Usage(output.WithHint(fmt.Errorf("%w: $%s names %s, which does not exist", ErrKubeconfig, name, strings.Join(missing, ", ")),
+		"correct it: export %s=FILE; or connect to all nodes over ssh: --ssh root@HOST,root@HOST,root@HOST", name))
+}
+
+// apiTimeout is the time limit for the answer of an API server.
+const apiTimeout = 5 * time.Second
+
+// AskKubernetes asks the API server in the flags or the environment about the control plane.
+func (o *ClusterOptions) AskKubernetes(ctx context.Context) (*topology.Kubernetes, error) {
+	config, err := o.RESTConfig()
+	if err != nil {
+		return nil, err
+	}
+	config = rest.CopyConfig(config)
+	config.WarningHandler = rest.NoWarnings{}
+	client, err := kubernetes.NewForConfig(config)
+	if err != nil {
+		return nil, err
+	}
+	// Without this logger, client-go would print the errors that it returns.
+	ctx, cancel := context.WithTimeout(klog.NewContext(ctx, klog.Logger{}), apiTimeout)
+	defer cancel()
+	kube, err := helperpod.Within(ctx, func() (*topology.Kubernetes, error) { return topology.Ask(ctx, config.Host, client) })
+	return kube, PlainError(config.Host, err)
+}
+
+// AwaitServer waits until the API server answers anything. It returns an error if the credential
+// program of the kubeconfig hangs.
+func AwaitServer(ctx context.Context, config *rest.Config) error {
+	client, err := discovery.NewDiscoveryClientForConfig(config)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
+	defer cancel()
+	if _, err := helperpod.Within(ctx, client.ServerVersion); errors.Is(err, context.DeadlineExceeded) {
+		return PlainError(config.Host, err)
+	}
+	return ctx.Err()
+}
+
+// PlainError reduces the error of an API server that does not answer to its address and the cause. The hint
+// is the command that shows why.
+func PlainError(server string, err error) error {
+	if proxy := proxyError(server, err); proxy != nil {
+		return proxy
+	}
+	if refused := syscall.Errno(0); errors.As(err, &refused) {
+		return output.WithHint(fmt.Errorf("%s: %w", server, refused), "see the state of the control plane: %s status", ProgramName())
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		return output.WithHint(silentError(fmt.Sprintf("%s did not answer within %s", server, apiTimeout)), "see the state of the control plane: %s status", ProgramName())
+	}
+	return err
+}
+
+// silentError is context.DeadlineExceeded with a readable text.
+type silentError string
+
+func (e silentError) Error() string { return string(e) }
+
+func (silentError) Unwrap() error { return context.DeadlineExceeded }
+
+// ForManyRequests returns a configuration for many requests, without warnings about deprecated fields.
+func ForManyRequests(config *rest.Config) *rest.Config {
+	config = rest.CopyConfig(config)
+	config.WarningHandler = rest.NoWarnings{}
+	config.QPS, config.Burst = 50, 100
+	return config
+}
+
+// NewLive returns a reader for the objects of an API server.
+func NewLive(config *rest.Config) (kubediff.Live, error) {
+	d, err := discovery.NewDiscoveryClientForConfig(config)
+	if err != nil {
+		return kubediff.Live{}, err
+	}
+	client, err := dynamic.NewForConfig(config)
+	return kubediff.Live{Discovery: d, Dynamic: client}, err
+}

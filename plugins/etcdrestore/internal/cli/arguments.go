@@ -1,0 +1,63 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/salvage"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+)
+
+// Modes returns the values of --data-dir-mode.
+func Modes() []string {
+	return []string{string(noderestore.ModeManifest), string(noderestore.ModeSwap)}
+}
+
+// Stdin is the argument for standard input. Only a plan can be read from it.
+const Stdin = "-"
+
+// IsPlan reports whether the file starts like a plan. It only opens regular files: a pipe could block,
+// and could not be read a second time.
+func IsPlan(source string) (bool, error) {
+	if source == Stdin {
+		return true, nil
+	}
+	if info, err := os.Stat(source); err != nil || !info.Mode().IsRegular() {
+		return false, nil // opening the snapshot returns the error
+	}
+	f, err := os.Open(source)
+	if err != nil {
+		return false, err
+	}
+	defer f.Close()
+	head := make([]byte, 64)
+	n, err := io.ReadFull(f, head)
+	if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
+		return false, nil // opening the snapshot returns the error
+	}
+	return noderestore.IsPlan(head[:n]), nil
+}
+
+// Tails returns the values of --tail.
+func Tails() []string { return []string{string(salvage.TailInclude), string(salvage.TailCommitted)} }
+
+// AtMostOneRun is the cobra.PositionalArgs of a command with an optional RUN.
+func AtMostOneRun(cmd *cobra.Command, args []string) error {
+	if len(args) > 1 {
+		return command.UsageError(cmd, fmt.Errorf("one RUN expected, got %d arguments", len(args)))
+	}
+	return nil
+}
+
+// RunArgument returns the only argument, or "".
+func RunArgument(args []string) string {
+	if len(args) == 0 {
+		return ""
+	}
+	return args[0]
+}

@@ -1,0 +1,170 @@
+// Package cli contains the flags and arguments that several commands have in common, and what they select: the format of
+// the output, the API server, and the connections to the nodes.
+package cli
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"k8s.io/cli-runtime/pkg/genericclioptions"
+
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/progress"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/prompt"
+)
+
+// Streams are the standard streams of a command.
+type Streams = iostreams.Streams
+
+// Plugin is the name of this program as a kubectl plugin, as used in all messages.
+const Plugin = "kubectl etcd-restore"
+
+// Options contains the flags of all commands. They are set before a command's RunE is called.
+type Options struct {
+	*genericclioptions.ConfigFlags
+	Format   Format
+	Progress progress.Mode
+	Archives archiveinput.Access
+
+	Program string // name of this program for the user, see ProgramName
+
+	remembered map[string]string // flags that the user did not type, and their sources, see Recall
+
+	Execute func(ctx context.Context, streams Streams, args []string) int // runs another command line
+}
+
+// NewOptions returns the defaults of all flags.
+func NewOptions() *Options {
+	return &Options{
+		ConfigFlags: genericclioptions.NewConfigFlags(true),
+		Progress:    progress.Auto,
+		Program:     ProgramName(),
+	}
+}
+
+// ProgramName returns "kubectl etcd-restore", or the name of the file on a machine without kubectl.
+func ProgramName() string {
+	if os.Getenv("KUBECTL_PATH") != "" { // set by kubectl for plugins
+		return Plugin
+	}
+	if _, err := exec.LookPath("kubectl"); err == nil {
+		return Plugin
+	}
+	return "kubectl-etcd_restore"
+}
+
+// AddFlags adds kubectl's flags, --output and --progress.
+func (o *Options) AddFlags(fs *pflag.FlagSet) {
+	o.ConfigFlags.AddFlags(fs)
+	fs.VarP(&o.Format, "output", "o", "output format: json or yaml (default: human-readable text)")
+	o.Archives.AddFlags(fs)
+	fs.Var(&o.Progress, "progress", "progress on stderr: auto, bar, plain, json or none")
+}
+
+// RegisterCompletion registers the values of the flags of AddFlags for shell completion.
+func (o *Options) RegisterCompletion(cmd *cobra.Command) error {
+	for flag, values := range map[string][]string{"output": Formats(), "progress": progress.Modes()} {
+		complete := cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp)
+		if err := cmd.RegisterFlagCompletionFunc(flag, complete); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Reporter returns the progress display for the flags. The caller has to finish it.
+func (o *Options) Reporter(streams Streams) *progress.Reporter {
+	return progress.New(o.Progress, streams.ErrOut)
+}
+
+// Connection returns the flags for the same API server and user, for commands that the user can paste.
+// It replaces a token by a variable.
+func (o *Options) Connection() (flags string) {
+	add := func(flag, value string) {
+		if value != "" {
+			flags += " --" + flag + " " + output.Quote(value)
+		}
+	}
+	for _, f := range []struct {
+		name  string
+		value *string
+	}{
+		{"kubeconfig", o.KubeConfig},
+		{"context", o.Context},
+		{"cluster", o.ClusterName},
+		{"user", o.AuthInfoName},
+		{"server", o.APIServer},
+		{"tls-server-name", o.TLSServerName},
+		{"certificate-authority", o.CAFile},
+		{"client-certificate", o.CertFile},
+		{"client-key", o.KeyFile},
+		{"as", o.Impersonate},
+		{"as-uid", o.ImpersonateUID},
+	} {
+		add(f.name, *f.value)
+	}
+	for _, group := range *o.ImpersonateGroup {
+		add("as-group", group)
+	}
+	if *o.Insecure {
+		flags += " --insecure-skip-tls-verify"
+	}
+	if *o.BearerToken != "" {
+		flags += ` --token "$TOKEN"`
+	}
+	return flags
+}
+
+// OwnKubectl is the start of a kubectl command on a control-plane node. It always connects to the
+// cluster of that node.
+const OwnKubectl = "kubectl --kubeconfig /etc/kubernetes/admin.conf "
+
+// Aimed adds the connection flags to the kubectl commands in a text.
+func (o *Options) Aimed(text string) string {
+	plugin := Plugin + " " // these commands have the flags at their end, where kubectl expects those of plugins
+	return strings.NewReplacer(plugin, plugin, OwnKubectl, OwnKubectl, "kubectl ", "kubectl"+o.Connection()+" ").Replace(text)
+}
+
+// AnnotationCluster marks commands that use the API server. All commands accept kubectl's flags, but
+// only these commands show them in their help.
+const AnnotationCluster = "cluster"
+
+// connectionFlags returns the kubectl flags that the help shows. The other twenty would hide the flags
+// of this program; `kubectl options` lists them.
+func connectionFlags() []string { return []string{"kubeconfig", "context"} }
+
+// ShowConnectionFlagsOnlyWhereUsed hides kubectl's flags in the help, except connectionFlags in
+// commands that use the API server.
+func ShowConnectionFlagsOnlyWhereUsed(root *cobra.Command) {
+	names := pflag.NewFlagSet("", pflag.ContinueOnError)
+	genericclioptions.NewConfigFlags(true).AddFlags(names)
+	help := root.HelpFunc()
+	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
+		_, used := cmd.Annotations[AnnotationCluster]
+		names.VisitAll(func(f *pflag.Flag) {
+			root.PersistentFlags().Lookup(f.Name).Hidden = !used || !slices.Contains(connectionFlags(), f.Name)
+		})
+		help(cmd, args)
+	})
+}
+
+// Confirm asks a question on the terminal, unless the user has set --yes.
+func Confirm(ctx context.Context, streams Streams, yes bool, question string) error {
+	if yes {
+		return nil
+	}
+	err := prompt.Confirm(ctx, streams, question)
+	if errors.Is(err, prompt.ErrNoTerminal) {
+		return exitcode.Usage(output.WithHint(err, "add --yes to skip the confirmation"))
+	}
+	return err
+}

@@ -1,0 +1,35 @@
+package cli
+
+import (
+	"context"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/etcd-restore/etcd-restore/pkg/proof"
+)
+
+// WaitOptions contains the flag of commands that can repeat their checks.
+type WaitOptions struct {
+	Wait time.Duration
+}
+
+// AddFlags adds the flags to fs.
+func (o *WaitOptions) AddFlags(fs *pflag.FlagSet) {
+	fs.DurationVar(&o.Wait, "wait", 0, "keep checking for this long, until all checks pass")
+}
+
+// Until repeats the checks until all pass or the time is up.
+func (o *WaitOptions) Until(ctx context.Context, ask func(context.Context) (*proof.Report, error)) (*proof.Report, error) {
+	for begun := time.Now(); ; {
+		report, err := ask(ctx)
+		if err != nil || report.Err() == nil || time.Since(begun) >= o.Wait {
+			return report, err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(time.Second):
+		}
+	}
+}

@@ -1,0 +1,113 @@
+package etcdrestore_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"reflect"
+	"slices"
+	"testing"
+
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/settings"
+	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
+)
+
+// recorder is a node that gives each command line to the real command, which parses it and does not run.
+type recorder struct {
+	transport.Node
+	t    *testing.T
+	args []string // of the last command
+}
+
+func (r *recorder) Name() string { return "cp1" }
+
+func (r *recorder) Run(_ context.Context, c transport.Command) error {
+	r.parse(c.Args)
+	if c.Stdout != nil {
+		fmt.Fprintln(c.Stdout, `{"absent": "it ends node follow"}`)
+	}
+	return nil
+}
+
+func (r *recorder) parse(args []string) {
+	r.t.Helper()
+	r.args = args
+	cmd, rest, err := etcdrestore.NewRoot(etcdrestore.Streams{Out: io.Discard, ErrOut: io.Discard}).Find(args)
+	if err == nil {
+		err = cmd.ParseFlags(rest)
+	}
+	if err == nil {
+		err = cmd.ValidateArgs(cmd.Flags().Args())
+	}
+	if err != nil || cmd.HasSubCommands() || !cmd.Runnable() {
+		r.t.Errorf("%q reaches the command %q: %v", args, cmd.CommandPath(), err)
+	}
+}
+
+// example returns a value of a type in which no field is zero.
+func example(t reflect.Type) reflect.Value {
+	v := reflect.New(t).Elem()
+	if t == reflect.TypeFor[journal.Signal]() {
+		return reflect.ValueOf(journal.Go)
+	}
+	switch t.Kind() {
+	case reflect.String:
+		v.SetString("x")
+	case reflect.Bool:
+		v.SetBool(true)
+	case reflect.Int64:
+		v.SetInt(7)
+	case reflect.Slice:
+		v.Set(reflect.Append(v, example(t.Elem())))
+	case reflect.Pointer:
+		v.Set(reflect.New(t.Elem()))
+	case reflect.Func:
+		v.Set(reflect.MakeFunc(t, func([]reflect.Value) []reflect.Value { return nil }))
+	case reflect.Struct:
+		for field, value := range v.Fields() {
+			value.Set(example(field.Type))
+		}
+	case reflect.Interface:
+		if t.NumMethod() == 0 { // the settings
+			v.Set(example(reflect.TypeFor[settings.Settings]()))
+		}
+	}
+	return v
+}
+
+// TestRequests gives each request and each job of package nodeapi to the command that receives it.
+func TestRequests(t *testing.T) {
+	t.Parallel()
+	for method := range reflect.TypeFor[nodeapi.Client]().Methods() {
+		t.Run(method.Name, func(t *testing.T) {
+			r := &recorder{t: t}
+			in := []reflect.Value{reflect.ValueOf(nodeapi.On(r)), reflect.ValueOf(t.Context())}
+			for i := len(in); i < method.Type.NumIn(); i++ {
+				in = append(in, example(method.Type.In(i)))
+			}
+			if method.Func.Call(in); r.args == nil {
+				t.Error("it has sent nothing")
+			}
+		})
+	}
+	type job interface {
+		Job(name string) transport.Job
+	}
+	for _, j := range []job{nodeapi.Restore{}, nodeapi.Resume{}, nodeapi.Rollback{}, nodeapi.Rejoin{}, nodeapi.Rebuild{}, nodeapi.Join{}} {
+		kind := reflect.TypeOf(j)
+		t.Run(kind.Name()+" job", func(t *testing.T) {
+			all := example(kind).Interface().(job).Job("name").Args
+			(&recorder{t: t}).parse(all)
+			for field := range kind.Fields() {
+				without := example(kind)
+				without.FieldByIndex(field.Index).SetZero()
+				if slices.Equal(without.Interface().(job).Job("name").Args, all) {
+					t.Errorf("%s is not in %q", field.Name, all)
+				}
+			}
+		})
+	}
+}
