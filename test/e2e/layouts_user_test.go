@@ -48,7 +48,9 @@ func (l *layout) stopEtcd(t *testing.T) {
 		l.member.Must(t, "systemctl", "stop", "etcd")
 		return
 	}
-	l.member.Shell(t, `systemctl stop kubelet; crictl ps -q --name '^etcd$' | xargs -r crictl stop`)
+	// Without etcd, the controllers lose their leases and exit. If that happens while the kubelet starts, it can take
+	// minutes to restart them.
+	l.member.Shell(t, `systemctl stop kubelet; crictl ps -q --name '^(etcd|kube-scheduler|kube-controller-manager)$' | xargs -r crictl stop`)
 }
 
 // startEtcd starts etcd if it is stopped, and waits until the host is healthy.
@@ -179,7 +181,7 @@ func (u *user) expand(t *testing.T, text string) string {
 }
 
 var (
-	document  = regexp.MustCompile(`restore (node (send|pki|invite|follow)|completion|help|version)|--help$`) // commands that print a document instead of advice
+	document  = regexp.MustCompile(`restore (node (send|pki|invite|follow)|completion|help|version|log)|--help$`) // commands that print a document instead of advice
 	errorLine = regexp.MustCompile(`(?m)^error: `)
 )
 
