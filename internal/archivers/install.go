@@ -28,7 +28,7 @@ var (
 // Installation installs the archivers of a cluster, or changes them.
 type Installation struct {
 	Cluster *archivepods.Cluster
-	Before  archivepods.Installation // what is installed now
+	Before  archivepods.Installation // the archivers that are installed now
 	Config  archivepods.Config       // the caller adds the credentials before Run
 
 	workstation fleet.Workstation

@@ -13,7 +13,7 @@ func (c Client) PKI(ctx context.Context) (PKI, error) {
 	return ask[PKI](ctx, c, request{args: command("pki"), timeout: Timeout})
 }
 
-// ArchiverRequest selects what InstallArchiver does.
+// ArchiverRequest configures InstallArchiver.
 type ArchiverRequest struct {
 	Needs string // file that must exist on the node; "" for none
 	Only  bool   // also remove the programs of other versions

@@ -28,7 +28,7 @@ const (
 	workTimeout = 6 * time.Hour
 )
 
-// Client sends requests to a node. Its errors are those of [transport.Node.Run].
+// Client sends requests to a node. It returns the errors of [transport.Node.Run].
 type Client struct{ node transport.Node }
 
 // On returns the client for a node.

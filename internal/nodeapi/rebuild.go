@@ -31,7 +31,7 @@ func (r Rebuild) Job(name string) transport.Job {
 	return r.arguments().flag("pki", r.PKI).with("--yes").flag("id", r.ID).job(name)
 }
 
-// PlanRebuild returns what a rebuild would do, and pulls missing images. pki is a tar archive with the certificate
+// PlanRebuild returns the plan for the first machine, and pulls missing images. pki is a tar archive with the certificate
 // authorities. The machine does not store it.
 func (c Client) PlanRebuild(ctx context.Context, r Rebuild, pki []byte) (noderebuild.Plan, error) {
 	return ask[noderebuild.Plan](ctx, c, request{args: r.arguments().with("--pki", "-", "--dry-run").json(), stdin: pki, timeout: workTimeout})

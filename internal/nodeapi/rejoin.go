@@ -30,7 +30,7 @@ func (r Rejoin) Job(name string) transport.Job {
 	return r.arguments().with("--yes").flag("id", r.ID).job(name)
 }
 
-// PlanRejoin returns what a rejoin would do.
+// PlanRejoin returns the plan of a rejoin.
 func (c Client) PlanRejoin(ctx context.Context, r Rejoin) (noderejoin.Plan, error) {
 	return ask[noderejoin.Plan](ctx, c, request{args: r.arguments().with("--dry-run").json(), timeout: checkTimeout})
 }

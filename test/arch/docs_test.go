@@ -99,3 +99,21 @@ func anchors(t *testing.T, path string) (all []string) {
 	}
 	return all
 }
+
+// TestMap checks that the map in docs/development.md has every public package.
+func TestMap(t *testing.T) {
+	t.Parallel()
+	text, err := os.ReadFile("../../docs/development.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	packages, err := os.ReadDir("../../pkg")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, p := range packages {
+		if p.Name() != "internal" && !strings.Contains(string(text), "`"+p.Name()+"`") {
+			t.Errorf("add pkg/%s to the section Packages of docs/development.md", p.Name())
+		}
+	}
+}

@@ -10,7 +10,7 @@ import (
 )
 
 // FixPaths lists the changes that keep etcd from starting with old data. With yes, it makes them. If only some nodes
-// fail, it returns the changes on the others, and an error.
+// fail, it returns the changes on the other nodes, and an error.
 func FixPaths(ctx context.Context, nodes *fleet.Nodes, yes bool) (*nodeapi.FixedPaths, error) {
 	answers, errs := nodeapi.All(ctx, nodes.All, func(c nodeapi.Client, ctx context.Context) (nodeapi.FixedPaths, error) { return c.FixPaths(ctx, yes) })
 	all := &nodeapi.FixedPaths{DryRun: !yes, Fixes: []nodeapi.PathFix{}}

@@ -13,8 +13,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 )
 
-// Prune lists or removes the files that finished runs have kept. It is no error if only some nodes know a run. If only
-// some nodes fail, it returns the result of the others, and an error.
+// Prune lists or removes the files that finished runs have kept. It is not an error if only some nodes know a run. If only
+// some nodes fail, it returns the result of the other nodes, and an error.
 func Prune(ctx context.Context, f *fleet.Fleet, r nodeapi.PruneRequest) (*nodeapi.Pruned, error) {
 	if r.Yes && len(r.Runs) > 0 {
 		if err := refuseUnfinished(ctx, f, r.Runs); err != nil {
