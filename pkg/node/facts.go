@@ -9,6 +9,7 @@ import (
 
 	"github.com/coreos/go-semver/semver"
 
+	"github.com/etcd-restore/etcd-restore/internal/runner"
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
@@ -71,6 +72,7 @@ type Etcd struct {
 	File      staticpod.File // for a systemd unit, a manifest with the same arguments
 	Container *staticpod.Container
 
+	RunBy runner.Kind     // see Runner; also set if Err is
 	Unit  string          // systemd unit that runs it; "" for a static pod
 	Ended string          // the error with which that unit has ended; "" if it is running, or if the error is unknown
 	Files []kubeadm.Files // certificates of a systemd unit's etcd, with paths on the node; the last one is a client certificate
@@ -91,6 +93,9 @@ type Etcd struct {
 	Storage    staticpod.Storage
 	StorageErr error
 }
+
+// Runner returns what runs etcd.
+func (e *Etcd) Runner() runner.Runner { return runner.New(e.RunBy, e.Unit) }
 
 // Data is the data directory of the node's etcd.
 type Data struct {

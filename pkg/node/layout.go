@@ -25,7 +25,8 @@ func (l *inspector) distribution() {
 	f := l.facts
 	d, sign, found := layout.Find(l.node, f.Etcd.Err == nil || l.hasServer())
 	if !found {
-		if f.Etcd.Err != nil && f.running != nil && f.running.Unit != "" && !l.hasServer() { // a service with any name
+		inService := f.running != nil && f.running.Runner().BySystemd() // the service may have any name
+		if f.Etcd.Err != nil && inService && !l.hasServer() {
 			f.Etcd = *f.running
 		}
 		return

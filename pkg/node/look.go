@@ -17,6 +17,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/disk"
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/runner"
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
@@ -90,7 +91,12 @@ func (l *inspector) readStarts(ctx context.Context) {
 	f.running = l.running(ctx)
 	l.distribution()
 	f.Etcd.complete(f.running)
-	if errors.Is(f.Manifests.Err, fs.ErrNotExist) && f.Etcd.Unit != "" && f.Layout.Name == "" && !l.hasServer() { // systemd runs etcd, and there is nothing else
+	distribution := f.Layout.Name != ""
+	f.Etcd.RunBy = runner.Signs{
+		Found: f.Etcd.Err == nil, Unit: f.Etcd.Unit, Wrapped: errors.Is(f.Etcd.FlagsErr, staticpod.ErrWrapped), Distribution: distribution,
+	}.Kind()
+	needsNoManifests := !f.Etcd.Runner().HasManifest() && !distribution && !l.hasServer()
+	if errors.Is(f.Manifests.Err, fs.ErrNotExist) && needsNoManifests {
 		f.Manifests.Folder, f.Manifests.Err = &staticpod.Folder{Path: f.Manifests.Path}, nil
 	}
 }
@@ -109,7 +115,7 @@ func (l *inspector) inspect(ctx context.Context) {
 	parts.Go(func() { f.Archiver = l.archiver(ctx) })
 	parts.Go(func() { f.Backups.Paths, f.Backups.Err = l.node.EtcdBackups() })
 	parts.Wait()
-	if f.Etcd.Unit != "" && f.Live.Err != nil {
+	if f.Etcd.Runner().BySystemd() && f.Live.Err != nil {
 		f.Etcd.Ended = l.state(ctx, f.Etcd.Unit).Error
 	}
 	f.addDiskRisk(disk.Sysfs)
@@ -192,7 +198,7 @@ func (l *inspector) files() (all []kubeadm.Files) {
 		if _, err := os.Stat(server.Cert); err == nil {
 			all = append(slices.Clone(all), server)
 		}
-	case e.Unit != "":
+	case !e.Runner().LikeKubeadm():
 		for _, f := range e.Files {
 			f.Cert, f.Key, f.CA = l.node.Path(f.Cert), l.node.Path(f.Key), l.node.Path(f.CA)
 			all = append(all, f)

@@ -29,7 +29,7 @@ func (l *inspector) running(ctx context.Context) *Etcd {
 		switch {
 		case e.Err != nil || e.FlagsErr != nil:
 			continue
-		case l.facts.Etcd.Unit != "" && l.facts.Etcd.Unit == e.Unit:
+		case l.facts.Etcd.Runner().BySystemd() && l.facts.Etcd.Unit == e.Unit:
 			rank = 3
 		case slices.ContainsFunc(portsOf(e.ListenClientURLs), func(port string) bool { return slices.Contains(known, port) }):
 			rank = 2
@@ -91,7 +91,7 @@ func (e *Etcd) complete(running *Etcd) {
 	e.Name, e.InitialCluster, e.Quota = running.Name, running.InitialCluster, running.Quota
 	e.PeerURLs, e.ListenPeerURLs = running.PeerURLs, running.ListenPeerURLs
 	e.ClientURLs, e.ListenClientURLs = running.ClientURLs, running.ListenClientURLs
-	if len(e.Files) == 0 && e.Unit != "" {
+	if len(e.Files) == 0 && !e.Runner().LikeKubeadm() {
 		e.Files = running.Files
 	}
 }

@@ -21,7 +21,7 @@ import (
 // pod with the same arguments.
 func (f *Facts) Component(name string) (file staticpod.File, service bool, err error) {
 	if name == "etcd" {
-		return f.Etcd.File, f.Etcd.Unit != "", f.Etcd.Err
+		return f.Etcd.File, f.Etcd.Runner().BySystemd(), f.Etcd.Err
 	}
 	_, service = f.Manifests.Services[name]
 	file, err = f.Manifests.component(name)
@@ -31,7 +31,9 @@ func (f *Facts) Component(name string) (file staticpod.File, service bool, err e
 // Static reports whether any component that belongs to the role of this host is a static pod.
 func (f *Facts) Static() bool {
 	role := f.Role()
-	return role.Etcd && f.Etcd.Unit == "" || role.APIServer && len(f.Manifests.Services) < len(components.Clients())
+	staticEtcd := role.Etcd && f.Etcd.Runner().HasManifest()
+	staticClient := role.APIServer && len(f.Manifests.Services) < len(components.Clients())
+	return staticEtcd || staticClient
 }
 
 // Bare reports whether all components are systemd services and the node has no kubelet.

@@ -97,7 +97,7 @@ func (c cluster) peers(ctx context.Context) (members []etcdclient.Member, peers 
 
 // checkManifest tries the changes of etcd's manifest in memory.
 func (p *Plan) checkManifest(e *node.Etcd) error {
-	if e.Unit != "" {
+	if !e.Runner().HasManifest() {
 		return nil
 	}
 	edited, err := e.File.Manifest.Apply(p.Node.Edits...)

@@ -231,8 +231,9 @@ func (p *Plan) place(ctx context.Context, facts *node.Facts, request Request) (e
 		return facts.Etcd.StorageErr
 	}
 	current := facts.Etcd.Storage.Data.HostPath()
-	stays := facts.Etcd.Unit != "" || request.DataDir == current || facts.Etcd.Pinned(request.DataDir) != "" ||
-		noderun.Rewriter(facts) != "" && !misplaced(facts, request.DataDir)
+	fixed := !facts.Etcd.Runner().HasManifest() || facts.Etcd.Pinned(request.DataDir) != ""
+	rewritten := noderun.Rewriter(facts) != "" && !misplaced(facts, request.DataDir)
+	stays := request.DataDir == current || fixed || rewritten
 	if request.Mode == noderun.ModeSwap || request.Mode == "" && stays {
 		p.Node, err = noderun.NewPart(ctx, facts, noderun.ModeSwap, p.ID, "")
 		if err == nil || request.Mode != "" || !errors.Is(err, noderun.ErrSwap) {

@@ -99,8 +99,8 @@ func repointed(facts *node.Facts, now topology.Data, h barrier.History) ([]byte,
 	switch {
 	case now.MovedTo == "":
 		return nil, refuse("it is not known where the current data of etcd is")
-	case e.Unit != "":
-		return nil, refuse(e.Unit + " names it")
+	case !e.Runner().HasManifest():
+		return nil, refuse(e.Runner().Name() + " names it")
 	case (e.Storage.WAL != nil) != (h.Log != ""):
 		return nil, refuse("--wal-dir has changed since the last run")
 	}

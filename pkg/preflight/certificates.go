@@ -31,7 +31,7 @@ func (s *subject) etcdCertificates(context.Context) (found []Finding) {
 		names = append(names, "apiserver-etcd-client")
 	}
 	for _, name := range names {
-		if _, ok := s.find(name); ok || role.Etcd && s.Facts.Etcd.Unit == "" {
+		if _, ok := s.find(name); ok || role.Etcd && s.Facts.Etcd.Runner().LikeKubeadm() {
 			found = append(found, s.certificate(name)...)
 		}
 	}
@@ -75,7 +75,7 @@ func (s *subject) anew(f kubeadm.Files) string {
 	if f.Name == "kubelet-client" {
 		return "make a new one: " + kubeadm.NewKubeletClient("system:node:"+s.Facts.Etcd.Name, f.Cert) // kubeadm gives the node and its member the same name
 	}
-	if s.Facts.Etcd.Unit != "" {
+	if !s.Facts.Etcd.Runner().LikeKubeadm() {
 		return "create a new one with the tool that created it: kubeadm does not manage it"
 	}
 	away := ""

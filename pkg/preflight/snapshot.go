@@ -1,6 +1,7 @@
 package preflight
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/coreos/go-semver/semver"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/runner"
 	"github.com/etcd-restore/etcd-restore/pkg/encryptioncheck"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/machines"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
@@ -185,10 +187,7 @@ func (s *subject) etcdVersion(context.Context) []Finding {
 	case e.Err != nil:
 		return skip("there is no etcd to check, see EtcdManifest")
 	case e.VersionErr != nil:
-		see := "crictl images --digests" // it also works if the node lacks the image
-		if e.Unit != "" {
-			see = "systemctl cat " + hint.Path(e.Unit)
-		}
+		see := cmp.Or(e.Runner().Command(runner.Show), "crictl images --digests") // crictl also works if the node lacks the image
 		return bad(hint.Default(e.VersionErr, "find its version: %s; if it is at least 3.4.32, 3.5.14 or 3.6.0, this can be ignored", see))
 	}
 	v := e.Version

@@ -47,7 +47,7 @@ const Selector = "app.kubernetes.io/name=etcd-restore"
 // All other errors are stored in the facts.
 func Gather(ctx context.Context, r Request) (Facts, error) {
 	name := r.Facts.Etcd.Name
-	if r.Facts.Etcd.Unit != "" { // only kubeadm gives a member the name of its node
+	if !r.Facts.Etcd.Runner().LikeKubeadm() {
 		name = r.Facts.Hostname
 	}
 	f := Facts{

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/runner"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/barrier"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 )
@@ -35,8 +35,8 @@ func (s *Data) addBarriers(f *node.Facts) {
 func (r *Report) atBarrier() string {
 	d := r.Data
 	where, settings := "etcd.yaml", "etcd.local.dataDir for kubeadm, etcd_data_dir for kubespray"
-	if r.Etcd.Unit != "" {
-		where, settings = r.Etcd.Unit, "etcd_data_dir for kubespray"
+	if by := r.Etcd.Runner(); !by.HasManifest() {
+		where, settings = by.Name(), "etcd_data_dir for kubespray"
 	}
 	text := fmt.Sprintf("%s names %s, an earlier path at which a barrier keeps etcd from serving old data.", where, d.Barrier)
 	switch {
@@ -52,9 +52,9 @@ func (r *Report) atBarrier() string {
 
 // correctPath returns the step that corrects the directory in etcd's manifest or unit.
 func (r *Report) correctPath() Step {
-	switch {
-	case r.Etcd.Unit != "" && r.Data.Barrier != "":
-		return Step{Do: DoOn, Arg: "systemctl cat " + hint.Path(r.Etcd.Unit)}
+	switch by := r.Etcd.Runner(); {
+	case !by.HasManifest() && r.Data.Barrier != "":
+		return Step{Do: DoOn, Arg: by.Command(runner.Show)}
 	case r.Data.MovedTo != "":
 		return Step{Do: DoFixPaths}
 	}

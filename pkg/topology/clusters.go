@@ -265,9 +265,9 @@ func (c *ControlPlane) warnOfOldData() string {
 	return text
 }
 
-// unit returns a node on which a systemd unit runs etcd, or nil.
-func (c *ControlPlane) unit() *Node {
-	i := slices.IndexFunc(c.Nodes, func(n Node) bool { return n.Report != nil && n.Report.Etcd.Unit != "" })
+// unlikeKubeadm returns a node whose etcd does not follow kubeadm's conventions, or nil.
+func (c *ControlPlane) unlikeKubeadm() *Node {
+	i := slices.IndexFunc(c.Nodes, func(n Node) bool { return n.Report != nil && !n.Report.Etcd.Runner().LikeKubeadm() })
 	if i < 0 {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/runner"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
 )
@@ -225,8 +226,8 @@ func (c *ControlPlane) findServing(n *Node) {
 		return
 	}
 	stop, running := "move the manifests out of "+n.Report.Manifests.Path+" there", "but its API server is running: it would keep serving the old data next to the new cluster"
-	if unit := n.Report.unit(server); unit != "" {
-		stop = "stop it there, also for the next boot: systemctl disable --now " + hint.Path(unit)
+	if disable := n.Report.runner(server).Command(runner.Disable); disable != "" {
+		stop = "stop it there, also for the next boot: " + disable
 	}
 	if k := n.Report.container(server); k.IsUnknown() {
 		running = "and its API server may keep serving the old data next to the new cluster: the containers cannot be listed: " + k.Why()
@@ -266,8 +267,11 @@ func (c *ControlPlane) findHidden(n *Node) {
 
 // worker reports whether a node has a kubelet, and nothing of a control plane.
 func (r *Report) worker() bool {
-	return r.Kubelet.Running && r.Kubelet.ConfigError == "" && r.Data.DBSize == 0 && !r.Data.Unread && r.Manifests.Error == "" && r.Runtime.Error == "" &&
-		!slices.ContainsFunc(r.Manifests.Components, func(k Component) bool { return k.File != "" || k.Unit != "" || k.Container != nil })
+	hasKubelet := r.Kubelet.Running && r.Kubelet.ConfigError == ""
+	inspected := !r.Data.Unread && r.Manifests.Error == "" && r.Runtime.Error == ""
+	exists := func(k Component) bool { return k.File != "" || k.Runner().BySystemd() || k.Container != nil }
+	empty := r.Data.DBSize == 0 && !slices.ContainsFunc(r.Manifests.Components, exists)
+	return hasKubelet && inspected && empty
 }
 
 // barren reports whether an etcd is down and has no data, or only the files that it creates before it

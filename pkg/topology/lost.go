@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/runner"
 )
 
 // emptied reports whether the node's etcd serves, and the cluster's data was deleted from it. During
@@ -55,10 +56,10 @@ func (c *ControlPlane) lost() bool {
 	}
 	v, first := &c.Verdict, emptied[0].Report
 	v.State = StateLost
-	if d := first.Data; first.Etcd.Unit != "" && !d.InUse && d.ConsistentIndex > 0 { // a kubelet would have restarted etcd
+	if d := first.Data; !first.Etcd.Runner().ByKubelet() && !d.InUse && d.ConsistentIndex > 0 { // a kubelet would have restarted etcd
 		v.Message = fmt.Sprintf("etcd on %s serves an empty cluster, and does not use %s, where its data is, at revision %d. Restart it.", enumerate(names(emptied)), d.Path, max(d.Revision, d.HighestRevision))
 		for _, n := range emptied {
-			c.step(DoOn, n.Name, "systemctl restart "+hint.Path(n.Report.Etcd.Unit))
+			c.step(DoOn, n.Name, cmp.Or(n.Report.Etcd.Runner().Command(runner.Restart), restartKubelet))
 		}
 		return true
 	}

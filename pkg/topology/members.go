@@ -176,7 +176,7 @@ func (c *ControlPlane) join(list []Member) {
 		}
 	}
 	c.joinByElimination(list, joined)
-	apart := c.unit() != nil // only kubeadm gives a member the name of its node
+	apart := c.unlikeKubeadm() != nil // only kubeadm gives a member the name of its node
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
 		n.Name = cmp.Or(n.Name, n.Host)
@@ -230,7 +230,7 @@ func (c *ControlPlane) silent() (nodes []*Node) {
 			nodes = append(nodes, n)
 		}
 		hosts := n.hosts()
-		named := n.Report != nil && n.Host == n.Report.Hostname && n.Report.Etcd.Unit == "" // the member has the same name
+		named := n.Report != nil && n.Host == n.Report.Hostname && n.Report.Etcd.Runner().LikeKubeadm() // the member has the same name
 		elsewhere = elsewhere || len(hosts) > 0 && !named && !slices.Contains(hosts, n.Host)
 	}
 	if !elsewhere {

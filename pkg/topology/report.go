@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/reason"
+	"github.com/etcd-restore/etcd-restore/internal/runner"
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
@@ -78,6 +79,9 @@ type Component struct {
 	Container *Container `json:"container,omitempty"` // for a systemd unit, the state in the form of a container
 }
 
+// Runner returns what runs the component.
+func (c Component) Runner() runner.Runner { return runner.New("", c.Unit) }
+
 // Container is the newest container of a component.
 type Container struct {
 	ID       string     `json:"id"`
@@ -105,6 +109,7 @@ type Stray struct {
 type Etcd struct {
 	Error            string      `json:"error,omitempty"`
 	Reason           reason.Code `json:"reason,omitempty"` // of Error
+	RunBy            runner.Kind `json:"runBy,omitempty"`  // static-pod, unit, wrapped-unit, distribution, distribution-unit or unknown; absent in reports of older versions
 	Unit             string      `json:"unit,omitempty"`   // systemd unit that runs etcd; "" if a static pod does
 	Ended            string      `json:"ended,omitempty"`  // the error with which that unit has ended; "" if it runs
 	Image            string      `json:"image,omitempty"`
@@ -121,6 +126,9 @@ type Etcd struct {
 
 	Client map[string]string `json:"client,omitempty"` // for a systemd unit: files for etcdctl, with its flags cacert, cert and key as keys
 }
+
+// Runner returns what runs etcd.
+func (e Etcd) Runner() runner.Runner { return runner.New(e.RunBy, e.Unit) }
 
 // APIServer contains the settings in the manifest of the node's API server, and its readiness.
 type APIServer struct {
@@ -321,12 +329,12 @@ func archiverOf(f *node.Facts) *archiverstatus.Status {
 func etcdOf(e node.Etcd) Etcd {
 	if e.Err != nil {
 		return Etcd{
-			Error: e.Err.Error(), Reason: reason.Of(e.Err),
+			Error: e.Err.Error(), Reason: reason.Of(e.Err), RunBy: e.RunBy,
 			PeerURLs: []string{}, ClientURLs: []string{}, ListenPeerURLs: []string{}, ListenClientURLs: []string{},
 		}
 	}
 	s := Etcd{
-		Image: e.Container.Image, Name: e.Name,
+		RunBy: e.RunBy, Unit: e.Unit, Ended: e.Ended, Image: e.Container.Image, Name: e.Name,
 		PeerURLs: jsonfield.List(e.PeerURLs), ClientURLs: jsonfield.List(e.ClientURLs),
 		ListenPeerURLs: jsonfield.List(e.ListenPeerURLs), ListenClientURLs: jsonfield.List(e.ListenClientURLs),
 		InitialCluster: e.InitialCluster, Quota: e.Quota, FlagsError: jsonfield.Error(e.FlagsErr),
@@ -337,11 +345,8 @@ func etcdOf(e node.Etcd) Etcd {
 	if errors.Is(e.StorageErr, staticpod.ErrNotOnHost) {
 		s.StorageError = e.StorageErr.Error()
 	}
-	if e.Unit != "" {
-		s.Unit, s.Ended = e.Unit, e.Ended
-		if n := len(e.Files); n > 0 {
-			s.Client = map[string]string{"cacert": e.Files[n-1].CA, "cert": e.Files[n-1].Cert, "key": e.Files[n-1].Key}
-		}
+	if n := len(e.Files); n > 0 && !e.Runner().InPod() {
+		s.Client = map[string]string{"cacert": e.Files[n-1].CA, "cert": e.Files[n-1].Cert, "key": e.Files[n-1].Key}
 	}
 	return s
 }
@@ -410,7 +415,7 @@ func manifestsOf(f *node.Facts) Manifests {
 		return !role.APIServer || managed
 	})
 	for _, name := range components {
-		if name == "etcd" && f.Etcd.Unit != "" {
+		if name == "etcd" && !f.Etcd.Runner().HasManifest() {
 			continue
 		}
 		c := Component{Name: name, Container: ContainerOf(f.Runtime.Pods, name)}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/runner"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/mounts"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 )
@@ -119,8 +120,8 @@ func (r *Report) mount() (steps []Step) {
 		}
 		steps = append(steps, Step{Do: DoOn, Arg: m.Command})
 	}
-	if r.Etcd.Unit != "" {
-		return append(steps, Step{Do: DoOn, Arg: "systemctl restart " + hint.Path(r.Etcd.Unit)})
+	if restart := r.Etcd.Runner().Command(runner.Restart); restart != "" {
+		return append(steps, Step{Do: DoOn, Arg: restart})
 	}
 	return append(steps, commands(endPods, restartKubelet)...)
 }

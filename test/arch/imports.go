@@ -26,7 +26,7 @@ func CheckImports(g Graph, module string, table []Row) []string {
 			continue
 		}
 		for _, imported := range g[path].Imports {
-			if name := strings.TrimPrefix(imported, module+"/"); inside(imported) && name != anywhere && !slices.Contains(row.May, name) {
+			if name := strings.TrimPrefix(imported, module+"/"); inside(imported) && !slices.Contains(slices.Concat(row.May, anywhere()), name) {
 				findings = append(findings, finding([]string{path, imported},
 					"lower levels never import higher ones: move shared code down, or let "+row.Package+
 						" declare the interface it needs; if the levels allow the import, add it to the row"))

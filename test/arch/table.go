@@ -5,8 +5,8 @@ import "slices"
 // Module is the path of the module under test.
 const Module = "github.com/etcd-restore/etcd-restore"
 
-// anywhere is the package that every package may import.
-const anywhere = "internal/reason"
+// anywhere returns the packages that every package may import, because they only contain the project's vocabulary.
+func anywhere() []string { return []string{"internal/reason", "internal/runner"} }
 
 // Row has the rules for the imports of one package.
 type Row struct {
@@ -145,10 +145,11 @@ func Table() []Row {
 	)
 	return []Row{
 		// The lowest level: only files.
-		{anywhere, nil, ground()},
+		{"internal/reason", nil, ground()},
 		{shellword, nil, ground()},
 		{hint, []string{shellword}, ground()},
 		{english, nil, ground()},
+		{"internal/runner", []string{hint}, ground()},
 		{textencoding, nil, ground()},
 		{typedjson, nil, ground()},
 		{durable, []string{hint}, ground()},

@@ -80,10 +80,11 @@ func (p *Part) place(ctx context.Context, facts *node.Facts, id, noted string) e
 	if facts.Etcd.StorageErr != nil {
 		return facts.Etcd.StorageErr
 	}
-	switch {
-	case facts.Etcd.Unit != "" && p.Mode == ModeManifest:
-		return hint.New(fmt.Errorf("%w in a static pod: %s runs it, and no manifest can name another directory", staticpod.ErrNoEtcd, facts.Etcd.Unit), "exchange the directories instead: --data-dir-mode=swap")
-	case facts.Etcd.Unit != "":
+	switch by := facts.Etcd.Runner(); {
+	case !by.HasManifest() && p.Mode == ModeManifest:
+		return hint.New(fmt.Errorf("%w in a static pod: %s runs it, and no manifest can name another directory", staticpod.ErrNoEtcd, by.Name()),
+			"exchange the directories instead: --data-dir-mode=swap")
+	case !by.HasManifest():
 		p.Mode = ModeSwap
 	case p.Mode == "":
 		p.Mode = ModeManifest

@@ -18,7 +18,7 @@ var (
 // Rewriter returns the sign that a tool generates etcd's manifest from something other than the ConfigMap
 // kubeadm-config, or "". Such a tool would not know a new path. A tool that leaves no sign meets the barrier.
 func Rewriter(facts *node.Facts) string {
-	if facts.Etcd.Err != nil || facts.Etcd.Unit != "" {
+	if facts.Etcd.Err != nil || !facts.Etcd.Runner().HasManifest() {
 		return ""
 	}
 	if !facts.Role().APIServer {

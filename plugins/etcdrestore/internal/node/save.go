@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/fleet/save"
 	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/runner"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
@@ -174,10 +175,7 @@ func (o *NodeSaveOptions) refuseRunning(f *node.Facts) error {
 	if f.Live.Err == nil {
 		return output.WithHint(err, "it answers: use --from live, or stop it first")
 	}
-	stop := "move etcd.yaml out of " + output.Quote(f.Manifests.Path) + " and wait until it has stopped"
-	if f.Etcd.Unit != "" {
-		stop = "systemctl stop " + output.Quote(f.Etcd.Unit)
-	}
+	stop := cmp.Or(f.Etcd.Runner().Command(runner.Stop), "move etcd.yaml out of "+output.Quote(f.Manifests.Path)+" and wait until it has stopped")
 	return output.WithHint(fmt.Errorf("%w, and does not answer: %w", err, f.Live.Err), "see why: %s node status; or stop it first: %s", o.Program, stop)
 }
 
