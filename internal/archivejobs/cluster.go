@@ -69,7 +69,9 @@ func settingsOf(kind Kind, cron *batchv1.CronJob) Job {
 	for _, v := range pod.Containers[0].Env {
 		name, own := strings.CutPrefix(v.Name, kind.prefix())
 		isFile := strings.HasPrefix(v.Value, archiversDir) || strings.HasPrefix(v.Value, credentialsDir)
-		if own && v.ValueFrom == nil && !isFile && name != "TMPDIR" && !strings.HasPrefix(v.Name, "ETCDCTL_") {
+		literal := v.ValueFrom == nil && !isFile
+		reserved := name == "TMPDIR" || strings.HasPrefix(v.Name, "ETCDCTL_")
+		if own && literal && !reserved {
 			j.Settings[name] = podspec.Unescape(v.Value)
 		}
 	}

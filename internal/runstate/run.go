@@ -141,7 +141,9 @@ func New(s journal.Summary, busy bool) Run {
 func Find(runs []Run, name string) (found *Run) {
 	for i := range runs {
 		r := &runs[i]
-		if (name == "" || r.Name == name || r.Plan != nil && r.DecisionID == name) && (found == nil || found.Finished() && !r.Finished()) {
+		matches := name == "" || r.Name == name || r.Plan != nil && r.DecisionID == name
+		better := found == nil || found.Finished() && !r.Finished()
+		if matches && better {
 			found = r
 		}
 	}

@@ -93,7 +93,9 @@ func (c *Client) Close() { c.http.CloseIdleConnections() }
 func checkCredentials(kubeconfig string, cfg *rest.Config, now time.Time) error {
 	const day = "2006-01-02 15:04 MST"
 	if len(cfg.CertData) == 0 && len(cfg.KeyData) == 0 {
-		if cfg.BearerToken == "" && cfg.BearerTokenFile == "" && cfg.Username == "" && cfg.ExecProvider == nil && cfg.AuthProvider == nil {
+		hasToken := cfg.BearerToken != "" || cfg.BearerTokenFile != ""
+		hasPlugin := cfg.ExecProvider != nil || cfg.AuthProvider != nil
+		if !hasToken && cfg.Username == "" && !hasPlugin {
 			return unusable(kubeconfig, errors.New("it contains none"))
 		}
 		return nil

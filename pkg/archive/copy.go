@@ -167,7 +167,8 @@ func (c *copier) listGrowing(ctx context.Context, l *Line) error {
 		if f.complete && latest == nil {
 			latest = f
 		}
-		if f.complete && (left <= rivals || len(f.Changes) > 0 || f.thinned || latest.Taken.Sub(f.Taken) > longestFolder) {
+		hadChanges := len(f.Changes) > 0 || f.thinned
+		if f.complete && (left <= rivals || hadChanges || latest.Taken.Sub(f.Taken) > longestFolder) {
 			left--
 		}
 	}
@@ -207,7 +208,8 @@ func (c *copier) selectFolders(ctx context.Context) error {
 }
 
 func (c *copier) selectIn(ctx context.Context, l *linePair) (err error) {
-	if !c.compares(l.to, c.existing) || !c.All && l.to.continued && len(l.to.Bases) == 0 {
+	nothingKept := func() bool { return l.to.continued && len(l.to.Bases) == 0 }
+	if !c.compares(l.to, c.existing) || !c.All && nothingKept() {
 		return nil
 	}
 	if n := len(l.to.Bases); n > 0 {

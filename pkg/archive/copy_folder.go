@@ -156,10 +156,11 @@ func (p *folderPair) create(ctx context.Context) error {
 			return err
 		}
 	}
+	deletedInSource := func() bool { return p.line.from.folder(p.source.Name) == nil || p.sourceRecords().deleted() }
 	switch {
 	case complete && given.kind == prunedAll && !p.copy.thinned:
 		return p.sealRecord(ctx, given)
-	case !complete && (len(p.line.to.Bases) == 0 || p.line.from.folder(p.source.Name) == nil || p.sourceRecords().deleted()):
+	case !complete && (len(p.line.to.Bases) == 0 || deletedInSource()):
 		return p.recordAbsent(ctx)
 	}
 	if err := p.from.listFolder(ctx, p.source, ""); err != nil {
@@ -201,7 +202,9 @@ func (p *folderPair) fill(ctx context.Context, complete, thin bool) error {
 	if err != nil {
 		return err
 	}
-	pruned, err := p.prunedMeanwhile(ctx, p.baseErr != nil || len(damaged) > 0 || complete && !p.source.complete)
+	failed := p.baseErr != nil || len(damaged) > 0
+	becameIncomplete := complete && !p.source.complete
+	pruned, err := p.prunedMeanwhile(ctx, failed || becameIncomplete)
 	if err != nil {
 		return err
 	}

@@ -150,14 +150,18 @@ func (p *folderPair) canRecordChanges() bool {
 // that the source has pruned.
 func (p *folderPair) recordLacking(ctx context.Context) error {
 	all := p.sourceRecords()
-	if len(all) == 0 || p.whole || p.copy.complete && p.source.Name < p.line.last {
+	finished := func() bool { return p.copy.complete && p.source.Name < p.line.last }
+	if len(all) == 0 || p.whole || finished() {
 		return nil
 	}
 	end := all.merged().to
 	if end == 0 {
 		end = p.next
 	}
-	if reach, _ := p.copy.Reach(); reach >= end && len(p.copy.Gaps()) == 0 && (len(p.copy.Changes) > 0 || !all.merged().thinned) {
+	reach, _ := p.copy.Reach()
+	gapless := reach >= end && len(p.copy.Gaps()) == 0
+	usable := func() bool { return len(p.copy.Changes) > 0 || !all.merged().thinned }
+	if gapless && usable() {
 		return nil
 	}
 	switch {

@@ -78,7 +78,9 @@ func (f *Folder) start() int64 {
 
 // precedes reports whether the base was taken before a moment, or at it.
 func (f *Folder) precedes(m Moment) bool {
-	return (m.Revision <= 0 || f.Revision <= m.Revision) && (m.Time.IsZero() || !f.Taken.After(m.Time))
+	byRevision := m.Revision <= 0 || f.Revision <= m.Revision
+	byTime := m.Time.IsZero() || !f.Taken.After(m.Time)
+	return byRevision && byTime
 }
 
 // Piece is a segment: an object with changes. It is read from the object's name.

@@ -77,7 +77,8 @@ func (l *Line) LostPeriods() (periods [][2]time.Time) {
 		}
 		from, covered := ends[i], false
 		for j, other := range l.Bases {
-			covered = covered || j != i && !other.Taken.After(from) && ends[j].After(from)
+			coveredByOther := j != i && !other.Taken.After(from) && ends[j].After(from)
+			covered = covered || coveredByOther
 		}
 		next := slices.IndexFunc(l.Bases, func(next *Folder) bool { return next.Taken.After(from) })
 		switch {
@@ -104,7 +105,8 @@ func (l *Line) ThinnedPeriods() (periods [][2]time.Time) {
 		next := l.Bases[i+1]
 		reach, from := f.Reach()
 		between := slices.ContainsFunc(recorded, func(r *Folder) bool { return r.Name > f.Name && r.Name < next.Name })
-		if !f.thinned && (!between || reach >= next.Revision) || !from.Before(next.Taken) {
+		continuous := !f.thinned && (!between || reach >= next.Revision)
+		if continuous || !from.Before(next.Taken) {
 			continue
 		}
 		if n := len(periods); n > 0 && f.thinned && periods[n-1][1].Equal(f.Taken) {

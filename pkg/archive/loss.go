@@ -66,7 +66,9 @@ func lostNearlyAll(before, now, part int64) bool {
 	if part != tenth {
 		few = 9
 	}
-	return lost >= few && now*tenth <= before || lost >= 400 && now*part < before
+	mostLost := lost >= few && now*tenth <= before
+	manyLost := lost >= 400 && now*part < before
+	return mostLost || manyLost
 }
 
 // tally counts the keys through all changes, and remembers the last state before most of them were deleted.

@@ -148,8 +148,10 @@ func (a *Archive) outdated(ctx context.Context, l *Line, after []*Line, since ti
 			continue // SeaweedFS and MinIO keep listing a folder that prune has emptied
 		}
 		// If only the description is lost, an earlier base leads to the changes.
-		needed := len(f.Changes) > 0 && !replaced(f, l.Bases) && (len(l.Bases) > 0 || len(after) == 0)
-		if (f.Taken.Before(since.Add(-unfinishedTimeout)) || l.deleted(f) && !f.Taken.After(since)) && !needed {
+		ownsChanges := len(f.Changes) > 0 && !replaced(f, l.Bases)
+		needed := ownsChanges && (len(l.Bases) > 0 || len(after) == 0)
+		expired := f.Taken.Before(since.Add(-unfinishedTimeout)) || l.deleted(f) && !f.Taken.After(since)
+		if expired && !needed {
 			out = append(out, f)
 		}
 	}
@@ -193,5 +195,8 @@ func (a *Archive) isReplaced(ctx context.Context, l *Line, after []*Line, since 
 	if err == nil && first.Continues == nil { // prune has deleted the first base
 		first, err = a.readNext(ctx, &Origin{Line: l.Name})
 	}
-	return err == nil && first.Line == next.Name && first.Continues != nil && first.Continues.Line == l.Name && first.Continues.Why == Forgotten
+	if err != nil || first.Line != next.Name {
+		return false
+	}
+	return first.Continues != nil && first.Continues.Line == l.Name && first.Continues.Why == Forgotten
 }

@@ -148,7 +148,8 @@ func (a *Archive) examineAll(ctx context.Context, lines []*Line, folders []*Fold
 	maps.Copy(names, a.damaged)
 	var mu sync.Mutex
 	err = each(ctx, folders, func(ctx context.Context, f *Folder) error {
-		found, err := reader.examine(ctx, f, small, small || f.rewritten() && (!f.Partial() || rewritten <= fewRewritten))
+		rewrittenCounts := f.rewritten() && (!f.Partial() || rewritten <= fewRewritten)
+		found, err := reader.examine(ctx, f, small, small || rewrittenCounts)
 		mu.Lock()
 		defer mu.Unlock()
 		for name, why := range found {
@@ -201,7 +202,8 @@ func (a *Archive) checksSeals(ctx context.Context, bases []*Folder) (bool, error
 // isDamage reports whether an object is missing or not authentic, provided that the key is the right one.
 func isDamage(err error) bool {
 	var format *formatError
-	return isMissingOrForged(err) || errors.Is(err, ErrKey) || errors.As(err, &format) && !format.sealed
+	unsealed := errors.As(err, &format) && !format.sealed
+	return isMissingOrForged(err) || errors.Is(err, ErrKey) || unsealed
 }
 
 // examine removes damaged changes from a folder, and sets complete to false if its snapshot is damaged. It returns

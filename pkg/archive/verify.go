@@ -131,7 +131,8 @@ func (v *verifier) again(ctx context.Context, l *Line, at int64, f, next *Folder
 
 // folder verifies a folder, and that it continues the changes up to revision at.
 func (v *verifier) folder(ctx context.Context, l *Line, at int64, f, next *Folder) (verdicts []Verdict, err error) {
-	if err := v.listWhole(ctx, f); err != nil || !f.complete || l.deleted(f) && f.snapshot == 0 {
+	removed := func() bool { return l.deleted(f) && f.snapshot == 0 }
+	if err := v.listWhole(ctx, f); err != nil || !f.complete || removed() {
 		return nil, err
 	}
 	if b, err := v.ReadBase(ctx, f); err == nil { // otherwise verify reports why

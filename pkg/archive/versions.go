@@ -103,7 +103,10 @@ type folderVersions struct {
 func (h *folderVersions) lost() []string {
 	names := slices.Clone(h.released)
 	for name, all := range h.changed {
-		if id := h.chosen[name]; id != "" && id != all[0].ID || all[0].Deleted && len(readable(all)) > 0 && !h.softDeleted[name] {
+		id := h.chosen[name]
+		otherChosen := id != "" && id != all[0].ID
+		recoverable := all[0].Deleted && len(readable(all)) > 0 && !h.softDeleted[name]
+		if otherChosen || recoverable {
 			names = append(names, name)
 		}
 	}

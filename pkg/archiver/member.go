@@ -119,7 +119,9 @@ func best(members []etcdclient.MemberStatus, after int64, other uint64) (best et
 		return n
 	}
 	for _, s := range members {
-		if s.Err == nil && !s.Learner && s.Leader != 0 && s.Revision >= after && (!found || rank(s) > rank(best)) {
+		serves := s.Err == nil && !s.Learner && s.Leader != 0
+		better := !found || rank(s) > rank(best)
+		if serves && s.Revision >= after && better {
 			best, found = s, true
 		}
 	}

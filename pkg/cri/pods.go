@@ -100,9 +100,10 @@ func (r *Runtime) Pods(ctx context.Context, f Filter) ([]Pod, error) {
 }
 
 func (f Filter) fits(m *runtime.PodSandboxMetadata) bool {
-	return (f.Namespace == "" || f.Namespace == m.GetNamespace()) &&
-		(f.Name == "" || f.Name == m.GetName()) &&
-		(f.UID == "" || f.UID == m.GetUid())
+	byNamespace := f.Namespace == "" || f.Namespace == m.GetNamespace()
+	byName := f.Name == "" || f.Name == m.GetName()
+	byUID := f.UID == "" || f.UID == m.GetUid()
+	return byNamespace && byName && byUID
 }
 
 // container combines a container from the list with its status, which has more details. They are missing if

@@ -260,7 +260,9 @@ func overlap(names []string) string {
 		groups[gr.group]++
 	}
 	for gr := range seen {
-		if gr == everything() && len(seen) > 1 || gr.resource == wildcard && groups[gr.group] > 1 {
+		coversAll := gr == everything() && len(seen) > 1
+		coversGroup := gr.resource == wildcard && groups[gr.group] > 1
+		if coversAll || coversGroup {
 			return fmt.Sprintf("resource %q covers another one of the same list", gr)
 		}
 	}
@@ -291,8 +293,10 @@ func (o object) plugin(version, name string, used bool) error {
 	}
 	if size := o.at("cachesize").resolved(); !size.absent() {
 		n, err := strconv.ParseInt(size.node.Value, 0, 64)
+		isInteger := size.node.Kind == yaml.ScalarNode && size.node.Tag == "!!int" && err == nil
+		fits := n >= math.MinInt32 && n <= math.MaxInt32
 		switch {
-		case size.node.Kind != yaml.ScalarNode || size.node.Tag != "!!int" || err != nil || n < math.MinInt32 || n > math.MaxInt32:
+		case !isInteger || !fits:
 			return size.bad("it is not a 32-bit integer")
 		case version == "v2":
 			return size.bad("a plugin of v2 has no cachesize")

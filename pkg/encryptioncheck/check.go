@@ -248,7 +248,9 @@ func Take(ctx context.Context, view *keyspace.View) (*Samples, error) {
 		if !encrypted {
 			value = value[:min(len(value), 16)]
 		}
-		if n := seen[group]; bits.OnesCount(uint(n)) != 1 || n > 1 && !encrypted || size+len(key)+len(value) > maxSamples {
+		n := seen[group]
+		isDue := bits.OnesCount(uint(n)) == 1 && (n <= 1 || encrypted)
+		if !isDue || size+len(key)+len(value) > maxSamples {
 			return
 		}
 		size += len(key) + len(value)

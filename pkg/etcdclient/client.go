@@ -214,7 +214,9 @@ func (c Config) withDefaults() Config {
 // tlsConfig reads the certificates. It returns nil if c has no settings for TLS: for https:// endpoints,
 // etcd's client then creates a configuration itself.
 func (c Config) tlsConfig(now time.Time) (*tls.Config, error) {
-	if c.CAFile == "" && c.CertFile == "" && c.KeyFile == "" && !c.RequireTLS && !c.InsecureSkipVerify && c.ServerName == "" {
+	hasFiles := c.CAFile != "" || c.CertFile != "" || c.KeyFile != ""
+	hasOptions := c.RequireTLS || c.InsecureSkipVerify || c.ServerName != ""
+	if !hasFiles && !hasOptions {
 		return nil, nil
 	}
 	cfg := &tls.Config{

@@ -141,7 +141,8 @@ func (c Config) notEtcd() error {
 // disconnected reports whether err is an error of the connection, or comes from a server that is not an etcd.
 func disconnected(err error) bool {
 	code, late := status.Code(err), messageOf(err) == context.DeadlineExceeded.Error() // etcd 3.4 returns its own timeout without a code
-	return code == codes.Unavailable || code == codes.DeadlineExceeded || late || errors.Is(err, context.DeadlineExceeded) || !speaksGRPC(err)
+	timedOut := code == codes.DeadlineExceeded || late || errors.Is(err, context.DeadlineExceeded)
+	return code == codes.Unavailable || timedOut || !speaksGRPC(err)
 }
 
 // speaksGRPC reports whether err can come from an etcd. It returns false for the errors of other servers.

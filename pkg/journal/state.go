@@ -113,6 +113,7 @@ func (s *State) set(step Step) {
 func (s *State) check(r Record) error {
 	current, inFlight := s.InFlight()
 	step, begun := s.Step(r.Step)
+	endsStep := r.Event == Done || r.Event == Failed && !s.GoingBack
 	switch {
 	case (r.Event == Created) != s.Begun.IsZero():
 		return fmt.Errorf("the first event must be \"created\", and no other")
@@ -128,7 +129,7 @@ func (s *State) check(r Record) error {
 		return fmt.Errorf("the run is rolling back")
 	case r.Event == Intent && inFlight && current.Name != r.Step:
 		return fmt.Errorf("step %s is not finished", current.Name)
-	case (r.Event == Done || r.Event == Failed && !s.GoingBack) && step.Event != Intent:
+	case endsStep && step.Event != Intent:
 		return fmt.Errorf("the step was not begun")
 	case r.Event == Failed && s.GoingBack && step.Event != Undoing, r.Event == Undone && step.Event != Undoing:
 		return fmt.Errorf("the step is not being undone")

@@ -53,7 +53,8 @@ func (v *View) HashKV(ctx context.Context, at int64, p Progress) (Hash, error) {
 		if r.rev.Main > at {
 			return errEnough
 		}
-		if out.has(n-1) || (r.rev.Tombstone && v.hasCompacted && r.rev.Main == compacted) {
+		compactedTombstone := r.rev.Tombstone && v.hasCompacted && r.rev.Main == compacted
+		if out.has(n-1) || compactedTombstone {
 			return nil
 		}
 		h.Hash = crc32.Update(h.Hash, table, r.key)

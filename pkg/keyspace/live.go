@@ -29,7 +29,8 @@ func (v *View) Live(ctx context.Context, at int64, p Progress, visit func(key, v
 		if err != nil {
 			return fmt.Errorf("revision %d_%d: %w", r.rev.Main, r.rev.Sub, err)
 		}
-		removed.push(len(kv.Key) == 0 || !seen.Add(kv.Key) || r.rev.Tombstone && r.rev.Main < at)
+		deletedBefore := r.rev.Tombstone && r.rev.Main < at
+		removed.push(len(kv.Key) == 0 || !seen.Add(kv.Key) || deletedBefore)
 		return nil
 	})
 	if err != nil {

@@ -96,7 +96,8 @@ func (c comparison) onlyIn(op Op, state State, e kubeobject.Entry) (*Change, err
 // both returns the change for an object that exists in both states, or nil if it does not differ.
 func (c comparison) both(a, b kubeobject.Entry) (*Change, error) {
 	sameSize := a.Size == b.Size || a.Size == 0 || b.Size == 0
-	if a.Mod == b.Mod && a.Create == b.Create && sameSize || !c.wants(a.Path) || isRoutine(a.Key) {
+	unchanged := a.Mod == b.Mod && a.Create == b.Create && sameSize
+	if unchanged || !c.wants(a.Path) || isRoutine(a.Key) {
 		return nil, nil
 	}
 	same, encrypted, err := c.sameBytes(a, b)
@@ -104,7 +105,10 @@ func (c comparison) both(a, b kubeobject.Entry) (*Change, error) {
 		return nil, err
 	}
 	change := &Change{Op: Alter, Path: a.Path, Key: a.Key, Noise: IsNoise(a.Path)}
-	if a.Foreign || change.Noise && !c.Noise || !c.Fields && !c.Spec && !encrypted && !hasNoisyFields(a.Resource) && a.Resource != services() && a.Resource != claims() {
+	hiddenNoise := change.Noise && !c.Noise
+	wantsFields := c.Fields || c.Spec
+	needsContent := encrypted || hasNoisyFields(a.Resource) || a.Resource == services() || a.Resource == claims()
+	if a.Foreign || hiddenNoise || !wantsFields && !needsContent {
 		return change, nil
 	}
 	was, err := c.other.Object(b)
@@ -145,14 +149,16 @@ func Judge(p kubeobject.Path, will, was *unstructured.Unstructured, o Options) C
 // judge sets LoadBalancer and Noise for an object that exists in only one state.
 func (c *Change) judge(o *unstructured.Unstructured, options Options) {
 	c.LoadBalancer = isLoadBalancer(o)
-	c.Noise = c.Noise || options.Spec && !options.Made && !kubeobject.IsWritten(o) && c.Resource != claims()
+	onlyWritten := options.Spec && !options.Made
+	c.Noise = c.Noise || onlyWritten && !kubeobject.IsWritten(o) && c.Resource != claims()
 }
 
 // compare sets the differences between two versions of the object, and whether they are noise.
 func (c *Change) compare(will, was *unstructured.Unstructured, o Options) {
 	c.Volume = otherVolume(will, was)
 	if o.Spec {
-		c.Noise = c.Noise || !o.Made && !kubeobject.IsWritten(will) && !kubeobject.IsWritten(was)
+		written := func() bool { return kubeobject.IsWritten(will) || kubeobject.IsWritten(was) }
+		c.Noise = c.Noise || !o.Made && !written()
 		will, was = kubeobject.Written(will), kubeobject.Written(was)
 	}
 	fields := Fields(will, was, o.Secret)

@@ -230,7 +230,8 @@ func claims() schema.GroupResource { return schema.GroupResource{Resource: "pers
 func otherVolume(will, was *unstructured.Unstructured) Field {
 	a, _, _ := unstructured.NestedString(will.Object, "spec", "volumeName")
 	b, _, _ := unstructured.NestedString(was.Object, "spec", "volumeName")
-	if a == b || will.GetKind() != "PersistentVolumeClaim" || (a == "" || b == "") && will.GetUID() == was.GetUID() {
+	justBound := (a == "" || b == "") && will.GetUID() == was.GetUID()
+	if a == b || will.GetKind() != "PersistentVolumeClaim" || justBound {
 		return Field{}
 	}
 	quoted := func(name string) string {

@@ -135,7 +135,7 @@ func manager(was, now []metav1.ManagedFieldsEntry, received time.Time) string {
 // its fields. The other manager may be missing in the managed fields: kubectl scale does not leave an entry.
 func lostFields(e metav1.ManagedFieldsEntry, was []metav1.ManagedFieldsEntry) bool {
 	return slices.ContainsFunc(was, func(old metav1.ManagedFieldsEntry) bool {
-		return e.Manager == old.Manager && e.Operation == old.Operation && e.Subresource == old.Subresource &&
-			e.Time.Equal(old.Time) && e.FieldsV1.Size() < old.FieldsV1.Size()
+		sameEntry := e.Manager == old.Manager && e.Operation == old.Operation && e.Subresource == old.Subresource
+		return sameEntry && e.Time.Equal(old.Time) && e.FieldsV1.Size() < old.FieldsV1.Size()
 	})
 }

@@ -182,7 +182,9 @@ func (l *Log) divide(ctx context.Context, lines []*archive.Line, since time.Time
 		for i, s := range stretches {
 			begin, end := s.Ends()
 			newest := n == len(lines)-1 && i == len(stretches)-1
-			if !end.Before(since) && (l.Until.Time.IsZero() || !begin.After(l.Until.Time)) || l.Watch && newest {
+			overlaps := !end.Before(since) && (l.Until.Time.IsZero() || !begin.After(l.Until.Time))
+			watched := l.Watch && newest
+			if overlaps || watched {
 				p := newPart(s, since)
 				if !begin.Before(since) {
 					p.gap, p.after = &Gap{After: before, Before: begin}, after

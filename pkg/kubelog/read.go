@@ -151,7 +151,8 @@ func (r *reader) findPrefix(ctx context.Context, revisions []archive.Revision) e
 		for _, rec := range rev.Records {
 			kv, err := schema.ParseKeyValue(rec.Value)
 			below := err == nil && strings.HasPrefix(string(kv.Key), kubeobject.DefaultPrefix+"/")
-			usual, other = usual || below, other || err == nil && !below && schema.IsObject(kv.Value)
+			elsewhere := func() bool { return err == nil && !below && schema.IsObject(kv.Value) }
+			usual, other = usual || below, other || elsewhere()
 		}
 	}
 	if usual && !other {
@@ -211,7 +212,8 @@ func (r *reader) wants(key string, noise func()) bool {
 	if p.Foreign || r.Wanted != nil && !r.Wanted(p) {
 		return false
 	}
-	if !r.All && !r.Made && (kubediff.IsNoise(p) || kubeobject.Unserved(p.Resource)) {
+	showsNoise := r.All || r.Made
+	if !showsNoise && (kubediff.IsNoise(p) || kubeobject.Unserved(p.Resource)) {
 		noise()
 		return false
 	}

@@ -103,7 +103,8 @@ func (l *Layout) dirLen(key string) int {
 // named reports whether s is NAME or NAMESPACE/NAME.
 func named(s string) bool {
 	namespace, name, found := strings.Cut(s, "/")
-	return namespace != "" && (!found || name != "" && !strings.HasSuffix(name, "/"))
+	validName := name != "" && !strings.HasSuffix(name, "/")
+	return namespace != "" && (!found || validName)
 }
 
 // resource returns the resource of the keys with this dir.

@@ -198,7 +198,8 @@ func builtinGroups() map[string]string {
 	groups := map[string]string{}
 	for gvk, plural := range storable() {
 		group, found := groups[plural]
-		if !found || rank(gvk.Group) < rank(group) || rank(gvk.Group) == rank(group) && gvk.Group < group {
+		precedes := rank(gvk.Group) < rank(group) || rank(gvk.Group) == rank(group) && gvk.Group < group
+		if !found || precedes {
 			groups[plural] = gvk.Group
 		}
 	}

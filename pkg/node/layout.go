@@ -106,7 +106,8 @@ func (f *Facts) Planeless() bool {
 	if f.Nothing() { // the package of the kubelet creates the directory for manifests, also on a workstation
 		return f.Manifests.Folder != nil && len(f.Runs.Runs) == 0 && len(f.Unmounted) == 0
 	}
-	return f.Layout.Name == layout.EtcdOnly || f.Layout.Name == layout.Worker || f.Layout.Name == layout.Unknown && f.Layout.Sign != serverProcess
+	unknownEtcd := f.Layout.Name == layout.Unknown && f.Layout.Sign != serverProcess
+	return f.Layout.Name == layout.EtcdOnly || f.Layout.Name == layout.Worker || unknownEtcd
 }
 
 // Managed returns errManaged if the node's etcd cannot be restored by means of its manifest or unit.

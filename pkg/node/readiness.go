@@ -25,7 +25,9 @@ const apiServer = "kube-apiserver"
 func (l *inspector) readiness(ctx context.Context) readiness {
 	f := l.facts
 	file, err := f.Manifests.component(apiServer)
-	if serves := f.Live.Err == nil && f.Live.Status.Leader != 0; err != nil || !f.runsAPIServer() || !serves && !f.Live.OtherCA {
+	serves := f.Live.Err == nil && f.Live.Status.Leader != 0
+	worthAsking := serves || f.Live.OtherCA
+	if err != nil || !f.runsAPIServer() || !worthAsking {
 		return readiness{}
 	}
 	server, err := apiserver.LocalServer(file.Manifest)

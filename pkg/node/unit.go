@@ -132,7 +132,8 @@ func (m *Manifests) uses(e *Etcd) bool {
 	ports := portsOf(own)
 	return slices.ContainsFunc(servers, func(server string) bool {
 		u, err := url.Parse(server)
-		return slices.Contains(own, server) || err == nil && isLoopback(u.Hostname()) && (len(ports) == 0 || slices.Contains(ports, u.Port()))
+		isLocal := err == nil && isLoopback(u.Hostname()) && (len(ports) == 0 || slices.Contains(ports, u.Port()))
+		return slices.Contains(own, server) || isLocal
 	})
 }
 

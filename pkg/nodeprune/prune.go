@@ -171,7 +171,8 @@ func (f *finder) files(k known) (items []Item) {
 	if path := filepath.Join(f.Folder, "old-data-"+k.Name+".db"); isThere(path) {
 		items = append(items, Item{Kind: Snapshot, Run: k.Name, Path: path})
 	}
-	if !k.isRebuild || k.State.Outcome == "" || f.All && k.Name != f.newest { // an unfinished run needs the keys, and a removed run is removed with them
+	runRemoved := f.All && k.Name != f.newest
+	if !k.isRebuild || k.State.Outcome == "" || runRemoved { // an unfinished run needs the keys, and a removed run is removed with them
 		return items
 	}
 	kept := filepath.Join(f.Folder, k.Name, "kept")
@@ -221,7 +222,9 @@ func (f *finder) reason(path string, kind Kind) string {
 		}
 		// In a mount point, a restore leaves the replaced data in a subdirectory of the directory that etcd uses.
 		aside := path != current && (barrier.IsAside(path) || filepath.Base(datadir.Origin(path)) != filepath.Base(path))
-		if within(real, now) || within(path, current) || !aside && (within(now, real) || within(current, path)) {
+		containsData := within(real, now) || within(path, current)
+		insideData := !aside && (within(now, real) || within(current, path))
+		if containsData || insideData {
 			return "etcd uses it"
 		}
 	}

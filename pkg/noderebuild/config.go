@@ -59,7 +59,8 @@ func (p *Plan) configure(ctx context.Context, r Request) error {
 		return fmt.Errorf("%w: etcd in kubeadm's configuration: %w", ErrMachine, err)
 	}
 	p.Endpoint, _, _ = unstructured.NestedString(cluster, "controlPlaneEndpoint")
-	if p.Endpoint != "" && !validEndpoint.MatchString(p.Endpoint) && (r.Endpoint != "" || net.ParseIP(p.Endpoint) == nil) {
+	storedIP := r.Endpoint == "" && net.ParseIP(p.Endpoint) != nil
+	if p.Endpoint != "" && !validEndpoint.MatchString(p.Endpoint) && !storedIP {
 		return hint.New(fmt.Errorf("%w: %q is not an endpoint for API servers", ErrMachine, p.Endpoint), "give one such as api.example.com:6443 or [fd00::1]:6443: --endpoint HOST:PORT")
 	}
 	services, _, _ := unstructured.NestedString(cluster, "networking", "serviceSubnet")

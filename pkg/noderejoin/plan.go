@@ -197,7 +197,10 @@ func (p *Plan) findCluster(ctx context.Context, facts *node.Facts, host kubeadm.
 				"fix --initial-advertise-peer-urls, or --name, in the manifest of etcd on this node")
 		}
 		live := facts.Live.Status
-		if own, ok := p.own(members); ok && facts.Live.Err == nil && live.MemberID == own.ID && live.ClusterID == s.ClusterID && live.Leader != 0 && !live.Learner {
+		own, ok := p.own(members)
+		sameMember := func() bool { return live.MemberID == own.ID && live.ClusterID == s.ClusterID }
+		votes := live.Leader != 0 && !live.Learner
+		if ok && facts.Live.Err == nil && sameMember() && votes {
 			if !moves && !live.Corrupt() && !c.differs(ctx, members, own.ID) {
 				return hint.New(fmt.Errorf("%w: %s (%x) of cluster %s", ErrMember, p.PeerURLs[0], own.ID, p.ClusterID), "nothing to do; to check it: kubectl etcd-restore check")
 			}
@@ -247,7 +250,8 @@ func (p *Plan) place(ctx context.Context, facts *node.Facts, request Request) (e
 		}
 	} else if suffix := restoredSuffix(request.DataDir); suffix != "" && noderun.IsID(suffix) {
 		p.Node, err = noderun.NewPart(ctx, facts, noderun.ModeManifest, suffix, "")
-		if err == nil && p.Node.NewData == request.DataDir && !noderun.IsThere(p.Node.NewData) && (p.Node.NewWAL == "" || !noderun.IsThere(p.Node.NewWAL)) {
+		logExists := func() bool { return p.Node.NewWAL != "" && noderun.IsThere(p.Node.NewWAL) }
+		if err == nil && p.Node.NewData == request.DataDir && !noderun.IsThere(p.Node.NewData) && !logExists() {
 			return nil
 		}
 	}

@@ -51,10 +51,13 @@ func (m *machine) awaitCommit(ctx context.Context) error {
 	return client.Wait(limited, peers, func(answers []rendezvous.Answer) (bool, error) {
 		for _, a := range answers {
 			follows := a.Err == nil && a.State.PlanSHA256 == digest
-			if follows && a.State.Aborted || stopped[a.Peer] && m.inOldCluster(a) {
+			aborted := follows && a.State.Aborted
+			rolledBack := stopped[a.Peer] && m.inOldCluster(a)
+			if aborted || rolledBack {
 				return false, fmt.Errorf("%w: %s", ErrAborted, a.Peer)
 			}
-			stopped[a.Peer] = stopped[a.Peer] || follows && a.State.Stopped || m.inNewCluster(a)
+			hasStopped := follows && a.State.Stopped
+			stopped[a.Peer] = stopped[a.Peer] || hasStopped || m.inNewCluster(a)
 		}
 		if time.Now().Before(next) {
 			return false, nil

@@ -107,7 +107,8 @@ func (m *machine) dialNew(ctx context.Context, endpoint string) (*etcdclient.Cli
 		return nil, err
 	}
 	s := client.Members(ctx)[0]
-	if s.Err == nil && hexID(s.ClusterID) == m.plan.Decision.ClusterID && s.Leader != 0 || errors.Is(s.Err, etcdclient.ErrDenied) {
+	servesNew := s.Err == nil && hexID(s.ClusterID) == m.plan.Decision.ClusterID && s.Leader != 0
+	if servesNew || errors.Is(s.Err, etcdclient.ErrDenied) {
 		user, err := etcdclient.Dial(ctx, m.loggedIn(endpoint)) // this needs a quorum
 		if err != nil {
 			client.Close()

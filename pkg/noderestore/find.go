@@ -22,7 +22,8 @@ func Find(runs []journal.Summary, name string) (journal.Summary, error) {
 	var found *journal.Summary
 	for i := range runs {
 		r := &runs[i]
-		if name != "" && name != r.Name && (!IsDecision(name) || decisionOf(r) != name) {
+		byDecision := func() bool { return IsDecision(name) && decisionOf(r) == name }
+		if name != "" && name != r.Name && !byDecision() {
 			continue
 		}
 		if found == nil || r.State.Outcome == "" || found.State.Outcome != "" {

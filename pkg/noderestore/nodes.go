@@ -84,7 +84,9 @@ func (m *machine) joined(ctx context.Context) []*joined {
 		below := strings.TrimSuffix(m.Prefix, "/")
 		return view.History(ctx, 0, nil, func(c keyspace.Change) error {
 			resource, name := path.Split(strings.TrimPrefix(string(c.Key), below))
-			if resource != "/minions/" && resource != "/csinodes/" || !c.Live || name != own && newest+maxLag < m.plan.Decision.Proof.Highest {
+			aboutNode := resource == "/minions/" || resource == "/csinodes/"
+			outdated := name != own && newest+maxLag < m.plan.Decision.Proof.Highest
+			if !aboutNode || !c.Live || outdated {
 				return nil
 			}
 			if found[name] == nil {

@@ -135,7 +135,10 @@ func Decode(text []byte) (*Plan, error) {
 	if !noderun.IsID(p.Decision.ID) { // the ID becomes part of paths
 		return nil, fmt.Errorf("%w: %q is not the ID of a decision", ErrPlan, p.Decision.ID)
 	}
-	if m := p.Node.Mode; m != ModeManifest && m != ModeSwap && (m != "" || !p.Node.Empty() && p.Node.Runs(controlplane.Etcd)) {
+	m := p.Node.Mode
+	knownMode := m == ModeManifest || m == ModeSwap
+	needsMode := !p.Node.Empty() && p.Node.Runs(controlplane.Etcd)
+	if !knownMode && (m != "" || needsMode) {
 		return nil, fmt.Errorf("%w: there is no mode %q", ErrPlan, m)
 	}
 	c, err := p.Decision.Cluster()

@@ -198,5 +198,6 @@ func describe(m downgrade.Manifest, current *staticpod.Manifest) noderun.Replace
 // holdsData reports whether a volume contains etcd's data or log. The plan shows these directories elsewhere.
 func holdsData(m *staticpod.Manifest, volume string) bool {
 	storage, err := m.Storage()
-	return err == nil && (storage.Data.Volume == volume || storage.WAL != nil && storage.WAL.Volume == volume)
+	hasLog := storage.WAL != nil && storage.WAL.Volume == volume
+	return err == nil && (storage.Data.Volume == volume || hasLog)
 }

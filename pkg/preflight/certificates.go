@@ -183,7 +183,8 @@ func hostsOf(urls []string) (hosts []string, errs []error) {
 			continue
 		}
 		ip, err := netip.ParseAddr(u.Hostname())
-		if u.Scheme != "https" || err == nil && ip.IsUnspecified() || slices.Contains(hosts, u.Hostname()) {
+		anyAddress := err == nil && ip.IsUnspecified()
+		if u.Scheme != "https" || anyAddress || slices.Contains(hosts, u.Hostname()) {
 			continue
 		}
 		hosts = append(hosts, u.Hostname())

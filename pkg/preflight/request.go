@@ -62,7 +62,9 @@ const (
 // has reports whether this host has a part.
 func (s *subject) has(p part) bool {
 	role := s.role()
-	return p == host || p == etcd && role.Etcd || p == server && role.APIServer || p == replaced && len(s.Next) > 0
+	byRole := p == etcd && role.Etcd || p == server && role.APIServer
+	byReplacement := p == replaced && len(s.Next) > 0
+	return p == host || byRole || byReplacement
 }
 
 // Checks returns all checks of a restore, in the order in which they run. Run is nil for the checks of a part that

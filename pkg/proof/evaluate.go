@@ -31,7 +31,8 @@ func Evaluate(facts []Facts, scope Scope) *Report {
 	}
 	for _, serving := range []bool{true, false} { // a machine may have records of restores of another cluster
 		for _, f := range e.facts {
-			if f.Run != nil && (f.serves(f.Run) || !serving) && (e.run == nil || f.Run.Decision > e.run.Decision) {
+			newer := func() bool { return e.run == nil || f.Run.Decision > e.run.Decision }
+			if f.Run != nil && (f.serves(f.Run) || !serving) && newer() {
 				e.run, e.served = f.Run, moment{f.Run.Served, f.Node}
 			}
 		}

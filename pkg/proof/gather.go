@@ -235,7 +235,8 @@ func dialAPI(ctx context.Context, r Request, a *API) (*apiserver.Client, error) 
 func LowestRevision(facts []Facts) int64 {
 	lowest := int64(0)
 	for _, f := range facts {
-		if f.Error == "" && f.Etcd.Error == "" && (lowest == 0 || f.Etcd.Revision < lowest) {
+		answers := f.Error == "" && f.Etcd.Error == ""
+		if answers && (lowest == 0 || f.Etcd.Revision < lowest) {
 			lowest = f.Etcd.Revision
 		}
 	}

@@ -40,12 +40,13 @@ func Find(ctx context.Context, nodes []transport.Node, run string) (*Found, Node
 	all, nodesOf := map[string]*Found{}, map[string]Nodes{}
 	for i, list := range lists {
 		for j, r := range list.Items {
+			selected := run == "" || r.Name == run
 			switch {
 			case r.State == "damaged" && reason.Stored(r.Reason, r.Error).Is(reason.RunDamaged):
 				return nil, nil, fmt.Errorf("%s: run %s: %w: %s", nodes[i].Name(), r.Name, journal.ErrCorrupt, r.Error)
 			case r.State == "damaged": // the node could not read the journal
 				return nil, nil, fmt.Errorf("%s: run %s: %s", nodes[i].Name(), r.Name, r.Error)
-			case r.Plan == nil && !r.Finished() && (run == "" || r.Name == run):
+			case r.Plan == nil && !r.Finished() && selected:
 				return nil, nil, hint.New(fmt.Errorf("%w: %s has the unfinished run %s, of another version of this program", ErrWhich, nodes[i].Name(), r.Name), "use that version")
 			case r.Plan == nil, r.OfOneNode(), runstate.Find(list.Items, cmp.Or(run, r.DecisionID)) != &list.Items[j]: // a rejoin or a rebuild is not a restore
 				continue
@@ -116,7 +117,8 @@ func isBack(r NodeRun) bool { return r.GoingBack || r.State == string(journal.Ro
 
 // isReleased reports whether a node has received the signal to continue.
 func isReleased(r NodeRun) bool {
-	return isCommitted(r) || !isBack(r) && !strings.HasPrefix(r.Step, "stage/") && r.Step != ""
+	isStaging := strings.HasPrefix(r.Step, "stage/") || r.Step == ""
+	return isCommitted(r) || !isBack(r) && !isStaging
 }
 
 // Names returns the names of the nodes that know the run, sorted.

@@ -88,7 +88,9 @@ func (d *driver) oneIsBack() bool {
 // before the run was resumed does not count, because the job that was started since may succeed.
 func (d *driver) needsPerson(name string) bool {
 	s := d.Status[name]
-	return s.Event == string(journal.Failed) && s.Since.Truncate(time.Second).After(d.old[name]) || d.restarts[name] >= maxRestarts && !d.isRestarting(name)
+	failedAgain := s.Event == string(journal.Failed) && s.Since.Truncate(time.Second).After(d.old[name])
+	keepsDying := d.restarts[name] >= maxRestarts && !d.isRestarting(name)
+	return failedAgain || keepsDying
 }
 
 // isRestarting reports whether the job of a node is being restarted. Meanwhile the node may

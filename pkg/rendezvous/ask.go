@@ -50,7 +50,8 @@ func NewClient(files Files) (*Client, error) {
 // https://10.0.0.12:2380.
 func (c *Client) Ask(ctx context.Context, peerURL string) (State, error) {
 	u, err := url.Parse(peerURL)
-	if err != nil || u.Scheme != "https" || u.Port() == "" || u.Hostname() == "" || u.User != nil {
+	isPeerURL := func() bool { return u.Scheme == "https" && u.Port() != "" && u.Hostname() != "" && u.User == nil }
+	if err != nil || !isPeerURL() {
 		return State{}, hint.New(fmt.Errorf("%w: %q", ErrAddress, peerURL), "peer URLs are like https://10.0.0.12:2380")
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)

@@ -130,7 +130,9 @@ func choose(snapshotRev int64, seen []Evidence, missing []string, now time.Time,
 	if err != nil && len(missing) > 0 {
 		return Proof{}, err
 	}
-	if clock := revisionAt(now); err == nil && Clears(clock, p.Highest) && (clock < p.First || len(missing) > 0) {
+	clock := revisionAt(now)
+	preferred := clock < p.First || len(missing) > 0
+	if err == nil && Clears(clock, p.Highest) && preferred {
 		p.First, p.Floor = clock, true
 	}
 	p.Bump = uint64(p.First - p.Snapshot)

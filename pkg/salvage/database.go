@@ -100,7 +100,8 @@ func (d *database) checkVersions() error {
 func checkVersion(text string) error {
 	newest := semver.New(version.Version)
 	v, err := semver.NewVersion(text)
-	if err != nil || v.Major < newest.Major || v.Major == newest.Major && v.Minor <= newest.Minor {
+	isLater := err == nil && (v.Major > newest.Major || v.Major == newest.Major && v.Minor > newest.Minor)
+	if !isLater {
 		return nil // an empty text is not a version
 	}
 	return hint.New(fmt.Errorf("%w: %s", ErrVersion, v),

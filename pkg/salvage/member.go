@@ -65,7 +65,8 @@ func (m *member) read(ctx context.Context, damagedDBs map[string]error) (err err
 	// The member may have received a newer db from the leader, and stopped before it replaced its own. The
 	// log shows this.
 	received, missing := m.dir.DBFor(m.own.applied(), log.SnapshotIndex)
-	if missing == nil && received != m.dir.DB && (m.own.dbErr != nil || !log.Continues(m.own.applied())) {
+	ownUsable := func() bool { return m.own.dbErr == nil && log.Continues(m.own.applied()) }
+	if missing == nil && received != m.dir.DB && !ownUsable() {
 		db, err := readDB(received, damagedDBs)
 		if err != nil {
 			return err

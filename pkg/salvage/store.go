@@ -92,9 +92,9 @@ func (s *store) apply(req *pb.InternalRaftRequest) {
 
 // noEffect reports whether a request only reads.
 func noEffect(r *pb.InternalRaftRequest) bool {
-	return r.Range != nil || r.Authenticate != nil || r.AuthStatus != nil ||
-		r.AuthUserGet != nil || r.AuthRoleGet != nil || r.AuthUserList != nil || r.AuthRoleList != nil ||
-		r.DowngradeVersionTest != nil
+	readsAuth := r.Authenticate != nil || r.AuthStatus != nil
+	readsUsers := r.AuthUserGet != nil || r.AuthRoleGet != nil || r.AuthUserList != nil || r.AuthRoleList != nil
+	return r.Range != nil || readsAuth || readsUsers || r.DowngradeVersionTest != nil
 }
 
 // unknownMember reports whether a request is about a member that is not in the database, which is possible

@@ -213,6 +213,7 @@ const ObjectHead = 512
 func isTyped(members []byte) bool {
 	kind, version := []byte(`"kind"`), []byte(`"apiVersion"`)
 	members = bytes.TrimLeft(members, " \t\r\n")
-	return bytes.HasPrefix(members, kind) && bytes.Contains(members, version) ||
-		bytes.HasPrefix(members, version) && bytes.Contains(members, kind)
+	kindFirst := bytes.HasPrefix(members, kind) && bytes.Contains(members, version)
+	versionFirst := bytes.HasPrefix(members, version) && bytes.Contains(members, kind)
+	return kindFirst || versionFirst
 }

@@ -53,8 +53,8 @@ func (m Member) Label() string {
 
 // Is reports whether word identifies the member: by its name, its ID, a peer URL or the host of a peer URL.
 func (m Member) Is(word string) bool {
-	return word != "" && (word == m.Name || strings.ToLower(word) == MemberKey(m.ID) ||
-		slices.ContainsFunc(m.PeerURLs, func(u string) bool { return word == u || word == hostOf(u) }))
+	byNameOrID := word == m.Name || strings.ToLower(word) == MemberKey(m.ID)
+	return word != "" && (byNameOrID || slices.ContainsFunc(m.PeerURLs, func(u string) bool { return word == u || word == hostOf(u) }))
 }
 
 func hostOf(raw string) string {

@@ -166,7 +166,9 @@ func (s *File) LostTrailer() bool {
 	after := make([]byte, 512)
 	n, err := s.f.ReadAt(after, s.db.Size())
 	const header = 16 // size of a page header; an unused page may contain nothing else
-	return n == 0 && err == io.EOF || !zero(after[header:TrailerSize]) && zero(after[TrailerSize:])
+	atEnd := n == 0 && err == io.EOF
+	paddedTrailer := func() bool { return !zero(after[header:TrailerSize]) && zero(after[TrailerSize:]) }
+	return atEnd || paddedTrailer()
 }
 
 func zero(b []byte) bool { return len(bytes.Trim(b, "\x00")) == 0 }

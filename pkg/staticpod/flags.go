@@ -143,7 +143,9 @@ func (f Flags) Get(name string) (Flag, error) {
 }
 
 func (f Flags) lookup(name string) Flag {
-	if flag, ok := f.command[name]; ok && (name != "data-dir" || flag.Value != "" || !flag.known || !f.etcd) {
+	flag, ok := f.command[name]
+	meansDefault := name == "data-dir" && flag.Value == "" && flag.known && f.etcd
+	if ok && !meansDefault {
 		return flag // an empty --data-dir means the default
 	}
 	if !f.etcd {

@@ -158,7 +158,9 @@ func named(etcds []File) []File {
 	}
 	own := etcds[at].Manifest.clientPorts()
 	for i, other := range etcds {
-		if ports := other.Manifest.clientPorts(); i != at && (other.Manifest.Pod.Name == "etcd" || len(own) == 0 || len(ports) == 0 || overlap(own, ports)) {
+		ports := other.Manifest.clientPorts()
+		mayConflict := len(own) == 0 || len(ports) == 0 || overlap(own, ports)
+		if i != at && (other.Manifest.Pod.Name == "etcd" || mayConflict) {
 			return etcds
 		}
 	}

@@ -14,7 +14,8 @@ func (r *Report) blank() bool {
 	d := &r.Data
 	intact := d.DatabaseError == "" || d.ConsistentIndex == 0   // etcd creates its database before its log
 	serves := r.Health.Serves || d.InUse && len(d.Members) == 1 // the only member does not wait, even if it could not be asked
-	return !serves && d.Error == "" && !d.Unread && intact && r.Revision() == firstRevision
+	inspected := d.Error == "" && !d.Unread
+	return !serves && inspected && intact && r.Revision() == firstRevision
 }
 
 // lostData reports whether a node is blank, and no member serves that could send it the data.

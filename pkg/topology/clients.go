@@ -113,7 +113,9 @@ func (c *ControlPlane) withClients() (all []*Node) {
 // withServer returns a node with an API server whose etcd serves, or nil.
 func (c *ControlPlane) withServer() *Node {
 	for _, n := range c.withClients() {
-		if n.Voter() && n.State == Serving && !n.isEtcdHost() || n.isClient() && n.Report.Health.Serves {
+		servesOwn := n.Voter() && n.State == Serving && !n.isEtcdHost()
+		servesAsClient := n.isClient() && n.Report.Health.Serves
+		if servesOwn || servesAsClient {
 			return n
 		}
 	}
@@ -167,7 +169,8 @@ func (c *ControlPlane) unaskedMembers() (urls []string) {
 		}
 		for _, u := range n.Report.APIServer.EtcdServers {
 			asked := slices.ContainsFunc(c.Nodes, func(o Node) bool {
-				return o.Host == hostOf(u) || slices.Contains(o.hosts(), hostOf(u)) || o.Report != nil && o.Report.Hostname == hostOf(u)
+				byHostname := o.Report != nil && o.Report.Hostname == hostOf(u)
+				return o.Host == hostOf(u) || slices.Contains(o.hosts(), hostOf(u)) || byHostname
 			})
 			if !asked {
 				urls = append(urls, u)

@@ -50,7 +50,8 @@ func (c *ControlPlane) lastRestored() (last *Restored) {
 func (c *ControlPlane) sides() (sides [][]*Node) {
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
-		if n.Report == nil || !n.Report.Health.Serves || n.Report.emptied() || n.Report.Data.ClusterID == "" || n.Excluded {
+		servesData := n.Report != nil && n.Report.Health.Serves && !n.Report.emptied()
+		if !servesData || n.Report.Data.ClusterID == "" || n.Excluded {
 			continue
 		}
 		at := slices.IndexFunc(sides, func(side []*Node) bool {
@@ -227,7 +228,9 @@ func (c *ControlPlane) offNonMembers() (away []string) {
 	// member.
 	known := len(away) > 0 || slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.Member != nil && n.Host == "" })
 	for _, n := range c.Nodes {
-		off := n.State == Unreached && (n.Name != n.Host || !known) || n.State == NotAsked && n.Ready != nil && !*n.Ready
+		unreached := n.State == Unreached && (n.Name != n.Host || !known)
+		notReady := n.State == NotAsked && n.Ready != nil && !*n.Ready
+		off := unreached || notReady
 		if n.Member == nil && !n.Excluded && off {
 			away = append(away, n.Name)
 		}

@@ -166,7 +166,7 @@ func (c *ControlPlane) findSilent(n *Node) bool {
 // findReset finds a machine that was reinstalled, or on which kubeadm reset was run.
 func (c *ControlPlane) findReset(n *Node) bool {
 	switch {
-	case c.onOwnHost(n) && (n.State == Bare || n.Report.cleared() && !n.Report.Health.Serves):
+	case c.onOwnHost(n) && n.wiped():
 		c.add(NodeWithout, n, true, "install etcd there again; or "+without(n), "%s was reinstalled or reset: it has no etcd", n.Name)
 	case n.State == Bare:
 		c.add(NodeUnreachable, n, true, "remove its member, and join it with kubeadm; or "+without(n), "%s was reinstalled: %s", n.Name, n.why())
@@ -218,7 +218,8 @@ func (c *ControlPlane) inRun(n *Node) bool {
 // findServing finds a running API server on a node that the restore leaves out. The restore does not
 // stop this API server, so it would serve old data next to the new cluster (I7).
 func (c *ControlPlane) findServing(n *Node) {
-	if n.Report == nil || n.isEtcdHost() || n.Report.barren() && onLoopback(n.Report.APIServer.EtcdServers) {
+	noData := func() bool { return n.Report.barren() && onLoopback(n.Report.APIServer.EtcdServers) }
+	if n.Report == nil || n.isEtcdHost() || noData() {
 		return // it has no API server, or no data to serve
 	}
 	const server = "kube-apiserver"
@@ -308,7 +309,10 @@ func (c *ControlPlane) findNames(n *Node) {
 		c.add(URLDiffers, n, c.MembersFrom != "--members", members, "the manifest on %s has the peer URL %s, but the cluster lists %s",
 			n.Name, strings.Join(e.PeerURLs, ","), strings.Join(m.PeerURLs, ","))
 	}
-	if k := c.Kubernetes; k != nil && k.DataDir != "" && n.Report.Data.Path != "" && n.Report.Data.Path != k.DataDir && !n.Report.Data.Assumed {
+	k := c.Kubernetes
+	configured := k != nil && k.DataDir != ""
+	known := n.Report.Data.Path != "" && !n.Report.Data.Assumed
+	if configured && known && n.Report.Data.Path != k.DataDir {
 		c.add(DataDirDiffers, n, false, "", "kubeadm's configuration has etcd's data in %s, but the manifest on %s has it in %s", k.DataDir, n.Name, n.Report.Data.Path)
 		if datadir.Strays(k.DataDir, n.Report.Data.Path) {
 			c.Findings[len(c.Findings)-1].steps = []Step{c.agree(n)}
@@ -365,10 +369,12 @@ func (c *ControlPlane) findSameMember() {
 // manage etcd, a member without a report may be on a host of its own.
 func (c *ControlPlane) stale(n *Node) bool {
 	k := c.Kubernetes
-	if k == nil || c.onOwnHost(n) || n.Report == nil && len(k.External) > 0 {
+	mayBeEtcdHost := func() bool { return n.Report == nil && len(k.External) > 0 }
+	if k == nil || c.onOwnHost(n) || mayBeEtcdHost() {
 		return false
 	}
-	return n.Member != nil && n.Ready == nil && (len(k.Nodes) > 0 || len(k.Errors) == 0)
+	nodesKnown := len(k.Nodes) > 0 || len(k.Errors) == 0
+	return n.Member != nil && n.Ready == nil && nodesKnown
 }
 
 func address(m *Member) string {
@@ -405,3 +411,6 @@ func (c *ControlPlane) Check() error {
 	}
 	return hint.New(fmt.Errorf("%w: %s", ErrDisagree, strings.Join(texts, "; ")), "%s", strings.Join(slices.Compact(ways), "; "))
 }
+
+// wiped reports whether the node was reinstalled or reset, and no longer serves.
+func (n *Node) wiped() bool { return n.State == Bare || n.Report.cleared() && !n.Report.Health.Serves }

@@ -35,7 +35,10 @@ func (c *ControlPlane) hiddenNodes(voters bool) (nodes []*Node) {
 // whose etcd runs and timed out. If voters is true, it returns only voters.
 func (c *ControlPlane) mayServe(voters bool) (nodes []*Node) {
 	for i := range c.Nodes {
-		if n := &c.Nodes[i]; (c.hidden(n) || n.State == Hanging && !n.Report.distrusted()) && (n.Voter() || !voters) {
+		n := &c.Nodes[i]
+		hangs := func() bool { return n.State == Hanging && !n.Report.distrusted() }
+		selected := n.Voter() || !voters
+		if (c.hidden(n) || hangs()) && selected {
 			nodes = append(nodes, n)
 		}
 	}
@@ -53,7 +56,8 @@ func (c *ControlPlane) elsewhere() string {
 		return fmt.Sprintf("%s %s a leader", enumerate(followers), plural(len(followers), "has", "have"))
 	}
 	seen := slices.ContainsFunc(c.Nodes, func(n Node) bool { // by an API server; a learner does not serve one
-		return n.Report != nil && n.Report.Health.Serves && (n.Member == nil || !n.Member.Learner)
+		isLearner := n.Member != nil && n.Member.Learner
+		return n.Report != nil && n.Report.Health.Serves && !isLearner
 	})
 	if c.Kubernetes != nil && !c.Kubernetes.Unproven && !c.Kubernetes.emptied && !seen { // else the API server uses that etcd, regardless of its data
 		return "an API server answers"
@@ -129,7 +133,9 @@ func (c *ControlPlane) runningOthers() (nodes []*Node) {
 		return nil
 	}
 	for i := range c.Nodes {
-		if n := &c.Nodes[i]; n.State == Foreign && !n.Excluded && n.Report.Data.InUse && !n.Report.etcd().IsKnown() && !n.Report.distrusted() {
+		n := &c.Nodes[i]
+		unexplained := func() bool { return !n.Report.etcd().IsKnown() && !n.Report.distrusted() }
+		if n.State == Foreign && !n.Excluded && n.Report.Data.InUse && unexplained() {
 			nodes = append(nodes, n)
 		}
 	}
@@ -221,14 +227,16 @@ func (c *ControlPlane) unreached() []*Node {
 // isLeftOut reports whether a node that does not answer may be one that the last restore left out. Such
 // a node is only powered on to rejoin.
 func (c *ControlPlane) isLeftOut(n *Node) bool {
-	return n.Member == nil && n.State == Unreached && (c.lastRestored() != nil || len(c.unreadRuns()) > 0)
+	mayBeRestored := c.lastRestored() != nil || len(c.unreadRuns()) > 0
+	return n.Member == nil && n.State == Unreached && mayBeRestored
 }
 
 // hiddenNonMembers returns the hidden nodes that are not members and are not known to have old data.
 func (c *ControlPlane) hiddenNonMembers() []*Node {
 	off := c.offNonMembers()
 	return slices.DeleteFunc(c.hiddenNodes(false), func(n *Node) bool {
-		return n.Member != nil || n.Excluded || n.State == NotAsked || c.isLeftOut(n) || slices.Contains(off, n.Name)
+		accountedFor := n.Member != nil || n.Excluded || n.State == NotAsked
+		return accountedFor || c.isLeftOut(n) || slices.Contains(off, n.Name)
 	})
 }
 

@@ -195,7 +195,8 @@ func etcdPods(pods []corev1.Pod) []EtcdPod {
 	for i := range pods {
 		p := &pods[i]
 		main, err := nodes[p.Spec.NodeName].Component("etcd")
-		if p.Labels["component"] == "etcd" && !errors.Is(err, staticpod.ErrNoEtcd) && (err != nil || main.Name == p.Name) {
+		mayBeMain := !errors.Is(err, staticpod.ErrNoEtcd) && (err != nil || main.Name == p.Name)
+		if p.Labels["component"] == "etcd" && mayBeMain {
 			etcds = append(etcds, etcdPod(p))
 		}
 	}

@@ -19,7 +19,8 @@ func (c *ControlPlane) abandonedLearners() (nodes []*Node) {
 		}
 		if n.Report != nil {
 			etcd, known := n.Report.container("etcd").Get()
-			if n.Report.container("etcd").IsUnknown() || known && etcd.Started != nil && n.Report.Time.Sub(*etcd.Started) < joinTime {
+			justStarted := known && etcd.Started != nil && n.Report.Time.Sub(*etcd.Started) < joinTime
+			if n.Report.container("etcd").IsUnknown() || justStarted {
 				continue // it may be joining now
 			}
 		}

@@ -21,7 +21,8 @@ type Loss struct {
 // Highest returns the highest revision that any node of the cluster has seen.
 func (c *ControlPlane) Highest() (revision int64) {
 	for _, n := range c.Nodes {
-		if n.Report != nil && n.State != Foreign && !n.Report.anew() && !n.Report.barren() && !n.Report.blank() {
+		hasOldData := func() bool { return !n.Report.anew() && !n.Report.barren() && !n.Report.blank() }
+		if n.Report != nil && n.State != Foreign && hasOldData() {
 			revision = max(revision, n.Report.Revision())
 		}
 	}

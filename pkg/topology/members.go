@@ -231,7 +231,8 @@ func (c *ControlPlane) silent() (nodes []*Node) {
 		}
 		hosts := n.hosts()
 		named := n.Report != nil && n.Host == n.Report.Hostname && n.Report.Etcd.Runner().LikeKubeadm() // the member has the same name
-		elsewhere = elsewhere || len(hosts) > 0 && !named && !slices.Contains(hosts, n.Host)
+		otherAddress := len(hosts) > 0 && !named && !slices.Contains(hosts, n.Host)
+		elsewhere = elsewhere || otherAddress
 	}
 	if !elsewhere {
 		return nil
@@ -301,7 +302,8 @@ func byHost(n *Node, m Member) bool {
 	if n.Report != nil && n.Report.Hostname == m.Name {
 		return true
 	}
-	return n.Host == m.Name || n.Name != "" && n.Name == m.Name || slices.ContainsFunc(m.PeerURLs, func(u string) bool { return hostOf(u) == n.Host })
+	byName := n.Host == m.Name || n.Name != "" && n.Name == m.Name
+	return byName || slices.ContainsFunc(m.PeerURLs, func(u string) bool { return hostOf(u) == n.Host })
 }
 
 // byAddress compares nodes that do not answer and whose addresses are known from Kubernetes.
@@ -352,7 +354,8 @@ func (c *ControlPlane) addKubeNodes() {
 
 // is reports whether this is the given node in Kubernetes.
 func (n *Node) is(kn KubeNode) bool {
-	if n.Name == kn.Name || n.Host == kn.Name || n.Report != nil && n.Report.Hostname == kn.Name {
+	byHostname := n.Report != nil && n.Report.Hostname == kn.Name
+	if n.Name == kn.Name || n.Host == kn.Name || byHostname {
 		return true
 	}
 	hosts := append(n.hosts(), n.Host)

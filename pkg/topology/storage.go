@@ -48,8 +48,12 @@ func (r *Report) misplacement() string {
 // restore, although the restored data still exists.
 func (r *Report) beforeRestore() bool {
 	last, d := r.Restored, r.Data
-	return last != nil && last.DataDir != "" && last.DataDir != d.Path && r.Etcd.Error == "" && !d.Assumed &&
-		(d.Missing || d.ClusterID != "" && d.ClusterID != last.ClusterID && d.Began != nil && d.Began.Before(last.Time))
+	otherPath := last != nil && last.DataDir != "" && last.DataDir != d.Path
+	pathKnown := r.Etcd.Error == "" && !d.Assumed
+	olderData := func() bool {
+		return d.ClusterID != "" && d.ClusterID != last.ClusterID && d.Began != nil && d.Began.Before(last.Time)
+	}
+	return otherPath && pathKnown && (d.Missing || olderData())
 }
 
 func (r *Report) openManifest() string {

@@ -19,7 +19,8 @@ func (c *ControlPlane) inspect(nodes []*Node) {
 // of members is not from the last restore.
 func (c *ControlPlane) unreadable() bool {
 	closed := c.closed()
-	if len(closed) == 0 || c.quorate() && c.knowsLast() && len(c.sides()) < 2 {
+	decidable := func() bool { return c.quorate() && c.knowsLast() && len(c.sides()) < 2 }
+	if len(closed) == 0 || decidable() {
 		return false
 	}
 	d := closed[0].Report.Data

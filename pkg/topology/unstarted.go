@@ -11,7 +11,8 @@ import (
 // unstarted reports whether a member was added and its etcd was never started. A started member
 // publishes its name.
 func (c *ControlPlane) unstarted(n *Node) bool {
-	return n.State == NotAsked && n.Member != nil && n.Member.ID != "" && n.Member.Name == "" && c.storesNames()
+	nameless := n.Member != nil && n.Member.ID != "" && n.Member.Name == ""
+	return n.State == NotAsked && nameless && c.storesNames()
 }
 
 // neverStarted returns the voters that were added and never started.
@@ -27,7 +28,8 @@ func (c *ControlPlane) storesNames() bool {
 			continue
 		}
 		v, err := semver.NewVersion(strings.TrimPrefix(n.Report.Etcd.Version, "v"))
-		if err != nil || v.Major == 3 && v.Minor == 5 && v.Patch >= 1 && v.Patch < 20 {
+		affected := func() bool { return v.Major == 3 && v.Minor == 5 && v.Patch >= 1 && v.Patch < 20 }
+		if err != nil || affected() {
 			return false
 		}
 	}

@@ -59,7 +59,8 @@ func (p *Plan) tryOwners(ctx context.Context, turn []*Item) error {
 	var untried []*Item
 	for _, i := range turn {
 		for _, o := range i.owners {
-			if i.step >= custom && i.pending() && o.item.pending() && o.item.Untried != "" && p.tooEarly(o.item) == "" {
+			ownerUntried := func() bool { return o.item.pending() && o.item.Untried != "" }
+			if i.step >= custom && i.pending() && ownerUntried() && p.tooEarly(o.item) == "" {
 				o.item.Untried = ""
 				untried = append(untried, o.item)
 			}

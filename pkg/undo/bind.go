@@ -24,7 +24,9 @@ func (c *Cluster) reserve(ctx context.Context, i *Item, dry []string) error {
 	_, err = update(ctx, client, volume, dry, func(volume *unstructured.Unstructured) error {
 		// The claim is read after the volume, so that the patch cannot undo a binding that was made in between.
 		live, err := c.get(ctx, i.object.GroupVersionKind(), i.Namespace, i.Name)
-		if has := volumeOf(live); err != nil || live != nil && (isBound(live) || has != "" && has != volume.GetName()) {
+		has := volumeOf(live)
+		boundElsewhere := func() bool { return isBound(live) || has != "" && has != volume.GetName() }
+		if err != nil || live != nil && boundElsewhere() {
 			return err
 		}
 		if why, _ := i.obstacle(volume); why != "" {

@@ -19,7 +19,9 @@ func (c *Cluster) inspect(ctx context.Context, items []*Item, force bool, tell f
 		if i.live, i.is = live, ""; live != nil {
 			i.is = live.GetUID()
 		}
-		if err == nil && i.object != nil && i.Action != Leave && (live == nil || !i.Needed && !i.untouched()) {
+		skipped := i.object == nil || i.Action == Leave
+		changed := func() bool { return !i.Needed && !i.untouched() }
+		if err == nil && !skipped && (live == nil || changed()) {
 			err = c.serve(ctx, i)
 		}
 		switch {

@@ -145,7 +145,8 @@ func (p *Plan) dropUnneeded() {
 		kept[i] = true
 		for _, n := range slices.Concat(i.needs, i.records) {
 			// A mere change of a workload does not depend on the volumes that its claims have now.
-			if i.returns() && (n.live == nil || n.puts() || i.deleted()) {
+			needed := func() bool { return n.live == nil || n.puts() || i.deleted() }
+			if i.returns() && needed() {
 				keep(n)
 			}
 		}
@@ -156,7 +157,8 @@ func (p *Plan) dropUnneeded() {
 		}
 	}
 	for _, i := range p.Items {
-		if i.Needed && (!kept[i] || i.Action == Create && storageDeleted(i.object)) {
+		useless := func() bool { return i.Action == Create && storageDeleted(i.object) }
+		if i.Needed && (!kept[i] || useless()) {
 			i.leave("it is not needed")
 		}
 	}

@@ -33,7 +33,8 @@ func releaseOf(annotations map[string]string) (release, bool) {
 func recordOf(path kubeobject.Path) (r release, version int, is bool) {
 	name, is := strings.CutPrefix(path.Name, "sh.helm.release.v1.")
 	at := strings.LastIndex(name, ".v")
-	if !is || at < 0 || path.Resource.String() != "secrets" && path.Resource.String() != "configmaps" {
+	isRecord := path.Resource.String() == "secrets" || path.Resource.String() == "configmaps"
+	if !is || at < 0 || !isRecord {
 		return r, 0, false
 	}
 	version, err := strconv.Atoi(name[at+len(".v"):])
@@ -156,7 +157,9 @@ func (g *gatherer) checkReleases(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if home := g.byPath[namespaceOf(r.namespace)]; now <= notInstalled || now == was || home != nil && home.Ending {
+		home := g.byPath[namespaceOf(r.namespace)]
+		namespaceEnds := home != nil && home.Ending
+		if now <= notInstalled || now == was || namespaceEnds {
 			continue
 		}
 		if isRecord(i.Path) {

@@ -28,7 +28,8 @@ func (i *Item) creator() string {
 func (i *Item) lacksManagers() bool {
 	own := func(m metav1.ManagedFieldsEntry) bool { return m.Manager == manager }
 	reserved := i.isA(volumeResource) && !i.deleted() // undo has only written its claimRef
-	return i.change == nil && !reserved && len(i.managed) > 0 && !slices.ContainsFunc(i.managed, own) && slices.ContainsFunc(i.live.GetManagedFields(), own)
+	hadOthers := len(i.managed) > 0 && !slices.ContainsFunc(i.managed, own)
+	return i.change == nil && !reserved && hadOthers && slices.ContainsFunc(i.live.GetManagedFields(), own)
 }
 
 // managers returns the managed fields from the snapshot, in which it replaces the UIDs of owners by the

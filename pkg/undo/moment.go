@@ -39,7 +39,8 @@ func (s Snapshot) Has(want Selection) bool {
 			continue
 		}
 		o, err := s.Index.Object(e)
-		if err != nil && !want.byLabels() || err == nil && isWorthRestoring(o) {
+		maybeSelected := err != nil && !want.byLabels()
+		if maybeSelected || err == nil && isWorthRestoring(o) {
 			return true
 		}
 	}
@@ -92,7 +93,8 @@ func (s Snapshot) Before(ctx context.Context, want Selection) (Moment, error) {
 	known := false
 	for path, p := range pasts {
 		// If the labels of a missing object cannot be read, it may be selected.
-		if !p.wanted || path != p.Path || want.byLabels() && !want.Labels.Matches(p.labels) && (!p.unread || !p.missing) {
+		mayBeSelected := p.unread && p.missing
+		if !p.wanted || path != p.Path || want.byLabels() && !want.Labels.Matches(p.labels) && !mayBeSelected {
 			continue
 		}
 		known = true
@@ -175,7 +177,9 @@ func last(ends []*past) (at *past) {
 		}
 		begun, _ := slices.BinarySearch(from, p.until) // before it
 		ended, _ := slices.BinarySearch(until, p.until)
-		if n := begun - ended; at == nil || n > most || n == most && p.until > at.until {
+		n := begun - ended
+		later := func() bool { return n == most && p.until > at.until }
+		if at == nil || n > most || later() {
 			at, most = p, n
 		}
 	}

@@ -82,7 +82,10 @@ func (g *gatherer) checkCandidates(ctx context.Context, c *candidates) error {
 	c.paths = nil
 	for _, i := range missing {
 		g.addOwners(c, i)
-		if i.object != nil && (!kubeobject.IsWritten(i.object) || slices.ContainsFunc(i.owners, func(o owner) bool { return o.controls })) && i.claim == nil {
+		generated := func() bool {
+			return !kubeobject.IsWritten(i.object) || slices.ContainsFunc(i.owners, func(o owner) bool { return o.controls })
+		}
+		if i.object != nil && generated() && i.claim == nil {
 			continue
 		}
 		origin := c.origin[i.Path]
@@ -101,7 +104,9 @@ func (g *gatherer) missing(ctx context.Context, paths []kubeobject.Path) ([]*Ite
 	var items []*Item
 	for _, path := range paths {
 		e, found := g.from.find(path)
-		if planned := g.byPath[path]; !found || planned != nil && (!planned.Needed || planned.Action != Leave) {
+		planned := g.byPath[path]
+		alreadyPlanned := planned != nil && (!planned.Needed || planned.Action != Leave)
+		if !found || alreadyPlanned {
 			continue
 		}
 		i, err := g.from.item(ctx, e)
@@ -113,7 +118,9 @@ func (g *gatherer) missing(ctx context.Context, paths []kubeobject.Path) ([]*Ite
 		}
 	}
 	err := g.cluster.read(ctx, items, nil, func(i *Item, live *unstructured.Unstructured, err error) error {
-		if home := g.byPath[namespaceOf(i.Namespace)]; err != nil || live != nil && live.GetDeletionTimestamp() == nil && (home == nil || !home.Ending) {
+		home := g.byPath[namespaceOf(i.Namespace)]
+		exists := live != nil && live.GetDeletionTimestamp() == nil && (home == nil || !home.Ending)
+		if err != nil || exists {
 			i.unseen = err
 			i.leave("it exists, or that is unknown")
 		}

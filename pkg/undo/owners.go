@@ -25,7 +25,9 @@ func (o owner) String() string { return o.Kind + " " + o.Name }
 
 // lived reports whether the owner existed in the cluster before the plan was carried out.
 func (o owner) lived() bool {
-	return o.item != nil && o.item.live != nil || o.item == nil && o.uid != ""
+	inPlan := o.item != nil && o.item.live != nil
+	outsidePlan := o.item == nil && o.uid != ""
+	return inPlan || outsidePlan
 }
 
 // link finds the owners of all items, among the items and in the cluster. It plans to add the references that existing
@@ -160,7 +162,9 @@ func (i *Item) followOwners() {
 		return
 	}
 	hasData := i.claim != nil && lost[0].Kind != "Pod" // the ephemeral claim of a pod would block the next pod of that name
-	if i.Action == Create && !i.Done && len(lost) == len(i.owners) && !i.used && !hasData {
+	toCreate := i.Action == Create && !i.Done
+	needed := i.used || hasData
+	if toCreate && len(lost) == len(i.owners) && !needed {
 		i.leave("its owner " + lost[0].String() + " is not restored")
 		i.Missed = !i.isA("pods")
 		return

@@ -78,11 +78,14 @@ func (s Snapshot) pasts(ctx context.Context, want Selection) (map[kubeobject.Pat
 		known := maps.Clone(pasts)
 		err = s.trace(ctx, pasts, func(path kubeobject.Path) bool {
 			r, _, isRecord := recordOf(path)
-			return known[path] == nil && (causes[path] || isRecord && causes[r.path()])
+			ofRelease := isRecord && causes[r.path()]
+			return known[path] == nil && (causes[path] || ofRelease)
 		})
 	}
 	for _, p := range maps.Clone(pasts) { // helm uninstall begins by marking a record of the release
-		if r, _, is := recordOf(p.Path); is && p.marked > 0 && (pasts[r.path()] == nil || pasts[r.path()].marked < p.marked) {
+		r, _, is := recordOf(p.Path)
+		markedLater := func() bool { return pasts[r.path()] == nil || pasts[r.path()].marked < p.marked }
+		if is && p.marked > 0 && markedLater() {
 			pasts[r.path()] = p
 		}
 	}

@@ -127,10 +127,14 @@ func (p *Plan) tooEarly(i *Item) string {
 // propagate applies the consequences of items that have failed or were left out to the other items.
 func (p *Plan) propagate() {
 	for _, i := range p.Items {
-		if n := p.byPath[namespaceOf(i.Namespace)]; i.pending() && n != nil && n.Action == Fail && (n.live == nil || n.Ending) {
+		n := p.byPath[namespaceOf(i.Namespace)]
+		namespaceFails := n != nil && n.Action == Fail && (n.live == nil || n.Ending)
+		if i.pending() && namespaceFails {
 			i.fail("its namespace: " + n.Reason)
 		}
-		if d := p.byPath[i.crd]; i.pending() && d != nil && d.Action == Fail && (d.live == nil || d.Ending) {
+		d := p.byPath[i.crd]
+		crdFails := d != nil && d.Action == Fail && (d.live == nil || d.Ending)
+		if i.pending() && crdFails {
 			i.fail("its CRD: " + d.Reason)
 		}
 		p.checkData(i)

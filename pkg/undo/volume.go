@@ -53,7 +53,8 @@ func (p *Plan) findVolume(ctx context.Context, i *Item) error {
 	if err := ofConnection(err); err != nil {
 		return err
 	}
-	exists := err != nil || live != nil || old != nil && old.Action != Leave // or it may, or it will
+	returns := old != nil && old.Action != Leave
+	exists := err != nil || live != nil || returns // or it may, or it will
 	switch {
 	case !exists && i.live != nil:
 		i.noteLostVolume(has)
@@ -142,10 +143,13 @@ func (i *Item) obstacle(volume *unstructured.Unstructured) (why string, doomed b
 	its := "its volume " + volume.GetName()
 	phase := corev1.PersistentVolumePhase(text(volume, "status", "phase"))
 	namespace, name, uid := text(volume, "spec", "claimRef", "namespace"), text(volume, "spec", "claimRef", "name"), text(volume, "spec", "claimRef", "uid")
+	reclaimed := func() bool {
+		return (phase == corev1.VolumeReleased || phase == corev1.VolumeFailed) && !isRetained(volume)
+	}
 	switch {
 	case volume.GetDeletionTimestamp() != nil && isRetained(volume):
 		return its + " is being deleted: wait until it no longer exists, and run undo again", false
-	case volume.GetDeletionTimestamp() != nil || (phase == corev1.VolumeReleased || phase == corev1.VolumeFailed) && !isRetained(volume):
+	case volume.GetDeletionTimestamp() != nil || reclaimed():
 		return its + " is being deleted: wait until it no longer exists, or set its reclaim policy to Retain, if it is not too late", true
 	case name != "" && (namespace != i.Namespace || name != i.Name):
 		return its + " belongs to another claim now: " + namespace + "/" + name, false
@@ -171,10 +175,11 @@ func (c *Cluster) findNewVolume(ctx context.Context, i *Item, old *Item) error {
 	}
 	provisioner := text(class, "provisioner")
 	provisions := provisioner != "" && provisioner != "kubernetes.io/no-provisioner"
+	getsOtherVolume := func() bool { return provisions || old != nil && storageDeleted(old.object) }
 	switch {
 	case err != nil:
 		i.note(lost + ": it gets another one, and it is unknown which: " + reason(err))
-	case len(free) > 0 && (provisions || old != nil && storageDeleted(old.object)):
+	case len(free) > 0 && getsOtherVolume():
 		i.note(lost + ": it may get one of the free volumes of its class, with the data that is on it: " + cut(strings.Join(free, ", "), 200))
 	case provisions || old != nil && storageDeleted(old.object):
 		i.note(lost + ": it gets a new, empty one")
@@ -206,7 +211,8 @@ func (p *Plan) checkData(i *Item) {
 				i.fail("its volume " + n.Name + ": " + n.Reason)
 			}
 		}
-		if i.Action == Fail && (i.live == nil || i.Ending || i.claim != nil && i.claim.elsewhere && !p.force) {
+		boundElsewhere := i.claim != nil && i.claim.elsewhere && !p.force
+		if i.Action == Fail && (i.live == nil || i.Ending || boundElsewhere) {
 			i.dataless = i
 		}
 		return
@@ -216,7 +222,8 @@ func (p *Plan) checkData(i *Item) {
 			i.dataless = earlier.dataless
 		}
 	}
-	if i.dataless == nil || !i.pending() || i.Action == Replace && !i.patches {
+	recreated := i.Action == Replace && !i.patches
+	if i.dataless == nil || !i.pending() || recreated {
 		return
 	}
 	why := "it would start without the data of the claim " + i.dataless.Name

@@ -82,8 +82,9 @@ network.
 
 // Validate reports invalid and conflicting flags.
 func (o *RestoreOptions) Validate() error {
+	forOneMember := o.given("data-dir") || o.given("wal-dir") || o.given("name")
 	switch {
-	case o.AllMembers && (o.given("data-dir") || o.given("wal-dir") || o.given("name")):
+	case o.AllMembers && forOneMember:
 		return errors.New("--all-members cannot be combined with --name, --data-dir or --wal-dir: use --output-dir")
 	case !o.AllMembers && o.given("output-dir"):
 		return errors.New("--output-dir needs --all-members: for one member, use --data-dir")
@@ -169,7 +170,9 @@ func (o *RestoreOptions) owners(plan *restore.Plan) (notes []string) {
 // direct reports whether a state from an archive can be written directly into the data directories.
 // Otherwise it is written to a file first, which can be read several times and has a SHA-256.
 func (o *RestoreOptions) direct(cfg restore.Config) bool {
-	return !o.DryRun && !o.Compact && o.ExpectSHA256 == "" && (o.AllMembers && o.InitialCluster != "" || !o.AllMembers && len(cfg.Cluster.Members) == 1)
+	readsFirst := o.DryRun || o.Compact || o.ExpectSHA256 != ""
+	membersKnown := o.AllMembers && o.InitialCluster != "" || !o.AllMembers && len(cfg.Cluster.Members) == 1
+	return !readsFirst && membersKnown
 }
 
 // config returns the configuration for pkg/restore.

@@ -43,7 +43,8 @@ type Part struct {
 
 // Empty reports whether the part is not filled in yet.
 func (p *Part) Empty() bool {
-	return p.Member == "" && p.OldData == "" && p.NewData == "" && p.Folder == "" && len(p.Manifests) == 0
+	hasPaths := p.OldData != "" || p.NewData != "" || p.Folder != ""
+	return p.Member == "" && !hasPaths && len(p.Manifests) == 0
 }
 
 // Manifest describes a manifest of the control plane at the time of the plan.

@@ -40,7 +40,9 @@ func NewPart(ctx context.Context, facts *node.Facts, mode Mode, id, noted string
 		p.Member, p.Mode = facts.Hostname, ""
 	}
 	for _, name := range components.All() {
-		if name == controlplane.Etcd && !role.Etcd || name != controlplane.Etcd && !role.APIServer {
+		etcdElsewhere := name == controlplane.Etcd && !role.Etcd
+		clientElsewhere := name != controlplane.Etcd && !role.APIServer
+		if etcdElsewhere || clientElsewhere {
 			continue
 		}
 		f, service, err := facts.Component(name)

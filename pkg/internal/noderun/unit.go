@@ -112,7 +112,8 @@ const maxRestarts = 3
 
 func (u unit) Crashed(ctx context.Context) error {
 	now, err := u.service().State(ctx)
-	if err != nil || now.Restarts < maxRestarts && now.Active != "failed" && !now.Unable {
+	crashes := now.Restarts >= maxRestarts || now.Active == "failed" || now.Unable
+	if err != nil || !crashes {
 		return nil //nolint:nilerr // the state is unknown
 	}
 	why := fmt.Sprintf("systemd has restarted %s %d times", u.found.File, now.Restarts)

@@ -50,7 +50,9 @@ func (c *Cluster) install(ctx context.Context, pod string, p transport.Program) 
 		return err
 	}
 	for range attempts {
-		if err = c.copy(ctx, pod, p); err == nil || !errors.Is(err, transport.ErrConnection) && !errors.Is(err, errDamaged) || ctx.Err() != nil {
+		err = c.copy(ctx, pod, p)
+		worthRepeating := errors.Is(err, transport.ErrConnection) || errors.Is(err, errDamaged)
+		if err == nil || !worthRepeating || ctx.Err() != nil {
 			return err
 		}
 	}

@@ -186,7 +186,8 @@ func (c *Cluster) images(ctx context.Context, node string, pods []*corev1.Pod) [
 func imagesOf(pods []*corev1.Pod) (found []borrowed) {
 	for _, app := range networks() {
 		for _, p := range pods {
-			if p.Status.Phase != corev1.PodRunning || p.Labels["k8s-app"] != app && p.Labels["app"] != app || len(p.Spec.Containers) == 0 {
+			ofApp := p.Labels["k8s-app"] == app || p.Labels["app"] == app
+			if p.Status.Phase != corev1.PodRunning || !ofApp || len(p.Spec.Containers) == 0 {
 				continue
 			}
 			b := borrowed{image: p.Spec.Containers[0].Image}

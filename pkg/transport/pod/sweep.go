@@ -62,8 +62,9 @@ func (c *Cluster) sweep(pods []corev1.Pod) ([]Swept, error) {
 
 // isLeft reports whether a pod is a helper pod of another process.
 func (c *Cluster) isLeft(p *corev1.Pod) bool {
-	return p.Labels[labelName] == ourName && p.Labels[labelComponent] == helper && p.Labels[labelInstance] != c.session &&
-		helperName.MatchString(p.Name) && len(p.OwnerReferences) == 0 && p.DeletionTimestamp == nil
+	ofOtherSession := p.Labels[labelName] == ourName && p.Labels[labelComponent] == helper && p.Labels[labelInstance] != c.session
+	abandoned := len(p.OwnerReferences) == 0 && p.DeletionTimestamp == nil
+	return ofOtherSession && helperName.MatchString(p.Name) && abandoned
 }
 
 // sweepDead deletes helper pods that have ended. A restore can recreate them, if they existed

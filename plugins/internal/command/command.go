@@ -122,7 +122,8 @@ func Execute(ctx context.Context, root *cobra.Command) error {
 			marks := []rune(pair)
 			inner, opened := strings.CutPrefix(v, string(marks[0]))
 			inner, closed := strings.CutSuffix(inner, string(marks[1]))
-			if opened && closed && inner != "" && (about(inner) || about(v[:min(len(v), 6)])) {
+			quoted := opened && closed && inner != ""
+			if quoted && (about(inner) || about(v[:min(len(v), 6)])) {
 				return output.WithHint(err, "the quotes are taken as part of %s: leave them out", v)
 			}
 		}

@@ -85,10 +85,11 @@ func quotedWords(text string) (words []string) {
 	escaped, escapes := false, false
 	for _, r := range text {
 		inside := len(ends) > 0
+		literal := inside && !escapes && ends[len(ends)-1] == '\''
 		switch {
 		case escaped:
 			escaped = false
-		case r == '\\' && (!inside || escapes || ends[len(ends)-1] != '\''):
+		case r == '\\' && !literal:
 			escaped = true
 		case inside && r == ends[len(ends)-1]:
 			ends, escapes = ends[:len(ends)-1], false

@@ -167,7 +167,8 @@ func squeeze(text []byte) (squeezed []byte, at []int) {
 	squeezed, at = make([]byte, 0, len(text)), make([]int, 0, len(text))
 	for i := 0; i < len(text); {
 		r, width := utf8.DecodeRune(text[i:])
-		if line := r >= '─' && r <= '╿'; !line && !unicode.IsSpace(r) && (unicode.IsPrint(r) || r == utf8.RuneError) {
+		printable := unicode.IsPrint(r) || r == utf8.RuneError
+		if line := r >= '─' && r <= '╿'; !line && !unicode.IsSpace(r) && printable {
 			for j := range width {
 				squeezed, at = append(squeezed, text[i+j]), append(at, i+j)
 			}

@@ -80,7 +80,8 @@ func separate(root *cobra.Command, line []string) (secrets, open []string) {
 		if f == nil && !strings.HasPrefix(arg, "--") && known["-"+name[:1]] != nil {
 			f, value, has = known["-"+name[:1]], arg[2:], len(arg) > 2
 		}
-		if !has && i+1 < len(line) && (f != nil && f.NoOptDefVal == "" || f == nil && secretFlagPattern.MatchString(name)) {
+		hasValue := f != nil && f.NoOptDefVal == "" || f == nil && secretFlagPattern.MatchString(name)
+		if !has && i+1 < len(line) && hasValue {
 			i++
 			value = line[i]
 		}

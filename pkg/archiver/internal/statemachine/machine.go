@@ -258,6 +258,7 @@ func wentBack(from, to int64) error {
 func (m *Machine) compare() {
 	near := func(l archive.Link) bool { return m.connected.Revision-l.Revision <= tooFar } // A3
 	i := slices.IndexFunc(m.trail, func(l archive.Link) bool { return l.Revision >= m.compacted && near(l) })
+	unknownMember := func() bool { return m.end.Log == nil && !slices.Contains(m.connected.Members, m.end.Member) }
 	switch {
 	case i >= 0 && m.trail[i].Revision < m.end.At.Revision && !m.Once:
 		m.do(Watch{m.trail[i]})
@@ -265,7 +266,7 @@ func (m *Machine) compare() {
 		m.do(Watch{m.end.At})
 		m.sameCluster()
 		m.watching = false
-	case !m.ownsArchive() && (m.wasRefused || m.end.Log == nil && !slices.Contains(m.connected.Members, m.end.Member)):
+	case !m.ownsArchive() && (m.wasRefused || unknownMember()):
 		m.refuse("nothing shows that it is the same")
 	case m.pending():
 		m.restart()
@@ -278,7 +279,11 @@ func (m *Machine) compare() {
 // certain if there was no election since. Then no records need to be compared.
 func (m *Machine) uninterrupted() bool {
 	f, c := m.followed, m.connected
-	return f != nil && !c.Proxied && m.compacted <= m.end.At.Revision && f.Term == c.Term && otherLog(&f.Log, c.Log.Cluster, c.Ahead) == ""
+	if f == nil || c.Proxied {
+		return false
+	}
+	sameLog := f.Term == c.Term && otherLog(&f.Log, c.Log.Cluster, c.Ahead) == ""
+	return m.compacted <= m.end.At.Revision && sameLog
 }
 
 // recordsDiffer handles a watch that delivered other records than the archived ones. Only a snapshot can show
@@ -514,7 +519,8 @@ func (m *Machine) cut() {
 // known that the watch follows the connected cluster, the base could be from another one.
 func (m *Machine) join() {
 	t := m.examined
-	if t == nil || (!m.watching || m.last < t.Base.At.Revision) && !m.Once {
+	reached := func() bool { return m.watching && m.last >= t.Base.At.Revision }
+	if t == nil || !reached() && !m.Once {
 		return
 	}
 	m.examined = nil

@@ -22,7 +22,8 @@ func (b *bucket) rehydrate(name string) string {
 // noteCold remembers a blob of a list that is in the archive tier, unless it is an earlier version.
 func (b *bucket) noteCold(items []*container.BlobItem) {
 	for _, o := range items {
-		current := !valueOf(o.Deleted) && valueOf(o.Snapshot) == "" && (valueOf(o.VersionID) == "" || valueOf(o.IsCurrentVersion))
+		currentVersion := valueOf(o.VersionID) == "" || valueOf(o.IsCurrentVersion)
+		current := !valueOf(o.Deleted) && valueOf(o.Snapshot) == "" && currentVersion
 		if current && valueOf(o.Properties.AccessTier) == blob.AccessTierArchive {
 			b.cold.Store(new(strings.TrimPrefix(*o.Name, b.prefix)))
 		}

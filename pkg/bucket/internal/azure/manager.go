@@ -147,7 +147,9 @@ func (a *age) String() string {
 // applies reports whether a rule applies to some of the names.
 func (b *bucket) applies(r rule, names []string) bool {
 	f := r.Definition.Filters
-	if r.Enabled != nil && !*r.Enabled || len(f.BlobIndexMatch) > 0 || len(f.BlobTypes) > 0 && !slices.Contains(f.BlobTypes, "blockBlob") {
+	disabled := r.Enabled != nil && !*r.Enabled
+	otherTypes := len(f.BlobTypes) > 0 && !slices.Contains(f.BlobTypes, "blockBlob")
+	if disabled || len(f.BlobIndexMatch) > 0 || otherTypes {
 		return false // objects of an archive are block blobs without tags
 	}
 	return len(f.PrefixMatch) == 0 || slices.ContainsFunc(f.PrefixMatch, func(prefix string) bool {

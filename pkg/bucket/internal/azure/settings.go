@@ -91,7 +91,8 @@ func readSettings(o store.Options) (s settings, err error) {
 		return s, hint.New(fmt.Errorf("%w: the name of the storage account is missing", store.ErrSetting), "set it: export %s=NAME", accountVariable)
 	}
 	u, err := url.Parse(s.endpoint)
-	if err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" {
+	isHTTP := err == nil && (u.Scheme == "https" || u.Scheme == "http")
+	if !isHTTP || u.Host == "" {
 		return s, hint.New(fmt.Errorf("%w: the endpoint %q is not a URL", store.ErrSetting, s.endpoint), "set %s to a URL such as https://ACCOUNT.blob.core.windows.net", s.source(endpointVariable))
 	}
 	s.endpoint = strings.TrimRight(s.endpoint, "/")
@@ -112,7 +113,9 @@ func (s *settings) useConnectionString(text string) error {
 	}
 	s.account, s.key, s.sas = cmp.Or(parts["accountname"], s.account), parts["accountkey"], parts["sharedaccesssignature"]
 	s.fromString = true
-	if s.key == "" && s.sas == "" || s.account == "" && parts["blobendpoint"] == "" {
+	hasSecret := s.key != "" || s.sas != ""
+	hasAccount := s.account != "" || parts["blobendpoint"] != ""
+	if !hasSecret || !hasAccount {
 		return hint.New(fmt.Errorf("%w: %s needs AccountName, and AccountKey or SharedAccessSignature", store.ErrSetting, connectionVariable),
 			"to show it: az storage account show-connection-string --name %s", cmp.Or(s.account, "ACCOUNT"))
 	}
@@ -184,7 +187,8 @@ func (s settings) token(o policy.ClientOptions) (azcore.TokenCredential, error) 
 	}
 	var own sources
 	chosen := strings.ToLower(s.chosen)
-	if _, err := exec.LookPath("az"); err == nil && (chosen == "" || chosen == "dev" || chosen == "azureclicredential") {
+	allowsCLI := chosen == "" || chosen == "dev" || chosen == "azureclicredential"
+	if _, err := exec.LookPath("az"); err == nil && allowsCLI {
 		user, err := azidentity.NewAzureCLICredential(&azidentity.AzureCLICredentialOptions{TenantID: s.tenant})
 		if err != nil {
 			return nil, err

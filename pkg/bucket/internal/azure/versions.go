@@ -67,7 +67,8 @@ func (b *bucket) versionsOf(folder string, folders []string, items []*container.
 		case valueOf(o.VersionID) != "":
 			v.ID = *o.VersionID + versionKind
 		}
-		if !v.SoftDeleted && (v.ID == blobID || valueOf(o.Snapshot) == "" && valueOf(o.IsCurrentVersion)) {
+		isCurrent := v.ID == blobID || valueOf(o.Snapshot) == "" && valueOf(o.IsCurrentVersion)
+		if !v.SoftDeleted && isCurrent {
 			newest[v.Name] = v.ID
 		}
 		all = append(all, v)

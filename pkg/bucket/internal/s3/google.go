@@ -61,8 +61,9 @@ func (b *bucket) googleExpiry(text []byte, names []string, unversioned bool) (ri
 // googleDeletes reports whether a rule may delete some of the names, or their versions.
 func (b *bucket) googleDeletes(r googleRule, names []string) bool {
 	c := r.Condition
-	return r.Action.Delete != nil && c.DaysSinceCustomTime == nil && c.CustomTimeBefore == "" &&
-		(len(c.MatchesPrefix) == 0 || slices.ContainsFunc(c.MatchesPrefix, func(prefix string) bool { return b.matches(prefix, names) }))
+	usesCustomTime := c.DaysSinceCustomTime != nil || c.CustomTimeBefore != ""
+	applies := len(c.MatchesPrefix) == 0 || slices.ContainsFunc(c.MatchesPrefix, func(prefix string) bool { return b.matches(prefix, names) })
+	return r.Action.Delete != nil && !usesCustomTime && applies
 }
 
 // risk returns the risk from a rule that deletes, or the zero value if it leaves enough time to notice a loss.
@@ -79,7 +80,9 @@ func (r googleRule) risk(name string) store.Risk {
 		when = " that were written before " + c.CreatedBefore
 	}
 	risk := store.Risk{Kind: store.RiskExpiry, Text: name + " deletes objects of the archive" + when}
-	if c.IsLive != nil && !*c.IsLive || c.DaysSinceNoncurrentTime != nil || c.NoncurrentTimeBefore != "" || c.NumberOfNewerVersions > 0 {
+	notLive := c.IsLive != nil && !*c.IsLive
+	byNoncurrentAge := c.DaysSinceNoncurrentTime != nil || c.NoncurrentTimeBefore != ""
+	if notLive || byNoncurrentAge || c.NumberOfNewerVersions > 0 {
 		risk = store.Risk{Kind: store.RiskVersionExpiry, Text: name + " removes earlier versions of objects of the archive" + when}
 	}
 	if len(c.MatchesSuffix) > 0 {

@@ -144,7 +144,8 @@ const globalHost = "s3.amazonaws.com"
 func endpointOf(o store.Options, settings *awsconfig.Config, region string) (*url.URL, error) {
 	text := cmp.Or(o.Endpoint, settings.Endpoint("s3"), "https://"+settings.Host(region))
 	u, err := url.Parse(text)
-	if err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" {
+	isHTTP := err == nil && (u.Scheme == "https" || u.Scheme == "http")
+	if !isHTTP || u.Host == "" {
 		return nil, hint.New(fmt.Errorf("%w: the endpoint %q is not a URL", store.ErrURL, text), "give a URL such as https://s3.example.com:9000")
 	}
 	u.Path, u.RawPath = strings.TrimRight(u.Path, "/"), strings.TrimRight(u.RawPath, "/")

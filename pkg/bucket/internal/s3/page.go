@@ -52,6 +52,6 @@ func withBody(ctx context.Context, text *[]byte) context.Context {
 }
 
 func isPage(response *http.Response) bool {
-	return strings.HasPrefix(response.Header.Get("Content-Type"), "text/html") && response.Header.Get("X-Amz-Request-Id") == "" &&
-		(response.StatusCode < http.StatusBadRequest || response.StatusCode == http.StatusNotFound)
+	usualStatus := response.StatusCode < http.StatusBadRequest || response.StatusCode == http.StatusNotFound
+	return strings.HasPrefix(response.Header.Get("Content-Type"), "text/html") && response.Header.Get("X-Amz-Request-Id") == "" && usualStatus
 }

@@ -86,7 +86,8 @@ func (c claims) agree() bool {
 	if first.Deleted || c.current == nil {
 		return first.Deleted && c.current == nil
 	}
-	return first.Size == c.current.Size && (first.Tag == c.current.Tag || first.Tag == "" || c.current.Tag == "")
+	sameTag := first.Tag == c.current.Tag || first.Tag == "" || c.current.Tag == ""
+	return first.Size == c.current.Size && sameTag
 }
 
 // history returns the listed versions.
@@ -113,7 +114,8 @@ func (b *bucket) check(ctx context.Context, name string, c claims) ([]store.Vers
 	}
 	all := c.history()
 	if i := slices.IndexFunc(all, func(v store.Version) bool {
-		return v.ID == current.ID || object.VersionID == "" && !v.Deleted && v.Tag == current.Tag
+		sameWithoutID := object.VersionID == "" && !v.Deleted && v.Tag == current.Tag
+		return v.ID == current.ID || sameWithoutID
 	}); i >= 0 {
 		current.ID, current.Written = all[i].ID, all[i].Written
 		all = slices.Delete(all, i, i+1)

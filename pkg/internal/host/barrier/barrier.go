@@ -92,7 +92,10 @@ func (p Path) Old() string {
 	if p.Dir == "" {
 		return ""
 	}
-	if aside := p.Aside(); p.Log && HasLog(aside) || !p.Log && exists(filepath.Join(aside, member)) {
+	aside := p.Aside()
+	logAside := p.Log && HasLog(aside)
+	dataAside := !p.Log && exists(filepath.Join(aside, member))
+	if logAside || dataAside {
 		return aside
 	}
 	return p.Dir
@@ -129,8 +132,10 @@ func (p Path) putInData(files durable.FS) error {
 	}
 	aside := p.aside(&disk)
 	// A file system below the data would not be mounted after the next reboot.
-	stays := info != nil && (!disk.renames(data) || !disk.renames(datadir.SnapDir(p.Dir)) || !disk.renames(datadir.WALDir(p.Dir)) ||
-		disk.exists(filepath.Join(aside, member)))
+	movable := func() bool {
+		return disk.renames(data) && disk.renames(datadir.SnapDir(p.Dir)) && disk.renames(datadir.WALDir(p.Dir))
+	}
+	stays := info != nil && (!movable() || disk.exists(filepath.Join(aside, member)))
 	if stays || disk.err != nil {
 		return disk.err
 	}

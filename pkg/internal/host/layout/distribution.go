@@ -53,7 +53,9 @@ func (s sign) matches(n *corev1.Node) bool {
 	_, labeled := n.Labels[s.label]
 	_, annotated := n.Annotations[s.annotation]
 	info := n.Status.NodeInfo
-	return labeled || annotated || s.version != "" && strings.Contains(info.KubeletVersion, s.version) || s.image != "" && strings.HasPrefix(info.OSImage, s.image)
+	byVersion := s.version != "" && strings.Contains(info.KubeletVersion, s.version)
+	byImage := s.image != "" && strings.HasPrefix(info.OSImage, s.image)
+	return labeled || annotated || byVersion || byImage
 }
 
 // Distributions returns all distributions that this package recognizes. The paths, labels and commands are

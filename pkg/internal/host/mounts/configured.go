@@ -49,7 +49,8 @@ func (h host) fstab() (all []Mount, err error) {
 		}
 		bind := slices.Contains(options, "bind") || slices.Contains(options, "rbind")
 		dir := path.Clean(octal.Replace(fields[1]))
-		if !path.IsAbs(dir) || dir == "/" || !kept(fields[2]) && !bind {
+		storesData := kept(fields[2]) || bind
+		if !path.IsAbs(dir) || dir == "/" || !storesData {
 			continue
 		}
 		all = append(all, Mount{Path: dir, Source: octal.Replace(fields[0]), From: file, Command: mount(dir), Manual: slices.Contains(options, "noauto"), bind: bind})

@@ -235,7 +235,8 @@ func (s *Service) state(ctx context.Context, conn *dbus.Conn) (now State, err er
 		now.job = job[0] != uint32(0)
 	}
 	now.restarting = !now.job && all["SubState"] == "auto-restart"
-	now.Unable = now.restarting && (all["Result"] == "resources" || now.ExitCode >= 200 && now.ExitCode < 250) // systemd's own exit codes
+	ownExitCode := now.ExitCode >= 200 && now.ExitCode < 250 // of systemd, and not of the program
+	now.Unable = now.restarting && (all["Result"] == "resources" || ownExitCode)
 	return now, err
 }
 

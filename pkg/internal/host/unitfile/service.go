@@ -72,7 +72,8 @@ func (s *service) add(text string) error {
 			delete(s.settings, key)
 		default:
 			fatal, ignored := s.check(key, value)
-			if !ignored && (fatal == nil || key == "ExecStart" && len(s.settings[key]) == 0) { // a wrong command line still names the program
+			firstCommand := key == "ExecStart" && len(s.settings[key]) == 0
+			if !ignored && (fatal == nil || firstCommand) { // a wrong command line still names the program
 				s.settings[key] = append(s.settings[key], value)
 			}
 			if fatal != nil {

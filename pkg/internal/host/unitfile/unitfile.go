@@ -98,7 +98,10 @@ func names(node Node, program string) (all []string) {
 func (s *service) direct(program, started string, env map[string]string) error {
 	script, files := s.script(started), s.files()
 	unknown := func(file variableFile) bool { return !strings.Contains(script, file.pattern) }
-	if path.Base(started) == program && (script == "" || len(files) > 0 && !slices.ContainsFunc(files, unknown) && !changesSettings(script, env)) {
+	onlyReadsFiles := func() bool {
+		return len(files) > 0 && !slices.ContainsFunc(files, unknown) && !changesSettings(script, env)
+	}
+	if path.Base(started) == program && (script == "" || onlyReadsFiles()) {
 		return nil
 	}
 	return hint.New(fmt.Errorf("%s is %w: %s starts %s", program, staticpod.ErrWrapped, s.name, started), "let the unit start %s itself, with its flags or an EnvironmentFile", program)

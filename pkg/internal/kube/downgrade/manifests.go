@@ -98,7 +98,8 @@ func (s *search) isOld(component string, m *staticpod.Manifest) bool {
 	has, wanted := versionOf(image), versionOf(want)
 	switch {
 	case want != "":
-		return image == want || has != nil && wanted != nil && has.Equal(*wanted)
+		sameVersion := has != nil && wanted != nil && has.Equal(*wanted)
+		return image == want || sameVersion
 	case component == components.Etcd:
 		return s.Etcd == "" || minor(has) == s.Etcd
 	}

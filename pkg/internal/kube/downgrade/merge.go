@@ -57,7 +57,12 @@ func takeProbes(c, old *corev1.Container) {
 	c.LivenessProbe, c.ReadinessProbe, c.StartupProbe = old.LivenessProbe, old.ReadinessProbe, old.StartupProbe
 	for _, port := range old.Ports {
 		named := slices.ContainsFunc([]*corev1.Probe{c.LivenessProbe, c.ReadinessProbe, c.StartupProbe}, func(p *corev1.Probe) bool {
-			return p != nil && (p.HTTPGet != nil && p.HTTPGet.Port.StrVal == port.Name || p.TCPSocket != nil && p.TCPSocket.Port.StrVal == port.Name)
+			if p == nil {
+				return false
+			}
+			byHTTP := p.HTTPGet != nil && p.HTTPGet.Port.StrVal == port.Name
+			byTCP := p.TCPSocket != nil && p.TCPSocket.Port.StrVal == port.Name
+			return byHTTP || byTCP
 		})
 		if named && port.Name != "" {
 			others := slices.DeleteFunc(c.Ports, func(p corev1.ContainerPort) bool { return p.Name == port.Name || p.ContainerPort == port.ContainerPort })

@@ -23,7 +23,9 @@ func notTaken(component string, mirror, merged *corev1.Pod) (all []string, err e
 	}
 	for _, path := range slices.Sorted(maps.Keys(was)) {
 		value, isSet := is[path]
-		if value == was[path] && isSet || !isSet && strings.HasSuffix(path, ".imagePullPolicy") && was[path] == string(corev1.PullIfNotPresent) { // the default
+		unchanged := value == was[path] && isSet
+		wasDefault := !isSet && strings.HasSuffix(path, ".imagePullPolicy") && was[path] == string(corev1.PullIfNotPresent)
+		if unchanged || wasDefault {
 			continue
 		}
 		text := strings.TrimPrefix(strings.TrimPrefix(strings.TrimPrefix(path, "metadata."), "spec."), "containers."+component+".")

@@ -139,7 +139,9 @@ func (p *Past) version() (oldest *semver.Version, err error) {
 		return v, nil
 	}
 	for _, pod := range p.Pods {
-		if v := versionOf(pod.Image); pod.Component == components.APIServer && v != nil && (oldest == nil || v.LessThan(*oldest)) {
+		v := versionOf(pod.Image)
+		older := v != nil && (oldest == nil || v.LessThan(*oldest))
+		if pod.Component == components.APIServer && older {
 			oldest = v
 		}
 	}

@@ -54,7 +54,8 @@ func Reason(output string) string {
 	var lines []string
 	for line := range strings.Lines(output) {
 		line = strings.TrimSpace(line)
-		if line == "" || strings.HasPrefix(line, "W") && strings.Contains(line, "]") || strings.Contains(line, "[WARNING") || strings.HasPrefix(line, "To see the stack trace") {
+		warning := strings.HasPrefix(line, "W") && strings.Contains(line, "]") || strings.Contains(line, "[WARNING")
+		if line == "" || warning || strings.HasPrefix(line, "To see the stack trace") {
 			continue
 		}
 		lines = append(lines, line)

@@ -37,7 +37,8 @@ func (m Machine) Is(word string) bool {
 	if u, err := url.Parse(word); err == nil && u.Hostname() != "" {
 		word = u.Hostname()
 	}
-	return word != "" && (hasFold(m.Names, word) || hasFold(m.Hosts, word) || hasFold(m.IDs, word))
+	matches := hasFold(m.Names, word) || hasFold(m.Hosts, word) || hasFold(m.IDs, word)
+	return word != "" && matches
 }
 
 // Left returns the machines that none of the words refers to.

@@ -78,7 +78,9 @@ func (o *NodeOptions) look(ctx context.Context) (*node.Facts, error) {
 // none reports whether there are no traces of a control plane or of etcd: no manifests, no kubelet
 // configuration and no runs. All of them may be on a disk that is not mounted.
 func none(f *node.Facts) bool {
-	return f.Nothing() && errors.Is(f.Manifests.Err, fs.ErrNotExist) && errors.Is(f.Kubelet.ConfigErr, fs.ErrNotExist) && len(f.Runs.Runs) == 0 && len(f.Unmounted) == 0
+	unconfigured := errors.Is(f.Manifests.Err, fs.ErrNotExist) && errors.Is(f.Kubelet.ConfigErr, fs.ErrNotExist)
+	hasTraces := len(f.Runs.Runs) > 0 || len(f.Unmounted) > 0
+	return f.Nothing() && unconfigured && !hasTraces
 }
 
 // Here describes the role of this machine in a cluster.

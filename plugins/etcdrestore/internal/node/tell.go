@@ -30,7 +30,8 @@ The command can be repeated. If it comes too late, it is refused.
 
 ` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Refused),
 		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 || len(args) > 2 || args[0] != string(journal.Go) && args[0] != string(journal.Abort) {
+			isSignal := func() bool { return args[0] == string(journal.Go) || args[0] == string(journal.Abort) }
+			if len(args) == 0 || len(args) > 2 || !isSignal() {
 				return command.UsageError(cmd, fmt.Errorf("go or abort expected, and then a RUN at most, got %q", args))
 			}
 			return nil
@@ -46,7 +47,8 @@ func (o *NodeOptions) tell(signal journal.Signal, name string) error {
 	if err != nil {
 		return err
 	}
-	if signal == journal.Abort && noderejoin.IsPlan(run.Plan) && run.State.Outcome == "" && !run.State.GoingBack && journal.Busy(o.runsFolder()) {
+	goesForward := run.State.Outcome == "" && !run.State.GoingBack
+	if signal == journal.Abort && noderejoin.IsPlan(run.Plan) && goesForward && journal.Busy(o.runsFolder()) {
 		return output.WithHint(fmt.Errorf("%w: run %s is a rejoin, which does not listen while it works", noderestore.ErrTooLate, run.Name),
 			"wait until it has ended, then roll it back if it is not complete: kubectl etcd-restore node runs %s", run.Name)
 	}

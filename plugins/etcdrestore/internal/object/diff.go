@@ -137,7 +137,8 @@ func (o *DiffOptions) AddFlags(fs *pflag.FlagSet) {
 
 // completeArgs completes the snapshots, and then resources.
 func (o *DiffOptions) completeArgs(cmd *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	if len(args) == 0 || len(args) == 1 && !o.Live && len(o.Endpoints) == 0 {
+	comparesLive := o.Live || len(o.Endpoints) > 0
+	if len(args) == 0 || len(args) == 1 && !comparesLive {
 		return nil, cobra.ShellCompDirectiveDefault
 	}
 	return o.objects().completeResources(args[0])(cmd, args, begun)
@@ -268,7 +269,8 @@ func (o *DiffOptions) wanted(names ...*kubeobject.Names) (func(kubeobject.Path) 
 		if len(chosen) == 0 {
 			return namespace == "" || p.Namespace == namespace
 		}
-		return slices.Contains(chosen, p.Resource) && (namespace == "" || p.Namespace == "" || p.Namespace == namespace)
+		inNamespace := namespace == "" || p.Namespace == "" || p.Namespace == namespace
+		return slices.Contains(chosen, p.Resource) && inNamespace
 	}, nil
 }
 

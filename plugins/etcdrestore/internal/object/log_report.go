@@ -112,7 +112,9 @@ func (r *logReport) Change(c kubelog.Change) error {
 // user creates an object in it.
 func (r *logReport) trackLoss(c kubelog.Change) {
 	gone := c.Op == kubelog.Deleting || c.Op == kubelog.Deleted
-	if c.Op == kubelog.Changed && !c.Made && len(c.Fields) > 0 && len(r.Chosen) == 1 && strings.Contains(r.Chosen[0], "/") && rank(c.Fields[0]) == 0 {
+	edited := c.Op == kubelog.Changed && !c.Made && len(c.Fields) > 0
+	oneObject := len(r.Chosen) == 1 && strings.Contains(r.Chosen[0], "/")
+	if edited && oneObject && rank(c.Fields[0]) == 0 {
 		r.last = &kubelog.Change{Path: c.Path, Revision: c.Revision, Line: c.Line}
 	}
 	switch _, known := r.lost[c.Path]; {
@@ -131,7 +133,9 @@ func (r *logReport) trackLoss(c kubelog.Change) {
 func (r *logReport) mostImportantLoss() (loss *kubelog.Change) {
 	for _, l := range r.lost {
 		is := isNamespace(l.Resource)
-		if loss == nil || is && !isNamespace(loss.Resource) || is == isNamespace(loss.Resource) && l.Time.After(loss.Time) {
+		weightier := func() bool { return is && !isNamespace(loss.Resource) }
+		later := func() bool { return is == isNamespace(loss.Resource) && l.Time.After(loss.Time) }
+		if loss == nil || weightier() || later() {
 			loss = &l
 		}
 	}

@@ -130,12 +130,13 @@ func (o *LsOptions) Validate() (err error) {
 	if o.selector, err = labels.Parse(o.Selector); err != nil {
 		return fmt.Errorf("--selector: %w", err)
 	}
+	filters := o.Selector != "" || o.namespace() != "" || o.AllNamespaces
 	switch {
 	case o.Form != "" && !slices.Contains(lsForms(), o.Form):
 		return fmt.Errorf("--output must be one of %s, not %q", strings.Join(lsForms(), ", "), o.Form)
 	case !slices.Contains(o.orders(), o.SortBy):
 		return fmt.Errorf("--sort-by must be one of %s here, not %q", strings.Join(o.orders(), ", "), o.SortBy)
-	case o.Resources == "" && (o.Selector != "" || o.namespace() != "" || o.AllNamespaces):
+	case o.Resources == "" && filters:
 		return errors.New("-n, -A and -l need a RESOURCE")
 	}
 	return cmp.Or(checkNamespaces(o.AllNamespaces, o.namespace()), o.ObjectsOptions.Validate())

@@ -174,7 +174,8 @@ func newUndoReport(o *UndoOptions, server string, state *kubeobject.Index) (*und
 // setPlan adds the objects and warnings of the plan.
 func (r *undoReport) setPlan(p *undo.Plan) {
 	for _, i := range p.Items {
-		if i.Dependent && (i.Action == undo.Leave && !i.Missed || i.Action == undo.Same && len(i.Notes)+len(i.Altered) == 0) {
+		needsNothing := i.Action == undo.Leave && !i.Missed || i.Action == undo.Same && len(i.Notes)+len(i.Altered) == 0
+		if i.Dependent && needsNothing {
 			continue
 		}
 		r.Objects = append(r.Objects, undoFact{
@@ -204,7 +205,8 @@ func (r *undoReport) advise(i *undo.Item) {
 	if advice := r.options.howToDecrypt(i.Cause); advice != "" && !slices.Contains(r.advice, advice) {
 		r.advice = append(r.advice, advice)
 	}
-	if !r.editable && (apierrors.IsInvalid(i.Cause) && i.Fields == nil || errors.Is(i.Cause, undo.ErrOldVersion)) {
+	needsEdit := apierrors.IsInvalid(i.Cause) && i.Fields == nil || errors.Is(i.Cause, undo.ErrOldVersion)
+	if !r.editable && needsEdit {
 		r.editable = true
 		r.advice = append(r.advice, "to correct an object by hand, print it, edit it and pass it to kubectl create: "+r.options.getCommand(i.Path, r.Revision))
 	}
@@ -259,7 +261,8 @@ func waitCommands(p *undo.Plan, connection string) (commands []string) {
 	const most = 5
 	gone := map[string]bool{}
 	for _, i := range p.Items { // namespaces come first
-		if !i.Ending || i.Done || gone[i.Namespace] || i.Action == undo.Leave || len(commands) == most {
+		blocks := i.Ending && !i.Done
+		if !blocks || gone[i.Namespace] || i.Action == undo.Leave || len(commands) == most {
 			continue
 		}
 		if isNamespace(i.Resource) {
@@ -409,7 +412,8 @@ func (f undoFact) print(p *page.Page, r *undoReport) {
 	case f.Action == undo.Fail, f.missed:
 		below(f.Reason)
 	}
-	if !r.DryRun && !f.Done && (f.Action == undo.Create || f.Action == undo.Replace) {
+	writes := f.Action == undo.Create || f.Action == undo.Replace
+	if !r.DryRun && !f.Done && writes {
 		below("not done: undo stopped earlier")
 	}
 	if f.Needed {
@@ -443,7 +447,8 @@ func (r *undoReport) printTotals(p *page.Page) {
 		if f.Action == undo.Leave && !f.missed {
 			left.add(f.Resource + ", " + f.Reason)
 		}
-		if r.DryRun && f.Untried != "" && (f.Action == undo.Create || f.Action == undo.Replace) {
+		writes := f.Action == undo.Create || f.Action == undo.Replace
+		if r.DryRun && f.Untried != "" && writes {
 			untried.add(f.Untried)
 		}
 	}

@@ -32,7 +32,9 @@ func (c choice) chooses(p kubeobject.Path) bool {
 }
 
 func (c choice) is(p kubeobject.Path) bool {
-	return c.resource == p.Resource && (c.name == "" || c.name == p.Name) && (c.namespace == "" || p.Namespace == "" || c.namespace == p.Namespace)
+	byName := c.name == "" || c.name == p.Name
+	byNamespace := c.namespace == "" || p.Namespace == "" || c.namespace == p.Namespace
+	return c.resource == p.Resource && byName && byNamespace
 }
 
 func isNamespace(r kubeschema.GroupResource) bool { return r.String() == "namespaces" }
@@ -76,7 +78,9 @@ func (o *UndoOptions) selection(ix *kubeobject.Index, names *kubeobject.Names) (
 	}
 	namespace := o.namespace()
 	return undo.Selection{Labels: o.selector, Wanted: func(p kubeobject.Path) bool {
-		if namespace != "" && p.Namespace != namespace && (p.Namespace != "" || len(choices) == 0) {
+		otherNamespace := namespace != "" && p.Namespace != namespace
+		chosenGlobal := p.Namespace == "" && len(choices) > 0
+		if otherNamespace && !chosenGlobal {
 			return false
 		}
 		return len(choices) == 0 || slices.ContainsFunc(choices, func(c choice) bool { return c.chooses(p) })
