@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -10,11 +11,13 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/coreos/go-semver/semver"
 
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
@@ -96,7 +99,7 @@ func pod(name string, c cri.Container) cri.Pod {
 // dead returns the facts about the same node after its etcd was killed.
 func dead(t *testing.T) *node.Facts {
 	f := healthy(t)
-	f.Live = node.Live{Endpoint: "https://127.0.0.1:2379", Err: errors.New("https://127.0.0.1:2379: unreachable: connection refused")}
+	f.Live = node.Live{Endpoint: "https://127.0.0.1:2379", Err: fmt.Errorf("https://127.0.0.1:2379: unreachable: %w", syscall.ECONNREFUSED)}
 	f.Data.Running = false
 	f.Data.Source.Ahead = 7
 	f.Runtime.Pods[0] = pod("etcd", cri.Container{State: cri.Exited, ExitCode: 137, Reason: "OOMKilled", Attempt: 5, Finished: noon.Add(-20 * time.Second)})
@@ -354,7 +357,7 @@ func TestVerdict(t *testing.T) {
 		}, topology.StateDown, "no restore is needed", "kubelet-client-current.pem\npkill "},
 		"all expired, etcd is down": {func(f *node.Facts) {
 			expire(f)
-			f.Live, f.Data.Running = node.Live{Err: errors.New("refused")}, false
+			f.Live, f.Data.Running = node.Live{Err: syscall.ECONNREFUSED}, false
 		}, topology.StateDown, "certificates have expired", "systemctl restart kubelet"},
 		"all expired, the API server is down": {func(f *node.Facts) {
 			expire(f)
@@ -362,7 +365,7 @@ func TestVerdict(t *testing.T) {
 		}, topology.StateDegraded, "the API server is not trusted", "kubeadm certs renew all"},
 		"all expired, and no data": {func(f *node.Facts) {
 			expire(f)
-			f.Live, f.Data = node.Live{Err: errors.New("refused")}, node.Data{Err: fs.ErrNotExist}
+			f.Live, f.Data = node.Live{Err: syscall.ECONNREFUSED}, node.Data{Err: fs.ErrNotExist}
 		}, topology.StateDown, "no data", "node run SNAPSHOT"},
 		"the etcds of other hosts have no leader": {func(f *node.Facts) {
 			*f = *withoutEtcd(t)
@@ -397,25 +400,25 @@ func TestVerdict(t *testing.T) {
 			topology.StateDegraded, "stray file", "mv -n '/etc/kubernetes/manifests/my old.yaml' /root/",
 		},
 		"hangs": {
-			func(f *node.Facts) { f.Live = node.Live{Err: errors.New("deadline")} },
+			func(f *node.Facts) { f.Live = node.Live{Err: context.DeadlineExceeded} },
 			topology.StateDown, "does not answer", "crictl logs",
 		},
 		"manifest gone, etcd dead": {func(f *node.Facts) {
 			f.Etcd = node.Etcd{Err: staticpod.ErrNoEtcd}
-			f.Live = node.Live{Err: errors.New("refused")}
+			f.Live = node.Live{Err: syscall.ECONNREFUSED}
 			f.Data.Running, f.Data.Assumed = false, true
 		}, topology.StateDown, "no manifest", "node save snapshot.db --from data-dir"},
 		"manifest gone, etcd runs": {func(f *node.Facts) { f.Etcd = node.Etcd{Err: staticpod.ErrNoEtcd} }, topology.StateDegraded, "unclear", "grep -rlsE"},
 		"log damaged": {func(f *node.Facts) {
-			f.Live = node.Live{Err: errors.New("refused")}
+			f.Live = node.Live{Err: syscall.ECONNREFUSED}
 			f.Data.Running, f.Data.SourceErr = false, datadir.ErrCorrupt
 		}, topology.StateDown, "damaged", "node save snapshot.db --from data-dir --allow-partial"},
 		"log gone": {func(f *node.Facts) {
-			f.Live = node.Live{Err: errors.New("refused")}
+			f.Live = node.Live{Err: syscall.ECONNREFUSED}
 			f.Data.Running, f.Data.SourceErr = false, datadir.ErrNotDataDir
 		}, topology.StateDown, "can be read, at revision 1514", "node run SNAPSHOT"},
 		"database unreadable": {func(f *node.Facts) {
-			f.Live = node.Live{Err: errors.New("refused")}
+			f.Live = node.Live{Err: syscall.ECONNREFUSED}
 			f.Data.Running, f.Data.SourceErr, f.Data.Source = false, datadir.ErrNotDataDir, evidence.Source{}
 		}, topology.StateDown, "cannot be read", "node run SNAPSHOT"},
 	} {
@@ -464,7 +467,9 @@ type expired struct{}
 
 func (expired) Error() string { return "certificate not usable: peer.crt expired" }
 
-func (expired) Hint() string { return "run kubeadm certs renew etcd-peer" }
+func (expired) Renewal() (command, note string, why reason.Code) {
+	return "kubeadm certs renew etcd-peer", "", ""
+}
 
 // TestPlanNamesTheDatabase checks that plan and save print the same SHA-256.
 func TestPlanNamesTheDatabase(t *testing.T) {
