@@ -7,10 +7,12 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/mounttable"
 )
 
 // ErrNoPlace is returned if there is no suitable place for a new data directory near the old one.
@@ -142,24 +144,11 @@ func MountPoint(dir string) (bool, error) {
 	if device != parent {
 		return true, nil
 	}
-	table, err := os.ReadFile("/proc/self/mountinfo")
+	mounted, err := mounttable.Mounted(mounttable.Mountinfo)
 	if errors.Is(err, fs.ErrNotExist) { // not Linux
 		return false, nil
 	} else if err != nil {
 		return false, fmt.Errorf("list of mounts: %w", err)
 	}
-	return mountedAt(string(table), dir), nil
-}
-
-// mountedAt reports whether the kernel's list of mounts (proc_pid_mountinfo(5)) contains dir. The list has
-// octal codes for white space and backslashes.
-func mountedAt(table, dir string) bool {
-	escaped := strings.NewReplacer(`\`, `\134`, " ", `\040`, "\t", `\011`, "\n", `\012`, "#", `\043`).Replace(dir)
-	for line := range strings.Lines(table) {
-		fields := strings.Fields(line)
-		if len(fields) > 4 && (fields[4] == escaped || fields[4] == strings.ReplaceAll(escaped, `\043`, "#")) {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(mounted, dir), nil
 }

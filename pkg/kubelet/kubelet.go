@@ -3,7 +3,6 @@
 package kubelet
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -12,14 +11,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/internal/reason"
-	processes "github.com/etcd-restore/etcd-restore/pkg/internal/host/process"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/process"
 )
 
 // DefaultHealthz is the default address of the kubelet's health port.
@@ -54,8 +52,8 @@ func inspect(ctx context.Context, proc, healthz string) (State, error) {
 	if err != nil {
 		return State{}, err
 	}
-	s := State{PID: p.pid, Started: p.started, Healthy: checkHealth(ctx, healthz)}
-	for s.Healthy != nil && time.Since(p.started) < startupTime && pause(ctx) {
+	s := State{PID: p.PID, Started: p.Started, Healthy: checkHealth(ctx, healthz)}
+	for s.Healthy != nil && time.Since(p.Started) < startupTime && pause(ctx) {
 		s.Healthy = checkHealth(ctx, healthz)
 	}
 	return s, nil
@@ -106,15 +104,13 @@ func PodDirs() string { return podDirs("/proc") }
 func podDirs(proc string) string {
 	dir := defaultRootDir
 	if p, err := find(proc); err == nil {
-		line, _ := os.ReadFile(filepath.Join(proc, strconv.Itoa(p.pid), "cmdline"))
-		words := strings.Split(string(line), "\x00")
-		for i, word := range words {
+		for i, word := range p.Args {
 			name, value, ok := strings.Cut(word, "=")
 			if name = strings.ReplaceAll(name, "_", "-"); name != "--root-dir" { // the kubelet accepts both
 				continue
 			}
-			if !ok && i+1 < len(words) {
-				value = words[i+1]
+			if !ok && i+1 < len(p.Args) {
+				value = p.Args[i+1]
 			}
 			dir = value
 		}
@@ -125,88 +121,13 @@ func podDirs(proc string) string {
 	return filepath.Join(proc, "1", "root", dir, "pods") // containers mount only the default directory
 }
 
-type process struct {
-	pid     int
-	started time.Time
-	ticks   string // time of the start in the kernel's clock ticks; unique together with the pid
-}
-
-// find finds the kubelet among the processes in proc. It ignores kubelets in other
-// containers, which have another root directory.
-func find(proc string) (process, error) {
-	dirs, err := filepath.Glob(filepath.Join(proc, "[0-9]*"))
-	if err != nil {
-		return process{}, err
+// find finds the kubelet among the processes in proc.
+func find(proc string) (process.Daemon, error) {
+	p, found := process.FindDaemon(proc, "kubelet")
+	if !found {
+		return p, hint.New(ErrNotRunning, "start it: systemctl start kubelet")
 	}
-	for _, dir := range dirs {
-		name, err := os.ReadFile(filepath.Join(dir, "comm"))
-		if err != nil || string(bytes.TrimSpace(name)) != "kubelet" || !sameRoot(proc, dir) {
-			continue
-		}
-		pid, err := strconv.Atoi(filepath.Base(dir))
-		if err != nil {
-			continue
-		}
-		ticks, started, err := startOf(proc, dir)
-		if err != nil { // the process has ended
-			continue
-		}
-		return process{pid, started, ticks}, nil
-	}
-	return process{}, hint.New(ErrNotRunning, "start it: systemctl start kubelet")
-}
-
-// sameRoot reports whether a process has the root directory of this process or of process 1.
-// In a container that sees the processes of its host, process 1 has the host's. Without the
-// permission to read the root directory, sameRoot reports whether the process may use this network.
-func sameRoot(proc, dir string) bool {
-	other, err := os.Stat(filepath.Join(dir, "root", "."))
-	if err != nil {
-		return !processes.OtherNetwork(proc, dir)
-	}
-	for _, process := range []string{"self", "1"} {
-		own, err := os.Stat(filepath.Join(proc, process, "root", "."))
-		if process == "self" && err != nil || err == nil && os.SameFile(own, other) {
-			return true
-		}
-	}
-	return false
-}
-
-// ticksPerSecond is the unit of times in /proc, on all architectures.
-const ticksPerSecond = 100
-
-// startOf returns when a process started, from field 22 of its stat file, which has ticks
-// since the boot. See proc_pid_stat(5). For a zombie, it returns an error.
-func startOf(proc, dir string) (ticks string, started time.Time, err error) {
-	stat, err := os.ReadFile(filepath.Join(dir, "stat"))
-	if err != nil {
-		return "", time.Time{}, err
-	}
-	// The name in field 2 can contain any character, also a parenthesis.
-	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
-	if len(fields) < 20 {
-		return "", time.Time{}, fmt.Errorf("%s/stat: %d fields", dir, len(fields))
-	}
-	if state := string(fields[0]); state == "Z" || state == "X" {
-		return "", time.Time{}, fmt.Errorf("%s/stat: the process has ended", dir)
-	}
-	ticks = string(fields[19])
-	n, err := strconv.ParseInt(ticks, 10, 64)
-	if err != nil {
-		return "", time.Time{}, err
-	}
-	uptime, err := os.ReadFile(filepath.Join(proc, "uptime"))
-	if err != nil {
-		return "", time.Time{}, err
-	}
-	word, _, _ := bytes.Cut(uptime, []byte(" "))
-	up, err := strconv.ParseFloat(string(word), 64)
-	if err != nil {
-		return "", time.Time{}, err
-	}
-	age := up - float64(n)/ticksPerSecond
-	return ticks, time.Now().Add(-time.Duration(age * float64(time.Second))), nil
+	return p, nil
 }
 
 // restartTimeout includes the 10 s that systemd waits with kubeadm's unit before it
@@ -233,15 +154,15 @@ func restart(ctx context.Context, proc string, end func(context.Context, int) er
 	if err != nil && !errors.Is(err, ErrNotRunning) {
 		return err
 	}
-	if err := end(ctx, before.pid); err != nil {
+	if err := end(ctx, before.PID); err != nil {
 		return fmt.Errorf("%w: %w", ErrRestart, err)
 	}
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
 	for {
 		now, err := find(proc)
-		if err == nil && now.pid == before.pid && now.ticks == before.ticks {
-			err = fmt.Errorf("process %d has not ended", before.pid)
+		if err == nil && now.PID == before.PID && now.Ticks == before.Ticks {
+			err = fmt.Errorf("process %d has not ended", before.PID)
 		}
 		if err == nil {
 			err = checkHealth(ctx, healthz)
@@ -272,11 +193,11 @@ func terminate(pid int) error {
 	if pid == 0 {
 		return nil
 	}
-	process, err := os.FindProcess(pid)
+	kubelet, err := os.FindProcess(pid)
 	if err != nil {
 		return err
 	}
-	if err := process.Signal(syscall.SIGTERM); !errors.Is(err, os.ErrProcessDone) {
+	if err := kubelet.Signal(syscall.SIGTERM); !errors.Is(err, os.ErrProcessDone) {
 		return err
 	}
 	return nil

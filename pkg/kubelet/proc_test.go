@@ -63,7 +63,7 @@ func (p proc) process(t *testing.T, pid int, comm, state string, ticks int) {
 	t.Helper()
 	dir := strconv.Itoa(pid)
 	p.write(t, dir+"/comm", comm+"\n")
-	p.write(t, dir+"/stat", fmt.Sprintf("%d (%s) %s 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 %d 20 21\n", pid, comm, state, ticks))
+	p.write(t, dir+"/stat", fmt.Sprintf("%d (%s) %s 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 %d%s\n", pid, comm, state, ticks, strings.Repeat(" 0", 30)))
 	p.link(t, dir+"/root", "/")
 }
 
@@ -133,7 +133,7 @@ func TestFindProcess(t *testing.T) {
 			p := newProc(t)
 			tc.set(t, p)
 			got, err := find(string(p))
-			if got.pid != tc.want || (tc.want == 0) != errors.Is(err, ErrNotRunning) {
+			if got.PID != tc.want || (tc.want == 0) != errors.Is(err, ErrNotRunning) {
 				t.Errorf("got %+v, %v", got, err)
 			}
 			if err != nil && hint.Of(err) == "" {
@@ -164,17 +164,17 @@ func TestPodDirs(t *testing.T) {
 	}
 }
 
-// TestStartOf uses names of processes that contain what separates fields.
-func TestStartOf(t *testing.T) {
+// TestStartTime uses names of processes that contain what separates fields.
+func TestStartTime(t *testing.T) {
 	t.Parallel()
 	p := newProc(t)
 	p.process(t, 42, "kubelet", "S", 98050) // 980.5 s after the boot, 20 s ago
 	for _, name := range []string{"kubelet", "a) S 1 (b", "", ") ) )"} {
-		p.write(t, "42/stat", fmt.Sprintf("42 (%s) S 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 98050 20\n", name))
-		ticks, started, err := startOf(string(p), filepath.Join(string(p), "42"))
+		p.write(t, "42/stat", fmt.Sprintf("42 (%s) S 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 98050%s\n", name, strings.Repeat(" 0", 30)))
+		got, err := find(string(p))
 		kit.Must(t, err)
-		if age := time.Since(started); ticks != "98050" || age < 20*time.Second || age > 50*time.Second {
-			t.Errorf("%q: %s ticks, %s ago", name, ticks, age)
+		if age := time.Since(got.Started); got.Ticks != 98050 || age < 20*time.Second || age > 50*time.Second {
+			t.Errorf("%q: %d ticks, %s ago", name, got.Ticks, age)
 		}
 	}
 }
@@ -190,7 +190,7 @@ func TestRealProcess(t *testing.T) {
 	p.link(t, strconv.Itoa(cmd.Process.Pid), fmt.Sprintf("/proc/%d", cmd.Process.Pid))
 	got, err := find(string(p))
 	kit.Must(t, err)
-	if off := got.started.Sub(begun); got.pid != cmd.Process.Pid || off < -time.Second || off > time.Minute {
+	if off := got.Started.Sub(begun); got.PID != cmd.Process.Pid || off < -time.Second || off > time.Minute {
 		t.Errorf("got %+v, which is %s after the start", got, off)
 	}
 	kit.Must(t, terminate(cmd.Process.Pid))

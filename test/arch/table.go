@@ -33,6 +33,7 @@ func Table() []Row {
 		lowpriority  = "pkg/internal/base/lowpriority"
 		keyset       = "pkg/internal/db/keyset"
 		zstdframes   = "pkg/internal/db/zstdframes"
+		mounttable   = "pkg/internal/base/mounttable"
 		ctxio        = "pkg/internal/base/ctxio"
 		datalock     = "pkg/internal/db/datalock"
 		ioerr        = "pkg/internal/base/ioerr"
@@ -159,6 +160,7 @@ func Table() []Row {
 		{lowpriority, nil, ground()},
 		{zstdframes, nil, ground()},
 		{ctxio, nil, ground()},
+		{mounttable, nil, ground()},
 		{logerror, nil, ground()},
 		{ioerr, []string{hint, durable}, ground()},
 		{jsonfield, nil, ground()},
@@ -176,7 +178,7 @@ func Table() []Row {
 		{revision, nil, append(ground(), Ban{"*.*/...", "revision is arithmetic: pass it plain numbers"})},
 		{keyspace, []string{hint, boltfile, keyset, schema}, ground()},
 		{snapshot, []string{ctxio, ioerr, hint, durable, boltfile, keyset, schema, datalock, membership, keyspace}, ground()},
-		{datadir, []string{hint, durable, boltfile, schema, membership, snapshot}, ground()},
+		{datadir, []string{mounttable, hint, durable, boltfile, schema, membership, snapshot}, ground()},
 		{evidence, []string{hint, schema, revision, snapshot, datadir}, ground()},
 		{restore, []string{hint, mounts, lowpriority, durable, boltfile, schema, datalock, membership, revision, keyspace, snapshot, datadir, evidence}, ground()},
 		{salvage, []string{hint, newfile, boltfile, schema, datalock, keyspace, snapshot, datadir}, ground()},
@@ -185,7 +187,7 @@ func Table() []Row {
 		// Archives: the history of a cluster, in a directory or bucket.
 		{bktstore, nil, library()},
 		{httplimit, []string{ctxio}, library()},
-		{directory, []string{ctxio, hint, durable, newfile, bktstore}, library()},
+		{directory, []string{mounttable, ctxio, hint, durable, newfile, bktstore}, library()},
 		{awsconfig, []string{hint, textencoding, bktstore}, library()},
 		{s3, []string{shellword, ctxio, hint, textencoding, bktstore, httplimit, awsconfig}, library()},
 		{azure, []string{shellword, hint, bktstore, httplimit}, library()},
@@ -204,7 +206,7 @@ func Table() []Row {
 		{nodebackup, []string{components, staticpod, kubeadm}, settings()},
 		{manualedits, []string{components}, live()},
 		{kubeadmcmd, []string{components}, live()},
-		{mounts, []string{hint}, ground()},
+		{mounts, []string{mounttable, hint}, ground()},
 		{identity, nil, ground()},
 		{systemd, []string{ctxio, hint, durable, logerror}, live()},
 		{process, nil, live()},

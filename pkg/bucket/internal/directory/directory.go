@@ -20,6 +20,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/mounttable"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 )
 
@@ -34,7 +35,7 @@ type directory struct {
 
 // Open returns the bucket in the directory at path, which need not exist.
 func Open(url, path string) store.Bucket {
-	return &directory{url: url, path: path, mounts: mounts{fstab: "/etc/fstab", info: mountinfo}}
+	return &directory{url: url, path: path, mounts: mounts{fstab: mounttable.Fstab, info: mounttable.Mountinfo}}
 }
 
 func (d *directory) URL() string { return d.url }
@@ -90,7 +91,7 @@ func (d *directory) checkMounted() error {
 		return nil
 	}
 	err := fmt.Errorf("%s is not mounted, and it contains the archive", at)
-	if slices.Contains(column(d.mounts.fstab, 1, nil), at) {
+	if d.mounts.configured(func(e mounttable.Entry) bool { return e.Path == at }) != nil {
 		return hint.New(err, "mount it: mount %s", hint.Path(at))
 	}
 	return hint.New(err, "mount it again")

@@ -14,6 +14,7 @@ import (
 	"github.com/coreos/go-systemd/v22/unit"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/mounttable"
 )
 
 // configured returns the mounts from all configurations. For each configuration that cannot be read, unread
@@ -21,7 +22,7 @@ import (
 func (h host) configured(ctx context.Context) (all, unread []Mount) {
 	fstab, err := h.fstab()
 	if err != nil {
-		unread = append(unread, Mount{From: "/etc/fstab", Unknown: err.Error()})
+		unread = append(unread, Mount{From: mounttable.Fstab, Unknown: err.Error()})
 	}
 	datasets, err := h.datasets(ctx)
 	if err != nil {
@@ -32,28 +33,19 @@ func (h host) configured(ctx context.Context) (all, unread []Mount) {
 
 // fstab returns the mounts in /etc/fstab, see fstab(5).
 func (h host) fstab() (all []Mount, err error) {
-	const file = "/etc/fstab"
-	text, err := os.ReadFile(h.local(file))
+	entries, err := mounttable.Configured(h.local(mounttable.Fstab))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // a missing file configures no mounts
 		return nil, err
 	}
-	octal := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\043`, "#", `\134`, `\`)
-	for line := range strings.Lines(string(text)) {
-		fields := strings.Fields(line)
-		if len(fields) < 3 || strings.HasPrefix(fields[0], "#") {
+	for _, e := range entries {
+		bind := slices.Contains(e.Options, "bind") || slices.Contains(e.Options, "rbind")
+		storesData := e.Type != "" && (kept(e.Type) || bind)
+		if !path.IsAbs(e.Path) || e.Path == "/" || !storesData {
 			continue
 		}
-		options := []string{}
-		if len(fields) > 3 {
-			options = strings.Split(fields[3], ",")
-		}
-		bind := slices.Contains(options, "bind") || slices.Contains(options, "rbind")
-		dir := path.Clean(octal.Replace(fields[1]))
-		storesData := kept(fields[2]) || bind
-		if !path.IsAbs(dir) || dir == "/" || !storesData {
-			continue
-		}
-		all = append(all, Mount{Path: dir, Source: octal.Replace(fields[0]), From: file, Command: mount(dir), Manual: slices.Contains(options, "noauto"), bind: bind})
+		all = append(all, Mount{
+			Path: e.Path, Source: e.Source, From: mounttable.Fstab, Command: mount(e.Path), Manual: slices.Contains(e.Options, "noauto"), bind: bind,
+		})
 	}
 	return all, nil
 }

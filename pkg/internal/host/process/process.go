@@ -115,13 +115,13 @@ func belongs(proc procfs.Proc, root string) bool {
 	if same(own, dir(proc, "root")) {
 		return true
 	}
-	return own == "/" && !OtherNetwork(procfs.DefaultMountPoint, dir(proc))
+	return own == "/" && !otherNetwork(procfs.DefaultMountPoint, dir(proc))
 }
 
-// OtherNetwork reports whether a process is known to have another network namespace than this program. proc is the mount
+// otherNetwork reports whether a process is known to have another network namespace than this program. proc is the mount
 // point of the proc file system, and process is the directory of the process in it. Only root can read the link ns/net,
 // but the files in net are readable for all users, and each namespace has its own.
-func OtherNetwork(proc, process string) bool {
+func otherNetwork(proc, process string) bool {
 	theirs, err := os.Stat(filepath.Join(process, "net", "dev"))
 	if err != nil {
 		return false
