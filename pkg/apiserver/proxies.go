@@ -23,8 +23,9 @@ func serverIn(kubeconfig string) string {
 // which read the URL only when they start.
 const serverAnnotation = "etcd-restore/api-server"
 
-// LeadProxies changes the URL at which all kube-proxies connect to the API server. It changes nothing if
-// they already use this URL, or if kubeadm has not installed kube-proxy in this cluster.
+// LeadProxies points kube-proxy at another API server: it writes the URL server into the kubeconfig of all
+// kube-proxies, and replaces their pods. It changes nothing if they already use this URL,
+// or if kubeadm has not installed kube-proxy in this cluster.
 func (c *Client) LeadProxies(ctx context.Context, server string) error {
 	const namespace, name, key = "kube-system", "kube-proxy", "kubeconfig.conf"
 	config, err := c.kube.CoreV1().ConfigMaps(namespace).Get(ctx, name, metav1.GetOptions{})

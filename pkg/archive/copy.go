@@ -66,7 +66,7 @@ func (c *copier) reportHoles(ctx context.Context) error {
 	lines, _, err := (&Archive{Bucket: c.to.Bucket, Key: c.to.Key}).Overview(ctx)
 	for _, l := range lines {
 		for _, p := range l.LostPeriods() {
-			c.leaveOut(l.Name, fmt.Errorf("%w: the changes from %s to %s are missing", ErrGap, formatTime(p[0]), formatTime(p[1])))
+			c.recordUnusable(l.Name, fmt.Errorf("%w: the changes from %s to %s are missing", ErrGap, formatTime(p[0]), formatTime(p[1])))
 		}
 	}
 	return err
@@ -317,8 +317,8 @@ func (c *copier) copyLine(ctx context.Context, l *linePair) error {
 	return c.storeLinks(ctx, l.from.Name) // those that an interruption has left out, or that repair has added
 }
 
-// leaveOut records that an object is damaged or missing.
-func (c *copier) leaveOut(name string, why error) {
+// recordUnusable records that an object is damaged or missing.
+func (c *copier) recordUnusable(name string, why error) {
 	switch {
 	case errors.Is(why, ErrKey): // the key is the right one
 		why = fmt.Errorf("%w: its seal is wrong", ErrForged)

@@ -209,7 +209,7 @@ func (p *folderPair) fill(ctx context.Context, complete, thin bool) error {
 		return err
 	}
 	if p.baseErr != nil && !p.sourceRecords().deleted() && !errors.Is(p.baseErr, errDeleting) {
-		p.leaveOut(p.source.path(""), p.baseErr)
+		p.recordUnusable(p.source.path(""), p.baseErr)
 		p.outdated = nil // the policy needs another snapshot instead of this one
 	}
 	if !pruned && complete {
@@ -249,16 +249,16 @@ const namedSegments = 100
 func (p *folderPair) report(damaged map[string]error) {
 	names := slices.Sorted(maps.Keys(damaged))
 	for _, name := range names[:min(len(names), namedSegments)] {
-		p.leaveOut(p.source.path(name), damaged[name])
+		p.recordUnusable(p.source.path(name), damaged[name])
 	}
 	if more := len(names) - namedSegments; more > 0 {
-		p.leaveOut(p.source.path(""), fmt.Errorf("%w: %d more segments", ErrForged, more))
+		p.recordUnusable(p.source.path(""), fmt.Errorf("%w: %d more segments", ErrForged, more))
 	}
 	if len(damaged) > 0 {
 		return
 	}
 	for _, gap := range p.copy.Gaps() {
-		p.leaveOut(p.source.path(""), fmt.Errorf("%w: revisions %d to %d are missing", ErrGap, gap.From, gap.To))
+		p.recordUnusable(p.source.path(""), fmt.Errorf("%w: revisions %d to %d are missing", ErrGap, gap.From, gap.To))
 	}
 }
 
@@ -269,13 +269,13 @@ func (p *folderPair) completeBase(ctx context.Context) error {
 		return err
 	}
 	if err := p.storeBytes(ctx, p.copy.path(baseName), p.description); errors.Is(err, bucket.ErrDiffers) {
-		p.leaveOut(p.copy.path(baseName), err)
+		p.recordUnusable(p.copy.path(baseName), err)
 	} else if err != nil {
 		return err
 	}
 	p.copy.complete = true
 	if l.at > 0 && p.copy.Name > l.last && l.to.lostBefore(l.at, p.copy) {
-		p.leaveOut(l.to.Name, fmt.Errorf("%w: revisions %d to %d, before %s, are missing, and prune has no record of them", ErrGap, l.at+1, p.copy.Revision, p.copy.path("")))
+		p.recordUnusable(l.to.Name, fmt.Errorf("%w: revisions %d to %d, before %s, are missing, and prune has no record of them", ErrGap, l.at+1, p.copy.Revision, p.copy.path("")))
 	}
 	if !slices.Contains(l.to.Bases, p.copy) {
 		l.to.Bases = append(l.to.Bases, p.copy)

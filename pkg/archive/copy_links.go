@@ -50,7 +50,7 @@ func (c *copier) readLinks(ctx context.Context) error {
 			c.links = append(c.links, link{l.after, b.Line, object})
 		case errors.Is(err, bucket.ErrNotFound):
 		case isDamage(err):
-			c.leaveOut(nextAfter(l.origin()), err)
+			c.recordUnusable(nextAfter(l.origin()), err)
 		default:
 			return err
 		}

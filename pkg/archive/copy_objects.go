@@ -271,7 +271,7 @@ func (c *copier) copyPKIs(ctx context.Context) error {
 			continue
 		}
 		if err := c.copyPKI(ctx, v); isCopyDamage(err) {
-			c.leaveOut(name, err)
+			c.recordUnusable(name, err)
 		} else if err != nil {
 			return err
 		}

@@ -129,7 +129,7 @@ func (p *folderPair) recordAbsent(ctx context.Context) error {
 		return nil
 	case !all.deleted():
 		if p.baseErr == nil {
-			p.leaveOut(p.source.path(baseName), errKept(p.source))
+			p.recordUnusable(p.source.path(baseName), errKept(p.source))
 		}
 		return nil
 	case p.source.Name < p.line.last:

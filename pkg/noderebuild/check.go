@@ -130,11 +130,11 @@ func (p *Plan) preflight(ctx context.Context) error {
 	if err := os.WriteFile(config, []byte(p.Config), 0o600); err != nil {
 		return err
 	}
-	return p.refused(kubeadmcmd.InitPhase(ctx, config, "preflight", p.ignored()))
+	return p.explainFailedChecks(kubeadmcmd.InitPhase(ctx, config, "preflight", p.ignored()))
 }
 
-// refused adds a hint to an error of kubeadm if it is about failed checks. It returns other errors unchanged.
-func (p *Plan) refused(err error) error {
+// explainFailedChecks adds a hint to an error of kubeadm if it is about failed checks. It returns other errors unchanged.
+func (p *Plan) explainFailedChecks(err error) error {
 	if checks, why := failed(err); len(checks) > 0 {
 		return hint.New(fmt.Errorf("%w: kubeadm reports: %s", ErrMachine, why), "fix that, or ignore it: --ignore-preflight-errors=%s", strings.Join(append(p.IgnoreErrs, checks...), ","))
 	}

@@ -292,7 +292,7 @@ func (m *machine) vote(ctx context.Context, noCommit bool) error {
 	if err != nil {
 		return err
 	}
-	defer e.leave()
+	defer e.close()
 	limited, cancel := context.WithTimeout(ctx, m.voteTimeout)
 	defer cancel()
 	value := ""

@@ -230,7 +230,7 @@ func TestNoTurn(t *testing.T) {
 	t.Run("one rolls back", func(t *testing.T) {
 		e, err := nodes[1].openMeeting(t.Context(), rollbackState())
 		kit.Must(t, err)
-		defer e.leave()
+		defer e.close()
 		if err := last.awaitTurn(withTimeout(t)); !errors.Is(err, ErrAborted) {
 			t.Errorf("got %v", err)
 		}

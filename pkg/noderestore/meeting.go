@@ -61,7 +61,7 @@ func (m *machine) openMeeting(ctx context.Context, state rendezvous.State) (*mee
 	return e, nil
 }
 
-func (e *meeting) leave() { e.stop() }
+func (e *meeting) close() { e.stop() }
 
 // noteRead records that a member has read this node's state. It ignores members that are not in the plan.
 func (e *meeting) noteRead(member string) {
@@ -100,7 +100,7 @@ func (m *machine) meet(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer e.leave()
+	defer e.close()
 	limited, cancel := context.WithTimeout(ctx, m.Meet)
 	defer cancel()
 	var since time.Time // when all nodes had stopped

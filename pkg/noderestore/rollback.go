@@ -111,7 +111,7 @@ func (m *machine) announce(ctx context.Context, enough func(context.Context, []r
 	if err != nil {
 		return
 	}
-	defer e.leave()
+	defer e.close()
 	limited, cancel := context.WithTimeout(ctx, m.announceTimeout)
 	defer cancel()
 	_ = e.wait(limited, func(answers []rendezvous.Answer) (bool, error) {

@@ -52,7 +52,7 @@ func Gather(ctx context.Context, r Request) (Facts, error) {
 	}
 	f := Facts{
 		Node: cmp.Or(name, r.Facts.Hostname), Time: time.Now().UTC(),
-		API: silent(), Hashes: []Hash{}, Open: []string{},
+		API: emptyAPI(), Hashes: []Hash{}, Open: []string{},
 		Files: filesOf(r.Facts),
 	}
 	if err := f.history(r); err != nil {
@@ -154,13 +154,13 @@ func hashAll(ctx context.Context, r Request, e Etcd) []Hash {
 	return consistency.OfAll(ctx, client, ids)
 }
 
-// silent returns an API without answers.
-func silent() API {
+// emptyAPI returns an API without answers.
+func emptyAPI() API {
 	return API{Controllers: []apiserver.Lease{}, Kubelets: []apiserver.Lease{}, Nodes: []apiserver.Node{}, Helpers: []apiserver.Pod{}}
 }
 
 func gatherAPI(ctx context.Context, r Request, run *Run) API {
-	a := silent()
+	a := emptyAPI()
 	client, err := dialAPI(ctx, r, &a)
 	if err != nil {
 		a.Error, a.Reason, a.Next = err.Error(), reason.OfRequest(err), hint.Of(err)

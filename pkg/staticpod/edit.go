@@ -130,15 +130,15 @@ func (m *Manifest) SetEtcdFlag(name, value, after string) (*Manifest, error) {
 		return nil, err
 	}
 	if now, err := edited.FlagValue("etcd", name); err != nil || now != value {
-		return nil, refused(word, "the manifest sets it in another way, too")
+		return nil, flagError(word, "the manifest sets it in another way, too")
 	}
 	if _, set := c.environment()[variableOf(name)]; set { // etcd does not start with both
-		return nil, refused(word, "the manifest sets "+variableOf(name)+", too")
+		return nil, flagError(word, "the manifest sets "+variableOf(name)+", too")
 	}
 	return edited, nil
 }
 
-func refused(word, why string) error {
+func flagError(word, why string) error {
 	return hint.New(fmt.Errorf("%w: %s: %s", ErrFlag, word, why), "write the flags of etcd as a list, one --flag=value a line")
 }
 
@@ -164,19 +164,19 @@ func (m *Manifest) flagItem(c *Container, name string) (found yamledit.Value, ok
 func (m *Manifest) insertFlag(c *Container, word, after string) (*Manifest, error) {
 	item, ok := m.flagItem(c, after)
 	if !ok {
-		return nil, refused(word, "there is no --"+after+"= after which it could be added")
+		return nil, flagError(word, "there is no --"+after+"= after which it could be added")
 	}
 	old, _ := item.Text()
 	lines := bytes.SplitAfter(m.text, []byte("\n"))
 	if item.Line() == 0 || item.Line() > len(lines) {
-		return nil, refused(word, "the line of --"+after+" was not found")
+		return nil, flagError(word, "the line of --"+after+" was not found")
 	}
 	line := lines[item.Line()-1]
 	if bytes.Count(line, []byte(old)) != 1 || !bytes.HasPrefix(bytes.TrimLeft(line, " "), []byte("- ")) {
-		return nil, refused(word, "the line of --"+after+" contains more than this flag")
+		return nil, flagError(word, "the line of --"+after+" contains more than this flag")
 	}
 	if !bytes.HasSuffix(line, []byte("\n")) {
-		return nil, refused(word, "the last line does not end with a line break")
+		return nil, flagError(word, "the last line does not end with a line break")
 	}
 	at := bytes.Index(line, []byte(old))
 	added := slices.Concat(line[:at], []byte(word), line[at+len(old):])
@@ -186,11 +186,11 @@ func (m *Manifest) insertFlag(c *Container, word, after string) (*Manifest, erro
 	text := bytes.Join(slices.Insert(slices.Clone(lines), item.Line(), added), nil)
 	edited, err := Parse(text)
 	if err != nil {
-		return nil, refused(word, err.Error())
+		return nil, flagError(word, err.Error())
 	}
 	want := m.Pod.withWord(c.Name, old, word)
 	if !reflect.DeepEqual(edited.Pod, want) {
-		return nil, refused(word, "the edit would change more than this flag")
+		return nil, flagError(word, "the edit would change more than this flag")
 	}
 	return edited, nil
 }

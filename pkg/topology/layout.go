@@ -68,8 +68,8 @@ func (j nodeJudge) strange() (Advice, bool) {
 	return advise(StateUnknown, fmt.Sprintf("What runs the control plane here is not known: %s shows that there is one.", j.Layout.Sign))
 }
 
-// leaveOutWorkers excludes machines that were asked and have no control plane.
-func (c *ControlPlane) leaveOutWorkers() {
+// excludeWorkers excludes machines that were asked and have no control plane.
+func (c *ControlPlane) excludeWorkers() {
 	for i := range c.Nodes {
 		if n := &c.Nodes[i]; n.Member == nil && n.Report.ran(layout.Worker) {
 			n.Excluded = true

@@ -200,7 +200,7 @@ func (c *ControlPlane) join(list []Member) {
 // joinByElimination assigns members to nodes that do not answer, if the login addresses differ from the
 // members' addresses. It does so only if as many nodes do not answer as members are missing.
 func (c *ControlPlane) joinByElimination(list []Member, joined []bool) {
-	silent := c.silent()
+	silent := c.unmatchedSilentNodes()
 	var missing []int
 	for i := range list {
 		if !joined[i] {
@@ -220,9 +220,9 @@ func (c *ControlPlane) joinByElimination(list []Member, joined []bool) {
 	}
 }
 
-// silent returns the nodes without a member that do not answer, if the login addresses differ from the
+// unmatchedSilentNodes returns the nodes without a member that do not answer, if the login addresses differ from the
 // members' addresses.
-func (c *ControlPlane) silent() (nodes []*Node) {
+func (c *ControlPlane) unmatchedSilentNodes() (nodes []*Node) {
 	elsewhere := false
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
@@ -252,7 +252,7 @@ func (c *ControlPlane) nameSilent() {
 			rest = append(rest, kn.Name)
 		}
 	}
-	if silent := c.silent(); len(silent) == len(rest) {
+	if silent := c.unmatchedSilentNodes(); len(silent) == len(rest) {
 		for i, n := range silent {
 			n.Name = rest[i]
 		}

@@ -34,7 +34,7 @@ type Report struct {
 	Root     bool      `json:"root"` // the program ran as root
 
 	Layout *layout.Layout `json:"layout,omitempty"` // program that runs the control plane or etcd here; nil in reports of older versions
-	Role   *layout.Role   `json:"role,omitempty"`   // which of both this host runs; nil in reports of older versions: both
+	Role   *layout.Role   `json:"role,omitempty"`   // whether this host runs etcd, an API server, or both; older versions omit it, and then it is both
 
 	Manifests    Manifests     `json:"manifests"`
 	Etcd         Etcd          `json:"etcd"`
@@ -289,7 +289,8 @@ func NewReport(f *node.Facts, evidence []revision.Evidence) Report {
 	r.Role = &role
 	if !role.Etcd {
 		r.Etcd.Error, r.Etcd.Reason = "no etcd runs here: the API server uses the etcds of other hosts", reason.Other
-		if r.APIServer.Error != "" { // Live is the answer at kubeadm's default address
+		// Without the API server's URLs, only kubeadm's default address was asked, where no etcd of this cluster listens.
+		if r.APIServer.Error != "" {
 			r.Health = Health{Error: "the etcds of the other hosts are not known: " + r.APIServer.Error, Reason: reason.Other, Alarms: []string{}}
 		}
 	}
@@ -364,7 +365,8 @@ func healthOf(f *node.Facts) Health {
 	l := f.Live
 	h := Health{
 		Endpoint: l.Endpoint, Error: jsonfield.Error(l.Err), Reason: reason.OfRequest(l.Err), Serves: Serves(l),
-		Version: l.Status.Version, Revision: l.Status.Revision, DBInUse: l.Status.DBSizeInUse, Leader: jsonfield.ID(l.Status.Leader), IsLeader: l.Err == nil && l.Status.IsLeader(),
+		Version: l.Status.Version, Revision: l.Status.Revision, DBInUse: l.Status.DBSizeInUse,
+		Leader: jsonfield.ID(l.Status.Leader), IsLeader: l.Err == nil && l.Status.IsLeader(),
 		Learner: l.Status.Learner, Term: l.Status.Term, Alarms: jsonfield.List(l.Status.Alarms), Emptied: l.Emptied, OtherCA: l.OtherCA,
 	}
 	if l.Anew {
@@ -480,14 +482,16 @@ func ContainerOf(pods []cri.Pod, component string) *Container {
 
 func dataOf(f *node.Facts) Data {
 	d := f.Data
-	if !f.Role().Etcd { // only data from before can be here, and Live is the status of another host
+	// A host without etcd can only have leftovers of an earlier member. Its f.Live describes the etcd of another host.
+	if !f.Role().Etcd {
 		return Data{ClusterID: jsonfield.ID(f.Live.Status.ClusterID), Members: []Member{}, Others: othersOf(d, ""), FreeUnknown: true}
 	}
 	s := Data{
 		Error: jsonfield.Error(d.Err), Path: d.Dir.Path, Assumed: d.Assumed, MountPoint: d.Dir.MountPoint,
 		Size: d.Dir.Size, DBSize: d.DBSize, Free: d.Dir.Free, UID: d.Dir.UID, GID: d.Dir.GID, InUse: d.Running,
 		Revision: d.Source.Proven, HighestRevision: d.Source.Highest(), ConsistentIndex: d.Source.ConsistentIndex,
-		MemberID: jsonfield.ID(cmp.Or(d.Source.MemberID, f.Live.Status.MemberID)), ClusterID: jsonfield.ID(cmp.Or(d.Source.ClusterID, f.Live.Status.ClusterID)), Members: []Member{},
+		MemberID:  jsonfield.ID(cmp.Or(d.Source.MemberID, f.Live.Status.MemberID)),
+		ClusterID: jsonfield.ID(cmp.Or(d.Source.ClusterID, f.Live.Status.ClusterID)), Members: []Member{},
 		Began: jsonfield.Time(d.Began), Forgotten: d.Source.Forgotten,
 	}
 	empty := errors.Is(d.SourceErr, datadir.ErrNotDataDir)
@@ -497,7 +501,7 @@ func dataOf(f *node.Facts) Data {
 		s.Mode = fmt.Sprintf("%04o", d.Dir.Mode)
 		s.DatabaseError = jsonfield.Error(d.SourceErr)
 	}
-	s.Unread = refused(d.Err) || refused(d.SourceErr)
+	s.Unread = isSystemError(d.Err) || isSystemError(d.SourceErr)
 	s.Others = othersOf(d, d.Dir.Path)
 	_, known := d.Dir.FreeSpace()
 	s.FreeUnknown = !known
@@ -531,9 +535,9 @@ func othersOf(d node.Data, used string) (others []Found) {
 	return others
 }
 
-// refused reports whether an error comes from the operating system and not from the content of the
+// isSystemError reports whether an error comes from the operating system and not from the content of the
 // data.
-func refused(err error) bool {
+func isSystemError(err error) bool {
 	return errors.As(err, new(syscall.Errno)) && !errors.Is(err, fs.ErrNotExist) || errors.Is(err, context.DeadlineExceeded)
 }
 

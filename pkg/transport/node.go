@@ -58,7 +58,8 @@ type Node interface {
 	// failed, and ErrConnection if its outcome is unknown.
 	Run(ctx context.Context, c Command) error
 	// Leave starts a job that outlives the connection, this process, the API server and
-	// a restart of the kubelet. If a job of that name is running, Leave does nothing.
+	// a restart of the kubelet: it leaves the job behind on the node. It does not end the
+	// connection, which Close does. If a job of that name is running, Leave does nothing.
 	Leave(ctx context.Context, j Job) error
 	// Close ends the connection, and deletes the helper pod, if there is one.
 	Close() error

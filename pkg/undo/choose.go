@@ -99,7 +99,7 @@ func (s Snapshot) item(ctx context.Context, e kubeobject.Entry) (*Item, error) {
 	}
 	i.was, i.going = o.GetUID(), o.GetDeletionTimestamp() != nil
 	if reason := leftOut(o); reason != "" {
-		i.leave(reason)
+		i.skip(reason)
 	}
 	for _, ref := range o.GetOwnerReferences() {
 		i.owners = append(i.owners, owner{OwnerReference: ref, controls: isController(ref)})

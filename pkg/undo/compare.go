@@ -28,7 +28,7 @@ func (c *Cluster) inspect(ctx context.Context, items []*Item, force bool, tell f
 		case i.Action == Leave:
 		case err != nil && i.Needed && i.claim == nil: // if it is missing, the API server or the kubelet will say so
 			i.unseen = err
-			i.leave("it could not be checked")
+			i.skip("it could not be checked")
 		case i.object == nil:
 			i.compareUnread()
 		case err != nil:
@@ -48,7 +48,7 @@ func (i *Item) compareUnread() {
 	switch {
 	case i.live == nil || !i.Needed && i.live.GetResourceVersion() != i.mod:
 	case i.selector != nil && !i.selector.Matches(labels.Set(i.live.GetLabels())):
-		i.leave("it is not selected")
+		i.skip("it is not selected")
 	default:
 		i.Action, i.Reason, i.Cause, i.was = Same, "", nil, i.is
 	}

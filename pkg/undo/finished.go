@@ -119,7 +119,7 @@ func (g *gatherer) checkFinished(ctx context.Context, i *Item) error {
 	switch crd := g.byPath[i.crd]; {
 	case result == continues, crd != nil && keepsStatus(crd, i.object.GroupVersionKind().Version):
 	case result == finished:
-		i.leave(runsAgain)
+		i.skip(runsAgain)
 		i.Missed = true
 	default:
 		i.anew = append(i.anew, "its status suggests that it had finished: it comes back without that status, and may run again")

@@ -159,7 +159,7 @@ func (p *Plan) dropUnneeded() {
 	for _, i := range p.Items {
 		useless := func() bool { return i.Action == Create && storageDeleted(i.object) }
 		if i.Needed && (!kept[i] || useless()) {
-			i.leave("it is not needed")
+			i.skip("it is not needed")
 		}
 	}
 }

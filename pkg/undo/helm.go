@@ -163,7 +163,7 @@ func (g *gatherer) checkReleases(ctx context.Context) error {
 			continue
 		}
 		if isRecord(i.Path) {
-			i.leave("Helm has a newer record of its release")
+			i.skip("Helm has a newer record of its release")
 		}
 		if !warned[r] {
 			warned[r] = true

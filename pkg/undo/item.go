@@ -132,7 +132,7 @@ func (i *Item) note(text string) {
 	}
 }
 
-func (i *Item) leave(reason string) { i.Action, i.Reason = Leave, reason }
+func (i *Item) skip(reason string) { i.Action, i.Reason = Leave, reason }
 
 // again plans to create an item although the object still exists, because it is being deleted.
 func (i *Item) again() {

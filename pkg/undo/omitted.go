@@ -122,7 +122,7 @@ func (g *gatherer) missing(ctx context.Context, paths []kubeobject.Path) ([]*Ite
 		exists := live != nil && live.GetDeletionTimestamp() == nil && (home == nil || !home.Ending)
 		if err != nil || exists {
 			i.unseen = err
-			i.leave("it exists, or that is unknown")
+			i.skip("it exists, or that is unknown")
 		}
 		return nil
 	})

@@ -148,10 +148,10 @@ func (i *Item) followOwners() {
 			lost = append(lost, o)
 		case i.Done || !o.controls:
 		case o.lived() && isHistory(i.object):
-			i.leave("its " + o.Kind + " still exists, and creates its own")
+			i.skip("its " + o.Kind + " still exists, and creates its own")
 			return
 		case isRecreated(o.Kind, i.object) && (o.awaited || o.uid != ""):
-			i.leave("its " + o.Kind + " recreates it")
+			i.skip("its " + o.Kind + " recreates it")
 			i.recreated = true
 			return
 		case o.lived() && (i.patches || i.Action == Conflict):
@@ -165,7 +165,7 @@ func (i *Item) followOwners() {
 	toCreate := i.Action == Create && !i.Done
 	needed := i.used || hasData
 	if toCreate && len(lost) == len(i.owners) && !needed {
-		i.leave("its owner " + lost[0].String() + " is not restored")
+		i.skip("its owner " + lost[0].String() + " is not restored")
 		i.Missed = !i.isA("pods")
 		return
 	}

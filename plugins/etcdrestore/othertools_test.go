@@ -68,7 +68,7 @@ func TestFirstAttempts(t *testing.T) {
 		if suggested && here {
 			command = ours
 			root := NewRoot(cli.Streams{In: strings.NewReader(""), Out: io.Discard, ErrOut: io.Discard})
-			if err := otherTools().Lead(root, words(ours)); err != nil {
+			if err := otherTools().Redirect(root, words(ours)); err != nil {
 				t.Errorf("%s: it suggests %s: %v", line, ours, err)
 			}
 		}

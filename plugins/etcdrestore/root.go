@@ -56,7 +56,7 @@ func run(ctx context.Context, streams cli.Streams, opts *cli.Options, remote boo
 	defer fetcher.Close()
 	root := newRoot(streams, opts)
 	mask.Learn(root, args)
-	if err := otherTools().Lead(root, args); err != nil {
+	if err := otherTools().Redirect(root, args); err != nil {
 		return end(streams, opts, remote, err)
 	}
 	fetcher.Serve(root, &opts.Archives, func() archive.Progress { return opts.Reporter(streams) })

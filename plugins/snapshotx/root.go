@@ -42,8 +42,8 @@ func Run(ctx context.Context, streams Streams, args []string) int {
 	defer fetcher.Close()
 	root := newRoot(streams, opts)
 	mask.Learn(root, args)
-	args = command.First(root, args, "snapshot") // etcdctl and etcdutl have "snapshot" before the command
-	mistake := otherCommands().Lead(root, args)  // before arguments are fetched from archives
+	args = command.First(root, args, "snapshot")    // etcdctl and etcdutl have "snapshot" before the command
+	mistake := otherCommands().Redirect(root, args) // before arguments are fetched from archives
 	fetcher.Serve(root, &opts.Archives, func() archive.Progress { return opts.Reporter(streams) })
 	root.SetArgs(args)
 	if len(args) > 0 && strings.HasPrefix(args[0], cobra.ShellCompRequestCmd) {

@@ -102,7 +102,7 @@ func (c *Cluster) target(ctx context.Context, name string, node *corev1.Node, po
 		return t
 	}
 	t.Architecture = node.Status.NodeInfo.Architecture
-	if t.Err = silent(node); t.Err != nil {
+	if t.Err = checkKubeletReports(node); t.Err != nil {
 		return t
 	}
 	t.static = staticImage(pods)
@@ -121,9 +121,9 @@ func (c *Cluster) target(ctx context.Context, name string, node *corev1.Node, po
 	return t
 }
 
-// silent returns an error for a node whose kubelet no longer reports its state. A node that
+// checkKubeletReports returns an error for a node whose kubelet no longer reports its state. A node that
 // reports that it is not ready may still be able to run the pod.
-func silent(node *corev1.Node) error {
+func checkKubeletReports(node *corev1.Node) error {
 	for _, condition := range node.Status.Conditions {
 		if condition.Type == corev1.NodeReady && condition.Status == corev1.ConditionUnknown {
 			return hint.New(fmt.Errorf("%w: the kubelet of %s does not answer: %s", ErrNotStarted, node.Name, condition.Message),

@@ -71,7 +71,7 @@ func (n *Node) shell(ctx context.Context, arg string, stdin io.Reader) (answer s
 	stdout, stderr := &tail{}, &tail{}
 	err = n.run(ctx, call{
 		remote: "sh -c '" + line + "' sh " + arg, in: stdin, stdout: stdout, stderr: stderr, log: stderr,
-		failed: func(code int) error { return n.refused(code, stderr.String()) },
+		failed: func(code int) error { return n.explainScript(code, stderr.String()) },
 	})
 	if err != nil {
 		return "", err
@@ -86,8 +86,8 @@ func (n *Node) shell(ctx context.Context, arg string, stdin io.Reader) (answer s
 // linePrefix begins every line that the script prints.
 const linePrefix = "etcd-restore: "
 
-// refused explains why the script has failed.
-func (n *Node) refused(code int, stderr string) error {
+// explainScript explains why the script has failed.
+func (n *Node) explainScript(code int, stderr string) error {
 	var why []string
 	for line := range strings.Lines(stderr) {
 		if text, found := strings.CutPrefix(strings.TrimSpace(line), linePrefix); found {

@@ -116,14 +116,15 @@ func Execute(ctx context.Context, root *cobra.Command) error {
 			values = append(values, f.Value.String())
 		}
 	})
-	about := func(part string) bool { return strings.Contains(err.Error(), part) } // otherwise the error has another cause
+	// The quotes are only the likely cause if the error names the quoted value.
+	names := func(part string) bool { return strings.Contains(err.Error(), part) }
 	for _, v := range values {
 		for _, pair := range []string{`""`, `''`, "“”", "‘’", "„“", "«»"} {
 			marks := []rune(pair)
 			inner, opened := strings.CutPrefix(v, string(marks[0]))
 			inner, closed := strings.CutSuffix(inner, string(marks[1]))
 			quoted := opened && closed && inner != ""
-			if quoted && (about(inner) || about(v[:min(len(v), 6)])) {
+			if quoted && (names(inner) || names(v[:min(len(v), 6)])) {
 				return output.WithHint(err, "the quotes are taken as part of %s: leave them out", v)
 			}
 		}
@@ -227,8 +228,8 @@ func DropBackquotes(cmd *cobra.Command) {
 	}
 }
 
-// Words splits values that contain several words, separated by commas or spaces.
-func Words(values []string) (words []string) {
+// SplitWords splits values that contain several words, separated by commas or spaces.
+func SplitWords(values []string) (words []string) {
 	for _, v := range values {
 		found := strings.FieldsFunc(v, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 		if len(found) == 0 {
@@ -244,7 +245,7 @@ func Words(values []string) (words []string) {
 func SplitLists(flags *pflag.FlagSet, names ...string) {
 	flags.Visit(func(f *pflag.Flag) {
 		if list, ok := f.Value.(pflag.SliceValue); ok && slices.Contains(names, f.Name) {
-			_ = list.Replace(Words(list.GetSlice())) // a list of strings accepts any value
+			_ = list.Replace(SplitWords(list.GetSlice())) // a list of strings accepts any value
 		}
 	})
 }

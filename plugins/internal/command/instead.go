@@ -19,9 +19,9 @@ import (
 // command line without a command.
 type Instead map[string][]string
 
-// Lead returns an error for a command line with an unknown command. The hint is the correct command, ready
+// Redirect returns an error for a command line with an unknown command. The hint is the correct command, ready
 // to be pasted.
-func (known Instead) Lead(root *cobra.Command, args []string) error {
+func (known Instead) Redirect(root *cobra.Command, args []string) error {
 	group, line, _ := root.Find(args)
 	if _, is := group.Annotations[annotationGroup]; !is || len(line) == 0 || strings.HasPrefix(line[0], cobra.ShellCompRequestCmd) {
 		return nil

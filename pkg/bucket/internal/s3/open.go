@@ -120,7 +120,7 @@ func (b *bucket) connect(o store.Options) (authenticate func(context.Context) er
 	if b.client.Client, err = minio.New(endpoint.Host, opts); err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", store.ErrURL, b.url, err)
 	}
-	b.client.SetS3EnableDualstack(settings.DualStack())
+	b.client.SetS3EnableDualstack(settings.DualStackForS3())
 	if endpoint.Host != globalHost && !strings.Contains(b.name, ".") {
 		b.client.SetS3TransferAccelerate(endpoint.Host) // otherwise minio-go replaces the host by one from its own list of regions
 	}

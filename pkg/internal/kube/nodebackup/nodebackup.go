@@ -115,13 +115,13 @@ func (f *Files) take(name, why string, hidden bool) ([]byte, error) {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		if path.Ext(name) != "" {
-			f.leave(name + " is not there")
+			f.omit(name + " is not there")
 		}
 		return nil, nil
 	case err != nil || !info.Mode().IsRegular():
 		return nil, err
 	case info.Size() > maxSize:
-		f.leave(name + " is larger than 1 MB")
+		f.omit(name + " is larger than 1 MB")
 		return nil, nil
 	}
 	data, err := os.ReadFile(f.node.Path(name))
@@ -133,7 +133,7 @@ func (f *Files) take(name, why string, hidden bool) ([]byte, error) {
 	return data, err
 }
 
-func (f *Files) leave(what string) {
+func (f *Files) omit(what string) {
 	if !slices.Contains(f.Left, what) {
 		f.Left = append(f.Left, what)
 	}

@@ -160,7 +160,7 @@ func (f *hostsFile) newHostsOf(n *yaml.Node) (hostsOf, error) {
 			h.Authority = value.Value
 			continue
 		case "ssh":
-			values = command.Words(values)
+			values = command.SplitWords(values)
 		case "ssh-config", "node-program":
 			values[0] = f.absolute(values[0])
 		}

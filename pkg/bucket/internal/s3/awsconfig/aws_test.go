@@ -71,7 +71,7 @@ func readAll(t *testing.T, getenv func(string) string) (settings, error) {
 		return settings{}, err
 	}
 	s := settings{
-		Region: c.Region(), S3: c.Endpoint("s3"), STS: c.Endpoint("sts"), Style: c.Style(), CA: c.CAFile(), DualStack: c.DualStack(),
+		Region: c.Region(), S3: c.Endpoint("s3"), STS: c.Endpoint("sts"), Style: c.Style(), CA: c.CAFile(), DualStack: c.DualStackForS3(),
 		Accelerate: strings.Contains(c.Host("us-east-1"), "accelerate"),
 	}
 	client := &http.Client{Transport: tokens{}}

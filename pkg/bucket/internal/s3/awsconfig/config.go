@@ -2,8 +2,8 @@
 // in the files that "aws configure" writes, and from the machine or pod.
 //
 // AWS's module for Go reads the files and requests the credentials. This package adds what the module lacks:
-//   - it reads all variables with a function. The module's LoadDefaultConfig would read the environment of the process,
-//     which here only sets proxies, and the environment of a credential_process
+//   - it reads all variables with a function. The module's LoadDefaultConfig would read them from the environment of
+//     the process. This package only uses that environment for proxies, and passes it on to a credential_process
 //   - it selects the same source of credentials as the aws command, and describes it for another machine
 //   - it reads the settings for S3, and reports lines that the module would ignore
 package awsconfig
@@ -109,7 +109,8 @@ func (c *Config) explain(err error, all file) error {
 	}
 }
 
-// read returns the path of a file, and its content that AWS's module does not read. The file may be missing.
+// read returns the path of a configuration file, and the settings and wrong lines in it that AWS's module would
+// ignore. The file may be missing.
 func (c *Config) read(variable, name string) (path string, found file, err error) {
 	path = c.path(os.Expand(cmp.Or(c.getenv(variable), "~/.aws/"+name), func(name string) string {
 		return cmp.Or(c.getenv(name), "$"+name)
@@ -157,7 +158,8 @@ func (c *Config) fips() bool {
 	return c.on("AWS_USE_FIPS_ENDPOINT", c.profile.UseFIPSEndpoint == aws.FIPSEndpointStateEnabled)
 }
 
-func (c *Config) dualStack() bool {
+// dualStackForAll reports whether all services use hosts with IPv4 and IPv6 addresses. S3 has a further setting.
+func (c *Config) dualStackForAll() bool {
 	return c.on("AWS_USE_DUALSTACK_ENDPOINT", c.profile.UseDualStackEndpoint == aws.DualStackEndpointStateEnabled)
 }
 
@@ -235,14 +237,16 @@ func (c *Config) Host(region string) string {
 	case c.fips():
 		service = "s3-fips"
 	}
-	if c.DualStack() {
+	if c.DualStackForS3() {
 		service += ".dualstack"
 	}
 	return service + "." + suffix
 }
 
-// DualStack reports whether to use Amazon's hosts for S3 with IPv4 and IPv6 addresses.
-func (c *Config) DualStack() bool { return c.dualStack() || c.belowS3("use_dualstack_endpoint") }
+// DualStackForS3 reports whether to use Amazon's hosts for S3 with IPv4 and IPv6 addresses.
+func (c *Config) DualStackForS3() bool {
+	return c.dualStackForAll() || c.belowS3("use_dualstack_endpoint")
+}
 
 // belowS3 reports whether a setting below s3 is true.
 func (c *Config) belowS3(name string) bool { return strings.EqualFold(c.extra("s3."+name), "true") }

@@ -213,7 +213,7 @@ func (f *finder) sts(source aws.CredentialsProvider) *sts.Client {
 	if f.fips() {
 		o.EndpointOptions.UseFIPSEndpoint = aws.FIPSEndpointStateEnabled
 	}
-	if f.dualStack() {
+	if f.dualStackForAll() {
 		o.EndpointOptions.UseDualStackEndpoint = aws.DualStackEndpointStateEnabled
 	}
 	return sts.New(o)

@@ -25,7 +25,7 @@ func (c *Config) Variables() map[string]string {
 	if c.fips() {
 		found["AWS_USE_FIPS_ENDPOINT"] = "true"
 	}
-	if c.dualStack() {
+	if c.dualStackForAll() {
 		found["AWS_USE_DUALSTACK_ENDPOINT"] = "true"
 	}
 	return set(found)
