@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -36,8 +37,12 @@ func (f *fleet) testRunbooks(t *testing.T) {
 	})
 }
 
+// partOfKubernetes matches the names of Kubernetes' components, but not the released names of steps such as
+// start/control-plane.
+var partOfKubernetes = regexp.MustCompile(`(?i)\bAPI\b|control plane|kubelet|kubeadm|kubeconfig|controller`)
+
 // TestWithoutKubernetes follows the runbook for three members that systemd runs, without a kubelet, an API server or
-// a kubeconfig.
+// a kubeconfig. No command may mention a part of Kubernetes there.
 func TestWithoutKubernetes(t *testing.T) {
 	t.Parallel()
 	cluster := upWithoutKubernetes(t, 3)
@@ -45,11 +50,17 @@ func TestWithoutKubernetes(t *testing.T) {
 	kit.Must(t, os.Remove(work.Path(".kube/config")))
 	connection := work.SSH(hosts...)
 	hosts[0].Must(t, lab.Etcdctl("put", "/shop/kept", "new")...)
+	shell := func(t etcdtest.T, script string, _ ...string) string {
+		return shellOf(work)(t, "unset KUBECONFIG\n"+script)
+	}
 	follow := func(t *testing.T, steps ...int) {
 		t.Helper()
 		for _, step := range steps {
-			pasteSteps(t, shellOf(work), "without-kubernetes.md", step, step,
+			output := pasteSteps(t, shell, "without-kubernetes.md", step, step,
 				"HOSTS='"+strings.Join(connection, " ")+"'", "HOST="+hosts[2].Name, "SNAPSHOT=salvaged.db")
+			if found := partOfKubernetes.FindAllString(output, -1); found != nil {
+				t.Errorf("the output of step %d mentions %q", step, found)
+			}
 		}
 		for _, host := range hosts {
 			keyData{host}.requireChanged(t)

@@ -54,6 +54,12 @@ func (o *ClusterOptions) RESTConfig() (*rest.Config, error) {
 	return config, nil
 }
 
+// HasKubeconfig reports whether the user has configured an API server, even if that configuration is invalid.
+func (o *ClusterOptions) HasKubeconfig() bool {
+	_, err := o.RESTConfig()
+	return !errors.Is(err, errNoKubeconfig)
+}
+
 // wrongKubeconfig adds a hint with valid alternatives.
 func (o *ClusterOptions) wrongKubeconfig(err error) error {
 	next := "give another: --kubeconfig FILE; or connect to all nodes over ssh: --ssh root@HOST,root@HOST,root@HOST"

@@ -103,6 +103,8 @@ func (r clusterResult) restartOthers(p *page.Page) {
 	switch {
 	case len(running) > 0:
 		p.Section("The API servers on %s were not restarted, and may have the old data in their caches. Restart them.", english.List(running))
+	case r.onlyEtcd && withoutKubernetes(r.plane):
+		p.Section("No client of this etcd was restarted. Restart those that may have the old data in their caches.")
 	case !hasAPIServer(r.plane):
 		p.Section("No API server was restarted. Restart all that use this etcd, because they may have the old data in their caches.")
 	}

@@ -61,8 +61,12 @@ func (r *plannedRestore) close() {
 }
 
 func (r *plannedRestore) report() clusterPlanReport {
+	loss := r.loss
+	if loss != nil && loss.unknown != "" && r.Plan.Decision.Snapshot.Kubernetes == "" && withoutKubernetes(r.Plane) {
+		loss = nil // nothing shows that there are objects to compare
+	}
 	return clusterPlanReport{
-		plan: r.Plan.Plan, now: r.Plane.Time, loss: r.loss, asked: r.checked,
+		plan: r.Plan.Plan, now: r.Plane.Time, loss: loss, asked: r.checked,
 		serves: r.Plane.Verdict.Serving >= max(r.Plane.Verdict.Quorum, 1), onlyEtcd: !hasAPIServer(r.Plane),
 	}
 }

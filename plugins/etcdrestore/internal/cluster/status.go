@@ -89,7 +89,11 @@ func (o *StatusOptions) Run(ctx context.Context) error {
 	if o.Watch {
 		return o.watch(ctx)
 	}
-	answered := o.Waiting("the nodes and the API server to answer")
+	asked := "the nodes"
+	if o.HasKubeconfig() {
+		asked += " and the API server"
+	}
+	answered := o.Waiting(asked + " to answer")
 	defer answered()
 	nodes, err := cli.OpenAny(ctx, &o.ClusterOptions)
 	if err != nil {
@@ -112,6 +116,7 @@ func (o *StatusOptions) diagnose(ctx context.Context, f *fleet.Fleet) (clusterSt
 	}
 	o.hashes = plane.Hashes
 	status := o.newClusterStatus(plane)
+	status.onlyEtcd = withoutKubernetes(plane) && !o.HasKubeconfig()
 	if f.Why != nil {
 		status.Next = append(remedy(f.Why), status.Next...)
 	}
@@ -124,11 +129,12 @@ type clusterStatus struct {
 	*topology.ControlPlane
 	Next []string `json:"next"` // commands to run next, in this order
 
-	here bool // only this machine was asked
+	here     bool // only this machine was asked
+	onlyEtcd bool // neither the hosts nor a kubeconfig show Kubernetes, so the text leaves it out
 }
 
 func (o *StatusOptions) newClusterStatus(plane *topology.ControlPlane) clusterStatus {
-	return clusterStatus{cli.Kind("ControlPlaneStatus"), plane, o.Commands(plane), o.Local && len(o.SSH) == 0}
+	return clusterStatus{TypeMeta: cli.Kind("ControlPlaneStatus"), ControlPlane: plane, Next: o.Commands(plane), here: o.Local && len(o.SSH) == 0}
 }
 
 // Commands converts the steps of the verdict to commands that the user can paste.

@@ -32,12 +32,15 @@ func (s clusterStatus) Words() string {
 }
 
 func (s clusterStatus) headWords(p *page.Page) {
-	name := ""
-	if s.Kubernetes != nil {
-		name = s.Kubernetes.Cluster
+	title := "CONTROL PLANE"
+	if s.onlyEtcd {
+		title = "ETCD"
+	} else if s.Kubernetes != nil {
+		title = page.Joined(" ", title, s.Kubernetes.Cluster)
 	}
-	p.Section("%s, %s", page.Joined(" ", "CONTROL PLANE", name), s.Time.Format("2006-01-02 15:04:05 MST"))
+	p.Section("%s, %s", title, s.Time.Format("2006-01-02 15:04:05 MST"))
 	switch k := s.Kubernetes; {
+	case s.onlyEtcd:
 	case k != nil && len(k.Nodes) == 0:
 		p.Fact("API server", "%s answers", k.Server)
 	case k != nil:
@@ -111,7 +114,7 @@ type column struct {
 }
 
 func (s clusterStatus) columns() []column {
-	return []column{
+	columns := []column{
 		{"NODE", true, func(n *topology.Node) string { return n.Name }},
 		{"ETCD", true, stateCell},
 		{"ROLE", false, roleCell},
@@ -119,9 +122,14 @@ func (s clusterStatus) columns() []column {
 		{"DB", false, func(n *topology.Node) string { return sizeCell(n.Report.Data.DBSize, n.Report.Data.DBSize > 0) }},
 		{"FREE", false, func(n *topology.Node) string { return sizeCell(n.Report.Data.FreeSpace()) }},
 		{"CERTS", false, func(n *topology.Node) string { return s.expiry(n.Report) }},
-		{"KUBELET", false, func(n *topology.Node) string { return kubeletWord(n.Report) }},
-		{"API", false, s.apiServer},
 	}
+	if s.onlyEtcd {
+		return columns
+	}
+	return append(columns,
+		column{"KUBELET", false, func(n *topology.Node) string { return kubeletWord(n.Report) }},
+		column{"API", false, s.apiServer},
+	)
 }
 
 func stateCell(n *topology.Node) string {
