@@ -113,8 +113,8 @@ func (r *logReport) Change(c kubelog.Change) error {
 func (r *logReport) trackLoss(c kubelog.Change) {
 	gone := c.Op == kubelog.Deleting || c.Op == kubelog.Deleted
 	edited := c.Op == kubelog.Changed && !c.Made && len(c.Fields) > 0
-	oneObject := len(r.Chosen) == 1 && strings.Contains(r.Chosen[0], "/")
-	if edited && oneObject && rank(c.Fields[0]) == 0 {
+	oneObject := func() bool { return len(r.Chosen) == 1 && strings.Contains(r.Chosen[0], "/") }
+	if edited && oneObject() && rank(c.Fields[0]) == 0 {
 		r.last = &kubelog.Change{Path: c.Path, Revision: c.Revision, Line: c.Line}
 	}
 	switch _, known := r.lost[c.Path]; {
