@@ -67,7 +67,8 @@ func StatusOf(plane *topology.ControlPlane) *Status {
 	}
 	if a != nil {
 		for _, n := range plane.Nodes {
-			if a.Nodes[0].Pod && MayRunOn(n) && (n.Report.Archiver == nil || n.Report.Archiver.URL == "") {
+			answers := func() bool { return n.Report.Archiver != nil && n.Report.Archiver.URL != "" }
+			if a.Nodes[0].Pod && MayRunOn(n) && !answers() {
 				a.Missing = append(a.Missing, n.Name)
 			}
 		}

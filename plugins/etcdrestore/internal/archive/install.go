@@ -276,7 +276,8 @@ func (o *ArchiveInstallOptions) checkSecret(ctx context.Context, cluster *archiv
 		return nil
 	}
 	data, err := cluster.Secret(ctx, o.Secret)
-	if err != nil || data != nil && (o.Unencrypted || data[archivepods.KeyName] != nil) {
+	usable := data != nil && (o.Unencrypted || data[archivepods.KeyName] != nil)
+	if err != nil || usable {
 		return err
 	}
 	return exitcode.Usage(output.WithHint(fmt.Errorf("--secret: there is no Secret %s in %s that has %s", o.Secret, archivepods.Namespace, archivepods.KeyName),

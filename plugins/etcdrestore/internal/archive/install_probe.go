@@ -34,7 +34,8 @@ func (o *ArchiveInstallOptions) probeStores(ctx context.Context, cluster *archiv
 	if key := data[archiveinput.CustomerKeyVariable]; key != nil && o.Secret != "" {
 		access.CustomerKeyFile = string(key) // it accepts the key instead of a path
 	}
-	if !o.noProbe && (o.reached || o.Secret != "" && cfg.Directory == "" && hasCredentials(o.URL, getenv)) {
+	reachableFromHere := func() bool { return o.Secret != "" && cfg.Directory == "" && hasCredentials(o.URL, getenv) }
+	if !o.noProbe && (o.reached || reachableFromHere()) {
 		if _, err := o.probe(ctx, storeUse{"the archivers", &access, o.URL, getenv, false}); err != nil {
 			return err
 		}

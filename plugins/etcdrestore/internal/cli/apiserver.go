@@ -47,7 +47,8 @@ func (o *ClusterOptions) RESTConfig() (*rest.Config, error) {
 		return nil, o.wrongKubeconfig(err)
 	}
 	raw, err := o.ToRawKubeConfigLoader().RawConfig()
-	chosen := len(raw.Clusters) > 0 && (raw.CurrentContext != "" || *o.Context != "" || *o.ClusterName != "")
+	named := func() bool { return raw.CurrentContext != "" || *o.Context != "" || *o.ClusterName != "" }
+	chosen := len(raw.Clusters) > 0 && named()
 	if inPod := config.BearerTokenFile != ""; err == nil && !chosen && !inPod && *o.APIServer == "" {
 		return nil, noKubeconfig()
 	}

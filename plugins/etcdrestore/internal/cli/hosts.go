@@ -108,7 +108,8 @@ func (o *Options) Recall(flags *pflag.FlagSet) error {
 	names.VisitAll(func(f *pflag.Flag) { // --ssh comes before --ssh-config
 		for i, from := range []string{"$" + variable(f.Name), file.Path} {
 			values := sources[i][f.Name]
-			if values == nil || flags.Changed(f.Name) || strings.HasPrefix(f.Name, "ssh-") && !flags.Changed("ssh") {
+			withoutSSH := strings.HasPrefix(f.Name, "ssh-") && !flags.Changed("ssh")
+			if values == nil || flags.Changed(f.Name) || withoutSSH {
 				continue
 			}
 			for _, v := range values {
@@ -170,7 +171,8 @@ const AnyHost = "[USER@]HOST"
 // are included, because --ssh replaces the hosts of the file.
 func (o *ClusterOptions) Way(more ...string) (flags string) {
 	for _, l := range o.NodeFlags() {
-		if l.From != "" && (len(more) == 0 || l.Name != "ssh" && l.Name != "local") {
+		choosesTransport := l.Name == "ssh" || l.Name == "local"
+		if l.From != "" && (len(more) == 0 || !choosesTransport) {
 			continue
 		}
 		if l.Name == "ssh" {

@@ -195,7 +195,8 @@ func (f *hostsFile) absolute(path string) string {
 // context.
 func (f *hostsFile) index(id ClusterID) int {
 	return slices.IndexFunc(f.clusters, func(h hostsOf) bool {
-		return h.ClusterID == id || h.Context == id.Context && h.Context != "" && h.Authority == ""
+		sameContext := h.Context == id.Context && h.Context != "" && h.Authority == ""
+		return h.ClusterID == id || sameContext
 	})
 }
 

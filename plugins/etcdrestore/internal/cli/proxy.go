@@ -25,7 +25,8 @@ func proxyError(server string, err error) error {
 		return nil
 	}
 	proxy, proxyErr := http.ProxyFromEnvironment(&http.Request{URL: u})
-	if proxyErr != nil || proxy == nil || !errors.As(err, new(*url.Error)) && !errors.Is(err, context.DeadlineExceeded) {
+	ofConnection := errors.As(err, new(*url.Error)) || errors.Is(err, context.DeadlineExceeded)
+	if proxyErr != nil || proxy == nil || !ofConnection {
 		return nil
 	}
 	return fmt.Errorf("%w to %s, which is %s in the environment: %s", ErrProxy, server, proxy.Redacted(), err)

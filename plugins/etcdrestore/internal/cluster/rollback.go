@@ -73,10 +73,11 @@ func (o *RollbackOptions) AddFlags(fs *pflag.FlagSet) {
 
 // Validate reports invalid and conflicting flags.
 func (o *RollbackOptions) Validate(args []string) error {
+	hasRestoreFlags := o.Yes || len(o.ExcludeNode) > 0 || len(o.IgnorePreflight) > 0
 	switch {
 	case o.ToOldData && len(args) == 0:
 		return errors.New("--to-old-data needs the RUN: the command report shows the last one")
-	case !o.ToOldData && (o.Yes || len(o.ExcludeNode) > 0 || len(o.IgnorePreflight) > 0):
+	case !o.ToOldData && hasRestoreFlags:
 		return errors.New("--yes, --exclude-node and --ignore-preflight-errors go with --to-old-data")
 	}
 	return o.ResumeOptions.Validate()
