@@ -4,18 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/etcd-restore/etcd-restore/internal/fleet"
 	"github.com/etcd-restore/etcd-restore/internal/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
-	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
-	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 )
 
 var (
@@ -107,7 +103,8 @@ func (in *Installation) await(ctx context.Context, left time.Duration) (ready ar
 	var trust trust
 	err = in.Cluster.Wait(ctx, func(p archivepods.Progress) {
 		ready = p
-		if hopeless(p.Says) || trust.over(p.Says, time.Now()) {
+		trouble := reason.Stored(p.Reason, p.Says)
+		if hopeless(trouble) || trust.over(trouble, time.Now()) {
 			end(archivepods.ErrNotArchiving)
 		} else if p.Says != "" && p.Says != last {
 			in.workstation.Say("%s", p.Says)
@@ -117,12 +114,9 @@ func (in *Installation) await(ctx context.Context, left time.Duration) (ready ar
 	return ready, err
 }
 
-// hopeless reports whether an archiver has an error that waiting does not fix. The errors arrive as
-// text.
-func hopeless(says string) bool {
-	return slices.ContainsFunc([]error{bucket.ErrURL, bucket.ErrSetting, bucket.ErrDenied, archive.ErrKey, archive.ErrForged}, func(err error) bool {
-		return strings.Contains(says, err.Error())
-	})
+// hopeless reports whether an archiver has an error that waiting does not fix.
+func hopeless(trouble reason.StoredError) bool {
+	return trouble.Is(reason.StoreURL, reason.StoreSetting, reason.StoreDenied, reason.ArchiveKey, reason.ArchiveForged)
 }
 
 // vouching is the time that the archivers have to confirm that a restored cluster is the right one. A
@@ -133,8 +127,8 @@ const vouching = 30 * time.Second
 type trust struct{ refused time.Time } // start of the current refusal
 
 // over reports whether the time for a confirmation is over.
-func (t *trust) over(says string, now time.Time) bool {
-	if !strings.Contains(says, archiverstatus.Never) {
+func (t *trust) over(trouble reason.StoredError, now time.Time) bool {
+	if !trouble.Is(reason.OtherCluster) {
 		t.refused = time.Time{}
 		return false
 	}

@@ -3,6 +3,8 @@ package archivers
 import (
 	"testing"
 	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 )
 
 // TestTrust checks that an archiver on a new machine gets time until another archiver confirms that the
@@ -20,10 +22,10 @@ func TestTrust(t *testing.T) {
 		{vouching, "standing by: this is the archive of another cluster", false},
 		{time.Second, "taking a snapshot", false}, // another archiver has confirmed it
 		{time.Second, "standing by: this is the archive of another cluster", false},
-		{vouching + time.Second, "standing by: this is the archive of another cluster", true},
+		{vouching + time.Second, reason.Label(reason.OtherCluster, "reworded"), true},
 	} {
 		now = now.Add(step.after)
-		if over := trust.over(step.says, now); over != step.over {
+		if over := trust.over(reason.Stored(reason.CutLabel(step.says)), now); over != step.over {
 			t.Errorf("%d: %t", i, over)
 		}
 	}

@@ -132,7 +132,8 @@ func (e Etcd) Runner() runner.Runner { return runner.New(e.RunBy, e.Unit) }
 
 // APIServer contains the settings in the manifest of the node's API server, and its readiness.
 type APIServer struct {
-	EtcdServers []string `json:"etcdServers"` // client URLs of etcd
+	EtcdServers []string `json:"etcdServers"`       // client URLs of etcd
+	Version     string   `json:"version,omitempty"` // of the image in the manifest; "" if it is not known
 	Error       string   `json:"error,omitempty"`
 
 	Ready      *bool  `json:"ready,omitempty"`      // according to /readyz; absent if it was not asked, or if that is not known
@@ -355,10 +356,28 @@ func etcdOf(e node.Etcd) Etcd {
 func apiServerOf(f *node.Facts) APIServer {
 	urls, err := f.Manifests.EtcdServers()
 	s := APIServer{EtcdServers: jsonfield.List(urls), Error: jsonfield.Error(err), ReadyError: jsonfield.Error(f.Readiness.Err)}
+	s.Version = serverVersion(f)
 	if f.Readiness.Known {
 		s.Ready = new(f.Readiness.Err == nil)
 	}
 	return s
+}
+
+// serverVersion returns the version of the image in the API server's manifest, or "".
+func serverVersion(f *node.Facts) string {
+	file, _, err := f.Component(components.APIServer)
+	if err != nil {
+		return ""
+	}
+	container, err := file.Manifest.Program(components.APIServer)
+	if err != nil {
+		return ""
+	}
+	version, err := kubeadm.ImageVersion(container.Image)
+	if err != nil {
+		return ""
+	}
+	return version.String()
 }
 
 func healthOf(f *node.Facts) Health {

@@ -131,7 +131,7 @@ func (o *PlanOptions) Run(ctx context.Context) error {
 	report := r.report()
 	if err == nil {
 		report.next = o.Command("run " + output.Quote(o.Source) + o.givenFlags())
-		if report.beforeUpgrade() {
+		if report.upgraded {
 			report.back = o.Command("plan " + output.Quote(r.Decision.Snapshot.Path) + storedFlags(r.Plan.Plan) + " --downgrade")
 		}
 	}

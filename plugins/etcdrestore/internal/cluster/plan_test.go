@@ -120,7 +120,7 @@ func TestPlanIsRunAsPlanned(t *testing.T) {
 func TestPlanAfterUpgrade(t *testing.T) {
 	t.Parallel()
 	warning := preflight.Result{Check: "KubernetesVersion", Severity: preflight.Warning, Hint: "add this flag: --downgrade"}
-	r := clusterPlanReport{next: "run snap.db", back: "plan snap.db --downgrade", plan: &recovery.Plan{
+	r := clusterPlanReport{next: "run snap.db", back: "plan snap.db --downgrade", upgraded: true, plan: &recovery.Plan{
 		Decision: noderestore.Decision{Snapshot: noderestore.Snapshot{Kubernetes: "v1.36.3"}},
 		Checks:   map[string]*preflight.Report{"cp1": {Results: []preflight.Result{warning}}},
 	}}

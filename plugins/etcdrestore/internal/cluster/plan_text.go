@@ -27,6 +27,8 @@ type clusterPlanReport struct {
 	asked    bool // the nodes have checked the plan
 	serves   bool // etcd is serving with a quorum
 	onlyEtcd bool // no node has an API server
+
+	upgraded bool // Kubernetes was upgraded after the snapshot, and keeps its new version
 }
 
 // MarshalJSON encodes the plan.
@@ -110,20 +112,10 @@ func (r clusterPlanReport) version() string {
 	switch d := &r.plan.Decision; {
 	case d.Downgrade != "":
 		return "returns to " + d.Downgrade
-	case r.beforeUpgrade():
+	case r.upgraded:
 		return "was upgraded after this snapshot of " + d.Snapshot.Kubernetes + ", and keeps its new version without --downgrade"
 	}
 	return ""
-}
-
-// beforeUpgrade reports whether a node has found that the snapshot is from before its upgrade.
-func (r clusterPlanReport) beforeUpgrade() bool {
-	for _, report := range r.plan.Checks {
-		if slices.ContainsFunc(report.Results, func(c preflight.Result) bool { return strings.HasSuffix(c.Hint, "--downgrade") }) {
-			return true
-		}
-	}
-	return false
 }
 
 // each adds a fact for each node, or only one if it is the same for all nodes.

@@ -66,7 +66,7 @@ func (r *plannedRestore) report() clusterPlanReport {
 		loss = nil // nothing shows that there are objects to compare
 	}
 	return clusterPlanReport{
-		plan: r.Plan.Plan, now: r.Plane.Time, loss: loss, asked: r.checked,
+		plan: r.Plan.Plan, now: r.Plane.Time, loss: loss, asked: r.checked, upgraded: r.KeepsUpgrade(),
 		serves: r.Plane.Verdict.Serving >= max(r.Plane.Verdict.Quorum, 1), onlyEtcd: !hasAPIServer(r.Plane),
 	}
 }

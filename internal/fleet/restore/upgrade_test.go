@@ -1,0 +1,35 @@
+package restore
+
+import (
+	"testing"
+
+	"github.com/etcd-restore/etcd-restore/pkg/preflight"
+	"github.com/etcd-restore/etcd-restore/pkg/recovery"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+)
+
+func TestKeepsUpgrade(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		change func(*Plan)
+		want   bool
+	}{
+		"an older snapshot":   {func(*Plan) {}, true},
+		"a newer snapshot":    {func(p *Plan) { p.Decision.Snapshot.Kubernetes = "v1.38.0" }, false},
+		"an unknown version":  {func(p *Plan) { p.Decision.Snapshot.Kubernetes = "" }, false},
+		"a downgrade":         {func(p *Plan) { p.Decision.Downgrade = "v1.36.3" }, false},
+		"an excluded node":    {func(p *Plan) { p.Plane.Nodes[0].Excluded = true }, false},
+		"nothing was checked": {func(p *Plan) { p.Checks = nil }, false},
+	} {
+		warning := preflight.Result{Check: versionCheck, Severity: preflight.Warning, Hint: "any words"}
+		p := &Plan{
+			Plan:  &recovery.Plan{Checks: map[string]*preflight.Report{"cp1": {Results: []preflight.Result{warning}}}},
+			Plane: &topology.ControlPlane{Nodes: []topology.Node{{Report: &topology.Report{APIServer: topology.APIServer{Version: "1.37.0"}}}}},
+		}
+		p.Decision.Snapshot.Kubernetes = "v1.36.3"
+		tc.change(p)
+		if got := p.KeepsUpgrade(); got != tc.want {
+			t.Errorf("%s: got %t, want %t", name, got, tc.want)
+		}
+	}
+}
