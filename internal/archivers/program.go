@@ -85,7 +85,7 @@ func dropEtcdHosts(ctx context.Context, nodes *fleet.Nodes) error {
 // inUnits returns the endpoints and certificates of an etcd that systemd units run on these nodes.
 func inUnits(nodes []nodeapi.Status) (etcd archivepods.External) {
 	for _, n := range nodes {
-		if n.Etcd.Unit != "" {
+		if !n.Etcd.Runner().InPod() {
 			etcd.Endpoints = append(etcd.Endpoints, n.Etcd.ClientURLs...)
 			etcd.CAFile, etcd.CertFile, etcd.KeyFile = n.Etcd.Client["cacert"], n.Etcd.Client["cert"], n.Etcd.Client["key"]
 		}

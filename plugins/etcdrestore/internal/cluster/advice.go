@@ -226,10 +226,16 @@ func (o advice) fetchDirectory(n *topology.Node, dir string) string {
 func (o advice) etcdctl(plane *topology.ControlPlane, node, args string) string {
 	for i := range plane.Nodes {
 		n := &plane.Nodes[i]
-		if node != "" && n.Name != node || node == "" && n.State != topology.Serving {
+		selected := n.Name == node
+		if node == "" {
+			selected = n.State == topology.Serving
+		}
+		if !selected {
 			continue
 		}
-		if plane.Kubernetes == nil || plane.Kubernetes.Unproven || n.Report != nil && (n.Report.Etcd.Unit != "" || !n.Report.Role.HasAPIServer()) {
+		noKubectl := plane.Kubernetes == nil || plane.Kubernetes.Unproven
+		noPod := n.Report != nil && (!n.Report.Etcd.Runner().InPod() || !n.Report.Role.HasAPIServer())
+		if noKubectl || noPod {
 			return o.on(n, results.InEtcd(n.Report, args))
 		}
 		for _, pod := range plane.Kubernetes.Pods {
@@ -365,7 +371,8 @@ func flagIf(set bool, flag string) string {
 
 // remedy returns the steps in the hint of an error if an API server denies access to the nodes.
 func remedy(why error) (steps []string) {
-	if !slices.ContainsFunc([]error{helperpod.ErrCredentials, helperpod.ErrFull, helperpod.ErrForbidden, helperpod.ErrAdmission}, func(known error) bool { return errors.Is(why, known) }) {
+	denials := []error{helperpod.ErrCredentials, helperpod.ErrFull, helperpod.ErrForbidden, helperpod.ErrAdmission}
+	if !slices.ContainsFunc(denials, func(known error) bool { return errors.Is(why, known) }) {
 		return nil
 	}
 	for _, part := range strings.FieldsFunc(output.HintOf(why), func(r rune) bool { return r == ';' || r == '\n' }) {

@@ -69,7 +69,8 @@ func (s clusterStatus) headWords(p *page.Page) {
 // of the members.
 func (s clusterStatus) memberNames() (words []string) {
 	for _, n := range s.Nodes {
-		if n.Report != nil && n.Report.Etcd.Unit != "" && n.Member != nil && n.Member.Name != n.Name {
+		ownName := n.Report != nil && !n.Report.Etcd.Runner().LikeKubeadm()
+		if ownName && n.Member != nil && n.Member.Name != n.Name {
 			words = append(words, n.Member.Name+" on "+n.Name)
 		}
 	}

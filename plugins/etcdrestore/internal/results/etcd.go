@@ -20,7 +20,7 @@ type Verdict struct {
 // InEtcd returns the command that runs etcdctl in the container of a node's etcd, or on the node if a
 // systemd unit runs etcd.
 func InEtcd(r *topology.Report, args string) string {
-	if r.Etcd.Unit != "" {
+	if !r.Etcd.Runner().InPod() {
 		command := "etcdctl --endpoints " + output.Quote(r.Health.Endpoint)
 		for _, flag := range []string{"cacert", "cert", "key"} {
 			if file := r.Etcd.Client[flag]; file != "" {

@@ -36,7 +36,7 @@ func NodeWords(p *page.Page, r *topology.Report) {
 type nodePage struct{ *topology.Report }
 
 func (n nodePage) manifestWords(p *page.Page) {
-	if slices.ContainsFunc(n.Manifests.Components, func(c topology.Component) bool { return c.Unit != "" }) {
+	if slices.ContainsFunc(n.Manifests.Components, func(c topology.Component) bool { return !c.Runner().HasManifest() }) {
 		p.Section("CONTROL PLANE")
 	} else {
 		p.Section("STATIC PODS in %s", n.Manifests.Path)
@@ -68,8 +68,8 @@ func fileWords(c topology.Component) string {
 	switch {
 	case c.Error != "":
 		return "; " + c.Error
-	case c.Unit != "":
-		return "; " + c.Unit
+	case !c.Runner().HasManifest():
+		return "; " + c.Runner().Name()
 	case c.File != "" && c.File != c.Name+".yaml":
 		return "; manifest " + c.File
 	}
