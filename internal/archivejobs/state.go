@@ -27,6 +27,23 @@ type State struct {
 	Trouble   string     `json:"trouble,omitempty"`   // error of the last run, or why its pod does not start
 }
 
+// Problem returns why the job does not work for the archive at url, or "". url is "" if it is not known.
+func (s State) Problem(url string) string {
+	switch {
+	case url != "" && NormalURL(s.URL) != NormalURL(url):
+		return "is for another archive, " + s.URL
+	case s.Suspended:
+		return "is suspended"
+	case s.Failed:
+		return "FAILS"
+	case s.Late:
+		return "IS OVERDUE"
+	case s.Trouble != "":
+		return "has a problem"
+	}
+	return ""
+}
+
 // States returns the states of the installed jobs at a time.
 func (c Cluster) States(ctx context.Context, now time.Time) (all []State, err error) {
 	for _, kind := range Kinds() {

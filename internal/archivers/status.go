@@ -27,6 +27,9 @@ type Status struct {
 	Risks    []bucket.Risk `json:"risks,omitempty"`   // settings of the store with which the archive can be lost, or that could not be read
 }
 
+// DrillEvery is the age at which the last restore test is overdue.
+const DrillEvery = 31 * 24 * time.Hour
+
 // Archiver is the state of the archiver on a node.
 type Archiver struct {
 	Node string `json:"node"`

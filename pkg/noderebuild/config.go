@@ -24,27 +24,25 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
+// The ConfigMaps that a rebuild reads from the snapshot.
+const (
+	kubeadmConfig = kubeadm.ConfigNamespace + "/" + kubeadm.ConfigMap
+	kubeletConfig = "kube-system/kubelet-config"
+	clusterInfo   = "kube-public/cluster-info"
+	rootCA        = "kube-system/kube-root-ca.crt"
+)
+
 // configure creates kubeadm's configuration for this machine from the one in the snapshot. Only the name and address
 // of the machine change, and the endpoint if the request has another one.
 func (p *Plan) configure(ctx context.Context, r Request) error {
-	const kubeadmConfig, kubeletConfig, clusterInfo, root = kubeadm.ConfigNamespace + "/" + kubeadm.ConfigMap, "kube-system/kubelet-config", "kube-public/cluster-info", "kube-system/kube-root-ca.crt"
-	maps, encrypted, err := p.read(ctx, r.Snapshot, kubeadmConfig, kubeletConfig, clusterInfo, root)
+	maps, encrypted, err := p.read(ctx, r.Snapshot, kubeadmConfig, kubeletConfig, clusterInfo, rootCA)
 	if err != nil {
 		return err
 	}
-	p.root = maps[root]["ca.crt"]
-	cluster, err := ofKind(cmp.Or(r.Config, maps[kubeadmConfig][kubeadm.ConfigKey]), kubeadm.ConfigKey)
+	p.root = maps[rootCA]["ca.crt"]
+	cluster, err := clusterConfiguration(cmp.Or(r.Config, maps[kubeadmConfig][kubeadm.ConfigKey]))
 	if err != nil {
 		return err
-	}
-	if len(cluster) == 0 {
-		return hint.New(fmt.Errorf("%w: the snapshot contains no readable ClusterConfiguration of kubeadm", ErrMachine),
-			"write one into a file: --kubeadm-config FILE")
-	}
-	etcd, _, err := unstructured.NestedMap(cluster, "etcd")
-	if err != nil || etcd["external"] != nil {
-		return hint.New(fmt.Errorf("%w: the cluster has an external etcd", ErrMachine),
-			"set up the hosts of etcd and the control-plane nodes again, with the old CAs, and restore the data there: kubectl etcd-restore run SNAPSHOT --ssh HOST,HOST,HOST")
 	}
 	p.Version, _, _ = unstructured.NestedString(cluster, "kubernetesVersion")
 	err = p.carry(cluster, func(address string) (manualedits.Manifests, error) { return p.generateManifests(ctx, cluster, address) })
@@ -91,6 +89,24 @@ func (p *Plan) configure(ctx context.Context, r Request) error {
 			"add encryption-provider-config to apiServer.extraArgs in kubeadm's configuration, and the file to extraVolumes: --kubeadm-config FILE; get the old configuration from the snapshot: kubectl etcd-restore get SNAPSHOT cm/kubeadm-config -n kube-system -o yaml")
 	}
 	return nil
+}
+
+// clusterConfiguration returns the ClusterConfiguration in a text. It refuses one that cannot be rebuilt.
+func clusterConfiguration(text string) (map[string]any, error) {
+	cluster, err := ofKind(text, kubeadm.ConfigKey)
+	if err != nil {
+		return nil, err
+	}
+	if len(cluster) == 0 {
+		return nil, hint.New(fmt.Errorf("%w: the snapshot contains no readable ClusterConfiguration of kubeadm", ErrMachine),
+			"write one into a file: --kubeadm-config FILE")
+	}
+	etcd, _, err := unstructured.NestedMap(cluster, "etcd")
+	if err != nil || etcd["external"] != nil {
+		return nil, hint.New(fmt.Errorf("%w: the cluster has an external etcd", ErrMachine),
+			"set up the hosts of etcd and the control-plane nodes again, with the old CAs, and restore the data there: kubectl etcd-restore run SNAPSHOT --ssh HOST,HOST,HOST")
+	}
+	return cluster, nil
 }
 
 // machine returns this machine for kubeadm's configuration, with an address.

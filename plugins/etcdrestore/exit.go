@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/etcd-restore/etcd-restore/internal/archivers"
+	"github.com/etcd-restore/etcd-restore/internal/fleet/ready"
 	"github.com/etcd-restore/etcd-restore/internal/fleet/save"
 	"github.com/etcd-restore/etcd-restore/pkg/drill"
 	"github.com/etcd-restore/etcd-restore/pkg/encryption"
@@ -50,6 +51,8 @@ func exitTable() exitcode.Table {
 
 		{Is: proof.ErrFailed, Code: exitcode.NeedsPerson},
 		{Is: proof.ErrUnknown, Code: exitcode.Failed},
+		{Is: ready.ErrNo, Code: exitcode.NeedsPerson},
+		{Is: ready.ErrUnknown, Code: exitcode.Failed},
 
 		{Is: journal.ErrNoRun, Code: exitcode.BadUsage},
 		{Is: kubeobject.ErrResource, Code: exitcode.BadUsage},

@@ -175,7 +175,8 @@ func markSecrets(root *cobra.Command) {
 		"node-program", "old-data-of", "others-data-dir", "output", "pki", "proxy-url", "remove", "request-timeout", "rootfs", "secret", "selector",
 		"server", "sha256", "since", "snapshot", "sort-by", "sse", "sse-kms-key-id", "ssh", "ssh-config", "state-dir", "tail", "template", "tls-server-name", "to",
 		"until", "user")
-	secret.Mark(root, secret.Open, // the CronJobs of archive install
+	secret.Mark(root, secret.Open, "accept", "copy", "max-age") // ready
+	secret.Mark(root, secret.Open,                              // the CronJobs of archive install
 		"copy-keep", "copy-keep-daily", "copy-keep-monthly", "copy-keep-weekly", "copy-schedule", "copy-secret", "copy-to",
 		"keep-daily", "keep-monthly", "keep-weekly", "prune-schedule", "prune-secret")
 }
@@ -213,6 +214,7 @@ func objectVerbs(streams cli.Streams, opts *cli.Options) []*cobra.Command {
 func clusterVerbs(streams cli.Streams, opts *cli.Options) []*cobra.Command {
 	return []*cobra.Command{
 		cluster.NewCmdStatus(streams, opts),
+		cluster.NewCmdReady(streams, opts),
 		cluster.NewCmdSave(streams, opts),
 		cluster.NewCmdPlan(streams, opts),
 		cluster.NewCmdRun(streams, opts),

@@ -238,7 +238,7 @@ func Table() []Row {
 			process, rendezvous, runsettings, topology, ctxio, hint, typedjson, durable, datadir, evidence, etcdclient, consistency, journal, workflow, control, cri, kubeadm, node, noderun,
 		}, silent()},
 		{rebuild, []string{
-			components, runsettings, machines, schema, encryption,
+			components, runsettings, machines, schema, encryption, enccheck, staticpod,
 			typedjson, nodebackup, manualedits, kubeadmcmd, layout, cri, kubelet, ctxio, archstatus, hint, durable, membership, keyspace, snapshot, datadir, restore, kubeadm, journal, workflow, apiserver, kubeobject, noderun,
 		}, silent()},
 		{nodeprune, []string{barrier, durable, datadir, journal, noderest, noderejoin, rebuild}, silent()},
@@ -289,6 +289,12 @@ func Table() []Row {
 		{kubelog, []string{ioerr, hint, schema, keyspace, snapshot, archive, kubeobject, kubediff}, live()},
 		{undo, []string{shellword, kubeobject, kubediff}, live()},
 
+		// The procedure that uses the checks of all others.
+		{fleet + "/ready", []string{
+			archivejobs, archivers, disk, english, fleet, fleet + "/restore", hint, archive, bucket, encryption, enccheck, rebuild, noderest, preflight,
+			recovery, shellword, snapshot, topology, helperpod,
+		}, silent()},
+
 		// The command trees.
 		{iostreams, nil, tree()},
 		{exitcode, []string{datadir, etcdclient, keyspace, newfile, restore, revision, salvage, snapshot}, tree()},
@@ -308,18 +314,18 @@ func Table() []Row {
 		{page, []string{output}, printing()},
 		{display, []string{runstate, journal, page, iostreams, output, progress}, printing()},
 		{cli, []string{
-			fleet, nodeapi, runstate, kubediff, kubeobject, newfile, rebuild, noderest, proof, salvage, snapshot, topology, transport, local,
+			archivejobs, fleet, nodeapi, runstate, kubediff, kubeobject, newfile, rebuild, noderest, proof, salvage, snapshot, topology, transport, local,
 			helperpod, ssh, display, page, archiveinput, command, exitcode, iostreams, output, progress, prompt,
 		}, printing()},
 		{results, []string{
 			archivers, english, nodeapi, bucket, journal, kubeadm, rebuild, noderejoin, noderest, proof, topology, sweep, cli, page, output,
 		}, printing()},
 		{"plugins/etcdrestore/internal/archive", []string{
-			archivejobs, archivers, disk, english, fleet, growth, archive, archpods, archstatus, bucket, drill, jsonfield, newfile, topology,
+			archivejobs, archivers, disk, english, fleet, growth, archive, archpods, archstatus, bucket, drill, enccheck, jsonfield, kubeobject, newfile, rebuild, snapshot, topology,
 			transport, cli, page, results, archiveinput, buildinfo, command, exitcode, output,
 		}, printing()},
 		{"plugins/etcdrestore/internal/cluster", []string{
-			archivers, english, fleet, fleet + "/olddata", fleet + "/rebuild", fleet + "/rejoin", fleet + "/restore", fleet + "/save", nodeapi,
+			archivejobs, archivers, english, fleet, fleet + "/olddata", fleet + "/ready", fleet + "/rebuild", fleet + "/rejoin", fleet + "/restore", fleet + "/save", nodeapi,
 			runstate, runsettings, archive, archpods, journal, jsonfield, kubeadm, kubediff, kubeobject, newfile, node, rebuild, noderejoin,
 			noderest, preflight, proof, recovery, snapshot, topology, transport, helperpod, ssh, cli, display, page, results, archiveinput, command,
 			exitcode, iostreams, output,
@@ -334,7 +340,7 @@ func Table() []Row {
 			display, page, archiveinput, command, exitcode, iostreams, output, progress,
 		}, printing()},
 		{etcdrest, []string{
-			archivers, fleet, fleet + "/save", nodeapi, runstate, archive, drill, encryption, enccheck, journal, kubeadm, kubeobject, membership,
+			archivers, fleet, fleet + "/ready", fleet + "/save", nodeapi, runstate, archive, drill, encryption, enccheck, journal, kubeadm, kubeobject, membership,
 			node, nodeprune, rebuild, noderejoin, noderest, preflight, proof, recovery, staticpod, topology, transport, detached, helperpod, ssh,
 			store, sweep, workflow, "plugins/etcdrestore/internal/archive", cli, "plugins/etcdrestore/internal/cluster",
 			"plugins/etcdrestore/internal/node", "plugins/etcdrestore/internal/object", page, results, archiveinput, buildinfo, command, exitcode,

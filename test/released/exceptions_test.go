@@ -7,6 +7,9 @@ func exceptions() map[string][]string {
 		"Clients in Lua cannot use revisions with more than 14 digits.": {
 			"pkg/evidence.Short: new", "pkg/restore.BumpByData: new", "pkg/restore.BumpShort: new", "pkg/revision.Short: new", "pkg/revision.ShortEnd: new",
 		},
+		"ready and archive drill check a backup without a new machine.": {
+			"pkg/noderebuild.CheckBackup: new", "pkg/noderebuild.CheckKeys: new", "pkg/noderebuild.Needs: new",
+		},
 		"prune thins out an archive by a policy.": {"pkg/archive.Plan: new", "pkg/archive.Policy: new"},
 		"The command archive copy needs them.":    {"pkg/archive.Copied: new", "pkg/archive.CopyOptions: new", "pkg/archive.DestinationError: new", "pkg/archive.ErrOtherArchive: new"},
 		"undo and get convert old API versions, and the commands for objects guess no prefix.": {

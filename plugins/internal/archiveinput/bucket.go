@@ -29,3 +29,16 @@ func DestinationEnvironment(from, to string) func(string) string {
 	_, destination := new(Access).forCopy(from, to)
 	return destination.getenv
 }
+
+// ForDestination returns the settings with which archive copy opens the destination.
+func (a *Access) ForDestination(from, to string) *Access {
+	_, destination := a.forCopy(from, to)
+	return destination
+}
+
+// Settings returns the environment variables with which another machine finds the store at url. They contain no secrets.
+// A directory has none.
+func (a *Access) Settings(url string) map[string]string {
+	settings, _ := bucket.SettingsFor(url, a.getenv) // Open reports invalid settings
+	return settings
+}

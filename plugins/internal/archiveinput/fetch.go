@@ -145,7 +145,7 @@ func (f *Fetcher) replace(cmd *cobra.Command, args []string) (fetched bool, err 
 				"to archive a cluster: etcdctl-snapshot-x archive --help"))
 		}
 		_, history := cmd.Annotations[History]
-		if args[i], err = f.recall(cmd.Context(), url, moment, history); err != nil {
+		if args[i], err = f.recall(cmd.Context(), f.access, url, moment, history); err != nil {
 			return false, err
 		}
 		if _, late := cmd.Annotations[Late]; !late {
@@ -165,7 +165,7 @@ func (a *Access) File(ctx context.Context, arg string) (string, error) {
 	if !ok || a.fetcher == nil {
 		return arg, nil
 	}
-	path, err := a.fetcher.recall(ctx, url, moment, false)
+	path, err := a.fetcher.recall(ctx, a, url, moment, false)
 	if err != nil {
 		return "", err
 	}
@@ -261,12 +261,12 @@ func (a *Access) Name(path string) string {
 }
 
 // recall finds the state at a moment, and returns the path for a snapshot of it.
-func (f *Fetcher) recall(ctx context.Context, url, text string, history bool) (string, error) {
+func (f *Fetcher) recall(ctx context.Context, access *Access, url, text string, history bool) (string, error) {
 	moment, err := Moment(text)
 	if err != nil {
 		return "", err
 	}
-	a, err := f.access.Open(ctx, url)
+	a, err := access.Open(ctx, url)
 	if err != nil {
 		return "", err
 	}

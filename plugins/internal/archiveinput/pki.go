@@ -22,6 +22,7 @@ import (
 // private keys, and configuration.
 type PKI struct {
 	Time     time.Time   // when the files were stored
+	Digest   string      // identifies the files, see archive.PKI
 	Versions []time.Time // times of all versions in the archive
 	Files    []byte      // a tar with a directory for each node
 }
@@ -56,7 +57,7 @@ func (a *Access) pkiIn(path string) (*PKI, error) {
 	}
 	defer file.Close()
 	v, files, err := key.UnpackPKI(file)
-	return &PKI{Time: v.Time, Files: files}, err
+	return &PKI{Time: v.Time, Digest: v.Digest, Files: files}, err
 }
 
 // pkiAt returns the version that was the newest at a time. Zero means now.
@@ -80,7 +81,7 @@ func (a *Access) pkiAt(ctx context.Context, url string, at time.Time) (*PKI, err
 	if !at.IsZero() { // if the first version is later, use it anyway
 		i = max(0, slices.IndexFunc(append(all, archive.PKI{Time: time.Now()}), func(v archive.PKI) bool { return v.Time.After(at) })-1)
 	}
-	got.Time = all[i].Time
+	got.Time, got.Digest = all[i].Time, all[i].Digest
 	got.Files, err = place.GetPKI(ctx, all[i])
 	return got, err
 }
@@ -114,6 +115,16 @@ func (a *Access) PKIFolder(ctx context.Context, given, snapshot string) (string,
 		return a.Unpack(kept.Files, fmt.Sprintf("%s, stored at %s", url, kept.Time.Local().Format("2006-01-02 15:04:05 -07:00")))
 	}
 	return "/etc/kubernetes/pki", nil
+}
+
+// PKIFor returns the files that a rebuild takes from the archive of the snapshot at path. It returns ErrNoPKI if the
+// archive has none, or if the snapshot is not from an archive.
+func (a *Access) PKIFor(ctx context.Context, path string) (*PKI, error) {
+	url := a.URL(path)
+	if url == "" {
+		return nil, ErrNoPKI
+	}
+	return a.pkiAt(ctx, url, a.until(path))
 }
 
 // until returns the time of the state in a snapshot, or zero if it is unknown.

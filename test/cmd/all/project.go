@@ -95,7 +95,7 @@ func e2eParts() []part {
 			"TestBarrierInMountPoint", "TestWrongSnapshot", "TestDiskFull", "TestBrokenImage", "TestNoRollback", "TestUpgradePatched",
 		}},
 		{name: "e2e-objects", names: []string{
-			"TestArchive", "TestArchiveJobs", "TestKeepPKI", "TestObjects", "TestEveryKind", "TestEncryption", "TestJoinedSince", "TestWebhookInSnapshot",
+			"TestArchive", "TestArchiveJobs", "TestKeepPKI", "TestReady", "TestObjects", "TestEveryKind", "TestEncryption", "TestJoinedSince", "TestWebhookInSnapshot",
 			"TestRebuildByHand", "TestAddressChanged",
 		}},
 		{name: "e2e-status", names: []string{

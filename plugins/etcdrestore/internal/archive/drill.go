@@ -2,6 +2,7 @@ package archive
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -9,11 +10,16 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/pkg/drill"
+	"github.com/etcd-restore/etcd-restore/pkg/encryptioncheck"
+	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
+	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // NewCmdArchiveDrill returns the command "archive drill".
@@ -27,11 +33,15 @@ or the given point in time, into a temporary directory, and starts a separate
 etcd with this data. It compares the hash of all data, and removes everything.
 No cluster is changed. A snapshot FILE works, too.
 
+If the archive has the files of keep-pki, the test also decrypts all Secrets
+with the stored keys, and fails if it cannot. It does not test the nodes: use
+the command ready for that.
+
 The test uses the etcd in your PATH, or --etcd. It must be version 3.5 or later.
 It only accepts local connections. TMPDIR needs space for twice the size of the
 database. To run the test every night, see docs/runbooks/drill.md.
 
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Interrupted),
+` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Integrity, exitcode.Interrupted),
 		Example: `  kubectl etcd-restore archive drill s3://backups/prod \
     --archive-key archive-read.key`,
 		Args: oneURLOrMoment,
@@ -76,13 +86,48 @@ func (o *ArchiveDrillOptions) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	secrets, err := o.checkSecrets(ctx)
+	if err != nil {
+		return err
+	}
 	if url, _, ok := archiveinput.Named(o.Archives.Name(o.Snapshot)); ok {
 		o.note(ctx, url)
 	}
 	return o.Print(o.streams.Out, archiveDrill{
 		cli.Kind("ArchiveDrill"), o.Archives.Name(o.Snapshot), proven.Revision, proven.Keys, fmt.Sprintf("%08x", proven.HashKV),
-		proven.Version, proven.Restored.Seconds(), proven.Started.Seconds(),
+		proven.Version, proven.Restored.Seconds(), proven.Started.Seconds(), secrets,
 	})
+}
+
+// checkSecrets decrypts the data with the keys that a rebuild would take from the archive. An archive without such files
+// passes, because the user may keep the keys elsewhere.
+func (o *ArchiveDrillOptions) checkSecrets(ctx context.Context) (s drilledSecrets, err error) {
+	dir := ""
+	kept, err := o.Archives.PKIFor(ctx, o.Snapshot)
+	if err == nil {
+		dir, err = o.Archives.Unpack(kept.Files, "the backup of keep-pki")
+	}
+	if err != nil && !errors.Is(err, archiveinput.ErrNoPKI) {
+		return s, err
+	}
+	file, err := snapshot.OpenContext(ctx, o.Snapshot)
+	if err != nil {
+		return s, err
+	}
+	defer file.Close()
+	s.Encrypted, err = noderebuild.CheckKeys(ctx, file, dir)
+	switch {
+	case dir == "" && s.Encrypted > 0:
+		s.Unknown = "the keys of the API server are not stored with the data"
+	case errors.Is(err, encryptioncheck.ErrUnknown), errors.Is(err, kubeobject.ErrPrefixes):
+		s.Unknown = err.Error()
+	case errors.Is(err, encryptioncheck.ErrUnreadable):
+		return s, output.WithHint(fmt.Errorf("the data can be restored, but not on new machines: %w", err),
+			"store the current keys, and test again a minute later: %s archive keep-pki %s", o.Program, output.Quote(o.Archives.URL(o.Snapshot)))
+	default:
+		return s, err
+	}
+	return s, nil
 }
 
 // note stores the time of the restore test in the archive, for archive status.
@@ -106,6 +151,14 @@ type archiveDrill struct {
 	Version  string  `json:"etcdVersion"`
 	Restored float64 `json:"restoredSeconds"` // duration of the restore
 	Started  float64 `json:"startedSeconds"`  // time until etcd served the data
+
+	Secrets drilledSecrets `json:"secrets"`
+}
+
+// drilledSecrets is the result of decrypting the values that an API server has encrypted.
+type drilledSecrets struct {
+	Encrypted int    `json:"encrypted"`         // number of such values
+	Unknown   string `json:"unknown,omitempty"` // why they were not decrypted; absent if the stored keys decrypt all of them
 }
 
 func (d archiveDrill) Words() string {
@@ -113,7 +166,13 @@ func (d archiveDrill) Words() string {
 	p.Fact("restored", "%s, in %s", d.Snapshot, duration(d.Restored))
 	p.Fact("served", "by etcd %s, after %s", d.Version, duration(d.Started))
 	p.Fact("compared", "all %d keys at revision %d: hash %s in both", d.Keys, d.Revision, d.HashKV)
-	p.Line("The archive can be restored. All files of this test were removed.")
+	if s := d.Secrets; s.Unknown != "" {
+		p.Fact("NOT TESTED", "whether an API server can decrypt its Secrets: %s", s.Unknown)
+	} else if s.Encrypted > 0 {
+		p.Fact("decrypted", "%s, with the stored keys", page.Count(s.Encrypted, "encrypted value"))
+	}
+	p.Line("The data of this revision can be restored. All files of this test were removed.")
+	p.Line("Other revisions, the nodes and the certificate authorities were not tested.")
 	return p.String()
 }
 

@@ -196,7 +196,7 @@ func (o *ArchiveInstallOptions) plan(ctx context.Context, cfg archivepods.Config
 		return nil, err
 	}
 	in := &installation{}
-	if in.jobs, err = connectJobs(config); err != nil {
+	if in.jobs, err = cli.ConnectJobs(config); err != nil {
 		return nil, err
 	}
 	if err := cli.AwaitServer(ctx, config); err != nil {

@@ -93,7 +93,7 @@ func (p *jobPlan) useCredentials(ctx context.Context, archivers archivepods.Conf
 		p.getenv, p.job.Secret, err = getenv, f.secret, p.useSettings(getenv, archivers)
 	case hasCredentials(target, getenv):
 		err = p.useVariables(ctx, getenv, archivers)
-	case p.before != nil && normalURL(p.before.Target()) == normalURL(target):
+	case p.before != nil && archivejobs.NormalURL(p.before.Target()) == archivejobs.NormalURL(target):
 		p.keepCredentials(archivers)
 	default:
 		return f.noCredentials(target)

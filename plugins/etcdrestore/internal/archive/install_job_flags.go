@@ -1,7 +1,6 @@
 package archive
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"path"
@@ -104,15 +103,6 @@ func (f *jobFlags) validateCopy(url string) error {
 
 // overlap reports whether two URLs name the same place in a store, or one inside the other.
 func overlap(a, b string) bool {
-	a, b = normalURL(a)+"/", normalURL(b)+"/"
+	a, b = archivejobs.NormalURL(a)+"/", archivejobs.NormalURL(b)+"/"
 	return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
-}
-
-// normalURL returns the same text for all spellings of the URL of an archive.
-func normalURL(url string) string {
-	directory, _ := bucket.Directory(url) // an invalid URL stays unchanged
-	if directory != "" {
-		directory = path.Clean(directory)
-	}
-	return strings.TrimRight(cmp.Or(directory, url), "/")
 }

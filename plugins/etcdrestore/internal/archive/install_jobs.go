@@ -9,23 +9,14 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/client-go/kubernetes"
-	"k8s.io/client-go/rest"
 
 	"github.com/etcd-restore/etcd-restore/internal/archivejobs"
 	"github.com/etcd-restore/etcd-restore/internal/archivers"
 	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
-
-// connectJobs returns a client for the CronJobs of an archive. It does not contact the API server yet.
-func connectJobs(config *rest.Config) (archivejobs.Cluster, error) {
-	kube, err := kubernetes.NewForConfig(cli.ForManyRequests(config))
-	return archivejobs.Cluster{Kube: kube}, err
-}
 
 // jobPlan is what archive install does with one CronJob.
 type jobPlan struct {
@@ -77,7 +68,7 @@ func (p *jobPlan) describe(url string) error {
 		job.To, job.Policy = f.to, f.policy.Args()
 	case p.before == nil:
 		return fmt.Errorf("%s is missing: --%s and --%s only configure its CronJob", f.request(), f.flag("schedule"), f.flag("secret"))
-	case normalURL(p.before.URL) != normalURL(url): // its policy was not meant for this archive
+	case archivejobs.NormalURL(p.before.URL) != archivejobs.NormalURL(url): // its policy was not meant for this archive
 		return output.WithHint(fmt.Errorf("nothing was changed: a CronJob runs archive %s for the previous archive, %s", f.kind, p.before.URL),
 			"add %s to run it for %s instead, or --no-%s to remove it", f.request(), url, f.kind)
 	default:

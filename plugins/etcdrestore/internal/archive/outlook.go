@@ -36,7 +36,7 @@ type archiveGrowth struct {
 // estimate sets the growth of the archive at url, unless a CronJob prunes it. sample may be nil.
 func (a *archiveOutlook) estimate(url string, sample *growth.Sample) {
 	pruned := slices.ContainsFunc(a.Jobs, func(j archivejobs.State) bool {
-		return j.Kind == archivejobs.Prune && !j.Suspended && normalURL(j.URL) == normalURL(url)
+		return j.Kind == archivejobs.Prune && !j.Suspended && archivejobs.NormalURL(j.URL) == archivejobs.NormalURL(url)
 	})
 	if sample != nil && !pruned {
 		a.Growth = &archiveGrowth{sample.PerYear(), *sample}
@@ -51,30 +51,6 @@ func (a *archiveStatus) sample() (s *growth.Sample) {
 		}
 	}
 	return s
-}
-
-// jobsTimeout limits the requests for the state of the CronJobs.
-const jobsTimeout = 10 * time.Second
-
-// jobStates returns the states of the CronJobs, or why they are not known.
-func jobStates(ctx context.Context, o *cli.ClusterOptions, plane *topology.ControlPlane) (states []archivejobs.State, unknown string) {
-	if plane.Kubernetes == nil || plane.Kubernetes.Unproven {
-		return nil, "no API server of this cluster answers"
-	}
-	config, err := o.RESTConfig()
-	if err != nil {
-		return nil, err.Error()
-	}
-	cluster, err := connectJobs(config)
-	if err != nil {
-		return nil, err.Error()
-	}
-	ctx, cancel := context.WithTimeout(ctx, jobsTimeout)
-	defer cancel()
-	if states, err = cluster.States(ctx, plane.Time); err != nil {
-		return nil, err.Error()
-	}
-	return states, ""
 }
 
 // addOutlook adds the growth and the risk of etcd's disk to the report of an installation. The archivers already
@@ -167,7 +143,7 @@ func describeJob(p *page.Page, j archivejobs.State, url string, now time.Time) {
 		last += ", and one has begun"
 	}
 	p.Fact(name, "%s, at %q; %s", what, j.Schedule, last)
-	problem := jobProblem(j, url)
+	problem := j.Problem(url)
 	if problem == "" {
 		return
 	}
@@ -175,21 +151,4 @@ func describeJob(p *page.Page, j archivejobs.State, url string, now time.Time) {
 	if j.Failed {
 		p.Command("kubectl -n " + archivepods.Namespace + " logs --prefix -l " + j.Kind.Selector())
 	}
-}
-
-// jobProblem returns why a job does not work for the archive at url, or "". url is "" if it is not known.
-func jobProblem(j archivejobs.State, url string) string {
-	switch {
-	case url != "" && normalURL(j.URL) != normalURL(url):
-		return "is for another archive, " + j.URL
-	case j.Suspended:
-		return "is suspended"
-	case j.Failed:
-		return "FAILS"
-	case j.Late:
-		return "IS OVERDUE"
-	case j.Trouble != "":
-		return "has a problem"
-	}
-	return ""
 }

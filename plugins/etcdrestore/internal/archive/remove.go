@@ -68,7 +68,7 @@ func (o *ArchiveRemoveOptions) Run(ctx context.Context) error {
 	if err := cli.AwaitServer(ctx, config); err != nil {
 		return err
 	}
-	jobs, err := connectJobs(config)
+	jobs, err := cli.ConnectJobs(config)
 	if err != nil {
 		return err
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -70,7 +69,7 @@ func (o *ArchiveStatusOptions) Run(ctx context.Context) error {
 	archive.program, archive.flags = o.Program, o.Way()
 	archive.JobsUnknown = "the archivers are not pods, and timers of systemd are not checked"
 	if slices.ContainsFunc(archive.Nodes, func(n archivers.Archiver) bool { return n.Pod }) {
-		archive.Jobs, archive.JobsUnknown = jobStates(ctx, o.ClusterOptions, plane)
+		archive.Jobs, archive.JobsUnknown = o.JobStates(ctx, plane)
 	}
 	archive.estimate(archive.URL, archive.sample())
 	return o.Print(o.Streams.Out, archive)
@@ -152,9 +151,6 @@ func (a *archiveStatus) late(p *page.Page) {
 	}
 }
 
-// drillEvery is the maximum age of the last restore test, before archive status recommends a new one.
-const drillEvery = 31 * 24 * time.Hour
-
 // drilled adds when a restore was last tested.
 func (a *archiveStatus) drilled(p *page.Page) {
 	if a.URL == "" {
@@ -165,7 +161,7 @@ func (a *archiveStatus) drilled(p *page.Page) {
 		said = "a restore worked " + page.Ago(max(0, a.Time.Sub(*a.Drilled))) + " ago"
 	}
 	switch {
-	case a.Drilled != nil && a.Time.Sub(*a.Drilled) <= drillEvery:
+	case a.Drilled != nil && a.Time.Sub(*a.Drilled) <= archivers.DrillEvery:
 	case onlyOnNodes(a.URL):
 		said += ". This machine does not have the directory of the archive: mount it here, or run archive drill on a machine that has it"
 	default:

@@ -20,6 +20,7 @@ func Results() map[string]any {
 		"FixPaths":           results.FixPathsReport{},
 		"Hosts":              hostsReport{},
 		"Prune":              results.PruneReport{},
+		"Readiness":          readiness{},
 		"RestoreReport":      restoreReport{},
 	}
 }

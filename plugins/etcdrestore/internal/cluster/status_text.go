@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -62,7 +63,16 @@ func (s clusterStatus) headWords(p *page.Page) {
 		p.Fact("archive", "%s", clip(results.ArchiveSummary(a), 3*(page.Columns-page.LabelWidth)))
 	} else if url := archivers.EndedURL(s.ControlPlane); url != "" {
 		p.Fact("archive", "NOT ARCHIVING: no archiver runs. The last one wrote to %s. If you want no archive: kubectl etcd-restore archive remove", url)
+	} else if s.lacksBackup() {
+		p.Fact("backup", "NONE KNOWN: no archiver runs. See kubectl etcd-restore ready")
 	}
+}
+
+// lacksBackup reports whether a cluster that serves has no known backup. During an outage, other lines matter more.
+func (s clusterStatus) lacksBackup() bool {
+	serves := s.Verdict.State == topology.StateHealthy || s.Verdict.State == topology.StateDegraded
+	silent := slices.ContainsFunc(s.Nodes, func(n topology.Node) bool { return n.Report == nil })
+	return serves && !silent && len(s.Verdict.Snapshots) == 0
 }
 
 // memberNames returns the nodes of members whose names differ from their nodes. Plans contain the names

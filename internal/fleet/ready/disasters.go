@@ -1,0 +1,81 @@
+package ready
+
+import (
+	"slices"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+)
+
+// disaster is a row of the table of disasters.
+type disaster struct {
+	name, title string
+	applies     bool
+	needs       []string      // preparations
+	loss, takes time.Duration // if the answer is Yes
+	steps       func() []Step
+}
+
+// Estimates of durations with a small database. The time for reading the backup is added.
+const (
+	undoTime    = 10 * time.Second
+	rejoinTime  = time.Minute
+	rebuildTime = time.Minute // for each machine
+	installTime = time.Minute // of archivers
+)
+
+// disasters returns the table of disasters. Scripts use their names.
+func (f *Facts) disasters() []disaster {
+	data := []string{backup, origin, recent}
+	restore := slices.Concat([]string{ssh, checks}, data)
+	age, read, restoreTime := f.age(f.Backup.Until), f.Backup.Took, f.Backup.Took
+	if f.Plan != nil {
+		restoreTime += time.Duration(f.Plan.Estimates.DowntimeSeconds * float64(time.Second))
+	}
+	member := disaster{"member", "a lost member", true, []string{members}, 0, rejoinTime + read, f.rejoinSteps}
+	quorum := disaster{"quorum", "a lost quorum", true, restore, age, restoreTime, f.salvageSteps}
+	if f.Plane.Verdict.Voters == 1 {
+		quorum.steps = f.restoreSteps
+	}
+	if f.isSmall() {
+		member.needs, member.loss, member.takes, member.steps = quorum.needs, quorum.loss, quorum.takes, quorum.steps
+	}
+	machines := slices.Concat(data, []string{elsewhere, authorities, secrets, rebuild})
+	return []disaster{
+		{"object", "a deleted object", f.hasKubernetes(), slices.Concat([]string{apiServer}, data), age, undoTime + read, f.undoSteps},
+		member,
+		quorum,
+		{"data", "all data lost", true, restore, age, restoreTime, f.restoreSteps},
+		{"upgrade", "a bad upgrade", true, slices.Concat(restore, []string{downgrade}), age, restoreTime, f.downgradeSteps},
+		{"machines", "all machines lost", true, machines, age, time.Duration(len(f.Plane.Nodes))*rebuildTime + read, f.rebuildSteps},
+		{"store", "the store lost", true, []string{backup, origin, secondCopy}, f.age(f.Copy.Until), installTime + f.Copy.Took, f.storeSteps},
+	}
+}
+
+// Disasters returns the names of all disasters.
+func Disasters() (names []string) {
+	for _, d := range (&Facts{Plane: &topology.ControlPlane{}}).disasters() {
+		names = append(names, d.name)
+	}
+	return names
+}
+
+// judge returns the worst answer of the preparations that the disaster needs.
+func (d disaster) judge(all []Preparation) Disaster {
+	answer := Disaster{Name: d.name, Title: d.title, Steps: d.steps()}
+	names := map[Answer][]string{}
+	for _, p := range all {
+		if slices.Contains(d.needs, p.Name) {
+			answer.Needs, names[p.Answer] = append(answer.Needs, p.Name), append(names[p.Answer], p.Name)
+		}
+	}
+	switch {
+	case len(names[No]) > 0:
+		answer.Answer, answer.Because = No, names[No]
+	case len(names[Unknown]) > 0:
+		answer.Answer, answer.Because = Unknown, names[Unknown]
+	default:
+		answer.Answer, answer.LossSeconds, answer.Seconds = Yes, new(d.loss.Round(time.Second).Seconds()), d.takes.Round(time.Second).Seconds()
+	}
+	return answer
+}

@@ -1,0 +1,127 @@
+package noderebuild
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/yaml"
+
+	"github.com/etcd-restore/etcd-restore/pkg/encryption"
+	"github.com/etcd-restore/etcd-restore/pkg/encryptioncheck"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/machines"
+	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
+)
+
+// Needs contains what the user has to provide for a rebuild, besides the backup.
+type Needs struct {
+	Version   string   // of Kubernetes on the new machines
+	Endpoint  string   // at which all nodes expect the API server; "": they use the address of an old machine
+	Destroyed []string // old machines that the user has to name as destroyed
+}
+
+// CheckBackup runs the checks of a rebuild that do not depend on the new machine. dir contains the files of archive
+// keep-pki.
+func CheckBackup(ctx context.Context, f *snapshot.File, dir string) (needs Needs, err error) {
+	p := &Plan{PKI: dir}
+	maps, _, err := p.read(ctx, f, kubeadmConfig, rootCA)
+	if err != nil {
+		return needs, err
+	}
+	p.root = maps[rootCA]["ca.crt"]
+	cluster, err := clusterConfiguration(maps[kubeadmConfig][kubeadm.ConfigKey])
+	if err != nil {
+		return needs, err
+	}
+	needs.Version, _, _ = unstructured.NestedString(cluster, "kubernetesVersion")
+	needs.Endpoint, _, _ = unstructured.NestedString(cluster, "controlPlaneEndpoint")
+	old, err := machines.In(ctx, f)
+	if err != nil {
+		return needs, err
+	}
+	for _, m := range machines.Left(old, nil) {
+		needs.Destroyed = append(needs.Destroyed, m.Label())
+	}
+	if p.Files, err = filesIn(dir, ""); err != nil {
+		return needs, err
+	}
+	p.createDirectories(cluster)
+	config, err := yaml.Marshal(cluster)
+	if err != nil {
+		return needs, err
+	}
+	p.Config = string(config)
+	return needs, p.hasFiles(kubeadm.Node{Root: "/nonexistent"})
+}
+
+// CheckKeys decrypts all values of a snapshot as the API server of a new machine would, and returns how many are
+// encrypted. dir contains the files of archive keep-pki; "" means that there are none. A new machine can get the files
+// of any old one, so the keys of each are tried.
+func CheckKeys(ctx context.Context, f *snapshot.File, dir string) (encrypted int, err error) {
+	if dir == "" {
+		return decryptAll(ctx, f, encryption.None())
+	}
+	nodes, err := os.ReadDir(dir)
+	if err != nil {
+		return 0, err
+	}
+	for _, n := range nodes {
+		keys, err := storedKeys(filepath.Join(dir, n.Name()))
+		if err == nil {
+			encrypted, err = decryptAll(ctx, f, keys)
+		}
+		if err != nil {
+			return encrypted, fmt.Errorf("with the files of %s, %w", n.Name(), err)
+		}
+	}
+	return encrypted, nil
+}
+
+// storedKeys returns the encryption configuration of the API server in the copy of a machine's root directory.
+func storedKeys(root string) (*encryption.Config, error) {
+	manifests, err := new(Plan).oldManifests(root)
+	if err != nil {
+		return nil, err
+	}
+	text, stored := manifests[components.APIServer]
+	if !stored {
+		return nil, fmt.Errorf("%w: the manifest of the API server is not stored", encryptioncheck.ErrUnknown)
+	}
+	manifest, err := staticpod.Parse(text)
+	if err != nil {
+		return nil, err
+	}
+	_, path, err := manifest.FlagFile(components.APIServer, "encryption-provider-config")
+	if err != nil || path == "" {
+		return encryption.None(), err
+	}
+	text, err = os.ReadFile(filepath.Join(root, filepath.Clean("/"+path)))
+	if os.IsNotExist(err) {
+		return nil, fmt.Errorf("%w: %s is not stored", encryptioncheck.ErrUnreadable, path)
+	} else if err != nil {
+		return nil, err
+	}
+	return encryption.Read(text)
+}
+
+func decryptAll(ctx context.Context, f *snapshot.File, keys *encryption.Config) (encrypted int, err error) {
+	view, err := f.Keyspace()
+	if err != nil {
+		return 0, err
+	}
+	result, err := encryptioncheck.Check(ctx, view, keys, encryptioncheck.Options{All: true})
+	if err != nil || len(result.Groups) == 0 {
+		return 0, f.Explain(err)
+	}
+	for _, g := range result.Groups {
+		if g.Encrypted() {
+			encrypted += g.Values
+		}
+	}
+	return encrypted, result.Err()
+}
