@@ -59,6 +59,7 @@ func TestRoles(t *testing.T) {
 		"status",
 		"archive install /mnt/archive --unencrypted --image archiver --timeout 0 --keep 14d",
 		"archive status",
+		"ready",
 		"archive remove --yes",
 	} {
 		t.Logf("%s: %s", line, c.Run(t, "", programs()[plugin], append(strings.Fields(line), user...)...))
