@@ -23,12 +23,18 @@ type cluster struct {
 	node       *lab.Node          // the first node
 	ready      []*probe.Readiness // of the API server of each node
 	work       *lab.Workstation
-	withPlugin bool
+	objects    *probe.Objects // through the load balancer
+	image      string         // for pods that do nothing
+	logs       string         // directory; "" for no logs
+	largeBytes int64          // still to be written for the large database
+
+	row   string // name of the current row
+	parts []part // of the current round
 }
 
 func setUp(t etcdtest.T, nodes int, programs map[string]string) *cluster {
 	l := lab.Up(t, lab.Options{Nodes: nodes, Quota: 8 << 30, Programs: programs})
-	c := &cluster{t: t, nodes: l.Nodes(), node: l.Node(1), work: l.Workstation(t, programs), withPlugin: len(programs) > 0}
+	c := &cluster{t: t, nodes: l.Nodes(), node: l.Node(1), work: l.Workstation(t, programs)}
 	for _, n := range c.nodes {
 		config, err := probe.Config(l.Kubeconfig(), n.Address(t))
 		var ready *probe.Readiness
@@ -43,20 +49,59 @@ func setUp(t etcdtest.T, nodes int, programs map[string]string) *cluster {
 		n.Write(t, "/opt/bin/"+runbookName, []byte(runbook), 0o755)
 	}
 	c.settle()
+	config, err := probe.Config(l.Kubeconfig(), l.Address(t, 1))
+	if err == nil {
+		c.objects, err = probe.NewObjects(t.Context(), config, "downtime")
+	}
+	if err != nil {
+		t.Fatalf("%v", err)
+	}
+	c.image = c.node.Image(t, "pause")
 	return c
 }
 
-// settle waits until the API servers have been ready for a while, so that the kubelet has forgotten the failed starts of
-// the previous round. Otherwise its back-off would delay the next one.
-func (c *cluster) settle() {
-	ctx, cancel := context.WithTimeout(c.t.Context(), 5*time.Minute)
+// settle waits until the API servers have been ready for a while.
+func (c *cluster) settle() { c.awaitReady(8 * time.Second) }
+
+// patience limits each wait for the cluster.
+const patience = 5 * time.Minute
+
+// awaitReady waits until all API servers have been ready for the time steady.
+func (c *cluster) awaitReady(steady time.Duration) {
+	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
 	defer cancel()
 	for _, ready := range c.ready {
-		if err := ready.WaitReady(ctx, 20*time.Second); err != nil {
+		if err := ready.WaitReady(ctx, steady); err != nil {
 			c.t.Fatalf("%v", err)
 		}
 	}
-	c.node.Must(c.t, "sync")
+}
+
+// awaitUnready waits until the API server of a node is not ready.
+func (c *cluster) awaitUnready(node int) {
+	c.await(func(context.Context) error {
+		if c.ready[node].Now() {
+			return fmt.Errorf("the API server of %s is ready", c.nodes[node].Name)
+		}
+		return nil
+	})
+}
+
+// await calls ask until it succeeds.
+func (c *cluster) await(ask func(context.Context) error) {
+	if err := lab.Eventually(c.t.Context(), patience, ask); err != nil {
+		c.t.Fatalf("%v", err)
+	}
+}
+
+// takeSnapshot saves a snapshot, and copies it to all nodes and the workstation, without a network.
+func (c *cluster) takeSnapshot() {
+	c.node.Must(c.t, "rm", "-f", snapshot)
+	c.node.Snapshot(c.t, snapshot)
+	c.work.Copy(c.t, c.node, snapshot, "snap.db")
+	for _, n := range c.nodes[1:] {
+		c.node.CopyTo(c.t, snapshot, n.Disk(snapshot))
+	}
 }
 
 // dataDir returns the current data directory of a node's etcd.
@@ -71,11 +116,11 @@ func (c *cluster) dataDir(n *lab.Node) string {
 	return ""
 }
 
-// clean deletes the data of earlier rounds, which would fill the disk.
+// clean deletes the data of earlier rounds, which would fill the disk. It keeps the barriers.
 func (c *cluster) clean() {
 	for _, n := range c.nodes {
 		n.Shell(c.t, `for dir in /var/lib/etcd /var/lib/etcd-* /var/lib/etcd.*; do
-			[[ ! -d $dir || $dir == "$1" || $dir == /var/lib/etcd-restore ]] || rm -rf "$dir"
+			[[ ! -f $dir/member/snap/db || $dir == "$1" ]] || rm -rf "$dir"
 		done`, c.dataDir(n))
 	}
 }
@@ -83,8 +128,4 @@ func (c *cluster) clean() {
 // size returns the size of the snapshot in bytes.
 func (c *cluster) size() string {
 	return strings.TrimSpace(c.node.Must(c.t, "stat", "-c", "%s", snapshot))
-}
-
-func (c *cluster) describe(name string) {
-	fmt.Printf("\n### %s, snapshot of %s bytes\n\n", name, c.size())
 }

@@ -1,8 +1,8 @@
-// Command downtime measures how long the API servers of a real cluster are not ready while a snapshot is restored: by hand,
-// with the procedure on kubernetes.io, and with kubectl etcd-restore. The cluster has one or three control-plane nodes. Both
-// ways are used alternately, with the same cluster and snapshot. downtime prints medians and ratios, for the small database
-// of a new kubeadm cluster and for one of 2 GiB, most of which is in keys that no API server lists. It has the same
-// requirements as test/lab, and needs 40 GB of disk space.
+// Command downtime measures the whole way out of a disaster on a real cluster: from the first command until a new
+// Deployment has a running pod, and the time in which API servers are not ready. It compares kubectl etcd-restore, over
+// ssh and through helper pods, with the procedures on kubernetes.io. The cluster has one or three control-plane nodes. It
+// has the small database of a new kubeadm cluster, and at last a large one. downtime has the same requirements as
+// test/lab, and needs 40 GB of disk space.
 package main
 
 import (
@@ -12,40 +12,44 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 )
 
 func main() {
 	nodes := flag.Int("nodes", 1, "1 or 3 control-plane nodes")
-	rounds := flag.Int("rounds", 5, "how often each way restores each database")
-	size := flag.Int64("bytes", 2<<30, "size of the large database")
-	only := flag.String("only", "", "one database: tiny or large")
-	plugin := flag.String("plugin", "bin/kubectl-etcd_restore", "the plugin; empty: by hand only")
+	rounds := flag.Int("rounds", 3, "how often each row is measured")
+	size := flag.Int64("bytes", 2<<30, "bytes that are written for the large database")
+	plugin := flag.String("plugin", "bin/kubectl-etcd_restore", "the plugin")
+	logs := flag.String("logs", "", "`DIR` for the output of each command, with times, and the report of each restore")
+	only := regexp.MustCompile("")
+	flag.Func("only", "`REGEXP` for the rows, such as 'quorum/ssh|status' (default: all)", func(text string) (err error) {
+		only, err = regexp.Compile(text)
+		return err
+	})
 	flag.Parse()
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	note := func(format string, args ...any) { fmt.Fprintf(os.Stderr, format+"\n", args...) }
 	err := etcdtest.Run(ctx, note, func(t etcdtest.T) {
-		programs := map[string]string{}
-		if *plugin != "" {
-			file, err := filepath.Abs(*plugin)
-			if err != nil {
-				t.Fatalf("%v", err)
+		file, err := filepath.Abs(*plugin)
+		if err != nil {
+			t.Fatalf("%v", err)
+		}
+		c := setUp(t, *nodes, map[string]string{pluginName: file})
+		c.logs, c.largeBytes = *logs, *size
+		all := &results{}
+		defer all.print(*nodes) // also after a failure
+		for _, r := range rows(*nodes) {
+			if !only.MatchString(r.name()) {
+				continue
 			}
-			programs[pluginName] = file
+			for range *rounds {
+				all.add(r.name(), c.measure(r))
+			}
 		}
-		c := setUp(t, *nodes, programs)
-		var tiny, large result
-		if *only != "large" {
-			tiny = c.compare("tiny database", *rounds)
-		}
-		if *only != "tiny" {
-			c.fill(*size)
-			large = c.compare(fmt.Sprintf("database of %.1f GiB", float64(*size)/(1<<30)), *rounds)
-		}
-		c.report(tiny, large)
 	})
 	if err != nil {
 		note("error: %v", err)

@@ -17,6 +17,16 @@ func Outage(since time.Time, servers ...*Readiness) (none, some time.Duration) {
 	return noneIs.length(), someIs.length()
 }
 
+// AllReady returns the time from which all of several API servers have been ready. It is the zero time if they were
+// ready all the time.
+func AllReady(since time.Time, servers ...*Readiness) time.Time {
+	var some window
+	for _, m := range moments(since, servers) {
+		some.add(m.at, m.some)
+	}
+	return some.until
+}
+
 // Gap is a time in which none of several API servers was ready.
 type Gap struct {
 	From   time.Time

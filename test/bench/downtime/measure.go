@@ -1,0 +1,103 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/test/e2e/probe"
+)
+
+// measurement contains the times of one round.
+type measurement struct {
+	parts      []part        // in their order, up to the running pod
+	whole      time.Duration // from the first command until the last part has ended
+	none, some time.Duration // no API server was ready; at least one was not ready. Both begin with the first command at the earliest
+	tail       time.Duration // from the moment at which all API servers were ready until the last command had ended
+}
+
+// part is a command, a step by hand, or the wait for the pod.
+type part struct {
+	name string
+	took time.Duration
+}
+
+// part measures do as a part of the current round.
+func (c *cluster) part(name string, do func()) {
+	began := time.Now()
+	do()
+	c.parts = append(c.parts, part{name, time.Since(began)})
+}
+
+// measure causes the state of a row, and measures its repair.
+func (c *cluster) measure(r row) (m measurement) {
+	c.row, c.parts = r.name(), nil
+	c.prepare(r.state)
+	began := time.Now()
+	r.repair(c)
+	ended := time.Now()
+	if !r.noPod {
+		c.part("pod", c.runPod)
+	}
+	m.parts, m.whole = c.parts, time.Since(began)
+	if r.end != nil {
+		r.end(c)
+	}
+	c.settle() // later interruptions count, too
+	for _, gap := range probe.Gaps(began, c.ready...) {
+		c.log(fmt.Sprintf("no API server was ready from second %.1f on for %.1f s", gap.From.Sub(began).Seconds(), gap.Length.Seconds()))
+	}
+	for i, ready := range c.ready {
+		for _, gap := range probe.Gaps(began, ready) {
+			c.log(fmt.Sprintf("%s was not ready from second %.1f on for %.1f s", c.nodes[i].Name, gap.From.Sub(began).Seconds(), gap.Length.Seconds()))
+		}
+	}
+	if !r.noPod {
+		m.none, m.some = probe.Outage(began, c.ready...)
+		m.tail = ended.Sub(probe.AllReady(began, c.ready...))
+	}
+	c.t.Logf("%-18s %5.1f s (%s); API servers: %.1f s none, %.1f s not all", c.row, m.whole.Seconds(), describe(m.parts), m.none.Seconds(), m.some.Seconds())
+	if len(c.nodes) > 1 && slices.ContainsFunc(m.parts, func(p part) bool { return p.name == "run" }) {
+		c.logReport()
+	}
+	return m
+}
+
+// prepare brings the healthy cluster into a state.
+func (c *cluster) prepare(s state) {
+	c.clean()
+	_ = os.Remove(c.work.Path("saved.db")) // save reports a file that remains
+	if s.large && c.largeBytes > 0 {
+		c.fill(c.largeBytes)
+		c.largeBytes = 0
+		c.settle()
+	}
+	if s.restore {
+		c.takeSnapshot()
+		c.node.Must(c.t, "sync")
+		c.t.Logf("the snapshot has %s bytes", c.size())
+	}
+	if s.cause != nil {
+		s.cause(c)
+	}
+}
+
+// runPod creates a Deployment as soon as that is possible, and waits until its pod runs.
+func (c *cluster) runPod() {
+	name := "new-" + strconv.FormatInt(time.Now().Unix(), 10)
+	c.await(func(ctx context.Context) error { return c.objects.Deploy(ctx, name, c.image, 1) })
+	c.await(func(ctx context.Context) error { return c.objects.Reconciled(ctx, name, 1) })
+	_ = c.objects.ClearDeployment(c.t.Context(), name) // its pod does nothing
+}
+
+func describe(parts []part) string {
+	var words []string
+	for _, p := range parts {
+		words = append(words, fmt.Sprintf("%s %.1f", p.name, p.took.Seconds()))
+	}
+	return strings.Join(words, ", ")
+}

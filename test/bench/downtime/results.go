@@ -1,0 +1,96 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// results contains the measurements of all rounds.
+type results struct {
+	names  []string // of the rows, in their order
+	rounds map[string][]measurement
+}
+
+func (r *results) add(name string, m measurement) {
+	if r.rounds == nil {
+		r.rounds = map[string][]measurement{}
+	}
+	if r.rounds[name] == nil {
+		r.names = append(r.names, name)
+	}
+	r.rounds[name] = append(r.rounds[name], m)
+}
+
+// figure selects one time of a measurement.
+type figure func(measurement) time.Duration
+
+func whole(m measurement) time.Duration    { return m.whole }
+func none(m measurement) time.Duration     { return m.none }
+func some(m measurement) time.Duration     { return m.some }
+func tail(m measurement) time.Duration     { return m.tail }
+func lastPart(m measurement) time.Duration { return m.parts[len(m.parts)-1].took }
+
+// median returns the round of a row that has the median of a figure. Of two, it returns the slower one.
+func (r *results) median(name string, of figure) measurement {
+	sorted := slices.SortedFunc(slices.Values(r.rounds[name]), func(a, b measurement) int { return cmp.Compare(of(a), of(b)) })
+	return sorted[len(sorted)/2]
+}
+
+func (r *results) seconds(name string, of figure) float64 { return of(r.median(name, of)).Seconds() }
+
+// goal is a limit for a figure in seconds, or for its ratio to the same figure of another row.
+type goal struct {
+	text         string
+	row, against string // against is "" for a limit in seconds
+	of           figure
+	limit        float64
+}
+
+// goals returns the goals for an idle machine.
+func goals(nodes int) []goal {
+	if nodes == 1 {
+		return []goal{
+			{"no API server is ready", "healthy/node", "healthy/hand", none, 0.4},
+			{"no API server is ready", "large/node", "large/hand", none, 0.4},
+			{"no API server is ready", "large/node", "healthy/node", none, 1.2},
+		}
+	}
+	return []goal{
+		{"status", "status/ssh", "", lastPart, 2},
+		{"status", "status/pods", "", lastPart, 2},
+		{"status", "status-hangs/ssh", "", lastPart, 6},
+		{"status", "status-off/ssh", "", lastPart, 6},
+		{"until the pod runs", "quorum/ssh", "", whole, 45},
+		{"until the pod runs", "quorum/ssh", "quorum/hand", whole, 0.35},
+		{"run continues after all API servers are ready", "quorum/ssh", "", tail, 5},
+		{"run continues after all API servers are ready", "healthy/ssh", "", tail, 5},
+		{"run continues after all API servers are ready", "healthy/pods", "", tail, 5},
+		{"no API server is ready", "healthy/ssh", "healthy/hand", none, 0.3},
+		{"no API server is ready", "large/ssh", "large/hand", none, 0.3},
+		{"no API server is ready", "large/ssh", "healthy/ssh", none, 1.2},
+		{"not all API servers are ready", "healthy/ssh", "healthy/hand", some, 0.3},
+		{"not all API servers are ready", "large/ssh", "large/hand", some, 0.25},
+	}
+}
+
+// print prints the medians, and the goals for which there are measurements.
+func (r *results) print(nodes int) {
+	fmt.Print("\n| row | seconds | parts | no API server ready | not all ready |\n|---|---|---|---|---|\n")
+	for _, name := range r.names {
+		m := r.median(name, whole)
+		fmt.Printf("| %s | %.1f | %s | %.1f | %.1f |\n", name, m.whole.Seconds(), describe(m.parts), r.seconds(name, none), r.seconds(name, some))
+	}
+	fmt.Print("\n| goal | row | against | measured | limit | reached |\n|---|---|---|---|---|---|\n")
+	for _, g := range goals(nodes) {
+		if r.rounds[g.row] == nil || g.against != "" && r.rounds[g.against] == nil {
+			continue
+		}
+		got := r.seconds(g.row, g.of)
+		if g.against != "" {
+			got /= r.seconds(g.against, g.of)
+		}
+		fmt.Printf("| %s | %s | %s | %.2f | %.2f | %t |\n", g.text, g.row, g.against, got, g.limit, got <= g.limit)
+	}
+}

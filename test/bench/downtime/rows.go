@@ -1,0 +1,76 @@
+package main
+
+import "github.com/etcd-restore/etcd-restore/test/e2e/lab"
+
+// row is a state of the cluster, and a way out of it.
+type row struct {
+	state
+	way    string
+	repair func(c *cluster) // is measured
+}
+
+func (r row) name() string { return r.state.name + "/" + r.way }
+
+// state is what has happened to the cluster.
+type state struct {
+	name    string
+	cause   func(c *cluster) // nil: the cluster is healthy
+	end     func(c *cluster) // makes the cluster healthy after the measurement; nil: the repair does that
+	large   bool             // the database is large
+	noPod   bool             // the measurement ends with the commands, which change nothing
+	restore bool             // the repair needs a snapshot from before
+}
+
+// rows returns all measurements in their order. Those with the large database are last, because it does not shrink.
+func rows(nodes int) []row {
+	healthy := state{name: "healthy", restore: true}
+	large := state{name: "large", restore: true, large: true}
+	if nodes == 1 {
+		return []row{{healthy, "node", restoreOnNode}, {healthy, "hand", restoreByHand}, {large, "node", restoreOnNode}, {large, "hand", restoreByHand}}
+	}
+	quorum := state{name: "quorum", cause: func(c *cluster) { c.loseData(c.nodes[1:]...) }}
+	data := state{name: "data", restore: true, cause: func(c *cluster) { c.loseData(c.nodes...) }}
+	member := state{name: "member", cause: func(c *cluster) { c.loseData(c.nodes[2]) }}
+	status := state{name: "status", noPod: true}
+	hangs := state{name: "status-hangs", noPod: true, cause: signalEtcd("-STOP"), end: signalEtcd("-CONT")}
+	afterRun := state{name: "status-after-run", noPod: true, restore: true, cause: func(c *cluster) { c.work.Must(c.t, pluginName, "run", "snap.db", "--yes") }}
+	off := state{
+		name: "status-off", noPod: true,
+		cause: func(c *cluster) { c.nodes[2].PowerOff(c.t) }, end: func(c *cluster) { c.nodes[2].PowerOn(c.t) },
+	}
+	return []row{ // without a quorum, no API server can start helper pods
+		{quorum, "ssh", overSSH("status", "save saved.db --tail include", "run saved.db --yes")},
+		{quorum, "hand", salvageByHand},
+		{status, "ssh", overSSH("status", "status")}, // the first command copies the program
+		{status, "pods", throughPods("status", "status")},
+		{hangs, "ssh", overSSH("status")},
+		{off, "ssh", overSSH("status")},
+		{healthy, "ssh", overSSH("status", "run snap.db --yes")},
+		{healthy, "pods", throughPods("status", "run snap.db --yes")},
+		{afterRun, "pods", throughPods("status")},
+		{member, "pods", throughPods("status", "rejoin cp3 --yes")},
+		{member, "ssh", overSSH("status", "rejoin cp3 --yes")},
+		{member, "hand", replaceByHand},
+		{data, "ssh", overSSH("status", "run snap.db --yes")},
+		{data, "hand", restoreByHand},
+		{healthy, "hand", restoreByHand},
+		{large, "ssh", overSSH("status", "run snap.db --yes")},
+		{large, "hand", restoreByHand},
+	}
+}
+
+// loseData destroys the data of these members, and waits until the API servers that use them are not ready. Without a
+// quorum, that is all of them.
+func (c *cluster) loseData(nodes ...*lab.Node) {
+	for _, n := range nodes {
+		n.SpoilData(c.t)
+	}
+	if len(nodes) > 1 {
+		c.awaitUnready(0)
+	}
+}
+
+// signalEtcd sends a signal to the etcd of the third node.
+func signalEtcd(signal string) func(*cluster) {
+	return func(c *cluster) { c.nodes[2].Must(c.t, "pkill", signal, "-x", "etcd") }
+}
