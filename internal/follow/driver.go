@@ -11,7 +11,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
-// Driver follows a run on its nodes. Start may be called at any time, the other methods only by one goroutine.
+// Driver follows a run on its nodes. Start and Wake may be called at any time, the other methods only by one goroutine.
 type Driver struct {
 	Status  map[string]*runstate.Status // by the names of the nodes
 	Changed time.Time                   // last change of any node's status
@@ -19,13 +19,14 @@ type Driver struct {
 	run    string // ID of the decision
 	nodes  map[string]transport.Node
 	events chan runstate.Event
+	woken  chan struct{}
 	notify func(e runstate.Event, changed bool)
 }
 
 // NewDriver returns the driver for a run on the nodes with these names. It calls notify after it has applied an event
 // to the status of its node. changed is false for an event that it has seen before.
 func NewDriver(run string, names []string, nodes map[string]transport.Node, notify func(e runstate.Event, changed bool)) *Driver {
-	d := &Driver{Status: map[string]*runstate.Status{}, run: run, nodes: nodes, events: make(chan runstate.Event), notify: notify}
+	d := &Driver{Status: map[string]*runstate.Status{}, run: run, nodes: nodes, events: make(chan runstate.Event), woken: make(chan struct{}, 1), notify: notify}
 	for _, name := range names {
 		d.Status[name] = &runstate.Status{Node: name}
 	}
@@ -64,10 +65,19 @@ func (d *Driver) Until(ctx context.Context, done func() (bool, error)) error {
 		select {
 		case e := <-d.events:
 			d.Apply(e)
+		case <-d.woken:
 		case <-tick.C:
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
+	}
+}
+
+// Wake lets Until call done again immediately.
+func (d *Driver) Wake() {
+	select {
+	case d.woken <- struct{}{}:
+	default: // an earlier call has not been handled yet
 	}
 }
 

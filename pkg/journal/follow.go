@@ -65,6 +65,9 @@ type Signal string
 const (
 	Go    Signal = "go"    // stop waiting
 	Abort Signal = "abort" // roll back, even if Go was also sent
+
+	// Release means that no controller manager or scheduler of the old cluster runs after the commit point of a restore.
+	Release Signal = "release"
 )
 
 // Tell sends a signal to a run in the directory path. When Tell returns, the signal is synced to disk.

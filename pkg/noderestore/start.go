@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/internal/reason"
@@ -81,6 +82,9 @@ func (m *machine) startClients(ctx context.Context) error {
 	if err := m.unlock(ctx); err != nil {
 		return err
 	}
+	var dropping sync.WaitGroup
+	defer dropping.Wait()
+	dropping.Go(func() { m.dropLeases(ctx) }) // while the API server starts
 	return m.StartClients(ctx)
 }
 

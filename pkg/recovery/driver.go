@@ -12,6 +12,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/runstate"
 	"github.com/etcd-restore/etcd-restore/internal/settings"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
@@ -31,6 +33,11 @@ type Options struct {
 	Reach    time.Duration // how long a node may be silent before the nodes get the signal to continue
 	Timeout  time.Duration `setting:"watch"`             // how long the nodes are watched after that
 	Straggle time.Duration `setting:"straggler-timeout"` // how long a node may be silent after all others have ended
+
+	// Plane is the survey from which the plan was made, and File is the open snapshot. If both show that the run stops all
+	// controllers, their leases are released. Both may be nil.
+	Plane *topology.ControlPlane
+	File  *snapshot.File
 
 	Progress Progress
 	Hooks    Hooks
@@ -62,6 +69,8 @@ type driver struct {
 	nodes Nodes
 
 	downgrade string // from the decision
+	release   leaseRelease
+	checks    map[string]nodeapi.PlanRequest // repeat the preflight checks of the jobs
 
 	jobs       map[string]transport.Job // jobs that continue the run on the nodes
 	old        map[string]time.Time     // last change of a node's run before it was resumed, to the second
@@ -74,7 +83,7 @@ type driver struct {
 
 func newDriver(run string, nodes Nodes, names []string, o Options) *driver {
 	d := &driver{
-		Options: o, run: run, names: names, nodes: nodes, jobs: map[string]transport.Job{},
+		Options: o, run: run, names: names, nodes: nodes, jobs: map[string]transport.Job{}, checks: map[string]nodeapi.PlanRequest{},
 		old:   map[string]time.Time{},
 		fired: map[string]bool{}, restarts: map[string]int{}, restarting: map[string]chan struct{}{},
 	}
@@ -99,8 +108,8 @@ func (d *driver) fire(ctx context.Context, when string) error {
 	return d.Hooks.Fire(ctx, when)
 }
 
-// upload sends the snapshot and the nodes' plans to the nodes, runs the preflight checks there, and
-// creates the jobs with the paths on the nodes. Nodes without an etcd do not get the snapshot.
+// upload sends the snapshot and the nodes' plans to the nodes, and creates the jobs with the paths on the nodes. Nodes
+// without an etcd do not get the snapshot.
 func (d *driver) upload(ctx context.Context, p *Plan) error {
 	d.Progress.Phase("upload")
 	snapshot, err := d.snapshot(ctx, p)
@@ -112,6 +121,13 @@ func (d *driver) upload(ctx context.Context, p *Plan) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
+	var reading sync.WaitGroup
+	defer reading.Wait()
+	reading.Go(func() {
+		if p.stopsAllControllers(ctx, d.Plane, d.File) {
+			d.release = leaseRelease{to: p.controllerHosts(), after: p.clientHosts()}
+		}
+	})
 	var mu sync.Mutex
 	failed := each(d.names, func(name string) (err error) {
 		plan, err := d.writePlan(ctx, p, name, dir)
@@ -128,11 +144,10 @@ func (d *driver) upload(ctx context.Context, p *Plan) error {
 			return err
 		}
 		mu.Lock()
+		defer mu.Unlock()
 		d.jobs[name] = job.Job(jobName(d.run))
-		mu.Unlock()
-		// The job repeats the checks, but its errors would be harder to report.
-		_, err = nodeapi.On(d.nodes[name]).Plan(ctx, nodeapi.PlanRequest{Plan: job.Plan, Snapshot: job.Snapshot, Ignore: d.Ignore})
-		return err
+		d.checks[name] = nodeapi.PlanRequest{Plan: job.Plan, Snapshot: job.Snapshot, Ignore: d.Ignore}
+		return nil
 	})
 	return errors.Join(inOrder(failed)...)
 }

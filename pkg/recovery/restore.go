@@ -64,12 +64,27 @@ func (d *driver) prepare(ctx, watching context.Context, p *Plan) error {
 		return cmp.Or(ctx.Err(), errors.Join(inOrder(failed)...))
 	}
 	if err := d.Until(ctx, d.staged); err != nil {
-		return err
+		return cmp.Or(d.failedCheck(ctx), err)
 	}
+	d.tellRelease(ctx, d.dueRelease()) // before the API servers stop, through which the nodes may be reached
 	if err := d.fire(ctx, "after-stage"); err != nil {
 		return err
 	}
 	return d.fire(ctx, "before-stop")
+}
+
+// failedCheck returns the error of the preflight checks on the first node whose job has ended without a run, or nil. The
+// job has run the same checks, but only leaves the last line of its error.
+func (d *driver) failedCheck(ctx context.Context) error {
+	at := slices.IndexFunc(d.names, func(name string) bool { return d.Status[name].Absent != "" })
+	if at < 0 {
+		return nil
+	}
+	name := d.names[at]
+	if _, err := nodeapi.On(d.nodes[name]).Plan(ctx, d.checks[name]); errors.As(err, new(*transport.ExitError)) {
+		return err
+	}
+	return nil
 }
 
 // jobName returns the name of a run's jobs. It is the same for all of them, so that only one of them

@@ -70,7 +70,7 @@ func TestRestore(t *testing.T) {
 		"killed while verifying": {func(w *world) { w.node("cp1").kill = "verify/ready" }, nil, "", allComplete},
 		"refused with the snapshot at hand": {func(w *world) {
 			w.node("cp2").refuse = &transport.ExitError{Node: "cp2", Code: 5, Message: "snapshot is corrupt"}
-		}, recovery.ErrNothingStopped, "snapshot is corrupt", "none, none, none"},
+		}, recovery.ErrNothingStopped, "snapshot is corrupt", "rolled back, none, rolled back"},
 		"go does not get through": {func(w *world) { w.node("cp2").deaf["go"] = true }, workflow.ErrRolledBack, "not all nodes could receive the signal to continue", allBack},
 		"one is out of reach":     {func(w *world) { w.node("cp2").down = true }, recovery.ErrNothingStopped, "no connection", "none, none, none"},
 	} {

@@ -48,7 +48,10 @@ func (d *driver) tellAll(ctx context.Context, names []string, signal journal.Sig
 		limits[name], stop[name] = context.WithCancel(ctx)
 		defer stop[name]()
 	}
-	go func() { answers <- each(names, func(name string) error { return d.tell(limits[name], name, signal) }) }()
+	go func() {
+		answers <- each(names, func(name string) error { return d.tell(limits[name], name, signal) })
+		d.Wake()
+	}()
 	var failed map[string]error
 	// This ends when all answers have arrived. d.tell returns at the latest when ctx ends.
 	_ = d.Until(context.WithoutCancel(ctx), func() (bool, error) {

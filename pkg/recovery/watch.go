@@ -40,9 +40,12 @@ func (d *driver) left() error {
 	return hint.New(ErrLeft, "watch the nodes again, from any machine: %s; or roll back: %s", d.Command("resume "+d.run), d.Command("rollback "+d.run))
 }
 
-// intervene does what the workstation can do for the nodes: it runs hooks, tells all nodes if one of them
-// rolls back, and restarts jobs whose processes have ended.
+// intervene does what the workstation can do for the nodes: it releases the leases, runs hooks, tells all nodes
+// if one of them rolls back, and restarts jobs whose processes have ended.
 func (d *driver) intervene(ctx context.Context) {
+	if names := d.dueRelease(); len(names) > 0 {
+		go d.tellRelease(ctx, names)
+	}
 	d.fireReached(ctx)
 	if !d.aborted && d.oneIsBack() {
 		// The nodes also tell each other, but this may be faster.

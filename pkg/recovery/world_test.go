@@ -45,7 +45,7 @@ type node struct {
 	deaf    map[string]bool      // signals that do not reach the node
 	fail    map[string]string    // errors of steps
 	kill    string               // the step in which the process is killed, once
-	refuse  *transport.ExitError // error of the command node plan FILE
+	refuse  *transport.ExitError // error of the preflight checks with the snapshot
 	pinned  string               // why the data directory must keep its path
 	lacks   []string             // phases that this node does not have
 	busy    string               // why a job ends without creating a run
@@ -54,6 +54,9 @@ type node struct {
 	slow    bool                 // a job does not start
 	refused error                // why the API server rejects the helper pod
 	cut     chan struct{}        // closed when the connections break
+
+	checks    int           // number of commands node plan FILE
+	tellDelay time.Duration // from a signal until the answer
 }
 
 func newWorld(names ...string) *world {
@@ -277,6 +280,9 @@ func (n *node) Leave(ctx context.Context, j transport.Job) error {
 		<-ctx.Done()
 		return ctx.Err()
 	}
+	if n.refuse != nil {
+		n.busy = "its checks have failed"
+	}
 	if n.busy != "" {
 		n.w.change(func() { n.jobs = append(n.jobs, j) })
 		return nil
@@ -333,6 +339,7 @@ func (n *node) Run(ctx context.Context, c transport.Command) error {
 		if args[2] == "-" {
 			return n.plan(c)
 		}
+		n.w.change(func() { n.checks++ })
 		if n.refuse != nil {
 			return n.refuse
 		}
@@ -389,6 +396,7 @@ func (n *node) tell(c transport.Command, word, _ string) error {
 			n.words[word] = true
 		}
 	})
+	time.Sleep(n.tellDelay)
 	switch {
 	case deaf:
 		return fmt.Errorf("%s: %w", n.name, transport.ErrConnection)

@@ -264,7 +264,7 @@ func Table() []Row {
 		}, silent()},
 		{follow, []string{nodeapi, runstate, transport}, silent()},
 		{recovery, []string{
-			follow, hint, nodeapi, runstate, runsettings, ctxio, typedjson, downgrade, machines, noderun, journal, membership, noderest, preflight,
+			follow, hint, nodeapi, runstate, runsettings, ctxio, typedjson, components, downgrade, machines, noderun, journal, membership, noderest, preflight,
 			restore, revision, schema, snapshot, topology, transport, workflow,
 		}, silent()},
 

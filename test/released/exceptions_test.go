@@ -10,8 +10,9 @@ func exceptions() map[string][]string {
 		"ready and archive drill check a backup without a new machine.": {
 			"pkg/noderebuild.CheckBackup: new", "pkg/noderebuild.CheckKeys: new", "pkg/noderebuild.Needs: new",
 		},
-		"prune thins out an archive by a policy.": {"pkg/archive.Plan: new", "pkg/archive.Policy: new"},
-		"The command archive copy needs them.":    {"pkg/archive.Copied: new", "pkg/archive.CopyOptions: new", "pkg/archive.DestinationError: new", "pkg/archive.ErrOtherArchive: new"},
+		"A restore releases the leases of controllers that it has stopped.": {"pkg/journal.Release: new"},
+		"prune thins out an archive by a policy.":                           {"pkg/archive.Plan: new", "pkg/archive.Policy: new"},
+		"The command archive copy needs them.":                              {"pkg/archive.Copied: new", "pkg/archive.CopyOptions: new", "pkg/archive.DestinationError: new", "pkg/archive.ErrOtherArchive: new"},
 		"undo and get convert old API versions, and the commands for objects guess no prefix.": {
 			"pkg/kubeobject.Upgrade: new", "pkg/kubeobject.ErrPrefixes: new", "pkg/undo.ErrOldVersion: new",
 		},

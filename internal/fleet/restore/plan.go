@@ -172,5 +172,6 @@ func (p *Plan) Check(ctx context.Context) error {
 // Run carries out a plan that Check has accepted.
 func (p *Plan) Run(ctx context.Context, o recovery.Options) (*recovery.Result, error) {
 	o.Snapshot, o.SHA256, o.Ignore = p.Request.Snapshot, p.File.FileSHA256(), p.Request.Ignore
+	o.Plane, o.File = p.Plane, p.File
 	return recovery.Restore(ctx, p.Plan, p.Members, o)
 }

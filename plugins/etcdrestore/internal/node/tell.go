@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -19,20 +20,24 @@ import (
 // NewCmdNodeTell returns the command "node tell", which workstations use.
 func NewCmdNodeTell(o *NodeOptions) *cobra.Command {
 	return &cobra.Command{
-		Use:    "tell go|abort [RUN]",
+		Use:    "tell go|abort|release [RUN]",
 		Hidden: true,
 		Short:  "Continue or cancel a restore of this node",
 		Long: `Send a command to a restore of this node while a process works on it. "go" starts
 the restore of a prepared run that waits with --hold. "abort" rolls a run back at
-any step before the commit, and overrides "go".
+any step before the commit, and overrides "go". "release" states that no old
+controller manager or scheduler runs after the commit, so that the run removes
+their leases.
 
 The command can be repeated. If it comes too late, it is refused.
 
 ` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Refused),
 		Args: func(cmd *cobra.Command, args []string) error {
-			isSignal := func() bool { return args[0] == string(journal.Go) || args[0] == string(journal.Abort) }
+			isSignal := func() bool {
+				return slices.Contains([]journal.Signal{journal.Go, journal.Abort, journal.Release}, journal.Signal(args[0]))
+			}
 			if len(args) == 0 || len(args) > 2 || !isSignal() {
-				return command.UsageError(cmd, fmt.Errorf("go or abort expected, and then a RUN at most, got %q", args))
+				return command.UsageError(cmd, fmt.Errorf("go, abort or release expected, and then a RUN at most, got %q", args))
 			}
 			return nil
 		},

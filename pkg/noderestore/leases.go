@@ -1,0 +1,54 @@
+package noderestore
+
+import (
+	"context"
+	"path"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
+	"github.com/etcd-restore/etcd-restore/pkg/journal"
+)
+
+// leasesTimeout limits dropLeases.
+const leasesTimeout = 10 * time.Second
+
+// dropLeases removes entries of the snapshot whose expiry the new control plane would wait for. It must only be called
+// after the commit point. It ignores errors, because the entries also expire.
+func (m *machine) dropLeases(ctx context.Context) {
+	if m.Server == "" { // only an API server's flags contain the prefix of the keys
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, leasesTimeout)
+	defer cancel()
+	client, endpoint, err := m.DialEtcd(ctx)
+	if err != nil {
+		return
+	}
+	defer client.Close()
+	if etcd, err := client.Raw(endpoint); err == nil {
+		released, _ := m.Run.Told(journal.Release) // false if that is not known
+		dropLeases(ctx, etcd, m.Prefix, m.plan.Decision.Revision, released)
+	}
+}
+
+// dropLeases removes the addresses of the API servers, because each running one adds its own again. If controllers is
+// set, it also removes the leases of the controller manager and the scheduler. It keeps each key that was written after
+// the revision restored, so that it never removes the lease of a running program, and needs no clock.
+func dropLeases(ctx context.Context, etcd clientv3.KV, prefix string, restored int64, controllers bool) {
+	var keys []string
+	if controllers {
+		for _, name := range components.Controllers() {
+			keys = append(keys, path.Join("/", prefix, "leases/kube-system", name))
+		}
+	}
+	if servers, err := etcd.Get(ctx, path.Join("/", prefix, "masterleases")+"/", clientv3.WithPrefix(), clientv3.WithKeysOnly()); err == nil {
+		for _, kv := range servers.Kvs {
+			keys = append(keys, string(kv.Key))
+		}
+	}
+	for _, key := range keys {
+		_, _ = etcd.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(key), "<", restored+1)).Then(clientv3.OpDelete(key)).Commit()
+	}
+}

@@ -1,0 +1,49 @@
+package noderestore
+
+import (
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+)
+
+// Only entries of the snapshot are removed, and the leases of the controllers only after the signal.
+func TestDropLeases(t *testing.T) {
+	t.Parallel()
+	const (
+		manager, scheduler = "/registry/leases/kube-system/kube-controller-manager", "/registry/leases/kube-system/kube-scheduler"
+		operator           = "/registry/leases/kube-system/operator"
+		gone, running      = "/registry/masterleases/10.0.0.1", "/registry/masterleases/10.0.0.2"
+	)
+	cluster := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37})
+	cluster.Start(t)
+	client := cluster.Client(t)
+	put := func(keys ...string) (revision int64) {
+		for _, key := range keys {
+			answer, err := client.Put(t.Context(), key, "")
+			kit.Must(t, err)
+			revision = answer.Header.Revision
+		}
+		return revision
+	}
+	restored := put(scheduler, operator, gone, running, manager)
+	put(scheduler, running) // by programs that have started since
+	for _, step := range []struct {
+		released bool
+		want     []string
+	}{{false, []string{manager, scheduler, operator, running}}, {true, []string{scheduler, operator, running}}} {
+		dropLeases(t.Context(), client, "registry", restored, step.released)
+		found, err := client.Get(t.Context(), "/", clientv3.WithPrefix())
+		kit.Must(t, err)
+		var got []string
+		for _, kv := range found.Kvs {
+			got = append(got, string(kv.Key))
+		}
+		if diff := cmp.Diff(step.want, got); diff != "" {
+			t.Errorf("released: %v\n%s", step.released, diff)
+		}
+	}
+}

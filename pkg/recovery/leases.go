@@ -1,0 +1,93 @@
+package recovery
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/machines"
+	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+)
+
+// A new controller manager or scheduler waits 15 s for the lease in the snapshot to expire, because its holder may be
+// running. The nodes remove these leases after the commit point if they have received journal.Release. This file decides
+// whether and when they receive it.
+
+// stopsAllControllers reports whether the plan stops every controller manager and scheduler of the cluster. It returns
+// false if that is not known. plane and file may be nil.
+func (p *Plan) stopsAllControllers(ctx context.Context, plane *topology.ControlPlane, file *snapshot.File) bool {
+	if plane == nil || file == nil || len(p.Excluded) > 0 || len(p.Decision.LeftOut()) > 0 || !p.knowsAllHosts(plane) {
+		return false
+	}
+	for _, part := range p.Nodes {
+		if part.Runs(components.APIServer) && (!part.Runs(components.ControllerManager) || !part.Runs(components.Scheduler)) {
+			return false // they may be started in a way that the run does not stop
+		}
+	}
+	var words []string
+	for _, n := range plane.Nodes {
+		if n.Report == nil {
+			return false
+		}
+		words = append(append(words, n.Name, n.Host, n.Report.Hostname, n.Report.Etcd.Name), n.Report.Etcd.PeerURLs...)
+	}
+	inSnapshot, err := machines.In(ctx, file)
+	return err == nil && len(machines.Left(inSnapshot, words)) == 0
+}
+
+// knowsAllHosts reports whether a current source lists the hosts of the control plane. A snapshot lacks those that have
+// joined after it.
+func (p *Plan) knowsAllHosts(plane *topology.ControlPlane) bool {
+	if k := plane.Kubernetes; k != nil && !k.Unproven {
+		return true
+	}
+	if len(p.Decision.Old) == 0 { // no member has data
+		return false
+	}
+	lost, known := p.Decision.Lost()
+	return len(p.clientHosts()) == 0 || known && lost == 0 // with stacked etcd, each host is a member
+}
+
+// controllerHosts returns the names of the nodes that run a controller manager or a scheduler.
+func (p *Plan) controllerHosts() []string {
+	return slices.DeleteFunc(p.Names(), func(name string) bool {
+		part := p.Nodes[name]
+		return !slices.ContainsFunc(components.Controllers(), part.Runs)
+	})
+}
+
+// clientHosts returns the controllerHosts without an etcd. The members commit without waiting for them.
+func (p *Plan) clientHosts() []string { return slices.DeleteFunc(p.controllerHosts(), p.hasEtcd) }
+
+// leaseRelease is a pending journal.Release.
+type leaseRelease struct {
+	to    []string // nodes that get the signal; nil if there is none to send
+	after []string // nodes that must first prove that their controllers have stopped
+}
+
+// releaseTimeout limits the delivery of journal.Release. A node that does not get it keeps the leases.
+const releaseTimeout = 5 * time.Second
+
+// dueRelease returns the nodes that get journal.Release now, and forgets them. The signal is due as soon as a commit
+// implies that all controllers have stopped. Members prove that to each other before they commit (I6), so that it is
+// due from the start if there are no other hosts.
+func (d *driver) dueRelease() (names []string) {
+	for _, name := range d.release.after {
+		if s := d.Status[name]; s.GoingBack || slices.Index(Phases(), s.Phase) <= slices.Index(Phases(), "stop") {
+			return nil
+		}
+	}
+	names, d.release.to = d.release.to, nil
+	return names
+}
+
+// tellRelease sends journal.Release to these nodes.
+func (d *driver) tellRelease(ctx context.Context, names []string) {
+	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
+	defer cancel()
+	each(names, func(name string) error { return nodeapi.On(d.nodes[name]).Tell(ctx, d.run, journal.Release) })
+}

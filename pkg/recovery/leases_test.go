@@ -1,0 +1,139 @@
+package recovery_test
+
+import (
+	"path/filepath"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
+	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/recovery"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+)
+
+// scene is a plan that stops all controllers, with its survey, and the API server in its snapshot.
+type scene struct {
+	*recovery.Plan
+	plane  *topology.ControlPlane
+	server string // address
+}
+
+func newScene(t *testing.T) *scene {
+	s := &scene{Plan: oldPlan(t), plane: &topology.ControlPlane{}, server: "10.0.0.2"}
+	for name, r := range reports() {
+		s.plane.Nodes = append(s.plane.Nodes, topology.Node{Name: name, Host: "m0", Report: &r}) // m0 is the member in the snapshot
+		s.runs(name, components.All()...)
+	}
+	return s
+}
+
+// runs sets the components of a node.
+func (s *scene) runs(name string, all ...string) {
+	p := part(name)
+	if !slices.Contains(all, components.Etcd) {
+		p.Mode = ""
+	}
+	for _, c := range all {
+		p.Manifests = append(p.Manifests, noderestore.Manifest{Component: c, File: c + ".yaml"})
+	}
+	s.Nodes[name] = p
+}
+
+func (s *scene) options(t *testing.T) recovery.Options {
+	path := filepath.Join(t.TempDir(), "snapshot.db")
+	kit.Must(t, fixture.Write(path, fixture.Options{Keys: 10, Bytes: 10_000, Also: []fixture.Value{{Key: "/registry/masterleases/" + s.server, Value: []byte("x")}}}))
+	file, err := snapshot.Open(path)
+	kit.Must(t, err)
+	t.Cleanup(func() { file.Close() })
+	o := testOptions(&progress{})
+	o.Plane, o.File = s.plane, file
+	return o
+}
+
+// The nodes may release the leases only if every controller is known, and is stopped by the run.
+func TestRelease(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		set  func(*scene)
+		want bool
+	}{
+		"all take part":               {func(*scene) {}, true},
+		"a node is excluded":          {func(s *scene) { s.Excluded = []string{"cp4"} }, false},
+		"a member is left out":        {func(s *scene) { s.Decision.Old = append(s.Decision.Old, noderestore.Voter{ID: "a4", Name: "cp4"}) }, false},
+		"a node was not asked":        {func(s *scene) { s.plane.Nodes = append(s.plane.Nodes, topology.Node{Name: "cp4"}) }, false},
+		"an API server is elsewhere":  {func(s *scene) { s.server = "10.0.0.9" }, false},
+		"a scheduler has no manifest": {func(s *scene) { s.runs("cp2", components.Etcd, components.APIServer, components.ControllerManager) }, false},
+		"no member has data":          {func(s *scene) { s.Decision.Old = nil }, false},
+		"only Kubernetes lists hosts": {func(s *scene) { s.Decision.Old, s.plane.Kubernetes = nil, &topology.Kubernetes{} }, true},
+		"a client, an old snapshot":   {func(s *scene) { s.runs("cp3", components.Clients()...); s.Decision.Proof.Highest = 5 }, false},
+		"a client, nothing lost":      {func(s *scene) { s.runs("cp3", components.Clients()...) }, true},
+	} {
+		s := newScene(t)
+		tc.set(s)
+		o := s.options(t)
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld("cp1", "cp2", "cp3")
+			_, err := recovery.Restore(t.Context(), s.Plan, w.byName(), o)
+			kit.Must(t, err)
+			for _, n := range w.nodes {
+				if got := n.words[string(journal.Release)]; got != tc.want {
+					t.Errorf("%s: %s may release: %v", name, n.name, got)
+				}
+			}
+		})
+	}
+}
+
+// The members commit without a host that has no etcd. So the signal waits until that host has stopped its controllers.
+func TestReleaseAwaitsClients(t *testing.T) {
+	t.Parallel()
+	s := newScene(t)
+	s.runs("cp3", components.Clients()...)
+	o := s.options(t)
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld("cp1", "cp2", "cp3")
+		o.Progress = &progress{on: at("cp3", "stop/others", func() {
+			synctest.Wait()
+			if w.node("cp1").words[string(journal.Release)] {
+				t.Error("cp1 has the signal while cp3 is stopping")
+			}
+		})}
+		_, err := recovery.Restore(t.Context(), s.Plan, w.byName(), o)
+		kit.Must(t, err)
+	})
+}
+
+// The workstation adds no time to that of the steps, and does not repeat the checks of the jobs.
+func TestNoWaits(t *testing.T) {
+	t.Parallel()
+	plan := testPlan(t)
+	synctest.Test(t, func(t *testing.T) {
+		w, begun := newWorld("cp1", "cp2", "cp3"), time.Now()
+		w.node("cp1").tellDelay = took / 4 // its answer arrives between two events
+		o := testOptions(&progress{})
+		var watching time.Time
+		o.Progress = &phases{Progress: o.Progress, on: func(string) { watching = time.Now() }}
+		_, err := recovery.Restore(t.Context(), plan, w.byName(), o)
+		kit.Must(t, err)
+		if got, want := watching.Sub(begun), took+took/4; got != want {
+			t.Errorf("the watch began after %s, want %s", got, want)
+		}
+		if n := w.node("cp1").checks; n != 0 {
+			t.Errorf("%d additional checks", n)
+		}
+	})
+}
+
+// phases calls a function at the start of each phase.
+type phases struct {
+	recovery.Progress
+	on func(string)
+}
+
+func (p *phases) Phase(name string) { p.on(name) }
