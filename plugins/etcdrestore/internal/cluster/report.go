@@ -31,10 +31,10 @@ func NewCmdReport(streams cli.Streams, opts *cli.Options) *cobra.Command {
 		Use:   "report [RUN [FILE]]",
 		Short: "Write a report of a restore, with all steps and times",
 		Long: `Write a report of a restore in Markdown: the decision and its evidence, the lost
-data, the downtime of the control plane, the steps of all nodes in order of
-time, and the current result of the checks. RUN is the ID of a restore or the
-name of a run, by default the last restore on any node. The report contains
-names and addresses, but no secrets.
+data, the downtime of the control plane, how long each node worked and what it
+waited for, the steps of all nodes in order of time, and the current result of
+the checks. RUN is the ID of a restore or the name of a run, by default the last
+restore on any node. The report contains names and addresses, but no secrets.
 
 ` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused),
 		Example: `  kubectl etcd-restore report 20261126T120000Z-4f2a incident.md \
@@ -123,6 +123,7 @@ type restoreReport struct {
 type reportedNode struct {
 	Node string `json:"node"`
 	results.RunReport
+	Spent []spentTime `json:"spent"` // accounts for the whole time of the run
 }
 
 // ask asks all nodes about the run. Some nodes may not know it.
@@ -141,7 +142,7 @@ func (r *restoreReport) ask(ctx context.Context, nodes *fleet.Nodes) error {
 		if journals[i].Plan != nil {
 			name = journals[i].Member
 		}
-		r.Nodes = append(r.Nodes, reportedNode{name, results.NewRunReport(journals[i])})
+		r.Nodes = append(r.Nodes, reportedNode{name, results.NewRunReport(journals[i]), account(journals[i].Events)})
 		if r.Decision == nil {
 			r.Decision = journals[i].Decision
 		}

@@ -102,7 +102,7 @@ func TestReportedPhases(t *testing.T) {
 				}
 				runs, err := journal.List(dir)
 				kit.Must(t, err)
-				r.Nodes = append(r.Nodes, reportedNode{"cp", results.NewRunReport(nodeapi.NewJournal(runs[0], false))})
+				r.Nodes = append(r.Nodes, reportedNode{Node: "cp", RunReport: results.NewRunReport(nodeapi.NewJournal(runs[0], false))})
 			}
 			var m markdown
 			r.durations(&m)

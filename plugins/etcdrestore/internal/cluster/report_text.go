@@ -24,6 +24,7 @@ func (r restoreReport) Words() string {
 	r.summary(&m)
 	r.decision(&m)
 	r.durations(&m)
+	r.timeSpent(&m)
 	r.timeline(&m)
 	r.checks(&m)
 	return m.String()

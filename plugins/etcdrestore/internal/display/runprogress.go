@@ -385,6 +385,9 @@ func (c *RunProgress) line(name string) string {
 		text += fmt.Sprintf("rolling back: %s/%s  %s", n.Phase, n.Step, page.Seconds(time.Since(n.since)))
 	default:
 		text += fmt.Sprintf("%s/%s  %s", n.Phase, n.Step, page.Seconds(time.Since(n.since)))
+		if a := runstate.ActivityOf(n.Phase + "/" + n.Step); a.Waits && n.isBegun() && !c.one {
+			text += "  " + a.String()
+		}
 	}
 	return text
 }
