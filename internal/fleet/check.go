@@ -14,24 +14,42 @@ import (
 
 // Check judges the control plane after the restore with an ID. "" is the last restore.
 func (n *Nodes) Check(ctx context.Context, run string, scope proof.Scope) (*proof.Report, error) {
-	facts, err := n.FactsWithHashes(ctx, run)
-	if err != nil {
-		return nil, err
+	return n.Checker(run, scope)(ctx)
+}
+
+// Checker returns a function that is like Check, for repeated calls. After the members have had equal hashes, they do not
+// compute them again, because that reads all their data and delays their writes.
+func (n *Nodes) Checker(run string, scope proof.Scope) func(context.Context) (*proof.Report, error) {
+	var equal []proof.Facts // with the hashes
+	return func(ctx context.Context) (*proof.Report, error) {
+		facts, err := n.factsWith(ctx, run, equal)
+		if err != nil {
+			return nil, err
+		}
+		report := proof.Evaluate(facts, scope)
+		equal = nil
+		if slices.ContainsFunc(report.Results, func(r proof.Result) bool { return r.Check == "HashKV" && r.State == proof.OK }) {
+			equal = facts
+		}
+		return report, nil
 	}
-	return proof.Evaluate(facts, scope), nil
 }
 
 // FactsWithHashes asks all nodes twice. The second time, one node after the other hashes its data at a revision that
 // all members have. The result also has an entry for each node that was not reached.
 func (n *Nodes) FactsWithHashes(ctx context.Context, run string) ([]proof.Facts, error) {
+	return n.factsWith(ctx, run, nil)
+}
+
+// factsWith is FactsWithHashes. If hashed is not nil, it takes the hashes from these earlier facts.
+func (n *Nodes) factsWith(ctx context.Context, run string, hashed []proof.Facts) ([]proof.Facts, error) {
 	facts := n.Facts(ctx, run)
-	if revision := proof.LowestRevision(facts); revision > 0 {
-		var hashed []proof.Facts
+	if revision := proof.LowestRevision(facts); revision > 0 && hashed == nil {
 		for _, node := range n.All {
 			hashed = append(hashed, factsOf(ctx, node, nodeapi.FactsRequest{Run: run, HashRevision: revision}))
 		}
-		proof.TakeHashes(facts, hashed)
 	}
+	proof.TakeHashes(facts, hashed)
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}

@@ -95,3 +95,26 @@ func (silent) Run(ctx context.Context, _ transport.Command) error {
 	<-ctx.Done()
 	return ctx.Err()
 }
+
+// Repeated checks let the members hash their data only until the hashes are equal.
+func TestCheckerHashesOnce(t *testing.T) {
+	t.Parallel()
+	hashed := 0
+	node := func(name, id string) *fleettest.Node {
+		return &fleettest.Node{Host: name, Answer: func(args []string) (any, error) {
+			f := fleettest.Facts(name, id)
+			if slices.Contains(args, "--hash-revision=100") {
+				hashed++
+				f.Hashes = []proof.Hash{{Member: id, Revision: 100, Hash: uint32(min(hashed, 3))}} // they differ in the first round
+			}
+			return f, nil
+		}}
+	}
+	check := fleettest.New(node("cp1", "a1"), node("cp2", "a2")).Checker("", proof.Scope{})
+	for round, want := range []int{2, 4, 4, 4} {
+		report, err := check(t.Context())
+		if err != nil || hashed != want || (report.Err() == nil) != (round > 0) {
+			t.Fatalf("round %d: %d hashes, want %d: %v, %+v", round, hashed, want, err, report)
+		}
+	}
+}

@@ -25,6 +25,9 @@ func (f *Fleet) Sweep(ctx context.Context) {
 	}
 }
 
+// sweepInterval is the time between two attempts of sweepWhenFree.
+const sweepInterval = 200 * time.Millisecond
+
 // sweepWhenFree repeats the removal while a finished job is still ending.
 func sweepWhenFree(ctx context.Context, c nodeapi.Client) (sweep.Swept, error) {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
@@ -37,7 +40,7 @@ func sweepWhenFree(ctx context.Context, c nodeapi.Client) (sweep.Swept, error) {
 		select {
 		case <-ctx.Done():
 			return swept, err
-		case <-time.After(time.Second):
+		case <-time.After(sweepInterval):
 		}
 	}
 }

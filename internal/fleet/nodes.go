@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
@@ -19,6 +20,8 @@ type Nodes struct {
 	All    []transport.Node
 	Failed []Unreached
 	Why    error // why there are no nodes, for callers that continue without them
+
+	HeadStart *HeadStart // requests for the next survey; may be nil
 
 	releases []func() // end the protection of the files on the nodes, see Hold
 }
@@ -32,6 +35,7 @@ type Unreached struct {
 
 // Close ends all connections.
 func (n *Nodes) Close() error {
+	n.HeadStart.Stop()
 	n.Release()
 	var errs []error
 	for _, node := range n.All {
@@ -91,6 +95,11 @@ func (n *Nodes) Named(name string) transport.Node {
 
 // OnlyEtcd reports whether all nodes have an etcd and no API server. A node that gives no answer may have both.
 func (n *Nodes) OnlyEtcd(ctx context.Context) bool {
+	if n.HeadStart != nil { // its answers contain the roles
+		return len(n.All) > 0 && !slices.ContainsFunc(n.HeadStart.answers(n.All), func(a topology.Answer) bool {
+			return a.Report == nil || a.Report.Role.HasAPIServer() || !a.Report.Role.HasEtcd()
+		})
+	}
 	roles, errs := nodeapi.All(ctx, n.All, nodeapi.Client.Role)
 	for i, role := range roles {
 		if errs[i] != nil || role.APIServer || !role.Etcd {

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
@@ -33,9 +33,27 @@ type SurveyRequest struct {
 }
 
 // Survey asks all nodes and the API server concurrently. Missing answers are not an error, see
-// topology.ControlPlane.
+// topology.ControlPlane. The first survey uses the answers of Nodes.HeadStart, and each later one asks again.
 func (f *Fleet) Survey(ctx context.Context, r SurveyRequest) (*topology.ControlPlane, error) {
-	in, err := f.collect(ctx, r)
+	requests := f.HeadStart
+	if requests == nil {
+		requests = NewHeadStart(ctx, f, cmp.Or(r.Timeout, Timeout))
+	}
+	f.HeadStart = nil
+	defer requests.Stop()
+	return f.survey(ctx, requests, r)
+}
+
+// Preview returns what the next survey will find on the current nodes. That survey does not ask them again.
+func (f *Fleet) Preview(ctx context.Context) (*topology.ControlPlane, error) {
+	if f.HeadStart == nil {
+		return f.Survey(ctx, SurveyRequest{})
+	}
+	return f.survey(ctx, f.HeadStart, SurveyRequest{})
+}
+
+func (f *Fleet) survey(ctx context.Context, requests *HeadStart, r SurveyRequest) (*topology.ControlPlane, error) {
+	in, err := f.collect(ctx, requests, r)
 	if err != nil {
 		return nil, err
 	}
@@ -52,18 +70,10 @@ func (f *Fleet) Survey(ctx context.Context, r SurveyRequest) (*topology.ControlP
 }
 
 // collect returns the answers of the nodes and the API server.
-func (f *Fleet) collect(ctx context.Context, r SurveyRequest) (topology.Input, error) {
-	in := topology.Input{
-		Time: time.Now().UTC().Truncate(time.Second), Answers: make([]topology.Answer, len(f.All), len(f.All)+len(f.Failed)),
-		Hashes: r.Hashes, Err: f.Why, ThroughKubernetes: f.ThroughKubernetes(),
-	}
-	var all sync.WaitGroup
-	for i, n := range f.All {
-		all.Go(func() { in.Answers[i] = Ask(ctx, n, cmp.Or(r.Timeout, Timeout)) })
-	}
-	all.Go(func() { in.Kubernetes, in.KubernetesErr = f.AskKubernetes(ctx) })
-	all.Go(func() { in.Snapshots = readSnapshots(r.Snapshots) })
-	all.Wait()
+func (f *Fleet) collect(ctx context.Context, requests *HeadStart, r SurveyRequest) (topology.Input, error) {
+	in := topology.Input{Time: time.Now().UTC().Truncate(time.Second), Hashes: r.Hashes, Err: f.Why, ThroughKubernetes: f.ThroughKubernetes()}
+	snapshots := inBackground(func() []topology.Snapshot { return readSnapshots(r.Snapshots) })
+	in.Answers = requests.answers(f.All)
 	for _, n := range f.Failed {
 		switch {
 		case n.Pod:
@@ -73,7 +83,53 @@ func (f *Fleet) collect(ctx context.Context, r SurveyRequest) (topology.Input, e
 		}
 		in.Answers = append(in.Answers, topology.Answer{Host: n.Name, Err: n.Err})
 	}
+	var useless <-chan time.Time // never ready unless the API server cannot answer
+	if provesNoQuorum(in) {
+		useless = time.After(time.Until(requests.begun.Add(refusalTime)))
+	}
+	select {
+	case <-requests.kubernetes.done:
+	case <-useless:
+	}
+	select {
+	case <-requests.kubernetes.done:
+		in.Kubernetes, in.KubernetesErr = requests.kubernetes.value.Kubernetes, requests.kubernetes.value.err
+	default:
+		in.KubernetesErr = notAwaited{}
+	}
+	in.Snapshots = snapshots.wait()
 	return in, ctx.Err()
+}
+
+// refusalTime is how long a survey waits for the API server even without a quorum. Within that time, the address may
+// refuse the connection, or the API server of another cluster may answer.
+const refusalTime = 500 * time.Millisecond
+
+// notAwaited is the error of an API server whose answer was not worth waiting for. Like a timeout, it does not mean that
+// the API server is down.
+type notAwaited struct{}
+
+func (notAwaited) Error() string { return "no answer yet, and etcd has no quorum to give one" }
+
+func (notAwaited) Unwrap() error { return context.DeadlineExceeded }
+
+// provesNoQuorum reports whether the nodes show that no etcd serves. Members that are slow, or were not reached, may serve.
+func provesNoQuorum(in topology.Input) bool {
+	plane, err := topology.New(in, topology.Choice{})
+	if err != nil {
+		return false
+	}
+	mayServe := 0
+	for _, n := range plane.Nodes {
+		if n.Report != nil && n.Report.Health.Serves {
+			return false
+		}
+		out := []topology.State{topology.NoLeader, topology.Stopped, topology.Damaged, topology.NoData}
+		if n.Voter() && !slices.Contains(out, n.State) {
+			mayServe++
+		}
+	}
+	return plane.Verdict.Voters > 0 && mayServe < plane.Verdict.Quorum
 }
 
 // Ask asks one node for its state.

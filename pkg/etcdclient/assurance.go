@@ -26,7 +26,7 @@ type Assurance struct {
 // snapshot does not show that.
 func (c *Client) Assure(ctx context.Context, m MemberStatus) Assurance {
 	var a Assurance
-	switch err := c.catchUp(ctx, m.Endpoint); {
+	switch err := c.catchUp(ctx, m); {
 	case err == nil:
 		a.Complete = true
 	case errors.Is(err, ErrDenied): // the snapshot will be denied, too
@@ -52,8 +52,11 @@ func (c *Client) Assure(ctx context.Context, m MemberStatus) Assurance {
 // catchUp waits until the member has applied every write that the cluster had acknowledged before the call. It
 // reads a key: a linearizable read waits until the leader has confirmed with a quorum that it still leads, and
 // until the member has caught up with it.
-func (c *Client) catchUp(ctx context.Context, endpoint string) error {
-	m, err := c.member(endpoint)
+func (c *Client) catchUp(ctx context.Context, s MemberStatus) error {
+	if s.MemberID != 0 && s.Leader == 0 { // the client would repeat the read until its time is up
+		return rpctypes.ErrNoLeader
+	}
+	m, err := c.member(s.Endpoint)
 	if err != nil {
 		return err
 	}

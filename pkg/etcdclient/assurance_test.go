@@ -36,6 +36,12 @@ func TestAssure(t *testing.T) {
 		}
 
 		members := client.Members(t.Context())
+		leaderless := members[0] // a read would succeed, so the warning shows that none is tried
+		leaderless.Leader = 0
+		if a := client.Assure(t.Context(), leaderless); a.Complete || !containsAll(a.Warnings, []string{"has no leader"}) {
+			t.Errorf("without a leader: %+v", a)
+		}
+
 		raise(t, cluster, members[0].MemberID, pb.AlarmType_NOSPACE)
 		raise(t, cluster, members[1].MemberID, pb.AlarmType_CORRUPT)
 		for _, m := range members { // this also waits until the member has both alarms

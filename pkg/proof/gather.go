@@ -193,6 +193,14 @@ func gatherAPI(ctx context.Context, r Request, run *Run) API {
 // long before it restarts it.
 const unready = 15 * time.Second
 
+// patienceFor returns how long the API server of a node may be unready. If its etcd is not running, waiting is useless.
+func patienceFor(f *node.Facts) time.Duration {
+	if f.Live.Err != nil && !f.Data.Running && f.Role().Etcd {
+		return 0
+	}
+	return unready
+}
+
 // dialAPI finds credentials with which the node's own API server reports that it is ready.
 func dialAPI(ctx context.Context, r Request, a *API) (*apiserver.Client, error) {
 	if r.Facts.Manifests.Err != nil {
@@ -216,7 +224,7 @@ func dialAPI(ctx context.Context, r Request, a *API) (*apiserver.Client, error) 
 	for _, kubeconfig := range kubeconfigs {
 		client, err := apiserver.Dial(kubeconfig, apiserver.Options{Server: a.Server})
 		if err == nil {
-			if err = client.ReadyWithin(ctx, unready); err == nil {
+			if err = client.ReadyWithin(ctx, patienceFor(r.Facts)); err == nil {
 				return client, nil
 			}
 			client.Close()

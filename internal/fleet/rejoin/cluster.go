@@ -2,7 +2,6 @@ package rejoin
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,11 +16,7 @@ import (
 
 // chooseCluster returns the ID of the right cluster, or "" if the survey names none. A node with the data of that
 // cluster must not lose it by joining nodes with other data.
-func chooseCluster(ctx context.Context, f *fleet.Fleet, name string) (string, error) {
-	plane, err := f.Survey(ctx, fleet.SurveyRequest{})
-	if err != nil {
-		return "", err
-	}
+func chooseCluster(f fleet.Workstation, plane *topology.ControlPlane, name string) (string, error) {
 	var own topology.Report // empty if the node has not answered
 	if n := plane.Node(name); n != nil && n.Report != nil {
 		own = *n.Report

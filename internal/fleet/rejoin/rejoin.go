@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/proof"
 	"github.com/etcd-restore/etcd-restore/pkg/shellword"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
@@ -55,10 +56,12 @@ func NewPlan(ctx context.Context, f *fleet.Fleet, r Request) (*Plan, error) {
 	if len(facts[at].Open) > 0 {
 		return p, p.findUnfinished(ctx)
 	}
-	awaitKubelet(ctx, f, p.Node)
-	var err error
+	plane, err := surveyBooted(ctx, f, p.Node)
+	if err != nil {
+		return nil, err
+	}
 	if r.ClusterID == "" {
-		if r.ClusterID, err = chooseCluster(ctx, f, r.Node); err != nil {
+		if r.ClusterID, err = chooseCluster(f, plane, r.Node); err != nil {
 			return nil, err
 		}
 	}
@@ -124,12 +127,27 @@ func (p *Plan) findUnfinished(ctx context.Context) error {
 // bootTime is the maximum time from the first answer of a machine until its kubelet runs.
 const bootTime = 30 * time.Second
 
-// awaitKubelet waits up to bootTime until the kubelet of a node runs, if the node has one.
-func awaitKubelet(ctx context.Context, w fleet.Workstation, n transport.Node) {
-	defer w.Waiting("the kubelet of " + n.Name() + " to start")()
-	for begun := time.Now(); time.Since(begun) < bootTime && ctx.Err() == nil; time.Sleep(time.Second) {
-		if seen := fleet.Ask(ctx, n, fleet.Timeout).Report; seen == nil || seen.Kubelet.Running || seen.Bare() {
-			return
+// surveyBooted surveys the nodes. If the kubelet of a node is still to start, it waits for that up to bootTime, and
+// repeats the survey.
+func surveyBooted(ctx context.Context, f *fleet.Fleet, n transport.Node) (*topology.ControlPlane, error) {
+	plane, err := f.Survey(ctx, fleet.SurveyRequest{})
+	if err != nil {
+		return nil, err
+	}
+	if own := plane.Node(n.Name()); own == nil || !lacksKubelet(own.Report) {
+		return plane, nil
+	}
+	defer f.Waiting("the kubelet of " + n.Name() + " to start")()
+	for begun := time.Now(); time.Since(begun) < bootTime && ctx.Err() == nil; {
+		time.Sleep(time.Second)
+		if !lacksKubelet(fleet.Ask(ctx, n, fleet.Timeout).Report) {
+			break
 		}
 	}
+	return f.Survey(ctx, fleet.SurveyRequest{})
+}
+
+// lacksKubelet reports whether a node has static pods, but no running kubelet. r may be nil.
+func lacksKubelet(r *topology.Report) bool {
+	return r != nil && !r.Kubelet.Running && slices.ContainsFunc(r.Manifests.Components, func(c topology.Component) bool { return c.Runner().ByKubelet() })
 }

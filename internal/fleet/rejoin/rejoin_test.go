@@ -46,18 +46,32 @@ func TestRejoinArguments(t *testing.T) {
 	}
 }
 
-// TestRejoinAwaitsTheKubelet checks that rejoin waits for a machine that is still booting.
+// TestRejoinAwaitsTheKubelet checks that rejoin waits for a machine that is still booting, and for no other one.
 func TestRejoinAwaitsTheKubelet(t *testing.T) {
 	t.Parallel()
-	for boots, want := range map[time.Duration]time.Duration{0: 0, 10 * time.Second: 10 * time.Second, time.Hour: bootTime} {
+	pod, unit := []topology.Component{{Name: "etcd"}}, []topology.Component{{Name: "kube-apiserver", Unit: "kube-apiserver.service"}}
+	for name, tc := range map[string]struct {
+		components  []topology.Component
+		boots, want time.Duration
+		requests    int
+	}{
+		"it runs":         {pod, 0, 0, 1},
+		"it boots":        {pod, 10 * time.Second, 10 * time.Second, 12},
+		"it never starts": {pod, time.Hour, bootTime, 32},
+		"only units":      {unit, time.Hour, 0, 1},
+		"only etcd's":     {nil, time.Hour, 0, 1},
+	} {
 		synctest.Test(t, func(t *testing.T) {
-			begun := time.Now()
+			begun, requests := time.Now(), 0
 			n := &fleettest.Node{Host: "cp3", Answer: func([]string) (any, error) {
-				return nodeapi.Status{Report: topology.Report{Kubelet: topology.Kubelet{Running: time.Since(begun) >= boots}}}, nil
+				requests++
+				r := topology.Report{Kubelet: topology.Kubelet{Running: time.Since(begun) >= tc.boots}}
+				r.Manifests.Components = tc.components
+				return nodeapi.Status{Report: r}, nil
 			}}
-			awaitKubelet(t.Context(), fleettest.New(), n)
-			if took := time.Since(begun); took != want {
-				t.Errorf("the kubelet starts after %s, and it waited %s", boots, took)
+			_, err := surveyBooted(t.Context(), fleettest.New(n), n)
+			if took := time.Since(begun); err != nil || took != tc.want || requests != tc.requests {
+				t.Errorf("%s: %d requests in %s: %v", name, requests, took, err)
 			}
 		})
 	}

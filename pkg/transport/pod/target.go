@@ -4,9 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -65,11 +67,12 @@ func (c *Cluster) Targets(ctx context.Context, o Options) ([]Target, error) {
 			return nil, err
 		}
 	}
-	var targets []Target
-	for name := range names {
-		targets = append(targets, c.target(ctx, name, byName[name], on(pods, name), o))
+	targets := make([]Target, len(names))
+	var asking sync.WaitGroup // each kubelet may be slow
+	for i, name := range slices.Sorted(maps.Keys(names)) {
+		asking.Go(func() { targets[i] = c.target(ctx, name, byName[name], on(pods, name), o) })
 	}
-	slices.SortFunc(targets, func(a, b Target) int { return strings.Compare(a.Name, b.Name) })
+	asking.Wait()
 	return targets, nil
 }
 

@@ -34,6 +34,9 @@ type ClusterOptions struct {
 
 	Streams Streams
 	Pods    PodOptions
+	// SurveyTimeout is set by a command that begins with a survey. Then Connect asks each node as soon as it is reached,
+	// with this time limit.
+	SurveyTimeout time.Duration
 
 	inPods  []string // nodes with helper pods
 	aliases []string // hosts that were reported as a second name of a machine
@@ -70,9 +73,26 @@ func (o *ClusterOptions) Connect(ctx context.Context) (*fleet.Nodes, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(o.SSH) == 0 && !o.Local {
-		return o.ConnectPods(ctx, program, nil)
+	var headStart *fleet.HeadStart
+	if o.SurveyTimeout > 0 {
+		headStart = fleet.NewHeadStart(ctx, workstation{o}, o.SurveyTimeout)
 	}
+	var nodes *fleet.Nodes
+	if len(o.SSH) == 0 && !o.Local {
+		nodes, err = o.ConnectPods(ctx, program, nil)
+	} else {
+		nodes, err = o.connectHosts(ctx, program, headStart)
+	}
+	if nodes == nil {
+		headStart.Stop()
+		return nil, err
+	}
+	nodes.HeadStart = headStart
+	return nodes, err
+}
+
+// connectHosts connects to this machine and the hosts of --ssh. headStart may be nil.
+func (o *ClusterOptions) connectHosts(ctx context.Context, program transport.Program, headStart *fleet.HeadStart) (*fleet.Nodes, error) {
 	here, err := o.here()
 	if err != nil {
 		return nil, err
@@ -88,6 +108,7 @@ func (o *ClusterOptions) Connect(ctx context.Context) (*fleet.Nodes, error) {
 				return
 			}
 			dialled[i] = node
+			headStart.Ask(node)
 		})
 	}
 	all.Wait()

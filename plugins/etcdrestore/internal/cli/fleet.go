@@ -23,7 +23,7 @@ func Open(ctx context.Context, o *ClusterOptions) (*fleet.Fleet, error) {
 	if err != nil {
 		return nil, errors.Join(err, nodes.Close())
 	}
-	plane, err := f.Survey(ctx, fleet.SurveyRequest{})
+	plane, err := f.Preview(ctx)
 	if err != nil {
 		return nil, errors.Join(err, nodes.Close())
 	}

@@ -19,6 +19,9 @@ func (o *WaitOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.DurationVar(&o.Wait, "wait", 0, "keep checking for this long, until all checks pass")
 }
 
+// checkInterval is the time between two rounds of checks.
+const checkInterval = 500 * time.Millisecond
+
 // Until repeats the checks until all pass or the time is up.
 func (o *WaitOptions) Until(ctx context.Context, ask func(context.Context) (*proof.Report, error)) (*proof.Report, error) {
 	for begun := time.Now(); ; {
@@ -29,7 +32,7 @@ func (o *WaitOptions) Until(ctx context.Context, ask func(context.Context) (*pro
 		select {
 		case <-ctx.Done():
 			return nil, ctx.Err()
-		case <-time.After(time.Second):
+		case <-time.After(checkInterval):
 		}
 	}
 }

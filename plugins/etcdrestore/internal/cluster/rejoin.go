@@ -83,6 +83,7 @@ func (o *RejoinOptions) AddFlags(fs *pflag.FlagSet) {
 
 // Run starts the rejoin on the node and follows it.
 func (o *RejoinOptions) Run(ctx context.Context, name string) error {
+	o.SurveyTimeout = fleet.Timeout
 	nodes, err := o.Connect(ctx)
 	if err != nil {
 		return err

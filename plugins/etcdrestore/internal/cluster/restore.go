@@ -36,6 +36,7 @@ func prepareRestore(ctx context.Context, o *cli.ClusterOptions, request restore.
 	}
 	over := o.Waiting("the nodes to report their state")
 	defer over()
+	o.SurveyTimeout = fleet.Timeout
 	f, err := cli.Open(ctx, o)
 	if err != nil {
 		file.Close()

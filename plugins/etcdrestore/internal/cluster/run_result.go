@@ -21,10 +21,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
-// proofTimeout is how long the checks may fail after a restore: leases have to be renewed, and kubelets
-// have to reconnect.
-const proofTimeout = 2 * time.Minute
-
 // finish reports the result of a run. If the run is complete, it checks the control plane. If the run
 // has ended, it removes the copied files from the nodes.
 func finish(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, result *recovery.Result, plan *recovery.Plan, plane *topology.ControlPlane, err error) error {
@@ -75,25 +71,6 @@ func finish(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, result *
 		return err
 	}
 	return errors.Join(err, o.PrintDone(o.Streams, "run "+result.Run+" is finished", r))
-}
-
-// prove checks the restored control plane until all checks pass or the time is up.
-func prove(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, run string, excluded []string) (*proof.Report, error) {
-	fmt.Fprintln(o.Streams.ErrOut, "Checking the result ...")
-	defer o.Waiting("the nodes to answer, and all checks to pass")()
-	wait, printed := cli.WaitOptions{Wait: proofTimeout}, ""
-	report, err := wait.Until(ctx, func(ctx context.Context) (*proof.Report, error) {
-		report, err := f.Check(ctx, run, proof.Scope{Excluded: excluded})
-		if err == nil && report.Err() != nil && report.Err().Error() != printed {
-			printed = report.Err().Error()
-			o.Note(printed + "; repeating the checks for up to " + page.Seconds(proofTimeout))
-		}
-		return report, err
-	})
-	if err != nil {
-		return nil, err
-	}
-	return report, report.Err()
 }
 
 // clusterResult is the output of run -o json.

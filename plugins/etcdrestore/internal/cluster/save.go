@@ -113,6 +113,7 @@ func (o *SaveOptions) Run(ctx context.Context) error {
 			return err
 		}
 	}
+	o.SurveyTimeout = o.Timeout
 	nodes, err := o.Connect(ctx)
 	if err != nil {
 		return err

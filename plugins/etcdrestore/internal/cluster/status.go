@@ -85,7 +85,7 @@ func (o *StatusOptions) Validate() error {
 
 // Run shows the status.
 func (o *StatusOptions) Run(ctx context.Context) error {
-	o.Pods.Patience = o.Timeout
+	o.Pods.Patience, o.SurveyTimeout = o.Timeout, o.Timeout
 	if o.Watch {
 		return o.watch(ctx)
 	}
