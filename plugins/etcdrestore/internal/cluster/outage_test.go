@@ -1,11 +1,13 @@
 package cluster
 
 import (
+	"context"
 	"os"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/internal/fleet"
 	"github.com/etcd-restore/etcd-restore/internal/fleet/save"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
@@ -87,5 +89,28 @@ func TestTwoNames(t *testing.T) {
 	all := p.All().All
 	if got := o.WithoutAliases(t.Context(), append(slices.Clone(all), &alias)); !slices.Equal(got, all) {
 		t.Errorf("%d nodes are left: %v", len(got), got)
+	}
+}
+
+// mute is a workstation whose API server never answers.
+type mute struct{ fleet.Workstation }
+
+func (mute) AskKubernetes(ctx context.Context) (*topology.Kubernetes, error) {
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+// TestSurveyOfStoppedMembers checks that the reports of real members let a survey end without the API server.
+func TestSurveyOfStoppedMembers(t *testing.T) {
+	t.Parallel()
+	p := fleettest.NewPlane(t)
+	p.Put(t, 1)
+	p.Cluster.Kill(t)
+	p.Destroy(t, 2)
+	f := fleettest.New(p.All().All...)
+	f.Workstation = mute{f.Workstation}
+	plane, err := f.Survey(t.Context(), fleet.SurveyRequest{})
+	if err != nil || plane.Verdict.State != topology.StateDown || !strings.Contains(plane.KubernetesErr, "no quorum") {
+		t.Errorf("%v: %+v", err, plane)
 	}
 }
