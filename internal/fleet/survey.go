@@ -44,7 +44,7 @@ func (f *Fleet) Survey(ctx context.Context, r SurveyRequest) (*topology.ControlP
 	return f.survey(ctx, requests, r)
 }
 
-// Preview returns what the next survey will find on the current nodes. That survey does not ask them again.
+// Preview surveys the current nodes, but keeps the answers of Nodes.HeadStart for the next survey.
 func (f *Fleet) Preview(ctx context.Context) (*topology.ControlPlane, error) {
 	if f.HeadStart == nil {
 		return f.Survey(ctx, SurveyRequest{})

@@ -11,7 +11,7 @@ type row struct {
 
 func (r row) name() string { return r.state.name + "/" + r.way }
 
-// state is what has happened to the cluster.
+// state describes the cluster before a measurement.
 type state struct {
 	name    string
 	cause   func(c *cluster) // nil: the cluster is healthy
