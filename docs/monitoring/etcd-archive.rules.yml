@@ -1,4 +1,5 @@
-# For rule_files of Prometheus: alerts for an archive that falls behind, or whose store deletes it.
+# For rule_files of Prometheus: alerts for an archive that could not be restored.
+# The metrics that begin with kube_ are those of kube-state-metrics.
 groups:
   - name: etcd-archive
     rules:
@@ -15,3 +16,31 @@ groups:
         annotations:
           summary: A rule of the store deletes objects of the archive
           description: "To find the rule: kubectl etcd-restore archive status"
+      - alert: EtcdArchiveDrillOverdue
+        expr: time() - max by (job) (etcd_archive_last_drill_timestamp_seconds) > 31 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: No restore from the archive was tested for 31 days
+          description: "To test one: kubectl etcd-restore archive drill"
+      - alert: EtcdArchivePKIOutdated
+        # The kubelet creates the pod of an API server again when its manifest changes.
+        expr: >-
+          time() - max by (job) (etcd_archive_pki_timestamp_seconds) > 90 * 86400
+          or max by (job) (etcd_archive_pki_timestamp_seconds)
+          < scalar(max(kube_pod_created{namespace="kube-system", pod=~"kube-apiserver-.+"}))
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The certificates and keys for new machines are missing or may be outdated
+          description: "To store them: kubectl etcd-restore archive keep-pki"
+      - alert: EtcdArchiveJobFails
+        expr: >-
+          max by (cronjob) (kube_cronjob_status_last_schedule_time{namespace="kube-system", cronjob=~"(prune|copy)-etcd-archive"})
+          unless max by (cronjob) (kube_cronjob_status_last_successful_time{namespace="kube-system"})
+          >= max by (cronjob) (kube_cronjob_status_last_schedule_time{namespace="kube-system"})
+        for: 2h
+        labels: {severity: warning}
+        annotations:
+          summary: The CronJob {{ $labels.cronjob }} does not succeed
+          description: "To find the cause: kubectl etcd-restore archive status"

@@ -56,7 +56,7 @@ func (in *Installation) Run(ctx context.Context, timeout time.Duration) (ready a
 	}
 	left := timeout - time.Since(in.begun)
 	if timeout > 0 && left <= 0 {
-		return ready, hint.New(fmt.Errorf("nothing was changed: it took longer than --timeout %s to reach the nodes", timeout), "use a longer --timeout")
+		return ready, hint.New(fmt.Errorf("nothing was changed: it took longer than --install-timeout %s to reach the nodes", timeout), "use a longer --install-timeout")
 	}
 	if err := in.Cluster.Apply(ctx, objects); err != nil {
 		return ready, errors.Join(in.explain(err), in.revert(ctx, objects))
@@ -82,7 +82,7 @@ func (in *Installation) failed(ctx context.Context, err error, objects []*unstru
 		return hint.New(fmt.Errorf("%w %w; and the previous archivers could not be installed again: %w", ErrUnwell, err, failed),
 			"install them again with their previous flags")
 	}
-	return hint.New(fmt.Errorf("%w: %w", ErrAsBefore, err), "fix that, and install again; if only the first snapshot takes long, use a longer --timeout")
+	return hint.New(fmt.Errorf("%w: %w", ErrAsBefore, err), "fix that, and install again; if only the first snapshot takes long, use a longer --install-timeout")
 }
 
 // revert installs the previous archivers again. It also works after Ctrl-C.

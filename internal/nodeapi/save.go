@@ -21,7 +21,7 @@ type SaveRequest struct {
 
 // Save makes a snapshot, which stays on the node until Drop. The node prints its warnings to warnings, which may be nil.
 func (c Client) Save(ctx context.Context, r SaveRequest, warnings io.Writer) (Saved, error) {
-	args := command("save", "--progress", "none").json().flag("lend", r.Name).flag("from", r.From).flag("old-data-of", r.OldDataOf)
+	args := command("save", "--progress", "none").json().flag("lend", r.Name).flag("source", r.From).flag("old-data-of", r.OldDataOf)
 	args = args.flag("tail", r.Tail).when(r.AllowPartial, "allow-partial")
 	saved, err := ask[Saved](ctx, c, request{args: args, stderr: warnings, timeout: workTimeout})
 	if incomplete := saved.File == nil || r.OldDataOf != "" && saved.Salvage == nil; err == nil && incomplete {

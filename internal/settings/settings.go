@@ -58,15 +58,15 @@ func Flags(c Command) (flags []Flag) {
 	const ns, s, m = time.Nanosecond, time.Second, time.Minute
 	const nodeWork = NodeRun | NodeResume | NodeRollback
 	for _, f := range []Flag{
-		{Run | Resume, "watch", "timeout", 30 * m, "how long to watch the nodes, which continue by themselves", ns},
+		{Run | Resume, "watch", "watch-timeout", 30 * m, "how long to watch the nodes, which continue by themselves", ns},
 
 		{Run | Resume | NodeRejoin, "grace-period", "grace-period", 2 * s, "time from SIGTERM to SIGKILL, for each container or service", 0},
 		{nodeWork, "grace-period", "grace-period", s, "time from SIGTERM to SIGKILL, for each container or service", 0},
 
 		{Run | Resume, "timeout", "serve-timeout", 3 * m, "how long to wait until etcd and an API server are ready", ns},
-		{nodeWork, "timeout", "timeout", 3 * m, "how long to wait until etcd and the API server are ready", ns},
-		{NodeRejoin, "timeout", "timeout", 3 * m, "how long to wait until etcd has started, and until the API server is ready", ns},
-		{NodeRebuild | NodeJoin, "timeout", "timeout", 4 * m, "how long to wait until the API server is ready", ns}, // machines may be slow
+		{nodeWork, "timeout", "serve-timeout", 3 * m, "how long to wait until etcd and the API server are ready", ns},
+		{NodeRejoin, "timeout", "serve-timeout", 3 * m, "how long to wait until etcd has started, and until the API server is ready", ns},
+		{NodeRebuild | NodeJoin, "timeout", "serve-timeout", 4 * m, "how long to wait until the API server is ready", ns}, // machines may be slow
 
 		{Run | Resume, "meet-timeout", "meet-timeout", 2 * m, "how long the nodes wait for each other while everything is stopped", ns},
 		{nodeWork, "meet-timeout", "meet-timeout", 15 * m, "how long to wait for the plan's other nodes to stop", ns},

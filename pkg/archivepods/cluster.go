@@ -56,6 +56,23 @@ func (c *Cluster) Secret(ctx context.Context, name string) (map[string][]byte, e
 	return data, nil
 }
 
+// URL returns the URL of the archive to which the archivers write, or "" if none are installed.
+func (c *Cluster) URL(ctx context.Context) (string, error) {
+	set, err := c.kube.AppsV1().DaemonSets(Namespace).Get(ctx, Name, metav1.GetOptions{})
+	if apierrors.IsNotFound(err) {
+		return "", nil
+	}
+	if err != nil {
+		return "", err
+	}
+	for _, container := range set.Spec.Template.Spec.Containers {
+		if args := container.Args; len(args) > 1 && args[0] == "archive" && !strings.HasPrefix(args[1], "-") {
+			return podspec.Unescape(args[1]), nil
+		}
+	}
+	return "", nil
+}
+
 // Installation describes the archivers in a cluster.
 type Installation struct {
 	Exists   bool

@@ -133,6 +133,38 @@ func installing(t *testing.T) (p *pods, install func(flags ...string) transcript
 	}
 }
 
+// TestInstalledArchive checks that commands without a URL show the installed archive and use it, and that they delete nothing.
+func TestInstalledArchive(t *testing.T) {
+	p, install := installing(t)
+	archive := func(line string) transcript {
+		return run(t, strings.Fields("archive "+line+" --server "+p.url)...)
+	}
+	if got := archive("drill"); got.code != 2 || !strings.Contains(got.err, "has no archivers") {
+		t.Errorf("without archivers: %+v", got)
+	}
+	if got := install(); got.code != 0 {
+		t.Fatalf("%+v", got)
+	}
+	for _, tc := range []struct {
+		line, want string
+		code       int
+	}{
+		{"install --image etcd-restore:test", "", 0},
+		{"drill", "there is no archive", 1},
+		{"get-pki new", "are not stored in s3://backups/prod", 1},
+		{"repair", "", 1},
+		{"copy second", "there is no archive", 1},
+		{"prune --keep 7d", "there is no archive", 1},
+		{"prune --keep 7d --yes", "archive prune s3://backups/prod --keep=7d --yes", 2},
+		{"copy second --keep 7d", "archive copy s3://backups/prod second --keep=7d", 2},
+	} {
+		got := archive(tc.line)
+		if got.code != tc.code || !strings.Contains(got.err, "using s3://backups/prod, the archive of the cluster at "+p.url) || !strings.Contains(got.err, tc.want) {
+			t.Errorf("%s: %+v, want exit code %d and %q", tc.line, got, tc.code, tc.want)
+		}
+	}
+}
+
 // TestInstallMistakes checks that invalid input changes nothing, and that the archivers accept all
 // settings that install accepts.
 func TestInstallMistakes(t *testing.T) {

@@ -158,7 +158,7 @@ func TestHelp(t *testing.T) {
 		"root":   {[]string{"--help"}, []string{"node", "version", "EXIT STATUS", "130  interrupted", "--output"}, []string{"--kubeconfig"}},
 		"node":   {[]string{"node"}, []string{"status", "save", "runs", "--rootfs"}, []string{"--kubeconfig"}},
 		"status": {[]string{"node", "status", "--help"}, []string{"EXIT STATUS", "Examples:", "-o json"}, []string{"--context"}},
-		"save":   {[]string{"node", "save", "-h"}, []string{"--from SOURCE", "--tail MODE", "--force", "EXIT STATUS"}, []string{"--context"}},
+		"save":   {[]string{"node", "save", "-h"}, []string{"--source SOURCE", "--tail MODE", "--force", "EXIT STATUS"}, []string{"--context"}},
 		"runs":   {[]string{"node", "runs", "-h"}, []string{"Examples:", "EXIT STATUS"}, []string{"--context"}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -160,6 +160,8 @@ a command, the program shows where you are and what to run next.
 	root.AddCommand(NewCmdVersion(streams, opts))
 	addCompletion(root, streams)
 	nameProgram(root, opts.Program)
+	keepOldFlags(root)
+	showKeyFlags(root)
 	markSecrets(root)
 	return root
 }
@@ -172,8 +174,8 @@ func markSecrets(root *cobra.Command) {
 		"add", "address", "as", "as-group", "as-uid", "as-user-extra", "assert-destroyed", "assert-rolled-back", "cache-dir", "cluster", "cluster-id",
 		"context", "continue", "data-dir-mode", "dry-run", "endpoint", "endpoints", "etcd", "etcd-prefix", "except", "excerpt", "exclude-node", "from", "from-archive", "helper-image",
 		"hook", "id", "ignore-preflight-errors", "image", "job", "keep", "kubeadm-config", "lend", "limit-upload", "member", "members", "metrics", "name", "namespace", "needs", "network",
-		"node-program", "old-data-of", "others-data-dir", "output", "pki", "proxy-url", "remove", "request-timeout", "rootfs", "secret", "selector",
-		"server", "sha256", "since", "snapshot", "sort-by", "sse", "sse-kms-key-id", "ssh", "ssh-config", "state-dir", "tail", "template", "tls-server-name", "to",
+		"node", "node-program", "old-data-of", "others-data-dir", "output", "pki", "proxy-url", "remove", "request-timeout", "rootfs", "secret", "selector",
+		"server", "sha256", "since", "snapshot", "sort-by", "source", "sse", "sse-kms-key-id", "ssh", "ssh-config", "state-dir", "tail", "template", "tls-server-name", "to",
 		"until", "user")
 	secret.Mark(root, secret.Open, "accept", "copy", "max-age") // ready
 	secret.Mark(root, secret.Open,                              // the CronJobs of archive install

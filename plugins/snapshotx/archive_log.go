@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"net/http"
 	"os"
@@ -69,6 +70,13 @@ func newArchiveLog(w io.Writer, format output.Format, url string, encrypted bool
 		func(s archiverstatus.Status) float64 { return seconds(s.Proven) })
 	gauge("last_drill_timestamp_seconds", "When a restore from the archive was last tested.",
 		func(s archiverstatus.Status) float64 { return seconds(s.Drilled) })
+	gauge("pki_timestamp_seconds", "When archive keep-pki last stored the files for new machines. NaN if the archive cannot have them.",
+		func(s archiverstatus.Status) float64 {
+			if !s.Pod || !s.Encrypted {
+				return math.NaN()
+			}
+			return seconds(s.PKI)
+		})
 	gauge("spool_bytes", "Size of the changes that are not in the archive yet.", func(s archiverstatus.Status) float64 { return float64(s.Spooled) })
 	gauge("expiring", "1 if a rule of the store deletes objects of the archive because of their age.", func(s archiverstatus.Status) float64 {
 		if slices.ContainsFunc(s.Risks, func(r bucket.Risk) bool { return r.Kind == bucket.RiskExpiry && r.Text != "" }) {

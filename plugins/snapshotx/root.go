@@ -120,6 +120,7 @@ environment variable ETCDCTL_<FLAG>.
 		NewCmdRestore(streams, opts, conn),
 		NewCmdVersion(streams, opts),
 	)
+	archiveinput.ShowKeyFlags(root, "save", "archive", "archive copy", "archive prune", "archive repair", "status", "verify", "hashkv", "revision", "restore")
 	command.Builtin(root)
 	markSecrets(root)
 	return root

@@ -322,7 +322,7 @@ func Table() []Row {
 		}, printing()},
 		{"plugins/etcdrestore/internal/archive", []string{
 			archivejobs, archivers, disk, english, fleet, growth, archive, archpods, archstatus, bucket, drill, enccheck, jsonfield, kubeobject, newfile, rebuild, snapshot, topology,
-			transport, cli, page, results, archiveinput, buildinfo, command, exitcode, output,
+			transport, helperpod, cli, page, results, archiveinput, buildinfo, command, exitcode, output,
 		}, printing()},
 		{"plugins/etcdrestore/internal/cluster", []string{
 			archivejobs, archivers, english, fleet, fleet + "/olddata", fleet + "/ready", fleet + "/rebuild", fleet + "/rejoin", fleet + "/restore", fleet + "/save", nodeapi,

@@ -39,7 +39,7 @@ func lines() map[string][]string {
 		},
 		"etcdctl-snapshot-x restore":       {"restore $SNAPSHOT --data-dir new --bump-revision=auto --seen-endpoint ENDPOINT FILES USER"},
 		"kubectl etcd-restore diff":        {"diff $SNAPSHOT --endpoints ENDPOINT FILES"},
-		"kubectl etcd-restore node save":   {"node save new.db --from live --rootfs $NODE"},
+		"kubectl etcd-restore node save":   {"node save new.db --source live --rootfs $NODE"},
 		"kubectl etcd-restore node status": {"node status --rootfs $NODE"},
 		"kubectl etcd-restore node rejoin": {}, // which needs a kubelet: test/e2e
 	}

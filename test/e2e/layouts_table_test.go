@@ -150,7 +150,7 @@ func onHosts() []row {
 		enter("node status", works(anyHost, "HEALTHY: ")),
 		enter("node check --wait 2m", works(anyHost, "")),
 		enter("node save saved.db", works(anyHost, "saved.db")),
-		enter("node save stopped.db --from data-dir", noEtcd, ends(withEtcd, 6, "--from live")),
+		enter("node save stopped.db --source data-dir", noEtcd, ends(withEtcd, 6, "--source live")),
 		enter("node save old.db --old-data-of RUN", works(withEtcd, "old.db"), ends(apiHost, 6, "has no old data")),
 		enter("node plan snap.db", works(withEtcd, "On this node, member"), noEtcd),
 		enter("node run snap.db", asks, noEtcd),

@@ -21,6 +21,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/encryptiontest"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/schematest"
 )
 
 // A user prepares a cluster with nothing but the commands that ready prints. While a preparation is missing, the real
@@ -42,7 +43,7 @@ func TestReady(t *testing.T) {
 		t.Error("status does not show that there is no backup")
 	}
 	hosts := u.lacks(t, "ssh", "data")
-	u.fails(t, "kubectl etcd-restore save snap.db --server https://"+a.node.Address(t)+":1", "cannot connect")
+	u.fails(t, "kubectl etcd-restore save snap.db --server https://"+a.node.Address(t)+":1", "--ssh")
 	u.must(t, hosts)
 
 	install := u.lacks(t, "backup", "object", "member", "quorum", "data", "upgrade", "machines", "store")
@@ -54,10 +55,10 @@ func TestReady(t *testing.T) {
 	u.lacks(t, "backup", "data")
 	u.fails(t, restore+" --dry-run=server", "key")
 	u.must(t, "mv elsewhere.key archive-read.key")
-	a.node.Stray(t, "etcd.yaml.bak")
+	a.node.Kubelet(t, "stop")
 	u.lacks(t, "preflight", "data")
-	u.fails(t, restore+" --dry-run=server", "etcd.yaml.bak")
-	a.node.Must(t, "rm", lab.ManifestDir+"/etcd.yaml.bak")
+	u.fails(t, restore+" --dry-run=server", "kubelet")
+	a.node.Kubelet(t, "start")
 
 	keepPKI := u.lacks(t, "authorities", "machines")
 	u.fails(t, "kubectl etcd-restore archive get-pki pki", "are not stored")
@@ -75,7 +76,7 @@ func TestReady(t *testing.T) {
 	u.must(t, keepPKI+" --yes")
 
 	u.must(t, "export TO_AWS_ACCESS_KEY_ID=$AWS_ACCESS_KEY_ID TO_AWS_SECRET_ACCESS_KEY=$AWS_SECRET_ACCESS_KEY\n"+
-		strings.Replace(u.lacks(t, "copy", "store"), "URL", copyURL, 1))
+		strings.Replace(u.lacks(t, "copy", "store"), "URL", copyURL+" --copy-schedule '0 0 29 2 *'", 1))
 	u.fails(t, drill+" "+copyURL, "no archive")
 	u.must(t, u.lacks(t, "copy", "store")) // the CronJob has not run yet
 	a.eventually(t, func(context.Context) error {
@@ -147,7 +148,7 @@ func (u operator) lacks(t *testing.T, preparation string, disasters ...string) s
 	t.Helper()
 	r := u.Run(t, "bash", "-euc", u.setup+"kubectl etcd-restore ready -o json")
 	requireCode(t, 4, r)
-	requireJSON(t, "Readiness", r)
+	schematest.Require(t, "Readiness", r.Stdout)
 	var report ready.Report
 	kit.Must(t, json.Unmarshal([]byte(r.Stdout), &report))
 	for _, d := range report.Disasters {

@@ -122,7 +122,7 @@ func (f fixtures) nodeCommands() map[string]command {
 		"runs":          {args: k("node runs")},
 		"follow":        {args: k("node follow", restoredBy)},
 		"save":          {args: k("node save new.db"), varies: true},
-		"salvage":       {args: k("node save new.db --from data-dir"), varies: true},
+		"salvage":       {args: k("node save new.db --source data-dir"), varies: true},
 		"save old data": {args: k("node save new.db --old-data-of", restoredBy), varies: true},
 		"prune":         {args: k("node prune --yes", restoredBy), steps: true},
 		"fix-paths":     {args: k("node fix-paths --yes"), steps: true},

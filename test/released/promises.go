@@ -68,7 +68,7 @@ func (p promises) addCommand(cmd *cobra.Command, inherited bool) {
 		flags = cmd.Flags()
 	}
 	flags.VisitAll(func(f *pflag.Flag) {
-		if !f.Hidden {
+		if !f.Hidden || f.Annotations["renamed"] != nil { // the old name of a flag is hidden, and still works
 			p.addFlag(cmd.CommandPath(), f)
 		}
 	})

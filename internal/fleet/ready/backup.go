@@ -171,7 +171,7 @@ func (f *Facts) secondKey() Preparation {
 	case len(f.Holders) == 0:
 		return unknown("the key of the archivers is not in the Secret that archive install creates")
 	case len(f.Holders) == 1:
-		return no("only one key can read the archive").hint("a second person creates a key, and follows the output").next(f.Commands.Plain("archive keygen", "--own"))
+		return no("only one key can read the archive").hint("on the machine of a second person: " + f.Commands.Plain("archive keygen", "--own"))
 	}
 	return yes("the archivers encrypt for %d keys; only the one on this machine was tried", len(f.Holders))
 }

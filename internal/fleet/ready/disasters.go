@@ -16,6 +16,9 @@ type disaster struct {
 	steps       func() []Step
 }
 
+// Upgrade is the name of the disaster whose loss also depends on when the user notices it.
+const Upgrade = "upgrade"
+
 // Estimates of durations with a small database. The time for reading the backup is added.
 const (
 	undoTime    = 10 * time.Second
@@ -46,7 +49,7 @@ func (f *Facts) disasters() []disaster {
 		member,
 		quorum,
 		{"data", "all data lost", true, restore, age, restoreTime, f.restoreSteps},
-		{"upgrade", "a bad upgrade", true, slices.Concat(restore, []string{downgrade}), age, restoreTime, f.downgradeSteps},
+		{Upgrade, "a bad upgrade", true, slices.Concat(restore, []string{downgrade}), age, restoreTime, f.downgradeSteps},
 		{"machines", "all machines lost", true, machines, age, time.Duration(len(f.Plane.Nodes))*rebuildTime + read, f.rebuildSteps},
 		{"store", "the store lost", true, []string{backup, origin, secondCopy}, f.age(f.Copy.Until), installTime + f.Copy.Took, f.storeSteps},
 	}

@@ -56,7 +56,7 @@ func (f *Facts) authorities() Preparation {
 	if f.PKI.Digest != archivers.PKIDigest(f.Plane, names) {
 		return f.keepPKI(no("certificates, keys or flags on the nodes have changed since they were stored %s ago", period(f.age(f.PKI.Time))))
 	}
-	return yes("the files that were stored %s ago are those that the nodes have now", period(f.age(f.PKI.Time)))
+	return yes("the nodes still have the files that were stored %s ago", period(f.age(f.PKI.Time)))
 }
 
 func (f *Facts) secrets() Preparation {

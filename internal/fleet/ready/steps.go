@@ -49,7 +49,7 @@ func (f *Facts) checkStep() Step {
 
 func (f *Facts) undoSteps() []Step {
 	c, when := f.Commands, ""
-	text := "Later, set OBJECT in the same way, and use the backup."
+	text := "Later, use the backup."
 	if f.Backup.State != nil {
 		when, text = `@"$TIME"`, "Later, also set TIME to a time before the deletion, such as 14:30, and use the archive."
 	}
@@ -112,13 +112,13 @@ func (f *Facts) rebuildSteps() []Step {
 	if f.Request.PKI != "" {
 		pki = " --pki " + shellword.Quote(f.Request.PKI)
 	}
-	endpoint := "The workers know the API server by the address of an old machine. If it changes, rebuild prints a command for each worker."
+	endpoint := "If the address of the API server changes, rebuild prints a command for each worker."
 	if f.Needs.Endpoint != "" {
 		endpoint = "Direct " + f.Needs.Endpoint + " to the first machine."
 	}
 	onNew := ` --ssh "$NEW"` + strings.Replace(c.SSHFlags, " --local", "", 1)
 	steps := append(f.access(f.Backup),
-		Step{Text: fmt.Sprintf("Install a container runtime, kubeadm and the kubelet for Kubernetes %s on new machines. %s", cmp.Or(f.Needs.Version, "in the old version"), endpoint)},
+		Step{Text: fmt.Sprintf("Install a container runtime, kubeadm and the kubelet on new machines, for %s. %s", cmp.Or(f.Needs.Version, "the old version"), endpoint)},
 		Step{
 			"Make sure that the old machines never boot again, including any that have joined after this page was made. Set NEW to the new machines, as root@HOST,root@HOST.",
 			[]string{

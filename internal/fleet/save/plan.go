@@ -85,12 +85,12 @@ func (c chooser) client() *topology.Node {
 
 // named returns the plan for the node that the user has named.
 func (c chooser) named() (*Plan, error) {
-	const why = "it was chosen with --from"
+	const why = "it was chosen with --node"
 	switch n := c.plane.Node(c.From); {
 	case n == nil:
-		return nil, hint.New(fmt.Errorf("--from: %w: %q", topology.ErrChoice, c.From), "list the names: %s", c.status)
+		return nil, hint.New(fmt.Errorf("--node: %w: %q", topology.ErrChoice, c.From), "list the names: %s", c.status)
 	case n.Report == nil:
-		return nil, hint.New(fmt.Errorf("%w: %s is %s: %s", ErrNoSource, n.Name, n.State, n.Error), "name another node, or omit --from")
+		return nil, hint.New(fmt.Errorf("%w: %s is %s: %s", ErrNoSource, n.Name, n.State, n.Error), "name another node, or omit --node")
 	case n.State == topology.Serving, n.State == topology.Emptied, n.State == topology.NoLeader:
 		return live(n, why), nil
 	default:

@@ -104,7 +104,7 @@ func (m *Machine) WaitEtcd(ctx context.Context, timeout time.Duration, ask func(
 			}
 		}
 		if limited.Err() != nil {
-			return hint.New(fmt.Errorf("%w after %s: %w", ErrEtcd, timeout, err), "%s; allow more time with --timeout", m.SeeEtcd())
+			return hint.New(fmt.Errorf("%w after %s: %w", ErrEtcd, timeout, err), "%s; allow more time with --serve-timeout", m.SeeEtcd())
 		}
 		ctxio.Wait(limited, 50*time.Millisecond)
 	}

@@ -83,7 +83,7 @@ func (m *Machine) recreateManifests() error {
 }
 
 // minRollbackTimeout is the minimum time to wait for the old control plane. The run may have failed because
-// --timeout was too short.
+// --serve-timeout was too short.
 const minRollbackTimeout = 3 * time.Minute
 
 // ServeAgain is the last step of a rollback. It enables the old control plane again and waits until all

@@ -38,9 +38,9 @@ func usage(original func(*cobra.Command) error) func(*cobra.Command) error {
 			return err
 		}
 		text := strings.Replace(page.String(), `[command] --help" for more information about`, `COMMAND --help" for more about`, 1)
-		for _, flags := range []*pflag.FlagSet{cmd.LocalFlags(), cmd.InheritedFlags()} {
-			text = strings.Replace(text, strings.TrimSpace(flags.FlagUsages()), strings.TrimSpace(flags.FlagUsagesWrapped(80)), 1)
-		}
+		inherited := cmd.InheritedFlags()
+		text = strings.Replace(text, strings.TrimSpace(cmd.LocalFlags().FlagUsages()), strings.TrimSpace(localUsages(cmd)), 1)
+		text = strings.Replace(text, strings.TrimSpace(inherited.FlagUsages()), strings.TrimSpace(inherited.FlagUsagesWrapped(columns)), 1)
 		_, err := io.WriteString(out, text)
 		return err
 	}

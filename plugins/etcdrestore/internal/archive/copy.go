@@ -3,6 +3,7 @@ package archive
 import (
 	"cmp"
 	"context"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -12,28 +13,43 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 )
 
+const fromHelp = `Without FROM, the command copies the archive that is installed in the cluster.
+The --keep flags delete data, so they need FROM.`
+
 // NewCmdArchiveCopy returns the command "archive copy".
 func NewCmdArchiveCopy(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	o := &ArchiveCopyOptions{ClusterOptions: &cli.ClusterOptions{Options: opts, Streams: streams}}
 	cmd := &cobra.Command{
-		Use:         "copy FROM TO",
+		Use:         "copy [FROM] TO",
 		Short:       "Copy what is new in an archive to another place",
-		Long:        archiveinput.CopyHelp(),
+		Long:        strings.Replace(archiveinput.CopyHelp(), "EXIT STATUS", fromHelp+"\n\nEXIT STATUS", 1),
 		Example:     archiveinput.CopyExample("kubectl etcd-restore"),
-		Annotations: map[string]string{archiveinput.Itself: ""},
+		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.Itself: ""},
 		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 1 {
+				return oneURL(cmd, args)
+			}
 			if err := o.SetArgs(args); err != nil {
 				return command.UsageError(cmd, err)
 			}
 			return nil
 		},
-		RunE: func(cmd *cobra.Command, _ []string) error { return command.Run(cmd, o) },
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			last := len(args) - 1
+			if o.From, err = urlOrInstalled(cmd.Context(), streams, opts, args[:last]); err != nil {
+				return err
+			}
+			if o.To = args[last]; last == 0 && !o.Policy.IsZero() {
+				return deletesOnlyWithURL(o.Program + " archive copy" + quoted(o.From, o.To) + quoted(o.Policy.Args()...))
+			}
+			return command.Run(cmd, o)
+		},
 	}
 	o.AddFlags(cmd.Flags())
 	return cmd
 }
 
-// ArchiveCopyOptions contains the flags of archive copy. The command does not connect to the cluster.
+// ArchiveCopyOptions contains the flags of archive copy. The command does not connect to the nodes.
 type ArchiveCopyOptions struct {
 	*cli.ClusterOptions
 	archiveinput.Copy

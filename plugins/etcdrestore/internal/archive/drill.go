@@ -26,7 +26,7 @@ import (
 func NewCmdArchiveDrill(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	o := &ArchiveDrillOptions{Options: opts, streams: streams}
 	cmd := &cobra.Command{
-		Use:   "drill URL[@MOMENT]",
+		Use:   "drill [URL[@MOMENT]]",
 		Short: "Test whether the archive can be restored",
 		Long: `Test whether the archive can be restored. The command restores the newest state,
 or the given point in time, into a temporary directory, and starts a separate
@@ -41,12 +41,15 @@ The test uses the etcd in your PATH, or --etcd. It must be version 3.5 or later.
 It only accepts local connections. TMPDIR needs space for twice the size of the
 database. To run the test every night, see docs/runbooks/drill.md.
 
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Integrity, exitcode.Interrupted),
+` + installedHelp + "\n\n" + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Integrity, exitcode.Interrupted),
 		Example: `  kubectl etcd-restore archive drill s3://backups/prod \
     --archive-key archive-read.key`,
-		Args: oneURLOrMoment,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			o.Snapshot = args[0]
+		Annotations: map[string]string{cli.AnnotationCluster: ""},
+		Args:        optional(oneURLOrMoment),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if o.Snapshot, err = urlOrInstalled(cmd.Context(), streams, opts, args); err != nil {
+				return err
+			}
 			return command.Run(cmd, o)
 		},
 	}
@@ -79,7 +82,10 @@ func (o *ArchiveDrillOptions) AddFlags(fs *pflag.FlagSet) {
 func (o *ArchiveDrillOptions) Validate() error { return nil }
 
 // Run restores the archive, serves the data, compares it, and removes everything.
-func (o *ArchiveDrillOptions) Run(ctx context.Context) error {
+func (o *ArchiveDrillOptions) Run(ctx context.Context) (err error) {
+	if o.Snapshot, err = o.Archives.File(ctx, o.Snapshot); err != nil { // the installed archive is not fetched yet
+		return err
+	}
 	reporter := o.Reporter(o.streams)
 	defer reporter.Finish()
 	proven, err := drill.Run(ctx, drill.Config{Snapshot: o.Snapshot, Etcd: o.Etcd, Progress: reporter})

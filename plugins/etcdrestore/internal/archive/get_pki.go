@@ -3,6 +3,7 @@ package archive
 import (
 	"context"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -19,30 +20,41 @@ import (
 func NewCmdArchiveGetPKI(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	o := &ArchiveGetPKIOptions{Options: opts, streams: streams}
 	return &cobra.Command{
-		Use:   "get-pki URL[@MOMENT]|FILE DIRECTORY",
+		Use:   "get-pki [URL[@MOMENT]|FILE] DIRECTORY",
 		Short: "Get the certificates and keys that keep-pki has stored",
 		Long: `Get the files that "archive keep-pki" has stored, in a new directory with a
 subdirectory for each node. Without @MOMENT, these are the newest files. They
 contain the private keys of the cluster, and only you can read them.
 
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
+` + installedHelp + "\n\n" + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
 		Example: `  kubectl etcd-restore archive get-pki s3://backups/prod pki \
     --archive-key archive-read.key
 
   # On the machine that takes the place of cp1
   sudo cp -rn pki/cp1/. /`,
-		Annotations: map[string]string{archiveinput.Itself: ""},
+		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.Itself: ""},
 		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) != 2 {
+			if len(args) != 2 && (len(args) != 1 || isSource(args[0])) {
 				return command.UsageError(cmd, fmt.Errorf("a URL or FILE, and a new DIRECTORY expected, got %d arguments", len(args)))
 			}
 			return nil
 		},
-		RunE: func(cmd *cobra.Command, args []string) error {
-			o.From, o.Directory = args[0], args[1]
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			last := len(args) - 1
+			if o.From, err = urlOrInstalled(cmd.Context(), streams, opts, args[:last]); err != nil {
+				return err
+			}
+			o.Directory = args[last]
 			return command.Run(cmd, o)
 		},
 	}
+}
+
+// isSource reports whether an argument is an archive or an existing file, so that it cannot be the new directory.
+func isSource(arg string) bool {
+	_, _, archived := archiveinput.Named(arg)
+	info, err := os.Stat(arg)
+	return archived || err == nil && !info.IsDir()
 }
 
 // ArchiveGetPKIOptions contains the arguments of archive get-pki.

@@ -33,14 +33,14 @@ import (
 func NewCmdArchiveInstall(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	o := &ArchiveInstallOptions{ClusterOptions: &cli.ClusterOptions{Options: opts, Streams: streams, Pods: cli.PodOptions{Clients: true}}}
 	cmd := &cobra.Command{
-		Use:   "install URL",
+		Use:   "install [URL]",
 		Short: "Archive this cluster from now on",
 		Long: `Archive this cluster from now on. A pod on each control-plane node runs an
 archiver: one of them writes, and another one takes over if it stops. The pods
 run in kube-system, and can only access etcd and a certificate for it. They keep
 running while no API server answers. Run the command again to change a setting,
 and after a node has joined. If the new archivers are not ready within
---timeout, the previous ones are installed again.
+--install-timeout, the previous ones are installed again.
 
 No image has to be pulled: this program is copied to the nodes, as for all other
 commands, and the pods use the image of the API servers. If you manage the
@@ -50,7 +50,8 @@ URL is s3://BUCKET/PREFIX for any store with the S3 API, or
 azure://CONTAINER/PREFIX for Azure Blob Storage, or a directory that is shared
 by all control-plane nodes. The credentials and the endpoint of this machine are
 used, as by the commands aws and az, and stored in a Secret. Without
-credentials, the pods use the role of their machines.
+credentials, the pods use the role of their machines. Without a URL, the
+archivers keep their archive.
 
 The archive is encrypted. If you do not give a key, two keys are created in the
 current directory. Keep archive-read.key safe, and not in the cluster.
@@ -77,9 +78,11 @@ leaves two small objects in the folder probe/ of each store.
   kubectl etcd-restore archive install s3://backups/prod --secret etcd-archive \
     --dry-run=client -o yaml`,
 		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.Whole: ""},
-		Args:        oneURL,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			o.URL = args[0]
+		Args:        optional(oneURL),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if o.URL, err = urlOrInstalled(cmd.Context(), streams, opts, args); err != nil {
+				return err
+			}
 			return command.Run(cmd, o)
 		},
 	}
@@ -122,7 +125,7 @@ func (o *ArchiveInstallOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&o.noProbe, "no-probe", false, "do not try each kind of request from this machine, because the store only accepts some of them from the nodes")
 	fs.StringVar(&o.DryRun, "dry-run", "none", "client: only list the objects; with -o yaml, print them")
 	fs.Lookup("dry-run").NoOptDefVal = "client"
-	fs.DurationVar(&o.Timeout, "timeout", 5*time.Minute, "how long to wait for the first snapshot; 0 does not wait")
+	fs.DurationVar(&o.Timeout, "install-timeout", 5*time.Minute, "how long to wait for the first snapshot; 0 does not wait")
 }
 
 // Validate reports invalid and conflicting flags.

@@ -51,12 +51,7 @@ archive, --to FILE stores the files next to a snapshot.
   kubectl etcd-restore archive keep-pki --to pki.age \
     --archive-key archive-write.key`,
 		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.Whole: ""},
-		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return nil
-			}
-			return oneURL(cmd, args)
-		},
+		Args:        optional(oneURL),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.URL = strings.Join(args, "")
 			return command.Run(cmd, o)

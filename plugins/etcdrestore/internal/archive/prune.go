@@ -16,27 +16,36 @@ import (
 func NewCmdArchivePrune(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	o := &ArchivePruneOptions{ClusterOptions: &cli.ClusterOptions{Options: opts, Streams: streams}}
 	cmd := &cobra.Command{
-		Use:   "prune URL --keep TIME",
+		Use:   "prune [URL] --keep TIME",
 		Short: "Delete old data from an archive",
-		Long:  archiveinput.PruneHelp + "\n\n" + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused, exitcode.Interrupted),
+		Long: archiveinput.PruneHelp + "\n\n" + installedHelp + "\nIt then only lists the data: --yes needs the URL.\n\n" +
+			exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused, exitcode.Interrupted),
 		Example: `  kubectl etcd-restore archive prune s3://backups/prod --keep 30d
   kubectl etcd-restore archive prune s3://backups/prod --keep 30d --yes
 
   # Every moment of 14 days, a snapshot a day for 90 days, then one a month
   kubectl etcd-restore archive prune s3://backups/prod --yes \
     --keep 14d --keep-daily 90d --keep-monthly forever`,
-		Annotations: map[string]string{archiveinput.Whole: ""},
-		Args:        oneURL,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			o.URL = args[0]
-			return command.Run(cmd, o)
+		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.Whole: ""},
+		Args:        optional(oneURL),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if err := o.Validate(); err != nil {
+				return command.UsageError(cmd, err)
+			}
+			if o.URL, err = urlOrInstalled(cmd.Context(), streams, opts, args); err != nil {
+				return err
+			}
+			if len(args) == 0 && o.Yes {
+				return deletesOnlyWithURL(o.Program + " archive prune" + quoted(o.URL) + quoted(o.Policy.Args()...) + " --yes")
+			}
+			return o.Run(cmd.Context())
 		},
 	}
 	o.AddFlags(cmd.Flags())
 	return cmd
 }
 
-// ArchivePruneOptions contains the flags of archive prune. The command does not connect to the cluster.
+// ArchivePruneOptions contains the flags of archive prune. The command does not connect to the nodes.
 type ArchivePruneOptions struct {
 	*cli.ClusterOptions
 	archiveinput.Prune

@@ -16,16 +16,18 @@ import (
 func NewCmdArchiveRepair(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	o := &ArchiveRepairOptions{ClusterOptions: &cli.ClusterOptions{Options: opts, Streams: streams}}
 	cmd := &cobra.Command{
-		Use:   "repair URL",
+		Use:   "repair [URL]",
 		Short: "Bring back objects that were overwritten or deleted",
-		Long:  archiveinput.RepairHelp + "\n\n" + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Interrupted),
+		Long:  archiveinput.RepairHelp + "\n\n" + installedHelp + "\n\n" + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Interrupted),
 		Example: `  export ETCDCTL_ARCHIVE_KEY=archive-read.key
   kubectl etcd-restore archive repair s3://backups/prod
   kubectl etcd-restore archive repair s3://backups/prod --yes`,
-		Annotations: map[string]string{archiveinput.Whole: ""},
-		Args:        oneURL,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			o.URL = args[0]
+		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.Whole: ""},
+		Args:        optional(oneURL),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if o.URL, err = urlOrInstalled(cmd.Context(), streams, opts, args); err != nil {
+				return err
+			}
 			return command.Run(cmd, o)
 		},
 	}

@@ -64,7 +64,7 @@ func (o advice) command(plane *topology.ControlPlane, s topology.Step, saved str
 	case topology.DoSave:
 		from := ""
 		if s.Node != "" {
-			from = " --from " + output.Quote(s.Node)
+			from = " --node " + output.Quote(s.Node)
 		}
 		if n := plane.Node(s.Node); n != nil && n.Report != nil && n.Report.Health.Error != "" && plane.Verdict.Salvage == nil { // from its disk
 			from += " --tail include"

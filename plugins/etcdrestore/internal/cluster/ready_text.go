@@ -69,7 +69,10 @@ func outcome(d ready.Disaster) string {
 	}
 	loss := "nothing"
 	if *d.LossSeconds > 0 {
-		loss = "up to " + page.Ago(time.Duration(*d.LossSeconds)*time.Second) + " of changes"
+		loss = page.Ago(time.Duration(*d.LossSeconds)*time.Second) + " of changes"
+	}
+	if d.Name == ready.Upgrade {
+		loss = "all changes since it began"
 	}
 	return "loses " + loss + ", takes about " + page.Ago(time.Duration(d.Seconds)*time.Second)
 }

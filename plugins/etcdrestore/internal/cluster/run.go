@@ -68,6 +68,10 @@ nodes do not wait for later hooks, and their errors are only warnings.
 		},
 	}
 	o.AddFlags(cmd.Flags())
+	command.Section(cmd, "Connection to the nodes", "ssh", "ssh-config", "ssh-sudo", "local", "helper-image", "node-program")
+	command.Section(cmd, "Lost nodes and members", "exclude-node", "assert-destroyed", "members")
+	command.Section(cmd, "Overriding safety", "ignore-preflight-errors", "skip-hash-check", "no-rollback")
+	command.Section(cmd, "Time limits", "watch-timeout", "serve-timeout", "meet-timeout", "straggler-timeout", "hold", "grace-period")
 	command.Must(errors.Join(
 		o.registerCompletion(cmd),
 		cmd.RegisterFlagCompletionFunc("dry-run", cobra.FixedCompletions(dryRuns(), cobra.ShellCompDirectiveNoFileComp)),

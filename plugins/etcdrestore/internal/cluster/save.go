@@ -56,7 +56,7 @@ the node.
     --ssh root@cp1,root@cp2,root@cp3
 
   # Only one member is left: keep all entries in its log
-  kubectl etcd-restore save snapshot.db --ssh root@cp3 --from cp3 --tail include`,
+  kubectl etcd-restore save snapshot.db --ssh root@cp3 --node cp3 --tail include`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 1 {
 				return command.UsageError(cmd, fmt.Errorf("one FILE expected, got %d arguments", len(args)))
@@ -89,10 +89,10 @@ type SaveOptions struct {
 // AddFlags adds the flags to fs.
 func (o *SaveOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ClusterOptions.AddFlags(fs)
-	fs.StringVar(&o.From, "from", "", "save the data of this `NODE` instead of the best one")
+	fs.StringVar(&o.From, "node", "", "save the data of this `NODE` instead of the best one")
 	fs.StringVar(&o.Tail, "tail", "", "without a quorum: `MODE` for the end of the log, include (keep all entries) or committed (keep only entries that are known to be committed)")
 	fs.BoolVar(&o.AllowPartial, "allow-partial", false, "without a quorum: accept a damaged log, up to the damaged entry")
-	fs.DurationVar(&o.Timeout, "timeout", fleet.Timeout, "how long to wait for a node to report its state")
+	fs.DurationVar(&o.Timeout, "node-timeout", fleet.Timeout, "how long to wait for a node to report its state")
 }
 
 // Validate reports invalid and conflicting flags.
@@ -101,7 +101,7 @@ func (o *SaveOptions) Validate() error {
 	case o.Tail != "" && !slices.Contains(cli.Tails(), o.Tail):
 		return fmt.Errorf("--tail must be %s, not %q", strings.Join(cli.Tails(), " or "), o.Tail)
 	case o.Timeout <= 0:
-		return errors.New("--timeout must be positive")
+		return errors.New("--node-timeout must be positive")
 	}
 	return o.ClusterOptions.Validate()
 }

@@ -72,13 +72,13 @@ func (o *StatusOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ClusterOptions.AddFlags(fs)
 	o.ChoiceOptions.AddFlags(fs)
 	fs.BoolVar(&o.Watch, "watch", false, "refresh every two seconds, until Ctrl-C")
-	fs.DurationVar(&o.Timeout, "timeout", fleet.Timeout, "how long to wait for a node to answer")
+	fs.DurationVar(&o.Timeout, "node-timeout", fleet.Timeout, "how long to wait for a node to answer")
 }
 
 // Validate reports invalid and conflicting flags.
 func (o *StatusOptions) Validate() error {
 	if o.Timeout <= 0 {
-		return errors.New("--timeout must be positive")
+		return errors.New("--node-timeout must be positive")
 	}
 	return o.ClusterOptions.Validate()
 }

@@ -58,7 +58,7 @@ changed, and is not read while an etcd uses it.
 		Example: `  sudo kubectl etcd-restore node save snapshot.db
 
   # From the data directory, even if the member may come back
-  sudo kubectl etcd-restore node save snapshot.db --from data-dir
+  sudo kubectl etcd-restore node save snapshot.db --source data-dir
 
   # Only one of several members is left: keep all entries in its log
   sudo kubectl etcd-restore node save snapshot.db --tail include`,
@@ -95,7 +95,7 @@ type NodeSaveOptions struct {
 // AddFlags adds the flags to fs.
 func (o *NodeSaveOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&o.Force, "force", false, "replace FILE if it exists; not possible for a salvage")
-	fs.StringVar(&o.From, "from", "", "`SOURCE` of the snapshot: live or data-dir (default: live if the member answers)")
+	fs.StringVar(&o.From, "source", "", "`SOURCE` of the snapshot: live or data-dir (default: live if the member answers)")
 	fs.StringVar(&o.Tail, "tail", "", "with data-dir: `MODE` for the end of the log, include (keep all entries) or committed (keep only entries that are known to be committed)")
 	fs.BoolVar(&o.AllowPartial, "allow-partial", false, "with data-dir: accept a damaged log, up to the damaged entry")
 	fs.StringVar(&o.Lend, "lend", "", "save the snapshot with this `NAME` in the directory for transfers")
@@ -107,7 +107,7 @@ func sources() []string { return []string{nodeapi.FromLive, nodeapi.FromDataDir}
 
 func (o *NodeSaveOptions) registerCompletion(cmd *cobra.Command) error {
 	return errors.Join(
-		cmd.RegisterFlagCompletionFunc("from", cobra.FixedCompletions(sources(), cobra.ShellCompDirectiveNoFileComp)),
+		cmd.RegisterFlagCompletionFunc("source", cobra.FixedCompletions(sources(), cobra.ShellCompDirectiveNoFileComp)),
 		cmd.RegisterFlagCompletionFunc("tail", cobra.FixedCompletions(cli.Tails(), cobra.ShellCompDirectiveNoFileComp)),
 	)
 }
@@ -116,15 +116,15 @@ func (o *NodeSaveOptions) registerCompletion(cmd *cobra.Command) error {
 func (o *NodeSaveOptions) Validate() error {
 	switch {
 	case o.From != "" && !slices.Contains(sources(), o.From):
-		return fmt.Errorf("--from must be %s, not %q", strings.Join(sources(), " or "), o.From)
+		return fmt.Errorf("--source must be %s, not %q", strings.Join(sources(), " or "), o.From)
 	case o.Tail != "" && !slices.Contains(cli.Tails(), o.Tail):
 		return fmt.Errorf("--tail must be %s, not %q", strings.Join(cli.Tails(), " or "), o.Tail)
 	case o.Force && o.From == nodeapi.FromDataDir:
 		return errors.New("--force is for a live member: a salvage replaces no file")
 	case o.From == nodeapi.FromLive && o.OldDataOf != "":
-		return errors.New("--old-data-of is for a salvage, not for --from live")
+		return errors.New("--old-data-of is for a salvage, not for --source live")
 	case o.From == nodeapi.FromLive && (o.Tail != "" || o.AllowPartial):
-		return errors.New("--tail and --allow-partial are for a salvage, not for --from live")
+		return errors.New("--tail and --allow-partial are for a salvage, not for --source live")
 	}
 	return nil
 }
@@ -173,7 +173,7 @@ func (o *NodeSaveOptions) Run(ctx context.Context) error {
 func (o *NodeSaveOptions) refuseRunning(f *node.Facts) error {
 	err := fmt.Errorf("%w: %s", ErrNeedsLive, f.Data.Dir.Path)
 	if f.Live.Err == nil {
-		return output.WithHint(err, "it answers: use --from live, or stop it first")
+		return output.WithHint(err, "it answers: use --source live, or stop it first")
 	}
 	stop := cmp.Or(f.Etcd.Runner().Command(runner.Stop), "move etcd.yaml out of "+output.Quote(f.Manifests.Path)+" and wait until it has stopped")
 	return output.WithHint(fmt.Errorf("%w, and does not answer: %w", err, f.Live.Err), "see why: %s node status; or stop it first: %s", o.Program, stop)
@@ -290,7 +290,7 @@ func (o *NodeSaveOptions) salvageFrom(ctx context.Context, src salvage.Source, p
 
 // sayWhy prints a warning if the snapshot does not come from a running member.
 func (o *NodeSaveOptions) sayWhy(f *node.Facts) {
-	why := "as --from data-dir asks for"
+	why := "as --source data-dir asks for"
 	if f.Live.Err != nil {
 		why = fmt.Sprintf("since etcd does not answer (%v)", f.Live.Err)
 	}

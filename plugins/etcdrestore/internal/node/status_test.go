@@ -407,12 +407,12 @@ func TestVerdict(t *testing.T) {
 			f.Etcd = node.Etcd{Err: staticpod.ErrNoEtcd}
 			f.Live = node.Live{Err: syscall.ECONNREFUSED}
 			f.Data.Running, f.Data.Assumed = false, true
-		}, topology.StateDown, "no manifest", "node save snapshot.db --from data-dir"},
+		}, topology.StateDown, "no manifest", "node save snapshot.db --source data-dir"},
 		"manifest gone, etcd runs": {func(f *node.Facts) { f.Etcd = node.Etcd{Err: staticpod.ErrNoEtcd} }, topology.StateDegraded, "unclear", "grep -rlsE"},
 		"log damaged": {func(f *node.Facts) {
 			f.Live = node.Live{Err: syscall.ECONNREFUSED}
 			f.Data.Running, f.Data.SourceErr = false, datadir.ErrCorrupt
-		}, topology.StateDown, "damaged", "node save snapshot.db --from data-dir --allow-partial"},
+		}, topology.StateDown, "damaged", "node save snapshot.db --source data-dir --allow-partial"},
 		"log gone": {func(f *node.Facts) {
 			f.Live = node.Live{Err: syscall.ECONNREFUSED}
 			f.Data.Running, f.Data.SourceErr = false, datadir.ErrNotDataDir

@@ -1,0 +1,70 @@
+package command
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// annotationRenamed marks a hidden flag that is the old name of another flag.
+const annotationRenamed = "renamed"
+
+// OldName adds a hidden flag to cmd and all commands below it, which sets the first of the flags in names that the command
+// has.
+func OldName(cmd *cobra.Command, old string, names ...string) {
+	fs := cmd.Flags()
+	if i := slices.IndexFunc(names, func(name string) bool { return fs.Lookup(name) != nil }); i >= 0 {
+		f := fs.Lookup(names[i])
+		fs.AddFlag(&pflag.Flag{
+			Name: old, Usage: f.Usage, Value: f.Value, DefValue: f.DefValue, Hidden: true,
+			Annotations: map[string][]string{annotationRenamed: {f.Name}},
+		})
+		if complete, has := cmd.GetFlagCompletionFunc(f.Name); has {
+			Must(cmd.RegisterFlagCompletionFunc(old, complete))
+		}
+	}
+	for _, sub := range cmd.Commands() {
+		OldName(sub, old, names...)
+	}
+}
+
+// annotationSections is the annotation of a command with a line for each section of flags: TITLE:NAME NAME ...
+const annotationSections = "sections of flags"
+
+// Section shows some flags of a command under a title of their own, after the other flags.
+func Section(cmd *cobra.Command, title string, names ...string) {
+	if cmd.Annotations == nil {
+		cmd.Annotations = map[string]string{}
+	}
+	cmd.Annotations[annotationSections] += title + ":" + strings.Join(names, " ") + "\n"
+}
+
+// localUsages returns the help for the command's own flags, with their sections.
+func localUsages(cmd *cobra.Command) string {
+	var sections string
+	var listed []string
+	for line := range strings.Lines(cmd.Annotations[annotationSections]) {
+		title, text, _ := strings.Cut(line, ":")
+		names := strings.Fields(text)
+		sections += "\n" + title + ":\n" + usages(cmd.LocalFlags(), func(name string) bool { return slices.Contains(names, name) })
+		listed = append(listed, names...)
+	}
+	return usages(cmd.LocalFlags(), func(name string) bool { return !slices.Contains(listed, name) }) + sections
+}
+
+// usages returns the help for the selected flags, in lines that fit a console.
+func usages(all *pflag.FlagSet, selected func(name string) bool) string {
+	some := pflag.NewFlagSet("", pflag.ContinueOnError)
+	some.SortFlags = all.SortFlags
+	all.VisitAll(func(f *pflag.Flag) {
+		if selected(f.Name) {
+			some.AddFlag(f)
+		}
+	})
+	return some.FlagUsagesWrapped(columns)
+}
+
+// columns is the width of help texts.
+const columns = 80

@@ -1,0 +1,113 @@
+# Cases for "promtool test rules". The clock begins at 0, so the series have negative times for the past.
+# Each case lists all alerts that fire after three hours.
+rule_files: [../../../docs/monitoring/etcd-archive.rules.yml]
+evaluation_interval: 1m
+tests:
+  - name: all is well, although one archiver knows nothing and another CronJob fails
+    interval: 1m
+    input_series:
+      - {series: 'etcd_archive_last_success_timestamp_seconds{job="a"}', values: '0+60x180'}
+      - {series: 'etcd_archive_last_success_timestamp_seconds{job="a", instance="new"}', values: '0+0x180'}
+      - {series: 'etcd_archive_expiring{job="a"}', values: '0+0x180'}
+      - {series: 'etcd_archive_last_drill_timestamp_seconds{job="a"}', values: '-2592000+0x180'}
+      - {series: 'etcd_archive_pki_timestamp_seconds{job="a"}', values: '-7689600+0x180'}
+      - {series: 'kube_pod_created{namespace="kube-system", pod="kube-apiserver-cp1"}', values: '-8640000+0x180'}
+      - {series: 'kube_cronjob_status_last_schedule_time{namespace="kube-system", cronjob="prune-etcd-archive"}', values: '10+0x180'}
+      - {series: 'kube_cronjob_status_last_successful_time{namespace="kube-system", cronjob="prune-etcd-archive"}', values: '20+0x180'}
+      - {series: 'kube_cronjob_status_last_schedule_time{namespace="kube-system", cronjob="other"}', values: '10+0x180'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3h
+        exp_samples: []
+  - name: the archive stands still
+    interval: 1m
+    input_series:
+      - {series: 'etcd_archive_last_success_timestamp_seconds{job="a"}', values: '60+0x180'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3h
+        exp_samples:
+          - {labels: 'ALERTS{alertname="EtcdArchiveBehind", alertstate="firing", job="a", severity="critical"}', value: 1}
+  - name: no archiver answers
+    interval: 1m
+    input_series:
+      - {series: 'up{job="a"}', values: '0+0x180'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3h
+        exp_samples:
+          - {labels: 'ALERTS{alertname="EtcdArchiveBehind", alertstate="firing", severity="critical"}', value: 1}
+  - name: the store deletes objects
+    interval: 1m
+    input_series:
+      - {series: 'etcd_archive_last_success_timestamp_seconds{job="a"}', values: '0+60x180'}
+      - {series: 'etcd_archive_expiring{job="a"}', values: '1+0x180'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3h
+        exp_samples:
+          - {labels: 'ALERTS{alertname="EtcdArchiveExpires", alertstate="firing", job="a", severity="warning"}', value: 1}
+  - name: the last drill is too old
+    interval: 1m
+    input_series:
+      - {series: 'etcd_archive_last_success_timestamp_seconds{job="a"}', values: '0+60x180'}
+      - {series: 'etcd_archive_last_drill_timestamp_seconds{job="a"}', values: '-2678400+0x180'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3h
+        exp_samples:
+          - {labels: 'ALERTS{alertname="EtcdArchiveDrillOverdue", alertstate="firing", job="a", severity="warning"}', value: 1}
+  - name: keep-pki is too old
+    interval: 1m
+    input_series:
+      - {series: 'etcd_archive_last_success_timestamp_seconds{job="a"}', values: '0+60x180'}
+      - {series: 'etcd_archive_pki_timestamp_seconds{job="a"}', values: '-7776000+0x180'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3h
+        exp_samples:
+          - {labels: 'ALERTS{alertname="EtcdArchivePKIOutdated", alertstate="firing", job="a", severity="warning"}', value: 1}
+  - name: an API server has changed since keep-pki
+    interval: 1m
+    input_series:
+      - {series: 'etcd_archive_last_success_timestamp_seconds{job="a"}', values: '0+60x180'}
+      - {series: 'etcd_archive_pki_timestamp_seconds{job="a"}', values: '10+0x180'}
+      - {series: 'kube_pod_created{namespace="kube-system", pod="kube-apiserver-cp1"}', values: '20+0x180'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3h
+        exp_samples:
+          - {labels: 'ALERTS{alertname="EtcdArchivePKIOutdated", alertstate="firing", job="a", severity="warning"}', value: 1}
+  - name: the archive cannot have the files of keep-pki
+    interval: 1m
+    input_series:
+      - {series: 'etcd_archive_last_success_timestamp_seconds{job="a"}', values: '0+60x180'}
+      - {series: 'etcd_archive_pki_timestamp_seconds{job="a"}', values: 'NaN+0x180'}
+      - {series: 'kube_pod_created{namespace="kube-system", pod="kube-apiserver-cp1"}', values: '20+0x180'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3h
+        exp_samples: []
+  - name: prune has failed, and copy has never succeeded
+    interval: 1m
+    input_series:
+      - {series: 'etcd_archive_last_success_timestamp_seconds{job="a"}', values: '0+60x180'}
+      - {series: 'kube_cronjob_status_last_schedule_time{namespace="kube-system", cronjob="prune-etcd-archive"}', values: '20+0x180'}
+      - {series: 'kube_cronjob_status_last_successful_time{namespace="kube-system", cronjob="prune-etcd-archive"}', values: '10+0x180'}
+      - {series: 'kube_cronjob_status_last_schedule_time{namespace="kube-system", cronjob="copy-etcd-archive"}', values: '20+0x180'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3h
+        exp_samples:
+          - {labels: 'ALERTS{alertname="EtcdArchiveJobFails", alertstate="firing", cronjob="prune-etcd-archive", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="EtcdArchiveJobFails", alertstate="firing", cronjob="copy-etcd-archive", severity="warning"}', value: 1}
+  - name: a copy has been running for an hour
+    interval: 1m
+    input_series:
+      - {series: 'etcd_archive_last_success_timestamp_seconds{job="a"}', values: '0+60x180'}
+      - {series: 'kube_cronjob_status_last_schedule_time{namespace="kube-system", cronjob="copy-etcd-archive"}', values: '10+0x119 7200+0x60'}
+      - {series: 'kube_cronjob_status_last_successful_time{namespace="kube-system", cronjob="copy-etcd-archive"}', values: '20+0x180'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3h
+        exp_samples: []
