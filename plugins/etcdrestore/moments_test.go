@@ -21,7 +21,7 @@ func TestMomentsOfArchives(t *testing.T) {
 		for _, below := range cmd.Commands() {
 			walk(below)
 		}
-		if !strings.Contains(cmd.Use, "SNAPSHOT") {
+		if !strings.Contains(cmd.Use, "SNAPSHOT") || cmd.Name() == "ready" { // ready is about today, and refuses a point in time
 			return
 		}
 		args := append(strings.Fields(cmd.CommandPath())[2:], url)

@@ -85,6 +85,7 @@ func readers(url, key string) (all []reader) {
 				all = append(all, reader{p, append(append(path[:len(path):len(path)], args...), "--archive-key", key, "--progress=none")})
 			}
 			switch name := cmd.Name(); {
+			case name == "ready": // it asks the nodes first, and an error of the store is one of its answers
 			case name == "get":
 				add(url, "configmaps", "-A")
 			case name == "diff":
