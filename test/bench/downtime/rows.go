@@ -38,7 +38,9 @@ func rows(nodes int) []row {
 		name: "status-off", noPod: true,
 		cause: func(c *cluster) { c.nodes[2].PowerOff(c.t) }, end: func(c *cluster) { c.nodes[2].PowerOn(c.t) },
 	}
-	return []row{ // without a quorum, no API server can start helper pods
+	// Helper pods need a quorum. They do not start on a node that has lost its member, either, because the kubelet of
+	// kubeadm uses the API server of its own node.
+	return []row{
 		{quorum, "ssh", overSSH("status", "save saved.db --tail include", "run saved.db --yes")},
 		{quorum, "hand", salvageByHand},
 		{status, "ssh", overSSH("status", "status")}, // the first command copies the program
@@ -48,7 +50,6 @@ func rows(nodes int) []row {
 		{healthy, "ssh", overSSH("status", "run snap.db --yes")},
 		{healthy, "pods", throughPods("status", "run snap.db --yes")},
 		{afterRun, "pods", throughPods("status")},
-		{member, "pods", throughPods("status", "rejoin cp3 --yes")},
 		{member, "ssh", overSSH("status", "rejoin cp3 --yes")},
 		{member, "hand", replaceByHand},
 		{data, "ssh", overSSH("status", "run snap.db --yes")},
