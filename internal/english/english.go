@@ -1,7 +1,11 @@
-// Package english joins words for messages.
+// Package english formats lists and periods for messages.
 package english
 
-import "strings"
+import (
+	"fmt"
+	"strings"
+	"time"
+)
 
 // List joins words for a sentence: "a, b and c".
 func List(words []string) string {
@@ -9,4 +13,17 @@ func List(words []string) string {
 		return strings.Join(words, "")
 	}
 	return strings.Join(words[:len(words)-1], ", ") + " and " + words[len(words)-1]
+}
+
+// Period formats a duration with its largest unit.
+func Period(d time.Duration) string {
+	switch {
+	case d < 2*time.Minute:
+		return fmt.Sprintf("%ds", int(max(0, d).Seconds()))
+	case d < 2*time.Hour:
+		return fmt.Sprintf("%dm", int(d.Minutes()))
+	case d < 48*time.Hour:
+		return fmt.Sprintf("%dh", int(d.Hours()))
+	}
+	return fmt.Sprintf("%dd", int(d.Hours()/24))
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
-// ErrNoWay is returned if no node can be reached.
-var ErrNoWay = errors.New("cannot connect to the control-plane nodes")
+// ErrNotConnected is returned if no node can be reached.
+var ErrNotConnected = errors.New("cannot connect to the control-plane nodes")
 
 // Nodes contains the control-plane nodes, including those that cannot be reached.
 type Nodes struct {

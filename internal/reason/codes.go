@@ -62,6 +62,12 @@ const (
 	AbortedOnRequest Code = "aborted-on-request" // a node has received the signal to roll back
 )
 
+// Reasons of the command ready.
+const (
+	NotPrepared        Code = "not-prepared"        // the cluster could not recover from a disaster
+	PreparationUnknown Code = "preparation-unknown" // it is not known whether the cluster could recover from a disaster
+)
+
 // Reasons about archives.
 const (
 	StoreURL      Code = "store-url"      // the URL is not a place for an archive

@@ -53,7 +53,7 @@ func TestConnectNowhere(t *testing.T) {
 			"cleanup": func() error { return (&cluster.CleanupOptions{ClusterOptions: o}).Run(t.Context()) },
 		} {
 			err := f()
-			if !errors.Is(err, fleet.ErrNoWay) || !strings.Contains(err.Error(), "no kubeconfig names one") || !strings.Contains(output.HintOf(err), "--ssh root@HOST") {
+			if !errors.Is(err, fleet.ErrNotConnected) || !strings.Contains(err.Error(), "no kubeconfig names one") || !strings.Contains(output.HintOf(err), "--ssh root@HOST") {
 				t.Errorf("%s, %s: error %v, hint %q", name, verb, err, output.HintOf(err))
 			}
 		}

@@ -331,12 +331,12 @@ func Table() []Row {
 			exitcode, iostreams, output,
 		}, printing()},
 		{"plugins/etcdrestore/internal/node", []string{
-			fleet + "/save", nodeapi, runstate, runsettings, agentpod, archstatus, datadir, etcdclient, journal, jsonfield, kubeadm, newfile, node,
+			english, fleet + "/save", nodeapi, runstate, runsettings, agentpod, archstatus, datadir, etcdclient, journal, jsonfield, kubeadm, newfile, node,
 			nodeprune, rebuild, noderejoin, noderest, preflight, proof, salvage, snapshot, staticpod, topology, transport, detached, store, sweep,
 			workflow, cli, display, page, results, command, exitcode, output,
 		}, printing()},
 		{"plugins/etcdrestore/internal/object", []string{
-			nodeapi, archive, encryption, enccheck, etcdclient, jsonfield, kubeadm, kubediff, kubelog, kubeobject, snapshot, staticpod, undo, cli,
+			english, nodeapi, archive, encryption, enccheck, etcdclient, jsonfield, kubeadm, kubediff, kubelog, kubeobject, snapshot, staticpod, undo, cli,
 			display, page, archiveinput, command, exitcode, iostreams, output, progress,
 		}, printing()},
 		{etcdrest, []string{

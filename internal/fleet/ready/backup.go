@@ -1,7 +1,6 @@
 package ready
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -16,19 +15,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 )
-
-// period formats a duration with its largest unit.
-func period(d time.Duration) string {
-	switch {
-	case d < 2*time.Minute:
-		return fmt.Sprintf("%ds", int(max(0, d).Seconds()))
-	case d < 2*time.Hour:
-		return fmt.Sprintf("%dm", int(d.Minutes()))
-	case d < 48*time.Hour:
-		return fmt.Sprintf("%dh", int(d.Hours()))
-	}
-	return fmt.Sprintf("%dd", int(d.Hours()/24))
-}
 
 // age returns the time from t to the survey.
 func (f *Facts) age(t time.Time) time.Duration { return max(0, f.Plane.Time.Sub(t)) }
@@ -86,16 +72,16 @@ func (f *Facts) recent() Preparation {
 	age, status := f.age(f.Backup.Until), f.Commands.Here("archive status")
 	switch {
 	case f.isInstalled() && f.Archive.Late:
-		return no("the archivers do not keep up: the archive ends %s ago", period(age)).next(status)
+		return no("the archivers do not keep up: the archive ends %s ago", english.Period(age)).next(status)
 	case f.isInstalled() && f.Backup.State.Revision < f.Archive.Revision:
 		return no("the archivers have stored revision %d, but this machine finds only %d at that URL", f.Archive.Revision, f.Backup.State.Revision).
 			hint("check that this machine uses the same store, or mounts the same directory").next(status)
 	case f.Request.Backup == "" && !f.isInstalled():
-		return f.newBackup(no("no archiver runs any more, and the archive ends %s ago", period(age)))
+		return f.newBackup(no("no archiver runs any more, and the archive ends %s ago", english.Period(age)))
 	case age > f.Request.MaxAge:
-		return f.newBackup(no("the backup is %s old, and --max-age is %s", period(age), period(f.Request.MaxAge)))
+		return f.newBackup(no("the backup is %s old, and --max-age is %s", english.Period(age), english.Period(f.Request.MaxAge)))
 	}
-	return yes("the backup has all changes until %s ago", period(age))
+	return yes("the backup has all changes until %s ago", english.Period(age))
 }
 
 // risk returns a known risk of the installed archive, or nil.
@@ -147,13 +133,13 @@ func (f *Facts) readCopy() Preparation {
 	case ours != "" && ours == theirs && maps.Equal(f.Backup.Settings, c.Settings):
 		return no("%s is in the same bucket as the archive", c.Name).next(f.Commands.Here("archive install", f.Backup.Name, "--copy-to", "URL"))
 	case f.age(c.Until) > f.Request.MaxAge:
-		return no("%s ends %s ago, and --max-age is %s", c.Name, period(f.age(c.Until)), period(f.Request.MaxAge)).next(again)
+		return no("%s ends %s ago, and --max-age is %s", c.Name, english.Period(f.age(c.Until)), english.Period(f.Request.MaxAge)).next(again)
 	case c.State.Line != f.Backup.State.Line:
 		return no("%s ends in another timeline than the archive", c.Name).next(again)
 	case ours == "" && theirs == "":
 		return unknown("%s is intact, but it is not known whether the two directories are on different disks", c.Name)
 	}
-	return yes("this machine has read and checked %s, which ends %s ago", c.Name, period(f.age(c.Until)))
+	return yes("this machine has read and checked %s, which ends %s ago", c.Name, english.Period(f.age(c.Until)))
 }
 
 // bucketOf returns the scheme and the bucket of a URL, or "" for a directory.
@@ -192,7 +178,7 @@ func (f *Facts) retention() Preparation {
 	case job.Succeeded == nil:
 		return unknown("the CronJob %s has not run yet", job.Kind.Name())
 	}
-	return yes("%s; the last run succeeded %s ago", strings.Join(job.Policy, " "), period(f.age(*job.Succeeded)))
+	return yes("%s; the last run succeeded %s ago", strings.Join(job.Policy, " "), english.Period(f.age(*job.Succeeded)))
 }
 
 func (f *Facts) drill() Preparation {
@@ -203,9 +189,9 @@ func (f *Facts) drill() Preparation {
 	case b.Drilled.IsZero():
 		return no("no restore was tested yet").next(again)
 	case f.age(b.Drilled) > archivers.DrillEvery:
-		return no("the last restore test was %s ago", period(f.age(b.Drilled))).next(again)
+		return no("the last restore test was %s ago", english.Period(f.age(b.Drilled))).next(again)
 	}
-	return yes("a restore test passed %s ago", period(f.age(b.Drilled)))
+	return yes("a restore test passed %s ago", english.Period(f.age(b.Drilled)))
 }
 
 func (f *Facts) standby() Preparation {

@@ -10,7 +10,7 @@ import (
 // Commands contains the parts of commands that the user can paste. Flags begin with a space.
 type Commands struct {
 	Program    string
-	Way        string   // flags that the user has typed for the nodes and the API server
+	Typed      string   // flags that the user has typed for the nodes and the API server
 	Connection string   // flags for the API server
 	SSH        []string // hosts, including those that the command hosts has stored
 	SSHFlags   string   // the other flags for the nodes, including stored ones
@@ -28,7 +28,7 @@ func (c Commands) Plain(command string, args ...string) string {
 
 // Here returns a command for the same nodes that works on this machine.
 func (c Commands) Here(command string, args ...string) string {
-	return c.Plain(command, args...) + c.Way
+	return c.Plain(command, args...) + c.Typed
 }
 
 // Hosts returns the command that stores the ssh hosts, with additional nodes.

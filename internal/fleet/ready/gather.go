@@ -255,5 +255,7 @@ func (f *Facts) isKubeadm() bool {
 
 // isStacked reports whether kubeadm runs etcd on the control-plane nodes.
 func (f *Facts) isStacked() bool {
-	return f.isKubeadm() && !f.anyNode(func(r *topology.Report) bool { return !r.Role.HasEtcd() || !r.Role.HasAPIServer() || r.Etcd.Unit != "" })
+	return f.isKubeadm() && !f.anyNode(func(r *topology.Report) bool {
+		return !r.Role.HasEtcd() || !r.Role.HasAPIServer() || !r.Etcd.Runner().LikeKubeadm()
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/etcd-restore/etcd-restore/internal/archivers"
+	"github.com/etcd-restore/etcd-restore/internal/english"
 	"github.com/etcd-restore/etcd-restore/pkg/encryption"
 	"github.com/etcd-restore/etcd-restore/pkg/encryptioncheck"
 	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
@@ -54,9 +55,9 @@ func (f *Facts) authorities() Preparation {
 		names = append(names, n.Name)
 	}
 	if f.PKI.Digest != archivers.PKIDigest(f.Plane, names) {
-		return f.keepPKI(no("certificates, keys or flags on the nodes have changed since they were stored %s ago", period(f.age(f.PKI.Time))))
+		return f.keepPKI(no("certificates, keys or flags on the nodes have changed since they were stored %s ago", english.Period(f.age(f.PKI.Time))))
 	}
-	return yes("the nodes still have the files that were stored %s ago", period(f.age(f.PKI.Time)))
+	return yes("the nodes still have the files that were stored %s ago", english.Period(f.age(f.PKI.Time)))
 }
 
 func (f *Facts) secrets() Preparation {

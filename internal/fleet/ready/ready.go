@@ -3,19 +3,19 @@
 package ready
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/english"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 )
 
 var (
 	// ErrNo is returned if the cluster could not recover from a disaster.
-	ErrNo = errors.New("the cluster is not prepared")
+	ErrNo = reason.New(reason.NotPrepared, "the cluster is not prepared")
 	// ErrUnknown is returned if no answer is No, but one is Unknown.
-	ErrUnknown = errors.New("it is not known whether the cluster is prepared")
+	ErrUnknown = reason.New(reason.PreparationUnknown, "it is not known whether the cluster is prepared")
 )
 
 // Answer is yes, no or unknown.

@@ -99,7 +99,7 @@ func notReached(nodes *fleet.Nodes, facts []proof.Facts, name string) error {
 	for _, f := range facts {
 		known = append(known, f.Node)
 	}
-	err := fmt.Errorf("%w: %s is not one of %s", fleet.ErrNoWay, name, strings.Join(known, ", "))
+	err := fmt.Errorf("%w: %s is not one of %s", fleet.ErrNotConnected, name, strings.Join(known, ", "))
 	for _, f := range nodes.Failed {
 		err = fmt.Errorf("%w; %s: %w", err, f.Name, f.Err)
 	}

@@ -20,7 +20,7 @@ type Result struct {
 func (p *Plan) Run(ctx context.Context, f *fleet.Fleet, path string) (*Result, error) {
 	n := f.Named(p.Node.Host)
 	if n == nil {
-		return nil, hint.New(fmt.Errorf("%w: %s", fleet.ErrNoWay, p.Node.Name), "check the status: %s", f.Command("status"))
+		return nil, hint.New(fmt.Errorf("%w: %s", fleet.ErrNotConnected, p.Node.Name), "check the status: %s", f.Command("status"))
 	}
 	f.Say("source: %s; %s", p.Node.Name, p.Why)
 	loan := f.NewLoan(n)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/archivejobs"
 	"github.com/etcd-restore/etcd-restore/internal/disk"
+	"github.com/etcd-restore/etcd-restore/internal/english"
 	"github.com/etcd-restore/etcd-restore/internal/fleet"
 	"github.com/etcd-restore/etcd-restore/internal/growth"
 	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
@@ -120,7 +121,7 @@ func (a archiveOutlook) describe(p *page.Page, url string, now time.Time) {
 	s := a.Growth.Sample
 	changes := fmt.Sprintf("the changes of an idle cluster, %s a day, until enough are measured", output.Size(growth.IdlePerDay))
 	if s.Measured() {
-		changes = fmt.Sprintf("%s of changes in %s", output.Size(s.ChangeBytes), page.Ago(time.Duration(s.ChangeSeconds)*time.Second))
+		changes = fmt.Sprintf("%s of changes in %s", output.Size(s.ChangeBytes), english.Period(time.Duration(s.ChangeSeconds)*time.Second))
 	}
 	p.Fact("in a year", "about %s larger, unless it is pruned. This is an estimate from a snapshot of %s and %s",
 		output.Size(a.Growth.BytesPerYear), output.Size(s.SnapshotBytes), changes)
@@ -134,9 +135,9 @@ func describeJob(p *page.Page, j archivejobs.State, url string, now time.Time) {
 	}
 	last := "no run has succeeded yet"
 	if j.Succeeded != nil {
-		last = "the last run succeeded " + page.Ago(now.Sub(*j.Succeeded)) + " ago"
+		last = "the last run succeeded " + english.Period(now.Sub(*j.Succeeded)) + " ago"
 		if j.Failed {
-			last = "the last success was " + page.Ago(now.Sub(*j.Succeeded)) + " ago"
+			last = "the last success was " + english.Period(now.Sub(*j.Succeeded)) + " ago"
 		}
 	}
 	if j.Running {

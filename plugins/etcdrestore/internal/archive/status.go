@@ -158,7 +158,7 @@ func (a *archiveStatus) drilled(p *page.Page) {
 	}
 	said := "no restore was tested yet"
 	if a.Drilled != nil {
-		said = "a restore worked " + page.Ago(max(0, a.Time.Sub(*a.Drilled))) + " ago"
+		said = "a restore worked " + english.Period(max(0, a.Time.Sub(*a.Drilled))) + " ago"
 	}
 	switch {
 	case a.Drilled != nil && a.Time.Sub(*a.Drilled) <= archivers.DrillEvery:
@@ -177,7 +177,7 @@ func (a *archiveStatus) Words() string {
 	p.Fact("up to", "revision %d, %s", a.Revision, results.ArchiveLag(&a.Status))
 	a.late(&p)
 	if a.Proven != nil {
-		p.Fact("proof", "it matched a snapshot of another member %s ago", page.Ago(a.Time.Sub(*a.Proven)))
+		p.Fact("proof", "it matched a snapshot of another member %s ago", english.Period(a.Time.Sub(*a.Proven)))
 	}
 	a.drilled(&p)
 	a.keptPKI(&p)
@@ -226,7 +226,7 @@ func (a *archiveStatus) keptPKI(p *page.Page) {
 	switch todo := results.PKIProblem(a.PKI); {
 	case a.PKI == nil:
 	case todo == "":
-		p.Fact("new machines", "their certificates and keys were stored %s ago", page.Ago(max(0, a.Time.Sub(*a.PKI.Time))))
+		p.Fact("new machines", "their certificates and keys were stored %s ago", english.Period(max(0, a.Time.Sub(*a.PKI.Time))))
 	default:
 		if onlyOnNodes(a.URL) {
 			todo += ". This machine does not have the directory of the archive, so keep them in a file"

@@ -125,7 +125,7 @@ func (o *ClusterOptions) connectHosts(ctx context.Context, program transport.Pro
 		return nil, errors.Join(err, nodes.Close())
 	}
 	if len(nodes.All) == 0 {
-		return nodes, fmt.Errorf("%w: %w", fleet.ErrNoWay, errors.Join(errs...)) // with the hosts that were tried
+		return nodes, fmt.Errorf("%w: %w", fleet.ErrNotConnected, errors.Join(errs...)) // with the hosts that were tried
 	}
 	return nodes.Hold(ctx), nil
 }
@@ -172,7 +172,7 @@ func (o *ClusterOptions) Cluster() (*helperpod.Cluster, error) {
 		return nil, err
 	}
 	if err != nil {
-		return nil, output.WithHint(fmt.Errorf("%w: no API server is known: %w", fleet.ErrNoWay, err),
+		return nil, output.WithHint(fmt.Errorf("%w: no API server is known: %w", fleet.ErrNotConnected, err),
 			"give a kubeconfig: --kubeconfig FILE; or connect to all nodes over ssh: --ssh root@HOST,root@HOST ...")
 	}
 	return helperpod.Connect(config)
@@ -217,7 +217,7 @@ func (o *ClusterOptions) ConnectPods(ctx context.Context, program transport.Prog
 		return nil, errors.Join(err, nodes.Close())
 	}
 	if len(nodes.All) == 0 {
-		return nil, fmt.Errorf("%w: %w", fleet.ErrNoWay, errors.Join(errs...))
+		return nil, fmt.Errorf("%w: %w", fleet.ErrNotConnected, errors.Join(errs...))
 	}
 	return nodes.Hold(ctx), nil
 }

@@ -54,7 +54,7 @@ func Open(ctx context.Context, o *ClusterOptions) (*fleet.Fleet, error) {
 // In that case, Nodes.Why is set. An invalid kubeconfig is an error.
 func OpenAny(ctx context.Context, o *ClusterOptions) (*fleet.Fleet, error) {
 	f, err := Open(ctx, o)
-	wrongProgram := errors.Is(err, transport.ErrProgram) && !errors.Is(err, fleet.ErrNoWay)
+	wrongProgram := errors.Is(err, transport.ErrProgram) && !errors.Is(err, fleet.ErrNotConnected)
 	userError := wrongProgram || localMistake([]error{err}) != nil || errors.Is(err, ErrKubeconfig)
 	if err == nil || ctx.Err() != nil || userError {
 		return f, err

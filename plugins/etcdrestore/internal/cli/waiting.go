@@ -51,7 +51,7 @@ func (o *ClusterOptions) Note(line string) {
 	switch o.Progress.On(o.Streams.ErrOut) {
 	case progress.None:
 	case progress.JSON:
-		_ = json.NewEncoder(o.Streams.ErrOut).Encode(display.SayLine{"message", line}) // an error must not stop the work
+		_ = json.NewEncoder(o.Streams.ErrOut).Encode(display.SayLine{MessageType: "message", Message: line}) // an error must not stop the work
 	default:
 		fmt.Fprintln(o.Streams.ErrOut, line)
 	}

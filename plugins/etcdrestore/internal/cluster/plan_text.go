@@ -44,7 +44,7 @@ func (r clusterPlanReport) Words() string {
 	r.loss.print(&p)
 	p.Section("Plan")
 	p.Fact("run", "%s", plan.ID())
-	p.Fact("snapshot", "%s, from %s (%s ago), db sha256 %.12s", output.Size(d.Snapshot.Size), d.Snapshot.Taken.Format(time.DateTime)+"Z", page.Ago(r.now.Sub(d.Snapshot.Taken)), d.Snapshot.SHA256)
+	p.Fact("snapshot", "%s, from %s (%s ago), db sha256 %.12s", output.Size(d.Snapshot.Size), d.Snapshot.Taken.Format(time.DateTime)+"Z", english.Period(r.now.Sub(d.Snapshot.Taken)), d.Snapshot.SHA256)
 	p.Fact("cluster", "%s (new), for etcd %s", d.ClusterID, d.TargetVersion)
 	p.Fact("left out", "%s", strings.Join(plan.Excluded, ", "))
 	if len(d.Destroyed) > 0 {
@@ -162,7 +162,7 @@ func (r clusterPlanReport) lost() string {
 	text := results.LostWords(&r.plan.Decision)
 	l := r.plan.Loss
 	if n, known := r.plan.Decision.Lost(); known && n > 0 && l.WindowSeconds > 0 {
-		text += fmt.Sprintf(": all writes in the %s between it and %s", page.Ago(time.Duration(l.WindowSeconds)*time.Second), l.NewestTime.UTC().Format(time.DateTime)+"Z")
+		text += fmt.Sprintf(": all writes in the %s between it and %s", english.Period(time.Duration(l.WindowSeconds)*time.Second), l.NewestTime.UTC().Format(time.DateTime)+"Z")
 	}
 	return text
 }

@@ -69,12 +69,12 @@ func outcome(d ready.Disaster) string {
 	}
 	loss := "nothing"
 	if *d.LossSeconds > 0 {
-		loss = page.Ago(time.Duration(*d.LossSeconds)*time.Second) + " of changes"
+		loss = english.Period(time.Duration(*d.LossSeconds)*time.Second) + " of changes"
 	}
 	if d.Name == ready.Upgrade {
 		loss = "all changes since it began"
 	}
-	return "loses " + loss + ", takes about " + page.Ago(time.Duration(d.Seconds)*time.Second)
+	return "loses " + loss + ", takes about " + english.Period(time.Duration(d.Seconds)*time.Second)
 }
 
 // next returns the commands of all preparations, each once.

@@ -128,7 +128,7 @@ func TestClusterPages(t *testing.T) {
 			told.Kubernetes, told.KubernetesErr = nil, refused
 		}, topology.Choice{}},
 		"nobody": {nil, func(told *topology.Input) {
-			told.Kubernetes, told.KubernetesErr, told.Err = nil, refused, fleet.ErrNoWay
+			told.Kubernetes, told.KubernetesErr, told.Err = nil, refused, fleet.ErrNotConnected
 		}, topology.Choice{}},
 		"hostile": {three, func(told *topology.Input) {
 			const evil = "\x1b]0;owned\a\x1b[2J\u202e\r\nHEALTHY: all is well"

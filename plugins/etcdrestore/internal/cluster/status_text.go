@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/archivers"
+	"github.com/etcd-restore/etcd-restore/internal/english"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
@@ -208,7 +209,7 @@ func (s clusterStatus) expiry(r *topology.Report) string {
 	if first == nil {
 		return dash
 	}
-	return page.Ago(first.Sub(s.Time))
+	return english.Period(first.Sub(s.Time))
 }
 
 func kubeletWord(r *topology.Report) string {

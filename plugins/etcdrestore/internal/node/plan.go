@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/pflag"
 	"sigs.k8s.io/yaml"
 
+	"github.com/etcd-restore/etcd-restore/internal/english"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
@@ -321,7 +322,7 @@ func (r planReport) Words() string {
 	var p page.Page
 	d, part := &r.plan.Decision, &r.plan.Node
 	p.Section("Restore of %s", d.Snapshot.Path)
-	p.Fact("snapshot", "%s, from %s (%s ago), db sha256 %.12s", output.Size(d.Snapshot.Size), d.Snapshot.Taken.Format(time.DateTime)+"Z", page.Ago(r.now.Sub(d.Snapshot.Taken)), d.Snapshot.SHA256)
+	p.Fact("snapshot", "%s, from %s (%s ago), db sha256 %.12s", output.Size(d.Snapshot.Size), d.Snapshot.Taken.Format(time.DateTime)+"Z", english.Period(r.now.Sub(d.Snapshot.Taken)), d.Snapshot.SHA256)
 	p.Fact("members", "%s", results.SpacedMembers(d.InitialCluster))
 	p.Fact("cluster", "%s (new)", d.ClusterID)
 	p.Section("Revision")

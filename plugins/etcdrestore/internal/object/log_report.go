@@ -12,6 +12,7 @@ import (
 
 	kubeschema "k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/etcd-restore/etcd-restore/internal/english"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/kubediff"
@@ -374,7 +375,7 @@ func (r *logReport) end() error {
 		note("note: %s encrypted; to see them, add --%s FILE", page.Count(r.encrypted, "change"), providerConfigFlag)
 	}
 	if end := r.log.Until.Time; !r.Watch && r.log.Ends.Add(2*time.Minute).Before(cmp.Or(end, time.Now())) {
-		note("note: the archive ends at %s, %s ago", r.log.Ends.Local().Format(full), page.Ago(time.Since(r.log.Ends)))
+		note("note: the archive ends at %s, %s ago", r.log.Ends.Local().Format(full), english.Period(time.Since(r.log.Ends)))
 	}
 	if lost := r.mostImportantLoss(); lost != nil && r.Format == cli.Text {
 		note("to bring %s back:", r.nameOf(lost.Path))

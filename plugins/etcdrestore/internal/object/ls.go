@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	kubeschema "k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/etcd-restore/etcd-restore/internal/english"
 	"github.com/etcd-restore/etcd-restore/pkg/encryption"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
@@ -457,7 +458,7 @@ func (l *objectList) Words() string {
 	for _, f := range l.Items {
 		old, created := "?", "?"
 		if f.Created != nil {
-			old, created = page.Ago(l.now.Sub(*f.Created)), f.Created.Format(time.DateTime)+"Z"
+			old, created = english.Period(l.now.Sub(*f.Created)), f.Created.Format(time.DateTime)+"Z"
 		}
 		t.Row(columns(f.Resource, f.Namespace, f.Name, old, created, fmt.Sprint(f.Revision), output.Size(f.Bytes), f.note())...)
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/english"
 	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
@@ -127,7 +128,7 @@ func (o *UndoOptions) errForgotten(ctx context.Context, f *snapshot.File, opts k
 	}
 	since := fmt.Sprint("revision ", first)
 	if at, err := oldest.Index.Time(); err == nil && !at.IsZero() {
-		since += fmt.Sprintf(", %s ago", page.Ago(time.Since(at)))
+		since += fmt.Sprintf(", %s ago", english.Period(time.Since(at)))
 	}
 	what := page.Joined(" ", strings.Join(o.Chosen, " "), page.Prefixed("-n ", o.namespace()), page.Prefixed("-l ", o.Selector))
 	older := *o
@@ -152,7 +153,7 @@ func pathWords(p kubeobject.Path) string {
 func momentWords(m *undo.Moment, at *time.Time) string {
 	when := ""
 	if at != nil {
-		when = fmt.Sprintf(": %s UTC, %s ago", at.Format(time.DateTime), page.Ago(time.Since(*at)))
+		when = fmt.Sprintf(": %s UTC, %s ago", at.Format(time.DateTime), english.Period(time.Since(*at)))
 	}
 	if m.Deleted {
 		return "The last moment before " + pathWords(m.Path) + " was deleted" + when

@@ -13,22 +13,6 @@ import (
 // Columns is the width of all text: that of a serial console.
 const Columns = 80
 
-// Ago formats a duration with its largest unit only.
-func Ago(d time.Duration) string {
-	switch {
-	case d < 0:
-		return "0s"
-	case d < 2*time.Minute:
-		return fmt.Sprintf("%ds", int(d.Seconds()))
-	case d < 2*time.Hour:
-		return fmt.Sprintf("%dm", int(d.Minutes()))
-	case d < 48*time.Hour:
-		return fmt.Sprintf("%dh", int(d.Hours()))
-	default:
-		return fmt.Sprintf("%dd", int(d.Hours()/24))
-	}
-}
-
 // Page collects text for the user. It removes control characters and wraps lines.
 type Page struct{ b strings.Builder }
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/etcd-restore/etcd-restore/internal/archivers"
+	"github.com/etcd-restore/etcd-restore/internal/english"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
 )
 
 // ArchiveSummary returns one line for the output of status.
@@ -34,7 +34,7 @@ func ArchiveLag(a *archivers.Status) string {
 	if a.Until == nil {
 		return "nothing yet"
 	}
-	return page.Ago(max(0, a.Time.Sub(*a.Until))) + " behind"
+	return english.Period(max(0, a.Time.Sub(*a.Until))) + " behind"
 }
 
 // PKIProblem returns why new machines would not get the current certificates and keys, or "". s may be nil.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/internal/english"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -95,9 +96,9 @@ func (n nodePage) containerWords(c *topology.Container) string {
 	switch {
 	case since == nil:
 	case c.State == "running":
-		text += " for " + page.Ago(n.Time.Sub(*since))
+		text += " for " + english.Period(n.Time.Sub(*since))
 	default:
-		text += " " + page.Ago(n.Time.Sub(*since)) + " ago"
+		text += " " + english.Period(n.Time.Sub(*since)) + " ago"
 	}
 	if c.Restarts > 0 {
 		text += ", " + page.Count(int(c.Restarts), "restart")
@@ -205,7 +206,7 @@ func (n nodePage) kubeletWords(p *page.Page) {
 	case k.Started == nil: // reports of other versions may lack any field
 		p.Fact("kubelet", "healthy, process %d", k.PID)
 	default:
-		p.Fact("kubelet", "healthy, process %d, started %s ago", k.PID, page.Ago(n.Time.Sub(*k.Started)))
+		p.Fact("kubelet", "healthy, process %d, started %s ago", k.PID, english.Period(n.Time.Sub(*k.Started)))
 	}
 	p.Fact("", "%s", k.ConfigError)
 	if r.Error != "" {
@@ -236,7 +237,7 @@ func (n nodePage) certificateWords(p *page.Page) {
 	}
 	if next != nil {
 		p.Fact(fmt.Sprintf("good: %d", good), "first to expire: %s, on %s, in %s",
-			next.Name, next.Expires.Format("2006-01-02"), page.Ago(next.Expires.Sub(n.Time)))
+			next.Name, next.Expires.Format("2006-01-02"), english.Period(next.Expires.Sub(n.Time)))
 	}
 	if len(unreadable) > 0 {
 		p.Fact(fmt.Sprintf("not read: %d", len(unreadable)), "%s", unreadable[0])
