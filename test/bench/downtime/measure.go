@@ -76,6 +76,9 @@ func (c *cluster) prepare(s state) {
 		c.largeBytes = 0
 		c.settle()
 	}
+	if !s.noPod || s.restore {
+		c.restartKubelets()
+	}
 	if s.restore {
 		c.takeSnapshot()
 		c.node.Must(c.t, "sync")
@@ -84,6 +87,15 @@ func (c *cluster) prepare(s state) {
 	if s.cause != nil {
 		s.cause(c)
 	}
+}
+
+// restartKubelets gives each round the same start. A kubelet doubles the pause before it watches its pods again with each
+// failure, and remembers the failures of the previous round for two minutes.
+func (c *cluster) restartKubelets() {
+	for _, n := range c.nodes {
+		n.RestartKubelet(c.t)
+	}
+	time.Sleep(5 * time.Second) // until they have listed their objects
 }
 
 // runPod creates a Deployment as soon as that is possible, and waits until its pod runs.
