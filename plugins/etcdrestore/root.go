@@ -160,7 +160,6 @@ a command, the program shows where you are and what to run next.
 	root.AddCommand(NewCmdVersion(streams, opts))
 	addCompletion(root, streams)
 	nameProgram(root, opts.Program)
-	keepOldFlags(root)
 	showKeyFlags(root)
 	markSecrets(root)
 	return root

@@ -11,23 +11,14 @@ import (
 // annotationRenamed marks a hidden flag that is the old name of another flag.
 const annotationRenamed = "renamed"
 
-// OldName adds a hidden flag to cmd and all commands below it, which sets the first of the flags in names that the command
-// has.
-func OldName(cmd *cobra.Command, old string, names ...string) {
-	fs := cmd.Flags()
-	if i := slices.IndexFunc(names, func(name string) bool { return fs.Lookup(name) != nil }); i >= 0 {
-		f := fs.Lookup(names[i])
-		fs.AddFlag(&pflag.Flag{
-			Name: old, Usage: f.Usage, Value: f.Value, DefValue: f.DefValue, Hidden: true,
-			Annotations: map[string][]string{annotationRenamed: {f.Name}},
-		})
-		if complete, has := cmd.GetFlagCompletionFunc(f.Name); has {
-			Must(cmd.RegisterFlagCompletionFunc(old, complete))
-		}
-	}
-	for _, sub := range cmd.Commands() {
-		OldName(sub, old, names...)
-	}
+// OldName adds a hidden flag that sets the flag name. Call it where that flag is added, because other programs use the
+// options of a command without its command tree.
+func OldName(fs *pflag.FlagSet, old, name string) {
+	f := fs.Lookup(name)
+	fs.AddFlag(&pflag.Flag{
+		Name: old, Usage: f.Usage, Value: f.Value, DefValue: f.DefValue, Hidden: true,
+		Annotations: map[string][]string{annotationRenamed: {name}},
+	})
 }
 
 // annotationSections is the annotation of a command with a line for each section of flags: TITLE:NAME NAME ...

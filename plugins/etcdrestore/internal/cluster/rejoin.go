@@ -76,7 +76,7 @@ func (o *RejoinOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ClusterOptions.AddFlags(fs)
 	fs.StringVar(&o.ClusterID, "cluster-id", "", "`ID` of the cluster to join, if the other nodes belong to different clusters")
 	fs.StringVar(&o.Mode, "data-dir-mode", "", "`MODE`: manifest (point etcd.yaml at the new directory) or swap (move the old one away); default: the mode that matches kubeadm's configuration")
-	settings.AddFlags(fs, settings.Rejoin, o)
+	cli.AddSettings(fs, settings.Rejoin, o)
 	fs.BoolVar(&o.DryRun, "dry-run", false, "only show what would be done")
 	fs.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation")
 }

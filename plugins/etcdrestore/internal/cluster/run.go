@@ -100,7 +100,7 @@ type WorkOptions struct {
 
 // AddFlags adds the flags to fs.
 func (o *WorkOptions) AddFlags(fs *pflag.FlagSet) {
-	settings.AddFlags(fs, settings.Resume, o)
+	cli.AddSettings(fs, settings.Resume, o)
 	passZero(fs, "grace-period")
 }
 
@@ -142,7 +142,7 @@ func newRunOptions(streams cli.Streams, opts *cli.Options) *RunOptions {
 // AddFlags adds the flags to fs.
 func (o *RunOptions) AddFlags(fs *pflag.FlagSet) {
 	o.PlanOptions.AddFlags(fs)
-	settings.AddFlags(fs, settings.Run, o)
+	cli.AddSettings(fs, settings.Run, o)
 	passZero(fs, "grace-period")
 	fs.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation")
 	fs.StringVar(&o.DryRun, "dry-run", dryRunNone, "`MODE`: client (make the plan on this machine) or server (run all checks on all nodes); nothing is changed")

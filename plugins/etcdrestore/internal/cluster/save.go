@@ -90,9 +90,11 @@ type SaveOptions struct {
 func (o *SaveOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ClusterOptions.AddFlags(fs)
 	fs.StringVar(&o.From, "node", "", "save the data of this `NODE` instead of the best one")
+	command.OldName(fs, "from", "node")
 	fs.StringVar(&o.Tail, "tail", "", "without a quorum: `MODE` for the end of the log, include (keep all entries) or committed (keep only entries that are known to be committed)")
 	fs.BoolVar(&o.AllowPartial, "allow-partial", false, "without a quorum: accept a damaged log, up to the damaged entry")
 	fs.DurationVar(&o.Timeout, "node-timeout", fleet.Timeout, "how long to wait for a node to report its state")
+	command.OldName(fs, "timeout", "node-timeout")
 }
 
 // Validate reports invalid and conflicting flags.

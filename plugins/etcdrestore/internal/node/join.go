@@ -12,6 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 )
 
@@ -40,7 +41,7 @@ Without a file, only check whether the machine could join.`,
 	o.Machine.AddFlags(cmd.Flags())
 	cmd.Flags().StringVar(&o.Network, "network", "", "`CIDR` in which the machines reach each other")
 	cmd.Flags().StringSliceVar(&o.IgnorePreflight, "ignore-preflight-errors", nil, "`CHECKS` of kubeadm whose errors are only warnings, or all")
-	settings.AddFlags(cmd.Flags(), settings.NodeJoin, &o.Work)
+	cli.AddSettings(cmd.Flags(), settings.NodeJoin, &o.Work)
 	return cmd
 }
 

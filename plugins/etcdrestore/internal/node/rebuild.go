@@ -76,7 +76,7 @@ func (o *NodeRebuildOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.Lookup("from-archive").Hidden = true
 	o.Cluster.AddFlags(fs)
 	o.Machine.AddFlags(fs)
-	settings.AddFlags(fs, settings.NodeRebuild, &o.Work)
+	cli.AddSettings(fs, settings.NodeRebuild, &o.Work)
 	fs.BoolVar(&o.DryRun, "dry-run", false, "only show what would be done")
 	fs.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation")
 }

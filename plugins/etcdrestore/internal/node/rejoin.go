@@ -67,7 +67,7 @@ type NodeRejoinOptions struct {
 
 // AddFlags adds the flags to fs.
 func (o *NodeRejoinOptions) AddFlags(fs *pflag.FlagSet) {
-	settings.AddFlags(fs, settings.NodeRejoin, o)
+	cli.AddSettings(fs, settings.NodeRejoin, o)
 	command.EndpointsVar(fs, &o.Endpoints, "endpoints", nil, "client `URLS` of members that are serving")
 	fs.StringVar(&o.ClusterID, "cluster-id", "", "`ID` of their cluster; other clusters are refused")
 	fs.StringVar(&o.OthersData, "others-data-dir", "", "etcd's `DIRECTORY` on the other nodes, which is also used on this node")

@@ -47,7 +47,7 @@ was rolling back, it continues to roll back.
 		Args:              cli.AtMostOneRun,
 		ValidArgsFunction: n.completeRuns,
 	}
-	settings.AddFlags(cmd.Flags(), settings.NodeResume, o)
+	cli.AddSettings(cmd.Flags(), settings.NodeResume, o)
 	return cmd
 }
 

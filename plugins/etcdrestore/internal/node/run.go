@@ -78,7 +78,7 @@ func newNodeRunOptions(n *NodeOptions) *NodeRunOptions {
 // AddFlags adds the flags to fs.
 func (o *NodeRunOptions) AddFlags(fs *pflag.FlagSet) {
 	o.NodePlanOptions.AddFlags(fs)
-	settings.AddFlags(fs, settings.NodeRun, o)
+	cli.AddSettings(fs, settings.NodeRun, o)
 	fs.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation")
 	fs.BoolVar(&o.OrResume, "or-resume", false, "continue the run of the PLAN if it exists")
 	fs.BoolVar(&o.WithoutSnapshot, "without-snapshot", false, "the plan's snapshot is not on this node, which has no etcd")
@@ -142,7 +142,7 @@ type NodeWorkOptions struct {
 
 // AddFlags adds the flags to fs.
 func (o *NodeWorkOptions) AddFlags(fs *pflag.FlagSet) {
-	settings.AddFlags(fs, settings.NodeRollback, o)
+	cli.AddSettings(fs, settings.NodeRollback, o)
 }
 
 // Validate reports invalid and conflicting flags.

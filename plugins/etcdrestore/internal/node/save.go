@@ -96,6 +96,7 @@ type NodeSaveOptions struct {
 func (o *NodeSaveOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&o.Force, "force", false, "replace FILE if it exists; not possible for a salvage")
 	fs.StringVar(&o.From, "source", "", "`SOURCE` of the snapshot: live or data-dir (default: live if the member answers)")
+	command.OldName(fs, "from", "source")
 	fs.StringVar(&o.Tail, "tail", "", "with data-dir: `MODE` for the end of the log, include (keep all entries) or committed (keep only entries that are known to be committed)")
 	fs.BoolVar(&o.AllowPartial, "allow-partial", false, "with data-dir: accept a damaged log, up to the damaged entry")
 	fs.StringVar(&o.Lend, "lend", "", "save the snapshot with this `NAME` in the directory for transfers")
@@ -108,6 +109,7 @@ func sources() []string { return []string{nodeapi.FromLive, nodeapi.FromDataDir}
 func (o *NodeSaveOptions) registerCompletion(cmd *cobra.Command) error {
 	return errors.Join(
 		cmd.RegisterFlagCompletionFunc("source", cobra.FixedCompletions(sources(), cobra.ShellCompDirectiveNoFileComp)),
+		cmd.RegisterFlagCompletionFunc("from", cobra.FixedCompletions(sources(), cobra.ShellCompDirectiveNoFileComp)),
 		cmd.RegisterFlagCompletionFunc("tail", cobra.FixedCompletions(cli.Tails(), cobra.ShellCompDirectiveNoFileComp)),
 	)
 }
