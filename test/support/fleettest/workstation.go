@@ -22,8 +22,9 @@ func (workstation) AskKubernetes(context.Context) (*topology.Kubernetes, error) 
 	return nil, errors.New("no kubeconfig names one")
 }
 
-func (workstation) ThroughKubernetes() bool                             { return false }
-func (workstation) Program() string                                     { return "kubectl etcd-restore" }
+func (workstation) ThroughKubernetes() bool { return false }
+func (workstation) Program() string { return "kubectl etcd-restore" }
+
 func (w workstation) Command(words string) string                       { return w.Program() + " " + words }
 func (workstation) Say(string, ...any)                                  {}
 func (workstation) Note(string)                                         {}
