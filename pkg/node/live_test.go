@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
@@ -56,6 +57,9 @@ func TestEtcd(t *testing.T) {
 			dead := inspect(t, n.Node)
 			if dead.Live.Err == nil || dead.Data.Running || dead.Data.SourceErr != nil {
 				t.Errorf("dead: %v, %+v", dead.Live.Err, dead.Data)
+			}
+			if !errors.Is(dead.Live.Err, syscall.ECONNREFUSED) { // lacksEtcd relies on it
+				t.Errorf("dead: %v", dead.Live.Err)
 			}
 			if s := dead.Data.Source; s.Proven > revision || s.Highest() < revision || s.MemberID != d.Source.MemberID || s.Name != "/var/lib/etcd" {
 				t.Errorf("written up to %d, found %d to %d: %+v", revision, s.Proven, s.Highest(), s)

@@ -5,17 +5,22 @@ import (
 	"crypto/x509"
 	"errors"
 	"slices"
+	"syscall"
 
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/localapi"
 )
 
-// readiness is the answer of the node's own API server at /readyz. It is the zero value if the API server was
+// readiness is the answer of the node's own API server at /readyz. Known and Err are empty if the API server was
 // not asked, because it does not run, or because its etcd is down.
 type readiness struct {
 	Known bool  // the API server is ready, or Err shows that it is not
 	Err   error // why it is not ready, or why that is not known
+
+	// NoEtcd means that the API server cannot be ready: it only uses the node's own etcd, and that etcd refuses
+	// connections, or has no leader. It is false if etcd is slow.
+	NoEtcd bool
 }
 
 const apiServer = "kube-apiserver"
@@ -28,13 +33,21 @@ func (l *inspector) readiness(ctx context.Context) readiness {
 	serves := f.Live.Err == nil && f.Live.Status.Leader != 0
 	worthAsking := serves || f.Live.OtherCA
 	if err != nil || !f.runsAPIServer() || !worthAsking {
-		return readiness{}
+		return readiness{NoEtcd: f.lacksEtcd()}
 	}
 	server, err := apiserver.LocalServer(file.Manifest)
 	if err != nil {
 		return readiness{Err: err}
 	}
 	return l.askReady(ctx, server)
+}
+
+// lacksEtcd returns the value of readiness.NoEtcd.
+func (f *Facts) lacksEtcd() bool {
+	servers, err := f.Manifests.EtcdServers()
+	onlyOwn := err == nil && len(servers) == 1 && slices.Contains(slices.Concat(f.Etcd.ListenClientURLs, f.Etcd.ClientURLs), servers[0])
+	leaderless := f.Live.Err == nil && f.Live.Status.Leader == 0
+	return onlyOwn && (leaderless || errors.Is(f.Live.Err, syscall.ECONNREFUSED))
 }
 
 // askReady asks the API server at a URL, with the credentials of the node.

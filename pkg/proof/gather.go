@@ -193,12 +193,23 @@ func gatherAPI(ctx context.Context, r Request, run *Run) API {
 // long before it restarts it.
 const unready = 15 * time.Second
 
-// patienceFor returns how long the API server of a node may be unready. If its etcd is not running, waiting is useless.
-func patienceFor(f *node.Facts) time.Duration {
-	if f.Live.Err != nil && !f.Data.Running && f.Role().Etcd {
-		return 0
+// refusalTime is how long an API server without its etcd may take to refuse a request, which gives a more exact error. If
+// it has started without etcd, it accepts requests, but never answers.
+const refusalTime = 300 * time.Millisecond
+
+// awaitReady returns nil if the API server of the node with these facts is ready, or soon becomes ready. It does not wait
+// if the only etcd of that API server refuses connections.
+func awaitReady(ctx context.Context, client *apiserver.Client, f *node.Facts) error {
+	if !f.Readiness.NoEtcd || f.Live.Err == nil { // an election may end soon
+		return client.ReadyWithin(ctx, unready)
 	}
-	return unready
+	limited, cancel := context.WithTimeout(ctx, refusalTime)
+	defer cancel()
+	err := client.Ready(limited)
+	if err != nil && limited.Err() != nil {
+		return fmt.Errorf("%w: its only etcd refuses connections", apiserver.ErrNotReady)
+	}
+	return err
 }
 
 // dialAPI finds credentials with which the node's own API server reports that it is ready.
@@ -224,7 +235,7 @@ func dialAPI(ctx context.Context, r Request, a *API) (*apiserver.Client, error) 
 	for _, kubeconfig := range kubeconfigs {
 		client, err := apiserver.Dial(kubeconfig, apiserver.Options{Server: a.Server})
 		if err == nil {
-			if err = client.ReadyWithin(ctx, patienceFor(r.Facts)); err == nil {
+			if err = awaitReady(ctx, client, r.Facts); err == nil {
 				return client, nil
 			}
 			client.Close()

@@ -140,7 +140,10 @@ func (p *Part) placeSwapped(id string) (err error) {
 
 // apiServes reports whether the node's own API server is ready.
 func apiServes(ctx context.Context, facts *node.Facts) bool {
-	if facts.Manifests.Err != nil {
+	switch r := facts.Readiness; {
+	case r.Known && r.Err == nil:
+		return true
+	case r.NoEtcd, facts.Manifests.Err != nil: // an API server that has started without etcd accepts requests, but never answers
 		return false
 	}
 	file, err := facts.Manifests.Folder.Component("kube-apiserver")
