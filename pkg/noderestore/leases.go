@@ -14,9 +14,16 @@ import (
 // leasesTimeout limits dropLeases.
 const leasesTimeout = 10 * time.Second
 
+// released reports whether the run has received journal.Release. It returns false if that is not known.
+func (m *machine) released() bool {
+	received, err := m.Run.Told(journal.Release)
+	return err == nil && received
+}
+
 // dropLeases removes entries of the snapshot whose expiry the new control plane would wait for. It must only be called
-// after the commit point. It ignores errors, because the entries also expire.
-func (m *machine) dropLeases(ctx context.Context) {
+// after the commit point. It ignores errors, because the entries also expire. controllers selects the leases of the
+// controllers, too.
+func (m *machine) dropLeases(ctx context.Context, controllers bool) {
 	if m.Server == "" { // only an API server's flags contain the prefix of the keys
 		return
 	}
@@ -28,8 +35,7 @@ func (m *machine) dropLeases(ctx context.Context) {
 	}
 	defer client.Close()
 	if etcd, err := client.Raw(endpoint); err == nil {
-		released, _ := m.Run.Told(journal.Release) // false if that is not known
-		dropLeases(ctx, etcd, m.Prefix, m.plan.Decision.Revision, released)
+		dropLeases(ctx, etcd, m.Prefix, m.plan.Decision.Revision, controllers)
 	}
 }
 

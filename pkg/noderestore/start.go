@@ -83,9 +83,14 @@ func (m *machine) startClients(ctx context.Context) error {
 		return err
 	}
 	var dropping sync.WaitGroup
-	defer dropping.Wait()
-	dropping.Go(func() { m.dropLeases(ctx) }) // while the API server starts
-	return m.StartClients(ctx)
+	released := m.released()
+	dropping.Go(func() { m.dropLeases(ctx, released) }) // while the API server starts
+	err := m.StartClients(ctx)
+	dropping.Wait()
+	if !released && m.released() { // the signal has arrived in the meantime
+		m.dropLeases(ctx, true)
+	}
+	return err
 }
 
 // ErrNotCompacted is returned if clients can still read the old history, and so could continue an old watch

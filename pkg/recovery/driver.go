@@ -123,11 +123,7 @@ func (d *driver) upload(ctx context.Context, p *Plan) error {
 	defer os.RemoveAll(dir)
 	var reading sync.WaitGroup
 	defer reading.Wait()
-	reading.Go(func() {
-		if p.stopsAllControllers(ctx, d.Plane, d.File) {
-			d.release = leaseRelease{to: p.controllerHosts(), after: p.clientHosts()}
-		}
-	})
+	reading.Go(func() { d.release = p.leaseRelease(ctx, d.Plane, d.File) })
 	var mu sync.Mutex
 	failed := each(d.names, func(name string) (err error) {
 		plan, err := d.writePlan(ctx, p, name, dir)

@@ -17,10 +17,34 @@ import (
 // running. The nodes remove these leases after the commit point if they have received journal.Release. This file decides
 // whether and when they receive it.
 
-// stopsAllControllers reports whether the plan stops every controller manager and scheduler of the cluster. It returns
-// false if that is not known. plane and file may be nil.
-func (p *Plan) stopsAllControllers(ctx context.Context, plane *topology.ControlPlane, file *snapshot.File) bool {
-	if plane == nil || file == nil || len(p.Excluded) > 0 || len(p.Decision.LeftOut()) > 0 || !p.knowsAllHosts(plane) {
+// leaseDuration is how long a controller manager or a scheduler may act after it has renewed its lease, by default.
+const leaseDuration = 15 * time.Second
+
+// leaseRelease returns the release for this plan. It is empty if a controller may keep running. plane and file may be nil.
+func (p *Plan) leaseRelease(ctx context.Context, plane *topology.ControlPlane, file *snapshot.File) leaseRelease {
+	if plane == nil || file == nil {
+		return leaseRelease{}
+	}
+	r := leaseRelease{to: p.controllerHosts(), after: p.clientHosts()}
+	switch {
+	case p.knowsAllHosts(plane):
+	case len(p.Decision.Old) == 0 && len(p.clientHosts()) == 0:
+		// No member has data, so a host that has joined after the snapshot would be unknown. Its controllers cannot have
+		// renewed their leases since the survey, because the old cluster has no quorum.
+		r.notBefore = time.Now().Add(leaseDuration)
+	default:
+		return leaseRelease{}
+	}
+	if !p.stopsKnownControllers(ctx, plane, file) {
+		return leaseRelease{}
+	}
+	return r
+}
+
+// stopsKnownControllers reports whether the plan stops the controller manager and the scheduler on every host in the survey
+// and in the snapshot. It returns false if that is not known.
+func (p *Plan) stopsKnownControllers(ctx context.Context, plane *topology.ControlPlane, file *snapshot.File) bool {
+	if len(p.Excluded) > 0 || len(p.Decision.LeftOut()) > 0 {
 		return false
 	}
 	for _, part := range p.Nodes {
@@ -67,6 +91,8 @@ func (p *Plan) clientHosts() []string { return slices.DeleteFunc(p.controllerHos
 type leaseRelease struct {
 	to    []string // nodes that get the signal; nil if there is none to send
 	after []string // nodes that must first prove that their controllers have stopped
+
+	notBefore time.Time // when the leases of unknown hosts have expired; zero if all hosts are known
 }
 
 // releaseTimeout limits the delivery of journal.Release. A node that does not get it keeps the leases.
@@ -76,6 +102,9 @@ const releaseTimeout = 5 * time.Second
 // implies that all controllers have stopped. Members prove that to each other before they commit (I6), so that it is
 // due from the start if there are no other hosts.
 func (d *driver) dueRelease() (names []string) {
+	if time.Now().Before(d.release.notBefore) {
+		return nil
+	}
 	for _, name := range d.release.after {
 		if s := d.Status[name]; s.GoingBack || slices.Index(Phases(), s.Phase) <= slices.Index(Phases(), "stop") {
 			return nil

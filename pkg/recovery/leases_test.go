@@ -1,6 +1,7 @@
 package recovery_test
 
 import (
+	"context"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -69,7 +70,7 @@ func TestRelease(t *testing.T) {
 		"a node was not asked":        {func(s *scene) { s.plane.Nodes = append(s.plane.Nodes, topology.Node{Name: "cp4"}) }, false},
 		"an API server is elsewhere":  {func(s *scene) { s.server = "10.0.0.9" }, false},
 		"a scheduler has no manifest": {func(s *scene) { s.runs("cp2", components.Etcd, components.APIServer, components.ControllerManager) }, false},
-		"no member has data":          {func(s *scene) { s.Decision.Old = nil }, false},
+		"no data, and a client":       {func(s *scene) { s.Decision.Old = nil; s.runs("cp3", components.Clients()...) }, false},
 		"only Kubernetes lists hosts": {func(s *scene) { s.Decision.Old, s.plane.Kubernetes = nil, &topology.Kubernetes{} }, true},
 		"a client, an old snapshot":   {func(s *scene) { s.runs("cp3", components.Clients()...); s.Decision.Proof.Highest = 5 }, false},
 		"a client, nothing lost":      {func(s *scene) { s.runs("cp3", components.Clients()...) }, true},
@@ -88,6 +89,37 @@ func TestRelease(t *testing.T) {
 			}
 		})
 	}
+}
+
+// If no member has data, a host may be unknown. So the signal waits until a lease of that host has expired.
+func TestReleaseAwaitsUnknownHosts(t *testing.T) {
+	t.Parallel()
+	s := newScene(t)
+	s.Decision.Old = nil
+	o := s.options(t)
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld("cp1", "cp2", "cp3")
+		var early bool
+		o.Hooks = hookFunc(func(when string) {
+			if when == "before-stop" {
+				time.Sleep(14*time.Second - 2*took)
+				early = w.node("cp1").words[string(journal.Release)]
+			}
+		})
+		_, err := recovery.Restore(t.Context(), s.Plan, w.byName(), o)
+		kit.Must(t, err)
+		if late := w.node("cp1").words[string(journal.Release)]; early || !late {
+			t.Errorf("released before the leases have expired: %t; afterwards: %t", early, late)
+		}
+	})
+}
+
+// hookFunc is a function that runs for each hook.
+type hookFunc func(when string)
+
+func (h hookFunc) Fire(_ context.Context, when string) error {
+	h(when)
+	return nil
 }
 
 // The members commit without a host that has no etcd. So the signal waits until that host has stopped its controllers.
