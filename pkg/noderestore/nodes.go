@@ -1,8 +1,10 @@
 package noderestore
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"net/netip"
 	"os"
@@ -22,6 +24,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
@@ -30,15 +33,25 @@ import (
 // only when it starts. Without a Node, it would keep running unnoticed until it is restarted. If its Node
 // exists again, it continues to report its status.
 func (m *machine) registerNodes(ctx context.Context) error {
-	joined := m.joined(ctx)
+	var known []apiserver.Node
+	list := func(client *apiserver.Client, ctx context.Context) (err error) {
+		known, err = client.Nodes(ctx)
+		return err
+	}
+	exists := func(name string) bool {
+		return slices.ContainsFunc(known, func(k apiserver.Node) bool { return k.Name == name })
+	}
+	if err := m.AskAPI(ctx, list); err != nil {
+		return err
+	}
+	joined := m.joined(ctx, exists)
 	return m.AskAPI(ctx, func(client *apiserver.Client, ctx context.Context) error {
-		known, err := client.Nodes(ctx)
-		if err != nil {
+		if err := list(client, ctx); err != nil { // again, because reading the old data may have taken long
 			return err
 		}
 		for _, j := range joined {
 			n := j.node
-			if slices.ContainsFunc(known, func(k apiserver.Node) bool { return k.Name == n.Name }) {
+			if exists(n.Name) {
 				continue
 			}
 			if slices.ContainsFunc(known, func(k apiserver.Node) bool { return overlap(k.PodCIDRs, n.Spec.PodCIDRs) }) {
@@ -70,8 +83,9 @@ type joined struct {
 
 // joined returns the objects of this machine. If the revision of its old data is close to the highest known
 // one, joined also returns the objects of all other machines. Older data may contain machines that no
-// longer exist.
-func (m *machine) joined(ctx context.Context) []*joined {
+// longer exist. It may omit machines whose Node exists, so that it only has to read the changes after the
+// snapshot if no machine has joined.
+func (m *machine) joined(ctx context.Context, exists func(name string) bool) []*joined {
 	own, found := m.nodeName(), map[string]*joined{}
 	if kubelet, err := (kubeadm.Node{}).Kubelet(); err == nil || m.Part.Static() { // otherwise this machine has no kubelet, and so no Node
 		found[own] = &joined{node: controlPlaneNode(own, cmp.Or(kubelet.RuntimeEndpoint, cri.DefaultEndpoint))}
@@ -82,7 +96,15 @@ func (m *machine) joined(ctx context.Context) []*joined {
 			return err
 		}
 		below := strings.TrimSuffix(m.Prefix, "/")
+		afterSnapshot := true
 		return view.History(ctx, 0, nil, func(c keyspace.Change) error {
+			if afterSnapshot && c.Rev.Main <= m.plan.Decision.Proof.Snapshot {
+				afterSnapshot = false
+				missing := slices.ContainsFunc(slices.Collect(maps.Keys(found)), func(name string) bool { return !exists(name) })
+				if !missing && m.snapshotHas(ctx, c) {
+					return errSameHistory
+				}
+			}
 			resource, name := path.Split(strings.TrimPrefix(string(c.Key), below))
 			aboutNode := resource == "/minions/" || resource == "/csinodes/"
 			outdated := name != own && newest+maxLag < m.plan.Decision.Proof.Highest
@@ -111,6 +133,22 @@ func (m *machine) joined(ctx context.Context) []*joined {
 	return all
 }
 
+// errSameHistory ends the reading of the old data, because the snapshot has all earlier changes.
+var errSameHistory = errors.New("the snapshot has the same history")
+
+// snapshotHas reports whether the snapshot has the same change at the same revision. Then both have the same
+// history up to that revision. It returns false if the snapshot cannot be read.
+func (m *machine) snapshotHas(ctx context.Context, c keyspace.Change) (same bool) {
+	_ = readKeyspace(ctx, m.plan.Decision.Snapshot.Path, func(view *keyspace.View) error {
+		_, err := view.Read(c.Rev, func(kv schema.KeyValue) error {
+			same = len(c.Value) > 0 && bytes.Equal(kv.Key, c.Key) && bytes.Equal(kv.Value, c.Value)
+			return nil
+		})
+		return err
+	})
+	return same
+}
+
 // nodeName returns the name of this machine's Node. kubeadm uses the same name for the etcd member.
 func (m *machine) nodeName() string {
 	if m.Part.Service() == "" {
@@ -132,7 +170,12 @@ func (m *machine) readReplaced(ctx context.Context, read func(*keyspace.View) er
 	if err != nil {
 		return err
 	}
-	f, err := snapshot.OpenContext(ctx, datadir.DBPath(old.dir))
+	return readKeyspace(ctx, datadir.DBPath(old.dir), read)
+}
+
+// readKeyspace calls read with the keys of a database file.
+func readKeyspace(ctx context.Context, file string, read func(*keyspace.View) error) error {
+	f, err := snapshot.OpenContext(ctx, file)
 	if err != nil {
 		return err
 	}

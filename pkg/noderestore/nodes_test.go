@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -147,6 +148,38 @@ func TestRegisterNodes(t *testing.T) {
 			}
 			if diff := cmp.Diff(want, api.made) + cmp.Diff(with, api.drivers); diff != "" {
 				t.Error(diff)
+			}
+		})
+	}
+}
+
+// The old data is only read back to the snapshot, unless a machine is missing, or the snapshot has another history.
+func TestJoinedStopsAtSnapshot(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		missing      string
+		otherHistory bool
+		readsAll     bool
+	}{
+		"no machine has joined": {"", false, false},
+		"this one has joined":   {"cp1", false, true},
+		"another history":       {"", true, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t, "kubeadm-1.37.yaml", "")
+			write := func(first ...fixture.Value) {
+				w1 := fixture.Value{Key: "/registry/minions/w1", Value: []byte(`{"apiVersion":"v1","kind":"Node","metadata":{"name":"w1"}}`)}
+				kit.Must(t, os.Remove(w.snapshot), fixture.Write(w.snapshot, fixture.Options{Keys: 60, Bytes: 100_000, Also: append(first, w1)}))
+			}
+			write()
+			w.oldData(t, single)
+			if tc.otherHistory {
+				write(fixture.Value{Key: "/other", Value: []byte("x")})
+			}
+			all := w.registering(t, w.plan(t, ModeManifest)).joined(t.Context(), func(name string) bool { return name != tc.missing })
+			if got := slices.ContainsFunc(all, func(j *joined) bool { return j.node.Name == "w1" }); got != tc.readsAll {
+				t.Errorf("the Node from before the snapshot was read: %t", got)
 			}
 		})
 	}
