@@ -17,7 +17,8 @@ import (
 // quotes.
 //
 // The program is hashed each time before it is started. Only root has access to its
-// directory, so no other user can replace it after that.
+// directory, so no other user can replace it after that. openssl is optional: it uses the
+// SHA instructions of the processor, and so can be ten times as fast as sha256sum.
 const script = `set -eu; umask 077; export LC_ALL=C;
 fail() { echo "etcd-restore: $*" >&2; exit 1; };
 for tool in id uname sha256sum stat cut mkdir chmod mv rm cat; do command -v $tool >/dev/null || fail tool $tool; done;
@@ -28,7 +29,7 @@ for d in DIR PROGRAMS "$dir"; do
   [ "$(stat -c "%u %F" "$d")" = "0 directory" ] || fail folder "$d";
   chmod 0700 "$d";
 done;
-sum() { sha256sum < "$1" | cut -d " " -f 1; };
+sum() { { openssl dgst -sha256 -r < "$1" 2>/dev/null || sha256sum < "$1"; } | cut -d " " -f 1; };
 if [ "$1" = put ]; then
   new=$file.$$;
   cat > "$new" || { rm -f "$new"; fail write; };

@@ -391,3 +391,12 @@ func TestHostRefused(t *testing.T) {
 		}
 	}
 }
+
+// A host whose openssl does not work hashes the program with sha256sum.
+func TestWithoutOpenSSL(t *testing.T) {
+	t.Parallel()
+	h := startHost(t, options{bin: map[string]string{"openssl": "#!/bin/sh\nexit 1\n"}})
+	n, err := ssh.Dial(t.Context(), h.config(t))
+	kit.Must(t, err)
+	kit.Must(t, n.Close())
+}

@@ -121,10 +121,7 @@ func (s *Store) finish(ctx context.Context, name string, f transport.File, u *up
 	if err := u.Sync(); err != nil {
 		return newfileError(s.path, err)
 	}
-	if _, err := u.Seek(0, io.SeekStart); err != nil {
-		return err
-	}
-	sum, _, err := transport.Digest(ctx, u.File)
+	sum, err := u.digest(ctx)
 	if err != nil {
 		return fmt.Errorf("read %s: %w", s.Path(name+".part"), err)
 	}

@@ -6,14 +6,17 @@
 //	  HEX.db                                complete
 //
 // The received part of a file survives a broken connection, a crash and a power cut, and
-// the next upload continues from there. Before a complete file gets its final name, it is
-// read again, and its SHA-256 is checked.
+// the next upload continues from there. Before a complete file gets its final name, its
+// SHA-256 is checked. For that, a file from several uploads is read again.
 package store
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
+	"hash"
 	"io"
 	"io/fs"
 	"os"
@@ -67,7 +70,8 @@ type upload struct {
 	have, size       int64  // bytes
 	synced, reported int64  // bytes
 	report           func(transport.Arrived) error
-	err              error // of the disk, or of report
+	hash             hash.Hash // of the written bytes; nil if an earlier upload has written some
+	err              error     // of the disk, or of report
 }
 
 // begin reports how much of the file the store has, and checks that there is space for the
@@ -84,6 +88,9 @@ func (u *upload) begin() error {
 		}
 	}
 	u.synced, u.reported = u.have, u.have
+	if u.have == 0 {
+		u.hash = sha256.New()
+	}
 	free, _, err := durable.Space(filepath.Dir(u.path))
 	if err != nil {
 		return err
@@ -146,6 +153,9 @@ func (u *upload) Write(p []byte) (int, error) {
 	}
 	n, err := u.WriteAt(p, u.have)
 	u.have += int64(n)
+	if u.hash != nil {
+		u.hash.Write(p[:n])
+	}
 	if err == nil && u.have-u.synced >= syncEvery {
 		u.synced, err = u.have, u.Sync()
 	}
@@ -154,6 +164,15 @@ func (u *upload) Write(p []byte) (int, error) {
 	}
 	u.err = err
 	return n, err
+}
+
+// digest returns the SHA-256 of the file in hexadecimal.
+func (u *upload) digest(ctx context.Context) (string, error) {
+	if u.hash != nil {
+		return hex.EncodeToString(u.hash.Sum(nil)), nil
+	}
+	sum, _, err := transport.Digest(ctx, io.NewSectionReader(u.File, 0, u.size))
+	return sum, err
 }
 
 // Send writes a file of the store to w, compressed, starting at an offset.
