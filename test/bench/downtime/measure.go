@@ -37,6 +37,7 @@ func (c *cluster) part(name string, do func()) {
 func (c *cluster) measure(r row) (m measurement) {
 	c.row, c.parts = r.name(), nil
 	c.prepare(r.state)
+	load := loadAverage()
 	began := time.Now()
 	r.repair(c)
 	ended := time.Now()
@@ -60,11 +61,22 @@ func (c *cluster) measure(r row) (m measurement) {
 		m.none, m.some = probe.Outage(began, c.ready...)
 		m.tail = ended.Sub(probe.AllReady(began, c.ready...))
 	}
-	c.t.Logf("%-18s %5.1f s (%s); API servers: %.1f s none, %.1f s not all", c.row, m.whole.Seconds(), describe(m.parts), m.none.Seconds(), m.some.Seconds())
+	c.t.Logf("%-18s %5.1f s (%s); API servers: %.1f s none, %.1f s not all, %.1f s ready before the end; load before: %s",
+		c.row, m.whole.Seconds(), describe(m.parts), m.none.Seconds(), m.some.Seconds(), m.tail.Seconds(), load)
 	if len(c.nodes) > 1 && slices.ContainsFunc(m.parts, func(p part) bool { return p.name == "run" }) {
 		c.logReport()
 	}
 	return m
+}
+
+// loadAverage returns the load of this machine during the last minute, which includes the cluster.
+func loadAverage() string {
+	text, err := os.ReadFile("/proc/loadavg")
+	if err != nil {
+		return "unknown"
+	}
+	load, _, _ := strings.Cut(string(text), " ")
+	return load
 }
 
 // prepare brings the healthy cluster into a state.

@@ -46,7 +46,9 @@ func rows(nodes int) []row {
 		{status, "ssh", overSSH("status", "status")}, // the first command copies the program
 		{status, "pods", throughPods("status", "status")},
 		{hangs, "ssh", overSSH("status")},
+		{hangs, "pods", throughPods("status")},
 		{off, "ssh", overSSH("status")},
+		{off, "pods", throughPods("status")},
 		{healthy, "ssh", overSSH("status", "run snap.db --yes")},
 		{healthy, "pods", throughPods("status", "run snap.db --yes")},
 		{afterRun, "pods", throughPods("status")},
@@ -57,6 +59,7 @@ func rows(nodes int) []row {
 		{healthy, "hand", restoreByHand},
 		{large, "ssh", overSSH("status", "run snap.db --yes")},
 		{large, "hand", restoreByHand},
+		{large, "pods", throughPods("status", "run snap.db --yes")},
 	}
 }
 
