@@ -1,6 +1,7 @@
 package ready
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/archivers"
 	"github.com/etcd-restore/etcd-restore/internal/disk"
 	"github.com/etcd-restore/etcd-restore/internal/english"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
@@ -34,7 +36,9 @@ func (f *Facts) newBackup(p Preparation) Preparation {
 
 func (f *Facts) backup() Preparation {
 	switch b := f.Backup; {
-	case b.Name == "" && (f.Archive != nil || !f.anyNode(func(*topology.Report) bool { return true })):
+	case b.Name == "" && f.nothingAnswered():
+		return unknown("no snapshot or archive is given, and no node has answered, see %s", ssh)
+	case b.Name == "" && (f.Archive != nil || !f.nodeAnswered()):
 		return unknown("no node has reported an archive, and no snapshot is given").next(f.Commands.Here("archive status"))
 	case b.Name == "":
 		return f.newBackup(no("no archiver runs, and no snapshot or archive is given"))
@@ -126,6 +130,8 @@ func (f *Facts) readCopy() Preparation {
 	c, again := f.Copy, f.Commands.Plain("archive copy", f.Backup.Name, f.Copy.Name)
 	ours, theirs := bucketOf(f.Backup.Name), bucketOf(c.Name)
 	switch {
+	case reason.Has(c.Err, reason.NoArchive):
+		return f.emptyCopy().next(again)
 	case c.Err != nil:
 		return unreadable(c.Err).next(again)
 	case c.State == nil:
@@ -140,6 +146,15 @@ func (f *Facts) readCopy() Preparation {
 		return unknown("%s is intact, but it is not known whether the two directories are on different disks", c.Name)
 	}
 	return yes("this machine has read and checked %s, which ends %s ago", c.Name, english.Period(f.age(c.Until)))
+}
+
+// emptyCopy returns the answer if there is no archive at the URL of the copy.
+func (f *Facts) emptyCopy() Preparation {
+	if job := f.job(archivejobs.Copy); job != nil && job.To == f.Copy.Name && job.Succeeded == nil {
+		return no("the CronJob %s has not copied the archive to %s yet", job.Kind.Name(), job.To).
+			hint(fmt.Sprintf("wait for its first run, at %q, or copy the archive now", job.Schedule))
+	}
+	return unreadable(f.Copy.Err).hint("check the URL and the variables that begin with TO_, or copy the archive now")
 }
 
 // bucketOf returns the scheme and the bucket of a URL, or "" for a directory.

@@ -14,7 +14,10 @@ type Commands struct {
 	Connection string   // flags for the API server
 	SSH        []string // hosts, including those that the command hosts has stored
 	SSHFlags   string   // the other flags for the nodes, including stored ones
-	Keys       string   // flags with the key files of the archive
+	Login      string   // ssh with the configuration file of the nodes, without a host
+	Sudo       bool     // the login needs sudo to become root
+	Keys       string   // flags with all key files of the archive
+	StoreKey   string   // the flag in Keys with the key of the store, which archivers need, too
 }
 
 // Plain returns a command that connects to no node. It quotes the arguments.

@@ -78,6 +78,9 @@ type Facts struct {
 	Hostname string   // of this machine
 	Archive  *archivers.Status
 
+	NoKubeconfig bool  // the user has configured no API server
+	ConnectErr   error // why no node could be reached; nil if one could
+
 	Backup, Copy Backup
 
 	Plan         *recovery.Plan // nil if no plan could be made
@@ -103,7 +106,7 @@ func Gather(ctx context.Context, nodes *fleet.Fleet, sources Sources, advisor re
 	if err != nil {
 		return nil, err
 	}
-	f := &Facts{Request: r, Plane: plane, Archive: archivers.StatusOf(plane)}
+	f := &Facts{Request: r, Plane: plane, Archive: archivers.StatusOf(plane), ConnectErr: nodes.Why}
 	f.Hostname, _ = os.Hostname() // without it, no node counts as this machine
 	for _, n := range nodes.All {
 		if _, is := n.(*helperpod.Node); is {
@@ -239,10 +242,15 @@ func (f *Facts) anyNode(matches func(*topology.Report) bool) bool {
 	return slices.ContainsFunc(f.Plane.Nodes, func(n topology.Node) bool { return n.Report != nil && matches(n.Report) })
 }
 
+// nodeAnswered reports whether at least one node has answered.
+func (f *Facts) nodeAnswered() bool { return f.anyNode(func(*topology.Report) bool { return true }) }
+
+// nothingAnswered reports whether neither a node nor an API server has answered.
+func (f *Facts) nothingAnswered() bool { return !f.nodeAnswered() && f.Plane.Kubernetes == nil }
+
 // hasKubernetes reports whether API servers may use this etcd.
 func (f *Facts) hasKubernetes() bool {
-	answered := f.anyNode(func(*topology.Report) bool { return true })
-	return !answered || f.hasAPI() || f.anyNode(func(r *topology.Report) bool { return r.Role.HasAPIServer() || r.System != "" })
+	return !f.nodeAnswered() || f.hasAPI() || f.anyNode(func(r *topology.Report) bool { return r.Role.HasAPIServer() || r.System != "" })
 }
 
 // hasAPI reports whether an API server of this cluster has answered.

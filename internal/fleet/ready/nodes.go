@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/english"
 	"github.com/etcd-restore/etcd-restore/internal/fleet"
+	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
@@ -18,6 +19,8 @@ import (
 
 func (f *Facts) apiServer() Preparation {
 	switch k := f.Plane.Kubernetes; {
+	case f.NoKubeconfig:
+		return unknown("no kubeconfig is given").hint("give the kubeconfig of this cluster: --kubeconfig FILE")
 	case k == nil:
 		return unknown("no API server has answered: %s", f.Plane.KubernetesErr).next(f.Commands.Here("status"))
 	case k.Unproven:
@@ -43,13 +46,16 @@ func (f *Facts) withoutSSH() (hosts []string) {
 }
 
 func (f *Facts) ssh() Preparation {
+	if f.nothingAnswered() && len(f.Commands.SSH) == 0 {
+		return unknown("no hosts are given, and no API server has named the nodes").hint("give all control-plane nodes and hosts of etcd: --ssh root@HOST,root@HOST,root@HOST")
+	}
 	if hosts := f.withoutSSH(); len(hosts) > 0 {
 		return no("no ssh connection is given for %s, and helper pods need an API server", english.List(hosts)).next(f.Commands.Hosts(hosts))
 	}
 	var names []string
 	for _, n := range f.Plane.Nodes {
 		if n.Report == nil {
-			return no("%s: %s", n.Name, n.Error).next(f.Commands.Here("status"))
+			return no("%s: %s", n.Name, n.Error).hint(hint.Of(f.ConnectErr)).next(f.Commands.Here("status"))
 		}
 		if !n.Report.Root {
 			return no("the login on %s is not root", n.Name).hint("log in as root, or add --ssh-sudo")
@@ -74,6 +80,8 @@ func (f *Facts) isSmall() bool {
 func (f *Facts) members() Preparation {
 	v, status := f.Plane.Verdict, f.Commands.Here("status")
 	switch {
+	case f.nothingAnswered():
+		return unknown("no node has answered, see %s", ssh)
 	case fleet.Managed(f.Plane):
 		return failed(f.Plane.Check())
 	case v.State == topology.StateUnknown || v.State == topology.StateExternal:

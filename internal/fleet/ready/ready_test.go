@@ -12,6 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/archivejobs"
 	"github.com/etcd-restore/etcd-restore/internal/archivers"
 	"github.com/etcd-restore/etcd-restore/internal/disk"
+	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
@@ -228,6 +229,18 @@ func TestLossAndExitCode(t *testing.T) {
 		f.Request.Accepted = strings.Fields(accepted)
 		if err := Judge(f).Err(); !errors.Is(err, want) {
 			t.Errorf("with --accept %q: %v, want %v", accepted, err, want)
+		}
+	}
+}
+
+// The hint of the store, which is for a user who creates an archive, does not fit a copy.
+func TestEmptyCopy(t *testing.T) {
+	t.Parallel()
+	for want, succeeded := range map[string]*time.Time{`wait for its first run, at "47 * * * *"`: nil, "check the URL": new(ago(time.Hour))} {
+		f := prepared(t, 3, nil)
+		f.Copy.Err, f.Jobs[1].Schedule, f.Jobs[1].Succeeded = hint.New(archive.ErrEmpty, "create an archive"), "47 * * * *", succeeded
+		if p := f.secondCopy(); p.Answer != No || !strings.HasPrefix(p.Hint, want) {
+			t.Errorf("want the hint %q: %+v", want, p)
 		}
 	}
 }

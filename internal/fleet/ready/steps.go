@@ -1,8 +1,6 @@
 package ready
 
 import (
-	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -26,55 +24,70 @@ func (f *Facts) source() string {
 	return shellword.Quote(f.Backup.Name)
 }
 
-// access returns the step that gives a machine access to a backup, or nothing for a snapshot file.
-func (f *Facts) access(b Backup) []Step {
-	if b.Name == "" {
-		return []Step{{Text: "There is no backup. If you find one, set SNAPSHOT to its path or URL."}}
+// access returns the step that gives a machine access to a backup.
+func (f *Facts) access(b Backup) Step {
+	switch {
+	case b.Name == "":
+		return Step{Text: "There is no backup. If you find one, set SNAPSHOT to its path or URL."}
+	case bucketOf(b.Name) == "":
+		return Step{Text: "Copy or mount the backup, so that this machine has it at " + b.Name + "."}
 	}
-	if bucketOf(b.Name) == "" {
-		return nil
+	credentials := "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE"
+	if strings.HasPrefix(b.Name, "azure://") {
+		credentials = "AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN, or log in with az login"
 	}
-	step := Step{Text: "Set the credentials for " + b.Name + ". They are not on this page."}
+	step := Step{Text: "Set the credentials for " + b.Name + ", which are not on this page: export " + credentials + "."}
 	for _, name := range slices.Sorted(maps.Keys(b.Settings)) {
 		if value := b.Settings[name]; value != "" {
 			step.Commands = append(step.Commands, "export "+name+"="+shellword.Quote(value))
 		}
 	}
-	return []Step{step}
+	return step
 }
 
 func (f *Facts) checkStep() Step {
 	return Step{"Check the result.", []string{f.onNodes("check --wait 2m")}}
 }
 
+// exampleTime explains a value of the variable TIME.
+const exampleTime = "such as 14:30 in the time zone of this machine, or 2026-01-31T14:30:00Z"
+
 func (f *Facts) undoSteps() []Step {
 	c, when := f.Commands, ""
-	text := "Later, use the backup."
+	text := "Use the backup."
 	if f.Backup.State != nil {
-		when, text = `@"$TIME"`, "Later, also set TIME to a time before the deletion, such as 14:30, and use the archive."
+		when, text = `@"$TIME"`, "Set TIME to a time before the deletion, "+exampleTime+", and use the archive."
 	}
 	if f.Encrypted > 0 {
 		text += " For encrypted objects, add --encryption-provider-config with a copy of that file of the API server."
 	}
-	return slices.Concat([]Step{{
-		"Set OBJECT, for example to namespaces/shop. For five minutes after the deletion, etcd still has it. Without --yes, undo only shows its plan.",
-		[]string{c.Program + ` undo live "$OBJECT" --yes` + c.Connection},
-	}}, f.access(f.Backup), []Step{{text, []string{c.Program + " undo " + f.source() + when + ` "$OBJECT" --yes` + c.Keys + c.Connection}}})
+	return []Step{
+		{
+			"You need a kubeconfig of the cluster. Set OBJECT, for example to namespaces/shop. For an object in a namespace, add -n NAMESPACE. " +
+				"Without --yes, undo only shows its plan. For five minutes after the deletion, etcd still has the object, and you can skip the other steps.",
+			[]string{c.Program + ` undo live "$OBJECT" --yes` + c.Connection},
+		},
+		f.access(f.Backup),
+		{text, []string{c.Program + " undo " + f.source() + when + ` "$OBJECT" --yes` + c.Keys + c.Connection}},
+	}
 }
 
 func (f *Facts) rejoinSteps() []Step {
 	return []Step{
-		{"Find the broken node.", []string{f.onNodes("status")}},
+		{"Find the broken node. If status suggests another command than rejoin, for example for a machine that is gone, run that instead.", []string{f.onNodes("status")}},
 		{"Set NODE to its name, and let it join again.", []string{f.onNodes(`rejoin "$NODE"`)}},
 		f.checkStep(),
 	}
 }
 
+// silentNodes is the advice for a restore without some of the nodes.
+const silentNodes = "If a node does not answer, add --exclude-node NAME to run and check."
+
 func (f *Facts) salvageSteps() []Step {
 	return []Step{
-		{"Start the stopped members if you can. status shows the flags for nodes that do not answer.", []string{f.onNodes("status")}},
+		{"Find the cause, and start the stopped members if you can.", []string{f.onNodes("status")}},
 		{
-			"Otherwise restore from the members' disks, which are newer than any backup. If no disk is left, see \"all data lost\".",
+			"Otherwise restore from the members' disks, which are newer than any backup. " + silentNodes + " If no disk is left, see \"all data lost\".",
 			[]string{f.onNodes("save salvaged.db --tail include"), f.onNodes("run salvaged.db")},
 		},
 		f.checkStep(),
@@ -82,8 +95,15 @@ func (f *Facts) salvageSteps() []Step {
 }
 
 func (f *Facts) restoreSteps() []Step {
-	restore := Step{"Restore the backup. The command shows its plan, and asks.", []string{f.onNodes("run " + f.source() + f.Commands.Keys)}}
-	return append(f.access(f.Backup), restore, f.checkStep())
+	return []Step{f.access(f.Backup), f.restoreStep(), f.checkStep()}
+}
+
+func (f *Facts) restoreStep() Step {
+	text := "Restore the backup. The command shows its plan, and asks."
+	if len(f.Plane.Nodes) > 1 {
+		text += " " + silentNodes
+	}
+	return Step{text, []string{f.onNodes("run " + f.source() + f.Commands.Keys)}}
 }
 
 func (f *Facts) downgradeSteps() []Step {
@@ -92,56 +112,32 @@ func (f *Facts) downgradeSteps() []Step {
 	}
 	text, source := "Stop kubeadm, and restore the backup from before the upgrade.", f.source()
 	if f.Backup.State != nil {
-		text, source = "Stop kubeadm. Set TIME to a time before the upgrade began, such as 14:30.", source+`@"$TIME"`
+		text, source = "Stop kubeadm. Set TIME to a time before the upgrade began, "+exampleTime+".", source+`@"$TIME"`
 	}
 	text += " All later changes are lost. The nodes pull the old images if they no longer have them."
-	return append(f.access(f.Backup), Step{text, []string{f.onNodes("run " + source + " --downgrade" + f.Commands.Keys)}}, f.checkStep())
-}
-
-func (f *Facts) rebuildSteps() []Step {
-	if !f.isStacked() {
-		install := Step{Text: "Install the same hosts again, with their old names, addresses and certificate authorities."}
-		return append([]Step{install}, f.restoreSteps()...)
-	}
-	c, old, pki := f.Commands, f.Needs.Destroyed, ""
-	if len(old) == 0 {
-		for _, n := range f.Plane.Nodes {
-			old = append(old, n.Name)
-		}
-	}
-	if f.Request.PKI != "" {
-		pki = " --pki " + shellword.Quote(f.Request.PKI)
-	}
-	endpoint := "If the address of the API server changes, rebuild prints a command for each worker."
-	if f.Needs.Endpoint != "" {
-		endpoint = "Direct " + f.Needs.Endpoint + " to the first machine."
-	}
-	onNew := ` --ssh "$NEW"` + strings.Replace(c.SSHFlags, " --local", "", 1)
-	steps := append(f.access(f.Backup),
-		Step{Text: fmt.Sprintf("Install a container runtime, kubeadm and the kubelet on new machines, for %s. %s", cmp.Or(f.Needs.Version, "the old version"), endpoint)},
-		Step{
-			"Make sure that the old machines never boot again, including any that have joined after this page was made. Set NEW to the new machines, as root@HOST,root@HOST.",
-			[]string{
-				c.Program + " rebuild " + f.source() + pki + c.Keys + " --assert-destroyed " + shellword.Quote(strings.Join(old, ",")) + onNew,
-				c.Program + " status" + onNew,
-			},
-		})
-	if f.isInstalled() {
-		steps = append(steps, Step{"Archive the cluster again.", []string{c.Plain("archive install", f.Backup.Name) + onNew + c.Connection}})
-	}
-	return steps
+	check := f.checkStep()
+	check.Text = "If run has listed upgraded kubelets, downgrade them with the commands that it has printed. Then check the result."
+	return []Step{f.access(f.Backup), {text, []string{f.onNodes("run " + source + " --downgrade" + f.Commands.Keys)}}, check}
 }
 
 func (f *Facts) storeSteps() (steps []Step) {
 	c := f.Commands
 	if f.Copy.Name != "" {
-		steps = append(f.access(f.Copy), Step{"The copy has the history. Test it, and use its URL for the other disasters.", []string{c.Plain("archive drill", f.Copy.Name) + c.Keys}})
+		steps = []Step{f.access(f.Copy), {
+			"The copy has the history, so use its URL and these variables for the other disasters. To test it, you need etcd in your PATH.",
+			[]string{c.Plain("archive drill", f.Copy.Name) + c.Keys},
+		}}
 	}
 	if f.Backup.State == nil || !f.isKubeadm() {
 		return append(steps, Step{"Save a new snapshot.", []string{f.onNodes("save")}})
 	}
+	// Without --no-prune and --no-copy, archive install refuses another URL while a CronJob uses the previous one.
 	return append(steps, Step{
-		"Set URL and the credentials for a new store, and archive the cluster there.",
-		[]string{f.onNodes(`archive install "$URL"`) + c.Connection, f.onNodes(`archive keep-pki "$URL"`) + c.Connection},
-	})
+		"You need a kubeconfig of the cluster. Set URL to a new store, and replace the credentials and the endpoint in this shell with those of that store. " +
+			"Archive the cluster there. This removes the CronJobs for the lost store.",
+		[]string{f.onNodes(`archive install "$URL" --no-prune --no-copy`) + c.Connection, f.onNodes(`archive keep-pki "$URL"`) + c.Connection},
+	}, Step{Text: prepareAgain})
 }
+
+// prepareAgain is the last advice after a disaster that makes the page outdated.
+const prepareAgain = "Run ready again, follow its advice, and replace this page."

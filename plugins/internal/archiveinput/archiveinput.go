@@ -36,6 +36,9 @@ type Access struct {
 // keyVariable is the environment variable for the path of the key file.
 const keyVariable = "ETCDCTL_ARCHIVE_KEY"
 
+// keyHint is the hint for a key file that does not exist.
+const keyHint = "give " + ReadKeyFile + " or " + WriteKeyFile + ", which `archive install` or `archive keygen` has created"
+
 // AddFlags adds the flags to fs that are needed to read and to write.
 func (a *Access) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&a.KeyFile, "archive-key", "", "key `FILE` of an encrypted archive (default: $"+keyVariable+")")
@@ -166,7 +169,7 @@ func (a *Access) Key() (archive.Key, error) {
 	}
 	f, err := os.Open(path)
 	if err != nil {
-		return archive.Key{}, exitcode.Usage(output.WithHint(fmt.Errorf("--archive-key: %w", err), "give the file that `archive keygen` has created"))
+		return archive.Key{}, exitcode.Usage(output.WithHint(fmt.Errorf("--archive-key: %w", err), "%s", keyHint))
 	}
 	defer f.Close()
 	k, err := archive.ParseKey(f)

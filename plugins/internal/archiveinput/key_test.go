@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // TestKeyItself gives keys instead of the paths of their files, as CI systems do.
@@ -66,7 +67,7 @@ func TestKeyHere(t *testing.T) {
 	}
 	t.Chdir(t.TempDir())
 	t.Setenv(keyVariable, "")
-	reads := func(url string) (output string, err error) {
+	reads := func(url string) (printed string, err error) {
 		var stderr bytes.Buffer
 		fetcher, _ := NewFetcher(iostreams.Streams{ErrOut: &stderr})
 		a, err := (&Access{fetcher: fetcher}).Open(t.Context(), url)
@@ -81,10 +82,31 @@ func TestKeyHere(t *testing.T) {
 	if err := os.WriteFile(ReadKeyFile, key, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if output, err := reads(sealed + "/archive"); err != nil || !strings.Contains(output, "using archive-read.key") {
-		t.Errorf("%s, %v", output, err)
+	if printed, err := reads(sealed + "/archive"); err != nil || !strings.Contains(printed, "using archive-read.key") {
+		t.Errorf("%s, %v", printed, err)
 	}
-	if output, err := reads(t.TempDir()); err != nil || output != "" {
-		t.Errorf("an archive that needs no key: %s, %v", output, err)
+	if printed, err := reads(t.TempDir()); err != nil || printed != "" {
+		t.Errorf("an archive that needs no key: %s, %v", printed, err)
+	}
+}
+
+// TestNoKey checks that a missing key is not reported as a fault of an object.
+//
+// Not parallel: it sets an environment variable.
+func TestNoKey(t *testing.T) {
+	t.Setenv(keyVariable, "")
+	const url = "../../../pkg/archive/testdata/v2/archive"
+	fetcher, _ := NewFetcher(iostreams.Streams{ErrOut: t.Output()})
+	defer fetcher.Close()
+	fetcher.progress = func() archive.Progress { return nil }
+	_, err := (&Access{fetcher: fetcher}).File(t.Context(), url)
+	if !errors.Is(err, archive.ErrKey) || err.Error() != "the key of the archive is needed to read "+url {
+		t.Errorf("without a key: %v", err)
+	}
+	_, missing := (&Access{KeyFile: "missing.key"}).Key()
+	for _, err := range []error{err, missing} {
+		if next := output.HintOf(err); !strings.Contains(next, "`archive install`") || !strings.Contains(next, ReadKeyFile) {
+			t.Errorf("%v has the hint %q", err, next)
+		}
 	}
 }

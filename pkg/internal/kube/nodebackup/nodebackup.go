@@ -29,7 +29,7 @@ type Files struct {
 type file struct {
 	mode     fs.FileMode
 	data     []byte
-	why      string // what needs the file
+	why      string // what needs the file; part of the digest, so another text would outdate all stored backups
 	hidden   bool   // from helper pods, which do not mount its directory
 	compared []byte // replaces data in the digest; nil: the digest uses data
 }

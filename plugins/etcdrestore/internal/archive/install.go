@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -108,6 +110,7 @@ type ArchiveInstallOptions struct {
 
 	key     archive.Key // of the archivers; zero if it is in the user's Secret
 	reached bool        // this machine has read the archive with the new credentials of the archivers
+	warned  []string    // texts of the archive's risks that a warning has named
 }
 
 // AddFlags adds the flags to fs.
@@ -252,13 +255,27 @@ func (o *ArchiveInstallOptions) prepare(ctx context.Context, in *installation) (
 
 // finish reports what the running archivers have found, and removes older programs, which no pod uses any more.
 func (o *ArchiveInstallOptions) finish(ctx context.Context, in *installation, nodes *fleet.Fleet, report *archiveInstalled) {
-	for _, warning := range in.Cluster.Warnings(ctx) {
-		o.Say("%s", warning)
-	}
-	o.addOutlook(ctx, nodes, in.Config, report)
+	o.sayNew(in.Cluster.Warnings(ctx))
+	status := o.addOutlook(ctx, nodes, in.Config, report)
+	report.pkiStored = hasCurrentPKI(status, in.Before.Data[archivepods.KeyName], in.Config.Data[archivepods.KeyName])
 	if err := in.RemoveOlderPrograms(ctx, nodes.Nodes); err != nil {
 		o.Say("warning: older programs are left on the nodes: %v", err)
 	}
+}
+
+// sayNew prints the warnings of the archivers, except those about risks that an earlier warning has named.
+func (o *ArchiveInstallOptions) sayNew(warnings []string) {
+	for _, warning := range warnings {
+		if !slices.ContainsFunc(o.warned, func(risk string) bool { return strings.Contains(warning, risk) }) {
+			o.Say("%s", warning)
+		}
+	}
+}
+
+// hasCurrentPKI reports whether keep-pki need not run again: the archive has the current files, and the installation has not
+// changed the key, which could have a new holder. status and the keys are nil if they are not known.
+func hasCurrentPKI(status *archiveStatus, keyBefore, key []byte) bool {
+	return status != nil && status.PKI != nil && status.PKI.State == archivers.PKIKept && key != nil && bytes.Equal(key, keyBefore)
 }
 
 // withoutKubernetes is the end of a hint for a user whose etcd may have no API servers.
@@ -268,7 +285,7 @@ const withoutKubernetes = "; for an etcd without Kubernetes, see: etcdctl-snapsh
 func archiversConfig(o *cli.ClusterOptions) (*rest.Config, error) {
 	config, err := o.RESTConfig()
 	if err != nil && !errors.Is(err, cli.ErrKubeconfig) {
-		return nil, output.WithHint(fmt.Errorf("archivers are pods, so this command needs an API server: %w", err), "give a kubeconfig: --kubeconfig FILE"+withoutKubernetes)
+		return nil, output.WithHint(fmt.Errorf("archivers are pods, so this command needs an API server: %w", err), "give a kubeconfig, such as a copy of /etc/kubernetes/admin.conf of a control-plane node: --kubeconfig FILE"+withoutKubernetes)
 	}
 	return config, err
 }
@@ -321,6 +338,7 @@ type archiveInstalled struct {
 	program   string
 	flags     string // that connect to the same cluster
 	encrypted bool
+	pkiStored bool // keep-pki need not run again
 }
 
 func (a archiveInstalled) Words() string {
@@ -332,7 +350,7 @@ func (a archiveInstalled) Words() string {
 	}
 	a.describe(&p, a.URL, time.Now())
 	p.Line("next:")
-	if a.encrypted { // keys are not uploaded without a request
+	if a.encrypted && !a.pkiStored { // keys are not uploaded without a request
 		p.Command(a.program + " archive keep-pki " + keepPKIArguments(a.URL, time.Now()) + a.flags)
 	}
 	p.Command(a.program + " archive status" + a.flags)

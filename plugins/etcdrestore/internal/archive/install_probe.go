@@ -174,6 +174,9 @@ func (o *ArchiveInstallOptions) warnOfDeletion(use storeUse, risks []bucket.Risk
 	case len(known) > 0:
 		o.Say("warning: %s can delete %s permanently, and so can anyone who controls this cluster: %s%s",
 			use.who, use.url, known[0].Text, page.Prefixed(". To fix this: ", known[0].Fix))
+		if use.url == o.URL {
+			o.warned = append(o.warned, known[0].Text)
+		}
 	case len(unknown) > 0:
 		o.Say("warning: it is not known whether %s keeps versions that %s cannot delete: %s", use.url, use.who, unknown[0].Unknown)
 	}

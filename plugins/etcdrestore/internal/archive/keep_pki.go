@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"strings"
 	"time"
 
@@ -197,9 +198,13 @@ type archivePKIKept struct {
 	program string
 }
 
+// oldManifests is the directory in which nodes report the manifests of kubeadm.
+const oldManifests = "/etc/kubernetes/old"
+
 // table returns the list of files for the user's confirmation.
 func (k *archivePKIKept) table() string {
 	t := page.Table{Head: []string{"FILE", "NODES", "FOR"}}
+	hasManifests := false
 	for _, f := range k.Files {
 		nodes := strings.Join(f.Nodes, ", ")
 		if len(f.Nodes) == len(k.Nodes) {
@@ -208,9 +213,15 @@ func (k *archivePKIKept) table() string {
 		if !f.Alike {
 			nodes += ", differ"
 		}
+		if path.Dir(f.Path) == oldManifests {
+			f.For, hasManifests = "manual edits", true
+		}
 		t.Row(f.Path, nodes, f.For)
 	}
 	var p page.Page
+	if hasManifests {
+		p.Line("The files in %s are copies of kubeadm's manifests, and have this path only in the backup. rebuild carries your manual edits from them into the new manifests.", oldManifests)
+	}
 	p.Section("can only be read with these keys")
 	for _, who := range k.Holders {
 		p.Raw("  " + output.Clean(who))

@@ -55,12 +55,12 @@ func (a *archiveStatus) sample() (s *growth.Sample) {
 }
 
 // addOutlook adds the growth and the risk of etcd's disk to the report of an installation. The archivers already
-// work, so it only omits what it cannot find out.
-func (o *ArchiveInstallOptions) addOutlook(ctx context.Context, nodes *fleet.Fleet, cfg archivepods.Config, report *archiveInstalled) {
+// work, so it only omits what it cannot find out. It returns the status that the nodes report, or nil.
+func (o *ArchiveInstallOptions) addOutlook(ctx context.Context, nodes *fleet.Fleet, cfg archivepods.Config, report *archiveInstalled) *archiveStatus {
 	var err error
 	if len(nodes.All) == 0 && cfg.Directory == "" {
 		report.estimate(o.URL, o.sampleFromStore(ctx))
-		return
+		return nil
 	}
 	if len(nodes.All) == 0 { // only the nodes can inspect a directory
 		if nodes, err = cli.Open(ctx, o.ClusterOptions); err == nil {
@@ -76,12 +76,13 @@ func (o *ArchiveInstallOptions) addOutlook(ctx context.Context, nodes *fleet.Fle
 		if cfg.Directory != "" {
 			o.Say("warning: it is not known whether %s is on the disk that etcd uses: %v", cfg.Directory, cmp.Or(err, errNoArchive))
 		}
-		return
+		return nil
 	}
 	report.estimate(o.URL, status.sample())
 	if i := slices.IndexFunc(status.Risks, func(r bucket.Risk) bool { return r.Kind == disk.RiskShared }); i >= 0 {
 		o.Say("warning: %s", status.Risks[i].Text)
 	}
+	return status
 }
 
 // sampleFromStore returns the sizes at the end of the archive, or nil if this machine cannot read them.

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -29,7 +30,12 @@ func (m *markdown) row(cells ...string) {
 // escape makes a text safe for a table cell.
 func escape(s string) string {
 	s = output.Clean(strings.Join(strings.Fields(s), " "))
-	return strings.NewReplacer(`\`, `\\`, "|", `\|`, "<", "&lt;", "*", `\*`, "_", `\_`, "`", "\\`", "[", `\[`).Replace(s)
+	s = strings.NewReplacer(`\`, `\\`, "|", `\|`, "<", "&lt;", "*", `\*`, "`", "\\`", "[", `\[`).Replace(s)
+	return outerUnderscores.ReplaceAllStringFunc(s, func(run string) string { return strings.Repeat(`\_`, len(run)) })
 }
+
+// outerUnderscores matches underscores at the beginning or the end of a word. Only these can mark emphasis. The other ones
+// stay unchanged, so that the name of a variable can be copied from the source text.
+var outerUnderscores = regexp.MustCompile(`\b_+|_+\b`)
 
 func (m *markdown) String() string { return m.b.String() }

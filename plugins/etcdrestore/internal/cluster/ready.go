@@ -145,7 +145,7 @@ func (o *ReadyOptions) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	facts.Commands = o.commands(facts)
+	facts.Commands, facts.NoKubeconfig = o.commands(facts), !o.HasKubeconfig()
 	report := ready.Judge(facts)
 	result := readiness{cli.Kind("Readiness"), report, o.Form == markdownForm}
 	return cmp.Or(o.Print(o.Streams.Out, result), output.WithHint(report.Err(), "the output shows what is missing; --accept leaves a disaster out of the exit code"))
@@ -154,7 +154,10 @@ func (o *ReadyOptions) Run(ctx context.Context) error {
 // commands returns the parts of the commands in the output. They name key files by their usual names, because the value
 // of a flag can be the key itself.
 func (o *ReadyOptions) commands(facts *ready.Facts) ready.Commands {
-	c := ready.Commands{Program: o.Program, Typed: o.Way(), Connection: o.Connection(), SSH: o.SSH}
+	c := ready.Commands{Program: o.Program, Typed: o.Way(), Connection: o.Connection(), SSH: o.SSH, Login: "ssh", Sudo: o.SSHSudo}
+	if o.SSHConfig != "" {
+		c.Login += " -F " + output.Quote(o.SSHConfig)
+	}
 	for _, flag := range o.NodeFlags() {
 		if flag.Name != "ssh" {
 			c.SSHFlags += flag.Words()
@@ -164,7 +167,8 @@ func (o *ReadyOptions) commands(facts *ready.Facts) ready.Commands {
 		c.Keys = " --archive-key " + archiveinput.ReadKeyFile
 	}
 	if key, _ := o.Archives.CustomerKey(); key != nil { // the answer for the backup has the error
-		c.Keys += " --sse-c-key sse-c.key"
+		c.StoreKey = " --sse-c-key sse-c.key"
+		c.Keys += c.StoreKey
 	}
 	return c
 }

@@ -1,10 +1,15 @@
 package cluster
 
 import (
+	"errors"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/internal/fleet/ready"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // TestReadyPageIsText checks that text from nodes cannot add markup or end a block of commands.
@@ -27,4 +32,26 @@ func TestReadyPageIsText(t *testing.T) {
 			t.Errorf("in a block: %t: %q", inBlock, line)
 		}
 	}
+}
+
+// The names of variables can be copied from the source text of the page.
+func TestEscapeUnderscores(t *testing.T) {
+	t.Parallel()
+	if got, want := escape("AWS_ACCESS_KEY_ID _a_ __b__ TO_"), `AWS_ACCESS_KEY_ID \_a\_ \_\_b\_\_ TO\_`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+// Without a kubeconfig and without hosts, ready names the two flags, and suggests no command that would fail, too.
+func TestReadyWithoutConnection(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	o := &ReadyOptions{ClusterOptions: &cli.ClusterOptions{Options: cli.NewOptions(), Streams: cli.Streams{Out: &out, ErrOut: t.Output()}}}
+	*o.KubeConfig = filepath.Join(t.TempDir(), "config")
+	kit.Must(t, os.WriteFile(*o.KubeConfig, nil, 0o600))
+	if err := o.Run(t.Context()); !errors.Is(err, ready.ErrUnknown) {
+		t.Errorf("got %v, want %v", err, ready.ErrUnknown)
+	}
+	_, answers, _ := strings.Cut(out.String(), "\n") // the first line has the time
+	kit.Golden(t, "testdata/ready-no-connection.txt", answers)
 }

@@ -94,7 +94,8 @@ func (r readiness) markdown() string {
 	var m markdown
 	m.line("# %s\n", escape(page.Joined(" ", "Recovery of the cluster", r.Cluster)))
 	m.line("The command `ready` made this page on %s. Keep it outside the cluster.", r.Time.Format(readyTime))
-	m.line("You also need this program, the ssh key, the key files that the commands name, and the credentials of the store.\n")
+	m.line("You also need this program, the ssh key, a kubeconfig, the credentials of the store, and the files that the commands name.")
+	m.line("On another machine, first log in to each node with ssh, because the commands refuse unknown host keys.\n")
 	m.line("- Nodes: %s", escape(english.List(r.Nodes)))
 	m.line("- Backup: %s", escape(cmp.Or(r.Backup, "none")))
 	drilled := "none is recorded"

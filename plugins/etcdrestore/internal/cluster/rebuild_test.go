@@ -26,6 +26,20 @@ func TestRebuiltBefore(t *testing.T) {
 	}
 }
 
+// TestRebuiltNextSteps checks that the suggested commands connect to the new machines, and not to the stored hosts.
+func TestRebuiltNextSteps(t *testing.T) {
+	t.Parallel()
+	o := &cli.ClusterOptions{Options: cli.NewOptions(), SSH: []string{"root@new1", "root@new2"}, SSHConfig: "config"}
+	o.Program = "k"
+	text := clusterRebuild{options: &RebuildOptions{ClusterOptions: o}, begun: &noderebuild.Plan{Archive: "s3://backups/prod"}}.Words()
+	const flags = " --ssh root@new1,root@new2 --ssh-config config\n"
+	for _, want := range []string{"/etc/kubernetes/admin.conf", "k archive install s3://backups/prod" + flags, "k hosts" + flags, "k ready\n"} {
+		if !strings.Contains(text, want) {
+			t.Errorf("%q is missing:\n%s", want, text)
+		}
+	}
+}
+
 // TestLeftToNode checks that the next machine starts as soon as the current one only waits for its
 // pods. A later call shows only the other steps.
 func TestLeftToNode(t *testing.T) {

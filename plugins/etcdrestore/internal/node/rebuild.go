@@ -218,6 +218,7 @@ func (r rebuildReport) Words() string {
 	}
 	p.Section("Then")
 	p.Command(cli.ProgramName() + " status")
-	results.PrintArchiveAgain(&p, cli.ProgramName(), r.plan.Archive)
+	results.PrintKubeconfig(&p)
+	results.PrintArchiveAgain(&p, cli.ProgramName(), r.plan.Archive, "")
 	return p.String()
 }

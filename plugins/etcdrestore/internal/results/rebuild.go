@@ -64,12 +64,17 @@ func PrintWorkerSteps(p *page.Page, plan *noderebuild.Plan) {
 	p.Line("Your own kubeconfig contains the old address, too.")
 }
 
+// PrintKubeconfig adds how the user gets a kubeconfig for a rebuilt cluster.
+func PrintKubeconfig(p *page.Page) {
+	p.Section("For kubectl and the next commands, use a copy of /etc/kubernetes/admin.conf of a new machine. Your old kubeconfig works, too, if the API server has its old address.")
+}
+
 // PrintArchiveAgain adds the command that installs archivers on the new machines, if the cluster had an
-// archive.
-func PrintArchiveAgain(p *page.Page, program, url string) {
+// archive. flags connect to these machines.
+func PrintArchiveAgain(p *page.Page, program, url, flags string) {
 	if url == "" {
 		return
 	}
 	p.Section("The cluster is not archived until archivers run on the new machines")
-	p.Command(program + " archive install " + output.Quote(url))
+	p.Command(program + " archive install " + output.Quote(url) + flags)
 }

@@ -1,0 +1,97 @@
+package ready
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/pkg/shellword"
+)
+
+// hostKeys explains how ssh learns the keys of new machines. The commands of this program refuse unknown and changed keys.
+const hostKeys = "Log in to each machine once, and compare its host key. If a machine has an old name or address, ssh reports that its key has changed, " +
+	"and names the file with the old key. Remove that key with ssh-keygen -f FILE -R HOST, and log in again."
+
+// rebuildSteps returns the steps after all machines are lost.
+func (f *Facts) rebuildSteps() []Step {
+	if !f.isStacked() {
+		return f.reinstallSteps()
+	}
+	c := f.Commands
+	endpoint := "If the address of the API server changes, rebuild prints a command for each worker."
+	if f.Needs.Endpoint != "" {
+		endpoint = "Direct " + f.Needs.Endpoint + " to the first machine."
+	}
+	steps := []Step{
+		f.access(f.Backup),
+		{Text: fmt.Sprintf("Install a container runtime, kubeadm and the kubelet on new machines, for %s. %s", cmp.Or(f.Needs.Version, "the old version"), endpoint)},
+		{
+			"Set NEW to the new machines, as root@HOST,root@HOST. " + hostKeys,
+			[]string{`for host in $(echo "$NEW" | tr , ' '); do ` + c.Login + ` -n "$host" true; done`},
+		},
+		{
+			"Make sure that the old machines never boot again, including any that have joined after this page was made. Then rebuild the control plane.",
+			[]string{f.rebuildCommand(), c.Program + " status" + f.onNew()},
+		},
+		f.kubeconfigStep(),
+	}
+	if f.isInstalled() {
+		steps = append(steps, f.archiveAgainStep())
+	}
+	return append(steps, Step{
+		"Store the new hosts. Repeat this with each kubeconfig that you use for ready. " + prepareAgain,
+		[]string{c.Plain("hosts") + f.onNew()},
+	})
+}
+
+// onNew returns the flags for the new machines.
+func (f *Facts) onNew() string {
+	return ` --ssh "$NEW"` + strings.Replace(f.Commands.SSHFlags, " --local", "", 1)
+}
+
+func (f *Facts) rebuildCommand() string {
+	old, pki := f.Needs.Destroyed, ""
+	if len(old) == 0 {
+		for _, n := range f.Plane.Nodes {
+			old = append(old, n.Name)
+		}
+	}
+	if f.Request.PKI != "" {
+		pki = " --pki " + shellword.Quote(f.Request.PKI)
+	}
+	return f.Commands.Program + " rebuild " + f.source() + pki + f.Commands.Keys + " --assert-destroyed " + shellword.Quote(strings.Join(old, ",")) + f.onNew()
+}
+
+// kubeconfigStep returns the step that copies a kubeconfig from the first new machine. The commands after it must not have
+// the flags in Commands.Connection, because those name the old kubeconfig or its context.
+func (f *Facts) kubeconfigStep() Step {
+	read := "cat /etc/kubernetes/admin.conf"
+	if f.Commands.Sudo {
+		read = "sudo " + read
+	}
+	return Step{
+		"Copy an administrator's kubeconfig from the first machine, and keep it secret. Your old kubeconfig works, too, if the API server has its old address.",
+		[]string{`(umask 077; ` + f.Commands.Login + ` -n "${NEW%%,*}" ` + read + ` > new-admin.conf)`, `export KUBECONFIG="$PWD/new-admin.conf"`},
+	}
+}
+
+func (f *Facts) archiveAgainStep() Step {
+	flags := f.Commands.StoreKey
+	if f.Backup.State != nil && !f.Backup.Encrypted {
+		flags += " --unencrypted"
+	}
+	return Step{
+		"Archive the cluster again. The archivers get the credentials of this shell, which must allow writing. If you had flags such as --metrics or --secret, add them.",
+		[]string{f.Commands.Plain("archive install", f.Backup.Name) + flags + f.onNew()},
+	}
+}
+
+// reinstallSteps returns the steps for a cluster that rebuild cannot install.
+func (f *Facts) reinstallSteps() []Step {
+	install := Step{Text: "Install the same hosts again, with their old names, addresses and certificate authorities."}
+	if f.PKI.Dir != "" {
+		install.Text += " This command writes the stored files of the control-plane nodes into the directory pki."
+		install.Commands = []string{f.Commands.Plain("archive get-pki", cmp.Or(f.Request.PKI, f.Backup.Name), "pki") + f.Commands.Keys}
+	}
+	return []Step{f.access(f.Backup), install, {Text: hostKeys}, f.restoreStep(), f.checkStep(), {Text: prepareAgain}}
+}
