@@ -95,7 +95,7 @@ func TestReady(t *testing.T) {
 
 	// The other user has only the page, the reading key and the credentials, and no kubeconfig.
 	other := newOperator(t, a, "NEW=root@cp1")
-	other.must(t, "cp "+a.key()+" .; rm .kube/config")
+	other.must(t, "cp "+a.key()+" .; : >.kube/config")
 	a.node.InstallAnew(t)
 	other.paste(t, page, "All machines lost")
 	a.kubectl(t, "taint", "nodes", "--all", "node-role.kubernetes.io/control-plane-") // the lab has no workers

@@ -63,7 +63,7 @@ func (f *Facts) undoSteps() []Step {
 	}
 	return []Step{
 		{
-			"You need a kubeconfig of the cluster. Set OBJECT, for example to namespaces/shop. For an object in a namespace, add -n NAMESPACE. " +
+			"You need a kubeconfig of the cluster. Set OBJECT, for example to namespaces/shop or deployments/shop/web. " +
 				"Without --yes, undo only shows its plan. For five minutes after the deletion, etcd still has the object, and you can skip the other steps.",
 			[]string{c.Program + ` undo live "$OBJECT" --yes` + c.Connection},
 		},
