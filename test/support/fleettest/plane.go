@@ -23,6 +23,7 @@ type Rooted struct {
 	Before      func(args []string) // called before each command; may be nil
 }
 
+// Run implements transport.Node.
 func (r *Rooted) Run(ctx context.Context, c transport.Command) error {
 	if r.Before != nil {
 		r.Before(c.Args)
