@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/statefulset"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
@@ -21,6 +23,8 @@ type Nodes struct {
 	Failed []Unreached
 	Why    error // why there are no nodes, for callers that continue without them
 
+	Set *statefulset.Set // if the nodes are the work pods of a StatefulSet
+
 	HeadStart *HeadStart // requests for the next survey; may be nil
 
 	releases []func() // end the protection of the files on the nodes, see Hold
@@ -33,6 +37,32 @@ type Unreached struct {
 	Pod  bool // it has no helper pod
 }
 
+// OfStatefulSet starts a work pod for each pod of a StatefulSet. It returns an error if none starts.
+func OfStatefulSet(ctx context.Context, set *statefulset.Set) (*Nodes, error) {
+	n := &Nodes{Set: set}
+	errs := set.Each(ctx, func(ctx context.Context, w *statefulset.WorkPod) error { return w.Start(ctx) })
+	for i, w := range set.Members {
+		if errs[i] != nil {
+			n.Failed = append(n.Failed, Unreached{Name: w.Name(), Err: errs[i]})
+			continue
+		}
+		n.All = append(n.All, w)
+	}
+	if len(n.All) == 0 || ctx.Err() != nil {
+		return nil, errors.Join(cmp.Or(ctx.Err(), errs[0]), n.Close())
+	}
+	return n, nil
+}
+
+// Unstarted returns the work pods of a StatefulSet. Each starts with its first request.
+func Unstarted(set *statefulset.Set) *Nodes {
+	n := &Nodes{Set: set}
+	for _, w := range set.Members {
+		n.All = append(n.All, w)
+	}
+	return n
+}
+
 // Close ends all connections.
 func (n *Nodes) Close() error {
 	n.HeadStart.Stop()
@@ -40,6 +70,9 @@ func (n *Nodes) Close() error {
 	var errs []error
 	for _, node := range n.All {
 		errs = append(errs, node.Close())
+	}
+	if n.Set != nil { // a run may have started the work pod of a node in Failed
+		errs = append(errs, n.Set.Each(context.Background(), func(_ context.Context, w *statefulset.WorkPod) error { return w.Close() })...)
 	}
 	return errors.Join(errs...)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/runstate"
+	"github.com/etcd-restore/etcd-restore/internal/statefulset"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
@@ -142,6 +143,9 @@ func Ask(ctx context.Context, n transport.Node, timeout time.Duration) topology.
 	case err == nil:
 		a.Report, a.Runs = &status.Report, runstate.Unfinished(status.Runs.Unfinished)
 		a.Report.RunsError = status.Runs.Error
+		if pod, is := n.(*statefulset.WorkPod); is {
+			pod.Complete(limited, &a)
+		}
 	case limited.Err() != nil && ctx.Err() == nil:
 		a.Err = fmt.Errorf("%w within %s", ErrSilent, timeout)
 	case errors.Is(err, nodeapi.ErrNoNode):

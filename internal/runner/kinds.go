@@ -10,6 +10,7 @@ const (
 	WrappedUnit      Kind = "wrapped-unit"      // a systemd unit that starts a container or a script, which hides the flags
 	Distribution     Kind = "distribution"      // a distribution of Kubernetes, without a known unit
 	DistributionUnit Kind = "distribution-unit" // the systemd unit of a distribution, such as k3s.service
+	StatefulSet      Kind = "statefulset"       // a pod of a StatefulSet
 	Unknown          Kind = "unknown"           // no manifest or unit was found
 )
 
@@ -30,7 +31,7 @@ const (
 
 // properties are the answers of the methods of Runner.
 type properties struct {
-	byKubelet, bySystemd, hasManifest, likeKubeadm, inPod bool
+	byKubelet, bySystemd, hasManifest, likeKubeadm, inPod, byController bool
 
 	commands map[Action]string // %s is the name of the runner
 }
@@ -41,6 +42,7 @@ var kinds = map[Kind]properties{
 	WrappedUnit:      systemdUnit,
 	Distribution:     kubeadmPod, // commands that change data refuse a distribution before they ask its runner
 	DistributionUnit: systemdUnit,
+	StatefulSet:      {inPod: true, byController: true},
 	Unknown:          kubeadmPod, // a missing manifest is the most likely cause
 }
 

@@ -39,6 +39,9 @@ func (r Runner) ByKubelet() bool { return kinds[r.kind].byKubelet }
 // BySystemd reports whether a systemd unit starts the component.
 func (r Runner) BySystemd() bool { return kinds[r.kind].bySystemd }
 
+// ByController reports whether a controller of Kubernetes starts the component, and restarts it if it ends.
+func (r Runner) ByController() bool { return kinds[r.kind].byController }
+
 // HasManifest reports whether the component's flags and directories belong in a manifest on the host, which a run
 // can edit. That manifest may be missing.
 func (r Runner) HasManifest() bool { return kinds[r.kind].hasManifest }

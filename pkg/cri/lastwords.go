@@ -6,7 +6,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/logerror"
+	"github.com/etcd-restore/etcd-restore/internal/logerror"
 )
 
 // maxLogTail is how many bytes of a log are read, from its end: a stack trace after the error must fit.

@@ -29,7 +29,8 @@ type Run struct {
 	folder *Folder
 	content
 	log  *durable.File
-	torn bool // the file may be longer than size, because a write failed or was interrupted
+	add  func(Record, []byte) error // replaces log, see Stored
+	torn bool                       // the file may be longer than size, because a write failed or was interrupted
 }
 
 // content is the content of a run's files.
@@ -73,11 +74,15 @@ func line(r Record) ([]byte, error) {
 
 // readRun reads a run and checks that it is consistent.
 func readRun(dir string) (content, error) {
-	var c content
 	text, err := os.ReadFile(filepath.Join(dir, journalFile))
 	if err != nil {
-		return c, unreadable(err)
+		return content{}, unreadable(err)
 	}
+	return readContent(text, func() ([]byte, error) { return os.ReadFile(filepath.Join(dir, planFile)) })
+}
+
+// readContent reads the text of a journal, and then the plan.
+func readContent(text []byte, plan func() ([]byte, error)) (c content, err error) {
 	records, good, err := parse(text)
 	if err != nil {
 		return c, err
@@ -91,7 +96,7 @@ func readRun(dir string) (content, error) {
 			return c, fmt.Errorf("%w: line %d of its journal: %w", ErrCorrupt, r.Seq, err)
 		}
 	}
-	if c.plan, err = os.ReadFile(filepath.Join(dir, planFile)); err != nil {
+	if c.plan, err = plan(); err != nil {
 		return c, unreadable(err)
 	}
 	if digest(c.plan) != records[0].Plan {
@@ -135,7 +140,11 @@ func (r *Run) State() State { return r.state }
 func (r *Run) Records() []Record { return append([]Record(nil), r.records...) }
 
 // Close closes the journal. It does not finish the run.
-func (r *Run) Close() { _ = r.log.Close() }
+func (r *Run) Close() {
+	if r.log != nil {
+		_ = r.log.Close()
+	}
+}
 
 // Intent records that a step begins.
 func (r *Run) Intent(step string) error { return r.append(Record{Event: Intent, Step: step}) }
@@ -175,7 +184,12 @@ func (r *Run) append(rec Record) error {
 	if err != nil {
 		return err
 	}
-	if err := r.write(text); err != nil {
+	if r.add != nil {
+		err = r.add(rec, text)
+	} else {
+		err = r.write(text)
+	}
+	if err != nil {
 		return fmt.Errorf("journal of run %s: %w", r.Name, err)
 	}
 	r.records, r.state, r.size = append(r.records, rec), next, r.size+int64(len(text))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/coreos/go-semver/semver"
 
+	"github.com/etcd-restore/etcd-restore/internal/podmember"
 	"github.com/etcd-restore/etcd-restore/internal/runner"
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
@@ -28,7 +29,7 @@ import (
 type Facts struct {
 	Time     time.Time
 	Hostname string
-	Root     bool // we run as root
+	Root     bool // we run as root, or in a work pod as the user of etcd
 
 	Layout layout.Layout // how the control plane or etcd of this node is run
 
@@ -50,7 +51,9 @@ type Facts struct {
 
 	System      string   // UID of the namespace kube-system; "" if it cannot be read from etcd
 	Authorities []string // digests of the public keys of the API servers' CAs
-	running     *Etcd    // etcd with the flags of its running process; nil if no process was found
+
+	member  *podmember.Member // nil outside a work pod
+	running *Etcd             // etcd with the flags of its running process; nil if no process was found
 }
 
 // Manifests contains the static pods of the node.

@@ -30,6 +30,9 @@ const defaultEndpoint = "https://localhost:2379"
 // If the node has no etcd, because its API server uses those of other hosts, EtcdClient returns their
 // configuration.
 func (f *Facts) EtcdClient(node kubeadm.Node) (etcdclient.Config, error) {
+	if f.member != nil {
+		return f.member.Client(), nil
+	}
 	if f.usesOtherHosts() {
 		return f.Manifests.otherHosts(node)
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/disk"
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/podmember"
 	"github.com/etcd-restore/etcd-restore/internal/runner"
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
@@ -40,12 +41,18 @@ type Config struct {
 	Runs    string        // directory of the runs, as a path on the node; default: DefaultRuns
 	Timeout time.Duration // for each request to a running program; default: DefaultTimeout
 	Now     time.Time     // default: the current time
+
+	Member *podmember.Member // in a work pod: the member of a StatefulSet, which is inspected instead of a node
 }
 
 // Look inspects all parts of the node simultaneously.
 func Look(ctx context.Context, cfg Config) *Facts {
 	l := newInspector(cfg)
-	l.inspect(ctx)
+	if cfg.Member != nil {
+		l.inspectMember(ctx, cfg.Member)
+	} else {
+		l.inspect(ctx)
+	}
 	return l.facts
 }
 
@@ -109,7 +116,7 @@ func (l *inspector) inspect(ctx context.Context) {
 	parts.Go(func() { f.Live = l.live(ctx) })
 	parts.Go(func() { f.Kubelet.State, f.Kubelet.Err = l.kubelet(ctx) })
 	parts.Go(func() { f.Runtime = l.runtime(ctx) })
-	parts.Go(func() { f.Certificates = l.certificates() })
+	parts.Go(func() { f.Certificates = l.certificates(l.files()) })
 	parts.Go(func() { f.PKIDigest = l.pkiDigest() })
 	parts.Go(func() { f.Runs = l.runs() })
 	parts.Go(func() { f.Archiver = l.archiver(ctx) })
@@ -159,9 +166,9 @@ func lastArchive(spools string) (url string) {
 	return url
 }
 
-func (l *inspector) certificates() []Certificate {
+func (l *inspector) certificates(of []kubeadm.Files) []Certificate {
 	var all []Certificate
-	for _, files := range l.files() {
+	for _, files := range of {
 		c := Certificate{Files: files}
 		if c.Certificate, c.Err = l.node.ReadCertificate(files); c.Err == nil {
 			c.Bad = c.Certificate.Check(l.facts.Time)

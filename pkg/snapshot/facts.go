@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -66,12 +67,22 @@ func (s *File) HasOwnUsers() (bool, error) {
 	return r.ownUsers, nil
 }
 
+// RootPassword returns the bcrypt hash of the password of the user root, or "" if there is none.
+func (s *File) RootPassword() (string, error) {
+	r := factReader{db: s.db}
+	if err := r.read(); err != nil {
+		return "", s.explain(err)
+	}
+	return r.rootPassword, nil
+}
+
 type factReader struct {
-	db        *boltfile.File
-	facts     Facts
-	removed   []uint64 // members
-	confState schema.ConfState
-	ownUsers  bool
+	db           *boltfile.File
+	facts        Facts
+	removed      []uint64 // members
+	confState    schema.ConfState
+	ownUsers     bool
+	rootPassword string
 }
 
 func (r *factReader) read() error {
@@ -89,6 +100,7 @@ func (r *factReader) read() error {
 				r.facts.Auth.Lock = true
 			} else {
 				r.ownUsers = true
+				r.rootPassword = cmp.Or(r.rootPassword, datalock.RootPassword(v))
 			}
 			return nil
 		},

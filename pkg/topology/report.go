@@ -31,7 +31,7 @@ import (
 type Report struct {
 	Time     time.Time `json:"time"`
 	Hostname string    `json:"hostname"`
-	Root     bool      `json:"root"` // the program ran as root
+	Root     bool      `json:"root"` // the program ran as root, or in a work pod as the user of etcd
 
 	Layout *layout.Layout `json:"layout,omitempty"` // program that runs the control plane or etcd here; nil in reports of older versions
 	Role   *layout.Role   `json:"role,omitempty"`   // whether this host runs etcd, an API server, or both; older versions omit it, and then it is both
@@ -109,9 +109,9 @@ type Stray struct {
 type Etcd struct {
 	Error            string      `json:"error,omitempty"`
 	Reason           reason.Code `json:"reason,omitempty"` // of Error
-	RunBy            runner.Kind `json:"runBy,omitempty"`  // static-pod, unit, wrapped-unit, distribution, distribution-unit or unknown; absent in reports of older versions
+	RunBy            runner.Kind `json:"runBy,omitempty"`  // static-pod, unit, wrapped-unit, distribution, distribution-unit, statefulset or unknown; absent in reports of older versions
 	Unit             string      `json:"unit,omitempty"`   // systemd unit that runs etcd; "" if a static pod does
-	Ended            string      `json:"ended,omitempty"`  // the error with which that unit has ended; "" if it runs
+	Ended            string      `json:"ended,omitempty"`  // the error with which that unit or the pod of a StatefulSet has ended; "" if it runs
 	Image            string      `json:"image,omitempty"`
 	Version          string      `json:"version,omitempty"`
 	Name             string      `json:"name,omitempty"`

@@ -7,6 +7,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/archivers"
 	"github.com/etcd-restore/etcd-restore/internal/fleet/ready"
 	"github.com/etcd-restore/etcd-restore/internal/fleet/save"
+	"github.com/etcd-restore/etcd-restore/internal/podmember"
+	"github.com/etcd-restore/etcd-restore/internal/statefulset"
 	"github.com/etcd-restore/etcd-restore/pkg/drill"
 	"github.com/etcd-restore/etcd-restore/pkg/encryption"
 	"github.com/etcd-restore/etcd-restore/pkg/encryptioncheck"
@@ -18,6 +20,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/nodevolume"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/proof"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
@@ -54,6 +57,7 @@ func exitTable() exitcode.Table {
 		{Is: ready.ErrNo, Code: exitcode.NeedsPerson},
 		{Is: ready.ErrUnknown, Code: exitcode.Failed},
 
+		{Is: statefulset.ErrTarget, Code: exitcode.BadUsage},
 		{Is: journal.ErrNoRun, Code: exitcode.BadUsage},
 		{Is: kubeobject.ErrResource, Code: exitcode.BadUsage},
 		{Is: kubeobject.ErrPrefixes, Code: exitcode.BadUsage},
@@ -92,6 +96,11 @@ func exitTable() exitcode.Table {
 		{Is: preflight.ErrPreflight, Code: exitcode.Refused},
 		{Is: preflight.ErrTwoQuorums, Code: exitcode.Refused},
 		{Is: noderestore.ErrChanged, Code: exitcode.Refused},
+		{Is: statefulset.ErrLayout, Code: exitcode.Refused},
+		{Is: statefulset.ErrDenied, Code: exitcode.Refused},
+		{Is: statefulset.ErrChanged, Code: exitcode.Refused},
+		{Is: podmember.ErrSettings, Code: exitcode.Refused},
+		{Is: nodevolume.ErrVolume, Code: exitcode.Refused},
 		{Is: recovery.ErrNodes, Code: exitcode.Refused},
 		{Is: nodeprune.ErrInUse, Code: exitcode.Refused},
 		{Is: noderejoin.ErrNode, Code: exitcode.Refused},

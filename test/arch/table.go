@@ -37,7 +37,7 @@ func Table() []Row {
 		ctxio        = "pkg/internal/base/ctxio"
 		datalock     = "pkg/internal/db/datalock"
 		ioerr        = "pkg/internal/base/ioerr"
-		logerror     = "pkg/internal/base/logerror"
+		logerror     = "internal/logerror"
 		localapi     = "pkg/internal/kube/localapi"
 		consistency  = "pkg/internal/db/consistency"
 		nodebackup   = "pkg/internal/kube/nodebackup"
@@ -143,6 +143,10 @@ func Table() []Row {
 		kubediff     = "pkg/kubediff"
 		kubelog      = "pkg/kubelog"
 		undo         = "pkg/undo"
+		podmember    = "internal/podmember"
+		podexec      = "internal/podexec"
+		nodevolume   = "pkg/nodevolume"
+		statefulset  = "internal/statefulset"
 	)
 	return []Row{
 		// The lowest level: only files.
@@ -203,6 +207,8 @@ func Table() []Row {
 		{staticpod, []string{hint, yamledit}, ground()},
 		{unitfile, []string{hint, staticpod}, settings()},
 		{kubeadm, []string{etcdca, hint, yamledit, unitfile}, settings()},
+		{podmember, []string{hint, staticpod, etcdclient}, live()},
+		{podexec, nil, live()},
 		{nodebackup, []string{components, staticpod, kubeadm}, settings()},
 		{manualedits, []string{components}, live()},
 		{kubeadmcmd, []string{components}, live()},
@@ -223,7 +229,7 @@ func Table() []Row {
 
 		// Operations on one node.
 		{barrier, []string{hint, durable, mounts, datadir, journal}, silent()},
-		{node, []string{disk, bucket, barrier, components, hint, archstatus, schema, snapshot, datadir, evidence, etcdclient, staticpod, kubeadm, nodebackup, unitfile, systemd, process, layout, mounts, identity, journal, cri, kubelet, apiserver, localapi}, live()},
+		{node, []string{podmember, disk, bucket, barrier, components, hint, archstatus, schema, snapshot, datadir, evidence, etcdclient, staticpod, kubeadm, nodebackup, unitfile, systemd, process, layout, mounts, identity, journal, cri, kubelet, apiserver, localapi}, live()},
 		{topology, []string{barrier, components, fact, hint, archstatus, jsonfield, etcdclient, consistency, revision, datadir, evidence, staticpod, kubeadm, systemd, layout, mounts, identity, cri, node}, live()},
 		{preflight, []string{etcdca, components, topology, machines, hint, durable, schema, membership, snapshot, datadir, restore, encryption, enccheck, staticpod, kubeadm, unitfile, layout, cri, journal, apiserver, rendezvous, node}, silent()},
 		{noderun, []string{
@@ -242,6 +248,9 @@ func Table() []Row {
 			typedjson, nodebackup, manualedits, kubeadmcmd, layout, cri, kubelet, ctxio, archstatus, hint, durable, membership, keyspace, snapshot, datadir, restore, kubeadm, journal, workflow, apiserver, kubeobject, noderun,
 		}, silent()},
 		{nodeprune, []string{barrier, durable, datadir, journal, noderest, noderejoin, rebuild}, silent()},
+		{nodevolume, []string{
+			hint, podmember, durable, lowpriority, datadir, etcdclient, evidence, jsonfield, noderun, noderest, noderejoin, restore, schema,
+		}, silent()},
 		{proof, []string{fact, hint, jsonfield, revision, datadir, etcdclient, consistency, layout, kubeadm, journal, apiserver, node, noderest, noderejoin}, silent()},
 
 		// A whole control plane.
@@ -252,7 +261,7 @@ func Table() []Row {
 		{store, []string{hint, lowpriority, durable, newfile, transport}, live()},
 		{detached, []string{hint, durable, transport, procattr}, live()},
 		{sweep, []string{hint, durable, transport}, live()},
-		{helperpod, []string{hint, kubeadm, layout, apiserver, transport}, live()},
+		{helperpod, []string{podexec, hint, kubeadm, layout, apiserver, transport}, live()},
 		{agentpod, []string{hint, durable, staticpod, transport, detached}, live()},
 		{podspec, nil, live()},
 		{archpods, []string{bucket, hint, podspec}, live()},
@@ -260,24 +269,29 @@ func Table() []Row {
 		{runstate, []string{jsonfield, journal, topology, noderest, noderejoin, rebuild, transport}, silent()},
 		{nodeapi, []string{
 			runstate, runsettings, journal, jsonfield, nodeprune, rebuild, noderejoin, noderest, preflight, proof, salvage, topology, transport,
-			sweep,
+			sweep, nodevolume,
 		}, silent()},
 		{follow, []string{nodeapi, runstate, transport}, silent()},
 		{recovery, []string{
 			follow, hint, nodeapi, runstate, runsettings, ctxio, typedjson, components, downgrade, machines, noderun, journal, membership, noderest, preflight,
 			restore, revision, schema, snapshot, topology, transport, workflow,
 		}, silent()},
+		{statefulset, []string{hint, logerror, podexec, podmember, runstate, journal, preflight, revision, topology, transport}, silent()},
 
 		// The procedures of a workstation.
 		{fleet, []string{
 			english, follow, hint, nodeapi, runstate, evidence, journal, jsonfield, newfile, node, rebuild, noderejoin, noderest, proof, recovery,
-			topology, transport, helperpod, sweep, workflow,
+			topology, transport, helperpod, sweep, workflow, statefulset,
 		}, silent()},
 		{fleet + "/save", []string{fleet, hint, nodeapi, salvage, snapshot, topology}, silent()},
 		{fleet + "/restore", []string{fleet, hint, journal, preflight, recovery, restore, snapshot, topology}, silent()},
 		{fleet + "/olddata", []string{fleet, hint, nodeapi, runstate, journal, noderest, recovery, salvage, shellword}, silent()},
 		{fleet + "/rejoin", []string{fleet, hint, nodeapi, runstate, noderejoin, proof, shellword, topology, transport}, silent()},
 		{fleet + "/rebuild", []string{fleet, hint, nodeapi, runstate, journal, rebuild, transport}, silent()},
+		{fleet + "/stateful", []string{
+			fleet, hint, nodeapi, runstate, statefulset, journal, nodeprune, noderejoin, noderest, nodevolume, preflight, recovery, salvage, schema,
+			snapshot, topology, transport, workflow,
+		}, silent()},
 		{archivers, []string{archivejobs, fleet, hint, nodeapi, archive, archpods, archstatus, bucket, topology, transport}, silent()},
 
 		// Kubernetes objects in a snapshot.
@@ -315,25 +329,25 @@ func Table() []Row {
 		{display, []string{runstate, journal, page, iostreams, output, progress}, printing()},
 		{cli, []string{
 			archivejobs, fleet, nodeapi, runstate, kubediff, kubeobject, newfile, rebuild, noderest, proof, salvage, snapshot, topology, transport, local,
-			helperpod, ssh, display, page, archiveinput, command, exitcode, iostreams, output, progress, prompt,
+			helperpod, ssh, display, page, archiveinput, command, exitcode, iostreams, output, progress, prompt, buildinfo, statefulset, runsettings,
 		}, printing()},
 		{results, []string{
 			archivers, english, nodeapi, bucket, journal, kubeadm, rebuild, noderejoin, noderest, proof, topology, sweep, cli, page, output,
 		}, printing()},
 		{"plugins/etcdrestore/internal/archive", []string{
 			archivejobs, archivers, disk, english, fleet, growth, archive, archpods, archstatus, bucket, drill, enccheck, jsonfield, kubeobject, newfile, rebuild, snapshot, topology,
-			transport, helperpod, cli, page, results, archiveinput, buildinfo, command, exitcode, output,
+			transport, helperpod, cli, page, results, archiveinput, command, exitcode, output,
 		}, printing()},
 		{"plugins/etcdrestore/internal/cluster", []string{
 			archivejobs, archivers, english, fleet, fleet + "/olddata", fleet + "/ready", fleet + "/rebuild", fleet + "/rejoin", fleet + "/restore", fleet + "/save", nodeapi,
 			runstate, runsettings, archive, archpods, journal, jsonfield, kubeadm, kubediff, kubeobject, newfile, node, rebuild, noderejoin,
 			noderest, preflight, proof, recovery, snapshot, topology, transport, helperpod, ssh, cli, display, page, results, archiveinput, command,
-			exitcode, iostreams, output,
+			exitcode, iostreams, output, fleet + "/stateful", statefulset,
 		}, printing()},
 		{"plugins/etcdrestore/internal/node", []string{
 			english, fleet + "/save", nodeapi, runstate, runsettings, agentpod, archstatus, datadir, etcdclient, journal, jsonfield, kubeadm, newfile, node,
 			nodeprune, rebuild, noderejoin, noderest, preflight, proof, salvage, snapshot, staticpod, topology, transport, detached, store, sweep,
-			workflow, cli, display, page, results, command, exitcode, output,
+			workflow, cli, display, page, results, command, exitcode, output, podmember, nodevolume,
 		}, printing()},
 		{"plugins/etcdrestore/internal/object", []string{
 			english, nodeapi, archive, encryption, enccheck, etcdclient, jsonfield, kubeadm, kubediff, kubelog, kubeobject, snapshot, staticpod, undo, cli,
@@ -344,7 +358,7 @@ func Table() []Row {
 			node, nodeprune, rebuild, noderejoin, noderest, preflight, proof, recovery, staticpod, topology, transport, detached, helperpod, ssh,
 			store, sweep, workflow, "plugins/etcdrestore/internal/archive", cli, "plugins/etcdrestore/internal/cluster",
 			"plugins/etcdrestore/internal/node", "plugins/etcdrestore/internal/object", page, results, archiveinput, buildinfo, command, exitcode,
-			iostreams, output, prompt, secret, snapshotx,
+			iostreams, output, prompt, secret, snapshotx, podmember, nodevolume, statefulset,
 		}, printing()},
 		{"cmd/kubectl-etcd_restore", []string{etcdrest}, nil},
 

@@ -176,6 +176,8 @@ func onHosts() []row {
 		enter("node save --lend one", works(anyHost, "one.db")),
 		enter("node send /var/lib/etcd-restore/uploads/*one.db", works(anyHost, "")),
 		enter("node drop one", works(anyHost, "")),
+		enter("node idle", ends(anyHost, 6, "not a work pod")),
+		enter("node volume", ends(anyHost, 6, "not a work pod")),
 		enter("node receive --size 0 --sha256 e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855", works(anyHost, "")),
 		enter("node agent-pod sweep", works(anyHost, "")),
 		enter("node peer-port ENDPOINT", works(anyHost, "")),

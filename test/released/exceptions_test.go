@@ -10,6 +10,7 @@ func exceptions() map[string][]string {
 		"ready and archive drill check a backup without a new machine.": {
 			"pkg/noderebuild.CheckBackup: new", "pkg/noderebuild.CheckKeys: new", "pkg/noderebuild.Needs: new",
 		},
+		"The commands for etcd in StatefulSets need them.":                  {"pkg/journal.Stored: new", "pkg/nodevolume: new"},
 		"A restore releases the leases of controllers that it has stopped.": {"pkg/journal.Release: new"},
 		"prune thins out an archive by a policy.":                           {"pkg/archive.Plan: new", "pkg/archive.Policy: new"},
 		"The command archive copy needs them.":                              {"pkg/archive.Copied: new", "pkg/archive.CopyOptions: new", "pkg/archive.DestinationError: new", "pkg/archive.ErrOtherArchive: new"},

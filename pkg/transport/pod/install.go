@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"path"
 	"slices"
@@ -16,12 +15,11 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/tools/remotecommand"
 	"k8s.io/client-go/util/exec"
-	"k8s.io/streaming/pkg/httpstream"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/podexec"
 	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
@@ -166,12 +164,9 @@ type streams struct {
 	out, err io.Writer
 }
 
-// killed is the exit code after SIGKILL, such as when the pod is deleted.
-const killed = 137
-
 // exec runs a command in a pod and returns its exit code.
 func (c *Cluster) exec(ctx context.Context, pod string, command []string, s streams) (code int, err error) {
-	executor, err := c.executor(pod, &corev1.PodExecOptions{
+	executor, err := podexec.New(c.kube, c.config, namespace, pod, &corev1.PodExecOptions{
 		Container: ourName, Command: command, Stdin: s.in != nil, Stdout: s.out != nil, Stderr: s.err != nil,
 	})
 	if err != nil {
@@ -182,7 +177,7 @@ func (c *Cluster) exec(ctx context.Context, pod string, command []string, s stre
 	switch {
 	case err == nil:
 		return 0, nil
-	case errors.As(err, &exit) && exit.Code == killed:
+	case errors.As(err, &exit) && exit.Code == podexec.Killed:
 		return 0, fmt.Errorf("%w: the program was killed, because its pod was deleted or memory was short", transport.ErrConnection)
 	case errors.As(err, &exit):
 		return exit.Code, nil
@@ -196,22 +191,4 @@ func (c *Cluster) exec(ctx context.Context, pod string, command []string, s stre
 		err = fmt.Errorf("%w: %w", transport.ErrConnection, err)
 	}
 	return 0, err
-}
-
-// executor uses WebSocket. It falls back to SPDY for API servers and proxies without
-// support for that, or for closing the input.
-func (c *Cluster) executor(pod string, o *corev1.PodExecOptions) (remotecommand.Executor, error) {
-	url := c.kube.CoreV1().RESTClient().Post().Resource("pods").Namespace(namespace).Name(pod).SubResource("exec").
-		VersionedParams(o, scheme.ParameterCodec).URL()
-	socket, err := remotecommand.NewWebSocketExecutor(c.config, http.MethodGet, url.String())
-	if err != nil {
-		return nil, err
-	}
-	spdy, err := remotecommand.NewSPDYExecutor(c.config, http.MethodPost, url)
-	if err != nil {
-		return nil, err
-	}
-	return remotecommand.NewFallbackExecutor(socket, spdy, func(err error) bool {
-		return httpstream.IsUpgradeFailure(err) || httpstream.IsHTTPSProxyError(err)
-	})
 }

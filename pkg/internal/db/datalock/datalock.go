@@ -9,9 +9,8 @@ package datalock
 
 import (
 	"go.etcd.io/bbolt"
-	"google.golang.org/protobuf/proto"
-
 	"go.etcd.io/etcd/api/v3/authpb"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
@@ -43,6 +42,15 @@ const Kept = "the snapshot contains the lock of an unfinished restore, the user 
 func IsLock(value []byte) bool {
 	var user authpb.User
 	return proto.Unmarshal(value, &user) == nil && string(user.GetName()) == User && string(user.GetPassword()) == hash
+}
+
+// RootPassword returns the hash of the password if a value in the bucket of the users is the user root, and otherwise "".
+func RootPassword(value []byte) string {
+	var user authpb.User
+	if proto.Unmarshal(value, &user) != nil || string(user.GetName()) != User {
+		return ""
+	}
+	return string(user.GetPassword())
 }
 
 // Remove unlocks a database. It does nothing if the database has no lock.

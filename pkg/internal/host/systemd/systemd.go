@@ -21,9 +21,9 @@ import (
 	godbus "github.com/godbus/dbus/v5"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/logerror"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/logerror"
 )
 
 // ErrUnit is returned if systemd cannot start, stop or inspect a unit.

@@ -2,7 +2,6 @@ package archive
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -10,19 +9,8 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/buildinfo"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
-
-// releaseImage returns the image of this release.
-func releaseImage() (string, error) {
-	version, released := strings.CutPrefix(buildinfo.Read().Version, "v")
-	if !released || strings.ContainsAny(version, "-+") {
-		return "", exitcode.Usage(output.WithHint(errors.New("this program is not a release, so it has no image"), "give one with etcdctl-snapshot-x: --image IMAGE"))
-	}
-	return "ghcr.io/etcd-restore/etcd-restore:" + version, nil
-}
 
 // dryRun prints the objects, without contacting the cluster or a store.
 func (o *ArchiveInstallOptions) dryRun(ctx context.Context, cfg archivepods.Config) error {
@@ -34,7 +22,7 @@ func (o *ArchiveInstallOptions) dryRun(ctx context.Context, cfg archivepods.Conf
 		return err
 	}
 	if cfg.Image == "" && o.Format != cli.Text {
-		if cfg.Image, err = releaseImage(); err != nil {
+		if cfg.Image, err = cli.ReleaseImage(); err != nil {
 			return err
 		}
 	}

@@ -95,6 +95,9 @@ const apiTimeout = 5 * time.Second
 
 // AskKubernetes asks the API server in the flags or the environment about the control plane.
 func (o *ClusterOptions) AskKubernetes(ctx context.Context) (*topology.Kubernetes, error) {
+	if o.StatefulSet.Target != "" { // that API server does not use this etcd
+		return nil, nil
+	}
 	config, err := o.RESTConfig()
 	if err != nil {
 		return nil, err

@@ -31,6 +31,7 @@ type ClusterOptions struct {
 	Local       bool
 	NodeProgram string
 	HelperImage string
+	StatefulSet StatefulSetFlags // only some commands add these flags
 
 	Streams Streams
 	Pods    PodOptions
@@ -62,13 +63,16 @@ func (o *ClusterOptions) Validate() error {
 			return fmt.Errorf("--ssh %s is given twice", host)
 		}
 	}
-	return nil
+	return o.StatefulSet.validate()
 }
 
 // Connect connects to all nodes concurrently. It returns an error if no node can be reached. If only
 // some cannot be reached, they may be down, and Connect reports them in Nodes.Failed. The caller has to
 // close the nodes.
 func (o *ClusterOptions) Connect(ctx context.Context) (*fleet.Nodes, error) {
+	if o.StatefulSet.Target != "" {
+		return o.connectWorkPods(ctx)
+	}
 	program, err := transport.OpenProgram(o.NodeProgram)
 	if err != nil {
 		return nil, err
@@ -180,11 +184,7 @@ func (o *ClusterOptions) Cluster() (*helperpod.Cluster, error) {
 
 // ConnectPods creates a helper pod on every control-plane node that is not in except, concurrently.
 func (o *ClusterOptions) ConnectPods(ctx context.Context, program transport.Program, except []string) (_ *fleet.Nodes, err error) {
-	defer func() {
-		if next := output.HintOf(err); next != o.Aimed(next) {
-			err = output.WithHint(err, "%s", o.Aimed(next))
-		}
-	}()
+	defer func() { err = o.AimHint(err) }()
 	cluster, err := o.Cluster()
 	if err != nil {
 		return nil, err

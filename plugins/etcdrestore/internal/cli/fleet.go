@@ -56,7 +56,7 @@ func OpenAny(ctx context.Context, o *ClusterOptions) (*fleet.Fleet, error) {
 	f, err := Open(ctx, o)
 	wrongProgram := errors.Is(err, transport.ErrProgram) && !errors.Is(err, fleet.ErrNotConnected)
 	userError := wrongProgram || localMistake([]error{err}) != nil || errors.Is(err, ErrKubeconfig)
-	if err == nil || ctx.Err() != nil || userError {
+	if err == nil || ctx.Err() != nil || userError || o.StatefulSet.Target != "" {
 		return f, err
 	}
 	if f == nil || f.Nodes == nil {

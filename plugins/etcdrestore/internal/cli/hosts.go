@@ -80,7 +80,7 @@ func variable(flag string) string {
 // environment variables, or else from the hosts file.
 func (o *Options) Recall(flags *pflag.FlagSet) error {
 	defer SplitLists(flags)
-	if flags.Lookup("ssh") == nil { // the command connects to no node
+	if flags.Lookup("ssh") == nil || flags.Changed("statefulset") { // the command connects to no node
 		return nil
 	}
 	file, err := o.OpenHosts()
@@ -180,7 +180,7 @@ func (o *ClusterOptions) Way(more ...string) (flags string) {
 		}
 		flags += l.Words()
 	}
-	return flags + OverSSH(more...) + o.Connection()
+	return flags + OverSSH(more...) + o.StatefulSet.words() + o.Connection()
 }
 
 // Command returns a command of this program with the flags for the same nodes.

@@ -29,7 +29,7 @@ type advice struct {
 // Commands converts the steps of the verdict to commands that the user can paste.
 func (o advice) Commands(plane *topology.ControlPlane) []string {
 	all := []string{}
-	if plane.Verdict.State == topology.StateUnknown && !anyAnswered(plane) {
+	if plane.Verdict.State == topology.StateUnknown && !anyAnswered(plane) && o.StatefulSet.Set() == nil {
 		if len(o.SSH) == 0 {
 			return append(all, o.Program+" status"+overSSH(plane))
 		}
@@ -42,7 +42,7 @@ func (o advice) Commands(plane *topology.ControlPlane) []string {
 	}
 	saved := snapshotName(plane)
 	for _, s := range plane.Verdict.Steps {
-		if c := o.command(plane, s, saved); c != "" {
+		if c := o.command(plane, s, saved); c != "" && (o.StatefulSet.Set() == nil || !slices.Contains(all, c)) {
 			all = append(all, c)
 		}
 	}
@@ -54,6 +54,11 @@ func (o advice) Commands(plane *topology.ControlPlane) []string {
 
 func (o advice) command(plane *topology.ControlPlane, s topology.Step, saved string) string {
 	ours := func(words ...string) string { return o.Program + " " + strings.Join(words, " ") + o.Way() }
+	if set := o.StatefulSet.Set(); set != nil {
+		if command, differs := o.inSet(set, plane, s); differs {
+			return command
+		}
+	}
 	switch s.Do {
 	case topology.DoWatch:
 		return ours("status", "--watch")

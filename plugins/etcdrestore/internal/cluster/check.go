@@ -67,6 +67,7 @@ type CheckOptions struct {
 // AddFlags adds the flags to fs.
 func (o *CheckOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ClusterOptions.AddFlags(fs)
+	o.StatefulSet.AddFlags(fs)
 	o.WaitOptions.AddFlags(fs)
 	fs.StringArrayVar(&o.ExcludeNode, "exclude-node", nil, "exclude this `NODE` (repeatable)")
 }

@@ -2,6 +2,7 @@
 package cluster
 
 import (
+	"github.com/etcd-restore/etcd-restore/internal/fleet/stateful"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 )
@@ -22,5 +23,7 @@ func Results() map[string]any {
 		"Prune":              results.PruneReport{},
 		"Readiness":          readiness{},
 		"RestoreReport":      restoreReport{},
+		stateful.KindRestore: stateful.Plan{},
+		stateful.KindRejoin:  stateful.Rejoin{},
 	}
 }

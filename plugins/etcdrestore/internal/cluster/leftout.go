@@ -91,6 +91,10 @@ func hasAPIServer(plane *topology.ControlPlane) bool {
 
 // restartOthers adds the API servers that the restore has not restarted, because their hosts did not take part.
 func (r clusterResult) restartOthers(p *page.Page) {
+	const clients = "No client of this etcd was restarted. Restart those that may have the old data in their caches."
+	if r.inSet {
+		p.Section(clients)
+	}
 	if r.plane == nil {
 		return
 	}
@@ -104,7 +108,7 @@ func (r clusterResult) restartOthers(p *page.Page) {
 	case len(running) > 0:
 		p.Section("The API servers on %s were not restarted, and may have the old data in their caches. Restart them.", english.List(running))
 	case r.onlyEtcd && withoutKubernetes(r.plane):
-		p.Section("No client of this etcd was restarted. Restart those that may have the old data in their caches.")
+		p.Section(clients)
 	case !hasAPIServer(r.plane):
 		p.Section("No API server was restarted. Restart all that use this etcd, because they may have the old data in their caches.")
 	}

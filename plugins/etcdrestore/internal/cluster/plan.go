@@ -91,6 +91,7 @@ func newPlanOptions(streams cli.Streams, opts *cli.Options) *PlanOptions {
 // AddFlags adds the flags to fs.
 func (o *PlanOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ClusterOptions.AddFlags(fs)
+	o.StatefulSet.AddFlags(fs)
 	o.ChoiceOptions.AddFlags(fs)
 	fs.StringVar(&o.Snapshot, "snapshot", "", "current path `FILE` of the plan's snapshot, if it was moved")
 	fs.StringVar(&o.Mode, "data-dir-mode", "", "`MODE`: manifest (point etcd.yaml at the new directory) or swap (exchange the directories); default: the mode that the next kubeadm upgrade supports")
@@ -119,6 +120,9 @@ func (o *PlanOptions) Validate() error {
 
 // Run prints the plan, even if the checks fail.
 func (o *PlanOptions) Run(ctx context.Context) error {
+	if o.StatefulSet.Target != "" {
+		return o.planSet(ctx)
+	}
 	r, err := o.prepare(ctx)
 	if err != nil {
 		return err
@@ -130,7 +134,7 @@ func (o *PlanOptions) Run(ctx context.Context) error {
 	}
 	report := r.report()
 	if err == nil {
-		report.next = o.Command("run " + output.Quote(o.Source) + o.givenFlags())
+		report.next = o.runCommand()
 		if report.upgraded {
 			report.back = o.Command("plan " + output.Quote(r.Decision.Snapshot.Path) + storedFlags(r.Plan.Plan) + " --downgrade")
 		}
@@ -156,6 +160,11 @@ func (o *PlanOptions) prepare(ctx context.Context) (_ *plannedRestore, err error
 	return prepareRestore(ctx, &o.ClusterOptions, r)
 }
 
+// runCommand returns the command that carries out the plan.
+func (o *PlanOptions) runCommand() string {
+	return o.Command("run " + output.Quote(o.Source) + o.givenFlags())
+}
+
 // givenFlags returns the flags with which the plan was made, for a command that the user can paste.
 func (o *PlanOptions) givenFlags() string {
 	flags := repeated("exclude-node", o.ExcludeNode...) + repeated("assert-destroyed", o.Destroyed...) + repeated("ignore-preflight-errors", o.IgnorePreflight...)
@@ -167,8 +176,17 @@ func (o *PlanOptions) givenFlags() string {
 	return flags + flagIf(o.SkipHashCheck, "skip-hash-check") + flagIf(o.Downgrade, "downgrade")
 }
 
-// planFile reads the plan if the source is one. Flags that contradict the plan are an error.
+// planFile reads the plan if the source is one.
 func (o *PlanOptions) planFile() (*recovery.Plan, error) {
+	text, err := o.planText()
+	if text == nil {
+		return nil, err
+	}
+	return recovery.Decode(text)
+}
+
+// planText returns the plan as JSON if the source is one, and otherwise nil. Flags that contradict the plan are an error.
+func (o *PlanOptions) planText() ([]byte, error) {
 	planned, err := cli.IsPlan(o.Source)
 	switch {
 	case err != nil:
@@ -194,5 +212,5 @@ func (o *PlanOptions) planFile() (*recovery.Plan, error) {
 	if text, err = yaml.YAMLToJSON(text); err != nil { // JSON is valid YAML
 		return nil, fmt.Errorf("%w: %w", recovery.ErrPlan, err)
 	}
-	return recovery.Decode(text)
+	return text, nil
 }

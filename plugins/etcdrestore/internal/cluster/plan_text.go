@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/english"
+	"github.com/etcd-restore/etcd-restore/internal/fleet/stateful"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
@@ -19,6 +20,7 @@ import (
 // clusterPlanReport prints a plan. Its JSON is the plan itself, so that run can read it.
 type clusterPlanReport struct {
 	plan *recovery.Plan
+	set  *stateful.Restore // nil for a control plane
 	now  time.Time
 	loss *objectLoss
 	next string // command to run next, or ""
@@ -32,7 +34,12 @@ type clusterPlanReport struct {
 }
 
 // MarshalJSON encodes the plan.
-func (r clusterPlanReport) MarshalJSON() ([]byte, error) { return json.Marshal(r.plan) }
+func (r clusterPlanReport) MarshalJSON() ([]byte, error) {
+	if r.set != nil {
+		return json.Marshal(r.set.Plan)
+	}
+	return json.Marshal(r.plan)
+}
 
 func (r clusterPlanReport) Words() string {
 	var p page.Page
@@ -54,8 +61,12 @@ func (r clusterPlanReport) Words() string {
 	for _, f := range d.Proof.Facts() {
 		p.Fact(results.FactName(f.Name), "%s", f.Value)
 	}
-	p.Section("On the nodes")
-	r.each(&p, func(name string) string { return onNode(plan.Nodes[name]) })
+	if r.set != nil {
+		setWords(&p, r.set)
+	} else {
+		p.Section("On the nodes")
+		r.each(&p, func(name string) string { return onNode(plan.Nodes[name]) })
+	}
 	r.replaced(&p)
 	p.Section("Estimates")
 	e := plan.Estimates

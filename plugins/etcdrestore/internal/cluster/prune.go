@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/internal/fleet/olddata"
+	"github.com/etcd-restore/etcd-restore/internal/fleet/stateful"
 	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
@@ -50,6 +51,7 @@ type PruneOptions struct {
 // AddFlags adds the flags to fs.
 func (o *PruneOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ClusterOptions.AddFlags(fs)
+	o.StatefulSet.AddFlags(fs)
 	o.PruneFlags.AddFlags(fs)
 }
 
@@ -60,7 +62,11 @@ func (o *PruneOptions) Run(ctx context.Context, names []string) error {
 		return err
 	}
 	defer f.Close()
-	pruned, err := olddata.Prune(ctx, f, nodeapi.PruneRequest{Runs: names, All: o.All, Yes: o.Yes})
+	prune := olddata.Prune
+	if f.Set != nil {
+		prune = stateful.Prune
+	}
+	pruned, err := prune(ctx, f, nodeapi.PruneRequest{Runs: names, All: o.All, Yes: o.Yes})
 	if pruned == nil {
 		return err
 	}

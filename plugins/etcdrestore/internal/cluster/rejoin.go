@@ -69,14 +69,18 @@ type RejoinOptions struct {
 	More      settings.Settings // without a field of their own here
 	DryRun    bool
 	Yes       bool
+
+	IgnorePreflight []string
 }
 
 // AddFlags adds the flags to fs.
 func (o *RejoinOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ClusterOptions.AddFlags(fs)
+	o.StatefulSet.AddFlags(fs)
 	fs.StringVar(&o.ClusterID, "cluster-id", "", "`ID` of the cluster to join, if the other nodes belong to different clusters")
 	fs.StringVar(&o.Mode, "data-dir-mode", "", "`MODE`: manifest (point etcd.yaml at the new directory) or swap (move the old one away); default: the mode that matches kubeadm's configuration")
 	cli.AddSettings(fs, settings.Rejoin, o)
+	fs.StringSliceVar(&o.IgnorePreflight, "ignore-preflight-errors", nil, "with --statefulset: `CHECKS` whose errors are ignored, or all")
 	fs.BoolVar(&o.DryRun, "dry-run", false, "only show what would be done")
 	fs.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation")
 }
@@ -93,6 +97,9 @@ func (o *RejoinOptions) Run(ctx context.Context, name string) error {
 }
 
 func (o *RejoinOptions) rejoin(ctx context.Context, f *fleet.Fleet, name string) error {
+	if f.Set != nil {
+		return o.rejoinSet(ctx, f, name)
+	}
 	plan, err := rejoin.NewPlan(ctx, f, rejoin.Request{Node: name, ClusterID: o.ClusterID, Mode: o.Mode, Reconnect: o.Sync, Settings: o})
 	if err != nil {
 		return err

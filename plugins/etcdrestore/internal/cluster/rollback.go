@@ -75,6 +75,8 @@ func (o *RollbackOptions) AddFlags(fs *pflag.FlagSet) {
 func (o *RollbackOptions) Validate(args []string) error {
 	hasRestoreFlags := o.Yes || len(o.ExcludeNode) > 0 || len(o.IgnorePreflight) > 0
 	switch {
+	case o.ToOldData && len(args) == 0 && o.StatefulSet.Target != "":
+		return errors.New("--to-old-data needs the RUN: the command prune lists the runs with old data")
 	case o.ToOldData && len(args) == 0:
 		return errors.New("--to-old-data needs the RUN: the command report shows the last one")
 	case !o.ToOldData && hasRestoreFlags:
@@ -94,6 +96,9 @@ func (o *RollbackOptions) Run(ctx context.Context, args []string) error {
 // toOldData restores the data that a finished run has replaced, with a revision above all later ones. It is a new run,
 // with one decision for all nodes.
 func (o *RollbackOptions) toOldData(ctx context.Context, run string) error {
+	if o.StatefulSet.Target != "" {
+		return o.setToOldData(ctx, run)
+	}
 	f, err := cli.Open(ctx, &o.ClusterOptions)
 	if err != nil {
 		return err

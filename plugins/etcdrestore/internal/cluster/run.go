@@ -69,6 +69,7 @@ nodes do not wait for later hooks, and their errors are only warnings.
 	}
 	o.AddFlags(cmd.Flags())
 	command.Section(cmd, "Connection to the nodes", "ssh", "ssh-config", "ssh-sudo", "local", "helper-image", "node-program")
+	command.Section(cmd, "etcd in a StatefulSet", "statefulset", "image", "client-secret")
 	command.Section(cmd, "Lost nodes and members", "exclude-node", "assert-destroyed", "members")
 	command.Section(cmd, "Overriding safety", "ignore-preflight-errors", "skip-hash-check", "no-rollback")
 	command.Section(cmd, "Time limits", "watch-timeout", "serve-timeout", "meet-timeout", "straggler-timeout", "hold", "grace-period")
@@ -163,6 +164,9 @@ func (o *RunOptions) Validate() (err error) {
 
 // Run restores the control plane.
 func (o *RunOptions) Run(ctx context.Context) error {
+	if o.StatefulSet.Target != "" {
+		return o.runSet(ctx)
+	}
 	r, err := o.prepare(ctx)
 	if err != nil {
 		return err

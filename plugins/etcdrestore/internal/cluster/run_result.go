@@ -38,10 +38,13 @@ func finish(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, result *
 	}
 	r.destroyed, r.plane = destroyed, plane
 	r.onlyEtcd = r.Ready == nil && (plan == nil || plan.Decision.Snapshot.Kubernetes == "")
+	if f.Set != nil {
+		r.onlyEtcd, r.inSet, r.paused = true, true, f.Set.Reconcilers()
+	}
 	r.aimed, r.rejoin = o.Aimed, func(name string) string { return advice{ClusterOptions: o}.Rejoin(plane, name) }
 	r.change = func(args string) string { return advice{ClusterOptions: o}.changeCluster(plane, args) }
 	if err == nil && r.Outcome == string(journal.Complete) {
-		if plan == nil { // resumed: the nodes have the list
+		if plan == nil && f.Set == nil { // resumed: the nodes have the list
 			excluded = f.LeftOut(ctx, result.Run)
 			r.Excluded = jsonfield.List(excluded)
 		}
@@ -61,7 +64,7 @@ func finish(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, result *
 		p.Line("The files on the nodes are kept for the next attempt. To remove them:")
 		p.Command(o.Command("cleanup"))
 		fmt.Fprint(o.Streams.ErrOut, p.String())
-	case r.over():
+	case r.over() && f.Set == nil:
 		f.Sweep(context.WithoutCancel(ctx))
 	}
 	if err != nil && r.Check == nil {
@@ -92,6 +95,8 @@ type clusterResult struct {
 	destroyed []string               // excluded nodes that the user named as destroyed
 	plane     *topology.ControlPlane // before the restore; nil if it is not known
 	onlyEtcd  bool                   // neither the nodes nor the snapshot show that Kubernetes uses this etcd
+	inSet     bool                   // etcd runs in a StatefulSet
+	paused    []error                // its reconcilers, with their commands
 	command   func(string) string
 	aimed     func(string) string
 	change    func(args string) string // returns a kubectl command that changes the cluster
@@ -138,7 +143,9 @@ func (r clusterResult) Words() string {
 	for _, n := range r.Nodes {
 		p.Fact(n.Node, "%s", nodeWords(n))
 	}
-	if r.DowntimeSeconds > 0 {
+	if r.DowntimeSeconds > 0 && r.inSet {
+		p.Fact("stopped for", "%.0f s, until all members were seen to serve", r.DowntimeSeconds)
+	} else if r.DowntimeSeconds > 0 {
 		p.Fact("stopped for", "%.0f s, until an API server was ready", r.DowntimeSeconds)
 	}
 	if r.Outcome == string(journal.Complete) {
@@ -154,6 +161,9 @@ func (r clusterResult) Words() string {
 		return p.String()
 	}
 	r.restartOthers(&p)
+	if len(r.paused) > 0 {
+		p.Section("If you have paused Argo CD or Flux, resume it.")
+	}
 	r.bringBack(&p)
 	printVersionWarnings(&p, r.versions)
 	printKubelets(&p, r.kubelets, r.Downgrade)
@@ -168,7 +178,11 @@ func (r clusterResult) Words() string {
 	if !r.onlyEtcd {
 		results.PrintWatch(&p, r.aimed)
 	}
-	p.Section("The old data is kept on the nodes. When everything works, remove it:")
+	place := "nodes"
+	if r.inSet {
+		place = "claims"
+	}
+	p.Section("The old data is kept on the %s. When everything works, remove it:", place)
 	p.Command(r.command("prune " + r.Run))
 	return p.String()
 }

@@ -89,6 +89,7 @@ type SaveOptions struct {
 // AddFlags adds the flags to fs.
 func (o *SaveOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ClusterOptions.AddFlags(fs)
+	o.StatefulSet.AddFlags(fs)
 	fs.StringVar(&o.From, "node", "", "save the data of this `NODE` instead of the best one")
 	command.OldName(fs, "from", "node")
 	fs.StringVar(&o.Tail, "tail", "", "without a quorum: `MODE` for the end of the log, include (keep all entries) or committed (keep only entries that are known to be committed)")
@@ -161,6 +162,9 @@ func (o *SaveOptions) request() save.Request {
 func (o *SaveOptions) afterSave(plane *topology.ControlPlane, file string) string {
 	if fleet.Managed(plane) {
 		return results.SafeCopy(file)
+	}
+	if o.StatefulSet.Target != "" {
+		return o.Command("plan " + output.Quote(file))
 	}
 	for _, s := range plane.Verdict.Steps {
 		if s.Do == topology.DoAsk && plane.Verdict.State == topology.StateExternal { // a restore needs the hosts of etcd

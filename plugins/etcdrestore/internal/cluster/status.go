@@ -70,6 +70,7 @@ type StatusOptions struct {
 // AddFlags adds the flags to fs.
 func (o *StatusOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ClusterOptions.AddFlags(fs)
+	o.StatefulSet.AddFlags(fs)
 	o.ChoiceOptions.AddFlags(fs)
 	fs.BoolVar(&o.Watch, "watch", false, "refresh every two seconds, until Ctrl-C")
 	fs.DurationVar(&o.Timeout, "node-timeout", fleet.Timeout, "how long to wait for a node to answer")
@@ -91,7 +92,9 @@ func (o *StatusOptions) Run(ctx context.Context) error {
 		return o.watch(ctx)
 	}
 	asked := "the nodes"
-	if o.HasKubeconfig() {
+	if o.StatefulSet.Target != "" {
+		asked = "the work pods"
+	} else if o.HasKubeconfig() {
 		asked += " and the API server"
 	}
 	answered := o.Waiting(asked + " to answer")
@@ -118,6 +121,9 @@ func (o *StatusOptions) diagnose(ctx context.Context, f *fleet.Fleet) (clusterSt
 	o.hashes = plane.Hashes
 	status := o.newClusterStatus(plane)
 	status.onlyEtcd = withoutKubernetes(plane) && !o.HasKubeconfig()
+	if f.Set != nil {
+		status.onlyEtcd, status.StatefulSet = true, f.Set.String()
+	}
 	if f.Why != nil {
 		status.Next = append(remedy(f.Why), status.Next...)
 	}
@@ -129,6 +135,8 @@ type clusterStatus struct {
 	cli.TypeMeta
 	*topology.ControlPlane
 	Next []string `json:"next"` // commands to run next, in this order
+
+	StatefulSet string `json:"statefulSet,omitempty"` // NAMESPACE/NAME, with --statefulset
 
 	here     bool // only this machine was asked
 	onlyEtcd bool // neither the hosts nor a kubeconfig show Kubernetes, so the text leaves it out

@@ -36,7 +36,7 @@ func (s clusterStatus) Words() string {
 func (s clusterStatus) headWords(p *page.Page) {
 	title := "CONTROL PLANE"
 	if s.onlyEtcd {
-		title = "ETCD"
+		title = page.Joined(" ", "ETCD", s.StatefulSet)
 	} else if s.Kubernetes != nil {
 		title = page.Joined(" ", title, s.Kubernetes.Cluster)
 	}
@@ -73,7 +73,7 @@ func (s clusterStatus) headWords(p *page.Page) {
 func (s clusterStatus) lacksBackup() bool {
 	serves := s.Verdict.State == topology.StateHealthy || s.Verdict.State == topology.StateDegraded
 	silent := slices.ContainsFunc(s.Nodes, func(n topology.Node) bool { return n.Report == nil })
-	return serves && !silent && len(s.Verdict.Snapshots) == 0
+	return serves && !silent && s.StatefulSet == "" && len(s.Verdict.Snapshots) == 0
 }
 
 // memberNames returns the nodes of members whose names differ from their nodes. Plans contain the names

@@ -4,12 +4,14 @@ package node
 
 import (
 	"fmt"
+	"os"
 	"runtime"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/podmember"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
@@ -40,6 +42,11 @@ as root.`,
   sudo kubectl etcd-restore node runs`,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
 			if err := canBeNode(runtime.GOOS); err != nil || cmd.Name() == install { // node install runs in the pod
+				return err
+			}
+			if inWorkPod() && cmd.Name() != idle {
+				var err error
+				o.member, err = podmember.Read(os.Environ())
 				return err
 			}
 			return enterHost()
@@ -77,6 +84,8 @@ as root.`,
 		NewCmdNodePKI(o),
 		NewCmdNodeInvite(o),
 		NewCmdNodeJoin(o),
+		newCmdNodeIdle(),
+		newCmdNodeVolume(o),
 	)
 	return cmd
 }
@@ -98,6 +107,8 @@ type NodeOptions struct {
 	StateDir string
 
 	Streams cli.Streams
+
+	member *podmember.Member // nil outside a work pod
 }
 
 // NewNodeOptions returns the options for this machine.
@@ -116,7 +127,7 @@ func (o *NodeOptions) Node() kubeadm.Node { return kubeadm.Node{Root: o.RootFS} 
 
 // Config returns where to find the facts about the node.
 func (o *NodeOptions) Config() node.Config {
-	return node.Config{Root: o.Node(), Runs: o.StateDir}
+	return node.Config{Root: o.Node(), Runs: o.StateDir, Member: o.member}
 }
 
 // kubeconfigs returns the kubeconfig in the flags, or nothing, which means kubeadm's.

@@ -20,6 +20,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/nodevolume"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
@@ -316,6 +317,14 @@ func (o *NodeSaveOptions) sayWhy(f *node.Facts) {
 
 // saveOldData creates a snapshot of the data that a run has replaced.
 func (o *NodeSaveOptions) saveOldData(ctx context.Context) error {
+	if o.member != nil {
+		run, err := nodevolume.Open(o.member, o.OldDataOf)
+		if err != nil {
+			return err
+		}
+		dir, wal := run.OldData()
+		return o.salvageFrom(ctx, salvage.Source{Dir: dir, WALDir: wal}, dir)
+	}
 	folder, run, err := o.open([]string{o.OldDataOf})
 	if err != nil {
 		return err

@@ -1,0 +1,63 @@
+package nodeapi
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/nodevolume"
+)
+
+// VolumeAction is what a work pod does on the claim of its member.
+type VolumeAction string
+
+// The actions. Except for Describe, each is a method of [nodevolume.Run].
+const (
+	Describe    VolumeAction = "describe"
+	Stage       VolumeAction = "stage"
+	Unstage     VolumeAction = "unstage"
+	SetAside    VolumeAction = "set-aside"
+	PutBack     VolumeAction = "put-back"
+	Prove       VolumeAction = "prove"
+	Place       VolumeAction = "place"
+	AddLearner  VolumeAction = "join"
+	Promote     VolumeAction = "promote"
+	PruneVolume VolumeAction = "prune"
+)
+
+// VolumeRequest is a request to a work pod. It is sent on standard input, so that no list of processes shows it.
+type VolumeRequest struct {
+	Action  VolumeAction
+	Run     string
+	Timeout time.Duration // for an action that waits for etcd; 0: none
+
+	RootHash string             `json:",omitzero"` // for Describe
+	Plan     noderestore.Plan   `json:",omitzero"` // for Stage
+	Snapshot string             `json:",omitzero"` // for Stage: the path in the work pod
+	Cluster  nodevolume.Cluster `json:",omitzero"` // for AddLearner and Promote
+}
+
+// ChangeVolume lets a work pod carry out an action.
+func (c Client) ChangeVolume(ctx context.Context, r VolumeRequest) error {
+	text, err := json.Marshal(r)
+	if err != nil {
+		return err
+	}
+	return c.do(ctx, request{args: command("volume"), stdin: text, timeout: workTimeout})
+}
+
+// Volume describes the claim of a member.
+type Volume struct {
+	nodevolume.Description
+	Kept []nodevolume.Kept
+}
+
+// Volume returns the description of the claim. rootHash is the hash of root's password in a snapshot, or "".
+func (c Client) Volume(ctx context.Context, rootHash string) (Volume, error) {
+	text, err := json.Marshal(VolumeRequest{Action: Describe, RootHash: rootHash})
+	if err != nil {
+		return Volume{}, err
+	}
+	return ask[Volume](ctx, c, request{args: command("volume"), stdin: text, timeout: checkTimeout})
+}

@@ -1,0 +1,145 @@
+package podmember
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"net"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
+)
+
+// Client returns the configuration of a client for the member. Its credentials also work for the other members.
+func (m *Member) Client() etcdclient.Config {
+	cfg := etcdclient.Config{Endpoints: []string{m.endpoint()}, Found: true}
+	cfg.Username, cfg.Password = m.login()
+	if !strings.HasPrefix(cfg.Endpoints[0], "https:") {
+		return cfg
+	}
+	cfg.CAFile = cmp.Or(given("ca.crt"), m.env["ETCDCTL_CACERT"], m.Flag("trusted-ca-file"), m.Flag("cert-file"))
+	cfg.InsecureSkipVerify = cfg.CAFile == "" // with --auto-tls, etcd signs its own certificate
+	cfg.CertFile, cfg.KeyFile = m.certificate()
+	return cfg
+}
+
+// endpoint returns a client URL of this member alone. A member may also advertise the Service of all members.
+func (m *Member) endpoint() string {
+	host := ""
+	if peers := m.URLs("initial-advertise-peer-urls"); len(peers) > 0 {
+		host = parse(peers[0]).Hostname()
+	}
+	for _, advertised := range m.URLs("advertise-client-urls") {
+		if h := parse(advertised).Hostname(); h == host || strings.HasPrefix(h, m.Pod+".") {
+			return advertised
+		}
+	}
+	for _, listen := range m.URLs("listen-client-urls") {
+		if u := parse(listen); u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback() {
+			return u.Scheme + "://" + net.JoinHostPort(host, u.Port())
+		}
+	}
+	return "http://" + net.JoinHostPort(host, "2379")
+}
+
+// parse returns an empty URL for an invalid one, with which etcd would not start.
+func parse(text string) *url.URL {
+	u, err := url.Parse(text)
+	if err != nil {
+		return &url.URL{}
+	}
+	return u
+}
+
+// StableAddress reports whether the member's peer URLs are the same after a restart of its pod.
+func (m *Member) StableAddress() bool {
+	return !slices.ContainsFunc(m.URLs("initial-advertise-peer-urls"), func(u string) bool { return parse(u).Hostname() == AnyAddress })
+}
+
+// RootPassword returns the password with which the pod's scripts log in as root, or "".
+func (m *Member) RootPassword() string {
+	return cmp.Or(content(m.env["ETCD_ROOT_PASSWORD_FILE"]), m.env["ETCD_ROOT_PASSWORD"])
+}
+
+// login returns the user and the password of --client-secret, of the scripts, or of the pod's etcdctl.
+func (m *Member) login() (user, password string) {
+	if password := content(given("password")); password != "" {
+		return cmp.Or(content(given("username")), "root"), password
+	}
+	if password := m.RootPassword(); password != "" {
+		return "root", password
+	}
+	user, password, _ = strings.Cut(m.env["ETCDCTL_USER"], ":")
+	return user, cmp.Or(password, m.env["ETCDCTL_PASSWORD"])
+}
+
+// certificate returns the files of the client certificate with the most rights. etcd takes its common name as the user.
+func (m *Member) certificate() (cert, key string) {
+	if given("tls.crt") != "" {
+		return given("tls.crt"), given("tls.key")
+	}
+	pairs := [][2]string{
+		{m.env["ETCDCTL_CERT"], m.env["ETCDCTL_KEY"]},
+		{m.Flag("cert-file"), m.Flag("key-file")},
+		{m.Flag("peer-cert-file"), m.Flag("peer-key-file")},
+	}
+	for _, pair := range slices.Concat(pairs, m.secretPairs()) {
+		if leaf := forClients(pair); leaf != nil && leaf.Subject.CommonName == "root" {
+			return pair[0], pair[1]
+		}
+	}
+	for _, pair := range pairs {
+		if forClients(pair) != nil {
+			return pair[0], pair[1]
+		}
+	}
+	return "", ""
+}
+
+// mostFiles limits the search in a Secret, which tries each pair of files.
+const mostFiles = 32
+
+// secretPairs returns the pairs of files in each of the pod's Secrets.
+func (m *Member) secretPairs() (pairs [][2]string) {
+	for _, dir := range m.list(VarSecrets) {
+		files, _ := filepath.Glob(filepath.Join(dir, "[^.]*")) // a directory that cannot be read has no certificate
+		files = files[:min(len(files), mostFiles)]
+		for _, cert := range files {
+			for _, key := range files {
+				pairs = append(pairs, [2]string{cert, key})
+			}
+		}
+	}
+	return pairs
+}
+
+// forClients returns the certificate in a pair of files if a client can use it, and otherwise nil.
+func forClients(files [2]string) *x509.Certificate {
+	pair, err := tls.LoadX509KeyPair(files[0], files[1])
+	if err != nil {
+		return nil
+	}
+	if usages := pair.Leaf.ExtKeyUsage; len(usages) > 0 && !slices.Contains(usages, x509.ExtKeyUsageClientAuth) {
+		return nil
+	}
+	return pair.Leaf
+}
+
+// given returns the path of a key of --client-secret, or "" if there is no such key.
+func given(key string) string {
+	path := filepath.Join(ClientDir, key)
+	if _, err := os.Stat(path); err != nil {
+		return ""
+	}
+	return path
+}
+
+// content returns the text in a file without the end of its line, or "". Without it, etcd denies the request.
+func content(path string) string {
+	text, _ := os.ReadFile(path)
+	return strings.TrimRight(string(text), "\r\n")
+}

@@ -1,0 +1,72 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"github.com/etcd-restore/etcd-restore/internal/podmember"
+	"github.com/etcd-restore/etcd-restore/internal/runner"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
+	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
+	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
+)
+
+// inspectMember inspects the member of a StatefulSet from its work pod. The member is like a host that only runs etcd.
+func (l *inspector) inspectMember(ctx context.Context, m *podmember.Member) {
+	f := l.facts
+	f.member, f.Hostname, f.Layout = m, m.Pod, layout.Layout{Name: layout.EtcdOnly}
+	f.Root, f.Manifests.Folder = true, &staticpod.Folder{}
+	f.Kubelet.ConfigErr = fmt.Errorf("a work pod does not see the kubelet: %w", fs.ErrNotExist)
+	f.Etcd = etcdOfMember(m)
+	var parts sync.WaitGroup
+	parts.Go(func() { f.Data = l.data(ctx) })
+	parts.Go(func() { f.Live = l.live(ctx) })
+	parts.Go(func() { f.Certificates = l.certificates(f.Etcd.Files) })
+	parts.Go(func() { f.Runs = restoresOn(m.Data) })
+	parts.Wait()
+}
+
+func etcdOfMember(m *podmember.Member) Etcd {
+	at := func(p podmember.Place) staticpod.Location {
+		return staticpod.Location{Path: p.Path, VolumePath: p.Path}
+	}
+	e := Etcd{Container: m.Container, RunBy: runner.StatefulSet, VersionErr: errors.New("etcd does not answer")}
+	e.Storage.Data = at(m.Data)
+	if m.WAL != nil {
+		e.Storage.WAL = new(at(*m.WAL))
+	}
+	e.readFlags()
+	e = e.InUnit("", nil)
+	e.Files = slices.DeleteFunc(e.Files, func(f kubeadm.Files) bool { return f.CA == "" })
+	return e
+}
+
+// restoresOn returns the restores that have put their data on a claim. The workstation knows the unfinished runs.
+func restoresOn(data podmember.Place) Runs {
+	r := Runs{Path: data.Runs()}
+	dirs, err := os.ReadDir(r.Path)
+	if !errors.Is(err, fs.ErrNotExist) {
+		r.Err = err
+	}
+	for _, dir := range dirs {
+		path := filepath.Join(r.Path, dir.Name(), podmember.PlanFile)
+		info, err := os.Stat(path)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		plan, readErr := os.ReadFile(path)
+		if r.Err = errors.Join(err, readErr); r.Err != nil {
+			return r
+		}
+		state := journal.State{Begun: info.ModTime(), Changed: info.ModTime(), Committed: true, Outcome: journal.Complete}
+		r.Runs = append(r.Runs, journal.Summary{Name: dir.Name(), State: state, Plan: plan})
+	}
+	return r
+}
