@@ -384,6 +384,7 @@ func Table() []Row {
 		{"test/e2e", nil, nil},
 		{"test/e2e/lab", []string{etcdtest}, nil},
 		{"test/e2e/probe", nil, nil},
+		{"test/e2e/etcdset", []string{etcdtest, "test/e2e/lab"}, nil},
 		{"test/e2e/stopat", []string{"test/support/syscalls"}, nil},
 		{"test/errormessages", nil, nil},
 		{"test/support/fleettest", []string{fleet, runstate, apiserver, proof, topology, transport, local, etcdtest, "test/support/nodetest"}, nil},

@@ -4,18 +4,22 @@
 package main
 
 import (
+	"flag"
 	"fmt"
 	"os"
 )
 
-const usage = `usage: image OUT.tar NAME:TAG ENTRYPOINT|- PATH=FILE...`
+const usage = `usage: image [-user ID] OUT.tar NAME:TAG ENTRYPOINT|- PATH=FILE...`
 
 func main() {
-	if len(os.Args) < 5 {
+	user := flag.String("user", "", "the user of the image; default: root")
+	flag.Parse()
+	args := flag.Args()
+	if len(args) < 4 {
 		fmt.Fprintln(os.Stderr, usage)
 		os.Exit(2)
 	}
-	if err := write(os.Args[1], os.Args[2], os.Args[3], os.Args[4:]); err != nil {
+	if err := write(args[0], args[1], args[2], *user, args[3:]); err != nil {
 		fmt.Fprintln(os.Stderr, "image:", err)
 		os.Exit(1)
 	}

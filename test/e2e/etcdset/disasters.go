@@ -1,0 +1,157 @@
+package etcdset
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	autoscalingv1 "k8s.io/api/autoscaling/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+)
+
+// LoseVolumes empties the volumes of these pods simultaneously, as if their claims had got new disks. Their containers end
+// without a preStop hook, and start again.
+func (s *Set) LoseVolumes(t etcdtest.T, ordinals ...int) {
+	t.Helper()
+	s.Crash(t, ordinals, func(volume string) {
+		entries, err := os.ReadDir(volume)
+		must(t, err)
+		for _, entry := range entries {
+			must(t, os.RemoveAll(filepath.Join(volume, entry.Name())))
+		}
+	})
+}
+
+// CrashLoop kills all members, and leaves a damaged record at the end of each write-ahead log, as a power failure can. etcd refuses
+// to start with it, but all acknowledged writes are intact.
+func (s *Set) CrashLoop(t etcdtest.T) {
+	t.Helper()
+	s.Crash(t, []int{0, 1, 2}, func(volume string) { must(t, damageLog(volume)) })
+	s.AwaitCrashes(t, 0, 1, 2)
+}
+
+// AwaitCrashes waits until the kubelet delays the next start of the containers of these pods, or they have just ended again.
+func (s *Set) AwaitCrashes(t etcdtest.T, ordinals ...int) {
+	t.Helper()
+	for _, ordinal := range ordinals {
+		eventually(t, func(ctx context.Context) error {
+			pod, err := s.Kube.CoreV1().Pods(s.Namespace).Get(ctx, Pod(ordinal), metav1.GetOptions{})
+			if err == nil && (restarts(pod) == 0 || pod.Status.ContainerStatuses[0].State.Running != nil) {
+				err = fmt.Errorf("%s/%s is not in a crash loop", s.Namespace, pod.Name)
+			}
+			return err
+		})
+	}
+}
+
+// Crash pauses the containers of these pods, changes their volumes, and kills the containers.
+func (s *Set) Crash(t etcdtest.T, ordinals []int, change func(volume string)) {
+	t.Helper()
+	node, args := s.Lab.Node(1), []string{s.Namespace}
+	for _, ordinal := range ordinals {
+		args = append(args, Pod(ordinal))
+	}
+	processes := strings.Fields(node.Shell(t, `for pod in "${@:2}"; do
+		container=$(crictl ps -q --label "io.kubernetes.pod.namespace=$1" --label "io.kubernetes.pod.name=$pod")
+		crictl inspect -o go-template --template '{{.info.pid}}' "$container"
+	done`, args...))
+	node.Shell(t, `kill -STOP "$@"`, processes...)
+	for _, ordinal := range ordinals {
+		change(s.Volume(t, ordinal))
+	}
+	node.Shell(t, `kill -KILL "$@"`, processes...)
+}
+
+// damageLog writes a record that cannot be decoded after the last record of the write-ahead log on a volume.
+func damageLog(volume string) error {
+	var newest string
+	err := filepath.WalkDir(volume, func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.Name() == OldData {
+			return fs.SkipDir
+		}
+		if filepath.Ext(path) == ".wal" {
+			newest = path
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	log, err := os.OpenFile(newest, os.O_RDWR, 0)
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	// A record begins with eight bytes: its length in the lower seven, and its padding in the highest. The rest of the file is zero.
+	end, header := int64(0), make([]byte, 8)
+	for {
+		if _, err := log.ReadAt(header, end); err != nil {
+			return err
+		}
+		length := int64(binary.LittleEndian.Uint64(header) << 8 >> 8)
+		if length == 0 {
+			break
+		}
+		end += 8 + length + int64(header[7]&7)
+	}
+	_, err = log.WriteAt(append(binary.LittleEndian.AppendUint64(nil, 64), bytes.Repeat([]byte{0xff}, 64)...), end)
+	return err
+}
+
+// OldData is the directory on a volume in which a restore keeps the old data.
+const OldData = ".etcd-restore"
+
+// Scale sets the number of replicas, like a reconciler or a user. It does not wait for the pods.
+func (s *Set) Scale(t etcdtest.T, replicas int32) {
+	t.Helper()
+	scale := &autoscalingv1.Scale{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: Name}, Spec: autoscalingv1.ScaleSpec{Replicas: replicas}}
+	eventually(t, func(ctx context.Context) error {
+		_, err := s.Kube.AppsV1().StatefulSets(s.Namespace).UpdateScale(ctx, Name, scale, metav1.UpdateOptions{FieldManager: "reconciler"})
+		return err
+	})
+}
+
+// AwaitStopped waits until all pods of the StatefulSet are gone.
+func (s *Set) AwaitStopped(t etcdtest.T) {
+	t.Helper()
+	eventually(t, func(ctx context.Context) error {
+		pods, err := s.Kube.CoreV1().Pods(s.Namespace).List(ctx, metav1.ListOptions{LabelSelector: "app=" + Name})
+		if err == nil && len(pods.Items) > 0 {
+			err = fmt.Errorf("%s has %d pods", s.Target(), len(pods.Items))
+		}
+		return err
+	})
+}
+
+// AwaitRemovable waits until every member accepts the removal of another. etcd refuses it while a member has been connected for
+// less than five seconds, so a preStop hook would have no effect. It then refuses additions, too, which this function tries.
+func (s *Set) AwaitRemovable(t etcdtest.T) {
+	t.Helper()
+	for ordinal := range Members {
+		eventually(t, func(ctx context.Context) error {
+			client, err := s.newClient(ordinal)
+			if err != nil {
+				return err
+			}
+			defer client.Close()
+			list, err := client.MemberList(ctx)
+			if err != nil {
+				return err
+			}
+			// The address is in use, so etcd adds nothing.
+			if _, err = client.MemberAdd(ctx, list.Members[0].PeerURLs); !errors.Is(err, rpctypes.ErrPeerURLExist) {
+				return fmt.Errorf("%s does not accept changes of the members: %w", Pod(ordinal), err)
+			}
+			return nil
+		})
+	}
+}

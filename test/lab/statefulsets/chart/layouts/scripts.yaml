@@ -1,0 +1,29 @@
+# Like Bitnami from chart 11: the entrypoint of the image starts etcd, and root has a password.
+suffix: .{{ .Release.Namespace }}.svc.cluster.local
+rootPassword: only-in-the-lab
+podSecurityContext: {fsGroup: 1001}
+volumes: [{name: empty-dir, emptyDir: {}}]
+container:
+  image: lab.test/etcd:scripts
+  env:
+  - {name: BITNAMI_DEBUG, value: "false"}
+  - {name: MY_POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+  - {name: MY_POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+  - {name: MY_STS_NAME, value: "{{ .Release.Name }}"}
+  - {name: ETCD_ON_K8S, value: "yes"}
+  - {name: ETCD_START_FROM_SNAPSHOT, value: "no"}
+  - {name: ETCD_DISASTER_RECOVERY, value: "{{ ternary `yes` `no` .Values.disasterRecovery }}"}
+  - {name: ETCD_NAME, value: $(MY_POD_NAME)}
+  - {name: ETCD_DATA_DIR, value: /bitnami/etcd/data}
+  - {name: ETCD_LISTEN_PEER_URLS, value: "http://0.0.0.0:2380"}
+  - {name: ETCD_LISTEN_CLIENT_URLS, value: "http://0.0.0.0:2379"}
+  - {name: ETCD_ADVERTISE_CLIENT_URLS, value: "http://$(MY_POD_NAME).{{ include `domain` . }}:2379"}
+  - {name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: "http://$(MY_POD_NAME).{{ include `domain` . }}:2380"}
+  - {name: ETCD_INITIAL_CLUSTER, value: "{{ include `peers` . }}"}
+  - {name: ETCD_INITIAL_CLUSTER_TOKEN, value: etcd-cluster-k8s}
+  - {name: ETCD_CLUSTER_DOMAIN, value: "{{ include `domain` . }}"}
+  - {name: ALLOW_NONE_AUTHENTICATION, value: "no"}
+  - {name: ETCD_ROOT_PASSWORD, valueFrom: {secretKeyRef: {name: "{{ .Release.Name }}", key: etcd-root-password}}}
+  securityContext: {runAsUser: 1001, runAsGroup: 1001, runAsNonRoot: true, readOnlyRootFilesystem: true}
+  readinessProbe: {httpGet: {path: /readyz, port: client}, periodSeconds: 1, timeoutSeconds: 5}
+  volumeMounts: [{name: empty-dir, mountPath: /tmp, subPath: tmp-dir}, {name: data, mountPath: /bitnami/etcd}]

@@ -1,0 +1,20 @@
+# A layout sets these values. Helm renders "container", "volumes" and "configFile" as templates.
+container: {}
+volumes: []
+configFile: ""       # the configuration file of one member; "": there is none
+podSecurityContext: {}
+podManagementPolicy: Parallel
+gracePeriod: 5       # seconds
+scheme: http
+suffix: ""           # of the peers' host names, after POD.SERVICE
+certificates: false  # create the Secrets for TLS
+rootPassword: ""
+
+# Tests set these values.
+generation: 0        # a new value restarts the pods
+labels: {}           # of the StatefulSet
+annotations: {}      # of the StatefulSet
+ownerReferences: []
+disasterRecovery: false
+emptyDir: false
+whenScaled: Retain
