@@ -21,6 +21,7 @@ const (
 	PutBack     VolumeAction = "put-back"
 	Prove       VolumeAction = "prove"
 	Place       VolumeAction = "place"
+	MayJoin     VolumeAction = "may-join"
 	AddLearner  VolumeAction = "join"
 	Promote     VolumeAction = "promote"
 	PruneVolume VolumeAction = "prune"
@@ -35,7 +36,7 @@ type VolumeRequest struct {
 	RootHash string             `json:",omitzero"` // for Describe
 	Plan     noderestore.Plan   `json:",omitzero"` // for Stage
 	Snapshot string             `json:",omitzero"` // for Stage: the path in the work pod
-	Cluster  nodevolume.Cluster `json:",omitzero"` // for AddLearner and Promote
+	Cluster  nodevolume.Cluster `json:",omitzero"` // for MayJoin, AddLearner and Promote
 }
 
 // ChangeVolume lets a work pod carry out an action.

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/etcd-restore/etcd-restore/internal/logerror"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 )
@@ -23,10 +24,15 @@ func (w *WorkPod) Complete(ctx context.Context, a *topology.Answer) {
 	if first := s.Record.committedRevision(); first > 0 && w == s.Members[0] { // all claims may have been replaced since
 		r.Evidence = append(r.Evidence, revision.Evidence{Source: "the record of run " + s.Record.Run, Revision: first})
 	}
-	if r.Health.Error != "" {
+	if Denied(r) {
+		r.Health.Error += "; " + credentials
+	} else if r.Health.Error != "" {
 		r.Etcd.Ended = w.ended(ctx)
 	}
 }
+
+// Denied reports whether a member runs, and refuses the credentials of its work pod.
+func Denied(r *topology.Report) bool { return r.Health.Reason == reason.EtcdDenied }
 
 // ended returns why etcd's container does not run, or "" if it runs or that is not known.
 func (w *WorkPod) ended(ctx context.Context) string {

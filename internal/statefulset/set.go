@@ -143,6 +143,9 @@ func (s *Set) count(ctx context.Context) (int, error) {
 	return count, nil
 }
 
+// Replicas returns the replicas that the StatefulSet had when it was opened.
+func (s *Set) Replicas() int { return replicasOf(s.Object) }
+
 func replicasOf(s *appsv1.StatefulSet) int {
 	if s.Spec.Replicas == nil {
 		return 1

@@ -45,9 +45,11 @@ func (w *WorkPod) manifest(node string, missing []string) *corev1.Pod {
 		c.VolumeMounts = append(c.VolumeMounts, corev1.VolumeMount{Name: name, MountPath: path})
 	}
 	add(manager, "/var/lib", emptyDir()) // for snapshots on their way, which then need no space on the claim
-	if s.options.ClientSecret != "" {
-		add(manager+"-client", podmember.ClientDir, corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{SecretName: s.options.ClientSecret}})
+	client := &corev1.SecretVolumeSource{SecretName: s.options.ClientSecret}
+	if client.SecretName == "" { // Kamaji's pods do not mount the certificate of root
+		client.SecretName, client.Optional = s.Name+"-root-client-certs", new(true)
 	}
+	add(manager+"-client", podmember.ClientDir, corev1.VolumeSource{Secret: client})
 	spec.Containers, spec.InitContainers, spec.NodeName = []corev1.Container{c}, nil, node
 	spec.RestartPolicy, spec.TerminationGracePeriodSeconds, spec.AutomountServiceAccountToken = corev1.RestartPolicyNever, new(int64(2)), new(false)
 	spec.Hostname, spec.Subdomain, spec.HostPID, spec.ShareProcessNamespace = "", "", false, nil

@@ -19,6 +19,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/internal/podexec"
+	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
@@ -59,6 +60,9 @@ func (w *WorkPod) running(ctx context.Context) (string, error) {
 	}
 	if err != nil {
 		_ = w.delete() // it ends by itself
+		if errors.Is(err, errDeleted) {
+			err = fmt.Errorf("%w: %w", transport.ErrConnection, err)
+		}
 		return "", fmt.Errorf("the work pod for %s: %w", w.pod, err)
 	}
 	return w.name, nil
@@ -91,8 +95,14 @@ func (w *WorkPod) create(ctx context.Context) error {
 	return nil
 }
 
-// errEnded is returned for a work pod that has ended or was deleted. Another one can replace it.
-var errEnded = errors.New("it has ended")
+// Errors of a work pod that another one can replace.
+var (
+	errEnded   = errors.New("it has ended")
+	errDeleted = fmt.Errorf("%w: another user or program has deleted it", errEnded)
+)
+
+// credentials is the hint if etcd refuses a work pod.
+const credentials = "give a Secret with tls.crt and tls.key, or the password, of etcd's user root: --client-secret NAME"
 
 // state returns nil if the work pod runs.
 func (w *WorkPod) state(ctx context.Context) error {
@@ -100,7 +110,7 @@ func (w *WorkPod) state(ctx context.Context) error {
 	p, err := s.kube.CoreV1().Pods(s.Namespace).Get(ctx, w.name, metav1.GetOptions{})
 	switch {
 	case apierrors.IsNotFound(err), err == nil && p.DeletionTimestamp != nil:
-		return fmt.Errorf("%w: another user or program has deleted it", errEnded)
+		return errDeleted
 	case err != nil:
 		return s.explain("get pods", err)
 	}
@@ -164,7 +174,10 @@ func (w *WorkPod) Run(ctx context.Context, c transport.Command) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case errors.As(err, &exit) && exit.Code != podexec.Killed && w.runs(ctx):
-		return out.Err(exit.Code)
+		if err = out.Err(exit.Code); errors.Is(err, etcdclient.ErrDenied) {
+			return hint.New(err, credentials)
+		}
+		return err
 	case errors.As(err, &exit):
 		return fmt.Errorf("%s: %w: its work pod was deleted, or memory was short", w.pod, transport.ErrConnection)
 	case apierrors.IsNotFound(err):

@@ -23,6 +23,18 @@ type Cluster struct {
 	Endpoints []string // of the other members
 }
 
+// MayJoin checks that the cluster answers, and lets the work pod change its members. It changes nothing.
+func (r *Run) MayJoin(ctx context.Context, c Cluster) error {
+	return r.retry(ctx, c, func(client *etcdclient.Client, via etcdclient.MemberStatus, _ *etcdclient.Member) error {
+		raw, err := client.Raw(via.Endpoint)
+		if err != nil {
+			return err
+		}
+		_, err = raw.RoleList(ctx) // it needs the role root, too
+		return client.Explain(ctx, via.Endpoint, err)
+	})
+}
+
 // Join replaces the member by a learner, and gives it the beginning of a log. With that, etcd joins the cluster even if its
 // flags tell it to create a new one.
 func (r *Run) Join(ctx context.Context, c Cluster) error {

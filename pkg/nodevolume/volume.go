@@ -1,6 +1,7 @@
 package nodevolume
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -159,6 +160,9 @@ func (r *Run) lock(ctx context.Context) (unlock func(), err error) {
 // PutBack undoes SetAside. If another program has removed the barrier, it leaves both data directories where they are.
 func (r *Run) PutBack() error {
 	if r.blocked() {
+		if text, err := os.ReadFile(r.live()); err != nil || !bytes.Equal(text, r.barrier()) {
+			return err // the barrier of a run that was given up stays
+		}
 		errs := []error{r.move(r.logOf("old"), r.liveLog())}
 		for _, file := range r.scriptFiles() {
 			errs = append(errs, r.move(r.file("old", filepath.Base(file)), file))

@@ -266,7 +266,7 @@ func TestJoin(t *testing.T) {
 	etcd := c.Members[2]
 	etcd.Stop(t)
 	r, err := Open(layouts()["a separate log"].on(t, etcd), "20300101T000000Z-0000")
-	kit.Must(t, err, r.Join(t.Context(), cluster))
+	kit.Must(t, err, r.MayJoin(t.Context(), cluster), r.Join(t.Context(), cluster))
 	added := r.liveMember(t.Context())
 	if kit.Must(t, r.Join(t.Context(), cluster)); r.liveMember(t.Context()) != added {
 		t.Error("a repeated request has added another member")

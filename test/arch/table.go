@@ -276,7 +276,7 @@ func Table() []Row {
 			follow, hint, nodeapi, runstate, runsettings, ctxio, typedjson, components, downgrade, machines, noderun, journal, membership, noderest, preflight,
 			restore, revision, schema, snapshot, topology, transport, workflow,
 		}, silent()},
-		{statefulset, []string{hint, logerror, podexec, podmember, runstate, journal, preflight, revision, topology, transport}, silent()},
+		{statefulset, []string{etcdclient, hint, logerror, podexec, podmember, runstate, journal, preflight, revision, topology, transport}, silent()},
 
 		// The procedures of a workstation.
 		{fleet, []string{

@@ -29,6 +29,10 @@ const (
 type Plan struct {
 	recovery.Plan
 	StatefulSet statefulset.Facts `json:"statefulSet"`
+
+	// The state to which a rollback returns.
+	ScaledUp bool `json:"scaledUp"`
+	Served   bool `json:"served"` // a quorum served
 }
 
 // Decode reads a plan. It returns an error for unknown fields, because a later version may rely on them.
@@ -99,7 +103,7 @@ func NewRestore(ctx context.Context, f *fleet.Fleet, r Request) (*Restore, error
 		if was, now := r.Stored.StatefulSet, f.Set.Facts(); was.Target != now.Target || was.Template != now.Template {
 			return nil, hint.New(fmt.Errorf("%w: the plan is for another pod template, that of %s", statefulset.ErrChanged, was.Target), "make a new plan")
 		}
-		r.Stored.StatefulSet = f.Set.Facts()
+		p.takeState()
 		return p, r.Stored.CheckUnchanged(in)
 	}
 	made, err := recovery.Make(ctx, in)
@@ -108,8 +112,14 @@ func NewRestore(ctx context.Context, f *fleet.Fleet, r Request) (*Restore, error
 	}
 	made.Kind = KindRestore
 	made.Estimates.SpaceBytes -= made.Decision.Snapshot.Size // the snapshot is not sent to the claim
-	p.Plan = &Plan{Plan: *made, StatefulSet: f.Set.Facts()}
+	p.Plan = &Plan{Plan: *made}
+	p.takeState()
 	return p, nil
+}
+
+func (p *Restore) takeState() {
+	set, v := p.fleet.Set, p.Plane.Verdict
+	p.StatefulSet, p.ScaledUp, p.Served = set.Facts(), set.Replicas() > 0, v.Serving >= max(v.Quorum, 1)
 }
 
 // input returns the reports of all pods. Each pod becomes a member, whatever it is now.

@@ -70,12 +70,21 @@ func NewRejoin(ctx context.Context, f *fleet.Fleet, r RejoinRequest) (*Rejoin, e
 	for _, n := range others {
 		p.Endpoints = append(p.Endpoints, n.Report.Health.Endpoint)
 	}
+	var denied error
+	if len(others) > 0 {
+		denied = nodeapi.On(w).ChangeVolume(ctx, nodeapi.VolumeRequest{Action: nodeapi.MayJoin, Run: id, Timeout: fleet.Timeout, Cluster: p.cluster()})
+	}
 	_, err = preflight.Evaluate(ctx, slices.Concat(f.Set.Checks(false), volumeChecks(f.Set, volume), []preflight.Check{
 		statefulset.Check("NoRunInProgress", true, unfinished(f, false)),
 		statefulset.Check("Quorum", true, p.lacksQuorum(f, others)),
+		statefulset.Check("Credentials", true, denied),
 		statefulset.Check("NewerData", false, p.newerData(f, target, others)),
 	}), r.Ignore)
 	return p, err
+}
+
+func (p *Rejoin) cluster() nodevolume.Cluster {
+	return nodevolume.Cluster{ID: p.ClusterID, Endpoints: p.Endpoints}
 }
 
 // others returns the other voters that serve the cluster of the plan.
@@ -131,7 +140,7 @@ func (d *driver) rejoinPhases(p *Rejoin) ([]workflow.Phase, error) {
 		return nil, fmt.Errorf("%w: %q is not a pod of %s", recovery.ErrPlan, p.Pod, d.Set)
 	}
 	do := func(action nodeapi.VolumeAction, limit time.Duration) func(context.Context) error {
-		r := nodeapi.VolumeRequest{Action: action, Timeout: limit, Cluster: nodevolume.Cluster{ID: p.ClusterID, Endpoints: p.Endpoints}}
+		r := nodeapi.VolumeRequest{Action: action, Timeout: limit, Cluster: p.cluster()}
 		return func(ctx context.Context) error { return d.change(ctx, w, r) }
 	}
 	stillQuorate := func(ctx context.Context) error { // the confirmation may have taken long

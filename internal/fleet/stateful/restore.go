@@ -135,12 +135,20 @@ func (r *restoring) start(ctx context.Context) error { return r.Set.Start(ctx, r
 
 // startOld scales up again. If someone else has chosen another number of replicas, that number stays.
 func (r *restoring) startOld(ctx context.Context) error {
-	err := r.start(ctx)
-	if errors.Is(err, statefulset.ErrChanged) {
-		r.Say("warning: %v", err)
+	if !r.plan.ScaledUp {
 		return nil
 	}
-	return err
+	err := r.start(ctx)
+	if err != nil && !errors.Is(err, statefulset.ErrChanged) {
+		return err
+	}
+	if err == nil && r.plan.Served {
+		err = r.awaitServing(ctx, "", r.Set.Names()...)
+	}
+	if err != nil {
+		r.Say("warning: the old data is in place, but %v", err)
+	}
+	return nil
 }
 
 func (r *restoring) serves(ctx context.Context) error {

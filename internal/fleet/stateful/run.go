@@ -253,7 +253,7 @@ func (d *driver) onAll(action nodeapi.VolumeAction) func(context.Context) error 
 	}
 }
 
-// awaitServing waits until pods are ready, and their members serve a cluster.
+// awaitServing waits until pods are ready, and their members serve a cluster, or any cluster if that is "".
 func (d *driver) awaitServing(ctx context.Context, cluster string, pods ...string) error {
 	if err := d.Set.AwaitReady(ctx, d.Serve, pods...); err != nil {
 		return err
@@ -266,9 +266,9 @@ func (d *driver) awaitServing(ctx context.Context, cluster string, pods ...strin
 			switch a := fleet.Ask(ctx, w, fleet.Timeout); {
 			case a.Err != nil:
 				return statefulset.Waiting(a.Err)
-			case !a.Report.Health.Serves || a.Report.Data.ClusterID != cluster:
+			case !a.Report.Health.Serves && !statefulset.Denied(a.Report), cluster != "" && a.Report.Data.ClusterID != cluster:
 				why := cmp.Or(a.Report.Etcd.Ended, a.Report.Health.Error, "it has no leader, or is in cluster "+a.Report.Data.ClusterID)
-				return statefulset.Waiting(hint.New(fmt.Errorf("%s does not serve cluster %s: %s", w.Name(), cluster, why), "see why: %s", d.Set.Kubectl("logs %s", w.Name())))
+				return statefulset.Waiting(hint.New(fmt.Errorf("%s does not serve: %s", w.Name(), why), "see why: %s", d.Set.Kubectl("logs %s", w.Name())))
 			}
 			return nil
 		})

@@ -82,8 +82,7 @@ func (p *plannedSet) check(ctx context.Context) error {
 }
 
 func (p *plannedSet) report() clusterPlanReport {
-	v := p.Plane.Verdict
-	return clusterPlanReport{plan: &p.Plan.Plan, set: p.Restore, now: p.Plane.Time, asked: p.checked, serves: v.Serving >= max(v.Quorum, 1), onlyEtcd: true}
+	return clusterPlanReport{plan: &p.Plan.Plan, set: p.Restore, now: p.Plane.Time, asked: p.checked, serves: p.Served, onlyEtcd: true}
 }
 
 // planSet prints the plan, even if the checks fail.

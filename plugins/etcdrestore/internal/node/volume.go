@@ -62,6 +62,8 @@ func (o *NodeOptions) changeVolume(ctx context.Context, r nodeapi.VolumeRequest)
 		return run.Prove(ctx)
 	case nodeapi.Place:
 		return run.Place(ctx)
+	case nodeapi.MayJoin:
+		return run.MayJoin(ctx, r.Cluster)
 	case nodeapi.AddLearner:
 		return run.Join(ctx, r.Cluster)
 	case nodeapi.Promote:
