@@ -23,7 +23,7 @@ import (
 //
 // If the leader has sent a snapshot instead of the entries, Forgotten checks whether it contains the name.
 // This is a strong sign, but not a proof, because a new voting member can have published its name just before
-// the snapshot. Once etcd has removed the first segment of the log, Forgotten returns false.
+// the snapshot. Once etcd has removed the first segment of the log, or that snapshot, Forgotten returns false.
 func Forgotten(dir, walDir string) (bool, error) {
 	if walDir == "" {
 		walDir = WALDir(dir)

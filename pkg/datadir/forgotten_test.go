@@ -19,7 +19,8 @@ func TestForgotten(t *testing.T) {
 		for _, kept := range []string{"10000", "10"} { // number of entries after which etcd creates a snapshot
 			t.Run(fmt.Sprintf("%s/%s", version, kept), func(t *testing.T) {
 				t.Parallel()
-				c := etcdtest.New(t, etcdtest.Config{Version: version, Args: []string{"--snapshot-count=" + kept}})
+				args := []string{"--snapshot-count=" + kept, "--max-snapshots=0"} // etcd would remove the snapshot that it has received
+				c := etcdtest.New(t, etcdtest.Config{Version: version, Args: args})
 				c.Start(t)
 				c.Join(t)
 				c.Join(t)
