@@ -23,7 +23,7 @@ func (workstation) AskKubernetes(context.Context) (*topology.Kubernetes, error) 
 }
 
 func (workstation) ThroughKubernetes() bool { return false }
-func (workstation) Program() string { return "kubectl etcd-restore" }
+func (workstation) Program() string         { return "kubectl etcd-restore" }
 
 func (w workstation) Command(words string) string                       { return w.Program() + " " + words }
 func (workstation) Say(string, ...any)                                  {}
