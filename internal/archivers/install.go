@@ -29,6 +29,7 @@ type Installation struct {
 
 	workstation fleet.Workstation
 	explain     func(error) error
+	confirm     func(context.Context) error // waits for more proof after the pods are ready; may be nil
 	begun       time.Time
 }
 
@@ -111,6 +112,9 @@ func (in *Installation) await(ctx context.Context, left time.Duration) (ready ar
 			last = p.Says
 		}
 	})
+	if err == nil && in.confirm != nil {
+		err = in.confirm(ctx)
+	}
 	return ready, err
 }
 

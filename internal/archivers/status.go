@@ -48,6 +48,9 @@ func StatusOf(plane *topology.ControlPlane) *Status {
 			continue
 		}
 		s := *n.Report.Archiver
+		if n.Report.Etcd.Runner().ByController() {
+			return StatusOfSet(n.Report.Archive, s, plane.Time)
+		}
 		if a == nil {
 			a = &Status{Time: plane.Time}
 		}

@@ -74,7 +74,11 @@ func (f *Fleet) survey(ctx context.Context, requests *HeadStart, r SurveyRequest
 func (f *Fleet) collect(ctx context.Context, requests *HeadStart, r SurveyRequest) (topology.Input, error) {
 	in := topology.Input{Time: time.Now().UTC().Truncate(time.Second), Hashes: r.Hashes, Err: f.Why, ThroughKubernetes: f.ThroughKubernetes()}
 	snapshots := inBackground(func() []topology.Snapshot { return readSnapshots(r.Snapshots) })
+	archiver := inBackground(func() *statefulset.ArchiverState { return f.archiverOfSet(ctx) })
 	in.Answers = requests.answers(f.All)
+	if state, at := archiver.wait(), slices.IndexFunc(in.Answers, func(a topology.Answer) bool { return a.Report != nil }); state != nil && at >= 0 {
+		in.Answers[at].Report.Archiver, in.Answers[at].Report.Archive = &state.Status, state.URL
+	}
 	for _, n := range f.Failed {
 		switch {
 		case n.Pod:
@@ -100,6 +104,15 @@ func (f *Fleet) collect(ctx context.Context, requests *HeadStart, r SurveyReques
 	}
 	in.Snapshots = snapshots.wait()
 	return in, ctx.Err()
+}
+
+// archiverOfSet returns the state of a StatefulSet's archiver. It returns nil if there is none, or if that is not known.
+func (f *Fleet) archiverOfSet(ctx context.Context) *statefulset.ArchiverState {
+	if f.Set == nil {
+		return nil
+	}
+	state, _ := f.Set.Archiver().State(ctx) // archive status reports the error
+	return state
 }
 
 // refusalTime is how long a survey waits for the API server even without a quorum. Within that time, the address may

@@ -9,6 +9,9 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
+// Spool is the directory in the pod of an archiver for changes that are not archived yet.
+const Spool = "/var/spool/etcd-archive"
+
 // FromSecret returns an environment variable with a value of a Secret. The Secret need not contain it.
 func FromSecret(variable, secret, key string) corev1.EnvVar {
 	return corev1.EnvVar{Name: variable, ValueFrom: &corev1.EnvVarSource{SecretKeyRef: &corev1.SecretKeySelector{

@@ -73,16 +73,21 @@ const requestTimeout = 15 * time.Second
 
 // Open reads a StatefulSet. It changes nothing.
 func Open(ctx context.Context, config *rest.Config, t Target, o Options) (*Set, error) {
+	s, err := connect(config, t, o)
+	if err != nil {
+		return nil, err
+	}
+	return s, s.read(ctx)
+}
+
+// connect returns a Set that has not been read.
+func connect(config *rest.Config, t Target, o Options) (*Set, error) {
 	config = rest.CopyConfig(config)
 	config.UserAgent, config.QPS, config.WarningHandler, config.Timeout = manager, -1, rest.NoWarnings{}, 0
 	limited := rest.CopyConfig(config)
 	limited.Timeout = requestTimeout
 	kube, err := kubernetes.NewForConfig(limited)
-	if err != nil {
-		return nil, err
-	}
-	s := &Set{Target: t, kube: kube, config: config, options: o}
-	return s, s.read(ctx)
+	return &Set{Target: t, kube: kube, config: config, options: o}, err
 }
 
 func (s *Set) read(ctx context.Context) (err error) {

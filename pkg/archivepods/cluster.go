@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -13,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
@@ -27,6 +29,8 @@ const manager = "etcd-restore"
 type Cluster struct {
 	kube    kubernetes.Interface
 	objects dynamic.Interface
+
+	deployment types.NamespacedName // zero for the DaemonSet of the control plane
 }
 
 // Connect returns a client for the cluster. It does not contact the API server yet.
@@ -36,15 +40,17 @@ func Connect(config *rest.Config) (*Cluster, error) {
 		return nil, err
 	}
 	objects, err := dynamic.NewForConfig(config)
-	return &Cluster{kube, objects}, err
+	return &Cluster{kube: kube, objects: objects}, err
 }
 
 // Data returns the data of the Secret that install has created, or nil if there is none.
-func (c *Cluster) Data(ctx context.Context) (map[string][]byte, error) { return c.Secret(ctx, Name) }
+func (c *Cluster) Data(ctx context.Context) (map[string][]byte, error) {
+	return c.Secret(ctx, c.name())
+}
 
 // Secret returns the data of a Secret, or nil if it does not exist.
 func (c *Cluster) Secret(ctx context.Context, name string) (map[string][]byte, error) {
-	secret, err := c.kube.CoreV1().Secrets(Namespace).Get(ctx, name, metav1.GetOptions{})
+	secret, err := c.kube.CoreV1().Secrets(c.namespace()).Get(ctx, name, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
 		return nil, nil
 	}
@@ -58,14 +64,14 @@ func (c *Cluster) Secret(ctx context.Context, name string) (map[string][]byte, e
 
 // URL returns the URL of the archive to which the archivers write, or "" if none are installed.
 func (c *Cluster) URL(ctx context.Context) (string, error) {
-	set, err := c.kube.AppsV1().DaemonSets(Namespace).Get(ctx, Name, metav1.GetOptions{})
+	set, err := c.workload(ctx)
 	if apierrors.IsNotFound(err) {
 		return "", nil
 	}
 	if err != nil {
 		return "", err
 	}
-	for _, container := range set.Spec.Template.Spec.Containers {
+	for _, container := range set.template.Spec.Containers {
 		if args := container.Args; len(args) > 1 && args[0] == "archive" && !strings.HasPrefix(args[1], "-") {
 			return podspec.Unescape(args[1]), nil
 		}
@@ -79,7 +85,7 @@ type Installation struct {
 	Settings map[string]string // see Config
 	Data     map[string][]byte // of the Secret that install has created; nil: there is none
 
-	set map[string]any // the DaemonSet
+	set map[string]any // the DaemonSet or the Deployment
 }
 
 // Installation returns the current installation. Exists is false if there is none.
@@ -87,20 +93,22 @@ func (c *Cluster) Installation(ctx context.Context) (is Installation, err error)
 	if is.Data, err = c.Data(ctx); err != nil {
 		return is, err
 	}
-	set, err := c.kube.AppsV1().DaemonSets(Namespace).Get(ctx, Name, metav1.GetOptions{})
+	set, err := c.workload(ctx)
 	if apierrors.IsNotFound(err) {
 		return is, nil
 	}
 	if err != nil {
 		return is, err
 	}
-	object, err := podspec.Plain(set)
+	object, err := podspec.Plain(set.object)
 	if err != nil {
 		return is, err
 	}
 	is.Exists, is.set, is.Settings = true, object.Object, map[string]string{}
-	for _, v := range set.Spec.Template.Spec.Containers[0].Env {
-		if v.Name != "TMPDIR" && v.ValueFrom == nil && !strings.HasPrefix(v.Value, secretDir) {
+	variables := set.template.Spec.Containers[0].Env
+	first := slices.IndexFunc(variables, func(v corev1.EnvVar) bool { return v.Name == "TMPDIR" }) // earlier ones are etcd's
+	for _, v := range variables[first+1:] {
+		if v.ValueFrom == nil && !strings.HasPrefix(v.Value, secretDir) {
 			is.Settings[v.Name] = v.Value
 		}
 	}
@@ -128,7 +136,7 @@ func (c *Cluster) BringBack(ctx context.Context, was Installation, applied []*un
 	for _, o := range applied {
 		old := o.DeepCopy()
 		switch {
-		case o.GetKind() == "DaemonSet" && was.Exists:
+		case o.GetKind() != "Secret" && was.Exists:
 			old.Object["spec"] = was.set["spec"]
 		case o.GetKind() == "Secret" && was.Data != nil:
 			data := map[string]any{}
@@ -219,7 +227,7 @@ func (c *Cluster) Image(ctx context.Context) (string, error) {
 
 // Installed reports whether the cluster has archivers.
 func (c *Cluster) Installed(ctx context.Context) (bool, error) {
-	_, err := c.kube.AppsV1().DaemonSets(Namespace).Get(ctx, Name, metav1.GetOptions{})
+	_, err := c.workload(ctx)
 	if apierrors.IsNotFound(err) {
 		return false, nil
 	}
@@ -228,16 +236,19 @@ func (c *Cluster) Installed(ctx context.Context) (bool, error) {
 
 // Remove deletes the archivers, and returns the names of the deleted objects.
 func (c *Cluster) Remove(ctx context.Context) (removed []string, err error) {
-	err = c.kube.AppsV1().DaemonSets(Namespace).Delete(ctx, Name, metav1.DeleteOptions{})
-	if err == nil {
-		removed = append(removed, "daemonset/"+Name)
+	kind, remove := "daemonset/", c.kube.AppsV1().DaemonSets(Namespace).Delete
+	if c.isDeployment() {
+		kind, remove = "deployment/", c.kube.AppsV1().Deployments(c.namespace()).Delete
+	}
+	if err = remove(ctx, c.name(), metav1.DeleteOptions{}); err == nil {
+		removed = append(removed, kind+c.name())
 	} else if !apierrors.IsNotFound(err) {
 		return nil, err
 	}
-	secret, err := c.kube.CoreV1().Secrets(Namespace).Get(ctx, Name, metav1.GetOptions{})
+	secret, err := c.kube.CoreV1().Secrets(c.namespace()).Get(ctx, c.name(), metav1.GetOptions{})
 	if err == nil && secret.Labels["app.kubernetes.io/managed-by"] == manager { // keep a Secret that the user has created
-		if err = c.kube.CoreV1().Secrets(Namespace).Delete(ctx, Name, metav1.DeleteOptions{}); err == nil {
-			removed = append(removed, "secret/"+Name)
+		if err = c.kube.CoreV1().Secrets(c.namespace()).Delete(ctx, c.name(), metav1.DeleteOptions{}); err == nil {
+			removed = append(removed, "secret/"+c.name())
 		}
 	}
 	if apierrors.IsNotFound(err) {

@@ -3,6 +3,8 @@
 //
 // The archivers do not need the API server. On the node, they have access to etcd, to the certificate that
 // kubeadm creates for etcd's health check, and to their spool.
+//
+// For an etcd in a StatefulSet, a Deployment in its namespace runs one archiver.
 package archivepods
 
 import (
@@ -18,6 +20,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/yaml"
 
 	"github.com/etcd-restore/etcd-restore/internal/podspec"
@@ -52,6 +55,11 @@ type Config struct {
 
 	Secret string            // name of an existing Secret; "": create one with Data
 	Data   map[string][]byte // names: KeyName, those of bucket.SecretFiles, and SecretVariables
+
+	// Pod is the pod that a Deployment runs, with the name, namespace and labels of that Deployment. A label below
+	// etcd-restore.io/ identifies it. Its container has access to etcd, and a command that takes the arguments of
+	// etcdctl-snapshot-x. nil: a DaemonSet runs the archivers.
+	Pod *corev1.Pod
 }
 
 // SecretVariables returns the names of the environment variables that the archivers get from the Secret. All
@@ -75,12 +83,16 @@ func (c Config) Objects() ([]*unstructured.Unstructured, error) {
 	if err := yaml.UnmarshalStrict(manifest, set); err != nil {
 		return nil, err
 	}
+	if c.Pod != nil {
+		set.Name, set.Namespace = c.Pod.Name, c.Pod.Namespace
+		maps.Copy(set.Labels, c.Pod.Labels)
+	}
 	var objects []*unstructured.Unstructured
 	if c.Secret == "" {
-		c.Secret = Name
+		c.Secret = set.Name
 		secret, err := podspec.Plain(&corev1.Secret{
 			TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"},
-			ObjectMeta: metav1.ObjectMeta{Name: Name, Namespace: Namespace, Labels: set.Labels},
+			ObjectMeta: metav1.ObjectMeta{Name: set.Name, Namespace: set.Namespace, Labels: set.Labels},
 			Data:       c.Data,
 		})
 		if err != nil {
@@ -90,7 +102,11 @@ func (c Config) Objects() ([]*unstructured.Unstructured, error) {
 		set.Spec.Template.Annotations = map[string]string{"etcd-restore/secret": c.digest()} // so that a changed Secret creates new pods
 	}
 	c.complete(&set.Spec.Template.Spec)
-	object, err := podspec.Plain(set)
+	var workload runtime.Object = set
+	if c.Pod != nil {
+		workload = deployment(set, c.Pod)
+	}
+	object, err := podspec.Plain(workload)
 	return append(objects, object), err
 }
 
@@ -98,7 +114,7 @@ func (c Config) Objects() ([]*unstructured.Unstructured, error) {
 func (c Config) complete(pod *corev1.PodSpec) {
 	archiver := &pod.Containers[0]
 	archiver.Image = c.Image
-	archiver.Args = append([]string{"archive", c.URL, "--cluster", "--spool", "/var/spool/etcd-archive"}, c.Arguments...)
+	archiver.Args = append([]string{"archive", c.URL, "--cluster", "--spool", podspec.Spool}, c.Arguments...)
 	if c.Encrypted {
 		archiver.Args = append(archiver.Args, "--archive-key", secretDir+KeyName)
 	} else {

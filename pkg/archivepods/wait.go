@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -53,29 +52,31 @@ func (c *Cluster) Wait(ctx context.Context, tell func(Progress)) error {
 			if errors.Is(context.Cause(ctx), context.Canceled) {
 				return ctx.Err()
 			}
-			return p.err()
+			return c.notReady(p)
 		}
 	}
 }
 
-// err returns the error for archivers that are not ready.
-func (p Progress) err() error {
+// notReady returns the error for archivers that are not ready.
+func (c *Cluster) notReady(p Progress) error {
+	if c.isDeployment() {
+		return hint.New(fmt.Errorf("%w: %s", ErrNotArchiving, p.Says), "see why: kubectl -n %s logs deployment/%s", c.namespace(), c.name())
+	}
 	return hint.New(fmt.Errorf("%w on %d of %d nodes; %s", ErrNotArchiving, p.Nodes-p.Ready, p.Nodes, p.Says),
 		"see why: kubectl -n %s logs daemonset/%s; kubectl -n %s describe daemonset,pod -l app.kubernetes.io/name=%s", Namespace, Name, Namespace, Name)
 }
 
 func (c *Cluster) progress(ctx context.Context) (p Progress, err error) {
-	set, err := c.kube.AppsV1().DaemonSets(Namespace).Get(ctx, Name, metav1.GetOptions{})
+	set, err := c.workload(ctx)
 	if err != nil {
 		return p, err
 	}
-	s := set.Status
-	p.Ready, p.Nodes = int(s.NumberReady), int(s.DesiredNumberScheduled)
+	p.Ready, p.Nodes = int(set.ready), int(set.wanted)
 	up := p.Nodes
-	if p.Ready < p.Nodes {
+	if p.Ready < p.Nodes && !c.isDeployment() {
 		up -= c.countDown(ctx)
 	}
-	p.done = s.ObservedGeneration >= set.Generation && up > 0 && int(s.UpdatedNumberScheduled) >= up && p.Ready >= up
+	p.done = set.observed && up > 0 && int(set.updated) >= up && p.Ready >= up
 	if !p.done {
 		p.Says, p.Reason, err = c.message(ctx, set)
 	}
@@ -101,20 +102,20 @@ func (c *Cluster) countDown(ctx context.Context) (n int) {
 
 // message returns the last message of an archiver that is not ready, and its reason. It returns an error if
 // the archiver cannot start without help.
-func (c *Cluster) message(ctx context.Context, set *appsv1.DaemonSet) (string, reason.Code, error) {
-	pods, err := c.kube.CoreV1().Pods(Namespace).List(ctx, metav1.ListOptions{LabelSelector: metav1.FormatLabelSelector(set.Spec.Selector)})
+func (c *Cluster) message(ctx context.Context, set *workload) (string, reason.Code, error) {
+	pods, err := c.kube.CoreV1().Pods(c.namespace()).List(ctx, metav1.ListOptions{LabelSelector: set.selector})
 	if err != nil {
 		return "", "", err
 	}
 	status := "the pods are being created"
-	if len(pods.Items) < int(set.Status.DesiredNumberScheduled) { // a quota or a policy may refuse them
-		if refusal := c.warning(ctx, set.UID); refusal != "" {
+	if len(pods.Items) < int(set.wanted) { // a quota or a policy may refuse them
+		if refusal := cmp.Or(set.refusal, c.warning(ctx, set.uid)); refusal != "" {
 			return refusal, "", nil
 		}
 	}
 	for _, pod := range pods.Items {
 		own := slices.IndexFunc(pod.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool { return s.Name == container })
-		if pod.DeletionTimestamp != nil || own < 0 || !isCurrent(&pod, set) {
+		if pod.DeletionTimestamp != nil || own < 0 || !set.isCurrent(&pod) {
 			continue
 		}
 		archiver := pod.Status.ContainerStatuses[own]
@@ -123,8 +124,11 @@ func (c *Cluster) message(ctx context.Context, set *appsv1.DaemonSet) (string, r
 		case archiver.Ready:
 			status = ""
 		case waits != nil && slices.Contains([]string{"ErrImagePull", "ImagePullBackOff", "InvalidImageName"}, waits.Reason):
-			return "", "", hint.New(fmt.Errorf("%w: %s cannot get the image: %s", ErrNotArchiving, pod.Spec.NodeName, waits.Message),
-				"without --image, the archivers use an image that the nodes have; with the admission plugin AlwaysPullImages, its registry must also answer")
+			next := "without --image, the archivers use an image that the nodes have; with the admission plugin AlwaysPullImages, its registry must also answer"
+			if c.isDeployment() {
+				next = "give an image of this version of the program that the node can pull: --image IMAGE"
+			}
+			return "", "", hint.New(fmt.Errorf("%w: %s cannot get the image: %s", ErrNotArchiving, pod.Spec.NodeName, waits.Message), "%s", next)
 		case waits != nil && waits.Reason == "CrashLoopBackOff":
 			return "", "", c.endedError(&pod, archiver.LastTerminationState.Terminated)
 		case archiver.State.Running != nil:
@@ -140,12 +144,6 @@ func (c *Cluster) message(ctx context.Context, set *appsv1.DaemonSet) (string, r
 // container is the name of the archiver's container. Admission may add other containers to its pod.
 const container = "archiver"
 
-// isCurrent reports whether a pod was created from the current version of the DaemonSet. It compares the numbers that
-// the controller compares, and not the pod with the template, because admission may have changed the pod.
-func isCurrent(pod *corev1.Pod, set *appsv1.DaemonSet) bool {
-	return pod.Labels["pod-template-generation"] == set.Annotations[appsv1.DeprecatedTemplateGeneration]
-}
-
 // endedError returns the error of an archiver that has ended several times.
 func (c *Cluster) endedError(pod *corev1.Pod, how *corev1.ContainerStateTerminated) error {
 	message := "it ends immediately"
@@ -158,12 +156,12 @@ func (c *Cluster) endedError(pod *corev1.Pod, how *corev1.ContainerStateTerminat
 		message += "; " + next
 	}
 	return hint.New(fmt.Errorf("%w: %s: %s", ErrNotArchiving, pod.Spec.NodeName, message),
-		"see more: kubectl -n %s logs --previous -c %s %s", Namespace, container, pod.Name)
+		"see more: kubectl -n %s logs --previous -c %s %s", c.namespace(), container, pod.Name)
 }
 
 // warning returns the last warning about a pod or a DaemonSet, or "" if there is none.
 func (c *Cluster) warning(ctx context.Context, object types.UID) (message string) {
-	events, err := c.kube.CoreV1().Events(Namespace).List(ctx, metav1.ListOptions{FieldSelector: "type=Warning,involvedObject.uid=" + string(object)})
+	events, err := c.kube.CoreV1().Events(c.namespace()).List(ctx, metav1.ListOptions{FieldSelector: "type=Warning,involvedObject.uid=" + string(object)})
 	if err != nil || len(events.Items) == 0 {
 		return ""
 	}
@@ -173,7 +171,7 @@ func (c *Cluster) warning(ctx context.Context, object types.UID) (message string
 
 // lastLine returns the last message in the log of an archiver.
 func (c *Cluster) lastLine(ctx context.Context, pod string) (line string) {
-	log, err := c.kube.CoreV1().Pods(Namespace).GetLogs(pod, &corev1.PodLogOptions{Container: container, TailLines: new(int64(1))}).Stream(ctx)
+	log, err := c.kube.CoreV1().Pods(c.namespace()).GetLogs(pod, &corev1.PodLogOptions{Container: container, TailLines: new(int64(1))}).Stream(ctx)
 	if err != nil {
 		return "starting"
 	}
@@ -187,12 +185,16 @@ func (c *Cluster) lastLine(ctx context.Context, pod string) (line string) {
 
 // Warnings returns the warnings in the logs of all archivers. It omits logs that it cannot read.
 func (c *Cluster) Warnings(ctx context.Context) (all []string) {
-	pods, err := c.kube.CoreV1().Pods(Namespace).List(ctx, metav1.ListOptions{LabelSelector: "app.kubernetes.io/name=" + Name})
+	set, err := c.workload(ctx)
+	if err != nil {
+		return nil
+	}
+	pods, err := c.kube.CoreV1().Pods(c.namespace()).List(ctx, metav1.ListOptions{LabelSelector: set.selector})
 	if err != nil {
 		return nil
 	}
 	for _, pod := range pods.Items {
-		text, err := c.kube.CoreV1().Pods(Namespace).GetLogs(pod.Name, &corev1.PodLogOptions{Container: container, LimitBytes: new(int64(1 << 16))}).DoRaw(ctx)
+		text, err := c.kube.CoreV1().Pods(c.namespace()).GetLogs(pod.Name, &corev1.PodLogOptions{Container: container, LimitBytes: new(int64(1 << 16))}).DoRaw(ctx)
 		if err != nil {
 			continue
 		}

@@ -99,6 +99,20 @@ func TestAuthenticationIsSwitchedOn(t *testing.T) {
 	}
 }
 
+// TestLoginIsRepeated starts an archiver with a password while the cluster is down.
+func TestLoginIsRepeated(t *testing.T) {
+	t.Parallel()
+	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37})
+	as := etcdclient.Config{Endpoints: c.Endpoints(), Username: "root", Password: "secret"}
+	w, _ := followWith(t, as, archiver.Config{
+		Archive: open(t, t.TempDir(), newKey(t)), Spool: t.TempDir(),
+		Dial: func([]string) (*etcdclient.Client, error) { return etcdclient.Dial(t.Context(), as) },
+	})
+	w.until("an attempt to connect", func() bool { return w.errors != "" })
+	c.Start(t)
+	w.until("a base", func() bool { return len(w.bases) == 1 })
+}
+
 // openS3 starts an S3 server, and returns it with an archive on it.
 func openS3(t *testing.T) (*etcdtest.S3, *archive.Archive) {
 	t.Helper()

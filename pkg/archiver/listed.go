@@ -57,14 +57,19 @@ func (e *etcd) extend(listed []etcdclient.Member, working []etcdclient.MemberSta
 	for _, m := range working {
 		endpoints = append(endpoints, m.Endpoint)
 	}
-	endpoints = unique(append(endpoints, urls...))
+	err := e.replace(unique(append(endpoints, urls...)))
+	return err == nil, err
+}
+
+// replace replaces the client by a new one for these endpoints.
+func (e *etcd) replace(endpoints []string) error {
 	client, err := e.dial(endpoints)
 	if err != nil {
-		return false, err
+		return err
 	}
 	e.close()
 	e.Client, e.endpoints, e.ownsClient = client, endpoints, true
-	return true, nil
+	return nil
 }
 
 // unique removes repeated endpoints.

@@ -54,8 +54,18 @@ type member interface {
 	save(ctx context.Context, after int64, file string) (from string, err error)
 }
 
-// connect chooses a voting member that has a leader, preferably a follower.
+// connect chooses a member. After a failure, the next attempt has a new client: a client does not repeat a login that
+// has failed, and a restored cluster does not answer requests with a token of the old one.
 func (e *etcd) connect(ctx context.Context) (member, statemachine.Connected, error) {
+	m, c, err := e.choose(ctx)
+	if err != nil && e.dial != nil && ctx.Err() == nil {
+		_ = e.replace(e.endpoints) // the old client stays, and err is the more useful error
+	}
+	return m, c, err
+}
+
+// choose chooses a voting member that has a leader, preferably a follower.
+func (e *etcd) choose(ctx context.Context) (member, statemachine.Connected, error) {
 	members := e.trusted(e.Members(ctx))
 	if _, _, err := etcdclient.Best(members); err != nil {
 		return nil, statemachine.Connected{}, err
@@ -76,7 +86,7 @@ func (e *etcd) connect(ctx context.Context) (member, statemachine.Connected, err
 	if extended, err := e.extend(listed, members); err != nil {
 		return nil, c, err
 	} else if extended {
-		return e.connect(ctx)
+		return e.choose(ctx)
 	}
 	for _, m := range listed {
 		c.Members = append(c.Members, fmt.Sprintf("%x", m.ID))

@@ -42,6 +42,8 @@ func Run(ctx context.Context, streams cli.Streams, args []string) int {
 		return snapshotx.Run(ctx, streams, args)
 	case isAgent(args):
 		return runAgent(ctx, streams)
+	case isPodArchiver(args):
+		return runPodArchiver(ctx, streams, args[1:])
 	case isLeft(args):
 		return runLeft(ctx, streams, args)
 	}

@@ -276,7 +276,7 @@ func Table() []Row {
 			follow, hint, nodeapi, runstate, runsettings, ctxio, typedjson, components, downgrade, machines, noderun, journal, membership, noderest, preflight,
 			restore, revision, schema, snapshot, topology, transport, workflow,
 		}, silent()},
-		{statefulset, []string{etcdclient, hint, logerror, podexec, podmember, runstate, journal, preflight, revision, topology, transport}, silent()},
+		{statefulset, []string{archpods, archstatus, etcdclient, hint, logerror, podexec, podmember, runstate, journal, preflight, revision, topology, transport}, silent()},
 
 		// The procedures of a workstation.
 		{fleet, []string{
@@ -292,7 +292,7 @@ func Table() []Row {
 			fleet, hint, nodeapi, runstate, statefulset, journal, nodeprune, noderejoin, noderest, nodevolume, preflight, recovery, salvage, schema,
 			snapshot, topology, transport, workflow,
 		}, silent()},
-		{archivers, []string{archivejobs, fleet, hint, nodeapi, archive, archpods, archstatus, bucket, topology, transport}, silent()},
+		{archivers, []string{statefulset, archivejobs, fleet, hint, nodeapi, archive, archpods, archstatus, bucket, topology, transport}, silent()},
 
 		// Kubernetes objects in a snapshot.
 		{kubeobject, []string{secretcopy, hint, schema, keyspace, encryption}, live()},
@@ -335,7 +335,7 @@ func Table() []Row {
 			archivers, english, nodeapi, bucket, journal, kubeadm, rebuild, noderejoin, noderest, proof, topology, sweep, cli, page, output,
 		}, printing()},
 		{"plugins/etcdrestore/internal/archive", []string{
-			archivejobs, archivers, disk, english, fleet, growth, archive, archpods, archstatus, bucket, drill, enccheck, jsonfield, kubeobject, newfile, rebuild, snapshot, topology,
+			statefulset, archivejobs, archivers, disk, english, fleet, growth, archive, archpods, archstatus, bucket, drill, enccheck, jsonfield, kubeobject, newfile, rebuild, snapshot, topology,
 			transport, helperpod, cli, page, results, archiveinput, command, exitcode, output,
 		}, printing()},
 		{"plugins/etcdrestore/internal/cluster", []string{
@@ -358,7 +358,7 @@ func Table() []Row {
 			node, nodeprune, rebuild, noderejoin, noderest, preflight, proof, recovery, staticpod, topology, transport, detached, helperpod, ssh,
 			store, sweep, workflow, "plugins/etcdrestore/internal/archive", cli, "plugins/etcdrestore/internal/cluster",
 			"plugins/etcdrestore/internal/node", "plugins/etcdrestore/internal/object", page, results, archiveinput, buildinfo, command, exitcode,
-			iostreams, output, prompt, secret, snapshotx, podmember, nodevolume, statefulset,
+			iostreams, output, prompt, secret, snapshotx, archstatus, podspec, podmember, nodevolume, statefulset,
 		}, printing()},
 		{"cmd/kubectl-etcd_restore", []string{etcdrest}, nil},
 

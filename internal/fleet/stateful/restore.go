@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/statefulset"
+	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/workflow"
 )
@@ -55,7 +58,7 @@ func (r *restoring) phases() []workflow.Phase {
 		{Name: "cutover", Steps: append(cutover, workflow.Step{Name: "new-data", Do: r.onAll(nodeapi.Place)})},
 		{Name: "start", Steps: []workflow.Step{{Name: "pods", Do: r.start}}},
 		{Name: "verify", Steps: []workflow.Step{{Name: "ready", Do: r.serves}}},
-		{Name: "post-restore", Steps: []workflow.Step{{Name: "tidy", Do: func(ctx context.Context) error { return r.Set.DeleteWorkPods(ctx, true) }}}},
+		{Name: "post-restore", Steps: []workflow.Step{{Name: "tidy", Do: r.tidy}}},
 	}
 }
 
@@ -149,6 +152,18 @@ func (r *restoring) startOld(ctx context.Context) error {
 		r.Say("warning: the old data is in place, but %v", err)
 	}
 	return nil
+}
+
+// tidy deletes the work pods that have ended. If the snapshot is from the same members, it lets their archiver continue.
+func (r *restoring) tidy(ctx context.Context) error {
+	same := func(c preflight.Result) bool { return c.Check == "SnapshotOrigin" && c.Severity == preflight.OK }
+	passed := func(checks *preflight.Report) bool { return checks != nil && slices.ContainsFunc(checks.Results, same) }
+	if slices.ContainsFunc(slices.Collect(maps.Values(r.plan.Checks)), passed) {
+		if err := r.Set.Archiver().Keep(ctx); err != nil {
+			r.Say("warning: %v; check the archive: %s", err, r.Command("archive status"))
+		}
+	}
+	return r.Set.DeleteWorkPods(ctx, true)
 }
 
 func (r *restoring) serves(ctx context.Context) error {

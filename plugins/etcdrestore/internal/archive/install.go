@@ -64,6 +64,11 @@ With --copy-to, a CronJob runs "archive copy" once an hour, with variables such
 as TO_AWS_ACCESS_KEY_ID. If you install again without these flags, the CronJobs
 keep their settings. --no-prune and --no-copy remove them.
 
+With --statefulset, one archiver runs in the Deployment NAME-etcd-archive, in
+the namespace of the StatefulSet, with the variables and Secrets of etcd's pods.
+Run the command again after you have changed those. URL must be a bucket, and
+there are no CronJobs.
+
 First, the command tries each kind of request with the new credentials. This
 leaves two small objects in the folder probe/ of each store.
 
@@ -76,13 +81,17 @@ leaves two small objects in the folder probe/ of each store.
   kubectl etcd-restore archive install s3://backups/prod \
     --keep 14d --keep-daily 90d
 
+  # An etcd in a StatefulSet
+  kubectl etcd-restore archive install s3://backups/milvus \
+    --statefulset milvus/etcd
+
   # For GitOps, with a Secret of your own
   kubectl etcd-restore archive install s3://backups/prod --secret etcd-archive \
     --dry-run=client -o yaml`,
 		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.Whole: ""},
 		Args:        optional(oneURL),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if o.URL, err = urlOrInstalled(cmd.Context(), streams, opts, args); err != nil {
+			if o.URL, err = urlOrInstalledIn(cmd.Context(), o.ClusterOptions, args); err != nil {
 				return err
 			}
 			return command.Run(cmd, o)
@@ -105,8 +114,9 @@ type ArchiveInstallOptions struct {
 	DryRun      string
 	Timeout     time.Duration
 
-	prune, copy jobFlags
-	noProbe     bool
+	prune, copy  jobFlags
+	noProbe      bool
+	metricsGiven func() bool
 
 	key     archive.Key // of the archivers; zero if it is in the user's Secret
 	reached bool        // this machine has read the archive with the new credentials of the archivers
@@ -117,7 +127,7 @@ type ArchiveInstallOptions struct {
 func (o *ArchiveInstallOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ClusterOptions.AddFlags(fs)
 	fs.StringVar(&o.Image, "image", "", "`IMAGE` with etcdctl-snapshot-x, instead of copying this program to the nodes (default with --dry-run: the image of this release)")
-	fs.StringVar(&o.Secret, "secret", "", "`NAME` of a Secret in kube-system that has "+archivepods.KeyName+" and the AWS_ or AZURE_ variables, instead of a new one")
+	fs.StringVar(&o.Secret, "secret", "", "`NAME` of a Secret in the namespace of the archivers that has "+archivepods.KeyName+" and the AWS_ or AZURE_ variables, instead of a new one")
 	fs.BoolVar(&o.Unencrypted, "unencrypted", false, "do not encrypt the archive: everybody with access to it can read it")
 	fs.DurationVar(&o.Interval, "interval", 10*time.Second, "how often changes are stored")
 	fs.StringVar(&o.Continue, "continue", "", "continue the `TIMELINE` of another cluster's archive, which this cluster replaces")
@@ -130,6 +140,8 @@ func (o *ArchiveInstallOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.Lookup("dry-run").NoOptDefVal = "client"
 	fs.DurationVar(&o.Timeout, "install-timeout", 5*time.Minute, "how long to wait for the first snapshot; 0 does not wait")
 	command.OldName(fs, "timeout", "install-timeout")
+	o.StatefulSet.AddFlags(fs)
+	o.metricsGiven = func() bool { return fs.Changed("metrics") }
 }
 
 // Validate reports invalid and conflicting flags.
@@ -150,7 +162,7 @@ func (o *ArchiveInstallOptions) Validate() error {
 	case o.Secret != "" && o.Archives.CustomerKeyFile != "":
 		return errors.New("--secret and --sse-c-key contradict each other: the key is in the Secret, as " + archiveinput.CustomerKeyVariable)
 	}
-	return cmp.Or(archiveinput.CheckLine(o.Continue), o.prune.validate(o.URL), o.copy.validate(o.URL), o.ClusterOptions.Validate())
+	return cmp.Or(archiveinput.CheckLine(o.Continue), o.validateForSet(), o.prune.validate(o.URL), o.copy.validate(o.URL), o.ClusterOptions.Validate())
 }
 
 // imageName matches image names that kubelets accept.
@@ -158,6 +170,9 @@ var imageName = regexp.MustCompile(`^(([a-zA-Z0-9.-]+|\[[0-9a-fA-F:]+\])(:\d+)?/
 
 // Run installs the archivers, waits until they archive, and installs the CronJobs.
 func (o *ArchiveInstallOptions) Run(ctx context.Context) error {
+	if o.StatefulSet.Target != "" {
+		return o.AimHint(o.installInSet(ctx))
+	}
 	cfg, err := o.describe()
 	if err != nil {
 		return err
@@ -233,6 +248,9 @@ func (o *ArchiveInstallOptions) install(ctx context.Context, in *installation, f
 	if report.Jobs, err = o.applyJobs(ctx, in.jobs, in.plans, in.Config); err != nil {
 		return err
 	}
+	if set := o.StatefulSet.Set(); set != nil {
+		report.set, report.JobsUnknown = set.String(), noJobsInSet
+	}
 	if o.Timeout > 0 {
 		o.finish(ctx, in, f, &report)
 	}
@@ -244,7 +262,7 @@ func (o *ArchiveInstallOptions) prepare(ctx context.Context, in *installation) (
 	if err := o.useSecrets(ctx, &in.Config, in.Before); err != nil {
 		return err
 	}
-	if err := o.checkSecret(ctx, in.Cluster); err != nil {
+	if err := o.checkSecret(ctx, in.Cluster, archivepods.Namespace); err != nil {
 		return err
 	}
 	if in.plans, err = o.planJobs(ctx, &in.jobs, in.Config); err != nil {
@@ -292,7 +310,7 @@ func archiversConfig(o *cli.ClusterOptions) (*rest.Config, error) {
 
 // checkSecret returns an error if the Secret in --secret is missing, because the pods would wait for
 // it.
-func (o *ArchiveInstallOptions) checkSecret(ctx context.Context, cluster *archivepods.Cluster) error {
+func (o *ArchiveInstallOptions) checkSecret(ctx context.Context, cluster *archivepods.Cluster, namespace string) error {
 	if o.Secret == "" {
 		return nil
 	}
@@ -301,7 +319,7 @@ func (o *ArchiveInstallOptions) checkSecret(ctx context.Context, cluster *archiv
 	if err != nil || usable {
 		return err
 	}
-	return exitcode.Usage(output.WithHint(fmt.Errorf("--secret: there is no Secret %s in %s that has %s", o.Secret, archivepods.Namespace, archivepods.KeyName),
+	return exitcode.Usage(output.WithHint(fmt.Errorf("--secret: there is no Secret %s in %s that has %s", o.Secret, namespace, archivepods.KeyName),
 		"make it first, or leave out --secret to have one made"))
 }
 
@@ -338,19 +356,20 @@ type archiveInstalled struct {
 	program   string
 	flags     string // that connect to the same cluster
 	encrypted bool
-	pkiStored bool // keep-pki need not run again
+	set       string // the StatefulSet; "" for a control plane
+	pkiStored bool   // keep-pki need not run again
 }
 
 func (a archiveInstalled) Words() string {
 	var p page.Page
 	if a.Ready > 0 {
-		p.Line("archiving to %s, from %s", a.URL, output.Count(a.Nodes, "control-plane node"))
+		p.Line("archiving to %s, from %s", a.URL, cmp.Or(a.set, output.Count(a.Nodes, "control-plane node")))
 	} else {
 		p.Line("installed, to archive to %s", a.URL)
 	}
 	a.describe(&p, a.URL, time.Now())
 	p.Line("next:")
-	if a.encrypted && !a.pkiStored { // keys are not uploaded without a request
+	if a.encrypted && !a.pkiStored && a.set == "" { // keys are not uploaded without a request
 		p.Command(a.program + " archive keep-pki " + keepPKIArguments(a.URL, time.Now()) + a.flags)
 	}
 	p.Command(a.program + " archive status" + a.flags)

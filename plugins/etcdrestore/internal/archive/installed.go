@@ -29,10 +29,15 @@ func optional(check cobra.PositionalArgs) cobra.PositionalArgs {
 
 // urlOrInstalled returns the first argument. Without one, it returns the URL of the installed archive, and prints it.
 func urlOrInstalled(ctx context.Context, streams cli.Streams, opts *cli.Options, args []string) (string, error) {
+	return urlOrInstalledIn(ctx, &cli.ClusterOptions{Options: opts, Streams: streams}, args)
+}
+
+// urlOrInstalledIn is urlOrInstalled for a command that also takes --statefulset.
+func urlOrInstalledIn(ctx context.Context, o *cli.ClusterOptions, args []string) (string, error) {
 	if len(args) > 0 {
 		return args[0], nil
 	}
-	url, server, err := askInstalled(ctx, &cli.ClusterOptions{Options: opts, Streams: streams})
+	url, server, err := askInstalled(ctx, o)
 	switch {
 	case ctx.Err() != nil:
 		return "", ctx.Err()
@@ -41,7 +46,7 @@ func urlOrInstalled(ctx context.Context, streams cli.Streams, opts *cli.Options,
 	case url == "":
 		err = errors.New("no URL is given, and the cluster has no archivers")
 	default:
-		fmt.Fprintln(streams.ErrOut, output.Clean(fmt.Sprintf("using %s, the archive of the cluster at %s", url, server)))
+		fmt.Fprintln(o.Streams.ErrOut, output.Clean(fmt.Sprintf("using %s, the archive of the cluster at %s", url, server)))
 		return url, nil
 	}
 	return "", exitcode.Usage(output.WithHint(err, "give the URL of the archive, such as s3://backups/prod"))
@@ -54,6 +59,9 @@ func askInstalled(ctx context.Context, o *cli.ClusterOptions) (url, server strin
 		return "", "", err
 	}
 	cluster, err := archivepods.Connect(config)
+	if o.StatefulSet.Target != "" {
+		cluster, err = objectsInSet(o)
+	}
 	if err != nil {
 		return "", "", err
 	}

@@ -31,6 +31,9 @@ and /var/lib/etcd-archive, and the CronJobs that prune and copy the archive.
 Changes that are not stored in the archive yet stay on the nodes. The archive
 itself is not changed.
 
+With --statefulset, the command removes the archiver of that StatefulSet and its
+Secret. Changes that it cannot store before its pod ends are not archived.
+
 ` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Interrupted),
 		Example: `  kubectl etcd-restore archive remove`,
 		Args:    command.NoArgs,
@@ -49,11 +52,15 @@ type ArchiveRemoveOptions struct {
 // AddFlags adds the flags to fs.
 func (o *ArchiveRemoveOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ClusterOptions.AddFlags(fs)
+	o.StatefulSet.AddFlags(fs)
 	fs.BoolVarP(&o.Yes, "yes", "y", false, "do not ask")
 }
 
 // Run removes the archivers.
 func (o *ArchiveRemoveOptions) Run(ctx context.Context) error {
+	if o.StatefulSet.Target != "" {
+		return o.AimHint(o.removeInSet(ctx))
+	}
 	config, err := archiversConfig(o.ClusterOptions)
 	if err != nil {
 		return err
@@ -94,7 +101,7 @@ func (o *ArchiveRemoveOptions) removeFiles(ctx context.Context) {
 // archiveRemoved is the output of archive remove -o json.
 type archiveRemoved struct {
 	cli.TypeMeta
-	Removed []string `json:"removed"` // as kind/name, in kube-system
+	Removed []string `json:"removed"` // as kind/name, in kube-system or in the namespace of the StatefulSet
 }
 
 func (r archiveRemoved) Words() string {

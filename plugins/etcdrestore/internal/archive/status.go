@@ -40,11 +40,13 @@ To inspect the content of the archive without the cluster, use
 "etcdctl-snapshot-x status URL".
 
 ` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Interrupted),
-		Example: `  kubectl etcd-restore archive status`,
-		Args:    command.NoArgs,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return command.Run(cmd, o) },
+		Example: `  kubectl etcd-restore archive status
+  kubectl etcd-restore archive status --statefulset milvus/etcd`,
+		Args: command.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return command.Run(cmd, o) },
 	}
 	o.AddFlags(cmd.Flags())
+	o.StatefulSet.AddFlags(cmd.Flags())
 	return cmd
 }
 
@@ -53,6 +55,9 @@ type ArchiveStatusOptions struct{ *cli.ClusterOptions }
 
 // Run asks the archivers.
 func (o *ArchiveStatusOptions) Run(ctx context.Context) error {
+	if o.StatefulSet.Target != "" {
+		return o.AimHint(o.askInSet(ctx))
+	}
 	nodes, err := cli.Open(ctx, o.ClusterOptions)
 	if err != nil {
 		return err
@@ -116,6 +121,7 @@ type archiveStatus struct {
 
 	program string
 	flags   string // that connect to the same cluster
+	setLogs string // command for the log of a StatefulSet's archiver; "" for a control plane
 }
 
 // archiveOf returns the state of the cluster's archive, or nil if there is no archiver.
@@ -144,9 +150,12 @@ func (a *archiveStatus) late(p *page.Page) {
 		cause = "the first snapshot is not stored yet"
 	}
 	p.Fact("warning", warning+"%s. See the logs of the archivers:", cause)
-	if a.Nodes[0].Pod {
+	switch {
+	case a.setLogs != "":
+		p.Command(a.setLogs)
+	case a.Nodes[0].Pod:
 		p.Command("kubectl -n " + archivepods.Namespace + " logs --prefix -l app.kubernetes.io/name=" + archivepods.Name)
-	} else {
+	default:
 		p.Command("journalctl -u etcd-archive")
 	}
 }
@@ -192,6 +201,9 @@ func (a *archiveStatus) Words() string {
 		}
 	}
 	rows := [][]string{{"NODE", "ARCHIVER", "NOT STORED"}}
+	if a.setLogs != "" {
+		rows[0] = []string{"POD", "STATE", "NOT STORED"}
+	}
 	for _, n := range a.Nodes {
 		does := "stands by"
 		switch {

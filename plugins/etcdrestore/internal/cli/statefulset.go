@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
+	"k8s.io/client-go/rest"
 
 	"github.com/etcd-restore/etcd-restore/internal/fleet"
 	"github.com/etcd-restore/etcd-restore/internal/statefulset"
@@ -93,15 +94,7 @@ func (o *ClusterOptions) OpenStatefulSet(ctx context.Context) (_ *statefulset.Se
 			return nil, err
 		}
 	}
-	config, err := o.RESTConfig()
-	if err != nil {
-		return nil, output.WithHint(err, "give a kubeconfig with rights in the namespace of the StatefulSet: --kubeconfig FILE")
-	}
-	namespace, _, err := o.ToRawKubeConfigLoader().Namespace()
-	if err != nil {
-		return nil, err
-	}
-	target, err := statefulset.ParseTarget(flags.Target, namespace)
+	config, target, err := o.StatefulSetTarget()
 	if err != nil {
 		return nil, err
 	}
@@ -113,6 +106,18 @@ func (o *ClusterOptions) OpenStatefulSet(ctx context.Context) (_ *statefulset.Se
 	}
 	flags.set = set
 	return set, nil
+}
+
+// StatefulSetTarget returns the StatefulSet in the flags, and the configuration for its API server.
+func (o *ClusterOptions) StatefulSetTarget() (config *rest.Config, target statefulset.Target, err error) {
+	if config, err = o.RESTConfig(); err != nil {
+		return nil, target, output.WithHint(err, "give a kubeconfig with rights in the namespace of the StatefulSet: --kubeconfig FILE")
+	}
+	namespace, _, err := o.ToRawKubeConfigLoader().Namespace()
+	if err == nil {
+		target, err = statefulset.ParseTarget(o.StatefulSet.Target, namespace)
+	}
+	return config, target, err
 }
 
 // connectWorkPods starts a work pod for each pod of the StatefulSet.
