@@ -375,6 +375,7 @@ func Table() []Row {
 		{"test/bench/downtime", []string{etcdtest, "test/e2e/lab", "test/e2e/probe"}, nil},
 		{"test/bench/fixture", []string{schema}, nil},
 		{"test/bench/gen", []string{snapshot, bucket, archive, "test/bench/fixture"}, nil},
+		{"test/bench/statefulset", []string{etcdtest, "test/e2e/etcdset", "test/e2e/lab"}, nil},
 		{"test/support/buckettest", []string{bucket, "test/support/kit"}, nil},
 		{"test/cmd/busy", nil, nil},
 		{"test/support/certtest", nil, nil},

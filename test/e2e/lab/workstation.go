@@ -220,6 +220,9 @@ func (p *Process) Ended() bool {
 	}
 }
 
+// AwaitEnd waits until the command has ended. Unlike Wait, it can be called from any goroutine.
+func (p *Process) AwaitEnd() { <-p.done }
+
 // Kill kills the command and all processes that it has started simultaneously, like a power failure.
 func (p *Process) Kill() {
 	if !p.Ended() {
