@@ -5,7 +5,7 @@ package e2e
 import (
 	"context"
 	"errors"
-	"slices"
+	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -16,23 +16,29 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
-// setRecord is the ConfigMap in which a run records its phase.
+// setRecord is the ConfigMap with the journal of the last run.
 const setRecord = etcdset.Name + "-etcd-restore"
 
-func phasesBeforeCommit() []string { return []string{"staging", "stopping", "exchanging"} }
+// Lines of the journal, as the key "step" of the ConfigMap shows them.
+const (
+	setStaged    = "done stage/data"
+	setStopping  = "intent stop/pods"
+	setStopped   = "done stop/pods"
+	setAside     = "done cutover/old-data"
+	setCommitted = "intent cutover/new-data"
+	setStarting  = "intent start/pods"
+)
 
-func phaseOf(record *corev1.ConfigMap) string { return record.Data["phase"] }
-
-// phase returns the phase of the last run.
-func (s *setScene) phase(t *testing.T) string {
+// record returns the keys of the ConfigMap.
+func (s *setScene) record(t *testing.T) map[string]string {
 	t.Helper()
 	record, err := s.Kube.CoreV1().ConfigMaps(s.Namespace).Get(t.Context(), setRecord, metav1.GetOptions{})
 	kit.Must(t, err)
-	return phaseOf(record)
+	return record.Data
 }
 
-// runUntil starts a restore of the snapshot, and returns when it has recorded a phase. The restore continues meanwhile.
-func (s *setScene) runUntil(t *testing.T, phase string) *lab.Process {
+// runUntil starts a restore of the snapshot, and returns when it has recorded a line. The restore continues meanwhile.
+func (s *setScene) runUntil(t *testing.T, line string) *lab.Process {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -44,32 +50,32 @@ func (s *setScene) runUntil(t *testing.T, phase string) *lab.Process {
 		cancel()
 	}()
 	for change := range changes.ResultChan() {
-		if record, is := change.Object.(*corev1.ConfigMap); is && phaseOf(record) == phase {
+		if record, is := change.Object.(*corev1.ConfigMap); is && record.Data["step"] == line {
 			return p
 		}
 	}
-	t.Fatalf("the run has not reached the phase %s\n%s", phase, p.Said())
+	t.Fatalf("the run has not recorded %q\n%s", line, p.Said())
 	return nil
 }
 
-// killAt kills the workstation in a phase of a restore.
-func (s *setScene) killAt(t *testing.T, phase string) {
+// killAt kills the workstation after a line of the journal.
+func (s *setScene) killAt(t *testing.T, line string) {
 	t.Helper()
-	s.runUntil(t, phase).Kill()
-	t.Logf("killed in %s; the record has %s", phase, s.phase(t))
+	s.runUntil(t, line).Kill()
+	t.Logf("killed after %q; the last line is %q", line, s.record(t)["step"])
 }
 
 // The workstation is killed in each phase, and resume finishes the restore.
 func (s *setScene) testResume(t *testing.T) {
 	saved := s.save(t)
-	for _, phase := range append(phasesBeforeCommit(), "committed", "starting") {
-		s.killAt(t, phase)
-		if phase == "exchanging" {
+	for _, line := range []string{setStaged, setStopping, setAside, setCommitted, setStarting} {
+		s.killAt(t, line)
+		if line == setAside {
 			s.requireState(t, "unfinished")
 			requireCode(t, refused, s.try(t, "run", setSnapshot, "--yes"))
 		}
-		s.must(t, "resume", "--yes")
-		requireEqual(t, "the phase", "done", s.phase(t))
+		s.must(t, "resume")
+		requireEqual(t, "the last line", "finished complete", s.record(t)["step"])
 		s.requireRestored(t, saved)
 	}
 	s.requireAfterwards(t)
@@ -78,32 +84,34 @@ func (s *setScene) testResume(t *testing.T) {
 // The workstation is killed in each phase. Before the commit, rollback brings the old cluster back. Later, it refuses.
 func (s *setScene) testRollback(t *testing.T) {
 	saved := s.save(t)
-	for _, phase := range append(phasesBeforeCommit(), "committed") {
-		s.killAt(t, phase)
+	for _, line := range []string{"intent stage/data", setStopping, "intent cutover/old-data", setAside, setCommitted} {
+		s.killAt(t, line)
 		s.rollBack(t, saved)
 	}
 	s.requireAfterwards(t)
 }
 
 // The preStop hooks have removed members from the old cluster, so its data directories do not form a cluster of three.
-func (s *setScene) testRollbackAfterHook(t *testing.T) {
+func (s *setScene) testResumeAfterHook(t *testing.T) {
 	saved := s.save(t)
-	s.killAt(t, "exchanging")
-	s.rollBack(t, saved)
+	s.killAt(t, setStopped)
+	requireCode(t, refused, s.try(t, "rollback"))
+	s.must(t, "resume")
+	s.requireRestored(t, saved)
 	s.requireAfterwards(t)
 }
 
 // rollBack rolls an unfinished restore of a state back. If the run has reached its commit, it has to be resumed instead.
 func (s *setScene) rollBack(t *testing.T, saved etcdset.Mark) {
 	t.Helper()
-	if slices.Contains(phasesBeforeCommit(), s.phase(t)) {
-		s.must(t, "rollback", "--yes")
-		requireEqual(t, "the phase", "rolled-back", s.phase(t))
+	if !strings.Contains(s.record(t)["journal.jsonl"], `"event":"committed"`) {
+		s.must(t, "rollback")
+		requireEqual(t, "the last line", "finished rolled back", s.record(t)["step"])
 		s.requireUnchanged(t)
 		return
 	}
-	requireCode(t, refused, s.try(t, "rollback", "--yes"))
-	s.must(t, "resume", "--yes")
+	requireCode(t, refused, s.try(t, "rollback"))
+	s.must(t, "resume")
 	s.requireRestored(t, saved)
 }
 
@@ -111,19 +119,19 @@ func (s *setScene) rollBack(t *testing.T, saved etcdset.Mark) {
 func (s *setScene) testWorkPodKilled(t *testing.T) {
 	saved := s.save(t)
 	pods := s.Kube.CoreV1().Pods(s.Namespace)
-	for _, phase := range append(phasesBeforeCommit(), "committed") {
+	for _, line := range []string{"intent stage/data", setStopping, setAside, setCommitted} {
 		s.requireNoWorkPods(t)
-		p := s.runUntil(t, phase)
+		p := s.runUntil(t, line)
 		list, err := pods.List(t.Context(), metav1.ListOptions{LabelSelector: workPods})
 		if kit.Must(t, err); len(list.Items) == 0 {
-			t.Fatalf("no work pod in the phase %s", phase)
+			t.Fatalf("no work pod after %q", line)
 		}
 		kit.Must(t, pods.Delete(t.Context(), list.Items[0].Name, metav1.DeleteOptions{GracePeriodSeconds: new(int64(0))}))
-		switch r := s.await(t, p, "run, with a work pod killed in "+phase); r.Code {
+		switch r := s.await(t, p, "run, with a work pod killed after "+line); r.Code {
 		case rolledBack:
 			s.requireUnchanged(t)
 		case stuck:
-			s.must(t, "resume", "--yes")
+			s.must(t, "resume")
 			s.requireRestored(t, saved)
 		default:
 			requireCode(t, done, r)
@@ -137,17 +145,17 @@ func (s *setScene) testWorkPodKilled(t *testing.T) {
 // the data of a member that differs from its peers.
 func (s *setScene) testScaledUp(t *testing.T) {
 	saved := s.save(t)
-	for _, phase := range []string{"stopping", "exchanging"} {
-		p := s.runUntil(t, phase)
+	for _, line := range []string{setStopping, "intent cutover/old-data", setCommitted} {
+		p := s.runUntil(t, line)
 		s.eventually(t, func(context.Context) error {
-			if *s.Shape(t).Spec.Replicas != 0 {
+			if line == setStopping && *s.Shape(t).Spec.Replicas != 0 {
 				return errors.New("the run has not scaled to zero")
 			}
 			return nil
 		})
 		s.Scale(t, etcdset.Members)
-		switch r := s.await(t, p, "run, scaled up in "+phase); {
-		case r.Code == done && phase == "exchanging": // the commit came first
+		switch r := s.await(t, p, "run, scaled up after "+line); {
+		case r.Code == done && line != setStopping: // the commit came first
 			s.requireRestored(t, saved)
 		case r.Code == stuck:
 			requireText(t, r.Stderr, "replicas")

@@ -32,7 +32,7 @@ func TestStatefulSets(t *testing.T) {
 		{"scaled up", etcdset.Scripts, nil, (*setScene).testScaledUp},
 		{"old data", etcdset.OldScripts, nil, (*setScene).testOldData},
 		{"old data", etcdset.TLS, nil, (*setScene).testOldData},
-		{"rolled back after the hook", etcdset.OldScripts, nil, (*setScene).testRollbackAfterHook},
+		{"resumed after the hook", etcdset.OldScripts, nil, (*setScene).testResumeAfterHook},
 		{"archive", etcdset.Scripts, nil, (*setScene).testArchive},
 		{"archive", etcdset.File, nil, (*setScene).testArchive},
 		{"crash loop", etcdset.Guide, nil, (*setScene).testCrashLoop},
@@ -100,7 +100,7 @@ func (s *setScene) testOldData(t *testing.T) {
 	requireEqual(t, "the StatefulSet after plan", s.shape, s.Shape(t))
 	s.must(t, "run", setSnapshot, "--yes")
 	s.requireRestored(t, saved)
-	s.must(t, "rollback", "--to-old-data", "--yes")
+	s.must(t, "rollback", s.record(t)["run"], "--to-old-data", "--yes")
 	s.requireRestored(t, old)
 
 	s.must(t, "prune")
