@@ -84,7 +84,10 @@ func (w *WorkPod) create(ctx context.Context) error {
 	}
 	node := ""
 	if p := pods[w.pod]; p != nil {
-		node = p.Spec.NodeName
+		if node = p.Spec.NodeName; unattended(p) { // a work pod would not start there, and would hold the claim
+			return hint.New(fmt.Errorf("%w: the kubelet of %s does not report to the API server", transport.ErrConnection, node),
+				"bring that node back; only if it is lost permanently, see docs/runbooks/statefulset.md")
+		}
 	}
 	// The request is not canceled, so that Close knows the pod.
 	p, err := s.kube.CoreV1().Pods(s.Namespace).Create(context.WithoutCancel(ctx), w.manifest(node, missing), metav1.CreateOptions{})
@@ -93,6 +96,16 @@ func (w *WorkPod) create(ctx context.Context) error {
 	}
 	w.name, w.lacksClaim = p.Name, len(missing) > 0
 	return nil
+}
+
+// unattended reports whether the kubelet of a pod has stopped reporting. The controller of the nodes then marks the pod as
+// not ready, but not its containers. Without readiness gates, a kubelet gives both conditions the same value.
+func unattended(p *corev1.Pod) bool {
+	status := map[corev1.PodConditionType]corev1.ConditionStatus{}
+	for _, c := range p.Status.Conditions {
+		status[c.Type] = c.Status
+	}
+	return len(p.Spec.ReadinessGates) == 0 && status[corev1.ContainersReady] == corev1.ConditionTrue && status[corev1.PodReady] == corev1.ConditionFalse
 }
 
 // Errors of a work pod that another one can replace.

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/podmember"
 	"github.com/etcd-restore/etcd-restore/internal/runner"
@@ -25,13 +26,23 @@ func (l *inspector) inspectMember(ctx context.Context, m *podmember.Member) {
 	f.Root, f.Manifests.Folder = true, &staticpod.Folder{}
 	f.Kubelet.ConfigErr = fmt.Errorf("a work pod does not see the kubelet: %w", fs.ErrNotExist)
 	f.Etcd = etcdOfMember(m)
+	settled := time.Now().Add(crashTime)
 	var parts sync.WaitGroup
 	parts.Go(func() { f.Data = l.data(ctx) })
 	parts.Go(func() { f.Live = l.live(ctx) })
 	parts.Go(func() { f.Certificates = l.certificates(f.Etcd.Files) })
 	parts.Go(func() { f.Runs = restoresOn(m.Data) })
 	parts.Wait()
+	for f.Data.Running && f.Live.Err != nil && ctx.Err() == nil { // does it hang, or is it in a crash loop?
+		if f.Data = l.data(ctx); time.Now().After(settled) {
+			break
+		}
+		time.Sleep(crashTime / 20)
+	}
 }
+
+// crashTime is how long an etcd in a crash loop is expected to lock its data.
+const crashTime = 2 * time.Second
 
 func etcdOfMember(m *podmember.Member) Etcd {
 	at := func(p podmember.Place) staticpod.Location {

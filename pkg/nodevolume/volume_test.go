@@ -159,6 +159,28 @@ func TestRestore(t *testing.T) {
 	}
 }
 
+// The copy of a running member has all its writes, also those that are only in its log.
+func TestCopy(t *testing.T) {
+	t.Parallel()
+	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37})
+	etcd := c.Members[0]
+	m := layouts()["a separate log"].on(t, etcd)
+	c.Start(t)
+	put(t, c, "early")
+	err := ErrWritten
+	for errors.Is(err, ErrWritten) { // until etcd has committed its last batch
+		etcd.DataDir, etcd.WALDir = t.TempDir(), ""
+		err = Copy(m, etcd.DataDir)
+	}
+	kit.Must(t, err)
+	put(t, c, "late")
+	c.Stop(t)
+	c.Start(t)
+	if keys := keysOf(t, c); keys != "early " {
+		t.Errorf("the copy has the keys %q", keys)
+	}
+}
+
 // TestInterrupted stops a run before each change, and then finishes it or rolls it back (I2, I3, I8).
 func TestInterrupted(t *testing.T) {
 	t.Parallel()

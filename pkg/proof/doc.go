@@ -13,7 +13,7 @@ import "errors"
 
 var (
 	// ErrFailed is returned if a check failed.
-	ErrFailed = errors.New("the control plane is not healthy")
+	ErrFailed = errors.New("the cluster is not healthy")
 	// ErrUnknown is returned if no check failed, but some could not be made.
 	ErrUnknown = errors.New("not everything could be checked")
 )

@@ -32,7 +32,7 @@ type subtests struct {
 	running sync.WaitGroup
 }
 
-func newSubtests(t *testing.T) *subtests { return &subtests{t: t, slots: make(chan struct{}, 5)} }
+func newSubtests(t *testing.T) *subtests { return &subtests{t: t, slots: make(chan struct{}, 3)} }
 
 func (s *subtests) run(name string, test func(*testing.T)) {
 	s.slots <- struct{}{}

@@ -15,7 +15,6 @@ import (
 
 	authenticationv1 "k8s.io/api/authentication/v1"
 	corev1 "k8s.io/api/core/v1"
-	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
@@ -54,17 +53,14 @@ func newSetScene(t *testing.T, s *etcdset.Set) *setScene {
 	return scene
 }
 
-// limitRights replaces the workstation's user by one who has the role admin in the namespace, and nothing else.
+// limitRights replaces the workstation's user by one who has the roles of the manual in the namespace, and nothing else.
 func (s *setScene) limitRights(t *testing.T) {
 	t.Helper()
 	ctx, meta, accounts := t.Context(), metav1.ObjectMeta{Name: "owner"}, s.Kube.CoreV1().ServiceAccounts(s.Namespace)
 	_, err := accounts.Create(ctx, &corev1.ServiceAccount{ObjectMeta: meta}, metav1.CreateOptions{})
 	kit.Must(t, err)
-	_, err = s.Kube.RbacV1().RoleBindings(s.Namespace).Create(ctx, &rbacv1.RoleBinding{
-		ObjectMeta: meta, RoleRef: rbacv1.RoleRef{Kind: "ClusterRole", Name: "admin"},
-		Subjects: []rbacv1.Subject{{Kind: "ServiceAccount", Name: meta.Name}},
-	}, metav1.CreateOptions{})
-	kit.Must(t, err)
+	s.kubectl(t, fmt.Sprintf("apply -f <(sed 's/kind: Group, name: etcd-restore/kind: Group, name: \"system:serviceaccounts:%s\"/' %q)",
+		s.Namespace, s.Lab.Source("../../docs/rbac-statefulset.yaml")))
 	token, err := accounts.CreateToken(ctx, meta.Name, &authenticationv1.TokenRequest{}, metav1.CreateOptions{})
 	kit.Must(t, err)
 	file := s.work.Path(".kube/config")
@@ -74,6 +70,12 @@ func (s *setScene) limitRights(t *testing.T) {
 		config.AuthInfos[name] = &clientcmdapi.AuthInfo{Token: token.Status.Token}
 	}
 	kit.Must(t, clientcmd.WriteToFile(*config, file))
+}
+
+// kubectl runs kubectl in the namespace, as an administrator. A shell reads the arguments.
+func (s *setScene) kubectl(t *testing.T, arguments string) {
+	t.Helper()
+	s.Lab.Host(t, 2*time.Minute, `"$0" kubectl -n `+s.Namespace+" "+arguments)
 }
 
 // write writes ten keys, and waits until the watcher has them.
@@ -109,6 +111,15 @@ func (s *setScene) must(t *testing.T, args ...string) lab.Result {
 	r := s.try(t, args...)
 	requireCode(t, done, r)
 	return r
+}
+
+// paste runs the command with these words in an output, with more flags, and returns its output.
+func (s *setScene) paste(t *testing.T, output, words, flags string) string {
+	t.Helper()
+	command := pasted(t, output, words) + flags
+	r := s.await(t, s.work.Start(t, "bash", "-c", command), command)
+	requireCode(t, done, r)
+	return r.Stdout
 }
 
 // save saves a snapshot, writes more keys, and returns the state in the snapshot.
@@ -160,7 +171,7 @@ func (s *setScene) requireUnchanged(t *testing.T) {
 // After helm upgrade and a rolling restart, each member and the watcher have all writes up to the restored revision, and all since.
 func (s *setScene) requireAfterwards(t *testing.T) {
 	t.Helper()
-	s.must(t, "check")
+	s.must(t, "check", "--wait", "2m")
 	requireEqual(t, "the StatefulSet and its claims", s.shape, s.Shape(t))
 	s.requireNoWorkPods(t)
 	if s.Layout == etcdset.OldScripts {

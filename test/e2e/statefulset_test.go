@@ -4,10 +4,13 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/etcd-restore/etcd-restore/test/e2e/etcdset"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
@@ -39,6 +42,7 @@ func TestStatefulSets(t *testing.T) {
 		{"crash loop", etcdset.OldScripts, nil, (*setScene).testCrashLoop},
 		{"two volumes lost", etcdset.Scripts, userOfImage, (*setScene).testTwoLost},
 		{"two volumes lost", etcdset.TLS, nil, (*setScene).testTwoLost},
+		{"the survivor waits", etcdset.Guide, nil, (*setScene).testSurvivorWaits},
 		{"one volume lost", etcdset.Guide, nil, (*setScene).testOneLost},
 		{"one volume lost", etcdset.TLS, nil, (*setScene).testOneLost},
 		{"one volume lost", etcdset.OldScripts, nil, (*setScene).testOneLost},
@@ -57,8 +61,7 @@ func (s *setScene) testOneLost(t *testing.T) {
 	s.AwaitCrashes(t, 1)
 	s.write(t)
 	s.requireState(t, "degraded")
-	command := pasted(t, s.must(t, "status").Stdout, "rejoin "+etcdset.Pod(1))
-	requireCode(t, done, s.await(t, s.work.Start(t, "bash", "-c", command+" --yes"), command))
+	s.paste(t, s.must(t, "status").Stdout, "rejoin "+etcdset.Pod(1), " --yes")
 	s.requireUnchanged(t)
 	s.requireAfterwards(t)
 	requireEqual(t, "the compactions", 0, s.watcher.Compactions())
@@ -73,6 +76,22 @@ func (s *setScene) testTwoLost(t *testing.T) {
 	requireEqual(t, "the volumes with old data", true, s.oldDatabases(t) >= 1)
 }
 
+// The survivor was restarted, too, as by a liveness probe. It locks its data, and does not answer without a quorum.
+func (s *setScene) testSurvivorWaits(t *testing.T) {
+	s.RequireWrites(t)
+	s.LoseVolumes(t, 0, 2)
+	s.AwaitCrashes(t, 0, 2)
+	s.Crash(t, []int{1}, func(string) {})
+	s.eventually(t, func(ctx context.Context) error {
+		pod, err := s.Kube.CoreV1().Pods(s.Namespace).Get(ctx, etcdset.Pod(1), metav1.GetOptions{})
+		if err == nil && (pod.Status.ContainerStatuses[0].RestartCount == 0 || pod.Status.ContainerStatuses[0].State.Running == nil) {
+			err = errors.New("the survivor has not started again")
+		}
+		return err
+	})
+	requireText(t, s.repair(t), "hangs")
+}
+
 // No member starts, so save has to salvage the writes from the volumes.
 func (s *setScene) testCrashLoop(t *testing.T) {
 	s.CrashLoop(t)
@@ -80,15 +99,16 @@ func (s *setScene) testCrashLoop(t *testing.T) {
 	requireEqual(t, "the volumes with old data", etcdset.Members, s.oldDatabases(t))
 }
 
-// repair saves and restores a cluster without a quorum. It must lose no write.
-func (s *setScene) repair(t *testing.T) {
+// repair follows the advice of status for a cluster without a quorum, and returns it. No write may be lost.
+func (s *setScene) repair(t *testing.T) (advice string) {
 	t.Helper()
 	s.requireState(t, "down")
-	requireText(t, s.must(t, "status").Stdout, "kubectl etcd-restore save", "--statefulset "+s.Target())
-	s.must(t, "save", setSnapshot)
-	s.must(t, "run", setSnapshot, "--yes")
+	advice = s.must(t, "status").Stdout
+	s.paste(t, advice, " save ", "")
+	s.paste(t, s.paste(t, advice, " plan ", ""), " run ", " --yes")
 	s.requireRestored(t, s.latest)
 	s.requireAfterwards(t)
+	return advice
 }
 
 // A healthy cluster is restored by mistake, and returns to its old data. Then prune deletes what the runs have kept.
@@ -103,17 +123,9 @@ func (s *setScene) testOldData(t *testing.T) {
 	s.must(t, "rollback", s.record(t)["run"], "--to-old-data", "--yes")
 	s.requireRestored(t, old)
 
-	s.must(t, "prune")
+	requireText(t, s.must(t, "prune", "--yes").Stdout, "a rollback of the newest run needs it")
 	requireEqual(t, "the volumes with old data", etcdset.Members, s.oldDatabases(t))
-	runs, err := os.ReadDir(filepath.Join(s.Volume(t, 0), etcdset.OldData))
-	kit.Must(t, err)
-	prune := []string{"prune", "--yes"}
-	for _, run := range runs {
-		if runName.MatchString(run.Name()) {
-			prune = append(prune, run.Name())
-		}
-	}
-	s.must(t, prune...)
+	s.must(t, "prune", s.record(t)["run"], "--yes")
 	requireEqual(t, "the volumes with old data", 0, s.oldDatabases(t))
 	s.requireAfterwards(t)
 }

@@ -149,6 +149,8 @@ func (c chooser) withoutQuorum() (*Plan, error) {
 func (c chooser) running(newest *topology.Node) (*Plan, error) {
 	answering := c.voters(topology.Serving, topology.NoLeader)
 	switch {
+	case len(answering) == 0 && newest.Report.Etcd.Runner().ByController(): // it waits for a quorum, and cannot be stopped alone
+		return c.stopped(newest, "no member answers, and its database has the highest revision", cmp.Or(c.Tail, string(salvage.TailInclude))), nil
 	case len(answering) == 0 && newest.State == topology.Hanging: // it may only be slow
 		return live(newest, "no member has answered in time, and its database has the highest revision"), nil
 	case len(answering) == 0:

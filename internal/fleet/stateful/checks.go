@@ -57,7 +57,7 @@ func (p *Restore) Check(ctx context.Context) error {
 func volumeChecks(set *statefulset.Set, v nodeapi.Volume) []preflight.Check {
 	var elsewhere, unstable, recovers error
 	if len(v.NotOnClaim) > 0 {
-		elsewhere = hint.New(fmt.Errorf("%s is not on a claim of its own, but in an emptyDir, a hostPath or the container, so it may be lost when the pod stops",
+		elsewhere = hint.New(fmt.Errorf("the data in %s is not on a claim of its own, but in an emptyDir, a hostPath or the container, so it may be lost when the pod stops",
 			strings.Join(v.NotOnClaim, " and ")), "save a snapshot, create the StatefulSet again with volumeClaimTemplates, and restore the snapshot there")
 	}
 	if !v.StableAddress {

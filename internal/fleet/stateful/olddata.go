@@ -47,6 +47,9 @@ func SaveOldData(ctx context.Context, f *fleet.Fleet, run, path string) error {
 		return err
 	}
 	readable := slices.DeleteFunc(slices.Clone(all), func(k kept) bool { return k.Error != "" || k.Revision <= 1 })
+	if r := f.Set.Record; len(readable) == 0 && r.Unfinished() && r.Run == run {
+		return hint.New(fmt.Errorf("%w: run %s has not moved it aside yet", noderestore.ErrNoOldData, run), "finish the run first, which keeps the old data: %s", f.Command("resume"))
+	}
 	if len(readable) == 0 {
 		return hint.New(fmt.Errorf("%w: no claim has readable old data of run %s", noderestore.ErrNoOldData, run), "list the old data: %s", f.Command("prune"))
 	}
@@ -90,10 +93,17 @@ func Prune(ctx context.Context, f *fleet.Fleet, r nodeapi.PruneRequest) (*nodeap
 	case v.Voters == 0 || v.Serving < v.Quorum:
 		keep = "no quorum is known to serve the newer data"
 	}
+	newest := ""
+	for _, k := range all {
+		newest = max(newest, k.Run) // an ID begins with its time
+	}
 	pruned, errs := &nodeapi.Pruned{DryRun: !r.Yes, Items: []nodeapi.PruneItem{}}, []error{unasked}
 	for _, k := range all {
 		item := nodeapi.PruneItem{Node: k.pod.Name(), Item: nodeprune.Item{Kind: nodeprune.Data, Run: k.Run, Path: k.Path, Size: k.Size, Keep: keep}}
-		if r.Yes && keep == "" {
+		if keep == "" && len(r.Runs) == 0 && k.Run == newest {
+			item.Keep = fmt.Sprintf("a rollback of the newest run needs it; `prune %s` removes it anyway", k.Run)
+		}
+		if r.Yes && item.Keep == "" {
 			err := nodeapi.On(k.pod).ChangeVolume(ctx, nodeapi.VolumeRequest{Action: nodeapi.PruneVolume, Run: k.Run})
 			item.Removed, errs = err == nil, append(errs, err)
 		}

@@ -16,8 +16,10 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/workflow"
 )
 
-// stepStop is the step with which the downtime begins.
-const stepStop = "stop/pods"
+const (
+	stepStop     = "stop/pods" // the downtime begins with it
+	stepSetAside = "cutover/old-data"
+)
 
 // Run restores the snapshot. It returns a result with an error if the run has begun.
 func (p *Restore) Run(ctx context.Context, o Options) (*Result, error) {

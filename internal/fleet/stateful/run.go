@@ -116,6 +116,8 @@ func (d *driver) advise(err error) error {
 	switch state := d.record.Journal.State(); {
 	case err == nil:
 		return nil
+	case errors.Is(err, workflow.ErrCommitted) && !d.hasSetAside():
+		return hint.New(err, "finish it, which keeps the old data: %s", d.Command("resume"))
 	case errors.Is(err, workflow.ErrCommitted):
 		return hint.New(err, "finish it: %s; or restore its old data: %s", d.Command("resume"), d.Command("rollback "+d.record.Run+" --to-old-data"))
 	case state.Outcome != "":
@@ -126,6 +128,11 @@ func (d *driver) advise(err error) error {
 		return hint.New(err, "%s; then finish the run: %s", first, d.Command("resume"))
 	}
 	return hint.New(err, "%s; then finish the run: %s; or roll it back: %s", first, d.Command("resume"), d.Command("rollback"))
+}
+
+// hasSetAside reports whether the run is a restore that has moved the old data of all members aside.
+func (d *driver) hasSetAside() bool {
+	return slices.ContainsFunc(d.record.Journal.Records(), func(r journal.Record) bool { return r.Step == stepSetAside && r.Event == journal.Done })
 }
 
 // Resume continues the unfinished run, or its rollback. id may be "".

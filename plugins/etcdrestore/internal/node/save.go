@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -163,7 +165,7 @@ func (o *NodeSaveOptions) Run(ctx context.Context) error {
 			err = fmt.Errorf("no member answers (%s), and a salvage is %w", facts.Live.Err.Error(), err) // with the hint of err
 		}
 		return err
-	case facts.Data.Running:
+	case facts.Data.Running && o.member == nil:
 		return o.refuseRunning(facts)
 	case facts.Data.Err != nil:
 		return output.WithHint(fmt.Errorf("no member answers (%w), and there is no data directory: %w", facts.Live.Err, facts.Data.Err),
@@ -251,7 +253,24 @@ func (o *NodeSaveOptions) salvage(ctx context.Context, f *node.Facts) error {
 	if f.Data.WAL != nil {
 		src.WALDir = f.Data.WAL.Local
 	}
-	return o.salvageFrom(ctx, src, f.Data.Dir.Path)
+	err := o.salvageFrom(ctx, src, f.Data.Dir.Path)
+	if o.member != nil && errors.Is(err, datadir.ErrInUse) {
+		return o.salvageCopy(ctx, f.Data.Dir.Path)
+	}
+	return err
+}
+
+// salvageCopy creates the snapshot from a copy of the data of a StatefulSet's member, whose etcd cannot be stopped alone.
+func (o *NodeSaveOptions) salvageCopy(ctx context.Context, path string) error {
+	dir, err := os.MkdirTemp(filepath.Dir(o.File), "copy-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	if err := nodevolume.Copy(o.member, dir); err != nil {
+		return err
+	}
+	return o.salvageFrom(ctx, salvage.Source{Dir: dir}, path)
 }
 
 // salvageFrom creates the snapshot from a directory that no etcd uses. path is its path on the node.
