@@ -64,7 +64,7 @@ func (s *Set) Inspect(pod string) string {
 		return s.Kubectl("scale statefulset %s --replicas %d", s.Name, len(s.Members))
 	case p == nil:
 		return s.Kubectl("describe statefulset %s", s.Name)
-	case s.statusOf(p).ContainerID == "":
+	case s.statusOf(p).ContainerID == "", unattended(p):
 		return s.Kubectl("describe pod %s", pod)
 	}
 	return s.Kubectl("logs %s -c %s --tail 30", pod, s.etcd.Name)

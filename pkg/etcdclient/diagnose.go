@@ -49,7 +49,7 @@ func (m *member) diagnose(ctx context.Context, why string) error {
 	conn.Close()
 	reaction := way.greet(ctx, address, m.cfg.DialTimeout)
 	if reaction == silence {
-		return m.cfg.advise(fmt.Errorf("%w: it accepts connections, but does not answer", ErrUnreachable),
+		return m.cfg.advise(fmt.Errorf("%w: %w", ErrUnreachable, reason.New(reason.NoAnswer, "it accepts connections, but does not answer")),
 			"restart that etcd if it hangs, or use another member", "--endpoints https://HOST:"+clientPort)
 	}
 	withTLS := way.speaksTLS(ctx, address)

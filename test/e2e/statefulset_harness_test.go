@@ -56,7 +56,7 @@ func TestStatefulSetHarness(t *testing.T) {
 			s.RequireWrites(t)
 			watcher.RequireCurrent(t)
 			requireEqual(t, "the compactions", 0, watcher.Compactions())
-			s.CrashLoop(t)
+			s.CrashLoop(t, 0, 1, 2)
 		})
 	}
 	all.run("scripts replace a member of another cluster", func(t *testing.T) { testScriptsDelete(t, c) })

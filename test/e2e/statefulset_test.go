@@ -76,11 +76,10 @@ func (s *setScene) testTwoLost(t *testing.T) {
 	requireEqual(t, "the volumes with old data", true, s.oldDatabases(t) >= 1)
 }
 
-// The survivor was restarted, too, as by a liveness probe. It locks its data, and does not answer without a quorum.
+// Two members do not start. The survivor was restarted, too, as by a liveness probe. It locks its data, and does not answer without a quorum.
 func (s *setScene) testSurvivorWaits(t *testing.T) {
 	s.RequireWrites(t)
-	s.LoseVolumes(t, 0, 2)
-	s.AwaitCrashes(t, 0, 2)
+	s.CrashLoop(t, 0, 2)
 	s.Crash(t, []int{1}, func(string) {})
 	s.eventually(t, func(ctx context.Context) error {
 		pod, err := s.Kube.CoreV1().Pods(s.Namespace).Get(ctx, etcdset.Pod(1), metav1.GetOptions{})
@@ -89,12 +88,12 @@ func (s *setScene) testSurvivorWaits(t *testing.T) {
 		}
 		return err
 	})
-	requireText(t, s.repair(t), "hangs")
+	requireText(t, s.repair(t), "hanging")
 }
 
 // No member starts, so save has to salvage the writes from the volumes.
 func (s *setScene) testCrashLoop(t *testing.T) {
-	s.CrashLoop(t)
+	s.CrashLoop(t, 0, 1, 2)
 	s.repair(t)
 	requireEqual(t, "the volumes with old data", etcdset.Members, s.oldDatabases(t))
 }

@@ -31,12 +31,12 @@ func (s *Set) LoseVolumes(t etcdtest.T, ordinals ...int) {
 	})
 }
 
-// CrashLoop kills all members, and leaves a damaged record at the end of each write-ahead log, as a power failure can. etcd refuses
+// CrashLoop kills these members, and leaves a damaged record at the end of each write-ahead log, as a power failure can. etcd refuses
 // to start with it, but all acknowledged writes are intact.
-func (s *Set) CrashLoop(t etcdtest.T) {
+func (s *Set) CrashLoop(t etcdtest.T, ordinals ...int) {
 	t.Helper()
-	s.Crash(t, []int{0, 1, 2}, func(volume string) { must(t, damageLog(volume)) })
-	s.AwaitCrashes(t, 0, 1, 2)
+	s.Crash(t, ordinals, func(volume string) { must(t, damageLog(volume)) })
+	s.AwaitCrashes(t, ordinals...)
 }
 
 // AwaitCrashes waits until the kubelet delays the next start of the containers of these pods, or they have just ended again.

@@ -212,7 +212,7 @@ func (r clusterSavedReport) Words() string {
 	p.Line("Snapshot saved at %s", r.Path)
 	from := "the live member at " + s.Endpoint
 	if s.Salvage != nil {
-		from = "the data directory " + s.Salvage.Dir + " of a member that is not running"
+		from = "the data directory " + s.Salvage.Dir + " of a member that does not answer"
 	}
 	p.Fact("from", "%s: %s", r.Node, from)
 	p.Fact("member", "%s", page.Joined(" ", s.MemberName, page.Parens(page.Joined(", ", s.MemberID, page.Prefixed("cluster ", s.ClusterID)))))
