@@ -39,7 +39,7 @@ func findEtcd(spec *corev1.PodSpec) (entrypoint, error) {
 		return found[0], nil
 	case 0:
 		return entrypoint{}, hint.New(fmt.Errorf("%w: unknown entrypoint, which may delete restored data: the container %s", ErrLayout, strings.Join(others, ", ")),
-			"let the container's command be etcd itself, with each flag as an argument; Kubernetes replaces $(VARIABLE) in them")
+			"if this is the StatefulSet of etcd, let the container's command be etcd itself, with each flag as an argument; Kubernetes replaces $(VARIABLE) in them")
 	}
 	return entrypoint{}, fmt.Errorf("%w: the containers %s and %s both run etcd", ErrLayout, found[0].Name, found[1].Name)
 }

@@ -61,7 +61,7 @@ func (s *Set) compare(now *appsv1.StatefulSet, template string, replicas []int) 
 		var fields struct {
 			Spec map[string]any `json:"f:spec"`
 		}
-		if m.FieldsV1 != nil && json.Unmarshal(m.FieldsV1.Raw, &fields) == nil && fields.Spec["f:replicas"] != nil {
+		if m.FieldsV1 != nil && json.Unmarshal(m.FieldsV1.GetRawBytes(), &fields) == nil && fields.Spec["f:replicas"] != nil {
 			by = m.Manager
 		}
 	}

@@ -184,7 +184,7 @@ func (s *Set) user() *int64 {
 func (s *Set) get(ctx context.Context) (*appsv1.StatefulSet, error) {
 	now, err := s.kube.AppsV1().StatefulSets(s.Namespace).Get(ctx, s.Name, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
-		return nil, hint.New(fmt.Errorf("%w: %s", ErrTarget, s), "list them: %s", s.Kubectl("get statefulsets"))
+		return nil, hint.New(fmt.Errorf("%w: %s", ErrTarget, s), "list those of the namespace, or with -A all: %s", s.Kubectl("get statefulsets"))
 	}
 	return now, s.explain("get statefulsets", err)
 }
@@ -249,8 +249,10 @@ func (s *Set) Each(ctx context.Context, do func(context.Context, *WorkPod) error
 // explain adds the request to an error of the API server. what is a verb and a resource, as for kubectl auth can-i.
 func (s *Set) explain(what string, err error) error {
 	switch {
-	case err == nil, errors.Is(err, context.Canceled):
-		return err
+	case err == nil:
+		return nil
+	case errors.Is(err, context.Canceled):
+		return context.Canceled
 	case apierrors.IsForbidden(err), apierrors.IsInvalid(err), apierrors.IsUnauthorized(err):
 		return hint.New(fmt.Errorf("%w: %s: %w", ErrDenied, what, err),
 			"docs/runbooks/statefulset.md lists the rights; check yours: %s", s.Kubectl("auth can-i %s", strings.Replace(what, "/", " --subresource=", 1)))

@@ -85,7 +85,7 @@ func missing(base Source, seen []revision.Evidence) []string {
 	for _, e := range seen {
 		delete(all, e.MemberID)
 	}
-	return slices.Sorted(maps.Values(all))
+	return slices.Compact(slices.Sorted(maps.Values(all))) // a replaced member has the name of the old one
 }
 
 // unlisted returns a note for every member with evidence that the snapshot does not list: it was added after

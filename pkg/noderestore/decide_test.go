@@ -230,6 +230,10 @@ func TestDecide(t *testing.T) {
 	if n, known := restored.Lost(); known {
 		t.Errorf("%d revisions cannot be the number of writes: the snapshot contains none of the members", n)
 	}
+	restored.Proof.Snapshot, restored.Proof.Highest = 6*shortClock, 6*shortClock+56*minShortRaise
+	if n, known := restored.Lost(); known {
+		t.Errorf("56 seconds of the slower clock count as %d lost revisions", n)
+	}
 	basis.Seen = basis.Seen[1:]
 	if d, _, err = Decide(t.Context(), basis); err != nil || !d.Proof.Floor {
 		t.Errorf("without evidence of one of three members: %+v, %v", d, err)

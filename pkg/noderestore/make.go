@@ -258,13 +258,20 @@ func takenAt(f *snapshot.File, info fs.FileInfo) time.Time {
 // previous restore, assuming at least a minute between them.
 const minRaise = 60_000_000
 
+// minShortRaise is that minimum between two revisions from the slower clock of revision.Short, which are above shortClock.
+const minShortRaise, shortClock = 100_000, 1_000_000_000_000
+
 // Lost returns how many revisions the old cluster has written after the snapshot, as far as is known. The
 // number is unknown if a restore has raised the revision in between. That is assumed if the revision has
 // risen by more than clients can write, or by at least minRaise and the members have changed.
 func (d *Decision) Lost() (revisions int64, known bool) {
 	revisions = d.Proof.Highest - d.Proof.Snapshot + d.Snapshot.Later
 	same := slices.ContainsFunc(d.Old, func(v Voter) bool { return slices.Contains(d.Snapshot.Members, v.ID) })
-	restored := !same && len(d.Old) > 0 && len(d.Snapshot.Members) > 0 && revisions >= minRaise
+	least := int64(minRaise)
+	if d.Proof.Snapshot > shortClock && d.Proof.Highest < revision.ShortEnd {
+		least = minShortRaise
+	}
+	restored := !same && len(d.Old) > 0 && len(d.Snapshot.Members) > 0 && revisions >= least
 	return revisions, revisions < revision.Margin && !restored
 }
 

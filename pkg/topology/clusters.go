@@ -109,6 +109,9 @@ func (c *ControlPlane) split() bool {
 	v.State = StateSplit
 	slices.SortStableFunc(c.Clusters, func(a, b Cluster) int { return cmp.Compare(c.rank(b), c.rank(a)) })
 	other := "other data than " + c.right()
+	if !slices.ContainsFunc(strangers, func(n *Node) bool { return !n.unwritten() }) {
+		other = "an empty cluster instead of the data of " + c.right()
+	}
 	if !c.quorate() { // only nodes of other clusters serve, and it is not known yet whether the right members can
 		v.Message = fmt.Sprintf("%s %s %s, but nothing serves that now. Leave %s on until it is served: %s.",
 			enumerate(names(strangers)), plural(len(strangers), "serves", "serve"), other, enumerate(names(strangers)), c.wayBack())

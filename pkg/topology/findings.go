@@ -59,6 +59,9 @@ func (c *ControlPlane) add(k Kind, n *Node, blocks bool, resolve, format string,
 	if n != nil {
 		f.Node = n.Name
 		f.Blocks = blocks && !n.Excluded
+		if blocks && n.Report != nil && n.Report.Etcd.Runner().ByController() { // a restore leaves no pod out
+			f.Resolve = ""
+		}
 	}
 	c.Findings = append(c.Findings, f)
 }
@@ -186,10 +189,14 @@ func (c *ControlPlane) findOutside(n *Node) bool {
 	if len(c.emptied()) > 0 && len(c.votersIn(Serving)) == 0 { // no cluster serves that it could join
 		rejoin = ""
 	}
+	const other = "the data on %s is from cluster %s, not %s: %s"
+	cause := "a restore may have left it out"
+	if n.unwritten() {
+		cause = "it has no keys, and may have started without its data"
+	}
 	switch {
 	case n.Member == nil && n.State == Foreign:
-		c.add(ClusterOther, n, true, rejoin+without(n),
-			"the data on %s is from cluster %s, not %s: a restore may have left it out", n.Name, n.Report.Data.ClusterID, c.ClusterID)
+		c.add(ClusterOther, n, true, rejoin+without(n), other, n.Name, n.Report.Data.ClusterID, c.ClusterID, cause)
 	case n.Member == nil && n.isEtcdHost():
 		c.add(NodeWithout, n, true, rejoin+without(n)+", or name it in --members", "%s is a host of etcd, but not a member", n.Name)
 	case n.Member == nil && n.State != NoEtcd:
@@ -199,8 +206,7 @@ func (c *ControlPlane) findOutside(n *Node) bool {
 	case n.Member == nil:
 		c.add(NodeWithout, n, true, without(n)+", or name it in --members", "%s is a control-plane node, but not an etcd member", n.Name)
 	case foreign:
-		c.add(ClusterOther, n, true, without(n)+" and bring it back with rejoin "+n.Name,
-			"the data on %s is from cluster %s, not %s: a restore may have left it out", n.Name, n.Report.Data.ClusterID, c.ClusterID)
+		c.add(ClusterOther, n, true, without(n)+" and bring it back with rejoin "+n.Name, other, n.Name, n.Report.Data.ClusterID, c.ClusterID, cause)
 	case n.State == Foreign:
 		c.add(MemberRemoved, n, false, "",
 			"the data on %s is from member %s, but the cluster lists it as %s: it was removed and added again", n.Name, n.Report.Data.MemberID, n.Member.ID)
@@ -209,6 +215,9 @@ func (c *ControlPlane) findOutside(n *Node) bool {
 	}
 	return true
 }
+
+// unwritten reports whether the etcd of a node answers, and has never received a write.
+func (n *Node) unwritten() bool { return n.Report != nil && n.Report.Health.Revision == 1 }
 
 // inRun reports whether a node has an unfinished restore.
 func (c *ControlPlane) inRun(n *Node) bool {

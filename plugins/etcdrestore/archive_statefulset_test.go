@@ -84,7 +84,7 @@ func (n *namespace) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if _, streams, err := conn.Open(w, r); err == nil {
 			_ = json.NewEncoder(streams[stdout]).Encode(n.answer.Load())
 			fmt.Fprint(streams[result], `{"status":"Success"}`)
-			conn.Close()
+			_ = conn.Close()
 		}
 	default:
 		n.pods.ServeHTTP(w, r)

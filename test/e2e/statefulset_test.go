@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -42,6 +43,7 @@ func TestStatefulSets(t *testing.T) {
 		{"crash loop", etcdset.OldScripts, nil, (*setScene).testCrashLoop},
 		{"two volumes lost", etcdset.Scripts, userOfImage, (*setScene).testTwoLost},
 		{"two volumes lost", etcdset.TLS, nil, (*setScene).testTwoLost},
+		{"two claims deleted", etcdset.OldScripts, nil, (*setScene).testTwoClaimsDeleted},
 		{"the survivor waits", etcdset.Guide, nil, (*setScene).testSurvivorWaits},
 		{"one volume lost", etcdset.Guide, nil, (*setScene).testOneLost},
 		{"one volume lost", etcdset.TLS, nil, (*setScene).testOneLost},
@@ -74,6 +76,25 @@ func (s *setScene) testTwoLost(t *testing.T) {
 	s.AwaitCrashes(t, 0, 2)
 	s.repair(t)
 	requireEqual(t, "the volumes with old data", true, s.oldDatabases(t) >= 1)
+}
+
+// Two claims are deleted with their pods. The new pods may form an empty cluster, next to the member with the data.
+func (s *setScene) testTwoClaimsDeleted(t *testing.T) {
+	s.RequireWrites(t)
+	s.kubectl(t, "delete pvc --wait=false "+etcdset.Claim(1)+" "+etcdset.Claim(2))
+	s.kubectl(t, "delete pod "+etcdset.Pod(1)+" "+etcdset.Pod(2))
+	for _, pod := range []string{etcdset.Pod(1), etcdset.Pod(2)} {
+		s.kubectl(t, "wait --timeout 100s --for create pod/"+pod)
+		s.kubectl(t, "wait --timeout 100s --for jsonpath={.status.phase}=Running pod/"+pod)
+	}
+	s.shape = s.Shape(t)
+	if status := s.must(t, "status").Stdout; strings.Contains(status, "--exclude-node") {
+		t.Errorf("status suggests a flag for control planes")
+	}
+	s.must(t, "save", setSnapshot, "--node", etcdset.Pod(0))
+	s.must(t, "run", setSnapshot, "--yes")
+	s.requireRestored(t, s.latest)
+	s.requireAfterwards(t)
 }
 
 // Two members do not start. The survivor was restarted, too, as by a liveness probe. It locks its data, and does not answer without a quorum.

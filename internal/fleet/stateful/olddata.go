@@ -5,7 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/fleet"
 	"github.com/etcd-restore/etcd-restore/internal/hint"
@@ -17,6 +20,9 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
+
+// idTime is the format of the time with which the ID of a run begins.
+const idTime = "20060102T150405Z"
 
 // kept is the old data of a run on the claim of one pod.
 type kept struct {
@@ -48,10 +54,11 @@ func SaveOldData(ctx context.Context, f *fleet.Fleet, run, path string) error {
 	}
 	readable := slices.DeleteFunc(slices.Clone(all), func(k kept) bool { return k.Error != "" || k.Revision <= 1 })
 	if r := f.Set.Record; len(readable) == 0 && r.Unfinished() && r.Run == run {
-		return hint.New(fmt.Errorf("%w: run %s has not moved it aside yet", noderestore.ErrNoOldData, run), "finish the run first, which keeps the old data: %s", f.Command("resume"))
+		return hint.New(fmt.Errorf("%.0wrun %s has not moved the old data aside yet", noderestore.ErrNoOldData, run),
+			"finish the run first, which keeps the old data: %s", f.Command("resume"))
 	}
 	if len(readable) == 0 {
-		return hint.New(fmt.Errorf("%w: no claim has readable old data of run %s", noderestore.ErrNoOldData, run), "list the old data: %s", f.Command("prune"))
+		return hint.New(fmt.Errorf("%.0wno claim has readable old data of run %s", noderestore.ErrNoOldData, run), "list the old data: %s", f.Command("prune"))
 	}
 	members := func(cluster string) (n int) {
 		for _, k := range readable {
@@ -73,7 +80,12 @@ func SaveOldData(ctx context.Context, f *fleet.Fleet, run, path string) error {
 	if err := loan.Make(ctx, nodeapi.SaveRequest{OldDataOf: run, Tail: string(salvage.TailInclude)}, f.Warnings()); err != nil {
 		return err
 	}
-	return loan.Fetch(ctx, best.pod.Name(), path, func(string) error { return nil })
+	if err := loan.Fetch(ctx, best.pod.Name(), path, func(string) error { return nil }); err != nil {
+		return err
+	}
+	stamp, _, _ := strings.Cut(run, "-")
+	replaced, _ := time.Parse(idTime, stamp)    // the zero time changes nothing
+	return os.Chtimes(path, replaced, replaced) // a plan takes the age of the data from its file
 }
 
 // Prune lists or removes the old data of runs. If only some pods fail, it returns the result of the others, and an error.
@@ -101,7 +113,7 @@ func Prune(ctx context.Context, f *fleet.Fleet, r nodeapi.PruneRequest) (*nodeap
 	for _, k := range all {
 		item := nodeapi.PruneItem{Node: k.pod.Name(), Item: nodeprune.Item{Kind: nodeprune.Data, Run: k.Run, Path: k.Path, Size: k.Size, Keep: keep}}
 		if keep == "" && len(r.Runs) == 0 && k.Run == newest {
-			item.Keep = fmt.Sprintf("a rollback of the newest run needs it; `prune %s` removes it anyway", k.Run)
+			item.Keep = "a rollback of the newest run needs it; name that run to remove it anyway"
 		}
 		if r.Yes && item.Keep == "" {
 			err := nodeapi.On(k.pod).ChangeVolume(ctx, nodeapi.VolumeRequest{Action: nodeapi.PruneVolume, Run: k.Run})

@@ -61,7 +61,7 @@ func NewRejoin(ctx context.Context, f *fleet.Fleet, r RejoinRequest) (*Rejoin, e
 	if target.Report == nil {
 		return nil, fmt.Errorf("%w: %s: %s", noderejoin.ErrNode, r.Pod, target.Error)
 	}
-	id := fmt.Sprintf("%s-%x", time.Now().UTC().Format("20060102T150405Z"), rand.Text()[:2])
+	id := fmt.Sprintf("%s-%x", time.Now().UTC().Format(idTime), rand.Text()[:2])
 	p := &Rejoin{
 		APIVersion: recovery.APIVersion, Kind: KindRejoin, ID: id, StatefulSet: f.Set.Facts(), Pod: r.Pod, ClusterID: cmp.Or(r.ClusterID, plane.ClusterID),
 		DataDir: target.Report.Data.Path, OldDataDir: path.Join(volume.Runs, id, "old"),

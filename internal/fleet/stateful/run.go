@@ -109,30 +109,34 @@ func (d *driver) result() *Result {
 
 // advise adds the next step to the error of a run.
 func (d *driver) advise(err error) error {
-	first := "fix the cause"
-	if own := hint.Of(err); own != "" {
-		first = own
+	first := cmp.Or(hint.Of(err), "fix the cause")
+	then := first + "; then "
+	if errors.Is(err, context.Canceled) {
+		first, then = "check the status", ""
+	}
+	if d.recorded(journal.Intent, stepStop) {
+		then = "etcd may be down until the run has ended: " + then
 	}
 	switch state := d.record.Journal.State(); {
 	case err == nil:
 		return nil
-	case errors.Is(err, workflow.ErrCommitted) && !d.hasSetAside():
+	case errors.Is(err, workflow.ErrCommitted) && !d.recorded(journal.Done, stepSetAside):
 		return hint.New(err, "finish it, which keeps the old data: %s", d.Command("resume"))
 	case errors.Is(err, workflow.ErrCommitted):
 		return hint.New(err, "finish it: %s; or restore its old data: %s", d.Command("resume"), d.Command("rollback "+d.record.Run+" --to-old-data"))
 	case state.Outcome != "":
 		return hint.New(err, "the StatefulSet has its old data: %s, and run it again", first)
 	case state.GoingBack:
-		return hint.New(err, "%s; then finish the rollback: %s", first, d.Command("rollback"))
+		return hint.New(err, "%sfinish the rollback: %s", then, d.Command("rollback"))
 	case state.Committed:
-		return hint.New(err, "%s; then finish the run: %s", first, d.Command("resume"))
+		return hint.New(err, "%sfinish the run: %s", then, d.Command("resume"))
 	}
-	return hint.New(err, "%s; then finish the run: %s; or roll it back: %s", first, d.Command("resume"), d.Command("rollback"))
+	return hint.New(err, "%sfinish the run: %s; or roll it back: %s", then, d.Command("resume"), d.Command("rollback"))
 }
 
-// hasSetAside reports whether the run is a restore that has moved the old data of all members aside.
-func (d *driver) hasSetAside() bool {
-	return slices.ContainsFunc(d.record.Journal.Records(), func(r journal.Record) bool { return r.Step == stepSetAside && r.Event == journal.Done })
+// recorded reports whether the journal has an event of a step.
+func (d *driver) recorded(event journal.Event, step string) bool {
+	return slices.ContainsFunc(d.record.Journal.Records(), func(r journal.Record) bool { return r.Step == step && r.Event == event })
 }
 
 // Resume continues the unfinished run, or its rollback. id may be "".

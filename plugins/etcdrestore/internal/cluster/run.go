@@ -35,6 +35,10 @@ servers, and check the result. If a step before the commit fails, all nodes
 return to the old data. This machine only follows the nodes. If it disconnects,
 use resume or status on any machine.
 
+With --statefulset, this machine does the steps: it scales to zero, replaces the
+data on the claims, and scales up. If it disconnects, etcd may stay down until
+resume or rollback runs.
+
 If Kubernetes was upgraded after the snapshot, --downgrade takes the control
 plane back as a whole: all nodes get their old manifests together with the data.
 
