@@ -47,7 +47,7 @@ func (r *recorder) parse(args []string) {
 	}
 }
 
-// example returns a value of a type in which no field is zero.
+// example returns a value of a type in which no exported field is zero.
 func example(t reflect.Type) reflect.Value {
 	v := reflect.New(t).Elem()
 	if t == reflect.TypeFor[journal.Signal]() {
@@ -68,7 +68,9 @@ func example(t reflect.Type) reflect.Value {
 		v.Set(reflect.MakeFunc(t, func([]reflect.Value) []reflect.Value { return nil }))
 	case reflect.Struct:
 		for field, value := range v.Fields() {
-			value.Set(example(field.Type))
+			if field.IsExported() {
+				value.Set(example(field.Type))
+			}
 		}
 	case reflect.Interface:
 		if t.NumMethod() == 0 { // the settings

@@ -15,7 +15,7 @@ func (r *recorder) Errorf(format string, args ...any) { r.said = fmt.Sprintf(for
 
 // What differs from its schema is found.
 func TestRequire(t *testing.T) {
-	t.Parallel()
+	t.Chdir("..") // two folders below the root
 	for name, tc := range map[string]struct {
 		text string
 		good bool
@@ -27,7 +27,6 @@ func TestRequire(t *testing.T) {
 		"no JSON":         {`hash 1`, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			r := &recorder{TB: t}
 			Require(r, "snapshot-x-hashkv", tc.text)
 			if (r.said == "") != tc.good {

@@ -23,6 +23,7 @@ func setWords(p *page.Page, r *stateful.Restore) {
 	} else {
 		p.Fact("commit", "before the new etcd starts. If it does not start, rollback --to-old-data brings the old data back")
 	}
+	p.Fact("clients", "are not stopped, and can write before the members are checked")
 	p.Fact("this machine", "does the steps. If it is lost, etcd may stay down until resume or rollback runs on any machine")
 }
 
