@@ -304,6 +304,9 @@ func (req *Request) oldQuorum(d *noderestore.Decision, inSnapshot []schema.Membe
 	var left []string
 	for _, c := range all {
 		voters := c.voters(cluster, d.Gone())
+		if req.reports()[0].Etcd.Runner().ByController() { // no pod of a StatefulSet is rolled back alone
+			voters.Planned = 0
+		}
 		err := voters.Check()
 		if len(voters.Running) > 0 {
 			err = hint.New(err, "include these members in the restore; for members that you know to be permanently lost, read: kubectl etcd-restore plan --help")

@@ -47,7 +47,7 @@ func (r setRefusal) test(t *testing.T, c *etcdset.Cluster) {
 	}
 	set.Install(t, r.values)
 	s := newSetScene(t, set)
-	s.saveWithClient(t)
+	s.saveWithClient(t, setSnapshot)
 	s.write(t)
 	result := s.try(t, "run", setSnapshot, "--yes")
 	requireCode(t, refused, result)
@@ -70,13 +70,13 @@ func createOwner(t *testing.T, s *etcdset.Set) metav1.OwnerReference {
 	return *metav1.NewControllerRef(&owner, owner.GroupVersionKind())
 }
 
-// saveWithClient saves the snapshot without the plugin.
-func (s *setScene) saveWithClient(t *testing.T) {
+// saveWithClient saves a snapshot without the plugin.
+func (s *setScene) saveWithClient(t *testing.T, name string) {
 	t.Helper()
 	stream, err := s.Client().SnapshotWithVersion(t.Context())
 	kit.Must(t, err)
 	content, err := io.ReadAll(stream.Snapshot)
-	kit.Must(t, err, stream.Snapshot.Close(), os.WriteFile(s.work.Path(setSnapshot), content, 0o600))
+	kit.Must(t, err, stream.Snapshot.Close(), os.WriteFile(s.work.Path(name), content, 0o600))
 }
 
 // The plan names Argo CD and Flux, with the commands that pause them.
@@ -84,7 +84,7 @@ func testReconcilersNamed(t *testing.T, c *etcdset.Cluster) {
 	s := newSetScene(t, c.Install(t, etcdset.Guide, etcdset.Values{"labels": map[string]string{
 		"argocd.argoproj.io/instance": "gateway", "helm.toolkit.fluxcd.io/name": "routes", "helm.toolkit.fluxcd.io/namespace": "flux-system",
 	}}))
-	s.saveWithClient(t)
+	s.saveWithClient(t, setSnapshot)
 	r := s.must(t, "plan", setSnapshot)
 	requireText(t, r.Stdout+r.Stderr,
 		"Argo CD", "gateway argocd.argoproj.io/skip-reconcile=true",

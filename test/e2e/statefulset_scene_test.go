@@ -19,6 +19,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
+	etcdsnapshot "github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/e2e/etcdset"
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -46,11 +47,28 @@ func newSetScene(t *testing.T, s *etcdset.Set) *setScene {
 	t.Helper()
 	scene := &setScene{Set: s, work: s.Lab.Workstation(t, programs()), watcher: s.Watch(t), shape: s.Shape(t)}
 	scene.limitRights(t)
+	scene.awaitVersion(t)
 	scene.write(t)
 	if s.Layout == etcdset.OldScripts {
 		s.AwaitRemovable(t)
 	}
 	return scene
+}
+
+// awaitVersion waits until the members have agreed on their version, as in every cluster that is older than some seconds.
+func (s *setScene) awaitVersion(t *testing.T) {
+	t.Helper()
+	s.eventually(t, func(context.Context) error {
+		s.saveWithClient(t, "young.db")
+		file, err := etcdsnapshot.Open(s.work.Path("young.db"))
+		kit.Must(t, err)
+		defer file.Close()
+		facts, err := file.Facts()
+		if err == nil && facts.ClusterVersion < "3.4" {
+			err = fmt.Errorf("the cluster has the version %q", facts.ClusterVersion)
+		}
+		return err
+	})
 }
 
 // limitRights replaces the workstation's user by one who has the roles of the manual in the namespace, and nothing else.

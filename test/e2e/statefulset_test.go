@@ -44,6 +44,7 @@ func TestStatefulSets(t *testing.T) {
 		{"two volumes lost", etcdset.Scripts, userOfImage, (*setScene).testTwoLost},
 		{"two volumes lost", etcdset.TLS, nil, (*setScene).testTwoLost},
 		{"two claims deleted", etcdset.OldScripts, nil, (*setScene).testTwoClaimsDeleted},
+		{"scaled to zero", etcdset.OldScripts, nil, (*setScene).testShrunk},
 		{"the survivor waits", etcdset.Guide, nil, (*setScene).testSurvivorWaits},
 		{"one volume lost", etcdset.Guide, nil, (*setScene).testOneLost},
 		{"one volume lost", etcdset.TLS, nil, (*setScene).testOneLost},
@@ -94,6 +95,20 @@ func (s *setScene) testTwoClaimsDeleted(t *testing.T) {
 	s.must(t, "save", setSnapshot, "--node", etcdset.Pod(0))
 	s.must(t, "run", setSnapshot, "--yes")
 	s.requireRestored(t, s.latest)
+	s.requireAfterwards(t)
+}
+
+// The hooks have removed two members while the StatefulSet was scaled down. The restore makes three again.
+func (s *setScene) testShrunk(t *testing.T) {
+	saved := s.save(t)
+	for replicas := etcdset.Members - 1; replicas > 0; replicas-- {
+		s.Scale(t, int32(replicas))
+		s.kubectl(t, "wait --timeout 100s --for delete pod/"+etcdset.Pod(replicas))
+	}
+	s.Scale(t, 0)
+	s.AwaitStopped(t)
+	s.must(t, "run", setSnapshot, "--yes")
+	s.requireRestored(t, saved)
 	s.requireAfterwards(t)
 }
 
