@@ -24,18 +24,23 @@ replace_member() {
 # enable_authentication waits for the new cluster, and creates the user root.
 enable_authentication() {
 	own=http://127.0.0.1:2379
-	retry ask $own endpoint health
+	until ask $own endpoint health; do sleep 1; done
+	! ask $own auth status | grep -q true || return 0
 	retry ask $own user add "root:$ETCD_ROOT_PASSWORD"
 	retry ask $own user grant-role root root
 	retry ask $own auth enable
 }
+
+# The first pod does that, even if the other pods have formed the cluster before it.
+if ! has_data && [ -n "${ETCD_ROOT_PASSWORD:-}" ] && [ "$ETCD_NAME" = "$MY_STS_NAME-0" ]; then
+	enable_authentication &
+fi
 
 healthy=$(healthy_peers)
 if ! has_data && [ "$healthy" -gt 0 ]; then
 	replace_member
 elif ! has_data; then
 	say "starting a new cluster"
-	[ -z "${ETCD_ROOT_PASSWORD:-}" ] || [ "$ETCD_NAME" != "$MY_STS_NAME-0" ] || enable_authentication &
 else
 	chmod -R 700 "$ETCD_DATA_DIR" || true
 	if [ "$healthy" -lt 2 ]; then
