@@ -193,5 +193,8 @@ func (s *setScene) testArchive(t *testing.T) {
 	s.requireRestored(t, moment)
 	s.requireAfterwards(t)
 	awaitArchived()
+	requireText(t, s.must(t, "archive", "status").Stdout, archiveURL)
+	s.must(t, "archive", "remove", "--yes")
+	s.kubectl(t, "wait --timeout 100s --for delete deployment/"+etcdset.Name+"-etcd-archive")
 	a.must(t, snapshotx, "verify", archiveURL)
 }
