@@ -52,7 +52,7 @@ func (b *bench) restoreByHand() {
 // restorePod returns a pod that replaces the data on one claim, as the user of etcd.
 func (b *bench) restorePod(template corev1.PodSpec, ordinal int, token string) *corev1.Pod {
 	const mount = "/claim"
-	data := path.Join(mount, map[etcdset.Layout]string{etcdset.File: "default.etcd", etcdset.Scripts: "data"}[b.Layout])
+	data := path.Join(mount, "default.etcd")
 	url := func(ordinal int) string { return "http://" + b.Host(ordinal) + ":2380" }
 	var peers []string
 	for peer := range etcdset.Members {

@@ -34,19 +34,16 @@ func main() {
 		programs := map[string]string{plugin: filepath.Join(dir, plugin), "etcdctl-snapshot-x": filepath.Join(dir, "etcdctl-snapshot-x")}
 		c := etcdset.Prepare(t, lab.Up(t, lab.Options{Inhabited: true}), programs)
 		fmt.Print("| layout | restore | seconds without writes | fastest | slowest | seconds in all |\n|---|---|---|---|---|---|\n")
-		for _, layout := range []etcdset.Layout{etcdset.File, etcdset.Scripts} {
-			b := setUp(t, c, layout, programs, *size)
-			var byHand, byPlugin []measurement
-			for range *rounds {
-				b.copySnapshot()
-				byHand = append(byHand, b.measure(b.restoreByHand))
-				byPlugin = append(byPlugin, b.measure(b.restoreWithPlugin))
-			}
-			printRow(layout, "by hand", byHand)
-			printRow(layout, "`run`", byPlugin)
-			b.Scale(t, 0) // its pods would slow the next layout down
-			b.AwaitStopped(t)
+		const layout = etcdset.File // with a password, the client's old token would delay its writes after each restore
+		b := setUp(t, c, layout, programs, *size)
+		var byHand, byPlugin []measurement
+		for range *rounds {
+			b.copySnapshot()
+			byHand = append(byHand, b.measure(b.restoreByHand))
+			byPlugin = append(byPlugin, b.measure(b.restoreWithPlugin))
 		}
+		printRow(layout, "by hand", byHand)
+		printRow(layout, "`run`", byPlugin)
 	})
 	if err != nil {
 		note("error: %v", err)
