@@ -144,7 +144,7 @@ func (p *Restore) input() (recovery.Request, error) {
 			return in, hint.New(fmt.Errorf("%w: several pods have the member name %q", statefulset.ErrLayout, report.Etcd.Name), "give etcd the name of its pod: --name=$(POD_NAME)")
 		}
 		report.Etcd.Version = cmp.Or(report.Health.Version, running, report.Etcd.Version, facts.ClusterVersion) // a tag may be "latest"
-		if report.Etcd.Version == "" || strings.HasPrefix(report.Etcd.Version, "3.0.") { // a cluster has 3.0 in its first seconds
+		if report.Etcd.Version == "" || strings.HasPrefix(report.Etcd.Version, "3.0.") {                        // a cluster has 3.0 in its first seconds
 			return in, hint.New(fmt.Errorf("%w: the version of etcd is not known: no member answers, and neither the snapshot nor the image %s shows it",
 				statefulset.ErrLayout, report.Etcd.Image), "give the StatefulSet the same image with its version in the tag")
 		}
