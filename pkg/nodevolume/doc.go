@@ -9,6 +9,8 @@
 //
 // The workstation keeps the journal. Each function determines from the files what is left to do, so it can be
 // repeated after an interruption (I8).
+//
+// This package is for the plugins of this module. Its functions take an internal type, so other modules cannot use them.
 package nodevolume
 
 import "errors"

@@ -91,7 +91,7 @@ func unfinished(f *fleet.Fleet, abandon bool) error {
 	return hint.New(err, "finish it: %s; or roll it back: %s", f.Command("resume"), f.Command("rollback"))
 }
 
-// logSpace is what a new etcd allocates for its log: two segments.
+// logSpace is the size of the two log segments that a new etcd allocates.
 const logSpace = 128 << 20
 
 func (p *Restore) lacksSpace(pod string, v nodeapi.Volume) error {

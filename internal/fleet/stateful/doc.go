@@ -10,6 +10,6 @@
 //	start/pods        scale up
 //	verify/ready      wait until all members serve the new cluster
 //
-// So old and new data are never in place at the same time, whoever starts a pod (I6). If the pods remove their members
-// when they stop, the old cluster cannot return, and the commit point is stop/commit, before stop/pods.
+// So old and new data are never in place at the same time, even if another program starts a pod (I6). If the pods remove
+// their members when they stop, the old cluster cannot return. Then the commit point is stop/commit, before stop/pods.
 package stateful

@@ -39,7 +39,7 @@ type Rejoin struct {
 // RejoinRequest contains the choices of the user for a rejoin.
 type RejoinRequest struct {
 	Pod       string
-	ClusterID string   // the cluster to join; "": the one that the diagnosis names
+	ClusterID string   // of the cluster to join; if it is "", the diagnosis chooses
 	Ignore    []string // preflight checks whose errors are ignored
 }
 
