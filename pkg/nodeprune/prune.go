@@ -28,7 +28,8 @@ type Request struct {
 	All     bool              // also the runs themselves
 }
 
-// Find returns what the selected runs have left, the oldest first. It leaves out what no longer exists.
+// Find returns what the selected runs have left, the oldest first. It leaves out what no longer exists. A run
+// that cannot be read is an item that stays.
 func Find(r Request) ([]Item, error) {
 	f := finder{Request: r, history: barrier.Read(r.Runs)}
 	for _, dir := range []string{f.history.Data, f.history.Log} { // a tool may have put an earlier path into the manifest
@@ -40,7 +41,12 @@ func Find(r Request) ([]Item, error) {
 		f.read(s)
 	}
 	for _, k := range f.known {
-		if len(r.Names) > 0 && !slices.Contains(r.Names, k.Name) && !slices.Contains(r.Names, k.id) {
+		if k.Err != nil { // its plan may be one of the named ones
+			why := "it cannot be read, so its old data is unknown: " + k.Err.Error()
+			f.items = append(f.items, Item{Kind: Run, Run: k.Name, Path: filepath.Join(f.Folder, k.Name), Keep: why})
+			continue
+		}
+		if len(r.Names) > 0 && !f.named(k) {
 			continue
 		}
 		if err := f.find(k); err != nil {

@@ -96,6 +96,10 @@ func TestFind(t *testing.T) {
 			h.run(t, 2, noderestore.ModeManifest, "etcd-1", "etcd-2", journal.Complete)
 			return "etcd-2", []string{"20261122T120000Z-4f2a"}
 		}, removable: []string{"etcd-1"}},
+		"a run cannot be read": {make: func(t *testing.T, h *host) (string, []string) {
+			h.runs = []journal.Summary{{Name: h.run(t, 1, noderestore.ModeManifest, "etcd", "etcd-1", journal.Complete), Err: os.ErrPermission}}
+			return "etcd-1", nil
+		}, stays: "its old data is unknown: permission denied"},
 		"swapped": {make: func(t *testing.T, h *host) (string, []string) {
 			h.run(t, 1, noderestore.ModeSwap, "etcd", "etcd-1", journal.Complete)
 			h.run(t, 2, noderestore.ModeSwap, "etcd", "etcd-2", journal.Complete)
