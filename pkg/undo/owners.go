@@ -217,10 +217,12 @@ func (c *Cluster) complete(ctx context.Context, i *Item) error {
 			return nil
 		})
 	}
-	if isAnswer(err) {
+	switch {
+	case isGone(err): // readBack reports what has become of it
+	case isAnswer(err):
 		i.fail("it exists, but its owner cannot be set: " + reason(err))
-	} else if err == nil {
-		if err = restoreManagers(ctx, client, o, i.managers()); isAnswer(err) {
+	case err == nil:
+		if err = restoreManagers(ctx, client, o, i.managers()); isAnswer(err) && !isGone(err) {
 			i.note("its managed fields could not be restored: " + reason(err))
 		}
 	}

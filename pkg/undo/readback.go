@@ -29,6 +29,9 @@ func (p *Plan) readBack(ctx context.Context) error {
 			i.Ending = live != nil
 			i.fail("another client or the garbage collector has deleted it in the meantime")
 		default:
+			if i.Done && live.GetUID() != i.is {
+				i.note(string(errRecreated))
+			}
 			i.noteAltered(live)
 			if i.change == nil {
 				i.noteAssigned(live)

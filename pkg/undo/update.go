@@ -3,6 +3,7 @@ package undo
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"maps"
 	"reflect"
 	"time"
@@ -21,6 +22,12 @@ import (
 // refused if the object has been written since it was read.
 var oftenWritten = wait.Backoff{Steps: 12, Duration: 5 * time.Millisecond, Factor: 1.5, Jitter: 1}
 
+// errRecreated means that the name of an object now belongs to another object.
+const errRecreated = refusal("another client has deleted it, and created it again")
+
+// isGone reports whether update has failed because its object no longer exists.
+func isGone(err error) bool { return apierrors.IsNotFound(err) || errors.Is(err, errRecreated) }
+
 // update writes the changes that change makes in a copy of an object. If the object has changed since it was read,
 // update reads it again, and repeats this. It returns the newest state of the object.
 func update(ctx context.Context, client dynamic.ResourceInterface, o *unstructured.Unstructured, dry []string, change func(*unstructured.Unstructured) error) (*unstructured.Unstructured, error) {
@@ -33,9 +40,14 @@ func update(ctx context.Context, client dynamic.ResourceInterface, o *unstructur
 		if err == nil {
 			o = written
 		} else if apierrors.IsConflict(err) {
-			if live, gone := client.Get(ctx, o.GetName(), metav1.GetOptions{}); gone == nil && live.GetUID() == o.GetUID() {
-				o = live
+			live, unread := client.Get(ctx, o.GetName(), metav1.GetOptions{})
+			switch {
+			case unread != nil:
+				return unread
+			case live.GetUID() != o.GetUID():
+				return errRecreated
 			}
+			o = live
 		}
 		return err
 	})

@@ -26,6 +26,7 @@ func TestUndoCases(t *testing.T) {
 		"unserved": (*scene).unserved, "old-versions": (*scene).oldVersions, "old-crds": (*scene).oldCRDs,
 		"nulls": (*scene).nulls, "taken-port": (*scene).takenPort, "upgraded-release": (*scene).upgradedRelease, "survivors": (*scene).survivors,
 		"without-owners": (*scene).withoutOwners, "new-password": (*scene).newPassword, "few-rights": (*scene).fewRights,
+		"late-collector": (*scene).lateCollector,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -186,6 +187,28 @@ func (s *scene) deletedAgain() {
 	s.save()
 	s.k("delete configmap/settings")
 	s.require(incomplete, "configmap/settings"+s.before(http.MethodPatch, func() { s.k("delete configmap/settings") }), "has deleted it in the meantime")
+	s.require(done, "configmap/settings"+s.before(http.MethodPatch, func() { s.k("delete configmap/settings"); s.apply(settings) }), "and created it again")
+}
+
+// The garbage collector is slow: it deletes the old ReplicaSet just before undo gives it the new owner.
+func (s *scene) lateCollector() {
+	const replicaSet = "get replicasets -o jsonpath={.items[*].metadata.uid}"
+	s.apply(`{apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {replicas: 0, selector: {matchLabels: {app: web}},
+  template: {metadata: {labels: {app: web}}, spec: {containers: [{name: web, image: web}]}}}}`)
+	s.await(replicaSet, "-")
+	s.save()
+	s.k("delete deployment/web --cascade=orphan")
+	var once sync.Once
+	kubeconfig := s.Proxy(s.t, 0, func(r *http.Request) bool {
+		if r.Method == http.MethodPatch && strings.Contains(r.URL.Path, "/replicasets/") {
+			once.Do(func() {
+				s.k("delete replicasets -l app=web")
+				s.await(replicaSet, "-") // the Deployment creates it again
+			})
+		}
+		return true
+	})
+	s.require(done, "deployment/web --yes --kubeconfig "+kubeconfig, "and created it again")
 }
 
 // A workload stays away while its claim cannot be restored.
@@ -493,6 +516,6 @@ func (s *scene) fewRights() {
 	s.k("create rolebinding deploy --role=deploy --user=developer")
 	s.await("auth can-i create deployments --as developer", "yes")
 	s.save()
-	s.k("delete deployment/web secret/login")
+	s.k("delete deployment/web secret/login --cascade=foreground")
 	s.require(done, "deployment/web --yes --as developer", "you may not read them (1), such as secrets/login")
 }
