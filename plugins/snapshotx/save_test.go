@@ -235,7 +235,15 @@ func TestSaveElsewhere(t *testing.T) {
 		t.Fatalf("%+v", got)
 	}
 	content([]byte(got.out)...)(t, piped)
-	want := run(t, "status", piped)
+	hashAndKeys := func(file string) string { // without the size, because etcd's file can grow between two snapshots
+		got := run(t, "status", file)
+		fields := strings.Split(got.out, ", ")
+		if got.code != 0 || len(fields) != 5 {
+			t.Fatalf("%s: %+v", file, got)
+		}
+		return strings.Join(fields[:3], ", ")
+	}
+	want := hashAndKeys(piped)
 	for name, head := range map[string]string{"packed.db.zst": "\x28\xb5\x2f\xfd", "packed.db.gz": "\x1f\x8b"} {
 		packed := filepath.Join(dir, name)
 		if got := run(t, "save", packed, "--endpoints", endpoint); got.code != 0 || got.err != "" {
@@ -244,8 +252,8 @@ func TestSaveElsewhere(t *testing.T) {
 		if !strings.HasPrefix(string(read(t, packed)), head) {
 			t.Errorf("%s is not compressed as its name says", name)
 		}
-		if got := run(t, "status", packed); want.code != 0 || got != want {
-			t.Errorf("%s: %+v, through a pipe %+v", name, got, want)
+		if got := hashAndKeys(packed); got != want {
+			t.Errorf("%s: %s, through a pipe %s", name, got, want)
 		}
 	}
 }

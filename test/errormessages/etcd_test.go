@@ -175,19 +175,25 @@ func three(t *testing.T, args ...string) *etcdtest.Cluster {
 	return c
 }
 
-// oldData starts a member with an old copy of its disk.
+// oldData starts a member with an old copy of its disk. Only a leader that remembers the member's newer log makes it
+// panic. After an election, the member catches up instead, and oldData tries again.
 func oldData(t *testing.T) string {
 	c := three(t)
 	m := c.Members[2]
 	m.Kill(t)
-	old, _ := m.Copy(t)
-	m.Start(t)
-	m.Ready(t)
-	write(t, c, 20)
-	c.CatchUp(t)
-	m.Kill(t)
-	m.DataDir = old
-	return refusal(t, m)
+	for range 10 {
+		old, _ := m.Copy(t)
+		m.Start(t)
+		m.Ready(t)
+		write(t, c, 20)
+		c.CatchUp(t)
+		m.Kill(t)
+		m.DataDir = old
+		if m.Refuses(t) {
+			break
+		}
+	}
+	return logOf(t, m)
 }
 
 // lostData starts a member with an empty disk, and removes it from the cluster.
