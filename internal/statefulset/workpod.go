@@ -85,8 +85,8 @@ func (w *WorkPod) create(ctx context.Context) error {
 	node := ""
 	if p := pods[w.pod]; p != nil {
 		if node = p.Spec.NodeName; unattended(p) { // a work pod would not start there, and would hold the claim
-			return hint.New(fmt.Errorf("%w: the kubelet of %s does not report to the API server", transport.ErrConnection, node),
-				"bring that node back; only if it is lost permanently, see docs/runbooks/statefulset.md")
+			return hint.New(fmt.Errorf("%w: the conditions of its pod suggest that the kubelet of %s does not report", transport.ErrConnection, node),
+				"check that node, and bring it back; only if it is lost permanently, see docs/runbooks/statefulset.md")
 		}
 	}
 	// The request is not canceled, so that Close knows the pod.

@@ -91,7 +91,7 @@ func hasAPIServer(plane *topology.ControlPlane) bool {
 
 // restartOthers adds the API servers that the restore has not restarted, because their hosts did not take part.
 func (r clusterResult) restartOthers(p *page.Page) {
-	const clients = "No client of this etcd was restarted. Restart those that may have the old data in their caches."
+	const clients = "No client of this etcd was restarted. Restart those that may have the old data in their caches, or that log in with a password."
 	if r.inSet {
 		p.Section(clients)
 	}
