@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
@@ -53,6 +54,9 @@ func Find(r Request) ([]Item, error) {
 			return nil, err
 		}
 	}
+	if f.err != nil {
+		return nil, fmt.Errorf("look for old data: %w", f.err)
+	}
 	return f.items, nil
 }
 
@@ -63,6 +67,21 @@ type finder struct {
 	needed  []string // paths that unfinished runs need
 	newest  string   // the newest committed run
 	items   []Item
+	err     error // the first reason why it is unknown whether an item exists
+}
+
+func (f *finder) exists(path string) bool {
+	_, err := os.Lstat(path)
+	if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) { // a barrier is a file in place of a directory
+		f.err = cmp.Or(f.err, err)
+	}
+	return err == nil
+}
+
+func (f *finder) locate(p barrier.Path) string {
+	dir, err := p.Locate()
+	f.err = cmp.Or(f.err, err)
+	return dir
 }
 
 // known is a run with the old directories that it has left.
@@ -106,16 +125,16 @@ func (f *finder) replaced(part *noderestore.Part, id string) (dirs []Item) {
 		dirs, left = []Item{{Kind: Data, Path: part.NewData}, {Kind: Log, Path: part.NewWAL}}, nil
 	}
 	for _, p := range f.history.Earlier {
-		if p.Run == id && !slices.Contains(left, p) && p.Old() != p.Dir {
+		if p.Run == id && !slices.Contains(left, p) && f.locate(p) != p.Dir {
 			left = append(left, p)
 		}
 	}
 	for _, p := range left {
-		item := Item{Kind: Data, Path: p.Old()}
+		item := Item{Kind: Data, Path: f.locate(p)}
 		if p.Log {
 			item.Kind = Log
 		}
-		if p.Dir != "" && isThere(p.Aside()+removed) {
+		if p.Dir != "" && f.exists(p.Aside()+removed) {
 			item.Path = p.Aside()
 		}
 		if item.Path == p.Dir { // a version without barriers has left the data in its place
@@ -140,9 +159,9 @@ func (f *finder) find(k known) error {
 			continue
 		case barred:
 			item.Keep = "it cannot be moved from behind its barrier"
-		case isThere(item.Path):
+		case f.exists(item.Path):
 			item.Keep = f.reason(item.Path, item.Kind)
-		case isThere(item.Path + removed): // the process that was removing it was killed
+		case f.exists(item.Path + removed): // the process that was removing it was killed
 			item.Path += removed
 		default:
 			continue
@@ -174,7 +193,7 @@ func (f *finder) find(k known) error {
 
 // files returns what a run has left in the directory with the runs.
 func (f *finder) files(k known) (items []Item) {
-	if path := filepath.Join(f.Folder, "old-data-"+k.Name+".db"); isThere(path) {
+	if path := filepath.Join(f.Folder, "old-data-"+k.Name+".db"); f.exists(path) {
 		items = append(items, Item{Kind: Snapshot, Run: k.Name, Path: path})
 	}
 	runRemoved := f.All && k.Name != f.newest
@@ -324,7 +343,11 @@ func Remove(item Item) error {
 			return err
 		}
 		if !strings.HasSuffix(item.Path, removed) {
-			if item.Path = p.Old(); item.Path == p.Dir {
+			var err error
+			if item.Path, err = p.Locate(); err != nil {
+				return err
+			}
+			if item.Path == p.Dir {
 				return fmt.Errorf("%w: the data in %s cannot be moved from behind its barrier", ErrInUse, p.Dir)
 			}
 		}

@@ -42,15 +42,20 @@ func FixPaths(ctx context.Context, facts *node.Facts, dryRun bool) (fixes []Path
 	}
 	history := barrier.Read(facts.Runs.Runs)
 	now := topology.NewReport(facts, nil).Data
+	data, log := now.Path, now.WALPath
 	var manifest []byte
 	if now.Barrier != "" {
 		if manifest, err = repointed(facts, now, history); err != nil {
 			return nil, err
 		}
 		fixes = append(fixes, PathFix{Path: now.Path, Data: history.Data})
-		now.NoBarrier = history.State("", history.Data, history.Log).Open
+		data, log = history.Data, history.Log
 	}
-	for _, path := range now.NoBarrier {
+	state := history.State("", data, log)
+	if state.Err != nil {
+		return nil, fmt.Errorf("inspect the earlier paths of etcd: %w", state.Err)
+	}
+	for _, path := range state.Open {
 		fixes = append(fixes, PathFix{Path: path})
 	}
 	if dryRun || len(fixes) == 0 {

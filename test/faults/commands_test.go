@@ -34,6 +34,7 @@ type command struct {
 	locked   string            // a file or directory that another process has locked; "" is none
 	code     int               // its exit code without a fault
 	stays    string            // a regular expression for new files that may remain after an error; "" is none
+	moves    string            // a directory that it replaces by a file, so that both may be missing after an error; "" is none
 }
 
 const (
@@ -124,9 +125,9 @@ func (f fixtures) nodeCommands() map[string]command {
 		"save":          {args: k("node save new.db"), varies: true},
 		"salvage":       {args: k("node save new.db --source data-dir"), varies: true},
 		"save old data": {args: k("node save new.db --old-data-of", restoredBy), varies: true},
-		"prune":         {args: k("node prune --yes", restoredBy), steps: true},
-		"fix-paths":     {args: k("node fix-paths --yes"), steps: true},
-		"tell":          {args: k("node tell abort 20261220T081416Z-zol2qi"), files: f.unfinishedRun()},
+		"prune":         {args: k("node prune --yes", restoredBy), steps: true, moves: "/var/lib/etcd/member"},
+		"fix-paths":     {args: k("node fix-paths --yes"), steps: true, moves: "/var/lib/etcd/member"},
+		"tell":          {args: k("node tell abort 20261220T081416Z-zol2qi"), files: f.unfinishedRun(), stays: `/abort$`},                // a signal is never revoked
 		"receive":       {args: k("node receive --size", fmt.Sprint(len(program)), "--sha256", sum), input: f.upload, stays: `/uploads`}, // the next upload continues it
 		"send":          {args: k("node send", transport.Uploads+"/lent-one.db"), files: lent},
 		"drop":          {args: k("node drop one"), files: lent},

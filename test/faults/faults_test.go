@@ -88,6 +88,7 @@ func (c command) try(t *testing.T, f syscalls.Fault, intact *result) {
 	r := c.run(t, dir, &f)
 	unnoticed := r.code == intact.code && !strings.Contains(r.unwrapped(), f.Errno.Error())
 	silent, left := unnoticed && !c.varies, r.partial(c)
+	removed := without(r.removed, append([]string{c.moves}, intact.removed...))
 	switch wrong := r.judge(f); {
 	case wrong != "" && (c.locked == "" || r.code != refused):
 		t.Errorf("%s: %s (code %d)\n%s", f, wrong, r.code, r.output)
@@ -95,8 +96,8 @@ func (c command) try(t *testing.T, f syscalls.Fault, intact *result) {
 		t.Errorf("%s: it leaves %v\n%s", f, left, r.output)
 	case r.code != 0 && f == noLocks() && !strings.Contains(r.errors, "local disk"):
 		t.Errorf("%s: it has no hint\n%s", f, r.output)
-	case !c.archives && len(without(r.removed, intact.removed)) > 0:
-		t.Errorf("%s: it removes %v\n%s", f, without(r.removed, intact.removed), r.output)
+	case !c.archives && len(removed) > 0:
+		t.Errorf("%s: it removes %v\n%s", f, removed, r.output)
 	case unnoticed && slices.ContainsFunc(r.left, func(file string) bool { return strings.HasPrefix(file, "/tmp/") }):
 		t.Errorf("%s: it leaves temporary files without a warning: %v\n%s", f, r.left, r.output)
 	case silent && r.printed != intact.printed:

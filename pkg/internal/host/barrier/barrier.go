@@ -87,18 +87,26 @@ func (p Path) aside(disk *inspector) string {
 	return beside
 }
 
-// Old returns the directory with the old data or log of the path: Aside if Put has moved it, or else the path itself.
-func (p Path) Old() string {
+// Locate returns the directory with the old data or log of the path: Aside if Put has moved it, or else the path itself.
+// With an error, the directory is a guess.
+func (p Path) Locate() (string, error) {
 	if p.Dir == "" {
-		return ""
+		return "", nil
 	}
-	aside := p.Aside()
-	logAside := p.Log && HasLog(aside)
-	dataAside := !p.Log && exists(filepath.Join(aside, member))
+	var disk inspector
+	aside := p.aside(&disk)
+	logAside := p.Log && disk.hasLog(aside)
+	dataAside := !p.Log && disk.exists(filepath.Join(aside, member))
 	if logAside || dataAside {
-		return aside
+		return aside, nil
 	}
-	return p.Dir
+	return p.Dir, disk.err
+}
+
+// Old is Locate for callers to whom a guess is enough.
+func (p Path) Old() string {
+	dir, _ := p.Locate()
+	return dir
 }
 
 // Put puts a barrier at the path, and moves the old data to Aside. It completes the work of an interrupted call.

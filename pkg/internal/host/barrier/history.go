@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -100,21 +99,11 @@ func (h History) below(root string) History {
 }
 
 // leads reports whether an earlier path leads to the current data or log, through a link or a bind mount.
-func (h History) leads(p Path) bool {
+func (h History) leads(disk *inspector, p Path) bool {
 	if p.Log {
-		return same(p.Dir, cmp.Or(h.Log, datadir.WALDir(h.Data)))
+		return disk.same(p.Dir, cmp.Or(h.Log, datadir.WALDir(h.Data)))
 	}
-	return same(filepath.Join(p.Dir, member), filepath.Join(h.Data, member))
-}
-
-// same reports whether two paths lead to the same existing directory.
-func same(a, b string) bool {
-	first, err := os.Stat(a)
-	if err != nil {
-		return false
-	}
-	second, err := os.Stat(b)
-	return err == nil && os.SameFile(first, second)
+	return disk.same(filepath.Join(p.Dir, member), filepath.Join(h.Data, member))
 }
 
 // hidden reports whether a missing directory may only be missing in this process's view. A helper pod has some
@@ -128,9 +117,10 @@ func hidden(dir string) bool {
 }
 
 // open returns the earlier paths at which etcd could start. It leaves out those that cannot be inspected.
-func (h History) open() (paths []Path) {
+func (h History) open(disk *inspector) (paths []Path) {
 	for _, p := range h.Earlier {
-		if stands, err := p.Stands(); err == nil && !stands && !h.leads(p) && !hidden(p.Dir) {
+		stands, err := p.Stands()
+		if disk.note(err); err == nil && !stands && !h.leads(disk, p) && !hidden(p.Dir) {
 			paths = append(paths, p)
 		}
 	}
@@ -141,10 +131,11 @@ func (h History) open() (paths []Path) {
 func (h History) Put(ctx context.Context, files durable.FS, want func(Path) bool) error {
 	var errs []error
 	for _, p := range h.Earlier {
-		if !want(p) || h.leads(p) || hidden(p.Dir) {
+		var disk inspector
+		if !want(p) || h.leads(&disk, p) || hidden(p.Dir) {
 			continue
 		}
-		err := mounts.Check(ctx, "", p.Dir) // the disk would hide the barrier
+		err := cmp.Or(disk.err, mounts.Check(ctx, "", p.Dir)) // the disk would hide the barrier
 		if err == nil {
 			err = p.Put(files)
 		}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 )
@@ -28,6 +29,18 @@ func (i *inspector) lstat(path string) fs.FileInfo {
 }
 
 func (i *inspector) exists(path string) bool { return i.lstat(path) != nil }
+
+// stat follows links. It returns nil for a missing path, and for one below a barrier.
+func (i *inspector) stat(path string) fs.FileInfo {
+	info, err := os.Stat(path)
+	if !errors.Is(err, syscall.ENOTDIR) {
+		i.note(err)
+	}
+	return info
+}
+
+// same reports whether two paths lead to the same existing directory.
+func (i *inspector) same(a, b string) bool { return os.SameFile(i.stat(a), i.stat(b)) }
 
 // resolve returns a path without symbolic links. It returns a missing path unchanged.
 func (i *inspector) resolve(path string) string {

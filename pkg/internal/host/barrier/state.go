@@ -1,7 +1,6 @@
 package barrier
 
 import (
-	"os"
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
@@ -13,6 +12,7 @@ type State struct {
 	Blocked   string   // the directory in the manifest that has a barrier; "": none
 	Data, Log string   // if Blocked is set: the directories since the last run; Data is "" if it has no database
 	Open      []string // earlier paths without a barrier
+	Err       error    // why Open may be incomplete
 }
 
 // State compares the history with the directories in etcd's manifest. log is "" if the log is in data. The files of
@@ -27,15 +27,16 @@ func (h History) State(root, data, log string) (s State) {
 	} else if stands, _ := (Path{Dir: now.Log, Log: true}).Stands(); stands && log != "" {
 		s.Blocked = log
 	}
-	if _, err := os.Stat(datadir.DBPath(local.Data)); h.Data == "" || err != nil {
-		return s
-	}
-	if s.Blocked != "" {
+	var disk inspector
+	switch {
+	case h.Data == "" || disk.stat(datadir.DBPath(local.Data)) == nil:
+	case s.Blocked != "":
 		s.Data, s.Log = h.Data, h.Log
-	} else if same(local.Data, now.Data) && (h.Log == log || same(local.Log, now.Log)) {
-		for _, p := range local.open() {
+	case disk.same(local.Data, now.Data) && (h.Log == log || disk.same(local.Log, now.Log)):
+		for _, p := range local.open(&disk) {
 			s.Open = append(s.Open, strings.TrimPrefix(p.Dir, root))
 		}
 	}
+	s.Err = disk.err
 	return s
 }

@@ -2,7 +2,9 @@ package node
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 
@@ -55,11 +57,19 @@ func (o *NodeOptions) completeRuns(_ *cobra.Command, args []string, _ string) ([
 
 func (o *NodeOptions) runsFolder() string { return o.Node().Path(o.StateDir) }
 
+func cannotList(err error) error {
+	err = fmt.Errorf("cannot list the runs: %w", err)
+	if errors.Is(err, fs.ErrPermission) {
+		return output.WithHint(err, "run it as root")
+	}
+	return err
+}
+
 // runs returns the runs on this node, newest first.
 func (o *NodeOptions) runs() ([]journal.Summary, error) {
 	runs, err := journal.List(o.runsFolder())
 	if err != nil {
-		return nil, output.WithHint(fmt.Errorf("cannot list the runs: %w", err), "run it as root")
+		return nil, cannotList(err)
 	}
 	slices.SortStableFunc(runs, func(a, b journal.Summary) int {
 		const second = len("20060102T150405Z") // the first part of a name is the time in seconds

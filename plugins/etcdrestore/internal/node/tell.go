@@ -70,7 +70,7 @@ func (o *NodeOptions) tell(signal journal.Signal, name string) error {
 func (o *NodeOptions) find(name string) (journal.Summary, error) {
 	runs, err := journal.List(o.runsFolder())
 	if err != nil {
-		return journal.Summary{}, output.WithHint(fmt.Errorf("list the runs: %w", err), "run it as root")
+		return journal.Summary{}, cannotList(err)
 	}
 	run, err := noderestore.Find(runs, name)
 	if err != nil {
