@@ -87,6 +87,11 @@ func (c *cluster) awaitUnready(node int) {
 	})
 }
 
+// awaitUnknown waits until Kubernetes has noticed that the kubelet of a node does not report.
+func (c *cluster) awaitUnknown(n *lab.Node) {
+	c.node.Must(c.t, "kubectl", "--kubeconfig", "/etc/kubernetes/admin.conf", "wait", "node/"+n.Name, "--for=condition=Ready=Unknown", "--timeout", patience.String())
+}
+
 // await calls ask until it succeeds.
 func (c *cluster) await(ask func(context.Context) error) {
 	if err := lab.Eventually(c.t.Context(), patience, ask); err != nil {

@@ -64,6 +64,7 @@ func goals(nodes int) []goal {
 		{"status", "status-off/ssh", "", lastPart, 6},
 		{"status", "status-hangs/pods", "", lastPart, 6},
 		{"status", "status-off/pods", "", lastPart, 6},
+		{"status", "status-gone/pods", "", lastPart, 6},
 		{"until the pod runs", "quorum/ssh", "", whole, 45},
 		{"until the pod runs", "quorum/ssh", "quorum/hand", whole, 0.35},
 		{"run continues after all API servers are ready", "quorum/ssh", "", tail, 5},

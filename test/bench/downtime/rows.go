@@ -38,6 +38,7 @@ func rows(nodes int) []row {
 		name: "status-off", noPod: true,
 		cause: func(c *cluster) { c.nodes[2].PowerOff(c.t) }, end: func(c *cluster) { c.nodes[2].PowerOn(c.t) },
 	}
+	gone := state{name: "status-gone", noPod: true, cause: func(c *cluster) { off.cause(c); c.awaitUnknown(c.nodes[2]) }, end: off.end}
 	// Helper pods need a quorum. They do not start on a node that has lost its member, either, because the kubelet of
 	// kubeadm uses the API server of its own node.
 	return []row{
@@ -49,6 +50,7 @@ func rows(nodes int) []row {
 		{hangs, "pods", throughPods("status")},
 		{off, "ssh", overSSH("status")},
 		{off, "pods", throughPods("status")},
+		{gone, "pods", throughPods("status")},
 		{healthy, "ssh", overSSH("status", "run snap.db --yes")},
 		{healthy, "pods", throughPods("status", "run snap.db --yes")},
 		{afterRun, "pods", throughPods("status")},
