@@ -92,6 +92,8 @@ func (f *fleet) testRestored(t *testing.T) {
 		if strings.Contains(r.Stdout, "PRIVATE KEY") || !strings.HasPrefix(r.Stdout, "# ") || !strings.Contains(r.Stdout, "cp3") {
 			t.Errorf("the output is not a report:\n%s", r.Stdout)
 		}
+		requireText(t, r.Stdout, "before the first job began")
+		requireText(t, f.cluster(t, "report", "unknown").Stderr, "for the last restore, run: kubectl etcd-restore report "+run)
 	})
 }
 

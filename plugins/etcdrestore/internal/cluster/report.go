@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -82,17 +83,12 @@ func (o *ReportOptions) Run(ctx context.Context, run, file string) error {
 		return err
 	}
 	defer nodes.Close()
-	if run == "" {
-		if run, err = nodes.LastRestore(ctx); err != nil {
-			return output.WithHint(err, "a report describes a restore; for the current state, run: %s", o.Command("status"))
-		}
-	}
-	r := restoreReport{TypeMeta: cli.Kind("RestoreReport"), Run: run, Time: time.Now().UTC().Truncate(time.Second), Nodes: []reportedNode{}}
-	if err := r.ask(ctx, nodes.Nodes); err != nil {
+	r, err := o.gather(ctx, nodes.Nodes, run)
+	if err != nil {
 		return err
 	}
 	if !o.NoCheck {
-		if r.Checks, err = nodes.Check(ctx, run, proof.Scope{}); err != nil {
+		if r.Checks, err = nodes.Check(ctx, r.Run, proof.Scope{}); err != nil {
 			return err
 		}
 	}
@@ -108,12 +104,34 @@ func (o *ReportOptions) Run(ctx context.Context, run, file string) error {
 	return errors.Join(o.Print(f, r), f.Close())
 }
 
+// gather returns the report of a run, without the checks. "" is the last restore.
+func (o *ReportOptions) gather(ctx context.Context, nodes *fleet.Nodes, run string) (restoreReport, error) {
+	last, err := nodes.LastRestore(ctx)
+	r := restoreReport{TypeMeta: cli.Kind("RestoreReport"), Run: cmp.Or(run, last), Time: time.Now().UTC().Truncate(time.Second), Nodes: []reportedNode{}}
+	if r.Run != "" {
+		err = r.ask(ctx, nodes)
+	}
+	switch { // the hint of a node would only work on that node
+	case err != nil && last == "":
+		return r, output.WithHint(err, "a report describes a restore; for the current state, run: %s", o.Command("status"))
+	case err != nil && last != r.Run:
+		return r, output.WithHint(err, "for the last restore, run: %s", o.Command("report "+output.Quote(last)))
+	case err != nil:
+		return r, err
+	}
+	if r.Decision != nil && r.Decision.ID < last { // an ID starts with its time
+		r.Later = last
+	}
+	return r, nil
+}
+
 // restoreReport is the output of report -o json.
 type restoreReport struct {
 	cli.TypeMeta
 	Run      string                `json:"run"`
 	Time     time.Time             `json:"time"` // when the report was written
 	Decision *noderestore.Decision `json:"decision,omitempty"`
+	Later    string                `json:"laterRestore,omitempty"` // ID of the last restore, if it began after this one
 	Nodes    []reportedNode        `json:"nodes"`
 	Silent   []string              `json:"silent"` // nodes without data about the run, and the reason
 	Checks   *proof.Report         `json:"checks,omitempty"`

@@ -13,9 +13,12 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/proof"
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/test/support/fleettest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
@@ -65,6 +68,38 @@ func TestIncident(t *testing.T) {
 	}
 	if err := (&restoreReport{Run: "d"}).ask(t.Context(), &fleet.Nodes{All: []transport.Node{stranger}}); err == nil {
 		t.Error("nobody knows the run, and that is well")
+	}
+}
+
+// TestWhichReport checks the choice of the run, on a node that knows two restores.
+func TestWhichReport(t *testing.T) {
+	t.Parallel()
+	const first, last = "20261126T120000Z-aaaa", "20261127T120000Z-bbbb"
+	nodes := &fleet.Nodes{All: []transport.Node{&fleettest.Node{Host: "cp1", Answer: func(args []string) (any, error) {
+		var list nodeapi.RunList
+		for _, id := range []string{last, first} {
+			run := runstate.Run{Plan: &runstate.Plan{DecisionID: id}}
+			if slices.Contains(args, id) {
+				return nodeapi.Journal{Run: run, Decision: &noderestore.Decision{ID: id}}, nil
+			}
+			list.Items = append(list.Items, run)
+		}
+		if slices.Contains(args, "unknown") {
+			return nil, &transport.ExitError{Node: "cp1", Code: 2, Message: "no such run", Next: "list them: node runs"}
+		}
+		return list, nil
+	}}}}
+	o := &ReportOptions{ClusterOptions: &cli.ClusterOptions{Options: cli.NewOptions(), SSH: []string{"cp1"}}}
+	for run, want := range map[string]restoreReport{"": {Run: last}, last: {Run: last}, first: {Run: first, Later: last}} {
+		got, err := o.gather(t.Context(), nodes, run)
+		kit.Must(t, err)
+		got.Checks = &proof.Report{}
+		if got.Run != want.Run || got.Later != want.Later || strings.Contains(got.Words(), last+" began after") != (want.Later != "") {
+			t.Errorf("%q: got the run %q and the later restore %q:\n%s", run, got.Run, got.Later, got.Words())
+		}
+	}
+	if _, err := o.gather(t.Context(), nodes, "unknown"); !strings.HasSuffix(output.HintOf(err), " report "+last+" --ssh cp1") {
+		t.Errorf("%v, with the hint %q", err, output.HintOf(err))
 	}
 }
 

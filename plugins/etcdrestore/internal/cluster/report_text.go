@@ -11,6 +11,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -32,7 +33,7 @@ func (r restoreReport) Words() string {
 
 func (r restoreReport) summary(m *markdown) {
 	m.section("Summary")
-	m.table("Node", "Outcome", "Started", "Ended", "Control plane down", "Run")
+	m.table("Node", "Outcome", "Started", "Ended", "Control plane down", "Run on the node")
 	for _, n := range r.Nodes {
 		stopped, ready := n.down()
 		down := ""
@@ -134,6 +135,8 @@ func (r restoreReport) byName(m *markdown) {
 		m.line("sudo kubectl etcd-restore diff old.db --live --kubeconfig /etc/kubernetes/admin.conf  # on %s", output.Clean(n.Node))
 	}
 	m.line("```")
+	m.line("")
+	m.line("If the node does not have the plugin, call its copy below `%s` instead of `kubectl etcd-restore`.", transport.Programs)
 }
 
 // hasAPIServer reports whether the run has stopped an API server on the node.
@@ -217,6 +220,9 @@ func (r restoreReport) checks(m *markdown) {
 		return
 	}
 	m.section("Checks at the time of writing")
+	if r.Later != "" {
+		m.line("The restore %s began after this one. Checks that expect the result of this one may fail for that reason.\n", escape(r.Later))
+	}
 	m.table("Check", "State", "Evidence")
 	for _, c := range r.Checks.Results {
 		m.row(c.Check, string(c.State), c.Evidence)

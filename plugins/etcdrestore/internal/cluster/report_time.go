@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
@@ -79,12 +80,37 @@ func (r restoreReport) timeSpent(m *markdown) {
 	position := func(s spentTime) uint { return uint(slices.Index(noderestore.Steps(), s.Step)) } // other rows come last
 	slices.SortStableFunc(rows, func(a, b spentTime) int { return cmp.Compare(position(a), position(b)) })
 	m.section("Time")
+	if planned, begun := r.planned(), r.begun(); !planned.IsZero() && begun.After(planned) {
+		m.line("The plan was made at %s, about %s before the first job began. That time includes the confirmation and the upload.",
+			stamp(planned), begun.Sub(planned).Round(time.Second))
+	}
+	m.line("The table accounts for each second of the job on each node. The survey before it and the final check are not included.\n")
 	m.table(header...)
 	for _, row := range rows {
 		m.row(append([]string{row.Step, row.Activity}, r.sums(row.isSame)...)...)
 	}
 	m.row(append([]string{"all", "waiting"}, r.sums(func(s spentTime) bool { return s.Waiting })...)...)
 	m.row(append([]string{"all", "working and waiting"}, r.sums(func(spentTime) bool { return true })...)...)
+}
+
+// planned returns the time at which the ID of the decision was made, or zero.
+func (r restoreReport) planned() time.Time {
+	if r.Decision == nil {
+		return time.Time{}
+	}
+	made, _, _ := strings.Cut(r.Decision.ID, "-")
+	t, _ := time.Parse("20060102T150405Z", made) // zero after an error
+	return t
+}
+
+// begun returns the time of the first event on any node, or zero.
+func (r restoreReport) begun() (first time.Time) {
+	for _, n := range r.Nodes {
+		if len(n.Events) > 0 && (first.IsZero() || n.Events[0].Time.Before(first)) {
+			first = n.Events[0].Time
+		}
+	}
+	return first
 }
 
 // sums returns the time of the selected activities for each node, or "" if a node has none of them.

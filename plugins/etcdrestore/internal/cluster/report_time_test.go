@@ -36,8 +36,10 @@ func TestAccount(t *testing.T) {
 		t.Error(diff)
 	}
 	var m markdown
-	restoreReport{Nodes: []reportedNode{{Node: "cp1", Spent: got}}}.timeSpent(&m)
-	for _, row := range []string{"| all | waiting | 1m6s |", "| all | working and waiting | 1m16s |"} {
+	node := reportedNode{Node: "cp1", Spent: got}
+	node.Events = []nodeapi.Event{at(132, journal.Created, "")}
+	restoreReport{Decision: &noderestore.Decision{ID: "19700101T000000Z-4f2a"}, Nodes: []reportedNode{node}}.timeSpent(&m)
+	for _, row := range []string{"about 2m12s before the first job", "| all | waiting | 1m6s |", "| all | working and waiting | 1m16s |"} {
 		if !strings.Contains(m.String(), row) {
 			t.Errorf("no row %s in\n%s", row, m.String())
 		}

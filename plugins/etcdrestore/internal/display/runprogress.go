@@ -368,7 +368,7 @@ func (c *RunProgress) line(name string) string {
 	case n.Refused:
 		text += fmt.Sprintf("%s/%s, cannot be asked for %s: %s", n.Phase, n.Step, page.Seconds(time.Since(n.LostSince)), n.Lost)
 	case n.Lost != "" && c.isSilent(name):
-		text += fmt.Sprintf("%s/%s, no API server to ask for %s", n.Phase, n.Step, page.Seconds(time.Since(n.LostSince)))
+		text += fmt.Sprintf("waiting %s for an API server; last seen at %s/%s", page.Seconds(time.Since(n.LostSince)), n.Phase, n.Step)
 	case n.Lost != "":
 		text += fmt.Sprintf("%s/%s, not responding for %s: %s", n.Phase, n.Step, page.Seconds(time.Since(n.LostSince)), n.Lost)
 	case n.Still:
