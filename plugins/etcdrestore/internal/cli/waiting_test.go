@@ -50,6 +50,12 @@ func TestNoSilence(t *testing.T) {
 			c.Node(runstate.Status{Node: "cp2", Outcome: "complete"})
 			return c.Close
 		}, "cp1          stop/others  4s"},
+		"a restore through helper pods": {func(o *ClusterOptions) func() {
+			c := o.NewRunProgress("run", []string{"cp1"})
+			c.Phase("restore")
+			c.Node(runstate.Status{Node: "cp1", Phase: "stop", Step: "containers", Lost: "EOF", LostSince: time.Now()})
+			return c.Close
+		}, "waiting 4s for an API server; last seen at stop/containers"},
 		"a restore of a node": {func(o *ClusterOptions) func() {
 			s := display.NewSteps(o.Streams.ErrOut, o.Progress)
 			s.Begin("stop", "others", false)
