@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/runid"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 )
 
@@ -144,7 +145,7 @@ var runName = regexp.MustCompile(`^[0-9]{8}T[0-9]{6}Z-[a-z2-7]{6}$`)
 func isRun(name string) bool { return runName.MatchString(name) }
 
 func (f *Folder) newName() string {
-	return f.now().UTC().Format("20060102T150405Z") + "-" + strings.ToLower(rand.Text()[:6])
+	return runid.New(f.now(), strings.ToLower(rand.Text()[:6]))
 }
 
 // Summary is the content of a run, read without a lock.

@@ -13,6 +13,7 @@ import (
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/runid"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/typedjson"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/machines"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
@@ -158,7 +159,7 @@ func (m Machine) plan() (*Plan, error) {
 		if err != nil {
 			return nil, err
 		}
-		p.ID = m.Now.UTC().Format("20060102T150405Z") + "-" + token[len(token)-4:]
+		p.ID = runid.New(m.Now, token[len(token)-4:])
 	}
 	if p.Member == "" {
 		name, err := os.Hostname()

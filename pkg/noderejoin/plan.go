@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/runid"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/typedjson"
@@ -131,7 +132,7 @@ func Make(ctx context.Context, facts *node.Facts, host kubeadm.Node, request Req
 func newID(now time.Time) string {
 	var digits [2]byte
 	_, _ = rand.Read(digits[:]) // never fails
-	return fmt.Sprintf("%s-%x", now.UTC().Format("20060102T150405Z"), digits)
+	return runid.New(now, fmt.Sprintf("%x", digits))
 }
 
 // checkNode returns ErrNode if the state of the node prevents the rejoin.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/runid"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
@@ -145,7 +146,7 @@ func Decide(ctx context.Context, b Basis) (d Decision, notes []string, err error
 	if d.Token, err = membership.NewToken(); err != nil {
 		return Decision{}, nil, err
 	}
-	d.ID = b.Now.UTC().Format("20060102T150405Z") + "-" + d.Token[len(d.Token)-4:]
+	d.ID = runid.New(b.Now, d.Token[len(d.Token)-4:])
 	notes, err = d.chooseRevision(b)
 	return d, notes, err
 }

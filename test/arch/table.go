@@ -6,7 +6,7 @@ import "slices"
 const Module = "github.com/etcd-restore/etcd-restore"
 
 // anywhere returns the packages that every package may import, because they only contain the project's vocabulary.
-func anywhere() []string { return []string{"internal/reason", "internal/runner"} }
+func anywhere() []string { return []string{"internal/reason", "internal/runid", "internal/runner"} }
 
 // Row has the rules for the imports of one package.
 type Row struct {
@@ -151,6 +151,7 @@ func Table() []Row {
 	return []Row{
 		// The lowest level: only files.
 		{"internal/reason", nil, ground()},
+		{"internal/runid", nil, ground()},
 		{shellword, nil, ground()},
 		{hint, []string{shellword}, ground()},
 		{english, nil, ground()},

@@ -7,12 +7,11 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/fleet"
 	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/runid"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/nodeprune"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
@@ -20,9 +19,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
-
-// idTime is the format of the time with which the ID of a run begins.
-const idTime = "20060102T150405Z"
 
 // kept is the old data of a run on the claim of one pod.
 type kept struct {
@@ -83,8 +79,7 @@ func SaveOldData(ctx context.Context, f *fleet.Fleet, run, path string) error {
 	if err := loan.Fetch(ctx, best.pod.Name(), path, func(string) error { return nil }); err != nil {
 		return err
 	}
-	stamp, _, _ := strings.Cut(run, "-")
-	replaced, _ := time.Parse(idTime, stamp)    // the zero time changes nothing
+	replaced := runid.Time(run)                 // the zero time changes nothing
 	return os.Chtimes(path, replaced, replaced) // a plan takes the age of the data from its file
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/fleet"
 	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/runid"
 	"github.com/etcd-restore/etcd-restore/internal/statefulset"
 	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/nodevolume"
@@ -61,7 +62,7 @@ func NewRejoin(ctx context.Context, f *fleet.Fleet, r RejoinRequest) (*Rejoin, e
 	if target.Report == nil {
 		return nil, fmt.Errorf("%w: %s: %s", noderejoin.ErrNode, r.Pod, target.Error)
 	}
-	id := fmt.Sprintf("%s-%x", time.Now().UTC().Format(idTime), rand.Text()[:2])
+	id := runid.New(time.Now(), fmt.Sprintf("%x", rand.Text()[:2]))
 	p := &Rejoin{
 		APIVersion: recovery.APIVersion, Kind: KindRejoin, ID: id, StatefulSet: f.Set.Facts(), Pod: r.Pod, ClusterID: cmp.Or(r.ClusterID, plane.ClusterID),
 		DataDir: target.Report.Data.Path, OldDataDir: path.Join(volume.Runs, id, "old"),

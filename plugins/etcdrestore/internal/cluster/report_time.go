@@ -3,10 +3,10 @@ package cluster
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/runid"
 	"github.com/etcd-restore/etcd-restore/internal/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
@@ -98,9 +98,7 @@ func (r restoreReport) planned() time.Time {
 	if r.Decision == nil {
 		return time.Time{}
 	}
-	made, _, _ := strings.Cut(r.Decision.ID, "-")
-	t, _ := time.Parse("20060102T150405Z", made) // zero after an error
-	return t
+	return runid.Time(r.Decision.ID)
 }
 
 // begun returns the time of the first event on any node, or zero.

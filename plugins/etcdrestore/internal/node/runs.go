@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/runid"
 	"github.com/etcd-restore/etcd-restore/internal/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
@@ -72,8 +72,7 @@ func (o *NodeOptions) runs() ([]journal.Summary, error) {
 		return nil, cannotList(err)
 	}
 	slices.SortStableFunc(runs, func(a, b journal.Summary) int {
-		const second = len("20060102T150405Z") // the first part of a name is the time in seconds
-		return cmp.Or(strings.Compare(b.Name[:second], a.Name[:second]), b.State.Begun.Compare(a.State.Begun))
+		return cmp.Or(runid.Time(b.Name).Compare(runid.Time(a.Name)), b.State.Begun.Compare(a.State.Begun))
 	})
 	return runs, nil
 }
