@@ -73,14 +73,13 @@ func (n *Node) PowerOffAt(t etcdtest.T, line string, args ...string) {
 }
 
 // Eventually calls ask until it returns nil, but not longer than timeout. Otherwise it returns the last
-// error.
+// error. It pauses longer after slow calls, which would take the processors from the cluster that it waits for.
 func Eventually(ctx context.Context, timeout time.Duration, ask func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
 	var err error
 	for {
+		began := time.Now()
 		if e := ask(ctx); e == nil {
 			return nil
 		} else if ctx.Err() == nil || err == nil {
@@ -89,7 +88,7 @@ func Eventually(ctx context.Context, timeout time.Duration, ask func(context.Con
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("not in %v: %w", timeout, err)
-		case <-tick.C:
+		case <-time.After(min(100*time.Millisecond+2*time.Since(began), 2*time.Second)):
 		}
 	}
 }

@@ -3,6 +3,7 @@ package probe
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"slices"
@@ -12,8 +13,8 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// Readiness requests /readyz from an API server five times per second, each time with a new connection,
-// from Watch to Close.
+// Readiness requests /readyz from an API server five times per second, from Watch to Close. It keeps its
+// connection until a request fails, because a TLS handshake costs more than the request.
 type Readiness struct {
 	url  string
 	http *http.Client
@@ -43,9 +44,8 @@ func Watch(ctx context.Context, config *rest.Config) (*Readiness, error) {
 		http: &http.Client{
 			Timeout: time.Second,
 			Transport: &http.Transport{
-				TLSClientConfig:   tls,
-				DisableKeepAlives: true,
-				DialContext:       (&net.Dialer{Timeout: time.Second}).DialContext,
+				TLSClientConfig: tls,
+				DialContext:     (&net.Dialer{Timeout: time.Second}).DialContext,
 			},
 		},
 	}
@@ -57,6 +57,7 @@ func Watch(ctx context.Context, config *rest.Config) (*Readiness, error) {
 func (r *Readiness) Close() {
 	r.stop()
 	<-r.done
+	r.http.CloseIdleConnections()
 }
 
 func (r *Readiness) ask(ctx context.Context) {
@@ -89,8 +90,9 @@ func (r *Readiness) ready(ctx context.Context) bool {
 	if err != nil {
 		return false
 	}
-	resp.Body.Close()
-	return resp.StatusCode == http.StatusOK
+	defer resp.Body.Close()
+	_, err = io.Copy(io.Discard, resp.Body) // only then can the connection be used again
+	return err == nil && resp.StatusCode == http.StatusOK
 }
 
 // Now reports whether the API server was ready at the last request.
