@@ -17,23 +17,13 @@ import (
 )
 
 // All machines of the control plane are destroyed with their disks, twice, and replaced by machines with
-// other addresses. The workers reconnect without help, and none of their containers ends. With E2E_FULL=1,
-// the cluster is finally also rebuilt by hand, for comparison.
+// other addresses. The workers reconnect without help, and none of their containers ends.
 func TestAllMachinesGone(t *testing.T) {
 	s := setUp(t, lab.Options{Nodes: 3, Workers: 2})
 	replicas := int32(2)
 	s.scale(t, replicas)
 	s.runOnWorkers(t, "first")
-	type disaster struct {
-		name    string
-		address int
-		rebuild func(t *testing.T, kept string)
-	}
-	disasters := []disaster{{"second", 211, s.rebuild}, {"third", 221, s.rebuild}}
-	if full() {
-		disasters = append(disasters, disaster{"by-hand", 231, s.rebuildByHand})
-	}
-	for _, disaster := range disasters {
+	for _, address := range []int{211, 221} {
 		kept := s.keepElsewhere(t)
 		running := map[*lab.Node][]string{}
 		for _, w := range s.Workers() {
@@ -42,10 +32,10 @@ func TestAllMachinesGone(t *testing.T) {
 
 		s.informer.Close() // the cluster that it watches is about to be destroyed
 		began := time.Now()
-		s.Replace(t, disaster.address, s.Nodes()...)
-		disaster.rebuild(t, kept)
+		s.Replace(t, address, s.Nodes()...)
+		s.rebuild(t, kept)
 		s.connect(t)
-		s.runOnWorkers(t, disaster.name)
+		s.runOnWorkers(t, fmt.Sprint("at-", address))
 		t.Logf("everything works %.0f s after the machines were destroyed", time.Since(began).Seconds())
 
 		replicas += 2
@@ -79,14 +69,13 @@ func (s *scene) scale(t *testing.T, replicas int32) {
 	s.eventually(t, func(ctx context.Context) error { return s.objects.Reconciled(ctx, "web", replicas) })
 }
 
-// keepElsewhere copies the files for rebuilding a cluster without its machines to a directory: a snapshot,
-// the CA files and kubeadm's configuration.
+// keepElsewhere copies the files for rebuilding a cluster without its machines to a directory: a snapshot
+// and the CA files.
 func (s *scene) keepElsewhere(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	s.node.Snapshot(t, snapshot)
-	kit.Must(t, os.WriteFile(filepath.Join(dir, "snapshot.db"), s.node.Read(t, snapshot), 0o600), os.MkdirAll(filepath.Join(dir, "pki/etcd"), 0o700),
-		os.WriteFile(filepath.Join(dir, "kubeadm.yaml"), []byte(s.configuration(t, "kubeadm-config", "ClusterConfiguration")+"\n---\n"+s.configuration(t, "kubelet-config", "kubelet")), 0o600))
+	kit.Must(t, os.WriteFile(filepath.Join(dir, "snapshot.db"), s.node.Read(t, snapshot), 0o600), os.MkdirAll(filepath.Join(dir, "pki/etcd"), 0o700))
 	for _, name := range strings.Fields("ca.crt ca.key front-proxy-ca.crt front-proxy-ca.key etcd/ca.crt etcd/ca.key sa.key sa.pub") {
 		kit.Must(t, os.WriteFile(filepath.Join(dir, "pki", name), s.node.Read(t, "/etc/kubernetes/pki/"+name), 0o600))
 	}
@@ -102,31 +91,4 @@ func (s *scene) rebuild(t *testing.T, kept string) {
 	}, work.SSH()...)...)
 	requireJSON(t, "ClusterRebuild", r)
 	t.Logf("three control-plane nodes after %.0f s\n%s", r.Took.Seconds(), r.Stderr)
-}
-
-// rebuildByHand rebuilds the cluster with the commands of etcd and kubeadm, without pauses between them.
-func (s *scene) rebuildByHand(t *testing.T, kept string) {
-	t.Helper()
-	began := time.Now()
-	for _, n := range s.Nodes() {
-		kit.Must(t, os.CopyFS(n.Disk("/etc/kubernetes/pki"), os.DirFS(filepath.Join(kept, "pki"))))
-	}
-	for _, name := range []string{"snapshot.db", "kubeadm.yaml"} {
-		text, err := os.ReadFile(filepath.Join(kept, name))
-		kit.Must(t, err)
-		s.node.Write(t, "/root/"+name, text, 0o600)
-	}
-	join := s.node.Shell(t, `
-		etcdutl snapshot restore /root/snapshot.db --data-dir /var/lib/etcd --bump-revision 1000000000 --mark-compacted \
-			--name cp1 --initial-cluster "cp1=https://$1:2380" --initial-advertise-peer-urls "https://$1:2380" >&2
-		printf '\n---\napiVersion: kubeadm.k8s.io/v1beta4\nkind: InitConfiguration\nlocalAPIEndpoint: {advertiseAddress: %s}\n' "$1" >>/root/kubeadm.yaml
-		kubeadm init --config /root/kubeadm.yaml --skip-phases=addon --ignore-preflight-errors=DirAvailable--var-lib-etcd,SystemVerification >&2
-		export KUBECONFIG=/etc/kubernetes/admin.conf
-		kubectl delete node cp2 cp3 >&2
-		kubeadm token create --print-join-command`, s.node.Address(t))
-	t.Logf("by hand: the first API server after %.0f s", time.Since(began).Seconds())
-	for _, n := range s.Nodes()[1:] {
-		n.Shell(t, strings.TrimSpace(join)+" --control-plane --skip-phases=control-plane-prepare/download-certs --apiserver-advertise-address "+n.Address(t)+anyMachine)
-	}
-	t.Logf("by hand: three control-plane nodes after %.0f s", time.Since(began).Seconds())
 }

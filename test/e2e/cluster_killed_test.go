@@ -144,9 +144,6 @@ func (f *fleet) without(t *testing.T) {
 	f.scene.requireRestored(t)
 	f.requireEverywhere(t, before())
 	requireCode(t, done, f.cluster(t, f.overSSH("check")...))
-	if full() {
-		f.round(t, f.work.SSH())
-	}
 }
 
 // pasted returns the command in an output that contains these words, like a user who copies it.

@@ -10,23 +10,22 @@ import (
 )
 
 // Two of three nodes have lost their data, and no API server is ready. The cluster is restored from an old
-// snapshot, or completely from the data of the remaining node.
+// snapshot, or with the runbook from the data of the remaining node.
 func (f *fleet) testLost(t *testing.T) {
 	t.Run("from a snapshot", func(t *testing.T) {
-		f.save(t)
+		f.saveOver(t, f.work.SSH()...)
 		f.lose(t)
+		r := f.cluster(t, f.overSSH("save", f.work.Path("salvaged.db"), "-o", "json")...)
+		requireJSON(t, "ClusterSnapshot", r)
+		requireText(t, r.Stdout, "cp1") // the source of the snapshot
 		// The restore finds the data directory in the manifest although etcd is in a crash loop.
 		f.restore(t, f.work.SSH()...)
+		requireJSON(t, "Check", f.cluster(t, f.overSSH("check", "-o", "json")...))
 	})
 	t.Run("from the survivor", func(t *testing.T) {
 		f.save(t)
 		f.lose(t)
-		r := f.cluster(t, f.overSSH("save", f.work.Path("salvaged.db"), "-o", "json")...)
-		requireJSON(t, "ClusterSnapshot", r)
-		if !strings.Contains(r.Stdout, "cp1") {
-			t.Errorf("the output does not contain the source of the snapshot:\n%s", r.Stdout)
-		}
-		requireCode(t, done, f.cluster(t, f.overSSH("run", f.work.Path("salvaged.db"), "--yes")...))
+		pasteSteps(t, shellOf(f.work), "quorum-lost.md", 1, 99, f.nodesVariable(), "SNAPSHOT=by-runbook.db", "EXCLUDE=", "DESTROYED=")
 		f.everyReady(t)
 		f.requireEverywhere(t, after())
 		f.requireMovedEverywhere(t)
@@ -34,13 +33,18 @@ func (f *fleet) testLost(t *testing.T) {
 	})
 }
 
-// One of three nodes has lost its data, and rejoins with the command that status prints.
+// One of three nodes has lost its data, and rejoins with the runbook.
 func (f *fleet) testRejoined(t *testing.T) {
-	f.Node(3).SpoilData(t)
-	f.rejoinAsAdvised(t, f.work, f.Node(3))
+	broken := f.Node(3)
+	broken.SpoilData(t)
+	awaitStatus(t, f.work, f.work.SSH(), "rejoin "+broken.Name)
+	pasteSteps(t, shellOf(f.work), "one-member.md", 1, 99, f.nodesVariable(), "NODE="+broken.Name)
 	f.everyReady(t)
 	f.requireOneCluster(t)
 }
+
+// nodesVariable returns the line with which the runbooks begin.
+func (f *fleet) nodesVariable() string { return "NODES='" + strings.Join(f.work.SSH(), " ") + "'" }
 
 // rejoinAsAdvised waits until status advises to rejoin a node, runs that command, and returns what it has shown.
 func (s *scene) rejoinAsAdvised(t *testing.T, work *lab.Workstation, n *lab.Node) (plan string) {

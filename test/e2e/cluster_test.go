@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"encoding/json"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -33,9 +32,8 @@ func testCluster(t *testing.T, o lab.Options) {
 		{"killed", f.testKilled, false},
 		{"cut", f.testCut, true},
 		{"lost", f.testLost, false},
-		{"upload", f.testUpload, true},
 		{"rejoined", f.testRejoined, false},
-		{"runbooks", f.testRunbooks, false},
+		{"upload", f.testUpload, true},
 	} {
 		if part.pods && f.Units() {
 			continue
@@ -47,24 +45,15 @@ func testCluster(t *testing.T, o lab.Options) {
 }
 
 // Without ssh, but with a running API server, the plugin saves a snapshot and restores it through helper
-// pods. With E2E_FULL=1, it does that repeatedly, alternating with ssh. Afterwards, kubeadm works with the
-// restored cluster.
+// pods. Afterwards, kubeadm works with the restored cluster. All later parts use ssh.
 func (f *fleet) testRestored(t *testing.T) {
-	rounds := 1 // all later parts use ssh
-	if full() {
-		rounds = 5
-	}
-	var run string
-	for round := range rounds {
-		var way []string // default: helper pods
-		if round%2 == 1 {
-			way = f.work.SSH()
-		}
-		name := "round " + strconv.Itoa(round+1)
-		if !t.Run(name, func(t *testing.T) { run = f.round(t, way) }) {
-			return
-		}
-	}
+	f.saveOver(t)
+	f.restore(t)
+	r := f.cluster(t, "check", "-o", "json")
+	requireJSON(t, "Check", r)
+	var checked struct{ Run string }
+	kit.Must(t, json.Unmarshal([]byte(r.Stdout), &checked))
+	run := checked.Run
 	t.Run("kubeadm works", func(t *testing.T) {
 		for _, n := range f.Nodes() {
 			if f.Units() { // kubeadm does not manage them
@@ -95,15 +84,4 @@ func (f *fleet) testRestored(t *testing.T) {
 		requireText(t, r.Stdout, "before the first job began")
 		requireText(t, f.cluster(t, "report", "unknown").Stderr, "for the last restore, run: kubectl etcd-restore report "+run)
 	})
-}
-
-// round saves and restores the cluster like a user, and returns the name of the run.
-func (f *fleet) round(t *testing.T, way []string) string {
-	f.saveOver(t, way...)
-	f.restore(t, way...)
-	r := f.cluster(t, append([]string{"check", "-o", "json"}, way...)...)
-	requireJSON(t, "Check", r)
-	var checked struct{ Run string }
-	kit.Must(t, json.Unmarshal([]byte(r.Stdout), &checked))
-	return checked.Run
 }

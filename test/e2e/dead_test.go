@@ -18,16 +18,3 @@ func TestCrashLoop(t *testing.T) {
 	requireCode(t, done, s.run(t, restore()...))
 	s.requireRestored(t)
 }
-
-// While the kubelet is stopped, the plugin refuses to restore and changes nothing.
-func TestKubeletStopped(t *testing.T) {
-	s := setUp(t, lab.Options{})
-	s.save(t)
-	s.node.Kubelet(t, "stop")
-	requireCode(t, refused, s.run(t, restore()...))
-	s.requireManifests(t)
-	s.node.Kubelet(t, "start")
-	s.requireOld(t)
-	requireCode(t, done, s.run(t, restore()...))
-	s.requireRestored(t)
-}

@@ -193,14 +193,6 @@ func (f *fleet) testWrittenByKubeadm(t *testing.T, image string) {
 	f.requireAlive(t)
 }
 
-// step runs a part of a test, and ends the test if it fails.
-func step(t *testing.T, name string, do func(*testing.T)) {
-	t.Helper()
-	if !t.Run(name, do) {
-		t.FailNow()
-	}
-}
-
 var (
 	runName = regexp.MustCompile(`\b20[0-9]{6}T[0-9]{6}Z-[0-9a-f]{4}\b`)
 	imageIn = regexp.MustCompile(`image: (\S+)`)

@@ -16,8 +16,8 @@ import (
 
 const corrupt = 5 // exit code for a damaged or incomplete snapshot
 
-// A file that cannot be restored leaves the cluster unchanged.
-func TestWrongSnapshot(t *testing.T) {
+// A refused restore leaves the cluster unchanged, and does not prevent the next one.
+func TestRefusals(t *testing.T) {
 	s := setUp(t, lab.Options{})
 	s.save(t)
 	t.Run("torn", func(t *testing.T) {
@@ -40,7 +40,22 @@ func TestWrongSnapshot(t *testing.T) {
 			t.Errorf("the restore was refused for another reason:\n%s", r.Stderr)
 		}
 	})
+	t.Run("the kubelet is stopped", func(t *testing.T) {
+		s.node.Kubelet(t, "stop")
+		requireCode(t, refused, s.run(t, restore()...))
+		s.node.Kubelet(t, "start")
+	})
 	s.requireOld(t)
+	step(t, "a copy of the manifest would start a second etcd", func(t *testing.T) {
+		s.node.Stray(t, "etcd.yaml.backup")
+		r := s.run(t, restore()...)
+		requireCode(t, refused, r)
+		requireText(t, r.Stderr, "etcd.yaml.backup")
+		s.node.Must(t, "mv", lab.ManifestDir+"/etcd.yaml.backup", "/root/")
+		s.requireOld(t)
+	})
+	requireCode(t, done, s.run(t, restore()...))
+	s.requireRestored(t)
 }
 
 // otherCluster returns a snapshot of another Kubernetes cluster.
@@ -60,41 +75,24 @@ func otherCluster(t *testing.T) []byte {
 	return content
 }
 
-// If the disk becomes full while the new directory is written, the run is rolled back.
-func TestDiskFull(t *testing.T) {
-	s := setUp(t, lab.Options{})
-	s.node.OwnDisk(t, "700M")
-	s.wait(t, waitBoot)
-	s.save(t)
-	r := s.node.RunHeld(t, "intent:stage/data", func() { s.node.FillDisk(t, s.DataDir(), 128<<10) }, node(restore()...)...)
-	requireCode(t, rolledBack, r)
-	s.node.Room(t, s.DataDir())
-	s.requireOld(t)
-	s.requireFinished(t, "rolled back")
-	// With enough space, the restore succeeds.
-	requireCode(t, done, s.run(t, restore()...))
-	s.requireRestored(t)
-}
-
-// If etcd cannot start with the new manifest, the run is rolled back.
+// If etcd cannot start with the new manifest, the run is rolled back. With --no-rollback, it waits for the user.
 func TestBrokenImage(t *testing.T) {
 	s := setUp(t, lab.Options{})
 	s.save(t)
-	r := s.node.RunHeld(t, "intent:start/etcd", func() { s.breakEdited(t) }, node(restore()...)...)
-	requireCode(t, rolledBack, r)
-	s.requireOld(t)
-	s.requireFinished(t, "rolled back")
-}
-
-// With --no-rollback, a failed run waits for the user.
-func TestNoRollback(t *testing.T) {
-	s := setUp(t, lab.Options{})
-	s.save(t)
-	r := s.node.RunHeld(t, "intent:start/etcd", func() { s.breakEdited(t) }, node(restore("--no-rollback")...)...)
-	requireCode(t, stuck, r)
-	requireCode(t, refused, s.run(t, restore()...)) // another run is not finished
-	requireCode(t, done, s.run(t, "rollback"))
-	s.requireOld(t)
+	fail := func(t *testing.T, flags ...string) lab.Result {
+		return s.node.RunHeld(t, "intent:start/etcd", func() { s.breakEdited(t) }, node(restore(flags...)...)...)
+	}
+	step(t, "rolled back", func(t *testing.T) {
+		requireCode(t, rolledBack, fail(t))
+		s.requireOld(t)
+		s.requireFinished(t, "rolled back")
+	})
+	step(t, "without a rollback", func(t *testing.T) {
+		requireCode(t, stuck, fail(t, "--no-rollback"))
+		requireCode(t, refused, s.run(t, restore()...)) // another run is not finished
+		requireCode(t, done, s.run(t, "rollback"))
+		s.requireOld(t)
+	})
 }
 
 // breakEdited changes the image in all edited manifests of etcd, wherever the plugin stores them.

@@ -17,24 +17,20 @@ import (
 // server and the container runtime. It repeats the restore while one of them fails. Then the restore succeeds
 // anyway, or it returns to the old cluster, or it can be resumed. The error names the cause, and blames
 // neither the snapshot nor another process.
-func TestFaults(t *testing.T) {
-	s := setUp(t, lab.Options{})
-	s.save(t)
+func TestFaults(t *testing.T) { shareCases(t, sampleFaults, (*scene).fault) }
+
+// sampleFaults traces a restore, and selects 5 of its faults, or 50 with E2E_FULL=1.
+func sampleFaults(t *testing.T, s *scene) []syscalls.Fault {
+	t.Helper()
 	const calls = "/root/calls.json"
 	requireCode(t, done, s.node.Run(t, append([]string{lab.Stopat, "-trace", calls}, node(restore()...)...)...))
-	s.requireRestored(t)
 	var sites []syscalls.Site
 	kit.Must(t, json.Unmarshal([]byte(s.node.Must(t, "cat", calls)), &sites))
-	faults := syscalls.Faults(sites)
-	part := len(faults)/5 | 1
+	faults, count := syscalls.Faults(sites), 5
 	if full() {
-		part = len(faults)/50 | 1
+		count = 50
 	}
-	for _, f := range sample.Of(t, part, faults) {
-		if !t.Run(f.String(), func(t *testing.T) { s.fault(t, f) }) {
-			return // the cluster is in an unknown state
-		}
-	}
+	return sample.Of(t, len(faults)/count|1, faults)
 }
 
 // fault runs a restore while a system call fails.

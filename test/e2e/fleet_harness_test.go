@@ -7,15 +7,12 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
 )
 
-// The helpers of the tests with several nodes work correctly.
-func TestFleetHarness(t *testing.T) {
-	f := setUpFleet(t, lab.Options{Nodes: 3})
-	f.save(t)
+// testHarness checks that the helpers of the tests with several nodes work correctly. The nodes must have no runs.
+func (f *fleet) testHarness(t *testing.T) {
 	t.Run("a workstation connects to the nodes", func(t *testing.T) {
 		for _, n := range f.Nodes() {
 			r := f.work.Run(t, "ssh", "-F", f.work.Path("ssh_config"), n.Name, "hostname")
@@ -93,17 +90,5 @@ func TestFleetHarness(t *testing.T) {
 		if n := f.history.Clusters(); n != 1 {
 			t.Errorf("%d clusters", n)
 		}
-	})
-	t.Run("rolled back because a node is isolated", func(t *testing.T) {
-		f.planByHand(t)
-		began := time.Now()
-		f.Node(3).Cut(t)
-		for _, r := range f.everywhere(t, node("run", planFile, "--yes", "--meet-timeout", "20s")...) {
-			requireCode(t, rolledBack, r)
-		}
-		f.Node(3).Heal(t)
-		longest, from := f.history.Gap(began)
-		t.Logf("no writes for %.1f s from %v on", longest.Seconds(), from.Format(time.TimeOnly))
-		f.requireOld(t)
 	})
 }

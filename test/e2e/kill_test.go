@@ -17,21 +17,29 @@ import (
 // refuses, and resume completes the restore. With E2E_FULL=1, both are tested after every line, and
 // otherwise only one of them after one line of each phase.
 func TestKilled(t *testing.T) {
+	shareCases(t, func(t *testing.T, s *scene) []moment {
+		requireCode(t, done, s.run(t, restore()...))
+		return moments(s.node.Journal(t, ""))
+	}, (*scene).try)
+}
+
+// shareCases tries many cases, each of which restores a node. find restores a cluster once, and returns the cases. With
+// E2E_FULL=1, three clusters do that in parallel, and each tries a third of its cases.
+func shareCases[C fmt.Stringer](t *testing.T, find func(*testing.T, *scene) []C, try func(*scene, *testing.T, C)) {
+	t.Helper()
 	t.Parallel()
 	clusters := 1
 	if full() {
-		clusters = 3 // in parallel, each with a third of the lines
+		clusters = 3
 	}
 	for n := range clusters {
 		t.Run(fmt.Sprintf("cluster %d", n+1), func(t *testing.T) {
 			s := setUp(t, lab.Options{})
 			s.save(t)
-			requireCode(t, done, s.run(t, restore()...))
+			cases := find(t, s)
 			s.requireRestored(t)
-			for i, m := range moments(s.node.Journal(t, "")) {
-				if i%clusters == n && !t.Run(m.String(), func(t *testing.T) { s.try(t, m) }) {
-					return // after a failure, the cluster is in an unknown state
-				}
+			for i := n; i < len(cases); i += clusters {
+				step(t, cases[i].String(), func(t *testing.T) { try(s, t, cases[i]) })
 			}
 		})
 	}
@@ -68,9 +76,12 @@ func (m moment) String() string {
 // moments returns the moments to test, from the journal of a successful run.
 func moments(lines []lab.Line) []moment {
 	var all []moment
-	phases := map[string]bool{}
+	phases, committed := map[string]bool{}, false
 	for _, line := range lines[:len(lines)-1] { // after the last line, the run is finished
+		committed = committed || line.Event == "committed"
 		switch {
+		case full() && committed: // the refused rollback is followed by resume
+			all = append(all, moment{line, true})
 		case full():
 			all = append(all, moment{line, false}, moment{line, true})
 		case line.Step != "" && !phases[line.Phase()] && line.Phase() != "stage" && line.Phase() != "verify":

@@ -12,12 +12,20 @@ import (
 
 const waitBoot = 2 * time.Minute // timeout for an API server after a reboot
 
-// If the data directory is a mount point, the new directory is inside it, and so on the same disk.
+// If the data directory is a mount point, the new directory is inside it, and so on the same disk. If that disk
+// becomes full while the directory is written, the run is rolled back.
 func TestMountPoint(t *testing.T) {
 	s := setUp(t, lab.Options{})
-	s.node.OwnDisk(t, "1G")
+	s.node.OwnDisk(t, "700M")
 	s.wait(t, waitBoot)
 	s.save(t)
+	step(t, "the disk becomes full", func(t *testing.T) {
+		r := s.node.RunHeld(t, "intent:stage/data", func() { s.node.FillDisk(t, s.DataDir(), 128<<10) }, node(restore()...)...)
+		requireCode(t, rolledBack, r)
+		s.node.Room(t, s.DataDir())
+		s.requireOld(t)
+		s.requireFinished(t, "rolled back")
+	})
 	requireCode(t, done, s.run(t, restore()...))
 	s.requireRestored(t)
 	dir := s.requireMoved(t)
@@ -39,50 +47,23 @@ func TestCustomDataDir(t *testing.T) {
 	s.requireKubeadm(t, dir)
 }
 
-// With the mode swap, the directories exchange their names, and no manifest changes.
-func TestSwap(t *testing.T) {
-	s := setUp(t, lab.Options{})
-	s.save(t)
-	requireCode(t, done, s.run(t, restore("--data-dir-mode=swap")...))
-	s.requireRestored(t)
-	s.requireManifests(t)
-	s.requireKubeadm(t, s.DataDir())
-}
-
-// A restore preserves all manual changes in a manifest, byte for byte.
+// With the mode swap, the directories exchange their names, and no manifest changes. Otherwise a restore preserves
+// all manual changes in a manifest, byte for byte.
 func TestDisguisedManifest(t *testing.T) {
-	t.Parallel()
-	for name, change := range map[string]func(string) string{
-		"comments": lab.Comment,
-		"CRLF":     func(text string) string { return lab.CRLF(lab.Comment(text)) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := setUp(t, lab.Options{})
-			s.node.EditManifest(t, "etcd.yaml", change) // the kubelet does not restart the pod, because its meaning is unchanged
-			s.save(t)
-			requireCode(t, done, s.run(t, restore()...))
-			s.requireRestored(t)
-			s.requireMoved(t)
-		})
-	}
-}
-
-// A copy of etcd's manifest in the kubelet's directory would start a second etcd. The restore reports it
-// and refuses to begin until the copy is removed.
-func TestBackupInManifests(t *testing.T) {
 	s := setUp(t, lab.Options{})
-	s.save(t)
-	s.node.Stray(t, "etcd.yaml.backup")
-	s.manifests = s.node.Manifests(t)
-	r := s.run(t, restore()...)
-	requireCode(t, refused, r)
-	if !strings.Contains(r.Stderr, "etcd.yaml.backup") {
-		t.Errorf("the error does not contain the name of the file:\n%s", r.Stderr)
-	}
-	s.requireManifests(t)
-	s.node.Must(t, "mv", lab.ManifestDir+"/etcd.yaml.backup", "/root/")
-	s.manifests = s.node.Manifests(t)
-	s.requireOld(t)
-	requireCode(t, done, s.run(t, restore()...))
-	s.requireRestored(t)
+	s.node.EditManifest(t, "etcd.yaml", lab.Comment) // the kubelet does not restart the pod, because its meaning is unchanged
+	step(t, "swap", func(t *testing.T) {
+		s.save(t)
+		requireCode(t, done, s.run(t, restore("--data-dir-mode=swap")...))
+		s.requireRestored(t)
+		s.requireManifests(t)
+		s.requireKubeadm(t, s.DataDir())
+	})
+	step(t, "comments and CRLF", func(t *testing.T) {
+		s.node.EditManifest(t, "etcd.yaml", lab.CRLF)
+		s.save(t)
+		requireCode(t, done, s.run(t, restore()...))
+		s.requireRestored(t)
+		s.requireMoved(t)
+	})
 }

@@ -16,27 +16,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
-// testRunbooks follows the runbooks for a kubeadm control plane with several nodes.
-func (f *fleet) testRunbooks(t *testing.T) {
-	nodes := "NODES='" + strings.Join(f.work.SSH(), " ") + "'"
-	t.Run("quorum lost", func(t *testing.T) {
-		f.save(t)
-		f.lose(t)
-		pasteSteps(t, shellOf(f.work), "quorum-lost.md", 1, 99, nodes, "SNAPSHOT=by-runbook.db", "EXCLUDE=", "DESTROYED=")
-		f.everyReady(t)
-		f.requireEverywhere(t, after())
-		f.requireAlive(t)
-	})
-	t.Run("one member", func(t *testing.T) {
-		broken := f.Node(2)
-		broken.SpoilData(t)
-		awaitStatus(t, f.work, f.work.SSH(), "rejoin "+broken.Name)
-		pasteSteps(t, shellOf(f.work), "one-member.md", 1, 99, nodes, "NODE="+broken.Name)
-		f.everyReady(t)
-		f.requireOneCluster(t)
-	})
-}
-
 // partOfKubernetes matches the names of Kubernetes' components, but not the released names of steps such as
 // start/control-plane.
 var partOfKubernetes = regexp.MustCompile(`(?i)\bAPI\b|control plane|kubelet|kubeadm|kubeconfig|controller`)

@@ -23,6 +23,7 @@ import (
 func TestSeveralMembers(t *testing.T) {
 	f := setUpFleet(t, lab.Options{Nodes: 3})
 	f.save(t)
+	step(t, "the helpers", f.testHarness)
 	t.Run("not alone", func(t *testing.T) {
 		r := f.run(t, restore()...)
 		requireCode(t, refused, r)
@@ -38,6 +39,17 @@ func TestSeveralMembers(t *testing.T) {
 		if !strings.Contains(r.Stderr, "stop/others") {
 			t.Errorf("rolled back for another reason:\n%s", r.Stderr)
 		}
+		f.requireOld(t)
+	})
+	t.Run("rolled back because a node is isolated", func(t *testing.T) {
+		began := time.Now()
+		f.Node(3).Cut(t)
+		for _, r := range f.everywhere(t, node("run", planFile, "--yes", "--meet-timeout", "20s")...) {
+			requireCode(t, rolledBack, r)
+		}
+		f.Node(3).Heal(t)
+		longest, from := f.history.Gap(began)
+		t.Logf("no writes for %.1f s from %v on", longest.Seconds(), from.Format(time.TimeOnly))
 		f.requireOld(t)
 	})
 	began := time.Now()

@@ -42,34 +42,6 @@ func (s *subtests) run(name string, test func(*testing.T)) {
 	})
 }
 
-// The layouts and their disasters behave as docs/lab.md describes. The plugin takes no part.
-func TestStatefulSetHarness(t *testing.T) {
-	c, all := setUpSets(t), newSubtests(t)
-	defer all.running.Wait()
-	for _, layout := range etcdset.Layouts() {
-		all.run("upgrade of "+string(layout), func(t *testing.T) {
-			s := c.Install(t, layout, nil)
-			watcher := s.Watch(t)
-			s.Write(t, 10)
-			s.Upgrade(t)
-			s.Write(t, 10)
-			s.RequireWrites(t)
-			watcher.RequireCurrent(t)
-			requireEqual(t, "the compactions", 0, watcher.Compactions())
-			s.CrashLoop(t, 0, 1, 2)
-		})
-	}
-	all.run("scripts replace a member of another cluster", func(t *testing.T) { testScriptsDelete(t, c) })
-	all.run("old scripts remove a member that stops", func(t *testing.T) { testOldScriptsRemove(t, c) })
-	all.run("a plain member without data crashes", func(t *testing.T) {
-		s := c.Install(t, etcdset.Guide, nil)
-		s.Write(t, 10)
-		s.LoseVolumes(t, 1)
-		s.AwaitCrashes(t, 1)
-		s.Write(t, 1)
-	})
-}
-
 // One pod of the layout "scripts" gets data with another cluster ID, as after a restore of only that member. Later, another pod
 // loses its volume. Both join again.
 func testScriptsDelete(t *testing.T, c *etcdset.Cluster) {

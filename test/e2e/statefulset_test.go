@@ -56,6 +56,9 @@ func TestStatefulSets(t *testing.T) {
 		all.run("refuses "+r.name, func(t *testing.T) { r.test(t, c) })
 	}
 	all.run("names reconcilers", func(t *testing.T) { testReconcilersNamed(t, c) })
+	// Without the plugin, the scripts of the layouts are as dangerous as docs/lab.md describes.
+	all.run("scripts replace a member of another cluster", func(t *testing.T) { testScriptsDelete(t, c) })
+	all.run("old scripts remove a member that stops", func(t *testing.T) { testOldScriptsRemove(t, c) })
 }
 
 // One member has lost its volume, and rejoins with the command that status prints.

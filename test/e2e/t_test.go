@@ -33,3 +33,11 @@ func requireCode(t *testing.T, want int, r lab.Result) {
 		t.Fatalf("ended with %d, want %d\n%s%s", r.Code, want, r.Stdout, r.Stderr)
 	}
 }
+
+// step runs a part of a test, and ends the test if it fails.
+func step(t *testing.T, name string, do func(*testing.T)) {
+	t.Helper()
+	if !t.Run(name, do) {
+		t.FailNow()
+	}
+}

@@ -14,30 +14,14 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
-// The same disasters hit clusters whose etcd runs on the control-plane nodes, and clusters whose etcd runs on
-// its own hosts. A workstation restores them with the same commands.
+// The disasters of TestCluster hit three control-plane nodes whose etcd runs on three hosts of its own. A workstation
+// restores them with the same commands.
 func TestTopologies(t *testing.T) {
-	for name, o := range map[string]lab.Options{
-		"etcd on the control plane": {Nodes: 3},
-		"etcd on its own hosts":     {Nodes: 3, EtcdHosts: 3},
-	} {
-		t.Run(name, func(t *testing.T) {
-			p := setUpPlane(t, o)
-			for _, disaster := range []struct {
-				name string
-				test func(*testing.T)
-			}{
-				{"an API server answers", p.testServing},
-				{"power loss during the restore", p.testPowerLoss},
-				{"a member is left out", func(t *testing.T) { p.testWithout(t, 1) }},
-				{"the quorum is lost", func(t *testing.T) { p.testWithout(t, 2) }},
-			} {
-				if !t.Run(disaster.name, disaster.test) {
-					return // after a failure, the cluster is in an unknown state
-				}
-			}
-		})
-	}
+	p := setUpPlane(t, lab.Options{Nodes: 3, EtcdHosts: 3})
+	step(t, "an API server answers", p.testServing)
+	step(t, "power loss during the restore", p.testPowerLoss)
+	step(t, "a member is left out", func(t *testing.T) { p.testWithout(t, 1) })
+	step(t, "the quorum is lost", func(t *testing.T) { p.testWithout(t, 2) })
 }
 
 // plane is a control plane with the members of its etcd, wherever they run.

@@ -87,12 +87,11 @@ func releasePart() part {
 func e2eParts() []part {
 	parts := []part{
 		{name: "e2e-restore", names: []string{
-			"TestRestore", "TestHarness", "TestDataLost", "TestCrashLoop", "TestKubeletStopped", "TestSystemd", "TestPod", "TestPowerLoss",
-			"TestIPv6", "TestAPIServer",
+			"TestRestore", "TestHarness", "TestDataLost", "TestCrashLoop", "TestSystemd", "TestPod", "TestPowerLoss", "TestIPv6", "TestAPIServer",
 		}},
 		{name: "e2e-places", names: []string{
-			"TestMountPoint", "TestCustomDataDir", "TestSwap", "TestDisguisedManifest", "TestBackupInManifests", "TestBarrier",
-			"TestBarrierInMountPoint", "TestWrongSnapshot", "TestDiskFull", "TestBrokenImage", "TestNoRollback", "TestUpgradePatched",
+			"TestMountPoint", "TestCustomDataDir", "TestDisguisedManifest", "TestBarrier", "TestBarrierInMountPoint", "TestRefusals",
+			"TestBrokenImage", "TestUpgradePatched",
 		}},
 		{name: "e2e-objects", names: []string{
 			"TestArchive", "TestArchiveJobs", "TestKeepPKI", "TestReady", "TestObjects", "TestEveryKind", "TestEncryption", "TestJoinedSince", "TestWebhookInSnapshot",

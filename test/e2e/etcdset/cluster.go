@@ -33,9 +33,6 @@ const (
 	OldScripts Layout = "oldscripts"
 )
 
-// Layouts returns all layouts.
-func Layouts() []Layout { return []Layout{Guide, TLS, File, Scripts, OldScripts} }
-
 // ReleaseImage is the image with the programs under test.
 const ReleaseImage = "lab.test/etcd-restore:test"
 
