@@ -3,6 +3,7 @@
 package faults
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"fmt"
 	"io/fs"
@@ -188,6 +189,7 @@ func newFixtures(t *testing.T) (f fixtures) {
 	}
 	c.Kill(t)
 	kit.Must(t, os.CopyFS(f.dead, os.DirFS(c.Members[0].DataDir)))
+	shrink(t, f.dead)
 	c.Start(t)
 
 	day := time.Date(2026, 12, 18, 0, 0, 0, 0, time.UTC)
@@ -212,6 +214,21 @@ func newFixtures(t *testing.T) (f fixtures) {
 	kit.Must(t, err, transport.Compress(&upload, strings.NewReader(program)), os.WriteFile(f.encryption, []byte(archivetest.EncryptionConfig()), 0o600))
 	f.upload, f.node = upload.String(), f.restoredNode(t, c)
 	return f
+}
+
+// shrink cuts off most of the zeros that etcd has allocated at the end of its files. Otherwise each of thousands of
+// commands would copy 32 MB, or read 64 MB.
+func shrink(t *testing.T, dataDir string) {
+	t.Helper()
+	const unit = 64 << 10
+	paths, err := filepath.Glob(filepath.Join(dataDir, "member/*/*"))
+	kit.Must(t, err)
+	for _, path := range paths {
+		content, err := os.ReadFile(path)
+		kit.Must(t, err)
+		used := len(bytes.TrimRight(content, "\x00"))
+		kit.Must(t, os.Truncate(path, int64(min(len(content), (used/unit+2)*unit))))
+	}
 }
 
 // restoredNode returns the root directory of a node after the run restoredBy, with its old data. Its manifest has the
@@ -251,7 +268,7 @@ func (c command) prepare(t *testing.T) (dir string) {
 	return dir
 }
 
-// clone copies a directory. It links etcd's logs instead, because they are large, and no command writes to them.
+// clone copies a directory.
 func clone(t *testing.T, from, to string) {
 	t.Helper()
 	kit.Must(t, fs.WalkDir(os.DirFS(from), ".", func(name string, e fs.DirEntry, err error) error {
@@ -261,7 +278,7 @@ func clone(t *testing.T, from, to string) {
 			return err
 		case e.IsDir():
 			return os.MkdirAll(target, 0o700)
-		case e.Type() == fs.ModeSymlink, filepath.Base(filepath.Dir(name)) == "wal":
+		case e.Type() == fs.ModeSymlink:
 			return os.Link(source, target)
 		}
 		content, err := os.ReadFile(source)
