@@ -105,6 +105,10 @@ func e2eParts() []part {
 		{name: "e2e-layouts", names: []string{"TestLayoutsStacked", "TestLayoutsEtcdHosts", "TestLayoutsUnits", "TestLayoutsPlain"}},
 		{name: "e2e-undo", names: []string{"TestUndoAnything", "TestUndoCases", "TestRoles"}},
 		{name: "e2e-released", names: []string{"TestReleased", "TestUpgradedArchivers", "TestReleasedReadsThinned"}},
+		{
+			name: "e2e", each: true, names: []string{"TestDowngrade", "TestDowngradeFails", "TestInhabitedDowngrade"},
+			before: " && KUBERNETES=1.36 test/lab/lab build --inhabited",
+		},
 		{name: "e2e", each: true, split: map[string][]string{
 			"TestCluster": {"killed/workstation", "killed", "cut", "fails"},
 		}},
@@ -114,7 +118,7 @@ func e2eParts() []part {
 		// TEST_FULL=1 would make TestFaults restore a cluster once for each of its system calls.
 		p.tag, p.limit, p.env = "e2e", limit, environment("E2E_FULL=1", "LAB_NUMBER=100")
 		p.flags = []string{"-parallel", "3"}
-		p.before, p.after = "make needs-lab", destroyLabs
+		p.before, p.after = "make needs-lab"+p.before, destroyLabs
 	}
 	return parts
 }
