@@ -113,6 +113,9 @@ func (f *Facts) results(matches func(preflight.Result) bool) (all []preflight.Re
 }
 
 func (f *Facts) preflight() Preparation {
+	if !f.nodeAnswered() {
+		return unknown("no node has answered, see %s", ssh)
+	}
 	plan := f.Commands.Here("plan", f.Backup.Name)
 	if errs := f.results(func(r preflight.Result) bool { return r.Severity == preflight.Error }); len(errs) > 0 {
 		return no("%s", errs[0].What).hint(errs[0].Hint).next(plan)

@@ -142,9 +142,14 @@ func TestAnswers(t *testing.T) {
 			facts: func(f *Facts) { f.Request.Backup, f.Backup = "a.db", Backup{Name: "a.db", Until: ago(365 * day)} },
 			want:  "recent! copy? > " + data + " store?", next: "k save",
 		},
-		"another cluster":   {facts: failedCheck("SnapshotOrigin"), want: "origin! preflight! > " + data + " store!"},
-		"a missing image":   {facts: failedCheck("Images"), want: "preflight! > " + restores, next: "k plan " + archiveURL},
-		"no plan":           {facts: func(f *Facts) { f.Plan, f.PlanErr = nil, topology.ErrDisagree }, want: "origin? preflight! downgrade? > object? " + restores + " machines? store?"},
+		"another cluster": {facts: failedCheck("SnapshotOrigin"), want: "origin! preflight! > " + data + " store!"},
+		"a missing image": {facts: failedCheck("Images"), want: "preflight! > " + restores, next: "k plan " + archiveURL},
+		"no plan":         {facts: func(f *Facts) { f.Plan, f.PlanErr = nil, topology.ErrDisagree }, want: "origin? preflight! downgrade? > object? " + restores + " machines? store?"},
+		"no node was asked": {
+			nodes: func(in *topology.Input) { in.Answers, in.Kubernetes = nil, nil },
+			facts: func(f *Facts) { f.Request.Backup, f.Plan, f.PlanErr = archiveURL, nil, recovery.ErrNodes },
+			want:  "api-server? ssh? members? origin? preflight? downgrade? authorities? rebuild? > object? member? quorum? data? upgrade? machines? store?",
+		},
 		"during an upgrade": {facts: func(f *Facts) { f.DowngradeErr = noderestore.ErrDowngrade }, want: "downgrade! > upgrade!"},
 		"run on a node":     {facts: func(f *Facts) { f.Hostname = "CP2" }, want: "elsewhere? > machines?"},
 		"on the disk of etcd": {
