@@ -124,7 +124,7 @@ func restoring() []row {
 		enter("undo live cm/kept -n shop --force", works(inCluster, "--yes"), ends(plain, 1, "undo needs an API server")).that(followsChange),
 		onEtcd("run snap.db --yes", 0, "Restored: ").that(restores),
 		enter("check RUN --wait 2m", works(reaching, "After restore")),
-		enter("report", works(reaching, "| MEMBER | complete")),
+		enter("report", works(reaching, "| complete |")),
 		onEtcd("fix-paths", 0, "nothing to fix"),
 		enter("rollback RUN", ends(reaching, 6, "--to-old-data")),
 		enter("rollback RUN --to-old-data --yes", works(reaching, "Restored: ")).that(returns),

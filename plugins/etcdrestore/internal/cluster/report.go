@@ -142,6 +142,8 @@ type reportedNode struct {
 	Node string `json:"node"`
 	results.RunReport
 	Spent []spentTime `json:"spent"` // accounts for the whole time of the run
+
+	host string // through which the node was reached; Node is the name of its member, which may not be a host
 }
 
 // ask asks all nodes about the run. Some nodes may not know it.
@@ -160,7 +162,7 @@ func (r *restoreReport) ask(ctx context.Context, nodes *fleet.Nodes) error {
 		if journals[i].Plan != nil {
 			name = journals[i].Member
 		}
-		r.Nodes = append(r.Nodes, reportedNode{name, results.NewRunReport(journals[i]), account(journals[i].Events)})
+		r.Nodes = append(r.Nodes, reportedNode{name, results.NewRunReport(journals[i]), account(journals[i].Events), n.Name()})
 		if r.Decision == nil {
 			r.Decision = journals[i].Decision
 		}

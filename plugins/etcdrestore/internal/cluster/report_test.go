@@ -30,7 +30,7 @@ func TestIncident(t *testing.T) {
 	t.Parallel()
 	at := func(s int) time.Time { return topologytest.Noon.Add(time.Duration(s) * time.Second) }
 	node := func(name string, from int) *fleettest.Node {
-		return &fleettest.Node{Host: "root@" + name, Answer: func([]string) (any, error) {
+		return &fleettest.Node{Host: "host-of-" + name, Answer: func([]string) (any, error) {
 			s := journal.Summary{Name: "20261126T120000Z-aaaaaa", Records: []journal.Record{
 				{Time: at(from), Event: journal.Intent, Step: "stop/manifests"},
 				{Time: at(from + 1), Event: journal.Done, Step: "stop/manifests"},
@@ -56,7 +56,7 @@ func TestIncident(t *testing.T) {
 	text := r.Words()
 	for _, want := range []string{
 		"No API server on these nodes was serving from 12:00:04 to 12:00:30: **26s**.", "| cp1 | complete |", "10 revisions after the snapshot",
-		"No data from cp3: no such run", `no \| answer`, "node save old.db --old-data-of 20261126T120000Z-aaaaaa  # on cp1\nsudo kubectl etcd-restore diff old.db --live ", "| stop | 1s | 1s |",
+		"No data from cp3: no such run", `no \| answer`, "node save old.db --old-data-of 20261126T120000Z-aaaaaa  # on host-of-cp1\nsudo kubectl etcd-restore diff old.db --live ", "| stop | 1s | 1s |",
 		"| 12:00:01.000 | cp1 | stop/manifests | done |\n| 12:00:04.000 | cp2 | stop/manifests | started |",
 	} {
 		if !strings.Contains(text, want) {

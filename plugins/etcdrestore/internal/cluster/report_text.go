@@ -128,11 +128,11 @@ func (r restoreReport) byName(m *markdown) {
 	m.line("To list the lost objects, compare the old data with the cluster. `prune` removes the old data.")
 	m.line("")
 	m.line("```")
-	m.line("sudo kubectl etcd-restore node save old.db --old-data-of %s  # on %s", output.Quote(n.Name), output.Clean(n.Node))
+	m.line("sudo kubectl etcd-restore node save old.db --old-data-of %s  # on %s", output.Quote(n.Name), output.Clean(n.host))
 	if !n.hasAPIServer() { // hosts of etcd have no kubeconfig
 		m.line("kubectl etcd-restore diff old.db --live  # on your workstation, with a copy of old.db")
 	} else {
-		m.line("sudo kubectl etcd-restore diff old.db --live --kubeconfig /etc/kubernetes/admin.conf  # on %s", output.Clean(n.Node))
+		m.line("sudo kubectl etcd-restore diff old.db --live --kubeconfig /etc/kubernetes/admin.conf  # on %s", output.Clean(n.host))
 	}
 	m.line("```")
 	m.line("")
