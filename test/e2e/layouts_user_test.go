@@ -48,9 +48,8 @@ func (l *layout) stopEtcd(t *testing.T) {
 		l.member.Must(t, "systemctl", "stop", "etcd")
 		return
 	}
-	// Without etcd, the controllers lose their leases and exit. If that happens while the kubelet starts, it can take
-	// minutes to restart them.
-	l.member.Shell(t, `systemctl stop kubelet; crictl ps -q --name '^(etcd|kube-scheduler|kube-controller-manager)$' | xargs -r crictl stop`)
+	// A kubelet that starts beside an API server without etcd waits minutes for its answers, before it starts the pods.
+	l.member.Shell(t, `systemctl stop kubelet; crictl ps -q --name '^(etcd|kube-(apiserver|scheduler|controller-manager))$' | xargs -r crictl stop`)
 }
 
 // startEtcd starts etcd if it is stopped, and waits until the host is healthy.
