@@ -60,6 +60,9 @@ func packageParts() []part {
 		p := &parts[i]
 		p.limit, p.env = limit, environment("TEST_FULL=1", "SALVAGE_ROUNDS=20")
 		p.flags = []string{"-p", fmt.Sprint(2 * runtime.NumCPU())} // tests wait for their servers more than they compute
+		if strings.HasPrefix(p.name, "faults") {
+			p.flags = append(p.flags, "-parallel", fmt.Sprint(2*runtime.NumCPU())) // many of their cases wait for a timeout
+		}
 		p.before = "make servers"
 		if p.name == "integration" {
 			p.before += " needs-lab" // test/errormessages runs programs of Kubernetes
