@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -62,6 +63,27 @@ func TestAlwaysCut(t *testing.T) {
 	defer body.Close()
 	if text, err := io.ReadAll(body); err == nil || errors.Is(err, io.ErrUnexpectedEOF) || !strings.Contains(err.Error(), "cut after") {
 		t.Errorf("read %q, %v", text, err)
+	}
+}
+
+// TestCutError breaks off the answer that an object is missing. The request must be repeated, like any other.
+func TestCutError(t *testing.T) {
+	t.Parallel()
+	const answer = "<Error><Code>NoSuchKey</Code><Message>The specified key does not exist.</Message></Error>"
+	var requests atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Length", fmt.Sprint(len(answer)))
+		w.WriteHeader(http.StatusNotFound)
+		text := answer
+		if requests.Add(1) == 1 {
+			text = answer[:len(answer)/2]
+		}
+		_, _ = io.WriteString(w, text)
+	}))
+	t.Cleanup(server.Close)
+	_, err := open(t, "s3://backups/prod", bucket.S3Options{Endpoint: server.URL, Region: "us-east-1"}).Get(t.Context(), "a")
+	if !errors.Is(err, bucket.ErrNotFound) {
+		t.Errorf("after %d requests: %v", requests.Load(), err)
 	}
 }
 

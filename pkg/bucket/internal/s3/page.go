@@ -28,7 +28,7 @@ func (s storeOnly) RoundTrip(r *http.Request) (*http.Response, error) {
 	case isPage(response):
 		response.Body.Close()
 		return nil, errPage
-	case r.Method == http.MethodGet && (r.URL.RawQuery == "" || r.URL.Query().Has("versionId")): // an object
+	case isObject(r, response):
 		return response, nil
 	}
 	body, err := io.ReadAll(response.Body)
@@ -49,6 +49,11 @@ type bodyKey struct{}
 // minio-go decodes only a part.
 func withBody(ctx context.Context, text *[]byte) context.Context {
 	return context.WithValue(ctx, bodyKey{}, text)
+}
+
+func isObject(r *http.Request, response *http.Response) bool {
+	asked := r.Method == http.MethodGet && (r.URL.RawQuery == "" || r.URL.Query().Has("versionId"))
+	return asked && response.StatusCode < http.StatusMultipleChoices
 }
 
 func isPage(response *http.Response) bool {
