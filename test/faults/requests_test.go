@@ -228,29 +228,31 @@ func TestRequests(t *testing.T) {
 				}
 			}
 			for _, f := range sample.Of(t, 45, tries) {
-				dir := t.TempDir()
-				r, store := request(t, dir, args, tc.store, &f.Site, f.always, f.requestFailure)
-				what := fmt.Sprintf("%s, %s, always: %t", f.Site, f.requestFailure.name, f.always)
-				switch wrong := r.blame(f.cause, storeURL); {
-				case wrong != "":
-					t.Errorf("%s: %s (code %d)\n%s", what, wrong, r.code, r.output)
-				case r.code != 0 && f.transient && !f.always:
-					t.Errorf("%s: it does not try again (code %d)\n%s", what, r.code, r.output)
-				case r.code == 0 && !tc.writes && withoutRisks(r.printed) != withoutRisks(intact.printed) && !f.cause.MatchString(r.output):
-					t.Errorf("%s: it prints something else:\n%s\nwithout a fault:\n%s", what, r.output, intact.printed)
-				case r.code != 0 && !tc.writes && len(r.left) > 0:
-					t.Errorf("%s: it leaves %v", what, r.left)
-				}
-				if !tc.writes {
-					continue
-				}
-				again, store := request(t, dir, args, store, nil, false, requestFailure{})
-				if again.code != 0 {
-					t.Errorf("%s: the next one ends with %d:\n%s\nbefore:\n%s", what, again.code, again.output, r.output)
-				}
-				if v, _ := request(t, t.TempDir(), []string{"verify", storeURL, "--archive-key", keyFile, "--progress=none"}, store, nil, false, requestFailure{}); v.code != 0 {
-					t.Errorf("%s: verify ends with %d:\n%s\nbefore:\n%s", what, v.code, v.output, r.output)
-				}
+				dir := t.TempDir() // that of the subtest would have its name, which the output quotes
+				t.Run(fmt.Sprintf("%s, %s, always: %t", f.Site, f.requestFailure.name, f.always), func(t *testing.T) {
+					t.Parallel() // one command has hundreds of cases
+					r, store := request(t, dir, args, tc.store, &f.Site, f.always, f.requestFailure)
+					switch wrong := r.blame(f.cause, storeURL); {
+					case wrong != "":
+						t.Errorf("%s (code %d)\n%s", wrong, r.code, r.output)
+					case r.code != 0 && f.transient && !f.always:
+						t.Errorf("it does not try again (code %d)\n%s", r.code, r.output)
+					case r.code == 0 && !tc.writes && withoutRisks(r.printed) != withoutRisks(intact.printed) && !f.cause.MatchString(r.output):
+						t.Errorf("it prints something else:\n%s\nwithout a fault:\n%s", r.output, intact.printed)
+					case r.code != 0 && !tc.writes && len(r.left) > 0:
+						t.Errorf("it leaves %v", r.left)
+					}
+					if !tc.writes {
+						return
+					}
+					again, store := request(t, dir, args, store, nil, false, requestFailure{})
+					if again.code != 0 {
+						t.Errorf("the next one ends with %d:\n%s\nbefore:\n%s", again.code, again.output, r.output)
+					}
+					if v, _ := request(t, t.TempDir(), []string{"verify", storeURL, "--archive-key", keyFile, "--progress=none"}, store, nil, false, requestFailure{}); v.code != 0 {
+						t.Errorf("verify ends with %d:\n%s\nbefore:\n%s", v.code, v.output, r.output)
+					}
+				})
 			}
 		})
 	}
