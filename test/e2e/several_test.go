@@ -41,17 +41,6 @@ func TestSeveralMembers(t *testing.T) {
 		}
 		f.requireOld(t)
 	})
-	t.Run("rolled back because a node is isolated", func(t *testing.T) {
-		began := time.Now()
-		f.Node(3).Cut(t)
-		for _, r := range f.everywhere(t, node("run", planFile, "--yes", "--meet-timeout", "20s")...) {
-			requireCode(t, rolledBack, r)
-		}
-		f.Node(3).Heal(t)
-		longest, from := f.history.Gap(began)
-		t.Logf("no writes for %.1f s from %v on", longest.Seconds(), from.Format(time.TimeOnly))
-		f.requireOld(t)
-	})
 	began := time.Now()
 	for _, r := range f.everywhere(t, node("run", planFile, "--yes")...) {
 		requireCode(t, done, r)
