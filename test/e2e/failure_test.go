@@ -40,20 +40,18 @@ func TestRefusals(t *testing.T) {
 			t.Errorf("the restore was refused for another reason:\n%s", r.Stderr)
 		}
 	})
-	t.Run("the kubelet is stopped", func(t *testing.T) {
-		s.node.Kubelet(t, "stop")
-		requireCode(t, refused, s.run(t, restore()...))
-		s.node.Kubelet(t, "start")
-	})
-	s.requireOld(t)
+	s.node.Kubelet(t, "stop")
+	t.Run("the kubelet is stopped", func(t *testing.T) { requireCode(t, refused, s.run(t, restore()...)) })
+	// A running kubelet would replace etcd's pod by that of the copy, which takes two minutes without an API server.
 	step(t, "a copy of the manifest would start a second etcd", func(t *testing.T) {
 		s.node.Stray(t, "etcd.yaml.backup")
 		r := s.run(t, restore()...)
 		requireCode(t, refused, r)
-		requireText(t, r.Stderr, "etcd.yaml.backup")
+		requireText(t, r.Stderr, "ManifestFolder: ", "etcd.yaml.backup does not belong there")
 		s.node.Must(t, "mv", lab.ManifestDir+"/etcd.yaml.backup", "/root/")
-		s.requireOld(t)
 	})
+	s.node.Kubelet(t, "start")
+	s.requireOld(t)
 	requireCode(t, done, s.run(t, restore()...))
 	s.requireRestored(t)
 }

@@ -36,6 +36,7 @@ func (u *user) followAll(t *testing.T, entered, output string) {
 		switch command := match[1] + match[2]; {
 		case command == otherwise:
 			u.stopEtcd(t) // the commands before have started it
+		case strings.HasPrefix(command, "kubeadm node: "): // a line from the log of an archiver
 		case u.isPlain() && strings.HasSuffix(command, "--kubeconfig FILE"): // an alternative for users who have one
 		case hasLostHosts(entered, command):
 			t.Errorf("the suggested command has lost the flag --ssh: %s", command)
