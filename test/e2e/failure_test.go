@@ -42,7 +42,7 @@ func TestRefusals(t *testing.T) {
 	})
 	s.node.Kubelet(t, "stop")
 	t.Run("the kubelet is stopped", func(t *testing.T) { requireCode(t, refused, s.run(t, restore()...)) })
-	// A running kubelet would replace etcd's pod by that of the copy, which takes two minutes without an API server.
+	// The kubelet stays stopped. Otherwise it would restart etcd when it sees the copy, and need two minutes for that.
 	step(t, "a copy of the manifest would start a second etcd", func(t *testing.T) {
 		s.node.Stray(t, "etcd.yaml.backup")
 		r := s.run(t, restore()...)

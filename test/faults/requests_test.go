@@ -228,7 +228,7 @@ func TestRequests(t *testing.T) {
 				}
 			}
 			for _, f := range sample.Of(t, 45, tries) {
-				dir := t.TempDir() // that of the subtest would have its name, which the output quotes
+				dir := t.TempDir() // not in the subtest: its name would become part of the path, and commands would quote that path
 				t.Run(fmt.Sprintf("%s, %s, always: %t", f.Site, f.requestFailure.name, f.always), func(t *testing.T) {
 					t.Parallel() // one command has hundreds of cases
 					r, store := request(t, dir, args, tc.store, &f.Site, f.always, f.requestFailure)
