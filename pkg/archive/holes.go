@@ -81,9 +81,13 @@ func (l *Line) LostPeriods() (periods [][2]time.Time) {
 			covered = covered || coveredByOther
 		}
 		next := slices.IndexFunc(l.Bases, func(next *Folder) bool { return next.Taken.After(from) })
+		reach := reaches[i]
+		if next > i { // if a clock was set back, the bases in between reach further, although they seem to end earlier
+			reach = slices.Max(reaches[i:next])
+		}
 		switch {
 		case covered:
-		case next >= 0 && (!to.IsZero() || l.lostBefore(reaches[i], l.Bases[next])):
+		case next >= 0 && (!to.IsZero() || l.lostBefore(reach, l.Bases[next])):
 			periods = append(periods, [2]time.Time{from, l.Bases[next].Taken})
 		case !to.IsZero():
 			periods = append(periods, [2]time.Time{from, to})
