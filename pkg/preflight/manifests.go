@@ -81,7 +81,7 @@ func (s *subject) manifestFolder(ctx context.Context) []Finding {
 }
 
 // stray returns the finding about a stray file in the directory. The hint moves the file away only if
-// that does not change any running pod.
+// the kubelet runs the same pods without it.
 func (s *subject) stray(f staticpod.Finding) []Finding {
 	file := filepath.Join(s.Facts.Manifests.Path, f.File)
 	err := fmt.Errorf("%w: %s does not belong there: %s", ErrNode, file, f.Detail)
@@ -90,6 +90,8 @@ func (s *subject) stray(f staticpod.Finding) []Finding {
 		return warn(err)
 	case f.Problem == staticpod.ProblemLink:
 		return bad(hint.New(err, "%s", unlink(file)))
+	case f.Idle && f.Problem == staticpod.ProblemDuplicate:
+		return bad(hint.New(err, "move it away, on one node at a time, because the kubelet then restarts the pod: mv %s %s", hint.Path(file), hint.Path(s.besides(f.File))))
 	case f.Idle:
 		return bad(hint.New(err, "move it away: mv %s %s", hint.Path(file), hint.Path(s.besides(f.File))))
 	case f.Other != "":

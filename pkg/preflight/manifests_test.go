@@ -81,7 +81,8 @@ func TestManifestFolderHints(t *testing.T) {
 				w.write(t, folder+"manifests/etcd backup", string(text))
 			},
 			func(w *world) string {
-				return "move it away: mv '" + w.node.Path(folder+"manifests/etcd backup") + "' '" + w.node.Path(folder+"etcd backup.moved") + "'"
+				return "move it away, on one node at a time, because the kubelet then restarts the pod: mv '" +
+					w.node.Path(folder+"manifests/etcd backup") + "' '" + w.node.Path(folder+"etcd backup.moved") + "'"
 			},
 		},
 		"an edited copy": {

@@ -60,6 +60,10 @@ func stopped(term, index uint64) func(*topology.Report) {
 	return func(r *topology.Report) { topologytest.Stopped(r, term, index) }
 }
 
+func copiedManifest(r *topology.Report) {
+	r.Manifests.Stray = []topology.Stray{{File: "etcd.yaml.bak", Problem: "duplicate", Idle: true, Other: "etcd.yaml"}}
+}
+
 // TestFindings checks that each contradiction between nodes, Kubernetes and etcd is reported, and
 // blocks a restore until the user decides.
 func TestFindings(t *testing.T) {
@@ -372,6 +376,13 @@ func TestVerdict(t *testing.T) {
 					}
 				}
 			}), topology.StateDegraded, "1 of 1 members healthy", nil,
+		},
+		"a copy of etcd's manifest on every node": { // two moved copies would end the quorum
+			three(on(0, copiedManifest), on(1, copiedManifest), on(2, copiedManifest)), topology.StateDegraded, "", []topology.Step{
+				{Do: topology.DoOn, Node: "cp1", Arg: "mv -n /etc/kubernetes/manifests/etcd.yaml.bak /root/"},
+				{Do: topology.DoNote, Arg: "the kubelet restarts the pod of that file; wait for it before the next node"},
+				{Do: topology.DoStatus},
+			},
 		},
 		"unfinished on its way back": {
 			three(func(input *topology.Input) {
