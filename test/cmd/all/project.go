@@ -60,7 +60,7 @@ func packageParts() []part {
 		p := &parts[i]
 		p.limit, p.env = limit, environment("TEST_FULL=1", "SALVAGE_ROUNDS=20")
 		p.flags = []string{"-p", fmt.Sprint(2 * runtime.NumCPU())} // tests wait for their servers more than they compute
-		if strings.HasPrefix(p.name, "faults") {
+		if strings.HasPrefix(p.name, "faults") || p.name == "noderestore" {
 			p.flags = append(p.flags, "-parallel", fmt.Sprint(2*runtime.NumCPU())) // many of their cases wait for a timeout
 		}
 		p.before = "make servers"
