@@ -177,7 +177,7 @@ func (o *SaveOptions) create(ctx context.Context, from source, p *progress.Repor
 	saved, err := o.fill(ctx, db, from, p)
 	p.Finish() // so that the result is printed below it
 	switch {
-	case err != nil && !direct && errors.Is(err, newfile.ErrNoSpace):
+	case !direct && (errors.Is(err, newfile.ErrNoSpace) || errors.Is(err, restore.ErrSpace)):
 		return savedFile{}, output.WithHint(err, "set TMPDIR to a directory with enough space for the whole snapshot")
 	case err != nil:
 		return savedFile{}, err
