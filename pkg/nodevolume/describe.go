@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/podmember"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 )
 
@@ -42,11 +43,12 @@ func Describe(m *podmember.Member, rootHash string) Description {
 		d.Free = &free
 	}
 	const variable, marker = "ETCD_DISASTER_RECOVERY", "/snapshots/.disaster_recovery"
+	_, markerErr := os.Stat(marker) // the scripts cannot see more
 	switch value := m.Variable(variable); {
 	case !m.Scripts:
 	case slices.Contains([]string{"yes", "true", "1"}, strings.ToLower(value)):
 		d.Recovers = variable + "=" + value
-	case isFile(marker):
+	case markerErr == nil:
 		d.Recovers = marker
 	}
 	return d
@@ -72,8 +74,14 @@ func List(ctx context.Context, m *podmember.Member) (all []Kept, err error) {
 		return nil, err
 	}
 	for _, dir := range dirs {
+		if !noderun.IsID(dir.Name()) {
+			continue
+		}
 		r, err := Open(m, dir.Name())
-		if err != nil || len(r.kept()) == 0 {
+		if err != nil {
+			return nil, err
+		}
+		if len(r.kept()) == 0 {
 			continue
 		}
 		data, wal := r.OldData()
@@ -118,8 +126,8 @@ func sizeOf(path string) (size int64) {
 
 // Prune removes the old data of the run permanently.
 func (r *Run) Prune() error {
-	if !isDir(r.live()) {
-		return fmt.Errorf("%w: %s has no other data", ErrVolume, r.member.Data.Path)
+	if err := r.expect(r.live(), directory, fmt.Errorf("%w: %s has no other data", ErrVolume, r.member.Data.Path)); err != nil {
+		return err
 	}
 	for _, path := range r.kept() {
 		if err := r.fs.RemoveAll(path); err != nil {

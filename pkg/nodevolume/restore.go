@@ -21,8 +21,9 @@ const stagedFile = "staged.json"
 
 // Stage writes the new data of the member from a snapshot. etcd may be running.
 func (r *Run) Stage(ctx context.Context, plan *noderestore.Plan, snapshot string) error {
-	if isFile(r.file(podmember.PlanFile)) {
-		return hint.New(fmt.Errorf("%w: %s exists", restore.ErrTarget, r.file()), "a plan is carried out once: make a new one")
+	used := hint.New(fmt.Errorf("%w: %s exists", restore.ErrTarget, r.file()), "a plan is carried out once: make a new one")
+	if err := r.expect(r.file(podmember.PlanFile), missing, used); err != nil {
+		return err
 	}
 	d := &plan.Decision
 	cluster, err := d.Cluster()
@@ -38,7 +39,9 @@ func (r *Run) Stage(ctx context.Context, plan *noderestore.Plan, snapshot string
 	}
 	into := restore.Target{Member: r.member.Flag("name"), DataDir: r.file("new"), WALDir: r.logOf("new")}
 	if r.fs.Owner != nil {
-		into.Like = r.like()
+		if into.Like, err = r.like(); err != nil {
+			return err
+		}
 	}
 	defer lowpriority.Begin()() // the cluster is still in use
 	done, err := restore.Run(ctx, restore.Config{
@@ -79,11 +82,12 @@ func (r *Run) Unstage() error {
 	if log := r.logOf("new"); log != "" {
 		errs = append(errs, r.fs.RemoveAll(log))
 	}
-	if isDir(r.file()) {
-		errs = append(errs, restore.Sweep(r.fs, restore.Target{DataDir: r.file("new"), WALDir: r.logOf("new")}))
+	run, err := r.inspect(r.file())
+	if run == directory {
+		err = restore.Sweep(r.fs, restore.Target{DataDir: r.file("new"), WALDir: r.logOf("new")})
 	}
 	r.removeEmpty()
-	return errors.Join(errs...)
+	return errors.Join(append(errs, err)...)
 }
 
 // removeEmpty removes the directories of the run if they are empty.
@@ -96,8 +100,8 @@ func (r *Run) removeEmpty() {
 // Prove checks that a barrier is in place, that the new data is complete, and that it starts above the revision of the old
 // data (I5).
 func (r *Run) Prove(ctx context.Context) error {
-	if !r.blocked() {
-		return fmt.Errorf("%w: another program has removed the barrier %s", ErrVolume, r.live())
+	if err := r.expect(r.live(), file, r.errNoBarrier()); err != nil {
+		return err
 	}
 	plan, err := r.plan(stagedFile)
 	if err != nil {
@@ -109,6 +113,10 @@ func (r *Run) Prove(ctx context.Context) error {
 		old, _ = evidence.FromRunning(ctx, dir, wal)
 	}
 	return errors.Join(ctx.Err(), hint.New(old.Evidence().ClearedBy(plan.Decision.Revision), "make a new plan"))
+}
+
+func (r *Run) errNoBarrier() error {
+	return fmt.Errorf("%w: another program has removed the barrier %s", ErrVolume, r.live())
 }
 
 func (r *Run) plan(name string) (*noderestore.Plan, error) {
@@ -139,18 +147,21 @@ func (r *Run) Place(ctx context.Context) error {
 	if live, _ := evidence.FromRunning(ctx, r.member.Data.Path, r.liveLog()); live.ClusterID == cluster.ID {
 		return r.Unstage() // it is in place, or a script has let the member join
 	}
-	if !isDir(r.file("new", "member")) {
-		return fmt.Errorf("%w: another program has removed the new data from %s", ErrVolume, r.member.Data.Path)
+	gone := fmt.Errorf("%w: another program has removed the new data from %s", ErrVolume, r.member.Data.Path)
+	if err := r.expect(r.file("new", "member"), directory, gone); err != nil {
+		return err
 	}
 	return r.place(ctx, own.ID)
 }
 
 // place puts the new data in place. The directory member comes last, because etcd can start from then on.
 func (r *Run) place(ctx context.Context, id uint64) error {
-	if isDir(r.live()) {
-		if err := r.SetAside(ctx); err != nil {
-			return err
-		}
+	live, err := r.inspect(r.live())
+	if live == directory {
+		err = r.SetAside(ctx)
+	}
+	if err != nil {
+		return err
 	}
 	if err := errors.Join(r.makeDirs(r.member.Data.Path), r.move(r.logOf("new"), r.liveLog())); err != nil {
 		return err
@@ -163,8 +174,8 @@ func (r *Run) place(ctx context.Context, id uint64) error {
 	if err := r.unblock(r.file("new", "member")); err != nil {
 		return err
 	}
-	if isDir(r.file("new", "member")) {
-		return fmt.Errorf("%w: another program has removed the barrier %s", ErrVolume, r.live())
+	if err := r.expect(r.file("new", "member"), missing, r.errNoBarrier()); err != nil {
+		return err
 	}
 	_ = os.Remove(r.file("old")) // only if there was no old data
 	return r.Unstage()

@@ -2,6 +2,7 @@ package nodevolume
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,7 @@ type Run struct {
 
 	member *podmember.Member
 	fs     durable.FS
+	stat   func(path string) (fs.FileInfo, error)
 }
 
 // Open returns a run. It changes nothing.
@@ -30,22 +32,25 @@ func Open(m *podmember.Member, id string) (*Run, error) {
 	if !noderun.IsID(id) { // the ID becomes part of paths
 		return nil, fmt.Errorf("%w: %q is not the ID of a run", ErrVolume, id)
 	}
-	r := &Run{ID: id, member: m}
-	var err error
-	if os.Geteuid() == 0 { // etcd's image may have another user
-		r.fs.Owner, err = durable.OwnerOf(r.like())
+	r := &Run{ID: id, member: m, stat: os.Stat}
+	if os.Geteuid() != 0 {
+		return r, nil
+	}
+	like, err := r.like()
+	if err == nil { // etcd's image may have another user than root
+		r.fs.Owner, err = durable.OwnerOf(like)
 	}
 	return r, err
 }
 
 // like returns the directory whose owner etcd has.
-func (r *Run) like() string {
+func (r *Run) like() (string, error) {
 	for _, dir := range []string{r.live(), r.file("old", "member"), r.member.Data.Path} {
-		if isDir(dir) {
-			return dir
+		if is, err := r.inspect(dir); err != nil || is == directory {
+			return dir, err
 		}
 	}
-	return filepath.Dir(r.member.Data.Runs())
+	return filepath.Dir(r.member.Data.Runs()), nil
 }
 
 // live returns the path of the data that etcd uses.
@@ -92,9 +97,7 @@ func (r *Run) scriptFiles() []string {
 	return files
 }
 
-// blocked reports whether a barrier keeps etcd from starting.
-func (r *Run) blocked() bool { return isFile(r.live()) }
-
+// barrier returns the content of the file that takes the place of the data, and so keeps etcd from starting.
 func (r *Run) barrier() []byte {
 	return fmt.Appendf(nil, "Run %s of etcd-restore is not finished. This file keeps etcd from starting meanwhile.\n"+
 		"The old data is in %s. The next steps: kubectl etcd-restore status --statefulset NAMESPACE/NAME\n", r.ID, r.file("old"))
@@ -103,23 +106,38 @@ func (r *Run) barrier() []byte {
 // SetAside moves the data of the member to the directory of the run, and leaves a barrier. It waits until no etcd uses
 // the data.
 func (r *Run) SetAside(ctx context.Context) error {
-	into := "old"
-	for n := 1; !r.blocked() && isDir(r.file(into, "member")); n++ {
-		into = "found-" + strconv.Itoa(n)
+	live, err := r.inspect(r.live())
+	if err != nil {
+		return err
+	}
+	into, blocked := "old", live == file
+	if !blocked {
+		if into, err = r.freeName(); err != nil {
+			return err
+		}
 	}
 	if err := r.makeDirs(r.member.Data.Path, r.file(into)); err != nil {
 		return err
 	}
-	if !r.blocked() {
+	if !blocked {
 		if err := r.block(ctx, r.file(into, "member")); err != nil {
 			return err
 		}
 	}
 	errs := []error{r.keep(r.liveLog(), r.logOf(into))}
-	for _, file := range r.scriptFiles() {
-		errs = append(errs, r.keep(file, r.file(into, filepath.Base(file))))
+	for _, path := range r.scriptFiles() {
+		errs = append(errs, r.keep(path, r.file(into, filepath.Base(path))))
 	}
 	return errors.Join(errs...)
+}
+
+// freeName returns the name of a directory of the run that has no data yet.
+func (r *Run) freeName() (string, error) {
+	for name, n := "old", 1; ; name, n = "found-"+strconv.Itoa(n), n+1 {
+		if is, err := r.inspect(r.file(name, "member")); err != nil || is != directory {
+			return name, err
+		}
+	}
 }
 
 // block replaces the data by a barrier in one step, and moves the data to aside.
@@ -159,13 +177,17 @@ func (r *Run) lock(ctx context.Context) (unlock func(), err error) {
 
 // PutBack undoes SetAside. If another program has removed the barrier, it leaves both data directories where they are.
 func (r *Run) PutBack() error {
-	if r.blocked() {
+	live, err := r.inspect(r.live())
+	if err != nil {
+		return err
+	}
+	if live == file {
 		if text, err := os.ReadFile(r.live()); err != nil || !bytes.Equal(text, r.barrier()) {
 			return err // the barrier of a run that was given up stays
 		}
 		errs := []error{r.move(r.logOf("old"), r.liveLog())}
-		for _, file := range r.scriptFiles() {
-			errs = append(errs, r.move(r.file("old", filepath.Base(file)), file))
+		for _, path := range r.scriptFiles() {
+			errs = append(errs, r.move(r.file("old", filepath.Base(path)), path))
 		}
 		if err := errors.Join(errs...); err != nil {
 			return err
@@ -181,95 +203,20 @@ func (r *Run) PutBack() error {
 // unblock replaces the barrier by the directory member in one step. If that directory does not exist, it only removes the
 // barrier. It does nothing if etcd has other data.
 func (r *Run) unblock(member string) error {
-	if isDir(member) && !isDir(r.live()) {
+	data, err := r.inspect(member)
+	live, liveErr := r.inspect(r.live())
+	if err := cmp.Or(err, liveErr); err != nil {
+		return err
+	}
+	if data == directory && live != directory {
 		if err := r.exchange(member, r.live()); err != nil {
 			return err
 		}
 	}
 	for _, barrier := range []string{member, r.live()} {
-		if isFile(barrier) {
-			if err := errors.Join(r.fs.RemoveAll(barrier), r.fs.SyncDir(filepath.Dir(barrier))); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// exchange gives live the content of other, and other that of live. At most one of them is a directory. On a file system
-// that cannot exchange names, live is missing for a moment.
-func (r *Run) exchange(other, live string) error {
-	if _, err := os.Lstat(live); errors.Is(err, fs.ErrNotExist) {
-		return r.fs.Rename(other, live)
-	}
-	if err := r.fs.Exchange(other, live); !errors.Is(err, durable.ErrNoExchange) {
-		return err
-	}
-	if isFile(live) {
-		return errors.Join(r.fs.RemoveAll(live), r.fs.Rename(other, live))
-	}
-	if err := errors.Join(r.fs.RemoveAll(other), r.fs.Rename(live, other)); err != nil {
-		return err
-	}
-	return r.write(live, r.barrier())
-}
-
-// keep is like move, but chooses another name if to exists.
-func (r *Run) keep(from, to string) error {
-	free := to
-	for n := 2; noderun.IsThere(free); n++ {
-		free = to + "-" + strconv.Itoa(n)
-	}
-	return r.move(from, free)
-}
-
-// move renames a file or directory, if it exists. It replaces nothing.
-func (r *Run) move(from, to string) error {
-	if _, err := os.Lstat(from); from == "" || errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err := r.makeDirs(filepath.Dir(to)); err != nil {
-		return err
-	}
-	return r.fs.Rename(from, to)
-}
-
-// write creates or replaces a small file. It never replaces a directory.
-func (r *Run) write(path string, text []byte) error {
-	part := r.file("part")
-	if err := errors.Join(r.fs.RemoveAll(part), r.fs.WriteFile(part, text)); err != nil {
-		return err
-	}
-	if isFile(path) {
-		if err := r.fs.RemoveAll(path); err != nil {
-			return err
-		}
-	}
-	return r.fs.Rename(part, path)
-}
-
-// makeDirs creates directories with their parents.
-func (r *Run) makeDirs(dirs ...string) error {
-	for _, dir := range dirs {
-		if isDir(dir) {
-			continue
-		}
-		if err := r.makeDirs(filepath.Dir(dir)); err != nil {
-			return err
-		}
-		if err := errors.Join(r.fs.Mkdir(dir), r.fs.SyncDir(filepath.Dir(dir))); err != nil {
+		if err := r.removeFile(barrier); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-func isDir(path string) bool {
-	info, err := os.Stat(path)
-	return err == nil && info.IsDir()
-}
-
-func isFile(path string) bool {
-	info, err := os.Lstat(path)
-	return err == nil && info.Mode().IsRegular()
 }

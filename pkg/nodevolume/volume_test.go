@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -102,6 +103,16 @@ func files(t *testing.T, dir string) map[string]string {
 	return all
 }
 
+func isDir(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
+}
+
+func isFile(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && !info.IsDir()
+}
+
 func keysOf(t *testing.T, c *etcdtest.Cluster) (keys string) {
 	t.Helper()
 	for _, kv := range c.Keys(t, 0) {
@@ -184,6 +195,38 @@ func TestCopy(t *testing.T) {
 // TestInterrupted stops a run before each change, and then finishes it or rolls it back (I2, I3, I8).
 func TestInterrupted(t *testing.T) {
 	t.Parallel()
+	testBroken(t, func(r *Run, n int, work func() error) bool {
+		defer func() { r.fs.Boundary = nil }()
+		return kit.BrokenOff(t, n, func(boundary func(op, path string)) error {
+			r.fs.Boundary = boundary
+			return work()
+		})
+	})
+}
+
+// TestStale is like TestInterrupted, but the volume fails to say what a path is. The run must end with that error.
+func TestStale(t *testing.T) {
+	t.Parallel()
+	testBroken(t, func(r *Run, n int, work func() error) bool {
+		defer func() { r.stat = os.Stat }()
+		asked := 0
+		r.stat = func(path string) (fs.FileInfo, error) {
+			if asked++; asked == n {
+				return nil, syscall.ESTALE
+			}
+			return os.Stat(path)
+		}
+		err := work()
+		if failed := asked >= n; failed != errors.Is(err, syscall.ESTALE) || !failed && err != nil {
+			t.Fatalf("request %d of %d has failed, and the result is %v", n, asked, err)
+		}
+		return asked >= n
+	})
+}
+
+// testBroken lets broken do the work of a run, and end it at its nth event. broken reports whether it has done that.
+func testBroken(t *testing.T, broken func(r *Run, n int, work func() error) bool) {
+	t.Helper()
 	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37})
 	c.Start(t)
 	put(t, c, "key")
@@ -202,16 +245,12 @@ func TestInterrupted(t *testing.T) {
 			r, _ = staged(t, c, m, snapshot, 1)
 			return r, m.Data.Claim
 		}
-		interrupt := func(r *Run, n int, work ...func() error) bool {
-			defer func() { r.fs.Boundary = nil }()
-			return kit.BrokenOff(t, n, func(boundary func(op, path string)) error {
-				r.fs.Boundary = boundary
-				for _, do := range work {
-					if err := do(); err != nil {
-						return err
-					}
+		interrupt := func(r *Run, n int, first, second func() error) bool {
+			return broken(r, n, func() error {
+				if err := first(); err != nil {
+					return err
 				}
-				return nil
+				return second()
 			})
 		}
 
@@ -220,11 +259,11 @@ func TestInterrupted(t *testing.T) {
 		aside := func() error { return r.SetAside(ctx) }
 		for n, killed := 1, true; killed; n++ {
 			killed = interrupt(r, n, aside, r.PutBack)
-			if !r.blocked() && !maps.Equal(files(t, claim), before) {
-				t.Fatalf("%s, change %d: etcd can start with a part of its old data", name, n)
+			if !isFile(r.live()) && !maps.Equal(files(t, claim), before) {
+				t.Fatalf("%s, event %d: etcd can start with a part of its old data", name, n)
 			}
 			if kit.Must(t, r.PutBack()); !maps.Equal(files(t, claim), before) {
-				t.Fatalf("%s, change %d: after the rollback, the claim has %v instead of %v", name, n, files(t, claim), before)
+				t.Fatalf("%s, event %d: after the rollback, the claim has %v instead of %v", name, n, files(t, claim), before)
 			}
 		}
 		if kit.Must(t, r.Unstage()); isDir(r.file()) {
@@ -238,15 +277,15 @@ func TestInterrupted(t *testing.T) {
 			if killed = interrupt(r, n, aside, place); !placing {
 				kit.Must(t, aside(), r.Prove(ctx))
 			}
-			if !r.blocked() && l.wal != "" && !isDir(r.liveLog()) {
-				t.Fatalf("%s, change %d: etcd can start without its log", name, n)
+			if !isFile(r.live()) && l.wal != "" && !isDir(r.liveLog()) {
+				t.Fatalf("%s, event %d: etcd can start without its log", name, n)
 			}
 			kit.Must(t, place())
 			if !maps.Equal(files(t, r.live()), fresh) || !maps.Equal(files(t, r.file("old", "member")), old) {
-				t.Fatalf("%s, change %d: the new or the old data is incomplete", name, n)
+				t.Fatalf("%s, event %d: the new or the old data is incomplete", name, n)
 			}
 			if now := files(t, claim); l.scripts && (now["/member_removal.log"] != "" || now["/data/member_id"] == "") {
-				t.Fatalf("%s, change %d: the scripts would find %v", name, n, now)
+				t.Fatalf("%s, event %d: the scripts would find %v", name, n, now)
 			}
 		}
 	}
