@@ -43,7 +43,7 @@ func (f *Facts) EtcdClient(node kubeadm.Node) (etcdclient.Config, error) {
 	own := node.PKI("etcd/ca.crt")
 	if r := f.running; r != nil {
 		endpoint = nearest(r.ListenClientURLs, r.ClientURLs)
-		if _, err := os.Stat(own); err != nil && len(files) == 0 {
+		if _, err := os.Stat(own); errors.Is(err, os.ErrNotExist) && len(files) == 0 {
 			files = r.Files
 		}
 	}

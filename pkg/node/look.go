@@ -210,7 +210,7 @@ func (l *inspector) files() (all []kubeadm.Files) {
 			f.Cert, f.Key, f.CA = l.node.Path(f.Cert), l.node.Path(f.Key), l.node.Path(f.CA)
 			all = append(all, f)
 		}
-	case err != nil && l.facts.running != nil: // kubeadm was configured with another directory for certificates
+	case errors.Is(err, fs.ErrNotExist) && l.facts.running != nil: // kubeadm was configured with another directory for certificates
 		all = l.facts.running.Files
 	default:
 		all = usual

@@ -96,7 +96,7 @@ func (m *machine) exchangePair(pair [2]string, swapped bool) error {
 func (m *machine) dataPair() [2]string {
 	pair := [2]string{m.Part.OldData, m.Part.NewData}
 	for _, dir := range pair {
-		if _, err := os.Stat(dir); err != nil {
+		if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
 			return pair // there is no old directory
 		}
 	}
