@@ -166,6 +166,8 @@ func (b *simulatedBucket) List(_ context.Context, folder, after string) iter.Seq
 }
 
 func (b *simulatedBucket) Delete(_ context.Context, name string) error {
+	b.mu.Lock() // prune deletes several objects at the same time
+	defer b.mu.Unlock()
 	delete(b.objects, name)
 	return nil
 }
