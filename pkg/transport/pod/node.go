@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
@@ -26,6 +27,7 @@ type Node struct {
 	name string // name of the helper pod; "" if there is none
 	uid  types.UID
 	bare bool // the program may be missing on the node
+	more bool // a request to create or delete a pod has failed, so there may be more helper pods
 }
 
 // Open creates the helper pod of a node and copies the program there. Close the node.
@@ -46,28 +48,38 @@ func (c *Cluster) Open(ctx context.Context, t Target, o Options) (*Node, error) 
 // Name implements transport.Node.
 func (n *Node) Name() string { return n.target.Name }
 
-// helper returns the name of the helper pod. If it has ended, or no longer exists, a new
-// one is created.
+// helper returns the name of a helper pod that runs and has the program.
 func (n *Node) helper(ctx context.Context) (string, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if err := n.ensurePod(ctx); err != nil {
+		return "", err
+	}
+	return n.name, n.equip(ctx)
+}
+
+// ensurePod creates a helper pod if there is none, or if it is known to have ended. An error of the API server says
+// nothing about the pod: one that has just started refuses all requests.
+func (n *Node) ensurePod(ctx context.Context) error {
 	if n.name != "" {
-		p, err := n.cluster.get(ctx, n.name, n.uid)
-		if err == nil && isRunning(p) {
-			return n.name, n.equip(ctx)
+		switch p, err := n.cluster.get(ctx, n.name, n.uid); {
+		case err == nil && isRunning(p):
+			return nil
+		case err != nil && !apierrors.IsNotFound(err) && !errors.Is(err, errGone):
+			return fmt.Errorf("%s: %w", n.Name(), err)
 		}
-		if errors.Is(err, transport.ErrConnection) || ctx.Err() != nil {
-			return "", fmt.Errorf("%s: %w", n.Name(), err)
+		if n.cluster.delete(n.name, n.uid) != nil {
+			n.more = true
 		}
-		_ = n.cluster.delete(n.name, n.uid) // if this fails, the command cleanup deletes it later
 		n.name = ""
 	}
 	p, err := n.cluster.start(ctx, n.target, n.opts)
 	if err != nil {
-		return "", err
+		n.more = true
+		return err
 	}
 	n.name, n.uid, n.bare = p.Name, p.UID, true
-	return n.name, n.equip(ctx)
+	return nil
 }
 
 // equip copies the program to the node, unless the node is known to have it.
@@ -131,10 +143,14 @@ func (n *Node) Leave(ctx context.Context, j transport.Job) error {
 	return n.Run(ctx, transport.Command{Args: []string{"node", "agent-pod", "leave", "--name", j.Name}, Stdin: bytes.NewReader(text)})
 }
 
-// Close implements transport.Node. It deletes the helper pod.
+// Close implements transport.Node. It deletes the helper pods.
 func (n *Node) Close() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if n.more {
+		defer n.cluster.sweepOwn(n.target.Name)
+		n.more = false
+	}
 	if n.name == "" {
 		return nil
 	}

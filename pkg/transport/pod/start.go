@@ -49,28 +49,16 @@ func (c *Cluster) create(ctx context.Context, t Target, o Options) (*corev1.Pod,
 	for range names {
 		request, cancel := short(ctx)
 		var p *corev1.Pod
-		wanted := c.helper(t, o)
-		p, err = c.kube.CoreV1().Pods(namespace).Create(request, wanted, metav1.CreateOptions{})
+		p, err = c.kube.CoreV1().Pods(namespace).Create(request, c.helper(t, o), metav1.CreateOptions{})
 		cancel()
 		if err == nil {
 			return p, nil
 		}
 		if !apierrors.IsAlreadyExists(err) {
-			c.deleteUnconfirmed(wanted)
 			break
 		}
 	}
 	return nil, c.explain(ctx, "create pods", err)
-}
-
-// deleteUnconfirmed deletes a pod that was created although the request failed.
-func (c *Cluster) deleteUnconfirmed(wanted *corev1.Pod) {
-	request, cancel := short(context.Background())
-	defer cancel()
-	p, err := c.kube.CoreV1().Pods(namespace).Get(request, wanted.Name, metav1.GetOptions{})
-	if err == nil && p.Labels[labelInstance] == c.session {
-		_ = c.delete(p.Name, p.UID) // if this fails, the command cleanup deletes it later
-	}
 }
 
 // await waits until a pod runs. It returns an error as soon as the pod cannot start any more.

@@ -1,7 +1,6 @@
 package pod
 
 import (
-	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -59,24 +58,7 @@ func TestCollision(t *testing.T) {
 	}
 }
 
-// If all names are taken there is an error, and no endless loop. A pod that was created
-// although the request failed is deleted.
-func TestAnswerLost(t *testing.T) {
-	t.Parallel()
-	c, kube := cluster()
-	kube.PrependReactor("create", "pods", func(a clienttesting.Action) (bool, runtime.Object, error) {
-		kit.Must(t, kube.Tracker().Add(a.(clienttesting.CreateAction).GetObject()))
-		return true, nil, context.DeadlineExceeded
-	})
-	if _, err := c.start(t.Context(), Target{Name: "cp1"}, Options{}); err == nil {
-		t.Error("no error")
-	}
-	left, err := kube.CoreV1().Pods(namespace).List(t.Context(), metav1.ListOptions{})
-	if kit.Must(t, err); len(left.Items) > 0 {
-		t.Errorf("left behind: %s", left.Items[0].Name)
-	}
-}
-
+// If all names are taken there is an error, and no endless loop.
 func TestAllNamesTaken(t *testing.T) {
 	t.Parallel()
 	c, kube := cluster(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "etcd-restore-taken"}})

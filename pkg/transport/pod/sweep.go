@@ -78,3 +78,20 @@ func (c *Cluster) sweepDead(pods []corev1.Pod) {
 	}
 	_, _ = c.sweep(dead)
 }
+
+// sweepOwn deletes the helper pods of this process on a node. If that fails, the command cleanup deletes them later.
+func (c *Cluster) sweepOwn(node string) {
+	request, cancel := short(context.Background())
+	defer cancel()
+	list, err := c.kube.CoreV1().Pods(namespace).List(request, metav1.ListOptions{
+		LabelSelector: labels.Set{labelComponent: helper, labelInstance: c.session}.String(),
+	})
+	if err != nil {
+		return
+	}
+	for i := range list.Items {
+		if p := &list.Items[i]; p.Spec.NodeName == node {
+			_ = c.delete(p.Name, p.UID)
+		}
+	}
+}
