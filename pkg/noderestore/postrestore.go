@@ -53,16 +53,18 @@ func (m *machine) cleanEndpoints(ctx context.Context) error {
 
 // askBoth is like AskAPI, but also passes a client for the node's etcd.
 func (m *machine) askBoth(ctx context.Context, ask func(context.Context, *apiserver.Client, apiserver.Etcd) error) error {
-	etcd, endpoint, err := m.DialEtcd(ctx)
-	if err != nil {
-		return err
-	}
-	defer etcd.Close()
-	raw, err := etcd.Raw(endpoint)
-	if err != nil {
-		return err
-	}
-	return m.AskAPI(ctx, func(client *apiserver.Client, ctx context.Context) error { return ask(ctx, client, raw) })
+	return m.AskAPI(ctx, func(client *apiserver.Client, ctx context.Context) error {
+		etcd, endpoint, err := m.DialEtcd(ctx) // only now, because an etcd runs if its API server is ready
+		if err != nil {
+			return err
+		}
+		defer etcd.Close()
+		raw, err := etcd.Raw(endpoint)
+		if err != nil {
+			return err
+		}
+		return ask(ctx, client, raw)
+	})
 }
 
 func (m *machine) tidy(ctx context.Context) error {

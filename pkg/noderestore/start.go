@@ -125,12 +125,16 @@ func (m *machine) checkRevision(ctx context.Context) error {
 // noticed the restore. Both etcd and the API server must refuse that.
 func (m *machine) checkWatches(ctx context.Context) error {
 	last := m.plan.Decision.Proof.Highest
-	client, endpoint, err := m.DialEtcd(ctx)
-	if err != nil {
+	var compacted bool
+	err := m.WaitEtcd(ctx, m.Timeout, func(ctx context.Context) error { // the node may have rebooted since the last step
+		client, endpoint, err := m.DialEtcd(ctx)
+		if err != nil {
+			return err
+		}
+		defer client.Close()
+		compacted, err = client.Compacted(ctx, endpoint, last)
 		return err
-	}
-	defer client.Close()
-	compacted, err := client.Compacted(ctx, endpoint, last)
+	})
 	if err != nil {
 		return err
 	}

@@ -134,12 +134,12 @@ func (m *Machine) api() localapi.Access {
 	return localapi.Access{Server: m.Server, Kubeconfigs: m.Kubeconfigs}
 }
 
-// AskAPI calls ask with a client for the node's own API server. ask must retry until the API server is
-// ready: its context ends after m.Timeout.
+// AskAPI calls ask with a client for the node's own API server as soon as that is ready, and again if it restarts.
+// The context of ask ends after m.Timeout.
 func (m *Machine) AskAPI(ctx context.Context, ask func(*apiserver.Client, context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, m.Timeout)
 	defer cancel()
-	return m.api().Ask(ctx, ask)
+	return m.api().AskReady(ctx, ask)
 }
 
 // WaitReady waits until the node's own API server is ready, if it has one.
@@ -147,5 +147,5 @@ func (m *Machine) WaitReady(ctx context.Context) error {
 	if m.Server == "" {
 		return nil
 	}
-	return m.AskAPI(ctx, (*apiserver.Client).WaitReady)
+	return m.AskAPI(ctx, func(*apiserver.Client, context.Context) error { return nil })
 }

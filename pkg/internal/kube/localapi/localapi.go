@@ -28,6 +28,22 @@ func (a Access) Ask(ctx context.Context, ask func(*apiserver.Client, context.Con
 	})
 }
 
+// AskReady is like Ask, but waits until the API server is ready, and repeats ask if the API server has stopped being ready
+// meanwhile. That it was ready earlier proves nothing: the node may have rebooted since, and a starting API server refuses
+// even an administrator.
+func (a Access) AskReady(ctx context.Context, ask func(*apiserver.Client, context.Context) error) error {
+	return a.Ask(ctx, func(c *apiserver.Client, ctx context.Context) error {
+		for {
+			if err := c.WaitReady(ctx); err != nil {
+				return err
+			}
+			if err := ask(c, ctx); err == nil || c.Ready(ctx) == nil || ctx.Err() != nil {
+				return err
+			}
+		}
+	})
+}
+
 // try calls use with one file of credentials after the other, while next returns true for the error. If all
 // fail, it returns the error of the first file, because the others are only fallbacks.
 func (a Access) try(use func(*apiserver.Client) error, next func(error) bool) (first error) {
