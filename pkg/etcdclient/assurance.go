@@ -93,7 +93,7 @@ func (c *Client) v2Keys(ctx context.Context, s MemberStatus) string {
 	var root struct {
 		Node struct{ Nodes []json.RawMessage }
 	}
-	if routeTo(address).ask(ctx, url, m.tlsConfig.Clone(), &root) != nil || len(root.Node.Nodes) == 0 {
+	if m.cfg.routeTo(address).ask(ctx, url, m.tlsConfig.Clone(), &root) != nil || len(root.Node.Nodes) == 0 {
 		return ""
 	}
 	return curl + " '" + url + "?recursive=true'"

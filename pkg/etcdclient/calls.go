@@ -106,7 +106,7 @@ func (m *member) allKnow(ctx context.Context, since string) error {
 	var reported struct {
 		Cluster string `json:"etcdcluster"`
 	}
-	if err := routeTo(address).ask(ctx, url, m.tlsConfig.Clone(), &reported); err != nil {
+	if err := m.cfg.routeTo(address).ask(ctx, url, m.tlsConfig.Clone(), &reported); err != nil {
 		return fmt.Errorf("the version of the cluster: %w", err)
 	}
 	version, err := semver.NewVersion(reported.Cluster)

@@ -90,16 +90,7 @@ func dial(ctx context.Context, cfg Config, endpoint string, tlsConfig *tls.Confi
 		DialKeepAliveTimeout: cfg.KeepAliveTimeout,
 		Context:              ctx,
 		Logger:               zap.NewNop(),
-		DialOptions: []grpc.DialOption{
-			grpc.WithChainUnaryInterceptor(m.guard),
-			grpc.WithInitialWindowSize(windowSize),
-			grpc.WithInitialConnWindowSize(windowSize),
-			grpc.WithReadBufferSize(readBufferSize),
-			grpc.WithConnectParams(grpc.ConnectParams{
-				Backoff:           retries(),
-				MinConnectTimeout: cfg.DialTimeout,
-			}),
-		},
+		DialOptions:          m.dialOptions(),
 	})
 	if err != nil {
 		m.err = m.explain(ctx, err)
@@ -110,6 +101,20 @@ func dial(ctx context.Context, cfg Config, endpoint string, tlsConfig *tls.Confi
 	}
 	m.client, m.maintenance = client, pb.NewMaintenanceClient(client.ActiveConnection())
 	return m
+}
+
+func (m *member) dialOptions() []grpc.DialOption {
+	options := []grpc.DialOption{
+		grpc.WithChainUnaryInterceptor(m.guard),
+		grpc.WithInitialWindowSize(windowSize),
+		grpc.WithInitialConnWindowSize(windowSize),
+		grpc.WithReadBufferSize(readBufferSize),
+		grpc.WithConnectParams(grpc.ConnectParams{Backoff: retries(), MinConnectTimeout: m.cfg.DialTimeout}),
+	}
+	if m.cfg.Found {
+		options = append(options, grpc.WithNoProxy())
+	}
+	return options
 }
 
 // answers reports whether a member answers a client that does not log in, even if it refuses the request.
@@ -186,7 +191,9 @@ type Config struct {
 
 	ServerName string // the name that the servers' certificates must contain; empty: the host of each endpoint
 
-	Found bool // the endpoints and files were found on this machine, so that hints contain no flags for them
+	// Found means that the endpoints and files were found on this machine, so that hints contain no flags for them. The
+	// client then ignores HTTPS_PROXY: a node reaches its etcd directly, and the NO_PROXY of a login rarely says so.
+	Found bool
 
 	DialTimeout      time.Duration // to connect to one endpoint; zero: 2 s
 	RequestTimeout   time.Duration // for one short request; zero: 5 s

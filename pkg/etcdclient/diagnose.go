@@ -38,7 +38,7 @@ func (m *member) diagnose(ctx context.Context, why string) error {
 	if !ok {
 		return m.diagnoseSocket(ctx)
 	}
-	way := routeTo(address)
+	way := m.cfg.routeTo(address)
 	conn, err := way.dial(ctx, address)
 	switch {
 	case errors.Is(err, errProxy):

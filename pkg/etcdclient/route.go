@@ -25,7 +25,10 @@ import (
 type route struct{ proxy *url.URL } // nil: directly
 
 // routeTo returns the route to an address.
-func routeTo(address string) route {
+func (c Config) routeTo(address string) route {
+	if c.Found {
+		return route{}
+	}
 	proxy, _ := http.ProxyFromEnvironment(&http.Request{URL: &url.URL{Scheme: "https", Host: address}}) // Go ignores invalid proxies
 	return route{proxy}
 }
