@@ -113,3 +113,25 @@ func TestUnfinishedRejoinAndRestore(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+// Only a node that was not reached "could not be asked".
+func TestMissingText(t *testing.T) {
+	t.Parallel()
+	all := []transport.Node{&fleettest.Node{Host: "cp1"}, &fleettest.Node{Host: "cp2"}}
+	for _, tc := range []struct {
+		missing []string
+		failed  []fleet.Unreached
+		want    string
+	}{
+		{nil, nil, ""},
+		{[]string{"cp2"}, nil, "There is no record of this run on cp2"},
+		{[]string{"cp2"}, []fleet.Unreached{{Name: "w1"}}, "There is no record of this run on cp2"},
+		{[]string{"cp2", "cp3"}, []fleet.Unreached{{Name: "cp3"}}, "cp3 could not be asked"},
+		{[]string{"etcd2"}, nil, "None of these nodes has a record of this run for etcd2"},
+	} {
+		got := missingText(tc.missing, &fleet.Nodes{All: all, Failed: tc.failed}, "resume")
+		if !strings.HasPrefix(got, tc.want) || tc.want == "" && got != "" {
+			t.Errorf("%v, with %d failed: %q", tc.missing, len(tc.failed), got)
+		}
+	}
+}
