@@ -9,13 +9,18 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
 )
+
+// staging is the first line of a run's first step.
+const staging = "intent:stage/"
 
 // These are the lines at which a workstation is killed, in the journal of one node: somePhases always,
 // morePhases only with E2E_FULL=1.
 var (
 	somePhases = []string{"intent:start/etcd"}
-	morePhases = []string{"intent:stage/", "intent:stop/", "intent:cutover/", "intent:start/commit", "intent:verify/", "intent:post-restore/"}
+	morePhases = []string{staging, "intent:stop/", "intent:cutover/", "intent:start/commit", "intent:verify/", "intent:post-restore/"}
 )
 
 // A restore can be completed after the workstation was killed in any phase, or after all nodes have lost
@@ -56,9 +61,30 @@ func (f *fleet) killWorkstation(t *testing.T, line string) {
 	hold := f.node.HoldSSH(t, line)
 	p := f.start(t, f.overSSH("run", f.work.Path(fromCP1), "--yes")...)
 	hold.Wait(t)
+	if line == staging { // otherwise resume may find a node that has not staged, and cancel the run
+		f.awaitStaged(t, f.Nodes()[1:]...)
+	}
 	p.Kill()
 	hold.Release(t)
+	if line == staging {
+		f.awaitStaged(t, f.node)
+	}
 	f.resumeElsewhere(t, line)
+}
+
+// awaitStaged waits until the nodes only need the signal to continue.
+func (f *fleet) awaitStaged(t *testing.T, nodes ...*lab.Node) {
+	t.Helper()
+	for _, n := range nodes {
+		f.eventually(t, func(context.Context) error {
+			if len(n.Runs(t)) > 0 {
+				if lines := n.Journal(t, ""); len(lines) > 0 && lines[len(lines)-1].Step == "stage/go" {
+					return nil
+				}
+			}
+			return fmt.Errorf("%s has not staged", n.Name)
+		})
+	}
 }
 
 // atWork reports whether a run may finish on the nodes before the next workstation can ask for its state,
@@ -91,7 +117,7 @@ func (f *fleet) resumeElsewhere(t *testing.T, line string) {
 // powerOffStaging cuts the power before all nodes have staged. Then the restore cannot be continued: no
 // component was stopped, and resume removes the prepared files.
 func (f *fleet) powerOffStaging(t *testing.T) {
-	f.powerOff(t, "intent:stage/")
+	f.powerOff(t, staging)
 	r := f.cluster(t, f.overSSH("resume")...)
 	requireCode(t, failed, r)
 	if !strings.Contains(r.Stderr, "nothing was stopped") {
