@@ -197,19 +197,12 @@ func (p *Plan) findCluster(ctx context.Context, facts *node.Facts, host kubeadm.
 			return hint.New(fmt.Errorf("%w: %s is the address of member %s, but this node's manifest contains the name %s", ErrNode, strings.Join(own.PeerURLs, ","), own.Name, facts.Etcd.Name),
 				"fix --initial-advertise-peer-urls, or --name, in the manifest of etcd on this node")
 		}
-		live := facts.Live.Status
-		own, ok := p.own(members)
-		sameMember := func() bool { return live.MemberID == own.ID && live.ClusterID == s.ClusterID }
-		votes := live.Leader != 0 && !live.Learner
-		if ok && facts.Live.Err == nil && sameMember() && votes {
-			if !moves && !live.Corrupt() && !c.differs(ctx, members, own.ID) {
-				return hint.New(fmt.Errorf("%w: %s (%x) of cluster %s", ErrMember, p.PeerURLs[0], own.ID, p.ClusterID), "nothing to do; to check it: kubectl etcd-restore check")
-			}
-			if !c.spare(ctx, members, own.ID) {
-				return hint.New(fmt.Errorf("%w: without %s, the other members have no quorum", ErrCluster, own.Name), "start the other members first: kubectl etcd-restore status")
+		if own, ok := p.own(members); ok {
+			if err := p.checkOldMember(ctx, c, facts, members, own, moves); err != nil {
+				return err
 			}
 		}
-		if facts.Live.Err == nil && live.Leader != 0 && live.ClusterID != s.ClusterID {
+		if live := facts.Live.Status; facts.Live.Err == nil && live.Leader != 0 && live.ClusterID != s.ClusterID {
 			p.Notes = append(p.Notes, fmt.Sprintf("this node's etcd is serving another cluster, %x, at revision %d: what was written there is not in the cluster it joins", live.ClusterID, live.Revision))
 		}
 		return nil
