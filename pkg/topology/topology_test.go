@@ -348,6 +348,11 @@ func TestVerdict(t *testing.T) {
 			"1 of 3 members running: quorum lost; cp3 has revision 48211, but a salvage of cp3 may lack writes that only cp1 and cp2 had.",
 			[]topology.Step{{Do: topology.DoSave}, {Do: topology.DoPlan}},
 		},
+		"one left, without the kubelet that a restore needs": {
+			three(apiDown, on(0, topologytest.Destroyed), on(1, topologytest.Destroyed), on(2, stopped(4, 900), func(r *topology.Report) { r.Kubelet.Running = false })),
+			topology.StateDown, "a salvage of cp3 may lack writes",
+			[]topology.Step{{Do: topology.DoSave}, {Do: topology.DoOn, Node: "cp3", Arg: "systemctl start kubelet"}, {Do: topology.DoPlan}},
+		},
 		"one damaged left": {
 			three(apiDown, on(0, topologytest.Destroyed), on(1, topologytest.Destroyed), on(2, topologytest.Damaged)), topology.StateDown,
 			"but its data is damaged: a salvage recovers the readable part", nil,
