@@ -13,8 +13,9 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
-// rounds is the number of disasters, one after the other.
-const rounds = 10
+// rounds is the number of disasters, one after the other. One takes up to six minutes, and a part of
+// make test-all may take 44.
+const rounds = 6
 
 // TestRandomDisasters breaks up to three nodes simultaneously, each in a random way, and then only executes
 // the suggestions of status. Set TEST_SEED to repeat a run.
