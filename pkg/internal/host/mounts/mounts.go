@@ -5,7 +5,7 @@
 // and the properties of ZFS.
 //
 //	for _, m := range mounts.Missing(ctx, "", "/var/lib/etcd") {
-//		fmt.Println(m.Path, "is not mounted:", m.Command)
+//		advice = append(advice, m.Path+" is not mounted: "+m.Command)
 //	}
 package mounts
 
