@@ -144,6 +144,11 @@ func (w *world) runs(i int) bool {
 		"expired", "outlived", "reset", "reinstalled", "hangs", "not mounted", "configured elsewhere")
 }
 
+// waits reports whether the etcd of a machine has started without a quorum. Such an etcd answers no client.
+func (w *world) waits(i int) bool {
+	return w.has(i, "rebooted") && w.takesPart(i) && !w.serves(-1, true)
+}
+
 // serves reports whether there is a quorum, optionally without one machine, and without its vote.
 func (w *world) serves(without int, vote bool) bool {
 	voters, up := 0, 0
@@ -174,11 +179,15 @@ func (w *world) input(t *testing.T) topology.Input {
 	}
 	for i, some := range w.fates {
 		name := fmt.Sprintf("cp%d ", i+1)
-		if !quorate && (w.takesPart(i) || slices.Equal(some, []string{"a learner"})) {
+		switch {
+		case w.waits(i):
+			words = append(words, name+"hangs")
+		case !quorate && (w.takesPart(i) || slices.Equal(some, []string{"a learner"})):
 			words = append(words, name+"leaderless")
 		}
 		for _, fate := range some {
 			switch fate {
+			case "rebooted":
 			case "gone", "off":
 				late = append(late, name+"off")
 			case "not asked", "without a pod", "reinstalled", "deleted":
@@ -342,8 +351,8 @@ func (w *world) obey(c *topology.ControlPlane) (person bool, wrong string) {
 			if w.serves(-1, true) {
 				return false, "a cluster that serves is to be restored"
 			}
-			if name := w.refused(c); name != "" {
-				return false, "plan is refused: " + name + " has no manifest of etcd"
+			if why := w.refused(c); why != "" {
+				return false, "plan is refused: " + why
 			}
 			if slices.ContainsFunc(sound(), w.left) && w.quorumIsIntact() {
 				return false, "a cluster is to be restored whose members are intact"
@@ -351,7 +360,11 @@ func (w *world) obey(c *topology.ControlPlane) (person bool, wrong string) {
 			w.restore()
 			return len(w.restored) == 0, ""
 		case topology.DoElsewhere, topology.DoOn:
-			if w.command(i, s.Arg) {
+			saves := slices.Contains(c.Verdict.Steps, topology.Step{Do: topology.DoSave})
+			if saves && strings.HasPrefix(s.Arg, stopsEtcd) {
+				w.cure(i, "hangs", "no kubelet")
+				w.fates[i] = append(w.fates[i], "stopped", "no kubelet")
+			} else if w.command(i, s.Arg) {
 				return true, ""
 			}
 		case topology.DoRebuild: // the user has the snapshot
@@ -359,7 +372,13 @@ func (w *world) obey(c *topology.ControlPlane) (person bool, wrong string) {
 				return false, "a cluster that serves is to be made again"
 			}
 			return true, ""
-		case topology.DoSave, topology.DoFetch:
+		case topology.DoSave:
+			if from := c.Verdict.Salvage; from != nil && s.Node == "" {
+				if j := w.machine(from.From); w.waits(j) || w.has(j, "hangs") {
+					return false, "save fails: the etcd of " + from.From + " has locked its data, and does not answer"
+				}
+			}
+		case topology.DoFetch:
 		default:
 			return false, "nobody knows how to " + string(s.Do)
 		}
@@ -368,13 +387,20 @@ func (w *world) obey(c *topology.ControlPlane) (person bool, wrong string) {
 	return only && !strings.Contains(c.Verdict.Message, "Fix the remaining problems"), ""
 }
 
-// refused returns a machine that answers, is not left out and cannot be restored, or "".
+// stopsEtcd is the beginning of the command that stops a static pod of etcd.
+const stopsEtcd = "systemctl stop kubelet; crictl stop "
+
+// refused returns why a machine that answers and is not left out cannot be restored, or "".
 func (w *world) refused(c *topology.ControlPlane) string {
 	for _, n := range c.Nodes {
 		i := w.machine(n.Name)
 		out := n.Excluded || n.Report == nil || slices.ContainsFunc(c.Findings, func(f topology.Finding) bool { return f.Node == n.Name && f.Blocks })
-		if i >= 0 && !out && w.has(i, "reset", "without a manifest") {
-			return n.Name
+		switch {
+		case i < 0 || out:
+		case w.has(i, "reset", "without a manifest"):
+			return n.Name + " has no manifest of etcd"
+		case w.has(i, "no kubelet") && !w.has(i, "empty"): // the etcd of an empty machine could begin another cluster
+			return n.Name + " has no kubelet"
 		}
 	}
 	return ""
@@ -423,6 +449,7 @@ func (w *world) note(text string) {
 			w.cure(i, "behind a firewall") // the user sees that the machine is on, and why it does not answer
 			if w.cure(i, "off") {
 				w.cure(i, "no kubelet", "stopped")
+				w.fates[i] = append(w.fates[i], "rebooted")
 			}
 		case strings.HasPrefix(text, "correct that"):
 			w.cure(i, "crashes", "edited")
@@ -487,15 +514,15 @@ func (w *world) command(i int, text string) (person bool) {
 	case strings.HasPrefix(text, "mount "):
 		w.cure(i, "not mounted")
 	case text == "systemctl start kubelet":
-		if w.cure(i, "no kubelet", "configured elsewhere") && !w.has(i, "disk full", "without a manifest") {
-			w.cure(i, "stopped")
+		if w.cure(i, "no kubelet", "configured elsewhere") && !w.has(i, "disk full", "without a manifest") && w.cure(i, "stopped") {
+			w.fates[i] = append(w.fates[i], "rebooted")
 		}
 	case text == "systemctl restart kubelet":
 		w.cure(i, "overlooked", "edited")
 		if alone := !slices.ContainsFunc(w.fates, func(some []string) bool { return len(some) == 0 }); alone { // at startup, etcd compares its data only with running members
 			w.cure(i, "refuses")
 		}
-	case strings.HasPrefix(text, "systemctl stop kubelet; crictl stop "): // its data differs from the other members
+	case strings.HasPrefix(text, stopsEtcd): // its data differs from the other members
 		for j := range w.fates {
 			w.cure(j, "refuses")
 		}

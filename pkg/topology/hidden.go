@@ -151,6 +151,8 @@ func (c *ControlPlane) findOut(nodes []*Node) (text string) {
 	silent := take(&nodes, func(n *Node) bool { return n.State == Unreached && !on })
 	unasked := take(&nodes, func(n *Node) bool { return n.State == NotAsked })
 	podless := take(&nodes, func(n *Node) bool { return n.podless })
+	// A node without a complete report may know that a restore has left the silent nodes out. A hanging etcd may wait for them.
+	askFirst := len(otherCA)+len(nodes)+len(unasked)+len(podless) > 0 || slices.ContainsFunc(mute, func(n *Node) bool { return n.State == NoAnswer })
 	text = c.restartForCA(otherCA)
 	for _, n := range mute {
 		text += c.findWhyMute(n)
@@ -175,8 +177,8 @@ func (c *ControlPlane) findOut(nodes []*Node) (text string) {
 		c.step(DoAsk, strings.Join(names(podless), " "), strings.Join(addresses, " "))
 		text += fmt.Sprintf(" %s %s no helper pod, so the state of etcd there is unknown: ask over ssh.", enumerate(names(podless)), plural(len(podless), "starts", "start"))
 	}
-	switch first := text != ""; { // other nodes may know that a restore has left the silent nodes out
-	case len(silent) > 0 && (!first || c.quorate()):
+	switch {
+	case len(silent) > 0 && (!askFirst || c.quorate()):
 		text += c.powerOn(silent)
 	case len(nodes) > 0:
 		c.step(DoStatus, "", "")

@@ -7,6 +7,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/fleet"
 	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
@@ -26,6 +27,9 @@ func (p *Plan) Run(ctx context.Context, f *fleet.Fleet, path string) (*Result, e
 	loan := f.NewLoan(n)
 	defer loan.Drop(ctx)
 	if err := loan.Make(ctx, p.Request, f.Warnings()); err != nil {
+		if reason.Has(err, reason.EtcdUnreachable) && reason.Has(err, reason.NoAnswer) { // the node does not know the other members
+			err = hint.New(err, "an etcd that starts without a quorum does not answer; see the next steps: %s", f.Command("status"))
+		}
 		return nil, err
 	}
 	r := &Result{Saved: loan.Saved}

@@ -77,7 +77,7 @@ func (o advice) command(plane *topology.ControlPlane, s topology.Step, saved str
 		if s.Arg != "" {
 			saved = strings.TrimSuffix(saved, ".db") + "-" + output.Quote(s.Arg) + ".db"
 		}
-		return ours("save", saved+from+salvageFlags(plane.Verdict.Salvage))
+		return ours("save", saved+from+salvageFlags(plane))
 	case topology.DoPlan:
 		off := ""
 		for _, name := range strings.Fields(s.Node) {
@@ -157,8 +157,9 @@ func (o advice) planned(plane *topology.ControlPlane, given, saved string) strin
 }
 
 // salvageFlags returns the flags that save needs for a salvage.
-func salvageFlags(s *topology.Salvage) (flags string) {
-	if s == nil || s.Running {
+func salvageFlags(plane *topology.ControlPlane) (flags string) {
+	s := plane.Verdict.Salvage
+	if s == nil || s.Running && plane.Node(s.From).State != topology.Hanging { // an earlier step stops a hanging etcd
 		return ""
 	}
 	if !s.Complete {
@@ -207,7 +208,7 @@ func (o advice) on(n *topology.Node, command string) string {
 			login += "-F " + output.Quote(o.SSHConfig) + " "
 		}
 		if o.SSHSudo {
-			command = "sudo " + command
+			command = asRoot(command)
 		}
 		if strings.ContainsAny(command, "$'|;&") { // the local shell would interpret these characters
 			command = output.Quote(command)
@@ -215,6 +216,14 @@ func (o advice) on(n *topology.Node, command string) string {
 		return login + output.Quote(host) + " " + command
 	}
 	return fmt.Sprintf("%s  # on %s", command, n.Name)
+}
+
+// asRoot returns a command line that runs all programs of the given one with sudo.
+func asRoot(command string) string {
+	if several := strings.ContainsAny(command, "$|;&"); several && !strings.HasPrefix(command, "sh -c ") {
+		return "sudo sh -c " + output.Quote(command)
+	}
+	return "sudo " + command
 }
 
 // fetchDirectory returns a command that copies a directory of a node into the current directory.

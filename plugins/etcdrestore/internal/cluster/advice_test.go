@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
@@ -101,5 +102,23 @@ func TestLeftOutByHost(t *testing.T) {
 	}
 	if got, want := withHosts(plane, []string{"cp2"}), []string{"cp2", "10.0.0.2"}; !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
+	}
+}
+
+// TestAdviceForWaitingEtcd checks the commands for the last member with data, whose etcd has started without a
+// quorum. With --ssh-sudo, every program of a command has to run as root.
+func TestAdviceForWaitingEtcd(t *testing.T) {
+	t.Parallel()
+	plane, o := advise(t, topologytest.Situation(t, 3, "cp1 hangs, cp2 cp3 damaged, no API"), topology.Choice{})
+	o.SSHSudo = true
+	got := advice{ClusterOptions: &o.ClusterOptions}.Commands(plane)
+	want := []string{
+		"ssh 10.0.0.1 " + output.Quote("sudo sh -c 'systemctl stop kubelet; crictl stop $(crictl ps -q --name etcd)'"),
+		o.Command("save " + snapshotName(plane) + " --tail include"),
+		"ssh 10.0.0.1 sudo systemctl start kubelet",
+		o.Command("plan " + snapshotName(plane)),
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q\nwant %q", got, want)
 	}
 }

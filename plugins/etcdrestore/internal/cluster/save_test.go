@@ -126,6 +126,29 @@ func TestClusterSave(t *testing.T) {
 	}
 }
 
+// TestSaveOfWaitingEtcd starts one of three members. Its etcd sends no snapshot, so save has to refer to status.
+func TestSaveOfWaitingEtcd(t *testing.T) {
+	t.Parallel()
+	p := fleettest.NewPlane(t)
+	last := p.Put(t, 5)
+	p.Cluster.CatchUp(t)
+	p.Cluster.Kill(t)
+	p.Destroy(t, 1)
+	p.Destroy(t, 2)
+	p.Cluster.Members[0].Start(t)
+	for p.Survey(t).Nodes[0].State != topology.Hanging {
+		continue // it has not locked its data yet
+	}
+	if _, err := saveFrom(t, p, "include"); !strings.Contains(output.HintOf(err), "see the next steps: "+cli.Plugin+" status") {
+		t.Fatalf("while it runs: %v (%s)", err, output.HintOf(err))
+	}
+	p.Cluster.Kill(t)
+	if r, err := saveFrom(t, p, "include"); err != nil || r.Saved.Revision != last {
+		t.Errorf("stopped: %v %+v", err, r)
+	}
+	p.CheckClean(t)
+}
+
 // TestSaveWhatIsDamaged checks that the suggested flags save the readable part of a damaged log.
 func TestSaveWhatIsDamaged(t *testing.T) {
 	t.Parallel()
