@@ -92,6 +92,9 @@ func attempts() (all []attempt) {
 				if strings.HasPrefix(command, "kubectl") {
 					a.line = "kubectl etcd-restore " + line
 				}
+				if strings.Contains(line, "$NODE") && strings.Contains(a.given, "HTTPS_PROXY") {
+					a.error = "" // a node connects to its own cluster without a proxy
+				}
 				if a.possible(command) {
 					all = append(all, a)
 				}
@@ -223,7 +226,7 @@ func (a attempt) judge(ctx context.Context, env map[string]string, dir string, g
 		return "it panics"
 	case got.took > 30*time.Second:
 		return "it takes too long"
-	case a.error == "" && got.code != 0:
+	case a.error == "" && (got.code != 0 || status && !strings.Contains(words, "health serving")):
 		return "it should work"
 	case a.error == "":
 		return ""
