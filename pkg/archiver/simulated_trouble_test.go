@@ -44,8 +44,9 @@ var troubles = []struct {
 		p := w.production()
 		back := max(p.compacted, p.now.revision-int64(w.random.IntN(5)))
 		w.logf("production is restarted with --force-new-cluster at revision %d", back)
-		p.index, p.term, w.forced = p.index+2, p.term+1, true
+		p.index, p.term = p.index+2, p.term+1
 		p.setState(p.now.earlier(back))
+		w.forced = append(w.forced, pastState{w.now, p.now})
 		p.disconnect()
 	}},
 	{"wipe", func(w *world, _ *simulatedArchiver) {

@@ -83,6 +83,11 @@ func (w *world) rebuild(place *archive.Archive, m archive.Moment) error {
 		w.fail("%s, of %s, contains changes of %s: %s", m, got.Time.Format("15:04:05.000"), since.Format("15:04:05.000"), name)
 	}
 	then, before := w.at(got.Until), w.at(got.Until.Add(-1)) // several changes can have the same time
+	for _, left := range w.forced { // a snapshot cannot contain the changes that the cluster has discarded before it sent the snapshot
+		if left.at.After(got.Until) && !left.at.After(got.Time) {
+			then = then.earlier(left.revision)
+		}
+	}
 	if !slices.ContainsFunc(had, func(h *history) bool { return h.earlier(then.revision) == then || h.earlier(before.revision) == before }) {
 		w.fail("%s should be complete until %s, but production was at %s: %s", m, got.Until.Format("15:04:05.000"), then.name(), name)
 	}
@@ -131,7 +136,7 @@ func (w *world) checkHighest(who string, revision int64) {
 // changes are missing in between. It also fails if the new timeline claims to have the same history, but has
 // another one: then prune would delete the changes that a restore has undone.
 func (w *world) checkBegin(now *history, compacted int64, o *archive.Origin) {
-	if o == nil || w.forced || w.damaged {
+	if o == nil || len(w.forced) > 0 || w.damaged {
 		return
 	}
 	place := w.place()
