@@ -62,6 +62,7 @@ const (
 // lostNearlyAll reports whether so few keys are left that the user probably wants an earlier state. A small
 // cluster may shrink slowly: if the keys were deleted in many transactions, more of them must be missing.
 func lostNearlyAll(before, now, part int64) bool {
+	now = max(0, now) // a tally is too low if keys of the base have lost their lease
 	lost, few := before-now, int64(25)
 	if part != tenth {
 		few = 9
