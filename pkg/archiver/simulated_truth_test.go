@@ -83,7 +83,9 @@ func (w *world) rebuild(place *archive.Archive, m archive.Moment) error {
 		w.fail("%s, of %s, contains changes of %s: %s", m, got.Time.Format("15:04:05.000"), since.Format("15:04:05.000"), name)
 	}
 	then, before := w.at(got.Until), w.at(got.Until.Add(-1)) // several changes can have the same time
-	for _, left := range w.forced {                          // a snapshot cannot contain the changes that the cluster has discarded before it sent the snapshot
+
+	// A snapshot lacks the changes that the cluster has discarded before it.
+	for _, left := range w.forced {
 		if left.at.After(got.Until) && !left.at.After(got.Time) {
 			then = then.earlier(left.revision)
 		}

@@ -27,7 +27,7 @@ func (p *Plan) Run(ctx context.Context, f *fleet.Fleet, path string) (*Result, e
 	loan := f.NewLoan(n)
 	defer loan.Drop(ctx)
 	if err := loan.Make(ctx, p.Request, f.Warnings()); err != nil {
-		if reason.Has(err, reason.EtcdUnreachable) && reason.Has(err, reason.NoAnswer) { // the node does not know the other members
+		if reason.Has(err, reason.EtcdUnreachable) && reason.Has(err, reason.NoAnswer) { // the hint of the node is a restart, which brings no quorum
 			err = hint.New(err, "an etcd that starts without a quorum does not answer; see the next steps: %s", f.Command("status"))
 		}
 		return nil, err
