@@ -104,6 +104,34 @@ func TestPauseIsNoLoss(t *testing.T) {
 	}
 }
 
+// TestTwoBasesFollowOne removes the oldest folder, as a lifecycle rule does. Two bases follow it. The period between
+// them is only lost if that folder had changes.
+func TestTwoBasesFollowOne(t *testing.T) {
+	t.Parallel()
+	for name, lost := range map[string]int{"only snapshots": 0, "with changes": 1} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			d := newDays(t, archive.Key{}, time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
+			d.add(1, 3, false)
+			if lost == 0 {
+				d.Away()
+				d.store.forget(func(name string) bool { _, _, is := archive.ParsePiece(path.Base(name)); return is })
+			}
+			for _, base := range []func(){d.Beside, d.Base} {
+				d.Now = d.Now.Add(time.Hour)
+				d.Put("key", nil)
+				base()
+			}
+			d.store.forget(d.inDay(0))
+			lines, _, err := d.open(t, d.store).Overview(t.Context())
+			kit.Must(t, err)
+			if got := lines[0].LostPeriods(); len(got) != lost {
+				t.Errorf("status reports the loss of %v", got)
+			}
+		})
+	}
+}
+
 func TestMissingTimeline(t *testing.T) {
 	t.Parallel()
 	d := newDays(t, archive.Key{}, time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))

@@ -220,7 +220,7 @@ func (a *Archive) examine(ctx context.Context, f *Folder, all, snapshot bool) (d
 		} else if err == nil {
 			f.unread++
 		}
-		if f.compacted, f.follows = b.Compacted, b.Follows; isDamage(err) {
+		if f.describe(b); isDamage(err) {
 			f.complete, damaged[snapshotName] = false, err
 		} else if err != nil {
 			return nil, err

@@ -310,7 +310,7 @@ func (w *world) hostsRunning() (all []*host) {
 // regressionSeeds are seeds that once found an error, or that find an old wrong rule if it returns.
 var regressionSeeds = []uint64{
 	1, 2, 3, 4, 5, 6, 94, 2515564523, 3730260359, 1041393474, 3849209641, 651846425, 3701173504, 2428861090, 2609639316,
-	1829556212, 4164313884, 2764793120, 948767153, 411153513, 2409960546, 3620380711, 2047579355, 2088005712,
+	1829556212, 4164313884, 2764793120, 948767153, 411153513, 2409960546, 3620380711, 2047579355, 2088005712, 3491306740,
 }
 
 // TestSimulation checks archivers during random failures (A1, A2). SIMULATION=seed repeats a failed run.

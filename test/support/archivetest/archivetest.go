@@ -170,6 +170,14 @@ func (c *Cluster) Base() {
 	kit.Must(c.t, err, c.recorder.Begin(b.At, c.Now))
 }
 
+// Beside archives a base snapshot as a second archiver does. The first one does not notice it.
+func (c *Cluster) Beside() {
+	c.t.Helper()
+	folder, last, recorder := c.folder, c.last, c.recorder
+	c.Base()
+	c.folder, c.last, c.recorder = folder, last, recorder
+}
+
 // write creates the database at path.
 func (c *Cluster) write(path string) {
 	db, err := bbolt.Open(path, 0o600, &bbolt.Options{NoSync: true})
