@@ -102,7 +102,7 @@ func (c *copier) copySnapshot(ctx context.Context, from, to *Folder) ([]byte, er
 	if err != nil {
 		return nil, err
 	}
-	to.describe(b)
+	to.compacted, to.follows = b.Compacted, b.Follows
 	if to.snapshot > 0 && to.snapshot == b.Snapshot.Size {
 		c.Progress.Add(to.snapshot)
 		return description, nil

@@ -36,7 +36,6 @@ type Folder struct {
 	thinned   bool   // prune has given up its changes, and keeps its snapshot
 	compacted int64  // first revision in the history that the snapshot contains; 0 if Survey has not read it
 	follows   string // Base.Follows, if Survey has read it
-	alone     bool   // Base.Alone, if Survey has read it
 
 	contents
 }
@@ -201,11 +200,6 @@ func (f *Folder) begin() int64 {
 		return min(f.compacted, f.Revision)
 	}
 	return f.Revision
-}
-
-// describe keeps the fields of a description that tell how the base joins the changes before it.
-func (f *Folder) describe(b Base) {
-	f.compacted, f.follows, f.alone = b.Compacted, b.Follows, b.Alone
 }
 
 func later(a, b time.Time) time.Time {

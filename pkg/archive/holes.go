@@ -41,15 +41,15 @@ func (l *Line) lostBefore(at int64, f *Folder) bool {
 	return at < f.Revision && (f.begin() > at+1 || l.followsLost(f))
 }
 
-// followsLost reports whether the timeline ended in a folder before the base f, and that folder is missing.
+// followsLost reports whether the folder immediately before the base f is missing. An older folder proves no loss
+// there: f can name it because its archiver did not know the bases that other archivers had added since.
 func (l *Line) followsLost(f *Folder) bool {
 	if _, pruned := l.prunings[f.follows]; pruned || f.follows == "" {
 		return false
 	}
 	return !slices.ContainsFunc(l.Bases, func(b *Folder) bool {
-		// Two archivers can add a base after the same folder. If that had no changes, it ended before the first of them.
 		between := f.follows < b.Name && b.Name < f.Name
-		return b.Name == f.follows || between && f.alone
+		return b.Name == f.follows || between
 	})
 }
 
@@ -163,7 +163,7 @@ func (a *Archive) checkHole(ctx context.Context, lines []*Line, past *Past) (hea
 		if err != nil && !isDamage(err) {
 			return heard, err
 		}
-		next.describe(b)
+		next.compacted, next.follows = b.Compacted, b.Follows
 		if err == nil && l.lostBefore(past.State.Revision, next) && !prunedAt(lines, past.folder, m, true) {
 			err := fmt.Errorf("%w: the changes from %s to %s are missing", ErrGap, formatTime(past.State.Until), formatTime(next.Taken))
 			return heard, a.hintNearest(ctx, err, lines, past.State, m)

@@ -104,31 +104,27 @@ func TestPauseIsNoLoss(t *testing.T) {
 	}
 }
 
-// TestTwoBasesFollowOne removes the oldest folder, as a lifecycle rule does. Two bases follow it. The period between
-// them is only lost if that folder had changes.
+// TestTwoBasesFollowOne removes the oldest folder, as a lifecycle rule does. Two bases follow it. It is unknown
+// whether it had changes of the period between them, so that period counts as not watched.
 func TestTwoBasesFollowOne(t *testing.T) {
 	t.Parallel()
-	for name, lost := range map[string]int{"only snapshots": 0, "with changes": 1} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			d := newDays(t, archive.Key{}, time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
-			d.add(1, 3, false)
-			if lost == 0 {
-				d.Away()
-				d.store.forget(func(name string) bool { _, _, is := archive.ParsePiece(path.Base(name)); return is })
-			}
-			for _, base := range []func(){d.Beside, d.Base} {
-				d.Now = d.Now.Add(time.Hour)
-				d.Put("key", nil)
-				base()
-			}
-			d.store.forget(d.inDay(0))
-			lines, _, err := d.open(t, d.store).Overview(t.Context())
-			kit.Must(t, err)
-			if got := lines[0].LostPeriods(); len(got) != lost {
-				t.Errorf("status reports the loss of %v", got)
-			}
-		})
+	d := newDays(t, archive.Key{}, time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
+	d.add(1, 3, false)
+	d.Away()
+	for _, base := range []func(){d.Beside, d.Base} {
+		d.Now = d.Now.Add(time.Hour)
+		d.Put("key", nil)
+		base()
+	}
+	d.store.forget(d.inDay(0))
+	lines, _, err := d.open(t, d.store).Overview(t.Context())
+	kit.Must(t, err)
+	if lost := lines[0].LostPeriods(); lost != nil {
+		t.Errorf("status reports the loss of %v", lost)
+	}
+	state, _, err := rebuild(t, d.open(t, d.store), archive.Moment{Time: d.Now.Add(-time.Minute)})
+	if err != nil || !state.Heard.Equal(d.Now) {
+		t.Errorf("heard again at %s, %v", state.Heard, err)
 	}
 }
 

@@ -220,7 +220,7 @@ func (a *Archive) examine(ctx context.Context, f *Folder, all, snapshot bool) (d
 		} else if err == nil {
 			f.unread++
 		}
-		if f.describe(b); isDamage(err) {
+		if f.compacted, f.follows = b.Compacted, b.Follows; isDamage(err) {
 			f.complete, damaged[snapshotName] = false, err
 		} else if err != nil {
 			return nil, err

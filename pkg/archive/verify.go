@@ -136,8 +136,7 @@ func (v *verifier) folder(ctx context.Context, l *Line, at int64, f, next *Folde
 		return nil, err
 	}
 	if b, err := v.ReadBase(ctx, f); err == nil { // otherwise verify reports why
-		f.describe(b)
-		f.described = &b
+		f.compacted, f.follows, f.described = b.Compacted, b.Follows, &b
 		last := f.begin() - 1
 		if last <= at { // only the times of the changes are lost
 			last = f.Revision
