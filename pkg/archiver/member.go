@@ -47,6 +47,8 @@ type member interface {
 	// serves returns an error unless the member has a key at revision at, and the key's last change was at
 	// revision changed.
 	serves(ctx context.Context, key []byte, changed, at int64) error
+	// throughProxy reports whether the watch goes through a proxy.
+	throughProxy() bool
 	// follows returns an error if the watch may have delivered changes of another cluster.
 	follows(ctx context.Context) error
 	// save writes a snapshot to a file, and returns the ID of the member that sent it: if possible, another

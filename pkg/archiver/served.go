@@ -18,6 +18,10 @@ import (
 // the snapshots.
 var errServed = errors.New("not all keys are served as they are in a snapshot of the cluster")
 
+// errNoKey is returned for a proxy in front of a cluster without keys.
+var errNoKey = hint.New(errors.New("this is a proxy, and has no key yet that would show whether it serves all keys unchanged"),
+	"give the endpoints of the members")
+
 // checkServed returns an error unless the member serves the longest key of a snapshot. A proxy with a
 // namespace adds its prefix to the requested key, and there is no key that long.
 func checkServed(ctx context.Context, m member, file *snapshot.File) error {
@@ -33,10 +37,15 @@ func checkServed(ctx context.Context, m member, file *snapshot.File) error {
 		}
 		return nil
 	})
-	if err != nil || longest == nil {
+	switch {
+	case err != nil:
 		return err
+	case longest != nil:
+		return m.serves(ctx, longest, changed, view.Revision())
+	case m.throughProxy(): // it had a key when the archiver connected, but not at the revision of the snapshot
+		return fmt.Errorf("%s: %w", m.endpoint(), errNoKey)
 	}
-	return m.serves(ctx, longest, changed, view.Revision())
+	return nil
 }
 
 func (m *etcdMember) serves(ctx context.Context, key []byte, changed, at int64) error {
@@ -52,6 +61,8 @@ func (m *etcdMember) serves(ctx context.Context, key []byte, changed, at int64) 
 	return nil
 }
 
+func (m *etcdMember) throughProxy() bool { return m.proxied }
+
 // behindProxy reports whether watches go through a proxy. If the proxy does not serve any keys, it returns an
 // error: without a key, it is unknown whether the proxy serves all keys unchanged.
 func (m *etcdMember) behindProxy(ctx context.Context) (bool, error) {
@@ -63,8 +74,7 @@ func (m *etcdMember) behindProxy(ctx context.Context) (bool, error) {
 	}
 	answer, err := m.client.Get(ctx, "\x00", clientv3.WithFromKey(), clientv3.WithLimit(1), clientv3.WithKeysOnly())
 	if err == nil && len(answer.Kvs) == 0 {
-		err = hint.New(errors.New("this is a proxy, and has no key yet that would show whether it serves all keys unchanged"),
-			"give the endpoints of the members")
+		err = errNoKey
 	}
 	return true, err
 }

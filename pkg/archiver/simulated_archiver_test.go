@@ -186,6 +186,8 @@ func (a *simulatedArchiver) serves(_ context.Context, key []byte, changed, at in
 	return nil
 }
 
+func (a *simulatedArchiver) throughProxy() bool { return a.proxied }
+
 // follows checks a watch through a proxy, which continues after the cluster was restored.
 func (a *simulatedArchiver) follows(context.Context) error {
 	if a.proxied && !a.same() {

@@ -311,6 +311,7 @@ func (w *world) hostsRunning() (all []*host) {
 var regressionSeeds = []uint64{
 	1, 2, 3, 4, 5, 6, 94, 2515564523, 3730260359, 1041393474, 3849209641, 651846425, 3701173504, 2428861090, 2609639316,
 	1829556212, 4164313884, 2764793120, 948767153, 411153513, 2409960546, 3620380711, 2047579355, 2088005712, 3491306740,
+	1182204533, 3094564313,
 }
 
 // TestSimulation checks archivers during random failures (A1, A2). SIMULATION=seed repeats a failed run.
@@ -329,10 +330,10 @@ func TestSimulation(t *testing.T) {
 		}
 	}
 	steps := 0
-	defer func() { t.Logf("%d steps", steps) }()
 	for _, seed := range seeds {
-		steps += simulate(t, seed)
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { steps += simulate(t, seed) })
 	}
+	t.Logf("%d steps", steps)
 }
 
 // simulate causes random events for a thousand steps, and then ends all failures.
