@@ -91,10 +91,9 @@ func (l *Line) LostPeriods() (periods [][2]time.Time) {
 			covered = covered || coveredByOther
 		}
 		next := slices.IndexFunc(l.Bases, func(next *Folder) bool { return next.Taken.After(from) })
-		reach := reaches[i]
-		if next > i { // if a clock was set back, the bases in between reach further, although they seem to end earlier
-			reach = slices.Max(reaches[i:next])
-		}
+		// Another folder can reach further, although it seems to end earlier: a clock was set back, or its archiver
+		// could not confirm its last changes.
+		reach := slices.Max(reaches[:max(next, i+1)])
 		switch {
 		case covered:
 		case next >= 0 && (!to.IsZero() || l.lostBefore(reach, l.Bases[next])):
