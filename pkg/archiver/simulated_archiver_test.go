@@ -170,6 +170,7 @@ func (a *simulatedArchiver) log(context.Context) (cluster string, ahead int64, e
 
 func (a *simulatedArchiver) granted(_ context.Context, lease int64) (int64, error) {
 	if a.etcd.noQuorumUntil.After(a.world.now) {
+		a.world.unanswered[a.etcd.leases[lease]] = true
 		return 0, errUnreachable
 	}
 	return a.etcd.leases[lease], nil

@@ -139,6 +139,7 @@ var troubles = []struct {
 		w.work = append(w.work, delayedWork{w.now.Add(w.randomTime(time.Minute)), a, func() {
 			w.logf("the spool of %s is deleted", a.name)
 			w.spoolDeleted = true
+			w.damaged = w.damaged || a.archiver.spool.usesMemory() // the changes in memory then follow a gap
 			a.isKnown = false
 			if err := os.RemoveAll(a.Spool); err != nil {
 				w.t.Fatal(err)

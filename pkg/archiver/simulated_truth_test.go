@@ -57,8 +57,9 @@ func (w *world) checkJoins(place *archive.Archive) {
 	}
 }
 
-// delayed is how long an archiver can watch without receiving anything.
-const delayed = 30 * time.Second
+// delayed is how late an archiver can receive a change without noticing that: first its connection is slow, and
+// then its watch.
+const delayed = 2 * slowest
 
 func (w *world) rebuild(place *archive.Archive, m archive.Moment) error {
 	file, err := os.CreateTemp(w.dir, "check")
@@ -195,8 +196,8 @@ func (w *world) checkLeases() {
 		w.fail("%v", err)
 	}
 	for key, kv := range w.read(file.Name()) {
-		if kv.Lease != 0 && granted[kv.Lease] != w.production().leases[kv.Lease] {
-			w.fail("%s has lease %d with a TTL of %d seconds, not %d", key, kv.Lease, granted[kv.Lease], w.production().leases[kv.Lease])
+		if want := w.production().leases[kv.Lease]; kv.Lease != 0 && granted[kv.Lease] != want && !w.unanswered[want] {
+			w.fail("%s has lease %d with a TTL of %d seconds, not %d", key, kv.Lease, granted[kv.Lease], want)
 		}
 	}
 }

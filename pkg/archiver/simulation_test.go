@@ -46,6 +46,7 @@ type world struct {
 	forced       []pastState           // the states after production has lost its last revisions; its Raft log does not show that
 	damaged      bool                  // archived objects were deleted or hidden
 	spoolDeleted bool                  // a spool was deleted
+	unanswered   map[int64]bool        // the TTLs that an archiver has requested in vain; each grant has another one
 }
 
 type pastState struct {
@@ -63,7 +64,7 @@ func newWorld(t testing.TB, seed uint64, dir string) *world {
 	random := rand.New(rand.NewPCG(seed, 2))
 	w := &world{
 		t: t, seed: seed, random: random, dir: dir, now: time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC),
-		enabled: map[string]bool{}, often: 10 + random.IntN(60), had: map[string][]*history{},
+		enabled: map[string]bool{}, often: 10 + random.IntN(60), had: map[string][]*history{}, unanswered: map[int64]bool{},
 	}
 	all := random.IntN(4) == 0
 	for _, trouble := range troubles {
@@ -101,9 +102,12 @@ func (w *world) fail(format string, args ...any) {
 	w.t.Fatalf("seed %d, step %d: %s\n%s", w.seed, w.steps, fmt.Sprintf(format, args...), strings.Join(last, "\n"))
 }
 
+// slowest is the longest delay of later.
+const slowest = 30 * time.Second
+
 // later schedules work of an archiver, usually soon.
 func (w *world) later(a *simulatedArchiver, do func()) {
-	delay := time.Duration(w.random.IntN(300)) * time.Millisecond
+	delay := time.Duration(w.random.IntN(int(slowest.Milliseconds()/100))) * time.Millisecond
 	if w.random.IntN(30) == 0 {
 		delay *= 100
 	}
@@ -311,7 +315,7 @@ func (w *world) hostsRunning() (all []*host) {
 var regressionSeeds = []uint64{
 	1, 2, 3, 4, 5, 6, 94, 2515564523, 3730260359, 1041393474, 3849209641, 651846425, 3701173504, 2428861090, 2609639316,
 	1829556212, 4164313884, 2764793120, 948767153, 411153513, 2409960546, 3620380711, 2047579355, 2088005712, 3491306740,
-	1182204533, 3094564313,
+	1182204533, 3094564313, 1368085764, 3617121913, 2460532283, 3667528372,
 }
 
 // TestSimulation checks archivers during random failures (A1, A2). SIMULATION=seed repeats a failed run.
