@@ -38,7 +38,9 @@ func (w *world) check() {
 	for range 10 {
 		w.checkWatched(place, archive.Moment{Time: w.now.Add(-w.randomTime(10 * time.Minute))})
 	}
-	if err != nil && !errors.Is(err, archive.ErrNotCovered) && !errors.Is(err, archive.ErrAmbiguous) && !errors.Is(err, archive.ErrGap) && !w.damaged {
+	notArchived := errors.Is(err, archive.ErrNotCovered) || errors.Is(err, archive.ErrAmbiguous) || errors.Is(err, archive.ErrGap)
+	deleted := w.damaged || w.recovered && errors.Is(err, archive.ErrForged)
+	if err != nil && !notArchived && !deleted {
 		w.fail("%s: %v", moment, err)
 	}
 	w.checkJoins(place)
