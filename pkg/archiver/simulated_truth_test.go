@@ -15,9 +15,10 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
-// place returns the archive, without errors of the store.
+// place returns the archive, without errors of the store. It does not look for a loss of nearly all keys: the few
+// keys here change their leases all the time, so their estimated number means nothing.
 func (w *world) place() *archive.Archive {
-	return &archive.Archive{Bucket: &simulatedBucket{simulatedStore: w.store, perfect: true}}
+	return &archive.Archive{Bucket: &simulatedBucket{simulatedStore: w.store, perfect: true}, Sure: true}
 }
 
 // check rebuilds the newest state and a random earlier one. The cluster must have had both, and the earlier
