@@ -44,7 +44,7 @@ func Find(program, root string) (found []Process) {
 		return nil
 	}
 	for _, proc := range all {
-		if args, err := proc.CmdLine(); err == nil && runs(proc, args, program) && !slices.Contains(args, "--version") && belongs(proc, root) {
+		if args, runs := arguments(proc, program); runs && !slices.Contains(args, "--version") && belongs(proc, root) {
 			found = append(found, read(proc, args))
 		}
 	}
@@ -102,12 +102,17 @@ func writes(proc procfs.Proc, files []fs.FileInfo) bool {
 	return false
 }
 
-// runs reports whether a process runs a program, even if the process has changed its name.
-func runs(proc procfs.Proc, args []string, program string) bool {
+// arguments returns the arguments of a process, and whether it runs a program, even if it has changed its name.
+func arguments(proc procfs.Proc, program string) (args []string, runs bool) {
+	// exec sets the file first. In the other order, the arguments could be those of the program before.
 	file, _ := proc.Executable() // "" if the caller is not root
+	args, err := proc.CmdLine()
+	if err != nil || len(args) == 0 { // the process has just ended, or exec has not set them yet
+		return nil, false
+	}
 	file = strings.TrimSuffix(file, " (deleted)")
 	name, _, _ := strings.Cut(strings.Join(args, " "), " ")
-	return path.Base(file) == program || path.Base(name) == program
+	return args, path.Base(file) == program || path.Base(name) == program
 }
 
 func belongs(proc procfs.Proc, root string) bool {
