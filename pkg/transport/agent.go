@@ -148,7 +148,12 @@ type Outcome struct {
 	line []byte
 	last string // the last other line: the best explanation if the program ends without an error message
 	exit *ExitError
+
+	crash []string // the first lines of Go's report of a crash; its last line explains nothing
 }
+
+// crashLines is how many lines of a crash show its reason and its place.
+const crashLines = 10
 
 // NewOutcome returns the Outcome for one run of a program. rest may be nil.
 func NewOutcome(node string, rest io.Writer) *Outcome {
@@ -188,6 +193,10 @@ func (o *Outcome) take() error {
 	text := clean(string(line))
 	if strings.TrimSpace(text) != "" {
 		o.last = text
+		crashed := o.crash != nil || strings.HasPrefix(text, "panic: ") || strings.HasPrefix(text, "fatal error: ")
+		if crashed && len(o.crash) < crashLines {
+			o.crash = append(o.crash, text)
+		}
 	}
 	_, err := io.WriteString(o.rest, text+"\n")
 	return err
@@ -204,6 +213,8 @@ func (o *Outcome) Err(code int) error {
 	case o.exit != nil:
 		o.exit.Code = code
 		return o.exit
+	case o.crash != nil: // Go ends with code 2, but that would mean that the node has refused the arguments
+		return &ExitError{Node: o.node, Code: 1, Message: "the program has crashed: " + strings.Join(o.crash, "\n")}
 	default:
 		return &ExitError{Node: o.node, Code: code, Message: o.last}
 	}

@@ -116,6 +116,21 @@ func TestOutcomeWithReasons(t *testing.T) {
 	}
 }
 
+// Of a crash, the reason and the place are kept.
+func TestOutcomeOfCrash(t *testing.T) {
+	t.Parallel()
+	const begin = "panic: runtime error: slice bounds out of range [1:0]\ngoroutine 1 [running]:\nnode.startedAs(...)\n\trunning.go:60"
+	o := transport.NewOutcome("cp1", nil)
+	_, _ = io.WriteString(o, "a warning\n"+begin+strings.Repeat("\ncaller()", 100)+"\n\tmain.go:17\n")
+	var exit *transport.ExitError
+	if err := o.Err(2); !errors.As(err, &exit) || exit.Code != 1 {
+		t.Fatalf("error %#v", err)
+	}
+	if text := exit.Error(); !strings.HasPrefix(text, "cp1: the program has crashed: "+begin) || strings.Contains(text, "main.go") {
+		t.Errorf("error %s", text)
+	}
+}
+
 // If a program dies without an error, its last line is kept.
 func TestOutcomeWithoutError(t *testing.T) {
 	t.Parallel()

@@ -50,7 +50,7 @@ func NewPlan(ctx context.Context, f *fleet.Fleet, r Request) (*Plan, error) {
 	case at < 0:
 		return nil, notReached(f.Nodes, facts, r.Node)
 	case facts[at].Error != "":
-		return nil, fmt.Errorf("%s: %s", r.Node, facts[at].Error)
+		return nil, fmt.Errorf("%s: %s", r.Node, strings.TrimPrefix(facts[at].Error, r.Node+": "))
 	}
 	p := &Plan{Node: f.All[at], fleet: f, request: r}
 	if len(facts[at].Open) > 0 {
