@@ -60,8 +60,8 @@ func (w *world) checkJoins(place *archive.Archive) {
 	}
 }
 
-// delayed is how late an archiver can receive a change without noticing that: first its connection is slow, and
-// then its watch.
+// delayed is the longest time between a change and the date that an archiver gives it. The delay of the connection
+// and the delay of the watch add up.
 const delayed = 2 * slowest
 
 func (w *world) rebuild(place *archive.Archive, m archive.Moment) error {

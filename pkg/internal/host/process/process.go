@@ -104,7 +104,7 @@ func writes(proc procfs.Proc, files []fs.FileInfo) bool {
 
 // arguments returns the arguments of a process, and whether it runs a program, even if it has changed its name.
 func arguments(proc procfs.Proc, program string) (args []string, runs bool) {
-	// exec sets the file first. In the other order, the arguments could be those of the program before.
+	// Read the file before the arguments. Otherwise an exec in between would pair the new file with the old arguments.
 	file, _ := proc.Executable() // "" if the caller is not root
 	args, err := proc.CmdLine()
 	if err != nil || len(args) == 0 { // the process has just ended, or exec has not set them yet

@@ -14,8 +14,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
-// A process that is just executing a program has no arguments for a moment, and before that those of another program.
-// Find must not return it like that.
+// During exec, the arguments of a process are empty for a moment. Find must return neither empty arguments nor
+// those of the previous program.
 func TestFindWhileProgramStarts(t *testing.T) {
 	t.Parallel()
 	name := "starting" + strconv.Itoa(os.Getpid())
