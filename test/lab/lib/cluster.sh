@@ -125,8 +125,9 @@ replace() {
 	boot_new "$1"
 }
 
+# import NODE ARCHIVE: --local takes less than half the processor time of containerd's transfer service.
 import() {
-	node_exec "$1" ctr -n k8s.io images import - <"$2" >"$lab/import.log" 2>&1 ||
+	node_exec "$1" ctr -n k8s.io images import --local - <"$2" >"$lab/import.log" 2>&1 ||
 		die "$1 does not take the image $2: $lab/import.log"
 }
 

@@ -1,8 +1,16 @@
 # shellcheck shell=bash
 # One node: boot it, run something on it, pull its plug.
 
-# init_of NODE is the process that all others of the node end with.
-init_of() { pgrep -f -x "(tini -s -g -- bash [^ ]*/init\.sh|systemd) $nodes/$1 .*" | head -n 1 || true; }
+# init_of NODE prints the first process of a node, with which all others end. It tries the last result first, because
+# pgrep reads all processes of all labs.
+init_of() {
+	local pattern="^(tini -s -g -- bash [^ ]*/init\.sh|systemd) $nodes/$1 " last=$lab/$1.init pid args
+	if { read -r pid <"$last" && mapfile -d '' args <"/proc/$pid/cmdline"; } 2>/dev/null && [[ ${args[*]} =~ $pattern ]]; then
+		echo "$pid"
+	else
+		pgrep --oldest -f "$pattern" | tee "$last" || true
+	fi
+}
 
 is_up() { [[ $(init_of "$1") ]]; }
 

@@ -2,7 +2,7 @@
 # What the distribution provides.
 
 install_packages() {
-	local missing=() program package
+	local missing=() program package lock
 	[[ $node_init != systemd || -e /lib/systemd/systemd ]] || missing+=(systemd)
 	((!in_docker)) || [[ -e /usr/sbin/dockerd ]] || missing+=(docker.io)
 	while read -r program package; do
@@ -27,7 +27,10 @@ install_packages() {
 	command -v apt-get >/dev/null || die "install what Debian calls ${missing[*]}"
 	say "installing ${missing[*]}"
 	mkdir -p "$lab"
-	quietly "$lab/apt.log" install_now "${missing[@]}" || die "packages are missing: ${missing[*]} ($lab/apt.log)"
+	exec {lock}>"$cache/apt.lock" # apt-get would fail while another lab uses it
+	flock "$lock"
+	quietly "$lab/apt.log" install_now "${missing[@]}" {lock}>&- || die "packages are missing: ${missing[*]} ($lab/apt.log)"
+	exec {lock}>&-
 }
 
 # install_now PACKAGE...: a service that comes with one is for the nodes, and
