@@ -126,6 +126,14 @@ func (h *history) last(id string) (result, *attempt) {
 	return result{Outcome: notRun}, nil
 }
 
+// pending returns the tests of a part that have not passed.
+func (h *history) pending(p part) []test {
+	return slices.DeleteFunc(slices.Clone(p.tests), func(t test) bool {
+		r, _ := h.last(p.id(t))
+		return r.Outcome == passed
+	})
+}
+
 // begin adds an attempt to run tests of a part, and creates its log.
 func (h *history) begin(p part, tests []test) (*attempt, *os.File, error) {
 	a := &attempt{Commit: h.work.commit, Started: time.Now(), Results: map[string]result{}}

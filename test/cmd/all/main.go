@@ -3,7 +3,7 @@
 // It works in parts, which project.go lists. Each part has a time limit. It remembers the result of each top-level test
 // for the tree of the commit, and the next call only runs the tests that have not passed. A skipped test is a failure.
 //
-//	all [-table] [-since COMMIT] [-shard I/N] [PART...]
+//	all [-table] [-jobs N] [-since COMMIT] [-shard I/N] [PART...]
 //
 // A PART may contain *, as in "e2e-*". The exit code is 0 if all selected parts have passed.
 package main
@@ -27,6 +27,7 @@ import (
 // options contains the flags and arguments.
 type options struct {
 	table bool     // run nothing
+	jobs  int      // the largest number of simultaneous parts; 0 is 1
 	since string   // the oldest commit whose results count; "" is HEAD
 	shard string   // "I/N"; "" selects all parts
 	names []string // patterns for the names of parts; none selects all
@@ -37,6 +38,7 @@ var errNotPassed = errors.New("not all parts have passed")
 func main() {
 	var o options
 	flag.BoolVar(&o.table, "table", false, "only print the table")
+	flag.IntVar(&o.jobs, "jobs", 5, "run up to `N` parts simultaneously, as long as processors are idle")
 	flag.StringVar(&o.since, "since", "", "also count the results of this `commit`, and of those between it and HEAD")
 	flag.StringVar(&o.shard, "shard", "", "with `I/N`, select every Nth part, beginning with the Ith")
 	flag.Parse()
@@ -75,11 +77,8 @@ func run(ctx context.Context, root, state string, parts []part, o options, out i
 	if h.work.changes != "" {
 		fmt.Fprintln(out, "The work tree has uncommitted changes, so no results are read or remembered.")
 	}
-	for _, p := range parts {
-		if o.table || err != nil {
-			break
-		}
-		err = runPart(ctx, p, h, out)
+	if !o.table {
+		err = runParts(ctx, parts, h, o.jobs, machineHasRoom, out)
 	}
 	if !printTable(out, parts, h) && err == nil {
 		return errNotPassed

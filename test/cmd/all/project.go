@@ -12,14 +12,15 @@ import (
 // limit is the time that a part may take.
 const limit = 44 * time.Minute
 
-// projectParts returns the parts of this project, in the order in which they run. A test belongs to the first part that
-// selects it. The last part of each list selects all remaining tests, so a new test needs no entry here.
+// projectParts returns the parts of this project, in the order in which they start. A test belongs to the first part that
+// selects it. The last part of each list selects all remaining tests, so a new test needs no entry here. The end-to-end
+// tests come first, because they would leave the processors idle at the end.
 func projectParts(ctx context.Context, root string) ([]part, error) {
 	tests, err := findTests(ctx, root, "e2e", "release", "stores")
 	if err != nil {
 		return nil, err
 	}
-	parts, err := divide(slices.Concat(packageParts(), []part{storesPart(), releasePart()}, e2eParts()), tests)
+	parts, err := divide(slices.Concat(e2eParts(), []part{storesPart(), releasePart()}, packageParts()), tests)
 	if err != nil {
 		return nil, err
 	}
@@ -30,7 +31,7 @@ func projectParts(ctx context.Context, root string) ([]part, error) {
 	}
 	race := racePart(strings.Fields(racing))
 	race.tests = slices.DeleteFunc(tests, func(t test) bool { return !race.selects(t) })
-	return slices.Insert(parts, len(packageParts()), race), nil
+	return append(parts, race), nil
 }
 
 // environment returns the variables of all parts, followed by more. It clears the variables that would change what a
@@ -86,7 +87,7 @@ func releasePart() part {
 }
 
 // e2eParts returns the parts for the end-to-end tests. The named tests have small clusters, three of which run
-// simultaneously. Each other test is a part of its own, and has the machine for itself.
+// simultaneously. Each other test is a part of its own.
 func e2eParts() []part {
 	parts := []part{
 		{name: "e2e-restore", names: []string{
@@ -128,7 +129,7 @@ func e2eParts() []part {
 
 // destroyLabs is a script that deletes the clusters of tests that were killed. It leaves out the labs that a running
 // test has reserved, and the numbers below 100, which users and "make e2e" use.
-const destroyLabs = `for number in $(seq 100 115); do
+const destroyLabs = `for number in $(seq 100 131); do
 	lab=/var/tmp/etcd-restore-lab-$number
 	test ! -d $lab/nodes || LAB= LAB_NUMBER=$number flock --nonblock --conflict-exit-code 0 $lab.reserved test/lab/lab destroy || exit
 done`

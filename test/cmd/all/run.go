@@ -16,13 +16,7 @@ import (
 
 // runPart runs the tests of a part that have not passed. A failed test is not an error: h contains the results.
 func runPart(ctx context.Context, p part, h *history, out io.Writer) error {
-	pending := slices.DeleteFunc(slices.Clone(p.tests), func(t test) bool {
-		r, _ := h.last(p.id(t))
-		return r.Outcome == passed
-	})
-	if len(pending) == 0 {
-		return nil
-	}
+	pending := h.pending(p)
 	a, log, err := h.begin(p, pending)
 	if err != nil {
 		return err
@@ -107,7 +101,7 @@ func runTests(ctx context.Context, p part, tests []test, h *history, a *attempt,
 // commands returns the arguments of the go commands that run exactly these tests of the part. One command runs all
 // complete packages, several at a time. Each other package has its own command, because packages would share -run.
 func (p part) commands(tests []test) (commands [][]string) {
-	common := slices.Concat([]string{"test", "-json", "-count=1", "-timeout=0", "-tags", p.tag + "," + commonTag}, p.flags)
+	common := slices.Concat([]string{"test", "-json", "-count=1", "-timeout=0", "-vet=off", "-tags", p.tag + "," + commonTag}, p.flags)
 	if p.race {
 		common = append(common, "-race")
 	}

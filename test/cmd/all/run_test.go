@@ -56,8 +56,7 @@ func (m *module) let(t *testing.T, test, action string) {
 	kit.Must(t, os.WriteFile(filepath.Join(m.control, test), []byte(action), 0o600))
 }
 
-// run runs the parts, and returns the output and the tests that have run.
-func (m *module) run(ctx context.Context, t *testing.T, o options) (out, ran string, err error) {
+func (m *module) parts(t *testing.T) []part {
 	t.Helper()
 	parts := []part{
 		{name: "first", packages: []string{"./a"}, names: []string{"TestFirst", "TestSecond"}},
@@ -66,15 +65,21 @@ func (m *module) run(ctx context.Context, t *testing.T, o options) (out, ran str
 		{name: "slow", tag: "slow", each: true, split: map[string][]string{"TestSplit": {"one/x", "one", "renamed"}}},
 	}
 	for i := range parts {
-		parts[i].limit, parts[i].env, parts[i].flags = m.limit, []string{"CONTROL=" + m.control}, []string{"-vet=off"}
+		parts[i].limit, parts[i].env = m.limit, []string{"CONTROL=" + m.control}
 	}
-	tests, err := findTests(ctx, m.root, "slow")
+	tests, err := findTests(t.Context(), m.root, "slow")
 	kit.Must(t, err)
 	parts, err = divide(parts, tests)
 	kit.Must(t, err)
+	return parts
+}
+
+// run runs the parts, and returns the output and the tests that have run.
+func (m *module) run(ctx context.Context, t *testing.T, o options) (out, ran string, err error) {
+	t.Helper()
 	m.let(t, "ran", "")
 	var printed strings.Builder
-	err = run(ctx, m.root, m.state, parts, o, &printed)
+	err = run(ctx, m.root, m.state, m.parts(t), o, &printed)
 	names, readErr := os.ReadFile(filepath.Join(m.control, "ran"))
 	kit.Must(t, readErr)
 	return printed.String(), strings.Join(slices.Sorted(strings.FieldsSeq(string(names))), " "), err
@@ -232,7 +237,7 @@ func TestTimedOut(t *testing.T) {
 	ctx, requireEnded := m.hang(t)
 	tests, err := findTests(ctx, m.root)
 	kit.Must(t, err)
-	p := part{name: "first", limit: time.Hour, env: []string{"CONTROL=" + m.control}, flags: []string{"-vet=off"}, tests: tests[:2]}
+	p := part{name: "first", limit: time.Hour, env: []string{"CONTROL=" + m.control}, tests: tests[:2]}
 	h, err := openHistory(ctx, m.root, m.state, "")
 	kit.Must(t, err)
 	a, log, err := h.begin(p, p.tests)

@@ -12,7 +12,7 @@ import (
 
 const (
 	firstLab = "20" // above the numbers of clusters that users create by hand
-	maxLabs  = 16
+	maxLabs  = 32
 )
 
 // reserve returns a number that no other test uses, and reserves it until this test ends.
