@@ -8,6 +8,8 @@ export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/r
 
 mount --make-rprivate /
 mount -t proc proc /proc
+# The timers of all processes may be 2 ms late, so that one interrupt serves many of them. Interrupts are expensive in a virtual machine.
+echo 2000000 >/proc/self/timerslack_ns
 for forward in /proc/sys/net/ipv4/ip_forward /proc/sys/net/ipv6/conf/*/forwarding; do
 	[ ! -f "$forward" ] || echo 1 >"$forward" # kubeadm wants it
 done
