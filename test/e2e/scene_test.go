@@ -20,7 +20,7 @@ import (
 const snapshot = "/root/snap.db"
 
 // scene is a cluster with one node, a workload, an informer that keeps running, and a client that checks
-// five times per second whether the API server is ready.
+// continuously whether the API server is ready.
 type scene struct {
 	*lab.Lab
 	node      *lab.Node

@@ -13,13 +13,21 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// Readiness requests /readyz from an API server five times per second, from Watch to Close. It keeps its
+// The intervals between two requests. Each request makes the API server ask etcd, so frequent requests would be a
+// large part of the work of an idle cluster.
+const (
+	changingPace = 200 * time.Millisecond
+	steadyPace   = time.Second // after the API server has been ready for that long
+)
+
+// Readiness requests /readyz from an API server repeatedly, from Watch to Close. It keeps its
 // connection until a request fails, because a TLS handshake costs more than the request.
 type Readiness struct {
-	url  string
-	http *http.Client
-	stop context.CancelFunc
-	done chan struct{}
+	url   string
+	http  *http.Client
+	stop  context.CancelFunc
+	done  chan struct{}
+	hurry chan struct{} // a value starts the next request
 
 	mu      sync.Mutex
 	answers []answer
@@ -38,9 +46,10 @@ func Watch(ctx context.Context, config *rest.Config) (*Readiness, error) {
 	}
 	ctx, stop := context.WithCancel(ctx)
 	r := &Readiness{
-		url:  config.Host + "/readyz",
-		stop: stop,
-		done: make(chan struct{}),
+		url:   config.Host + "/readyz",
+		stop:  stop,
+		done:  make(chan struct{}),
+		hurry: make(chan struct{}, 1),
 		http: &http.Client{
 			Timeout: time.Second,
 			Transport: &http.Transport{
@@ -62,8 +71,6 @@ func (r *Readiness) Close() {
 
 func (r *Readiness) ask(ctx context.Context) {
 	defer close(r.done)
-	tick := time.NewTicker(200 * time.Millisecond)
-	defer tick.Stop()
 	for {
 		at := time.Now()
 		ready := r.ready(ctx)
@@ -73,10 +80,15 @@ func (r *Readiness) ask(ctx context.Context) {
 		r.mu.Lock()
 		r.answers = append(r.answers, answer{at, ready})
 		r.mu.Unlock()
+		next := at.Add(changingPace)
+		if r.steady() >= steadyPace {
+			next = at.Add(steadyPace)
+		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-r.hurry:
+		case <-time.After(time.Until(next)):
 		}
 	}
 }
@@ -125,12 +137,18 @@ func (r *Readiness) from(since time.Time) int {
 	return i
 }
 
-// WaitReady waits until the API server has been ready without interruption for the time steady.
+// WaitReady waits until the API server has been ready without interruption for the time steady. That includes a
+// request that has begun after the call.
 func (r *Readiness) WaitReady(ctx context.Context, steady time.Duration) error {
+	called := time.Now()
+	select {
+	case r.hurry <- struct{}{}:
+	default:
+	}
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
 	for {
-		if r.steady() >= steady {
+		if r.askedSince(called) && r.steady() >= steady {
 			return nil
 		}
 		select {
@@ -139,6 +157,13 @@ func (r *Readiness) WaitReady(ctx context.Context, steady time.Duration) error {
 		case <-tick.C:
 		}
 	}
+}
+
+// askedSince reports whether a request has ended that began at that time or later.
+func (r *Readiness) askedSince(since time.Time) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.from(since) < len(r.answers)
 }
 
 // steady returns for how long the API server has been ready without interruption.
