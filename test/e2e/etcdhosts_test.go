@@ -166,6 +166,7 @@ func (e *etcdHosts) testDockerStarts(t *testing.T) {
 func (e *etcdHosts) testUnasked(t *testing.T) {
 	host := e.hosts[0]
 	e.saveWith(t, func() { host.Must(t, node("save", snapshot, "--force")...) })
+	server := e.node.Must(t, "pgrep", "-x", "kube-apiserver")
 	r := host.RunHeld(t, "intent:start/commit", func() {
 		e.eventually(t, func(ctx context.Context) error {
 			value, err := e.objects.Value(ctx, "kept")
@@ -173,12 +174,13 @@ func (e *etcdHosts) testUnasked(t *testing.T) {
 			case value == "old":
 				t.Error("the API server serves data that is not committed")
 				return nil
-			case err != nil && (strings.Contains(err.Error(), "etcdserver: user name is empty") || strings.Contains(err.Error(), "is forbidden")):
-				return nil // it has reached the new etcd, and cannot read the object or the permissions of the client
+			case err != nil && strings.Contains(err.Error(), "etcdserver: permission denied"):
+				return nil // it has reached the new etcd, which has no user with the name in its certificate
 			}
 			return fmt.Errorf("got %q, %v", value, err)
 		})
 	}, node(restore()...)...)
 	requireCode(t, done, r)
 	e.requireRestored(t)
+	requireEqual(t, "the process of the API server", server, e.node.Must(t, "pgrep", "-x", "kube-apiserver"))
 }
