@@ -183,11 +183,21 @@ func prunedAt(lines []*Line, f *Folder, m Moment, surely bool) bool {
 	before, after := f.thinned, false
 	for _, l := range lines {
 		for _, r := range l.recorded() {
-			before = before || r.Taken.After(f.Taken) && r.precedes(m)
+			before = before || r.Taken.After(f.Taken) && r.precedes(m) && !l.resumes(r, m)
 			after = after || r.Line == f.Line && !r.precedes(m)
 		}
 	}
 	return before && (after || !surely)
+}
+
+// resumes reports whether a whole folder began between a pruned one and a moment. The hole ends there, even if the
+// changes of an earlier folder reach further: several archivers can write at the same time.
+func (l *Line) resumes(pruned *Folder, m Moment) bool {
+	return slices.ContainsFunc(l.Bases, func(f *Folder) bool {
+		_, recorded := l.prunings[f.Name]
+		whole := f.complete && !recorded
+		return whole && f.Name > pruned.Name && f.precedes(m)
+	})
 }
 
 // prunedError is an [ErrNotCovered] for a moment that was archived.
