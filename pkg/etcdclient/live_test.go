@@ -206,7 +206,7 @@ func processOf(t *testing.T, m *etcdtest.Member) *os.Process {
 	return nil
 }
 
-// TestSnapshotEqualsEtcdctls compares a snapshot over TLS with one that etcd's client receives.
+// TestSnapshotEqualsEtcdctls compares a snapshot over TLS with two that etcd's client receives.
 func TestSnapshotEqualsEtcdctls(t *testing.T) {
 	eachVersion(t, func(t *testing.T, v etcdtest.Version) {
 		certs := etcdtest.NewTLS(t)
@@ -217,23 +217,27 @@ func TestSnapshotEqualsEtcdctls(t *testing.T) {
 			Endpoints: cluster.Endpoints(),
 			CAFile:    certs.CA(), CertFile: certs.Cert("client"), KeyFile: certs.Key("client"),
 		})
-		var ours buffer
-		if _, err := client.Snapshot(t.Context(), cluster.Endpoints()[0], &ours, etcdclient.StreamOptions{}); err != nil {
-			t.Fatal(err)
-		}
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 		defer cancel()
-		body, err := cluster.Client(t).Snapshot(ctx)
-		if err != nil {
+		theirSize := func() int {
+			body, err := cluster.Client(t).Snapshot(ctx)
+			if err != nil {
+				t.Fatal(err)
+			}
+			var theirs bytes.Buffer
+			if _, err := theirs.ReadFrom(body); err != nil {
+				t.Fatal(err)
+			}
+			return theirs.Len()
+		}
+		before := theirSize()
+		var ours buffer
+		if _, err := client.Snapshot(ctx, cluster.Endpoints()[0], &ours, etcdclient.StreamOptions{}); err != nil {
 			t.Fatal(err)
 		}
-		var theirs bytes.Buffer
-		if _, err := theirs.ReadFrom(body); err != nil {
-			t.Fatal(err)
-		}
-		// The free pages of the two snapshots may differ, but their sizes are equal.
-		if n := ours.Len(); n != theirs.Len() || n%512 != sha256.Size {
-			t.Errorf("%d bytes, etcd's client got %d", n, theirs.Len())
+		// etcd can commit between two snapshots. That may add pages to its database, but never removes any.
+		if n, after := ours.Len(), theirSize(); n < before || n > after || n%512 != sha256.Size {
+			t.Errorf("%d bytes, etcd's client got %d before and %d after", n, before, after)
 		}
 	})
 }

@@ -29,7 +29,7 @@ func runParts(ctx context.Context, parts []part, h *history, jobs int, hasRoom f
 			h.attempts, err = append(h.attempts, e.attempts...), cmp.Or(err, e.err)
 		case running == 0 || hasRoom(ctx):
 			p, own, known := waiting[0], *h, len(h.attempts)
-			own.attempts = slices.Clone(h.attempts) // no test is in two parts, so a part needs no results of the others
+			own.attempts = slices.Clone(h.attempts) // no test is in two parts, so the parts are independent
 			waiting, running = waiting[1:], running+1
 			go func() {
 				err := runPart(ctx, p, &own, out)
