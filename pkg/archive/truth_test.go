@@ -149,7 +149,13 @@ func (l loss) do(store *memory, name string, random *rand.Rand) {
 		if l.key == "missing" && path.Base(name) != "snapshot" {
 			from = len(content) - 1
 		}
-		content[from+random.IntN(len(content)-from)] ^= 1 << random.IntN(8)
+		at := from + random.IntN(len(content)-from)
+		// If no seal is left to check, a raised number of the format is the harm "later format".
+		noSeal := l.key == "none needed" && l.object == ""
+		if noSeal && string(content[:at]) == `{"archive":` {
+			at++
+		}
+		content[at] ^= 1 << random.IntN(8)
 	}
 	if all := store.objects[name]; l.harm == "rotten" { // the store has not noticed it
 		all[len(all)-1].content = content
