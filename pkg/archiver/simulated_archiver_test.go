@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -269,6 +270,9 @@ func (l listener) Archived(revision int64, until time.Time) {
 	l.logf("archived %d until %s", revision, until.Format("15:04:05.000"))
 	l.checkAllowed()
 	l.world.archived = revision
+	if live := l.archiver.live; live != nil && slices.Contains(l.world.pruned, live.path()) {
+		return // it notices that with its next inspection, and endTroubles checks that the archive catches up
+	}
 	l.world.checkHighest(l.name, revision)
 }
 

@@ -206,5 +206,8 @@ func (w *world) prune() {
 	}
 	for _, f := range old {
 		_ = place.Delete(w.t.Context(), f)
+		if slices.ContainsFunc(w.running, func(a *simulatedArchiver) bool { return a.archiver.live != nil && a.archiver.live.folder == f.Name }) {
+			w.pruned = append(w.pruned, f.Line+"/"+f.Name)
+		}
 	}
 }
