@@ -7,6 +7,7 @@
 //
 // Steps that the journal reports as done are not checked again, because a later step may have reversed their
 // effect. A step that was begun is checked before it is done again, and every step is checked after Do.
+// If that check finds no effect, Do is repeated up to two times.
 //
 // One step may be the commit point (I7). If a step fails before it, everything is undone. After it, the run
 // can only be completed. A rollback first determines whether the commit point was reached. If it cannot, it

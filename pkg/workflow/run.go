@@ -115,15 +115,21 @@ func (r *runner) forward(ctx context.Context, s named) error {
 	return r.commit(s)
 }
 
+// attempts is how often a step is carried out if Do succeeds, but Done does not confirm it.
+const attempts = 3
+
+// do carries out a step and checks it. A server can stop serving between Do and Done, as etcd does during an election.
+// The next Do then waits for the server again, or returns the reason why it does not serve.
 func (s named) do(ctx context.Context) error {
-	if err := s.Do(ctx); err != nil || s.Done == nil {
-		return err
+	for range attempts {
+		if err := s.Do(ctx); err != nil || s.Done == nil {
+			return err
+		}
+		if done, err := s.Done(ctx); err != nil || done {
+			return err
+		}
 	}
-	done, err := s.Done(ctx)
-	if err == nil && !done {
-		err = errNotDone
-	}
-	return err
+	return errNotDone
 }
 
 // commit records that the run is committed, if s is the commit point.

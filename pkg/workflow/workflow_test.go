@@ -305,6 +305,31 @@ func TestDoWithoutEffect(t *testing.T) {
 	}
 }
 
+// A server can stop serving for a moment between Do and Done, as etcd does during an election. That fails no step.
+func TestEffectInterrupted(t *testing.T) {
+	t.Parallel()
+	for p, phase := range newWorld().phases() {
+		for s := range phase.Steps {
+			w, dir := newWorld(), begin(t)
+			phases := w.phases()
+			step := &phases[p].Steps[s]
+			done, calls := step.Done, 0
+			step.Done = func(ctx context.Context) (bool, error) {
+				if calls++; calls == 1 {
+					return false, nil
+				}
+				return done(ctx)
+			}
+			_, err := process(t, dir, nowhere, func(run *journal.Run) error {
+				return workflow.Run(t.Context(), run, phases, workflow.Options{})
+			})
+			if err != nil || w.stepsDone() != all || calls != 2 {
+				t.Errorf("step %s was checked %d times: %v, steps done: %q", step.Name, calls, err, w.stepsDone())
+			}
+		}
+	}
+}
+
 func TestPhasesRefused(t *testing.T) {
 	t.Parallel()
 	do := func(context.Context) error { return nil }
