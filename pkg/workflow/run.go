@@ -115,7 +115,7 @@ func (r *runner) forward(ctx context.Context, s named) error {
 	return r.commit(s)
 }
 
-// attempts is how often a step is carried out if Do succeeds, but Done does not confirm it.
+// attempts limits the calls of Do for a step whose Done finds no effect.
 const attempts = 3
 
 // do carries out a step and checks it. A server can stop serving between Do and Done, as etcd does during an election.
