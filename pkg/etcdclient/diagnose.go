@@ -270,32 +270,42 @@ func (c Config) onlyForServers() bool {
 // withoutCluster returns an error if the member itself answers. Then the call failed because it also needed
 // other members, or only temporarily.
 func (m *member) withoutCluster(ctx context.Context, why string) error {
-	leader, err := m.leader(ctx)
-	switch {
-	case err != nil:
-		return nil
-	case leader == 0:
-		return errWithoutLeader
-	case brokenOff.MatchString(why):
-		return hint.New(fmt.Errorf("the connection broke off: %w", reason.Relayed(errors.New(why))), "try again")
+	cause := reason.Relayed(errors.New(why))
+	if brokenOff.MatchString(why) {
+		return m.askAgain(ctx, hint.New(fmt.Errorf("the connection broke off: %w", cause), "try again"))
 	}
-	return hint.New(fmt.Errorf("%w, although the member answers: its cluster may be busy, or have lost its leader just now", reason.Relayed(errors.New(why))),
-		"try again in a few seconds")
+	return m.askAgain(ctx, hint.New(fmt.Errorf("%w, although the member answers: its cluster may be busy, or have lost its leader just now", cause),
+		"try again in a few seconds"))
 }
 
 // brokenOff matches errors of a connection that worked before.
 var brokenOff = regexp.MustCompile(`keepalive|reset by peer|broken pipe|EOF|closed`)
 
-// leader returns the ID of the member's leader, 0 if it has none.
-func (m *member) leader(ctx context.Context) (uint64, error) {
+// askAgain requests the status of a member after a call has failed. It returns nil if that fails, too. Otherwise it
+// returns the error of the call: withLeader if the member has a leader, and errWithoutLeader if it has none.
+func (m *member) askAgain(ctx context.Context, withLeader error) error {
 	if m.maintenance == nil {
-		return 0, ErrUnreachable
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, m.cfg.callTimeout())
 	defer cancel()
 	resp, err := m.maintenance.Status(ctx, &pb.StatusRequest{})
-	return resp.GetLeader(), err
+	switch {
+	case err != nil:
+		return nil
+	case resp.GetLeader() == 0:
+		return &answeredLater{errWithoutLeader, resp}
+	}
+	return &answeredLater{withLeader, resp}
 }
+
+// answeredLater is the error of a call, with the status that the member has sent afterwards.
+type answeredLater struct {
+	error
+	status *pb.StatusResponse
+}
+
+func (a *answeredLater) Unwrap() error { return a.error }
 
 // errWithoutLeader is returned if a member answers, but has no leader.
 var errWithoutLeader = withoutQuorum("it answers, but has no leader")

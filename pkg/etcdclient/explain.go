@@ -73,10 +73,8 @@ func (m *member) explain(ctx context.Context, err error) error {
 	}
 	switch answered := strings.HasPrefix(why, "etcdserver: "); {
 	case answered && status.Code(err) == codes.Unavailable:
-		if leader, err := m.leader(ctx); err == nil && leader == 0 {
-			return fmt.Errorf("%s: %w", m.endpoint, errWithoutLeader)
-		}
-		return hint.New(fmt.Errorf("%s: %w", m.endpoint, reason.Relayed(errors.New(why))), "try again; if it fails again, look for slow disks in the logs of the members")
+		slow := hint.New(reason.Relayed(errors.New(why)), "try again; if it fails again, look for slow disks in the logs of the members")
+		return fmt.Errorf("%s: %w", m.endpoint, cmp.Or(m.askAgain(ctx, slow), slow))
 	case strings.Contains(why, "not supported for learner"):
 		return m.cfg.advise(fmt.Errorf("%s: %w: %s", m.endpoint, ErrLearner, why), "give the endpoint of a voting member", "--endpoints https://HOST:"+clientPort)
 	case answered, !disconnected(err):

@@ -68,8 +68,12 @@ func (c *Client) status(ctx context.Context, m *member) MemberStatus {
 	request, cancel := c.short(ctx)
 	defer cancel()
 	resp, err := m.maintenance.Status(request, &pb.StatusRequest{})
-	if err != nil {
-		return MemberStatus{Endpoint: m.endpoint, Err: m.explain(ctx, err)}
+	if err = m.explain(ctx, err); err != nil {
+		later, answered := errors.AsType[*answeredLater](err)
+		if !answered {
+			return MemberStatus{Endpoint: m.endpoint, Err: err}
+		}
+		resp = later.status
 	}
 	header := resp.GetHeader()
 	return MemberStatus{

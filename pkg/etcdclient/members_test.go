@@ -3,11 +3,17 @@ package etcdclient_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
@@ -139,5 +145,49 @@ func TestBest(t *testing.T) {
 	}
 	if _, _, err := etcdclient.Best(nil); err == nil {
 		t.Error("no members, no error")
+	}
+}
+
+// busyMember is a member whose first request for the status fails.
+type busyMember struct {
+	pb.UnimplementedMaintenanceServer
+	fail   func(context.Context) error
+	leader uint64
+	asked  atomic.Bool
+}
+
+func (m *busyMember) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusResponse, error) {
+	if !m.asked.Swap(true) {
+		return nil, m.fail(ctx)
+	}
+	return &pb.StatusResponse{Header: &pb.ResponseHeader{Revision: 42}, Leader: m.leader}, nil
+}
+
+// The search for the reason of a failed request asks the member again. If it answers then, its status is known.
+func TestLateStatus(t *testing.T) {
+	t.Parallel()
+	for name, fail := range map[string]func(context.Context) error{
+		"no answer in time": func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() },
+		"etcd times out":    func(context.Context) error { return status.Error(codes.Unavailable, "etcdserver: request timed out") },
+		"connection closed": func(context.Context) error { return status.Error(codes.Unavailable, "error reading from server: EOF") },
+	} {
+		for _, leader := range []uint64{0, 7} {
+			t.Run(fmt.Sprint(name, ", leader ", leader), func(t *testing.T) {
+				t.Parallel()
+				listener, err := net.Listen("tcp", "127.0.0.1:0")
+				kit.Must(t, err)
+				server := grpc.NewServer()
+				pb.RegisterMaintenanceServer(server, &busyMember{fail: fail, leader: leader})
+				go func() { _ = server.Serve(listener) }()
+				t.Cleanup(server.Stop)
+				client := dial(t, etcdclient.Config{Endpoints: []string{"http://" + listener.Addr().String()}, DialTimeout: time.Minute})
+
+				ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second) // as on a node, it ends with the first request
+				defer cancel()
+				if s := client.Members(ctx)[0]; s.Err != nil || s.Revision != 42 || s.Leader != leader {
+					t.Errorf("revision %d, leader %d, error %v", s.Revision, s.Leader, s.Err)
+				}
+			})
+		}
 	}
 }
