@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/quorum"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
@@ -155,23 +156,21 @@ func isPlanned(planned *membership.Cluster, m schema.Member) bool {
 
 // MayGoBack returns how many old voters can be rolled back in a network partition while the rest of the
 // new cluster has a quorum.
-func (v OldVoters) MayGoBack() int {
-	return min(v.Planned, v.Members-(v.Members/2+1))
-}
+func (v OldVoters) MayGoBack() int { return quorum.MayGoBack(v.Planned, v.Members) }
 
 // Check returns ErrTwoQuorums if the old voters can form a quorum next to the new cluster.
 func (v OldVoters) Check() error {
-	quorum, back, names := v.All/2+1, v.MayGoBack(), strings.Join(v.Running, ", ")
+	enough, back, names := quorum.Of(v.All), v.MayGoBack(), strings.Join(v.Running, ", ")
 	switch {
-	case len(v.Running) == 0 && back < quorum: // all are stopped before any new member starts
+	case len(v.Running) == 0 && back < enough: // all are stopped before any new member starts
 		return nil
 	case len(v.Running) == 0:
 		return hint.New(fmt.Errorf("%w: it has %d voters, according to %s, and the new one would have %d members: %d of the old members may be rolled back alone, and would be enough to serve the old data next to the new cluster",
 			ErrTwoQuorums, v.All, v.Source, v.Members, back), "restore the old members only, and bring the other nodes back afterwards, with rejoin")
-	case len(v.Running) >= quorum:
+	case len(v.Running) >= enough:
 		return fmt.Errorf("%w: %s of its %d voters, according to %s, are not in the plan, and %d are enough to serve the old data next to the new cluster",
-			ErrTwoQuorums, names, v.All, v.Source, quorum)
-	case len(v.Running)+back >= quorum:
+			ErrTwoQuorums, names, v.All, v.Source, enough)
+	case len(v.Running)+back >= enough:
 		return fmt.Errorf("%w: %s of its %d voters, according to %s, are not in the plan; with %d more, which may be rolled back alone without stopping the new cluster, they would be enough to serve the old data next to the new cluster",
 			ErrTwoQuorums, names, v.All, v.Source, back)
 	}

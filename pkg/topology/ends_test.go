@@ -232,7 +232,7 @@ func follow(t *testing.T, w *world) {
 			return
 		}
 		before := w.String()
-		person, wrong := w.obey(c)
+		person, wrong := w.obey(t, c)
 		if wrong != "" {
 			t.Errorf("%s\n  %s%s", began, wrong, story)
 			return
@@ -256,7 +256,8 @@ func (w *world) restoredAnswers() bool {
 
 // obey executes the steps as printed, up to the next status. person means that only the user can decide
 // what comes next.
-func (w *world) obey(c *topology.ControlPlane) (person bool, wrong string) {
+func (w *world) obey(t *testing.T, c *topology.ControlPlane) (person bool, wrong string) {
+	t.Helper()
 	before, skip, exempt := w.String(), false, false
 	for _, s := range c.Verdict.Steps {
 		i := -1
@@ -353,6 +354,9 @@ func (w *world) obey(c *topology.ControlPlane) (person bool, wrong string) {
 			}
 			if why := w.refused(c); why != "" {
 				return false, "plan is refused: " + why
+			}
+			if err := plan(t, w.input(t), c, s); err != nil {
+				return false, "plan is refused: " + err.Error()
 			}
 			if slices.ContainsFunc(sound(), w.left) && w.quorumIsIntact() {
 				return false, "a cluster is to be restored whose members are intact"
@@ -451,6 +455,8 @@ func (w *world) note(text string) {
 				w.cure(i, "no kubelet", "stopped")
 				w.fates[i] = append(w.fates[i], "rebooted")
 			}
+		case strings.Contains(text, "power off"):
+			w.command(i, "poweroff")
 		case strings.HasPrefix(text, "correct that"):
 			w.cure(i, "crashes", "edited")
 		}

@@ -227,14 +227,10 @@ func (c *ControlPlane) inRun(n *Node) bool {
 // findServing finds a running API server on a node that the restore leaves out. The restore does not
 // stop this API server, so it would serve old data next to the new cluster (I7).
 func (c *ControlPlane) findServing(n *Node) {
-	noData := func() bool { return n.Report.barren() && onLoopback(n.Report.APIServer.EtcdServers) }
-	if n.Report == nil || n.isEtcdHost() || noData() {
-		return // it has no API server, or no data to serve
-	}
-	const server = "kube-apiserver"
-	if !n.Report.mayRun(server) {
+	if !n.mayServeClients() {
 		return
 	}
+	const server = "kube-apiserver"
 	stop, running := "move the manifests out of "+n.Report.Manifests.Path+" there", "but its API server is running: it would keep serving the old data next to the new cluster"
 	if disable := n.Report.runner(server).Command(runner.Disable); disable != "" {
 		stop = "stop it there, also for the next boot: " + disable
@@ -247,6 +243,15 @@ func (c *ControlPlane) findServing(n *Node) {
 		Message: fmt.Sprintf("%s is left out, %s", n.Name, running),
 		Resolve: fmt.Sprintf("power %s off, or %s; or do not leave it out", n.Name, stop),
 	})
+}
+
+// mayServeClients reports whether the node has an API server that may be running, and has data to serve.
+func (n *Node) mayServeClients() bool {
+	if n.Report == nil || n.isEtcdHost() {
+		return false
+	}
+	noData := n.Report.barren() && onLoopback(n.Report.APIServer.EtcdServers)
+	return !noData && n.Report.mayRun("kube-apiserver")
 }
 
 // findHidden finds a reason not to leave out a node that could not be asked. If the node is running,

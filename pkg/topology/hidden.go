@@ -202,19 +202,6 @@ func (c *ControlPlane) findWhyMute(n *Node) string {
 	return fmt.Sprintf(" The etcd on %s runs, and does not answer: %s.", n.Name, why)
 }
 
-// BeforePlan returns the kind of step that has to precede DoPlan, or "". It is DoStatus while nodes
-// that may be running can still be asked, and DoLeaveOut if the user has to say which members are gone
-// permanently.
-func (c *ControlPlane) BeforePlan() Do {
-	switch v := c.Verdict; {
-	case len(c.unasked()) > 0:
-		return DoStatus
-	case v.Voters > 0 && len(c.hiddenNodes(true)) >= v.Quorum:
-		return DoLeaveOut
-	}
-	return ""
-}
-
 // unasked returns the hidden nodes that may be running. A restore does not leave them out before they
 // were asked.
 func (c *ControlPlane) unasked() []*Node {

@@ -116,7 +116,7 @@ func (w *world) hide(t *testing.T, why error, some ...int) {
 		}
 		after.fates[i] = append(after.fates[i], hidden)
 	}
-	if _, harm := after.obey(c); harm != "" && !strings.HasPrefix(harm, "rejoin is refused") { // the refusal names the missing node
+	if _, harm := after.obey(t, c); harm != "" && !strings.HasPrefix(harm, "rejoin is refused") { // the refusal names the missing node
 		wrong("%s", harm)
 	}
 }

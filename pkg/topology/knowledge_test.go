@@ -173,7 +173,7 @@ func requireVague(t *testing.T, w *world, whole topology.Verdict, part topology.
 	default:
 		wrong("another disaster")
 	}
-	if _, harm := w.clone().obey(c); harm != "" && !strings.Contains(harm, " is refused") { // a refused command does no harm
+	if _, harm := w.clone().obey(t, c); harm != "" && !strings.Contains(harm, " is refused") { // a refused command does no harm
 		wrong(harm)
 	}
 }

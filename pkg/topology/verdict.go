@@ -106,46 +106,7 @@ func (c *ControlPlane) judge(input Input) {
 	for _, l := range v.Snapshots {
 		v.Message += " S" + strings.TrimPrefix(c.lossClause(l), "s") + "."
 	}
-	steps := c.careful(v.Steps)
-	v.Steps = nil
-	for _, s := range steps {
-		switch {
-		case s.Do != DoPlan:
-		case c.BeforePlan() == DoStatus:
-			continue
-		case !c.equip():
-			s = Step{Do: DoNote, Arg: "these machines were reset: rebuild the cluster, as in docs/runbooks/control-plane-lost.md"}
-		case c.BeforePlan() == DoLeaveOut:
-			s = Step{Do: DoLeaveOut}
-		}
-		v.Steps = append(v.Steps, s)
-	}
-	for n := len(v.Steps); n > 0 && n < len(steps) && v.Steps[n-1].Do == DoNote; n-- { // the step that the note introduced was removed
-		v.Steps = v.Steps[:n-1]
-	}
-	if len(v.Steps) < len(steps) && !slices.ContainsFunc(v.Steps, func(s Step) bool { return s.Do == DoLogin || s.Do == DoAsk }) {
-		v.Message += c.findOut(c.unasked())
-	}
-}
-
-// equip adds the steps after which every node in a restore has a manifest of etcd. Nodes on which
-// kubeadm reset was run cannot be restored: equip returns false if there are no other nodes.
-func (c *ControlPlane) equip() bool {
-	reset, able := 0, 0
-	for i := range c.Nodes {
-		n := &c.Nodes[i]
-		switch {
-		case n.Excluded || n.Report == nil:
-		case n.Report.cleared():
-			reset++
-		default:
-			able++
-			if n.Report.Etcd.Error != "" {
-				c.seekManifest(n)
-			}
-		}
-	}
-	return able > 0 || reset == 0
+	c.preparePlan(c.careful(v.Steps))
 }
 
 // serving returns the largest group of voters with the same leader.

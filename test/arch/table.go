@@ -53,6 +53,7 @@ func Table() []Row {
 		process      = "pkg/internal/host/process"
 		layout       = "pkg/internal/host/layout"
 		fact         = "pkg/internal/base/fact"
+		quorum       = "pkg/internal/base/quorum"
 		runstate     = "internal/runstate"
 		nodeapi      = "internal/nodeapi"
 		follow       = "internal/follow"
@@ -170,6 +171,7 @@ func Table() []Row {
 		{ioerr, []string{hint, durable}, ground()},
 		{jsonfield, nil, ground()},
 		{fact, nil, ground()},
+		{quorum, nil, ground()},
 		{runsettings, nil, ground()},
 		{growth, nil, ground()},
 		{disk, nil, ground()},
@@ -231,8 +233,8 @@ func Table() []Row {
 		// Operations on one node.
 		{barrier, []string{hint, durable, mounts, datadir, journal}, silent()},
 		{node, []string{podmember, disk, bucket, barrier, components, hint, archstatus, schema, snapshot, datadir, evidence, etcdclient, staticpod, kubeadm, nodebackup, unitfile, systemd, process, layout, mounts, identity, journal, cri, kubelet, apiserver, localapi}, live()},
-		{topology, []string{barrier, components, fact, hint, archstatus, jsonfield, etcdclient, consistency, revision, datadir, evidence, staticpod, kubeadm, systemd, layout, mounts, identity, cri, node}, live()},
-		{preflight, []string{etcdca, components, topology, machines, hint, durable, schema, membership, snapshot, datadir, restore, encryption, enccheck, staticpod, kubeadm, unitfile, layout, cri, journal, apiserver, rendezvous, node}, silent()},
+		{topology, []string{barrier, components, fact, quorum, hint, archstatus, jsonfield, etcdclient, consistency, revision, datadir, evidence, staticpod, kubeadm, systemd, layout, mounts, identity, cri, node}, live()},
+		{preflight, []string{quorum, etcdca, components, topology, machines, hint, durable, schema, membership, snapshot, datadir, restore, encryption, enccheck, staticpod, kubeadm, unitfile, layout, cri, journal, apiserver, rendezvous, node}, silent()},
 		{noderun, []string{
 			barrier, components, runsettings, ctxio, hint, durable, datadir, evidence, etcdclient, staticpod, kubeadm, unitfile, systemd, process, mounts, journal, workflow, cri, kubelet, control, apiserver, localapi, node,
 		}, silent()},

@@ -171,24 +171,13 @@ func salvageFlags(plane *topology.ControlPlane) (flags string) {
 	return flags
 }
 
-// exclusionFlags returns the flags that leave out nodes which would block a restore. It names a node as
-// destroyed only if it serves an empty cluster while other nodes have the data. The state of a node
-// that could not be asked is unknown, so the user has to decide.
+// exclusionFlags returns the flags that leave out nodes which would block a restore.
 func exclusionFlags(plane *topology.ControlPlane) (flags string) {
-	for _, n := range plane.Nodes {
-		hollow := n.State == topology.Emptied && plane.Verdict.Salvage != nil
-		out := n.Excluded || hollow
-		for _, f := range plane.Findings {
-			switch f.Kind {
-			case topology.NodeUnreachable, topology.NodeWithout, topology.MemberWithout, topology.ClusterOther:
-				out = out || f.Node == n.Name && f.Blocks
-			}
-		}
-		if out {
-			flags += " --exclude-node " + output.Quote(n.Name)
-			if n.Voter() && hollow {
-				flags += " --assert-destroyed " + output.Quote(n.Name)
-			}
+	excluded, destroyed := plane.ToLeaveOut()
+	for _, name := range excluded {
+		flags += repeated("exclude-node", name)
+		if slices.Contains(destroyed, name) {
+			flags += repeated("assert-destroyed", name)
 		}
 	}
 	return flags

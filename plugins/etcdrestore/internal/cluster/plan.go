@@ -37,9 +37,10 @@ All control-plane nodes and hosts of etcd take part. One that does not answer
 may still be running. Repair its connection, or make sure that it is off and
 exclude it with --exclude-node. If the excluded nodes could form a quorum of the
 old cluster, plan refuses. Then confirm with --assert-destroyed that members are
-destroyed. Do this only if you know from the console or the cloud provider that
-the disk of the machine no longer exists. If such a machine runs again, there
-are two clusters, and both accept writes.
+destroyed. Do this only if you know that their data no longer exists: the
+machine was reset or reinstalled, or the console or the cloud provider shows
+that its disk is gone. If such a member runs again, there are two clusters, and
+both accept writes.
 
 With -o json, the output is a plan file for run. A given PLAN is compared with
 the current state of the nodes, and refused if that has changed.

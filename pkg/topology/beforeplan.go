@@ -1,0 +1,184 @@
+package topology
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/quorum"
+)
+
+// preparePlan sets the steps of the verdict. It replaces a DoPlan that would be refused by the steps that come first.
+func (c *ControlPlane) preparePlan(steps []Step) {
+	v := &c.Verdict
+	v.Steps = nil
+	dropped := false
+	for _, s := range steps {
+		switch {
+		case s.Do != DoPlan:
+			v.Steps = append(v.Steps, s)
+		case len(c.unasked()) > 0:
+			dropped = true
+		default:
+			c.planOrPrepare(s)
+		}
+	}
+	if !dropped {
+		return
+	}
+	for n := len(v.Steps); n > 0 && v.Steps[n-1].Do == DoNote; n-- { // the note has introduced the plan
+		v.Steps = v.Steps[:n-1]
+	}
+	if !slices.ContainsFunc(v.Steps, func(s Step) bool { return s.Do == DoLogin || s.Do == DoAsk }) {
+		v.Message += c.findOut(c.unasked())
+	}
+}
+
+// planOrPrepare adds plan, a step of the kind DoPlan, or the steps that have to precede it.
+func (c *ControlPlane) planOrPrepare(plan Step) {
+	v := &c.Verdict
+	if serving := c.servingOutside(); len(serving) > 0 {
+		c.powerOffFirst(serving)
+		return
+	}
+	if !c.equip() {
+		c.step(DoNote, "", "these machines were reset: rebuild the cluster, as in docs/runbooks/control-plane-lost.md")
+		return
+	}
+	left := c.mayContinue(strings.Fields(plan.Node))
+	if len(left) == 0 {
+		v.Steps = append(v.Steps, plan)
+		return
+	}
+	c.step(DoLeaveOut, "", "")
+	if v.State != StateUnknown { // that verdict names the condition
+		v.Message += fmt.Sprintf(" A restore without %s needs your confirmation that the old data will never run there again.", enumerate(left))
+	}
+}
+
+// powerOffFirst adds the steps for nodes whose API servers would keep serving next to a restored cluster. It adds a note
+// instead of a command, because they may be the last ones that serve.
+func (c *ControlPlane) powerOffFirst(serving []*Node) {
+	for _, n := range serving {
+		if n.Report.Etcd.Error != "" { // it will need the manifest to rejoin
+			c.seekManifest(n)
+		}
+	}
+	c.step(DoNote, "", "to restore, power off "+enumerate(names(serving))+", then")
+	c.step(DoStatus, "", "") // a node that is off may have another name in the command plan
+	c.Verdict.Message += fmt.Sprintf(" For a restore, %s must be off, because it does not stop the API server there.", enumerate(names(serving)))
+}
+
+// BeforePlan returns the kind of step that has to precede DoPlan, or "". It is DoStatus while nodes that may be running
+// can still be asked or have to be powered off, and DoLeaveOut if the user has to say which members are gone permanently.
+func (c *ControlPlane) BeforePlan() Do {
+	switch {
+	case len(c.unasked()) > 0, len(c.servingOutside()) > 0:
+		return DoStatus
+	case len(c.mayContinue(nil)) > 0:
+		return DoLeaveOut
+	}
+	return ""
+}
+
+// ToLeaveOut returns the nodes that would block a restore, and those that the user has excluded. It returns a member
+// in destroyed only if it serves an empty cluster while other nodes have the data. Only the user can decide that any
+// other member will never run with its data again.
+func (c *ControlPlane) ToLeaveOut() (excluded, destroyed []string) {
+	for _, n := range c.Nodes {
+		hollow := n.State == Emptied && c.Verdict.Salvage != nil
+		blocks := slices.ContainsFunc(c.Findings, func(f Finding) bool {
+			return f.Node == n.Name && f.Blocks && slices.Contains([]Kind{NodeUnreachable, NodeWithout, MemberWithout, ClusterOther}, f.Kind)
+		})
+		if n.Excluded || hollow || blocks {
+			excluded = append(excluded, n.Name)
+		}
+		if hollow && n.Voter() {
+			destroyed = append(destroyed, n.Name)
+		}
+	}
+	return excluded, destroyed
+}
+
+// servingOutside returns the nodes that a restore leaves out, and whose API server may run (I7), unless a step powers
+// them off.
+func (c *ControlPlane) servingOutside() (nodes []*Node) {
+	excluded, _ := c.ToLeaveOut()
+	for _, name := range excluded {
+		poweredOff := slices.Contains(c.Verdict.Steps, Step{DoOn, name, "poweroff"})
+		if n := c.Node(name); n.mayServeClients() && !poweredOff {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
+// mayContinue returns the voters that a restore leaves out, if the old cluster could continue with them (I6). The
+// members in gone count as destroyed. Like plan, it tries the list of members of every node.
+func (c *ControlPlane) mayContinue(gone []string) []string {
+	if hidden := c.hiddenNodes(true); len(hidden) >= c.Verdict.Quorum {
+		return names(hidden)
+	}
+	if slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.Report != nil && n.Report.Etcd.Runner().ByController() }) {
+		return nil // a restore of a StatefulSet leaves no pod out
+	}
+	excluded, destroyed := c.ToLeaveOut()
+	gone = slices.Concat(gone, destroyed)
+	var planned []Member
+	for _, n := range c.Nodes {
+		if n.Member != nil && !slices.Contains(excluded, n.Name) && !slices.Contains(gone, n.Name) {
+			planned = append(planned, *n.Member)
+		}
+	}
+	for _, n := range c.Nodes {
+		if n.Report == nil || slices.Contains(gone, n.Name) { // a step powers it off, so plan does not see its list
+			continue
+		}
+		if left := oldQuorum(n.Report.Data.Members, planned, gone); len(left) > 0 {
+			return left
+		}
+	}
+	return nil
+}
+
+// oldQuorum returns the old voters that are neither planned nor gone, if they could form a quorum.
+func oldQuorum(old, planned []Member, gone []string) (left []string) {
+	voters, restored := 0, 0
+	for _, m := range old {
+		if m.Learner {
+			continue
+		}
+		voters++
+		switch {
+		case slices.ContainsFunc(planned, func(p Member) bool { return p.name() == m.name() || sharesURL(p.PeerURLs, m.PeerURLs) }):
+			restored++
+		case !slices.Contains(gone, m.name()):
+			left = append(left, m.name())
+		}
+	}
+	if len(left)+quorum.MayGoBack(restored, len(planned)) < quorum.Of(voters) {
+		return nil
+	}
+	return left
+}
+
+// equip adds the steps after which every node in a restore has a manifest of etcd. Nodes on which
+// kubeadm reset was run cannot be restored: equip returns false if there are no other nodes.
+func (c *ControlPlane) equip() bool {
+	excluded, _ := c.ToLeaveOut()
+	reset, able := 0, 0
+	for i := range c.Nodes {
+		n := &c.Nodes[i]
+		switch {
+		case n.Excluded || n.Report == nil:
+		case n.Report.cleared():
+			reset++
+		default:
+			able++
+			if n.Report.Etcd.Error != "" && !slices.Contains(excluded, n.Name) {
+				c.seekManifest(n)
+			}
+		}
+	}
+	return able > 0 || reset == 0
+}
