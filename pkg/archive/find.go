@@ -203,8 +203,11 @@ func (a *Archive) notCovered(lines []*Line, m Moment) error {
 		}
 		from, to = min(from, lowest), max(to, highest)
 	}
+	if first = first.Add(time.Second - 1); last.Before(first) { // formatTime rounds down, and the hint must only name covered times
+		last = first
+	}
 	return hint.New(fmt.Errorf("%w: %s in %s, which has revisions %d to %d", ErrNotCovered, m, a.Bucket.URL(), from, to),
-		"it covers %s to %s; see: etcdctl-snapshot-x status %s", formatTime(first.Add(time.Second-1)), formatTime(last), hint.Path(a.Bucket.URL()))
+		"it covers %s to %s; see: etcdctl-snapshot-x status %s", formatTime(first), formatTime(last), hint.Path(a.Bucket.URL()))
 }
 
 func (a *Archive) ambiguous(lines []*Line, m Moment) error {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -91,6 +92,35 @@ func TestTimeWithoutArchiver(t *testing.T) {
 	c.Cut()
 	for moment, warned := range map[string]bool{"@2026-12-20T08:00:30Z": false, "@2026-12-20T08:03:00Z": true, "@2026-12-20T08:05:00Z": false} {
 		checkWarning(t, c.Archive.Bucket.URL()+moment, "nothing seems to have been archived", warned)
+	}
+}
+
+// TestPrintedTimes checks that an archive accepts the times that status and a refusal print, which are whole seconds.
+func TestPrintedTimes(t *testing.T) {
+	t.Parallel()
+	printed := regexp.MustCompile(`(?:from|to|covers) +(2026-\S+ \S+(?: [+-]\d\d:\d\d)?|2026-\S+T[^;\s]+)`)
+	for _, fraction := range []time.Duration{0, 400 * time.Millisecond} {
+		for _, length := range []time.Duration{0, 300 * time.Millisecond, 3 * time.Second} {
+			c := archivetest.New(t, archive.Key{}, time.Date(2026, 12, 20, 8, 0, 0, int(fraction), time.UTC))
+			c.Put("key", []byte("old"))
+			c.Base()
+			if length > 0 {
+				c.Now = c.Now.Add(length)
+				c.Put("key", []byte("new"))
+				c.Cut()
+			}
+			url := c.Archive.Bucket.URL()
+			text := runWith(t.Context(), nil, "status", url).out + runWith(t.Context(), nil, "status", url+"@rev:99").err
+			times := printed.FindAllStringSubmatch(text, -1)
+			if len(times) != 4 {
+				t.Fatalf("%d times in\n%s", len(times), text)
+			}
+			for _, match := range times {
+				if got := runWith(t.Context(), nil, "status", url+"@"+match[1]); got.code != 0 {
+					t.Errorf("%s%+v", text, got)
+				}
+			}
+		}
 	}
 }
 

@@ -143,7 +143,11 @@ func (s archiveStatus) text() string {
 		if len(s.Lines) > 1 {
 			t.add("timeline", l.Line)
 		}
-		t.add("restorable", "from "+l.First.Add(time.Second-1).Local().Format(localTime), "to   "+l.Last.Local().Format(localTime))
+		first, last := l.First.Add(time.Second-1), l.Last // the format rounds down, and an earlier time than First is refused
+		if last.Before(first) {
+			last = first
+		}
+		t.add("restorable", "from "+first.Local().Format(localTime), "to   "+last.Local().Format(localTime))
 		t.add("revisions", fmt.Sprintf("%d to %d", l.From, l.To))
 		for _, g := range l.Gaps {
 			t.add("GAP", fmt.Sprintf("revisions %d to %d are missing", g.From, g.To))
