@@ -50,8 +50,9 @@ Use short for other data, because clients in Lua, such as APISIX, only work with
 ever had a revision of 16 digits, it needs --seen-revision or auto.
 
 FILE can also be a copy of member/snap/db (with --skip-hash-check), compressed
-with zstd or gzip, or - for standard input. Only --seen-endpoint uses the
-network.
+with zstd or gzip, or - for standard input. The URL of an archive selects its
+newest state, and URL@MOMENT a point in time, such as @14:32, @-10m or @rev:N.
+The command only uses the network for such a URL, and for --seen-endpoint.
 
 ` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
 		Example: `  # A single-member cluster
