@@ -8,6 +8,7 @@ const (
 	Usage          Code = "usage"             // the command line is invalid
 	Interrupted    Code = "interrupted"       // a signal has ended the command
 	NoTerminal     Code = "no-terminal"       // a confirmation is necessary, and there is no terminal
+	NoSuchFile     Code = "no-such-file"      // a file or directory does not exist
 	FileExists     Code = "file-exists"       // the file to write exists
 	NoSpaceForFile Code = "no-space-for-file" // the disk has no space for the file to write
 )

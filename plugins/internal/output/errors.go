@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"math"
 	"strings"
 	"syscall"
@@ -78,6 +79,9 @@ type exitError struct {
 
 // ErrorJSON prints err as one JSON object on one line.
 func ErrorJSON(w io.Writer, err error, code int) {
+	if errors.Is(err, fs.ErrNotExist) { // any package can return it from the operating system
+		err = reason.Default(err, reason.NoSuchFile)
+	}
 	reasons := reason.All(err)
 	line, marshalErr := json.Marshal(exitError{
 		MessageType: "exit_error", Code: code, Message: err.Error(), Hint: HintOf(err), Reason: reasons[0], Causes: reasons[1:],

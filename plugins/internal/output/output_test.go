@@ -5,12 +5,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"unicode/utf8"
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -138,6 +141,18 @@ func TestErrorJSON(t *testing.T) {
 	}
 	if strings.Count(got.String(), "\n") != 1 {
 		t.Errorf("not one line: %q", got.String())
+	}
+}
+
+func TestReasonOfMissingFile(t *testing.T) {
+	t.Parallel()
+	_, missing := os.Stat(filepath.Join(t.TempDir(), "missing"))
+	for want, err := range map[reason.Code]error{reason.NoSuchFile: missing, reason.NoManifest: reason.With(missing, reason.NoManifest)} {
+		var got bytes.Buffer
+		output.ErrorJSON(&got, fmt.Errorf("open: %w", err), 1)
+		if !strings.Contains(got.String(), fmt.Sprintf(`"reason":%q}`, want)) {
+			t.Errorf("want %s in %s", want, &got)
+		}
 	}
 }
 
