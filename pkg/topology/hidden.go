@@ -233,10 +233,12 @@ func (c *ControlPlane) hiddenNonMembers() []*Node {
 // addresses and did not send a report.
 func (c *ControlPlane) wereAsked() bool {
 	members, machines := 0, 0
+	sameAddresses := len(c.unmatchedSilentNodes()) == 0 && slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.Report != nil })
 	for _, n := range c.Nodes {
 		switch {
 		case n.Member != nil && n.Host == "":
 			members++
+		case n.bare && sameAddresses: // it would have the address of its member
 		case n.Member == nil && n.Host != "" && n.Report == nil:
 			machines++
 		}
