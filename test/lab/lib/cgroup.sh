@@ -24,8 +24,16 @@ enter_cgroups() {
 			pass_on "$path" "$path/$part"
 			path=$path/$part
 		done
+		prefer "$root/$cgroup"
 		echo "$BASHPID" >"$path/cgroup.procs"
 	done
+}
+
+# prefer GROUP gives the group of a lab 20 times the default share of the processors. With the default, all its nodes
+# together get as much as one thread of a compiler, and etcd misses its timeouts.
+prefer() {
+	[[ ! -f $1/cpu.weight ]] || echo 2000 >"$1/cpu.weight"
+	[[ ! -f $1/cpu.shares ]] || echo 20480 >"$1/cpu.shares"
 }
 
 # pass_on PARENT CHILD gives a group what it does not have by itself: controllers
