@@ -135,7 +135,7 @@ func (c *ControlPlane) mayContinue(gone []string) []string {
 			continue
 		}
 		if left := oldQuorum(n.Report.Data.Members, planned, gone); len(left) > 0 {
-			return left
+			return slices.Sorted(slices.Values(left))
 		}
 	}
 	return nil
