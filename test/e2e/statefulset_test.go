@@ -63,8 +63,7 @@ func TestStatefulSets(t *testing.T) {
 
 // One member has lost its volume, and rejoins with the command that status prints.
 func (s *setScene) testOneLost(t *testing.T) {
-	s.LoseVolumes(t, 1)
-	s.AwaitCrashes(t, 1)
+	s.CrashWithoutData(t, 1)
 	s.write(t)
 	s.requireState(t, "degraded")
 	s.paste(t, s.must(t, "status").Stdout, "rejoin "+etcdset.Pod(1), " --yes")
@@ -76,8 +75,7 @@ func (s *setScene) testOneLost(t *testing.T) {
 // Two members have lost their volumes. The third has all writes, but no quorum.
 func (s *setScene) testTwoLost(t *testing.T) {
 	s.RequireWrites(t) // the survivor has received all writes
-	s.LoseVolumes(t, 0, 2)
-	s.AwaitCrashes(t, 0, 2)
+	s.CrashWithoutData(t, 0, 2)
 	s.repair(t)
 	requireEqual(t, "the volumes with old data", true, s.oldDatabases(t) >= 1)
 }

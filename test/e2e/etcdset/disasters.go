@@ -2,6 +2,7 @@ package etcdset
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -9,7 +10,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	autoscalingv1 "k8s.io/api/autoscaling/v1"
@@ -29,6 +32,44 @@ func (s *Set) LoseVolumes(t etcdtest.T, ordinals ...int) {
 			must(t, os.RemoveAll(filepath.Join(volume, entry.Name())))
 		}
 	})
+}
+
+// CrashWithoutData empties the volumes of these pods, and waits for their crash loops. A member without data only
+// refuses to start if a peer answers in time. Otherwise it may get the data from a new leader, and then it loses its
+// volume again.
+func (s *Set) CrashWithoutData(t etcdtest.T, ordinals ...int) {
+	t.Helper()
+	for range 3 {
+		lost := time.Now()
+		s.LoseVolumes(t, ordinals...)
+		ordinals = slices.DeleteFunc(slices.Clone(ordinals), func(ordinal int) bool { return s.crashes(t, ordinal, lost) })
+		if len(ordinals) == 0 {
+			return
+		}
+	}
+	t.Fatalf("in %s, the members %v start without their data", s.Namespace, ordinals)
+}
+
+// crashes waits for a container of a pod that has started after since. It returns true if the container ends, and false
+// if it runs for a minute.
+func (s *Set) crashes(t etcdtest.T, ordinal int, since time.Time) (ended bool) {
+	t.Helper()
+	since = since.Truncate(time.Second) // as the times in the status of a pod
+	eventually(t, func(ctx context.Context) error {
+		pod, err := s.Kube.CoreV1().Pods(s.Namespace).Get(ctx, Pod(ordinal), metav1.GetOptions{})
+		if err != nil {
+			return err
+		}
+		status := pod.Status.ContainerStatuses[0]
+		running, last := status.State.Running, cmp.Or(status.State.Terminated, status.LastTerminationState.Terminated)
+		ended = running == nil && last != nil && !last.StartedAt.Time.Before(since)
+		runs := running != nil && !running.StartedAt.Time.Before(since) && time.Since(running.StartedAt.Time) > time.Minute
+		if !ended && !runs {
+			return fmt.Errorf("%s/%s is not in a crash loop", s.Namespace, pod.Name)
+		}
+		return nil
+	})
+	return ended
 }
 
 // CrashLoop kills these members, and leaves a damaged record at the end of each write-ahead log, as a power failure can. etcd refuses
