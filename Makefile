@@ -176,11 +176,14 @@ share: build ## Write what packages hold beside the programs, man pages and comp
 	bin/kubectl-etcd_restore completion kubectl > bin/share/kubectl_complete-etcd_restore
 	chmod 755 bin/share/kubectl_complete-etcd_restore
 
+# The flags of the lab, so that kubectl is not compiled twice.
+TOOLFLAGS = -gcflags all=-dwarf=false -ldflags '-s -w' -o $(CURDIR)/bin/tools/
+
 .PHONY: release-tools
 release-tools: ## Build goreleaser, krew and kubectl into bin/tools (slow the first time)
-	go build -C test/release/goreleaser -trimpath -o $(CURDIR)/bin/tools/ tool
-	go build -C test/release/krew -trimpath -o $(CURDIR)/bin/tools/ tool
-	go build -C test/lab/kubernetes/v1.37 -trimpath -ldflags '-s -w' -o $(CURDIR)/bin/tools/ k8s.io/kubernetes/cmd/kubectl
+	go build -C test/release/goreleaser $(TOOLFLAGS) tool
+	go build -C test/release/krew $(TOOLFLAGS) tool
+	go build -C test/lab/kubernetes/v1.37 $(TOOLFLAGS) k8s.io/kubernetes/cmd/kubectl
 
 .PHONY: test-release
 test-release: export PATH := $(CURDIR)/bin/tools:$(PATH)

@@ -34,11 +34,12 @@ once() {
 	exec {lock}>&-
 }
 
-# build_module FOLDER LDFLAGS ARGS... builds into $part.
+# build_module FOLDER LDFLAGS ARGS... builds into $part. The compiler writes no debug information, because the linker would drop it.
 build_module() {
 	local folder=$1 ldflags=$2
 	shift 2
-	quietly "$part/build.log" env -C "$folder" CGO_ENABLED=0 GOFLAGS= GOWORK=off go build -trimpath -ldflags "-s -w $ldflags" -o "$part/" "$@" ||
+	quietly "$part/build.log" env -C "$folder" CGO_ENABLED=0 GOFLAGS= GOWORK=off GOGC=400 \
+		go build -trimpath -gcflags all=-dwarf=false -ldflags "-s -w $ldflags" -o "$part/" "$@" ||
 		die "building ${out##*/} failed: $part/build.log"
 	rm "$part/build.log"
 }
