@@ -11,7 +11,6 @@ proxy_variables() {
 # ssh only knows the load balancer, which is enough for kubectl.
 harden_disks() {
 	local etc=$nodes/$1/etc
-	echo "nameserver $gateway" >"$etc/resolv.conf" # CoreDNS forwards nothing beyond the machine
 	sed -i "/^SetEnv/s|\$| $(proxy_variables "$gateway")|" "$etc/ssh/sshd_config"
 	proxy_variables >"$etc/lab-proxy"
 	mkdir -p "$etc/systemd/system.conf.d"

@@ -196,7 +196,7 @@ install_node() {
 		local other
 		for other in {cp,w,etcd}{1..5}; do echo "$(address_of "$other") $other"; done
 	} >"$dir/etc/hosts"
-	cp -L /etc/resolv.conf "$dir/etc/resolv.conf"
+	echo "nameserver $gateway" >"$dir/etc/resolv.conf" # it refuses all queries, so kubeadm and CoreDNS reach no other machine
 	[[ -f $lab/ssh_key ]] || ssh-keygen -q -t ed25519 -N '' -f "$lab/ssh_key"
 	install -m 600 "$lab/ssh_key.pub" "$dir/root/.ssh/authorized_keys"
 	ssh-keygen -q -t ed25519 -N '' -f "$dir/etc/ssh/lab_host_key"
