@@ -43,7 +43,7 @@ type manifest struct {
 	Layers   []string
 }
 
-func write(out, ref, entrypoint, user string, files []string) (err error) {
+func write(out, ref, entrypoint string, p process, files []string) (err error) {
 	layer, err := layerOf(files)
 	if err != nil {
 		return err
@@ -52,7 +52,7 @@ func write(out, ref, entrypoint, user string, files []string) (err error) {
 	c := config{
 		Architecture: runtime.GOARCH,
 		OS:           "linux",
-		Config:       process{Env: []string{"PATH=/usr/local/bin:/usr/bin:/bin:/"}, User: user},
+		Config:       p,
 		RootFS:       rootFS{Type: "layers", DiffIDs: []string{"sha256:" + diff}},
 		History:      []entry{{CreatedBy: "etcd-restore's lab"}},
 	}

@@ -9,17 +9,22 @@ import (
 	"os"
 )
 
-const usage = `usage: image [-user ID] OUT.tar NAME:TAG ENTRYPOINT|- PATH=FILE...`
+const usage = `usage: image [-user ID] [-env NAME=VALUE]... OUT.tar NAME:TAG ENTRYPOINT|- PATH=FILE...`
 
 func main() {
-	user := flag.String("user", "", "the user of the image; default: root")
+	p := process{Env: []string{"PATH=/usr/local/bin:/usr/bin:/bin:/"}}
+	flag.StringVar(&p.User, "user", "", "the user of the image; default: root")
+	flag.Func("env", "a variable of the image", func(variable string) error {
+		p.Env = append(p.Env, variable)
+		return nil
+	})
 	flag.Parse()
 	args := flag.Args()
 	if len(args) < 4 {
 		fmt.Fprintln(os.Stderr, usage)
 		os.Exit(2)
 	}
-	if err := write(args[0], args[1], args[2], *user, args[3:]); err != nil {
+	if err := write(args[0], args[1], args[2], p, args[3:]); err != nil {
 		fmt.Fprintln(os.Stderr, "image:", err)
 		os.Exit(1)
 	}

@@ -72,8 +72,9 @@ make_images() {
 	local references name
 	env -C "$here" CGO_ENABLED=0 go build -trimpath -o "$part/" ./image ./pause || die "building the image maker failed"
 	references=$(kubeadm_images)
+	# The tests start these programs hundreds of times. With a larger heap, they collect less garbage while they start.
 	for name in kube-apiserver kube-controller-manager kube-scheduler; do
-		"$part/image" "$part/$name.tar" "$(name_of "$name")" - "/usr/local/bin/$name=$kubernetes_bin/$name"
+		"$part/image" -env GOGC=300 "$part/$name.tar" "$(name_of "$name")" - "/usr/local/bin/$name=$kubernetes_bin/$name"
 	done
 	"$part/image" "$part/pause.tar" "$(name_of pause)" /pause "/pause=$part/pause"
 	name_of pause >"$part/pause-reference"
