@@ -1,5 +1,7 @@
 # A layout sets these values. Helm renders "container", "volumes" and "configFile" as templates.
-container: {}
+container:
+  # Without a request, etcd gets a hundredth of the API server's share of a busy node, and misses its timeouts.
+  resources: {requests: {cpu: 50m}}
 volumes: []
 configFile: ""       # the configuration file of one member; "": there is none
 podSecurityContext: {}

@@ -22,6 +22,7 @@ container:
   - {name: ETCD_INITIAL_CLUSTER, value: "{{ include `peers` . }}"}
   - {name: ETCD_INITIAL_CLUSTER_TOKEN, value: etcd-cluster-k8s}
   - {name: ETCD_CLUSTER_DOMAIN, value: "{{ include `domain` . }}"}
+  - {name: ETCD_BCRYPT_COST, value: "4"} # the scripts log in for each request
   - {name: ALLOW_NONE_AUTHENTICATION, value: "no"}
   - {name: ETCD_ROOT_PASSWORD, valueFrom: {secretKeyRef: {name: "{{ .Release.Name }}", key: etcd-root-password}}}
   securityContext: {runAsUser: 1001, runAsGroup: 1001, runAsNonRoot: true, readOnlyRootFilesystem: true}
