@@ -29,12 +29,13 @@ enter_cgroups() {
 	done
 }
 
-# prefer GROUP gives the group of a lab four times the default share of the processors. With the default, all its nodes
-# together get as much as one thread of a compiler, and etcd misses its timeouts. A much larger share would let
-# busy nodes stall the tests themselves.
+# prefer GROUP gives the group of a lab twice the default share of the processors for each node, and for its inhabitants.
+# With the default, all its nodes together get as much as one thread of a compiler, and etcd misses its timeouts. A much
+# larger share would let busy nodes stall the tests themselves.
 prefer() {
-	[[ ! -f $1/cpu.weight ]] || echo 400 >"$1/cpu.weight"
-	[[ ! -f $1/cpu.shares ]] || echo 4096 >"$1/cpu.shares"
+	local factor=$((2 * ($(node_names | wc -w) + inhabited)))
+	[[ ! -f $1/cpu.weight ]] || echo $((factor * 100)) >"$1/cpu.weight"
+	[[ ! -f $1/cpu.shares ]] || echo $((factor * 1024)) >"$1/cpu.shares"
 }
 
 # pass_on PARENT CHILD gives a group what it does not have by itself: controllers
