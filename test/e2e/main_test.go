@@ -50,7 +50,8 @@ func run(m *testing.M) int {
 	return m.Run()
 }
 
-// build builds static programs, because the nodes may lack libraries.
+// build builds static programs, because the nodes may lack libraries. It has "go run" copy them, because that command
+// caches linked programs, unlike "go build".
 func build(dir string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
 	defer cancel()
@@ -59,7 +60,7 @@ func build(dir string) error {
 		packages = append(packages, "../../cmd/"+plugin)
 	}
 	for _, from := range packages {
-		cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-ldflags", "-s -w", "-o", dir+"/", from)
+		cmd := exec.CommandContext(ctx, "go", "run", "-trimpath", "-ldflags", "-s -w", "-exec", "cp -t '"+dir+"'", from)
 		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return fmt.Errorf("build %s: %w\n%s", from, err, out)
