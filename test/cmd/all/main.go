@@ -18,6 +18,7 @@ import (
 	"os/signal"
 	"path"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"syscall"
 
@@ -38,7 +39,7 @@ var errNotPassed = errors.New("not all parts have passed")
 func main() {
 	var o options
 	flag.BoolVar(&o.table, "table", false, "only print the table")
-	flag.IntVar(&o.jobs, "jobs", 5, "run up to `N` parts simultaneously, as long as processors are idle")
+	flag.IntVar(&o.jobs, "jobs", min(runtime.NumCPU()+1, 5), "run up to `N` parts simultaneously, as long as processors are idle")
 	flag.StringVar(&o.since, "since", "", "also count the results of this `commit`, and of those between it and HEAD")
 	flag.StringVar(&o.shard, "shard", "", "with `I/N`, select every Nth part, beginning with the Ith")
 	flag.Parse()
