@@ -128,8 +128,11 @@ func TestLessKnowledge(t *testing.T) {
 	}
 	names := slices.Sorted(maps.Keys(hiders))
 	fates := possibleFates(t)
+	worlds := []*world{parseWorld(3, "cp1 not asked, cp2 not asked, cp3 reinstalled")}
 	for range 150 {
-		w := drawWorld(random, fates)
+		worlds = append(worlds, drawWorld(random, fates))
+	}
+	for _, w := range worlds {
 		if !w.real() {
 			continue
 		}
@@ -147,6 +150,20 @@ func TestLessKnowledge(t *testing.T) {
 	}
 }
 
+// onlyNewAreAsked reports whether the user has named machines, and all of them were reinstalled.
+func (w *world) onlyNewAreAsked() (some bool) {
+	for i := range w.fates {
+		switch {
+		case w.has(i, "not asked"):
+		case slices.Equal(w.fates[i], []string{"reinstalled"}):
+			some = true
+		default:
+			return false
+		}
+	}
+	return some
+}
+
 // requireVague compares the verdict on part, which lacks the hidden facts, with whole, the verdict on all facts.
 func requireVague(t *testing.T, w *world, whole topology.Verdict, part topology.Input, hidden string) {
 	t.Helper()
@@ -155,6 +172,13 @@ func requireVague(t *testing.T, w *world, whole topology.Verdict, part topology.
 	wrong := func(what string) {
 		t.Errorf("%s\n  %s: %s\n  without %s\n  %s: %s\n    > %s\n  %s", w, strings.ToUpper(whole.State), whole.Message, hidden,
 			strings.ToUpper(v.State), v.Message, strings.Join(words(v.Steps), "\n    > "), what)
+	}
+	if part.Kubernetes == nil && w.onlyNewAreAsked() {
+		// The loss of all machines has the same facts. rebuild asks the old members itself: see TestCheckGone.
+		if !strings.Contains(v.Message, "If all control-plane machines are lost") {
+			wrong("the advice does not name its condition")
+		}
+		return
 	}
 	switch v.State {
 	case topology.StateUnknown, whole.State:
