@@ -56,7 +56,8 @@ type Options struct {
 	// Deadline is the time after which the kubelet stops a helper pod that was not deleted. The
 	// default is 15 minutes. A command that still runs then loses its connection.
 	Deadline time.Duration
-	// StartTimeout limits how long a helper pod may take to start. The default is a minute.
+	// StartTimeout limits how long a helper pod may take to start. The default is a minute, and
+	// 90 seconds more if the node is ready then.
 	StartTimeout time.Duration
 }
 

@@ -38,7 +38,7 @@ func (c *Cluster) startOne(ctx context.Context, t Target, o Options) (*corev1.Po
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", t.Name, err)
 	}
-	if err := c.await(ctx, p, o.startTimeout()); err != nil {
+	if err := c.await(ctx, p, o); err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w", t.Name, err), c.delete(p.Name, p.UID))
 	}
 	return p, nil
@@ -61,9 +61,27 @@ func (c *Cluster) create(ctx context.Context, t Target, o Options) (*corev1.Pod,
 	return nil, c.explain(ctx, "create pods", err)
 }
 
+// relistTime extends the default timeout on a node that is ready. After a restore, a kubelet pauses twice for up to a
+// minute: before it watches its pods again, and before it lists them because its revision is compacted.
+const relistTime = 90 * time.Second
+
 // await waits until a pod runs. It returns an error as soon as the pod cannot start any more.
-func (c *Cluster) await(ctx context.Context, p *corev1.Pod, startTimeout time.Duration) error {
-	limited, cancel := context.WithTimeout(ctx, startTimeout)
+func (c *Cluster) await(ctx context.Context, p *corev1.Pod, o Options) error {
+	waited := o.startTimeout()
+	pending, err := c.poll(ctx, p, waited)
+	if pending && o.StartTimeout == 0 && c.isReady(ctx, p.Spec.NodeName) {
+		waited += relistTime
+		pending, err = c.poll(ctx, p, relistTime)
+	}
+	if pending {
+		return c.stuck(ctx, p, waited)
+	}
+	return err
+}
+
+// poll waits until a pod runs, or cannot start. It reports whether the pod is still pending after the timeout.
+func (c *Cluster) poll(ctx context.Context, p *corev1.Pod, timeout time.Duration) (pending bool, _ error) {
+	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	tick := time.NewTicker(200 * time.Millisecond)
 	defer tick.Stop()
@@ -71,23 +89,31 @@ func (c *Cluster) await(ctx context.Context, p *corev1.Pod, startTimeout time.Du
 		now, err := c.get(limited, p.Name, p.UID)
 		if err == nil {
 			if isRunning(now) {
-				return nil
+				return false, nil
 			}
 			err = trouble(now)
 		}
 		if err != nil && limited.Err() == nil {
-			return err
+			return false, err
 		}
 		select {
 		case <-tick.C:
-			continue
 		case <-limited.Done():
+			return ctx.Err() == nil, ctx.Err()
 		}
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		return c.stuck(ctx, p, startTimeout)
 	}
+}
+
+// isReady reports whether a node is known to be ready. It lists the node, because Targets needs that permission anyway.
+func (c *Cluster) isReady(ctx context.Context, name string) bool {
+	request, cancel := short(ctx)
+	defer cancel()
+	nodes, err := c.kube.CoreV1().Nodes().List(request, metav1.ListOptions{FieldSelector: "metadata.name=" + name})
+	return err == nil && slices.ContainsFunc(nodes.Items, func(n corev1.Node) bool {
+		return n.Name == name && slices.ContainsFunc(n.Status.Conditions, func(condition corev1.NodeCondition) bool {
+			return condition.Type == corev1.NodeReady && condition.Status == corev1.ConditionTrue
+		})
+	})
 }
 
 // get returns a pod, if it still has that UID.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	admissionv1 "k8s.io/api/admissionregistration/v1"
@@ -105,6 +106,46 @@ func TestNotStarted(t *testing.T) {
 			}
 		})
 	}
+}
+
+// After a restore, a kubelet may see a new pod two minutes late. Only a node that is ready gets that time.
+func TestLateKubelet(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		ready                   corev1.ConditionStatus
+		timeout, startsIn, took time.Duration
+		is                      error
+	}{
+		"late":                {corev1.ConditionTrue, 0, 125 * time.Second, 125 * time.Second, nil},
+		"never":               {corev1.ConditionTrue, 0, time.Hour, 150 * time.Second, ErrNotStarted},
+		"the node is off":     {corev1.ConditionUnknown, 0, time.Hour, time.Minute, ErrNotStarted},
+		"the node is unready": {corev1.ConditionFalse, 0, time.Hour, time.Minute, ErrNotStarted},
+		"the caller's limit":  {corev1.ConditionTrue, 30 * time.Second, time.Minute, 30 * time.Second, ErrNotStarted},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				c, kube := cluster(nodeIn("cp0", corev1.ConditionTrue), nodeIn("cp1", tc.ready))
+				began := time.Now()
+				kube.PrependReactor("get", "pods", func(clienttesting.Action) (bool, runtime.Object, error) {
+					return time.Since(began) >= tc.startsIn, &corev1.Pod{Status: running()}, nil
+				})
+				_, err := c.start(t.Context(), Target{Name: "cp1", Image: "i"}, Options{StartTimeout: tc.timeout})
+				if took := time.Since(began); !errors.Is(err, tc.is) || took != tc.took {
+					t.Errorf("got %v after %s, want %v after %s", err, took, tc.is, tc.took)
+				}
+				if err != nil && !strings.Contains(err.Error(), "within "+tc.took.String()) {
+					t.Errorf("the error does not name the time: %v", err)
+				}
+			})
+		})
+	}
+}
+
+// nodeIn returns a node whose condition Ready has that status.
+func nodeIn(name string, ready corev1.ConditionStatus) *corev1.Node {
+	conditions := []corev1.NodeCondition{{Type: corev1.NodeReady, Status: ready}}
+	return &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: corev1.NodeStatus{Conditions: conditions}}
 }
 
 func TestRefused(t *testing.T) {
