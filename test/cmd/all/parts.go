@@ -21,6 +21,7 @@ type part struct {
 	// between levels, and becomes a part without the subtests of earlier entries. Another part has the remaining subtests.
 	split map[string][]string
 
+	labs   bool // its tests start labs
 	race   bool
 	flags  []string // of go test
 	env    []string // additional variables

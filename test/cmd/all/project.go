@@ -121,7 +121,7 @@ func e2eParts() []part {
 		p := &parts[i]
 		// TEST_FULL=1 would make TestFaults restore a cluster once for each of its system calls.
 		p.tag, p.limit, p.env = "e2e", limit, environment("E2E_FULL=1", "LAB_NUMBER=100")
-		p.flags = []string{"-parallel", "3"}
+		p.labs, p.flags = true, []string{"-parallel", "3"}
 		p.before, p.after = "make needs-lab"+p.before, destroyLabs
 	}
 	return parts

@@ -13,17 +13,19 @@ import (
 func TestSimultaneousParts(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
-		jobs           int
-		room, together bool
+		jobs                 int
+		room, labs, together bool
 	}{
 		"idle machine": {jobs: 2, room: true, together: true},
 		"busy machine": {jobs: 2},
 		"one job":      {jobs: 1, room: true},
+		"after labs":   {jobs: 2, room: true, labs: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := newModule(t)
 			m.let(t, "ran", "")
 			parts := m.parts(t)[:2]
+			parts[0].labs = tc.labs
 			if tc.together { // the first part waits for the end of the second one
 				parts[0].before = "timeout 300 sh -c 'until test -e " + m.control + "/after; do sleep 0.1; done'"
 			}
