@@ -27,6 +27,9 @@
 // continues with a lower index and a higher term. This entry makes all earlier entries with the same or a
 // higher index invalid.
 //
+// A snapshot from the leader replaces all earlier entries. etcd 3.4 and 3.5 can write its record after the
+// first entries that continue it. A [Reader] returns the records in the order of the files.
+//
 // # Writing
 //
 // [EncodeWAL] and [EncodeSnap] return the files of a new member that only knows the members of its cluster.

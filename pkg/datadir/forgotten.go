@@ -36,10 +36,10 @@ func Forgotten(dir, walDir string) (bool, error) {
 	if r.rest[0].seq != 0 {
 		return false, nil
 	}
-	first := r.rest[0].file
+	first, records := r.rest[0].file, inOrder(r)
 	var member, began uint64 // the term in which the log begins
 	for {
-		record, err := r.Next()
+		record, err := records.next()
 		if errors.Is(err, io.EOF) {
 			return false, nil
 		}

@@ -135,11 +135,12 @@ func Survey(ctx context.Context, walDir string, db uint64) (*Info, error) {
 
 // read adds records until the end of the log.
 func (s *summary) read(ctx context.Context, r *Reader) error {
+	records := inOrder(r)
 	for {
 		if err := ctx.Err(); err != nil {
 			return fmt.Errorf("read log %s: %w", r.dir, err)
 		}
-		rec, err := r.Next()
+		rec, err := records.next()
 		if errors.Is(err, io.EOF) {
 			return nil
 		}

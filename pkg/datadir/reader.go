@@ -131,6 +131,17 @@ func (r *Reader) Close() error {
 	return r.closeSegment()
 }
 
+// fork returns a second reader that continues after the record that Next has just returned.
+func (r *Reader) fork() (*Reader, error) {
+	s, err := r.current.reopen(r.fsys)
+	if err != nil {
+		return nil, fmt.Errorf("read log %s: %w", r.dir, err)
+	}
+	second := *r
+	second.current = s
+	return &second, nil
+}
+
 func (r *Reader) closeSegment() error {
 	if r.current == nil {
 		return nil

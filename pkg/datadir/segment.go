@@ -95,6 +95,21 @@ func openSegment(fsys fs.FS, name string) (*segment, error) {
 	return &segment{name: name, file: f, r: bufio.NewReaderSize(f, 1<<16), size: info.Size()}, nil
 }
 
+// reopen opens the segment a second time, at the same offset.
+func (s *segment) reopen(fsys fs.FS) (*segment, error) {
+	second, err := openSegment(fsys, s.name)
+	if err != nil {
+		return nil, err
+	}
+	file, ok := second.file.(io.ReaderAt)
+	if !ok {
+		return nil, errors.Join(errors.ErrUnsupported, second.file.Close())
+	}
+	second.off = s.off
+	second.r.Reset(io.NewSectionReader(file, s.off, second.size-s.off))
+	return second, nil
+}
+
 // short reports whether a segment is smaller than the segments that etcd creates. It returns false for the
 // first segment, which a restore may have written.
 func (s *segment) short(name segmentName) bool { return name.seq > 0 && s.size < wal.SegmentSizeBytes }

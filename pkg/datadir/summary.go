@@ -58,6 +58,9 @@ func (s *summary) entry(pos Position, e *raftpb.Entry) error {
 	case !s.begun, index < row.first:
 		// This is the oldest entry that etcd has not removed, or it replaces all previous entries.
 		s.restart(index)
+	case s.received != nil && index == s.received.GetIndex()+1 && s.isReceived(s.received):
+		// The entry continues a snapshot from the leader. The state that makes the snapshot valid follows it.
+		s.restart(index)
 	case index > row.next():
 		// A snapshot from the leader may have replaced the missing entries.
 		if !s.snapshotCovers(index - 1) {
