@@ -65,8 +65,8 @@ func followerLog(t *testing.T, last, term uint64, steps string) string {
 	return dir
 }
 
-// TestOrdersOfReceivedSnapshot compares Info with what etcd reads, for every order of the records, and for old
-// entries that end before, at and after the snapshot.
+// TestOrdersOfReceivedSnapshot checks that Info agrees with etcd's package for each order of the records.
+// The old entries of the follower end before, at or after the snapshot.
 func TestOrdersOfReceivedSnapshot(t *testing.T) {
 	t.Parallel()
 	for _, old := range []struct{ last, term uint64 }{{0, 3}, {15, 3}, {20, 3}, {30, 3}, {20, 6}, {30, 6}} {
