@@ -72,10 +72,16 @@ func TestReadAhead(t *testing.T) {
 	}
 	Forget(f)
 	before := inMemory(t, f)
-	ReadAhead(t.Context(), f)
-	for deadline := time.Now().Add(30 * time.Second); inMemory(t, f) < 1; time.Sleep(time.Millisecond) {
+	// The kernel may reclaim a page at any time, so each round repeats the request. A part of the file
+	// that ReadAhead leaves out is missing in every round.
+	for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(10 * time.Millisecond) {
+		ReadAhead(t.Context(), f)
+		now := inMemory(t, f)
+		if now == 1 {
+			break
+		}
 		if time.Now().After(deadline) {
-			t.Fatalf("%.2f of the file was in memory before, now %.2f", before, inMemory(t, f))
+			t.Fatalf("%g of the file was in memory before, now %g", before, now)
 		}
 	}
 	var where unix.Statfs_t
