@@ -52,6 +52,8 @@ type simulatedArchiver struct {
 	since   int    // value of disconnects when it connected
 	proxied bool   // it is connected through a proxy
 	served  string // namespace of that proxy
+
+	comparing bool // it has connected, and has not accepted the cluster yet
 }
 
 // killed is the value with which an archiver panics when it is killed during its work.
@@ -132,7 +134,7 @@ func (a *simulatedArchiver) connect(context.Context) (member, statemachine.Conne
 	if !e.reachable() {
 		return nil, statemachine.Connected{}, errUnreachable
 	}
-	a.since, a.seen = e.disconnects, e.now.revision
+	a.since, a.seen, a.comparing = e.disconnects, e.now.revision, true
 	a.proxied, a.served = a.through.After(a.world.now), a.prefix
 	if !a.proxied {
 		a.served = ""
@@ -239,6 +241,7 @@ func (l listener) logf(format string, args ...any) {
 
 // mustKnow notes that a file now shows to which cluster the archive belongs.
 func (l listener) mustKnow() {
+	l.comparing = false
 	if _, err := os.Stat(l.Spool); err == nil {
 		l.isKnown = true
 	}
@@ -252,7 +255,9 @@ func (l listener) Follow(_ string, h *archive.Head) {
 
 func (l listener) StandBy(h *archive.Head) {
 	l.logf("waits, because %[2]s has archived revision %[1]d", h.At.Revision, h.Writer)
-	l.mustKnow()
+	if l.comparing { // an archiver that stops recording because of a rival does not write the file again
+		l.mustKnow()
+	}
 }
 
 func (l listener) Line(name string, o *archive.Origin) {
