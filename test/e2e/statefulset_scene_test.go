@@ -149,18 +149,38 @@ func (s *setScene) save(t *testing.T) etcdset.Mark {
 	return saved
 }
 
-// requireState checks the verdict of status.
-func (s *setScene) requireState(t *testing.T, want string) {
+// setVerdict is the conclusion of status.
+type setVerdict struct{ State, Message string }
+
+func (v setVerdict) require(t *testing.T, state string) {
+	t.Helper()
+	if v.State != state {
+		t.Fatalf("the state is %s, want %s: %s", v.State, state, v.Message)
+	}
+}
+
+func (s *setScene) verdict(t *testing.T) setVerdict {
 	t.Helper()
 	r := s.start(t, "status", "-o", "json").Wait(t)
 	requireCode(t, done, r)
-	var status struct {
-		Verdict struct{ State, Message string }
-	}
+	var status struct{ Verdict setVerdict }
 	kit.Must(t, json.Unmarshal([]byte(r.Stdout), &status))
-	if status.Verdict.State != want {
-		t.Fatalf("the state is %s, want %s: %s", status.Verdict.State, want, status.Verdict.Message)
-	}
+	return status.Verdict
+}
+
+// requireState checks the verdict of status.
+func (s *setScene) requireState(t *testing.T, want string) {
+	t.Helper()
+	s.verdict(t).require(t, want)
+}
+
+// adviceWithoutData empties the volumes of these pods, checks the verdict of status, and returns its advice.
+func (s *setScene) adviceWithoutData(t *testing.T, state string, ordinals ...int) (advice string) {
+	t.Helper()
+	var verdict setVerdict
+	s.CrashWithoutData(t, ordinals, func() { verdict, advice = s.verdict(t), s.must(t, "status").Stdout })
+	verdict.require(t, state)
+	return advice
 }
 
 // requireRestored checks that etcd has returned to a mark, at a higher revision than ever, and that the watcher has noticed it.

@@ -63,10 +63,9 @@ func TestStatefulSets(t *testing.T) {
 
 // One member has lost its volume, and rejoins with the command that status prints.
 func (s *setScene) testOneLost(t *testing.T) {
-	s.CrashWithoutData(t, 1)
+	advice := s.adviceWithoutData(t, "degraded", 1)
 	s.write(t)
-	s.requireState(t, "degraded")
-	s.paste(t, s.must(t, "status").Stdout, "rejoin "+etcdset.Pod(1), " --yes")
+	s.paste(t, advice, "rejoin "+etcdset.Pod(1), " --yes")
 	s.requireUnchanged(t)
 	s.requireAfterwards(t)
 	requireEqual(t, "the compactions", 0, s.watcher.Compactions())
@@ -75,8 +74,7 @@ func (s *setScene) testOneLost(t *testing.T) {
 // Two members have lost their volumes. The third has all writes, but no quorum.
 func (s *setScene) testTwoLost(t *testing.T) {
 	s.RequireWrites(t) // the survivor has received all writes
-	s.CrashWithoutData(t, 0, 2)
-	s.repair(t)
+	s.follow(t, s.adviceWithoutData(t, "down", 0, 2))
 	requireEqual(t, "the volumes with old data", true, s.oldDatabases(t) >= 1)
 }
 
@@ -135,16 +133,22 @@ func (s *setScene) testCrashLoop(t *testing.T) {
 	requireEqual(t, "the volumes with old data", etcdset.Members, s.oldDatabases(t))
 }
 
-// repair follows the advice of status for a cluster without a quorum, and returns it. No write may be lost.
+// repair follows the advice of status for a cluster without a quorum, and returns it.
 func (s *setScene) repair(t *testing.T) (advice string) {
 	t.Helper()
 	s.requireState(t, "down")
 	advice = s.must(t, "status").Stdout
+	s.follow(t, advice)
+	return advice
+}
+
+// follow saves, plans and restores with the commands that status has printed. No write may be lost.
+func (s *setScene) follow(t *testing.T, advice string) {
+	t.Helper()
 	s.paste(t, advice, " save ", "")
 	s.paste(t, s.paste(t, advice, " plan ", ""), " run ", " --yes")
 	s.requireRestored(t, s.latest)
 	s.requireAfterwards(t)
-	return advice
 }
 
 // A healthy cluster is restored by mistake, and returns to its old data. Then prune deletes what the runs have kept.

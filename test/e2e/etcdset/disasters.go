@@ -34,20 +34,34 @@ func (s *Set) LoseVolumes(t etcdtest.T, ordinals ...int) {
 	})
 }
 
-// CrashWithoutData empties the volumes of these pods, and waits for their crash loops. A member without data only
-// refuses to start if a peer answers in time. Otherwise it may get the data from a new leader, and then it loses its
-// volume again.
-func (s *Set) CrashWithoutData(t etcdtest.T, ordinals ...int) {
+// CrashWithoutData empties the volumes of these pods, waits for their crash loops, and calls observe. A member without
+// data only refuses to start if a peer answers within a second. Otherwise it may get the data from a new leader, at any
+// of its restarts. Then it loses its volume again, so the last call of observe has seen all of them without data.
+func (s *Set) CrashWithoutData(t etcdtest.T, ordinals []int, observe func()) {
 	t.Helper()
-	for range 3 {
+	started := ordinals
+	for range 5 {
 		lost := time.Now()
-		s.LoseVolumes(t, ordinals...)
-		ordinals = slices.DeleteFunc(slices.Clone(ordinals), func(ordinal int) bool { return s.crashes(t, ordinal, lost) })
-		if len(ordinals) == 0 {
+		s.LoseVolumes(t, started...)
+		started = slices.DeleteFunc(slices.Clone(started), func(ordinal int) bool { return s.crashes(t, ordinal, lost) })
+		if len(started) > 0 {
+			continue
+		}
+		observe()
+		started = slices.DeleteFunc(slices.Clone(ordinals), func(ordinal int) bool { return !s.serves(t, ordinal) })
+		if len(started) == 0 {
 			return
 		}
 	}
-	t.Fatalf("in %s, the members %v start without their data", s.Namespace, ordinals)
+	t.Fatalf("in %s, the members %v start without their data", s.Namespace, started)
+}
+
+// serves returns true if a member answers within five seconds, and knows a leader.
+func (s *Set) serves(t etcdtest.T, ordinal int) bool {
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	defer cancel()
+	status, err := s.client.Status(ctx, s.Host(ordinal)+":2379")
+	return err == nil && status.Leader != 0
 }
 
 // crashes waits for a container of a pod that has started after since. It returns true if the container ends, and false
