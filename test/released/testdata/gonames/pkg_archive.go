@@ -37,18 +37,25 @@ func _(Archive archive.Archive) {
 
 var _ func(*archive.Archive, context.Context) = (*archive.Archive).Admit
 var _ func(*archive.Archive, context.Context, *archive.Head, string) ([]archive.Piece, error) = (*archive.Archive).After
+var _ func(*archive.Archive, context.Context, *archive.Plan) error = (*archive.Archive).CheckRecords
+var _ func(*archive.Archive, context.Context, *archive.Archive, archive.CopyOptions) (archive.Copied, error) = (*archive.Archive).Copy
 var _ func(*archive.Archive, context.Context, *archive.Folder) error = (*archive.Archive).Delete
 var _ func(*archive.Archive, context.Context, archive.Moment) (*archive.Folder, error) = (*archive.Archive).Find
 var _ func(*archive.Archive, context.Context, archive.PKI) ([]byte, error) = (*archive.Archive).GetPKI
 var _ func(*archive.Archive, context.Context) (*archive.Head, error) = (*archive.Archive).Head
 var _ func(*archive.Archive, context.Context) (time.Time, error) = (*archive.Archive).LastDrill
 var _ func(*archive.Archive, context.Context) ([]*archive.Line, error) = (*archive.Archive).Lines
+var _ func(*archive.Archive, context.Context, archive.Moment) ([]*archive.Line, error) = (*archive.Archive).LinesAt
+var _ func(*archive.Archive, context.Context, []*archive.Line, time.Time, time.Time) error = (*archive.Archive).ListPeriod
 var _ func(*archive.Archive) []string = (*archive.Archive).Lost
 var _ func(*archive.Archive, context.Context) bool = (*archive.Archive).NeedsKey
 var _ func(*archive.Archive, context.Context, time.Time) error = (*archive.Archive).NoteDrill
 var _ func(*archive.Archive, context.Context, *archive.Folder, archive.Progress) (*snapshot.File, error) = (*archive.Archive).OpenBase
 var _ func(*archive.Archive, context.Context, time.Time) ([]*archive.Folder, error) = (*archive.Archive).Outdated
+var _ func(*archive.Archive, context.Context) ([]*archive.Line, []error, error) = (*archive.Archive).Overview
 var _ func(*archive.Archive, context.Context) ([]archive.PKI, error) = (*archive.Archive).PKIs
+var _ func(*archive.Archive, context.Context, archive.Policy, archive.Progress) (*archive.Plan, error) = (*archive.Archive).PlanPrune
+var _ func(*archive.Archive, context.Context, *archive.Plan, archive.Progress) (*archive.Plan, error) = (*archive.Archive).Prune
 var _ func(*archive.Archive, context.Context, archive.Base, *os.File) error = (*archive.Archive).PutBase
 var _ func(*archive.Archive, context.Context, archive.PKI, []byte) error = (*archive.Archive).PutPKI
 var _ func(*archive.Archive, context.Context, []archive.Step, func(archive.Step, archive.Changes, []archive.Revision) error) error = (*archive.Archive).Read
@@ -56,14 +63,17 @@ var _ func(*archive.Archive, context.Context, *archive.Folder) (archive.Base, er
 var _ func(*archive.Archive, context.Context, archive.Moment, *os.File, archive.Progress) (archive.State, error) = (*archive.Archive).Rebuild
 var _ func(*archive.Archive, context.Context, archive.Moment, archive.Progress) (*archive.Past, error) = (*archive.Archive).Recall
 var _ func(*archive.Archive, context.Context, archive.Moment, archive.Progress) (*archive.Past, error) = (*archive.Archive).RecallHistory
+var _ func(*archive.Archive, context.Context, archive.Policy) error = (*archive.Archive).RecordOutdated
 var _ func(*archive.Archive, context.Context, time.Time) error = (*archive.Archive).RecordPruned
 var _ func(*archive.Archive, context.Context, bool) ([]string, error) = (*archive.Archive).Repair
+var _ func(*archive.Archive, context.Context, bool, archive.Progress) ([]string, error) = (*archive.Archive).RepairWith
 var _ func(*archive.Archive, context.Context, bool) []bucket.Risk = (*archive.Archive).Risks
 var _ func(*archive.Archive, context.Context, *archive.Head, string) (archive.Since, error) = (*archive.Archive).Since
 var _ func(*archive.Archive) []string = (*archive.Archive).SoftDeleted
 var _ func(*archive.Archive, context.Context) ([]*archive.Line, []error, error) = (*archive.Archive).Survey
 var _ func(*archive.Archive) = (*archive.Archive).UseVersions
 var _ func(*archive.Archive, context.Context, archive.Progress, func(archive.Verdict)) error = (*archive.Archive).Verify
+var _ func(*archive.Archive, context.Context, map[string]archive.Verdict, archive.Progress, func(archive.Verdict)) error = (*archive.Archive).VerifyRest
 var _ func(*archive.Archive, context.Context, *archive.Head, string) (string, error) = (*archive.Archive).Writer
 
 func _(Base archive.Base) {
@@ -86,6 +96,8 @@ func _(Base archive.Base) {
 		Proven:    is[bool](&Base.Proven),
 		Snapshot:  is[archive.Digest](&Base.Snapshot),
 		Continues: is[*archive.Origin](&Base.Continues),
+		Follows:   is[string](&Base.Follows),
+		Alone:     is[bool](&Base.Alone),
 		Remains:   is[*archive.Remains](&Base.Remains),
 	}
 }
@@ -116,6 +128,34 @@ func _(Changes archive.Changes) {
 		Remains: is[*archive.Remains](&Changes.Remains),
 	}
 }
+func _(Copied archive.Copied) {
+	_ = archive.Copied{
+		Snapshots: is[int](&Copied.Snapshots),
+		Segments:  is[int](&Copied.Segments),
+		Others:    is[int](&Copied.Others),
+		Size:      is[int64](&Copied.Size),
+		Sealed:    is[bool](&Copied.Sealed),
+		Revision:  is[int64](&Copied.Revision),
+		Until:     is[time.Time](&Copied.Until),
+		Damaged:   is[[]error](&Copied.Damaged),
+	}
+}
+func _(CopyOptions archive.CopyOptions) {
+	_ = archive.CopyOptions{
+		Policy:   is[archive.Policy](&CopyOptions.Policy),
+		All:      is[bool](&CopyOptions.All),
+		Progress: is[archive.Progress](&CopyOptions.Progress),
+	}
+}
+func _(DestinationError archive.DestinationError) {
+	_ = archive.DestinationError{
+		Err: is[error](&DestinationError.Err),
+	}
+}
+
+var _ func(archive.DestinationError) string = archive.DestinationError.Error
+var _ func(archive.DestinationError) error = archive.DestinationError.Unwrap
+
 func _(Digest archive.Digest) {
 	_ = archive.Digest{
 		Size:   is[int64](&Digest.Size),
@@ -133,7 +173,9 @@ func _(Folder archive.Folder) {
 	}
 }
 
+var _ func(*archive.Folder) int64 = (*archive.Folder).ChangesSize
 var _ func(*archive.Folder) []archive.Gap = (*archive.Folder).Gaps
+var _ func(*archive.Folder) bool = (*archive.Folder).Partial
 var _ func(*archive.Folder) (int64, time.Time) = (*archive.Folder).Reach
 
 func _(Gap archive.Gap) {
@@ -196,6 +238,8 @@ var _ func(*archive.Line) (time.Time, time.Time, int64, int64) = (*archive.Line)
 var _ func(*archive.Line) []archive.Gap = (*archive.Line).Gaps
 var _ func(*archive.Line) [][2]time.Time = (*archive.Line).LostPeriods
 var _ func(*archive.Line) []*archive.Stretch = (*archive.Line).Stretches
+var _ func(*archive.Line) []*archive.Folder = (*archive.Line).Thinned
+var _ func(*archive.Line) [][2]time.Time = (*archive.Line).ThinnedPeriods
 var _ func(*archive.Line) int = (*archive.Line).Unread
 
 func _(Link archive.Link) {
@@ -251,6 +295,23 @@ func _(Piece archive.Piece) {
 		To:    is[int64](&Piece.To),
 		Until: is[time.Time](&Piece.Until),
 		Size:  is[int64](&Piece.Size),
+	}
+}
+func _(Plan archive.Plan) {
+	_ = archive.Plan{
+		Delete: is[[]*archive.Folder](&Plan.Delete),
+		Thin:   is[[]*archive.Folder](&Plan.Thin),
+	}
+}
+
+var _ func(*archive.Plan) int64 = (*archive.Plan).Size
+
+func _(Policy archive.Policy) {
+	_ = archive.Policy{
+		Since:   is[time.Time](&Policy.Since),
+		Daily:   is[time.Time](&Policy.Daily),
+		Weekly:  is[time.Time](&Policy.Weekly),
+		Monthly: is[time.Time](&Policy.Monthly),
 	}
 }
 func _(old interface {
@@ -348,6 +409,7 @@ func _(Verdict archive.Verdict) {
 		HashKV:   is[uint32](&Verdict.HashKV),
 		Compared: is[int64](&Verdict.Compared),
 		Err:      is[error](&Verdict.Err),
+		Content:  is[string](&Verdict.Content),
 	}
 }
 
@@ -358,6 +420,7 @@ var _ error = archive.ErrGap
 var _ error = archive.ErrKey
 var _ error = archive.ErrMoment
 var _ error = archive.ErrNotCovered
+var _ error = archive.ErrOtherArchive
 var _ error = archive.ErrOvertaken
 var _ error = archive.ErrSeal
 var _ error = archive.ErrUnlinked

@@ -5,6 +5,7 @@ package released
 import (
 	context "context"
 	archivepods "github.com/etcd-restore/etcd-restore/pkg/archivepods"
+	v1 "k8s.io/api/core/v1"
 	unstructured "k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	rest "k8s.io/client-go/rest"
 )
@@ -27,11 +28,13 @@ var _ func(*archivepods.Cluster, context.Context, archivepods.Installation, []*u
 var _ func(*archivepods.Cluster, context.Context) (map[string][]byte, error) = (*archivepods.Cluster).Data
 var _ func(*archivepods.Cluster, context.Context) (archivepods.External, error) = (*archivepods.Cluster).External
 var _ func(*archivepods.Cluster, context.Context) (string, error) = (*archivepods.Cluster).Image
+var _ func(*archivepods.Cluster, string, string) *archivepods.Cluster = (*archivepods.Cluster).InDeployment
 var _ func(*archivepods.Cluster, context.Context) (archivepods.Installation, error) = (*archivepods.Cluster).Installation
 var _ func(*archivepods.Cluster, context.Context) (bool, error) = (*archivepods.Cluster).Installed
 var _ func(*archivepods.Cluster, context.Context) (string, error) = (*archivepods.Cluster).PKI
 var _ func(*archivepods.Cluster, context.Context) ([]string, error) = (*archivepods.Cluster).Remove
 var _ func(*archivepods.Cluster, context.Context, string) (map[string][]byte, error) = (*archivepods.Cluster).Secret
+var _ func(*archivepods.Cluster, context.Context) (string, error) = (*archivepods.Cluster).URL
 var _ func(*archivepods.Cluster, context.Context, func(archivepods.Progress)) error = (*archivepods.Cluster).Wait
 var _ func(*archivepods.Cluster, context.Context) []string = (*archivepods.Cluster).Warnings
 
@@ -48,6 +51,7 @@ func _(Config archivepods.Config) {
 		Settings:  is[map[string]string](&Config.Settings),
 		Secret:    is[string](&Config.Secret),
 		Data:      is[map[string][]byte](&Config.Data),
+		Pod:       is[*v1.Pod](&Config.Pod),
 	}
 }
 
@@ -70,9 +74,10 @@ func _(Installation archivepods.Installation) {
 }
 func _(Progress archivepods.Progress) {
 	_ = archivepods.Progress{
-		Ready: is[int](&Progress.Ready),
-		Nodes: is[int](&Progress.Nodes),
-		Says:  is[string](&Progress.Says),
+		Ready:  is[int](&Progress.Ready),
+		Nodes:  is[int](&Progress.Nodes),
+		Says:   is[string](&Progress.Says),
+		Reason: Progress.Reason,
 	}
 }
 

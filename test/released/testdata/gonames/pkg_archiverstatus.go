@@ -36,6 +36,8 @@ func _(Status archiverstatus.Status) {
 		PKI:       is[*time.Time](&Status.PKI),
 		PKIDigest: is[string](&Status.PKIDigest),
 		Risks:     is[[]bucket.Risk](&Status.Risks),
+		Growth:    Status.Growth,
+		Device:    is[uint64](&Status.Device),
 	}
 }
 

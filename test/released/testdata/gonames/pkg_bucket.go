@@ -22,6 +22,7 @@ var _ func(string) bool = bucket.IsURL
 var _ func() (string, string, string, error) = bucket.Keys
 var _ func(context.Context, string, bucket.S3Options) (bucket.Bucket, error) = bucket.Open
 var _ func([]byte) ([]byte, error) = bucket.ParseCustomerKey
+var _ func(context.Context, bucket.Bucket, bool) error = bucket.Probe
 var _ = bucket.SecretFiles
 var _ func() []string = bucket.SecretVariables
 var _ func(func(string) string) (map[string]string, error) = bucket.Settings
@@ -87,6 +88,7 @@ func _(Version bucket.Version) {
 	_ = bucket.Version{
 		Entry:       is[bucket.Entry](&Version.Entry),
 		ID:          is[string](&Version.ID),
+		Tag:         is[string](&Version.Tag),
 		Deleted:     is[bool](&Version.Deleted),
 		SoftDeleted: is[bool](&Version.SoftDeleted),
 	}

@@ -27,6 +27,7 @@ func _(Node controlplane.Node) {
 var _ func(*controlplane.Node, context.Context, ...controlplane.Pod) ([]cri.Pod, error) = (*controlplane.Node).Alive
 var _ func(*controlplane.Node, ...controlplane.Pod) error = (*controlplane.Node).CheckOut
 var _ func(*controlplane.Node, context.Context, controlplane.Pod) error = (*controlplane.Node).Crashed
+var _ func(*controlplane.Node, context.Context, controlplane.Pod, func() error) error = (*controlplane.Node).Edit
 var _ func(*controlplane.Node, context.Context, ...controlplane.Pod) ([]cri.Pod, error) = (*controlplane.Node).Find
 var _ func(*controlplane.Node, context.Context, ...controlplane.Pod) error = (*controlplane.Node).Halt
 var _ func(*controlplane.Node, context.Context, ...controlplane.Pod) error = (*controlplane.Node).HaltOut

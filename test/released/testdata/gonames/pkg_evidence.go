@@ -28,6 +28,7 @@ var _ func(string) (evidence.Source, error) = evidence.FromSnapshot
 var _ func(string) string = evidence.LeftInLog
 var _ func(evidence.Source, []revision.Evidence) []string = evidence.Notes
 var _ func(*snapshot.File) (evidence.Source, error) = evidence.Of
+var _ func(evidence.Source, []revision.Evidence, time.Time) (revision.Proof, error) = evidence.Short
 var _ = (*string)(new(evidence.Kind))
 
 func _(Source evidence.Source) {

@@ -21,6 +21,7 @@ const _ journal.Signal = journal.Go
 const _ journal.Event = journal.Intent
 const _ journal.Event = journal.Kept
 const _ journal.Event = journal.Missing
+const _ journal.Signal = journal.Release
 const _ journal.Outcome = journal.RolledBack
 const _ journal.Event = journal.Undoing
 const _ journal.Event = journal.Undone
@@ -30,6 +31,7 @@ var _ func(context.Context, string, string, func(journal.Record) error) (journal
 var _ func(string) ([]journal.Summary, error) = journal.List
 var _ func(string, journal.Options) (*journal.Folder, error) = journal.Open
 var _ func(string) string = journal.Plans
+var _ func(string, []byte, []byte, func(r journal.Record, line []byte) error) (*journal.Run, error) = journal.Stored
 var _ func(string, string, journal.Signal) error = journal.Tell
 var _ func(string, string, journal.Signal) (bool, error) = journal.Told
 var _ = (*string)(new(journal.Event))
@@ -71,6 +73,7 @@ func _(Record journal.Record) {
 		Plan:    is[string](&Record.Plan),
 		Step:    is[string](&Record.Step),
 		Error:   is[string](&Record.Error),
+		Reason:  Record.Reason,
 		Outcome: is[journal.Outcome](&Record.Outcome),
 		File:    is[*journal.File](&Record.File),
 		Member:  is[string](&Record.Member),

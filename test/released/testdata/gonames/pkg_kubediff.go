@@ -31,6 +31,7 @@ func _(Change kubediff.Change) {
 		Fields:       is[[]kubediff.Field](&Change.Fields),
 		Err:          is[error](&Change.Err),
 		LoadBalancer: is[bool](&Change.LoadBalancer),
+		Volume:       is[kubediff.Field](&Change.Volume),
 	}
 	_ = is[schema.GroupResource](&Change.Resource)
 	_ = is[string](&Change.Namespace)

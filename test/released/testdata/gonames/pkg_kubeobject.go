@@ -33,6 +33,7 @@ var _ func(*unstructured.Unstructured) time.Time = kubeobject.Renewed
 var _ func(*v1.PartialObjectMetadata) *unstructured.Unstructured = kubeobject.Stub
 var _ func(context.Context, *keyspace.View, kubeobject.Options) (*kubeobject.Summary, error) = kubeobject.Summarize
 var _ func(schema.GroupResource) bool = kubeobject.Unserved
+var _ func(*unstructured.Unstructured) bool = kubeobject.Upgrade
 var _ func(*unstructured.Unstructured) *unstructured.Unstructured = kubeobject.Written
 
 func _(Decoder kubeobject.Decoder) {
@@ -104,6 +105,7 @@ var _ func(*kubeobject.Index, kubeobject.Entry) (*v1.PartialObjectMetadata, erro
 var _ func(*kubeobject.Index) (*kubeobject.Names, error) = (*kubeobject.Index).Names
 var _ func(*kubeobject.Index, kubeobject.Entry) (*unstructured.Unstructured, error) = (*kubeobject.Index).Object
 var _ func(*kubeobject.Index, schema.GroupResource) iter.Seq[kubeobject.Entry] = (*kubeobject.Index).Of
+var _ func(*kubeobject.Index) error = (*kubeobject.Index).OnePrefix
 var _ func(*kubeobject.Index, *kubeobject.Names, string, v1.OwnerReference) bool = (*kubeobject.Index).Owns
 var _ func(*kubeobject.Index) (time.Time, error) = (*kubeobject.Index).Time
 var _ func(*kubeobject.Index) kubeobject.Usage = (*kubeobject.Index).Total
@@ -162,6 +164,7 @@ func _(Summary kubeobject.Summary) {
 	}
 }
 
+var _ func(*kubeobject.Summary) error = (*kubeobject.Summary).OnePrefix
 var _ func(*kubeobject.Summary) kubeobject.Usage = (*kubeobject.Summary).Total
 
 func _(Usage kubeobject.Usage) {
@@ -179,5 +182,6 @@ var _ error = kubeobject.ErrDamaged
 var _ error = kubeobject.ErrEncrypted
 var _ error = kubeobject.ErrNoObject
 var _ error = kubeobject.ErrNotFound
+var _ error = kubeobject.ErrPrefixes
 var _ error = kubeobject.ErrResource
 var _ error = kubeobject.ErrUnknownKind

@@ -56,6 +56,7 @@ func _(Config node.Config) {
 		Runs:    is[string](&Config.Runs),
 		Timeout: is[time.Duration](&Config.Timeout),
 		Now:     is[time.Time](&Config.Now),
+		Member:  Config.Member,
 	}
 }
 func _(Data node.Data) {
@@ -81,17 +82,23 @@ func _(Directory node.Directory) {
 		Mode:       is[fs.FileMode](&Directory.Mode),
 		Size:       is[int64](&Directory.Size),
 		Free:       is[int64](&Directory.Free),
+		Unsized:    is[bool](&Directory.Unsized),
 		NoFiles:    is[bool](&Directory.NoFiles),
 		Device:     is[uint64](&Directory.Device),
 		MountPoint: is[bool](&Directory.MountPoint),
 		Err:        is[error](&Directory.Err),
 	}
 }
+
+var _ func(*node.Directory) (int64, bool) = (*node.Directory).FreeSpace
+var _ func(*node.Directory) string = (*node.Directory).Shortage
+
 func _(Etcd node.Etcd) {
 	_ = node.Etcd{
 		Err:              is[error](&Etcd.Err),
 		File:             is[staticpod.File](&Etcd.File),
 		Container:        is[*staticpod.Container](&Etcd.Container),
+		RunBy:            Etcd.RunBy,
 		Unit:             is[string](&Etcd.Unit),
 		Ended:            is[string](&Etcd.Ended),
 		Files:            is[[]kubeadm.Files](&Etcd.Files),
@@ -113,6 +120,7 @@ func _(Etcd node.Etcd) {
 
 var _ func(node.Etcd, string, *staticpod.Manifest) node.Etcd = node.Etcd.InUnit
 var _ func(*node.Etcd, string) string = (*node.Etcd).Pinned
+var _ = (*node.Etcd).Runner
 
 func _(Facts node.Facts) {
 	_ = node.Facts{
@@ -124,6 +132,7 @@ func _(Facts node.Facts) {
 		Etcd:         is[node.Etcd](&Facts.Etcd),
 		Data:         is[node.Data](&Facts.Data),
 		Live:         is[node.Live](&Facts.Live),
+		Readiness:    Facts.Readiness,
 		Kubelet:      is[node.Kubelet](&Facts.Kubelet),
 		Runtime:      is[node.Runtime](&Facts.Runtime),
 		Certificates: is[[]node.Certificate](&Facts.Certificates),
@@ -172,6 +181,7 @@ func _(Live node.Live) {
 		Emptied:  is[bool](&Live.Emptied),
 		Anew:     is[bool](&Live.Anew),
 		Err:      is[error](&Live.Err),
+		OtherCA:  is[bool](&Live.OtherCA),
 	}
 }
 func _(Manifests node.Manifests) {

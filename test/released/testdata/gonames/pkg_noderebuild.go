@@ -17,7 +17,9 @@ const _ text = noderebuild.APIVersion
 const _ text = noderebuild.Kind
 const _ text = noderebuild.LastStep
 
+var _ func(context.Context, *snapshot.File, string) (noderebuild.Needs, error) = noderebuild.CheckBackup
 var _ func(context.Context, *snapshot.File, []string) error = noderebuild.CheckDestroyed
+var _ func(context.Context, *snapshot.File, string) (int, error) = noderebuild.CheckKeys
 var _ func(string) error = noderebuild.CheckPKI
 var _ func([]byte) (*noderebuild.Plan, error) = noderebuild.Decode
 var _ func(context.Context) ([]string, error) = noderebuild.Invite
@@ -44,6 +46,13 @@ func _(Machine noderebuild.Machine) {
 		Network: is[string](&Machine.Network),
 		Ignore:  is[[]string](&Machine.Ignore),
 		Now:     is[time.Time](&Machine.Now),
+	}
+}
+func _(Needs noderebuild.Needs) {
+	_ = noderebuild.Needs{
+		Version:   is[string](&Needs.Version),
+		Endpoint:  is[string](&Needs.Endpoint),
+		Destroyed: is[[]string](&Needs.Destroyed),
 	}
 }
 func _(Options noderebuild.Options) {

@@ -18,7 +18,9 @@ const _ text = noderejoin.Kind
 
 var _ func([]byte) (*noderejoin.Plan, error) = noderejoin.Decode
 var _ func([]byte) bool = noderejoin.IsPlan
+var _ func(context.Context, *node.Etcd, func()) = noderejoin.Listen
 var _ func(context.Context, *node.Facts, kubeadm.Node, noderejoin.Request) (*noderejoin.Plan, error) = noderejoin.Make
+var _ func(context.Context, []string) error = noderejoin.Reach
 var _ func(context.Context, *journal.Run, noderejoin.Options) error = noderejoin.Resume
 var _ func(context.Context, *journal.Run, noderejoin.Options) error = noderejoin.Rollback
 var _ func(context.Context, *journal.Folder, *noderejoin.Plan, noderejoin.Options) (*journal.Run, error) = noderejoin.Run
@@ -51,6 +53,7 @@ func _(Plan noderejoin.Plan) {
 	}
 }
 
+var _ func(*noderejoin.Plan, context.Context, *node.Facts, kubeadm.Node) error = (*noderejoin.Plan).Check
 var _ func(*noderejoin.Plan) string = (*noderejoin.Plan).DataDir
 var _ func(*noderejoin.Plan) ([]byte, error) = (*noderejoin.Plan).Encode
 var _ func(*noderejoin.Plan) string = (*noderejoin.Plan).OldDataDir

@@ -32,6 +32,7 @@ var _ func(*journal.Run, noderestore.Options) error = noderestore.Abandon
 var _ func(context.Context, noderestore.Basis) (noderestore.Decision, []string, error) = noderestore.Decide
 var _ func([]byte) (*noderestore.Plan, error) = noderestore.Decode
 var _ func([]journal.Summary, string) (journal.Summary, error) = noderestore.Find
+var _ func(context.Context, *node.Facts, bool) ([]noderestore.PathFix, error) = noderestore.FixPaths
 var _ func(string) bool = noderestore.IsDecision
 var _ func([]byte) bool = noderestore.IsPlan
 var _ func(context.Context, *node.Facts, noderestore.Request) (*noderestore.Plan, error) = noderestore.Make
@@ -166,6 +167,12 @@ var _ func(*noderestore.Part) string = (*noderestore.Part).Service
 var _ func(*noderestore.Part) bool = (*noderestore.Part).Static
 var _ func(*noderestore.Part, *controlplane.Node) error = (*noderestore.Part).TakeOut
 
+func _(PathFix noderestore.PathFix) {
+	_ = noderestore.PathFix{
+		Path: is[string](&PathFix.Path),
+		Data: is[string](&PathFix.Data),
+	}
+}
 func _(Plan noderestore.Plan) {
 	_ = noderestore.Plan{
 		APIVersion:  is[string](&Plan.APIVersion),
@@ -182,6 +189,7 @@ func _(Plan noderestore.Plan) {
 
 var _ func(*noderestore.Plan, context.Context, *node.Facts) error = (*noderestore.Plan).Adopt
 var _ func(*noderestore.Plan) ([]byte, error) = (*noderestore.Plan).Encode
+var _ func(*noderestore.Plan) string = (*noderestore.Plan).OldDataDir
 
 func _(old interface {
 	workflow.Progress
@@ -224,6 +232,7 @@ func _(Snapshot noderestore.Snapshot) {
 		DataDir:       is[string](&Snapshot.DataDir),
 		Kubernetes:    is[string](&Snapshot.Kubernetes),
 		Later:         is[int64](&Snapshot.Later),
+		Ahead:         is[bool](&Snapshot.Ahead),
 		SkipHashCheck: is[bool](&Snapshot.SkipHashCheck),
 	}
 }

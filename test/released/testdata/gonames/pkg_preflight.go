@@ -39,6 +39,7 @@ func _(Excerpt preflight.Excerpt) {
 		File:      is[string](&Excerpt.File),
 		Namespace: is[[]byte](&Excerpt.Namespace),
 		Samples:   is[*encryptioncheck.Samples](&Excerpt.Samples),
+		OwnUsers:  is[bool](&Excerpt.OwnUsers),
 	}
 }
 func _(Finding preflight.Finding) {

@@ -25,6 +25,7 @@ func _(API proof.API) {
 	_ = proof.API{
 		Server:           is[string](&API.Server),
 		Error:            is[string](&API.Error),
+		Reason:           API.Reason,
 		Next:             is[string](&API.Next),
 		Revision:         is[int64](&API.Revision),
 		Expired:          is[bool](&API.Expired),
@@ -41,11 +42,13 @@ func _(API proof.API) {
 		HelpersError:     is[string](&API.HelpersError),
 		DataDirError:     is[string](&API.DataDirError),
 		DataDirNext:      is[string](&API.DataDirNext),
+		ExpiredReason:    API.ExpiredReason,
 	}
 }
 func _(Etcd proof.Etcd) {
 	_ = proof.Etcd{
 		Error:          is[string](&Etcd.Error),
+		Reason:         Etcd.Reason,
 		MemberID:       is[string](&Etcd.MemberID),
 		ClusterID:      is[string](&Etcd.ClusterID),
 		Leader:         is[string](&Etcd.Leader),
@@ -72,6 +75,7 @@ func _(Facts proof.Facts) {
 		DataDir: is[string](&Facts.DataDir),
 		Patched: is[bool](&Facts.Patched),
 		Other:   is[string](&Facts.Other),
+		Disk:    is[string](&Facts.Disk),
 		Files:   is[proof.Files](&Facts.Files),
 		Run:     is[*proof.Run](&Facts.Run),
 		Rejoin:  is[*proof.Rejoin](&Facts.Rejoin),
@@ -118,6 +122,7 @@ func _(Report proof.Report) {
 	_ = proof.Report{
 		Run:     is[string](&Report.Run),
 		Results: is[[]proof.Result](&Report.Results),
+		Nodes:   is[[]string](&Report.Nodes),
 	}
 }
 

@@ -15,7 +15,9 @@ import (
 
 const _ restore.BumpMode = restore.BumpAuto
 const _ restore.BumpMode = restore.BumpBy
+const _ restore.BumpMode = restore.BumpByData
 const _ restore.BumpMode = restore.BumpDefault
+const _ restore.BumpMode = restore.BumpShort
 
 var _ func(restore.Config, time.Time) (*restore.Plan, error) = restore.Decide
 var _ func(*snapshot.File, restore.Config, time.Time) (*restore.Plan, error) = restore.DecideOf
@@ -108,6 +110,7 @@ func _(Revision restore.Revision) {
 	_ = is[[]string](&Revision.Missing)
 }
 
+var _ func(restore.Revision, time.Time) bool = restore.Revision.AheadOfShort
 var _ func(restore.Revision) []revision.Fact = restore.Revision.Facts
 var _ func(restore.Revision) string = restore.Revision.String
 
@@ -118,6 +121,7 @@ func _(Snapshot restore.Snapshot) {
 		Kubernetes: is[bool](&Snapshot.Kubernetes),
 		SHA256:     is[string](&Snapshot.SHA256),
 		Trailer:    is[snapshot.Trailer](&Snapshot.Trailer),
+		Locked:     is[bool](&Snapshot.Locked),
 	}
 }
 func _(Space restore.Space) {

@@ -9,10 +9,12 @@ import (
 
 const _ number = revision.Margin
 const _ number = revision.Max
+const _ number = revision.ShortEnd
 
 var _ func(int64, []revision.Evidence, []string, time.Time) (revision.Proof, error) = revision.Auto
 var _ func(int64, int64) bool = revision.Clears
 var _ func(int64, uint64, []revision.Evidence) (revision.Proof, error) = revision.Fixed
+var _ func(int64, []revision.Evidence, []string, time.Time) (revision.Proof, error) = revision.Short
 
 func _(Evidence revision.Evidence) {
 	_ = revision.Evidence{
@@ -45,6 +47,7 @@ func _(Proof revision.Proof) {
 	}
 }
 
+var _ func(revision.Proof, time.Time) bool = revision.Proof.AheadOfShort
 var _ func(revision.Proof) []revision.Fact = revision.Proof.Facts
 var _ func(revision.Proof) string = revision.Proof.String
 var _ error = revision.ErrNotCleared

@@ -40,8 +40,12 @@ func _(Auth snapshot.Auth) {
 	_ = snapshot.Auth{
 		Enabled:  is[bool](&Auth.Enabled),
 		Revision: is[uint64](&Auth.Revision),
+		Lock:     is[bool](&Auth.Lock),
 	}
 }
+
+var _ func(snapshot.Auth) []string = snapshot.Auth.Warnings
+
 func _(Facts snapshot.Facts) {
 	_ = snapshot.Facts{
 		Members:         is[[]schema.Member](&Facts.Members),
@@ -68,6 +72,7 @@ var _ func(*snapshot.File, func(bucket string, k []byte, v []byte) error) error 
 var _ func(*snapshot.File, error) error = (*snapshot.File).Explain
 var _ func(*snapshot.File) (snapshot.Facts, error) = (*snapshot.File).Facts
 var _ func(*snapshot.File) string = (*snapshot.File).FileSHA256
+var _ func(*snapshot.File) (bool, error) = (*snapshot.File).HasOwnUsers
 var _ func(*snapshot.File) bool = (*snapshot.File).HasTrailer
 var _ func(*snapshot.File, context.Context, int64, snapshot.Progress) (keyspace.Hash, error) = (*snapshot.File).HashKV
 var _ func(*snapshot.File, context.Context, error) error = (*snapshot.File).Judge
@@ -77,6 +82,7 @@ var _ func(*snapshot.File, context.Context, int64, snapshot.Progress, func(k []b
 var _ func(*snapshot.File) bool = (*snapshot.File).LostTrailer
 var _ func(*snapshot.File) string = (*snapshot.File).Name
 var _ func(*snapshot.File, context.Context, snapshot.StatusOptions) (*snapshot.Status, error) = (*snapshot.File).ReadStatus
+var _ func(*snapshot.File) (string, error) = (*snapshot.File).RootPassword
 var _ func(*snapshot.File) int64 = (*snapshot.File).Size
 var _ func(*snapshot.File, string, snapshot.Trailer) error = (*snapshot.File).TrailerError
 var _ func(*snapshot.File) error = (*snapshot.File).Unchanged

@@ -23,6 +23,7 @@ const _ topology.Do = topology.DoCheck
 const _ topology.Do = topology.DoElsewhere
 const _ topology.Do = topology.DoEtcdctl
 const _ topology.Do = topology.DoFetch
+const _ topology.Do = topology.DoFixPaths
 const _ topology.Do = topology.DoLeaveOut
 const _ topology.Do = topology.DoLogin
 const _ topology.Do = topology.DoNote
@@ -93,9 +94,15 @@ var _ func(node.Live) bool = topology.Serves
 func _(APIServer topology.APIServer) {
 	_ = topology.APIServer{
 		EtcdServers: is[[]string](&APIServer.EtcdServers),
+		Version:     is[string](&APIServer.Version),
 		Error:       is[string](&APIServer.Error),
+		Ready:       is[*bool](&APIServer.Ready),
+		ReadyError:  is[string](&APIServer.ReadyError),
 	}
 }
+
+var _ func(topology.APIServer) bool = topology.APIServer.Unready
+
 func _(Advice topology.Advice) {
 	_ = topology.Advice{
 		State:   is[string](&Advice.State),
@@ -120,6 +127,7 @@ func _(Certificate topology.Certificate) {
 		Error:            is[string](&Certificate.Error),
 		Renew:            is[string](&Certificate.Renew),
 		RenewNote:        is[string](&Certificate.RenewNote),
+		RenewReason:      Certificate.RenewReason,
 		AuthorityExpired: is[bool](&Certificate.AuthorityExpired),
 	}
 }
@@ -146,6 +154,9 @@ func _(Component topology.Component) {
 		Container: is[*topology.Container](&Component.Container),
 	}
 }
+
+var _ = topology.Component.Runner
+
 func _(Container topology.Container) {
 	_ = topology.Container{
 		ID:        is[string](&Container.ID),
@@ -182,6 +193,7 @@ var _ func(*topology.ControlPlane) int64 = (*topology.ControlPlane).Highest
 var _ func(*topology.ControlPlane) string = (*topology.ControlPlane).InitialCluster
 var _ func(*topology.ControlPlane, string) *topology.Node = (*topology.ControlPlane).Node
 var _ func(*topology.ControlPlane) *topology.Salvage = (*topology.ControlPlane).Salvage
+var _ func(*topology.ControlPlane) ([]string, []string) = (*topology.ControlPlane).ToLeaveOut
 var _ func(*topology.ControlPlane) ([]*topology.Node, int64) = (*topology.ControlPlane).Uncompared
 
 func _(Data topology.Data) {
@@ -204,6 +216,8 @@ func _(Data topology.Data) {
 		InUse:           is[bool](&Data.InUse),
 		Missing:         is[bool](&Data.Missing),
 		NoLog:           is[bool](&Data.NoLog),
+		FreeUnknown:     is[bool](&Data.FreeUnknown),
+		WALFreeUnknown:  is[bool](&Data.WALFreeUnknown),
 		DatabaseError:   is[string](&Data.DatabaseError),
 		Unread:          is[bool](&Data.Unread),
 		Revision:        is[int64](&Data.Revision),
@@ -215,14 +229,20 @@ func _(Data topology.Data) {
 		Log:             is[*topology.Log](&Data.Log),
 		Began:           is[*time.Time](&Data.Began),
 		Forgotten:       is[bool](&Data.Forgotten),
+		Barrier:         is[string](&Data.Barrier),
+		MovedTo:         is[string](&Data.MovedTo),
+		NoBarrier:       is[[]string](&Data.NoBarrier),
 	}
 }
 
+var _ func(*topology.Data) (int64, bool) = (*topology.Data).FreeSpace
 var _ = (*string)(new(topology.Do))
 
 func _(Etcd topology.Etcd) {
 	_ = topology.Etcd{
 		Error:            is[string](&Etcd.Error),
+		Reason:           Etcd.Reason,
+		RunBy:            Etcd.RunBy,
 		Unit:             is[string](&Etcd.Unit),
 		Ended:            is[string](&Etcd.Ended),
 		Image:            is[string](&Etcd.Image),
@@ -239,6 +259,9 @@ func _(Etcd topology.Etcd) {
 		Client:           is[map[string]string](&Etcd.Client),
 	}
 }
+
+var _ = topology.Etcd.Runner
+
 func _(EtcdPod topology.EtcdPod) {
 	_ = topology.EtcdPod{
 		Name:    is[string](&EtcdPod.Name),
@@ -269,6 +292,7 @@ func _(Health topology.Health) {
 	_ = topology.Health{
 		Endpoint: is[string](&Health.Endpoint),
 		Error:    is[string](&Health.Error),
+		Reason:   Health.Reason,
 		Serves:   is[bool](&Health.Serves),
 		Version:  is[string](&Health.Version),
 		Revision: is[int64](&Health.Revision),
@@ -278,6 +302,7 @@ func _(Health topology.Health) {
 		Learner:  is[bool](&Health.Learner),
 		Term:     is[uint64](&Health.Term),
 		Alarms:   is[[]string](&Health.Alarms),
+		OtherCA:  is[bool](&Health.OtherCA),
 		Emptied:  is[bool](&Health.Emptied),
 		Began:    is[*time.Time](&Health.Began),
 	}
@@ -311,6 +336,7 @@ func _(Kubelet topology.Kubelet) {
 		PID:         is[int](&Kubelet.PID),
 		Started:     is[*time.Time](&Kubelet.Started),
 		Error:       is[string](&Kubelet.Error),
+		Reason:      Kubelet.Reason,
 		ConfigError: is[string](&Kubelet.ConfigError),
 	}
 }
@@ -318,6 +344,7 @@ func _(Kubernetes topology.Kubernetes) {
 	_ = topology.Kubernetes{
 		Server:      is[string](&Kubernetes.Server),
 		Cluster:     is[string](&Kubernetes.Cluster),
+		Version:     is[string](&Kubernetes.Version),
 		Nodes:       is[[]topology.KubeNode](&Kubernetes.Nodes),
 		Pods:        is[[]topology.EtcdPod](&Kubernetes.Pods),
 		DataDir:     is[string](&Kubernetes.DataDir),

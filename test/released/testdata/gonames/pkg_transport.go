@@ -61,6 +61,7 @@ func _(ExitError transport.ExitError) {
 
 var _ func(*transport.ExitError) string = (*transport.ExitError).Error
 var _ func(*transport.ExitError) string = (*transport.ExitError).Hint
+var _ func(*transport.ExitError) error = (*transport.ExitError).Unwrap
 
 func _(File transport.File) {
 	_ = transport.File{

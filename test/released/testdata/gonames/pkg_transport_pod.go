@@ -20,6 +20,7 @@ func _(Cluster pod.Cluster) {
 
 var _ func(*pod.Cluster, context.Context, pod.Target, pod.Options) (*pod.Node, error) = (*pod.Cluster).Open
 var _ func(*pod.Cluster, context.Context) ([]pod.Swept, error) = (*pod.Cluster).Sweep
+var _ func(*pod.Cluster, context.Context) (func() ([]pod.Swept, error), error) = (*pod.Cluster).SweepLater
 var _ func(*pod.Cluster, context.Context, pod.Options) ([]pod.Target, error) = (*pod.Cluster).Targets
 
 func _(Node pod.Node) {

@@ -3,9 +3,13 @@
 package released
 
 import (
+	context "context"
 	sweep "github.com/etcd-restore/etcd-restore/pkg/transport/sweep"
+	io "io"
 )
 
+var _ func(string) error = sweep.Check
+var _ func(context.Context, string, io.Reader) = sweep.Hold
 var _ func(string, bool) (sweep.Swept, error) = sweep.Sweep
 
 func _(Swept sweep.Swept) {

@@ -4,12 +4,14 @@ package released
 
 import (
 	context "context"
+	kubediff "github.com/etcd-restore/etcd-restore/pkg/kubediff"
 	kubeobject "github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	undo "github.com/etcd-restore/etcd-restore/pkg/undo"
 	labels "k8s.io/apimachinery/pkg/labels"
 	schema "k8s.io/apimachinery/pkg/runtime/schema"
 	discovery "k8s.io/client-go/discovery"
 	dynamic "k8s.io/client-go/dynamic"
+	time "time"
 )
 
 const _ undo.Action = undo.Conflict
@@ -27,6 +29,8 @@ func _(Change undo.Change) {
 		Path:     is[kubeobject.Path](&Change.Path),
 		Revision: is[int64](&Change.Revision),
 		Fields:   is[[]string](&Change.Fields),
+		Values:   is[[]kubediff.Field](&Change.Values),
+		Time:     is[time.Time](&Change.Time),
 	}
 	_ = is[schema.GroupResource](&Change.Resource)
 	_ = is[string](&Change.Namespace)
@@ -42,16 +46,20 @@ var _ func(*undo.Cluster, context.Context, undo.Snapshot, undo.Change, bool) (*u
 
 func _(Item undo.Item) {
 	_ = undo.Item{
-		Path:    is[kubeobject.Path](&Item.Path),
-		Needed:  is[bool](&Item.Needed),
-		Action:  is[undo.Action](&Item.Action),
-		Reason:  is[string](&Item.Reason),
-		Fields:  is[[]string](&Item.Fields),
-		Notes:   is[[]string](&Item.Notes),
-		Untried: is[string](&Item.Untried),
-		Done:    is[bool](&Item.Done),
-		Ending:  is[bool](&Item.Ending),
-		Doomed:  is[string](&Item.Doomed),
+		Path:      is[kubeobject.Path](&Item.Path),
+		Needed:    is[bool](&Item.Needed),
+		Dependent: is[bool](&Item.Dependent),
+		Action:    is[undo.Action](&Item.Action),
+		Reason:    is[string](&Item.Reason),
+		Cause:     is[error](&Item.Cause),
+		Fields:    is[[]string](&Item.Fields),
+		Notes:     is[[]string](&Item.Notes),
+		Altered:   is[[]kubediff.Field](&Item.Altered),
+		Untried:   is[string](&Item.Untried),
+		Missed:    is[bool](&Item.Missed),
+		Done:      is[bool](&Item.Done),
+		Ending:    is[bool](&Item.Ending),
+		Doomed:    is[string](&Item.Doomed),
 	}
 	_ = is[schema.GroupResource](&Item.Resource)
 	_ = is[string](&Item.Namespace)
@@ -63,6 +71,7 @@ func _(Moment undo.Moment) {
 		Revision: is[int64](&Moment.Revision),
 		Path:     is[kubeobject.Path](&Moment.Path),
 		Deleted:  is[bool](&Moment.Deleted),
+		Missing:  is[int](&Moment.Missing),
 		Earlier:  is[int](&Moment.Earlier),
 		Before:   is[int64](&Moment.Before),
 	}
@@ -75,6 +84,8 @@ func _(Plan undo.Plan) {
 	_ = undo.Plan{
 		Items:    is[[]*undo.Item](&Plan.Items),
 		Warnings: is[[]string](&Plan.Warnings),
+		Omitted:  is[[]kubeobject.Path](&Plan.Omitted),
+		Origins:  is[[]kubeobject.Path](&Plan.Origins),
 	}
 }
 
@@ -99,4 +110,5 @@ var _ func(undo.Snapshot, context.Context, undo.Selection) ([]undo.Change, error
 var _ func(undo.Snapshot, undo.Selection) bool = undo.Snapshot.Has
 var _ func(undo.Snapshot, undo.Selection) (bool, error) = undo.Snapshot.Whole
 var _ error = undo.ErrForgotten
+var _ error = undo.ErrOldVersion
 var _ error = undo.ErrUntouched

@@ -51,6 +51,7 @@ func _(CheckEncryptionOptions etcdrestore.CheckEncryptionOptions) {
 }
 
 var _ func(*etcdrestore.CheckEncryptionOptions, *pflag.FlagSet) = (*etcdrestore.CheckEncryptionOptions).AddFlags
+var _ func(etcdrestore.CheckEncryptionOptions, error) error = etcdrestore.CheckEncryptionOptions.AimHint
 var _ func(etcdrestore.CheckEncryptionOptions, string) string = etcdrestore.CheckEncryptionOptions.Aimed
 var _ = etcdrestore.CheckEncryptionOptions.ClusterID
 var _ func(etcdrestore.CheckEncryptionOptions) string = etcdrestore.CheckEncryptionOptions.Connection
@@ -77,8 +78,10 @@ func _(CheckOptions etcdrestore.CheckOptions) {
 	_ = is[bool](&CheckOptions.Local)
 	_ = is[string](&CheckOptions.NodeProgram)
 	_ = is[string](&CheckOptions.HelperImage)
+	_ = CheckOptions.StatefulSet
 	_ = CheckOptions.Streams
 	_ = CheckOptions.Pods
+	_ = is[time.Duration](&CheckOptions.SurveyTimeout)
 	_ = is[time.Duration](&CheckOptions.Wait)
 }
 
@@ -88,17 +91,22 @@ var _ func(etcdrestore.CheckOptions) (*pod.Cluster, error) = etcdrestore.CheckOp
 var _ func(etcdrestore.CheckOptions, string) string = etcdrestore.CheckOptions.Command
 var _ func(etcdrestore.CheckOptions, context.Context) (*etcdrestore.Nodes, error) = etcdrestore.CheckOptions.Connect
 var _ func(etcdrestore.CheckOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = etcdrestore.CheckOptions.ConnectPods
+var _ func(etcdrestore.CheckOptions) bool = etcdrestore.CheckOptions.HasKubeconfig
+var _ = etcdrestore.CheckOptions.JobStates
 var _ func(etcdrestore.CheckOptions, *etcdrestore.Nodes) = etcdrestore.CheckOptions.Leave
 var _ = etcdrestore.CheckOptions.NewRunProgress
 var _ = etcdrestore.CheckOptions.NodeFlags
 var _ func(etcdrestore.CheckOptions, string) = etcdrestore.CheckOptions.Note
+var _ = etcdrestore.CheckOptions.OpenStatefulSet
 var _ func(etcdrestore.CheckOptions) (*rest.Config, error) = etcdrestore.CheckOptions.RESTConfig
 var _ func(*etcdrestore.CheckOptions, context.Context, string) error = (*etcdrestore.CheckOptions).Run
 var _ func(etcdrestore.CheckOptions, string, ...any) = etcdrestore.CheckOptions.Say
+var _ = etcdrestore.CheckOptions.StatefulSetTarget
 var _ func(*etcdrestore.CheckOptions, context.Context, func(context.Context) (*proof.Report, error)) (*proof.Report, error) = (*etcdrestore.CheckOptions).Until
 var _ func(*etcdrestore.CheckOptions) error = (*etcdrestore.CheckOptions).Validate
 var _ func(etcdrestore.CheckOptions, string) func() = etcdrestore.CheckOptions.Waiting
 var _ func(etcdrestore.CheckOptions, ...string) string = etcdrestore.CheckOptions.Way
+var _ func(etcdrestore.CheckOptions, context.Context, []transport.Node) []transport.Node = etcdrestore.CheckOptions.WithoutAliases
 
 func _(ChoiceOptions etcdrestore.ChoiceOptions) {
 	_ = etcdrestore.ChoiceOptions{
@@ -121,8 +129,10 @@ func _(CleanupOptions etcdrestore.CleanupOptions) {
 	_ = is[bool](&CleanupOptions.Local)
 	_ = is[string](&CleanupOptions.NodeProgram)
 	_ = is[string](&CleanupOptions.HelperImage)
+	_ = CleanupOptions.StatefulSet
 	_ = CleanupOptions.Streams
 	_ = CleanupOptions.Pods
+	_ = is[time.Duration](&CleanupOptions.SurveyTimeout)
 }
 
 var _ func(etcdrestore.CleanupOptions, *pflag.FlagSet) = etcdrestore.CleanupOptions.AddFlags
@@ -131,28 +141,35 @@ var _ func(etcdrestore.CleanupOptions) (*pod.Cluster, error) = etcdrestore.Clean
 var _ func(etcdrestore.CleanupOptions, string) string = etcdrestore.CleanupOptions.Command
 var _ func(etcdrestore.CleanupOptions, context.Context) (*etcdrestore.Nodes, error) = etcdrestore.CleanupOptions.Connect
 var _ func(etcdrestore.CleanupOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = etcdrestore.CleanupOptions.ConnectPods
+var _ func(etcdrestore.CleanupOptions) bool = etcdrestore.CleanupOptions.HasKubeconfig
+var _ = etcdrestore.CleanupOptions.JobStates
 var _ func(etcdrestore.CleanupOptions, *etcdrestore.Nodes) = etcdrestore.CleanupOptions.Leave
 var _ = etcdrestore.CleanupOptions.NewRunProgress
 var _ = etcdrestore.CleanupOptions.NodeFlags
 var _ func(etcdrestore.CleanupOptions, string) = etcdrestore.CleanupOptions.Note
+var _ = etcdrestore.CleanupOptions.OpenStatefulSet
 var _ func(etcdrestore.CleanupOptions) (*rest.Config, error) = etcdrestore.CleanupOptions.RESTConfig
 var _ func(*etcdrestore.CleanupOptions, context.Context) error = (*etcdrestore.CleanupOptions).Run
 var _ func(etcdrestore.CleanupOptions, string, ...any) = etcdrestore.CleanupOptions.Say
+var _ = etcdrestore.CleanupOptions.StatefulSetTarget
 var _ func(etcdrestore.CleanupOptions) error = etcdrestore.CleanupOptions.Validate
 var _ func(etcdrestore.CleanupOptions, string) func() = etcdrestore.CleanupOptions.Waiting
 var _ func(etcdrestore.CleanupOptions, ...string) string = etcdrestore.CleanupOptions.Way
+var _ func(etcdrestore.CleanupOptions, context.Context, []transport.Node) []transport.Node = etcdrestore.CleanupOptions.WithoutAliases
 
 func _(ClusterOptions etcdrestore.ClusterOptions) {
 	_ = etcdrestore.ClusterOptions{
-		Options:     is[*etcdrestore.Options](&ClusterOptions.Options),
-		SSH:         is[[]string](&ClusterOptions.SSH),
-		SSHConfig:   is[string](&ClusterOptions.SSHConfig),
-		SSHSudo:     is[bool](&ClusterOptions.SSHSudo),
-		Local:       is[bool](&ClusterOptions.Local),
-		NodeProgram: is[string](&ClusterOptions.NodeProgram),
-		HelperImage: is[string](&ClusterOptions.HelperImage),
-		Streams:     ClusterOptions.Streams,
-		Pods:        ClusterOptions.Pods,
+		Options:       is[*etcdrestore.Options](&ClusterOptions.Options),
+		SSH:           is[[]string](&ClusterOptions.SSH),
+		SSHConfig:     is[string](&ClusterOptions.SSHConfig),
+		SSHSudo:       is[bool](&ClusterOptions.SSHSudo),
+		Local:         is[bool](&ClusterOptions.Local),
+		NodeProgram:   is[string](&ClusterOptions.NodeProgram),
+		HelperImage:   is[string](&ClusterOptions.HelperImage),
+		StatefulSet:   ClusterOptions.StatefulSet,
+		Streams:       ClusterOptions.Streams,
+		Pods:          ClusterOptions.Pods,
+		SurveyTimeout: is[time.Duration](&ClusterOptions.SurveyTimeout),
 	}
 	_ = is[*genericclioptions.ConfigFlags](&ClusterOptions.ConfigFlags)
 	_ = is[etcdrestore.Format](&ClusterOptions.Format)
@@ -163,6 +180,7 @@ func _(ClusterOptions etcdrestore.ClusterOptions) {
 }
 
 var _ func(*etcdrestore.ClusterOptions, *pflag.FlagSet) = (*etcdrestore.ClusterOptions).AddFlags
+var _ func(etcdrestore.ClusterOptions, error) error = etcdrestore.ClusterOptions.AimHint
 var _ func(etcdrestore.ClusterOptions, string) string = etcdrestore.ClusterOptions.Aimed
 var _ func(*etcdrestore.ClusterOptions, context.Context) (*topology.Kubernetes, error) = (*etcdrestore.ClusterOptions).AskKubernetes
 var _ func(*etcdrestore.ClusterOptions) (*pod.Cluster, error) = (*etcdrestore.ClusterOptions).Cluster
@@ -171,12 +189,15 @@ var _ func(*etcdrestore.ClusterOptions, string) string = (*etcdrestore.ClusterOp
 var _ func(*etcdrestore.ClusterOptions, context.Context) (*etcdrestore.Nodes, error) = (*etcdrestore.ClusterOptions).Connect
 var _ func(*etcdrestore.ClusterOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = (*etcdrestore.ClusterOptions).ConnectPods
 var _ func(etcdrestore.ClusterOptions) string = etcdrestore.ClusterOptions.Connection
+var _ func(*etcdrestore.ClusterOptions) bool = (*etcdrestore.ClusterOptions).HasKubeconfig
+var _ = (*etcdrestore.ClusterOptions).JobStates
 var _ func(*etcdrestore.ClusterOptions, *etcdrestore.Nodes) = (*etcdrestore.ClusterOptions).Leave
 var _ = etcdrestore.ClusterOptions.NewNodeProgress
 var _ = (*etcdrestore.ClusterOptions).NewRunProgress
 var _ = (*etcdrestore.ClusterOptions).NodeFlags
 var _ func(*etcdrestore.ClusterOptions, string) = (*etcdrestore.ClusterOptions).Note
 var _ = etcdrestore.ClusterOptions.OpenHosts
+var _ = (*etcdrestore.ClusterOptions).OpenStatefulSet
 var _ = etcdrestore.ClusterOptions.Print
 var _ = etcdrestore.ClusterOptions.PrintDone
 var _ func(*etcdrestore.ClusterOptions) (*rest.Config, error) = (*etcdrestore.ClusterOptions).RESTConfig
@@ -184,10 +205,12 @@ var _ func(etcdrestore.ClusterOptions, *pflag.FlagSet) error = etcdrestore.Clust
 var _ func(etcdrestore.ClusterOptions, *cobra.Command) error = etcdrestore.ClusterOptions.RegisterCompletion
 var _ = etcdrestore.ClusterOptions.Reporter
 var _ func(*etcdrestore.ClusterOptions, string, ...any) = (*etcdrestore.ClusterOptions).Say
+var _ = (*etcdrestore.ClusterOptions).StatefulSetTarget
 var _ = etcdrestore.ClusterOptions.TellRemembered
 var _ func(*etcdrestore.ClusterOptions) error = (*etcdrestore.ClusterOptions).Validate
 var _ func(*etcdrestore.ClusterOptions, string) func() = (*etcdrestore.ClusterOptions).Waiting
 var _ func(*etcdrestore.ClusterOptions, ...string) string = (*etcdrestore.ClusterOptions).Way
+var _ func(*etcdrestore.ClusterOptions, context.Context, []transport.Node) []transport.Node = (*etcdrestore.ClusterOptions).WithoutAliases
 
 func _(DiffOptions etcdrestore.DiffOptions) {
 	_ = etcdrestore.DiffOptions{
@@ -218,6 +241,7 @@ func _(DiffOptions etcdrestore.DiffOptions) {
 }
 
 var _ func(*etcdrestore.DiffOptions, *pflag.FlagSet) = (*etcdrestore.DiffOptions).AddFlags
+var _ func(etcdrestore.DiffOptions, error) error = etcdrestore.DiffOptions.AimHint
 var _ func(etcdrestore.DiffOptions, string) string = etcdrestore.DiffOptions.Aimed
 var _ = etcdrestore.DiffOptions.ClusterID
 var _ func(etcdrestore.DiffOptions) string = etcdrestore.DiffOptions.Connection
@@ -361,6 +385,7 @@ func _(NodeOptions etcdrestore.NodeOptions) {
 }
 
 var _ func(*etcdrestore.NodeOptions, *pflag.FlagSet) = (*etcdrestore.NodeOptions).AddFlags
+var _ func(etcdrestore.NodeOptions, error) error = etcdrestore.NodeOptions.AimHint
 var _ func(etcdrestore.NodeOptions, string) string = etcdrestore.NodeOptions.Aimed
 var _ = etcdrestore.NodeOptions.ClusterID
 var _ func(*etcdrestore.NodeOptions) node.Config = (*etcdrestore.NodeOptions).Config
@@ -588,13 +613,28 @@ var _ = etcdrestore.NodeWorkOptions.Verdict
 
 func _(Nodes etcdrestore.Nodes) {
 	_ = etcdrestore.Nodes{
-		All:    is[[]transport.Node](&Nodes.All),
-		Failed: is[[]etcdrestore.Unreached](&Nodes.Failed),
-		Why:    is[error](&Nodes.Why),
+		All:       is[[]transport.Node](&Nodes.All),
+		Failed:    is[[]etcdrestore.Unreached](&Nodes.Failed),
+		Why:       is[error](&Nodes.Why),
+		Set:       Nodes.Set,
+		HeadStart: Nodes.HeadStart,
 	}
 }
 
+var _ func(*etcdrestore.Nodes, *etcdrestore.Nodes) = (*etcdrestore.Nodes).Add
+var _ func(*etcdrestore.Nodes, context.Context, string, proof.Scope) (*proof.Report, error) = (*etcdrestore.Nodes).Check
+var _ func(*etcdrestore.Nodes, string, proof.Scope) func(context.Context) (*proof.Report, error) = (*etcdrestore.Nodes).Checker
+var _ = (*etcdrestore.Nodes).Clean
 var _ func(*etcdrestore.Nodes) error = (*etcdrestore.Nodes).Close
+var _ func(*etcdrestore.Nodes, context.Context, string) []proof.Facts = (*etcdrestore.Nodes).Facts
+var _ func(*etcdrestore.Nodes, context.Context, string) ([]proof.Facts, error) = (*etcdrestore.Nodes).FactsWithHashes
+var _ = (*etcdrestore.Nodes).FindSolo
+var _ func(*etcdrestore.Nodes, context.Context) *etcdrestore.Nodes = (*etcdrestore.Nodes).Hold
+var _ func(*etcdrestore.Nodes, context.Context) (string, error) = (*etcdrestore.Nodes).LastRestore
+var _ func(*etcdrestore.Nodes, context.Context, string) []string = (*etcdrestore.Nodes).LeftOut
+var _ func(*etcdrestore.Nodes, string) transport.Node = (*etcdrestore.Nodes).Named
+var _ func(*etcdrestore.Nodes, context.Context) bool = (*etcdrestore.Nodes).OnlyEtcd
+var _ func(*etcdrestore.Nodes) = (*etcdrestore.Nodes).Release
 
 func _(ObjectsOptions etcdrestore.ObjectsOptions) {
 	_ = etcdrestore.ObjectsOptions{
@@ -614,6 +654,7 @@ func _(ObjectsOptions etcdrestore.ObjectsOptions) {
 }
 
 var _ func(*etcdrestore.ObjectsOptions, *pflag.FlagSet) = (*etcdrestore.ObjectsOptions).AddFlags
+var _ func(etcdrestore.ObjectsOptions, error) error = etcdrestore.ObjectsOptions.AimHint
 var _ func(etcdrestore.ObjectsOptions, string) string = etcdrestore.ObjectsOptions.Aimed
 var _ = etcdrestore.ObjectsOptions.ClusterID
 var _ func(etcdrestore.ObjectsOptions) string = etcdrestore.ObjectsOptions.Connection
@@ -662,6 +703,7 @@ func _(Options etcdrestore.Options) {
 }
 
 var _ func(*etcdrestore.Options, *pflag.FlagSet) = (*etcdrestore.Options).AddFlags
+var _ func(*etcdrestore.Options, error) error = (*etcdrestore.Options).AimHint
 var _ func(*etcdrestore.Options, string) string = (*etcdrestore.Options).Aimed
 var _ = (*etcdrestore.Options).ClusterID
 var _ func(*etcdrestore.Options) string = (*etcdrestore.Options).Connection
@@ -702,8 +744,10 @@ func _(PlanOptions etcdrestore.PlanOptions) {
 	_ = is[bool](&PlanOptions.Local)
 	_ = is[string](&PlanOptions.NodeProgram)
 	_ = is[string](&PlanOptions.HelperImage)
+	_ = PlanOptions.StatefulSet
 	_ = PlanOptions.Streams
 	_ = PlanOptions.Pods
+	_ = is[time.Duration](&PlanOptions.SurveyTimeout)
 	_ = is[[]string](&PlanOptions.ExcludeNode)
 	_ = is[string](&PlanOptions.Members)
 }
@@ -715,16 +759,21 @@ var _ func(*etcdrestore.PlanOptions) (*pod.Cluster, error) = (*etcdrestore.PlanO
 var _ func(*etcdrestore.PlanOptions, string) string = (*etcdrestore.PlanOptions).Command
 var _ func(*etcdrestore.PlanOptions, context.Context) (*etcdrestore.Nodes, error) = (*etcdrestore.PlanOptions).Connect
 var _ func(*etcdrestore.PlanOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = (*etcdrestore.PlanOptions).ConnectPods
+var _ func(*etcdrestore.PlanOptions) bool = (*etcdrestore.PlanOptions).HasKubeconfig
+var _ = (*etcdrestore.PlanOptions).JobStates
 var _ func(*etcdrestore.PlanOptions, *etcdrestore.Nodes) = (*etcdrestore.PlanOptions).Leave
 var _ = (*etcdrestore.PlanOptions).NewRunProgress
 var _ = (*etcdrestore.PlanOptions).NodeFlags
 var _ func(*etcdrestore.PlanOptions, string) = (*etcdrestore.PlanOptions).Note
+var _ = (*etcdrestore.PlanOptions).OpenStatefulSet
 var _ func(*etcdrestore.PlanOptions) (*rest.Config, error) = (*etcdrestore.PlanOptions).RESTConfig
 var _ func(*etcdrestore.PlanOptions, context.Context) error = (*etcdrestore.PlanOptions).Run
 var _ func(*etcdrestore.PlanOptions, string, ...any) = (*etcdrestore.PlanOptions).Say
+var _ = (*etcdrestore.PlanOptions).StatefulSetTarget
 var _ func(*etcdrestore.PlanOptions) error = (*etcdrestore.PlanOptions).Validate
 var _ func(*etcdrestore.PlanOptions, string) func() = (*etcdrestore.PlanOptions).Waiting
 var _ func(*etcdrestore.PlanOptions, ...string) string = (*etcdrestore.PlanOptions).Way
+var _ func(*etcdrestore.PlanOptions, context.Context, []transport.Node) []transport.Node = (*etcdrestore.PlanOptions).WithoutAliases
 
 func _(PruneFlags etcdrestore.PruneFlags) {
 	_ = etcdrestore.PruneFlags{
@@ -747,8 +796,10 @@ func _(PruneOptions etcdrestore.PruneOptions) {
 	_ = is[bool](&PruneOptions.Local)
 	_ = is[string](&PruneOptions.NodeProgram)
 	_ = is[string](&PruneOptions.HelperImage)
+	_ = PruneOptions.StatefulSet
 	_ = PruneOptions.Streams
 	_ = PruneOptions.Pods
+	_ = is[time.Duration](&PruneOptions.SurveyTimeout)
 	_ = is[bool](&PruneOptions.All)
 	_ = is[bool](&PruneOptions.Yes)
 }
@@ -759,26 +810,32 @@ var _ func(etcdrestore.PruneOptions) (*pod.Cluster, error) = etcdrestore.PruneOp
 var _ func(etcdrestore.PruneOptions, string) string = etcdrestore.PruneOptions.Command
 var _ func(etcdrestore.PruneOptions, context.Context) (*etcdrestore.Nodes, error) = etcdrestore.PruneOptions.Connect
 var _ func(etcdrestore.PruneOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = etcdrestore.PruneOptions.ConnectPods
+var _ func(etcdrestore.PruneOptions) bool = etcdrestore.PruneOptions.HasKubeconfig
+var _ = etcdrestore.PruneOptions.JobStates
 var _ func(etcdrestore.PruneOptions, *etcdrestore.Nodes) = etcdrestore.PruneOptions.Leave
 var _ = etcdrestore.PruneOptions.NewRunProgress
 var _ = etcdrestore.PruneOptions.NodeFlags
 var _ func(etcdrestore.PruneOptions, string) = etcdrestore.PruneOptions.Note
+var _ = etcdrestore.PruneOptions.OpenStatefulSet
 var _ func(etcdrestore.PruneOptions) (*rest.Config, error) = etcdrestore.PruneOptions.RESTConfig
 var _ func(*etcdrestore.PruneOptions, context.Context, []string) error = (*etcdrestore.PruneOptions).Run
 var _ func(etcdrestore.PruneOptions, string, ...any) = etcdrestore.PruneOptions.Say
+var _ = etcdrestore.PruneOptions.StatefulSetTarget
 var _ func(etcdrestore.PruneOptions) error = etcdrestore.PruneOptions.Validate
 var _ func(etcdrestore.PruneOptions, string) func() = etcdrestore.PruneOptions.Waiting
 var _ func(etcdrestore.PruneOptions, ...string) string = etcdrestore.PruneOptions.Way
+var _ func(etcdrestore.PruneOptions, context.Context, []transport.Node) []transport.Node = etcdrestore.PruneOptions.WithoutAliases
 
 func _(RejoinOptions etcdrestore.RejoinOptions) {
 	_ = etcdrestore.RejoinOptions{
-		ClusterOptions: is[*etcdrestore.ClusterOptions](&RejoinOptions.ClusterOptions),
-		ClusterID:      is[string](&RejoinOptions.ClusterID),
-		Mode:           is[string](&RejoinOptions.Mode),
-		Sync:           is[time.Duration](&RejoinOptions.Sync),
-		More:           RejoinOptions.More,
-		DryRun:         is[bool](&RejoinOptions.DryRun),
-		Yes:            is[bool](&RejoinOptions.Yes),
+		ClusterOptions:  is[*etcdrestore.ClusterOptions](&RejoinOptions.ClusterOptions),
+		ClusterID:       is[string](&RejoinOptions.ClusterID),
+		Mode:            is[string](&RejoinOptions.Mode),
+		Sync:            is[time.Duration](&RejoinOptions.Sync),
+		More:            RejoinOptions.More,
+		DryRun:          is[bool](&RejoinOptions.DryRun),
+		Yes:             is[bool](&RejoinOptions.Yes),
+		IgnorePreflight: is[[]string](&RejoinOptions.IgnorePreflight),
 	}
 	_ = is[*etcdrestore.Options](&RejoinOptions.Options)
 	_ = is[[]string](&RejoinOptions.SSH)
@@ -787,8 +844,10 @@ func _(RejoinOptions etcdrestore.RejoinOptions) {
 	_ = is[bool](&RejoinOptions.Local)
 	_ = is[string](&RejoinOptions.NodeProgram)
 	_ = is[string](&RejoinOptions.HelperImage)
+	_ = RejoinOptions.StatefulSet
 	_ = RejoinOptions.Streams
 	_ = RejoinOptions.Pods
+	_ = is[time.Duration](&RejoinOptions.SurveyTimeout)
 }
 
 var _ func(*etcdrestore.RejoinOptions, *pflag.FlagSet) = (*etcdrestore.RejoinOptions).AddFlags
@@ -797,16 +856,21 @@ var _ func(etcdrestore.RejoinOptions) (*pod.Cluster, error) = etcdrestore.Rejoin
 var _ func(etcdrestore.RejoinOptions, string) string = etcdrestore.RejoinOptions.Command
 var _ func(etcdrestore.RejoinOptions, context.Context) (*etcdrestore.Nodes, error) = etcdrestore.RejoinOptions.Connect
 var _ func(etcdrestore.RejoinOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = etcdrestore.RejoinOptions.ConnectPods
+var _ func(etcdrestore.RejoinOptions) bool = etcdrestore.RejoinOptions.HasKubeconfig
+var _ = etcdrestore.RejoinOptions.JobStates
 var _ func(etcdrestore.RejoinOptions, *etcdrestore.Nodes) = etcdrestore.RejoinOptions.Leave
 var _ = etcdrestore.RejoinOptions.NewRunProgress
 var _ = etcdrestore.RejoinOptions.NodeFlags
 var _ func(etcdrestore.RejoinOptions, string) = etcdrestore.RejoinOptions.Note
+var _ = etcdrestore.RejoinOptions.OpenStatefulSet
 var _ func(etcdrestore.RejoinOptions) (*rest.Config, error) = etcdrestore.RejoinOptions.RESTConfig
 var _ func(*etcdrestore.RejoinOptions, context.Context, string) error = (*etcdrestore.RejoinOptions).Run
 var _ func(etcdrestore.RejoinOptions, string, ...any) = etcdrestore.RejoinOptions.Say
+var _ = etcdrestore.RejoinOptions.StatefulSetTarget
 var _ func(etcdrestore.RejoinOptions) error = etcdrestore.RejoinOptions.Validate
 var _ func(etcdrestore.RejoinOptions, string) func() = etcdrestore.RejoinOptions.Waiting
 var _ func(etcdrestore.RejoinOptions, ...string) string = etcdrestore.RejoinOptions.Way
+var _ func(etcdrestore.RejoinOptions, context.Context, []transport.Node) []transport.Node = etcdrestore.RejoinOptions.WithoutAliases
 
 func _(ReportOptions etcdrestore.ReportOptions) {
 	_ = etcdrestore.ReportOptions{
@@ -820,8 +884,10 @@ func _(ReportOptions etcdrestore.ReportOptions) {
 	_ = is[bool](&ReportOptions.Local)
 	_ = is[string](&ReportOptions.NodeProgram)
 	_ = is[string](&ReportOptions.HelperImage)
+	_ = ReportOptions.StatefulSet
 	_ = ReportOptions.Streams
 	_ = ReportOptions.Pods
+	_ = is[time.Duration](&ReportOptions.SurveyTimeout)
 }
 
 var _ func(*etcdrestore.ReportOptions, *pflag.FlagSet) = (*etcdrestore.ReportOptions).AddFlags
@@ -830,16 +896,21 @@ var _ func(etcdrestore.ReportOptions) (*pod.Cluster, error) = etcdrestore.Report
 var _ func(etcdrestore.ReportOptions, string) string = etcdrestore.ReportOptions.Command
 var _ func(etcdrestore.ReportOptions, context.Context) (*etcdrestore.Nodes, error) = etcdrestore.ReportOptions.Connect
 var _ func(etcdrestore.ReportOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = etcdrestore.ReportOptions.ConnectPods
+var _ func(etcdrestore.ReportOptions) bool = etcdrestore.ReportOptions.HasKubeconfig
+var _ = etcdrestore.ReportOptions.JobStates
 var _ func(etcdrestore.ReportOptions, *etcdrestore.Nodes) = etcdrestore.ReportOptions.Leave
 var _ = etcdrestore.ReportOptions.NewRunProgress
 var _ = etcdrestore.ReportOptions.NodeFlags
 var _ func(etcdrestore.ReportOptions, string) = etcdrestore.ReportOptions.Note
+var _ = etcdrestore.ReportOptions.OpenStatefulSet
 var _ func(etcdrestore.ReportOptions) (*rest.Config, error) = etcdrestore.ReportOptions.RESTConfig
 var _ func(*etcdrestore.ReportOptions, context.Context, string, string) error = (*etcdrestore.ReportOptions).Run
 var _ func(etcdrestore.ReportOptions, string, ...any) = etcdrestore.ReportOptions.Say
+var _ = etcdrestore.ReportOptions.StatefulSetTarget
 var _ func(etcdrestore.ReportOptions) error = etcdrestore.ReportOptions.Validate
 var _ func(etcdrestore.ReportOptions, string) func() = etcdrestore.ReportOptions.Waiting
 var _ func(etcdrestore.ReportOptions, ...string) string = etcdrestore.ReportOptions.Way
+var _ func(etcdrestore.ReportOptions, context.Context, []transport.Node) []transport.Node = etcdrestore.ReportOptions.WithoutAliases
 
 func _(ResumeOptions etcdrestore.ResumeOptions) {
 	_ = etcdrestore.ResumeOptions{
@@ -853,8 +924,10 @@ func _(ResumeOptions etcdrestore.ResumeOptions) {
 	_ = is[bool](&ResumeOptions.Local)
 	_ = is[string](&ResumeOptions.NodeProgram)
 	_ = is[string](&ResumeOptions.HelperImage)
+	_ = ResumeOptions.StatefulSet
 	_ = ResumeOptions.Streams
 	_ = ResumeOptions.Pods
+	_ = is[time.Duration](&ResumeOptions.SurveyTimeout)
 	_ = is[time.Duration](&ResumeOptions.Timeout)
 	_ = is[time.Duration](&ResumeOptions.Serve)
 	_ = is[time.Duration](&ResumeOptions.Grace)
@@ -869,16 +942,21 @@ var _ func(*etcdrestore.ResumeOptions) (*pod.Cluster, error) = (*etcdrestore.Res
 var _ func(*etcdrestore.ResumeOptions, string) string = (*etcdrestore.ResumeOptions).Command
 var _ func(*etcdrestore.ResumeOptions, context.Context) (*etcdrestore.Nodes, error) = (*etcdrestore.ResumeOptions).Connect
 var _ func(*etcdrestore.ResumeOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = (*etcdrestore.ResumeOptions).ConnectPods
+var _ func(*etcdrestore.ResumeOptions) bool = (*etcdrestore.ResumeOptions).HasKubeconfig
+var _ = (*etcdrestore.ResumeOptions).JobStates
 var _ func(*etcdrestore.ResumeOptions, *etcdrestore.Nodes) = (*etcdrestore.ResumeOptions).Leave
 var _ = (*etcdrestore.ResumeOptions).NewRunProgress
 var _ = (*etcdrestore.ResumeOptions).NodeFlags
 var _ func(*etcdrestore.ResumeOptions, string) = (*etcdrestore.ResumeOptions).Note
+var _ = (*etcdrestore.ResumeOptions).OpenStatefulSet
 var _ func(*etcdrestore.ResumeOptions) (*rest.Config, error) = (*etcdrestore.ResumeOptions).RESTConfig
 var _ func(*etcdrestore.ResumeOptions, context.Context, []string) error = (*etcdrestore.ResumeOptions).Run
 var _ func(*etcdrestore.ResumeOptions, string, ...any) = (*etcdrestore.ResumeOptions).Say
+var _ = (*etcdrestore.ResumeOptions).StatefulSetTarget
 var _ func(*etcdrestore.ResumeOptions) error = (*etcdrestore.ResumeOptions).Validate
 var _ func(*etcdrestore.ResumeOptions, string) func() = (*etcdrestore.ResumeOptions).Waiting
 var _ func(*etcdrestore.ResumeOptions, ...string) string = (*etcdrestore.ResumeOptions).Way
+var _ func(*etcdrestore.ResumeOptions, context.Context, []transport.Node) []transport.Node = (*etcdrestore.ResumeOptions).WithoutAliases
 
 func _(RollbackOptions etcdrestore.RollbackOptions) {
 	_ = etcdrestore.RollbackOptions{
@@ -941,6 +1019,7 @@ func _(RunPlan etcdrestore.RunPlan) {
 		NewData:     is[string](&RunPlan.NewData),
 		OldWAL:      is[string](&RunPlan.OldWAL),
 		NewWAL:      is[string](&RunPlan.NewWAL),
+		Aside:       is[string](&RunPlan.Aside),
 		Downgrade:   is[string](&RunPlan.Downgrade),
 		ManifestsOf: is[string](&RunPlan.ManifestsOf),
 	}
@@ -961,8 +1040,10 @@ func _(SaveOptions etcdrestore.SaveOptions) {
 	_ = is[bool](&SaveOptions.Local)
 	_ = is[string](&SaveOptions.NodeProgram)
 	_ = is[string](&SaveOptions.HelperImage)
+	_ = SaveOptions.StatefulSet
 	_ = SaveOptions.Streams
 	_ = SaveOptions.Pods
+	_ = is[time.Duration](&SaveOptions.SurveyTimeout)
 }
 
 var _ func(*etcdrestore.SaveOptions, *pflag.FlagSet) = (*etcdrestore.SaveOptions).AddFlags
@@ -971,16 +1052,21 @@ var _ func(*etcdrestore.SaveOptions) (*pod.Cluster, error) = (*etcdrestore.SaveO
 var _ func(*etcdrestore.SaveOptions, string) string = (*etcdrestore.SaveOptions).Command
 var _ func(*etcdrestore.SaveOptions, context.Context) (*etcdrestore.Nodes, error) = (*etcdrestore.SaveOptions).Connect
 var _ func(*etcdrestore.SaveOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = (*etcdrestore.SaveOptions).ConnectPods
+var _ func(*etcdrestore.SaveOptions) bool = (*etcdrestore.SaveOptions).HasKubeconfig
+var _ = (*etcdrestore.SaveOptions).JobStates
 var _ func(*etcdrestore.SaveOptions, *etcdrestore.Nodes) = (*etcdrestore.SaveOptions).Leave
 var _ = (*etcdrestore.SaveOptions).NewRunProgress
 var _ = (*etcdrestore.SaveOptions).NodeFlags
 var _ func(*etcdrestore.SaveOptions, string) = (*etcdrestore.SaveOptions).Note
+var _ = (*etcdrestore.SaveOptions).OpenStatefulSet
 var _ func(*etcdrestore.SaveOptions) (*rest.Config, error) = (*etcdrestore.SaveOptions).RESTConfig
 var _ func(*etcdrestore.SaveOptions, context.Context) error = (*etcdrestore.SaveOptions).Run
 var _ func(*etcdrestore.SaveOptions, string, ...any) = (*etcdrestore.SaveOptions).Say
+var _ = (*etcdrestore.SaveOptions).StatefulSetTarget
 var _ func(*etcdrestore.SaveOptions) error = (*etcdrestore.SaveOptions).Validate
 var _ func(*etcdrestore.SaveOptions, string) func() = (*etcdrestore.SaveOptions).Waiting
 var _ func(*etcdrestore.SaveOptions, ...string) string = (*etcdrestore.SaveOptions).Way
+var _ func(*etcdrestore.SaveOptions, context.Context, []transport.Node) []transport.Node = (*etcdrestore.SaveOptions).WithoutAliases
 
 func _(StatusOptions etcdrestore.StatusOptions) {
 	_ = etcdrestore.StatusOptions{
@@ -997,8 +1083,10 @@ func _(StatusOptions etcdrestore.StatusOptions) {
 	_ = is[bool](&StatusOptions.Local)
 	_ = is[string](&StatusOptions.NodeProgram)
 	_ = is[string](&StatusOptions.HelperImage)
+	_ = StatusOptions.StatefulSet
 	_ = StatusOptions.Streams
 	_ = StatusOptions.Pods
+	_ = is[time.Duration](&StatusOptions.SurveyTimeout)
 	_ = is[[]string](&StatusOptions.ExcludeNode)
 	_ = is[string](&StatusOptions.Members)
 }
@@ -1011,16 +1099,21 @@ var _ func(*etcdrestore.StatusOptions, string) string = (*etcdrestore.StatusOpti
 var _ func(*etcdrestore.StatusOptions, *topology.ControlPlane) []string = (*etcdrestore.StatusOptions).Commands
 var _ func(*etcdrestore.StatusOptions, context.Context) (*etcdrestore.Nodes, error) = (*etcdrestore.StatusOptions).Connect
 var _ func(*etcdrestore.StatusOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = (*etcdrestore.StatusOptions).ConnectPods
+var _ func(*etcdrestore.StatusOptions) bool = (*etcdrestore.StatusOptions).HasKubeconfig
+var _ = (*etcdrestore.StatusOptions).JobStates
 var _ func(*etcdrestore.StatusOptions, *etcdrestore.Nodes) = (*etcdrestore.StatusOptions).Leave
 var _ = (*etcdrestore.StatusOptions).NewRunProgress
 var _ = (*etcdrestore.StatusOptions).NodeFlags
 var _ func(*etcdrestore.StatusOptions, string) = (*etcdrestore.StatusOptions).Note
+var _ = (*etcdrestore.StatusOptions).OpenStatefulSet
 var _ func(*etcdrestore.StatusOptions) (*rest.Config, error) = (*etcdrestore.StatusOptions).RESTConfig
 var _ func(*etcdrestore.StatusOptions, context.Context) error = (*etcdrestore.StatusOptions).Run
 var _ func(*etcdrestore.StatusOptions, string, ...any) = (*etcdrestore.StatusOptions).Say
+var _ = (*etcdrestore.StatusOptions).StatefulSetTarget
 var _ func(*etcdrestore.StatusOptions) error = (*etcdrestore.StatusOptions).Validate
 var _ func(*etcdrestore.StatusOptions, string) func() = (*etcdrestore.StatusOptions).Waiting
 var _ func(*etcdrestore.StatusOptions, ...string) string = (*etcdrestore.StatusOptions).Way
+var _ func(*etcdrestore.StatusOptions, context.Context, []transport.Node) []transport.Node = (*etcdrestore.StatusOptions).WithoutAliases
 
 func _(Streams etcdrestore.Streams) {
 	_ = etcdrestore.Streams{

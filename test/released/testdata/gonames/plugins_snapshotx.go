@@ -70,8 +70,9 @@ var _ func(*snapshotx.ArchiveOptions) error = (*snapshotx.ArchiveOptions).Valida
 
 func _(BumpValue snapshotx.BumpValue) {
 	_ = snapshotx.BumpValue{
-		Auto: is[bool](&BumpValue.Auto),
-		By:   is[uint64](&BumpValue.By),
+		Auto:  is[bool](&BumpValue.Auto),
+		Short: is[bool](&BumpValue.Short),
+		By:    is[uint64](&BumpValue.By),
 	}
 }
 
