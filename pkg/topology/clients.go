@@ -138,6 +138,13 @@ func (c *ControlPlane) endpoints() (count int) {
 // clientsOnly is the verdict if control-plane nodes have answered, but no host of etcd.
 func (c *ControlPlane) clientsOnly() {
 	v := &c.Verdict
+	serves := slices.ContainsFunc(c.clients, func(n Node) bool { return n.Report != nil && n.Report.Health.Serves })
+	if c.allNew() && serves {
+		v.State = StateUnknown
+		v.Message = "There is no etcd on " + enumerate(c.names()) +
+			", but the etcd of the API servers serves: ask its hosts with --ssh."
+		return
+	}
 	if c.allNew() {
 		v.State, v.Message = StateLost, "The hosts of etcd answer, but have neither etcd nor its data. Install etcd there again, and restore an archive or a snapshot."
 		c.step(DoNote, "", "install etcd on "+enumerate(c.names())+", with its certificates, then")

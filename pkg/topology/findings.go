@@ -329,15 +329,15 @@ func (c *ControlPlane) findNames(n *Node) {
 	if configured && known && n.Report.Data.Path != k.DataDir {
 		c.add(DataDirDiffers, n, false, "", "kubeadm's configuration has etcd's data in %s, but the manifest on %s has it in %s", k.DataDir, n.Name, n.Report.Data.Path)
 		if datadir.Strays(k.DataDir, n.Report.Data.Path) {
-			c.Findings[len(c.Findings)-1].steps = []Step{c.agree(n)}
+			c.Findings[len(c.Findings)-1].steps = c.agree(n)
 		}
 	}
 }
 
-// agree returns the step after which the node and kubeadm's configuration name the same directory. If
+// agree returns the steps after which the node and kubeadm's configuration name the same directory. If
 // other members have their data in the configured directory, the data of this node moves there, which
 // requires a quorum without it.
-func (c *ControlPlane) agree(n *Node) Step {
+func (c *ControlPlane) agree(n *Node) []Step {
 	voters, others, right := 0, 0, false
 	for i := range c.Nodes {
 		o := &c.Nodes[i]
@@ -352,11 +352,16 @@ func (c *ControlPlane) agree(n *Node) Step {
 	}
 	switch {
 	case !right || n.Report.Data.WALPath != "":
-		return c.kubectlStep("-n kube-system edit configmap kubeadm-config")
+		return []Step{
+			{Do: DoNote, Arg: "set etcd.local.dataDir to " + n.Report.Data.Path},
+			c.kubectlStep("-n kube-system edit configmap kubeadm-config"),
+		}
 	case others > voters/2:
-		return Step{Do: DoRejoin, Node: n.Name}
+		return []Step{{Do: DoRejoin, Node: n.Name}}
 	}
-	return Step{Do: DoNote, Arg: "join another control-plane node first: with that, rejoin can move the data of " + n.Name}
+	return []Step{{
+		Do: DoNote, Arg: "join another control-plane node first: with that, rejoin can move the data of " + n.Name,
+	}}
 }
 
 // findSameMember finds nodes with the data of the same member, such as a cloned machine.

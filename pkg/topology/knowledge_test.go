@@ -175,7 +175,7 @@ func requireVague(t *testing.T, w *world, whole topology.Verdict, part topology.
 	}
 	if part.Kubernetes == nil && w.onlyNewAreAsked() {
 		// The loss of all machines has the same facts. rebuild asks the old members itself: see TestCheckGone.
-		if !strings.Contains(v.Message, "If all control-plane machines are lost") {
+		if v.State != topology.StateUnknown || !strings.Contains(v.Message, "If all control-plane machines are lost") {
 			wrong("the advice does not name its condition")
 		}
 		return

@@ -293,7 +293,10 @@ func TestVerdict(t *testing.T) {
 		},
 		"kubeadm's configuration has the directory before a restore": {
 			three(func(input *topology.Input) { input.Kubernetes.DataDir = "/var/lib/etcd-restored-20200101T000000Z-aaaa" }), topology.StateDegraded, "Fix the remaining problems.",
-			[]topology.Step{{Do: topology.DoElsewhere, Arg: "kubectl -n kube-system edit configmap kubeadm-config"}},
+			[]topology.Step{
+				{Do: topology.DoNote, Arg: "set etcd.local.dataDir to /var/lib/etcd"},
+				{Do: topology.DoElsewhere, Arg: "kubectl -n kube-system edit configmap kubeadm-config"},
+			},
 		},
 		"one node has the directory of a restore, and the others that of kubeadm's configuration": {
 			three(on(1, func(r *topology.Report) { r.Data.Path = "/var/lib/etcd-restored-20200101T000000Z-aaaa" })), topology.StateDegraded, "Fix the remaining problems.",
@@ -434,7 +437,8 @@ func TestVerdict(t *testing.T) {
 				for i, a := range input.Answers {
 					input.Answers[i] = topology.Answer{Host: a.Host, Err: topology.ErrBare}
 				}
-			}), topology.StateLost, "have no control plane", []topology.Step{{Do: topology.DoRebuild}},
+			}), topology.StateUnknown, "have no control plane",
+			[]topology.Step{{Do: topology.DoNote, Arg: "if all control-plane machines are lost"}, {Do: topology.DoRebuild}},
 		},
 		"nobody": {topology.Input{Time: topologytest.Noon, Err: errors.New("no way")}, topology.StateUnknown, "No node answered: no way.", nil},
 		"snapshot of another cluster": {

@@ -228,9 +228,8 @@ func (c *ControlPlane) unseen() bool {
 	case reports == 0 && c.Kubernetes != nil && c.Kubernetes.outside:
 		v.State, v.Message = StateUnknown, "The API server answers, but does not run on a node of the cluster: ask its machines over ssh."
 		c.step(DoAsk, "", "")
-	case c.Kubernetes == nil && c.allNew():
-		v.State, v.Message = StateLost, "The machines answer, but have no control plane. If all control-plane machines are lost, rebuild the control plane on these, from an archive or a snapshot."
-		c.step(DoRebuild, "", "")
+	case reports == 0 && len(c.newMachines()) > 0:
+		c.onlyNewMachines()
 	case reports == 0:
 		v.State, v.Message = StateUnknown, "No node answered"
 		if c.noAnswers != nil {
@@ -249,6 +248,10 @@ func (c *ControlPlane) unseen() bool {
 func (c *ControlPlane) memberless() bool {
 	if c.Verdict.Voters > 0 {
 		return false
+	}
+	if !slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.Report != nil && !n.isNew() }) {
+		c.onlyNewMachines()
+		return true
 	}
 	c.Verdict.State, c.Verdict.Message = StateDown, "etcd is down, and its members are unknown."
 	c.step(DoPlan, "", c.leastLossy())
@@ -297,9 +300,4 @@ func plural(n int, one, many string) string {
 		return one
 	}
 	return many
-}
-
-// allNew reports whether all machines have no control plane.
-func (c *ControlPlane) allNew() bool {
-	return len(c.Nodes) > 0 && !slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.State != Bare })
 }

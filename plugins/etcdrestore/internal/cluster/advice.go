@@ -128,7 +128,9 @@ func (o advice) command(plane *topology.ControlPlane, s topology.Step, saved str
 
 // anyAnswered reports whether any node has answered.
 func anyAnswered(plane *topology.ControlPlane) bool {
-	return slices.ContainsFunc(plane.Nodes, func(n topology.Node) bool { return n.Report != nil })
+	return slices.ContainsFunc(plane.Nodes, func(n topology.Node) bool {
+		return n.Report != nil || n.State == topology.Bare
+	})
 }
 
 // overSSH returns the flags for a connection to the nodes, and to other hosts, over ssh.

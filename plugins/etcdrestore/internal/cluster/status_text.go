@@ -227,7 +227,7 @@ func kubeletWord(r *topology.Report) string {
 func (s clusterStatus) apiServer(n *topology.Node) string {
 	r := n.Report
 	etcdFails := n.State != topology.Serving && n.State != topology.NoEtcd
-	noAnswer := s.Kubernetes == nil && s.KubernetesErr != ""
+	noAnswer := s.Kubernetes == nil && s.KubernetesErr != "" && r.APIServer.Ready == nil
 	for _, c := range r.Manifests.Components {
 		switch {
 		case c.Name != "kube-apiserver":
