@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"path"
 
 	corev1 "k8s.io/api/core/v1"
@@ -21,9 +22,9 @@ import (
 // node.
 var ErrOrigin = errors.New("snapshot of another cluster")
 
-// firstRecords is the number of records in which the namespace kube-system is searched. An API server
-// writes it among its first hundred objects.
-const firstRecords = 20_000
+// allRecords makes the search for the namespace kube-system read until it is found. It is usually among the first
+// hundred records, but after a change and a compaction, it follows all older objects.
+const allRecords = math.MaxInt
 
 // snapshotOrigin compares the UID of the namespace kube-system in the snapshot with the one in the old
 // data. This namespace is created once per cluster, so its UID identifies the cluster. IDs of etcd do
@@ -47,11 +48,7 @@ func (s *subject) snapshotOrigin(ctx context.Context) []Finding {
 	if s.Facts.Live.Emptied {
 		return skip("the data of the cluster is gone from etcd, which has started an empty cluster")
 	}
-	var ours string
-	err = snapshot.Peek(ctx, datadir.DBPath(s.Facts.Data.Dir.Local), func(f *snapshot.File) error {
-		ours, err = s.clusterUID(ctx, f)
-		return err
-	})
+	ours, err := s.oldUID(ctx)
 	if err != nil {
 		return skip("the old data does not show which cluster it is from")
 	}
@@ -60,6 +57,26 @@ func (s *subject) snapshotOrigin(ctx context.Context) []Finding {
 			"use a snapshot of this cluster: nodes, certificates and tokens of another would not match"))
 	}
 	return nil
+}
+
+// oldUID returns the UID of the namespace kube-system in the old data. A running etcd may commit during each search of
+// a large database. A UID does not change, so it also counts if two such searches agree.
+func (s *subject) oldUID(ctx context.Context) (uid string, err error) {
+	agreed := false
+	err = snapshot.Peek(ctx, datadir.DBPath(s.Facts.Data.Dir.Local), func(f *snapshot.File) error {
+		if agreed {
+			return nil
+		}
+		found, err := s.clusterUID(ctx, f)
+		if err == nil {
+			uid, agreed = found, found == uid
+		}
+		return err
+	})
+	if agreed {
+		return uid, nil
+	}
+	return uid, err
 }
 
 // errAgain is returned if a snapshot cannot be read that could be read before.
@@ -86,7 +103,7 @@ func (s *subject) clusterUID(ctx context.Context, f *snapshot.File) (string, err
 		return "", err
 	}
 	key := systemKey(s.prefix())
-	value, found, err := view.First(ctx, key, firstRecords)
+	value, found, err := view.First(ctx, key, allRecords)
 	if err != nil {
 		return "", err
 	}
@@ -166,7 +183,7 @@ func ExcerptOf(ctx context.Context, f *snapshot.File) (*Excerpt, error) {
 	if e.Samples, err = encryptioncheck.Take(ctx, view); err != nil {
 		return nil, err
 	}
-	e.Namespace, _, err = view.First(ctx, systemKey(e.Samples.Prefix), firstRecords)
+	e.Namespace, _, err = view.First(ctx, systemKey(e.Samples.Prefix), allRecords)
 	return e, err
 }
 
