@@ -233,12 +233,13 @@ type Sample struct {
 	Value    []byte `json:"value"`
 }
 
-// maxSamples limits the total size of all samples, in bytes.
+// maxSamples limits the total size of all samples, in bytes. Half of it is reserved for the first sample of each
+// group, so that large values with one key do not hide that older values need another key.
 const maxSamples = 500_000
 
 // Take returns samples of a database.
 func Take(ctx context.Context, view *keyspace.View) (*Samples, error) {
-	s, size, seen := &Samples{}, 0, map[groupKey]int{}
+	s, size, seen, sampled := &Samples{}, 0, map[groupKey]int{}, map[groupKey]bool{}
 	prefix, _, err := walk(ctx, view, Options{}, func(resource string, key, value []byte) {
 		stored, encrypted := encryption.Parse(value)
 		group := groupKey{resource, stored}
@@ -249,10 +250,14 @@ func Take(ctx context.Context, view *keyspace.View) (*Samples, error) {
 			value = value[:min(len(value), 16)]
 		}
 		n := seen[group]
-		isDue := bits.OnesCount(uint(n)) == 1 && (n <= 1 || encrypted)
-		if !isDue || size+len(key)+len(value) > maxSamples {
+		isDue, limit := n > 0, maxSamples
+		if sampled[group] {
+			isDue, limit = encrypted && bits.OnesCount(uint(n)) == 1, maxSamples/2
+		}
+		if !isDue || size+len(key)+len(value) > limit {
 			return
 		}
+		sampled[group] = true
 		size += len(key) + len(value)
 		s.Values = append(s.Values, Sample{resource, bytes.Clone(key), bytes.Clone(value)})
 	})

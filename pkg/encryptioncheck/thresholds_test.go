@@ -1,0 +1,49 @@
+package encryptioncheck
+
+import (
+	"bytes"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+)
+
+// TestSamplesOfLargeValues checks that large values do not hide a key that only older values need.
+func TestSamplesOfLargeValues(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct{ older, newer []int }{ // sizes of the values
+		"small values":                    {[]int{100}, []int{100, 100}},
+		"the newer key fills the samples": {[]int{30_000}, slices.Repeat([]int{maxSamples/4 - 1000}, 8)},
+		"the first samples do not fit":    {[]int{100, maxSamples, maxSamples}, []int{100}},
+	} {
+		var values []fixture.Value
+		for key, sizes := range [][]int{tc.older, tc.newer} {
+			for _, size := range sizes {
+				values = append(values, fixture.Value{
+					Key:   fmt.Sprint("/registry/secrets/shop/", len(values)),
+					Value: append(fmt.Appendf(nil, "k8s:enc:aescbc:v1:key%d:", key), make([]byte, size)...),
+				})
+			}
+		}
+		path := filepath.Join(t.TempDir(), "snapshot.db")
+		kit.Must(t, fixture.Write(path, fixture.Options{Keys: 60, Bytes: 100_000, UID: "1", Also: values}))
+		f, err := snapshot.Open(path)
+		kit.Must(t, err)
+		view, err := f.Keyspace()
+		kit.Must(t, err)
+		samples, err := Take(t.Context(), view)
+		kit.Must(t, err, f.Close())
+		var all []byte
+		for _, s := range samples.Values {
+			all = slices.Concat(all, s.Key, s.Value)
+		}
+		older, newer := bytes.Contains(all, []byte(":key0:")), bytes.Contains(all, []byte(":key1:"))
+		if !older || !newer || len(all) > maxSamples {
+			t.Errorf("%s: %d bytes, with the older key: %t, with the newer key: %t", name, len(all), older, newer)
+		}
+	}
+}
