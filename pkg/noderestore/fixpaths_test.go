@@ -29,6 +29,7 @@ func TestRewriter(t *testing.T) {
 		"another comment": {head: "# Ask before you change it.\n", want: ModeManifest},
 		"a kubeconfig":    {file: "admin.conf", text: "kind: Config\n", want: ModeManifest},
 		"kubespray":       {file: "kubeadm-config.yaml", text: config, want: ModeSwap},
+		"a large file":    {file: "dump.yaml", text: config + strings.Repeat("#", 1<<20), want: ModeManifest},
 		"line ends":       {file: "cluster.yml", text: strings.ReplaceAll(config, "\n", "\r\n"), want: ModeSwap},
 		"Ansible":         {head: "# Ansible managed\n", want: ModeSwap},
 		"Puppet":          {head: "# This file is managed by Puppet. DO NOT EDIT.\n", want: ModeSwap},

@@ -167,6 +167,9 @@ func TestEvaluate(t *testing.T) {
 		"a lease of old":           {change: func(f []Facts) { f[0].API.Controllers[1].Renewed = noon.Add(-time.Hour) }, failed: "Controllers", says: "before the restore"},
 		"a node is not ready":      {change: func(f []Facts) { f[0].API.Nodes[1] = apiserver.Node{Name: "cp2", Message: "stopped posting"} }, failed: "Nodes", says: "cp2: stopped posting"},
 		"a kubelet is silent":      {change: func(f []Facts) { f[0].API.Kubelets[1].Renewed = noon.Add(-2 * time.Minute) }, failed: "Nodes"},
+		"a pod has run for hours": {change: func(f []Facts) {
+			f[0].API.Helpers = []apiserver.Pod{{Name: "p", Phase: "Running", Created: noon.Add(-2 * time.Hour)}}
+		}, failed: "Leftovers"},
 		"a clock is behind": {change: func(f []Facts) {
 			then := noon.Add(-5 * time.Minute)
 			f[2].Time = then

@@ -17,8 +17,15 @@ const reserveLimit = 1 << 30
 // less than 5 % of the inodes are free, and math.MaxInt64 if the size of the file system is not known.
 func Spare(path string) int64 {
 	s, err := usage(existing(path))
+	if err != nil {
+		return math.MaxInt64
+	}
+	return s.spare()
+}
+
+func (s space) spare() int64 {
 	switch {
-	case err != nil || s.total == 0:
+	case s.total == 0:
 		return math.MaxInt64
 	case s.inodes > 0 && s.freeInodes < s.inodes/20:
 		return 0

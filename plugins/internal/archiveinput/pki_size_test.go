@@ -1,0 +1,19 @@
+package archiveinput
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+)
+
+func TestPackTooMuch(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "ca.crt")
+	kit.Must(t, os.WriteFile(file, nil, 0o600), os.Truncate(file, maxPKI+1))
+	if _, err := Pack(filepath.Dir(file)); err == nil || !strings.Contains(err.Error(), "more than 64 MB") {
+		t.Errorf("got %v", err)
+	}
+}
