@@ -20,6 +20,8 @@ const Timeout = 30 * time.Second
 type Fleet struct {
 	*Nodes
 	Workstation
+
+	OnSurvey func(*topology.ControlPlane) // receives the result of each survey; may be nil
 }
 
 // Workstation gives procedures the API server and the terminal of the user.

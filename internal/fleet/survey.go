@@ -59,6 +59,9 @@ func (f *Fleet) survey(ctx context.Context, requests *HeadStart, r SurveyRequest
 		return nil, err
 	}
 	plane, err := topology.New(in, r.Choice)
+	if err == nil && f.OnSurvey != nil {
+		f.OnSurvey(plane)
+	}
 	if err != nil || !r.Compare {
 		return plane, err
 	}

@@ -151,7 +151,7 @@ a command, the program shows where you are and what to run next.
 	command.Group(root)
 	showPlace(root, streams, opts)
 	root.SetIn(streams.In)
-	root.SetOut(iostreams.Words(streams.Out))
+	root.SetOut(streams.Out) // help has no secrets, and shells read the completions
 	root.SetErr(streams.ErrOut)
 	opts.AddFlags(root.PersistentFlags())
 	command.Must(opts.RegisterCompletion(root))

@@ -5,11 +5,13 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
 
+	"github.com/etcd-restore/etcd-restore/internal/podmember"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/secret/secrettest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -54,4 +56,35 @@ func TestSecrets(t *testing.T) {
 		Run(t.Context(), cli.Streams{In: strings.NewReader(""), Out: &out, ErrOut: &out}, args)
 		return out.String()
 	})
+}
+
+// TestNamesLikeSecrets gives a work pod variables that resemble its names. Its output must have the exact names.
+//
+// It is not parallel, because it changes the environment.
+func TestNamesLikeSecrets(t *testing.T) {
+	const name, peer = "prod-cluster-etcd-0", "http://127.80.80.80:1"
+	data := filepath.Join(t.TempDir(), "bitnami", "etcd", "data")
+	for variable, value := range map[string]string{
+		podmember.VarPod: name, "ETCD_NAME": name, "ETCD_DATA_DIR": data,
+		"ETCD_INITIAL_ADVERTISE_PEER_URLS": peer, "ETCD_ADVERTISE_CLIENT_URLS": peer,
+		"ETCD_INITIAL_CLUSTER_TOKEN": "etcd-cluster-k8s", "ETCD_AUTH_TOKEN": "jwt,priv-key=/opt/bitnami/etcd/jwt.pem",
+		"ETCD_ROOT_PASSWORD": "prod-cluster-7Hq2", "AUTH_SERVICE_HOST": "127.80.80.81", "A_KEY": "bitnami/etcd",
+		"B_KEY": "COMPREPLY",
+	} {
+		t.Setenv(variable, value)
+	}
+	for line, want := range map[string][]string{
+		"node status":         {name, peer, data},
+		"node status -o json": {name, peer, data},
+		"node status -o yaml": {name, peer, data},
+		"completion bash":     {"COMPREPLY"},
+	} {
+		var out bytes.Buffer
+		Run(t.Context(), cli.Streams{In: strings.NewReader(""), Out: &out, ErrOut: &out}, strings.Fields(line))
+		got := out.String()
+		lacks := func(text string) bool { return !strings.Contains(got, text) }
+		if slices.ContainsFunc(want, lacks) || !lacks("***") || !lacks("7Hq2") {
+			t.Errorf("%s:\n%s", line, got)
+		}
+	}
 }

@@ -2,7 +2,6 @@ package snapshotx
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -25,6 +24,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -151,9 +151,7 @@ func (l *archiveLog) logLine(event string, text string, facts map[string]any) {
 		return
 	}
 	facts["event"], facts["time"] = event, now.UTC()
-	if line, err := json.Marshal(facts); err == nil {
-		fmt.Fprintf(l.w, "%s\n", output.CleanJSON(line))
-	}
+	_ = output.WriteJSON(l.w, facts) // the archiver continues without its log
 }
 
 // Follow is called when the archiver has connected to a member: at the start, and again after each error.
@@ -353,6 +351,7 @@ func (l *archiveLog) Trouble(err error) {
 	if hint := output.HintOf(err); hint != "" {
 		text += "; " + hint
 	}
+	text = string(iostreams.MaskOf(l.w).Hide([]byte(text))) // the readers of the status do not know the secrets
 	if errors.Is(err, archiver.ErrOther) {
 		text = archiverstatus.Never + text
 	}

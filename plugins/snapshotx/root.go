@@ -97,7 +97,7 @@ environment variable ETCDCTL_<FLAG>.
 	command.Prepare(root)
 	command.Group(root)
 	root.SetIn(streams.In)
-	root.SetOut(iostreams.Words(streams.Out))
+	root.SetOut(streams.Out) // help has no secrets, and shells read the completions
 	root.SetErr(streams.ErrOut)
 	opts.AddFlags(root.PersistentFlags())
 	acceptIgnored(root.PersistentFlags())

@@ -2,34 +2,75 @@ package iostreams
 
 import "io"
 
+// Mask hides secrets.
+type Mask interface {
+	// Hide returns a text without secrets.
+	Hide(text []byte) []byte
+	// HideInJSON returns JSON without secrets in its free text. Names, paths and URLs stay exact.
+	HideInJSON(document []byte) []byte
+	// Publish declares that the names, paths and URLs in the JSON of a value are not secret.
+	Publish(value any)
+}
+
+// Masked returns streams that hide secrets. Out writes data unchanged: only text written to its [Words] is masked.
+func Masked(s Streams, m Mask) Streams {
+	s.Out = keep(s.Out, filter{w: s.Out, change: m.Hide, mask: m, data: true})
+	s.ErrOut = keep(s.ErrOut, filter{w: s.ErrOut, change: m.Hide, mask: m})
+	return s
+}
+
 // Filter returns a writer that changes each text before it writes it to w. If w is a terminal, the result
 // is also recognized as one.
 func Filter(w io.Writer, change func([]byte) []byte) io.Writer {
 	return keep(w, filter{w: w, change: change})
 }
 
-// FilterWords returns a writer that changes text but writes data unchanged. Only text written to [Words] of
-// the result is recognized as text.
-func FilterWords(w io.Writer, change func([]byte) []byte) io.Writer {
-	return keep(w, filter{w: w, change: change, data: true})
+// Words returns the writer for text that people read.
+func Words(w io.Writer) io.Writer { return forData(w, false) }
+
+// Data returns the writer for output that programs read. No mask changes it.
+func Data(w io.Writer) io.Writer { return forData(w, true) }
+
+func forData(w io.Writer, data bool) io.Writer {
+	outer, ok := w.(filtered)
+	if !ok {
+		return w
+	}
+	f := outer.outermost()
+	f.w, f.data = forData(f.w, data), data && f.mask != nil
+	return keep(w, f)
 }
 
-// Words returns the writer for text, such as messages and JSON, as opposed to data, such as the content of
-// a file.
-func Words(w io.Writer) io.Writer {
-	if f, ok := w.(interface{ words() filter }); ok {
-		return keep(w, f.words())
+// MaskOf returns the mask of a stream. If it has none, the result hides nothing.
+func MaskOf(w io.Writer) Mask {
+	outer, ok := w.(filtered)
+	if !ok {
+		return noMask{}
 	}
-	return w
+	f := outer.outermost()
+	if f.mask != nil {
+		return f.mask
+	}
+	return MaskOf(f.w)
 }
+
+type noMask struct{}
+
+func (noMask) Hide(text []byte) []byte           { return text }
+func (noMask) HideInJSON(document []byte) []byte { return document }
+func (noMask) Publish(any)                       {}
+
+// filtered is a writer with at least one filter.
+type filtered interface{ outermost() filter }
 
 type filter struct {
 	w      io.Writer
 	change func([]byte) []byte
+	mask   Mask // nil if change does not hide secrets
 	data   bool // true: write unchanged
 }
 
-func (f filter) words() filter { return filter{w: Words(f.w), change: f.change} }
+func (f filter) outermost() filter { return f }
 
 func (f filter) Write(p []byte) (int, error) {
 	text := p

@@ -1,7 +1,6 @@
 package output
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -83,14 +82,9 @@ func ErrorJSON(w io.Writer, err error, code int) {
 		err = reason.Default(err, reason.NoSuchFile)
 	}
 	reasons := reason.All(err)
-	line, marshalErr := json.Marshal(exitError{
+	_ = WriteJSON(w, exitError{ // no other stream could report a failure
 		MessageType: "exit_error", Code: code, Message: err.Error(), Hint: HintOf(err), Reason: reasons[0], Causes: reasons[1:],
 	})
-	if marshalErr != nil { // impossible for strings and an int
-		Error(w, err)
-		return
-	}
-	fmt.Fprintf(w, "%s\n", CleanJSON(line))
 }
 
 func cleanLines(s string) string {

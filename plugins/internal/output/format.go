@@ -4,7 +4,6 @@ package output
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -76,15 +75,12 @@ type Result struct {
 
 // Print writes the result in the given format.
 func (r Result) Print(w io.Writer, format Format) error {
+	if format == JSON {
+		return WriteJSON(w, r.JSON)
+	}
+	Publish(w, r.JSON)
 	w = iostreams.Words(w)
 	switch format {
-	case JSON:
-		text, err := json.Marshal(r.JSON)
-		if err != nil {
-			return err
-		}
-		_, err = fmt.Fprintf(w, "%s\n", CleanJSON(text))
-		return err
 	case Fields:
 		return r.printFields(w)
 	case Table:

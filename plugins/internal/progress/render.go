@@ -1,7 +1,6 @@
 package progress
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"strings"
@@ -78,7 +77,7 @@ func (j *jsonLines) finish(s state) { j.write("finished", s) }
 
 func (j *jsonLines) write(messageType string, s state) {
 	// The operation continues even if its progress cannot be written.
-	_ = json.NewEncoder(j.w).Encode(statusLine{
+	_ = output.WriteJSON(j.w, statusLine{
 		MessageType:    messageType,
 		What:           s.what,
 		Done:           s.done,

@@ -1,13 +1,13 @@
 package secret
 
 import (
-	"bytes"
 	"encoding/json"
 	"net/url"
 	"os"
-	"regexp"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode"
 	"unicode/utf8"
 
@@ -20,35 +20,40 @@ import (
 // size is the number of consecutive characters that identify a secret. Shorter parts can occur in any text.
 const size = 8
 
+// stars replaces a secret.
+const stars = "***"
+
 // Mask hides secrets in printed text. It also finds parts of them, and secrets that were quoted, escaped or
 // wrapped.
 type Mask struct {
-	pieces map[string]struct{} // all substrings of secrets with size bytes
+	wholes []string            // the secrets in all their forms, squeezed; without those in words
+	pieces map[string]struct{} // all substrings of wholes with size bytes
 	words  []string            // secrets that are shorter than size
-	places []string            // paths and URLs that are not secret
 	manual string
+
+	mu     sync.Mutex
+	public map[string]struct{} // names, paths and URLs that resemble a secret, and are not secret
 }
 
 // Guard returns a mask, and streams that hide the secrets that the mask learns later. Data that is written
 // to Out is not changed: see [iostreams.Words].
 func Guard(streams iostreams.Streams) (*Mask, iostreams.Streams) {
-	m := &Mask{pieces: map[string]struct{}{}}
-	streams.Out, streams.ErrOut = iostreams.FilterWords(streams.Out, m.Hide), iostreams.Filter(streams.ErrOut, m.Hide)
-	return m, streams
+	m := &Mask{pieces: map[string]struct{}{}, public: map[string]struct{}{}}
+	return m, iostreams.Masked(streams, m)
 }
 
 // Learn adds the secrets in a command line and in the environment.
 func (m *Mask) Learn(root *cobra.Command, line []string) {
 	secrets, open := separate(root, line)
-	for _, s := range append(secrets, inEnvironment(root, os.Environ())...) {
+	secretVariables, openVariables := inEnvironment(root, os.Environ())
+	for _, s := range append(secrets, secretVariables...) {
 		if s != "" {
 			m.add(s)
 		}
 	}
-	for _, s := range open {
-		if strings.Contains(s, "/") {
-			m.places = append(m.places, s)
-		}
+	m.publishArguments(append(open, openVariables...))
+	if dir, err := os.Getwd(); err == nil { // messages have absolute paths
+		m.publish(dir)
 	}
 	if len(m.pieces) > 0 {
 		m.manual = manual(root)
@@ -63,7 +68,9 @@ func (m *Mask) add(secret string) {
 		for at := range max(0, len(text)-size+1) {
 			m.pieces[string(text[at:at+size])] = struct{}{}
 		}
-		if i == 0 && len(text) < size && !ordinary(secret) {
+		if len(text) >= size {
+			m.wholes = append(m.wholes, string(text))
+		} else if i == 0 && !ordinary(secret) {
 			m.words = append(m.words, secret)
 		}
 	}
@@ -82,16 +89,15 @@ func asJSON(s string) string {
 // inside returns a quoted string without its quotes.
 func inside(quoted string) string { return quoted[1 : len(quoted)-1] }
 
-// Hide returns a text in which secrets are replaced by "***". It does not change paths and URLs from the
-// command line, even if they contain a secret: printed commands need them, and hiding a part would reveal
-// that this part is a secret.
+// Hide returns a text in which secrets are replaced by "***". It does not change public names, see [Mask.Publish].
 func (m *Mask) Hide(text []byte) []byte {
+	if m.empty() || !m.resembles(string(text)) {
+		return text
+	}
 	for _, word := range m.words {
 		text = m.hideWord(text, word)
 	}
-	if len(m.pieces) == 0 {
-		return text
-	}
+	public := m.publicBytes(text)
 	squeezed, at := squeeze(text)
 	var clean []byte
 	rest := 0 // start of the text that is not in clean yet
@@ -103,60 +109,72 @@ func (m *Mask) Hide(text []byte) []byte {
 			continue
 		}
 		to += size - 1
-		if !strings.Contains(m.manual, strings.ToLower(string(squeezed[from:to]))) && !m.inPlace(text, at[from], at[to-1]+1) {
+		if m.reveals(string(squeezed[from:to]), at[from:to], public) {
 			begin := at[from]
-			for begin > rest && text[begin-1] == '\\' { // half an escape sequence would make JSON invalid
+			for begin > rest && text[begin-1] == '\\' { // leave no half of an escape sequence
 				begin--
 			}
-			clean = append(append(clean, text[rest:begin]...), "***"...)
+			clean = append(append(clean, text[rest:begin]...), stars...)
 			rest = at[to-1] + 1
 		}
 		from = to - 1
 	}
-	if clean == nil {
-		return text
-	}
 	return append(clean, text[rest:]...)
 }
+
+// reveals reports whether a match has to be hidden. at contains the positions of its bytes in public. A few bytes next
+// to a public name match by chance, unless they complete a secret.
+func (m *Mask) reveals(match string, at []int, public []bool) bool {
+	private := 0
+	for _, i := range at {
+		if !public[i] {
+			private++
+		}
+	}
+	secret := private >= size || private > 0 && m.hasWhole(match)
+	return secret && !strings.Contains(m.manual, strings.ToLower(match))
+}
+
+func (m *Mask) empty() bool { return len(m.wholes)+len(m.words) == 0 }
 
 func (m *Mask) has(piece []byte) bool {
 	_, has := m.pieces[string(piece)]
 	return has
 }
 
-// archive matches the URL of a bucket, with a prefix that needs no quotes.
-var archive = regexp.MustCompile(`(?:s3|azure)://[a-z0-9][a-z0-9.-]+[a-z0-9](/[^\s"'\\]*)?`)
-
-// inPlace reports whether a part of a text is in a path or URL that is not secret.
-func (m *Mask) inPlace(text []byte, from, to int) bool {
-	for _, at := range archive.FindAllIndex(text, -1) {
-		if at[0] <= from && to <= at[1] && len(embeddedSecrets(string(text[at[0]:at[1]]))) == 0 {
+// resembles reports whether a text contains a piece of a secret, or a short secret.
+func (m *Mask) resembles(text string) bool {
+	squeezed, _ := squeeze([]byte(text))
+	for from := 0; from+size <= len(squeezed); from++ {
+		if m.has(squeezed[from : from+size]) {
 			return true
 		}
 	}
-	for _, place := range m.places {
-		if len(place) >= to-from && bytes.Contains(text[max(0, to-len(place)):min(len(text), from+len(place))], []byte(place)) {
-			return true
-		}
-	}
-	return false
+	return containsAny(text, m.words)
 }
 
-// hideWord hides a word unless it is part of a longer one.
-func (m *Mask) hideWord(text []byte, word string) []byte {
-	for from := 0; ; {
-		i := bytes.Index(text[from:], []byte(word))
-		if i < 0 {
-			return text
-		}
-		from += i
+// hasWhole reports whether a text contains a complete secret.
+func (m *Mask) hasWhole(text string) bool {
+	squeezed, _ := squeeze([]byte(text))
+	return containsAny(string(squeezed), m.wholes) || containsAny(text, m.words)
+}
+
+func containsAny(text string, parts []string) bool {
+	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(text, part) })
+}
+
+// hideWord hides a word unless it is part of a longer one, or of a public name.
+func (m *Mask) hideWord(text []byte, word string) (clean []byte) {
+	public, rest := m.publicBytes(text), 0
+	for _, from := range occurrences(text, word) {
+		to := from + len(word)
 		before, _ := utf8.DecodeLastRune(text[:from])
-		after, _ := utf8.DecodeRune(text[from+len(word):])
-		if !inWord(before) && !inWord(after) && !m.inPlace(text, from, from+len(word)) {
-			text = bytes.Join([][]byte{text[:from], text[from+len(word):]}, []byte("***"))
+		after, _ := utf8.DecodeRune(text[to:])
+		if !inWord(before) && !inWord(after) && slices.Contains(public[from:to], false) {
+			clean, rest = append(append(clean, text[rest:from]...), stars...), to
 		}
-		from++
 	}
+	return append(clean, text[rest:]...)
 }
 
 func inWord(r rune) bool { return r != utf8.RuneError && (unicode.IsLetter(r) || unicode.IsDigit(r)) }

@@ -1,5 +1,8 @@
-// Package secret removes secrets from everything that is printed. These are the values of secret flags,
+// Package secret removes secrets from all free text that is printed. These are the values of secret flags,
 // such as a password, and keys that were given instead of the name of a key file, as CI systems do.
+//
+// Names, paths and URLs without credentials stay exact, even if they resemble a secret, because programs and pasted
+// commands act on them.
 package secret
 
 import (
@@ -86,17 +89,14 @@ func separate(root *cobra.Command, line []string) (secrets, open []string) {
 			value = line[i]
 		}
 		switch {
-		case f != nil && KindOf(f) == Open:
-			open = append(open, value)
-			fallthrough
 		case f != nil:
-			secrets = append(secrets, inFlag(f, value)...)
+			secrets, open = append(secrets, inFlag(f, value)...), append(open, openInFlag(f, value)...)
 		case has || secretFlagPattern.MatchString(name):
 			secrets = append(secrets, value)
 		}
 	}
 	secrets = slices.DeleteFunc(secrets, func(s string) bool { return s == "" })
-	return secrets, slices.DeleteFunc(open, func(s string) bool { return len(embeddedSecrets(s)) > 0 || slices.Contains(secrets, s) })
+	return secrets, slices.DeleteFunc(open, func(s string) bool { return hasCredentials(s) || slices.Contains(secrets, s) })
 }
 
 // secretFlagPattern matches unknown flags whose value is probably a secret.
@@ -135,6 +135,17 @@ func inFlag(f *pflag.Flag, value string) []string {
 		secrets = append(secrets, value)
 	}
 	return secrets
+}
+
+// openInFlag returns the value of a flag, alone and as in a printed command, unless it contains a secret.
+func openInFlag(f *pflag.Flag, value string) []string {
+	if value == "" || strings.Join(inFlag(f, value), "") != "" {
+		return nil
+	}
+	if strings.ContainsFunc(value, unicode.IsSpace) { // such as the command of a hook
+		return []string{value}
+	}
+	return []string{value, "--" + f.Name + " " + value}
 }
 
 // embeddedSecrets returns the secrets in a value that is not secret as a whole: passwords in URLs, and keys.
@@ -176,8 +187,8 @@ func nonFilePart(value string) string {
 var fileNamePattern = regexp.MustCompile(`^[^\r\n]{0,200}\.(key|pem|crt|cer|txt|age|conf|config|ya?ml|json|db)$`)
 
 // inEnvironment returns the secrets in environment variables: in variables for flags, for AWS and for
-// kubectl, and in all others with a name such as TOKEN.
-func inEnvironment(root *cobra.Command, environment []string) (secrets []string) {
+// kubectl, and in all others with a name such as TOKEN. open contains the values for flags that are not secret.
+func inEnvironment(root *cobra.Command, environment []string) (secrets, open []string) {
 	known := flags(root)
 	for _, variable := range environment {
 		name, value, _ := strings.Cut(variable, "=")
@@ -188,19 +199,27 @@ func inEnvironment(root *cobra.Command, environment []string) (secrets []string)
 		flag := strings.TrimPrefix(strings.TrimPrefix(name, "ETCDCTL_"), "ETCD_RESTORE_")
 		switch f := known[strings.ToLower(strings.ReplaceAll(flag, "_", "-"))]; {
 		case f != nil && flag != name:
-			secrets = append(secrets, inFlag(f, value)...)
+			secrets, open = append(secrets, inFlag(f, value)...), append(open, openInFlag(f, value)...)
 		case name == "KUBECONFIG" && !strings.Contains(value, "\n"):
 			for _, path := range filepath.SplitList(value) {
 				secrets = append(secrets, nonFilePart(path))
 			}
-		case name == "AWS_ACCESS_KEY_ID" || name == "AWS_ACCESS_KEY": // identifies a user, and is not secret
+		case slices.Contains(publicVariables, name):
 		case len(value) >= size && (secretNamePattern.MatchString(name) || name == "KUBECONFIG"):
 			secrets = append(secrets, nonFilePart(value))
 		default:
 			secrets = append(secrets, embeddedSecrets(value)...)
 		}
 	}
-	return secrets
+	return secrets, open
+}
+
+// publicVariables are not secret, although their names match secretNamePattern.
+var publicVariables = []string{
+	"AWS_ACCESS_KEY_ID", "AWS_ACCESS_KEY", // identify a user
+	"ETCD_INITIAL_CLUSTER_TOKEN", // distinguishes clusters, and grants no access
+	"ETCD_AUTH_TOKEN",            // the kind of etcd's tokens, and the paths of their keys
+	"ETCD_RESTORE_SECRETS",       // the directories in which a work pod has Secrets
 }
 
 // secretNamePattern matches names of variables that contain a secret, or the name of a file with one.

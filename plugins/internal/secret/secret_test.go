@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/url"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/secret"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/secret/secrettest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 func tree() *cobra.Command {
@@ -143,5 +145,76 @@ func TestLoginInURL(t *testing.T) {
 	fmt.Fprint(streams.ErrOut, "s3://id:tested-with-care@backups/prod is no bucket")
 	if secrettest.Tells(stderr.String(), "tested-with-care") {
 		t.Error(stderr.String())
+	}
+}
+
+// guarded returns streams that know a password, and write to one buffer.
+func guarded(password string, line ...string) (iostreams.Streams, *bytes.Buffer) {
+	var out bytes.Buffer
+	mask, streams := secret.Guard(iostreams.Streams{Out: &out, ErrOut: &out})
+	mask.Learn(tree(), append(line, "--password", password))
+	streams.ErrOut = iostreams.Filter(streams.ErrOut, bytes.Clone) // the programs have another filter, too
+	return streams, &out
+}
+
+// TestExactJSON takes each part of a document for the password, also across the syntax of JSON.
+func TestExactJSON(t *testing.T) {
+	t.Parallel()
+	const document = `{"name":"prod-cluster-0","peerURLs":["http://etcd-0.etcd-cluster.svc:2380"],` +
+		`"data":{"dataDir":"my data/Ünï\"x","new":["/bitnami/etcd/old data"]},"revision":1234567890123,` +
+		`"state":"rolled back","members":{"prod-cluster-0":"8e9e05c52164694d"},"manifest":"kind: Pod\nspec: {}"}`
+	for _, length := range []int{5, 8, 20} {
+		for from := range len(document) - length {
+			password := document[from : from+length]
+			streams, out := guarded(password)
+			for _, w := range []io.Writer{streams.Out, streams.ErrOut} {
+				out.Reset()
+				if err := output.WriteJSON(w, json.RawMessage(document)); err != nil || out.String() != document+"\n" {
+					t.Fatalf("with the password %s: %s, %v", password, out, err)
+				}
+			}
+		}
+	}
+}
+
+// TestFreeTextInJSON checks I10 for known and new fields. A secret in them must not become a public name.
+func TestFreeTextInJSON(t *testing.T) {
+	t.Parallel()
+	for _, password := range []string{"tested-with-care", `sp"e\c<a>l&/ch+ars`, "hunter2", "123456789"} {
+		streams, out := guarded(password)
+		kit.Must(t, output.WriteJSON(streams.Out, map[string]any{
+			"error": password, "nested": []any{map[string]any{"readyError": password}, "is " + password},
+			"new": "/etc/file: " + password, "notes": []string{password}, "url": "https://root:" + password + "@host",
+		}))
+		output.Publish(streams.Out, map[string]string{"was": password})
+		output.ErrorJSON(streams.ErrOut, output.WithHint(fmt.Errorf("no %q", password), "%s", password), 1)
+		const want = `{"error":"***","nested":[{"readyError":"***"},"is ***"],"new":"/etc/file: ***",` +
+			`"notes":["***"],"url":"https://root:***@host"}` + "\n" +
+			`{"message_type":"exit_error","code":1,"message":"no \"***\"","hint":"***","reason":"other"}` + "\n"
+		if out.String() != want {
+			t.Errorf("with the password %s:\n%s", password, out)
+		}
+	}
+}
+
+// TestPublicNames prints commands with names that resemble a password, and then the password.
+func TestPublicNames(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ password, typed, reported, command string }{
+		{"etcd-cluster-k8s", "-n etcd-cluster", "", "kubectl -n etcd-cluster --as me"},
+		{"prod-node-1!", "--name prod-node-1,prod-node-2", "", "ssh prod-node-2"},
+		{"etcd-cluster-k8s", "--key etcd-cluster.key", "", "ls etcd-cluster.key"},
+		{"prod1", "--name=prod1", "", "tool --name prod1"},
+		{"etcd-cluster-k8s", "", "prod-cluster-etcd-0", "tool rejoin prod-cluster-etcd-0"},
+		{"bitnami/etcd", "", "/bitnami/etcd/data", "ls /bitnami/etcd/.etcd-restore"},
+		{"payments", "", "https://etcd.payments.svc:2380", "ping etcd.payments.svc"},
+		{"with/a/slash", "--name KEY=with/a/slash", "", "tool"},
+	} {
+		streams, out := guarded(c.password, strings.Fields(c.typed)...)
+		output.Publish(streams.Out, c.reported)
+		fmt.Fprintf(streams.ErrOut, "%s; %s is wrong", c.command, c.password)
+		if out.String() != c.command+"; *** is wrong" {
+			t.Errorf("with the password %s: %s", c.password, out)
+		}
 	}
 }

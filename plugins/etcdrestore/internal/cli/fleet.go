@@ -7,7 +7,9 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/fleet"
 	"github.com/etcd-restore/etcd-restore/internal/runstate"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/progress"
 )
 
@@ -66,9 +68,11 @@ func OpenAny(ctx context.Context, o *ClusterOptions) (*fleet.Fleet, error) {
 	return f, nil
 }
 
-// Fleet returns the nodes with this workstation.
+// Fleet returns the nodes with this workstation. Their names stay exact in all messages.
 func Fleet(o *ClusterOptions, nodes *fleet.Nodes) *fleet.Fleet {
-	return &fleet.Fleet{Nodes: nodes, Workstation: workstation{o}}
+	output.Publish(o.Streams.ErrOut, o.SSH)
+	publish := func(plane *topology.ControlPlane) { output.Publish(o.Streams.ErrOut, plane) }
+	return &fleet.Fleet{Nodes: nodes, Workstation: workstation{o}, OnSurvey: publish}
 }
 
 // workstation implements fleet.Workstation.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -55,25 +56,30 @@ type Object interface {
 
 // Print writes a result in the requested format.
 func (o *Options) Print(w io.Writer, result Object) error {
-	w = iostreams.Words(w)
-	switch o.Format {
-	case JSON:
-		text, err := json.MarshalIndent(result, "", "    ") // as kubectl does
-		if err != nil {
-			return err
-		}
-		_, err = w.Write(append(output.CleanJSON(text), '\n'))
-		return err
-	case YAML:
-		text, err := json.Marshal(result)
-		if err != nil {
-			return err
-		}
-		return WriteYAML(w, text)
-	default:
-		_, err := io.WriteString(w, result.Words())
+	if o.Format != JSON && o.Format != YAML {
+		output.Publish(w, result)
+		_, err := io.WriteString(iostreams.Words(w), result.Words())
 		return err
 	}
+	text, err := output.Marshal(w, result)
+	if err != nil {
+		return err
+	}
+	if w = iostreams.Data(w); o.Format == YAML {
+		return WriteYAML(w, text)
+	}
+	var indented bytes.Buffer
+	if err := json.Indent(&indented, text, "", "    "); err != nil { // as kubectl does
+		return err
+	}
+	_, err = w.Write(append(output.CleanJSON(indented.Bytes()), '\n'))
+	return err
+}
+
+// Show prints a result as a message, such as a plan before its confirmation.
+func Show(streams Streams, result Object) {
+	output.Publish(streams.ErrOut, result)
+	fmt.Fprintln(streams.ErrOut, result.Words())
 }
 
 // WriteYAML writes JSON as YAML.

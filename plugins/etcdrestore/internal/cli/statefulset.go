@@ -105,6 +105,7 @@ func (o *ClusterOptions) OpenStatefulSet(ctx context.Context) (_ *statefulset.Se
 		return nil, o.AimHint(err)
 	}
 	flags.set = set
+	output.Publish(o.Streams.ErrOut, set.Names())
 	return set, nil
 }
 
@@ -117,6 +118,7 @@ func (o *ClusterOptions) StatefulSetTarget() (config *rest.Config, target statef
 	if err == nil {
 		target, err = statefulset.ParseTarget(o.StatefulSet.Target, namespace)
 	}
+	output.Publish(o.Streams.ErrOut, target)
 	return config, target, err
 }
 

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"sync"
@@ -10,6 +9,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/fleet"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/display"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/progress"
 )
 
@@ -51,7 +51,8 @@ func (o *ClusterOptions) Note(line string) {
 	switch o.Progress.On(o.Streams.ErrOut) {
 	case progress.None:
 	case progress.JSON:
-		_ = json.NewEncoder(o.Streams.ErrOut).Encode(display.SayLine{MessageType: "message", Message: line}) // an error must not stop the work
+		// An error must not stop the work.
+		_ = output.WriteJSON(o.Streams.ErrOut, display.SayLine{MessageType: "message", Message: line})
 	default:
 		fmt.Fprintln(o.Streams.ErrOut, line)
 	}

@@ -113,7 +113,7 @@ func (o *RejoinOptions) rejoin(ctx context.Context, f *fleet.Fleet, name string)
 	case o.DryRun:
 		return o.Print(o.Streams.Out, results.RejoinPlan{Plan: plan.New})
 	default:
-		fmt.Fprintln(o.Streams.ErrOut, results.RejoinPlan{Plan: plan.New}.Words())
+		cli.Show(o.Streams, results.RejoinPlan{Plan: plan.New})
 		if err := cli.Confirm(ctx, o.Streams, o.Yes, "Stop the control plane of "+name+" and rejoin?"); err != nil {
 			return err
 		}

@@ -110,7 +110,7 @@ func (r *plannedRestore) confirmAndRun(ctx context.Context, yes bool, flags any,
 	if nothingPlanned(ctx, err) {
 		return err
 	}
-	fmt.Fprintln(streams.ErrOut, r.report().Words())
+	cli.Show(streams, r.report())
 	if err != nil {
 		return err
 	}

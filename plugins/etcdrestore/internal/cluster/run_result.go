@@ -69,7 +69,7 @@ func finish(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, result *
 	}
 	if err != nil && r.Check == nil {
 		if r.Stopped != nil { // else the error contains everything
-			fmt.Fprintln(o.Streams.ErrOut, r.Words())
+			cli.Show(o.Streams, r)
 		}
 		return err
 	}

@@ -123,7 +123,7 @@ func (p *plannedSet) confirmAndRun(ctx context.Context, yes bool, flags any, hoo
 	streams := p.cluster.Streams
 	err := p.check(ctx)
 	if p.Checks != nil {
-		fmt.Fprintln(streams.ErrOut, p.report().Words())
+		cli.Show(streams, p.report())
 	}
 	if err != nil {
 		return err
@@ -208,7 +208,7 @@ func (o *RejoinOptions) rejoinSet(ctx context.Context, f *fleet.Fleet, pod strin
 	if o.DryRun {
 		return o.Print(o.Streams.Out, setRejoinPlan{plan})
 	}
-	fmt.Fprintln(o.Streams.ErrOut, setRejoinPlan{plan}.Words())
+	cli.Show(o.Streams, setRejoinPlan{plan})
 	if err := cli.Confirm(ctx, o.Streams, o.Yes, "Delete the pod "+pod+" and let it rejoin?"); err != nil {
 		return err
 	}

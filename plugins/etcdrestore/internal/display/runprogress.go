@@ -3,7 +3,6 @@ package display
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"io"
 	"strings"
@@ -438,7 +437,7 @@ func newStepLine(before, s runstate.Status) stepLine {
 
 func (c *RunProgress) json(line any) {
 	// An error while writing progress must not stop the work.
-	_ = json.NewEncoder(c.w).Encode(line)
+	_ = output.WriteJSON(c.w, line)
 }
 
 const (

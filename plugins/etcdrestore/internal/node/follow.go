@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/transport/detached"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // NewCmdNodeFollow returns the command "node follow", which workstations use.
@@ -59,18 +59,17 @@ var errAbsent = errors.New("no run was made")
 
 // Run prints the records of a run while they are written.
 func (o *NodeFollowOptions) Run(ctx context.Context, name string) error {
-	lines := json.NewEncoder(o.Streams.Out)
 	run, err := o.await(ctx, name)
 	if errors.Is(err, errAbsent) {
-		return lines.Encode(nodeapi.Line{Absent: err.Error()})
+		return output.WriteJSON(o.Streams.Out, nodeapi.Line{Absent: err.Error()})
 	} else if err != nil {
 		return err
 	}
 	end, busy, err := journal.Follow(ctx, o.runsFolder(), run.Name, func(r journal.Record) error {
-		return lines.Encode(nodeapi.Line{Record: &r})
+		return output.WriteJSON(o.Streams.Out, nodeapi.Line{Record: &r})
 	})
 	state := runstate.New(end, busy)
-	return errors.Join(err, lines.Encode(nodeapi.Line{State: &state}))
+	return errors.Join(err, output.WriteJSON(o.Streams.Out, nodeapi.Line{State: &state}))
 }
 
 // await waits for the start of the run.

@@ -14,6 +14,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // NewCmdNodeJoin returns the command "node join", which workstations use.
@@ -63,7 +64,7 @@ func (o *NodeJoinOptions) lookOnly(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return json.NewEncoder(o.Streams.Out).Encode(plan)
+	return output.WriteJSON(o.Streams.Out, plan)
 }
 
 // Run joins the machine to the cluster.

@@ -45,9 +45,7 @@ as root.`,
 				return err
 			}
 			if inWorkPod() && cmd.Name() != idle {
-				var err error
-				o.member, err = podmember.Read(os.Environ())
-				return err
+				return o.readMember()
 			}
 			return enterHost()
 		},
@@ -88,6 +86,18 @@ as root.`,
 		newCmdNodeVolume(o),
 	)
 	return cmd
+}
+
+// readMember reads the settings of etcd in a work pod. Its names stay exact in errors and hints.
+func (o *NodeOptions) readMember() error {
+	m, err := podmember.Read(os.Environ())
+	if err != nil {
+		return err
+	}
+	o.member = m
+	output.Publish(o.Streams.ErrOut, m.Pod, m.Flag("name"), m.Data, m.WAL,
+		m.URLs("initial-advertise-peer-urls"), m.URLs("advertise-client-urls"))
+	return nil
 }
 
 // canBeNode returns an error on operating systems without control-plane nodes. There, each command

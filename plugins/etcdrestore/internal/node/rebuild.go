@@ -125,7 +125,7 @@ func (o *NodeRebuildOptions) Run(ctx context.Context) error {
 	if o.DryRun {
 		return o.Print(o.Streams.Out, results.RebuildPlan{Plan: plan})
 	}
-	fmt.Fprintln(o.Streams.ErrOut, results.RebuildPlan{Plan: plan}.Words())
+	cli.Show(o.Streams, results.RebuildPlan{Plan: plan})
 	if err := cli.Confirm(ctx, o.Streams, o.Yes, "Make the cluster again on this machine?"); err != nil {
 		return err
 	}

@@ -118,7 +118,7 @@ func (o *NodeRejoinOptions) Run(ctx context.Context) error {
 	if o.DryRun {
 		return o.Print(o.Streams.Out, results.RejoinPlan{Plan: plan})
 	}
-	fmt.Fprintln(o.Streams.ErrOut, results.RejoinPlan{Plan: plan}.Words())
+	cli.Show(o.Streams, results.RejoinPlan{Plan: plan})
 	if err := cli.Confirm(ctx, o.Streams, o.Yes, "Stop the control plane of this node and rejoin?"); err != nil {
 		return err
 	}

@@ -116,7 +116,7 @@ func (o *NodeRunOptions) Run(ctx context.Context) error {
 		return exitcode.Usage(output.WithHint(errors.New("--without-snapshot is for nodes without an etcd"), "copy the snapshot to this node, and name it: --snapshot FILE"))
 	}
 	plan.HoldSeconds = int64((o.Hold + time.Second - 1) / time.Second)
-	fmt.Fprintln(o.Streams.ErrOut, planReport{plan, report, facts.Time}.Words())
+	cli.Show(o.Streams, planReport{plan, report, facts.Time})
 	if err := cli.Confirm(ctx, o.Streams, o.Yes, "Stop the control plane of this node and restore?"); err != nil {
 		return err
 	}

@@ -72,6 +72,7 @@ func (o *NodeOptions) look(ctx context.Context) (*node.Facts, error) {
 		return nil, output.WithHint(fmt.Errorf("%w: there is no %s, and no kubelet is configured", nodeapi.ErrNoNode, facts.Manifests.Path),
 			"run it on a control-plane node, or give --rootfs for the files of another one")
 	}
+	output.Publish(o.Streams.ErrOut, topology.NewReport(facts, nil))
 	return facts, nil
 }
 

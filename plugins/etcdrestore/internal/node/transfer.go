@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -13,6 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/store"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // lend returns the path for a snapshot that a workstation will download.
@@ -93,8 +93,8 @@ func (o *NodeReceiveOptions) Run(ctx context.Context) error {
 		return err
 	}
 	defer files.Close()
-	answers := json.NewEncoder(o.Streams.Out)
-	return files.Receive(ctx, o.File, o.Streams.In, func(a transport.Arrived) error { return answers.Encode(a) })
+	answer := func(a transport.Arrived) error { return output.WriteJSON(o.Streams.Out, a) }
+	return files.Receive(ctx, o.File, o.Streams.In, answer)
 }
 
 // uploads returns the directory for files from workstations.

@@ -24,7 +24,10 @@ var samples = []string{
 // run returns the output, which must not contain any part of the secret.
 func Demand(t *testing.T, root *cobra.Command, prefix string, try func(cmd *cobra.Command) []string, run func(args ...string) string) {
 	t.Helper()
-	tried := 0
+	tried, asJSON := 0, "--output=json"
+	if root.Flag("write-out") != nil {
+		asJSON = "--write-out=json"
+	}
 	check := func(hidden, where string, args ...string) {
 		t.Helper()
 		tried++
@@ -47,12 +50,14 @@ func Demand(t *testing.T, root *cobra.Command, prefix string, try func(cmd *cobr
 			if f.Name == "user" {
 				value = "root:" + hidden
 			}
-			check(hidden, "", append(path, "--"+f.Name, value)...)
+			format := []string{"--progress=plain", asJSON}[tried%2]
+			check(hidden, "", append(path, format, "--"+f.Name, value)...)
 			check(hidden, "", append(path, "--"+f.Name+"="+value, "--no-such-flag")...)
 			check(hidden, "", append([]string{"no-such-verb", "--" + f.Name, value}, line...)...)
 			name := prefix + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
 			t.Setenv(name, value)
 			check(hidden, name, path...)
+			check(hidden, name, append(path, "--help")...)
 			t.Setenv(name, "")
 		}
 		cmd.InheritedFlags().VisitAll(see)
