@@ -15,6 +15,7 @@ type VolumeAction string
 // The actions. Except for Describe, each is a method of [nodevolume.Run].
 const (
 	Describe    VolumeAction = "describe"
+	CheckPlan   VolumeAction = "check-plan"
 	Stage       VolumeAction = "stage"
 	Unstage     VolumeAction = "unstage"
 	SetAside    VolumeAction = "set-aside"
@@ -22,6 +23,7 @@ const (
 	Prove       VolumeAction = "prove"
 	Place       VolumeAction = "place"
 	MayJoin     VolumeAction = "may-join"
+	CheckListed VolumeAction = "check-listed"
 	AddLearner  VolumeAction = "join"
 	Promote     VolumeAction = "promote"
 	PruneVolume VolumeAction = "prune"
@@ -34,9 +36,9 @@ type VolumeRequest struct {
 	Timeout time.Duration // for an action that waits for etcd; 0: none
 
 	RootHash string             `json:",omitzero"` // for Describe
-	Plan     noderestore.Plan   `json:",omitzero"` // for Stage
+	Plan     noderestore.Plan   `json:",omitzero"` // for CheckPlan and Stage
 	Snapshot string             `json:",omitzero"` // for Stage: the path in the work pod
-	Cluster  nodevolume.Cluster `json:",omitzero"` // for MayJoin, AddLearner and Promote
+	Cluster  nodevolume.Cluster `json:",omitzero"` // for MayJoin, CheckListed, AddLearner and Promote
 }
 
 // ChangeVolume lets a work pod carry out an action.

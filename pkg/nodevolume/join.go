@@ -53,7 +53,7 @@ func (r *Run) Join(ctx context.Context, c Cluster) error {
 		if err := client.ForgetGone(ctx, via.Endpoint); err != nil { // the old member may have raised an alarm
 			return err
 		}
-		id, err := client.AddLearner(ctx, via.Endpoint, r.member.URLs("initial-advertise-peer-urls"))
+		id, err := client.AddLearner(ctx, via.Endpoint, r.peerURLs())
 		if err != nil {
 			return err
 		}
@@ -143,7 +143,7 @@ func (r *Run) try(ctx context.Context, client *etcdclient.Client, cluster string
 		return err
 	}
 	for i, m := range members {
-		if schema.SharesURL(m.PeerURLs, r.member.URLs("initial-advertise-peer-urls")) {
+		if schema.SharesURL(m.PeerURLs, r.peerURLs()) {
 			return do(client, statuses[at], &members[i])
 		}
 	}

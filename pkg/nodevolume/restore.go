@@ -25,6 +25,9 @@ func (r *Run) Stage(ctx context.Context, plan *noderestore.Plan, snapshot string
 	if err := r.expect(r.file(podmember.PlanFile), missing, used); err != nil {
 		return err
 	}
+	if err := r.CheckPlan(plan); err != nil {
+		return err
+	}
 	d := &plan.Decision
 	cluster, err := d.Cluster()
 	if err != nil {

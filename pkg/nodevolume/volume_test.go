@@ -18,6 +18,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
+	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
@@ -338,5 +339,49 @@ func TestJoin(t *testing.T) {
 	got, err := etcd.Client(t).Get(t.Context(), "key")
 	if err != nil || len(got.Kvs) != 1 || got.Header.MemberId != added.MemberID || len(c.MemberList(t)) != 3 {
 		t.Errorf("got %v, %v, with the members %v", got, err, c.MemberList(t))
+	}
+}
+
+// settings returns a run of a member that only has a name and peer URLs.
+func settings(t *testing.T, name, urls string) *Run {
+	t.Helper()
+	m, err := podmember.Read([]string{
+		"ETCD_NAME=" + name, "ETCD_INITIAL_ADVERTISE_PEER_URLS=" + urls, "ETCD_DATA_DIR=" + t.TempDir(),
+	})
+	kit.Must(t, err)
+	r, err := Open(m, "20300101T000000Z-0000")
+	kit.Must(t, err)
+	return r
+}
+
+// A member compares its name and its peer URLs with the plan of a restore, and with the cluster that it rejoins.
+func TestOtherIdentity(t *testing.T) {
+	t.Parallel()
+	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37})
+	etcd := c.Members[0]
+	m := layouts()["scripts"].on(t, etcd)
+	c.Start(t)
+	snapshot := save(t, etcd)
+	own, plan := staged(t, c, m, snapshot, 0)
+	cluster := Cluster{ID: jsonfield.ID(own.liveMember(t.Context()).ClusterID), Endpoints: c.Endpoints()}
+	const other = "http://127.0.0.1:1"
+	for _, is := range []struct {
+		name, urls      string
+		restore, rejoin error
+	}{
+		{etcd.Name, etcd.PeerURL, nil, nil},
+		{etcd.Name, other, noderestore.ErrChanged, noderejoin.ErrCluster},
+		{etcd.Name, "", noderestore.ErrChanged, noderejoin.ErrCluster},
+		{etcd.Name, etcd.PeerURL + "," + other, noderestore.ErrChanged, nil},
+		{"other", etcd.PeerURL, noderestore.ErrChanged, noderejoin.ErrCluster},
+		{"removed", other, noderestore.ErrChanged, nil},
+	} {
+		r := settings(t, is.name, is.urls)
+		if err := r.Stage(t.Context(), plan, snapshot); !errors.Is(err, is.restore) || isDir(r.file()) != (err == nil) {
+			t.Errorf("restore of %s at %s: %v", is.name, is.urls, err)
+		}
+		if err := r.CheckListed(t.Context(), cluster); !errors.Is(err, is.rejoin) {
+			t.Errorf("rejoin of %s at %s: %v", is.name, is.urls, err)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package stateful
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,6 +41,7 @@ func (p *Restore) Check(ctx context.Context) error {
 	mayAbandon := f.Set.Record.Unfinished() && f.Set.Record.Journal.State().Committed
 	checks := slices.Concat(f.Set.Checks(true), volumeChecks(f.Set, volumes[0]), []preflight.Check{
 		statefulset.Check("NoRunInProgress", !mayAbandon, unfinished(f, mayAbandon && p.request.Abandon)),
+		statefulset.Check("Members", true, p.checkMembers(ctx, f.Set)),
 		statefulset.Check("DiskSpace", false, space...),
 		statefulset.Check("Quota", false, p.overQuota()),
 		statefulset.Check("RootPassword", false, otherPassword(facts, volumes[0])),
@@ -51,6 +53,12 @@ func (p *Restore) Check(ctx context.Context) error {
 		p.Checks[name] = report
 	}
 	return err
+}
+
+// checkMembers lets each member compare its name and peer URLs in the plan with its own. It returns the first error.
+func (p *Plan) checkMembers(ctx context.Context, set *statefulset.Set) error {
+	r := nodeapi.VolumeRequest{Action: nodeapi.CheckPlan, Run: p.ID(), Plan: *p.forMember()}
+	return cmp.Or(set.Each(ctx, func(ctx context.Context, w *statefulset.WorkPod) error { return send(ctx, w, r) })...)
 }
 
 // volumeChecks returns the checks of the settings that only a work pod sees. They are the same in all pods.

@@ -71,17 +71,25 @@ func NewRejoin(ctx context.Context, f *fleet.Fleet, r RejoinRequest) (*Rejoin, e
 	for _, n := range others {
 		p.Endpoints = append(p.Endpoints, n.Report.Health.Endpoint)
 	}
-	var denied error
+	var denied, misnamed error
 	if len(others) > 0 {
-		denied = nodeapi.On(w).ChangeVolume(ctx, nodeapi.VolumeRequest{Action: nodeapi.MayJoin, Run: id, Timeout: fleet.Timeout, Cluster: p.cluster()})
+		if denied = p.ask(ctx, w, nodeapi.MayJoin); denied == nil {
+			misnamed = p.ask(ctx, w, nodeapi.CheckListed)
+		}
 	}
 	_, err = preflight.Evaluate(ctx, slices.Concat(f.Set.Checks(false), volumeChecks(f.Set, volume), []preflight.Check{
 		statefulset.Check("NoRunInProgress", true, unfinished(f, false)),
 		statefulset.Check("Quorum", true, p.lacksQuorum(f, others)),
 		statefulset.Check("Credentials", true, denied),
+		statefulset.Check("Members", true, misnamed),
 		statefulset.Check("NewerData", false, p.newerData(f, target, others)),
 	}), r.Ignore)
 	return p, err
+}
+
+// ask lets the work pod check something with the cluster of the plan.
+func (p *Rejoin) ask(ctx context.Context, w *statefulset.WorkPod, check nodeapi.VolumeAction) error {
+	return send(ctx, w, nodeapi.VolumeRequest{Action: check, Run: p.ID, Timeout: fleet.Timeout, Cluster: p.cluster()})
 }
 
 func (p *Rejoin) cluster() nodevolume.Cluster {
@@ -159,8 +167,9 @@ func (d *driver) rejoinPhases(p *Rejoin) ([]workflow.Phase, error) {
 	}
 	wake := func(ctx context.Context) error { return d.Set.Wake(ctx, p.Pod) }
 	serves := func(ctx context.Context) error { return d.awaitServing(ctx, p.ClusterID, p.Pod) }
+	commit := d.commit(inOrder(stillQuorate, do(nodeapi.CheckListed, fleet.Timeout)))
 	return []workflow.Phase{
-		{Name: "stop", Steps: []workflow.Step{d.commit(stillQuorate), {Name: "pod", Do: inOrder(w.CreateClaims, replacePod)}}},
+		{Name: "stop", Steps: []workflow.Step{commit, {Name: "pod", Do: inOrder(w.CreateClaims, replacePod)}}},
 		{Name: "start", Steps: []workflow.Step{{Name: "member", Do: inOrder(do(nodeapi.AddLearner, d.Serve), wake, do(nodeapi.Promote, d.Sync))}}},
 		{Name: "verify", Steps: []workflow.Step{{Name: "ready", Do: serves}}},
 	}, nil

@@ -110,8 +110,13 @@ func (r *restoring) stage(ctx context.Context) error {
 	})...)
 }
 
+// unchanged is the last check before the stop. The members check the plan again, because their settings may come from
+// a ConfigMap, and because an earlier version may have staged the data.
 func (r *restoring) unchanged(ctx context.Context) error {
-	return r.Set.Unchanged(ctx, r.plan.StatefulSet.Template, 0, r.plan.StatefulSet.Replicas)
+	if err := r.Set.Unchanged(ctx, r.plan.StatefulSet.Template, 0, r.plan.StatefulSet.Replicas); err != nil {
+		return err
+	}
+	return r.plan.checkMembers(ctx, r.Set)
 }
 
 func (r *restoring) stop(ctx context.Context) error {

@@ -252,6 +252,11 @@ const reconnectTime = 2 * time.Minute
 // change lets a work pod carry out an action of the run on its claim.
 func (d *driver) change(ctx context.Context, w *statefulset.WorkPod, r nodeapi.VolumeRequest) error {
 	r.Run = d.record.Run
+	return send(ctx, w, r)
+}
+
+// send sends a request to a work pod, and repeats it if the connection is lost.
+func send(ctx context.Context, w *statefulset.WorkPod, r nodeapi.VolumeRequest) error {
 	return statefulset.Await(ctx, reconnectTime, func(ctx context.Context) error { return nodeapi.On(w).ChangeVolume(ctx, r) })
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/nodevolume"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // newCmdNodeVolume returns the command "node volume", which workstations use.
@@ -34,7 +35,8 @@ func newCmdNodeVolume(o *NodeOptions) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return json.NewEncoder(o.Streams.Out).Encode(nodeapi.Volume{Description: nodevolume.Describe(o.member, r.RootHash), Kept: kept})
+			volume := nodeapi.Volume{Description: nodevolume.Describe(o.member, r.RootHash), Kept: kept}
+			return output.WriteJSON(o.Streams.Out, volume)
 		},
 	}
 }
@@ -50,6 +52,8 @@ func (o *NodeOptions) changeVolume(ctx context.Context, r nodeapi.VolumeRequest)
 		defer cancel()
 	}
 	switch r.Action {
+	case nodeapi.CheckPlan:
+		return run.CheckPlan(&r.Plan)
 	case nodeapi.Stage:
 		return run.Stage(ctx, &r.Plan, r.Snapshot)
 	case nodeapi.Unstage:
@@ -64,6 +68,8 @@ func (o *NodeOptions) changeVolume(ctx context.Context, r nodeapi.VolumeRequest)
 		return run.Place(ctx)
 	case nodeapi.MayJoin:
 		return run.MayJoin(ctx, r.Cluster)
+	case nodeapi.CheckListed:
+		return run.CheckListed(ctx, r.Cluster)
 	case nodeapi.AddLearner:
 		return run.Join(ctx, r.Cluster)
 	case nodeapi.Promote:
