@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -116,6 +117,9 @@ func (s *setScene) await(t *testing.T, p *lab.Process, args ...string) lab.Resul
 	t.Helper()
 	r := p.Wait(t)
 	t.Logf("%v ended with %d after %.1f s\n%s%s", args, r.Code, r.Took.Seconds(), r.Stderr, r.Stdout)
+	if strings.Contains(r.Stderr+r.Stdout, "***") {
+		t.Errorf("%v has masked a name, or has quoted a secret", args)
+	}
 	return r
 }
 

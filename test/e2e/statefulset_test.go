@@ -153,6 +153,7 @@ func (s *setScene) follow(t *testing.T, advice string) {
 
 // A healthy cluster is restored by mistake, and returns to its old data. Then prune deletes what the runs have kept.
 func (s *setScene) testOldData(t *testing.T) {
+	s.variables = []string{"DEPLOY_TOKEN=" + s.Namespace} // the workstation must not mask the namespace, either
 	s.requireState(t, "healthy")
 	saved := s.save(t)
 	old := s.latest

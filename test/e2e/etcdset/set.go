@@ -53,7 +53,11 @@ func (c *Cluster) Install(t etcdtest.T, layout Layout, values Values) *Set {
 // New creates the namespace for a layout, and deletes it when the test ends. With E2E_KEEP=1, a failed test leaves it.
 func (c *Cluster) New(t etcdtest.T, layout Layout) *Set {
 	t.Helper()
-	meta := metav1.ObjectMeta{GenerateName: string(layout) + "-"}
+	prefix := string(layout) + "-"
+	if layout == Scripts || layout == OldScripts {
+		prefix += "etcd-cluster-" // as in their cluster token
+	}
+	meta := metav1.ObjectMeta{GenerateName: prefix}
 	if layout == File {
 		meta.Labels = map[string]string{"pod-security.kubernetes.io/enforce": "restricted"}
 	}

@@ -20,6 +20,8 @@ container:
   - {name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: "http://$(MY_POD_NAME).{{ include `domain` . }}:2380"}
   - {name: ETCD_INITIAL_CLUSTER, value: "{{ include `peers` . }}"}
   - {name: ETCD_INITIAL_CLUSTER_TOKEN, value: etcd-cluster-k8s}
+  # A secret that resembles the peer URLs and the data directory.
+  - {name: BACKUP_TOKEN, value: "{{ .Release.Namespace }}:/opt/bitnami/etcd/token"}
   - {name: ETCD_CLUSTER_DOMAIN, value: "{{ include `domain` . }}"}
   - {name: ETCD_INITIAL_CLUSTER_STATE, value: "{{ ternary `new` `existing` .Release.IsInstall }}"}
   - {name: ALLOW_NONE_AUTHENTICATION, value: "yes"}
