@@ -44,7 +44,7 @@ func newPromises(root string, inherited bool) (promises, error) {
 	for _, step := range noderebuild.Steps() {
 		all["rebuild "+step] = "step"
 	}
-	return all, errors.Join(all.addExitCodes(filepath.Join(root, "plugins")), all.addJSON(filepath.Join(root, "docs", "schemas")))
+	return all, errors.Join(all.addCodes(filepath.Join(root, "plugins")), all.addJSON(filepath.Join(root, "docs", "schemas")))
 }
 
 // text returns a line for each promise.
@@ -88,13 +88,14 @@ func (p promises) addFlag(cmd string, f *pflag.Flag) {
 	}
 }
 
-// addExitCodes adds the exit codes, and the exit code for each exported error.
-func (p promises) addExitCodes(plugins string) error {
+// addCodes adds the reasons of errors, the exit codes, and the exit code for each exported error.
+func (p promises) addCodes(plugins string) error {
 	rule := regexp.MustCompile(`\{Is: (\w+\.\w+), Code: (?:exitcode\.)?(\w+)\}`)
 	for _, list := range []struct {
 		name, file string
 		line       *regexp.Regexp
 	}{
+		{"reason", "../internal/reason/codes.go", regexp.MustCompile(`Code = "(([a-z-]+))"`)},
 		{"exit code", "internal/exitcode/exitcode.go", regexp.MustCompile(`(?m)^\t(\w+) +Code = (\d+)$`)},
 		{"exit code of kubectl etcd-restore after", "etcdrestore/exit.go", rule},
 		{"exit code of kubectl etcd-restore after", "internal/exitcode/common.go", rule},

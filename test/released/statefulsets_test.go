@@ -1,0 +1,101 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+)
+
+// TestStatefulSets continues the runs that version 3f6362ad has left in StatefulSets of etcd 3.7.3. Each file has the
+// StatefulSet, the ConfigMap, and the claims. The snapshot has the key "early", and the old data also has "late".
+func TestStatefulSets(t *testing.T) {
+	t.Parallel()
+	const restored, old = "early ", "early late "
+	const usage, rolledBack = 2, 3
+	type outcome struct {
+		command    string
+		code       int
+		text, keys string
+		keepsOld   bool
+	}
+	for stored, outcomes := range map[string][]outcome{
+		"complete": {{"resume", usage, "--to-old-data", restored, true}},
+		// Killed after the old data has moved aside, before the commit point.
+		"aside": {{"resume", 0, "Restored", restored, true}, {"rollback", 0, "back", old, false}},
+		// With Bitnami's preStop hook, killed after the stop, which follows the commit point.
+		"committed": {{"resume", 0, "Restored", restored, true}},
+		// Killed after it has staged data with *** in its peer URL.
+		"masked": {{"resume", rolledBack, "the plan does not match the settings of etcd", old, false}},
+		// A rejoin of one of three members, killed after its data has moved aside.
+		"rejoin": {{"resume", 0, "etcd-0", old, true}},
+	} {
+		t.Run(stored, func(t *testing.T) {
+			t.Parallel()
+			for _, want := range outcomes { // one after the other, because they have the same address
+				t.Run(want.command, func(t *testing.T) {
+					n, flags := storedNamespace(t, stored)
+					out := expect(t, want.code, etcdrestore.Run, append(flags, want.command)...)
+					if !bytes.Contains(out, []byte(want.text)) {
+						t.Errorf("%q is missing in:\n%s", want.text, out)
+					}
+					n.requireKeys(t, want.keys)
+					var kept struct{ Items []struct{ Path string } }
+					out = expect(t, 0, etcdrestore.Run, append(flags, "prune", "-o", "json")...)
+					if kit.Must(t, json.Unmarshal(out, &kept)); (len(kept.Items) == 1) != want.keepsOld {
+						t.Fatalf("the old data: %s", out)
+					}
+					if want.keys == restored {
+						n.etcd.Stop(t)
+						n.etcd.Members[0].DataDir = filepath.Join(kept.Items[0].Path, "old")
+						n.etcd.Start(t)
+						n.requireKeys(t, old)
+					}
+				})
+			}
+		})
+	}
+}
+
+// storedNamespace serves a stored namespace, and returns the flags that select its StatefulSet.
+func storedNamespace(t *testing.T, name string) (n *namespace, flags []string) {
+	t.Helper()
+	dir := unpack(t, filepath.Join("testdata", "statefulsets", name+".tar.zst"))
+	text, err := os.ReadFile(filepath.Join(dir, "namespace.json"))
+	kit.Must(t, err, json.Unmarshal(text, &n))
+	delete(n.ConfigMap.Data, "holder") // otherwise each command would wait for the lock to expire
+	claims, err := filepath.Glob(filepath.Join(dir, "etcd-*", mount))
+	kit.Must(t, err)
+	for _, claim := range claims { // a barrier contains the path of its claim
+		barrier := filepath.Join(claim, "data", "member")
+		if text, err := os.ReadFile(barrier); err == nil {
+			kit.Must(t, os.WriteFile(barrier, bytes.ReplaceAll(text, []byte(mount), []byte(claim)), 0o600))
+		}
+	}
+	n.prepare(t, dir, len(claims))
+	server := httptest.NewServer(n)
+	t.Cleanup(server.Close)
+	return n, []string{"--statefulset=app/etcd", "--image=test", "--kubeconfig=" + os.DevNull, "--server=" + server.URL}
+}
+
+// requireKeys checks that all members serve, and that the cluster has these keys.
+func (n *namespace) requireKeys(t *testing.T, want string) {
+	t.Helper()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, m := range n.etcd.Members {
+		m.Ready(t)
+	}
+	got := ""
+	for _, kv := range n.etcd.Keys(t, 0) {
+		got += string(kv.Key) + " "
+	}
+	if got != want {
+		t.Errorf("etcd has the keys %q, want %q", got, want)
+	}
+}
