@@ -15,6 +15,14 @@ func List(words []string) string {
 	return strings.Join(words[:len(words)-1], ", ") + " and " + words[len(words)-1]
 }
 
+// Some is like List, but names at most limit words: "a, b and 5 more".
+func Some(words []string, limit int) string {
+	if len(words) <= limit {
+		return List(words)
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(words[:limit], ", "), len(words)-limit)
+}
+
 // Period formats a duration with its largest unit.
 func Period(d time.Duration) string {
 	switch {

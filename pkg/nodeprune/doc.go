@@ -6,6 +6,7 @@
 //
 //   - the directories that etcd uses, and their parent directories;
 //   - the barriers at the earlier paths of these directories (I11);
+//   - files in old directories that are not etcd's;
 //   - directories that an unfinished run needs;
 //   - the old data of the newest run, unless the user names that run;
 //   - the newest run itself, which records the highest known revision.
@@ -30,6 +31,7 @@ const (
 	Snapshot Kind = "snapshot" // a snapshot of old data
 	Run      Kind = "run"      // a run's plan, journal and original manifests
 	Keys     Kind = "keys"     // private keys of the cluster's CAs, which older versions left in the run of a rebuild
+	other    Kind = "other"    // a file or directory of another program in old data; it always stays
 )
 
 // Item is a file or directory that a run has left.

@@ -14,6 +14,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/barrier"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/foreign"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
@@ -169,7 +170,7 @@ func (f *finder) find(k known) error {
 		if item.Keep == "" && k.Name == f.newest && !f.named(k) {
 			item.Keep = fmt.Sprintf("a rollback of the newest run needs it; `prune %s` removes it anyway", cmp.Or(k.id, k.Name))
 		}
-		if err := f.add(item); err != nil {
+		if err := f.addData(item); err != nil {
 			return err
 		}
 	}
@@ -221,6 +222,47 @@ func (f *finder) add(item Item) (err error) {
 	item.Size, err = sizeOf(item.Path)
 	f.items = append(f.items, item)
 	return err
+}
+
+// addData adds a data or log directory. If it can be removed, each foreign file in it is an item that stays.
+func (f *finder) addData(item Item) error {
+	if item.Keep != "" {
+		return f.add(item)
+	}
+	content, err := item.layout().Read(item.Path)
+	if err != nil {
+		return err
+	}
+	for _, path := range content.Own {
+		if info, err := os.Lstat(path); err != nil {
+			return err
+		} else if info.Mode().IsRegular() {
+			item.Size += info.Size()
+		}
+	}
+	if len(content.Own) > 0 || strings.HasSuffix(item.Path, removed) {
+		f.items = append(f.items, item)
+	}
+	for _, path := range content.Foreign {
+		if slices.ContainsFunc(f.history.Earlier, func(p barrier.Path) bool { return p.Dir == path }) {
+			continue // a log in the data directory is an item of its own
+		}
+		if err := f.add(Item{Kind: other, Run: item.Run, Path: path, Keep: "it is not a file of etcd"}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// layout returns the layout of a data or log directory.
+func (i Item) layout() foreign.Layout {
+	switch {
+	case i.Kind == Log:
+		return foreign.Log
+	case filepath.Base(strings.TrimSuffix(i.Path, removed)) == "member":
+		return foreign.Member
+	}
+	return foreign.Data
 }
 
 // inside returns the part of a data directory that can be removed. If etcd now uses another directory below it, as in a
@@ -322,10 +364,10 @@ func sizeOf(path string) (size int64, err error) {
 }
 
 // removed is the suffix of directories that are being removed.
-const removed = ".removed"
+const removed = foreign.Removed
 
 // Remove removes an item permanently. It renames a directory first: if it is interrupted, no incomplete directory has
-// the original name. An earlier path of etcd stays, with a barrier.
+// the original name. An earlier path of etcd stays, with a barrier, and so do files that are not etcd's.
 func Remove(item Item) error {
 	files := durable.FS{}
 	if item.Keep != "" {
@@ -352,6 +394,27 @@ func Remove(item Item) error {
 			}
 		}
 	}
+	remove := removeAll
+	if item.Kind == Data || item.Kind == Log {
+		remove = removeData
+	}
+	if err := remove(files, item); err != nil {
+		return err
+	}
+	return files.SyncDir(filepath.Dir(item.Path))
+}
+
+// removeData removes etcd's files from a data or log directory, and the directory if nothing else is in it.
+func removeData(files durable.FS, item Item) error {
+	dir, interrupted := strings.CutSuffix(item.Path, removed)
+	if err := item.layout().Finish(files, dir); err != nil || interrupted {
+		return err
+	}
+	return item.layout().Remove(files, dir)
+}
+
+// removeAll removes an item that only runs write to.
+func removeAll(files durable.FS, item Item) error {
 	renamed := strings.TrimSuffix(item.Path, removed) + removed
 	if renamed != item.Path {
 		if err := files.RemoveAll(renamed); err != nil {
@@ -361,8 +424,5 @@ func Remove(item Item) error {
 			return err
 		}
 	}
-	if err := files.RemoveAll(renamed); err != nil {
-		return err
-	}
-	return files.SyncDir(filepath.Dir(item.Path))
+	return files.RemoveAll(renamed)
 }

@@ -237,3 +237,31 @@ func TestRemove(t *testing.T) {
 		t.Error("the wrong directories were removed")
 	}
 }
+
+// Wherever old data is, the files of other programs in it are listed, and stay (I3).
+func TestForeignFiles(t *testing.T) {
+	t.Parallel()
+	for old, mode := range map[string]noderestore.Mode{
+		"etcd-1": noderestore.ModeSwap, "etcd-old-20261121T120000Z-4f2a": noderestore.ModeManifest,
+	} {
+		h, current := newHost(t), "etcd"
+		if mode == noderestore.ModeManifest {
+			current = "etcd-1"
+		}
+		h.data(t, old)
+		h.data(t, current)
+		files := []string{h.path(old, "nightly.db"), h.path(old, "backups/1.db"), h.path(old, "member/snap/db.bak")}
+		for _, path := range files {
+			kit.Must(t, os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, nil, 0o600))
+		}
+		name := h.run(t, 1, mode, "etcd", "etcd-1", journal.Complete)
+		h.prune(t, current, []string{name})
+		removable, stays := h.find(t, current, false, name)
+		if len(removable) > 0 || len(stays) != len(files) || isThere(h.path(old, "member/snap/db")) {
+			t.Errorf("%s: removable: %q, staying: %q", mode, removable, stays)
+		}
+		if lost := slices.DeleteFunc(files, isThere); len(lost) > 0 {
+			t.Errorf("%s: deleted: %q", mode, lost)
+		}
+	}
+}

@@ -62,7 +62,8 @@ func (p *Plan) isFree(host kubeadm.Node) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	barred := len(data) == 1 && data[0].Name() == "member" && data[0].Type().IsRegular() // kubeadm reset has emptied a later path
+	data = slices.DeleteFunc(data, func(e fs.DirEntry) bool { return e.Name() == "lost+found" }) // a disk for etcd
+	barred := len(data) == 1 && data[0].Name() == "member" && data[0].Type().IsRegular()         // kubeadm reset has emptied a later path
 	if len(data) > 0 && !barred {
 		return taken(filepath.Join(p.DataDir, data[0].Name()))
 	}
@@ -162,5 +163,8 @@ func failed(err error) (checks []string, why string) {
 
 // ignored returns a flag for kubeadm with the checks to ignore. One of them would fail because of the restored data.
 func (p *Plan) ignored() string {
+	if slices.ContainsFunc(p.IgnoreErrs, func(name string) bool { return strings.EqualFold(name, "all") }) {
+		return "--ignore-preflight-errors=all" // kubeadm refuses other names next to this one
+	}
 	return "--ignore-preflight-errors=" + strings.Join(append([]string{"DirAvailable--var-lib-etcd"}, p.IgnoreErrs...), ",")
 }

@@ -10,9 +10,11 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/foreign"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 )
@@ -48,7 +50,7 @@ func (m *machine) movedLog() (place, aside string) {
 	return m.Part.OldWAL, m.Part.NewWAL
 }
 
-// makeDirectory creates the empty directories in which etcd starts. Old data in them is moved aside
+// makeDirectory prepares the directories in which etcd starts. Old data in them is moved aside
 // completely (I3). If the log is in a separate directory, it is marked as unusable until both are moved, so
 // that etcd cannot start with only one of them after an interruption.
 func (m *machine) makeDirectory(context.Context) error {
@@ -56,10 +58,10 @@ func (m *machine) makeDirectory(context.Context) error {
 	if err := datadir.Bar(m.FS, log); err != nil {
 		return err
 	}
-	for _, pair := range m.directories() {
+	for i, pair := range m.directories() {
 		fresh, old, aside := m.place(pair)
-		if m.inMount(fresh) {
-			if err := m.moveMember(fresh, aside); err != nil {
+		if i == 0 && aside != "" && noderun.IsThere(fresh) {
+			if err := m.moveData(fresh, aside); err != nil {
 				return err
 			}
 			continue
@@ -76,26 +78,56 @@ func (m *machine) makeDirectory(context.Context) error {
 	return datadir.Unbar(m.FS, aside)
 }
 
-// inMount reports whether dir is etcd's data directory and a mount point, so that its old data stays inside it.
-func (m *machine) inMount(dir string) bool {
-	if resolved, err := filepath.EvalSymlinks(dir); err == nil {
-		dir = resolved
-	}
-	return m.swaps() && filepath.Dir(m.Part.NewData) == dir
-}
-
 // member is the directory inside a data directory that contains all of etcd's data.
 const member = "member"
 
-// moveMember moves etcd's data from one data directory to another, if there is any.
-func (m *machine) moveMember(from, to string) error {
-	if !noderun.IsThere(filepath.Join(from, member)) {
-		return nil
+// moveData moves etcd's data and barriers from one data directory to another. The directory itself stays, because it
+// may be a mount point or a link, and other programs may keep files in it.
+func (m *machine) moveData(from, to string) error {
+	for _, name := range []string{member, "proxy"} {
+		if !noderun.IsThere(filepath.Join(from, name)) {
+			continue
+		}
+		if err := m.FS.MkdirLike(to, from); err != nil && !errors.Is(err, fs.ErrExist) {
+			return err
+		}
+		if err := m.FS.Rename(filepath.Join(from, name), filepath.Join(to, name)); err != nil {
+			return err
+		}
 	}
-	if err := m.FS.MkdirLike(to, from); err != nil && !errors.Is(err, fs.ErrExist) {
+	return nil
+}
+
+// moveDataBack undoes moveData. It moves all entries, because earlier versions have renamed the directory or its link.
+func (m *machine) moveDataBack(aside, dir string) error {
+	if info, err := os.Lstat(aside); err != nil {
+		return err
+	} else if !info.IsDir() || !noderun.IsThere(dir) {
+		return m.moveBack(aside, dir)
+	}
+	entries, err := os.ReadDir(aside)
+	if err != nil {
 		return err
 	}
-	return m.FS.Rename(filepath.Join(from, member), filepath.Join(to, member))
+	for _, e := range slices.Backward(entries) { // the barrier "proxy" returns before the data
+		if err := m.moveBack(filepath.Join(aside, e.Name()), filepath.Join(dir, e.Name())); err != nil {
+			return err
+		}
+	}
+	return foreign.RemoveEmpty(m.FS, aside)
+}
+
+// moveBack renames aside to path. Files that another program has written there meanwhile move to PATH.old.
+func (m *machine) moveBack(aside, path string) error {
+	if err := foreign.RemoveEmpty(m.FS, path); err != nil {
+		return err
+	}
+	if noderun.IsThere(path) {
+		if err := m.FS.Rename(path, hint.Aside(path)); err != nil {
+			return err
+		}
+	}
+	return m.FS.Rename(aside, path)
 }
 
 // moveAside renames a directory that is not empty. It does nothing if an interrupted process has already
@@ -174,24 +206,19 @@ func (m *machine) removeDirectory(context.Context) error {
 	if err := datadir.Bar(m.FS, aside); err != nil {
 		return err
 	}
-	for _, pair := range slices.Backward(m.directories()) { // the log first, because it is marked as unusable
-		fresh, _, aside := m.place(pair)
-		if aside != "" && !noderun.IsThere(aside) { // there was no old data
-			continue
+	for i, pair := range slices.Backward(m.directories()) { // the log first, because it is marked as unusable
+		var err error
+		switch fresh, _, aside := m.place(pair); {
+		case aside == "":
+			err = foreign.RemoveEmpty(m.FS, fresh)
+		case !noderun.IsThere(aside): // there was no old data
+		case i == 0:
+			err = m.moveDataBack(aside, fresh)
+		default:
+			err = m.moveBack(aside, fresh)
 		}
-		if m.inMount(fresh) {
-			if err := m.moveMember(aside, fresh); err != nil {
-				return err
-			}
-			fresh, aside = aside, "" // it is empty now
-		}
-		if err := os.Remove(fresh); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err != nil {
 			return err
-		}
-		if aside != "" {
-			if err := m.FS.Rename(aside, fresh); err != nil {
-				return err
-			}
 		}
 	}
 	return datadir.Unbar(m.FS, log)
@@ -207,22 +234,8 @@ func (m *machine) removeFetched() error {
 	if err := datadir.Bar(m.FS, m.plan.wal()); err != nil {
 		return err
 	}
-	for _, dir := range []string{m.plan.DataDir(), m.plan.wal()} { // the mark that makes the log unusable is removed last, because of its name
-		if dir == "" {
-			continue
-		}
-		entries, err := os.ReadDir(dir)
-		if err != nil {
-			return err
-		}
-		for _, e := range entries {
-			if m.inMount(dir) && e.Name() != member { // the old data, and other files on that disk
-				continue
-			}
-			if err := m.FS.RemoveAll(filepath.Join(dir, e.Name())); err != nil {
-				return err
-			}
-		}
+	if err := foreign.Data.Clear(m.FS, m.plan.DataDir()); err != nil || m.plan.wal() == "" {
+		return err
 	}
-	return nil
+	return foreign.Log.Clear(m.FS, m.plan.wal()) // the mark that makes the log unusable is last, because of its name
 }

@@ -126,3 +126,28 @@ func TestMoveInMountKilled(t *testing.T) {
 		}
 	}
 }
+
+// The directory of a backup job stays in its place, and a rollback keeps what the job has saved meanwhile. That includes
+// the rollback of a run of an earlier version, which has renamed the whole data directory.
+func TestForeignFilesStay(t *testing.T) {
+	t.Parallel()
+	for _, renamed := range []bool{false, true} {
+		dir := filepath.Join(t.TempDir(), "etcd")
+		part := &noderun.Part{Mode: noderun.ModeSwap, OldData: dir, NewData: dir + "-aside"}
+		m := &machine{Machine: &noderun.Machine{Part: part}}
+		backups, saved := filepath.Join(dir, "backups"), filepath.Join(dir, "nightly.db")
+		kit.Must(t, os.MkdirAll(datadir.SnapDir(dir), 0o700), os.Mkdir(backups, 0o700))
+		want := append(names(t, filepath.Dir(dir)), saved)
+		if renamed {
+			kit.Must(t, os.Rename(dir, part.NewData))
+		}
+		kit.Must(t, m.makeDirectory(t.Context()))
+		if !renamed && !noderun.IsThere(backups) {
+			t.Error("the directory of the job has moved")
+		}
+		kit.Must(t, os.WriteFile(saved, nil, 0o600), m.removeDirectory(t.Context()))
+		if diff := cmp.Diff(want, names(t, filepath.Dir(dir))); diff != "" {
+			t.Errorf("renamed: %t: %s", renamed, diff)
+		}
+	}
+}

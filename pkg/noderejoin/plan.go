@@ -121,6 +121,9 @@ func Make(ctx context.Context, facts *node.Facts, host kubeadm.Node, request Req
 		return nil, err
 	}
 	err := p.place(ctx, facts, request)
+	if err == nil {
+		p.Node.FindForeign(facts, p.ID)
+	}
 	if live := facts.Live.Status; live.Corrupt() || hexID(live.ClusterID) == p.ClusterID { // a rollback must not wait for a member that may have been removed from the cluster
 		p.Node.Served = noderun.Served{}
 	}
@@ -222,15 +225,15 @@ func (p *Plan) own(members []etcdclient.Member) (etcdclient.Member, bool) {
 
 // place chooses the directory for the new data. kubeadm's configuration contains one directory for all
 // nodes, and an upgrade uses it in the manifest. So the best choice is the directory of the other nodes. If
-// it exists on this node, its content is moved aside.
+// it exists on this node, etcd's files in it are moved aside.
 func (p *Plan) place(ctx context.Context, facts *node.Facts, request Request) (err error) {
 	if facts.Etcd.StorageErr != nil {
 		return facts.Etcd.StorageErr
 	}
 	current := facts.Etcd.Storage.Data.HostPath()
 	fixed := !facts.Etcd.Runner().HasManifest() || facts.Etcd.Pinned(request.DataDir) != ""
-	rewritten := noderun.Rewriter(facts) != "" && !misplaced(facts, request.DataDir)
-	stays := request.DataDir == current || fixed || rewritten
+	reliedOn := noderun.PathSign(facts) != "" && !misplaced(facts, request.DataDir)
+	stays := request.DataDir == current || fixed || reliedOn
 	if request.Mode == noderun.ModeSwap || request.Mode == "" && stays {
 		p.Node, err = noderun.NewPart(ctx, facts, noderun.ModeSwap, p.ID, "")
 		if err == nil || request.Mode != "" || !errors.Is(err, noderun.ErrSwap) {
@@ -277,7 +280,7 @@ func (p *Plan) follow(ctx context.Context, facts *node.Facts, dir string) (bool,
 			return false, err
 		}
 		p.Aside = replaced(p.Aside, p.ID)
-		p.Notes = append(p.Notes, fmt.Sprintf("what is in %s moves to %s", dir, p.Aside))
+		p.Notes = append(p.Notes, fmt.Sprintf("etcd's files in %s move to %s", dir, p.Aside))
 	}
 	p.Node = part
 	return true, nil

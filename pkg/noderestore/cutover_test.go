@@ -371,3 +371,14 @@ func TestSwapOfEarlierVersion(t *testing.T) {
 		t.Error(diff)
 	}
 }
+
+// A rollback keeps what a job has saved in the pod of the new etcd (I3).
+func TestUnstageKeepsForeignFiles(t *testing.T) {
+	t.Parallel()
+	_, m := newWorld37(t, "kubeadm-1.37.yaml").staging(t, ModeManifest)
+	kit.Must(t, m.stage(t.Context()), os.WriteFile(filepath.Join(m.Part.NewData, "nightly.db"), nil, 0o600))
+	kit.Must(t, m.unstage(t.Context()))
+	if left, err := os.ReadDir(m.Part.NewData); err != nil || len(left) != 1 || left[0].Name() != "nightly.db" {
+		t.Errorf("left: %v, %v", left, err)
+	}
+}

@@ -21,13 +21,15 @@ import (
 // PathFix is a change that FixPaths makes.
 type PathFix struct {
 	Path string `json:"path"`
-	// Data is the directory that etcd's manifest names instead of Path. If it is "", Path gets a barrier.
+	// Data is the directory that etcd's manifest names instead of Path. Without Data and To, Path gets a barrier.
 	Data string `json:"dataDir,omitempty"`
+	// To is set if Path is a file or directory of another program, at an earlier path. It moves into this directory.
+	To string `json:"to,omitempty"`
 }
 
 // FixPaths makes a node agree with its last run (I11). If etcd's manifest names a path with a barrier, it gets the
-// directories of that run again, and etcd is started. Earlier paths without a barrier get one. With dryRun, it only returns the changes.
-// The caller holds the lock of the runs.
+// directories of that run again, and etcd is started. Earlier paths without a barrier get one, and their stale
+// files move aside. With dryRun, it only returns the changes. The caller holds the lock of the runs.
 func FixPaths(ctx context.Context, facts *node.Facts, dryRun bool) (fixes []PathFix, err error) {
 	if !facts.Role().Etcd {
 		return nil, nil
@@ -57,6 +59,11 @@ func FixPaths(ctx context.Context, facts *node.Facts, dryRun bool) (fixes []Path
 	}
 	for _, path := range state.Open {
 		fixes = append(fixes, PathFix{Path: path})
+	}
+	for _, m := range state.Stale {
+		for _, name := range m.Names {
+			fixes = append(fixes, PathFix{Path: filepath.Join(m.From, name), To: m.To})
+		}
 	}
 	if dryRun || len(fixes) == 0 {
 		return fixes, nil

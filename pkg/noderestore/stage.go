@@ -14,6 +14,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/lowpriority"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/foreign"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
 )
@@ -110,8 +111,8 @@ func (m *machine) staged(context.Context) (bool, error) {
 }
 
 // unstage removes the new directories, including the remains of an interrupted process. It removes only
-// data of the plan's cluster, which has not been used yet (I3). Each directory is renamed first, so that an
-// incomplete one never has its name.
+// data of the plan's cluster, which has not been used yet (I3). Files that a job has saved in the pod of
+// the new etcd stay.
 func (m *machine) unstage(context.Context) error {
 	if err := restore.Sweep(m.FS, target(m.Part)); err != nil {
 		return err
@@ -124,15 +125,15 @@ func (m *machine) unstage(context.Context) error {
 		if err != nil {
 			return err
 		}
-		nameless := dir + ".removed" // cannot be another program's file, because the name contains the plan's ID
-		if err := m.FS.RemoveAll(nameless); err != nil {
+		layout := foreign.Data
+		if dir == m.Part.NewWAL {
+			layout = foreign.Log
+		}
+		if err := layout.Finish(m.FS, dir); err != nil {
 			return err
 		}
 		if ours {
-			if err := m.FS.Rename(dir, nameless); err != nil {
-				return err
-			}
-			if err := m.FS.RemoveAll(nameless); err != nil {
+			if err := layout.Remove(m.FS, dir); err != nil {
 				return err
 			}
 		}

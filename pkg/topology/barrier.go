@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/internal/english"
 	"github.com/etcd-restore/etcd-restore/internal/runner"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/barrier"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
@@ -19,6 +20,13 @@ func (s *Data) addBarriers(f *node.Facts) {
 	root := strings.TrimSuffix(d.Dir.Local, d.Dir.Path)
 	state := barrier.Read(f.Runs.Runs).State(root, s.Path, s.WALPath)
 	s.Barrier, s.MovedTo, s.NoBarrier = state.Blocked, state.Data, state.Open
+	if state.Shared { // otherwise nothing shows that a job saves files in etcd's pod
+		for _, m := range state.Stale {
+			for _, name := range m.Names {
+				s.StaleFiles = append(s.StaleFiles, m.From+"/"+name)
+			}
+		}
+	}
 	// The user may have moved the member to another directory since the last run.
 	if i := slices.IndexFunc(d.Found, func(o node.Found) bool { return o.Path == state.Data }); i >= 0 {
 		last := d.Found[i].Source
@@ -69,6 +77,18 @@ func (r *Report) noBarrier() []problem {
 	return []problem{{
 		message: fmt.Sprintf("there is no barrier at %s, where etcd had its data before: if a tool writes that path into its manifest again, etcd serves old data or an empty cluster",
 			enumerate(r.Data.NoBarrier)),
+		steps: []Step{{Do: DoFixPaths}},
+	}}
+}
+
+// staleFiles returns a problem if a backup job may copy old files from a path that etcd had before a run.
+func (r *Report) staleFiles() []problem {
+	if len(r.Data.StaleFiles) == 0 {
+		return nil
+	}
+	return []problem{{
+		message: fmt.Sprintf("a backup job that copies %s gets old data: files that it saves in etcd's pod are now in %s",
+			english.Some(r.Data.StaleFiles, 3), r.Data.Path),
 		steps: []Step{{Do: DoFixPaths}},
 	}}
 }

@@ -55,6 +55,7 @@ func catalogue() []condition {
 		{name: "the database is nearly full", etcd: true, minor: (*Report).nearlyFull},
 		{name: "the disk is full", etcd: true, minor: (*Report).diskFull},
 		{name: "an earlier path has no barrier", etcd: true, minor: (*Report).noBarrier},
+		{name: "an earlier path has stale files", etcd: true, minor: (*Report).staleFiles},
 		{name: "a stray manifest", minor: (*Report).strayManifests},
 	}
 }

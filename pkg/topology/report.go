@@ -180,6 +180,9 @@ type Data struct {
 	Barrier   string   `json:"barrier,omitempty"`   // Path or WALPath, if a barrier keeps etcd from starting there
 	MovedTo   string   `json:"movedTo,omitempty"`   // if there is a barrier: the directory with the current data; "" if it is not known
 	NoBarrier []string `json:"noBarrier,omitempty"` // paths that etcd had before a run, and at which it could start
+
+	// StaleFiles are old files of other programs at earlier paths, if the data directory has such files, too.
+	StaleFiles []string `json:"staleFiles,omitempty"`
 }
 
 // Found is a directory with data of etcd that no manifest names.

@@ -47,6 +47,7 @@ func Table() []Row {
 		machines     = "pkg/internal/kube/machines"
 		unitfile     = "pkg/internal/host/unitfile"
 		systemd      = "pkg/internal/host/systemd"
+		foreign      = "pkg/internal/host/foreign"
 		barrier      = "pkg/internal/host/barrier"
 		mounts       = "pkg/internal/host/mounts"
 		identity     = "pkg/internal/host/identity"
@@ -231,26 +232,29 @@ func Table() []Row {
 		{workflow, []string{journal}, ground()},
 
 		// Operations on one node.
-		{barrier, []string{hint, durable, mounts, datadir, journal}, silent()},
+		{foreign, []string{durable}, silent()},
+		{barrier, []string{foreign, hint, durable, mounts, datadir, journal}, silent()},
 		{node, []string{podmember, disk, bucket, barrier, components, hint, archstatus, schema, snapshot, datadir, evidence, etcdclient, staticpod, kubeadm, nodebackup, unitfile, systemd, process, layout, mounts, identity, journal, cri, kubelet, apiserver, localapi}, live()},
-		{topology, []string{barrier, components, fact, quorum, hint, archstatus, jsonfield, etcdclient, consistency, revision, datadir, evidence, staticpod, kubeadm, systemd, layout, mounts, identity, cri, node}, live()},
+		{topology, []string{english, barrier, components, fact, quorum, hint, archstatus, jsonfield, etcdclient, consistency, revision, datadir, evidence, staticpod, kubeadm, systemd, layout, mounts, identity, cri, node}, live()},
 		{preflight, []string{quorum, etcdca, components, topology, machines, hint, durable, schema, membership, snapshot, datadir, restore, encryption, enccheck, staticpod, kubeadm, unitfile, layout, cri, journal, apiserver, rendezvous, node}, silent()},
 		{noderun, []string{
+			english, logerror,
 			barrier, components, runsettings, ctxio, hint, durable, datadir, evidence, etcdclient, staticpod, kubeadm, unitfile, systemd, process, mounts, journal, workflow, cri, kubelet, control, apiserver, localapi, node,
 		}, silent()},
 		{noderest, []string{
-			barrier, topology, components, runsettings, ctxio, archstatus, typedjson, staticpod, downgrade,
+			foreign, barrier, topology, components, runsettings, ctxio, archstatus, typedjson, staticpod, downgrade,
 			hint, lowpriority, durable, schema, datalock, membership, revision, keyspace, snapshot, datadir, evidence, restore, salvage, etcdclient,
 			kubeadm, journal, workflow, cri, kubelet, control, apiserver, rendezvous, node, preflight, kubeobject, noderun,
 		}, silent()},
 		{noderejoin, []string{
-			process, rendezvous, runsettings, topology, ctxio, hint, typedjson, durable, datadir, evidence, etcdclient, consistency, journal, workflow, control, cri, kubeadm, node, noderun,
+			foreign, process, rendezvous, runsettings, topology, ctxio, hint, typedjson, durable, datadir, evidence, etcdclient, consistency, journal, workflow, control, cri, kubeadm, node, noderun,
 		}, silent()},
 		{rebuild, []string{
 			components, runsettings, machines, schema, encryption, enccheck, staticpod,
+			control, english, foreign,
 			typedjson, nodebackup, manualedits, kubeadmcmd, layout, cri, kubelet, ctxio, archstatus, hint, durable, membership, keyspace, snapshot, datadir, restore, kubeadm, journal, workflow, apiserver, kubeobject, noderun,
 		}, silent()},
-		{nodeprune, []string{barrier, durable, datadir, journal, noderest, noderejoin, rebuild}, silent()},
+		{nodeprune, []string{foreign, barrier, durable, datadir, journal, noderest, noderejoin, rebuild}, silent()},
 		{nodevolume, []string{
 			hint, podmember, durable, lowpriority, datadir, etcdclient, evidence, jsonfield, noderun, noderest, noderejoin, restore, schema,
 		}, silent()},

@@ -10,7 +10,9 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/etcd-restore/etcd-restore/internal/english"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/barrier"
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
 )
 
@@ -39,6 +41,8 @@ type Part struct {
 	Served    Served           `json:"served"`
 
 	Replacements []Replacement `json:"replacements,omitempty"` // of manifests, if the version of the control plane changes
+
+	Foreign []barrier.Move `json:"foreignFiles,omitempty"` // files that are not etcd's, and move aside
 }
 
 // Empty reports whether the part is not filled in yet.
@@ -94,6 +98,11 @@ func (p *Part) Differences(now *Part) (changed []string) {
 		case p.Manifests[i] != is:
 			changed = append(changed, fmt.Sprintf("the manifest %s has changed", is.File))
 		}
+	}
+	// A backup job may add files at any time, so only the first ones are a change.
+	if now.Mode == ModeManifest && len(p.Foreign) == 0 && len(now.Foreign) > 0 {
+		m := now.Foreign[0]
+		changed = append(changed, fmt.Sprintf("%s in %s would move aside", english.Some(m.Names, 3), m.From))
 	}
 	if len(changed) == 0 && !slices.Equal(p.Edits, now.Edits) {
 		changed = append(changed, "etcd's manifest would be edited differently")

@@ -185,3 +185,33 @@ func TestNewPartRefuses(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+// Files of other programs keep the path. If the user chooses a new one, the plan names those that move.
+func TestForeignFiles(t *testing.T) {
+	t.Parallel()
+	for file, named := range map[string]string{
+		"nightly.db": "nightly.db", "backups/1.db": "backups", "member/snap/copy.db": "member/snap/copy.db",
+		"member/snap/db": "", "lost+found/#12": "", "old-" + id + "/member/snap/db": "", "files-" + id + "/1.db": "",
+	} {
+		w := newWorld(t, "kubeadm-1.37.yaml")
+		part := func(mode Mode) *Part {
+			p, err := NewPart(t.Context(), w.facts, mode, id, "")
+			kit.Must(t, err)
+			return &p
+		}
+		before := part("")
+		path := filepath.Join(before.OldData, file)
+		kit.Must(t, os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, nil, 0o600))
+		if p := part(""); (p.Mode == ModeSwap) != (named != "") || !strings.Contains(p.Why, named) {
+			t.Errorf("%s: mode %s, because %q", file, p.Mode, p.Why)
+		}
+		chosen := part(ModeManifest)
+		var names []string
+		for _, m := range chosen.Foreign {
+			names = append(names, m.Names...)
+		}
+		if changed := before.Differences(chosen); strings.Join(names, " ") != named || len(changed) != len(names) {
+			t.Errorf("%s: the plan names %q, and an older one differs by %q", file, names, changed)
+		}
+	}
+}

@@ -61,6 +61,7 @@ func NewPart(ctx context.Context, facts *node.Facts, mode Mode, id, noted string
 		if err := p.place(ctx, facts, id, noted); err != nil {
 			return Part{}, err
 		}
+		p.FindForeign(facts, id)
 	}
 	// A directory next to the manifest directory is almost certainly on the same mount.
 	p.Parked = filepath.Join(filepath.Dir(p.Folder), "etcd-restore", id)
@@ -90,7 +91,7 @@ func (p *Part) place(ctx context.Context, facts *node.Facts, id, noted string) e
 		p.Mode = ModeSwap
 	case p.Mode == "":
 		p.Mode = ModeManifest
-		if p.Why = cmp.Or(facts.Etcd.Pinned(noted), Rewriter(facts)); p.Why != "" {
+		if p.Why = cmp.Or(facts.Etcd.Pinned(noted), PathSign(facts)); p.Why != "" {
 			p.Mode = ModeSwap
 		}
 	}

@@ -15,9 +15,9 @@ var (
 	kubeadmFile = regexp.MustCompile(`(?m)^kind:\s*["']?ClusterConfiguration\b`)
 )
 
-// Rewriter returns the sign that a tool generates etcd's manifest from something other than the ConfigMap
+// rewriter returns the sign that a tool generates etcd's manifest from something other than the ConfigMap
 // kubeadm-config, or "". Such a tool would not know a new path. A tool that leaves no sign meets the barrier.
-func Rewriter(facts *node.Facts) string {
+func rewriter(facts *node.Facts) string {
 	if facts.Etcd.Err != nil || !facts.Etcd.Runner().HasManifest() {
 		return ""
 	}

@@ -347,6 +347,7 @@ func toOne() map[string]func(*topology.Input, int) {
 		"at a barrier": report(func(r *topology.Report) { // a tool has written the path from before a restore
 			r.Data.Barrier, r.Data.MovedTo = r.Data.Path, "/var/lib/etcd-restored-20261126T090000Z-4f2a"
 		}),
+		"with stale files":  report(func(r *topology.Report) { r.Data.StaleFiles = []string{"/var/lib/etcd0/nightly.db"} }),
 		"without a barrier": report(func(r *topology.Report) { r.Data.NoBarrier = []string{"/var/lib/etcd0"} }),
 		"with two manifests": report(func(r *topology.Report) {
 			r.Etcd = topology.Etcd{Error: "more than one manifest: etcd.yaml and etcd.yaml.bak run etcd"}

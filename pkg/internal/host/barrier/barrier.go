@@ -58,6 +58,12 @@ func mark(dir string) string {
 
 // Stands reports whether the path has a barrier.
 func (p Path) Stands() (bool, error) {
+	info, err := p.find()
+	return info != nil, err
+}
+
+// find returns the barrier of the path, or nil.
+func (p Path) find() (fs.FileInfo, error) {
 	names := []string{filepath.Join(p.Dir, member), filepath.Join(p.Dir, proxy)}
 	if p.Log {
 		names = []string{mark(p.Dir)}
@@ -66,21 +72,24 @@ func (p Path) Stands() (bool, error) {
 		switch info, err := os.Lstat(name); {
 		case errors.Is(err, fs.ErrNotExist):
 		case err != nil:
-			return false, err
+			return nil, err
 		case p.Log || info.Mode().IsRegular():
-			return true, nil
+			return info, nil
 		}
 	}
-	return false, nil
+	return nil, nil
 }
 
 // Aside returns the directory to which Put moves the old data: next to the path, or inside it if it is a mount
 // point.
 func (p Path) Aside() string { return p.aside(new(inspector)) }
 
-func (p Path) aside(disk *inspector) string {
+func (p Path) aside(disk *inspector) string { return p.near(disk, "old") }
+
+// near returns the directory PATH-KIND-ID, or PATH/KIND-ID if the path is a mount point.
+func (p Path) near(disk *inspector, kind string) string {
 	dir := disk.resolve(p.Dir) // the link may be on another file system
-	inside, beside := filepath.Join(dir, "old-"+p.Run), dir+"-old-"+p.Run
+	inside, beside := filepath.Join(dir, kind+"-"+p.Run), dir+"-"+kind+"-"+p.Run
 	if disk.exists(inside) || !disk.exists(beside) && !disk.renames(dir) {
 		return inside
 	}
@@ -113,8 +122,8 @@ func (p Path) Old() string {
 // The path never lacks both its data and its barrier. Data that cannot be renamed as a whole stays behind
 // the barrier.
 func (p Path) Put(files durable.FS) error {
-	if err := datadir.InUse(p.Dir); errors.Is(err, datadir.ErrInUse) {
-		return hint.InUse(fmt.Errorf("%s: %w", p.Dir, err), datadir.DBPath(p.Dir))
+	if err := p.checkUnused(); err != nil {
+		return err
 	}
 	err := makeDir(files, p.Dir)
 	if err == nil && p.Log {
@@ -124,6 +133,23 @@ func (p Path) Put(files durable.FS) error {
 	}
 	if err != nil {
 		return hint.Default(fmt.Errorf("put a barrier at %s: %w", p.Dir, err), "inspect it: ls -la %s", hint.Path(p.Dir))
+	}
+	return nil
+}
+
+// Movable reports whether the data in a data directory can be renamed as a whole. A file system below it would not be
+// mounted after the next reboot.
+func (p Path) Movable() bool { return p.movable(new(inspector)) }
+
+func (p Path) movable(disk *inspector) bool {
+	data := filepath.Join(p.Dir, member)
+	return disk.renames(data) && disk.renames(datadir.SnapDir(p.Dir)) && disk.renames(datadir.WALDir(p.Dir))
+}
+
+// checkUnused returns an error if an etcd runs at the path.
+func (p Path) checkUnused() error {
+	if err := datadir.InUse(p.Dir); errors.Is(err, datadir.ErrInUse) {
+		return hint.InUse(fmt.Errorf("%s: %w", p.Dir, err), datadir.DBPath(p.Dir))
 	}
 	return nil
 }
@@ -139,11 +165,7 @@ func (p Path) putInData(files durable.FS) error {
 		return err
 	}
 	aside := p.aside(&disk)
-	// A file system below the data would not be mounted after the next reboot.
-	movable := func() bool {
-		return disk.renames(data) && disk.renames(datadir.SnapDir(p.Dir)) && disk.renames(datadir.WALDir(p.Dir))
-	}
-	stays := info != nil && (!movable() || disk.exists(filepath.Join(aside, member)))
+	stays := info != nil && (!p.movable(&disk) || disk.exists(filepath.Join(aside, member)))
 	if stays || disk.err != nil {
 		return disk.err
 	}

@@ -26,8 +26,11 @@ type plan struct {
 	ID       string
 	Decision struct{ ID string }
 	DataDir  string // only in a rebuild
-	Node     struct{ Mode, OldDataDir, NewDataDir, OldWALDir, NewWALDir string }
+	Node     Dirs
 }
+
+// Dirs contains the directories in the plan of a restore or a rejoin.
+type Dirs struct{ Mode, OldDataDir, NewDataDir, OldWALDir, NewWALDir string }
 
 const idForm = `[0-9]{8}T[0-9]{6}Z-[0-9a-f]{4}`
 
@@ -57,10 +60,14 @@ func (h *History) Add(text []byte) {
 	if json.Unmarshal(text, &p) != nil {
 		return
 	}
-	n, id := p.Node, cmp.Or(p.Decision.ID, p.ID)
 	if p.DataDir != "" { // the machine was set up again
 		*h = History{Data: p.DataDir}
 	}
+	h.AddRun(cmp.Or(p.Decision.ID, p.ID), p.Node)
+}
+
+// AddRun adds the directories of the plan with this ID.
+func (h *History) AddRun(id string, n Dirs) {
 	if n.OldDataDir == "" || !isID.MatchString(id) { // the ID becomes part of paths
 		return
 	}
@@ -127,7 +134,8 @@ func (h History) open(disk *inspector) (paths []Path) {
 	return paths
 }
 
-// Put puts a barrier at the earlier paths that want selects. A path that fails does not stop it.
+// Put puts a barrier at the earlier paths that want selects, and moves their stale files away. A path that fails does
+// not stop it.
 func (h History) Put(ctx context.Context, files durable.FS, want func(Path) bool) error {
 	var errs []error
 	for _, p := range h.Earlier {
@@ -137,7 +145,10 @@ func (h History) Put(ctx context.Context, files durable.FS, want func(Path) bool
 		}
 		err := cmp.Or(disk.err, mounts.Check(ctx, "", p.Dir)) // the disk would hide the barrier
 		if err == nil {
-			err = p.Put(files)
+			err = p.checkUnused()
+		}
+		if err == nil {
+			err = errors.Join(h.moveStale(files, p), p.Put(files)) // the barrier is needed even if a file cannot move
 		}
 		errs = append(errs, err)
 	}

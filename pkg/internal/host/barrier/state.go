@@ -12,7 +12,9 @@ type State struct {
 	Blocked   string   // the directory in the manifest that has a barrier; "": none
 	Data, Log string   // if Blocked is set: the directories since the last run; Data is "" if it has no database
 	Open      []string // earlier paths without a barrier
-	Err       error    // why Open may be incomplete
+	Stale     []Move   // foreign files at earlier paths
+	Shared    bool     // Stale is set, and the current data directory has foreign files, too
+	Err       error    // why Open and Stale may be incomplete
 }
 
 // State compares the history with the directories in etcd's manifest. log is "" if the log is in data. The files of
@@ -35,6 +37,17 @@ func (h History) State(root, data, log string) (s State) {
 	case disk.same(local.Data, now.Data) && (h.Log == log || disk.same(local.Log, now.Log)):
 		for _, p := range local.open(&disk) {
 			s.Open = append(s.Open, strings.TrimPrefix(p.Dir, root))
+		}
+		for _, p := range local.Earlier {
+			m, err := local.Stale(p)
+			if disk.note(err); err == nil && len(m.Names) > 0 {
+				s.Stale = append(s.Stale, Move{strings.TrimPrefix(m.From, root), m.Names, strings.TrimPrefix(m.To, root)})
+			}
+		}
+		if len(s.Stale) > 0 {
+			names, err := local.Foreign(Path{Dir: local.Data})
+			disk.note(err)
+			s.Shared = len(names) > 0
 		}
 	}
 	s.Err = disk.err

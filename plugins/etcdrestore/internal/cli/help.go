@@ -4,7 +4,7 @@ package cli
 const FixPathsLong = `Keep etcd at the directory that the last restore or rejoin has given it.
 
 A run moves the old data aside, and leaves a barrier at its path, at which etcd
-refuses to start. This command fixes two problems that status reports:
+refuses to start. This command fixes three problems that status reports:
 
 - A tool has written etcd's manifest again, with a path that has a barrier. The
   manifest gets the directory with the data. If the kubelet does not start etcd
@@ -12,6 +12,8 @@ refuses to start. This command fixes two problems that status reports:
   or its next run stops etcd again.
 - An earlier path has no barrier, because an older version has left it. The
   path gets one, and its old data moves to PATH-old-ID.
+- An earlier path still has files of another program, which a backup job may
+  copy again and again. They move to PATH-files-ID. Give the job the new path.
 
 Without --yes nothing is changed. No data is removed.`
 

@@ -65,7 +65,10 @@ func (r clusterPlanReport) Words() string {
 		setWords(&p, r.set)
 	} else {
 		p.Section("On the nodes")
-		r.each(&p, func(name string) string { return onNode(plan.Nodes[name]) })
+		r.each(&p, func(name string) string {
+			part := plan.Nodes[name]
+			return page.Joined("; ", onNode(part), results.ForeignWords(&part))
+		})
 	}
 	r.replaced(&p)
 	p.Section("Estimates")

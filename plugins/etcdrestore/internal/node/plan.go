@@ -350,6 +350,7 @@ func (r planReport) Words() string {
 			p.Fact("why", "%s", part.Why)
 		}
 	}
+	p.Fact("other files", "%s", results.ForeignWords(part))
 	p.Fact("serving now", "%s", served(part.Served))
 	if d.Replaces() {
 		p.Section("%s", results.ReplacementsTitle(d))

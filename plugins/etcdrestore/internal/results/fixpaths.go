@@ -2,7 +2,9 @@ package results
 
 import (
 	"fmt"
+	"strings"
 
+	"github.com/etcd-restore/etcd-restore/internal/english"
 	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
@@ -31,6 +33,9 @@ func (r FixPathsReport) Words() string {
 		if f.Data != "" {
 			text, manifest = f.Data+" in etcd's manifest, instead of "+f.Path, true
 		}
+		if f.To != "" {
+			text = f.Path + " moves to " + f.To + ", so that no backup job copies an old file"
+		}
 		if f.Node != "" {
 			text = f.Node + ": " + text
 		}
@@ -52,3 +57,16 @@ func OldPathWords(part *noderestore.Part, dir string) string {
 	}
 	return dir + "; it moves aside at the end, and a barrier keeps etcd from starting there"
 }
+
+// ForeignWords names the files of other programs that a run moves aside. It returns "" if there are none.
+func ForeignWords(part *noderestore.Part) string {
+	var all []string
+	for _, m := range part.Foreign {
+		all = append(all, fmt.Sprintf("files that are not etcd's move from %s to %s, so check the jobs that use them: %s",
+			m.From, m.To, english.Some(m.Names, maxNames)))
+	}
+	return strings.Join(all, "; ")
+}
+
+// maxNames is the number of files in a directory that a text names. JSON has all of them.
+const maxNames = 20

@@ -29,6 +29,7 @@ func (r RejoinPlan) Words() string {
 	} else {
 		p.Fact("old data", "%s moves aside at the end, and a barrier keeps etcd from starting there", r.Plan.Node.OldData)
 	}
+	p.Fact("other files", "%s", ForeignWords(&r.Plan.Node))
 	p.Fact("old member", "leaves the cluster, and does not come back if this fails")
 	if service := r.Plan.Node.Service(); service != "" {
 		p.Fact(service, "stays as it is")
