@@ -3,6 +3,7 @@ package english
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -13,6 +14,18 @@ func List(words []string) string {
 		return strings.Join(words, "")
 	}
 	return strings.Join(words[:len(words)-1], ", ") + " and " + words[len(words)-1]
+}
+
+// Named lists identifiers, which would not read as words of a sentence: `the checks "a" and "b"`.
+func Named(noun string, names []string) string {
+	if len(names) > 1 {
+		noun += "s"
+	}
+	quoted := make([]string, len(names))
+	for i, name := range names {
+		quoted[i] = strconv.Quote(name)
+	}
+	return "the " + noun + " " + List(quoted)
 }
 
 // Some is like List, but names at most limit words: "a, b and 5 more".

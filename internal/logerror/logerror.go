@@ -2,6 +2,7 @@
 package logerror
 
 import (
+	"cmp"
 	"encoding/json"
 	"regexp"
 	"strings"
@@ -19,10 +20,31 @@ func Last(lines []string) string {
 			last = why
 		}
 	}
-	if text := []rune(last); len(text) > longest {
-		last = string(text[:longest]) + "…"
+	return shorten(last)
+}
+
+// End returns the last line of a log, or "" if it is empty. The last error is added if it is in an earlier line. It
+// replaces the last line of a stack trace or of a help text, which explains nothing.
+func End(lines []string) string {
+	last := ""
+	for _, line := range lines {
+		last = cmp.Or(strings.TrimSpace(line), last)
 	}
-	return last
+	switch why := Last(lines); {
+	case why == "":
+		return shorten(last)
+	case fatal(last) != "" || ending.MatchString(why):
+		return why
+	default:
+		return why + " … " + shorten(last)
+	}
+}
+
+func shorten(line string) string {
+	if text := []rune(line); len(text) > longest {
+		return string(text[:longest]) + "…"
+	}
+	return line
 }
 
 // klog matches the beginning of an error in the log of a Kubernetes component.

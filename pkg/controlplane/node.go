@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/logerror"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 )
@@ -153,7 +154,13 @@ func (n *Node) Crashed(ctx context.Context, p Pod) error {
 	if last.State != cri.Exited || last.Attempt+1 < maxExits {
 		return nil
 	}
-	why := cmp.Or(last.LastWords(), strings.TrimSpace(fmt.Sprintf("exit code %d %s", last.ExitCode, last.Reason)))
+	why := last.LastWords()
+	if why == "" {
+		why = strings.TrimSpace(fmt.Sprintf("exit code %d %s", last.ExitCode, last.Reason))
+		if line := logerror.End(logerror.OfContainer(last.Log)); line != "" {
+			why += "; its log ends with: " + line
+		}
+	}
 	return hint.New(fmt.Errorf("%w: its container has exited %d times, most recently: %s", ErrCrashed, last.Attempt+1, why),
 		"check its log: crictl logs %.13s", last.ID)
 }

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/yaml"
 
 	"github.com/etcd-restore/etcd-restore/pkg/encryption"
@@ -26,7 +27,7 @@ type Needs struct {
 }
 
 // CheckBackup runs the checks of a rebuild that do not depend on the new machine. dir contains the files of archive
-// keep-pki.
+// keep-pki. If they lack a file that a static pod reads, the error is both ErrMachine and fs.ErrNotExist.
 func CheckBackup(ctx context.Context, f *snapshot.File, dir string) (needs Needs, err error) {
 	p := &Plan{PKI: dir}
 	maps, _, err := p.read(ctx, f, kubeadmConfig, rootCA)
@@ -47,16 +48,54 @@ func CheckBackup(ctx context.Context, f *snapshot.File, dir string) (needs Needs
 	for _, m := range machines.Left(old, nil) {
 		needs.Destroyed = append(needs.Destroyed, m.Label())
 	}
-	if p.Files, err = filesIn(dir, ""); err != nil {
+	nodes, err := os.ReadDir(dir)
+	if err != nil {
 		return needs, err
+	}
+	if len(nodes) == 0 {
+		return needs, CheckPKI(dir)
+	}
+	for _, n := range nodes { // a new machine can get the files of any old one
+		p.Member = n.Name()
+		if err := p.checkStored(runtime.DeepCopyJSON(cluster)); err != nil {
+			return needs, err
+		}
+	}
+	return needs, nil
+}
+
+// checkStored checks that the backup of the plan's member has each file that its manifests or kubeadm's configuration
+// name, unless kubeadm creates it.
+func (p *Plan) checkStored(cluster map[string]any) (err error) {
+	if p.Files, err = filesIn(p.PKI, p.Member); err != nil {
+		return err
+	}
+	empty := kubeadm.Node{Root: "/nonexistent"}
+	if err := p.hasAuthority(empty, p.root); err != nil {
+		return err
 	}
 	p.createDirectories(cluster)
 	config, err := yaml.Marshal(cluster)
 	if err != nil {
-		return needs, err
+		return err
 	}
 	p.Config = string(config)
-	return needs, p.hasFiles(kubeadm.Node{Root: "/nonexistent"})
+	was, err := p.oldManifests(p.PKI)
+	if err != nil {
+		return err
+	}
+	pods, err := p.storedPods()
+	if err != nil {
+		return err
+	}
+	missing, err := p.missingFor(empty, append(pods, configuredPods(cluster, was)...))
+	if err != nil {
+		return err
+	}
+	if len(missing) > 0 {
+		return missingError{p.Member, missing}
+	}
+	return checkEtcdMounts(was[components.Etcd])
 }
 
 // CheckKeys decrypts all values of a snapshot as the API server of a new machine would, and returns how many are

@@ -4,9 +4,12 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/encryptioncheck"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/nodebackup"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/encryptiontest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -53,5 +56,36 @@ func TestCheckKeys(t *testing.T) {
 	check("no file with keys", dir, encryptioncheck.ErrUnreadable)
 	if _, err := CheckBackup(t.Context(), w.snapshot, dir); !errors.Is(err, ErrMachine) {
 		t.Errorf("a backup without a mounted file: %v, want %v", err, ErrMachine)
+	}
+}
+
+// The backup of every node must have each file that a component reads, whichever version has stored it.
+func TestCheckBackupNamedFiles(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "api:6443")
+	for _, edited := range components.All() {
+		dir := t.TempDir()
+		for _, node := range []string{"cp1", "cp2"} {
+			kit.Must(t, os.CopyFS(filepath.Join(dir, node, pkiDir), os.DirFS(w.plan.PKI)))
+			write(t, filepath.Join(dir, node, "etc/keys.yaml"), "")
+			for _, c := range components.All() {
+				write(t, filepath.Join(dir, node, nodebackup.OldManifests, c+".yaml"), manifest(t, c))
+			}
+		}
+		_, err := CheckBackup(t.Context(), w.snapshot, dir)
+		kit.Must(t, err)
+		write(t, filepath.Join(dir, "cp2", nodebackup.OldManifests, edited+".yaml"), strings.NewReplacer(
+			"    - "+edited+"\n", "    - "+edited+"\n    - --own-file=/own/file\n",
+			"    volumeMounts:\n", "    volumeMounts:\n    - {name: own, mountPath: /own}\n",
+			"  volumes:\n", "  volumes:\n  - {name: own, hostPath: {path: /srv}}\n",
+		).Replace(manifest(t, edited)))
+		_, err = CheckBackup(t.Context(), w.snapshot, dir)
+		if !errors.Is(err, ErrMachine) || !strings.Contains(err.Error(), "cp2 lack /srv/file") {
+			t.Errorf("%s without its file: %v", edited, err)
+		}
+		write(t, filepath.Join(dir, "cp2/srv/file"), "")
+		if _, err = CheckBackup(t.Context(), w.snapshot, dir); (err != nil) != (edited == components.Etcd) {
+			t.Errorf("%s with its file, which kubeadm mounts for all but etcd: %v", edited, err)
+		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
+	"github.com/etcd-restore/etcd-restore/internal/english"
 	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
@@ -87,7 +88,20 @@ func (p *Plan) hasFiles(host kubeadm.Node) error {
 	if err := p.hasAuthority(host, p.root); err != nil {
 		return err
 	}
-	var others []string
+	cluster, err := ofKind(p.Config, kubeadm.ConfigKey)
+	if err != nil {
+		return err
+	}
+	missing, err := p.missingFor(host, configuredPods(cluster, nil))
+	if err != nil || len(missing) == 0 {
+		return err
+	}
+	return hint.New(fmt.Errorf("%w: the control plane needs files that are missing: %s", ErrMachine, english.List(missing)),
+		"restore them at the same paths")
+}
+
+// missingVolumes returns the volumes in kubeadm's configuration that are neither on the machine nor in the plan.
+func (p *Plan) missingVolumes(host kubeadm.Node) (missing []string, err error) {
 	var config struct {
 		APIServer, ControllerManager, Scheduler struct {
 			ExtraVolumes []struct{ HostPath, PathType string }
@@ -95,19 +109,15 @@ func (p *Plan) hasFiles(host kubeadm.Node) error {
 	}
 	for part := range strings.SplitSeq(p.Config, "---\n") {
 		if err := yaml.Unmarshal([]byte(part), &config); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	for _, v := range slices.Concat(config.APIServer.ExtraVolumes, config.ControllerManager.ExtraVolumes, config.Scheduler.ExtraVolumes) {
 		if !noderun.IsThere(host.Path(v.HostPath)) && !p.brings(v.HostPath) && !strings.HasSuffix(v.PathType, "OrCreate") {
-			others = append(others, v.HostPath)
+			missing = append(missing, v.HostPath)
 		}
 	}
-	if len(others) > 0 {
-		return hint.New(fmt.Errorf("%w: the control plane needs files that are missing: %s", ErrMachine, strings.Join(others, ", ")),
-			"restore them at the same paths")
-	}
-	return nil
+	return missing, nil
 }
 
 // hasPrograms checks that kubeadm and the kubelet are installed.

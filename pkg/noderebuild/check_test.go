@@ -223,3 +223,28 @@ To see the stack trace of this error execute with --v=5 or higher`)
 		t.Errorf("%q, %q", checks, why)
 	}
 }
+
+// A rebuild is refused until the machine or the backup has the file that a flag names.
+func TestNamedFileIsMissing(t *testing.T) {
+	t.Parallel()
+	const policy = pkiDir + "/apiserver-audit.yaml"
+	for _, args := range []string{"[{name: audit-policy-file, value: %s}]", "{audit-policy-file: %s}"} {
+		w := newWorld(t, "api:6443")
+		writePKI(t, w.host.PKI(""))
+		w.plan.Config = "kind: ClusterConfiguration\napiServer:\n  extraArgs: " + fmt.Sprintf(args, policy)
+		if err := w.plan.hasFiles(w.host); !errors.Is(err, ErrMachine) || !strings.Contains(err.Error(), policy) {
+			t.Errorf("got %v", err)
+		}
+		write(t, w.host.Path(policy), "")
+		kit.Must(t, w.plan.hasFiles(w.host))
+	}
+}
+
+func TestIgnoreAll(t *testing.T) {
+	t.Parallel()
+	for _, names := range [][]string{{"all"}, {"Swap", "All"}} {
+		if got := (&Plan{IgnoreErrs: names}).ignored(); got != "--ignore-preflight-errors=all" {
+			t.Errorf("%q: %s", names, got)
+		}
+	}
+}

@@ -13,6 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/barrier"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/kubelet"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
@@ -99,7 +100,7 @@ func restartWith(ctx context.Context, facts *node.Facts, manifest []byte) error 
 		}
 	}
 	etcd := controlplane.Pod{Component: controlplane.Etcd, File: file.Name, Namespace: cmp.Or(file.Manifest.Pod.Namespace, "default"), Name: file.Manifest.Pod.Name}
-	return pods.Edit(ctx, etcd, write)
+	return noderun.WithLogs(ctx, pods.Edit(ctx, etcd, write), &pods, etcd)
 }
 
 // repointed returns etcd's manifest with the directories of the last run.

@@ -227,7 +227,7 @@ func Table() []Row {
 		{localapi, []string{apiserver}, live()},
 		{rendezvous, []string{hint}, silent()},
 		{drill, []string{hint, keyspace, membership, restore, snapshot, etcdclient}, library()},
-		{control, []string{ctxio, hint, durable, cri}, live()},
+		{control, []string{logerror, ctxio, hint, durable, cri}, live()},
 		{journal, []string{hint, durable}, ground()},
 		{workflow, []string{journal}, ground()},
 

@@ -21,12 +21,16 @@ func TestBarrier(t *testing.T) {
 	s := setUp(t, lab.Options{})
 	own := string(s.node.Read(t, "/opt/kubeadm.yaml"))
 	s.save(t)
-	requireCode(t, done, s.run(t, restore()...))
+	s.node.Must(t, "touch", s.DataDir()+"/nightly.db") // of a backup job
+	moved := s.run(t, append(restore(), "--data-dir-mode=manifest")...)
+	requireCode(t, done, moved)
+	requireText(t, moved.Stderr, "nightly.db")
 	s.requireRestored(t)
 	s.meetBarrier(t, own)
 
 	requireCode(t, done, s.run(t, "prune", s.node.Runs(t)[0], "--yes"))
 	s.node.Shell(t, "! ls -d /var/lib/etcd-old-*")
+	s.node.Shell(t, `test ! -e "$1"/nightly.db && ls "$1"-files-*/nightly.db`, s.DataDir())
 	s.meetBarrier(t, own)
 
 	// With the tool's file where kubespray keeps it, the next restore keeps the path.

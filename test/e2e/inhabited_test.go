@@ -60,7 +60,7 @@ func (c *inhabited) testRebuild(t *testing.T) {
 	replaced := c.node.Address(t) + " " + hostPath(t, c.originals["cp1"]["etcd.yaml"]) // the plan only shows the new values
 	c.Replace(t, 211, c.node)
 	c.work = c.Workstation(t, programs()) // for the new host key
-	r := a.try(t, plugin, append([]string{"rebuild", archiveURL, "--assert-destroyed", "cp1", "--yes", strings.TrimSpace(anyMachine)}, c.work.SSH()...)...)
+	r := a.try(t, plugin, append([]string{"rebuild", archiveURL, "--assert-destroyed", "cp1", "--yes", "--ignore-preflight-errors=all"}, c.work.SSH()...)...)
 	requireCode(t, done, r)
 	c.connect(t)
 	c.requireAfterwards(t, r.Stderr+" "+replaced, after())

@@ -59,7 +59,13 @@ func TestRestore(t *testing.T) {
 		requireCode(t, refused, r)
 		back := next(r, "rollback "+last+" --to-old-data")
 		s.requireRestored(t)
+		// The file of a backup job keeps the path, and survives prune.
+		data := hostPath(t, s.node.Manifests(t)["etcd.yaml"])
+		s.node.Shell(t, `mkdir "$1"/backups && touch "$1"/backups/nightly.db`, data)
 		s.node.Shell(t, back+" --yes")
+		requireEqual(t, "the data directory", data, hostPath(t, s.node.Manifests(t)["etcd.yaml"]))
+		requireCode(t, done, s.run(t, "prune", s.node.Runs(t)[len(runs)], "--yes"))
+		s.node.Must(t, "test", "-f", data+"/backups/nightly.db")
 		s.wait(t, 2*time.Minute)
 		s.eventually(t, func(ctx context.Context) error { return s.informer.Check(ctx, after()) })
 		s.requireAlive(t)

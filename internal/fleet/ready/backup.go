@@ -37,7 +37,7 @@ func (f *Facts) newBackup(p Preparation) Preparation {
 func (f *Facts) backup() Preparation {
 	switch b := f.Backup; {
 	case b.Name == "" && f.nothingAnswered():
-		return unknown("no snapshot or archive is given, and no node has answered, see %s", ssh)
+		return unknown("no snapshot or archive is given, and no node has answered, see the preparation %q", ssh)
 	case b.Name == "" && (f.Archive != nil || !f.nodeAnswered()):
 		return unknown("no node has reported an archive, and no snapshot is given").next(f.Commands.Here("archive status"))
 	case b.Name == "":
@@ -62,7 +62,7 @@ func (f *Facts) origin() Preparation {
 		return yes("the backup is from this cluster: the namespace kube-system has the same UID")
 	}
 	if f.hasKubernetes() { // kubeadm gives members with the same addresses the same IDs in all clusters
-		return unknown("no node has compared the backup with its data, see %s", checks)
+		return unknown("no node has compared the backup with its data, see the preparation %q", checks)
 	}
 	for _, n := range f.Plane.Nodes {
 		if n.Member != nil && slices.ContainsFunc(f.Backup.Members, func(id uint64) bool { return strconv.FormatUint(id, 16) == n.Member.ID }) {
@@ -193,7 +193,8 @@ func (f *Facts) retention() Preparation {
 	case job.Succeeded == nil:
 		return unknown("the CronJob %s has not run yet", job.Kind.Name())
 	}
-	return yes("%s; the last run succeeded %s ago", strings.Join(job.Policy, " "), english.Period(f.age(*job.Succeeded)))
+	return yes("a CronJob prunes the archive with %s; its last run succeeded %s ago",
+		strings.Join(job.Policy, " "), english.Period(f.age(*job.Succeeded)))
 }
 
 func (f *Facts) drill() Preparation {

@@ -2,6 +2,7 @@ package ready
 
 import (
 	"errors"
+	"io/fs"
 
 	"github.com/etcd-restore/etcd-restore/internal/archivers"
 	"github.com/etcd-restore/etcd-restore/internal/english"
@@ -63,7 +64,7 @@ func (f *Facts) authorities() Preparation {
 func (f *Facts) secrets() Preparation {
 	switch err := f.KeysErr; {
 	case f.PKIErr != nil:
-		return unknown("the stored keys cannot be read, see %s", authorities)
+		return unknown("the stored keys cannot be read, see the preparation %q", authorities)
 	case err == nil && f.Encrypted == 0:
 		return yes("the API server has encrypted no value in the backup")
 	case err == nil:
@@ -84,11 +85,15 @@ func (f *Facts) rebuild() Preparation {
 	case !f.isStacked():
 		return unknown("rebuild only installs kubeadm with etcd on its nodes, and an installation by hand is not tried")
 	case f.PKIErr != nil || f.PKI.Dir == "":
-		return unknown("it needs the stored files, see %s", authorities)
+		return unknown("it needs the stored files, see the preparation %q", authorities)
 	case f.RebuildErr != nil && f.pkiIsAhead():
 		return pkiAhead()
+	case errors.Is(f.RebuildErr, noderebuild.ErrMachine) && errors.Is(f.RebuildErr, fs.ErrNotExist):
+		const limits = "keep-pki stores files of up to 1 MB, and needs --ssh for those that helper pods cannot read"
+		return f.keepPKI(no("%v; %s", f.RebuildErr, limits))
 	case f.RebuildErr != nil:
 		return failed(f.RebuildErr, noderebuild.ErrMachine)
 	}
-	return yes("the backup has kubeadm's configuration for %s, and its pods trust the stored authority", f.Needs.Version)
+	return yes("the backup has kubeadm's configuration for %s and the files that the manifests name, "+
+		"and its pods trust the stored authority", f.Needs.Version)
 }

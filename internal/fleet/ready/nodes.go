@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/url"
 	"slices"
-	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/english"
 	"github.com/etcd-restore/etcd-restore/internal/fleet"
@@ -81,7 +80,7 @@ func (f *Facts) members() Preparation {
 	v, status := f.Plane.Verdict, f.Commands.Here("status")
 	switch {
 	case f.nothingAnswered():
-		return unknown("no node has answered, see %s", ssh)
+		return unknown("no node has answered, see the preparation %q", ssh)
 	case fleet.Managed(f.Plane):
 		return failed(f.Plane.Check())
 	case v.State == topology.StateUnknown || v.State == topology.StateExternal:
@@ -114,7 +113,7 @@ func (f *Facts) results(matches func(preflight.Result) bool) (all []preflight.Re
 
 func (f *Facts) preflight() Preparation {
 	if !f.nodeAnswered() {
-		return unknown("no node has answered, see %s", ssh)
+		return unknown("no node has answered, see the preparation %q", ssh)
 	}
 	plan := f.Commands.Here("plan", f.Backup.Name)
 	if errs := f.results(func(r preflight.Result) bool { return r.Severity == preflight.Error }); len(errs) > 0 {
@@ -138,7 +137,7 @@ func (f *Facts) preflight() Preparation {
 		p.Detail += ", including images, certificates and free space"
 	}
 	if len(warned) > 0 {
-		p.Detail += "; plan shows the warnings of " + strings.Join(warned, ", ")
+		p.Detail += "; the command plan shows warnings of " + english.Named("check", warned)
 	}
 	return p
 }
@@ -148,7 +147,7 @@ func (f *Facts) downgrade() Preparation {
 	case !f.isKubeadm():
 		return unknown("only the static pods of kubeadm can be downgraded automatically, and other steps are not tried")
 	case f.Plan == nil:
-		return unknown("no plan could be made, see %s", checks)
+		return unknown("no plan could be made, see the preparation %q", checks)
 	case errors.Is(f.DowngradeErr, noderestore.ErrDowngrade):
 		return failed(f.DowngradeErr, noderestore.ErrDowngrade).next(f.Commands.Here("save"))
 	case f.DowngradeErr != nil:

@@ -106,9 +106,9 @@ func (r *Report) Err() error {
 	}
 	switch {
 	case len(names[No]) > 0:
-		return fmt.Errorf("%w for %s", ErrNo, english.List(names[No]))
+		return fmt.Errorf("%w for %s", ErrNo, english.Named("disaster", names[No]))
 	case len(names[Unknown]) > 0:
-		return fmt.Errorf("%w for %s", ErrUnknown, english.List(names[Unknown]))
+		return fmt.Errorf("%w for %s", ErrUnknown, english.Named("disaster", names[Unknown]))
 	}
 	return nil
 }

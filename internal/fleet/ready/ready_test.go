@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"testing"
@@ -163,6 +164,10 @@ func TestAnswers(t *testing.T) {
 		"a rotated key":     {facts: func(f *Facts) { f.KeysErr = encryptioncheck.ErrUnreadable }, want: "secrets! > machines!", next: "k archive keep-pki " + archiveURL},
 		"a KMS plugin":      {facts: func(f *Facts) { f.KeysErr = encryptioncheck.ErrUnknown }, want: "secrets? > machines?"},
 		"a refused rebuild": {facts: func(f *Facts) { f.RebuildErr = noderebuild.ErrMachine }, want: "rebuild! > machines!"},
+		"a file is not stored": {
+			facts: func(f *Facts) { f.RebuildErr = errors.Join(noderebuild.ErrMachine, fs.ErrNotExist) },
+			want:  "rebuild! > machines!", next: "k archive keep-pki " + archiveURL,
+		},
 		"keep-pki has just run": {
 			facts: func(f *Facts) { f.Archive.PKI = &archivers.PKIStatus{State: archivers.PKIKept, Time: new(ago(0))} }, want: "authorities? > machines?",
 		},
@@ -247,5 +252,13 @@ func TestEmptyCopy(t *testing.T) {
 		if p := f.secondCopy(); p.Answer != No || !strings.HasPrefix(p.Hint, want) {
 			t.Errorf("want the hint %q: %+v", want, p)
 		}
+	}
+}
+
+func TestErrIsASentence(t *testing.T) {
+	t.Parallel()
+	r := Report{Disasters: []Disaster{{Name: "object", Answer: No}, {Name: "store", Answer: No}}}
+	if got := r.Err().Error(); got != `the cluster is not prepared for the disasters "object" and "store"` {
+		t.Error(got)
 	}
 }

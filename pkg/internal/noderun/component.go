@@ -43,6 +43,8 @@ type Component interface {
 	// Crashed returns controlplane.ErrCrashed if the component keeps crashing. It returns nil if the runtime or
 	// systemd does not answer.
 	Crashed(context.Context) error
+	// WithLog adds the end of the component's log to an error. It returns nil for nil.
+	WithLog(context.Context, error) error
 }
 
 // List contains components of a node: static pods come first.

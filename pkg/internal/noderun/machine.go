@@ -147,5 +147,6 @@ func (m *Machine) WaitReady(ctx context.Context) error {
 	if m.Server == "" {
 		return nil
 	}
-	return m.AskAPI(ctx, func(*apiserver.Client, context.Context) error { return nil })
+	err := m.AskAPI(ctx, func(*apiserver.Client, context.Context) error { return nil })
+	return m.withLog(ctx, err, components.APIServer)
 }

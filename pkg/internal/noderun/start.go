@@ -104,6 +104,7 @@ func (m *Machine) WaitEtcd(ctx context.Context, timeout time.Duration, ask func(
 			}
 		}
 		if limited.Err() != nil {
+			err = m.withLog(ctx, err, controlplane.Etcd)
 			return hint.New(fmt.Errorf("%w after %s: %w", ErrEtcd, timeout, err), "%s; allow more time with --serve-timeout", m.SeeEtcd())
 		}
 		ctxio.Wait(limited, 50*time.Millisecond)

@@ -3,6 +3,9 @@ package noderun
 import (
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -93,6 +96,46 @@ func TestStartClients(t *testing.T) {
 					}
 				}
 			})
+		})
+	}
+}
+
+// Whichever wait fails, and whatever the format of the log is, the error has its last line.
+func TestErrorHasLog(t *testing.T) {
+	t.Parallel()
+	const line = "open /etc/own.yaml: no such file or directory"
+	log := filepath.Join(t.TempDir(), "0.log")
+	kit.Must(t, os.WriteFile(log, []byte("TIME stderr F starting\nTIME stderr F "+line+"\n"), 0o600))
+	exited := cri.Container{State: cri.Exited, ExitCode: 1, Log: log}
+	for name, containers := range map[string][]cri.Container{
+		"exited":    {exited},
+		"crashing":  {{State: cri.Exited, ExitCode: 1, Attempt: 5, Log: log}},
+		"restarted": {{State: cri.Running, Attempt: 1}, exited},
+		"hanging":   {{State: cri.Running, Log: log}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newMachine(t)
+			m.Server, m.Kubeconfigs = "https://127.0.0.1:1", []string{filepath.Join(t.TempDir(), "missing")}
+			var pods kubelettest.Frozen
+			for _, p := range m.Part.Pods() {
+				pod := cri.Pod{Name: p.Name + "-cp1", Namespace: p.Namespace, Static: true, Ready: true}
+				for _, c := range containers {
+					c.Name = p.Component
+					pod.Containers = append(pod.Containers, c)
+				}
+				pods = append(pods, pod)
+			}
+			m.Old.Runtime = pods
+			never := func(context.Context) error { return errors.New("no answer") }
+			errs := []error{m.WaitEtcd(t.Context(), time.Second, never), m.WaitReady(t.Context())}
+			if containers[0].State == cri.Exited {
+				errs = append(errs, m.StartClients(t.Context()))
+			}
+			for i, err := range errs {
+				if err == nil || !strings.Contains(err.Error(), line) {
+					t.Errorf("%s, wait %d: %v", name, i, err)
+				}
+			}
 		})
 	}
 }

@@ -90,7 +90,13 @@ func (s staticPods) Enable(context.Context) (err error) {
 	return err
 }
 
-func (s staticPods) Start(ctx context.Context) error { return s.node.Start(ctx, s.pods...) }
+func (s staticPods) Start(ctx context.Context) error {
+	return s.WithLog(ctx, s.node.Start(ctx, s.pods...))
+}
+
+func (s staticPods) WithLog(ctx context.Context, err error) error {
+	return WithLogs(ctx, err, s.node, s.pods...)
+}
 
 func (s staticPods) Halt(ctx context.Context) error { return s.node.Halt(ctx, s.pods...) }
 

@@ -71,9 +71,16 @@ func (u unit) Start(ctx context.Context) error {
 		err = u.service().Start(ctx)
 	}
 	if err != nil {
-		return fmt.Errorf("%s %w: %w", u.found.File, controlplane.ErrNotStarted, err)
+		return u.WithLog(ctx, fmt.Errorf("%s %w: %w", u.found.File, controlplane.ErrNotStarted, err))
 	}
 	return nil
+}
+
+func (u unit) WithLog(ctx context.Context, err error) error {
+	if err == nil {
+		return nil
+	}
+	return withLine(err, u.found.File, u.service().LogEnd(ctx))
 }
 
 func (u unit) Halt(ctx context.Context) error {
@@ -120,6 +127,6 @@ func (u unit) Crashed(ctx context.Context) error {
 	if now.Unable {
 		why = "systemd cannot start " + u.found.File
 	}
-	return hint.New(fmt.Errorf("%w: %s", controlplane.ErrCrashed, why),
+	return hint.New(u.WithLog(ctx, fmt.Errorf("%w: %s", controlplane.ErrCrashed, why)),
 		"check its log: journalctl -n 50 -u %s", hint.Path(u.found.File))
 }

@@ -44,7 +44,7 @@ type State struct {
 	Restarts   uint32    // automatic restarts since it was started
 	ExitCode   int32     // of its program's last exit
 	Unable     bool      // systemd cannot execute the program, and will try again
-	Error      string    // with which its program last ended, according to the journal; "" if it runs or the error is unknown
+	Error      string    // with which its program last ended, according to the journal; "" if it runs or the log is unknown
 	run        string    // ID of the last run of the service; "" if there was none
 	restarting bool      // its program has ended, and systemd will start it again
 	job        bool      // systemd is about to start or stop it
@@ -204,12 +204,26 @@ func (s *Service) State(ctx context.Context) (State, error) {
 // lastError returns the error that the program has logged in a run of the service, or "". The ID of that run
 // is an invocation ID of systemd.
 func (s *Service) lastError(ctx context.Context, run string) string {
+	return logerror.Last(s.log(ctx, run))
+}
+
+// LogEnd returns the end of the log of the service's newest run, or "" if it is not known.
+func (s *Service) LogEnd(ctx context.Context) string {
+	now, err := s.State(ctx)
+	if err != nil || now.run == "" {
+		return ""
+	}
+	return logerror.End(s.log(ctx, now.run))
+}
+
+// log returns the last lines that the program has logged in a run of the service.
+func (s *Service) log(ctx context.Context, run string) []string {
 	args := []string{"--output=cat", "--no-pager", "--quiet", "--lines=1000", "_SYSTEMD_INVOCATION_ID=" + run}
 	if s.Root != "" {
 		args = append(args, "--root="+s.Root)
 	}
 	out, _ := exec.CommandContext(ctx, "journalctl", args...).Output() // without a journal, the error is unknown
-	return logerror.Last(strings.Split(string(out), "\n"))
+	return strings.Split(string(out), "\n")
 }
 
 func (s *Service) state(ctx context.Context, conn *dbus.Conn) (now State, err error) {

@@ -22,8 +22,9 @@ import (
 type Files struct {
 	Left []string // files that a static pod names, but that are not backed up, with the reason
 
-	node  kubeadm.Node
-	taken map[string]file // by path on the node
+	locate  func(string) string // returns where a path of the node is on this machine
+	missing []string            // paths on the node of needed files that do not exist
+	taken   map[string]file     // by path on the node
 }
 
 type file struct {
@@ -47,7 +48,11 @@ func Authorities() []string {
 // machine, kubeadm writes new ones, into which the manual edits of these are carried over.
 const OldManifests = "/etc/kubernetes/old"
 
-var remade = regexp.MustCompile(`^/etc/kubernetes/(pki/(apiserver|front-proxy-client|etcd/(server|peer|healthcheck-client)).*|(admin|super-admin|controller-manager|scheduler|kubelet|bootstrap-kubelet)\.conf|(manifests|old)/(` + strings.Join(components.All(), "|") + `)\.yaml)$`)
+// remade matches exactly the files that kubeadm writes. Users give their own files similar names.
+var remade = regexp.MustCompile(`^/etc/kubernetes/(` +
+	`pki/(apiserver(-(etcd|kubelet)-client)?|front-proxy-client|etcd/(server|peer|healthcheck-client))\.(crt|key)` +
+	`|(admin|super-admin|controller-manager|scheduler|kubelet|bootstrap-kubelet)\.conf` +
+	`|(manifests|old)/(` + strings.Join(components.All(), "|") + `)\.yaml)$`)
 
 // IsRemade reports whether kubeadm writes a new version of the file for each machine.
 func IsRemade(path string) bool { return remade.MatchString(path) }
@@ -59,7 +64,7 @@ func Find(node kubeadm.Node, pods *staticpod.Folder) (*Files, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &Files{node: node, taken: map[string]file{}}
+	f := &Files{locate: node.Path, taken: map[string]file{}}
 	for _, name := range Authorities() {
 		if _, err := f.take("/etc/kubernetes/pki/"+name, "authority", false); err != nil {
 			return nil, err
@@ -111,7 +116,7 @@ func commonFlags(m *staticpod.Manifest) []byte {
 // take adds a file and returns its content. It ignores what is not a regular file. A missing file is
 // reported in Left only if its name has an extension: without one, it can be a directory.
 func (f *Files) take(name, why string, hidden bool) ([]byte, error) {
-	info, err := os.Stat(f.node.Path(name))
+	info, err := os.Stat(f.locate(name))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		if path.Ext(name) != "" {
@@ -124,7 +129,7 @@ func (f *Files) take(name, why string, hidden bool) ([]byte, error) {
 		f.omit(name + " is larger than 1 MB")
 		return nil, nil
 	}
-	data, err := os.ReadFile(f.node.Path(name))
+	data, err := os.ReadFile(f.locate(name))
 	// With the restored data, admin.conf has the same rights, and machines that join only have that one.
 	data = bytes.ReplaceAll(data, []byte("/etc/kubernetes/super-admin.conf"), []byte("/etc/kubernetes/admin.conf"))
 	if err == nil {

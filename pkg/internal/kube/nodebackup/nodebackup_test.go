@@ -233,3 +233,51 @@ func TestNoServer(t *testing.T) {
 		t.Errorf("%+v", f)
 	}
 }
+
+// However a component names a file, it is stored. If a backup lacks it, Missing returns it.
+func TestEveryNamedFile(t *testing.T) {
+	t.Parallel()
+	const pki = "/etc/kubernetes/pki/"
+	config := func(text string) [2]string { return [2]string{"args: [--config=DIR/outer.yaml]", text} }
+	for file, tc := range map[string][2]string{ // the fields of the container, and the text of outer.yaml
+		"apiserver-audit.yaml":      {"args: [--audit-policy-file=FILE]"},
+		"apiserver/sni.key":         {"args: ['--tls-sni-cert-key=DIR/apiserver.crt,FILE:example.org']"},
+		"front-proxy-client-ca.crt": {"args: [--client-ca-file, FILE]"},
+		"etcd/peer.crl":             {"env: [{name: ETCD_PEER_CRL_FILE, value: FILE}]"},
+		"tokens":                    {"args: [--logtostderr, --token-auth-file=FILE]"},
+		"topology":                  {"args: [--topology-config=FILE]"},
+		"audit-log":                 {"args: [--audit-policy-file=FILE, --audit-log-path=DIR/audit.json]"},
+		"with space.yaml":           {"args: [--config=FILE]"},
+		"relative.yaml":             {"workingDir: DIR, args: [--config=relative.yaml]"},
+		"variable.yaml":             {"env: [{name: D, value: DIR}], args: [--config=$(D)/variable.yaml]"},
+		"script.cfg":                {`command: [sh, -ec, 'x -f "FILE"; exit']`},
+		"conf.d/one":                {"args: [--config-dir=DIR/conf.d]"},
+		"limits":                    config("plugins: [{name: EventRateLimit, path: limits}]"),
+		"apiserver-webhook.key":     config("users: [{user: {client-key: FILE}}]"),
+		"scheduler":                 config(`{"clientConnection":{"kubeconfig":"FILE"}}`),
+	} {
+		t.Run(file, func(t *testing.T) {
+			t.Parallel()
+			n, fill := newNode(t), strings.NewReplacer("_FILE", "_FILE", "FILE", pki+file, "DIR", filepath.Clean(pki)).Replace
+			text := fill(`apiVersion: v1
+kind: Pod
+metadata: {name: own}
+spec:
+  containers: [{name: own, image: own, volumeMounts: [{name: v, mountPath: DIR}], ` + tc[0] + `}]
+  volumes: [{name: v, hostPath: {path: DIR}}]
+`)
+			n.Write(t, "/etc/kubernetes/manifests/own.yaml", text)
+			n.Write(t, pki+"outer.yaml", fill(tc[1]))
+			pod, err := staticpod.Parse([]byte(text))
+			kit.Must(t, err)
+			missing, err := nodebackup.Missing([]*staticpod.Manifest{pod}, n.Path)
+			if err != nil || len(missing) != 1 || !strings.HasPrefix(pki+file, missing[0]) {
+				t.Errorf("missing: %q, %v", missing, err)
+			}
+			n.Write(t, pki+file, "content")
+			if f := find(t, n); !slices.Contains(names(t, f), pki+file) || f.Left != nil {
+				t.Errorf("stored: %q, left: %q", names(t, f), f.Left)
+			}
+		})
+	}
+}

@@ -2,6 +2,8 @@ package nodebackup
 
 import (
 	"bytes"
+	"errors"
+	"io/fs"
 	"os"
 	"path"
 	"regexp"
@@ -11,26 +13,25 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
 )
 
-var (
-	// logFlag matches flags that name log files, which the program writes.
-	logFlag = regexp.MustCompile(`--?[a-z-]*log[a-z-]*[= ]\S+`)
-	// pathInFlag matches a path in a flag, but not in a URL: --tls-sni-cert-key=/a.crt,/a.key:example.org has two.
-	pathInFlag = regexp.MustCompile(`[ =,:](/[^/ =,:][^ =,:]*)`)
-)
+// Missing returns the files of a node that pods need, that kubeadm does not create, and that do not exist. locate
+// returns where a path of the node is on this machine.
+func Missing(pods []*staticpod.Manifest, locate func(string) string) ([]string, error) {
+	f := &Files{locate: locate, taken: map[string]file{}}
+	for _, m := range pods {
+		if err := f.readBy(m, false); err != nil {
+			return nil, err
+		}
+	}
+	return f.missing, nil
+}
 
 // readBy adds the files of the node that the containers of a pod read. server is true for the API server:
 // helper pods also mount the directories that it mounts.
 func (f *Files) readBy(m *staticpod.Manifest, server bool) error {
 	for _, c := range slices.Concat(m.Pod.InitContainers, m.Pod.Containers) {
 		r := reader{f, m, &c, server}
-		words := logFlag.ReplaceAllString(" "+strings.Join(slices.Concat(c.Command, c.Args), " "), "")
-		for _, match := range pathInFlag.FindAllStringSubmatch(words, -1) {
-			if err := r.read(match[1]); err != nil {
-				return err
-			}
-		}
-		for _, mount := range c.Mounts { // a volume can be a file
-			if err := r.read(mount.Path); err != nil {
+		for _, named := range slices.Concat(namedBy(&c), mountedBy(m, &c)) {
+			if err := r.read(named); err != nil {
 				return err
 			}
 		}
@@ -47,29 +48,47 @@ type reader struct {
 }
 
 // read adds the file at a path in the container, and the files that are named in it.
-func (r reader) read(name string) error {
-	host, err := r.pod.HostPath(r.c, name)
+func (r reader) read(named reference) error {
+	host, err := r.pod.HostPath(r.c, named.path)
 	if err != nil {
 		return nil //nolint:nilerr // the file is in the image, or this is not a path
 	}
 	if _, twice := r.taken[host]; twice || remade.MatchString(host) {
 		return nil
 	}
+	switch info, err := os.Stat(r.locate(host)); {
+	case !named.needed:
+	case errors.Is(err, fs.ErrNotExist):
+		if !slices.Contains(r.missing, host) {
+			r.missing = append(r.missing, host)
+		}
+		r.omit(host + " is not there")
+	case err == nil && info.IsDir():
+		return r.readDirectory(named.path, host)
+	}
 	data, err := r.take(host, r.c.Name, !r.isMounted(host))
 	if err != nil || bytes.HasPrefix(data, []byte("-----BEGIN")) {
 		return err
 	}
-	for _, word := range strings.FieldsFunc(string(data), func(r rune) bool { return strings.ContainsRune(" \t\r\n\"',=[]{}", r) }) {
-		if !strings.ContainsAny(word, "./") {
+	for _, inner := range namedIn(named.path, data) {
+		if below, err := r.pod.HostPath(r.c, inner.path); err != nil || !inner.needed && !exists(r.locate(below)) {
 			continue
 		}
-		if !path.IsAbs(word) {
-			word = path.Join(path.Dir(name), word)
+		if err := r.read(inner); err != nil {
+			return err
 		}
-		if below, err := r.pod.HostPath(r.c, word); err != nil || !exists(r.node.Path(below)) {
-			continue
-		}
-		if err := r.read(word); err != nil {
+	}
+	return nil
+}
+
+// readDirectory adds the files in a directory with configuration, which has the path dir in the container.
+func (r reader) readDirectory(dir, host string) error {
+	entries, err := os.ReadDir(r.locate(host))
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if err := r.read(reference{path.Join(dir, e.Name()), e.IsDir()}); err != nil {
 			return err
 		}
 	}

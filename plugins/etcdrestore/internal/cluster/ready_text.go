@@ -61,7 +61,7 @@ func answerWord(a ready.Answer) string {
 // outcome returns the loss and the duration of a recovery, or the preparations that prevent it.
 func outcome(d ready.Disaster) string {
 	if d.Answer != ready.Yes {
-		text := "see " + english.List(d.Because)
+		text := "see " + english.Named("preparation", d.Because)
 		if d.Accepted {
 			text += " (accepted)"
 		}
