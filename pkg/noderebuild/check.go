@@ -64,7 +64,8 @@ func (p *Plan) isFree(host kubeadm.Node) error {
 		return err
 	}
 	data = slices.DeleteFunc(data, func(e fs.DirEntry) bool { return e.Name() == "lost+found" }) // a disk for etcd
-	barred := len(data) == 1 && data[0].Name() == "member" && data[0].Type().IsRegular()         // kubeadm reset has emptied a later path
+
+	barred := len(data) == 1 && data[0].Name() == "member" && data[0].Type().IsRegular() // kubeadm reset has emptied a later path
 	if len(data) > 0 && !barred {
 		return taken(filepath.Join(p.DataDir, data[0].Name()))
 	}
@@ -96,8 +97,8 @@ func (p *Plan) hasFiles(host kubeadm.Node) error {
 	if err != nil || len(missing) == 0 {
 		return err
 	}
-	return hint.New(fmt.Errorf("%w: the control plane needs files that are missing: %s", ErrMachine, english.List(missing)),
-		"restore them at the same paths")
+	err = fmt.Errorf("%w: the control plane needs files that are missing: %s", ErrMachine, english.List(missing))
+	return hint.New(err, "restore them at the same paths")
 }
 
 // missingVolumes returns the volumes in kubeadm's configuration that are neither on the machine nor in the plan.

@@ -16,6 +16,7 @@ func mayReadText() map[string][]string {
 			"pkg/etcdclient.explainTLS", "pkg/etcdclient.withoutCluster", "pkg/etcdclient.reconfigure",
 		},
 		"Kubernetes and container runtimes only give a text": {
+			"internal/logerror.End",
 			"pkg/apiserver.PassWebhook", "pkg/transport/pod.reason", "pkg/transport/pod.exec", "pkg/transport/pod.trouble", "pkg/undo.dropAddress", "pkg/undo.try",
 		},
 		"kubeadm, S3 servers and the YAML parser only give a text": {

@@ -44,7 +44,7 @@ type State struct {
 	Restarts   uint32    // automatic restarts since it was started
 	ExitCode   int32     // of its program's last exit
 	Unable     bool      // systemd cannot execute the program, and will try again
-	Error      string    // with which its program last ended, according to the journal; "" if it runs or the log is unknown
+	Error      string    // with which its program last ended, according to the journal; "" if it runs or the error is unknown
 	run        string    // ID of the last run of the service; "" if there was none
 	restarting bool      // its program has ended, and systemd will start it again
 	job        bool      // systemd is about to start or stop it
@@ -222,7 +222,7 @@ func (s *Service) log(ctx context.Context, run string) []string {
 	if s.Root != "" {
 		args = append(args, "--root="+s.Root)
 	}
-	out, _ := exec.CommandContext(ctx, "journalctl", args...).Output() // without a journal, the error is unknown
+	out, _ := exec.CommandContext(ctx, "journalctl", args...).Output() // without a journal, the log is unknown
 	return strings.Split(string(out), "\n")
 }
 

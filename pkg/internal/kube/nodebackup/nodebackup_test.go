@@ -258,7 +258,8 @@ func TestEveryNamedFile(t *testing.T) {
 	} {
 		t.Run(file, func(t *testing.T) {
 			t.Parallel()
-			n, fill := newNode(t), strings.NewReplacer("_FILE", "_FILE", "FILE", pki+file, "DIR", filepath.Clean(pki)).Replace
+			n := newNode(t)
+			fill := strings.NewReplacer("_FILE", "_FILE", "FILE", pki+file, "DIR", filepath.Clean(pki)).Replace
 			text := fill(`apiVersion: v1
 kind: Pod
 metadata: {name: own}
