@@ -3,7 +3,9 @@ package datadir
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
+	"io/fs"
 	"path/filepath"
 	"slices"
 
@@ -24,6 +26,8 @@ import (
 // If the leader has sent a snapshot instead of the entries, Forgotten checks whether it contains the name.
 // This is a strong sign, but not a proof, because a new voting member can have published its name just before
 // the snapshot. Once etcd has removed the first segment of the log, or that snapshot, Forgotten returns false.
+//
+// An error means that the answer is unknown. It is an [fs.PathError] if that snapshot is unreadable or damaged.
 func Forgotten(dir, walDir string) (bool, error) {
 	if walDir == "" {
 		walDir = WALDir(dir)
@@ -54,7 +58,11 @@ func Forgotten(dir, walDir string) (bool, error) {
 		case record.State != nil && began == 0:
 			began = record.State.GetTerm()
 		case record.Snapshot.GetIndex() > 0: // the leader has sent it instead of the entries
-			return knownBefore(SnapDir(dir), record.Snapshot, member), nil
+			known, err := knownBefore(SnapDir(dir), record.Snapshot, member)
+			if err != nil {
+				return false, &fs.PathError{Op: "check for an earlier loss of data in", Path: dir, Err: err}
+			}
+			return known, nil
 		case record.Entry == nil:
 		case record.Entry.GetTerm() >= began: // the entry is not older than the log; began is 0 if the log of a new cluster begins with entries
 			return false, nil
@@ -66,13 +74,25 @@ func Forgotten(dir, walDir string) (bool, error) {
 
 // knownBefore reports whether a raft snapshot contains the name of a member. It returns false for a learner,
 // because a learner has just joined, and may have published its name just before the snapshot.
-func knownBefore(snapDir string, snap *walpb.Snapshot, id uint64) bool {
-	var store struct{ Root storedNode }
-	stored, err := readSnap(filepath.Join(snapDir, SnapName(snap.GetTerm(), snap.GetIndex())))
-	if err != nil || json.Unmarshal(stored.Data, &store) != nil || slices.Contains(stored.GetMetadata().GetConfState().GetLearners(), id) {
-		return false
+func knownBefore(snapDir string, snap *walpb.Snapshot, id uint64) (bool, error) {
+	path := filepath.Join(snapDir, SnapName(snap.GetTerm(), snap.GetIndex()))
+	stored, err := readSnap(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist): // etcd keeps only its last snapshots
+		return false, nil
+	case err != nil:
+		return false, err
+	case slices.Contains(stored.GetMetadata().GetConfState().GetLearners(), id):
+		return false, nil
+	case len(stored.Data) == 0 && stored.GetMetadata().GetIndex() > 0: // it is intact, and has no v2 store
+		return false, nil
 	}
-	return slices.ContainsFunc(membersOf(store.Root), func(m schema.Member) bool { return m.ID == id && m.Name != "" })
+	var store struct{ Root storedNode }
+	if err := json.Unmarshal(stored.Data, &store); err != nil {
+		return false, fmt.Errorf("%w: raft snapshot %s: %w", ErrCorrupt, path, err)
+	}
+	named := func(m schema.Member) bool { return m.ID == id && m.Name != "" }
+	return slices.ContainsFunc(membersOf(store.Root), named), nil
 }
 
 // publisher returns the ID of the member that publishes its name with a request, or 0 for any other request.

@@ -4,8 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"go.etcd.io/etcd/server/v3/etcdserver/api/snap/snappb"
@@ -123,6 +126,27 @@ func TestForgottenInEveryOrder(t *testing.T) {
 		writeFile(t, filepath.Join(datadir.SnapDir(dir), datadir.SnapName(5, 20)), file)
 		if got, err := datadir.Forgotten(dir, ""); !got || err != nil {
 			t.Errorf("%s: %v, %v", order, got, err)
+		}
+	}
+}
+
+// TestForgottenIsUnknown checks that a snapshot which cannot be read is an error, unless etcd has removed it.
+func TestForgottenIsUnknown(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		create func(path string)
+		want   error
+	}{
+		"removed":    {func(string) {}, nil},
+		"unreadable": {func(path string) { kit.Must(t, os.MkdirAll(path, 0o700)) }, syscall.EISDIR},
+		"damaged":    {func(path string) { writeFile(t, path, []byte("damaged")) }, datadir.ErrCorrupt},
+		"empty":      {func(path string) { writeFile(t, path, nil) }, datadir.ErrCorrupt},
+	} {
+		dir := followerLog(t, 0, 0, orders[0])
+		tc.create(filepath.Join(datadir.SnapDir(dir), datadir.SnapName(5, 20)))
+		got, err := datadir.Forgotten(dir, "")
+		if got || !errors.Is(err, tc.want) || errors.As(err, new(*fs.PathError)) != (tc.want != nil) {
+			t.Errorf("%s: got %t, %v, want the error %v", name, got, err, tc.want)
 		}
 	}
 }

@@ -245,7 +245,7 @@ func nameOf(members []schema.Member, id uint64) string {
 // reads the ID of the member from the beginning of the log. It does not count the requests that are only in
 // the log. So the result is the same as for a copy: evidence of this member is still missing.
 //
-// If only the log cannot be read, FromRunning returns the source and an error.
+// If only the log or its raft snapshot cannot be read, FromRunning returns the source and an error.
 func FromRunning(ctx context.Context, dir, walDir string) (Source, error) {
 	var s Source
 	err := snapshot.Peek(ctx, datadir.DBPath(dir), func(f *snapshot.File) (err error) {
@@ -266,7 +266,11 @@ func FromRunning(ctx context.Context, dir, walDir string) (Source, error) {
 	}
 	s.MemberID, s.ClusterID = owner.MemberID, owner.ClusterID
 	s.MemberName = nameOf(s.Members, s.MemberID)
-	s.Forgotten, _ = datadir.Forgotten(dir, walDir) // ignore errors, because etcd is writing the log; the beginning, which matters here, does not change
+	s.Forgotten, err = datadir.Forgotten(dir, walDir)
+	// Other errors can have their cause in etcd, which is appending to the log, and removes old segments.
+	if errors.As(err, new(*fs.PathError)) && !errors.Is(err, fs.ErrNotExist) {
+		return s, err
+	}
 	return s, nil
 }
 

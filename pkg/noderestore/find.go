@@ -54,7 +54,8 @@ func Seen(facts *node.Facts) []revision.Evidence {
 	var all []revision.Evidence
 	if s := facts.Live.Status; facts.Live.Err == nil && s.Err == nil {
 		live := revision.Evidence{Source: "status of " + s.Endpoint, Revision: s.Revision, MemberID: s.MemberID, Voters: facts.Data.Source.Voters()}
-		if facts.Data.Source.Forgotten { // its data was replaced, so the member may have reached a higher revision before
+		// If its data was replaced, or if that is not known, the member may have reached a higher revision before.
+		if d := facts.Data; d.Source.Forgotten || d.Running && d.SourceErr != nil {
 			live.MemberID = 0
 		}
 		all = append(all, live)
