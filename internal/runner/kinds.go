@@ -86,3 +86,6 @@ func (s Signs) Kind() Kind {
 	}
 	return Unknown
 }
+
+// BlockingDropIn is the name of the drop-in with which a run keeps a systemd unit from starting.
+const BlockingDropIn = "zz-etcd-restore.conf"

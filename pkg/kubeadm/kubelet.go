@@ -85,7 +85,7 @@ func (n Node) kubeletFlags() (kubeletConfig, error) {
 			c.addFlags(strings.Fields(strings.Trim(string(match[1]), `"'`)))
 		}
 	}
-	units := unitfile.Find(context.Background(), n, "kubelet")
+	units := unitfile.MostUsed(unitfile.Find(context.Background(), n, "kubelet"))
 	if len(units) == 0 {
 		return c, nil
 	}

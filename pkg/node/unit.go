@@ -52,7 +52,7 @@ func (l *inspector) services(ctx context.Context, m *Manifests) {
 		if _, err := folder.Component(name); !errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
-		for _, u := range unitfile.Find(ctx, l.node, name) {
+		for _, u := range unitfile.MostUsed(unitfile.Find(ctx, l.node, name)) {
 			if u.Err != nil { // Component reports that the component is missing
 				continue
 			}
@@ -85,25 +85,49 @@ func (l *inspector) unit(ctx context.Context) (e Etcd, found bool) {
 	if _, err := os.Stat(l.node.PKI("etcd/server.crt")); err == nil {
 		return Etcd{}, false
 	}
+	all := l.etcdUnits(ctx)
+	for _, u := range all {
+		if !slices.ContainsFunc(all, u.yieldsTo) {
+			return u.etcd, true
+		}
+	}
+	return Etcd{}, false
+}
+
+// etcdUnit is a unit that may run the etcd of the control plane.
+type etcdUnit struct {
+	etcd Etcd
+	use  unitfile.Use
+}
+
+// yieldsTo reports whether the node uses another unit instead of u. A unit with other ports is another etcd, which must
+// not be mistaken for u while u is down.
+func (u etcdUnit) yieldsTo(other etcdUnit) bool {
+	ours, theirs := portsOf(u.etcd.ListenClientURLs), portsOf(other.etcd.ListenClientURLs)
+	unknown := len(ours) == 0 || len(theirs) == 0
+	return other.use > u.use && (overlap(ours, theirs) || unknown && u.use == unitfile.Installed)
+}
+
+// etcdUnits returns the units that may run the etcd of the control plane. Those with unknown flags come last.
+func (l *inspector) etcdUnits(ctx context.Context) []etcdUnit {
+	var known, unknown []etcdUnit
 	for _, u := range unitfile.Find(ctx, l.node, "etcd") {
 		file := staticpod.File{Name: u.Name, Path: u.Name, Manifest: u.Pod}
 		if u.Err != nil {
-			if !found {
-				file.Manifest = &staticpod.Manifest{Pod: staticpod.Pod{Name: "etcd", Containers: []staticpod.Container{{Name: "etcd"}}}}
-				e, found = Etcd{File: file, Container: &file.Manifest.Pod.Containers[0], Unit: u.Name, VersionErr: u.Err, FlagsErr: u.Err, StorageErr: u.Err}, true
-			}
+			containers := []staticpod.Container{{Name: "etcd"}}
+			file.Manifest = &staticpod.Manifest{Pod: staticpod.Pod{Name: "etcd", Containers: containers}}
+			unknown = append(unknown, etcdUnit{use: u.Use, etcd: Etcd{
+				File: file, Container: &containers[0], Unit: u.Name,
+				VersionErr: u.Err, FlagsErr: u.Err, StorageErr: u.Err,
+			}})
 			continue
 		}
-		e := EtcdOf(file)
-		if l.onlyInstalled(ctx, &e) || l.isForEvents(ctx, &e) {
-			continue
-		}
-		if l.facts.Manifests.uses(&e) {
+		if e := EtcdOf(file); !l.onlyInstalled(ctx, &e) && !l.isForEvents(ctx, &e) && l.facts.Manifests.uses(&e) {
 			server, _ := l.facts.Manifests.component("kube-apiserver") // empty if there is no API server
-			return e.InUnit(u.Name, server.Manifest), true
+			known = append(known, etcdUnit{e.InUnit(u.Name, server.Manifest), u.Use})
 		}
 	}
-	return e, found
+	return append(known, unknown...)
 }
 
 // onlyInstalled reports whether a unit was only installed with a package and is not used: it has no data,

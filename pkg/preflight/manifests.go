@@ -54,7 +54,7 @@ func (s *subject) manifestFolder(ctx context.Context) []Finding {
 			found = append(found, skip("a restore has moved the manifest of %s, see NoRunInProgress", name)...)
 		case errors.Is(err, fs.ErrNotExist):
 			err = hint.New(fmt.Errorf("%w: no manifest in %s runs %s", ErrNode, m.Path, name), "if it was moved away, move it back first")
-			for _, unit := range unitfile.Find(ctx, s.Node, name) { // a systemd unit whose flags are not visible
+			for _, unit := range unitfile.MostUsed(unitfile.Find(ctx, s.Node, name)) { // its flags are not visible
 				err = unit.Err
 			}
 			found = append(found, bad(err)...)

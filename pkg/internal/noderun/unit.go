@@ -24,10 +24,8 @@ func (u unit) service() *systemd.Service {
 }
 
 func (u unit) Manifest() (staticpod.File, error) {
-	for _, s := range unitfile.Find(context.Background(), u.m.host, u.found.Component) {
-		if s.Name == u.found.File {
-			return staticpod.File{Name: s.Name, Path: s.Name, Manifest: s.Pod}, s.Err
-		}
+	if s, runs := unitfile.Named(context.Background(), u.m.host, u.found.Component, u.found.File); runs {
+		return staticpod.File{Name: s.Name, Path: s.Name, Manifest: s.Pod}, s.Err
 	}
 	return staticpod.File{}, changed(u.found.File)
 }

@@ -22,6 +22,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/internal/logerror"
+	"github.com/etcd-restore/etcd-restore/internal/runner"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 )
@@ -66,7 +67,7 @@ func (s *Service) dropIns() string {
 	return filepath.Join(s.Root, "/etc/systemd/system", s.Name+".d")
 }
 
-func (s *Service) dropIn() string { return filepath.Join(s.dropIns(), "zz-etcd-restore.conf") }
+func (s *Service) dropIn() string { return filepath.Join(s.dropIns(), runner.BlockingDropIn) }
 
 // Blocked reports whether the service is blocked from starting.
 func (s *Service) Blocked() (bool, error) {

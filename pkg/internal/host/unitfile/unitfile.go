@@ -14,7 +14,6 @@ import (
 	"os"
 	"os/exec"
 	"path"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -38,36 +37,46 @@ type Unit struct {
 	Pod  *staticpod.Manifest // without text
 	Err  error               // why there is no Pod; staticpod.ErrWrapped if another program starts this one, so that its flags are not known
 	Lack error               // set if systemd cannot start the service because it cannot read an environment file
+	Use  Use
 }
 
 // Find returns the units that run a program, etcd.service before etcd-events.service.
 func Find(ctx context.Context, node Node, program string) (units []Unit) {
-	for _, name := range names(node, program) {
-		s := read(ctx, node, name)
-		env := s.environment()
-		command := unwrap(program, s.command(env), env)
-		switch own := name == program+".service"; {
-		case len(command) == 0 && own && s.err != nil:
-			units = append(units, Unit{Name: name, Err: s.err})
-			continue
-		case len(command) == 0, path.Base(command[0]) != program && !own:
-			continue
+	used := uses(node)
+	for _, name := range names(node, program, used) {
+		if u, runs := Named(ctx, node, program, name); runs {
+			u.Use = used[name]
+			units = append(units, u)
 		}
-		dir := s.directory()
-		u := Unit{Name: name, Err: cmp.Or(s.err, s.direct(program, command[0], env)), Lack: s.lack()}
-		switch {
-		case u.Err != nil:
-		case program == "etcd":
-			u.Pod, u.Err = etcd(node, command[1:], env, dir)
-		default:
-			u.Pod = pod(program, command[1:], env, dir)
-		}
-		if u.Err == nil && program == "etcd" {
-			u.Pod.Pod.Containers[0].Image = s.image(ctx, command[0])
-		}
-		units = append(units, u)
 	}
 	return units
+}
+
+// Named returns the unit with a name, without its Use, and reports whether it runs the program. Unlike Find, it also
+// returns an instance of a template that is neither enabled nor running.
+func Named(ctx context.Context, node Node, program, name string) (u Unit, runs bool) {
+	s := read(ctx, node, name)
+	env := s.environment()
+	command := unwrap(program, s.command(env), env)
+	switch own := name == program+".service" || strings.HasPrefix(name, program+"@"); {
+	case len(command) == 0 && own && s.err != nil:
+		return Unit{Name: name, Err: s.err}, true
+	case len(command) == 0, path.Base(command[0]) != program && !own:
+		return Unit{}, false
+	}
+	dir := s.directory()
+	u = Unit{Name: name, Err: cmp.Or(s.err, s.direct(program, command[0], env)), Lack: s.lack()}
+	switch {
+	case u.Err != nil:
+	case program == "etcd":
+		u.Pod, u.Err = etcd(node, command[1:], env, dir)
+	default:
+		u.Pod = pod(program, command[1:], env, dir)
+	}
+	if u.Err == nil && program == "etcd" {
+		u.Pod.Pod.Containers[0].Image = s.image(ctx, command[0])
+	}
+	return u, true
 }
 
 // folders returns the directories of units. A unit replaces those of the same name in later directories. On a running
@@ -77,13 +86,13 @@ func folders() []string {
 }
 
 // names returns the services whose names contain the name of a program, the shortest name first.
-func names(node Node, program string) (all []string) {
+func names(node Node, program string, used map[string]Use) (all []string) {
 	for _, folder := range folders() {
-		for _, pattern := range []string{"*" + program + "*.service", "*.wants/*" + program + "*@*.service"} { // instances of templates
-			files, _ := filepath.Glob(node.Path(path.Join(folder, pattern))) // Glob only fails for an invalid pattern
-			for _, file := range files {
-				all = append(all, filepath.Base(file))
-			}
+		all = append(all, matching(node, folder, "*"+program+"*.service")...)
+	}
+	for name := range used { // an instance of a template has no file of its own
+		if instance, _ := path.Match("*"+program+"*@*.service", name); instance {
+			all = append(all, name)
 		}
 	}
 	all = slices.DeleteFunc(all, func(name string) bool { return strings.HasSuffix(name, "@.service") }) // a template does not run
