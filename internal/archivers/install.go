@@ -39,13 +39,19 @@ func Plan(ctx context.Context, w fleet.Workstation, cluster *archivepods.Cluster
 	if in.Before, err = cluster.Installation(ctx); err != nil {
 		return nil, explain(err)
 	}
-	if in.Config.PKI, err = cluster.PKI(ctx); err != nil {
-		return nil, explain(err)
-	}
-	if in.Config.Etcd, err = cluster.External(ctx); err != nil {
+	if in.Config, err = Fit(ctx, cluster, cfg); err != nil {
 		return nil, explain(err)
 	}
 	return in, nil
+}
+
+// Fit returns cfg with the endpoints and the certificates of etcd from kubeadm's configuration in the cluster.
+func Fit(ctx context.Context, cluster *archivepods.Cluster, cfg archivepods.Config) (_ archivepods.Config, err error) {
+	if cfg.PKI, err = cluster.PKI(ctx); err != nil {
+		return cfg, err
+	}
+	cfg.Etcd, err = cluster.External(ctx)
+	return cfg, err
 }
 
 // Run installs the archivers, and waits until they are ready. If they fail, it installs the previous ones again. The

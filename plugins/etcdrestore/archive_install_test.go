@@ -10,6 +10,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -309,5 +311,37 @@ func TestArchivePrune(t *testing.T) {
 	}
 	if got := run(t, "archive", "prune", old); got.code != 2 || !strings.Contains(got.err, "--keep is missing") {
 		t.Errorf("%+v", got)
+	}
+}
+
+// TestDryRunIsInstallation checks that a dry run prints the pods that an installation creates, or warns.
+func TestDryRunIsInstallation(t *testing.T) {
+	for name, config := range map[string]string{
+		"defaults":        "etcd: {local: {}}",
+		"certificatesDir": "certificatesDir: /etc/kubernetes/ssl",
+		"external":        "etcd: {external: {endpoints: ['https://e1:2379'], caFile: /a, certFile: /b, keyFile: /c}}",
+	} {
+		t.Run(name, func(t *testing.T) {
+			p, install := installing(t)
+			p.objects["/api/v1/namespaces/kube-system/configmaps/kubeadm-config"] = map[string]any{
+				"apiVersion": "v1", "kind": "ConfigMap", "data": map[string]any{"ClusterConfiguration": config},
+			}
+			if got := install(); got.code != 0 {
+				t.Fatalf("%+v", got)
+			}
+			writes := p.writes
+			got := install("--dry-run=client", "-o", "json")
+			var list struct{ Items []map[string]any }
+			kit.Must(t, json.Unmarshal([]byte(got.out), &list))
+			installed := func(o map[string]any) bool { return reflect.DeepEqual(o["spec"], p.objects[ofSet]["spec"]) }
+			warns := strings.Contains(got.err, "warning")
+			if !slices.ContainsFunc(list.Items, installed) || p.writes != writes || warns {
+				t.Errorf("%+v\ninstalled: %s", got, p.spec())
+			}
+			got = install("--dry-run=client", "-o", "yaml", "--server", "http://127.0.0.1:1")
+			if got.code != 0 || !strings.Contains(got.err, "external") || !strings.Contains(got.out, "DaemonSet") {
+				t.Errorf("without an API server: %+v", got)
+			}
+		})
 	}
 }

@@ -180,7 +180,7 @@ func TestArchiveInstallPrints(t *testing.T) {
 		opts.Program = cli.Plugin
 		cmd := NewCmdArchiveInstall(cli.Streams{In: strings.NewReader(""), Out: &out, ErrOut: io.Discard}, opts)
 		opts.AddFlags(cmd.PersistentFlags())
-		cmd.SetArgs(append(args, "--dry-run=client"))
+		cmd.SetArgs(append(args, "--dry-run=client", "--kubeconfig", os.DevNull))
 		cmd.SilenceErrors, cmd.SilenceUsage = true, true
 		err := cmd.ExecuteContext(t.Context())
 		return out.String(), err

@@ -7,12 +7,13 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"github.com/etcd-restore/etcd-restore/internal/archivers"
 	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
-// dryRun prints the objects, without contacting the cluster or a store.
+// dryRun prints the objects. It changes nothing in the cluster, and contacts no store.
 func (o *ArchiveInstallOptions) dryRun(ctx context.Context, cfg archivepods.Config) error {
 	if err := o.useSecrets(ctx, &cfg, archivepods.Installation{}); err != nil {
 		return err
@@ -24,6 +25,17 @@ func (o *ArchiveInstallOptions) dryRun(ctx context.Context, cfg archivepods.Conf
 	if cfg.Image == "" && o.Format != cli.Text {
 		if cfg.Image, err = cli.ReleaseImage(); err != nil {
 			return err
+		}
+	}
+	if o.StatefulSet.Target == "" && o.Format != cli.Text { // the text only has the names of the objects
+		switch fitted, err := o.fit(ctx, cfg); {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case err != nil:
+			o.Say("warning: kubeadm-config was not read: %v. These objects do not work with an external etcd, or with"+
+				" another certificatesDir. For such a cluster, print them again with --kubeconfig FILE", err)
+		default:
+			cfg = fitted
 		}
 	}
 	objects, err := cfg.Objects()
@@ -41,6 +53,21 @@ func (o *ArchiveInstallOptions) dryRun(ctx context.Context, cfg archivepods.Conf
 		}
 	}
 	return o.show(objects)
+}
+
+// fit returns cfg with the settings that an installation reads from the cluster.
+func (o *ArchiveInstallOptions) fit(ctx context.Context, cfg archivepods.Config) (archivepods.Config, error) {
+	config, err := o.RESTConfig()
+	if err != nil {
+		return cfg, err
+	}
+	cluster, err := archivepods.Connect(cli.ForManyRequests(config))
+	if err != nil {
+		return cfg, err
+	}
+	return cli.AskServer(ctx, config.Host, func(ctx context.Context) (archivepods.Config, error) {
+		return archivers.Fit(ctx, cluster, cfg)
+	})
 }
 
 // show prints the objects in the format of kubectl.

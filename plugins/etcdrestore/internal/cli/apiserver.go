@@ -108,11 +108,18 @@ func (o *ClusterOptions) AskKubernetes(ctx context.Context) (*topology.Kubernete
 	if err != nil {
 		return nil, err
 	}
+	return AskServer(ctx, config.Host, func(ctx context.Context) (*topology.Kubernetes, error) {
+		return topology.Ask(ctx, config.Host, client)
+	})
+}
+
+// AskServer calls ask with the time limit for the answer of an API server. Its error is a PlainError.
+func AskServer[T any](ctx context.Context, server string, ask func(context.Context) (T, error)) (T, error) {
 	// Without this logger, client-go would print the errors that it returns.
 	ctx, cancel := context.WithTimeout(klog.NewContext(ctx, klog.Logger{}), apiTimeout)
 	defer cancel()
-	kube, err := helperpod.Within(ctx, func() (*topology.Kubernetes, error) { return topology.Ask(ctx, config.Host, client) })
-	return kube, PlainError(config.Host, err)
+	answer, err := helperpod.Within(ctx, func() (T, error) { return ask(ctx) })
+	return answer, PlainError(server, err)
 }
 
 // AwaitServer waits until the API server answers anything. It returns an error if the credential
