@@ -77,7 +77,7 @@ func dropEtcdHosts(ctx context.Context, nodes *fleet.Nodes) error {
 	}
 	causes := []error{errors.New("only hosts of etcd were reached, but archivers run on the control-plane nodes")}
 	for _, n := range nodes.Failed {
-		causes = append(causes, fmt.Errorf("%s: %w", n.Name, n.Err))
+		causes = append(causes, fleet.OnNode(n.Name, n.Err))
 	}
 	return hint.New(errors.Join(causes...), "add these nodes: --ssh root@HOST,root@HOST ...")
 }

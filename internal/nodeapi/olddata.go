@@ -3,6 +3,7 @@ package nodeapi
 import (
 	"context"
 
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/nodeprune"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 )
@@ -50,3 +51,6 @@ type PathFix struct {
 	Node string `json:"node,omitempty"`
 	noderestore.PathFix
 }
+
+// ErrPartlyDone is returned if fix-paths or prune ends early, and has made changes or may have.
+var ErrPartlyDone = reason.New(reason.PartlyDone, "not finished")

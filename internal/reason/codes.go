@@ -41,6 +41,8 @@ const (
 
 // Reasons about nodes.
 const (
+	NoSuchNode       Code = "no-such-node"       // no node or pod has the name
+	SSHConfig        Code = "ssh-config"         // ssh cannot use its configuration file
 	NoConnection     Code = "no-connection"      // a node cannot be reached, or the connection broke
 	NotAdmitted      Code = "not-admitted"       // the API server rejects the helper pod
 	TransferDamaged  Code = "transfer-damaged"   // a file did not arrive on a node as it was sent
@@ -54,7 +56,9 @@ const (
 
 // Reasons about runs.
 const (
+	NoSuchRun        Code = "no-such-run"        // no run has the name, or no run is unfinished
 	Preflight        Code = "preflight-failed"   // a check before the run has failed
+	PartlyDone       Code = "partly-done"        // fix-paths or prune has ended early, and may have made changes
 	NodeChanged      Code = "node-changed"       // a node has changed since the plan was made
 	RunLocked        Code = "run-locked"         // another process works on a run of the node
 	RunUnfinished    Code = "run-unfinished"     // an earlier run has to be resumed or rolled back first

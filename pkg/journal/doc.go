@@ -31,7 +31,7 @@ var (
 	// ErrUnfinished is returned by Create if an earlier run is not finished.
 	ErrUnfinished = reason.New(reason.RunUnfinished, "a run is not finished")
 	// ErrNoRun is returned if there is no run with this name, or no unfinished run.
-	ErrNoRun = errors.New("no such run")
+	ErrNoRun = reason.New(reason.NoSuchRun, "no such run")
 	// ErrCorrupt is returned if files of a run are missing, changed or damaged.
 	ErrCorrupt = reason.New(reason.RunDamaged, "run is damaged")
 	// ErrFolder is returned for a directory that other users can write to.

@@ -7,6 +7,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/archivers"
 	"github.com/etcd-restore/etcd-restore/internal/fleet/ready"
 	"github.com/etcd-restore/etcd-restore/internal/fleet/save"
+	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/podmember"
 	"github.com/etcd-restore/etcd-restore/internal/statefulset"
 	"github.com/etcd-restore/etcd-restore/pkg/drill"
@@ -48,6 +49,7 @@ func exitTable() exitcode.Table {
 
 		// The result of a run precedes its cause.
 		{Is: workflow.ErrStuck, Code: exitcode.NeedsPerson},
+		{Is: nodeapi.ErrPartlyDone, Code: exitcode.NeedsPerson},
 		{Is: workflow.ErrPhases, Code: exitcode.NeedsPerson},
 		{Is: workflow.ErrRolledBack, Code: exitcode.RolledBack},
 		{Is: workflow.ErrCommitted, Code: exitcode.Refused},

@@ -66,7 +66,7 @@ func run(ctx context.Context, streams cli.Streams, opts *cli.Options, remote boo
 	if len(args) > 0 && strings.HasPrefix(args[0], cobra.ShellCompRequestCmd) {
 		command.DropBackquotes(root)
 	}
-	return end(streams, opts, remote, command.Execute(ctx, root))
+	return end(streams, opts, remote, cli.ForWorkstation(opts, command.Execute(ctx, root)))
 }
 
 // end prints the error of a command, if any, and returns the exit code.

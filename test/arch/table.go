@@ -292,7 +292,9 @@ func Table() []Row {
 		}, silent()},
 		{fleet + "/save", []string{fleet, hint, nodeapi, salvage, snapshot, topology}, silent()},
 		{fleet + "/restore", []string{fleet, hint, journal, preflight, recovery, restore, snapshot, topology}, silent()},
-		{fleet + "/olddata", []string{fleet, hint, nodeapi, runstate, journal, noderest, recovery, salvage, shellword}, silent()},
+		{fleet + "/olddata", []string{
+			fleet, hint, nodeapi, runstate, journal, noderest, recovery, salvage, shellword, transport,
+		}, silent()},
 		{fleet + "/rejoin", []string{fleet, hint, nodeapi, runstate, noderejoin, proof, shellword, topology, transport}, silent()},
 		{fleet + "/rebuild", []string{fleet, hint, nodeapi, runstate, journal, rebuild, transport}, silent()},
 		{fleet + "/stateful", []string{

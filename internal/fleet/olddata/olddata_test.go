@@ -1,10 +1,12 @@
 package olddata
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/internal/fleet"
 	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/runstate"
@@ -82,6 +84,27 @@ func TestPruneKeepsOldData(t *testing.T) {
 		for name, want := range map[string]error{downgradeID: want, "20261126T120001Z-cp1": want, "20251126T120000Z-aaaa": nil} {
 			if err := refuseUnfinished(t.Context(), fleettest.New(nodes...), []string{name}); !errors.Is(err, want) {
 				t.Errorf("%s, %s: %v", state, name, err)
+			}
+		}
+	}
+}
+
+// TestErrorsOfNodes checks that an error names its node once, and does not hide that the node may have changed.
+func TestErrorsOfNodes(t *testing.T) {
+	t.Parallel()
+	refusal := &transport.ExitError{Node: "cp1", Code: 2, Message: "no such run"}
+	for cause, unanswered := range map[error]bool{refusal: false, context.Canceled: true, transport.ErrConnection: true} {
+		for _, yes := range []bool{false, true} {
+			f := fleettest.New(&fleettest.Node{Host: "cp1", Answer: func([]string) (any, error) { return nil, cause }})
+			f.Failed = []fleet.Unreached{{Name: "cp2", Err: errors.New("cp2: no route")}}
+			_, fixing := FixPaths(t.Context(), f, yes)
+			_, pruning := Prune(t.Context(), f, nodeapi.PruneRequest{Runs: []string{"x"}, Yes: yes})
+			for _, err := range []error{fixing, pruning} {
+				once := strings.Count(err.Error(), "cp1") == 1 && strings.Count(err.Error(), "cp2") == 1
+				partly := errors.Is(err, nodeapi.ErrPartlyDone) && hint.Of(err) != ""
+				if !once || !errors.Is(err, cause) || partly != (yes && unanswered) {
+					t.Errorf("%v, yes %t: %v", cause, yes, err)
+				}
 			}
 		}
 	}

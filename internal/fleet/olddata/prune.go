@@ -23,13 +23,14 @@ func Prune(ctx context.Context, f *fleet.Fleet, r nodeapi.PruneRequest) (*nodeap
 	}
 	answers, errs := nodeapi.All(ctx, f.All, func(c nodeapi.Client, ctx context.Context) (nodeapi.Pruned, error) { return c.Prune(ctx, r) })
 	all := &nodeapi.Pruned{DryRun: !r.Yes, Items: []nodeapi.PruneItem{}}
+	pruning := change{effect: "removed files", command: "prune"}
 	var failed, unknown []error
 	for i, n := range f.All {
 		switch {
 		case nodeapi.IsUnknownRun(errs[i]) && len(f.All) > 1 && len(r.Runs) > 0:
 			unknown = append(unknown, errs[i])
 		case errs[i] != nil:
-			failed = append(failed, fmt.Errorf("%s: %w", n.Name(), errs[i]))
+			failed = append(failed, pruning.failure(f, n.Name(), r.Yes, errs[i]))
 		default:
 			all.Runs += answers[i].Runs
 			for _, item := range answers[i].Items {
@@ -48,7 +49,7 @@ func Prune(ctx context.Context, f *fleet.Fleet, r nodeapi.PruneRequest) (*nodeap
 // unreached returns the errors of the nodes without a connection.
 func unreached(nodes *fleet.Nodes) (errs []error) {
 	for _, n := range nodes.Failed {
-		errs = append(errs, fmt.Errorf("%s: %w", n.Name, n.Err))
+		errs = append(errs, fleet.OnNode(n.Name, n.Err))
 	}
 	return errs
 }

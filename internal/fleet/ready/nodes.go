@@ -54,7 +54,8 @@ func (f *Facts) ssh() Preparation {
 	var names []string
 	for _, n := range f.Plane.Nodes {
 		if n.Report == nil {
-			return no("%s: %s", n.Name, n.Error).hint(hint.Of(f.ConnectErr)).next(f.Commands.Here("status"))
+			why := strings.TrimPrefix(n.Error, n.Name+": ")
+			return no("%s: %s", n.Name, why).hint(hint.Of(f.ConnectErr)).next(f.Commands.Here("status"))
 		}
 		if !n.Report.Root {
 			return no("the login on %s is not root", n.Name).hint("log in as root, or add --ssh-sudo")

@@ -59,7 +59,8 @@ func NewPlan(ctx context.Context, f *fleet.Fleet, r Request) (*Plan, error) {
 		first: r.Input, join: nodeapi.Join{Ignore: r.Input.Ignore, Network: r.Input.Network},
 	}
 	for _, n := range f.Failed {
-		return p, hint.New(fmt.Errorf("%w: %s: %w", fleet.ErrNotConnected, n.Name, n.Err), "omit it, and let it join later")
+		return p, hint.New(fmt.Errorf("%w: %w", fleet.ErrNotConnected, fleet.OnNode(n.Name, n.Err)),
+			"omit it, and let it join later")
 	}
 	machines, err := inspect(ctx, f, p.join)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/fleet"
 	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/internal/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/proof"
@@ -96,14 +97,21 @@ func (p *Plan) Run(ctx context.Context) (*runstate.Run, error) {
 // notReached returns the error for a node that is not among those with facts.
 func notReached(nodes *fleet.Nodes, facts []proof.Facts, name string) error {
 	var known []string
+	mayExist := len(nodes.Failed) > 0 // a host without a connection may have any name
 	for _, f := range facts {
 		known = append(known, f.Node)
+		mayExist = mayExist || slices.ContainsFunc(f.Etcd.Members, func(m proof.Member) bool { return m.Name == name })
+	}
+	if !mayExist {
+		err := fmt.Errorf("%w: %q is not one of %s", topology.ErrChoice, name, strings.Join(known, ", "))
+		return hint.New(reason.With(err, reason.NoSuchNode), "name one of these, or add the node with --ssh")
 	}
 	err := fmt.Errorf("%w: %s is not one of %s", fleet.ErrNotConnected, name, strings.Join(known, ", "))
 	for _, f := range nodes.Failed {
-		err = fmt.Errorf("%w; %s: %w", err, f.Name, f.Err)
+		err = fmt.Errorf("%w; %w", err, fleet.OnNode(f.Name, f.Err))
 	}
-	return hint.New(err, "the node and its kubelet must be running: add it with --ssh")
+	return hint.New(reason.Default(err, reason.NoConnection),
+		"the node and its kubelet must be running: add it with --ssh")
 }
 
 // findUnfinished sets Unfinished. It returns an error if the unfinished run of the node is not a rejoin.

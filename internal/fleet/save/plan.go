@@ -11,6 +11,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/fleet"
 	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 )
@@ -37,6 +38,10 @@ type Plan struct {
 // NewPlan chooses the member to save.
 func NewPlan(w fleet.Workstation, plane *topology.ControlPlane, r Request) (*Plan, error) {
 	c := chooser{r, plane, w.Command("status")}
+	if r.From != "" && plane.Node(r.From) == nil {
+		err := reason.With(fmt.Errorf("--node: %w: %q", topology.ErrChoice, r.From), reason.NoSuchNode)
+		return nil, hint.New(err, "list the names: %s", c.status)
+	}
 	if n := c.client(); n != nil {
 		return live(n, "its API server uses etcd on other hosts, which serves"), nil
 	}
@@ -87,8 +92,6 @@ func (c chooser) client() *topology.Node {
 func (c chooser) named() (*Plan, error) {
 	const why = "it was chosen with --node"
 	switch n := c.plane.Node(c.From); {
-	case n == nil:
-		return nil, hint.New(fmt.Errorf("--node: %w: %q", topology.ErrChoice, c.From), "list the names: %s", c.status)
 	case n.Report == nil:
 		return nil, hint.New(fmt.Errorf("%w: %s is %s: %s", ErrNoSource, n.Name, n.State, n.Error), "name another node, or omit --node")
 	case n.State == topology.Serving, n.State == topology.Emptied, n.State == topology.NoLeader:

@@ -14,6 +14,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/fleet"
 	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/internal/runid"
 	"github.com/etcd-restore/etcd-restore/internal/statefulset"
 	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
@@ -48,7 +49,8 @@ type RejoinRequest struct {
 func NewRejoin(ctx context.Context, f *fleet.Fleet, r RejoinRequest) (*Rejoin, error) {
 	w := f.Set.Member(r.Pod)
 	if w == nil {
-		return nil, hint.New(fmt.Errorf("%w: %q is not a pod of %s", topology.ErrChoice, r.Pod, f.Set), "name one of these: %s", strings.Join(f.Set.Names(), ", "))
+		err := reason.With(fmt.Errorf("%w: %q is not a pod of %s", topology.ErrChoice, r.Pod, f.Set), reason.NoSuchNode)
+		return nil, hint.New(err, "name one of these: %s", strings.Join(f.Set.Names(), ", "))
 	}
 	volume, err := nodeapi.On(w).Volume(ctx, "")
 	if err != nil {

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
@@ -17,6 +19,16 @@ type trouble struct {
 	says string // part of the line
 	is   string // message for the user; "" for the line itself
 	next string // hint; %s is a command to paste
+}
+
+// configTroubles returns the messages about the configuration of ssh, after which it does not contact the host.
+func configTroubles() []trouble {
+	return []trouble{
+		{"Bad configuration option", "", "correct the configuration of ssh, then try: %s"},
+		{"terminating, ", "", "correct the configuration of ssh, then try: %s"},
+		{"Can't open user config", "", "give a configuration file that exists: --ssh-config FILE"},
+		{"Bad owner or permissions on", "", "let only its owner write to that file, then try: %s"},
+	}
 }
 
 // troubles returns the known messages in order of importance, because ssh can print several
@@ -28,9 +40,6 @@ func troubles() []trouble {
 		{"Too many authentication failures", "too many keys were tried", "set IdentityFile and IdentitiesOnly in the configuration of ssh, then try: %s"},
 		{"Permission denied (", "no key of this machine is accepted there, or the key needs a passphrase, for which this program does not ask", "load the key with ssh-add, which asks for the passphrase, or give the right user: --ssh USER@HOST; then try: %s"},
 		{"Could not resolve hostname", "", "give the host's name in DNS or in the configuration of ssh, then try: %s"},
-		{"Bad configuration option", "", "correct the configuration of ssh, then try: %s"},
-		{"terminating, ", "", "correct the configuration of ssh, then try: %s"},
-		{"Can't open user config", "", "give a configuration file that exists: --ssh-config FILE"},
 		{"sudo: a password is required", "sudo asks for a password there", "log in as root, or let the user use sudo without one (NOPASSWD), then try: %s"},
 		{"sudo: a terminal is required", "sudo asks for a password there", "log in as root, or let the user use sudo without one (NOPASSWD), then try: %s"},
 		{"interactive authentication is required", "sudo asks for a password there", "log in as root, or let the user use sudo without one (NOPASSWD), then try: %s"}, // sudo-rs
@@ -56,7 +65,7 @@ func troubles() []trouble {
 
 // find returns the most important trouble in the output of ssh, and its line.
 func find(stderr string) (trouble, string, bool) {
-	for _, t := range troubles() {
+	for _, t := range slices.Concat(configTroubles(), troubles()) {
 		for line := range strings.Lines(stderr) {
 			if strings.Contains(line, t.says) {
 				return t, strings.TrimSpace(line), true
@@ -85,6 +94,7 @@ func (n *Node) explain(ctx context.Context, err error, stderr *tail, exited func
 		return exited(exit.ExitCode())
 	}
 	t, line, found := find(stderr.String())
+	ofConfig := slices.Contains(configTroubles(), t)
 	switch {
 	case !found && errors.Is(err, transport.ErrConnection):
 		return hint.New(fmt.Errorf("%s: %w", n.Name(), err), "try it by hand: %s", n.byHand("true"))
@@ -98,6 +108,9 @@ func (n *Node) explain(ctx context.Context, err error, stderr *tail, exited func
 		t.is = "ssh ended without an error message"
 	}
 	err = fmt.Errorf("%s: %w: %s", n.Name(), transport.ErrConnection, t.is)
+	if ofConfig {
+		err = reason.With(err, reason.SSHConfig)
+	}
 	if isSilent(stderr.String()) {
 		err = silentError{err}
 	}

@@ -102,7 +102,9 @@ type interruption struct{ error }
 func (i interruption) Unwrap() error { return i.error }
 
 func (i interruption) Error() string {
-	return strings.TrimSuffix("interrupted: "+i.error.Error(), ": "+context.Canceled.Error())
+	canceled := ": " + context.Canceled.Error()
+	lines := strings.ReplaceAll(i.error.Error(), canceled+"\n", "\n") // each node has a line
+	return strings.TrimSuffix("interrupted: "+lines, canceled)
 }
 
 // Usage marks err as an error in the command line. It returns nil if err is nil.

@@ -14,10 +14,12 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/internal/fleet"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/local"
 	helperpod "github.com/etcd-restore/etcd-restore/pkg/transport/pod"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/ssh"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -70,6 +72,7 @@ func (o *ClusterOptions) Validate() error {
 // some cannot be reached, they may be down, and Connect reports them in Nodes.Failed. The caller has to
 // close the nodes.
 func (o *ClusterOptions) Connect(ctx context.Context) (*fleet.Nodes, error) {
+	o.connected = o
 	if o.StatefulSet.Target != "" {
 		return o.connectWorkPods(ctx)
 	}
@@ -153,6 +156,9 @@ func (o *ClusterOptions) here() ([]transport.Node, error) {
 // localMistake returns the first error whose cause is the command line or this machine, not a node.
 func localMistake(errs []error) error {
 	for _, err := range errs {
+		if reason.Has(err, reason.SSHConfig) {
+			return exitcode.Usage(err)
+		}
 		if errors.Is(err, ssh.ErrHost) || errors.Is(err, ssh.ErrNoSSH) {
 			return err
 		}

@@ -38,6 +38,7 @@ type Options struct {
 	Program string // name of this program for the user, see ProgramName
 
 	remembered map[string]string // flags that the user did not type, and their sources, see Recall
+	connected  *ClusterOptions   // with which the command has connected to nodes; nil if it has not
 
 	Execute func(ctx context.Context, streams Streams, args []string) int // runs another command line
 }

@@ -22,7 +22,7 @@ func NewCmdFixPaths(streams cli.Streams, opts *cli.Options) *cobra.Command {
 		Short: "Keep etcd at its restored data, and block its earlier paths",
 		Long: cli.FixPathsLong + `
 
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused),
+` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Refused),
 		Example: `  # Show the changes on all nodes
   kubectl etcd-restore fix-paths
 
@@ -58,7 +58,7 @@ func (o *FixPathsOptions) Run(ctx context.Context) error {
 	if o.Yes {
 		fmt.Fprintln(o.Streams.ErrOut, cli.FixPathsWait)
 	}
-	fixed, err := olddata.FixPaths(ctx, f.Nodes, o.Yes)
+	fixed, err := olddata.FixPaths(ctx, f, o.Yes)
 	if fixed == nil {
 		return err
 	}

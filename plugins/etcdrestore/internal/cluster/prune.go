@@ -26,7 +26,7 @@ func NewCmdPrune(streams cli.Streams, opts *cli.Options) *cobra.Command {
 
 RUN is the ID of a restore, or the name of a run on one of the nodes.
 
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused),
+` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Refused),
 		Example: `  # Show the stored files of all nodes, and which can be removed
   kubectl etcd-restore prune --ssh root@cp1,root@cp2,root@cp3`,
 		Annotations:       map[string]string{cli.AnnotationCluster: ""},

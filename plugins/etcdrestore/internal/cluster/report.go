@@ -17,7 +17,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/proof"
-	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
@@ -155,7 +154,7 @@ func (r *restoreReport) ask(ctx context.Context, nodes *fleet.Nodes) error {
 	r.Silent = []string{}
 	for i, n := range nodes.All {
 		if errs[i] != nil {
-			r.Silent = append(r.Silent, fmt.Sprintf("%s: %v", n.Name(), plainExit(errs[i])))
+			r.Silent = append(r.Silent, fleet.OnNode(n.Name(), errs[i]).Error())
 			continue
 		}
 		name := n.Name()
@@ -168,18 +167,10 @@ func (r *restoreReport) ask(ctx context.Context, nodes *fleet.Nodes) error {
 		}
 	}
 	for _, f := range nodes.Failed {
-		r.Silent = append(r.Silent, fmt.Sprintf("%s: %v", f.Name, f.Err))
+		r.Silent = append(r.Silent, fleet.OnNode(f.Name, f.Err).Error())
 	}
 	if len(r.Nodes) == 0 {
 		return errors.Join(errs...)
 	}
 	return nil
-}
-
-// plainExit returns the error of a node without the name of the node.
-func plainExit(err error) error {
-	if exit := (*transport.ExitError)(nil); errors.As(err, &exit) && exit.Message != "" {
-		return errors.New(exit.Message)
-	}
-	return err
 }

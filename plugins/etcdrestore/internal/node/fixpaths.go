@@ -1,19 +1,25 @@
 package node
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"os"
 
 	"github.com/spf13/cobra"
 
 	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // NewCmdNodeFixPaths returns the command "node fix-paths".
@@ -24,7 +30,7 @@ func NewCmdNodeFixPaths(n *NodeOptions) *cobra.Command {
 		Short: "Keep etcd at its restored data, and block its earlier paths",
 		Long: cli.FixPathsLong + `
 
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused),
+` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Refused),
 		Example: `  # Show the changes
   sudo kubectl etcd-restore node fix-paths
 
@@ -66,7 +72,7 @@ func (o *NodeFixPathsOptions) Run(ctx context.Context) error {
 	}
 	fixes, err := noderestore.FixPaths(ctx, facts, !o.Yes)
 	if err != nil {
-		return err
+		return o.withChanges(err, facts.Etcd.File, len(fixes) > 0)
 	}
 	report := results.FixPathsReport{TypeMeta: cli.Kind("NodeFixPaths"), FixedPaths: nodeapi.FixedPaths{DryRun: !o.Yes, Fixes: []nodeapi.PathFix{}}}
 	for _, f := range fixes {
@@ -76,4 +82,21 @@ func (o *NodeFixPathsOptions) Run(ctx context.Context) error {
 		return o.Print(o.Streams.Out, report)
 	}
 	return o.PrintDone(o.Streams, "the paths are fixed", report)
+}
+
+// withChanges adds to an error what the command has changed. before is etcd's manifest from its start. barriers
+// means that it has begun to put barriers.
+func (o *NodeFixPathsOptions) withChanges(err error, before staticpod.File, barriers bool) error {
+	now, unread := os.ReadFile(before.Path) // a unit has no manifest
+	switch {
+	case !o.Yes:
+		return err
+	case unread == nil && before.Manifest != nil && !bytes.Equal(now, before.Manifest.Bytes()):
+		err = fmt.Errorf("%w: %s was changed, and etcd may not run yet: %w", nodeapi.ErrPartlyDone, before.Path, err)
+	case barriers && !errors.Is(err, datadir.ErrInUse):
+		err = fmt.Errorf("%w: old data may already have moved aside: %w", nodeapi.ErrPartlyDone, err)
+	default:
+		return err
+	}
+	return output.WithHint(err, "%s", cmp.Or(output.HintOf(err), "show what is left to do: "+o.Program+" node status"))
 }

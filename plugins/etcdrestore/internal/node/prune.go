@@ -1,12 +1,14 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
+	"github.com/etcd-restore/etcd-restore/internal/english"
 	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
@@ -26,7 +28,7 @@ func NewCmdNodePrune(n *NodeOptions) *cobra.Command {
 		Short: "Show and remove the files that old restores left on this node",
 		Long: cli.PruneLong + `
 
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused),
+` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Refused),
 		Example: `  # Show the stored files, and which can be removed
   sudo kubectl etcd-restore node prune
 
@@ -70,6 +72,7 @@ func (o *NodePruneOptions) Run(ctx context.Context, names []string) error {
 	}
 	report := o.report(items, runs)
 	var errs []error
+	var removed []string
 	for i, item := range items {
 		if item.Keep != "" {
 			continue
@@ -82,9 +85,13 @@ func (o *NodePruneOptions) Run(ctx context.Context, names []string) error {
 			errs = append(errs, err)
 			continue
 		}
-		report.Items[i].Removed = true
+		report.Items[i].Removed, removed = true, append(removed, item.Path)
 	}
 	if err := errors.Join(errs...); err != nil {
+		if len(removed) > 0 {
+			err = fmt.Errorf("%w after the removal of %s: %w", nodeapi.ErrPartlyDone, english.List(removed), err)
+			return output.WithHint(err, "%s", cmp.Or(output.HintOf(err), "show what is left: "+o.Program+" node prune"))
+		}
 		return err
 	}
 	return o.PrintDone(o.Streams, "it has been removed", report)
