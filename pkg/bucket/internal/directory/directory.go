@@ -28,14 +28,15 @@ import (
 type directory struct {
 	url, path string
 
-	mu     sync.Mutex
-	mounts mounts
-	known  string // name of the object that was stored or read last; "" if there is none
+	disk *disk
+
+	mu    sync.Mutex
+	known string // name of the object that was stored or read last; "" if there is none
 }
 
 // Open returns the bucket in the directory at path, which need not exist.
 func Open(url, path string) store.Bucket {
-	return &directory{url: url, path: path, mounts: mounts{fstab: mounttable.Fstab, info: mounttable.Mountinfo}}
+	return &directory{url: url, path: path, disk: &disk{path: path, info: mounttable.Mountinfo}}
 }
 
 func (d *directory) URL() string { return d.url }
@@ -43,7 +44,7 @@ func (d *directory) URL() string { return d.url }
 func (d *directory) file(name string) string { return filepath.Join(d.path, filepath.FromSlash(name)) }
 
 func (d *directory) Put(ctx context.Context, name string, body io.ReaderAt, size int64) error {
-	if err := d.checkPlace(); err != nil {
+	if err := d.checkPlace(ctx); err != nil {
 		return err
 	}
 	file := d.file(name)
@@ -82,25 +83,10 @@ func (d *directory) Put(ctx context.Context, name string, body io.ReaderAt, size
 	return nil
 }
 
-// checkMounted returns an error if a file system that contains the directory is not mounted.
-func (d *directory) checkMounted() error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	at := d.mounts.missing(d.path)
-	if at == "" {
-		return nil
-	}
-	err := fmt.Errorf("%s is not mounted, and it contains the archive", at)
-	if d.mounts.configured(func(e mounttable.Entry) bool { return e.Path == at }) != nil {
-		return hint.New(err, "mount it: mount %s", hint.Path(at))
-	}
-	return hint.New(err, "mount it again")
-}
-
 // checkPlace returns an error if this is not the same directory as before, because a file system was mounted
 // over it. New objects would be separated from the older ones.
-func (d *directory) checkPlace() error {
-	if err := d.checkMounted(); err != nil {
+func (d *directory) checkPlace(ctx context.Context) error {
+	if err := d.disk.checkWritable(ctx); err != nil {
 		return err
 	}
 	d.mu.Lock()
@@ -139,10 +125,10 @@ func makeDirs(dir string) error {
 	return files.SyncDir(filepath.Dir(dir))
 }
 
-func (d *directory) Get(_ context.Context, name string) (io.ReadCloser, error) {
+func (d *directory) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	f, err := os.Open(d.file(name))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, cmp.Or(d.checkMounted(), fmt.Errorf("%w: %s", store.ErrNotFound, name))
+		return nil, cmp.Or(d.disk.checkReadable(ctx), fmt.Errorf("%w: %s", store.ErrNotFound, name))
 	}
 	if err != nil {
 		return nil, denied(err)
@@ -179,7 +165,7 @@ func (d *directory) List(ctx context.Context, folder, after string) iter.Seq2[st
 			}
 		}
 		if len(entries) == 0 {
-			if err := d.checkMounted(); err != nil {
+			if err := d.disk.checkReadable(ctx); err != nil {
 				yield(store.Entry{}, err)
 				return
 			}
@@ -214,7 +200,10 @@ func (d *directory) readAfter(folder, after string) (files []fs.DirEntry, err er
 // isPartial reports whether newfile is still writing a file, or was writing it when the process was killed.
 func isPartial(name string) bool { return path.Ext(name) == ".part" }
 
-func (d *directory) Delete(_ context.Context, name string) error {
+func (d *directory) Delete(ctx context.Context, name string) error {
+	if err := d.disk.checkWritable(ctx); err != nil {
+		return err
+	}
 	file := d.file(name)
 	if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return denied(err)

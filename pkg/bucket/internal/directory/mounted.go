@@ -1,62 +1,84 @@
 package directory
 
 import (
+	"context"
+	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
+	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/mounttable"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/mounts"
 )
 
-// mounts finds the mount point of a path.
-type mounts struct {
-	fstab, info string // files: the file systems to mount, and those that are mounted
-	last        string // the mount point that missing found last
+// configurationTimeout limits the search for configured file systems, because zfs hangs if a pool has lost its disks.
+const configurationTimeout = 10 * time.Second
+
+// disk checks that the file system of a directory is mounted. It may be mounted long after this program starts, and
+// unmounted before the program ends.
+type disk struct {
+	path string // the directory
+	info string // the file that lists the mounted file systems
+	root string // contains the configuration; "" except in tests
+
+	mu      sync.Mutex
+	checked bool   // all file systems that are configured for the directory were mounted at an earlier call
+	last    string // the mount point that contained the directory at the last call; "": unknown
 }
 
-// missing returns the mount point that should contain path, if it is not mounted now. Candidates are the network
-// file systems in fstab, and the mount point that contained path at the previous call. "" means that none is missing,
-// or that this is unknown. Network file systems may be mounted long after this program starts, and unmounted before it
-// ends.
-func (m *mounts) missing(path string) string {
-	mounted, _ := mounttable.Mounted(m.info) // nil if it cannot be read
-	if mounted == nil {
-		return ""
+// checkWritable returns an error if a file system is missing that is configured for the directory, or has contained it.
+func (d *disk) checkWritable(ctx context.Context) error {
+	return d.check(ctx, func() bool { return true })
+}
+
+// checkReadable is checkWritable, but accepts an archive that exists below a mount point: it may be the only one.
+func (d *disk) checkReadable(ctx context.Context) error {
+	return d.check(ctx, func() bool {
+		files, _ := os.ReadDir(d.path) // a missing directory is empty
+		return len(files) == 0
+	})
+}
+
+func (d *disk) check(ctx context.Context, needsConfigured func() bool) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	mounted, _ := mounttable.Mounted(d.info) // nil if it cannot be read
+	path, err := filepath.Abs(d.path)
+	if mounted == nil || err != nil {
+		return nil
 	}
-	if full, err := filepath.Abs(path); err == nil {
-		path = full
-	}
-	contains := func(at string) bool { return path == at || strings.HasPrefix(path, strings.TrimSuffix(at, "/")+"/") }
-	for _, at := range append(m.configured(isRemote), m.last) {
-		if at != "" && contains(at) && !slices.Contains(mounted, at) {
-			return at
+	lost := d.last != "" && !slices.Contains(mounted, d.last)
+	if lost || !d.checked && needsConfigured() {
+		ctx, cancel := context.WithTimeout(ctx, configurationTimeout)
+		defer cancel()
+		if err := mounts.CheckOwn(ctx, d.root, path); err != nil {
+			return err
 		}
+		d.checked = true
 	}
-	m.last = ""
+	if lost {
+		return hint.New(fmt.Errorf("%s is not mounted, and it contains the archive", d.last), "mount it again")
+	}
+	path, d.last = resolve(path)+"/", ""
 	for _, at := range mounted {
-		if contains(at) && len(at) > len(m.last) {
-			m.last = at
+		if strings.HasPrefix(path, strings.TrimSuffix(at, "/")+"/") && len(at) > len(d.last) {
+			d.last = at
 		}
 	}
-	return ""
+	return nil
 }
 
-// configured returns the mount points of the entries in fstab for which include returns true.
-func (m *mounts) configured(include func(mounttable.Entry) bool) (paths []string) {
-	entries, _ := mounttable.Configured(m.fstab) // nil if it cannot be read
-	for _, e := range entries {
-		if include(e) {
-			paths = append(paths, e.Path)
-		}
+// resolve replaces the symbolic links in the existing part of an absolute path.
+func resolve(path string) string {
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		return target
 	}
-	return paths
-}
-
-// isRemote reports whether an entry of fstab is about a file system that needs the network.
-func isRemote(e mounttable.Entry) bool {
-	if e.Options == nil {
-		return false
+	if parent := filepath.Dir(path); parent != path {
+		return filepath.Join(resolve(parent), filepath.Base(path))
 	}
-	remote := []string{"nfs", "nfs4", "cifs", "smb3", "ceph", "glusterfs", "sshfs", "s3fs", "lustre", "9p"}
-	return slices.Contains(e.Options, "_netdev") || slices.Contains(remote, strings.TrimPrefix(e.Type, "fuse."))
+	return path
 }

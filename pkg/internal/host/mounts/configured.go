@@ -39,7 +39,7 @@ func (h host) fstab() (all []Mount, err error) {
 	}
 	for _, e := range entries {
 		bind := slices.Contains(e.Options, "bind") || slices.Contains(e.Options, "rbind")
-		storesData := e.Type != "" && (kept(e.Type) || bind)
+		storesData := e.Type != "" && (kept(e.Type) || bind) || h.anyType && e.Type != "swap"
 		if !path.IsAbs(e.Path) || e.Path == "/" || !storesData {
 			continue
 		}

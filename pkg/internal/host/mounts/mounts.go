@@ -21,6 +21,7 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/mounttable"
 )
 
 // Mount is a file system that is configured for a directory of the node.
@@ -52,7 +53,27 @@ var ErrMissing = errors.New("a disk is not mounted")
 // Check returns ErrMissing if one of the paths needs a mount that is missing. Files that are written there
 // would be hidden as soon as the file system is mounted.
 func Check(ctx context.Context, root string, paths ...string) error {
-	missing := slices.DeleteFunc(Missing(ctx, root, paths...), func(m Mount) bool { return m.Unknown != "" })
+	return errorOf(Missing(ctx, root, paths...))
+}
+
+// CheckOwn is Check for a path of this process, even in a container. Entries of any type in fstab count.
+func CheckOwn(ctx context.Context, root, dir string) error {
+	h, paths := host{root: root, anyType: true}, []string{dir}
+	entries, _ := h.fstab() // an unknown state is no error
+	mounted, _ := mounttable.Mounted(mounttable.Mountinfo)
+	target := last(h.resolve(dir))
+	for _, m := range entries {
+		// fstab may name a link to the mount point. Mounted paths are not resolved, because their server may hang.
+		if !slices.Contains(mounted, m.Path) && inside(target, last(h.resolve(m.Path))) {
+			paths = append(paths, m.Path)
+		}
+	}
+	return errorOf(h.allMissing(ctx, paths))
+}
+
+// errorOf returns ErrMissing for the first mount that is known to be missing, or nil.
+func errorOf(all []Mount) error {
+	missing := slices.DeleteFunc(all, func(m Mount) bool { return m.Unknown != "" })
 	if len(missing) == 0 {
 		return nil
 	}
@@ -66,8 +87,11 @@ func Check(ctx context.Context, root string, paths ...string) error {
 
 // Missing returns the missing mounts that these paths need, in the order in which they must be mounted. It
 // also returns the mounts whose state is unknown.
-func Missing(ctx context.Context, root string, paths ...string) (missing []Mount) {
-	h := host{root: rootOf(root)}
+func Missing(ctx context.Context, root string, paths ...string) []Mount {
+	return host{root: rootOf(root)}.allMissing(ctx, paths)
+}
+
+func (h host) allMissing(ctx context.Context, paths []string) (missing []Mount) {
 	configured, unread := h.configured(ctx)
 	for _, p := range paths {
 		if !path.IsAbs(p) {
@@ -94,7 +118,10 @@ func Missing(ctx context.Context, root string, paths ...string) (missing []Mount
 const initRoot = "/proc/1/root"
 
 // host is the file system of the node.
-type host struct{ root string }
+type host struct {
+	root    string
+	anyType bool // entries in fstab also count if their files do not survive a reboot
+}
 
 // rootOf returns the root directory of the node. A container has other mounts than the node. If it can see
 // the processes of its host, rootOf returns the root directory of process 1.
