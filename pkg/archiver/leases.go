@@ -2,6 +2,7 @@ package archiver
 
 import (
 	"context"
+	"maps"
 	"sync"
 	"time"
 )
@@ -29,7 +30,7 @@ type granted struct {
 }
 
 const (
-	// maxLeases is how many answers are stored before all of them are discarded.
+	// maxLeases is how many answers are stored before those of earlier segments are discarded.
 	maxLeases = 100_000
 	// maxLeaseRequests is how many requests are sent at the same time.
 	maxLeaseRequests = 8
@@ -59,9 +60,6 @@ func (l *leases) add(ctx context.Context, ids []int64) {
 func (l *leases) ask(ctx context.Context, ids []int64) {
 	for _, id := range ids {
 		l.mu.Lock()
-		if len(l.known) >= maxLeases {
-			clear(l.known)
-		}
 		l.known[id] = granted{l.known[id].seconds, l.file}
 		if l.asking++; l.asking == 1 {
 			l.done = make(chan struct{})
@@ -98,6 +96,13 @@ func (l *leases) answered(id, seconds int64) {
 	}
 }
 
+// full reports whether the segment must end early, because the size of its header is limited.
+func (l *leases) full() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.known) >= 3*maxLeases
+}
+
 // finishFile ends a segment. It requests again the leases that occurred after their request, and waits for
 // all answers.
 func (l *leases) finishFile(ctx context.Context) {
@@ -107,6 +112,9 @@ func (l *leases) finishFile(ctx context.Context) {
 		repeat = append(repeat, id)
 	}
 	clear(l.repeat)
+	if len(l.known) >= maxLeases {
+		maps.DeleteFunc(l.known, func(_ int64, g granted) bool { return g.file < l.file })
+	}
 	l.file++
 	l.mu.Unlock()
 	l.ask(ctx, repeat)

@@ -389,7 +389,7 @@ func (a *archiver) add(ctx context.Context, t transaction) error {
 		if err := track.add(t.records, now); err != nil {
 			return err
 		}
-		full = full || track.recorder.Size() > pieceSize
+		full = full || track.recorder.Size() > pieceSize || a.leases.full()
 		a.at = track.end()
 	}
 	if full {
@@ -508,20 +508,35 @@ func (a *archiver) inspect() {
 			return around // the spool reports errors of the archive
 		}
 		around.Gone = isGone(ctx, a.Archive.Bucket, at, stored, others)
-		around.Rival = others.Continued || a.mustStop(ctx, at, mine, others)
+		if around.Writer, around.Rival = a.rival(ctx, at, mine, others); others.Continued {
+			around.Writer, around.Rival = a.newestWriter(ctx), true
+		}
 		return around
 	})
 }
 
-// mustStop reports whether this archiver must leave the recording to another one: to an archiver that has a
+// newestWriter returns the name of the archiver of the newest timeline, or "" if it is unknown.
+func (a *archiver) newestWriter(ctx context.Context) string {
+	f, err := a.Archive.Find(ctx, archive.Moment{})
+	if err != nil {
+		return ""
+	}
+	base, err := a.Archive.ReadBase(ctx, f)
+	if err != nil || base.Writer == a.machine.Me { // the new timeline has no base yet
+		return ""
+	}
+	return base.Writer
+}
+
+// rival returns the name of an archiver to which this one must leave the recording: to an archiver that has a
 // newer base or, if both write after the same base, to the one whose name comes first. Two archivers at the
 // same time do no harm, but cost twice as much.
-func (a *archiver) mustStop(ctx context.Context, at *archive.Head, mine []string, others archive.Since) bool {
+func (a *archiver) rival(ctx context.Context, at *archive.Head, mine []string, others archive.Since) (string, bool) {
 	_, since, _ := archive.ParsePiece(mine[1])
 	for _, f := range others.Newer {
 		base, err := a.Archive.ReadBase(ctx, f)
 		if _, until := f.Reach(); err == nil && base.Writer != a.machine.Me && len(f.Changes) > 0 && until.After(since) {
-			return true
+			return base.Writer, true
 		}
 	}
 	for _, p := range others.Changes {
@@ -529,8 +544,8 @@ func (a *archiver) mustStop(ctx context.Context, at *archive.Head, mine []string
 			continue
 		}
 		if writer, err := a.Archive.Writer(ctx, at, p.Name); err == nil && writer < a.machine.Me {
-			return true
+			return writer, true
 		}
 	}
-	return false
+	return "", false
 }

@@ -255,6 +255,9 @@ func (l listener) Follow(_ string, h *archive.Head) {
 
 func (l listener) StandBy(h *archive.Head) {
 	l.logf("waits, because %[2]s has archived revision %[1]d", h.At.Revision, h.Writer)
+	if h.Writer == l.machine.Me {
+		l.world.fail("%s stands by for itself", h.Writer)
+	}
 	if l.comparing { // an archiver that stops recording because of a rival does not write the file again
 		l.mustKnow()
 	}

@@ -589,6 +589,7 @@ func (m *Machine) inspected(a Inspected) {
 		m.do(Trouble{errGone})
 		m.restart()
 	case a.Rival:
+		m.end.Writer = a.Writer
 		m.standBy()
 	case a.Users != 0 && a.Users != m.end.Users:
 		m.end.Users, m.end.Taken, m.nextBase = a.Users, time.Time{}, time.Time{}

@@ -101,9 +101,10 @@ type (
 	}
 	// Inspected is the result of Inspect.
 	Inspected struct {
-		Rival bool   // another archiver writes, and this one must stop
-		Gone  bool   // the current base or archived changes were deleted
-		Users uint64 // revision of users and roles; 0: unknown
+		Rival  bool   // another archiver writes, and this one must stop
+		Writer string // name of that archiver; "": unknown
+		Gone   bool   // the current base or archived changes were deleted
+		Users  uint64 // revision of users and roles; 0: unknown
 	}
 	// Failed reports that an action has failed, or that the watch has ended.
 	Failed struct{ Err error }
