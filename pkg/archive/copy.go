@@ -12,7 +12,8 @@ import (
 
 // Copy keeps the destination valid after each request, by the order in which it stores objects. Timelines and their
 // folders are copied oldest first. A new folder gets its snapshot, its segments, the records of prune, the objects
-// that name its timeline, and last its description, without which readers ignore it.
+// that name its timeline, and last its description, without which readers ignore it. With a policy, the snapshots
+// that replace older folders come before everything else.
 
 // ErrOtherArchive is returned if the destination of a copy contains another archive.
 var ErrOtherArchive = errors.New("another archive")
@@ -44,11 +45,11 @@ type Copied struct {
 func (a *Archive) Copy(ctx context.Context, to *Archive, o CopyOptions) (Copied, error) {
 	from := *a
 	c := &copier{from: &from, to: &Archive{Bucket: destination{to.Bucket}, Key: a.Key}, CopyOptions: o}
-	c.Progress = orSilent(o.Progress)
+	c.Progress, c.intact = orSilent(o.Progress), map[string]bool{}
 	defer c.Progress.Finish()
 	for _, step := range []func(context.Context) error{
-		c.readSource, c.readDestination, c.checkSameArchive, c.selectFolders, c.readLinks, c.planPolicy, c.copyLines, c.copyPKIs, c.copyDrills,
-		c.reportHoles,
+		c.readSource, c.readEnds, c.readDestination, c.checkSameArchive, c.checkSameNewest, c.selectFolders, c.readLinks,
+		c.planPolicy, c.copyLines, c.copyPKIs, c.copyDrills, c.reportHoles, c.compareEnds,
 	} {
 		if err := step(ctx); err != nil {
 			return c.result, err
@@ -78,6 +79,8 @@ type copier struct {
 	from, to *Archive
 
 	lines    []*linePair
+	newest   []*linePair      // the timelines with which the source ends; one, unless it has lost a link
+	intact   map[string]bool  // paths of the snapshots that this call has stored or read in the destination
 	existing []*Line          // the timelines that the destination had at the beginning
 	links    []link           // that the destination lacks
 	outdated map[string]given // what the policy does not keep, by the path of the folder
@@ -94,6 +97,7 @@ type linePair struct {
 	folders  []*Folder // of the source that are compared, oldest first; some only have a record
 	last     string    // name of the last complete folder that the destination had at the beginning; "": none
 	at       int64     // the last revision of the folders that were compared, in the destination
+	end      lineEnd   // in the source, at the beginning; zero unless this is the newest timeline
 	done     bool
 
 	sourceRecords, copyRecords map[string]records // by the name of the folder
@@ -236,7 +240,7 @@ func (c *copier) selectIn(ctx context.Context, l *linePair) (err error) {
 // wants reports whether a folder of the source is compared with the destination.
 func (c *copier) wants(l *linePair, f *Folder) bool {
 	switch there := l.to.folder(f.Name); {
-	case c.All || f.Name >= l.last:
+	case c.All || f.Name >= l.last || f.Name == l.end.folder:
 		return true
 	case there != nil:
 		return there.listed != onlyName
@@ -254,30 +258,6 @@ func (c *copier) newFolders() (all []*Folder) {
 		}
 	}
 	return all
-}
-
-// given is what a policy gives up of a folder.
-type given struct {
-	kind string // of the record: prunedChanges or prunedAll
-	to   int64  // the last revision of the hole
-}
-
-// planPolicy finds the new folders that the policy would delete or thin out right after they were copied.
-func (c *copier) planPolicy(ctx context.Context) error {
-	if !slices.ContainsFunc(c.newFolders(), func(f *Folder) bool { return f.complete && f.Taken.Before(c.Policy.Since) }) {
-		return nil
-	}
-	plan, err := c.from.PlanPrune(ctx, c.Policy, c.Progress)
-	if err != nil {
-		return err
-	}
-	c.outdated = map[string]given{}
-	for kind, folders := range map[string][]*Folder{prunedAll: plan.Delete, prunedChanges: plan.Thin} {
-		for _, f := range folders {
-			c.outdated[f.path("")] = given{kind, plan.ends[f]}
-		}
-	}
-	return nil
 }
 
 func (c *copier) copyLines(ctx context.Context) error {

@@ -102,8 +102,8 @@ func (c *copier) checkSameArchive(ctx context.Context) error {
 			}
 		}
 		if err == nil && failed == nil && ours.Line != theirs.Line {
-			return hint.New(fmt.Errorf("%s has become %w: its timeline %s continues with %s, but in %s with %s", to, ErrOtherArchive, l.from.Name, theirs.Line, from, ours.Line),
-				"archivers have written to both: copy into an empty place")
+			return c.errDiverged("its timeline %s continues with %s, but in %s with %s",
+				l.from.Name, theirs.Line, from, ours.Line)
 		}
 	}
 	return nil

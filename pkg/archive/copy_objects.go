@@ -103,24 +103,36 @@ func (c *copier) copySnapshot(ctx context.Context, from, to *Folder) ([]byte, er
 		return nil, err
 	}
 	to.compacted, to.follows = b.Compacted, b.Follows
-	if to.snapshot > 0 && to.snapshot == b.Snapshot.Size {
-		c.Progress.Add(to.snapshot)
-		return description, nil
+	name := from.path(snapshotName)
+	switch {
+	case c.intact[name]:
+		c.Progress.Add(b.Snapshot.Size)
+	case to.snapshot > 0 && to.snapshot == b.Snapshot.Size: // from an interrupted call
+		if err = c.to.checkDigest(ctx, to, b, progressWriter{c.Progress}); isCopyDamage(err) {
+			err = errDiffers
+		}
+	default:
+		err = c.transferSnapshot(ctx, from, b)
 	}
-	err = c.from.withTempFile(from.path(snapshotName), func(file *os.File) error {
-		if err := c.from.checkDigest(ctx, from, b, file); errors.Is(err, bucket.ErrNotFound) && !errors.Is(err, ErrForged) {
+	if err != nil {
+		return nil, withName(name, err)
+	}
+	c.intact[name] = true
+	return description, nil
+}
+
+// transferSnapshot fetches a snapshot, checks it, and stores it.
+func (c *copier) transferSnapshot(ctx context.Context, f *Folder, b Base) error {
+	return c.from.withTempFile(f.path(snapshotName), func(file *os.File) error {
+		if err := c.from.checkDigest(ctx, f, b, file); errors.Is(err, bucket.ErrNotFound) && !errors.Is(err, ErrForged) {
 			return errDeleting
 		} else if err != nil {
 			return err
 		}
 		c.Progress.Add(b.Snapshot.Size / 2)
 		defer c.Progress.Add(b.Snapshot.Size - b.Snapshot.Size/2)
-		return c.store(bucket.Unhurried(ctx), to.path(snapshotName), file, b.Snapshot.Size)
+		return c.store(bucket.Unhurried(ctx), f.path(snapshotName), file, b.Snapshot.Size)
 	})
-	if err != nil {
-		return nil, withName(from.path(snapshotName), err)
-	}
-	return description, nil
 }
 
 // copySegment fetches a segment, checks it, and stores it after ready has returned nil.
@@ -285,11 +297,12 @@ func (c *copier) copyPKI(ctx context.Context, v PKI) error {
 		return err
 	}
 	defer in.Close()
-	object, err := io.ReadAll(io.LimitReader(in, copyMemory+1))
+	const limit = pkiLimit + 1<<20 // encryption adds some bytes
+	object, err := io.ReadAll(io.LimitReader(in, limit+1))
 	if err != nil {
 		return err
 	}
-	if len(object) > copyMemory || !bytes.HasPrefix(object, []byte(ageHeader)) {
+	if len(object) > limit || !bytes.HasPrefix(object, []byte(ageHeader)) {
 		return fmt.Errorf("%w: it is not an encrypted file with certificate authorities", ErrForged)
 	}
 	if c.from.Key.Reads() {

@@ -26,6 +26,7 @@ type source struct {
 	store    *memory
 	writeKey archive.Key // the zero Key: copy without a key
 	versions bool        // the store keeps versions
+	large    bool        // the archive is treated as a large one
 	ends     []int64     // the last revision of each day
 }
 
@@ -165,6 +166,9 @@ func (o observed) List(ctx context.Context, folder, after string) iter.Seq2[buck
 // try copies the archive as the command does.
 func (s *source) try(to *memory, o archive.CopyOptions, r *requests) (archive.Copied, error) {
 	from := &archive.Archive{Bucket: observed{s.store, "from", s.versions, r}, Key: s.writeKey}
+	if s.large {
+		from.TreatAsLarge()
+	}
 	from.UseVersions()
 	from.Admit(s.t.Context())
 	return from.Copy(s.t.Context(), &archive.Archive{Bucket: observed{to, "to", false, r}}, o)
@@ -507,7 +511,7 @@ func TestCopyCost(t *testing.T) {
 	}
 	young, old := cost(5), cost(15)
 	t.Logf("%d requests that list %d entries", len(old.all), old.listed)
-	if len(old.all) != len(young.all) || old.listed > young.listed+2*10 || young.listed > 3*perDay {
+	if len(old.all) != len(young.all) || old.listed > young.listed+2*10 || young.listed > 4*perDay {
 		t.Errorf("5 days: %d requests, %d entries; 15 days: %d entries in\n%s", len(young.all), young.listed, old.listed, strings.Join(old.all, "\n"))
 	}
 }

@@ -287,15 +287,29 @@ type lastChange struct {
 // headSize is the size of the header before each change: revision, sub-revision and length of the value.
 const headSize = 24
 
-func newSpool(history bool) (*spool, error) {
-	f, err := os.CreateTemp("", "etcd-archive-*.changes")
+// namelessFile creates a temporary file that disappears when it is closed. content describes it in errors.
+func namelessFile(pattern, content string) (*os.File, error) {
+	f, err := os.CreateTemp("", pattern)
 	if err != nil {
-		return nil, hint.New(fmt.Errorf("create a temporary file for changes: %w", err), "set TMPDIR to a directory that you may write to")
+		err = fmt.Errorf("create a temporary file for %s: %w", content, err)
+		return nil, hint.New(err, "set TMPDIR to a directory that you may write to")
+	}
+	if err := os.Remove(f.Name()); err != nil {
+		f.Close()
+		return nil, err
+	}
+	return f, nil
+}
+
+func newSpool(history bool) (*spool, error) {
+	f, err := namelessFile("etcd-archive-*.changes", "changes")
+	if err != nil {
+		return nil, err
 	}
 	return &spool{
 		history: history, file: f, out: bufio.NewWriterSize(ioerr.Temporary(f), spoolBuffer), last: map[[2]uint64]lastChange{},
 		seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()},
-	}, os.Remove(f.Name())
+	}, nil
 }
 
 func (k *spool) close() { k.file.Close() }

@@ -16,3 +16,29 @@ func (a *Archive) TreatAsOld() { a.old = true }
 
 // TreatAsLarge makes Survey read only the objects that it reads of a large archive.
 func (a *Archive) TreatAsLarge() { a.large = true }
+
+// The thresholds that tests cross.
+const (
+	FewSegments       = fewSegments
+	FewBytes          = fewBytes
+	FewRewritten      = fewRewritten
+	SampleSize        = sampleSize
+	SampleLimit       = sampleLimit
+	SampleUses        = sampleUses
+	NamedSegments     = namedSegments
+	LastLines         = lastLines
+	LongestFolder     = longestFolder
+	Rivals            = rivals
+	ShortRivals       = shortRivals
+	ShortRivalsWithin = shortRivalsWithin
+	ManySegments      = manySegments
+	ManyFolders       = manyFolders
+	UnfinishedTimeout = unfinishedTimeout
+	LookBack          = lookBack
+	Unnoticed         = unnoticed
+	Plenty            = plenty
+	PKILimit          = pkiLimit
+	CopyMemory        = copyMemory
+	CheckDistance     = checkDistance
+	RecentLimit       = recentLimit
+)

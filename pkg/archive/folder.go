@@ -49,6 +49,8 @@ type contents struct {
 	snapshot, description        int64     // their sizes in bytes; 0 if they are missing
 	snapshotWritten, baseWritten time.Time // when they were stored, by the clock of the store
 
+	snapshotIntact bool // the snapshot was read, and has the digest in its description
+
 	examined  bool
 	described *Base   // the description, if it is authentic
 	lost      []Piece // damaged changes

@@ -2,6 +2,7 @@ package archive
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -12,21 +13,28 @@ type Plan struct {
 	Delete []*Folder // with all their objects
 	Thin   []*Folder // their changes are deleted, and their snapshots kept
 
-	policy Policy
-	lines  []*Line
-	ends   map[*Folder]int64 // where the hole ends that a folder leaves
+	Damaged []*Folder // bases that stay, and replace nothing, because their snapshots are damaged
+
+	policy   Policy
+	lines    []*Line
+	ends     map[*Folder]int64     // where the hole ends that a folder leaves
+	reliesOn map[*Folder][]*Folder // the snapshots that take the place of a folder; they may be nil or outdated, too
 }
 
 // Outdated returns the bases, with their changes, that are not needed to restore any moment since a time,
 // and bases that were never completed. The last base of each timeline is always needed, whatever its age and
-// whatever the clock shows (A5). Only an intact base replaces an earlier one.
+// whatever the clock shows (A5). Only an intact base replaces an earlier one, so its snapshot is read completely.
 func (a *Archive) Outdated(ctx context.Context, since time.Time) (out []*Folder, err error) {
 	surveyed := *a
 	lines, err := surveyed.listBefore(ctx, since, func(*Folder) {})
 	if err != nil {
 		return nil, err
 	}
-	return surveyed.plan(ctx, lines, Policy{Since: since}).Delete, nil
+	plan, err := surveyed.planDeletion(ctx, lines, Policy{Since: since}, silent{})
+	if err != nil {
+		return nil, err
+	}
+	return plan.Delete, nil
 }
 
 // PlanPrune is Outdated for a policy. It returns ErrEmpty if there is no archive.
@@ -35,18 +43,23 @@ func (a *Archive) PlanPrune(ctx context.Context, p Policy, progress Progress) (*
 		return nil, err
 	}
 	progress = orSilent(progress)
-	progress.Start("listing old objects", 0)
 	defer progress.Finish()
 	surveyed := *a
-	lines, err := surveyed.listBefore(ctx, p.Since, func(f *Folder) {
-		progress.Add(f.Size)
-		f.shorten(p.Since)
-		a.release(f)
-	})
+	lines, err := surveyed.listShortened(ctx, p.Since, progress)
 	if err != nil {
 		return nil, err
 	}
-	return surveyed.plan(ctx, lines, p), nil
+	return surveyed.planDeletion(ctx, lines, p, progress)
+}
+
+// listShortened is listBefore with shortened folders.
+func (a *Archive) listShortened(ctx context.Context, since time.Time, progress Progress) ([]*Line, error) {
+	progress.Start("listing old objects", 0)
+	return a.listBefore(ctx, since, func(f *Folder) {
+		progress.Add(f.Size)
+		f.shorten(since)
+		a.release(f)
+	})
 }
 
 // listBefore lists and examines the folders that began until a time, a few at once, and calls done for each.
@@ -98,10 +111,11 @@ func (a *Archive) plan(ctx context.Context, lines []*Line, p Policy) *Plan {
 		thinned = append(thinned, slices.DeleteFunc(l.recorded(), l.deleted)...)
 	}
 	// A kept snapshot that is damaged stays, because the store may have a version of it. Another one stands in for it.
-	keeps, kept := p.keeps(intact), p.keeps(slices.Concat(thinned, intact))
-	plan := &Plan{policy: p, lines: lines, ends: map[*Folder]int64{}}
+	usable, promised := p.keepers(intact), p.keepers(slices.Concat(thinned, intact))
+	plan := &Plan{policy: p, lines: lines, ends: map[*Folder]int64{}, reliesOn: map[*Folder][]*Folder{}}
 	for n, l := range lines {
-		outdated := a.outdated(ctx, l, lines[n+1:], p.Since)
+		replacement := a.outdated(ctx, l, lines[n+1:], p.Since)
+		outdated := slices.Collect(maps.Keys(replacement))
 		for _, f := range l.missingSnapshots() { // their records end the warnings about them
 			if !f.Taken.After(p.Since) && !slices.ContainsFunc(outdated, func(o *Folder) bool { return o.Name == f.Name }) {
 				outdated = append(outdated, f)
@@ -111,10 +125,17 @@ func (a *Archive) plan(ctx context.Context, lines []*Line, p Policy) *Plan {
 		for _, f := range outdated {
 			plan.ends[f] = l.holeEnd(f)
 			switch {
-			case !keeps[f.Name] && !kept[f.Name]:
+			case !usable.keeps(f) && !promised.keeps(f):
 				plan.Delete = append(plan.Delete, f)
+				plan.reliesOn[f] = append([]*Folder{replacement[f]}, usable[f.Name]...)
 			case !f.thinned || f.segments > 0:
 				plan.Thin = append(plan.Thin, f)
+				plan.reliesOn[f] = []*Folder{replacement[f], f}
+			}
+		}
+		for _, f := range l.Bases {
+			if !f.complete && !slices.Contains(plan.Delete, f) {
+				plan.Damaged = append(plan.Damaged, f)
 			}
 		}
 	}
@@ -136,28 +157,36 @@ func (l *Line) holeEnd(f *Folder) int64 {
 // unfinishedTimeout is how long an archiver may take to complete a base. After that, the base is outdated.
 const unfinishedTimeout = 24 * time.Hour
 
-// outdated returns the folders of a timeline that no moment since a time needs. after are the later timelines.
-func (a *Archive) outdated(ctx context.Context, l *Line, after []*Line, since time.Time) (out []*Folder) {
+// outdated returns the folders of a timeline that no moment since a time needs, each with the base that replaces it.
+// That is nil for a folder from which nothing can be restored. after are the later timelines.
+func (a *Archive) outdated(ctx context.Context, l *Line, after []*Line, since time.Time) map[*Folder]*Folder {
 	after = slices.DeleteFunc(slices.Clone(after), func(l *Line) bool { return len(l.Bases)+len(l.Unfinished) == 0 })
-	whollyReplaced := len(after) > 0 && a.isReplaced(ctx, l, after, since)
-	replaced := func(f *Folder, by []*Folder) bool {
-		return whollyReplaced || slices.ContainsFunc(by, func(later *Folder) bool { return later.complete && f.replacedBy(later, since) })
+	ofTimeline := a.timelineReplacement(ctx, l, after, since)
+	replacement := func(f *Folder, among []*Folder) *Folder {
+		for _, later := range slices.Backward(among) {
+			if ofTimeline == nil && later.complete && f.replacedBy(later, since) {
+				return later
+			}
+		}
+		return ofTimeline
 	}
+	out := map[*Folder]*Folder{}
 	for _, f := range l.Unfinished {
 		if l.deleted(f) && !f.Partial() && f.Size == 0 && f.segments == 0 {
 			continue // SeaweedFS and MinIO keep listing a folder that prune has emptied
 		}
 		// If only the description is lost, an earlier base leads to the changes.
-		ownsChanges := len(f.Changes) > 0 && !replaced(f, l.Bases)
+		by := replacement(f, l.Bases)
+		ownsChanges := len(f.Changes) > 0 && by == nil
 		needed := ownsChanges && (len(l.Bases) > 0 || len(after) == 0)
 		expired := f.Taken.Before(since.Add(-unfinishedTimeout)) || l.deleted(f) && !f.Taken.After(since)
 		if expired && !needed {
-			out = append(out, f)
+			out[f] = by
 		}
 	}
 	for i, f := range l.Bases {
-		if replaced(f, l.Bases[i+1:]) {
-			out = append(out, f)
+		if by := replacement(f, l.Bases[i+1:]); by != nil {
+			out[f] = by
 		}
 	}
 	return out
@@ -178,25 +207,33 @@ func (f *Folder) replacedBy(later *Folder, since time.Time) bool {
 // changes in between are missing, because the cluster had compacted them before an archiver could read them.
 const Forgotten = "the cluster no longer had what came after it"
 
-// isReplaced reports whether a later timeline has the same history, and is old enough to replace l.
-func (a *Archive) isReplaced(ctx context.Context, l *Line, after []*Line, since time.Time) bool {
+// timelineReplacement returns a base of a later timeline that has the same history and is old enough to replace l,
+// or nil.
+func (a *Archive) timelineReplacement(ctx context.Context, l *Line, after []*Line, since time.Time) *Folder {
 	old := func(f *Folder) bool { return f.complete && !f.Taken.After(since) }
-	if len(l.Bases) == 0 || l.Bases[len(l.Bases)-1].Taken.After(since) {
-		return false
+	if len(after) == 0 || len(l.Bases) == 0 || l.Bases[len(l.Bases)-1].Taken.After(since) {
+		return nil
 	}
 	if last := l.Bases[len(l.Bases)-1]; last.thinned || l.deleted(last) { // it was replaced before, perhaps by a timeline that is gone now
-		return slices.ContainsFunc(basesOf(after), old)
+		bases := basesOf(after)
+		if i := slices.IndexFunc(bases, old); i >= 0 {
+			return bases[i]
+		}
+		return nil
 	}
 	next := after[0]
 	if len(next.Bases) == 0 || !old(next.Bases[0]) {
-		return false
+		return nil
 	}
 	first, err := a.ReadBase(ctx, next.Bases[0])
 	if err == nil && first.Continues == nil { // prune has deleted the first base
 		first, err = a.readNext(ctx, &Origin{Line: l.Name})
 	}
 	if err != nil || first.Line != next.Name {
-		return false
+		return nil
 	}
-	return first.Continues != nil && first.Continues.Line == l.Name && first.Continues.Why == Forgotten
+	if first.Continues == nil || first.Continues.Line != l.Name || first.Continues.Why != Forgotten {
+		return nil
+	}
+	return next.Bases[0]
 }

@@ -1,6 +1,9 @@
 package archive
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Policy selects the moments that an archive keeps. Each field is the earliest time for a rule. The tiers keep the first
 // snapshot of each day, week and month in UTC. So the same snapshots are kept whenever prune runs.
@@ -13,9 +16,10 @@ type Policy struct {
 // thins reports whether the policy keeps any snapshots before Since.
 func (p Policy) thins() bool { return !p.Daily.IsZero() || !p.Weekly.IsZero() || !p.Monthly.IsZero() }
 
-// keeps returns the names of the folders that the tiers keep. A period is kept as long as any part of it is in its tier.
-func (p Policy) keeps(folders []*Folder) map[string]bool {
-	kept := map[string]bool{}
+// keepers returns for the name of each folder the folders that the tiers keep of its day, week and month. A period is
+// kept as long as any part of it is in its tier.
+func (p Policy) keepers(folders []*Folder) keepers {
+	all := keepers{}
 	for _, tier := range []struct {
 		from  time.Time
 		begin func(time.Time) time.Time
@@ -30,11 +34,21 @@ func (p Policy) keeps(folders []*Folder) map[string]bool {
 				first[period] = f
 			}
 		}
-		for _, f := range first {
-			kept[f.Name] = true
+		for _, f := range folders {
+			if keeper := first[tier.begin(f.Taken)]; keeper != nil {
+				all[f.Name] = append(all[f.Name], keeper)
+			}
 		}
 	}
-	return kept
+	return all
+}
+
+// keepers is the result of [Policy.keepers].
+type keepers map[string][]*Folder
+
+// keeps reports whether a tier keeps the snapshot of a folder.
+func (k keepers) keeps(f *Folder) bool {
+	return slices.ContainsFunc(k[f.Name], func(keeper *Folder) bool { return keeper.Name == f.Name })
 }
 
 func dayOf(t time.Time) time.Time { return t.UTC().Truncate(24 * time.Hour) }

@@ -27,17 +27,12 @@ func (p *Plan) Size() (size int64) {
 // ChangesSize returns the size of the segments in bytes.
 func (f *Folder) ChangesSize() int64 { return f.Size - f.snapshot - f.description }
 
-// Prune carries out a plan, the oldest folder first. It reads each snapshot before it deletes its changes. If a
-// snapshot is damaged, Prune keeps another one, and returns the changed plan. After an interruption, the next plan
-// lists the remaining objects.
+// Prune carries out a plan, the oldest folder first, and returns it. After an interruption, the next plan lists the
+// remaining objects.
 func (a *Archive) Prune(ctx context.Context, plan *Plan, p Progress) (*Plan, error) {
 	p = orSilent(p)
 	defer p.Finish()
 	if err := a.CheckRecords(ctx, plan); err != nil {
-		return nil, err
-	}
-	plan, err := a.checkKept(ctx, plan, p)
-	if err != nil {
 		return nil, err
 	}
 	p.Start("deleting", plan.Size())
@@ -70,33 +65,6 @@ func (a *Archive) CheckRecords(ctx context.Context, plan *Plan) error {
 		err = fmt.Errorf("prune must seal its records in an archive that it thins out: %w", a.Key.sealError())
 	}
 	return err
-}
-
-// checkKept reads the snapshots that a plan begins to keep alone. It returns a plan that keeps no damaged ones.
-func (a *Archive) checkKept(ctx context.Context, plan *Plan, p Progress) (*Plan, error) {
-	checked := map[*Folder]bool{}
-	for {
-		fresh := slices.DeleteFunc(slices.Clone(plan.Thin), func(f *Folder) bool { return f.thinned || checked[f] })
-		if len(fresh) == 0 {
-			return plan, nil
-		}
-		var size int64
-		for _, f := range fresh {
-			checked[f], size = true, size+f.snapshot
-		}
-		p.Start("checking the snapshots to keep", size)
-		err := eachLimited(ctx, daysAtOnce, fresh, func(ctx context.Context, f *Folder) error {
-			err := a.checkSnapshot(ctx, f)
-			if p.Add(f.snapshot); isDamage(err) {
-				f.complete, err = false, nil
-			}
-			return err
-		})
-		if err != nil {
-			return nil, err
-		}
-		plan = a.plan(ctx, plan.lines, plan.policy)
-	}
 }
 
 // notePruned stores the records for a folder. A policy without tiers leaves no holes, so its records are optional:

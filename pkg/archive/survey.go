@@ -130,12 +130,10 @@ func foldersOf(lines []*Line) (all []*Folder) {
 
 // examineAll examines folders of the timelines, adds to a.damaged, and returns why objects are damaged.
 func (a *Archive) examineAll(ctx context.Context, lines []*Line, folders []*Folder) (damaged []error, err error) {
-	reader := *a
-	sealed, err := a.checksSeals(ctx, basesOf(lines))
+	reader, err := a.digestReader(ctx, lines)
 	if err != nil {
 		return nil, err
 	}
-	reader.Key.ignoresSeals = !sealed
 	segments, size, rewritten := 0, int64(0), 0
 	for _, f := range folders {
 		segments, size = segments+len(f.Changes), size+f.Size
@@ -167,6 +165,14 @@ func (a *Archive) examineAll(ctx context.Context, lines []*Line, folders []*Fold
 	a.damaged = names
 	slices.SortFunc(damaged, func(a, b error) int { return strings.Compare(a.Error(), b.Error()) })
 	return damaged, nil
+}
+
+// digestReader returns an archive that checks the seals if the key is the right one, and otherwise only digests.
+func (a *Archive) digestReader(ctx context.Context, lines []*Line) (*Archive, error) {
+	reader := *a
+	sealed, err := a.checksSeals(ctx, basesOf(lines))
+	reader.Key.ignoresSeals = !sealed
+	return &reader, err
 }
 
 // NeedsKey reports whether the archive is encrypted, and has no key or the wrong one. It is false if that cannot be
@@ -215,8 +221,12 @@ func (a *Archive) examine(ctx context.Context, f *Folder, all, snapshot bool) (d
 		if err == nil && !a.Key.ignoresSeals {
 			f.described = &b
 		}
+		if err == nil {
+			err = a.failed[f.path(snapshotName)]
+		}
 		if err == nil && snapshot {
 			err = a.checkDigest(ctx, f, b, io.Discard)
+			f.snapshotIntact = err == nil
 		} else if err == nil {
 			f.unread++
 		}
@@ -226,6 +236,7 @@ func (a *Archive) examine(ctx context.Context, f *Folder, all, snapshot bool) (d
 			return nil, err
 		}
 	}
+	all = all || slices.ContainsFunc(f.Changes, func(p Piece) bool { return a.failed[f.path(p.Name)] != nil })
 	selected := slices.Repeat([]bool{all}, len(f.Changes))
 	for _, i := range f.suspects() {
 		selected[i] = true
@@ -238,19 +249,29 @@ func (a *Archive) examine(ctx context.Context, f *Folder, all, snapshot bool) (d
 	if err != nil {
 		return nil, err
 	}
-	var intact []Piece
 	for i, p := range f.Changes {
 		if !selected[i] {
 			f.unread++
 		}
 		if bad[i] != nil {
-			damaged[p.Name], f.lost = bad[i], append(f.lost, p)
+			damaged[p.Name] = bad[i]
+		}
+	}
+	f.dropDamaged(bad)
+	return damaged, nil
+}
+
+// dropDamaged moves the changes for which unreadable has returned an error to lost.
+func (f *Folder) dropDamaged(bad []error) {
+	var intact []Piece
+	for i, p := range f.Changes {
+		if bad[i] != nil {
+			f.lost = append(f.lost, p)
 		} else {
 			intact = append(intact, p)
 		}
 	}
 	f.Changes = intact
-	return damaged, nil
 }
 
 // suspects returns the indexes of the last segment, and of a sample of those that were stored after the next one.

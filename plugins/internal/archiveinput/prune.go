@@ -108,6 +108,10 @@ func (p *Prune) run(ctx context.Context, access *Access, a *archive.Archive) (pr
 	for _, f := range plan.Thin {
 		pruned.Thinned = append(pruned.Thinned, PrunedBase{f.Line, f.Name, f.Revision, f.Taken, f.ChangesSize()})
 	}
+	for _, f := range plan.Damaged {
+		access.warn("warning: the snapshot %s/%s is damaged, so it replaces no other. To check the archive: %s",
+			f.Line, f.Name, "etcdctl-snapshot-x verify "+output.Quote(a.Bucket.URL()))
+	}
 	if p.Yes {
 		if err := a.RecordOutdated(ctx, policy); err != nil && ctx.Err() == nil {
 			access.warn("warning: what was deleted is not recorded, so other commands will report its earlier versions as lost: %v. To record it, repeat this command with the key of the archive and the permission to write", err)

@@ -1,0 +1,160 @@
+package archive
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/hint"
+)
+
+// A restore from a copy must not get an older state than the source had when the copy began. The functions here
+// refuse a destination with another newest timeline, and compare the ends of both sides afterward.
+
+// lineEnd is the newest state that readers find in a timeline. It is zero if there is no base.
+type lineEnd struct {
+	folder   string
+	revision int64
+	until    time.Time
+}
+
+// endOf finds the end of a timeline among the bases of l, which it does not change.
+func (a *Archive) endOf(ctx context.Context, l *Line) (lineEnd, error) {
+	listed := &Line{Name: l.Name}
+	for _, f := range l.Bases {
+		unlisted, _ := parseFolder(l.Name, f.Name)
+		unlisted.thinned = f.thinned
+		listed.Bases = append(listed.Bases, unlisted)
+	}
+	slices.SortFunc(listed.Bases, byName)
+	if err := a.listEnds(ctx, []*Line{listed}); err != nil || len(listed.Bases) == 0 {
+		return lineEnd{}, err
+	}
+	f := listed.base(Moment{})
+	revision, until := f.Reach()
+	return lineEnd{f.Name, revision, until}, nil
+}
+
+// isOpen reports whether readers can take the timeline for the newest one.
+func (l *Line) isOpen() bool { return !l.continued && len(l.Bases) > 0 }
+
+// readEnds finds the end of the newest timeline of the source. If all are continued, that is the last one with a base.
+func (c *copier) readEnds(ctx context.Context) error {
+	newest := slices.DeleteFunc(slices.Clone(c.lines), func(l *linePair) bool { return !l.from.isOpen() })
+	for _, l := range slices.Backward(c.lines) {
+		if len(newest) == 0 && len(l.from.Bases) > 0 {
+			newest = append(newest, l)
+		}
+	}
+	c.newest = newest
+	return each(ctx, newest, func(ctx context.Context, l *linePair) (err error) {
+		l.end, err = c.from.endOf(ctx, l.from)
+		return err
+	})
+}
+
+// ownNewest returns an open timeline that only the destination has, or nil.
+func (c *copier) ownNewest() *Line {
+	if i := slices.IndexFunc(c.existing, func(l *Line) bool { return l.isOpen() && c.line(l.Name) == nil }); i >= 0 {
+		return c.existing[i]
+	}
+	return nil
+}
+
+// checkSameNewest returns ErrOtherArchive if a timeline of the destination would hide the newest state of the source.
+func (c *copier) checkSameNewest(ctx context.Context) error {
+	own := c.ownNewest()
+	for _, l := range c.newest {
+		switch {
+		case l.to.continued:
+			if err := c.checkAhead(ctx, l); err != nil {
+				return err
+			}
+		case own != nil:
+			return c.errDiverged("its newest timeline is %s, but %s ends with %s", own.Name, c.from.Bucket.URL(), l.from.Name)
+		}
+	}
+	return nil
+}
+
+// checkAhead checks the last timeline of the source if the destination continues it. That is valid if the source has
+// ended before, as an offline copy has from which the user fills a hole in the archive.
+func (c *copier) checkAhead(ctx context.Context, l *linePair) error {
+	origin := &Origin{Line: l.from.Name}
+	next, err := c.to.readNext(ctx, origin)
+	if isDamage(err) {
+		return c.errDiverged("its timeline %s is continued, but %s is damaged", origin.Line, nextAfter(origin))
+	} else if err != nil {
+		return err
+	}
+	if same, err := c.from.readNext(ctx, origin); err == nil && same.Line == next.Line {
+		return nil // both sides have the same link
+	} else if err != nil && !isDamage(err) {
+		return err
+	}
+	exists := slices.ContainsFunc(c.existing, func(l *Line) bool { return l.Name == next.Line })
+	ended := !l.from.continued && l.end.revision <= next.Continues.Revision &&
+		!l.end.until.After(later(next.Taken, next.Until))
+	if c.line(next.Line) != nil || exists && ended { // in the first case, the source has only lost the link
+		return nil
+	}
+	return c.errDiverged("its timeline %s continues with %s, but is the newest one in %s, up to revision %d",
+		origin.Line, next.Line, c.from.Bucket.URL(), l.end.revision)
+}
+
+// errDiverged returns ErrOtherArchive for a destination to which an archiver has written.
+func (c *copier) errDiverged(format string, args ...any) error {
+	err := fmt.Errorf("%s has become %w: %s", c.to.Bucket.URL(), ErrOtherArchive, fmt.Sprintf(format, args...))
+	return hint.New(err, "archivers have written to both: copy into an empty place")
+}
+
+// compareEnds sets the end in the result to the state that readers of the destination find, and reports if the source
+// had a later one.
+func (c *copier) compareEnds(ctx context.Context) error {
+	for _, l := range c.newest {
+		if l.to.continued {
+			continue
+		}
+		end, err := c.noteEnd(ctx, l.to)
+		if err != nil {
+			return err
+		}
+		if end.revision < l.end.revision && len(c.result.Damaged) == 0 {
+			c.recordUnusable(l.to.Name, fmt.Errorf("%w: it ends at revision %d in the copy, and at revision %d in the source",
+				ErrGap, end.revision, l.end.revision))
+		}
+		if err := c.checkSuccessor(ctx, l.from); err != nil {
+			return err
+		}
+	}
+	if own := c.ownNewest(); own != nil {
+		_, err := c.noteEnd(ctx, own)
+		return err
+	}
+	return nil
+}
+
+// noteEnd returns the end of a timeline of the destination, and stores it in the result.
+func (c *copier) noteEnd(ctx context.Context, l *Line) (lineEnd, error) {
+	end, err := c.to.endOf(ctx, l)
+	if end.revision > 0 {
+		c.result.Revision, c.result.Until = end.revision, end.until
+	}
+	return end, err
+}
+
+// checkSuccessor reports if the source has lost the timeline after l. The destination gets no link to a missing
+// timeline, so its readers take l for the newest one.
+func (c *copier) checkSuccessor(ctx context.Context, l *Line) error {
+	i := slices.IndexFunc(c.links, func(k link) bool { return k.after == l.Name })
+	if i < 0 {
+		return nil
+	}
+	next := c.links[i].line
+	names, err := listNames(ctx, c.from.Bucket, next+"/")
+	if err == nil && len(names) == 0 {
+		c.recordUnusable(next, fmt.Errorf("%w: the timeline %s, which follows %s, is missing", ErrGap, next, l.Name))
+	}
+	return err
+}

@@ -1,0 +1,112 @@
+package archive
+
+import (
+	"context"
+	"slices"
+)
+
+// planChecked applies a policy to the result of listBefore. It calls check for each snapshot that takes the place of
+// a folder for which matters returns true, and plans again without the damaged ones (A5).
+func (a *Archive) planChecked(
+	ctx context.Context, lines []*Line, policy Policy, p Progress,
+	matters func(*Folder) bool, check func(context.Context, *Folder) error,
+) (*Plan, error) {
+	checked := map[*Folder]bool{}
+	for {
+		plan := a.plan(ctx, lines, policy)
+		fresh := slices.DeleteFunc(plan.replacements(matters), func(f *Folder) bool { return checked[f] })
+		if len(fresh) == 0 {
+			return plan, nil
+		}
+		var size int64
+		for _, f := range fresh {
+			checked[f], size = true, size+f.snapshot
+		}
+		p.Finish()
+		p.Start("checking the snapshots to keep", size)
+		for _, f := range fresh {
+			err := check(ctx, f)
+			if isCopyDamage(err) {
+				f.complete, err = false, nil
+			} else if err == nil && !slices.Contains(plan.Thin, f) {
+				err = a.checkOverlap(ctx, lines, f, policy)
+			}
+			if err != nil {
+				return nil, err
+			}
+		}
+	}
+}
+
+// replacements returns the folders whose snapshots take the place of the outdated folders that matter.
+func (p *Plan) replacements(matters func(*Folder) bool) (all []*Folder) {
+	visited := map[*Folder]bool{}
+	var visit func(*Folder)
+	visit = func(outdated *Folder) {
+		for _, f := range p.reliesOn[outdated] {
+			if f == nil || visited[f] {
+				continue
+			}
+			if visited[f] = true; !slices.Contains(p.Delete, f) {
+				all = append(all, f)
+			}
+			visit(f)
+		}
+	}
+	for _, f := range slices.Concat(p.Delete, p.Thin) {
+		if matters(f) {
+			visit(f)
+		}
+	}
+	return all
+}
+
+// checkOverlap reads the segments of f whose changes an earlier folder also has, because two archivers can write
+// after different bases. It removes the damaged ones from f, so that they replace nothing.
+func (a *Archive) checkOverlap(ctx context.Context, lines []*Line, f *Folder, policy Policy) error {
+	end := f.Revision
+	for _, earlier := range lineOf(lines, f).Bases {
+		if reach, _ := earlier.Reach(); earlier.Name < f.Name {
+			end = max(end, reach)
+		}
+	}
+	if end == f.Revision || f.unread == 0 {
+		return nil
+	}
+	reader, err := a.digestReader(ctx, lines)
+	if err != nil {
+		return err
+	}
+	listed := *f // the Changes of f may be shortened
+	if err := a.listFolder(ctx, &listed, ""); err != nil {
+		return err
+	}
+	selected := make([]bool, len(listed.Changes))
+	for i, p := range listed.Changes {
+		selected[i] = p.From < end
+	}
+	bad, err := reader.unreadable(ctx, &listed, selected)
+	if err != nil {
+		return err
+	}
+	f.Changes = listed.Changes
+	f.dropDamaged(bad)
+	f.shorten(policy.Since)
+	return nil
+}
+
+// planDeletion is planChecked for the deletion of objects in this archive.
+func (a *Archive) planDeletion(ctx context.Context, lines []*Line, policy Policy, p Progress) (*Plan, error) {
+	reader, err := a.digestReader(ctx, lines)
+	if err != nil {
+		return nil, err
+	}
+	every := func(*Folder) bool { return true }
+	return a.planChecked(ctx, lines, policy, p, every, func(ctx context.Context, f *Folder) error {
+		defer p.Add(f.snapshot)
+		if f.snapshotIntact {
+			return nil
+		}
+		return reader.checkSnapshot(ctx, f)
+	})
+}
