@@ -162,3 +162,21 @@ func TestKeys(t *testing.T) {
 		t.Errorf("%s, %v", id, err)
 	}
 }
+
+// TestStoredAgain repeats an upload with the same and with other content of the same size, at the sizes at which
+// the ETag replaces a download, and parts replace a single request.
+func TestStoredAgain(t *testing.T) {
+	t.Parallel()
+	each(t, func(t *testing.T, b bucket.Bucket) {
+		for name, size := range map[string]int{"read": 1 << 20, "tagged": 1<<20 + 1, "in parts": 16 << 20} {
+			content := strings.Repeat("x", size)
+			put(t, b, name, content)
+			for _, last := range []string{"x", "y"} {
+				err := b.Put(t.Context(), name, strings.NewReader(content[1:]+last), int64(size))
+				if !errors.Is(err, bucket.ErrExists) || errors.Is(err, bucket.ErrDiffers) != (last == "y") {
+					t.Errorf("%d bytes that end with %s: %v", size, last, err)
+				}
+			}
+		}
+	})
+}
