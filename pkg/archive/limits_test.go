@@ -2,7 +2,10 @@ package archive
 
 import (
 	"bufio"
+	"bytes"
+	"encoding/binary"
 	"errors"
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -44,5 +47,15 @@ func TestTallySettles(t *testing.T) {
 		if tally.lost(tally.now.keys) != want {
 			t.Errorf("after %s, the keys count as lost: %v", pause, !want)
 		}
+	}
+}
+
+// TestHugeValue refuses a value by its length, before it is read.
+func TestHugeValue(t *testing.T) {
+	t.Parallel()
+	revision := binary.AppendUvarint([]byte{0, 1}, (valueLimit+1)<<1)
+	r := revisionReader{in: bufio.NewReader(bytes.NewReader(revision))}
+	if _, err := r.next(); err == nil || errors.Is(err, io.EOF) {
+		t.Error(err)
 	}
 }

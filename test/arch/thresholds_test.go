@@ -78,10 +78,9 @@ func TestThresholds(t *testing.T) {
 			}
 		}
 	}
-	exempt := regexp.MustCompile(`^test/|^pkg/(archive|archiver|archiverstatus|bucket)(/|$)`)
 	for dir, text := range code {
 		for _, name := range comparedSizes(text) {
-			if !listed[[2]string{dir, name}] && !exempt.MatchString(dir) {
+			if !listed[[2]string{dir, name}] && !strings.HasPrefix(dir, "test/") {
 				t.Errorf("test both sides of %s.%s, and add it to docs/thresholds.md", dir, name)
 			}
 		}
