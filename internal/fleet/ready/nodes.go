@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/english"
 	"github.com/etcd-restore/etcd-restore/internal/fleet"
