@@ -44,7 +44,8 @@ func newPromises(root string, inherited bool) (promises, error) {
 	for _, step := range noderebuild.Steps() {
 		all["rebuild "+step] = "step"
 	}
-	return all, errors.Join(all.addCodes(filepath.Join(root, "plugins")), all.addJSON(filepath.Join(root, "docs", "schemas")))
+	return all, errors.Join(all.addCodes(filepath.Join(root, "plugins")),
+		all.addJSON(filepath.Join(root, "docs", "schemas")))
 }
 
 // text returns a line for each promise.

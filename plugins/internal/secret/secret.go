@@ -96,7 +96,9 @@ func separate(root *cobra.Command, line []string) (secrets, open []string) {
 		}
 	}
 	secrets = slices.DeleteFunc(secrets, func(s string) bool { return s == "" })
-	return secrets, slices.DeleteFunc(open, func(s string) bool { return hasCredentials(s) || slices.Contains(secrets, s) })
+	return secrets, slices.DeleteFunc(open, func(s string) bool {
+		return hasCredentials(s) || slices.Contains(secrets, s)
+	})
 }
 
 // secretFlagPattern matches unknown flags whose value is probably a secret.
