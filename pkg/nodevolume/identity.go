@@ -46,7 +46,7 @@ func (r *Run) CheckListed(ctx context.Context, c Cluster) error {
 }
 
 func (r *Run) errListed(m etcdclient.Member) error {
-	err := fmt.Errorf("%w: it lists member %q at %s, but the pod is %q at %s", noderejoin.ErrCluster,
+	err := fmt.Errorf("%.0wthe cluster lists member %q at %s, but the pod is %q at %s", noderejoin.ErrCluster,
 		m.Name, strings.Join(m.PeerURLs, ","), r.member.Flag("name"), strings.Join(r.peerURLs(), ","))
 	return hint.New(err, "correct --name or --initial-advertise-peer-urls in the StatefulSet; only if that member "+
 		"is this pod with earlier settings, remove it in another pod: etcdctl member remove %x", m.ID)
