@@ -17,7 +17,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/dynamic"
-	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 )
@@ -127,7 +126,7 @@ func (v version) rank() int {
 	return 0
 }
 
-// aggregated returns the versions that are served by other API servers, which do not store them in this
+// aggregated returns the versions that are served by other API servers, which may not store them in this
 // etcd.
 func (l Live) aggregated(ctx context.Context) (map[schema.GroupVersion]bool, error) {
 	services, err := l.Dynamic.Resource(schema.GroupVersionResource{Group: "apiregistration.k8s.io", Version: "v1", Resource: "apiservices"}).List(ctx, metav1.ListOptions{})
@@ -208,13 +207,14 @@ func (c *liveComparison) compare(ctx context.Context) ([]Change, error) {
 	return changes, nil
 }
 
-var errNotServed = errors.New("the API server does not serve it, so it is unknown whether its objects exist")
+var errNotServed = errors.New("the API server itself does not serve it, so it is unknown whether its objects exist")
 
 // requireDeleted returns an error unless the CRD of a resource that is not served was deleted, and with it all objects.
-// If an API or the versions of a CRD are only disabled, the objects remain in etcd.
+// If an API or the versions of a CRD are only disabled, the objects remain in etcd. So do those of an aggregated API
+// server, which never had a CRD.
 func (c *liveComparison) requireDeleted(ctx context.Context) error {
 	crds := schema.GroupVersionResource{Group: "apiextensions.k8s.io", Version: "v1", Resource: "customresourcedefinitions"}
-	if scheme.Scheme.IsGroupRegistered(c.resource.Group) {
+	if len(c.index.Find(crds.GroupResource(), "", c.resource.String())) == 0 {
 		return errNotServed
 	}
 	_, err := c.Dynamic.Resource(crds).Get(ctx, c.resource.String(), metav1.GetOptions{})

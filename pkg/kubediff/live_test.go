@@ -113,6 +113,16 @@ func TestLive(t *testing.T) {
 	store("/registry/secrets/shop/s", m{"kind": "Secret", "apiVersion": "v1", "metadata": m{"name": "s"}})
 	store("/registry/example.com/widgets/shop/w", widget("v1", "w", "1", 0))
 	store("/registry/gone.example.com/things/shop/t", m{"kind": "Thing", "apiVersion": "gone.example.com/v1", "metadata": m{"name": "t"}})
+	store("/registry/apiextensions.k8s.io/customresourcedefinitions/things.gone.example.com",
+		m{"kind": "CustomResourceDefinition", "apiVersion": "apiextensions.k8s.io/v1"})
+	aggregated := []string{ // their servers answer, are down, or are no longer registered
+		"metrics.k8s.io/metrics.k8s.io/pods", "down.example.com/down.example.com/flunders", "down.example.com/fischers",
+		"removed.example.com/removed.example.com/flunders", "server.example.com/down.example.com/flunders",
+		"server/flunders",
+	}
+	for _, dir := range aggregated {
+		store("/registry/"+dir+"/shop/f", m{"kind": "Flunder", "apiVersion": "down.example.com/v1"})
+	}
 	store("/registry/leases/shop/l", m{"kind": "Lease", "apiVersion": "coordination.k8s.io/v1", "metadata": m{"name": "l"}})
 	store("/registry/masterleases/10.0.0.1", m{"kind": "Endpoints", "apiVersion": "v1", "metadata": m{}})
 	path := filepath.Join(t.TempDir(), "snapshot.db")
@@ -187,7 +197,7 @@ func TestLive(t *testing.T) {
 	if diff := cmp.Diff([]string{"deleted", "kept", "later", "t", "w"}, got); diff != "" || err != nil {
 		t.Errorf("with Options.Spec: %v\n%s", err, diff)
 	}
-	if len(skipped) != 3 { // the Secrets, the gadgets, and the group whose server is down
+	if len(skipped) != 4+len(aggregated) { // the CRDs, the Secrets, the gadgets, and the group whose server is down
 		t.Errorf("%v", skipped)
 	}
 }

@@ -88,6 +88,9 @@ func (l *Layout) dirLen(key string) int {
 	name := key[at : at+first]
 	at += first + 1
 	if name == "services" || strings.Contains(name, ".") {
+		if name != "services" && strings.HasPrefix(key[at:], key[len(l.prefix):at]) {
+			at += first + 1 // the prefix of an aggregated API server usually ends with its group
+		}
 		second := strings.IndexByte(key[at:], '/')
 		if second <= 0 {
 			return 0
@@ -117,7 +120,7 @@ func (l *Layout) resource(dir string) (_ schema.GroupResource, foreign bool) {
 		return builtin, false
 	}
 	if group, resource, found := strings.Cut(name, "/"); found {
-		return schema.GroupResource{Group: group, Resource: resource}, false
+		return schema.GroupResource{Group: group, Resource: strings.TrimPrefix(resource, group+"/")}, false
 	}
 	return schema.GroupResource{Group: l.groups[name], Resource: name}, false
 }

@@ -42,6 +42,10 @@ func TestPath(t *testing.T) {
 		"/registry/apiextensions.k8s.io/customresourcedefinitions/w.e": {grouped("customresourcedefinitions", "apiextensions.k8s.io"), "", "w.e", false},
 		"/registry/pods/a/b/c":                                         {core("pods"), "a", "b/c", false},
 
+		"/registry/a.test/a.test/flunders/shop/f": {grouped("flunders", "a.test"), "shop", "f", false},
+		"/registry/a.test/a.test/fischers/f":      {grouped("fischers", "a.test"), "", "f", false},
+		"/registry/a.test/a.test/f":               {core("/registry"), "", "a.test/a.test/f", true},
+
 		"compact_rev_key":         {core(""), "", "compact_rev_key", true},
 		"/registry":               {core(""), "", "/registry", true},
 		"/registry/":              {core("/registry"), "", "", true},
