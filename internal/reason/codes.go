@@ -25,6 +25,12 @@ const (
 	NoMajority        Code = "no-majority"          // the directories to salvage are not from a majority of the voters
 )
 
+// Reasons about Kubernetes objects.
+const (
+	NoSuchObject   Code = "no-such-object"   // the snapshot has no object that matches the name or the selection
+	NoSuchResource Code = "no-such-resource" // the name of a resource is unknown or ambiguous
+)
+
 // Reasons about servers.
 const (
 	NoAnswer        Code = "no-answer"             // a server refuses connections, closes them, or does not answer in time

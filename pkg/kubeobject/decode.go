@@ -15,6 +15,7 @@ import (
 	kjson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/client-go/kubernetes/scheme"
 
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/encryption"
 )
 
@@ -169,9 +170,9 @@ var (
 	// program.
 	ErrUnknownKind = errors.New("the kind of the object is not known to this program")
 	// ErrResource is returned if a resource is neither built into Kubernetes nor found in the keyspace.
-	ErrResource = errors.New("no such resource")
+	ErrResource = reason.New(reason.NoSuchResource, "no such resource")
 	// ErrNotFound is returned if an object does not exist.
-	ErrNotFound = errors.New("not found")
+	ErrNotFound = reason.New(reason.NoSuchObject, "not found")
 	// ErrEncrypted matches every [EncryptedError].
 	ErrEncrypted = errors.New("the object is encrypted")
 )
