@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -57,7 +58,10 @@ func (i *Item) compareUnread() {
 // compare sets the action of an item whose object exists.
 func (i *Item) compare(force bool) {
 	if i.Ending = i.live.GetDeletionTimestamp() != nil; i.Ending {
-		i.fail("it is being deleted: wait until it no longer exists, or check which finalizer blocks it")
+		i.fail("it is being deleted, and can only be created again after that")
+		if finalizers := i.live.GetFinalizers(); len(finalizers) > 0 {
+			i.Reason += ". Its finalizers are " + strings.Join(finalizers, ", ")
+		}
 		return
 	}
 	i.Fields = i.differs()

@@ -34,6 +34,9 @@ func (g *gatherer) gather(ctx context.Context, selected []*Item, tell func(done,
 			return err
 		}
 		for _, i := range wave {
+			if i.live != nil && i.live.GetDeletionTimestamp() != nil {
+				i.ending = i.live
+			}
 			if i.Ending && i.object != nil && i.change == nil {
 				i.again()
 			}

@@ -67,6 +67,7 @@ type Item struct {
 	// From the cluster.
 	live    *unstructured.Unstructured // before the plan is carried out; nil: it did not exist
 	is      types.UID                  // its current UID; "": it does not exist
+	ending  *unstructured.Unstructured // the live object, if it was being deleted when the plan was made
 	unseen  error                      // why it is unknown whether an object that was not selected exists
 	taken   []string                   // the notes about its addresses and ports
 	patches bool                       // Replace changes more than its owners and the reservation of its volume
@@ -82,6 +83,8 @@ type Item struct {
 	used        bool    // an object other than a pod needs it
 	recreated   bool    // it is left to its controller
 	dataless    *Item   // a claim that it needs, also indirectly, and that is not restored
+
+	completes []deletion // deletions that a controller may complete if this item is restored
 }
 
 // The names of resources, as kubeobject.Path prints them.

@@ -30,6 +30,8 @@ type Moment struct {
 	// revision that still has most of them.
 	Earlier int
 	Before  int64
+	// Recreated is true if the objects were deleted, and other objects have all their names now.
+	Recreated bool
 }
 
 // Has reports whether the snapshot contains a selected object that was not being deleted, and that a user would miss.
@@ -82,57 +84,24 @@ func (s Snapshot) Whole(want Selection) (bool, error) {
 
 // Before returns the last moment at which the selected objects were complete, before the revision of the
 // index. A deletion begins when it is requested, not when the object disappears. If an object was deleted
-// with its namespace, its CRD, its owner or its Helm release, its deletion began with theirs. If no object is missing, Before returns
-// the moment before the last change that a user made.
+// with its namespace, its CRD, its owner or its Helm release, its deletion began with theirs. If no object is missing
+// or was created again with other content, Before returns the moment before the last change.
 func (s Snapshot) Before(ctx context.Context, want Selection) (Moment, error) {
-	pasts, err := s.pasts(ctx, want)
+	events, err := s.events(ctx, want)
 	if err != nil {
 		return Moment{}, err
 	}
-	var missing, changed, recreated, made, ends []*past
-	known := false
-	for path, p := range pasts {
-		// If the labels of a missing object cannot be read, it may be selected.
-		mayBeSelected := p.unread && p.missing
-		if !p.wanted || path != p.Path || want.byLabels() && !want.Labels.Matches(p.labels) && !mayBeSelected {
-			continue
-		}
-		known = true
-		s.blame(pasts, p)
-		if n := pasts[namespaceOf(p.Namespace)]; n != nil && p.went(n) {
-			p.within, p.until, p.deleted, p.missing = n, n.until, true, p.missing || n.missing
-		}
-		switch {
-		case !p.whole && !p.deleted: // unchanged
-		case p.made:
-			made = append(made, p)
-		case p.missing:
-			missing = append(missing, p)
-		case !p.deleted:
-			changed = append(changed, p)
-		default:
-			recreated = append(recreated, p)
-		}
+	var byRank [ranks][]*past
+	for _, p := range events {
+		r := s.rankOf(p)
+		byRank[r] = append(byRank[r], p)
 	}
-	if !known {
-		return Moment{}, kubeobject.ErrNotFound
+	first := slices.IndexFunc(byRank[:], func(ends []*past) bool { return len(ends) > 0 })
+	m, err := s.momentOf(want, byRank[max(0, first)])
+	if err != nil {
+		return Moment{}, err
 	}
-	for _, ends = range [][]*past{missing, changed, recreated, made} {
-		if len(ends) > 0 {
-			break
-		}
-	}
-	if len(ends) == 0 {
-		return Moment{}, ErrUntouched
-	}
-	if whole := namespacesOf(ends); len(whole) > 0 {
-		ends = whole
-	}
-	first := last(ends)
-	if first == nil || first.until <= s.Index.Compacted {
-		return Moment{}, ErrForgotten
-	}
-	m := Moment{Revision: first.until - 1, Path: cmp.Or(first.origin, first.Path), Deleted: first.deleted}
+	missing := byRank[rankMissing]
 	for _, p := range missing {
 		if p.whole && p.until > m.Revision {
 			m.Missing++
@@ -143,6 +112,123 @@ func (s Snapshot) Before(ctx context.Context, want Selection) (Moment, error) {
 		m.Earlier, m.Before = len(earlier), p.until-1
 	}
 	return m, nil
+}
+
+// BeforeReplacement returns the last moment before a deletion that the state of the index hides: of selected objects
+// that were created again, or of Secrets that a controller will generate again. Its errors are those of Before.
+func (s Snapshot) BeforeReplacement(ctx context.Context, want Selection) (Moment, error) {
+	later := map[kubeobject.Path]bool{}    // objects that were written after the visited revision
+	replaced := map[kubeobject.Path]bool{} // false for a deleted Secret that was not created again
+	err := s.Index.History(ctx, func(e kubeobject.Entry, deleted bool) error {
+		switch {
+		case isFleeting(e.Resource) || !want.Wanted(e.Path):
+		case !deleted:
+			later[e.Path] = true
+		case later[e.Path] || e.Resource.String() == "secrets":
+			replaced[e.Path] = later[e.Path]
+		}
+		return nil
+	})
+	if err != nil || len(replaced) == 0 {
+		return Moment{}, cmp.Or(err, ErrUntouched)
+	}
+	want.Wanted = func(path kubeobject.Path) bool {
+		_, found := replaced[path]
+		return found
+	}
+	events, err := s.events(ctx, want)
+	if err != nil {
+		return Moment{}, err
+	}
+	return s.momentOf(want, slices.DeleteFunc(events, func(p *past) bool {
+		hidden := replaced[p.Path] || p.made && p.whole
+		return !p.deleted || p.disposable || !hidden
+	}))
+}
+
+// events returns the last deletion and the last change of each selected object.
+func (s Snapshot) events(ctx context.Context, want Selection) (events []*past, err error) {
+	pasts, err := s.pasts(ctx, want)
+	if err != nil {
+		return nil, err
+	}
+	selected := func(p *past) bool {
+		mayBeSelected := p.unread && p.deleted // its labels cannot be read
+		return !want.byLabels() || want.Labels.Matches(p.labels) || mayBeSelected
+	}
+	known := false
+	for path, p := range pasts {
+		if !p.wanted || path != p.Path {
+			continue
+		}
+		changed := p.change != nil && selected(p.change)
+		if changed {
+			events = append(events, p.change)
+		} else if !selected(p) {
+			continue
+		}
+		known = true
+		s.blame(pasts, p)
+		if n := pasts[namespaceOf(p.Namespace)]; n != nil && (p.went(n) || n.missing && !p.missing) {
+			p.within, p.until, p.deleted, p.missing = n, n.until, true, p.missing || n.missing
+		}
+		if p.deleted {
+			events = append(events, p)
+		}
+	}
+	if !known {
+		return nil, kubeobject.ErrNotFound
+	}
+	return events, nil
+}
+
+// rank orders deletions and changes. The user most likely wants to undo those with the lowest rank.
+type rank int
+
+const (
+	rankMissing     rank = iota
+	rankReplaced         // it was created again with other content
+	rankChanged          // a user has changed it
+	rankRecreated        // it was created again with the same content, or its old content is forgotten
+	rankMadeDeleted      // an object of a controller was deleted
+	rankMadeChanged      // an object of a controller was changed
+	ranks
+)
+
+func (s Snapshot) rankOf(p *past) rank {
+	switch {
+	case p.missing && !p.made:
+		return rankMissing
+	case p.replaced && p.until > s.Index.Compacted:
+		return rankReplaced
+	case p.made && p.deleted:
+		return rankMadeDeleted
+	case p.made:
+		return rankMadeChanged
+	case p.deleted:
+		return rankRecreated
+	}
+	return rankChanged
+}
+
+// momentOf returns the last moment before some deletions, or before some changes.
+func (s Snapshot) momentOf(want Selection, ends []*past) (Moment, error) {
+	if len(ends) == 0 {
+		return Moment{}, ErrUntouched
+	}
+	recreated := !slices.ContainsFunc(ends, func(p *past) bool {
+		e, exists := s.find(p.Path)
+		return p.missing || !exists || e.Create < p.until || !s.selects(want, e)
+	})
+	if whole := namespacesOf(ends); len(whole) > 0 {
+		ends = whole
+	}
+	first := last(ends)
+	if first == nil || first.until <= s.Index.Compacted {
+		return Moment{}, ErrForgotten
+	}
+	path := cmp.Or(first.origin, first.Path)
+	return Moment{Revision: first.until - 1, Path: path, Deleted: first.deleted, Recreated: recreated}, nil
 }
 
 // namespacesOf returns the deleted namespaces in ends, and the namespaces with which other objects in ends

@@ -29,8 +29,12 @@ type past struct {
 	marked int64             // revision at which helm uninstall has marked this record; 0: it has not
 	unread bool              // a state cannot be read
 	labels labels.Set
-	now    map[string]any // the fields that users wrote, in the newest state
+	now    map[string]any // the content of the oldest state that was read of the existing object
 	done   bool
+
+	change     *past // the last change of the existing object; nil: it has none
+	disposable bool  // nothing is lost if its controller recreates it
+	replaced   bool  // it was deleted, and the object that was created with its name may have other content
 }
 
 // went reports whether an object was deleted with the namespace n, or will be.
@@ -109,7 +113,9 @@ func (s Snapshot) trace(ctx context.Context, pasts map[kubeobject.Path]*past, tr
 		case deleted:
 			p.missing = p.missing || p.until == 0
 			p.done = p.deleted // this is an earlier deletion, and no state between the two is known
-			p.until, p.deleted, p.now = e.Mod, true, nil
+			p.until, p.deleted = e.Mod, true
+			return nil
+		case !p.deleted && (p.disposable || p.change != nil && e.Mod != e.Create): // search on for a deletion
 			return nil
 		}
 		o, err := s.Index.Object(e)
@@ -131,8 +137,9 @@ func (p *past) follow(e kubeobject.Entry, o *unstructured.Unstructured) {
 	var written map[string]any
 	if p.unread = o == nil; o != nil {
 		written, p.labels = kubeobject.Written(o).Object, o.GetLabels()
-		p.made = !isWorthRestoring(o)
+		p.made, p.disposable = !isWorthRestoring(o), isDisposable(o)
 	}
+	same := written != nil && reflect.DeepEqual(written, p.now)
 	switch {
 	case o != nil && o.GetDeletionTimestamp() != nil:
 		p.missing = p.missing || p.until == 0
@@ -141,11 +148,22 @@ func (p *past) follow(e kubeobject.Entry, o *unstructured.Unstructured) {
 		p.until, p.deleted, p.marked = e.Mod, true, e.Mod
 	case p.deleted:
 		p.whole, p.from, p.done = true, e.Create, true
-	case p.until == 0:
-		p.until, p.now, p.done = e.Mod, written, p.made
-	case written != nil && reflect.DeepEqual(written, p.now):
-		p.until = e.Mod
+		hasContent := p.Path == namespaceOf(p.Name) || p.Resource.String() == claimResource // outside of the object
+		p.replaced = !p.missing && !p.disposable && (hasContent || !same)
+	case p.change != nil:
+		p.now = written
+	case p.until == 0, same:
+		p.until, p.now = e.Mod, written
 	default:
-		p.whole, p.from, p.done = true, e.Mod, true
+		p.now = written
+		p.change = &past{Path: p.Path, made: p.made, whole: true, from: e.Mod, until: p.until, labels: p.labels}
 	}
+}
+
+// isDisposable reports whether the cluster derives all of an object from other objects. That is not true of everything
+// that has a controller: an operator generates a Secret again, but with another password.
+func isDisposable(o *unstructured.Unstructured) bool {
+	kind := groupKind(o)
+	derived := isHistory(o) || kind == "Pod" || kind == "Job.batch" || kind == "EndpointSlice.discovery.k8s.io"
+	return finishedJob(o) || kubeobject.MadeBy(o) != "" || derived && kubeobject.IsMade(o)
 }

@@ -19,6 +19,13 @@ type Plan struct {
 	// paths in Origins restores them. There, a path without a name stands for all objects of its resource.
 	Omitted, Origins []kubeobject.Path
 
+	// Doomed contains the volumes whose data a deletion in progress destroys, unless they are retained first.
+	Doomed []string
+	// Unblock contains kubectl commands that end the deletions which block items. It is empty while a volume is doomed.
+	Unblock []string
+	// Volumes contains volumes that are being deleted, and that have to be selected to be restored after that.
+	Volumes []kubeobject.Path
+
 	cluster *Cluster
 	force   bool
 	byPath  map[kubeobject.Path]*Item
@@ -66,6 +73,9 @@ func (c *Cluster) plan(ctx context.Context, s Snapshot, selected []*Item, force 
 	}
 	p.Items = slices.DeleteFunc(p.Items, func(i *Item) bool { return i.Needed && (i.Action == Same || i.Action == Leave) })
 	sort(p.Items)
+	if err := g.checkDeletions(ctx); err != nil {
+		return nil, err
+	}
 	if err := p.rehearse(ctx, tell); err != nil {
 		return nil, err
 	}

@@ -83,6 +83,15 @@ func (c *Cluster) read(ctx context.Context, items []*Item, tell func(done, total
 
 // list fills in the objects whose names are keys of objects.
 func (c *Cluster) list(ctx context.Context, s shelf, objects map[string]*unstructured.Unstructured) error {
+	return c.visit(ctx, s, func(o *unstructured.Unstructured) {
+		if _, wanted := objects[o.GetName()]; wanted {
+			objects[o.GetName()] = o
+		}
+	})
+}
+
+// visit calls do for each object on a shelf.
+func (c *Cluster) visit(ctx context.Context, s shelf, do func(*unstructured.Unstructured)) error {
 	client, err := c.client(s.kind, s.namespace)
 	if err != nil {
 		return err
@@ -93,9 +102,7 @@ func (c *Cluster) list(ctx context.Context, s shelf, objects map[string]*unstruc
 			return err
 		}
 		for _, o := range page.Items {
-			if _, wanted := objects[o.GetName()]; wanted {
-				objects[o.GetName()] = &o
-			}
+			do(&o)
 		}
 		if options.Continue = page.GetContinue(); options.Continue == "" {
 			return nil

@@ -20,6 +20,8 @@ type kin struct {
 	released map[release][]kubeobject.Path
 	records  map[release][]kubeobject.Path // Helm's records of each release
 	unread   map[string][]kubeobject.Path  // objects whose owners cannot be read, by namespace
+
+	finalized map[schema.GroupResource]bool // resources with an object that has the finalizer of an operator
 }
 
 // readKin reads the metadata of all objects, once.
@@ -30,6 +32,7 @@ func (g *gatherer) readKin(ctx context.Context) error {
 	k := &kin{
 		owned: map[types.UID][]kubeobject.Path{}, within: map[string][]kubeobject.Path{}, claims: map[string][]kubeobject.Path{}, unread: map[string][]kubeobject.Path{},
 		released: map[release][]kubeobject.Path{}, records: map[release][]kubeobject.Path{},
+		finalized: map[schema.GroupResource]bool{},
 	}
 	for e := range g.from.Index.All() {
 		if err := ctx.Err(); err != nil {
@@ -52,6 +55,9 @@ func (g *gatherer) readKin(ctx context.Context) error {
 		if err != nil {
 			k.unread[e.Namespace] = append(k.unread[e.Namespace], e.Path)
 			continue
+		}
+		if slices.ContainsFunc(m.Finalizers, isOfOperator) {
+			k.finalized[e.Resource] = true
 		}
 		for _, ref := range m.OwnerReferences {
 			k.owned[ref.UID] = append(k.owned[ref.UID], e.Path)

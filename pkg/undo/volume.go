@@ -148,9 +148,9 @@ func (i *Item) obstacle(volume *unstructured.Unstructured) (why string, doomed b
 	}
 	switch {
 	case volume.GetDeletionTimestamp() != nil && isRetained(volume):
-		return its + " is being deleted: wait until it no longer exists, and run undo again", false
+		return its + " is being deleted, and has to be restored first", false
 	case volume.GetDeletionTimestamp() != nil || reclaimed():
-		return its + " is being deleted: wait until it no longer exists, or set its reclaim policy to Retain, if it is not too late", true
+		return its + " is being deleted with its data: set its reclaim policy to Retain immediately", true
 	case name != "" && (namespace != i.Namespace || name != i.Name):
 		return its + " belongs to another claim now: " + namespace + "/" + name, false
 	case uid != "" && uid != string(i.is) && !isRetained(volume):

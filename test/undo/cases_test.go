@@ -26,7 +26,9 @@ func TestUndoCases(t *testing.T) {
 		"unserved": (*scene).unserved, "old-versions": (*scene).oldVersions, "old-crds": (*scene).oldCRDs,
 		"nulls": (*scene).nulls, "taken-port": (*scene).takenPort, "upgraded-release": (*scene).upgradedRelease, "survivors": (*scene).survivors,
 		"without-owners": (*scene).withoutOwners, "new-password": (*scene).newPassword, "few-rights": (*scene).fewRights,
-		"late-collector": (*scene).lateCollector,
+		"late-collector": (*scene).lateCollector, "came-back": (*scene).cameBack, "stuck-crd": (*scene).stuckCRD,
+		"stuck-namespace": (*scene).stuckNamespace, "stuck-volume": (*scene).stuckVolume,
+		"stuck-claim": (*scene).stuckClaim,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

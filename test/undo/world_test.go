@@ -130,6 +130,7 @@ type report struct {
 	Warnings        []string
 	Omitted         []string
 	OmittedCommand  string
+	Commands        []string
 }
 
 type entry struct {

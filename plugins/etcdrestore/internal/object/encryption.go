@@ -219,7 +219,7 @@ func newEncryptionReport(snapshot, config string, result *encryptioncheck.Result
 		r.Groups = append(r.Groups, encryptionGroup{
 			Resource: g.Resource, Provider: g.Stored.Provider, Version: g.Stored.Version, Key: g.Stored.Key, KeyID: g.Stored.KeyID,
 			Values: g.Values, Tried: g.Tried, Failed: g.Failed,
-			Readable: readable(g.Err), Reason: reason(g.Err), First: g.Key, Error: jsonfield.Error(g.Err),
+			Readable: readable(g.Err), Reason: reasonWords(g.Err), First: g.Key, Error: jsonfield.Error(g.Err),
 		})
 	}
 	r.Readable = readable(result.Err())
@@ -236,8 +236,8 @@ func readable(err error) string {
 	return "no"
 }
 
-// reason returns an error in a few words, to fit into a column.
-func reason(err error) string {
+// reasonWords returns an error in a few words, to fit into a column.
+func reasonWords(err error) string {
 	for _, r := range []struct {
 		is  error
 		say string

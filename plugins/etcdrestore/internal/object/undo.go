@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/client-go/rest"
 
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/undo"
@@ -31,7 +32,7 @@ var (
 	// ErrUndone is returned if some of the objects could not be restored.
 	ErrUndone = errors.New("not all objects can be restored")
 	// errNothing is returned if the snapshot has no objects that match the selection.
-	errNothing = errors.New("the snapshot has no such object")
+	errNothing = reason.With(errors.New("the snapshot has no such object"), reason.NoSuchObject)
 )
 
 // SaveFunc saves the history of the live etcd to a file, and returns its name.
@@ -94,15 +95,12 @@ restored or read, or if a claim is not on its old volume although that exists.
 
   # Revert one change, such as a new image, and keep later changes
   kubectl etcd-restore undo live deploy/web -n shop --change 48211`,
-		Annotations: map[string]string{cli.AnnotationCluster: ""},
+		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.History: ""},
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return command.UsageError(cmd, errors.New("SNAPSHOT is missing"))
 			}
 			o.Snapshot, o.Chosen = args[0], args[1:]
-			if o.Change > 0 {
-				cmd.Annotations[archiveinput.History] = ""
-			}
 			return nil
 		},
 		ValidArgsFunction: o.completeArgs,
@@ -136,7 +134,7 @@ type UndoOptions struct {
 	selector labels.Selector
 	live     bool          // the snapshot was saved by this command
 	moment   *undo.Moment  // the state that was found; nil if the user chose the revision
-	changes  []undo.Change // the last changes, if nothing was deleted
+	changes  []undo.Change // the last changes, if no object is missing
 	warnings []string
 }
 
@@ -171,7 +169,7 @@ func (o *UndoOptions) Run(ctx context.Context) error {
 	if err := o.saveLive(ctx); err != nil {
 		return err
 	}
-	err := o.readSnapshot(ctx, func(f *snapshot.File, opts kubeobject.Options) error {
+	return o.readSnapshot(ctx, func(f *snapshot.File, opts kubeobject.Options) error {
 		from, plan, err := o.choose(ctx, f, opts)
 		if err != nil {
 			return err
@@ -185,7 +183,6 @@ func (o *UndoOptions) Run(ctx context.Context) error {
 		}
 		return o.undo(ctx, config, from, plan)
 	})
-	return o.deleteUseless(err)
 }
 
 // planner returns the plan for a cluster.
@@ -196,6 +193,9 @@ type planner func(context.Context, *undo.Cluster) (*undo.Plan, error)
 func (o *UndoOptions) choose(ctx context.Context, f *snapshot.File, opts kubeobject.Options) (undo.Snapshot, planner, error) {
 	if o.Change == 0 {
 		s, want, err := o.findState(ctx, f, opts)
+		if err == nil {
+			err = o.warnOfReplacement(ctx, s, want)
+		}
 		return s, func(ctx context.Context, c *undo.Cluster) (*undo.Plan, error) {
 			plan, err := c.Plan(ctx, s, want, o.Force, o.progressOf("checked on the API server"))
 			if err == nil && o.Revision == 0 && len(plan.Items) == plan.Count(undo.Same)+plan.Count(undo.Leave) {
@@ -296,8 +296,5 @@ func (o *UndoOptions) progressOf(what string) func(done, total int) {
 }
 
 func (o *UndoOptions) nothing() error {
-	if o.live {
-		return errNothing
-	}
 	return output.WithHint(errNothing, "list the resources: %s ls %s", o.Program, output.Quote(o.Snapshot))
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -34,18 +35,19 @@ type undoReport struct {
 
 	Omitted        []string     `json:"omitted,omitempty"`        // objects that were deleted together with these, and are not restored, as RESOURCE/NAMESPACE/NAME
 	OmittedCommand string       `json:"omittedCommand,omitempty"` // the command that restores them
-	Changes        []changeFact `json:"changes,omitempty"`        // the last changes of the objects, if none was deleted
+	Changes        []changeFact `json:"changes,omitempty"`        // the last changes of the objects, if none is missing
+	// Commands have to run in this order before undo is repeated: they keep the data of volumes, or let deletions end.
+	Commands []string `json:"commands,omitempty"`
 
-	command        string // the same command, without --yes
-	connection     string // flags for the connection to the same cluster
-	force          bool
-	moment         *undo.Moment
-	options        *UndoOptions
-	advice         []string // how to deal with the causes of failures
-	missedCommand  string   // prints an object that is left out
-	editable       bool     // advice explains how to edit an object
-	waitCommands   []string // commands that wait until deletions are complete
-	retainCommands []string // commands that keep the data of volumes
+	command       string // the same command, without --yes
+	connection    string // flags for the connection to the same cluster
+	force         bool
+	moment        *undo.Moment
+	options       *UndoOptions
+	advice        []string // how to deal with the causes of failures
+	missedCommand string   // prints an object that is left out
+	editable      bool     // advice explains how to edit an object
+	doomed        bool     // Commands keep the data of volumes
 }
 
 // undoFact is the planned or completed action for an object.
@@ -142,6 +144,9 @@ func (o *UndoOptions) commandIn(namespace string, revision int64) string {
 			words = append(words, f[0], output.Quote(f[1]))
 		}
 	}
+	if _, err := os.Stat(o.Archives.KeyFile); err == nil { // the flag can also contain the key itself
+		words = append(words, "--archive-key", output.Quote(o.Archives.KeyFile))
+	}
 	if revision > 0 {
 		words = append(words, fmt.Sprintf("--revision %d", revision))
 	}
@@ -186,7 +191,7 @@ func (r *undoReport) setPlan(p *undo.Plan) {
 	}
 	r.setOmitted(p)
 	r.Warnings = append(r.Warnings, p.Warnings...)
-	r.waitCommands, r.retainCommands = waitCommands(p, r.connection), retainCommands(p, r.connection)
+	r.setCommands(p)
 }
 
 // advise adds the way around the cause of a failure, once for each kind of cause.
@@ -237,35 +242,53 @@ func (r *undoReport) setOmitted(p *undo.Plan) {
 	for _, path := range p.Omitted {
 		r.Omitted = append(r.Omitted, pathWords(path))
 	}
+	r.OmittedCommand = r.commandFor(p.Origins)
+}
+
+// commandFor returns the command that restores other objects from the same state.
+func (r *undoReport) commandFor(paths []kubeobject.Path) string {
 	all := *r.options
+	if all.Change > 0 {
+		all.Change, all.Revision = 0, all.Change-1
+	}
 	all.Chosen, all.Selector, all.Force = nil, "", false
-	for _, path := range p.Origins {
+	for _, path := range paths {
 		all.Chosen = append(all.Chosen, pathWords(path))
 	}
-	r.OmittedCommand = all.commandIn("", all.Revision)
+	return all.commandIn("", all.Revision)
 }
 
-// retainCommands returns commands that keep volumes which are about to be deleted.
-func retainCommands(p *undo.Plan, connection string) (commands []string) {
-	for _, i := range p.Items {
-		if i.Doomed != "" {
-			commands = append(commands, "kubectl patch persistentvolumes "+output.Quote(i.Doomed)+` -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'`+connection)
-		}
+// setCommands adds the commands that remove the obstacles of a plan. While the data of a volume is in danger, they end
+// no deletion, because the command that keeps the data can fail.
+func (r *undoReport) setCommands(p *undo.Plan) {
+	const retain = ` -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'`
+	for _, name := range p.Doomed {
+		r.Commands = append(r.Commands, "kubectl patch persistentvolumes "+output.Quote(name)+retain+r.connection)
 	}
-	return commands
+	if r.doomed = len(p.Doomed) > 0; r.doomed {
+		return
+	}
+	for _, command := range p.Unblock {
+		r.Commands = append(r.Commands, command+r.connection)
+	}
+	r.Commands = append(r.Commands, waitCommands(p, r.connection)...)
+	if len(p.Volumes) > 0 {
+		r.Commands = append(r.Commands, r.commandFor(p.Volumes)+" --yes")
+	}
 }
 
-// waitCommands returns commands that wait until deletions are complete. If a namespace is being deleted, it
-// is enough to wait for the namespace.
+// waitCommands returns commands that wait until deletions are complete. If a namespace or a CRD is being deleted,
+// it is enough to wait for that.
 func waitCommands(p *undo.Plan, connection string) (commands []string) {
 	const most = 5
 	gone := map[string]bool{}
-	for _, i := range p.Items { // namespaces come first
+	for _, i := range p.Items { // CRDs and namespaces come first
 		blocks := i.Ending && !i.Done
-		if !blocks || gone[i.Namespace] || i.Action == undo.Leave || len(commands) == most {
+		ofCRD := i.Resource.Group != "" && gone[i.Resource.String()]
+		if !blocks || gone[i.Namespace] || ofCRD || i.Action == undo.Leave || len(commands) == most {
 			continue
 		}
-		if isNamespace(i.Resource) {
+		if isNamespace(i.Resource) || i.Resource.Resource == "customresourcedefinitions" {
 			gone[i.Name] = true
 		}
 		command := "kubectl wait --for=delete --timeout=5m " + output.Quote(i.Resource.String()+"/"+i.Name)
@@ -289,8 +312,9 @@ func (r *undoReport) failure(err error) error {
 		return nil
 	case r.DryRun:
 		what, next = "would fail", "fix the problems marked with x above, or select only the other objects"
-	case len(r.waitCommands) > 0:
-		next = fmt.Sprintf("wait until the deletion is complete: %s\nthen run it again: %s --yes", r.waitCommands[0], r.command)
+	}
+	if len(r.Commands) > 0 {
+		next = "a deletion is in progress: read the reasons and warnings above, then run the commands in their order"
 	}
 	return output.WithHint(fmt.Errorf("%w: %s %s", ErrUndone, page.Count(n, "object"), what), "%s", strings.Join(append([]string{next}, r.advice...), "\n"))
 }
@@ -362,23 +386,30 @@ func (r *undoReport) Words() string {
 		p.Line("To see and restore them:")
 		p.Command(r.OmittedCommand)
 	}
-	if len(r.retainCommands) > 0 {
-		p.Section("Run this now to keep the data in the volumes:")
-		for _, c := range r.retainCommands {
-			p.Command(c)
-		}
-	}
-	if r.DryRun && r.count(undo.Create, undo.Replace) > 0 {
-		p.Section("Nothing was changed. To do it:")
-		for _, w := range r.waitCommands {
-			p.Command(w)
-		}
-		p.Command(r.command + " --yes")
-	} else if r.DryRun && r.moment != nil && r.count(undo.Conflict) > 0 {
-		p.Section("Nothing was changed. To replace the objects that differ:")
-		p.Command(r.command + " --force --yes")
-	}
+	r.printNext(&p)
 	return p.String()
+}
+
+// printNext prints the commands that the user runs next.
+func (r *undoReport) printNext(p *page.Page) {
+	var title, flags string
+	switch {
+	case r.doomed:
+		title = "Run this now to keep the data in the volumes, and to see the next steps:"
+	case len(r.Commands) > 0 && r.count(undo.Fail) > 0:
+		title, flags = "To let the deletions end, and to restore the objects after that:", " --yes"
+	case r.DryRun && r.count(undo.Create, undo.Replace) > 0:
+		title, flags = "Nothing was changed. To do it:", " --yes"
+	case r.DryRun && r.moment != nil && r.count(undo.Conflict) > 0:
+		title, flags = "Nothing was changed. To replace the objects that differ:", " --force --yes"
+	default:
+		return
+	}
+	p.Section(title)
+	for _, command := range r.Commands {
+		p.Command(command)
+	}
+	p.Command(r.command + flags)
 }
 
 // sign returns the sign of the object's line. It returns "" for an object that is only counted.

@@ -19,7 +19,8 @@ import (
 )
 
 // saveLive saves the history of the live etcd if the argument is "live" instead of a snapshot. The next
-// compaction, which is at most minutes away, would remove that history.
+// compaction, which is at most minutes away, would remove that history. The file is never deleted, even if the
+// selection finds nothing in it, because the selection may be wrong.
 func (o *UndoOptions) saveLive(ctx context.Context) error {
 	if _, err := os.Lstat(o.Snapshot); o.Snapshot != nodeapi.FromLive || err == nil {
 		return nil
@@ -34,20 +35,6 @@ func (o *UndoOptions) saveLive(ctx context.Context) error {
 	o.Snapshot, o.live = file, true
 	o.Nodes.Say("saved %s: it contains the history, which etcd will soon remove, and the cluster's Secrets. Delete it when you no longer need it", o.Snapshot)
 	return nil
-}
-
-// deleteUseless deletes the file of saveLive if it does not contain the objects, unless a hint refers to
-// it.
-func (o *UndoOptions) deleteUseless(err error) error {
-	useless := errors.Is(err, errNothing) || errors.Is(err, kubeobject.ErrNotFound) || errors.Is(err, undo.ErrUntouched)
-	if !o.live || !useless || strings.Contains(output.HintOf(err), o.Snapshot) {
-		return err
-	}
-	if removed := os.Remove(o.Snapshot); removed != nil {
-		return errors.Join(err, removed)
-	}
-	fmt.Fprintf(o.streams.ErrOut, "deleted %s again, because it does not help here\n", o.Snapshot)
-	return err
 }
 
 // stateAt returns the state at a revision, and the selected objects. If the error is ErrNotFound, both are
@@ -79,8 +66,11 @@ func (o *UndoOptions) findState(ctx context.Context, f *snapshot.File, opts kube
 	switch {
 	case lost != nil && !isLost(lost):
 		return s, want, lost
+	case lost == nil && missing && !m.Deleted:
+		return s, want, err
+	case lost == nil && !missing && m.Recreated && (chosen || !o.live): // warnOfReplacement names the deletion
 	case lost == nil && !chosen && (m.Deleted || o.live):
-		if !m.Deleted {
+		if !m.Deleted || m.Recreated {
 			if o.changes, err = s.Changes(ctx, want); err != nil {
 				return s, want, err
 			}
@@ -114,6 +104,23 @@ func (o *UndoOptions) warnOfDeletion(ctx context.Context, s undo.Snapshot, want 
 	return err
 }
 
+// warnOfReplacement adds a warning if the state to restore from is later than a deletion after which the objects were
+// created again.
+func (o *UndoOptions) warnOfReplacement(ctx context.Context, s undo.Snapshot, want undo.Selection) error {
+	switch m, err := s.BeforeReplacement(ctx, want); {
+	case err == nil:
+		o.warn("%s was deleted after revision %d, and objects that are created again can have other content, "+
+			"such as a new password. For the state before that: %s",
+			pathWords(m.Path), m.Revision, o.command(m.Revision))
+	case errors.Is(err, undo.ErrForgotten):
+		o.warn("selected objects were deleted and created again, and the history lacks their old state: " +
+			"use an older snapshot, or an archive (URL@MOMENT)")
+	case !isLost(err):
+		return err
+	}
+	return nil
+}
+
 // isLost reports whether the error means that the history contains no state to restore from.
 func isLost(err error) bool {
 	return errors.Is(err, undo.ErrUntouched) || errors.Is(err, undo.ErrForgotten) || errors.Is(err, kubeobject.ErrNotFound)
@@ -137,6 +144,9 @@ func (o *UndoOptions) errForgotten(ctx context.Context, f *snapshot.File, opts k
 	if err == nil && errors.Is(why, undo.ErrForgotten) && oldest.Has(want) {
 		hint += "\nif there is none, restore the objects that were left at that time: " + o.command(first)
 	}
+	if o.live {
+		hint += "\nto select other objects, give the saved history instead of live: " + output.Quote(o.Snapshot)
+	}
 	return output.WithHint(fmt.Errorf("%s: %w; the history of etcd begins at %s", what, why, since), "%s", hint)
 }
 
@@ -155,8 +165,11 @@ func momentWords(m *undo.Moment, at *time.Time) string {
 	if at != nil {
 		when = fmt.Sprintf(": %s UTC, %s ago", at.Format(time.DateTime), english.Period(time.Since(*at)))
 	}
+	if m.Recreated {
+		when += ". Objects with the same names were created since"
+	}
 	if m.Deleted {
 		return "The last moment before " + pathWords(m.Path) + " was deleted" + when
 	}
-	return "Nothing was deleted. The last moment before " + pathWords(m.Path) + " was changed" + when
+	return "The last moment before " + pathWords(m.Path) + " was changed" + when
 }
