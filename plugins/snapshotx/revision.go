@@ -18,6 +18,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
@@ -60,7 +61,7 @@ ones, but no bump is computed and the command fails.
   etcdctl-snapshot-x revision /var/lib/etcd --for snapshot.db -w json |
     jq .restore.bump`,
 		GroupID:           groupOffline,
-		Annotations:       map[string]string{annotationDials: ""},
+		Annotations:       map[string]string{annotationDials: "", archiveinput.Schemes: "http https unix unixs"},
 		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: completePaths,
 		RunE: func(cmd *cobra.Command, args []string) error {

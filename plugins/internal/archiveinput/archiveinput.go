@@ -47,7 +47,7 @@ func (a *Access) AddFlags(fs *pflag.FlagSet) {
 
 // Named reports whether arg is an archive, and returns its URL and the moment: s3://BUCKET/PREFIX,
 // file:///DIRECTORY, or a directory with an archive, each with or without @MOMENT. If there is a file with
-// exactly this name, arg is a file.
+// exactly this name, arg is a file. Any other URL counts as an archive, so that Open reports the wrong URL.
 func Named(arg string) (url, moment string, ok bool) {
 	url, moment = archive.SplitMoment(arg)
 	if bucket.IsURL(arg) {
@@ -57,10 +57,28 @@ func Named(arg string) (url, moment string, ok bool) {
 		url, moment = arg, ""
 	} else if bucket.IsMisspelled(arg) { // the error of Open has the right URL
 		return url, moment, true
+	} else if isOtherURL(arg) { // Open refuses it
+		return arg, "", true
 	} else if i := strings.LastIndexByte(arg, '@'); i > 0 && moment == "" { // an invalid moment, not a part of the path
 		url, moment = arg[:i], arg[i+1:]
 	}
 	return url, moment, isArchive(url)
+}
+
+// isOtherURL reports whether arg is a URL that no store has, such as ftp://HOST/FILE or the endpoint of an etcd.
+func isOtherURL(arg string) bool {
+	_, err := bucket.Directory(arg)
+	return err != nil && strings.Contains(arg, ":/") && !bucket.IsURL(arg) && !bucket.IsMisspelled(arg)
+}
+
+// CheckURL returns an error if the name of a snapshot or an archive is a URL that no store has.
+func CheckURL(arg string) error {
+	url, _, ok := Named(arg)
+	if !ok || !isOtherURL(url) {
+		return nil
+	}
+	_, err := bucket.Directory(url)
+	return output.WithHint(err, "a snapshot must be a local file; for an archive, %s", output.HintOf(err))
 }
 
 // isArchive reports whether a directory is an archive, or a timeline of one. If it cannot be read, isArchive

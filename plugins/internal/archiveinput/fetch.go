@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 
@@ -36,6 +37,9 @@ const History = "wants the history"
 // Late is an annotation for commands that may not need a snapshot file. They call [Access.Past] or
 // [Access.Write].
 const Late = "writes it itself"
+
+// Schemes is an annotation for commands whose arguments can be the URLs of servers. Its value lists their schemes.
+const Schemes = "takes URLs of servers"
 
 // Fetcher replaces each moment of an archive in the arguments of a command by a temporary snapshot. The
 // command does not notice this. In its output, the user sees the URL with the revision instead of the path.
@@ -131,13 +135,17 @@ func (f *Fetcher) serve(cmd *cobra.Command) {
 
 // replace replaces each moment of an archive by the path of a snapshot.
 func (f *Fetcher) replace(cmd *cobra.Command, args []string) (fetched bool, err error) {
-	if _, itself := cmd.Annotations[Itself]; itself {
-		return false, nil
-	}
+	_, itself := cmd.Annotations[Itself]
 	_, whole := cmd.Annotations[Whole]
 	for i, arg := range args {
 		url, moment, ok := Named(arg)
-		if !ok || whole && moment == "" {
+		if ok && isOtherURL(url) {
+			if takesURL(cmd, url) {
+				continue
+			}
+			return false, CheckURL(arg)
+		}
+		if !ok || itself || whole && moment == "" {
 			continue
 		}
 		if cmd.Name() == "save" {
@@ -156,6 +164,13 @@ func (f *Fetcher) replace(cmd *cobra.Command, args []string) (fetched bool, err 
 		fetched = true
 	}
 	return fetched, nil
+}
+
+// takesURL reports whether a command takes the URL of a server. Hidden commands get peer URLs and whole command lines
+// from the workstation.
+func takesURL(cmd *cobra.Command, url string) bool {
+	scheme, _, _ := strings.Cut(strings.ToLower(url), ":")
+	return cmd.Hidden || cmd.Parent().Hidden || slices.Contains(strings.Fields(cmd.Annotations[Schemes]), scheme)
 }
 
 // File returns the path of a snapshot: arg itself or, if arg is a moment of an archive, a temporary file. It

@@ -131,6 +131,9 @@ func (o *ReadyOptions) Validate() error {
 
 // Run prints the answers. It returns an error unless all are yes.
 func (o *ReadyOptions) Run(ctx context.Context) error {
+	if err := archiveinput.CheckURL(o.Copy); err != nil {
+		return err
+	}
 	if _, err := o.Archives.Key(); err != nil {
 		return err
 	}

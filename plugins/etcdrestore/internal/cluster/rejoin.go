@@ -18,6 +18,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -41,7 +42,7 @@ interrupted, run the command again to resume it.
 ` + exitcode.Help(exitcode.All()...),
 		Example: `  # cp3 was excluded from the restore, and has been repaired
   kubectl etcd-restore rejoin cp3 --ssh root@cp1,root@cp2,root@cp3`,
-		Annotations: map[string]string{cli.AnnotationCluster: ""},
+		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.Schemes: "ssh"},
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
 				return command.UsageError(cmd, fmt.Errorf("one NODE expected, got %d arguments", len(args)))
