@@ -23,7 +23,7 @@ func mayReadText() map[string][]string {
 			"pkg/noderebuild.failed", "pkg/bucket/internal/s3.explain", "pkg/encryption.parseYAML",
 		},
 		"they search for a value, such as a file name, and for no wording": {
-			"pkg/archive.withName", "pkg/archiver.at", "plugins/etcdrestore/internal/object.deleteUseless", "plugins/internal/command.Execute",
+			"pkg/archive.withName", "pkg/archiver.at", "plugins/internal/command.Execute",
 			"plugins/snapshotx.String",
 		},
 		"they find the parts to print: the lines error: and hint: of a log, or the command in a hint": {
