@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -106,7 +107,7 @@ func (r *run) fillMade(ctx context.Context, db *durable.File) error {
 	if err := r.Make(ctx, db, db.File); err != nil {
 		return err
 	}
-	decided, err := r.inspect(ctx, db.Name(), digest{state: snapshot.TrailerMatched, objects: true})
+	decided, err := r.inspect(ctx, db.Name(), digest{objects: true})
 	if err != nil {
 		return err
 	}
@@ -160,11 +161,6 @@ func (r *run) fillCompact(ctx context.Context) error {
 			return err
 		}
 	}
-	if r.SkipHashCheck {
-		if err := f.CheckStructure(ctx, r.Progress); err != nil {
-			return err
-		}
-	}
 	d, err := r.decide(f, r.now, (*snapshot.File).Kubernetes)
 	if err != nil {
 		return err
@@ -172,12 +168,19 @@ func (r *run) fillCompact(ctx context.Context) error {
 	r.plan.setDecision(f, d)
 
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return r.hash(ctx, f) })
+	g.Go(func() error { return r.check(ctx, f) })
 	g.Go(func() error { return r.compact(ctx, f, r.members[0].db(), d) })
 	if err := g.Wait(); err != nil {
 		return err
 	}
 	return f.Unchanged() // only then the hash belongs to the data that was written
+}
+
+// check reads the complete snapshot, and returns an error if its digest is not accepted, or if it is damaged.
+func (r *run) check(ctx context.Context, f *snapshot.File) error {
+	structure := make(chan error, 1)
+	go func() { structure <- f.CheckStructure(ctx, nil) }()
+	return cmp.Or(r.hash(ctx, f), <-structure)
 }
 
 // hash reads the complete snapshot, and returns an error if its digest is not accepted.
@@ -228,18 +231,16 @@ func (r *run) acceptTrailer(d digest) error {
 	return nil
 }
 
-// inspect opens the copy of the snapshot, and makes the decisions for it. If there is no correct hash, it
-// first checks all pages.
+// inspect opens the copy of the snapshot, and makes the decisions for it. It first checks all pages, even
+// if the hash is correct: etcd computes the hash while it sends a snapshot, so the hash includes earlier damage.
 func (r *run) inspect(ctx context.Context, path string, seen digest) (decision, error) {
 	f, err := snapshot.OpenAs(r.Path, path)
 	if err != nil {
 		return decision{}, err
 	}
 	defer f.Close()
-	if seen.state != snapshot.TrailerMatched {
-		if err := f.CheckStructure(ctx, r.Progress); err != nil {
-			return decision{}, err
-		}
+	if err := f.CheckStructure(ctx, r.Progress); err != nil {
+		return decision{}, err
 	}
 	kubernetes := (*snapshot.File).BeginsAsKubernetes
 	if seen.objects {

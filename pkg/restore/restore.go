@@ -48,13 +48,13 @@ func Run(ctx context.Context, cfg Config) (*Plan, error) {
 }
 
 // Prepare returns what [Run] would do, without changing anything. It reads the complete snapshot, to check
-// its hash.
+// its hash and its pages.
 func Prepare(ctx context.Context, cfg Config) (*Plan, error) {
 	r, err := newRun(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
-	return r.plan, r.explain(r.preview(ctx, (*snapshot.File).Kubernetes, r.hash))
+	return r.plan, r.explain(r.preview(ctx, (*snapshot.File).Kubernetes, r.check))
 }
 
 // Decide returns the revisions that [Run] would use for the snapshot at a time. It does not check targets,
@@ -111,8 +111,8 @@ func (r *run) open(ctx context.Context) (*snapshot.File, error) {
 	return snapshot.Spool(r.Path, r.Stream)
 }
 
-// preview makes the decisions from the original snapshot. hash, if not nil, reads it completely.
-func (r *run) preview(ctx context.Context, kubernetes kubernetesCheck, hash func(context.Context, *snapshot.File) error) error {
+// preview makes the decisions from the original snapshot. check, if not nil, reads it completely.
+func (r *run) preview(ctx context.Context, kubernetes kubernetesCheck, check func(context.Context, *snapshot.File) error) error {
 	f, err := r.open(ctx)
 	if err != nil {
 		return err
@@ -121,8 +121,8 @@ func (r *run) preview(ctx context.Context, kubernetes kubernetesCheck, hash func
 	if err := r.planFrom(f, kubernetes); err != nil {
 		return err
 	}
-	if hash != nil {
-		if err := hash(ctx, f); err != nil {
+	if check != nil {
+		if err := check(ctx, f); err != nil {
 			return err
 		}
 	}

@@ -83,8 +83,8 @@ func (r *Report) TrailerError(skipHashCheck bool) error {
 }
 
 // Verify checks everything that can be checked without a server: the trailer, every page and element, the
-// order and format of the revision keys, that every value can be decoded and matches its key, and the small
-// buckets. It returns an error only if the file could not be read. Everything that is wrong with the snapshot
+// order and format of the revision keys, that none is missing, that every value can be decoded and matches its key,
+// and the small buckets. It returns an error only if the file could not be read. Everything that is wrong with the snapshot
 // is in the report.
 func (s *File) Verify(ctx context.Context, p Progress) (*Report, error) {
 	digest := s.startDigest(ctx)
@@ -136,6 +136,7 @@ type checker struct {
 	leases  map[int64]struct{}
 	orphans *keyset.Set // keys whose lease does not exist
 	members map[uint64]bool
+	reached int64 // highest revision so far that has a record or is compacted; 0: the compaction cannot be read
 }
 
 // add adds a finding. It returns errTooMany if there are too many errors. If there are too many warnings, it
@@ -159,6 +160,9 @@ func (c *checker) run(ctx context.Context, p Progress) error {
 			return err
 		}
 	}
+	if view, err := c.s.Keyspace(); err == nil { // otherwise, the scan finds the cause
+		c.reached = max(1, view.Compacted())
+	}
 	opts := boltfile.Scan{Damaged: func(d *boltfile.Damage) error {
 		return c.add(Error, fmt.Sprintf("page %d", d.Page), "%s", d.Text)
 	}}
@@ -172,13 +176,13 @@ func (c *checker) run(ctx context.Context, p Progress) error {
 	if err != nil {
 		return err
 	}
+	if err := c.missing(buckets); err != nil {
+		return err
+	}
 	for _, b := range inOrder(buckets) {
 		if err := c.bucket(scan, b); err != nil {
 			return err
 		}
-	}
-	if err := c.missing(buckets); err != nil {
-		return err
 	}
 	return scan.CheckFree()
 }
@@ -273,9 +277,28 @@ func (c *checker) record(k, v []byte) error {
 	if err != nil {
 		return err
 	}
+	gap := c.follows(rev.Main)
 	if len(v) == 0 && !rev.Tombstone {
 		return nil // the marker that a restore with a revision bump writes
 	}
+	return cmp.Or(c.value(rev, v), gap)
+}
+
+// follows returns an error if revisions are missing before main. Each revision has a record until it is compacted.
+// After another error, follows reports nothing, because a damaged page leaves a gap, too.
+func (c *checker) follows(main int64) error {
+	before := c.reached
+	if before == 0 || c.count[Error] > 0 {
+		return nil
+	}
+	if c.reached = max(before, main); main-before > 1 {
+		return fmt.Errorf("revisions %d to %d are missing, although they are not compacted", before+1, main-1)
+	}
+	return nil
+}
+
+// value checks the value of a record.
+func (c *checker) value(rev schema.Revision, v []byte) error {
 	kv, err := schema.ParseKeyValue(v)
 	switch {
 	case err != nil:

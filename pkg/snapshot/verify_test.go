@@ -64,7 +64,7 @@ func craft(t testing.TB, intact []byte, changes ...any) []byte {
 func TestOneDefect(t *testing.T) {
 	t.Parallel()
 	intact := small(t)
-	const rev = 1 << 30 // higher than all other revisions
+	const rev = 250 // follows the last revision
 	record := func(main, sub int64, dead bool, kv *mvccpb.KeyValue) put {
 		return put{schema.KeyBucket, string(schema.Revision{Main: main, Sub: sub, Tombstone: dead}.Key()), marshal(t, kv)}
 	}
@@ -82,6 +82,9 @@ func TestOneDefect(t *testing.T) {
 	}{
 		"nothing":                   {nil, nil},
 		"an empty record":           {[]any{raw(top, "")}, nil}, // the marker that a restore with a revision bump writes
+		"a raised revision":         {[]any{raw(string(schema.Revision{Main: 1 << 30}.Key()), "")}, nil},
+		"revision missing":          {[]any{record(rev+1, 0, false, kv("k", rev+1, rev+1, 1, 0))}, []snapshot.Finding{{e, "bucket key", "250 to 250 are missing"}}},
+		"revision compacted":        {[]any{record(rev+1, 0, false, kv("k", rev+1, rev+1, 1, 0)), put{schema.MetaBucket, schema.ScheduledCompactKey, top}}, nil},
 		"a valid record":            {[]any{record(rev, 0, false, kv("k", rev, rev, 1, 0))}, nil},
 		"a valid delete":            {[]any{record(rev, 0, true, &mvccpb.KeyValue{Key: []byte("k")})}, nil},
 		"a lease that exists":       {[]any{record(rev, 0, false, kv("k", rev, rev, 1, 7))}, nil},
