@@ -43,7 +43,7 @@ func TestRestoredAndNeverStarted(t *testing.T) {
 	restored := three(1)
 	restored.keys = names(50)
 	old := three(2, puts(2, 4, 41, 41)...)
-	old.applied, old.keys = 41, names(38)
+	old.applied = 41
 	_, err := fails(t, Config{Sources: sources(restored.make(t), old.make(t))}, ErrConflict)
 	if err == nil || !strings.Contains(err.Error(), "at revision 51 with entry 3") || !hinted(err) {
 		t.Errorf("%v", err)

@@ -42,8 +42,9 @@ type crafted struct {
 	// The db: its members, the last applied entry, and its keys.
 	voters, learners []uint64
 	applied, term    uint64
-	keys             []string
-	version          string // of the cluster
+	keys             []string // before those that the applied entries write
+	skips            bool     // the applied entries have written nothing
+	version          string   // of the cluster
 
 	log []any // *raftpb.Entry, *raftpb.HardState and *walpb.Snapshot, in the order of the log
 }
@@ -161,6 +162,13 @@ func (c crafted) makeDB(t *testing.T, path string) {
 	}
 	for _, key := range c.keys {
 		s.apply(&pb.InternalRaftRequest{Put: &pb.PutRequest{Key: []byte(key), Value: []byte("in the db")}})
+	}
+	for _, rec := range c.log {
+		if e, ok := rec.(*raftpb.Entry); ok && !c.skips && e.GetIndex() <= c.applied {
+			if next, err := newStep(e); err == nil && next.request.GetPut() != nil {
+				s.apply(next.request)
+			}
+		}
 	}
 	s.setApplied(c.applied, c.term, true)
 	if c.version != "" {

@@ -170,7 +170,7 @@ func TestDamageBelowTheDB(t *testing.T) {
 				damage(dirs[id])
 			}
 			r, path := salvaged(t, Config{Sources: sources(dirs...)})
-			if got := keys(t, path); !r.Majority || r.Lost != nil || len(got) != 43 {
+			if got := keys(t, path); !r.Majority || r.Lost != nil || len(got) != 100 {
 				t.Errorf("%d keys, %+v", len(got), r)
 			}
 		})
@@ -288,7 +288,7 @@ func TestReceivedDB(t *testing.T) {
 	received := &walpb.Snapshot{Index: new(uint64(50)), Term: new(uint64(2)), ConfState: &raftpb.ConfState{Voters: []uint64{1}}}
 	c := three(1, log(puts(2, 4, 6, 6), one(received, state(2, 50)), puts(2, 51, 53, 51))...)
 	dir := c.make(t)
-	c.applied, c.term, c.keys = 50, 2, []string{"sent by the leader"}
+	c.applied, c.term, c.keys, c.skips = 50, 2, []string{"sent by the leader"}, true
 	c.makeDB(t, filepath.Join(datadir.SnapDir(dir), fmt.Sprintf("%016x.snap.db", 50)))
 	r, path := salvaged(t, Config{Sources: sources(dir)})
 	got := keys(t, path)

@@ -19,23 +19,30 @@ import (
 
 // database is a database on which entries can be replayed: the db of a member, or a snapshot.
 type database struct {
-	db       string // path; "": an empty database
-	facts    snapshot.Facts
-	revision int64
-	dbErr    error // why entries cannot be replayed on it; nil: they can
+	db    string // path; "": an empty database
+	facts snapshot.Facts
+	dbErr error // why entries cannot be replayed on it; nil: they can
+
+	revision, compacted int64
+	comparedFrom        int64 // the values from this revision on were compared with a log; 0: none
 }
 
 // applied returns the last entry that the db contains.
 func (d *database) applied() uint64 { return d.facts.ConsistentIndex }
 
-// readDB reads the parts of a db that the election needs. damagedDBs contains the errors of dbs that were found
-// to be damaged later, by path.
-func readDB(path string, damagedDBs map[string]error) (database, error) {
-	d := database{db: path}
-	err := damagedDBs[path]
-	if err == nil {
-		err = d.read()
+// term returns the term of the last entry that the db contains, or 0. etcd 3.4 does not update the term that a
+// restore has written.
+func (d *database) term() uint64 {
+	if v, err := semver.NewVersion(d.facts.ClusterVersion); err == nil && v.LessThan(version.V3_5) {
+		return 0
 	}
+	return d.facts.Term
+}
+
+// readDB reads the parts of a db that the election needs.
+func readDB(path string) (database, error) {
+	d := database{db: path}
+	err := d.read()
 	if errors.Is(err, snapshot.ErrCorrupt) || errors.Is(err, snapshot.ErrNotSnapshot) || errors.Is(err, fs.ErrNotExist) {
 		return database{db: path, dbErr: err}, nil
 	}
@@ -52,37 +59,8 @@ func (d *database) read() error {
 	if err != nil {
 		return err
 	}
-	d.revision = view.Revision()
+	d.revision, d.compacted = view.Revision(), view.Compacted()
 	d.facts, err = f.Facts()
-	return err
-}
-
-// damagedDB is returned if the damage of a db is only found when the db is read completely.
-type damagedDB struct {
-	path string
-	err  error
-}
-
-func (d *damagedDB) Error() string { return d.err.Error() }
-func (d *damagedDB) Unwrap() error { return d.err }
-
-// check reads the complete db, and returns an error if it is damaged.
-func (d *database) check(ctx context.Context) error {
-	f, err := snapshot.OpenContext(ctx, d.db)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	err = f.CheckStructure(ctx, nil)
-	if err == nil && f.HasTrailer() {
-		var state snapshot.Trailer
-		if _, state, err = f.Digest(ctx); err == nil {
-			err = snapshot.TrailerError(d.db, state)
-		}
-	}
-	if errors.Is(err, snapshot.ErrCorrupt) {
-		return &damagedDB{d.db, err}
-	}
 	return err
 }
 
@@ -109,20 +87,26 @@ func checkVersion(text string) error {
 }
 
 // useBase reads the snapshot on which the user wants to replay the log.
-func (e *election) useBase(path string, damagedDBs map[string]error) error {
+func (e *election) useBase(ctx context.Context, path string) error {
 	if path == "" {
 		return nil
 	}
-	d, err := readDB(path, damagedDBs)
-	err = errors.Join(err, d.dbErr)
+	d, err := readDB(path)
+	if err = errors.Join(err, d.dbErr); err == nil {
+		err = d.checkStructure(ctx)
+	}
 	if err == nil && d.applied() == 0 && d.revision > 1 {
 		err = fmt.Errorf("%w: %s does not contain the index of its last log entry: a snapshot from an archive never does", ErrConfig, path)
 	}
 	if err != nil {
-		return hint.New(fmt.Errorf("the base: %w", err), "give another snapshot of this cluster, written by any save command")
+		return badBase(err)
 	}
 	e.base = &d
 	return nil
+}
+
+func badBase(err error) error {
+	return hint.New(fmt.Errorf("the base: %w", err), "give another snapshot of this cluster, written by any save command")
 }
 
 // overlap is the maximum number of entries that are compared with the end of the base.
@@ -144,6 +128,19 @@ func (e *election) checkBase(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := e.checkOverlap(ctx); err != nil {
+		return err
+	}
+	err := m.checkLog(ctx, m)
+	if errors.Is(err, snapshot.ErrCorrupt) {
+		return badBase(err)
+	}
+	return err
+}
+
+// checkOverlap returns an error if the base contains nothing that its last entries have written.
+func (e *election) checkOverlap(ctx context.Context) error {
+	m := e.winner
 	from := max(m.log.FirstIndex, m.applied()-min(m.applied(), overlap))
 	written, err := m.written(ctx, from, m.applied())
 	if err != nil {

@@ -14,6 +14,9 @@
 //     that were restored with the same token have the same IDs.
 //   - A replay of the winner's log on a copy of its database, with the packages with which etcd 3.7 applies entries.
 //
+// A database has no checksums. It only counts if its pages form a tree, no revision is missing, and it contradicts
+// neither the log nor a majority of the other databases.
+//
 // The tail is the part of the log after the last entry that is known to be committed. Nothing can prove whether its
 // entries were acknowledged. Including them has the same effect as if the winner had become the leader again: a write
 // with an unknown result can turn out to be successful.

@@ -8,10 +8,9 @@ import (
 	"slices"
 	"sync"
 
-	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
-
 	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logcheck"
 )
 
 // election is the result of comparing all directories.
@@ -24,23 +23,31 @@ type election struct {
 
 	base     *database // on which the user wants to replay the log; nil: use the best one
 	unproven bool      // the log has no changes that are also in the base, so that they cannot be compared
+
+	equalDBs int    // number of dbs that have the same keys at a common revision; 0: none were compared
+	dispute  string // which dbs differ, if it is not known which one is right
 }
 
 // elect reads the sources, and determines the winner. The caller must close the election, even after an
 // error.
-func elect(ctx context.Context, cfg Config, damagedDBs map[string]error) (*election, error) {
+func elect(ctx context.Context, cfg Config) (*election, error) {
 	e := &election{members: make([]*member, len(cfg.Sources))}
 	errs := make([]error, len(cfg.Sources)) // return all errors, so that the user can fix them together
 	var wg sync.WaitGroup
 	for i, src := range cfg.Sources {
-		wg.Go(func() { e.members[i], errs[i] = examine(ctx, cfg, src, damagedDBs) })
+		wg.Go(func() { e.members[i], errs[i] = examine(ctx, cfg, src) })
 	}
 	wg.Wait()
 	if err := errors.Join(errs...); err != nil {
 		return e, err
 	}
-	if err := errors.Join(compareAll(e.members), e.useBase(cfg.Base, damagedDBs)); err != nil {
+	if err := errors.Join(compareAll(e.members), e.useBase(ctx, cfg.Base)); err != nil {
 		return e, err
+	}
+	if e.base == nil {
+		if err := e.compareContents(ctx); err != nil {
+			return e, err
+		}
 	}
 	for {
 		for _, m := range e.members {
@@ -50,7 +57,14 @@ func elect(ctx context.Context, cfg Config, damagedDBs map[string]error) (*elect
 		if err := e.decide(); err != nil {
 			return e, err
 		}
-		if e.winner.dbErr == nil || !e.winner.dropLastPiece() {
+		if e.winner.dbErr != nil && e.winner.dropLastPiece() {
+			continue
+		}
+		rejected, err := e.checkBorrowed(ctx)
+		if err != nil {
+			return e, err
+		}
+		if !rejected {
 			return e, e.checkBase(ctx)
 		}
 	}
@@ -158,20 +172,10 @@ func (e *election) databases(m *member) []database {
 		}
 	}
 	slices.SortStableFunc(list[1:], func(a, b database) int { return cmp.Compare(b.applied(), a.applied()) })
-	if sinceEmpty(m.log) {
+	if logcheck.SinceEmpty(m.log) {
 		list = append(list, database{})
 	}
 	return list
-}
-
-// sinceEmpty reports whether a log contains every entry since its cluster was created without data. The log
-// of a restored cluster also begins at the first entry, but has a raft snapshot before the first request.
-func sinceEmpty(log *datadir.Info) bool {
-	all, err := log.NormalEntriesAbove(0)
-	return err == nil && !slices.ContainsFunc(log.Snapshots, func(snap *walpb.Snapshot) bool {
-		later, _ := log.NormalEntriesAbove(snap.GetIndex())
-		return snap.GetIndex() > 0 && later == all
-	})
 }
 
 // whyNot returns why the log of m cannot be replayed on a db, or nil if it can.
@@ -184,7 +188,7 @@ func (m *member) whyNot(d database) error {
 		return fmt.Errorf("%w: the log begins at entry %d, but %s ends at %d", datadir.ErrIncomplete, m.log.FirstIndex, d.db, d.applied())
 	case d.db != m.own.db && d.applied() > m.log.LastIndex:
 		return fmt.Errorf("%w: the log ends at entry %d, before %s at %d", datadir.ErrIncomplete, m.log.LastIndex, d.db, d.applied())
-	case known && d.facts.Term > 0 && d.facts.Term != term:
+	case known && d.term() > 0 && d.term() != term:
 		return conflict("%s has entry %d in term %d, the log of %s in term %d", d.db, d.applied(), d.facts.Term, m.Dir, term)
 	}
 	return nil
@@ -243,7 +247,7 @@ func (e *election) missingDecision(cfg Config, r *Report) error {
 	switch r.Needs[0] {
 	case NeedBase:
 		return hint.New(fmt.Errorf("no database matches the log of %s: %w", e.winner.Dir, e.winner.dbErr),
-			"give any snapshot of this cluster, to which the log adds all later changes: %s", command)
+			"give the newest snapshot of this cluster; if the log reaches back to it, nothing is lost: %s", command)
 	case NeedPartial:
 		return hint.New(e.partial(r), "add the directories of other members, or salvage only what can be read: %s", command)
 	}

@@ -9,16 +9,12 @@ import (
 	"os"
 	"path/filepath"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
-// copyTo copies the db to out, or shares its blocks. At the same time, it checks every page and entry,
-// because a db has no hash, and etcd's own packages do not check it. The db does not change meanwhile,
-// because it is locked.
+// copyTo copies the db to out, or shares its blocks. The db has not changed since its check, because it is locked.
 func (d *database) copyTo(ctx context.Context, out *newfile.File, p Progress) error {
 	if d.db == "" {
 		return nil
@@ -32,7 +28,7 @@ func (d *database) copyTo(ctx context.Context, out *newfile.File, p Progress) er
 	size := src.Size
 	if plain {
 		if size, err = boltfile.SizeIn(file); err != nil {
-			return d.unsized(err)
+			return err
 		}
 		if err := out.Begin(size); err != nil {
 			return err
@@ -40,34 +36,19 @@ func (d *database) copyTo(ctx context.Context, out *newfile.File, p Progress) er
 	}
 	p.Start("copying", size)
 	defer p.Finish()
-	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return d.check(ctx) })
-	g.Go(func() error {
-		if plain && out.Clone(file) == nil {
-			return out.Truncate(size)
-		}
-		if plain {
-			return copyBytes(ctx, out, io.NewSectionReader(file, 0, size), p)
-		}
-		if err := copyBytes(ctx, out, src, p); err != nil {
-			return err
-		}
-		size, err := boltfile.SizeIn(out.OS()) // without the hash at the end
-		if err != nil {
-			return d.unsized(err)
-		}
+	if plain && out.Clone(file) == nil {
 		return out.Truncate(size)
-	})
-	return g.Wait()
-}
-
-// unsized returns the error to report if the size of the db cannot be determined. Only if the db is damaged,
-// another one is tried.
-func (d *database) unsized(err error) error {
-	if boltfile.IsDamage(err) {
-		return &damagedDB{d.db, fmt.Errorf("%w: %w", snapshot.ErrCorrupt, err)}
 	}
-	return err
+	if plain {
+		return copyBytes(ctx, out, io.NewSectionReader(file, 0, size), p)
+	}
+	if err := copyBytes(ctx, out, src, p); err != nil {
+		return err
+	}
+	if size, err = boltfile.SizeIn(out.OS()); err != nil { // without the hash at the end
+		return err
+	}
+	return out.Truncate(size)
 }
 
 // copyBytes copies src until its end, or until ctx ends.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logentry"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
@@ -25,6 +26,9 @@ type member struct {
 	dir    *datadir.Dir
 	pieces []*datadir.Info // readable parts of its log; more than one if the log is damaged in the middle
 	own    database        // the database that etcd would use
+
+	reachedIndex    uint64 // consistent index of its db, if that was rejected
+	reachedRevision int64  // revision of its db, if the structure of that is intact
 
 	log      *datadir.Info // the last piece, extended with earlier entries from other pieces and members
 	walDirs  []string      // directories of the logs that contain these entries, in order
@@ -37,25 +41,28 @@ type member struct {
 
 // examine reads a data directory, and keeps it locked until close. A damaged or missing db is not an error,
 // because the log next to it still has a vote.
-func examine(ctx context.Context, cfg Config, src Source, damagedDBs map[string]error) (*member, error) {
+func examine(ctx context.Context, cfg Config, src Source) (*member, error) {
 	dir, err := datadir.Open(src.Dir, datadir.Options{WALDir: src.WALDir, LogOnly: true})
 	if err != nil {
 		return nil, withoutLog(cfg, src, err)
 	}
 	m := &member{Source: src, dir: dir}
-	if err := m.read(ctx, damagedDBs); err != nil {
+	if err := m.read(ctx); err != nil {
 		m.close()
 		return nil, withoutLog(cfg, src, err)
 	}
-	if err := m.checkOwn(); err != nil {
+	if err = m.checkOwn(); err == nil {
+		err = m.checkDB(ctx)
+	}
+	if err != nil {
 		m.close()
 		return nil, addHint(err)
 	}
 	return m, nil
 }
 
-func (m *member) read(ctx context.Context, damagedDBs map[string]error) (err error) {
-	if m.own, err = readDB(m.dir.DB, damagedDBs); err != nil {
+func (m *member) read(ctx context.Context) (err error) {
+	if m.own, err = readDB(m.dir.DB); err != nil {
 		return err
 	}
 	log, err := datadir.Survey(ctx, m.dir.WALDir, m.own.applied())
@@ -67,7 +74,7 @@ func (m *member) read(ctx context.Context, damagedDBs map[string]error) (err err
 	received, missing := m.dir.DBFor(m.own.applied(), log.SnapshotIndex)
 	ownUsable := func() bool { return m.own.dbErr == nil && log.Continues(m.own.applied()) }
 	if missing == nil && received != m.dir.DB && !ownUsable() {
-		db, err := readDB(received, damagedDBs)
+		db, err := readDB(received)
 		if err != nil {
 			return err
 		}
@@ -80,13 +87,18 @@ func (m *member) read(ctx context.Context, damagedDBs map[string]error) (err err
 			}
 		}
 	}
+	m.setLog(log)
+	return nil
+}
+
+// setLog sets the member's own log.
+func (m *member) setLog(log *datadir.Info) {
 	m.pieces = []*datadir.Info{log}
 	for log.Damage != nil && log.Damage.Behind != nil {
 		log = log.Damage.Behind
 		m.pieces = append(m.pieces, log)
 	}
 	m.reset()
-	return nil
 }
 
 // reset removes everything that was taken from other members.
@@ -95,7 +107,7 @@ func (m *member) reset() {
 	m.noVote = m.whyNoVote()
 }
 
-// intact reports whether the member's own db and its complete log can be read.
+// intact reports whether the member's own db has passed all checks, and its complete log can be read.
 func (m *member) intact() bool {
 	return m.own.dbErr == nil && m.pieces[0].Damage == nil && m.pieces[0].Continues(m.own.applied())
 }
@@ -121,16 +133,20 @@ func withoutLog(cfg Config, src Source, err error) error {
 	if !errors.Is(err, datadir.ErrNotDataDir) && !errors.Is(err, datadir.ErrCorrupt) {
 		return addHint(err)
 	}
-	if db, dbErr := readDB(path, nil); dbErr != nil || db.dbErr != nil {
+	if db, dbErr := readDB(path); dbErr != nil || db.dbErr != nil {
 		return addHint(err)
 	}
 	others := slices.DeleteFunc(slices.Clone(cfg.Sources), func(other Source) bool { return other == src })
 	if len(others) == 0 {
-		return hint.New(err, "give its log as DIR,WAL-DIR; if that is lost, "+
-			"restore the database: etcdctl-snapshot-x restore %s --skip-hash-check --bump-revision=%s", hint.Path(path), bumpFor(path))
+		return hint.New(err, "give its log as DIR,WAL-DIR; if that is lost, restore the database: %s", restoreCommand(path))
 	}
 	cfg.Sources, cfg.Base = others, cmp.Or(cfg.Base, path)
 	return hint.New(err, "give its log as DIR,WAL-DIR; if that is lost, use only the database: %s", command(cfg, nil))
+}
+
+// restoreCommand returns the command that restores the db of a member without its log.
+func restoreCommand(db string) string {
+	return fmt.Sprintf("etcdctl-snapshot-x restore %s --skip-hash-check --bump-revision=%s", hint.Path(db), bumpFor(db))
 }
 
 // bumpFor returns the value of --bump-revision for the database at path: short if it is known that the data is not
@@ -150,13 +166,13 @@ func bumpFor(path string) string {
 func (m *member) close() { _ = m.dir.Close() } // ignore the error, because the files were only read
 
 func (m *member) whyNoVote() string {
-	switch {
+	switch applied := max(m.applied(), m.reachedIndex); {
 	case m.log.Damage != nil && m.log.Damage.CutShort:
 		return fmt.Sprintf("its log is damaged: %s", m.log.Damage.At)
 	case m.log.Torn && m.log.Short:
 		return fmt.Sprintf("its log ends within a write (%s), in a file that is shorter than usual: its disk was full, or a copy of it was interrupted", m.log.TornAt)
-	case m.log.LastIndex < m.applied():
-		return fmt.Sprintf("its log ends at entry %d, but its db at entry %d", m.log.LastIndex, m.applied())
+	case m.log.LastIndex < applied:
+		return fmt.Sprintf("its log ends at entry %d, but its db at entry %d", m.log.LastIndex, applied)
 	case m.log.LastIndex < m.log.Commit:
 		return fmt.Sprintf("its log ends at entry %d, but records that entry %d is committed", m.log.LastIndex, m.log.Commit)
 	}
@@ -165,7 +181,7 @@ func (m *member) whyNoVote() string {
 
 // commit returns the last entry that this member knows to be committed. The log records commits later than
 // entries, but all entries in the db were committed.
-func (m *member) commit() uint64 { return max(m.log.Commit, m.applied()) }
+func (m *member) commit() uint64 { return max(m.log.Commit, m.applied(), m.reachedIndex) }
 
 // last returns the term and index of the last entry in the log, or in the db if that one is later.
 func (m *member) last() (term, index uint64) {
@@ -267,7 +283,7 @@ func (m *member) sendFrom(ctx context.Context, dir string, next, to uint64, step
 func newStep(e *raftpb.Entry) (st step, err error) {
 	st.entry = e
 	if e.GetType() == raftpb.EntryNormal && len(e.Data) > 0 {
-		st.request, err = decode(e.Data)
+		st.request, err = logentry.Decode(e.Data)
 	}
 	return st, err
 }

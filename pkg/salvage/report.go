@@ -32,6 +32,10 @@ type Report struct {
 
 	Base Base `json:"base"` // database on which the log is replayed
 
+	ComparedFrom int64 `json:"comparedFrom"`   // the values of the base from this revision on were compared with a log; 0: none
+	EqualDBs     int   `json:"equalDatabases"` // number of databases with the same keys at a common revision; 0: none were compared
+
+	Keys      *int     `json:"totalKey,omitempty"`        // number of keys in the snapshot; absent if none was written
 	Revision  int64    `json:"revision,omitempty"`        // of the snapshot
 	Compacted int64    `json:"compactRevision,omitempty"` // of the snapshot
 	Members   []Member `json:"members,omitempty"`         // of the old cluster, as listed in the snapshot
@@ -62,7 +66,7 @@ type Directory struct {
 	Revision        int64  `json:"revision"`        // of the db
 	Vote            bool   `json:"vote"`            // it counts for a majority
 	Winner          bool   `json:"winner"`          // it has the most recent log
-	Sound           bool   `json:"sound"`           // its db and its complete log can be read
+	Sound           bool   `json:"sound"`           // its db has passed all checks, and its complete log can be read
 	Why             string `json:"why"`             // why it won or lost, or has no vote
 }
 
@@ -112,6 +116,8 @@ func (e *election) report(cfg Config) *Report {
 		Tail:           cfg.Tail,
 		Lost:           e.lost(),
 		Notes:          e.notes(),
+		ComparedFrom:   e.winner.comparedFrom,
+		EqualDBs:       e.equalDBs,
 		Base:           Base{e.winner.db, e.winner.applied(), e.winner.revision, e.winner.db == e.winner.own.db},
 	}
 	if r.Tail == TailDefault && e.majority {
@@ -128,7 +134,7 @@ func (e *election) report(cfg Config) *Report {
 			break
 		}
 	}
-	r.Complete = r.Majority && r.AppliedIndex == last && e.winner.dbErr == nil && !r.V2Keys
+	r.Complete = r.Majority && r.AppliedIndex == last && e.winner.dbErr == nil && !r.V2Keys && e.dispute == ""
 	for _, m := range e.members {
 		r.Directories = append(r.Directories, e.directory(m))
 	}
@@ -154,7 +160,7 @@ func (e *election) directory(m *member) Directory {
 		MemberID: strconv.FormatUint(m.log.MemberID, 16), Name: e.winner.name(m.log.MemberID),
 		Term: term, LastIndex: index,
 		CommitIndex: m.commit(), ConsistentIndex: m.own.applied(), Revision: m.own.revision,
-		Vote: e.voter(m) && m.noVote == "", Winner: m == e.winner, Sound: m.intact(), Why: e.why(m),
+		Vote: e.voter(m) && m.noVote == "", Winner: m == e.winner, Sound: m.intact() && e.dispute == "", Why: e.why(m),
 	}
 }
 
@@ -223,9 +229,12 @@ func (e *election) notes() []string {
 		if at := m.forced(); at > 0 {
 			notes = append(notes, fmt.Sprintf("%s: etcd was started there with --force-new-cluster (entry %d): this has removed the end of its log", m.Dir, at))
 		}
-		if m.own.dbErr != nil && (m != e.winner || m.dbErr == nil) {
+		if m.own.dbErr != nil {
 			notes = append(notes, fmt.Sprintf("%s: its database cannot be used, only its log: %v", m.Dir, m.own.dbErr))
 		}
+	}
+	if e.dispute != "" {
+		notes = append(notes, e.dispute)
 	}
 	if e.unproven {
 		notes = append(notes, fmt.Sprintf("the log has no changes that are also in %s, so that they cannot be compared: make sure that this snapshot is from this cluster, and was taken after its last restore", e.base.db))

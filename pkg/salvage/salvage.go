@@ -19,9 +19,9 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 )
 
-// Examine returns the result of the election, and writes nothing.
+// Examine returns the result of the election, and writes nothing. It checks the databases as [Run] does.
 func Examine(ctx context.Context, cfg Config) (*Report, error) {
-	e, err := prepare(ctx, cfg, nil)
+	e, err := prepare(ctx, cfg)
 	defer e.close()
 	if err != nil {
 		return nil, err
@@ -39,19 +39,7 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 	if err := checkOutput(cfg); err != nil {
 		return nil, err
 	}
-	damagedDBs := map[string]error{}
-	for {
-		r, err := run(ctx, cfg, damagedDBs)
-		var damaged *damagedDB
-		if !errors.As(err, &damaged) {
-			return r, err
-		}
-		damagedDBs[damaged.path] = damaged.err // try again with the next best database, if there is one
-	}
-}
-
-func run(ctx context.Context, cfg Config, damagedDBs map[string]error) (*Report, error) {
-	e, err := prepare(ctx, cfg, damagedDBs)
+	e, err := prepare(ctx, cfg)
 	defer e.close()
 	if err != nil {
 		return nil, err
@@ -60,7 +48,9 @@ func run(ctx context.Context, cfg Config, damagedDBs map[string]error) (*Report,
 	if err := cmp.Or(e.checkUsable(), e.missingDecision(cfg, r)); err != nil {
 		return r, err
 	}
-	return r, e.write(ctx, cfg, r)
+	err = e.write(ctx, cfg, r)
+	r.Complete = r.Complete && err == nil
+	return r, err
 }
 
 // checkOutput returns an error if the output exists, or if it is inside a data directory, which must not
@@ -92,14 +82,14 @@ func resolved(path string) string {
 	return path
 }
 
-func prepare(ctx context.Context, cfg Config, damagedDBs map[string]error) (*election, error) {
+func prepare(ctx context.Context, cfg Config) (*election, error) {
 	switch {
 	case len(cfg.Sources) == 0:
 		return &election{}, fmt.Errorf("%w: no data directory was given", ErrConfig)
 	case cfg.Tail != TailDefault && cfg.Tail != TailInclude && cfg.Tail != TailCommitted:
 		return &election{}, fmt.Errorf("%w: the tail can be included or committed, not %q", ErrConfig, cfg.Tail)
 	}
-	return elect(ctx, cfg, damagedDBs)
+	return elect(ctx, cfg)
 }
 
 // write replays the log on a copy of the winner's database, and publishes the result.
@@ -112,16 +102,19 @@ func (e *election) write(ctx context.Context, cfg Config, r *Report) error {
 	if err := e.winner.copyTo(ctx, out, cfg.Progress); err != nil {
 		return out.Explain(err)
 	}
-	notes, err := e.winner.replay(ctx, out.Part(), r.AppliedIndex, cfg.KeepAlarms, cfg.Progress)
+	done, err := e.winner.replay(ctx, out.Part(), r.AppliedIndex, cfg.KeepAlarms, cfg.Progress)
 	if err != nil {
 		if err = out.Explain(err); errors.Is(err, newfile.ErrNoSpace) {
 			return err
 		}
 		return explainReplay(err)
 	}
-	r.Notes = append(r.Notes, notes...)
+	r.Notes, r.Keys = append(r.Notes, done.notes...), &done.keys
 	if err := seal(ctx, out, r, cfg.Progress); err != nil {
 		return out.Explain(err)
+	}
+	if err := e.checkRevision(r); err != nil {
+		return err
 	}
 	if err := ctx.Err(); err != nil { // after this, an interrupted salvage would leave a file
 		return err

@@ -200,10 +200,25 @@ const (
 	never        = 1000 * time.Hour
 )
 
-// replay applies the entries that the log of a member has after the database at path, up to an entry. It
-// returns notes for the user.
-func (m *member) replay(ctx context.Context, path string, to uint64, keepAlarms bool, p Progress) (notes []string, err error) {
-	err = supervised(ctx, func(lg *zap.Logger) error {
+// replayed describes the database after a replay.
+type replayed struct {
+	keys  int
+	notes []string // for the user
+}
+
+// countKeys returns the number of keys that exist.
+func (s *store) countKeys(ctx context.Context) (int, error) {
+	all, err := s.kv.Range(ctx, []byte{0}, []byte{}, mvcc.RangeOptions{CountOnly: true})
+	if err != nil {
+		return 0, err
+	}
+	return all.Count, nil
+}
+
+// replay applies the entries that the log of a member has after the database at path, up to an entry.
+func (m *member) replay(ctx context.Context, path string, to uint64, keepAlarms bool, p Progress) (replayed, error) {
+	var done replayed
+	err := supervised(ctx, func(lg *zap.Logger) error {
 		s, err := openStore(lg, path, m.logBytes())
 		if err != nil {
 			return err
@@ -216,17 +231,20 @@ func (m *member) replay(ctx context.Context, path string, to uint64, keepAlarms 
 			err = s.awaitCompaction(ctx)
 		}
 		if err == nil {
-			notes, err = s.dropLock()
+			done.keys, err = s.countKeys(ctx)
+		}
+		if err == nil {
+			done.notes, err = s.dropLock()
 		}
 		if err == nil && !keepAlarms {
-			notes = append(notes, s.dropAlarms()...)
+			done.notes = append(done.notes, s.dropAlarms()...)
 		}
 		return errors.Join(err, s.close())
 	})
-	if err != nil { // work may still be running, and write to notes
-		return nil, err
+	if err != nil { // work may still be running, and write to done
+		return replayed{}, err
 	}
-	return notes, nil
+	return done, nil
 }
 
 // applyLog applies the valid entries while more are being read.

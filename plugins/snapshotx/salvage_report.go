@@ -101,6 +101,7 @@ func (r salvageReport) fields() (fields []output.Field) {
 	if r.Path != "" {
 		add("Path", r.Path)
 		add("Revision", r.Revision)
+		add("Keys", *r.Keys)
 		fields = append(fields, output.Field{Name: "Size", Column: "size", Value: r.Size, Text: output.Size(r.Size)})
 		add("SHA256", r.SHA256)
 	}
@@ -158,7 +159,7 @@ func (r salvageReport) words() string {
 	var b strings.Builder
 	if r.Path != "" {
 		fmt.Fprintf(&b, "Salvaged into %s\n", r.Path)
-		fmt.Fprintf(&b, "revision %d, %s\nsha256 %s\n\n", r.Revision, output.Size(r.Size), r.SHA256)
+		fmt.Fprintf(&b, "revision %d, %s, %s\nsha256 %s\n\n", r.Revision, output.Count(*r.Keys, "key"), output.Size(r.Size), r.SHA256)
 	}
 	for _, d := range r.Directories {
 		mark := ""
@@ -167,11 +168,15 @@ func (r salvageReport) words() string {
 		}
 		fmt.Fprintf(&b, "%s (%s): %s%s\n", output.Clean(d.Name), output.Clean(d.Dir), mark, d.Why)
 		fmt.Fprintf(&b, "  log up to entry %d of term %d, committed up to %d\n", d.LastIndex, d.Term, d.CommitIndex)
+		if d.Revision == 0 {
+			b.WriteString("  no usable database\n")
+			continue
+		}
 		fmt.Fprintf(&b, "  database up to entry %d, revision %d\n", d.ConsistentIndex, d.Revision)
 	}
 	b.WriteString(baseWords(r.Base) + "\n" + verdict(r.Report) + "\n")
 	if !slices.Contains(r.Needs, salvage.NeedBase) {
-		b.WriteString(tailWords(r.Report) + "\n")
+		b.WriteString(tailWords(r.Report) + "\n" + checkWords(r.Report))
 	}
 	if r.Lost != nil {
 		b.WriteString(folded("lost: " + lostWords(r.Lost)))
@@ -215,6 +220,21 @@ func baseWords(b salvage.Base) string {
 	return fmt.Sprintf("The log is replayed on another database: %s\n  up to entry %d, revision %d\n", output.Clean(b.Path), b.ConsistentIndex, b.Revision)
 }
 
+// checkWords returns with what the values of the database were compared, or "" if it has none.
+func checkWords(r *salvage.Report) string {
+	switch {
+	case r.Base.Revision <= 1:
+		return ""
+	case r.EqualDBs > 0:
+		return fmt.Sprintf("The databases of %d members agree with each other\n", r.EqualDBs)
+	case r.ComparedFrom == 1:
+		return "The database agrees with the log\n"
+	case r.ComparedFrom == 0:
+		return folded("The values in the database cannot be checked: the log does not prove any of them")
+	}
+	return folded(fmt.Sprintf("The database agrees with the log from revision %d on; older values cannot be checked", r.ComparedFrom))
+}
+
 // verdict returns whether the directories are known to contain every acknowledged write.
 func verdict(r *salvage.Report) string {
 	if slices.Contains(r.Needs, salvage.NeedBase) {
@@ -227,7 +247,7 @@ func verdict(r *salvage.Report) string {
 		claim = "Every acknowledged write " + is + " included:"
 	case r.V2Keys && r.AppliedIndex == r.LastIndex && r.Majority:
 		claim = "Every acknowledged write " + is + " included, except those of etcd's v2 API:"
-	case r.Majority:
+	case r.Majority && r.AppliedIndex < r.LastIndex:
 		claim = "Every acknowledged write is in the directories, but some may be in the tail, which " + is + " left out:"
 	}
 	voters := output.Clean(strings.Join(voterLines(r), "; "))

@@ -31,6 +31,8 @@ func Table() []Row {
 		yamledit     = "pkg/internal/kube/yamledit"
 		boltfile     = "pkg/internal/db/boltfile"
 		lowpriority  = "pkg/internal/base/lowpriority"
+		logentry     = "pkg/internal/db/logentry"
+		logcheck     = "pkg/internal/db/logcheck"
 		keyset       = "pkg/internal/db/keyset"
 		zstdframes   = "pkg/internal/db/zstdframes"
 		mounttable   = "pkg/internal/base/mounttable"
@@ -188,9 +190,11 @@ func Table() []Row {
 		{snapshot, []string{ctxio, ioerr, hint, durable, boltfile, keyset, schema, datalock, membership, keyspace}, ground()},
 		{mounts, []string{mounttable, hint}, ground()},
 		{datadir, []string{mounttable, hint, durable, boltfile, schema, membership, snapshot}, ground()},
+		{logentry, []string{datadir}, ground()},
+		{logcheck, []string{boltfile, schema, snapshot, datadir, logentry}, ground()},
 		{evidence, []string{hint, schema, revision, snapshot, datadir}, ground()},
 		{restore, []string{hint, mounts, lowpriority, durable, boltfile, schema, datalock, membership, revision, keyspace, snapshot, datadir, evidence}, ground()},
-		{salvage, []string{hint, newfile, boltfile, schema, datalock, keyspace, snapshot, datadir}, ground()},
+		{salvage, []string{hint, newfile, boltfile, schema, datalock, keyspace, snapshot, datadir, logentry, logcheck}, ground()},
 		{encryption, []string{hint}, ground()},
 
 		// Archives: the history of a cluster, in a directory or bucket.
@@ -234,8 +238,8 @@ func Table() []Row {
 		// Operations on one node.
 		{foreign, []string{durable}, silent()},
 		{barrier, []string{foreign, hint, durable, mounts, datadir, journal}, silent()},
-		{node, []string{podmember, disk, bucket, barrier, components, hint, archstatus, schema, snapshot, datadir, evidence, etcdclient, staticpod, kubeadm, nodebackup, unitfile, systemd, process, layout, mounts, identity, journal, cri, kubelet, apiserver, localapi}, live()},
-		{topology, []string{english, barrier, components, fact, quorum, hint, archstatus, jsonfield, etcdclient, consistency, revision, datadir, evidence, staticpod, kubeadm, systemd, layout, mounts, identity, cri, node}, live()},
+		{node, []string{podmember, disk, bucket, barrier, components, hint, archstatus, schema, snapshot, datadir, logcheck, evidence, etcdclient, staticpod, kubeadm, nodebackup, unitfile, systemd, process, layout, mounts, identity, journal, cri, kubelet, apiserver, localapi}, live()},
+		{topology, []string{english, barrier, components, fact, quorum, hint, archstatus, jsonfield, etcdclient, consistency, revision, snapshot, datadir, evidence, staticpod, kubeadm, systemd, layout, mounts, identity, cri, node}, live()},
 		{preflight, []string{quorum, etcdca, components, topology, machines, hint, durable, schema, membership, snapshot, datadir, restore, encryption, enccheck, staticpod, kubeadm, unitfile, layout, cri, journal, apiserver, rendezvous, node}, silent()},
 		{noderun, []string{
 			english, logerror,

@@ -1,4 +1,5 @@
-package salvage
+// Package logentry decodes the requests in the logs of etcd 3.4 to 3.7.
+package logentry
 
 import (
 	"encoding/json"
@@ -16,9 +17,9 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 )
 
-// decode returns the request in an entry. It returns nil for a request of the v2 API that does not change the
+// Decode returns the request in an entry. It returns nil for a request of the v2 API that does not change the
 // cluster, because the database has never contained such data.
-func decode(data []byte) (*pb.InternalRaftRequest, error) {
+func Decode(data []byte) (*pb.InternalRaftRequest, error) {
 	if old, ok := legacyRequest(data); ok {
 		return old.upgrade()
 	}

@@ -1,0 +1,260 @@
+package logcheck
+
+import (
+	"bytes"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+)
+
+// entry is a request in the log.
+type entry struct {
+	index   uint64
+	request *pb.InternalRaftRequest
+	later   bool // it follows the consistent index of the database
+	certain bool // it has not overwritten another entry, and was not overwritten
+}
+
+// position counts the requests in the order of the log's files, from 1. Unlike an index, it never repeats.
+type position int
+
+// subject is a key or a lease, with what the log shows about its final state.
+type subject struct {
+	settled position // last entry that may have given it its final state; 0: none
+	demand  *demand  // last entry that would change its final state; nil: none
+}
+
+// demand is an entry that makes a change if certain subjects are in their final state.
+type demand struct {
+	at    position
+	index uint64
+	given []*subject
+}
+
+// span is the range of keys of a request, as etcd encodes it.
+type span struct{ from, to string }
+
+// toEnd is the end of a span that has all later keys.
+const toEnd = "\x00"
+
+// maxLeaseTTL is the longest time for which etcd grants a lease, in seconds.
+const maxLeaseTTL = 9_000_000_000
+
+// comparison collects what the entries may have done, and what they would do to the final state.
+type comparison struct {
+	*state
+	now position
+
+	compaction position // last entry that may have compacted the database
+	revocation position // last entry that may have revoked any lease
+	reopened   position // last entry that may have ended an alarm or the authentication
+
+	mayDelete   map[span]*demand // last entry that may have deleted a range
+	wouldDelete map[span]*demand // last entry that would delete a range in the final state
+	written     map[write]bool   // by any branch of any applied entry
+}
+
+func newComparison(final *state) *comparison {
+	return &comparison{
+		state: final, mayDelete: map[span]*demand{}, wouldDelete: map[span]*demand{}, written: map[write]bool{},
+	}
+}
+
+// add adds the next entry of the log. etcd 3.4 stores its consistent index together with changes of keys, so its
+// database may contain all other effects of later entries.
+func (c *comparison) add(e entry) {
+	c.now++
+	r := e.request
+	ops := operations(r)
+	var d *demand
+	if e.certain && !e.later && c.refusals.accepts(r, ops) {
+		d = &demand{at: c.now, index: e.index}
+	}
+	switch {
+	case r.LeaseGrant != nil:
+		c.grant(r.LeaseGrant, d)
+	case r.LeaseRevoke != nil:
+		c.revoke(r.LeaseRevoke.ID, d)
+	case r.Compaction != nil && r.Compaction.Revision <= c.compacted:
+		c.compaction = c.now
+	case r.AuthDisable != nil, r.Alarm.GetAction() == pb.AlarmRequest_DEACTIVATE:
+		c.reopened = c.now
+	}
+	eachOperation(ops, nil, func(op *pb.RequestOp, conditions []*pb.Compare) {
+		if put := op.GetRequestPut(); put != nil {
+			c.mayPut(put, expectedRevision(conditions, put.Key), e.later)
+		} else if del := op.GetRequestDeleteRange(); del != nil && !e.later {
+			c.mayRemove(del, expectedRevision(conditions, del.Key))
+		}
+	})
+	if d != nil {
+		c.demandChanges(ops, d)
+	}
+}
+
+// grant adds an entry that grants a lease. d is nil if etcd may have refused it.
+func (c *comparison) grant(r *pb.LeaseGrantRequest, d *demand) {
+	if l := c.lease(r.ID); l.exists {
+		l.settled = c.now
+	} else if d != nil && r.ID != 0 && r.TTL <= maxLeaseTTL {
+		l.demand = d
+	}
+}
+
+// revoke adds an entry that revokes a lease. d is nil if etcd may have refused it.
+func (c *comparison) revoke(id int64, d *demand) {
+	l := c.lease(id)
+	l.revoked, c.revocation = c.now, c.now
+	if d != nil {
+		l.emptied = d
+	}
+	if !l.exists {
+		l.settled = c.now
+	} else if d != nil {
+		l.demand = d
+	}
+}
+
+// mayPut adds a put that only runs if its key has the revision expected.
+func (c *comparison) mayPut(put *pb.PutRequest, expected int64, later bool) {
+	k := c.key(put.Key)
+	w := c.writeOf(k, put)
+	c.claim(w, put, expected)
+	if later {
+		return
+	}
+	c.written[w] = true
+	if k.exists() && expected < k.last().revision && w.results(len(k.records)-1) {
+		k.settled = c.now
+	}
+}
+
+// mayRemove adds a deletion that only runs if its first key has the revision expected.
+func (c *comparison) mayRemove(del *pb.DeleteRangeRequest, expected int64) {
+	if len(del.RangeEnd) > 0 {
+		c.mayDelete[span{string(del.Key), string(del.RangeEnd)}] = &demand{at: c.now}
+	} else if k := c.key(del.Key); !k.exists() && expected < max(k.last().revision, c.compacted) {
+		k.settled = c.now
+	}
+}
+
+// demandChanges records the changes that the operations of an entry would make in the final state.
+func (c *comparison) demandChanges(ops []*pb.RequestOp, d *demand) {
+	changes, certain := c.run(ops, d)
+	if !certain {
+		return
+	}
+	for _, op := range changes {
+		switch put, del := op.GetRequestPut(), op.GetRequestDeleteRange(); {
+		case put != nil:
+			k := c.key(put.Key)
+			k.demand = d
+			if len(d.given) == 0 {
+				k.puts = append(k.puts, d.at)
+			}
+		case len(del.RangeEnd) > 0:
+			c.wouldDelete[span{string(del.Key), string(del.RangeEnd)}] = d
+		case c.key(del.Key).exists():
+			c.key(del.Key).demand = d
+		}
+	}
+}
+
+// run returns the puts and deletions that etcd would execute in the final state, and adds all that they depend on to
+// d. certain is false if a condition is not known, or if an operation may fail, which cancels the whole entry.
+func (c *comparison) run(ops []*pb.RequestOp, d *demand) (changes []*pb.RequestOp, certain bool) {
+	for _, op := range ops {
+		switch r := op.Request.(type) {
+		case *pb.RequestOp_RequestRange:
+			if r.RequestRange.GetRevision() != 0 { // it may have been compacted, or in the future
+				return nil, false
+			}
+		case *pb.RequestOp_RequestDeleteRange:
+			changes = append(changes, op)
+		case *pb.RequestOp_RequestPut:
+			if !c.canPut(r.RequestPut, d) {
+				return nil, false
+			}
+			changes = append(changes, op)
+		case *pb.RequestOp_RequestTxn:
+			branch, known := c.branch(r.RequestTxn, d)
+			inner, certain := c.run(branch, d)
+			if !known || !certain {
+				return nil, false
+			}
+			changes = append(changes, inner...)
+		}
+	}
+	return changes, true
+}
+
+// branch returns the branch that a transaction takes in the final state, and adds the keys that decide it to d.
+func (c *comparison) branch(txn *pb.TxnRequest, d *demand) (ops []*pb.RequestOp, known bool) {
+	ops = txn.Success
+	for _, condition := range txn.Compare {
+		holds, known := c.evaluate(condition)
+		if !known {
+			return nil, false
+		}
+		d.given = append(d.given, &c.key(condition.Key).subject)
+		if !holds {
+			ops = txn.Failure
+		}
+	}
+	return ops, true
+}
+
+// canPut reports whether the final state has the lease and the key that a put needs, and adds them to d.
+func (c *comparison) canPut(put *pb.PutRequest, d *demand) bool {
+	can := true
+	if put.Lease != 0 {
+		l := c.lease(put.Lease)
+		can, d.given = l.exists, append(d.given, &l.subject)
+	}
+	if put.IgnoreValue || put.IgnoreLease {
+		k := c.key(put.Key)
+		can, d.given = can && k.exists(), append(d.given, &k.subject)
+	}
+	return can
+}
+
+// operations returns a request for keys in the form of a branch of a transaction. It returns nil for other requests.
+func operations(r *pb.InternalRaftRequest) []*pb.RequestOp {
+	switch {
+	case r.Put != nil:
+		return []*pb.RequestOp{{Request: &pb.RequestOp_RequestPut{RequestPut: r.Put}}}
+	case r.DeleteRange != nil:
+		return []*pb.RequestOp{{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: r.DeleteRange}}}
+	case r.Txn != nil:
+		return []*pb.RequestOp{{Request: &pb.RequestOp_RequestTxn{RequestTxn: r.Txn}}}
+	}
+	return nil
+}
+
+// eachOperation visits the operations of all branches, each with conditions that hold if it runs.
+func eachOperation(ops []*pb.RequestOp, conditions []*pb.Compare, visit func(*pb.RequestOp, []*pb.Compare)) {
+	for _, op := range ops {
+		visit(op, conditions)
+		if txn := op.GetRequestTxn(); txn != nil {
+			eachOperation(txn.Success, txn.Compare, visit)
+			eachOperation(txn.Failure, conditions, visit)
+		}
+	}
+}
+
+// anyRevision is the expected revision of a key if the conditions do not determine it.
+const anyRevision = -1
+
+// expectedRevision returns the revision that a key has if the conditions hold; 0: the key does not exist.
+func expectedRevision(conditions []*pb.Compare, name []byte) int64 {
+	for _, c := range conditions {
+		switch {
+		case c.Result != pb.Compare_EQUAL, len(c.RangeEnd) > 0, !bytes.Equal(c.Key, name):
+		case c.Target == pb.Compare_MOD:
+			return c.GetModRevision()
+		case c.Target == pb.Compare_CREATE && c.GetCreateRevision() == 0,
+			c.Target == pb.Compare_VERSION && c.GetVersion() == 0:
+			return 0
+		}
+	}
+	return anyRevision
+}

@@ -1,0 +1,101 @@
+// Package logcheck compares the database of a member with the part of a log that the database has applied.
+//
+// A database has no checksums. If a disk loses a write, the page keeps its earlier content, which is often a valid
+// page, too. The log has checksums, but it has requests without their results, and an old member has purged its
+// beginning. So the package cannot replay it. It applies two rules, which need no earlier state:
+//
+//   - No change is missing (changes.go). After the last entry that can have given a key or a lease its final state,
+//     all entries ran on that state. So none of them may be an entry that would certainly change it.
+//   - No value differs (values.go). From the first revision on that the log has provably written, each value in the
+//     database is the value of a put.
+//
+// An entry that etcd may have refused is never certain (refusals.go).
+package logcheck
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logentry"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+)
+
+// Compare returns an error that wraps [snapshot.ErrCorrupt] if db contradicts the log in walDir, of which log is the
+// summary. Otherwise it returns the revision from which on it has compared the values, or 0 if the log provably covers
+// none. It needs memory for each key and each record, but not for the values.
+func Compare(ctx context.Context, db *snapshot.File, walDir string, log *datadir.Info) (from int64, err error) {
+	facts, err := db.Facts()
+	if err != nil {
+		return 0, err
+	}
+	if _, _, covered := log.Entry(facts.ConsistentIndex); !covered {
+		return 0, nil
+	}
+	final, err := readState(ctx, db, facts)
+	if err != nil {
+		return 0, err
+	}
+	c := newComparison(final)
+	if err := c.read(ctx, walDir, log, facts.ConsistentIndex); err != nil {
+		return 0, err
+	}
+	proven, missing := c.checkChanges()
+	from, different := c.checkValues(proven, SinceEmpty(log))
+	if err := cmp.Or(missing, different); err != nil {
+		return 0, fmt.Errorf("%.0w%s contradicts the log: %w", snapshot.ErrCorrupt, db.Name(), err)
+	}
+	return from, nil
+}
+
+// SinceEmpty reports whether a log contains every entry since its cluster was created without data. The log
+// of a restored cluster also begins at the first entry, but has a raft snapshot before the first request.
+func SinceEmpty(log *datadir.Info) bool {
+	all, err := log.NormalEntriesAbove(0)
+	return err == nil && !slices.ContainsFunc(log.Snapshots, func(snap *walpb.Snapshot) bool {
+		later, _ := log.NormalEntriesAbove(snap.GetIndex())
+		return snap.GetIndex() > 0 && later == all
+	})
+}
+
+// read adds the entries of the log to the comparison. applied is the last entry that the database has applied.
+func (c *comparison) read(ctx context.Context, walDir string, log *datadir.Info, applied uint64) error {
+	r, err := datadir.NewReader(walDir)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	var highest uint64
+	for ctx.Err() == nil {
+		rec, err := r.Next()
+		switch {
+		case errors.Is(err, datadir.ErrCorrupt) && r.Resume(): // the damage is outside of the entries of log
+			continue
+		case errors.Is(err, io.EOF), errors.Is(err, datadir.ErrCorrupt):
+			return nil
+		case err != nil:
+			return err
+		case rec.Entry == nil, rec.Entry.GetIndex() < log.FirstIndex:
+			continue
+		}
+		index := rec.Entry.GetIndex()
+		// --force-new-cluster can overwrite entries that the database has applied, and etcd then skips the new ones.
+		e := entry{index: index, later: index > applied, certain: index > highest && log.Stands(rec.Entry)}
+		highest = max(highest, index)
+		if rec.Entry.GetType() != raftpb.EntryNormal {
+			continue
+		}
+		// An entry that cannot be decoded has changed nothing. A replay reports it.
+		if e.request, _ = logentry.Decode(rec.Entry.Data); e.request != nil {
+			c.add(e)
+		}
+	}
+	return ctx.Err()
+}

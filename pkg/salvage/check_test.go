@@ -1,0 +1,240 @@
+package salvage
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"go.etcd.io/etcd/api/v3/authpb"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
+	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
+	"go.etcd.io/raft/v3/raftpb"
+	"go.uber.org/zap"
+
+	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logcheck"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/sample"
+)
+
+type requests = []*pb.InternalRaftRequest
+
+// purged is the last entry before the log of an old member.
+const purged = 1000
+
+// aged returns the directory of a member of three whose log has lost its beginning. fill applies requests to the db,
+// and returns those in the log. more follows them in the log.
+func aged(t *testing.T, id uint64, fill func(*store) requests, more ...any) string {
+	t.Helper()
+	syscall.ForkLock.RLock() // see crafted.make
+	defer syscall.ForkLock.RUnlock()
+	c, dir := three(id), t.TempDir()
+	kit.Must(t, os.MkdirAll(datadir.SnapDir(dir), 0o700))
+	c.makeDB(t, datadir.DBPath(dir))
+	s, err := openStore(zap.NewNop(), datadir.DBPath(dir), 0)
+	kit.Must(t, err)
+	last := uint64(purged)
+	c.log = []any{
+		&walpb.Snapshot{Index: new(last), Term: new(uint64(2)), ConfState: &raftpb.ConfState{Voters: c.voters}},
+		state(2, last),
+	}
+	for _, r := range fill(s) {
+		last++
+		c.log = append(c.log, request(2, last, r))
+	}
+	s.setApplied(last, 2, true)
+	kit.Must(t, errors.Join(s.awaitCompaction(t.Context()), s.close()))
+	c.log = append(append(c.log, state(2, purged)), more...)
+	c.makeLog(t, datadir.WALDir(dir))
+	return dir
+}
+
+// having returns the argument of aged for a db with the requests applied, and a log with the requests logged.
+func having(applied, logged requests) func(*store) requests {
+	return func(s *store) requests {
+		for _, r := range applied {
+			s.apply(r)
+		}
+		return logged
+	}
+}
+
+func set(key, value string) *pb.InternalRaftRequest {
+	return &pb.InternalRaftRequest{Put: &pb.PutRequest{Key: []byte(key), Value: []byte(value)}}
+}
+
+// users returns the requests that enable authentication, with a user app who may write the keys k0 to k3.
+func users() requests {
+	keys := &authpb.Permission{PermType: authpb.Permission_READWRITE, Key: []byte("k0"), RangeEnd: []byte("k4")}
+	return append(requests{
+		{AuthUserAdd: &pb.AuthUserAddRequest{Name: "app", Options: &authpb.UserAddOptions{NoPassword: true}}},
+		{AuthRoleAdd: &pb.AuthRoleAddRequest{Name: "app"}},
+		{AuthRoleGrantPermission: &pb.AuthRoleGrantPermissionRequest{Name: "app", Perm: keys}},
+		{AuthUserGrantRole: &pb.AuthUserGrantRoleRequest{User: "app", Role: "app"}},
+	}, enabling()...)
+}
+
+// TestNoIntactDatabaseIsRefused lets etcd's code apply random requests, many of which fail or are refused. The log
+// begins at any of them.
+func TestNoIntactDatabaseIsRefused(t *testing.T) {
+	t.Parallel()
+	for _, seed := range sample.Of(t, 99, sample.Numbers(1, 5000)) {
+		dir := aged(t, 1, func(s *store) requests { return randomHistory(t, s, uint64(seed)) })
+		if err := logcheck.CheckDir(t.Context(), dir, ""); err != nil {
+			t.Errorf("history %d: %v", seed, err)
+		}
+		kit.Must(t, os.RemoveAll(dir))
+	}
+}
+
+// randomHistory applies random requests, and returns the last ones.
+func randomHistory(t *testing.T, s *store, seed uint64) (all requests) {
+	t.Helper()
+	w := workload{Rand: rand.New(rand.NewPCG(seed, 0)), revisionOf: func(key []byte) int64 {
+		found, err := s.kv.Range(t.Context(), key, nil, mvcc.RangeOptions{})
+		if err != nil || len(found.KVs) == 0 {
+			return 0
+		}
+		return found.KVs[0].ModRevision
+	}}
+	if w.IntN(3) == 0 {
+		having(users(), nil)(s)
+	}
+	for range 1 + w.IntN(120) {
+		r := w.mixed()
+		switch n := w.IntN(100); {
+		case n < 4:
+			r = &pb.InternalRaftRequest{Compaction: &pb.CompactionRequest{Revision: s.kv.Rev() + 1 - w.Int64N(5)}}
+		case n < 12 && seed%4 == 0:
+			action, kind := pb.AlarmRequest_AlarmAction(1+w.IntN(2)), pb.AlarmType(1+w.IntN(2))
+			r = &pb.InternalRaftRequest{Alarm: &pb.AlarmRequest{MemberID: 1, Action: action, Alarm: kind}}
+		case n == 12:
+			r = &pb.InternalRaftRequest{AuthDisable: &pb.AuthDisableRequest{}}
+		case n == 13:
+			r = &pb.InternalRaftRequest{AuthEnable: &pb.AuthEnableRequest{}}
+		case n == 14:
+			r = &pb.InternalRaftRequest{AuthUserGrantRole: &pb.AuthUserGrantRoleRequest{User: "app", Role: "root"}}
+		}
+		r.Header = &pb.RequestHeader{Username: []string{"root", "root", "app", ""}[w.IntN(4)], AuthRevision: s.auth.Revision()}
+		if w.IntN(10) == 0 {
+			r.Header.AuthRevision--
+		}
+		s.apply(r)
+		all = append(all, r)
+	}
+	return all[w.IntN(len(all)):]
+}
+
+// TestLostChanges leaves out each kind of change in the db, and checks that the dry run, the salvage and the check of
+// status notice it.
+func TestLostChanges(t *testing.T) {
+	t.Parallel()
+	k1 := []byte("k1")
+	before := requests{
+		set("k1", "old"),
+		{LeaseGrant: &pb.LeaseGrantRequest{ID: 7, TTL: 60}},
+		{Put: &pb.PutRequest{Key: []byte("k2"), Lease: 7}},
+		{Compaction: &pb.CompactionRequest{Revision: 3}},
+	}
+	for name, change := range map[string]*pb.InternalRaftRequest{
+		"new key":      set("k3", "new"),
+		"same value":   set("k1", "old"),
+		"ignore value": {Put: &pb.PutRequest{Key: k1, IgnoreValue: true}},
+		"transaction":  swap(k1, 2, putOp(set("k1", "old").Put)),
+		"deletion":     swap(k1, 2, deleteOp(k1, nil)),
+		"range":        {DeleteRange: &pb.DeleteRangeRequest{Key: k1, RangeEnd: []byte("k3")}},
+		"grant":        {LeaseGrant: &pb.LeaseGrantRequest{ID: 8, TTL: 60}},
+		"revocation":   {LeaseRevoke: &pb.LeaseRevokeRequest{ID: 7}},
+	} {
+		for _, user := range []string{"", "root", "app"} {
+			if user == "app" && (change.LeaseGrant != nil || change.LeaseRevoke != nil) {
+				continue
+			}
+			t.Run(name+" by "+user, func(t *testing.T) {
+				dir := aged(t, 1, func(s *store) requests {
+					having(before, nil)(s)
+					if user != "" {
+						having(users(), nil)(s)
+					}
+					change.Header = &pb.RequestHeader{Username: user, AuthRevision: s.auth.Revision()}
+					return requests{before[3], change}
+				})
+				if r := examined(t, dir); r.Directories[0].Sound {
+					t.Errorf("the dry run finds no damage: %+v", r)
+				}
+				if _, err := fails(t, Config{Sources: sources(dir), Tail: TailInclude}, snapshot.ErrCorrupt); !hinted(err) {
+					t.Errorf("no hint: %v", err)
+				}
+				if err := logcheck.CheckDir(t.Context(), dir, ""); !errors.Is(err, snapshot.ErrCorrupt) {
+					t.Errorf("the check of status returns %v", err)
+				}
+			})
+		}
+	}
+}
+
+// TestWitnesses has a log of only conditional writes, the last of which differs from the db. That is only damage if
+// enough earlier ones fit.
+func TestWitnesses(t *testing.T) {
+	t.Parallel()
+	for fitting, sound := range map[int64]bool{3: true, 4: false} {
+		update := func(n int64, value string) requests {
+			return requests{swap([]byte("k"), n+2, putOp(set("k", value).Put))}
+		}
+		var updates requests
+		for n := range fitting {
+			updates = append(updates, update(n, fmt.Sprint(n))...)
+		}
+		applied := slices.Concat(requests{set("k", "")}, updates, update(fitting, "a"))
+		r := examined(t, aged(t, 1, having(applied, append(updates, update(fitting, "b")...))))
+		if r.Directories[0].Sound != sound || r.ComparedFrom != 0 {
+			t.Errorf("%d fitting writes: %+v", fitting, r)
+		}
+	}
+}
+
+// TestOverwrittenAfterItWasApplied has the log that --force-new-cluster of old versions leaves after a crash.
+func TestOverwrittenAfterItWasApplied(t *testing.T) {
+	t.Parallel()
+	all := requests{set("k", "1"), set("k", "2")}
+	dir := aged(t, 1, having(all, all), put(3, purged+2), state(3, purged+2))
+	kit.Must(t, logcheck.CheckDir(t.Context(), dir, ""))
+}
+
+// TestDatabasesDiffer damages a value that is older than all logs, in the member with the longest log.
+func TestDatabasesDiffer(t *testing.T) {
+	t.Parallel()
+	with := func(old string) func(*store) requests {
+		return having(requests{set("old", old), set("new", "x")}, requests{set("new", "x")})
+	}
+	damaged := aged(t, 1, with("wrong"), put(2, purged+2))
+	second, third := aged(t, 2, with("right")), aged(t, 3, with("right"))
+
+	r, path := salvaged(t, Config{Sources: sources(damaged, second, third)})
+	if d := r.Directories[0]; !d.Winner || !d.Vote || d.Sound || !r.Complete || r.EqualDBs != 2 || *r.Keys != 3 {
+		t.Errorf("three directories: %+v", r)
+	}
+	if got := keys(t, path); got["old"] != "right" || len(got) != 3 {
+		t.Errorf("the snapshot has %v", got)
+	}
+	if r := examined(t, damaged, second); r.Complete || !strings.Contains(fmt.Sprint(r.Notes), "differ at revision 3") {
+		t.Errorf("two directories: %+v", r)
+	}
+}
+
+// TestLogWithoutTheOldKeys has a db on which etcd has begun a new log. That log must not replace it.
+func TestLogWithoutTheOldKeys(t *testing.T) {
+	t.Parallel()
+	c := three(1, puts(2, 4, 5, 5)...)
+	c.applied, c.term, c.keys, c.skips = 5, 2, names(20), true
+	if r, err := fails(t, Config{Sources: sources(c.make(t)), Tail: TailInclude}, snapshot.ErrCorrupt); !hinted(err) {
+		t.Errorf("%v: %+v", err, r)
+	}
+}

@@ -1,0 +1,187 @@
+package salvage
+
+import (
+	"bytes"
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"io"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/membership"
+	"github.com/etcd-restore/etcd-restore/pkg/restore"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/sample"
+)
+
+// origins are the ways in which a member gets its first data.
+var origins = map[string]*restore.Config{
+	"new":                 nil,
+	"etcdutl":             nil,
+	"etcdutl, raised":     nil,
+	"restored":            {Bump: restore.Bump{Mode: restore.BumpBy}},
+	"restored, marked":    {Bump: restore.Bump{Mode: restore.BumpBy}, MarkCompacted: true},
+	"restored, raised":    {Bump: restore.Bump{Mode: restore.BumpAuto}, MarkCompacted: true},
+	"restored, compacted": {Bump: restore.Bump{Mode: restore.BumpShort}, MarkCompacted: true, Compact: true},
+}
+
+// TestLostWrites records the database of a real etcd after each commit. No such state may be refused. Then each page
+// that a commit has written gets its earlier content back, and the salvage must fail, or have exactly etcd's keys.
+func TestLostWrites(t *testing.T) {
+	t.Parallel()
+	type scene struct {
+		version etcdtest.Version
+		origin  string
+	}
+	var scenes []scene
+	for _, origin := range slices.Sorted(maps.Keys(origins)) {
+		for _, version := range etcdtest.Servers() {
+			scenes = append(scenes, scene{version, origin})
+		}
+	}
+	for _, s := range sample.Of(t, 7, scenes) {
+		t.Run(string(s.version)+" "+s.origin, func(t *testing.T) {
+			t.Parallel()
+			c := etcdtest.New(t, etcdtest.Config{Version: s.version})
+			c.Start(t)
+			if s.origin != "new" {
+				earlier := commits(t, c, 5)
+				c.Kill(t)
+				restoreAs(t, c, s.origin, earlier[len(earlier)-1])
+				c.Start(t)
+			}
+			loseWrites(t, c, commits(t, c, 16))
+		})
+	}
+}
+
+// restoreAs gives the only member of c a new directory with the content of db.
+func restoreAs(t *testing.T, c *etcdtest.Cluster, origin string, db []byte) {
+	t.Helper()
+	m, path, sum := c.Members[0], filepath.Join(t.TempDir(), "s.db"), sha256.Sum256(db)
+	overwrite(t, path, slices.Concat(db, sum[:]))
+	m.DataDir = filepath.Join(t.TempDir(), "restored")
+	if origins[origin] != nil {
+		cfg := *origins[origin]
+		cluster, err := membership.New(c.InitialCluster(), "t", nil)
+		kit.Must(t, err)
+		cfg.Path, cfg.Cluster, cfg.Targets = path, cluster, []restore.Target{{Member: m.Name, DataDir: m.DataDir}}
+		_, err = restore.Run(t.Context(), cfg)
+		kit.Must(t, err)
+		return
+	}
+	cmd := exec.CommandContext(t.Context(), etcdtest.Binary(t, etcdtest.V37, "etcdutl"), "snapshot", "restore", path,
+		"--data-dir", m.DataDir, "--name", m.Name, "--initial-cluster", c.InitialCluster(),
+		"--initial-advertise-peer-urls", m.PeerURL)
+	if strings.HasSuffix(origin, "raised") {
+		cmd.Args = append(cmd.Args, "--bump-revision=1000", "--mark-compacted")
+	}
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+}
+
+// commits sends random requests, and returns the content of the database after each of n commits.
+func commits(t *testing.T, c *etcdtest.Cluster, n int) (states [][]byte) {
+	t.Helper()
+	client := c.Client(t)
+	w := workload{Rand: sample.Rand(t), large: true, revisionOf: func(key []byte) int64 {
+		found, err := client.Get(t.Context(), string(key))
+		if kit.Must(t, err); len(found.Kvs) == 0 {
+			return 0
+		}
+		return found.Kvs[0].ModRevision
+	}}
+	next, compacts := []func() *pb.InternalRaftRequest{w.mixed, w.kubernetes}[w.IntN(2)], w.IntN(2) == 0
+	for range 40 + n {
+		send(t, client, next())
+	}
+	for i := range n {
+		for range 1 + w.IntN(4) {
+			send(t, client, next())
+		}
+		if compacts && i == n/2 {
+			_, err := client.Compact(t.Context(), c.Members[0].Revision(t)-w.Int64N(3), clientv3.WithCompactPhysical())
+			kit.Must(t, err)
+		}
+		stream, err := client.Snapshot(t.Context()) // it commits, and has all pages in their places
+		kit.Must(t, err)
+		db, err := io.ReadAll(stream)
+		kit.Must(t, errors.Join(err, stream.Close()))
+		states = append(states, db[:len(db)-snapshot.TrailerSize])
+	}
+	return states
+}
+
+// send sends a request, which may fail.
+func send(t *testing.T, client *clientv3.Client, r *pb.InternalRaftRequest) {
+	t.Helper()
+	kv, leases := pb.NewKVClient(client.ActiveConnection()), pb.NewLeaseClient(client.ActiveConnection())
+	if r.LeaseGrant != nil || r.LeaseRevoke != nil {
+		// etcd 3.4 only stores its consistent index with keys. A replay would repeat refused puts with the later leases.
+		send(t, client, set("index", rand.Text()))
+	}
+	switch {
+	case r.Put != nil:
+		_, _ = kv.Put(t.Context(), r.Put)
+	case r.DeleteRange != nil:
+		_, _ = kv.DeleteRange(t.Context(), r.DeleteRange)
+	case r.Txn != nil:
+		_, _ = kv.Txn(t.Context(), r.Txn)
+	case r.LeaseGrant != nil:
+		_, _ = leases.LeaseGrant(t.Context(), r.LeaseGrant)
+	default:
+		_, _ = leases.LeaseRevoke(t.Context(), r.LeaseRevoke)
+	}
+}
+
+// loseWrites kills the only member of c, and salvages its log with each of the states, intact and damaged.
+func loseWrites(t *testing.T, c *etcdtest.Cluster, states [][]byte) {
+	t.Helper()
+	dir, revision, want := c.Members[0].DataDir, c.Members[0].Revision(t), map[string]string{}
+	for _, kv := range c.Keys(t, 0) {
+		want[string(kv.Key)] = string(kv.Value)
+	}
+	c.Kill(t)
+	log, content := segment(t, dir, 0)
+	overwrite(t, log, content[:min(len(content), end(content)/4096*4096+64<<10)])
+	right := func(r *Report) bool { return r.Revision == revision && maps.Equal(keys(t, r.Path), want) }
+	page, trials, refused := os.Getpagesize(), 0, 0
+	for i, db := range states {
+		overwrite(t, datadir.DBPath(dir), db)
+		r, err := Run(t.Context(), Config{Sources: sources(dir), Output: filepath.Join(t.TempDir(), "s.db")})
+		if err != nil || !r.Directories[0].Sound || !right(r) {
+			t.Fatalf("the intact state %d is refused or changed: %v, %+v", i, err, r)
+		}
+		before := slices.Concat(states[max(0, i-1)], make([]byte, len(db)))
+		for at := 2 * page; at < len(db); at += page {
+			if bytes.Equal(db[at:at+page], before[at:at+page]) {
+				continue
+			}
+			trials++
+			overwrite(t, datadir.DBPath(dir), slices.Concat(db[:at], before[at:at+page], db[at+page:]))
+			r, err := Run(t.Context(), Config{Sources: sources(dir), Output: filepath.Join(t.TempDir(), "s.db")})
+			switch {
+			case errors.Is(err, snapshot.ErrCorrupt):
+				refused++
+			case err != nil:
+				t.Errorf("state %d, page %d: %v", i, at/page, err)
+			case !right(r):
+				t.Errorf("state %d, page %d: wrong keys, or revision %d instead of %d", i, at/page, r.Revision, revision)
+			}
+		}
+	}
+	t.Logf("%d lost writes, %d refused", trials, refused)
+}
