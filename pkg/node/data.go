@@ -15,6 +15,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logcheck"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/barrier"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
@@ -89,6 +90,27 @@ func (d *Data) read(ctx context.Context) {
 		d.Source, _ = evidence.FromRunning(ctx, d.Dir.Local, wal)
 	}
 	d.Source.Name = d.Dir.Path
+}
+
+// checkTimeout limits the check of a database, because an etcd that starts meanwhile waits for its end.
+const checkTimeout = 10 * time.Second
+
+// checkData returns the value of Data.CheckErr.
+func (l *inspector) checkData(ctx context.Context) error {
+	d := &l.facts.Data
+	switch {
+	case d.Err != nil, d.SourceErr != nil, d.Running:
+		return nil
+	case !l.cfg.CheckData:
+		return errors.New("only status checks it")
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	err := logcheck.CheckDir(ctx, d.Dir.Local, d.walDir())
+	if errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("the check takes more than %s", checkTimeout)
+	}
+	return err
 }
 
 // walDir returns the directory of the log, or "" if the log is in the data directory.

@@ -115,6 +115,10 @@ type Data struct {
 	// Source contains the readable part, or is empty.
 	Source    evidence.Source
 	SourceErr error
+
+	// CheckErr is the result of checking the complete database of a stopped member. It wraps snapshot.ErrCorrupt if
+	// the database is damaged. Any other error is the reason why that is not known.
+	CheckErr error
 }
 
 // Directory is a directory of the node.

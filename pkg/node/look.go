@@ -42,6 +42,8 @@ type Config struct {
 	Timeout time.Duration // for each request to a running program; default: DefaultTimeout
 	Now     time.Time     // default: the current time
 
+	CheckData bool // read the complete database of a stopped member, and compare it with its log
+
 	Member *podmember.Member // in a work pod: the member of a StatefulSet, which is inspected instead of a node
 }
 
@@ -53,6 +55,7 @@ func Look(ctx context.Context, cfg Config) *Facts {
 	} else {
 		l.inspect(ctx)
 	}
+	l.facts.Data.CheckErr = l.checkData(ctx)
 	return l.facts
 }
 

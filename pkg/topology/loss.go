@@ -109,7 +109,8 @@ func (c *ControlPlane) clock(t time.Time) string {
 type Salvage struct {
 	From     string   `json:"from"`     // node whose data to use
 	Nodes    []string `json:"nodes"`    // that were compared, including From
-	Complete bool     `json:"complete"` // nothing is lost
+	Majority bool     `json:"majority"` // the log of From has every acknowledged write
+	Complete bool     `json:"complete"` // nothing is lost: in addition, its database was checked
 	Running  bool     `json:"running"`  // From is still running, so the end of its log is unknown
 	Damaged  bool     `json:"damaged"`  // only part of its data can be read
 	Revision int64    `json:"revision"`
@@ -148,7 +149,8 @@ func (c *ControlPlane) Salvage() *Salvage {
 		}
 	}
 	compared := slices.DeleteFunc(append(running, stopped...), func(n *Node) bool { return n.Report.Data.Forgotten })
-	s.Complete = len(running) == 0 && !s.Damaged && len(compared) >= c.Verdict.Quorum
+	s.Majority = len(running) == 0 && !s.Damaged && len(compared) >= c.Verdict.Quorum
+	s.Complete = s.Majority && best.Report.Data.Unchecked == ""
 	return s
 }
 
@@ -165,6 +167,16 @@ func (r *Report) byRevision(other *Report) int {
 	return cmp.Or(cmp.Compare(r.Revision(), other.Revision()), cmp.Compare(r.Data.ConsistentIndex, other.Data.ConsistentIndex))
 }
 
+// dataClause returns what is known about the data of stopped members. intact is true if all of it was checked.
+func dataClause(stopped []*Node) (text string, intact bool) {
+	for _, n := range stopped {
+		if why := n.Report.Data.Unchecked; why != "" {
+			return fmt.Sprintf("the database of %s was not checked (%s)", n.Name, why), false
+		}
+	}
+	return plural(len(stopped), "its", "their") + " data is intact", true
+}
+
 func (c *ControlPlane) salvageClause() string {
 	s := c.Verdict.Salvage
 	if s == nil && len(c.hiddenNodes(true)) > 0 {
@@ -173,11 +185,15 @@ func (c *ControlPlane) salvageClause() string {
 		return "no member has readable data"
 	}
 	holds := fmt.Sprintf("%s has revision %d", s.From, s.Revision)
-	switch {
+	switch from := c.Node(s.From); {
+	case s.Damaged && from.Report.Data.Log != nil:
+		return holds + ", but its database is damaged: a salvage needs a log that reaches back to the creation of the cluster, or to a snapshot"
 	case s.Damaged:
 		return holds + ", but its data is damaged: a salvage recovers the readable part"
 	case s.Complete:
 		return fmt.Sprintf("%s, and a salvage of %s loses nothing", holds, enumerate(s.Nodes))
+	case s.Majority:
+		return fmt.Sprintf("%s, and its log has every acknowledged write; a salvage shows whether its database is damaged", holds)
 	}
 	var others []string
 	for i := range c.Nodes {
@@ -186,7 +202,7 @@ func (c *ControlPlane) salvageClause() string {
 		}
 	}
 	if len(others) == 0 { // some of these members are still running
-		return fmt.Sprintf("%s, and with all stopped, a salvage of %s loses nothing", holds, enumerate(s.Nodes))
+		return fmt.Sprintf("%s, and with all stopped, a salvage of %s gets every write, unless it finds damage", holds, enumerate(s.Nodes))
 	}
 	return fmt.Sprintf("%s, but a salvage of %s may lack writes that only %s had", holds, enumerate(s.Nodes), enumerate(others))
 }

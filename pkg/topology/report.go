@@ -23,6 +23,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
 )
 
@@ -165,9 +166,10 @@ type Data struct {
 	WALFreeUnknown bool `json:"walFreeUnknown,omitempty"` // the free space of WALPath is not known; otherwise, 0 bytes are a full disk
 
 	DatabaseError   string   `json:"databaseError,omitempty"`
-	Unread          bool     `json:"unread,omitempty"` // the operating system denied access, so the state of the data is unknown
-	Revision        int64    `json:"revision"`         // of the database
-	HighestRevision int64    `json:"highestRevision"`  // including the log; equal to Revision if etcd is running
+	Unread          bool     `json:"unread,omitempty"`    // the operating system denied access, so the state of the data is unknown
+	Unchecked       string   `json:"unchecked,omitempty"` // why the database of a stopped member was not checked completely
+	Revision        int64    `json:"revision"`            // of the database
+	HighestRevision int64    `json:"highestRevision"`     // including the log; equal to Revision if etcd is running
 	ConsistentIndex uint64   `json:"consistentIndex"`
 	MemberID        string   `json:"memberID,omitempty"`  // hexadecimal
 	ClusterID       string   `json:"clusterID,omitempty"` // hexadecimal
@@ -522,6 +524,11 @@ func dataOf(f *node.Facts) Data {
 	if d.Err == nil {
 		s.Mode = fmt.Sprintf("%04o", d.Dir.Mode)
 		s.DatabaseError = jsonfield.Error(d.SourceErr)
+	}
+	if errors.Is(d.CheckErr, snapshot.ErrCorrupt) {
+		s.DatabaseError = jsonfield.Error(d.CheckErr)
+	} else {
+		s.Unchecked = jsonfield.Error(d.CheckErr)
 	}
 	s.Unread = isSystemError(d.Err) || isSystemError(d.SourceErr)
 	s.Others = othersOf(d, d.Dir.Path)

@@ -134,7 +134,7 @@ func (c chooser) withoutQuorum() (*Plan, error) {
 		return nil, hint.New(ErrNoSource, "check the status: %s", c.status)
 	case s.Running:
 		return c.running(c.plane.Node(s.From))
-	case s.Complete:
+	case s.Majority:
 		p := c.stopped(c.plane.Node(s.From), "its log reaches furthest of a majority", cmp.Or(c.Tail, string(salvage.TailInclude)))
 		p.complete = p.Request.Tail == string(salvage.TailInclude)
 		return p, nil

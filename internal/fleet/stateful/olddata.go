@@ -68,7 +68,7 @@ func SaveOldData(ctx context.Context, f *fleet.Fleet, run, path string) error {
 		return cmp.Or(cmp.Compare(members(a.ClusterID), members(b.ClusterID)), cmp.Compare(a.LastTerm, b.LastTerm), cmp.Compare(a.LastIndex, b.LastIndex))
 	})
 	if n := members(best.ClusterID); n <= len(f.Set.Members)/2 {
-		f.Say("warning: only %d of %d members have intact old data, so it may lack the last writes", n, len(f.Set.Members))
+		f.Say("warning: only %d of %d members have readable old data, so it may lack the last writes", n, len(f.Set.Members))
 	}
 	f.Say("source: %s; its old log reaches furthest", best.pod.Name())
 	loan := f.NewLoan(best.pod)

@@ -254,6 +254,11 @@ func toOne() map[string]func(*topology.Input, int) {
 		"damaged":    report(Damaged),
 		"anew":       report(Anew),
 		"emptied":    report(func(r *topology.Report) { r.Health.Emptied = true }), // the keys were deleted with a client
+		"unchecked":  report(func(r *topology.Report) { r.Data.Unchecked = "the check takes more than 10s" }),
+		"bad page": report(func(r *topology.Report) {
+			Stopped(r, 4, 900)
+			r.Data.DatabaseError = "page 26: has the page number 0 in its header"
+		}),
 		"moved away": report(func(r *topology.Report) {
 			r.Data.Others = []topology.Found{{Path: "/var/lib/etcd.old", Revision: 48211, Written: Noon.Add(-time.Minute)}}
 		}),

@@ -164,7 +164,7 @@ func salvageFlags(plane *topology.ControlPlane) (flags string) {
 	if s == nil || s.Running && plane.Node(s.From).State != topology.Hanging { // an earlier step stops a hanging etcd
 		return ""
 	}
-	if !s.Complete {
+	if !s.Majority {
 		flags += " --tail include"
 	}
 	if s.Damaged {

@@ -55,7 +55,7 @@ degraded, down, unfinished or unknown.
 }
 
 func (o *NodeOptions) status(ctx context.Context) error {
-	facts, err := o.look(ctx)
+	facts, err := o.diagnose(ctx)
 	if err != nil {
 		return err
 	}
@@ -64,7 +64,18 @@ func (o *NodeOptions) status(ctx context.Context) error {
 
 // look returns the facts about the node. It returns an error if there is neither Kubernetes nor etcd.
 func (o *NodeOptions) look(ctx context.Context) (*node.Facts, error) {
-	facts := node.Look(ctx, o.Config())
+	return o.lookAt(ctx, o.Config())
+}
+
+// diagnose is like look, but also checks the complete database of a stopped member.
+func (o *NodeOptions) diagnose(ctx context.Context) (*node.Facts, error) {
+	cfg := o.Config()
+	cfg.CheckData = true
+	return o.lookAt(ctx, cfg)
+}
+
+func (o *NodeOptions) lookAt(ctx context.Context, cfg node.Config) (*node.Facts, error) {
+	facts := node.Look(ctx, cfg)
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -93,7 +104,7 @@ type Here struct {
 
 // Locate returns [nodeapi.ErrNoNode] on a machine without a control plane and without etcd.
 func Locate(ctx context.Context, o *NodeOptions) (Here, error) {
-	facts, err := o.look(ctx)
+	facts, err := o.diagnose(ctx)
 	if err != nil {
 		return Here{}, err
 	}
