@@ -405,7 +405,7 @@ func (r *undoReport) printNext(p *page.Page) {
 	default:
 		return
 	}
-	p.Section(title)
+	p.Section("%s", title)
 	for _, command := range r.Commands {
 		p.Command(command)
 	}
