@@ -29,9 +29,13 @@ func (d *Directory) stat() error {
 	if err := unix.Statfs(d.Local, &space); err != nil {
 		return err
 	}
+	d.setSpace(&space)
+	return nil
+}
+
+func (d *Directory) setSpace(space *unix.Statfs_t) {
 	d.Free, d.Unsized = int64(space.Bavail)*space.Frsize, space.Blocks == 0
 	d.NoFiles = space.Files > 0 && space.Ffree < filesToStart // some file systems have no limit
-	return nil
 }
 
 // isMountPoint uses the kernel's mount flag, because a bind mount can have the same device as its parent

@@ -93,6 +93,26 @@ func TestReadAhead(t *testing.T) {
 	}
 }
 
+// TestNoReadAheadOfLargeFile uses a sparse file that is just above a quarter of the memory.
+func TestNoReadAheadOfLargeFile(t *testing.T) {
+	t.Parallel()
+	var machine unix.Sysinfo_t
+	f, err := os.Create(filepath.Join(t.TempDir(), "db"))
+	if err == nil {
+		defer f.Close()
+		err = unix.Sysinfo(&machine)
+	}
+	if err == nil {
+		err = f.Truncate(int64(machine.Totalram)*int64(machine.Unit)/4 + 1)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if ReadAhead(t.Context(), f); inMemory(t, f) > 0 {
+		t.Error("the file was read")
+	}
+}
+
 // inMemory returns which fraction of a file is in the page cache (mincore(2)).
 func inMemory(t *testing.T, f *os.File) float64 {
 	t.Helper()
