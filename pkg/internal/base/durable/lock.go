@@ -14,6 +14,6 @@ func CheckUnlocked(f *os.File) error {
 	if err := LockShared(f); err != nil {
 		return err
 	}
-	unlock(f)
+	Unlock(f)
 	return nil
 }
