@@ -24,7 +24,8 @@ type Prune struct {
 // PruneHelp describes the command.
 const PruneHelp = `Delete the snapshots and changes of an archive that are not needed to restore
 any point in time of the last TIME. Without --yes, it only lists them. The last
-snapshot of every timeline is always kept, with its changes, whatever its age.
+snapshot of a timeline is kept with its changes, whatever its age, unless the
+timeline has only ended because of a compaction.
 Uploads that were never finished are deleted, too.
 
 With --keep-daily, --keep-weekly or --keep-monthly, the first snapshot of each
@@ -167,7 +168,7 @@ func (p Pruned) Words() string {
 	case what == nil && p.Unfinished > 0:
 		text.WriteString("Deleted them\n")
 	case what == nil:
-		text.WriteString("Nothing is outdated: the last snapshot of every timeline is always kept\n")
+		text.WriteString("Nothing is outdated: the newest snapshot is always kept\n")
 	case p.Deleted:
 		fmt.Fprintf(&text, "Deleted %s, %s\n", strings.Join(what, ", and "), output.Size(p.Size))
 	default:
