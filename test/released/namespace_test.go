@@ -175,7 +175,7 @@ func stream(w http.ResponseWriter, r *http.Request, cmd *exec.Cmd) {
 	if err != nil {
 		return
 	}
-	defer conn.Close()
+	defer func() { _ = conn.Close() }()
 	input, err := cmd.StdinPipe()
 	if err != nil {
 		return
