@@ -218,7 +218,7 @@ func TestDatabasesDiffer(t *testing.T) {
 	second, third := aged(t, 2, with("right")), aged(t, 3, with("right"))
 
 	r, path := salvaged(t, Config{Sources: sources(damaged, second, third)})
-	if d := r.Directories[0]; !d.Winner || !d.Vote || d.Sound || !r.Complete || r.EqualDBs != 2 || *r.Keys != 3 {
+	if d := r.Directories[0]; !d.Winner || !d.Vote || d.Sound || !r.Complete || r.EqualDBs != 2 || r.Keys != 3 {
 		t.Errorf("three directories: %+v", r)
 	}
 	if got := keys(t, path); got["old"] != "right" || len(got) != 3 {

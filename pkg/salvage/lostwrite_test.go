@@ -2,7 +2,6 @@ package salvage
 
 import (
 	"bytes"
-	"crypto/rand"
 	"crypto/sha256"
 	"errors"
 	"io"
@@ -131,7 +130,7 @@ func send(t *testing.T, client *clientv3.Client, r *pb.InternalRaftRequest) {
 	kv, leases := pb.NewKVClient(client.ActiveConnection()), pb.NewLeaseClient(client.ActiveConnection())
 	if r.LeaseGrant != nil || r.LeaseRevoke != nil {
 		// etcd 3.4 only stores its consistent index with keys. A replay would repeat refused puts with the later leases.
-		send(t, client, set("index", rand.Text()))
+		send(t, client, set("index", r.String()))
 	}
 	switch {
 	case r.Put != nil:

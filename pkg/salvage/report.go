@@ -35,7 +35,7 @@ type Report struct {
 	ComparedFrom int64 `json:"comparedFrom"`   // the values of the base from this revision on were compared with a log; 0: none
 	EqualDBs     int   `json:"equalDatabases"` // number of databases with the same keys at a common revision; 0: none were compared
 
-	Keys      *int     `json:"totalKey,omitempty"`        // number of keys in the snapshot; absent if none was written
+	Keys      int      `json:"totalKey,omitempty"`        // number of keys in the snapshot; absent if it has none, or was not written
 	Revision  int64    `json:"revision,omitempty"`        // of the snapshot
 	Compacted int64    `json:"compactRevision,omitempty"` // of the snapshot
 	Members   []Member `json:"members,omitempty"`         // of the old cluster, as listed in the snapshot

@@ -109,7 +109,7 @@ func (e *election) write(ctx context.Context, cfg Config, r *Report) error {
 		}
 		return explainReplay(err)
 	}
-	r.Notes, r.Keys = append(r.Notes, done.notes...), &done.keys
+	r.Notes, r.Keys = append(r.Notes, done.notes...), done.keys
 	if err := seal(ctx, out, r, cfg.Progress); err != nil {
 		return out.Explain(err)
 	}

@@ -101,7 +101,7 @@ func (r salvageReport) fields() (fields []output.Field) {
 	if r.Path != "" {
 		add("Path", r.Path)
 		add("Revision", r.Revision)
-		add("Keys", *r.Keys)
+		add("Keys", r.Keys)
 		fields = append(fields, output.Field{Name: "Size", Column: "size", Value: r.Size, Text: output.Size(r.Size)})
 		add("SHA256", r.SHA256)
 	}
@@ -159,7 +159,7 @@ func (r salvageReport) words() string {
 	var b strings.Builder
 	if r.Path != "" {
 		fmt.Fprintf(&b, "Salvaged into %s\n", r.Path)
-		fmt.Fprintf(&b, "revision %d, %s, %s\nsha256 %s\n\n", r.Revision, output.Count(*r.Keys, "key"), output.Size(r.Size), r.SHA256)
+		fmt.Fprintf(&b, "revision %d, %s, %s\nsha256 %s\n\n", r.Revision, output.Count(r.Keys, "key"), output.Size(r.Size), r.SHA256)
 	}
 	for _, d := range r.Directories {
 		mark := ""
