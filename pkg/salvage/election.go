@@ -247,7 +247,7 @@ func (e *election) missingDecision(cfg Config, r *Report) error {
 	switch r.Needs[0] {
 	case NeedBase:
 		return hint.New(fmt.Errorf("no database matches the log of %s: %w", e.winner.Dir, e.winner.dbErr),
-			"give the newest snapshot of this cluster; if the log reaches back to it, nothing is lost: %s", command)
+			"give a snapshot of this cluster that the log reaches back to: %s", command)
 	case NeedPartial:
 		return hint.New(e.partial(r), "add the directories of other members, or salvage only what can be read: %s", command)
 	}

@@ -48,9 +48,7 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 	if err := cmp.Or(e.checkUsable(), e.missingDecision(cfg, r)); err != nil {
 		return r, err
 	}
-	err = e.write(ctx, cfg, r)
-	r.Complete = r.Complete && err == nil
-	return r, err
+	return r, e.write(ctx, cfg, r)
 }
 
 // checkOutput returns an error if the output exists, or if it is inside a data directory, which must not
@@ -114,6 +112,7 @@ func (e *election) write(ctx context.Context, cfg Config, r *Report) error {
 		return out.Explain(err)
 	}
 	if err := e.checkRevision(r); err != nil {
+		r.Complete = false
 		return err
 	}
 	if err := ctx.Err(); err != nil { // after this, an interrupted salvage would leave a file

@@ -293,7 +293,7 @@ func withUsers(t *testing.T, file string) string {
 	return rewrite(t, file, true, func(tx *bbolt.Tx) error {
 		for _, name := range []string{schema.AuthUsersBucket, schema.AuthRolesBucket, schema.MembersRemovedBucket, schema.AlarmBucket} {
 			for i := range 200 {
-				key := fmt.Appendf(nil, "%016x", i)
+				key := fmt.Appendf(nil, "1%015x", i)
 				if name == schema.AlarmBucket {
 					key = []byte{8, byte(i + 1), 16, 1} // AlarmMember{MemberID, NOSPACE}
 					if i >= 127 {

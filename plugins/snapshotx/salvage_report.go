@@ -247,7 +247,7 @@ func verdict(r *salvage.Report) string {
 		claim = "Every acknowledged write " + is + " included:"
 	case r.V2Keys && r.AppliedIndex == r.LastIndex && r.Majority:
 		claim = "Every acknowledged write " + is + " included, except those of etcd's v2 API:"
-	case r.Majority && r.AppliedIndex < r.LastIndex:
+	case r.Majority && r.Tail == salvage.TailCommitted && r.Unproven > 0:
 		claim = "Every acknowledged write is in the directories, but some may be in the tail, which " + is + " left out:"
 	}
 	voters := output.Clean(strings.Join(voterLines(r), "; "))
