@@ -391,6 +391,8 @@ func Table() []Row {
 		{"test/bench/statefulset", []string{etcdtest, "test/e2e/etcdset", "test/e2e/lab"}, nil},
 		{"test/support/buckettest", []string{bucket, "test/support/kit"}, nil},
 		{"test/cmd/busy", nil, nil},
+		{"test/support/need", nil, nil},
+		{"test/cmd/tally", []string{"test/support/need"}, nil},
 		{"test/support/certtest", nil, nil},
 		{"test/connection", nil, nil},
 		{"test/cmd/demo", []string{etcdtest}, nil},
