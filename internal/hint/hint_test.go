@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 var errAny = errors.New("any")
@@ -28,6 +29,8 @@ func enter(t *testing.T, text string) string {
 
 func TestInUse(t *testing.T) {
 	t.Parallel()
+	need.Linux(t)
+	need.Program(t, "fuser")
 	file, err := os.Create(filepath.Join(t.TempDir(), "what's open"))
 	kit.Must(t, err)
 	defer file.Close()
@@ -38,9 +41,7 @@ func TestInUse(t *testing.T) {
 
 func TestNotSafe(t *testing.T) {
 	t.Parallel()
-	if os.Geteuid() != 0 {
-		t.Skip("needs root, because the command changes an owner")
-	}
+	need.Root(t)
 	path := filepath.Join(t.TempDir(), "a folder")
 	kit.Must(t, os.Mkdir(path, 0o700), os.Chmod(path, 0o777), os.Chown(path, 65534, 65534))
 	enter(t, hint.Of(hint.NotSafe(errAny, path)))

@@ -20,6 +20,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // service is a fake API server with the endpoints of the kubernetes Service, which can change.
@@ -196,6 +197,7 @@ func keys(t *testing.T, etcd *clientv3.Client) []string {
 
 func TestRemoveOrphans(t *testing.T) {
 	t.Parallel()
+	need.Linux(t) // for the address 127.0.0.2
 	a := newAuthority(t)
 	var s service
 	api := a.start(t, &s)

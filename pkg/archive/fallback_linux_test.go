@@ -1,29 +1,26 @@
 package archive_test
 
 import (
-	"os"
 	"syscall"
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // TestRoomForSnapshot fetches a large snapshot once, or twice if the directory for temporary files is small.
 //
 // Not parallel: it changes the environment.
 func TestRoomForSnapshot(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("SKIP small disk: needs root to mount a tmpfs")
-	}
+	need.Root(t)
 	s := newSource(t).days(1)
 	s.Put("large", noise(100<<10))
 	s.days(1)
 	for size, want := range map[string]int{"size=8m": 1, "size=1m": 2} {
 		disk := t.TempDir()
-		if err := syscall.Mount("tmpfs", disk, "tmpfs", 0, size); err != nil {
-			t.Skipf("SKIP small disk: mount: %v", err)
-		}
+		linux.Mount(t, "tmpfs", disk, "tmpfs", 0, size)
 		t.Setenv("TMPDIR", disk)
 		r, a := &requests{}, sized(s.store, s.Archive.Key, true)
 		a.Bucket = observed{s.store, "from", false, r}

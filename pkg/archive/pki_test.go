@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // pkiOf returns a version with one file that contains text.
@@ -76,6 +77,7 @@ func TestPKI(t *testing.T) {
 // TestPKIByHand reads a version without this program, as described in docs/archive-format.md.
 func TestPKIByHand(t *testing.T) {
 	t.Parallel()
+	need.Program(t, "zstd")
 	key := newKey(t)
 	v, files := pkiOf(t, noon(), "secret")
 	object, err := key.PackPKI(v, files)

@@ -12,20 +12,18 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
 // TestDiskIsFull fills the disk of the spool with another file. The archiver must continue without using the
 // remaining space. When it starts again, it must remove the files that a killed archiver has left.
 func TestDiskIsFull(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("SKIP full disk: needs root to mount a tmpfs")
-	}
+	need.Root(t)
 	t.Parallel()
 	disk := t.TempDir()
-	if err := syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=20m"); err != nil {
-		t.Skipf("SKIP full disk: mount: %v", err)
-	}
+	linux.Mount(t, "tmpfs", disk, "tmpfs", 0, "size=20m")
 	defer func() { kit.Must(t, syscall.Unmount(disk, 0)) }()
 	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37})
 	c.Start(t)

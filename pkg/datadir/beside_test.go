@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
 )
 
 func TestBeside(t *testing.T) {
@@ -63,9 +64,7 @@ func TestBeside(t *testing.T) {
 
 func TestBesideMountPoint(t *testing.T) {
 	t.Parallel()
-	if os.Geteuid() != 0 {
-		t.Skip("SKIP mount point: needs root to mount")
-	}
+	linux.NeedMounts(t)
 	for name, mount := range map[string]func(dir string) error{
 		"a file system": func(dir string) error { return unix.Mount("tmpfs", dir, "tmpfs", 0, "size=1m") },
 		"a bind mount": func(dir string) error { // on the same device as its parent directory

@@ -17,6 +17,8 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // fingerprint returns everything about the files in dir that reading must not change.
@@ -206,7 +208,7 @@ func asNobody(f func() error) error {
 	go func() {
 		runtime.LockOSThread() // never unlock it, so that the thread ends with the goroutine
 		if os.Geteuid() == 0 {
-			if err := unix.Setfsuid(65534); err != nil {
+			if err := linux.SetFileUser(65534); err != nil {
 				result <- err
 				return
 			}
@@ -281,6 +283,7 @@ func TestDBFor(t *testing.T) {
 // another db.
 func TestOpenLogInUse(t *testing.T) {
 	t.Parallel()
+	need.Linux(t)
 	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37})
 	c.Start(t)
 	running, copied := c.Members[0].DataDir, dataDir(t)

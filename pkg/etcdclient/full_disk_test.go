@@ -11,18 +11,16 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // TestDiskFillsUpInTheMiddle fills the disk after the save has checked the free space.
 func TestDiskFillsUpInTheMiddle(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("SKIP full disk: needs root to mount a tmpfs")
-	}
+	need.Root(t)
 	t.Parallel()
 	dir := t.TempDir()
-	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=2m"); err != nil {
-		t.Skipf("SKIP full disk: mount: %v", err)
-	}
+	linux.Mount(t, "tmpfs", dir, "tmpfs", 0, "size=2m")
 	defer func() {
 		if err := syscall.Unmount(dir, 0); err != nil {
 			t.Error(err)

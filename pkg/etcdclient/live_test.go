@@ -17,6 +17,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // eachVersion runs f as a parallel subtest for every supported etcd.
@@ -184,10 +186,9 @@ func TestMemberDiesInTheMiddle(t *testing.T) {
 // argument.
 func processOf(t *testing.T, m *etcdtest.Member) *os.Process {
 	t.Helper()
+	need.Linux(t)
 	lines, err := filepath.Glob("/proc/[0-9]*/cmdline")
-	if err != nil || len(lines) == 0 {
-		t.Skip("SKIP no /proc to find a process in")
-	}
+	kit.Must(t, err)
 	for _, file := range lines {
 		line, _ := os.ReadFile(file) // a process may be gone by now
 		if bytes.Contains(line, []byte("\x00"+m.DataDir+"\x00")) {

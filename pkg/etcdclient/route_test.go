@@ -17,7 +17,7 @@ func TestProxy(t *testing.T) {
 	t.Parallel()
 	endpoint := os.Getenv("TEST_BEHIND_PROXY")
 	if endpoint == "" {
-		cluster := etcdtest.New(t, etcdtest.Config{Version: etcdtest.Servers()[0]})
+		cluster := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37})
 		cluster.Start(t)
 		endpoint = strings.Replace(cluster.Endpoints()[0], "127.0.0.1", "0.0.0.0", 1) // also this machine, but Go uses proxies for it
 		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestProxy$")

@@ -17,6 +17,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // names returns the names of the files in a directory.
@@ -144,9 +145,7 @@ func TestSaveToImpossiblePlaces(t *testing.T) {
 		"a device":   {func(*testing.T, string) string { return "/dev/null" }, newfile.ErrTarget},
 		"an FD path": {func(*testing.T, string) string { return "/dev/stdout" }, newfile.ErrTarget},
 		"a read-only file system": {func(t *testing.T, _ string) string {
-			if _, err := os.Stat("/proc/sys/kernel"); err != nil {
-				t.Skip("SKIP no /proc")
-			}
+			need.Linux(t)
 			return "/proc/sys/kernel/s.db"
 		}, nil},
 	} {

@@ -19,6 +19,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/certtest"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 var yesterday, tomorrow = time.Now().AddDate(0, 0, -1), time.Now().AddDate(0, 0, 1)
@@ -147,6 +148,7 @@ func TestWhoIsNotTrusted(t *testing.T) {
 
 func TestUnfitServerCertificate(t *testing.T) {
 	t.Parallel()
+	need.Linux(t) // for the address 127.0.0.2
 	for name, tc := range map[string]struct {
 		host  string
 		until time.Time

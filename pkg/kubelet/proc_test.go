@@ -15,6 +15,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // asKubelet is the variable with which the test binary only waits for SIGTERM.
@@ -182,6 +183,7 @@ func TestStartTime(t *testing.T) {
 // TestRealProcess finds and ends a process named kubelet in the kernel's own /proc.
 func TestRealProcess(t *testing.T) {
 	t.Parallel()
+	need.Linux(t)
 	p, begun := proc(t.TempDir()), time.Now()
 	for _, name := range []string{"self", "uptime"} {
 		p.link(t, name, "/proc/"+name)

@@ -3,21 +3,19 @@ package newfile_test
 import (
 	"os"
 	"path/filepath"
-	"runtime"
 	"sync"
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // TestRemovesLeftovers checks that Create removes the part of a killed process, but neither a part that is in
 // use nor files with similar names.
 func TestRemovesLeftovers(t *testing.T) {
 	t.Parallel()
-	if runtime.GOOS != "linux" {
-		t.Skip("SKIP: only Linux has the locks that show which parts are in use")
-	}
+	need.Linux(t)
 	path := filepath.Join(t.TempDir(), "snapshot.db")
 	alive, err := newfile.Create(path)
 	kit.Must(t, err)

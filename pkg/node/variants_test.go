@@ -22,6 +22,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
@@ -96,7 +97,7 @@ func (v variant) start(t *testing.T, program string) (s *started) {
 	for name, value := range v.env {
 		cmd.Env = append(cmd.Env, name+"="+here(value))
 	}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = linux.DiesWithParent(syscall.SysProcAttr{})
 	out, err := cmd.StderrPipe()
 	kit.Must(t, err, cmd.Start())
 	cert := ""

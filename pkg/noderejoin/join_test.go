@@ -23,6 +23,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/kubelettest"
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
 )
 
 // A running member may only be replaced if the other members have a quorum without it.
@@ -149,7 +150,7 @@ func (m *machine) startProcess(t *testing.T, e *etcdtest.Member, state string) {
 		"--listen-peer-urls", e.PeerURL, "--initial-advertise-peer-urls", e.PeerURL,
 		"--initial-cluster", initial, "--initial-cluster-state", state)
 	cmd.Stdout, cmd.Stderr = log, log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = linux.DiesWithParent(syscall.SysProcAttr{})
 	kit.Must(t, cmd.Start())
 	t.Cleanup(func() {
 		_ = cmd.Process.Kill()

@@ -22,6 +22,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/kubelettest"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // The runtime and the lock of the database prove that the old etcd has stopped (I6). Its data proves that
@@ -72,6 +73,7 @@ func TestProve(t *testing.T) {
 // The command in the hint finds the process that has the old data open.
 func TestFindsProcess(t *testing.T) {
 	t.Parallel()
+	need.Program(t, "fuser")
 	w := newWorld(t, "kubeadm-1.37.yaml", single)
 	m := bare(w.plan(t, ModeManifest))
 	f, err := os.OpenFile(datadir.DBPath(m.Part.OldData), os.O_RDWR, 0)

@@ -12,6 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/test/support/encryptiontest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
 )
 
 func TestEtcdManifest(t *testing.T) {
@@ -134,29 +135,27 @@ func TestManifestParking(t *testing.T) {
 		"relative":                      {change: parking("parked"), want: fails("is not a place to keep manifests")},
 		"below a file":                  {change: parking("/root/snapshot.db/parked"), want: fails("snapshot.db")},
 		"the directory of manifests cannot be read": {change: fact(func(f *node.Facts) { f.Manifests.Err = errors.New("gone") }), want: skips("ManifestFolder"), also: []string{"ManifestFolder", "EncryptionConfig", "KubernetesVersion", "Encryption"}},
-	}
-	if os.Geteuid() == 0 {
-		cases["another file system"] = wrong{
+		"another file system": {
 			change: func(t *testing.T, w *world) {
 				mount(t, w, "/mnt", "tmpfs", "tmpfs", 0)
 				w.request.Parking = "/mnt/parked"
 			},
 			want: fails("on different mounts"),
-		}
-		cases["another mount of the same file system"] = wrong{
+		},
+		"another mount of the same file system": {
 			change: func(t *testing.T, w *world) {
-				mount(t, w, "/mnt", w.node.Path("/root"), "", unix.MS_BIND)
+				mount(t, w, "/mnt", w.node.Path("/root"), "", linux.Bind)
 				w.request.Parking = "/mnt/parked"
 			},
 			want: fails("on different mounts"),
-		}
-		cases["read-only"] = wrong{
+		},
+		"read-only": {
 			change: func(t *testing.T, w *world) {
-				mount(t, w, "/etc/kubernetes", w.node.Path("/etc/kubernetes"), "", unix.MS_BIND)
-				kit.Must(t, unix.Mount("", w.node.Path("/etc/kubernetes"), "", unix.MS_BIND|unix.MS_REMOUNT|unix.MS_RDONLY, ""))
+				mount(t, w, "/etc/kubernetes", w.node.Path("/etc/kubernetes"), "", linux.Bind)
+				linux.Mount(t, "", w.node.Path("/etc/kubernetes"), "", linux.Bind|linux.Remount|linux.ReadOnly, "")
 			},
 			want: fails("mounted read-only"),
-		}
+		},
 	}
 	try(t, "ManifestParking", cases)
 }
@@ -165,9 +164,9 @@ func TestManifestParking(t *testing.T) {
 func mount(t *testing.T, w *world, on, source, kind string, flags uintptr) {
 	t.Helper()
 	w.mkdir(t, on)
-	kit.Must(t, unix.Mount(source, w.node.Path(on), kind, flags, ""))
+	linux.Mount(t, source, w.node.Path(on), kind, flags, "")
 	t.Cleanup(func() {
-		if err := unix.Unmount(w.node.Path(on), unix.MNT_DETACH); err != nil {
+		if err := unix.Unmount(w.node.Path(on), linux.Detach); err != nil {
 			t.Error(err)
 		}
 	})

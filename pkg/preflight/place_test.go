@@ -15,6 +15,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 func TestTargetAvailable(t *testing.T) {
@@ -28,25 +30,21 @@ func TestTargetAvailable(t *testing.T) {
 		},
 		"a file above": {change: asked(func(r *preflight.Request) { r.DataDir = "/var/lib/kubelet/config.yaml/b" }), want: fails("not a directory"), also: []string{"SameFilesystem", "FreeSpace"}},
 		"no directory": {change: asked(func(r *preflight.Request) { r.DataDir = "" }), want: skips("EtcdStorage"), also: []string{"SameFilesystem", "FreeSpace"}},
-	}
-	if os.Geteuid() == 0 {
-		cases["read-only"] = wrong{
+		"read-only": {
 			change: func(t *testing.T, w *world) {
-				mount(t, w, "/srv", w.node.Path("/root"), "", unix.MS_BIND)
-				kit.Must(t, unix.Mount("", w.node.Path("/srv"), "", unix.MS_BIND|unix.MS_REMOUNT|unix.MS_RDONLY, ""))
+				mount(t, w, "/srv", w.node.Path("/root"), "", linux.Bind)
+				linux.Mount(t, "", w.node.Path("/srv"), "", linux.Bind|linux.Remount|linux.ReadOnly, "")
 				w.request.DataDir = "/srv/etcd"
 			},
 			want: fails("mounted read-only"),
-		}
+		},
 	}
 	try(t, "TargetAvailable", cases)
 }
 
 func TestSameFilesystem(t *testing.T) {
 	t.Parallel()
-	if os.Geteuid() != 0 {
-		t.Skip("SKIP file systems: needs root to mount them")
-	}
+	need.Root(t)
 	try(t, "SameFilesystem", map[string]wrong{
 		"another": {
 			change: func(t *testing.T, w *world) {
@@ -70,12 +68,12 @@ func TestSameFilesystem(t *testing.T) {
 			w.request.DataDir = "/var/lib/etcd/restored-x"
 		}},
 		"the same, mounted twice": {change: func(t *testing.T, w *world) {
-			mount(t, w, "/mnt", w.node.Path("/var/lib"), "", unix.MS_BIND)
+			mount(t, w, "/mnt", w.node.Path("/var/lib"), "", linux.Bind)
 			w.request.DataDir = "/mnt/etcd-restored-x"
 		}},
 		"the same, mounted twice, to be exchanged": {
 			change: func(t *testing.T, w *world) {
-				mount(t, w, "/mnt", w.node.Path("/var/lib"), "", unix.MS_BIND)
+				mount(t, w, "/mnt", w.node.Path("/var/lib"), "", linux.Bind)
 				w.request.DataDir, w.request.Swap = "/mnt/etcd-restored-x", true
 			},
 			want: fails("on different mounts"),
@@ -85,14 +83,12 @@ func TestSameFilesystem(t *testing.T) {
 
 func TestFreeSpace(t *testing.T) {
 	t.Parallel()
-	if os.Geteuid() != 0 {
-		t.Skip("SKIP free space: needs root to mount a small file system")
-	}
+	need.Root(t)
 	small := func(size string, then func(*testing.T, *world)) func(*testing.T, *world) {
 		return func(t *testing.T, w *world) {
 			w.mkdir(t, "/mnt")
-			kit.Must(t, unix.Mount("tmpfs", w.node.Path("/mnt"), "tmpfs", 0, "size="+size))
-			t.Cleanup(func() { kit.Must(t, unix.Unmount(w.node.Path("/mnt"), unix.MNT_DETACH)) })
+			linux.Mount(t, "tmpfs", w.node.Path("/mnt"), "tmpfs", 0, "size="+size)
+			t.Cleanup(func() { kit.Must(t, unix.Unmount(w.node.Path("/mnt"), linux.Detach)) })
 			then(t, w)
 		}
 	}
@@ -115,12 +111,9 @@ func TestFreeSpace(t *testing.T) {
 // snapshot does not share blocks with the database.
 func TestFreeSpaceWithSharedBlocks(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("SKIP shared blocks: not with -short")
-	}
-	if _, err := exec.LookPath("mkfs.xfs"); err != nil || os.Geteuid() != 0 {
-		t.Skip("SKIP shared blocks: needs root and mkfs.xfs")
-	}
+	need.Long(t)
+	linux.NeedMounts(t)
+	need.Program(t, "mkfs.xfs", "mount")
 	on := func(then func(*testing.T, *world)) func(*testing.T, *world) {
 		return func(t *testing.T, w *world) {
 			image, dir := w.node.Path("/image"), w.node.Path("/mnt")
@@ -129,7 +122,7 @@ func TestFreeSpaceWithSharedBlocks(t *testing.T) {
 			kit.Must(t, os.Truncate(image, 400<<20))
 			run(t, "mkfs.xfs", "-q", "-m", "reflink=1", image)
 			run(t, "mount", "-o", "loop", image, dir)
-			t.Cleanup(func() { kit.Must(t, unix.Unmount(dir, unix.MNT_DETACH)) })
+			t.Cleanup(func() { kit.Must(t, unix.Unmount(dir, linux.Detach)) })
 			kit.Must(t, fixture.Write(w.snapshot, fixture.Options{Keys: 60, Bytes: 8 << 20, UID: uid}))
 			then(t, w)
 			text, err := os.ReadFile(w.snapshot) // no file is deleted there, because that would free space later
@@ -158,7 +151,7 @@ func leave(t *testing.T, dir string, free int64) {
 	f, err := os.Create(filepath.Join(dir, "filler"))
 	kit.Must(t, err)
 	defer f.Close()
-	kit.Must(t, unix.Fallocate(int(f.Fd()), 0, 0, now-free))
+	kit.Must(t, linux.Allocate(f, 0, now-free))
 }
 
 func compress(t *testing.T, path string) {

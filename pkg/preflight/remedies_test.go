@@ -10,12 +10,12 @@ import (
 	"strings"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // TestRemedies runs the commands in the hints of the checks, after which the checks find nothing. Hints
@@ -35,17 +35,12 @@ func TestRemedies(t *testing.T) {
 		"a link in the way":   {"ManifestFolder", link},
 		"a note":              {"ManifestFolder", func(t *testing.T, w *world) { w.write(t, manifests+"my notes", "remember") }},
 		"the target is there": {"TargetAvailable", func(t *testing.T, w *world) { w.mkdir(t, w.request.DataDir) }},
-	}
-	if os.Geteuid() == 0 {
-		cases["read-only"] = struct {
-			check  string
-			change func(*testing.T, *world)
-		}{"TargetAvailable", func(t *testing.T, w *world) {
+		"read-only": {"TargetAvailable", func(t *testing.T, w *world) {
 			mount(t, w, "/srv", "tmpfs", "tmpfs", 0)
 			w.mkdir(t, "/srv/a disk")
 			w.request.DataDir = "/srv/a disk/etcd"
-			kit.Must(t, unix.Mount("", w.node.Path("/srv"), "", unix.MS_REMOUNT|unix.MS_RDONLY, "")) // as after a disk error
-		}}
+			linux.Mount(t, "", w.node.Path("/srv"), "", linux.Remount|linux.ReadOnly, "") // as after a disk error
+		}},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -83,6 +78,7 @@ func TestQuotaRemedy(t *testing.T) {
 // the runs.
 func TestFindsProcess(t *testing.T) {
 	t.Parallel()
+	need.Program(t, "fuser")
 	w := newWorld(t, "kubeadm-1.37.yaml")
 	w.mkdir(t, filepath.Dir(node.DefaultRuns))
 	folder, err := journal.Open(w.node.Path(node.DefaultRuns), journal.Options{})

@@ -17,6 +17,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/rendezvous"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 func TestAsk(t *testing.T) {
@@ -130,6 +131,7 @@ func TestUnusableFiles(t *testing.T) {
 
 func TestUntrusted(t *testing.T) {
 	t.Parallel()
+	need.Linux(t) // for the address 127.0.0.2
 	certs, others := etcdtest.NewTLS(t), etcdtest.NewTLS(t)
 	n := start(t, certs, "127.0.0.1:0", "cp1")
 	elsewhere := start(t, certs, "127.0.0.2:0", "cp2") // its certificate does not contain this address

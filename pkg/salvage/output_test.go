@@ -15,6 +15,8 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // TestOutput checks that an existing file is not replaced, and that missing directories are not created.
@@ -122,9 +124,7 @@ func TestInterrupted(t *testing.T) {
 // TestFullDisk checks that a full disk is an error while the db is copied, and while etcd's packages write to
 // it, although these would end the process.
 func TestFullDisk(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("SKIP full disk: needs root to mount a tmpfs")
-	}
+	need.Root(t)
 	t.Parallel()
 	c := three(1)
 	for i := range uint64(60) { // 6 MB that are only in the log, while the db has 100 KB
@@ -136,13 +136,11 @@ func TestFullDisk(t *testing.T) {
 		t.Run(size, func(t *testing.T) {
 			t.Parallel()
 			small := t.TempDir()
-			if err := unix.Mount("tmpfs", small, "tmpfs", 0, "size="+size); err != nil {
-				t.Skipf("SKIP full disk: mount: %v", err)
-			}
+			linux.Mount(t, "tmpfs", small, "tmpfs", 0, "size="+size)
 			// A goroutine of etcd's packages may still have the removed file open, because it was ended in
 			// the middle of its work.
 			defer func() {
-				if err := unix.Unmount(small, unix.MNT_DETACH); err != nil {
+				if err := unix.Unmount(small, linux.Detach); err != nil {
 					t.Error(err)
 				}
 			}()

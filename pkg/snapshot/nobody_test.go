@@ -1,5 +1,3 @@
-//go:build linux
-
 package snapshot_test
 
 import (
@@ -7,7 +5,7 @@ import (
 	"runtime"
 	"testing"
 
-	"golang.org/x/sys/unix"
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
 )
 
 // asNobody runs fn as a user without the privileges of root, so that file modes have an effect.
@@ -22,7 +20,7 @@ func asNobody(t *testing.T, fn func()) {
 	go func() { // do not unlock the thread: it has another user now, and ends with this goroutine
 		defer close(done)
 		runtime.LockOSThread()
-		if err := unix.Setfsuid(nobody); err != nil {
+		if err := linux.SetFileUser(nobody); err != nil {
 			t.Error(err)
 			return
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // explained checks that err is of the given kind, names the file and has a hint.
@@ -104,6 +105,7 @@ func TestOpenRefuses(t *testing.T) {
 // TestOpenSpecialFiles checks that Open returns an error for everything but regular files, and never blocks.
 func TestOpenSpecialFiles(t *testing.T) {
 	t.Parallel()
+	need.Linux(t)
 	dir := t.TempDir()
 	fifo, socket := filepath.Join(dir, "fifo"), filepath.Join(dir, "socket")
 	if err := syscall.Mkfifo(fifo, 0o600); err != nil {

@@ -23,6 +23,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // TestMain also runs the program itself, for tests that start it through a transport or as a job.
@@ -40,6 +41,7 @@ func TestMain(m *testing.M) {
 
 func thisNode(t *testing.T) transport.Node {
 	t.Helper()
+	need.Linux(t)
 	program, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

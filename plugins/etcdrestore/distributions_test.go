@@ -20,6 +20,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/nodetest"
 )
 
@@ -27,9 +28,7 @@ import (
 // (ETCDConfig.ToConfigFile), and writes an object.
 func startRancher(t *testing.T, n *nodetest.Node, program string) {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("needs root")
-	}
+	need.Root(t)
 	dir := "/var/lib/rancher/" + program + "/server"
 	ca, cert, data, file := dir+"/tls/etcd/server-ca", dir+"/tls/etcd/server-client", dir+"/db/etcd", "/usr/local/bin/"+program
 	certs := etcdtest.NewTLS(t)

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/schematest"
 )
 
@@ -25,6 +26,9 @@ type transcript struct {
 
 func run(t *testing.T, args ...string) transcript {
 	t.Helper()
+	if len(args) > 0 && args[0] == "node" {
+		need.Linux(t)
+	}
 	var out, stderr bytes.Buffer
 	code := etcdrestore.Run(t.Context(), etcdrestore.Streams{In: strings.NewReader(""), Out: &out, ErrOut: &stderr}, args)
 	requireSchema(t, out.String())

@@ -8,11 +8,13 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/plugins/snapshotx"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // TestWrongURL checks that both programs refuse an unknown URL wherever they take a snapshot or an archive.
 func TestWrongURL(t *testing.T) {
 	t.Parallel()
+	need.Linux(t) // for the commands below node
 	file, _ := shop(t)
 	for _, url := range []string{"ftp://127.0.0.1:1/y", "ftp://me:hunter2@127.0.0.1:1/y@rev:5"} {
 		expand := strings.NewReplacer("URL", url, "FILE", file, "NEW", filepath.Join(t.TempDir(), "new")).Replace

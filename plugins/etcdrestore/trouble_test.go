@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -25,6 +26,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/snapshotx"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/s3test"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
@@ -85,6 +88,7 @@ func readers(url, key string) (all []reader) {
 				all = append(all, reader{p, append(append(path[:len(path):len(path)], args...), "--archive-key", key, "--progress=none")})
 			}
 			switch name := cmd.Name(); {
+			case runtime.GOOS != "linux" && len(path) > 0 && path[0] == "node": // nodes run Linux
 			case name == "ready": // it asks the nodes first, and an error of the store is one of its answers
 			case name == "get":
 				add(url, "configmaps", "-A")
@@ -222,13 +226,11 @@ func TestTroubleIsNoDamage(t *testing.T) {
 		}
 	})
 	t.Run("full", func(t *testing.T) {
-		if os.Getuid() != 0 {
-			t.Skip("SKIP a full TMPDIR: it needs root to be mounted")
-		}
+		need.Root(t)
 		tmp := t.TempDir()
 		for _, r := range readers(dir, key) {
 			for _, pages := range sample.Of(t, 15, sample.Numbers(1, 40)) {
-				kit.Must(t, unix.Mount("tmpfs", tmp, "tmpfs", 0, fmt.Sprintf("size=%d", pages*os.Getpagesize())))
+				linux.Mount(t, "tmpfs", tmp, "tmpfs", 0, fmt.Sprintf("size=%d", pages*os.Getpagesize()))
 				intact := r.try(t)
 				t.Setenv("TMPDIR", tmp)
 				got := r.try(t)
@@ -240,6 +242,7 @@ func TestTroubleIsNoDamage(t *testing.T) {
 		}
 	})
 	t.Run("too many open files", func(t *testing.T) {
+		need.Linux(t)
 		var limit unix.Rlimit
 		kit.Must(t, unix.Getrlimit(unix.RLIMIT_NOFILE, &limit))
 		open, err := os.ReadDir("/proc/self/fd")

@@ -19,6 +19,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/test/support/fleettest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
 
@@ -60,6 +61,8 @@ func TestUnknownNames(t *testing.T) {
 // TestUnusableSSHConfig checks that a mistake on this machine is not reported as a state of the nodes.
 func TestUnusableSSHConfig(t *testing.T) {
 	t.Parallel()
+	need.Linux(t) // elsewhere, this program cannot be copied to a node
+	need.Program(t, "ssh")
 	dir := t.TempDir()
 	kit.Must(t, os.WriteFile(filepath.Join(dir, "invalid"), []byte("Hots cp1\n"), 0o600))
 	for _, file := range []string{"missing", "invalid"} {

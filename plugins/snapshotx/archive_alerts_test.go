@@ -11,6 +11,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/archivejobs"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 const (
@@ -21,9 +22,7 @@ const (
 // TestAlerts lets promtool check the rules, and evaluate them with the series in testdata.
 func TestAlerts(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("promtool"); err != nil {
-		t.Skip("SKIP alerts: promtool is not installed (.ci/packages)")
-	}
+	need.Program(t, "promtool")
 	for _, args := range [][]string{{"check", "rules", alertRules}, {"test", "rules", alertCases}} {
 		if out, err := exec.CommandContext(t.Context(), "promtool", args...).CombinedOutput(); err != nil {
 			t.Errorf("promtool %v: %v\n%s", args, err, out)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // situation is a command line that prints a hint.
@@ -20,6 +21,7 @@ type situation struct {
 	line  string // fails or warns, with a hint
 	fill  string // values for placeholders in the hint: WORD=value, separated by spaces
 	then  string // succeeds after the hint was followed; default: line
+	needs string // programs that may not be installed, separated by spaces
 }
 
 // situations contains a case for every command in a hint of save, status, verify, restore and salvage.
@@ -43,11 +45,11 @@ func situations() map[string]situation {
 		"status of a misspelled name": {given: moved + "true", line: "etcdctl-snapshot-x status s.bd", then: "etcdctl-snapshot-x status s.db"},
 		"status below a file":         {given: moved + "true", line: "etcdctl-snapshot-x status s.db/s.db", then: "etcdctl-snapshot-x status s.db"},
 		"hashkv of the past":          {line: "etcdctl-snapshot-x hashkv $SNAPSHOT --rev 1", then: "etcdctl-snapshot-x hashkv $SNAPSHOT --rev 125"},
-		"a zip file":                  {given: moved + "zip -qm s.zip s.db", line: "etcdctl-snapshot-x status s.zip", then: "etcdctl-snapshot-x status s.db"},
+		"a zip file":                  {needs: "zip unzip", given: moved + "zip -qm s.zip s.db", line: "etcdctl-snapshot-x status s.zip", then: "etcdctl-snapshot-x status s.db"},
 		"a tar file":                  {given: moved + "tar -cf s.tar --remove-files s.db", line: "etcdctl-snapshot-x verify s.tar", then: "etcdctl-snapshot-x verify s.db"},
 		"a compressed tar file":       {given: moved + "tar -czf s.tgz --remove-files s.db", line: "etcdctl-snapshot-x restore s.tgz", then: "etcdctl-snapshot-x restore s.db"},
 		"a tar file without a name":   {given: moved + "tar -cf s.tar --remove-files s.db", line: "etcdctl-snapshot-x status - <s.tar", fill: "FILE=s.tar", then: "etcdctl-snapshot-x status s.db"},
-		"a file that takes memory":    {given: "cat $SNAPSHOT | zstd -q --long=27 >s.db.zst", line: "etcdctl-snapshot-x status s.db.zst", then: "etcdctl-snapshot-x status s.db"},
+		"a file that takes memory":    {needs: "zstd", given: "cat $SNAPSHOT | zstd -q --long=27 >s.db.zst", line: "etcdctl-snapshot-x status s.db.zst", then: "etcdctl-snapshot-x status s.db"},
 		"half a file":                 {given: "head -c 100000 $SNAPSHOT >s.db && " + three, line: "etcdctl-snapshot-x verify s.db", then: "etcdctl-snapshot-x salvage m1.etcd m2.etcd -o new.db"},
 		"a moment not archived":       {line: "etcdctl-snapshot-x status $ARCHIVE@rev:99", then: "etcdctl-snapshot-x status $ARCHIVE@rev:13"},
 		"no archive":                  {line: "etcdctl-snapshot-x status file://$PWD", then: "etcdctl-snapshot-x status file://$ARCHIVE"},
@@ -83,6 +85,7 @@ func testedElsewhere() map[string]string {
 // failed command line.
 func TestHints(t *testing.T) {
 	t.Parallel()
+	need.Linux(t) // the situations use flags of GNU's programs
 	etcd := startMember(t, etcdtest.Config{Version: etcdtest.V37})
 	archive, err := filepath.Abs(archived)
 	kit.Must(t, err)
@@ -91,6 +94,9 @@ func TestHints(t *testing.T) {
 		"SNAPSHOT="+kubernetesSnapshot(t), "ETCD="+etcd.Members[0].DataDir, "ETCDCTL_ENDPOINTS="+etcd.Endpoints()[0],
 		"ARCHIVE="+archive, "ETCDCTL_ARCHIVE_KEY="+archive+"-read.key")
 	printed := followHints(t, situations(), env)
+	for _, s := range situations() { // a skipped situation has printed no hint
+		need.Program(t, strings.Fields(s.needs)...)
+	}
 	for _, command := range commandsInHints(t) {
 		found := testedElsewhere()[command] != ""
 		printed.Range(func(hint, _ any) bool {
@@ -111,6 +117,7 @@ func followHints(t *testing.T, situations map[string]situation, env []string) *s
 		for name, s := range situations {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
+				need.Program(t, strings.Fields(s.needs)...)
 				dir := t.TempDir()
 				sh := func(script string) transcript {
 					return execute(t, func(cmd *exec.Cmd) { cmd.Dir, cmd.Env = dir, env }, "sh", "-ec", script)

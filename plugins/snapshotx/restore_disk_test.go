@@ -14,19 +14,17 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // loopMount mounts a new file system of the given kind and size, in MiB.
 func loopMount(t *testing.T, kind string, size int64) string {
 	t.Helper()
-	if testing.Short() {
-		t.Skipf("SKIP %s on a loop device: not with -short", kind)
-	}
-	needsRoot(t, kind+" on a loop device")
-	mkfs, err := exec.LookPath("mkfs." + kind)
-	if err != nil {
-		t.Skipf("SKIP %s on a loop device: mkfs.%s is not installed", kind, kind)
-	}
+	need.Long(t)
+	linux.NeedMounts(t)
+	mkfs := "mkfs." + kind
+	need.Program(t, mkfs, "mount")
 	image, dir := filepath.Join(t.TempDir(), "image"), t.TempDir()
 	if err := errors.Join(os.WriteFile(image, nil, 0o600), os.Truncate(image, size<<20)); err != nil {
 		t.Fatal(err)
@@ -35,7 +33,8 @@ func loopMount(t *testing.T, kind string, size int64) string {
 		t.Fatalf("mkfs.%s: %v\n%s", kind, err, out)
 	}
 	if out, err := exec.CommandContext(t.Context(), "mount", "-o", "loop", image, dir).CombinedOutput(); err != nil {
-		t.Skipf("SKIP %s on a loop device: mount: %s", kind, bytes.TrimSpace(out))
+		t.Logf("mount: %s", out)
+		need.That(t, false, kind+" on a loop device")
 	}
 	t.Cleanup(func() {
 		if err := unix.Unmount(dir, 0); err != nil {
@@ -52,7 +51,7 @@ func available(t *testing.T, dir string) int64 {
 	if err := unix.Statfs(dir, &s); err != nil {
 		t.Fatal(err)
 	}
-	return int64(s.Bavail) * s.Bsize
+	return int64(s.Bavail * uint64(s.Bsize))
 }
 
 // syncFS writes all delayed data and metadata of the file system to disk.
@@ -63,7 +62,7 @@ func syncFS(t *testing.T, dir string) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	if err := unix.Syncfs(int(f.Fd())); err != nil {
+	if err := linux.SyncFS(f); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -87,7 +86,7 @@ func fillDisk(t *testing.T, dir string, free int64) {
 			return
 		}
 		// Free space can be fragmented.
-		if err := unix.Fallocate(int(f.Fd()), 0, end, n); errors.Is(err, unix.ENOSPC) {
+		if err := linux.Allocate(f, end, n); errors.Is(err, unix.ENOSPC) {
 			step /= 2
 		} else if err != nil {
 			t.Fatal(err)
@@ -252,7 +251,7 @@ func TestRestoreAcrossFileSystems(t *testing.T) {
 // command.
 func TestRestoreForAnotherUser(t *testing.T) {
 	t.Parallel()
-	needsRoot(t, "another user")
+	need.Root(t)
 	parent := t.TempDir()
 	if err := os.Chown(parent, 65534, 65534); err != nil {
 		t.Fatal(err)
@@ -273,14 +272,12 @@ func TestRestoreForAnotherUser(t *testing.T) {
 // TestRestoreOnMounts restores to other file systems, to the root of one, and to a read-only one.
 func TestRestoreOnMounts(t *testing.T) {
 	t.Parallel()
-	needsRoot(t, "mounts")
+	need.Root(t)
 	file := kubernetesSnapshot(t)
 	untouched(t, file)
 	tmpfs := func(size string) string {
 		dir := t.TempDir()
-		if err := unix.Mount("tmpfs", dir, "tmpfs", 0, "size="+size); err != nil {
-			t.Skipf("SKIP mounts: %v", err)
-		}
+		linux.Mount(t, "tmpfs", dir, "tmpfs", 0, "size="+size)
 		t.Cleanup(func() {
 			if err := unix.Unmount(dir, 0); err != nil {
 				t.Errorf("unmount: %v", err)
@@ -324,9 +321,7 @@ func TestRestoreOnMounts(t *testing.T) {
 
 	readOnly := tmpfs("16m")
 	mkdirAll(t, filepath.Join(readOnly, "empty"))
-	if err := unix.Mount("", readOnly, "", unix.MS_REMOUNT|unix.MS_RDONLY, ""); err != nil {
-		t.Fatal(err)
-	}
+	linux.Mount(t, "", readOnly, "", linux.Remount|linux.ReadOnly, "")
 	for _, target := range []string{"m", "empty"} {
 		refused(t, run(t, "restore", file, "--data-dir", filepath.Join(readOnly, target)), 1, "read-only file system")
 	}

@@ -20,6 +20,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/plugins/snapshotx"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 func TestMain(m *testing.M) {
@@ -41,9 +42,7 @@ var command struct {
 // theCommand returns the path of the program.
 func theCommand(t *testing.T) string {
 	t.Helper()
-	if testing.Short() { // building it takes a while
-		t.Skip("SKIP the program itself: not with -short")
-	}
+	need.Long(t)
 	command.once.Do(func() {
 		if command.dir, command.err = os.MkdirTemp("", "etcdctl-snapshot-x-"); command.err != nil {
 			return

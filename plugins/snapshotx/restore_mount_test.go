@@ -4,12 +4,17 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // TestRestoreBelowMountPoint restores to a directory whose disk is not mounted. Mounting it later would
 // hide the restored data.
 func TestRestoreBelowMountPoint(t *testing.T) {
 	t.Parallel()
+	linux.NeedMounts(t)
+	need.Program(t, "unshare", "mount")
 	const script = `
 mount -t tmpfs tmpfs /var/lib
 mkdir /var/lib/etcd

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
@@ -89,6 +90,7 @@ func TestRestoreInterruptedBySignal(t *testing.T) {
 // stays far below that.
 func TestRestoreMemory(t *testing.T) {
 	t.Parallel()
+	need.Linux(t)
 	file := fixtureFile(t, fixture.Options{Keys: 50_000, Bytes: 300 << 20})
 	info, err := os.Stat(file)
 	if err != nil {
@@ -154,6 +156,7 @@ func TestRestoreMemory(t *testing.T) {
 // damaged, and that the hint helps.
 func TestAddressSpaceIsLimited(t *testing.T) {
 	t.Parallel()
+	need.Linux(t)
 	file := kubernetesSnapshot(t)
 	if err := os.Truncate(file, 64<<30); err != nil { // sparse
 		t.Fatal(err)

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // TestRestoreTargets checks which existing files are allowed at the target, and what happens to them
@@ -115,7 +117,7 @@ func TestRestoreIntoARelativePath(t *testing.T) { // not parallel: changes the w
 // read the snapshot.
 func TestRestoreWithoutPermission(t *testing.T) {
 	t.Parallel()
-	needsRoot(t, "permissions")
+	need.Root(t)
 	binary := theCommand(t)
 	base := t.TempDir()
 	if err := errors.Join(os.Chmod(filepath.Dir(base), 0o755), os.Chmod(base, 0o755)); err != nil {
@@ -145,13 +147,6 @@ func TestRestoreWithoutPermission(t *testing.T) {
 	refused(t, asNobody("restore", secret, "--data-dir", open+"/m"), 1, "permission denied")
 	sameAs(t, before, base, "after refusals")
 	succeeded(t, asNobody("restore", file, "--data-dir", open+"/m"))
-}
-
-func needsRoot(t *testing.T, what string) {
-	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skipf("SKIP %s: needs root", what)
-	}
 }
 
 // execute runs a program to its end.

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 const initialCluster3 = "m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http://10.0.0.3:2380"
@@ -19,10 +21,7 @@ const initialCluster3 = "m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http
 // directory is synced.
 func TestEverythingIsSyncedBeforeItIsPublished(t *testing.T) {
 	t.Parallel()
-	strace, err := exec.LookPath("strace")
-	if err != nil {
-		t.Skip("SKIP sync order: strace is not installed (apt-get install strace)")
-	}
+	need.Program(t, "strace")
 	for name, tc := range map[string]struct {
 		dirs []string // existing ones
 		args []string
@@ -54,7 +53,7 @@ func TestEverythingIsSyncedBeforeItIsPublished(t *testing.T) {
 			for _, a := range tc.args {
 				args = append(args, strings.ReplaceAll(a, "DIR", dir))
 			}
-			if out, err := exec.CommandContext(t.Context(), strace, args...).CombinedOutput(); err != nil {
+			if out, err := exec.CommandContext(t.Context(), "strace", args...).CombinedOutput(); err != nil {
 				t.Fatalf("%v\n%s", err, out)
 			}
 			text, err := os.ReadFile(log)
@@ -74,10 +73,7 @@ func TestEverythingIsSyncedBeforeItIsPublished(t *testing.T) {
 // without replacing, no links, and no sync of directories.
 func TestModestFileSystem(t *testing.T) {
 	t.Parallel()
-	strace, err := exec.LookPath("strace")
-	if err != nil {
-		t.Skip("SKIP modest file systems: strace is not installed (apt-get install strace)")
-	}
+	need.Program(t, "strace")
 	for name, cannot := range map[string][]string{
 		"links":               {"-e", "inject=renameat2:error=EINVAL", "-e", "inject=linkat:error=ENOSYS"},
 		"sync of directories": {"-P", "DIR", "-P", "DIR/w", "-e", "inject=fsync:error=EINVAL"},
@@ -88,7 +84,7 @@ func TestModestFileSystem(t *testing.T) {
 		for _, a := range append(cannot, theCommand(t), "restore", file, "--data-dir", "DIR/m", "--wal-dir", "DIR/w") {
 			args = append(args, strings.ReplaceAll(a, "DIR", dir))
 		}
-		if out, err := exec.CommandContext(t.Context(), strace, args...).CombinedOutput(); err != nil {
+		if out, err := exec.CommandContext(t.Context(), "strace", args...).CombinedOutput(); err != nil {
 			t.Errorf("without %s: %v\n%s", name, err, out)
 			continue
 		}

@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // deadCluster returns a cluster of three members that was killed while clients were writing. The first
@@ -222,7 +223,7 @@ func TestSalvageOfRunningMember(t *testing.T) {
 // TestSalvageUnreadable checks that missing permissions are reported, and not mistaken for damage.
 func TestSalvageUnreadable(t *testing.T) {
 	t.Parallel()
-	needsRoot(t, "file modes")
+	need.Root(t)
 	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37})
 	c.Start(t)
 	c.Kill(t)

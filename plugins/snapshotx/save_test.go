@@ -17,6 +17,8 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // startMember runs one member with a few keys.
@@ -201,15 +203,11 @@ func TestSaveWithCertificates(t *testing.T) {
 
 // TestSaveToAFullDisk saves to a file system that is too small for the snapshot.
 func TestSaveToAFullDisk(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("SKIP full disk: needs root to mount a tmpfs")
-	}
+	need.Root(t)
 	t.Parallel()
 	endpoint := startMember(t, etcdtest.Config{Version: etcdtest.V37}).Endpoints()[0]
 	dir := t.TempDir()
-	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=16k"); err != nil {
-		t.Skipf("SKIP full disk: mount: %v", err)
-	}
+	linux.Mount(t, "tmpfs", dir, "tmpfs", 0, "size=16k")
 	defer func() {
 		if err := syscall.Unmount(dir, 0); err != nil {
 			t.Error(err)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
 )
 
 // TestV2Keys checks that save, salvage and restore report keys of etcd's v2 API, which no snapshot can
@@ -54,7 +55,7 @@ func TestV2Keys(t *testing.T) {
 				ports := strings.NewReplacer(":12379", fmt.Sprintf(":%d", etcdtest.Port(t)), ":12380", fmt.Sprintf(":%d", etcdtest.Port(t)))
 				server := exec.Command("sh", "-c", ports.Replace(strings.Replace(printedCommand(t, "mkdir ", got.out), "&& etcd ", "&& exec etcd ", 1)))
 				server.Dir, server.Env = work, append(os.Environ(), "PATH="+filepath.Dir(etcdtest.Binary(t, v, "etcd"))+":"+os.Getenv("PATH"))
-				server.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+				server.SysProcAttr = linux.DiesWithParent(syscall.SysProcAttr{})
 				kit.Must(t, server.Start())
 				defer func() { _ = server.Process.Kill(); _ = server.Wait() }()
 				readV2(t, work, ports.Replace(printedCommand(t, "curl ", got.out))+" --retry 90 --retry-delay 1 --retry-connrefused")

@@ -128,6 +128,8 @@ func Table() []Row {
 		cli          = "plugins/etcdrestore/internal/cli"
 		results      = "plugins/etcdrestore/internal/results"
 		etcdtest     = "test/support/etcdtest"
+		need         = "test/support/need"
+		linux        = "test/support/linux"
 		bucket       = "pkg/bucket"
 		bktstore     = "pkg/bucket/internal/store"
 		httplimit    = "pkg/bucket/internal/httplimit"
@@ -376,13 +378,13 @@ func Table() []Row {
 		{"cmd/kubectl-etcd_restore", []string{etcdrest}, nil},
 
 		// The tests' own programs and helpers. What a test file imports is not checked.
-		{etcdtest, []string{"test/support/certtest"}, nil},
+		{etcdtest, []string{need, linux, "test/support/certtest"}, nil},
 		{"test/cmd/all", []string{etcdtest}, nil},
 		{"test/support/admissiontest", nil, nil},
 		{"test/arch", nil, nil},
 		{"test/support/archivetest", []string{schema, snapshot, bucket, archive, "test/support/encryptiontest", "test/support/kit"}, nil},
 		{"test/support/azuretest", nil, nil},
-		{"test/bench", []string{"test/bench/fixture", etcdtest}, nil},
+		{"test/bench", []string{linux, "test/bench/fixture", etcdtest}, nil},
 		{"test/bench/age", []string{etcdtest, "test/bench/age/internal/virtual"}, nil},
 		{"test/bench/age/internal/virtual", []string{schema, snapshot, archive, "test/support/s3test"}, nil},
 		{"test/bench/downtime", []string{etcdtest, "test/e2e/lab", "test/e2e/probe"}, nil},
@@ -391,14 +393,15 @@ func Table() []Row {
 		{"test/bench/statefulset", []string{etcdtest, "test/e2e/etcdset", "test/e2e/lab"}, nil},
 		{"test/support/buckettest", []string{bucket, "test/support/kit"}, nil},
 		{"test/cmd/busy", nil, nil},
-		{"test/support/need", nil, nil},
-		{"test/cmd/tally", []string{"test/support/need"}, nil},
+		{need, nil, nil},
+		{linux, []string{need}, nil},
+		{"test/cmd/tally", []string{need}, nil},
 		{"test/support/certtest", nil, nil},
 		{"test/connection", nil, nil},
 		{"test/cmd/demo", []string{etcdtest}, nil},
 		{"test/support/encryptiontest", nil, nil},
 		{"test/e2e", nil, nil},
-		{"test/e2e/lab", []string{etcdtest}, nil},
+		{"test/e2e/lab", []string{linux, etcdtest}, nil},
 		{"test/e2e/probe", nil, nil},
 		{"test/e2e/etcdset", []string{etcdtest, "test/e2e/lab"}, nil},
 		{"test/e2e/stopat", []string{"test/support/syscalls"}, nil},
@@ -407,8 +410,8 @@ func Table() []Row {
 		{"test/faults", nil, nil},
 		{"test/integration", nil, nil},
 		{"test/cmd/kubeadm", []string{kubeadm}, nil},
-		{"test/support/kit", nil, nil},
-		{"test/support/kubetest", []string{etcdtest}, nil},
+		{"test/support/kit", []string{need}, nil},
+		{"test/support/kubetest", []string{need, etcdtest}, nil},
 		{"test/undo", nil, nil},
 		{"test/bench/undo", []string{etcdtest, "test/support/kubetest"}, nil},
 		{"test/support/kubelettest", []string{cri, control}, nil},
@@ -417,8 +420,8 @@ func Table() []Row {
 		{"test/lab/registry", nil, nil},
 		{"test/lab/tenant", nil, nil},
 		{"test/cmd/manual", []string{snapshotx, etcdrest}, nil},
-		{"test/support/nodetest", []string{etcdtest, kubeadm, "test/support/kit"}, nil},
-		{"test/support/systemdtest", []string{"test/support/kit"}, nil},
+		{"test/support/nodetest", []string{need, etcdtest, kubeadm, "test/support/kit"}, nil},
+		{"test/support/systemdtest", []string{need, linux, "test/support/kit"}, nil},
 		{"test/support/topologytest", []string{archstatus, proof, topology}, nil},
 		{"test/release", nil, nil},
 		{"test/released", []string{noderest, noderejoin, rebuild, snapshotx, etcdrest}, nil},

@@ -6,15 +6,16 @@ import (
 	"os"
 	"runtime"
 	"strings"
-	"syscall"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 )
 
 // describeMachine prints the hardware, the versions and the size of the data, on which the figures depend.
 func describeMachine(b *bench, o fixture.Options) {
-	var uts syscall.Utsname
-	if err := syscall.Uname(&uts); err != nil {
+	var uts unix.Utsname
+	if err := unix.Uname(&uts); err != nil {
 		b.t.Fatalf("%v", err)
 	}
 	info, err := os.Stat(b.snapshot)
@@ -23,20 +24,8 @@ func describeMachine(b *bench, o fixture.Options) {
 	}
 	fmt.Printf("- processor: %d x %s\n", runtime.NumCPU(), field("/proc/cpuinfo", "model name"))
 	fmt.Printf("- memory: %s\n", field("/proc/meminfo", "MemTotal"))
-	fmt.Printf("- kernel: Linux %s, %s\n", text(uts.Release[:]), runtime.Version())
+	fmt.Printf("- kernel: Linux %s, %s\n", unix.ByteSliceToString(uts.Release[:]), runtime.Version())
 	fmt.Printf("- database: %d bytes, %d live keys\n- rounds: %d\n", info.Size(), o.Keys, b.rounds)
-}
-
-// text converts a C string.
-func text(c []int8) string {
-	var s strings.Builder
-	for _, b := range c {
-		if b == 0 {
-			break
-		}
-		s.WriteByte(byte(b))
-	}
-	return s.String()
 }
 
 // field returns the first value of "name: value" in a file of /proc.

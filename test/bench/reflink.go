@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
 )
 
 // mountXFS creates a file system that can share blocks, in a file, and copies the snapshot into it. It needs root and
@@ -23,7 +25,7 @@ func (b *bench) mountXFS() {
 	b.exec("mkfs.xfs", "-q", "-m", "reflink=1", image)
 	b.exec("mount", "-o", "loop", image, b.xfs)
 	b.t.Cleanup(func() {
-		if err := syscall.Unmount(b.xfs, syscall.MNT_DETACH); err != nil {
+		if err := syscall.Unmount(b.xfs, linux.Detach); err != nil {
 			b.note("unmount %s: %v", b.xfs, err)
 		}
 	})

@@ -19,7 +19,9 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
 	"github.com/etcd-restore/etcd-restore/plugins/snapshotx"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/nodetest"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
@@ -119,7 +121,8 @@ func (a attempt) possible(command string) bool {
 // printed.
 func TestCauses(t *testing.T) {
 	t.Parallel()
-	chosen := sample.Of(t, 11, attempts())
+	kit.NeedOwnNetwork(t)
+	chosen := slices.DeleteFunc(sample.Of(t, 11, attempts()), func(a attempt) bool { return a.skip(t) })
 	needed := ""
 	for _, a := range chosen {
 		needed += a.given + a.endpoint + " "
@@ -160,6 +163,25 @@ func TestCauses(t *testing.T) {
 			}
 		})
 	}
+}
+
+// skip skips a subtest if a program for the attempt is not installed, and reports whether it has done so.
+func (a attempt) skip(t *testing.T) (skipped bool) {
+	t.Helper()
+	openssl, oldEtcd := strings.Contains(a.given, "openssl"), strings.Contains(a.given+a.endpoint, old)
+	if !openssl && !oldEtcd {
+		return false
+	}
+	t.Run(a.name+"/programs", func(t *testing.T) {
+		defer func() { skipped = t.Skipped() }()
+		if openssl {
+			need.Program(t, "openssl")
+		}
+		if oldEtcd {
+			etcdtest.Binary(t, etcdtest.V34, "etcd")
+		}
+	})
+	return skipped
 }
 
 // node returns the root of a node whose etcd has the endpoint and the files of a cause.

@@ -130,8 +130,9 @@ func others(t *testing.T, env map[string]string, configs map[string]*tls.Config)
 // a firewall does.
 func full(t *testing.T) string {
 	t.Helper()
-	socket, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+	socket, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM, 0)
 	kit.Must(t, err)
+	unix.CloseOnExec(socket)
 	t.Cleanup(func() { _ = unix.Close(socket) })
 	kit.Must(t, unix.Bind(socket, &unix.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}), unix.Listen(socket, 0))
 	bound, err := unix.Getsockname(socket)

@@ -84,6 +84,7 @@ func TestTexts(t *testing.T) {
 	for _, name := range sample.Of(t, 5, slices.Sorted(maps.Keys(all))) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			kit.NeedOwnNetwork(t)
 			output := all[name].cause(t)
 			for _, text := range all[name].texts {
 				if !contains(output, text) {

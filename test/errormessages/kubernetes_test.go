@@ -20,6 +20,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/certtest"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // program returns the path of a program of Kubernetes, which test/lab/lab build has built.
@@ -33,9 +35,7 @@ func program(t *testing.T, name string) string {
 	}
 	built, err := filepath.Glob(filepath.Join(cache, "lab/kubernetes-v1.*", name))
 	kit.Must(t, err)
-	if len(built) == 0 {
-		t.Skip("SKIP Kubernetes: build it with test/lab/lab build")
-	}
+	need.That(t, len(built) > 0, "Kubernetes (make needs-lab)")
 	return built[len(built)-1]
 }
 
@@ -105,7 +105,7 @@ func apiServer(t *testing.T) string {
 		"--service-cluster-ip-range=10.96.0.0/16", "--authorization-mode=AlwaysAllow", "--anonymous-auth=true",
 		"--client-ca-file="+file("ca.crt", ca.PEM))
 	cmd.Stdout, cmd.Stderr = output, output
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = linux.DiesWithParent(syscall.SysProcAttr{})
 	kit.Must(t, cmd.Start())
 	t.Cleanup(func() {
 		_ = cmd.Process.Kill() // it may have ended

@@ -22,6 +22,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
 	"github.com/etcd-restore/etcd-restore/plugins/snapshotx"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 	"github.com/etcd-restore/etcd-restore/test/support/syscalls"
 )
@@ -64,8 +65,8 @@ func TestFaults(t *testing.T) {
 	for name, c := range newFixtures(t).commands() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if c.node != "" && os.Geteuid() != 0 {
-				t.Skip("SKIP a node: needs root to change the root directory")
+			if c.node != "" {
+				need.Root(t) // to change the root directory
 			}
 			intact := c.run(t, c.prepare(t), nil)
 			if intact.code != c.code {

@@ -10,10 +10,12 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // TestRunbookDrill follows the page about a restore test: the restored data equals the snapshot, and nothing remains.
 func TestRunbookDrill(t *testing.T) {
+	need.Program(t, "timeout")
 	eachVersion(t, func(t *testing.T, v etcdtest.Version) {
 		s := sourceOf(t, v)
 		before := readFile(t, s.file)

@@ -14,6 +14,7 @@ import (
 // barrier again.
 func TestBarriers(t *testing.T) {
 	t.Parallel()
+	kit.NeedOwnNetwork(t) // node status connects to the addresses in the manifests
 	const run = "20261221T082545Z-0de7"
 	nodes := unpack(t, "testdata/barriers.tar.zst")
 	for name, want := range map[string]struct{ barrier, oldData string }{

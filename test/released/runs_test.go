@@ -16,6 +16,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/nodeprune"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // TestRuns reads runs that released versions have written on a node of kubeadm. Version f50dec0 has written one
@@ -86,6 +87,7 @@ func TestRuns(t *testing.T) {
 // nodeRun returns what a workstation reads from a node for a report.
 func nodeRun(t *testing.T, folder, run string) []byte {
 	t.Helper()
+	need.Linux(t)
 	var out, errOut bytes.Buffer
 	streams := etcdrestore.Streams{In: strings.NewReader(""), Out: &out, ErrOut: &errOut}
 	if code := etcdrestore.Run(t.Context(), streams, []string{"node", "runs", run, "--state-dir", folder, "-o", "json"}); code != 0 {

@@ -65,6 +65,7 @@ func TestStatefulSets(t *testing.T) {
 // storedNamespace serves a stored namespace, and returns the flags that select its StatefulSet.
 func storedNamespace(t *testing.T, name string) (n *namespace, flags []string) {
 	t.Helper()
+	kit.NeedOwnNetwork(t)
 	dir := unpack(t, filepath.Join("testdata", "statefulsets", name+".tar.zst"))
 	text, err := os.ReadFile(filepath.Join(dir, "namespace.json"))
 	kit.Must(t, err, json.Unmarshal(text, &n))

@@ -33,6 +33,7 @@ type product struct {
 // eachServer runs a test with a new server of each kind. They run one after the other, because they need much memory.
 func eachServer(t *testing.T, test func(*testing.T, *server)) {
 	t.Helper()
+	kit.NeedOwnNetwork(t)
 	for _, p := range []product{{"SeaweedFS", true, seaweedCommand}, {"MinIO", true, minioCommand}, {"rclone", false, rcloneCommand}} {
 		t.Run(p.name, func(t *testing.T) { test(t, start(t, p)) })
 	}

@@ -11,12 +11,14 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/controlplane"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // An etcd in a container can run longer than the unit that has started it. Halt returns when no process can
 // write to etcd's data, because the data is replaced after that (I6).
 func TestOutlivesUnit(t *testing.T) {
 	t.Parallel()
+	need.Linux(t)
 	u := unitOf(boot(t, "[Service]\nExecStart=/bin/sleep infinity\n"))
 	u.found.Component = controlplane.Etcd
 	u.m.Part = &Part{OldData: t.TempDir(), NewData: "/nowhere"}

@@ -7,12 +7,14 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // A dynamically linked program is refused before a pod is created. The image of
 // kube-proxy has no libraries, and the error there would only be "no such file".
 func TestDynamicallyLinked(t *testing.T) {
 	t.Parallel()
+	need.Linux(t)
 	dynamic, err := exec.LookPath("ls")
 	if err != nil {
 		t.Fatal(err)

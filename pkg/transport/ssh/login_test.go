@@ -9,11 +9,13 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // If a server accepts a connection and then does not answer, the login ends with an error after a time limit.
 func TestSilentServer(t *testing.T) {
 	t.Parallel()
+	need.Program(t, "ssh")
 	n, err := connect(Config{Host: "cp3"})
 	if err != nil {
 		t.Fatal(err)

@@ -17,6 +17,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/transport/ssh"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // host is a real sshd on this machine, with its own /var/lib.
@@ -35,15 +37,9 @@ type options struct {
 
 func startHost(t *testing.T, o options) *host {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("SKIP sshd: not with -short")
-	}
-	if os.Geteuid() != 0 {
-		t.Skip("SKIP no sshd of our own: needs root")
-	}
-	if _, err := exec.LookPath("/usr/sbin/sshd"); err != nil {
-		t.Skip("SKIP no sshd of our own: needs openssh-server")
-	}
+	need.Long(t)
+	linux.NeedMounts(t)
+	need.Program(t, "/usr/sbin/sshd", "ssh", "ssh-keygen", "unshare", "mount")
 	dir, err := os.MkdirTemp("", "sshd-")
 	kit.Must(t, err)
 	t.Cleanup(func() { kit.Must(t, os.RemoveAll(dir)) })

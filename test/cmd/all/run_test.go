@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // module is a git repository with a copy of testdata/module. Its tests append their names to the file "ran" in
@@ -24,6 +25,8 @@ type module struct {
 func newModule(t *testing.T) *module {
 	t.Helper()
 	t.Parallel()
+	need.Linux(t)
+	need.Program(t, "git")
 	m := &module{root: t.TempDir(), state: t.TempDir(), control: t.TempDir(), limit: 10 * time.Minute}
 	kit.Must(t, os.CopyFS(m.root, os.DirFS("testdata/module")))
 	m.write(t, "go.mod", "module example.com/m\n\ngo 1.26.0\n")

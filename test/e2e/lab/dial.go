@@ -7,9 +7,8 @@ import (
 	"os"
 	"runtime"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
 )
 
 // Dialer returns a function that connects to an IP address and port from the node's network, which reaches the pods.
@@ -31,10 +30,10 @@ func dialIn(ctx context.Context, namespace *os.File, address string) (net.Conn, 
 		return nil, err
 	}
 	defer own.Close()
-	if err := unix.Setns(int(namespace.Fd()), unix.CLONE_NEWNET); err != nil {
+	if err := linux.EnterNetwork(namespace); err != nil {
 		return nil, err
 	}
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 	// The thread returns to its namespace. If it ended instead, the kernel would kill the commands that it has started.
-	return conn, errors.Join(err, unix.Setns(int(own.Fd()), unix.CLONE_NEWNET))
+	return conn, errors.Join(err, linux.EnterNetwork(own))
 }

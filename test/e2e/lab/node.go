@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
 )
 
 // Node is a control-plane node, a worker, or a host that only runs etcd.
@@ -88,7 +89,7 @@ func (n *Node) Try(ctx context.Context, args ...string) (Result, error) {
 func (n *Node) command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, n.lab.script, append([]string{"exec", n.Name}, args...)...)
 	cmd.Env = n.lab.env
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = linux.DiesWithParent(syscall.SysProcAttr{Setpgid: true})
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.WaitDelay = 5 * time.Second
 	return cmd

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
 )
 
 // Workstation simulates a machine from which a user restores the whole cluster: this machine, with an
@@ -125,7 +126,7 @@ func (w *Workstation) command(ctx context.Context, args []string) *exec.Cmd {
 		"HOME=" + w.dir, "TMPDIR=" + w.Path("tmp"), "KUBECONFIG=" + w.Path(".kube/config"), "LC_ALL=C.UTF-8",
 		"PATH=" + w.Path("bin") + ":/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
 	}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = linux.DiesWithParent(syscall.SysProcAttr{Setsid: true})
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.WaitDelay = 5 * time.Second
 	return cmd

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
+
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // The storage account of all Azurite servers.
@@ -100,9 +102,8 @@ func StartAzurite(t T, name string) *Azurite {
 	if err != nil {
 		t.Fatalf("find Azurite: %v", err)
 	}
-	if !exists(dir) {
-		t.Skipf("SKIP Azure: Azurite is not installed (apt-get install nodejs npm && make servers)")
-	}
+	need.That(t, exists(dir), "Azurite (npm, then make servers)")
+	need.Program(t, "node")
 	port := strconv.Itoa(Port(t))
 	a := &Azurite{URL: "http://127.0.0.1:" + port + "/" + AzureAccount}
 	cmd := exec.Command("node", filepath.Join(dir, "node_modules", "azurite", "dist", "src", "blob", "main.js"),

@@ -9,9 +9,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // Version is a minor version of etcd.
@@ -37,9 +38,7 @@ func Servers() []Version { return []Version{V34, V35, V36, V37} }
 // With -short it skips the test.
 func Binary(t T, v Version, name string) string {
 	t.Helper()
-	if testing.Testing() && testing.Short() {
-		t.Skipf("SKIP etcd %s: not with -short", v)
-	}
+	need.Long(t)
 	if v == V34 {
 		return debianBinary(t, name)
 	}
@@ -64,9 +63,8 @@ func debianBinary(t T, name string) string {
 	}
 	path := filepath.Join("/usr/bin", name)
 	out, err := exec.CommandContext(t.Context(), path, version).Output()
-	if err != nil || !strings.Contains(strings.ToLower(string(out)), "version: 3.4.") {
-		t.Skipf("SKIP etcd 3.4: not installed (apt-get install %s)", pkg)
-	}
+	installed := err == nil && strings.Contains(strings.ToLower(string(out)), "version: 3.4.")
+	need.That(t, installed, "etcd 3.4 (Debian's "+pkg+")")
 	return path
 }
 

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // eachVersion runs f as a parallel subtest for every supported etcd.
@@ -165,6 +167,8 @@ func TestRunCleansUp(t *testing.T) {
 
 // TestServerDiesWithItsParent kills a test process, which cannot run its cleanups, and checks that its server has ended.
 func TestServerDiesWithItsParent(t *testing.T) {
+	need.Linux(t)
+	need.Long(t)
 	if dir := os.Getenv("ETCDTEST_ORPHAN"); dir != "" {
 		c := New(t, Config{Version: V37})
 		c.Start(t)
@@ -215,7 +219,7 @@ func running(t *testing.T, pid string) bool {
 func TestPortsAreClaimed(t *testing.T) {
 	t.Parallel()
 	p := Port(t)
-	if claim, err := net.Listen("unix", "@etcd-restore/port/"+strconv.Itoa(p)); err == nil {
+	if claim, err := net.ListenPacket("udp", "127.0.0.1:"+strconv.Itoa(p)); err == nil {
 		claim.Close()
 		t.Errorf("port %d can be claimed twice", p)
 	}

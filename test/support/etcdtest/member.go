@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
 )
 
 // readyTimeout limits the time in which a member must start to serve. It needs a second, but much longer on a machine
@@ -65,7 +65,7 @@ func start(t T, cmd *exec.Cmd) *process {
 	// The kernel kills the server if this process dies without running its cleanups. It already does so when the thread
 	// ends that started the server. So that thread is locked until the server has ended: otherwise another test could
 	// use it, change it and end it.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = linux.DiesWithParent(syscall.SysProcAttr{})
 	p := &process{cmd: cmd, done: make(chan struct{})}
 	started := make(chan error)
 	go func() {
@@ -172,7 +172,7 @@ func (m *Member) Pause(t T) {
 	m.send(t, syscall.SIGSTOP)
 	// The signal stops the process only after one of its threads has handled it. The kernel notifies the parent when all
 	// threads have stopped.
-	if err := unix.Waitid(unix.P_PID, m.PID(), nil, unix.WSTOPPED|unix.WEXITED|unix.WNOWAIT, nil); err != nil {
+	if err := linux.WaitStopped(m.PID()); err != nil {
 		t.Fatalf("wait until %s has stopped: %v", m.Name, err)
 	}
 }

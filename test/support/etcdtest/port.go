@@ -15,7 +15,7 @@ const (
 
 // Port reserves a TCP port on loopback until the end of the test, also while no server uses it.
 //
-// Test processes reserve a port with an abstract Unix socket that is named after the port. Like the port, it belongs to
+// Test processes reserve a port by binding the UDP port with the same number. Like the TCP port, it belongs to
 // the network namespace. It needs no file, and disappears with its process. Ports of other programs are found by binding
 // each port once.
 func Port(t T) int {
@@ -24,7 +24,7 @@ func Port(t T) int {
 	start := rand.IntN(size)
 	for i := range size {
 		port := firstPort + (start+i)%size
-		claim, err := net.Listen("unix", fmt.Sprintf("@etcd-restore/port/%d", port))
+		claim, err := net.ListenPacket("udp", fmt.Sprintf("127.0.0.1:%d", port))
 		if err != nil {
 			continue
 		}

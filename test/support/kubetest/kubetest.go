@@ -22,6 +22,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // Cluster is a control plane without a scheduler.
@@ -89,9 +90,7 @@ func Program(t etcdtest.T, name string) string {
 	must(t, err)
 	built, err := filepath.Glob(filepath.Join(cache, "lab", "*[0-9a-f]", name))
 	must(t, err)
-	if len(built) == 0 {
-		t.Skipf("SKIP Kubernetes: build %s with test/lab/lab build --inhabited", name)
-	}
+	need.That(t, len(built) > 0, "Kubernetes (make needs-lab)")
 	return built[len(built)-1]
 }
 

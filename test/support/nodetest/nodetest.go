@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // Node is a node whose root is a temporary directory.
@@ -21,6 +22,7 @@ type Node struct {
 // New creates a node with the kubelet's configuration and an empty directory for manifests.
 func New(t testing.TB) *Node {
 	t.Helper()
+	need.Linux(t)
 	n := &Node{kubeadm.Node{Root: t.TempDir()}}
 	n.Write(t, "/var/lib/kubelet/config.yaml", "kind: KubeletConfiguration\nstaticPodPath: /etc/kubernetes/manifests\n")
 	if err := os.MkdirAll(n.ManifestFolder(), 0o700); err != nil {

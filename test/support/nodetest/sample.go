@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // Sample writes one of the etcd manifests in the testdata of package staticpod, and minimal ones for the other
@@ -14,6 +15,7 @@ import (
 // the paths of etcd's data. Sample returns the directory of the manifests.
 func Sample(t testing.TB, dir, manifest string, change ...string) string {
 	t.Helper()
+	need.Linux(t)
 	text, err := os.ReadFile(filepath.Join(root(t), "pkg/staticpod/testdata", manifest))
 	kit.Must(t, err)
 	for i := 0; i < len(change); i += 2 {

@@ -1,5 +1,3 @@
-//go:build linux
-
 // Package syscalls runs a program and intercepts its system calls. A seccomp filter makes the kernel ask
 // before each call; the program waits until the test continues the call or lets it fail. The program needs
 // no changes for it.

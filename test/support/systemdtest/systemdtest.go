@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // Service is one that is started when its node boots.
@@ -56,15 +58,15 @@ func (s Service) Systemctl(args ...string) string {
 func (s Service) Boot(t *testing.T) (stop func()) {
 	t.Helper()
 	const program = "/lib/systemd/systemd"
-	if _, err := os.Stat(program); err != nil || os.Geteuid() != 0 {
-		t.Skip("needs systemd, and root")
-	}
+	linux.NeedMounts(t)
+	need.Program(t, program, "systemctl", "unshare")
 	run := s.run()
 	kit.Must(t, os.MkdirAll(run, 0o700))
 	// It wants to see that systemd has booted the machine.
-	cmd := exec.Command("sh", "-c", "mount -t tmpfs none /run && mkdir -p /run/systemd/system && exec "+program+" --user --unit=basic.target")
+	cmd := exec.Command("unshare", "--mount", "--propagation", "private", "sh", "-c",
+		"mount -t tmpfs none /run && mkdir -p /run/systemd/system && exec "+program+" --user --unit=basic.target")
 	cmd.Env = s.env()
-	cmd.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS, Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = linux.DiesWithParent(syscall.SysProcAttr{})
 	kit.Must(t, cmd.Start())
 	stop = sync.OnceFunc(func() {
 		s.Systemctl("stop", s.Name)

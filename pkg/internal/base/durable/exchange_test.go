@@ -14,6 +14,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 func TestExchange(t *testing.T) {
@@ -72,8 +73,8 @@ func TestExchangeRefuses(t *testing.T) {
 		"a mount point and another": {"/proc", filepath.Join(dir, "a"), durable.ErrNoExchange},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if tc.a == "/sys/kernel/mm" && os.Geteuid() != 0 {
-				t.Skip("SKIP no exchange: needs root to change names in sysfs")
+			if tc.a == "/sys/kernel/mm" {
+				need.Root(t)
 			}
 			err := durable.FS{}.Exchange(tc.a, tc.b)
 			if !errors.Is(err, tc.want) {

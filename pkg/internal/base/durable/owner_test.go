@@ -13,15 +13,14 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // TestOwner checks that the user, the group and the SELinux label of a directory are copied. The kernel also
 // stores labels if SELinux is off.
 func TestOwner(t *testing.T) {
 	t.Parallel()
-	if os.Geteuid() != 0 {
-		t.Skip("SKIP owner: needs root to give files away")
-	}
+	need.Root(t)
 	const label = "system_u:object_r:etcd_test_t:s0\x00"
 	dir := t.TempDir()
 	like := filepath.Join(dir, "like")

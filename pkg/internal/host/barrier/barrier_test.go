@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
 )
 
 const id = "20261126T120000Z-4f2a"
@@ -44,12 +45,8 @@ func places() map[string]place {
 func mount(t *testing.T, dir string) {
 	t.Helper()
 	kit.Must(t, os.MkdirAll(dir, 0o700))
-	err := unix.Mount(dir, dir, "", unix.MS_BIND, "")
-	if errors.Is(err, unix.EPERM) {
-		t.Skip("needs root")
-	}
-	kit.Must(t, err)
-	t.Cleanup(func() { kit.Must(t, unix.Unmount(dir, unix.MNT_DETACH)) })
+	linux.Mount(t, dir, dir, "", linux.Bind, "")
+	t.Cleanup(func() { kit.Must(t, unix.Unmount(dir, linux.Detach)) })
 }
 
 // in prepares the place in a new directory, and returns the paths of the data and of the log.

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // The steps of each distribution are numbered lines in a safe order, and say that they were not run.
@@ -49,6 +50,7 @@ func TestSteps(t *testing.T) {
 // overwrite nothing.
 func TestStepsMoveFiles(t *testing.T) {
 	t.Parallel()
+	need.Linux(t)
 	root := t.TempDir()
 	dir := root + "/var/lib/rancher/k3s/server/"
 	for range 2 {

@@ -12,6 +12,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/mounts"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 const (
@@ -24,6 +26,7 @@ const (
 // slash is a directory, and a text that begins with an arrow is the target of a symbolic link.
 func TestMissing(t *testing.T) {
 	t.Parallel()
+	need.Linux(t)
 	for name, tc := range map[string]struct {
 		files   map[string]string
 		mounted string
@@ -94,16 +97,14 @@ func TestMissing(t *testing.T) {
 
 func mount(t *testing.T, dir string) {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("SKIP mounts: needs root to mount")
-	}
-	kit.Must(t, unix.Mount("tmpfs", dir, "tmpfs", 0, "size=1m"))
-	t.Cleanup(func() { kit.Must(t, unix.Unmount(dir, unix.MNT_DETACH)) })
+	linux.Mount(t, "tmpfs", dir, "tmpfs", 0, "size=1m")
+	t.Cleanup(func() { kit.Must(t, unix.Unmount(dir, linux.Detach)) })
 }
 
 // Missing does not report file systems that are mounted on this machine.
 func TestThisMachine(t *testing.T) {
 	t.Parallel()
+	need.Linux(t)
 	if found := mounts.Missing(t.Context(), "", "/proc", "/"); slices.ContainsFunc(found, func(m mounts.Mount) bool { return m.Path == "/" || m.Path == "/proc" }) {
 		t.Errorf("%+v", found)
 	}

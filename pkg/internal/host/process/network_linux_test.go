@@ -10,14 +10,13 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
 )
 
 // A user who is not root must not take the programs of a cluster in containers, such as kind, for those of this machine.
 func TestFindIgnoresOtherNetworks(t *testing.T) {
 	t.Parallel()
-	if os.Geteuid() != 0 {
-		t.Skip("needs root")
-	}
+	linux.NeedMounts(t)
 	name := "contained" + strconv.Itoa(os.Getpid())
 	var pids []int
 	for _, flags := range []uintptr{0, syscall.CLONE_NEWNET} {

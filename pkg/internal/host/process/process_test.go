@@ -5,19 +5,17 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strconv"
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // Writers finds the processes that can write to a file, and ignores those that only read it.
 func TestWriters(t *testing.T) {
 	t.Parallel()
-	if runtime.GOOS != "linux" {
-		t.Skip("needs /proc")
-	}
+	need.Linux(t)
 	db := filepath.Join(t.TempDir(), "db")
 	kit.Must(t, os.WriteFile(db, nil, 0o600))
 	writer := open(t, `exec 9<>"$0"`, db)
@@ -33,9 +31,7 @@ func TestWriters(t *testing.T) {
 // etcd, even an unused one. Another command at the same time must not conclude that the node runs etcd.
 func TestFindIgnoresVersion(t *testing.T) {
 	t.Parallel()
-	if runtime.GOOS != "linux" {
-		t.Skip("needs /proc")
-	}
+	need.Linux(t)
 	name := "server" + strconv.Itoa(os.Getpid())
 	server := start(t, name, ":", "--name=a")
 	start(t, name, ":", "--version")

@@ -12,15 +12,14 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/unitfile"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // Find returns the same environment as systemd for units with drop-ins. Unlike TestVariants, this needs no root.
 func TestAsSystemd(t *testing.T) {
 	t.Parallel()
 	const program = "/lib/systemd/systemd"
-	if _, err := os.Stat(program); err != nil {
-		t.Skip("needs systemd")
-	}
+	need.Program(t, program)
 	const late, usual = "/usr/lib/systemd/system/etcd.service", "/etc/systemd/system/service.d/"
 	for name, f := range map[string]files{
 		"words": service(`Environment=A="b c" "D=x y"  'E=1' F=a\x20b\s \

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // Only kubelets with a newer minor version are listed, each with the commands for its system. One whose version is not
@@ -39,6 +40,7 @@ func TestNewerKubelets(t *testing.T) {
 // The commands for a version before 1.34 give the kubelet the socket of its runtime back, once.
 func TestRestoreSocket(t *testing.T) {
 	t.Parallel()
+	need.Linux(t)
 	for to, want := range map[string]bool{"v1.33.4": true, "v1.34.0": false} {
 		var p page.Page
 		if printKubelets(&p, &recovery.Kubelets{Unknown: "no answer"}, to); strings.Contains(p.String(), restoreSocket) != want {
@@ -85,9 +87,7 @@ apt-mark hold kubeadm kubelet
 // A real apt takes the packages back with the printed commands, and they are held afterwards.
 func TestApt(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("apt-get"); err != nil {
-		t.Skip("needs apt")
-	}
+	need.Program(t, "apt-get")
 	dir, apt := t.TempDir(), packageManagers()[0]
 	apt.repository = "root" + apt.repository
 	commands := strings.Join(apt.commands(version.MustParseGeneric("v1.36.3")), "\n")

@@ -32,6 +32,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/node"
 	"github.com/etcd-restore/etcd-restore/test/support/fleettest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // realNode is a node with an unfinished run. Its jobs are real commands, which end when they know the settings
@@ -50,6 +51,7 @@ const nodeKubeconfig = "/root/admin.conf"
 
 func newRealNode(t *testing.T, plan []byte, committed bool) *realNode {
 	t.Helper()
+	need.Linux(t)
 	w := &realNode{runs: filepath.Join(t.TempDir(), "runs"), left: make(chan struct{})}
 	folder, err := journal.Open(w.runs, journal.Options{})
 	kit.Must(t, err)
