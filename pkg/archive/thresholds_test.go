@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
@@ -293,5 +294,27 @@ func TestLargePKI(t *testing.T) {
 	s.copy(to, archive.CopyOptions{})
 	if got, err := s.reader(to).GetPKI(t.Context(), v); err != nil || !bytes.Equal(got, files[1:]) {
 		t.Errorf("%d bytes, %v", len(got), err)
+	}
+}
+
+// TestManySoftDeleted deletes the newest folder. If it has too many objects, the folder before it is not listed.
+func TestManySoftDeleted(t *testing.T) {
+	t.Parallel()
+	for extra, want := range []error{nil, archive.ErrEmpty} {
+		h, store := inMemory(t)
+		h.base(2)
+		store.soft = true
+		folder := path.Join(h.line, archive.NewBase(3, h.at(3)))
+		for i := range 2*archive.ManySegments + extra {
+			name := fmt.Sprintf("%s/%019d-%019d-20261220T120000.000Z", folder, 3+i, 4+i)
+			store.add(name, memoryVersion{})
+			kit.Must(t, store.Delete(t.Context(), name))
+		}
+		a := &archive.Archive{Bucket: store, Key: h.archive.Key}
+		a.UseVersions()
+		_, err := a.LinesAt(t.Context(), archive.Moment{})
+		if !errors.Is(err, want) || err != nil && !strings.Contains(hint.Of(err), "archive repair") {
+			t.Errorf("%d objects: %v; hint: %s", len(a.SoftDeleted()), err, hint.Of(err))
+		}
 	}
 }

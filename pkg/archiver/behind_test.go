@@ -22,6 +22,7 @@ type behind struct {
 	pb.UnimplementedClusterServer
 	pb.UnimplementedWatchServer
 	caughtUp atomic.Bool
+	others   atomic.Int32 // how many further status requests another member answers, as behind a proxy
 }
 
 func header() *pb.ResponseHeader {
@@ -34,6 +35,9 @@ func (b *behind) Range(context.Context, *pb.RangeRequest) (*pb.RangeResponse, er
 }
 
 func (b *behind) Status(context.Context, *pb.StatusRequest) (*pb.StatusResponse, error) {
+	if b.others.Add(-1) >= 0 {
+		return &pb.StatusResponse{Header: &pb.ResponseHeader{ClusterId: 1, MemberId: 5}, Leader: 5}, nil
+	}
 	index := uint64(104)
 	if b.caughtUp.Load() {
 		index = 130
@@ -53,25 +57,48 @@ func (b *behind) Watch(stream grpc.BidiStreamingServer[pb.WatchRequest, pb.Watch
 	return stream.Send(&pb.WatchResponse{Header: header(), WatchId: request.GetCreateRequest().GetWatchId(), Created: true})
 }
 
-// TestFollowerIsBehind connects to a follower that lacks the last entries of the Raft log. It must not count
-// as a restored cluster, in which the difference between index and revision is smaller, too.
-func TestFollowerIsBehind(t *testing.T) {
-	t.Parallel()
+// start serves until the end of the test, and returns a client.
+func (b *behind) start(t *testing.T) *etcd {
+	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	kit.Must(t, err)
-	server, b := grpc.NewServer(), &behind{}
+	server := grpc.NewServer()
 	pb.RegisterKVServer(server, b)
 	pb.RegisterMaintenanceServer(server, b)
 	pb.RegisterClusterServer(server, b)
 	pb.RegisterWatchServer(server, b)
 	go func() { _ = server.Serve(listener) }() // until Stop
 	t.Cleanup(server.Stop)
-	client, err := etcdclient.Dial(t.Context(), etcdclient.Config{Endpoints: []string{fmt.Sprint("http://", listener.Addr())}})
+	endpoint := fmt.Sprint("http://", listener.Addr())
+	client, err := etcdclient.Dial(t.Context(), etcdclient.Config{Endpoints: []string{endpoint}})
 	kit.Must(t, err)
-	defer client.Close()
-	_, is, err := (&etcd{Client: client}).connect(t.Context())
+	t.Cleanup(func() { _ = client.Close() })
+	return &etcd{Client: client}
+}
+
+// TestFollowerIsBehind connects to a follower that lacks the last entries of the Raft log. It must not count
+// as a restored cluster, in which the difference between index and revision is smaller, too.
+func TestFollowerIsBehind(t *testing.T) {
+	t.Parallel()
+	_, is, err := new(behind).start(t).connect(t.Context())
 	kit.Must(t, err)
 	if is.Ahead != 30 || is.Log.Ahead != 4 {
 		t.Errorf("its log is %d to %d entries ahead, not 4 to 30", is.Log.Ahead, is.Ahead)
+	}
+}
+
+// TestOtherMembersAnswer repeats a status request until the member answers that has confirmed the revision.
+func TestOtherMembersAnswer(t *testing.T) {
+	t.Parallel()
+	b := &behind{}
+	m, _, err := b.start(t).connect(t.Context())
+	kit.Must(t, err)
+	b.others.Store(maxStatusRequests - 1)
+	if _, ahead, err := m.log(t.Context()); err != nil || ahead != 30 {
+		t.Errorf("the member answers the last request: %d entries ahead, %v", ahead, err)
+	}
+	b.others.Store(maxStatusRequests)
+	if _, ahead, err := m.log(t.Context()); err == nil {
+		t.Errorf("the member answers no request: %d entries ahead", ahead)
 	}
 }

@@ -65,9 +65,6 @@ func TestThresholds(t *testing.T) {
 				t.Errorf("docs/thresholds.md lists %s, which the directory %q does not declare", name[1], dir)
 			}
 		}
-		if len(cells) < 4 { // the table of limits that need no test
-			continue
-		}
 		named := namesIn(cells[len(cells)-1], dir)
 		if len(named) == 0 {
 			t.Errorf("docs/thresholds.md has no test for %s", cells[0])
