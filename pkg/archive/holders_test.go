@@ -267,3 +267,23 @@ func TestChangeHolders(t *testing.T) {
 		t.Error("a secret in a comment was copied")
 	}
 }
+
+// TestWrongSealWithRightKey changes the headers of objects. The hint names an intact state, and asks for no other key.
+func TestWrongSealWithRightKey(t *testing.T) {
+	t.Parallel()
+	for _, damaged := range [][]string{{"base"}, {"segment"}, {"base", "next"}} {
+		h := newHistory(t, t.TempDir(), newKey(t), noon(), "v")
+		h.base(10)
+		folder, at := h.base(20)
+		segment, _ := h.changes(folder, at, 30)
+		names := map[string]string{"base": h.line + "/" + folder + "/base", "segment": segment, "next": "next"}
+		for _, object := range damaged {
+			edit(t, h, names[object], func(b []byte) []byte { return append([]byte(" "), b...) })
+		}
+		h.archive.Admit(t.Context())
+		_, _, err := rebuild(t, h.archive, archive.Moment{})
+		if !errors.Is(err, archive.ErrSeal) || !strings.HasPrefix(hint.Of(err), "the last state that is intact") {
+			t.Errorf("%s: %v; hint: %s", damaged, err, hint.Of(err))
+		}
+	}
+}
