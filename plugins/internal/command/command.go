@@ -164,8 +164,11 @@ func Must(errs ...error) {
 	}
 }
 
-// UsageError marks err as an error in the command line.
+// UsageError marks err as an error in the command line. Unless err has a hint, it refers to the help.
 func UsageError(cmd *cobra.Command, err error) error {
+	if output.HintOf(err) != "" {
+		return exitcode.Usage(err)
+	}
 	return exitcode.Usage(output.WithHint(err, "see %s --help", cmd.CommandPath()))
 }
 

@@ -2,6 +2,7 @@ package command_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // tree returns a root command with a group that contains one command.
@@ -87,6 +89,25 @@ func TestFirst(t *testing.T) {
 	} {
 		if got := strings.Join(command.First(root, strings.Fields(line), "snapshot"), " "); got != want {
 			t.Errorf("%s: %s, want %s", line, got, want)
+		}
+	}
+}
+
+// invalid is a command whose flags have an error.
+type invalid struct{ err error }
+
+func (o invalid) Validate() error         { return o.err }
+func (invalid) Run(context.Context) error { return nil }
+
+// TestHintOfValidate checks that Run refers to the help only if Validate has no hint of its own.
+func TestHintOfValidate(t *testing.T) {
+	t.Parallel()
+	wrong := errors.New("--from is a directory")
+	hinted := output.WithHint(wrong, "give a file")
+	for want, cause := range map[string]error{"see tool --help": wrong, "give a file": hinted} {
+		err := command.Run(tree(), invalid{cause})
+		if !errors.Is(err, wrong) || exitcode.Of(err, nil) != exitcode.BadUsage || output.HintOf(err) != want {
+			t.Errorf("%v, with the hint %q, want %q", err, output.HintOf(err), want)
 		}
 	}
 }
