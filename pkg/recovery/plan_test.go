@@ -131,6 +131,8 @@ func TestOldQuorum(t *testing.T) {
 		// One node of the plan may roll back while it has no connection to the other two, which commit.
 		"two of five are elsewhere":     {[]string{"cp1", "cp2", "cp3", "cp4", "cp5"}, nil, preflight.ErrTwoQuorums},
 		"one of these is gone for good": {[]string{"cp1", "cp2", "cp3", "cp4", "cp5"}, []string{"cp5"}, nil},
+		"a misspelled name":             {[]string{"cp1", "cp2", "cp3", "cp4", "cp5"}, []string{"pc5"}, preflight.ErrTwoQuorums},
+		"a name that no list has":       {[]string{"cp1", "cp2", "cp3"}, []string{"cp4"}, nil},
 		"three in the place of one":     {[]string{"cp1"}, nil, preflight.ErrTwoQuorums},
 		"three of six are elsewhere":    {[]string{"cp1", "cp2", "cp3", "cp4", "cp5", "cp6"}, nil, preflight.ErrTwoQuorums},
 	} {
