@@ -76,7 +76,7 @@ type Salvage struct {
 	Lost     string `json:"lost,omitempty"`  // damaged part of the log
 	Term     uint64 `json:"lastTerm"`        // of the last entry of the log
 	Index    uint64 `json:"lastIndex"`
-	V2Keys   bool   `json:"v2Keys,omitempty"` // the directory has keys of etcd's v2 API, which a snapshot cannot contain
+	V2Keys   bool   `json:"v2Keys,omitempty"` // the directory has or may have keys of etcd's v2 API, which a snapshot cannot contain
 
 	Notes []string `json:"notes"`
 }

@@ -245,7 +245,7 @@ func readSnap(path string) (*raftpb.Snapshot, error) {
 
 // storedMembers returns the members from the newest raft snapshot. There may be none.
 func storedMembers(snapDir string) (members []schema.Member) {
-	_, root := storedV2(snapDir)
+	_, root, _ := storedV2(snapDir) // the members only add to those in the database and the log
 	return membersOf(root)
 }
 

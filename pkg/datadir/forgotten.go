@@ -1,9 +1,7 @@
 package datadir
 
 import (
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"path/filepath"
@@ -76,7 +74,7 @@ func Forgotten(dir, walDir string) (bool, error) {
 // because a learner has just joined, and may have published its name just before the snapshot.
 func knownBefore(snapDir string, snap *walpb.Snapshot, id uint64) (bool, error) {
 	path := filepath.Join(snapDir, SnapName(snap.GetTerm(), snap.GetIndex()))
-	stored, err := readSnap(path)
+	stored, root, err := readV2(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist): // etcd keeps only its last snapshots
 		return false, nil
@@ -84,15 +82,9 @@ func knownBefore(snapDir string, snap *walpb.Snapshot, id uint64) (bool, error) 
 		return false, err
 	case slices.Contains(stored.GetMetadata().GetConfState().GetLearners(), id):
 		return false, nil
-	case len(stored.Data) == 0 && stored.GetMetadata().GetIndex() > 0: // it is intact, and has no v2 store
-		return false, nil
-	}
-	var store struct{ Root storedNode }
-	if err := json.Unmarshal(stored.Data, &store); err != nil {
-		return false, fmt.Errorf("%w: raft snapshot %s: %w", ErrCorrupt, path, err)
 	}
 	named := func(m schema.Member) bool { return m.ID == id && m.Name != "" }
-	return slices.ContainsFunc(membersOf(store.Root), named), nil
+	return slices.ContainsFunc(membersOf(root), named), nil
 }
 
 // publisher returns the ID of the member that publishes its name with a request, or 0 for any other request.

@@ -21,7 +21,7 @@ type Report struct {
 	Configurations []Configuration `json:"configurations"` // all configurations that need a majority
 	Majority       bool            `json:"majority"`       // every acknowledged write is in the winner's log
 	Complete       bool            `json:"complete"`       // every acknowledged write is in the snapshot
-	V2Keys         bool            `json:"v2Keys"`         // there are keys of etcd's v2 API, which no snapshot can contain
+	V2Keys         bool            `json:"v2Keys"`         // there are or may be keys of etcd's v2 API, which no snapshot can contain
 
 	CommittedIndex uint64 `json:"committedIndex"` // entries up to here are known to be committed
 	LastIndex      uint64 `json:"lastIndex"`      // last entry of the winner's log
