@@ -277,12 +277,13 @@ func TestWrongSealWithRightKey(t *testing.T) {
 		folder, at := h.base(20)
 		segment, _ := h.changes(folder, at, 30)
 		names := map[string]string{"base": h.line + "/" + folder + "/base", "segment": segment, "next": "next"}
+		last := map[string]string{"base": "@rev:10", "segment": "@rev:20"}[damaged[0]]
 		for _, object := range damaged {
 			edit(t, h, names[object], func(b []byte) []byte { return append([]byte(" "), b...) })
 		}
 		h.archive.Admit(t.Context())
 		_, _, err := rebuild(t, h.archive, archive.Moment{})
-		if !errors.Is(err, archive.ErrSeal) || !strings.HasPrefix(hint.Of(err), "the last state that is intact") {
+		if !errors.Is(err, archive.ErrSeal) || !strings.HasSuffix(hint.Of(err), last) {
 			t.Errorf("%s: %v; hint: %s", damaged, err, hint.Of(err))
 		}
 	}
