@@ -331,7 +331,7 @@ func TestSimulation(t *testing.T) {
 		seeds = []uint64{seed}
 	} else if os.Getenv("TEST_FULL") == "1" {
 		random := sample.Rand(t)
-		for range 850 {
+		for range 850 / sample.Turns(t) {
 			seeds = append(seeds, random.Uint64N(1<<32))
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
+	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
 // staging is the first line of a run's first step.
@@ -43,15 +44,20 @@ func (f *fleet) testKilled(t *testing.T) {
 	if full() {
 		powered = append(powered, "done:stop/prove", "intent:stop/", "intent:cutover/", "done:cutover/", "intent:start/etcd", "intent:start/commit", "intent:verify/")
 	}
+	type outage struct {
+		name string
+		test func(*testing.T)
+	}
+	var outages []outage
 	for _, line := range powered {
-		if !t.Run("all nodes at "+line, func(t *testing.T) { f.powerOffAll(t, line) }) {
-			return
-		}
+		outages = append(outages, outage{"all nodes at " + line, func(t *testing.T) { f.powerOffAll(t, line) }})
 	}
-	if full() && !t.Run("all nodes while staging", f.powerOffStaging) {
-		return
+	if full() {
+		outages = append(outages, outage{"all nodes while staging", f.powerOffStaging})
 	}
-	t.Run("a node is down from the start", f.without)
+	for _, o := range sample.InTurn(t, append(outages, outage{"a node is down from the start", f.without})) {
+		step(t, o.name, o.test)
+	}
 }
 
 // killWorkstation kills the workstation when the first node reaches a line, and resumes the run from

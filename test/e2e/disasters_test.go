@@ -24,7 +24,7 @@ func TestRandomDisasters(t *testing.T) {
 	r := &reader{scene: s, work: s.Workstation(t, map[string]string{plugin: programs()[plugin]}), off: map[string]bool{}}
 	random := sample.Rand(t)
 	kit.Must(t, s.objects.Set(t.Context(), "kept", "old"))
-	for round := range rounds {
+	for round := range max(2, rounds/sample.Turns(t)) { // the second round begins with a repaired cluster
 		var selected []fault
 		var names []string
 		nodes, lost := random.Perm(3)[:1+random.IntN(3)], 0

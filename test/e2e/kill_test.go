@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
+	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
 // The plugin is killed with SIGKILL after a line of its journal. Then resume completes the restore, or
@@ -19,7 +20,7 @@ import (
 func TestKilled(t *testing.T) {
 	shareCases(t, func(t *testing.T, s *scene) []moment {
 		requireCode(t, done, s.run(t, restore()...))
-		return moments(s.node.Journal(t, ""))
+		return sample.InTurn(t, moments(s.node.Journal(t, "")))
 	}, (*scene).try)
 }
 

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -60,7 +61,10 @@ func newSetScene(t *testing.T, s *etcdset.Set) *setScene {
 func (s *setScene) awaitVersion(t *testing.T) {
 	t.Helper()
 	s.eventually(t, func(context.Context) error {
-		s.saveWithClient(t, "young.db")
+		stream, err := s.Client().SnapshotWithVersion(t.Context())
+		kit.Must(t, err)
+		content, err := io.ReadAll(stream.Snapshot)
+		kit.Must(t, err, stream.Snapshot.Close(), os.WriteFile(s.work.Path("young.db"), content, 0o600))
 		file, err := etcdsnapshot.Open(s.work.Path("young.db"))
 		kit.Must(t, err)
 		defer file.Close()

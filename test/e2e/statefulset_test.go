@@ -16,6 +16,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/e2e/etcdset"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
 // The disasters of etcd in StatefulSets, spread over the layouts. Each has its own namespace in one cluster.
@@ -24,17 +25,18 @@ func TestStatefulSets(t *testing.T) {
 	defer all.running.Wait()
 	// As in APISIX's chart, only the image names the user.
 	userOfImage := etcdset.Values{"container": etcdset.Values{"securityContext": nil}}
-	for _, row := range []struct { // the longest ones first
+	type row struct {
 		name   string
 		layout etcdset.Layout
 		values etcdset.Values
 		test   func(*setScene, *testing.T)
-	}{
+	}
+	always := []row{{"old data", etcdset.OldScripts, nil, (*setScene).testOldData}} // ci.txt names it
+	series := []row{                                                                // the longest ones first
 		{"killed and resumed", etcdset.Scripts, nil, (*setScene).testResume},
 		{"killed and rolled back", etcdset.Guide, nil, (*setScene).testRollback},
 		{"work pod killed", etcdset.File, nil, (*setScene).testWorkPodKilled},
 		{"scaled up", etcdset.Scripts, nil, (*setScene).testScaledUp},
-		{"old data", etcdset.OldScripts, nil, (*setScene).testOldData},
 		{"old data", etcdset.TLS, nil, (*setScene).testOldData},
 		{"resumed after the hook", etcdset.OldScripts, nil, (*setScene).testResumeAfterHook},
 		{"archive", etcdset.Scripts, nil, (*setScene).testArchive},
@@ -49,13 +51,10 @@ func TestStatefulSets(t *testing.T) {
 		{"one volume lost", etcdset.Guide, nil, (*setScene).testOneLost},
 		{"one volume lost", etcdset.TLS, nil, (*setScene).testOneLost},
 		{"one volume lost", etcdset.OldScripts, nil, (*setScene).testOneLost},
-	} {
+	}
+	for _, row := range append(always, sample.InTurn(t, series)...) {
 		all.run(row.name+" in "+string(row.layout), func(t *testing.T) { row.test(newSetScene(t, c.Install(t, row.layout, row.values)), t) })
 	}
-	for _, r := range setRefusals() {
-		all.run("refuses "+r.name, func(t *testing.T) { r.test(t, c) })
-	}
-	all.run("names reconcilers", func(t *testing.T) { testReconcilersNamed(t, c) })
 	// Without the plugin, the scripts of the layouts are as dangerous as docs/lab.md describes.
 	all.run("scripts replace a member of another cluster", func(t *testing.T) { testScriptsDelete(t, c) })
 	all.run("old scripts remove a member that stops", func(t *testing.T) { testOldScriptsRemove(t, c) })

@@ -97,6 +97,8 @@ func (n *namespace) answer(r *http.Request) any {
 		p.Name, p.Status = p.GenerateName+"work", running(p.Spec.Containers[0].Name)
 		n.workPods[p.Name] = p
 		return p
+	case "DELETE pods":
+		delete(n.workPods, name)
 	case "GET pods":
 		if name != "" {
 			return n.workPods[name]

@@ -1,0 +1,120 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+)
+
+// TestStatefulSetRefusals changes a stored StatefulSet so that a restore could destroy data. run must name the danger
+// with a hint, and change nothing. The test is not parallel, because TestStatefulSets uses the same address.
+func TestStatefulSetRefusals(t *testing.T) {
+	const refused = 6
+	n, flags := storedNamespace(t, "complete")
+	n.pods()
+	n.requireKeys(t, "early ")
+	snapshot := filepath.Join(t.TempDir(), "snapshot.db")
+	expect(t, 0, etcdrestore.Run, append(flags, "save", snapshot)...)
+	_, err := n.etcd.Client(t).Put(t.Context(), "unsaved", "")
+	kit.Must(t, err)
+	original := n.StatefulSet
+	change := func(edit setEdit) {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.StatefulSet = *original.DeepCopy()
+		edit(&n.StatefulSet, &n.StatefulSet.Spec.Template.Spec.Containers[0])
+	}
+	for text, edit := range dangers() {
+		t.Run(text, func(t *testing.T) {
+			change(edit)
+			before := n.state(t)
+			requireTexts(t, expect(t, refused, etcdrestore.Run, append(flags, "run", snapshot, "--yes")...), text, "hint:")
+			if after := n.state(t); after != before {
+				t.Errorf("the namespace was\n%s\nand is\n%s", before, after)
+			}
+			n.requireKeys(t, "early unsaved ")
+		})
+	}
+	t.Run("reconcilers are only named", func(t *testing.T) {
+		change(func(s *appsv1.StatefulSet, _ *corev1.Container) {
+			s.Labels = map[string]string{
+				"argocd.argoproj.io/instance": "gateway",
+				"helm.toolkit.fluxcd.io/name": "routes", "helm.toolkit.fluxcd.io/namespace": "flux-system",
+			}
+		})
+		var out bytes.Buffer
+		streams := etcdrestore.Streams{In: strings.NewReader(""), Out: &out, ErrOut: &out}
+		if code := etcdrestore.Run(t.Context(), streams, append(flags, "plan", snapshot)); code != 0 {
+			t.Fatalf("exit code %d\n%s", code, &out)
+		}
+		requireTexts(t, out.Bytes(), "Argo CD", "gateway argocd.argoproj.io/skip-reconcile=true",
+			"Flux", "-n flux-system patch helmreleases.helm.toolkit.fluxcd.io routes", `"suspend":true`)
+	})
+}
+
+// setEdit changes a StatefulSet, and its container of etcd.
+type setEdit func(*appsv1.StatefulSet, *corev1.Container)
+
+// dangers returns the changes that prevent a restore, by a text of their errors.
+func dangers() map[string]setEdit {
+	return map[string]setEdit{
+		"entrypoint": func(_ *appsv1.StatefulSet, c *corev1.Container) {
+			c.Command = []string{"/bin/sh", "-c", "exec etcd"}
+		},
+		"preStop": func(_ *appsv1.StatefulSet, c *corev1.Container) {
+			hook := &corev1.ExecAction{Command: []string{"etcdctl", "version"}}
+			c.Lifecycle = &corev1.Lifecycle{PreStop: &corev1.LifecycleHandler{Exec: hook}}
+		},
+		"EtcdCluster": func(s *appsv1.StatefulSet, _ *corev1.Container) {
+			s.OwnerReferences = []metav1.OwnerReference{{Kind: "EtcdCluster", Name: "database", Controller: new(true)}}
+		},
+		"emptyDir": func(s *appsv1.StatefulSet, _ *corev1.Container) {
+			empty := corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}
+			s.Spec.Template.Spec.Volumes = []corev1.Volume{{Name: "data", VolumeSource: empty}}
+			s.Spec.VolumeClaimTemplates = nil
+		},
+		"whenScaled": func(s *appsv1.StatefulSet, _ *corev1.Container) {
+			policy := appsv1.StatefulSetPersistentVolumeClaimRetentionPolicy{WhenScaled: "Delete"}
+			s.Spec.PersistentVolumeClaimRetentionPolicy = &policy
+		},
+		"ETCD_DISASTER_RECOVERY": func(_ *appsv1.StatefulSet, c *corev1.Container) {
+			c.Command = []string{"/opt/bitnami/scripts/etcd/run.sh"}
+			c.Env = append(c.Env, corev1.EnvVar{Name: "ETCD_DISASTER_RECOVERY", Value: "yes"})
+		},
+	}
+}
+
+// state returns the StatefulSet, the record of its last run and the names of the files on its claims, as JSON. It also
+// checks that no work pod is left.
+func (n *namespace) state(t *testing.T) string {
+	t.Helper()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for name := range n.workPods {
+		t.Errorf("the work pod %s is left", name)
+	}
+	files, err := filepath.Glob(filepath.Join(n.dir, "etcd-*", mount, "*", "*"))
+	kit.Must(t, err)
+	text, err := json.Marshal([]any{n.StatefulSet, n.ConfigMap, files})
+	kit.Must(t, err)
+	return string(text)
+}
+
+// requireTexts checks that an output contains the texts, regardless of its line breaks.
+func requireTexts(t *testing.T, out []byte, texts ...string) {
+	t.Helper()
+	for _, text := range texts {
+		if !strings.Contains(strings.Join(strings.Fields(string(out)), " "), text) {
+			t.Errorf("%q is missing in:\n%s", text, out)
+		}
+	}
+}
