@@ -26,12 +26,14 @@ func TestBarrier(t *testing.T) {
 	requireCode(t, done, moved)
 	requireText(t, moved.Stderr, "nightly.db")
 	s.requireRestored(t)
-	s.meetBarrier(t, own)
+	s.remake(t, own)
+	s.meetBarrier(t)
 
 	requireCode(t, done, s.run(t, "prune", s.node.Runs(t)[0], "--yes"))
 	s.node.Shell(t, "! ls -d /var/lib/etcd-old-*")
 	s.node.Shell(t, `test ! -e "$1"/nightly.db && ls "$1"-files-*/nightly.db`, s.DataDir())
-	s.meetBarrier(t, own)
+	s.remakeAndReboot(t, own)
+	s.meetBarrier(t)
 
 	// With the tool's file where kubespray keeps it, the next restore keeps the path.
 	s.node.Write(t, "/etc/kubernetes/kubeadm-config.yaml", []byte(own), 0o600)
@@ -50,10 +52,18 @@ func TestBarrier(t *testing.T) {
 	s.checked(t, s.node, done, "--wait", "2m")
 }
 
-// meetBarrier generates etcd's manifest from a configuration with the first path, and follows the advice of status.
-func (s *scene) meetBarrier(t *testing.T, config string) {
+// remakeAndReboot generates etcd's manifest, and reboots the node. Otherwise the API server keeps running without etcd,
+// and the kubelet waits minutes for its answers.
+func (s *scene) remakeAndReboot(t *testing.T, config string) {
 	t.Helper()
 	s.remake(t, config)
+	s.node.PowerOff(t)
+	s.node.PowerOn(t)
+}
+
+// meetBarrier follows the advice of status for a manifest with the first path.
+func (s *scene) meetBarrier(t *testing.T) {
+	t.Helper()
 	requireBlocked(t, s.node)
 	const fix = "kubectl etcd-restore node fix-paths --yes"
 	if r := s.run(t, "status"); !strings.Contains(r.Stdout, fix) {
@@ -76,7 +86,8 @@ func TestBarrierInMountPoint(t *testing.T) {
 	s.save(t)
 	requireCode(t, done, s.run(t, restore()...))
 	s.requireRestored(t)
-	s.meetBarrier(t, own)
+	s.remakeAndReboot(t, own)
+	s.meetBarrier(t)
 
 	// kubeadm can empty the directory, as it must before it uses the machine again.
 	s.remake(t, own)
