@@ -10,15 +10,14 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/internal/archivejobs"
-	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // The CronJobs of archive install prune and copy an archive in a bucket. Then the archive moves to the disk of
 // etcd, and is pruned there.
-func TestArchiveJobs(t *testing.T) {
-	a := install(t, setUp(t, lab.Options{}))
+func (s *scene) testArchiveJobs(t *testing.T) {
+	a := install(t, s)
 	if text := a.must(t, plugin, "archive", "status"); !strings.Contains(text, "in a year") {
 		t.Error("archive status does not estimate the growth")
 	}
@@ -47,7 +46,8 @@ func TestArchiveJobs(t *testing.T) {
 	arguments, _, _ = strings.Cut(arguments, "\n")
 	a.must(t, plugin, append([]string{"archive", "keep-pki", "--yes"}, strings.Fields(arguments)...)...)
 
-	a.must(t, plugin, "archive", "remove", "--yes")
+	a.removeArchivers(t)
+	a.node.Must(t, "rm", "-r", directory)
 	if left := a.kubectl(t, "-n", "kube-system", "get", "cronjobs,secrets", "-o", "name"); strings.Contains(left, "etcd-archive") {
 		t.Errorf("archive remove has left\n%s", left)
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	snapfile "github.com/etcd-restore/etcd-restore/pkg/snapshot"
@@ -43,6 +44,13 @@ func install(t *testing.T, s *scene, flags ...string) *archived {
 	a.work = s.Workstation(t, tools)
 	a.must(t, plugin, append([]string{"archive", "install", archiveURL}, flags...)...)
 	return a
+}
+
+// removeArchivers reverts install. It also deletes the changes that the archiver has not uploaded.
+func (a *archived) removeArchivers(t *testing.T) {
+	t.Helper()
+	a.must(t, plugin, "archive", "remove", "--yes")
+	a.node.Must(t, "rm", "-rf", archiverstatus.Spool)
 }
 
 // load copies the image of a release to the nodes, as if they had pulled it from a registry.

@@ -23,11 +23,10 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
-	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
-// every is the label of all objects that TestEveryKind creates.
+// every is the label of all objects that testEveryKind creates.
 const every = "every=kind"
 
 // withoutExample returns the kinds without an example in the test data, and why undo ignores them.
@@ -46,8 +45,7 @@ func withoutExample() map[string]string {
 // Objects of every kind that the API server stores are restored after a change and after their deletion.
 // Other clients do not notice that: kubectl apply changes nothing and reports no conflict, and controllers
 // adopt their objects again.
-func TestEveryKind(t *testing.T) {
-	s := setUp(t, lab.Options{})
+func (s *scene) testEveryKind(t *testing.T) {
 	text, err := os.ReadFile("testdata/everykind.yaml")
 	kit.Must(t, err)
 	s.requireExamples(t, string(text))
@@ -120,6 +118,7 @@ func (s *scene) apply(ctx context.Context, how string) error {
 func (s *scene) requireExamples(t *testing.T, text string) {
 	t.Helper()
 	known := withoutExample()
+	known["Widget.example.com"] = "testCommonKinds has defined it"
 	for document := range strings.SplitSeq(text, "\n---\n") {
 		var o metav1.TypeMeta
 		kit.Must(t, yaml.Unmarshal([]byte(document), &o))

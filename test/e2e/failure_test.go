@@ -17,8 +17,7 @@ import (
 const corrupt = 5 // exit code for a damaged or incomplete snapshot
 
 // A refused restore leaves the cluster unchanged, and does not prevent the next one.
-func TestRefusals(t *testing.T) {
-	s := setUp(t, lab.Options{})
+func (s *scene) testRefusals(t *testing.T) {
 	s.save(t)
 	t.Run("torn", func(t *testing.T) {
 		s.node.Shell(t, `head -c -4096 "$1" >"$1".torn`, snapshot)
@@ -74,8 +73,7 @@ func otherCluster(t *testing.T) []byte {
 }
 
 // If etcd cannot start with the new manifest, the run is rolled back. With --no-rollback, it waits for the user.
-func TestBrokenImage(t *testing.T) {
-	s := setUp(t, lab.Options{})
+func (s *scene) testBrokenImage(t *testing.T) {
 	s.save(t)
 	fail := func(t *testing.T, flags ...string) lab.Result {
 		return s.node.RunHeld(t, "intent:start/etcd", func() { s.breakEdited(t) }, node(restore(flags...)...)...)

@@ -13,14 +13,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // ls and get show the same objects in a snapshot as kubectl did when it was taken. Objects that were
 // deleted since then can be applied again.
-func TestObjects(t *testing.T) {
-	s := setUp(t, lab.Options{})
+func (s *scene) testCommonKinds(t *testing.T) {
 	image := s.node.Image(t, "pause")
 	kit.Must(t, s.objects.Deploy(t.Context(), "web", image, 2), s.objects.Set(t.Context(), "kept", "old"))
 	s.eventually(t, func(ctx context.Context) error { return s.objects.Reconciled(ctx, "web", 2) })
@@ -46,6 +44,8 @@ func TestObjects(t *testing.T) {
 	t.Run("applied again", s.testApplied)
 	t.Run("namespace deleted", s.testNamespaceDeleted)
 	t.Run("undone", s.testUndone)
+	s.kubectl(t, "delete", "namespace", "market", "--ignore-not-found", "--timeout=3m")
+	s.node.Must(t, "rm", snapshot)
 }
 
 const (

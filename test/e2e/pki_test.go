@@ -9,14 +9,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // The CA files of a cluster are stored next to its archive. status reports when they have changed, and
 // get-pki returns the files of the node.
-func TestKeepPKI(t *testing.T) {
-	a := install(t, setUp(t, lab.Options{}))
+func (s *scene) testKeepPKI(t *testing.T) {
+	a := install(t, s)
 	state := func() string {
 		var status struct{ PKI struct{ State string } }
 		kit.Must(t, json.Unmarshal([]byte(a.must(t, plugin, "archive", "status", "-o", "json")), &status))
@@ -51,4 +50,5 @@ func TestKeepPKI(t *testing.T) {
 			t.Errorf("%s: %q, want %q", name, got, want)
 		}
 	}
+	a.removeArchivers(t)
 }

@@ -26,8 +26,7 @@ import (
 
 // A user prepares a cluster with nothing but the commands that ready prints. While a preparation is missing, the real
 // recovery fails. Then the machine is lost, and another workstation recovers the cluster with the printed page.
-func TestReady(t *testing.T) {
-	s := setUp(t, lab.Options{})
+func (s *scene) testReady(t *testing.T) {
 	a := &archived{scene: s, store: etcdtest.StartS3At(t, s.Address(t, 1), nil)}
 	kit.Must(t, os.Mkdir(filepath.Join(a.store.Dir, "backups"), 0o700), os.Mkdir(filepath.Join(a.store.Dir, "offsite"), 0o700))
 	u := newOperator(t, a, "export AWS_REGION=us-east-1 AWS_ENDPOINT_URL_S3="+a.store.URL)

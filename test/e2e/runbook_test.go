@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
@@ -60,8 +59,7 @@ func namesIn(script string) (names []string) {
 }
 
 // etcd's data is destroyed, and a user follows the runbook.
-func TestDataLost(t *testing.T) {
-	s := setUp(t, lab.Options{})
+func (s *scene) testDataLost(t *testing.T) {
 	s.save(t)
 	s.node.LoseData(t, 0)
 	s.down(t)

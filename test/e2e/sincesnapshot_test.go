@@ -93,8 +93,7 @@ func lasting(n *corev1.Node) *corev1.Node {
 
 // A snapshot contains a webhook whose pods no longer exist. The restore succeeds anyway. The next command
 // that needs a new helper pod fails, and suggests how to disable the webhook.
-func TestWebhookInSnapshot(t *testing.T) {
-	s := setUp(t, lab.Options{})
+func (s *scene) testWebhookInSnapshot(t *testing.T) {
 	client, err := kubernetes.NewForConfig(s.config)
 	kit.Must(t, err)
 	webhooks := client.AdmissionregistrationV1().ValidatingWebhookConfigurations()

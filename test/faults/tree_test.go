@@ -49,8 +49,7 @@ func exceptions() map[string]exception {
 	add(cluster, "test/e2e TestRebuild", "kubectl rebuild")
 	add(cluster, "test/e2e TestObjects", "kubectl undo")
 	add(cluster, "test/e2e TestArchive", "kubectl archive install", "kubectl archive status", "kubectl archive remove")
-	add(cluster, "test/e2e TestReady", "kubectl ready")
-	add(cluster, "test/e2e TestKeepPKI", "kubectl archive keep-pki")
+	add(cluster, "test/e2e TestPreparations", "kubectl ready", "kubectl archive keep-pki")
 
 	const kubelet = "it needs a kubelet, a container runtime or an API server"
 	add(kubelet, "test/e2e TestFaults", "kubectl node run", "kubectl node resume")

@@ -1,7 +1,9 @@
-// Command all runs every test of the project, with all cases of the sampled tests. "make test-all" starts it.
+// Command all runs the tests of the whole project. "make test-all" starts it. Long series and variants rotate by
+// TEST_SEED, as times.go specifies. TEST_FULL=1 runs all of them.
 //
 // It works in parts, which project.go lists. Each part has a time limit. It remembers the result of each top-level test
-// for the tree of the commit, and the next call only runs the tests that have not passed. A skipped test is a failure.
+// for the tree of the commit and these two variables, and the next call only runs the tests that have not passed. A
+// skipped test is a failure.
 //
 //	all [-table] [-jobs N] [-since COMMIT] [-shard I/N] [PART...]
 //
@@ -20,18 +22,21 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 )
 
-// options contains the flags and arguments.
+// options contains the flags, arguments and variables.
 type options struct {
 	table bool     // run nothing
 	jobs  int      // the largest number of simultaneous parts; 0 is 1
 	since string   // the oldest commit whose results count; "" is HEAD
 	shard string   // "I/N"; "" selects all parts
 	names []string // patterns for the names of parts; none selects all
+	seed  string   // TEST_SEED; "" derives it from the tree
+	full  string   // TEST_FULL
 }
 
 var errNotPassed = errors.New("not all parts have passed")
@@ -43,7 +48,7 @@ func main() {
 	flag.StringVar(&o.since, "since", "", "also count the results of this `commit`, and of those between it and HEAD")
 	flag.StringVar(&o.shard, "shard", "", "with `I/N`, select every Nth part, beginning with the Ith")
 	flag.Parse()
-	o.names = flag.Args()
+	o.names, o.seed, o.full = flag.Args(), os.Getenv("TEST_SEED"), os.Getenv("TEST_FULL")
 	if err := runProject(o); err != nil {
 		fmt.Fprintln(os.Stderr, "test-all:", err)
 		os.Exit(1)
@@ -71,7 +76,18 @@ func run(ctx context.Context, root, state string, parts []part, o options, out i
 	if err != nil {
 		return err
 	}
-	h, err := openHistory(ctx, root, state, o.since)
+	r, err := newRotation(ctx, root, o)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintln(out, "Cases:", r)
+	defer fmt.Fprintln(out, "Cases:", r)
+	parts, resting := r.apply(parts, o.names)
+	if len(parts) == 0 {
+		return fmt.Errorf("the selected parts do not run with this seed; name them: make test-all ARGS='%s'",
+			strings.Join(resting, " "))
+	}
+	h, err := openHistory(ctx, root, filepath.Join(state, r.dir()), o.since)
 	if err != nil {
 		return err
 	}
@@ -82,7 +98,13 @@ func run(ctx context.Context, root, state string, parts []part, o options, out i
 		err = runParts(ctx, parts, h, o.jobs, machineHasRoom, out)
 	}
 	if !printTable(out, parts, h) && err == nil {
-		return errNotPassed
+		err = errNotPassed
+	}
+	if len(resting) > 0 {
+		fmt.Fprintf(out, "\n%d parts only run with other seeds: %s\n", len(resting), strings.Join(resting, " "))
+	}
+	if o.table {
+		r.printEstimate(out, parts)
 	}
 	return err
 }

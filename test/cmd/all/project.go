@@ -31,14 +31,19 @@ func projectParts(ctx context.Context, root string) ([]part, error) {
 	}
 	race := racePart(strings.Fields(racing))
 	race.tests = slices.DeleteFunc(tests, func(t test) bool { return !race.selects(t) })
-	return append(parts, race), nil
+	parts = append(parts, race)
+	stored := times()
+	for i := range parts {
+		parts[i].cost = stored[parts[i].name]
+	}
+	return parts, nil
 }
 
 // environment returns the variables of all parts, followed by more. It clears the variables that would change what a
 // test proves, because the result is remembered for the commit.
 func environment(more ...string) []string {
 	return append([]string{
-		"TEST_FULL=", "SALVAGE_ROUNDS=", "SIMULATION=", "UPDATE_GOLDEN=",
+		"TEST_FULL=", "TEST_TURNS=", "SALVAGE_ROUNDS=", "SIMULATION=", "UPDATE_GOLDEN=",
 		"E2E_FULL=", "E2E_KEEP=", "E2E_REUSE=", "E2E_PLUGIN=", "KUBERNETES=", "ETCD=",
 	}, more...)
 }
@@ -91,21 +96,24 @@ func releasePart() part {
 func e2eParts() []part {
 	parts := []part{
 		{name: "e2e-restore", names: []string{
-			"TestRestore", "TestHarness", "TestDataLost", "TestCrashLoop", "TestSystemd", "TestPod", "TestPowerLoss", "TestIPv6", "TestAPIServer",
+			"TestRestore", "TestHarness", "TestObstacles", "TestCrashLoop", "TestSystemd", "TestPod", "TestPowerLoss", "TestIPv6", "TestAPIServer",
 		}},
 		{name: "e2e-places", names: []string{
-			"TestMountPoint", "TestCustomDataDir", "TestDisguisedManifest", "TestBarrier", "TestBarrierInMountPoint", "TestRefusals",
-			"TestBrokenImage", "TestUpgradePatched",
+			"TestMountPoint", "TestCustomDataDir", "TestDisguisedManifest", "TestBarrier", "TestBarrierInMountPoint",
+			"TestUpgradePatched",
 		}},
 		{name: "e2e-objects", names: []string{
-			"TestArchive", "TestArchiveJobs", "TestKeepPKI", "TestReady", "TestObjects", "TestEveryKind", "TestEncryption", "TestJoinedSince", "TestWebhookInSnapshot",
+			"TestArchive", "TestPreparations", "TestObjects", "TestEncryption", "TestJoinedSince",
 			"TestRebuildByHand", "TestAddressChanged",
 		}},
 		{name: "e2e-status", names: []string{
 			"TestNodeStatus", "TestCertificates", "TestAdviceWhenFull", "TestAdviceWithoutRoom", "TestAdviceWithArchive",
-			"TestUnits", "TestAllUnits", "TestUnitsInDocker",
+			"TestUnits", "TestEtcdHosts",
 		}},
-		{name: "e2e-hosts", names: []string{"TestEtcdHosts", "TestEtcdHostsInUnits", "TestEtcdHostsInDocker", "TestEtcdHostsWithEvents"}},
+		{name: "e2e-variants", names: []string{
+			"TestAllUnits", "TestUnitsInDocker",
+			"TestEtcdHostsInUnits", "TestEtcdHostsInDocker", "TestEtcdHostsWithEvents",
+		}},
 		{name: "e2e-layouts", names: []string{"TestLayoutsStacked", "TestLayoutsEtcdHosts", "TestLayoutsUnits", "TestLayoutsPlain"}},
 		{name: "e2e-undo", names: []string{"TestUndoAnything", "TestUndoCases", "TestRoles"}},
 		{name: "e2e-released", names: []string{"TestReleased", "TestUpgradedArchivers", "TestReleasedReadsThinned"}},

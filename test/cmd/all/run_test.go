@@ -20,6 +20,7 @@ import (
 type module struct {
 	root, state, control string
 	limit                time.Duration
+	rest                 cost // of the part "rest"
 }
 
 func newModule(t *testing.T) *module {
@@ -63,7 +64,7 @@ func (m *module) parts(t *testing.T) []part {
 	t.Helper()
 	parts := []part{
 		{name: "first", packages: []string{"./a"}, names: []string{"TestFirst", "TestSecond"}},
-		{name: "rest", before: "test ! -e " + m.control + "/before", after: "touch " + m.control + "/after"},
+		{name: "rest", cost: m.rest, before: "test ! -e " + m.control + "/before", after: "touch " + m.control + "/after"},
 		{name: "empty", packages: []string{"./none/..."}},
 		{name: "slow", tag: "slow", each: true, split: map[string][]string{"TestSplit": {"one/x", "one", "renamed"}}},
 	}
@@ -191,7 +192,7 @@ func (m *module) hang(t *testing.T) (ctx context.Context, requireEnded func()) {
 		defer cancel()
 		for len(pids) == 0 && ctx.Err() == nil {
 			time.Sleep(20 * time.Millisecond)
-			logs, _ := filepath.Glob(filepath.Join(m.state, "*", "*.log"))
+			logs, _ := filepath.Glob(filepath.Join(m.state, "*", "*", "*.log"))
 			for _, path := range logs {
 				log, _ := os.ReadFile(path)
 				if found := regexp.MustCompile(`hanging: (\d+ \d+)\n`).FindSubmatch(log); found != nil {
@@ -241,7 +242,7 @@ func TestTimedOut(t *testing.T) {
 	tests, err := findTests(ctx, m.root)
 	kit.Must(t, err)
 	p := part{name: "first", limit: time.Hour, env: []string{"CONTROL=" + m.control}, tests: tests[:2]}
-	h, err := openHistory(ctx, m.root, m.state, "")
+	h, err := openHistory(ctx, m.root, filepath.Join(m.state, "any"), "")
 	kit.Must(t, err)
 	a, log, err := h.begin(p, p.tests)
 	kit.Must(t, err)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -29,7 +30,7 @@ func TestSimultaneousParts(t *testing.T) {
 			if tc.together { // the first part waits for the end of the second one
 				parts[0].before = "timeout 300 sh -c 'until test -e " + m.control + "/after; do sleep 0.1; done'"
 			}
-			h, err := openHistory(t.Context(), m.root, m.state, "")
+			h, err := openHistory(t.Context(), m.root, filepath.Join(m.state, rotation{seed: 1}.dir()), "")
 			kit.Must(t, err)
 			hasRoom := func(context.Context) bool {
 				time.Sleep(10 * time.Millisecond) // a measurement takes time
@@ -41,7 +42,7 @@ func TestSimultaneousParts(t *testing.T) {
 			if !printTable(&out, parts, h) || inTurn == tc.together {
 				t.Errorf("want that both parts pass, simultaneously: %t\n%s", tc.together, &out)
 			}
-			m.require(t, only("first", "rest"), nil, "", "total 2 of 2 passed")
+			m.require(t, options{names: []string{"first", "rest"}, seed: "1"}, nil, "", "total 2 of 2 passed")
 		})
 	}
 }
