@@ -37,7 +37,8 @@ func TestStatefulSetRefusals(t *testing.T) {
 		t.Run(text, func(t *testing.T) {
 			change(edit)
 			before := n.state(t)
-			requireTexts(t, expect(t, refused, etcdrestore.Run, append(flags, "run", snapshot, "--yes")...), text, "hint:")
+			out := expect(t, refused, etcdrestore.Run, append(flags, "run", snapshot, "--yes")...)
+			requireTexts(t, out, text, "hint:")
 			if after := n.state(t); after != before {
 				t.Errorf("the namespace was\n%s\nand is\n%s", before, after)
 			}

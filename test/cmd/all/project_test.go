@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"io/fs"
 	"maps"
 	"os"
@@ -8,18 +9,23 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
+const root = "../../.."
+
+// ownParts returns the parts of this project. The tests share them, because the search takes seconds.
+var ownParts = sync.OnceValues(func() ([]part, error) { return projectParts(context.Background(), root) })
+
 // TestEveryTestHasOnePart searches the files of the repository for tests, regardless of build tags and modules. Each
 // must be in exactly one part, apart from the race detector's.
 func TestEveryTestHasOnePart(t *testing.T) {
 	t.Parallel()
-	const root = "../../.."
-	parts, err := projectParts(t.Context(), root)
+	parts, err := ownParts()
 	kit.Must(t, err)
 	owners, names := map[string][]string{}, map[string]bool{}
 	for _, p := range parts {

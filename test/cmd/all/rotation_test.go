@@ -38,7 +38,7 @@ func TestRotatedResults(t *testing.T) {
 // TestTurnsOfProject checks that each turn fits into three hours, and that the turns together run everything.
 func TestTurnsOfProject(t *testing.T) {
 	t.Parallel()
-	parts, err := projectParts(t.Context(), "../../..")
+	parts, err := ownParts()
 	kit.Must(t, err)
 	whole, divided := map[string]int{}, map[string]int{}
 	isDivided := func(p part) bool { return slices.Contains(p.env, "TEST_TURNS=5") }
@@ -71,7 +71,7 @@ func TestTurnsOfProject(t *testing.T) {
 // in every turn.
 func TestListsMatch(t *testing.T) {
 	t.Parallel()
-	parts, err := projectParts(t.Context(), "../../..")
+	parts, err := ownParts()
 	kit.Must(t, err)
 	for _, list := range []string{"ci.txt", "full.txt"} {
 		text, err := os.ReadFile("../../e2e/" + list)

@@ -64,10 +64,11 @@ func (m *module) parts(t *testing.T) []part {
 	t.Helper()
 	parts := []part{
 		{name: "first", packages: []string{"./a"}, names: []string{"TestFirst", "TestSecond"}},
-		{name: "rest", cost: m.rest, before: "test ! -e " + m.control + "/before", after: "touch " + m.control + "/after"},
+		{name: "rest", before: "test ! -e " + m.control + "/before", after: "touch " + m.control + "/after"},
 		{name: "empty", packages: []string{"./none/..."}},
 		{name: "slow", tag: "slow", each: true, split: map[string][]string{"TestSplit": {"one/x", "one", "renamed"}}},
 	}
+	parts[1].cost = m.rest
 	for i := range parts {
 		parts[i].limit, parts[i].env = m.limit, []string{"CONTROL=" + m.control}
 	}
