@@ -126,6 +126,7 @@ func TestSaveBesideEarlierInstallation(t *testing.T) {
 // TestOtherDatabase checks that a distribution without etcd is named, with its database.
 func TestOtherDatabase(t *testing.T) {
 	t.Parallel()
+	need.Root(t) // for other users, missing data is reported as not visible
 	for path, want := range map[string]string{
 		"/var/lib/rancher/k3s/server/db/state.db":        "k3s stores its objects in SQLite",
 		"/var/lib/k0s/db/state.db":                       "k0s stores its objects in SQLite",

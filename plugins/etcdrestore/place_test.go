@@ -22,6 +22,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/node"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/nodetest"
 )
 
@@ -64,6 +65,7 @@ func TestPlace(t *testing.T) {
 			t.Parallel()
 			root := t.TempDir()
 			if tc.node {
+				need.Root(t) // other users are advised to use sudo
 				n := nodetest.New(t)
 				n.WriteEtcd(t, nodetest.EtcdFlags{Name: "cp1", PeerURL: "https://10.0.0.1:2380", ClientURL: "https://127.0.0.1:1", InitialCluster: "cp1=https://10.0.0.1:2380"})
 				root = n.Root

@@ -45,6 +45,9 @@ func TestRuns(t *testing.T) {
 	})
 	t.Run("prune", func(t *testing.T) {
 		items, err := nodeprune.Find(nodeprune.Request{Folder: folder, Runs: runs, All: true})
+		if errors.Is(err, os.ErrPermission) { // the runs name /var/lib/etcd, which an etcd on this machine may own
+			need.Root(t)
+		}
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/fleettest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
 
@@ -44,6 +45,7 @@ func TestNewCA(t *testing.T) {
 // TestAllDataLost starts one real member after all have lost their data. It waits for the other members.
 func TestAllDataLost(t *testing.T) {
 	t.Parallel()
+	need.Root(t) // for other users, missing data is reported as not visible
 	p := fleettest.NewPlane(t)
 	p.Put(t, 3)
 	p.Cluster.Kill(t)
@@ -103,6 +105,7 @@ func (mute) AskKubernetes(ctx context.Context) (*topology.Kubernetes, error) {
 // TestSurveyOfStoppedMembers checks that the reports of real members let a survey end without the API server.
 func TestSurveyOfStoppedMembers(t *testing.T) {
 	t.Parallel()
+	need.Root(t) // for other users, missing data is reported as not visible
 	p := fleettest.NewPlane(t)
 	p.Put(t, 1)
 	p.Cluster.Kill(t)
