@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"sync"
 	"time"
 
@@ -202,14 +203,16 @@ func (k Key) readChanges(object io.Reader) (*changesReader, error) {
 // revisions calls visit for each revision, in order. like contains the values of the sample that the object
 // refers to, or is nil.
 func (c *changesReader) revisions(like []byte, visit func(Revision) error) error {
-	if len(c.body) == 0 {
+	if len(c.body) == 0 && c.From == c.To {
 		return nil
 	}
 	plaintext, err := c.key.decrypt(bytes.NewReader(c.body))
 	if err != nil {
 		return err
 	}
-	options := []zstd.DOption{zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true)}
+	options := []zstd.DOption{
+		zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(windowLimit),
+	}
 	if like != nil {
 		options = append(options, zstd.WithDecoderDictRaw(0, like))
 	}
@@ -240,6 +243,12 @@ func (c *changesReader) revisions(like []byte, visit func(Revision) error) error
 // configured otherwise.
 const valueLimit = 1 << 30
 
+// These limits, in bytes, keep a number in a segment from allocating much more memory than the segment has data.
+const (
+	windowLimit = 8 << 20 // of zstd; a Recorder uses 1 MiB
+	largeValue  = 2 << 20 // the memory for a longer value grows while it is read
+)
+
 type revisionReader struct {
 	in     *bufio.Reader
 	since  time.Time
@@ -255,6 +264,9 @@ func (r *revisionReader) next() (Revision, error) {
 			return Revision{}, err
 		}
 	}
+	if numbers[0] > uint64(math.MaxInt64/time.Millisecond) || numbers[1] == 0 {
+		return Revision{}, fmt.Errorf("%d records after %d ms", numbers[1], numbers[0])
+	}
 	rev := Revision{Time: r.since.Add(time.Duration(numbers[0]) * time.Millisecond)}
 	for range numbers[1] {
 		n, err := binary.ReadUvarint(r.in)
@@ -264,13 +276,27 @@ func (r *revisionReader) next() (Revision, error) {
 		if n>>1 > valueLimit {
 			return Revision{}, fmt.Errorf("a value of %d bytes", n>>1)
 		}
-		value := r.take(int(n >> 1))
-		if _, err := io.ReadFull(r.in, value); err != nil {
+		value, err := r.value(int(n >> 1))
+		if err != nil {
 			return Revision{}, err
 		}
 		rev.Records = append(rev.Records, Record{value, n&1 == 1})
 	}
 	return rev, nil
+}
+
+// value reads a value of n bytes.
+func (r *revisionReader) value(n int) ([]byte, error) {
+	if n <= largeValue {
+		value := r.take(n)
+		_, err := io.ReadFull(r.in, value)
+		return value, err
+	}
+	value, err := io.ReadAll(io.LimitReader(r.in, int64(n)))
+	if err == nil && len(value) < n {
+		err = io.ErrUnexpectedEOF
+	}
+	return value, err
 }
 
 // take returns a slice of n bytes that is not used for anything else.
