@@ -123,7 +123,7 @@ func (s *service) split(line string) (prefix string, all []string, err error) {
 
 // unitFiles returns the file of a unit and its drop-ins, in the order in which systemd reads them.
 func unitFiles(ctx context.Context, node Node, name string) (files []string) {
-	if _, err := os.Stat("/run/systemd/system"); err == nil && isOwn(node) {
+	if _, err := os.Stat(node.Path("/run/systemd/system")); err == nil && isOwn(node) {
 		output, _ := exec.CommandContext(ctx, "systemctl", "show", "--property=FragmentPath,DropInPaths", "--", name).Output()
 		for line := range strings.Lines(string(output)) { // FragmentPath comes first
 			_, paths, _ := strings.Cut(line, "=")
@@ -311,7 +311,10 @@ func (s *service) environment() map[string]string {
 		all, _ := words(line, strict) // systemd ignores the rest of the line, too
 		for _, word := range all {
 			word, err := s.specified(word)
-			name, value, _ := strings.Cut(word, "=")
+			name, value, assigns := strings.Cut(word, "=")
+			if !assigns { // systemd ignores the word
+				continue
+			}
 			if s.lost[name] = err; err != nil {
 				delete(env, name)
 				if strings.HasPrefix(name, "ETCD_") {

@@ -57,7 +57,7 @@ func Find(ctx context.Context, node Node, program string) (units []Unit) {
 func Named(ctx context.Context, node Node, program, name string) (u Unit, runs bool) {
 	s := read(ctx, node, name)
 	env := s.environment()
-	command := unwrap(program, s.command(env), env)
+	command := unwrap(node, program, s.command(env), env)
 	switch own := name == program+".service" || strings.HasPrefix(name, program+"@"); {
 	case len(command) == 0 && own && s.err != nil:
 		return Unit{Name: name, Err: s.err}, true

@@ -23,7 +23,7 @@ func (f files) node(t *testing.T) kubeadm.Node {
 	return node
 }
 
-func (f files) write(t *testing.T, node kubeadm.Node) {
+func (f files) write(t testing.TB, node kubeadm.Node) {
 	t.Helper()
 	for name, text := range f {
 		kit.Must(t, os.MkdirAll(filepath.Dir(node.Path(name)), 0o755))
@@ -123,6 +123,10 @@ func TestFind(t *testing.T) {
 		"flags beat variables": {
 			kubespray().and(files{dropIn("flags"): "[Service]\nExecStart=\nExecStart=-/usr/local/bin/etcd --data-dir /data --name=${ETCD_NAME}-$${x} $MORE\nEnvironment=\"MORE=--wal-dir '/the log'\"\n"}),
 			map[string]string{"data-dir": "/data", "name": "etcd1-${x}", "wal-dir": "/the log"},
+		},
+		"a word that assigns nothing": {
+			service("Environment=ETCD_DATA_DIR=/data ETCD_DATA_DIR\nExecStart=/usr/bin/etcd\n"),
+			map[string]string{"data-dir": "/data"},
 		},
 		"files beat variables of the unit": {
 			kubespray().and(files{dropIn("own"): "[Service]\nEnvironment=ETCD_DATA_DIR=/own ETCD_WAL_DIR=/log\nUnsetEnvironment=ETCD_NAME\n"}),

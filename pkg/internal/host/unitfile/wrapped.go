@@ -23,7 +23,7 @@ func shells() []string { return []string{"sh", "bash", "dash", "ash", "ksh", "zs
 // unwrap removes shells and wrappers from the beginning of a command line, up to the program that they start in the
 // end, and adds the variables that they set to env. If that program is not known, such as with a container or a
 // script, it returns the command line unchanged.
-func unwrap(program string, command []string, env map[string]string) []string {
+func unwrap(node Node, program string, command []string, env map[string]string) []string {
 	inner, set := command, maps.Clone(env)
 	for range 8 { // wrappers
 		if len(inner) == 0 {
@@ -34,7 +34,7 @@ func unwrap(program string, command []string, env map[string]string) []string {
 			maps.Copy(env, set)
 			return inner
 		case slices.Contains(shells(), name):
-			inner = inShell(inner[1:], set)
+			inner = inShell(node, inner[1:], set)
 		case slices.Contains(wrappers(), name):
 			inner = afterOptions(program, inner[1:], set)
 		default:
@@ -63,7 +63,8 @@ func afterOptions(program string, words []string, env map[string]string) []strin
 // inShell returns the command that a shell executes with -c. It returns nil if there are several commands, or if the
 // arguments are only known after executing something, such as $(hostname). Variables that are set to such a value are
 // left out, but for one of etcd's it returns nil.
-func inShell(words []string, env map[string]string) []string {
+func inShell(node Node, words []string, env map[string]string) []string {
+	defer func() { _ = recover() }() // the module panics at expansions that it does not support, such as <(cat FILE)
 	at := slices.IndexFunc(words, func(w string) bool {
 		return strings.HasPrefix(w, "-") && !strings.HasPrefix(w, "--") && strings.HasSuffix(w, "c")
 	})
@@ -75,28 +76,47 @@ func inShell(words []string, env map[string]string) []string {
 		return nil
 	}
 	call, is := script.Stmts[0].Cmd.(*syntax.CallExpr)
-	if !is {
+	if !is || slices.ContainsFunc(call.Args, multiplies) {
 		return nil
 	}
-	given := maps.Clone(env)                                                                                       // without the assignments before the command, which do not apply to its arguments
-	known := &shell.Config{Env: shell.FuncEnviron(func(name string) string { return given[name] }), NoUnset: true} // an unset variable may be one that the shell sets
+	unknownHome := false
+	variable := func(name string) string {
+		// The module asks for "HOME" at ~, and for "HOME USER" at ~USER. Without a value, it would keep the ~, or look
+		// for the user on this machine.
+		if name == "HOME" && env[name] == "" || strings.HasPrefix(name, "HOME ") && !isOwn(node) {
+			unknownHome = true
+			return "/"
+		}
+		return env[name]
+	}
+	// An unset variable may be one that the shell sets.
+	known := &shell.Config{Env: shell.FuncEnviron(variable), NoUnset: true}
+	command, err := shell.Fields(known, call.Args...) // the assignments before a command do not apply to its arguments
+	if err != nil || unknownHome {
+		return nil
+	}
 	for _, assign := range call.Assigns {
-		value := ""
-		if assign.Value != nil {
-			value, err = shell.Literal(known, assign.Value)
+		unknownHome = false
+		value, err := shell.Literal(known, assign.Value)
+		name := assign.Name.Value
+		if assign.Append {
+			value = env[name] + value
 		}
 		switch {
-		case err == nil:
-			env[assign.Name.Value] = value
-		case strings.HasPrefix(assign.Name.Value, "ETCD_"):
+		case err == nil && !unknownHome:
+			env[name] = value
+		case strings.HasPrefix(name, "ETCD_"):
 			return nil
 		default:
-			delete(env, assign.Name.Value)
+			delete(env, name)
 		}
 	}
-	command, err := shell.Fields(known, call.Args...)
-	if err != nil {
-		return nil
-	}
 	return command
+}
+
+// multiplies reports whether a word has a range such as {1..9}, or several lists in braces. A short word of this
+// kind can expand to more arguments than fit into memory.
+func multiplies(word *syntax.Word) bool {
+	_, rest, _ := strings.Cut(word.Lit(), "{")
+	return strings.Contains(rest, "..") || strings.Contains(rest, "{")
 }
