@@ -87,33 +87,46 @@ func (f *finder) writeRole(ctx context.Context, p *config.SharedConfig, depth in
 	}
 	duration := ""
 	if p.RoleDurationSeconds != nil {
-		duration = fmt.Sprint(p.RoleDurationSeconds.Seconds())
+		duration = fmt.Sprint(int64(p.RoleDurationSeconds.Seconds()))
 	}
-	for _, s := range [][2]string{
+	own, err = writeSettings(p.Profile, [][2]string{
 		{"role_arn", p.RoleARN},
 		{"external_id", p.ExternalID},
 		{"duration_seconds", duration},
 		{"role_session_name", p.RoleSessionName},
 		{"credential_source", p.CredentialSource},
 		{"source_profile", next},
-	} {
-		if s[1] != "" {
-			own += s[0] + " = " + s[1] + "\n"
-		}
-	}
-	if next == "" {
-		return own, "", nil
+	})
+	if err != nil || next == "" {
+		return own, "", err
 	}
 	var its string
 	if hasRole(p.Source) && !p.Source.Credentials.HasKeys() {
 		its, others, err = f.writeRole(ctx, p.Source, depth+1)
 	} else {
 		var key aws.Credentials
-		key, err = f.plain(ctx, p.Source)
-		its = fmt.Sprintf("aws_access_key_id = %s\naws_secret_access_key = %s\n", key.AccessKeyID, key.SecretAccessKey)
-		if key.SessionToken != "" {
-			its += "aws_session_token = " + key.SessionToken + "\n"
+		if key, err = f.plain(ctx, p.Source); err == nil {
+			its, err = writeSettings(p.Source.Profile, [][2]string{
+				{keyID, key.AccessKeyID}, {secretKey, key.SecretAccessKey}, {"aws_session_token", key.SessionToken},
+			})
 		}
 	}
 	return own, "[profile " + next + "]\n" + its + others, err
+}
+
+// writeSettings returns a line for each name that has a value. It refuses a value that would not be read back
+// unchanged, and does not quote it, because it may be a secret.
+func writeSettings(profile string, settings [][2]string) (text string, err error) {
+	for _, s := range settings {
+		name, value := s[0], s[1]
+		trimmed := value != strings.TrimSpace(value) || isQuoted(value) || comment.MatchString(" "+value)
+		if trimmed || strings.ContainsAny(value, "\r\n") {
+			err := fmt.Errorf("%w: %s of the profile %q cannot be passed on unchanged", store.ErrSetting, name, profile)
+			return "", hint.New(err, "use a value of one line, without quotes and spaces, that does not begin with # or ;")
+		}
+		if value != "" {
+			text += name + " = " + value + "\n"
+		}
+	}
+	return text, nil
 }
