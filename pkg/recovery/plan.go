@@ -70,6 +70,7 @@ func Decode(text []byte) (*Plan, error) {
 		}
 		return nil, err
 	}
+	maps.DeleteFunc(p.Checks, func(_ string, r *preflight.Report) bool { return r == nil })
 	return &p, p.check()
 }
 

@@ -510,7 +510,7 @@ func (p *progress) note(line string) {
 const testID = "20260102T030405Z-4f2a"
 
 // testPlan returns a plan for three nodes. Its snapshot is never read.
-func testPlan(t *testing.T) *recovery.Plan {
+func testPlan(t testing.TB) *recovery.Plan {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "snapshot.db")
 	if err := os.WriteFile(file, []byte("snapshot"), 0o600); err != nil {
