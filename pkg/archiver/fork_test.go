@@ -56,7 +56,7 @@ func TestHistoriesThatFork(t *testing.T) {
 			c.Kill(t)
 			fork(t, c, older)
 			c.Start(t)
-			young := write(t, c, "after", 50) // more revisions than the old history has
+			young := write(t, c, "after", etcdtest.AgedRevision+50) // more revisions than the old history has
 			w.until("a new timeline", func() bool { return len(w.lines) == 2 })
 			w.until("its newest revision", func() bool { return w.bases[len(w.bases)-1].At.Revision >= young || w.archived >= young })
 			stop()

@@ -23,7 +23,7 @@ func TestRenewedWatch(t *testing.T) {
 			c := etcdtest.New(t, etcdtest.Config{Version: v})
 			c.Start(t)
 			client := c.Client(t)
-			e, err := openWatch(t.Context(), client, 2, 1)
+			e, err := openWatch(t.Context(), client, etcdtest.AgedRevision+1, etcdtest.AgedRevision)
 			if err != nil {
 				t.Fatal(err)
 			}

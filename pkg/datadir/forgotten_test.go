@@ -20,7 +20,10 @@ func TestForgotten(t *testing.T) {
 			t.Run(fmt.Sprintf("%s/%s", version, kept), func(t *testing.T) {
 				t.Parallel()
 				args := []string{"--snapshot-count=" + kept, "--max-snapshots=0"} // etcd would remove the snapshot that it has received
-				c := etcdtest.New(t, etcdtest.Config{Version: version, Args: args})
+				c := etcdtest.New(t, etcdtest.Config{
+					Version: version, Args: args,
+					Fresh: "the leader must be able to send its log from entry 1",
+				})
 				c.Start(t)
 				c.Join(t)
 				c.Join(t)

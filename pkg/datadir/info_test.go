@@ -22,6 +22,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 func TestMain(m *testing.M) {
@@ -154,9 +155,9 @@ func TestInfoOfKilledServers(t *testing.T) {
 					best = info
 				}
 			}
-			if len(best.ConfChanges) != 3 || best.SnapshotIndex < 100 || best.LastIndex < 1000 {
-				t.Errorf("%d membership changes, snapshot %d, last entry %d; want 3, 100, 1000 or more",
-					len(best.ConfChanges), best.SnapshotIndex, best.LastIndex)
+			if best.FirstIndex <= 1 || best.SnapshotIndex < 100 || best.LastIndex < 1000 {
+				t.Errorf("first entry %d, snapshot %d, last entry %d; want 2, 100, 1000 or more",
+					best.FirstIndex, best.SnapshotIndex, best.LastIndex)
 			}
 		})
 	}
@@ -285,8 +286,22 @@ func TestInfoOfOverwrittenEntries(t *testing.T) {
 			walDir := filepath.Join(t.TempDir(), "wal")
 			writeTurbulentLog(t, walDir, rand.New(rand.NewPCG(seed, 0)))
 			requireSeveralSegments(t, walDir)
-			requireAsEtcdReads(t, walDir)
+			snapshots := requireAsEtcdReads(t, walDir).Snapshots
+			requireWhilePurged(t, walDir, snapshots[len(snapshots)-1])
 		})
+	}
+}
+
+// requireWhilePurged removes the segments that etcd does not need after a snapshot, and compares the log after each.
+func requireWhilePurged(t *testing.T, walDir string, start *walpb.Snapshot) {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(walDir, "*.wal"))
+	kit.Must(t, err)
+	for seq := 1; seq < len(files) && filepath.Base(files[seq]) < datadir.WALName(uint64(seq), start.GetIndex()); seq++ {
+		kit.Must(t, os.Remove(files[seq-1]))
+		info, err := datadir.ReadInfo(t.Context(), walDir)
+		kit.Must(t, err)
+		requireFrom(t, walDir, start, info, validEntries(t, walDir))
 	}
 }
 

@@ -37,7 +37,7 @@ func TestDrill(t *testing.T) {
 	t.Setenv("TMPDIR", temporary)
 
 	proven, err := drill.Run(t.Context(), drill.Config{Snapshot: whole, Etcd: etcd})
-	if err != nil || proven.Revision != 2 || proven.Keys != 1 || proven.HashKV == 0 {
+	if err != nil || proven.Revision != etcdtest.AgedRevision+1 || proven.Keys != 1 || proven.HashKV == 0 {
 		t.Errorf("%+v, %v", proven, err)
 	}
 	raised := filepath.Join(t.TempDir(), "raised.db")
@@ -46,7 +46,7 @@ func TestDrill(t *testing.T) {
 	kit.Must(t, err)
 	_, _, err = restore.Raise(t.Context(), file, restore.Config{Bump: restore.Bump{Mode: restore.BumpBy, By: 1000}, MarkCompacted: true})
 	kit.Must(t, err, file.Close())
-	if proven, err := drill.Run(t.Context(), drill.Config{Snapshot: raised, Etcd: etcd}); err != nil || proven.Revision != 1002 || proven.Keys != 1 {
+	if proven, err := drill.Run(t.Context(), drill.Config{Snapshot: raised, Etcd: etcd}); err != nil || proven.Revision != etcdtest.AgedRevision+1001 || proven.Keys != 1 {
 		t.Errorf("with a raised revision: %+v, %v", proven, err)
 	}
 	if _, err := drill.Run(t.Context(), drill.Config{Snapshot: flipped, Etcd: etcd}); !errors.Is(err, snapshot.ErrCorrupt) {

@@ -82,7 +82,7 @@ func TestMembersAndSave(t *testing.T) {
 		}
 
 		best, why, err := etcdclient.Best(members)
-		if err != nil || best.Revision != 22 || why == "" {
+		if err != nil || best.Revision != etcdtest.AgedRevision+21 || why == "" {
 			t.Fatalf("chose %+v because %q (%v), want revision 22", best, why, err)
 		}
 		path := filepath.Join(t.TempDir(), "s.db")
@@ -99,7 +99,7 @@ func TestMembersAndSave(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if status.Revision != 22 || status.TotalKey != 20 || status.Trailer != snapshot.TrailerMatched || status.SHA256 != saved.SHA256 {
+		if status.Revision != etcdtest.AgedRevision+21 || status.TotalKey != 20 || status.Trailer != snapshot.TrailerMatched || status.SHA256 != saved.SHA256 {
 			t.Errorf("saved %+v, status %+v", saved, status)
 		}
 	})
@@ -112,7 +112,7 @@ func TestHashKV(t *testing.T) {
 		put(t, cluster.Client(t), 5, 10)
 		endpoint := cluster.Members[0].ClientURL
 		client := dial(t, etcdclient.Config{Endpoints: cluster.Endpoints()})
-		for _, rev := range []int64{0, 3, 6} {
+		for _, rev := range []int64{0, etcdtest.AgedRevision + 2, etcdtest.AgedRevision + 5} {
 			got, err := client.HashKV(t.Context(), endpoint, rev)
 			if want := cluster.HashKV(t, rev)["m1"]; err != nil || got.Hash != want {
 				t.Errorf("revision %d: %+v (%v), want %d", rev, got, err, want)

@@ -277,7 +277,7 @@ func TestEverythingInTheLog(t *testing.T) {
 	served := put(t, c.Client(t), 100)
 	c.Kill(t)
 	got := fromDataDir(t, c.Members[0].DataDir, "")
-	if got.Proven != 1 || got.Highest() < served || got.Ahead < 100 {
+	if got.Proven != etcdtest.AgedRevision || got.Highest() < served || got.Ahead < 100 {
 		t.Errorf("%+v, the member had served %d", got, served)
 	}
 }

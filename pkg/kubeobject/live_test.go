@@ -176,11 +176,12 @@ func TestSummary(t *testing.T) {
 	}
 	want := []string{
 		"pods false 1+3", "services false 1+0", "widgets.example.com false 1+0", "(other) true 1+0", "/calico true 1+0",
+		"aged true 0+12", // the history with which the member starts
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("-want +got\n%s", diff)
 	}
-	if total := ix.Total(); total.Objects != 5 || total.History != 3 || sum.Size != total.Size+total.HistorySize || total.Size < 100 {
+	if total := ix.Total(); total.Objects != 5 || total.History != 15 || sum.Size != total.Size+total.HistorySize || total.Size < 100 {
 		t.Errorf("%+v", total)
 	}
 }
@@ -193,7 +194,7 @@ func TestPrefixIsFoundOut(t *testing.T) {
 	c.put("/kubernetes.io/pods/kube-system/dns", "x")
 	c.put("/openshift.io/routes/shop/web", "x")
 	ix := c.index(kubeobject.Options{})
-	if ix.Prefix != "/kubernetes.io" || len(ix.Usage) != 3 || ix.Usage[0].Resource.Resource != "namespaces" || ix.Len() != 3 {
+	if ix.Prefix != "/kubernetes.io" || len(ix.Usage) != 4 || ix.Usage[0].Resource.Resource != "namespaces" || ix.Len() != 3 {
 		t.Errorf("%s: %+v", ix.Prefix, ix.Usage)
 	}
 	ix = c.index(kubeobject.Options{Prefix: "/openshift.io"})

@@ -15,7 +15,7 @@ import (
 func TestEmptied(t *testing.T) {
 	t.Parallel()
 	n := nodetest.New(t)
-	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37, TLS: n.TLS(t)})
+	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37, TLS: n.TLS(t), Fresh: "etcd has found no data"})
 	n.Host(t, c, c.Members[0])
 	c.Start(t)
 	client := c.Client(t)
@@ -60,7 +60,7 @@ func TestEmptied(t *testing.T) {
 func TestEmptiedOnOwnHost(t *testing.T) {
 	t.Parallel()
 	n := nodetest.New(t)
-	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37, TLS: n.TLS(t)})
+	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37, TLS: n.TLS(t), Fresh: "etcd has found no data"})
 	n.Host(t, c, c.Members[0])
 	for _, name := range []string{"apiserver", "controller-manager", "scheduler"} {
 		kit.Must(t, os.Remove(n.Path("/etc/kubernetes/manifests/kube-"+name+".yaml")))

@@ -160,7 +160,7 @@ func TestRestore(t *testing.T) {
 			}
 			c.Stop(t)
 			kept, err := List(t.Context(), m)
-			if err != nil || len(kept) != 1 || kept[0].Revision < 3 || kept[0].Size == 0 {
+			if err != nil || len(kept) != 1 || kept[0].Revision < etcdtest.AgedRevision+2 || kept[0].Size == 0 {
 				t.Fatalf("got %+v, %v", kept, err)
 			}
 			kit.Must(t, r.Prune())

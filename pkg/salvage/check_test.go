@@ -42,6 +42,7 @@ func aged(t *testing.T, id uint64, fill func(*store) requests, more ...any) stri
 	kit.Must(t, err)
 	last := uint64(purged)
 	c.log = []any{
+		purge{},
 		&walpb.Snapshot{Index: new(last), Term: new(uint64(2)), ConfState: &raftpb.ConfState{Voters: c.voters}},
 		state(2, last),
 	}
@@ -232,7 +233,8 @@ func TestDatabasesDiffer(t *testing.T) {
 // TestLogWithoutTheOldKeys has a db on which etcd has begun a new log. That log must not replace it.
 func TestLogWithoutTheOldKeys(t *testing.T) {
 	t.Parallel()
-	c := three(1, puts(2, 4, 5, 5)...)
+	c := three(1)
+	c.log = log(fresh(1, 2, 3), puts(2, 4, 5, 5))
 	c.applied, c.term, c.keys, c.skips = 5, 2, names(20), true
 	if r, err := fails(t, Config{Sources: sources(c.make(t)), Tail: TailInclude}, snapshot.ErrCorrupt); !hinted(err) {
 		t.Errorf("%v: %+v", err, r)

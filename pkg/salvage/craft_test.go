@@ -1,11 +1,12 @@
 package salvage
 
 import (
-	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -46,7 +47,7 @@ type crafted struct {
 	skips            bool     // the applied entries have written nothing
 	version          string   // of the cluster
 
-	log []any // *raftpb.Entry, *raftpb.HardState and *walpb.Snapshot, in the order of the log
+	log []any // purge, *raftpb.Entry, *raftpb.HardState and *walpb.Snapshot, in the order of the log
 }
 
 // three returns a member of a cluster with the members 1, 2 and 3. Its db ends with the entry that added
@@ -55,8 +56,20 @@ func three(member uint64, log ...any) crafted {
 	return crafted{member: member, voters: []uint64{1, 2, 3}, applied: 3, term: 1, log: append(founded(1, 2, 3), log...)}
 }
 
-// founded returns the first records in the log of a new cluster.
-func founded(voters ...uint64) (log []any) {
+// purge stands for the first segment of a log, with entry 1, which etcd has removed.
+type purge struct{}
+
+// founded returns the first records in the log of an old cluster. The log lacks its beginning, and has a raft snapshot
+// at the entry that added the last voter.
+func founded(voters ...uint64) []any {
+	at := &walpb.Snapshot{
+		Index: new(uint64(len(voters))), Term: new(uint64(1)), ConfState: &raftpb.ConfState{Voters: voters},
+	}
+	return log(one(purge{}), fresh(voters...)[2:], one(at))
+}
+
+// fresh returns the first records in the log of a new cluster.
+func fresh(voters ...uint64) (log []any) {
 	log = append(log, &walpb.Snapshot{Index: new(uint64(0)), Term: new(uint64(0))})
 	for i, id := range voters {
 		log = append(log, change(1, uint64(i+1), raftpb.ConfChangeAddNode, id))
@@ -203,6 +216,11 @@ func (c crafted) makeLog(t *testing.T, dir string) {
 	}
 	for _, rec := range c.log {
 		switch rec := rec.(type) {
+		case purge:
+			entries = append(entries, entry(1, 1, make([]byte, 2*wal.SegmentSizeBytes)))
+			save(state(1, 0))
+			save(state(1, 1)) // the segment is full now, so the next one begins
+			remove(t, filepath.Join(dir, datadir.WALName(0, 0)))
 		case *raftpb.Entry:
 			entries = append(entries, rec)
 		case *raftpb.HardState:
@@ -319,13 +337,18 @@ func fingerprint(t *testing.T, dir string) (lines string) {
 		if err != nil {
 			return err
 		}
-		var content []byte
+		sum := crc32.NewIEEE() // SHA-256 of the preallocated logs would take most of the time of these tests
 		if info.Mode().IsRegular() {
-			if content, err = os.ReadFile(path); err != nil {
+			f, err := os.Open(path)
+			if err != nil {
+				return err
+			}
+			defer f.Close()
+			if _, err := io.Copy(sum, f); err != nil {
 				return err
 			}
 		}
-		lines += fmt.Sprintln(path, info.Mode(), info.ModTime(), sha256.Sum256(content))
+		lines += fmt.Sprintln(path, info.Mode(), info.ModTime(), info.Size(), sum.Sum32())
 		return nil
 	})
 	if err != nil {

@@ -83,9 +83,13 @@ func TestTornTail(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dirs := []string{long(1).make(t), long(2).make(t)}
-			for _, dir := range dirs {
-				tear(segment(t, dir, -1))
+			var dirs []string
+			for id := range uint64(2) {
+				// The last write extends the file. TestShortSegment cuts a file below its preallocated size.
+				c := long(id + 1)
+				c.log[len(c.log)-2] = request(2, 103, set("k103", strings.Repeat("v", 16<<10)))
+				dirs = append(dirs, c.make(t))
+				tear(segment(t, dirs[id], -1))
 			}
 			r, path := salvaged(t, Config{Sources: sources(dirs...)})
 			if !r.Majority || r.Lost != nil || r.AppliedIndex < 85 || r.AppliedIndex > 103 {
@@ -180,7 +184,7 @@ func TestDamageBelowTheDB(t *testing.T) {
 // TestUnusable checks that there is an error with a hint for each directory that cannot be used.
 func TestUnusable(t *testing.T) {
 	t.Parallel()
-	usual := three(1, log(restored(), puts(2, 4, 9, 9))...) // without restored(), the log would contain everything, and the db would not be needed
+	usual := three(1, puts(2, 4, 9, 9)...)
 	future := usual
 	future.version = "3.8.0"
 	ahead := usual

@@ -17,7 +17,7 @@ import (
 // backup is restored again, the new db is a valid base while no etcd has used it.
 func TestBase(t *testing.T) {
 	t.Parallel()
-	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37})
+	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37, Fresh: "a log from entry 1 needs no base"})
 	m, work := c.Members[0], t.TempDir()
 	write := func(what string, n int) {
 		t.Helper()

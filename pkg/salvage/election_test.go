@@ -231,11 +231,6 @@ func TestMajorityIncludesTail(t *testing.T) {
 	}
 }
 
-// restored returns the next log records of a cluster that was restored from a snapshot.
-func restored() []any {
-	return one(&walpb.Snapshot{Index: new(uint64(3)), Term: new(uint64(1)), ConfState: &raftpb.ConfState{Voters: []uint64{1, 2, 3}}}, state(1, 3))
-}
-
 // TestTakenFromOthers checks that everything that is missing in the directory with the longest log is taken
 // from the other one.
 func TestTakenFromOthers(t *testing.T) {
@@ -281,7 +276,7 @@ func TestDamageDeepInTheDB(t *testing.T) {
 		db[at+10] ^= 0xff // number of elements in the page
 		return db
 	}
-	c := three(1, log(restored(), puts(2, 4, 9, 9))...)
+	c := three(1, puts(2, 4, 9, 9)...)
 	c.keys = names(1000)
 	intact := c
 	intact.member = 2
@@ -328,10 +323,10 @@ func TestShortSegment(t *testing.T) {
 // to restore the db, or to use it as the base for another log.
 func TestOnlyTheDBIsLeft(t *testing.T) {
 	t.Parallel()
-	dir := three(1, log(restored(), puts(2, 4, 9, 9))...).make(t)
+	dir := three(1, puts(2, 4, 9, 9)...).make(t)
 	path, _ := segment(t, dir, 0)
 	remove(t, path)
-	broken := three(2, log(restored(), puts(2, 4, 9, 9))...).make(t)
+	broken := three(2, puts(2, 4, 9, 9)...).make(t)
 	for want, dirs := range map[string][]string{"etcdctl-snapshot-x restore ": {dir}, " --base ": {dir, broken}} {
 		_, err := fails(t, Config{Sources: sources(dirs...)}, datadir.ErrNotDataDir)
 		if !strings.Contains(hint.Of(err), want+datadir.DBPath(dir)) {

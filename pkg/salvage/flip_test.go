@@ -145,8 +145,7 @@ func requireIntact(t *testing.T, dir string, revision int64, whole, what string)
 		}
 		return
 	}
-	// The result may come from the log alone, which contains everything. Otherwise it is that of the db, in
-	// which a flipped bit in a value cannot be detected.
+	// A flipped bit in a value that is older than the log cannot be detected.
 	if got, want := hashAt(t, out, revision), hashAt(t, datadir.DBPath(dir), revision); got != want && got != whole {
 		t.Errorf("%s: the hash at revision %d is %s, but %s in the db", what, revision, got, want)
 	}

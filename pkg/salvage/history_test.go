@@ -21,7 +21,7 @@ func TestHistory(t *testing.T) {
 	other.cluster = 0xbad
 	later := crafted{
 		member: 2, voters: []uint64{1, 2, 3}, applied: 50, term: 2,
-		log: log(founded(1, 2, 3), one(state(2, 50), &walpb.Snapshot{Index: new(uint64(50)), Term: new(uint64(2)), ConfState: &raftpb.ConfState{Voters: []uint64{1, 2, 3}}}), puts(2, 51, 52, 50)),
+		log: log(one(purge{}, state(2, 50), &walpb.Snapshot{Index: new(uint64(50)), Term: new(uint64(2)), ConfState: &raftpb.ConfState{Voters: []uint64{1, 2, 3}}}), puts(2, 51, 52, 50)),
 	}
 	for name, tc := range map[string]struct {
 		members []crafted

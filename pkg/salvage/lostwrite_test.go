@@ -28,6 +28,7 @@ import (
 // origins are the ways in which a member gets its first data.
 var origins = map[string]*restore.Config{
 	"new":                 nil,
+	"old":                 nil,
 	"etcdutl":             nil,
 	"etcdutl, raised":     nil,
 	"restored":            {Bump: restore.Bump{Mode: restore.BumpBy}},
@@ -53,9 +54,13 @@ func TestLostWrites(t *testing.T) {
 	for _, s := range sample.Of(t, 7, scenes) {
 		t.Run(string(s.version)+" "+s.origin, func(t *testing.T) {
 			t.Parallel()
-			c := etcdtest.New(t, etcdtest.Config{Version: s.version})
+			cfg := etcdtest.Config{Version: s.version}
+			if s.origin == "new" {
+				cfg.Fresh = "a log from entry 1 can replace the database"
+			}
+			c := etcdtest.New(t, cfg)
 			c.Start(t)
-			if s.origin != "new" {
+			if s.origin != "new" && s.origin != "old" {
 				earlier := commits(t, c, 5)
 				c.Kill(t)
 				restoreAs(t, c, s.origin, earlier[len(earlier)-1])

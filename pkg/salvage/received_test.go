@@ -39,7 +39,7 @@ func TestReceivedFromLeader(t *testing.T) {
 			c.Kill(t)
 
 			log, err := datadir.ReadInfo(t.Context(), datadir.WALDir(late.DataDir))
-			if err != nil || log.FirstIndex < 100 {
+			if err != nil || log.FirstIndex < 200 {
 				t.Fatalf("%v: the log begins at %d, want it after the leader's snapshot", err, log.FirstIndex)
 			}
 			received := filepath.Join(datadir.SnapDir(late.DataDir), fmt.Sprintf("%016x.snap.db", log.SnapshotIndex))
@@ -51,7 +51,7 @@ func TestReceivedFromLeader(t *testing.T) {
 			alone, path := salvaged(t, Config{Sources: sources(late.DataDir), Tail: TailInclude})
 			both, whole := salvaged(t, Config{Sources: sources(late.DataDir, other.DataDir)})
 			revision := min(alone.Revision, both.Revision)
-			if got, want := hashIn(t, path, revision), hashIn(t, whole, revision); got != want || revision < 205 {
+			if got, want := hashIn(t, path, revision), hashIn(t, whole, revision); got != want || revision < etcdtest.AgedRevision+204 {
 				t.Errorf("hash %x at revision %d, want %x", got, revision, want)
 			}
 			if !both.Majority || len(both.Members) != 3 {

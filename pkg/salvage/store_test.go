@@ -32,16 +32,17 @@ func TestReplayAgainstEtcd(t *testing.T) {
 	t.Parallel()
 	for _, version := range etcdtest.Servers() {
 		for begin, prefix := range map[string]string{"the first entry": "", "a db": "before/"} {
-			if prefix != "" && version != etcdtest.V37 {
-				continue // one version is enough, because this does not depend on the version
-			}
 			t.Run(fmt.Sprintf("%s from %s", version, begin), func(t *testing.T) {
 				t.Parallel()
-				c := etcdtest.New(t, etcdtest.Config{Version: version})
-				m := c.Members[0]
+				cfg := etcdtest.Config{Version: version}
+				var args []string
 				if prefix == "" { // so that the first entries are only in the log
-					m.Args = []string{"--backend-batch-interval", "1h", "--backend-batch-limit", "1000000"}
+					cfg.Fresh = "the replay begins at the first entry"
+					args = []string{"--backend-batch-interval", "1h", "--backend-batch-limit", "1000000"}
 				}
+				c := etcdtest.New(t, cfg)
+				m := c.Members[0]
+				m.Args = args
 				c.Start(t)
 				if prefix != "" {
 					if _, err := c.Client(t).Put(t.Context(), prefix, ""); err != nil {

@@ -38,7 +38,7 @@ func TestRealServers(t *testing.T) {
 	for _, v := range etcdtest.Servers() {
 		t.Run(string(v), func(t *testing.T) {
 			t.Parallel()
-			s := begin(t, etcdtest.Config{Version: v})
+			s := begin(t, etcdtest.Config{Version: v, Fresh: "it checks each stage from an empty database on"})
 			s.check("no keys at all")
 			s.write()
 			s.check("history")

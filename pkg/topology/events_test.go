@@ -14,6 +14,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/kubernetes/fake"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
@@ -105,8 +107,13 @@ func (h *eventsHost) start(t *testing.T) {
 			kit.Must(t, err)
 		}
 	}
+	for _, c := range []*etcdtest.Cluster{h.events, h.empty} { // an etcd for events has no other keys in its history
+		put(c, "compact_rev_key")
+		_, err := c.Client(t).Compact(t.Context(), etcdtest.AgedRevision+1, clientv3.WithCompactPhysical())
+		kit.Must(t, err)
+	}
 	put(h.main, "/registry/namespaces/kube-system", "/registry/configmaps/kube-system/kubeadm-config")
-	put(h.events, "compact_rev_key", "/registry/events/default/web.1", "/registry/events/kube-system/etcd.1")
+	put(h.events, "/registry/events/default/web.1", "/registry/events/kube-system/etcd.1")
 
 	kit.Must(t, os.MkdirAll(h.Path("/root"), 0o700))
 	if !h.server && h.units {

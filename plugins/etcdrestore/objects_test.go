@@ -179,7 +179,7 @@ func testLsResources(t *testing.T, file string) {
 	if diff := cmp.Diff(want, rows[:4]); diff != "" {
 		t.Errorf("-want +got\n%s\n%s", diff, got.out)
 	}
-	if !strings.Contains(got.out, "\ntotal ") || !strings.Contains(got.out, "\nrevision 18") {
+	if !strings.Contains(got.out, "\ntotal ") || !strings.Contains(got.out, "\nrevision 117") {
 		t.Error(got.out)
 	}
 	if got := run(t, "ls", file, "-o", "name"); !strings.Contains(got.out, "nodes\n") || strings.Contains(got.out, "other") {
@@ -198,7 +198,7 @@ func testLsResources(t *testing.T, file string) {
 }
 
 func testLsRevision(t *testing.T, file string) {
-	got := run(t, "ls", file, "po", "--revision", "5", "-o", "name")
+	got := run(t, "ls", file, "po", "--revision", "104", "-o", "name")
 	if got.out != "pod/web-1-a\n" || got.code != 0 {
 		t.Errorf("%+v", got)
 	}
@@ -216,7 +216,7 @@ func testGet(t *testing.T, file string, client *clientv3.Client) {
 		t.Fatalf("%+v", got)
 	}
 	meta := o["metadata"].(map[string]any)
-	if o["kind"] != "Deployment" || meta["uid"] != "u-deploy" || meta["resourceVersion"] != "3" || meta["managedFields"] != nil || o["status"] == nil {
+	if o["kind"] != "Deployment" || meta["uid"] != "u-deploy" || meta["resourceVersion"] != "102" || meta["managedFields"] != nil || o["status"] == nil {
 		t.Error(got.out)
 	}
 	if got := run(t, "get", file, "deploy/web", "--show-managed-fields"); !strings.Contains(got.out, "managedFields") {
@@ -368,7 +368,7 @@ func testObjectMistakes(t *testing.T, file string) {
 		{"get FILE", 2, "RESOURCE is missing"},
 		{"get FILE po a b", 2, "got 4 arguments"},
 		{"get FILE po/", 2, "NAME is missing"}, // of an empty variable; it must not match all pods
-		{"get FILE po/nobody", 1, `not found: pods "nobody", at revision 18`},
+		{"get FILE po/nobody", 1, `not found: pods "nobody", at revision 117`},
 		{"get FILE po/web-1-a", 2, "is in several namespaces: kube-system, shop"},
 		{"get FILE po/broken", 5, "/registry/pods/shop/broken: the object is damaged"},
 		{"get FILE masterleases/10.0.0.1", 5, "the object is damaged"},

@@ -20,7 +20,7 @@ func TestRaisedSnapshot(t *testing.T) {
 		[]string{"save", raised, "--from", original, "--bump-revision", "1000000", "--mark-compacted"}); code != 0 {
 		t.Fatalf("%d %s%s", code, &out, &errOut)
 	}
-	if got := run(t, "ls", raised); got.code != 0 || !strings.Contains(got.out, "\nrevision 10000") || !strings.Contains(got.out, " (raised from ") {
+	if got := run(t, "ls", raised); got.code != 0 || !strings.Contains(got.out, "\nrevision 1000117") || !strings.Contains(got.out, " (raised from ") {
 		t.Errorf("%+v", got)
 	}
 	for _, line := range []string{"ls FILE pods -n shop", "get FILE configmaps -A -o yaml"} {

@@ -82,7 +82,7 @@ func TestTwoHolders(t *testing.T) {
 	keygen(ann, "--remove", all[1])
 	take("of Bob")
 	succeeded(t, restores(bob))
-	if got := restores(ann); got.code != 2 || !strings.Contains(got.err, "revisions 2 to 3") {
+	if got := restores(ann); got.code != 2 || !strings.Contains(got.err, "revisions 101 to 102") {
 		t.Errorf("%+v", got)
 	}
 	got := runWith(t.Context(), nil, "verify", archive, "--archive-key", filepath.Join(ann, "archive-read.key"))

@@ -42,7 +42,7 @@ func TestArchiverStatus(t *testing.T) {
 			status, _ = archiverstatus.Ask(t.Context(), address)
 		}
 	}
-	if status.URL != dir || !status.Writing || status.Revision < 10 || status.Taken == nil || status.Late(time.Now()) || !status.Late(time.Now().Add(time.Hour)) {
+	if status.URL != dir || !status.Writing || status.Revision < etcdtest.AgedRevision+9 || status.Taken == nil || status.Late(time.Now()) || !status.Late(time.Now().Add(time.Hour)) {
 		t.Errorf("%+v", status)
 	}
 	place, err := bucket.Open(t.Context(), dir, bucket.S3Options{})

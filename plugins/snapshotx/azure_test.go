@@ -40,11 +40,11 @@ func TestAzure(t *testing.T) {
 	t.Setenv("ETCDCTL_ARCHIVE_KEY", "archive-read.key")
 	must("snapshots  2,", "status", place)
 	must("", "verify", place)
-	must("", "restore", place+"@rev:2", "--data-dir", "data")
+	must("", "restore", place+"@rev:101", "--data-dir", "data")
 	db, err := os.ReadFile(filepath.Join("data", "member", "snap", "db"))
 	kit.Must(t, err)
 	if !strings.Contains(string(db), "first") || strings.Contains(string(db), "second") {
-		t.Error("this is not the state at revision 2")
+		t.Error("this is not the state at revision 101")
 	}
 	must("", "archive", "prune", place, "--keep", "0s", "--yes")
 	must("snapshots  1,", "status", place)

@@ -37,7 +37,7 @@ func TestGoogle(t *testing.T) {
 		{[]string{"status", "gs://backups/prod"}, 2, "use the URL " + url},
 		{[]string{"archive", url, "--once", "--spool", t.TempDir(), "--endpoints", strings.Join(c.Endpoints(), ",")}, 0, "snapshot archived"},
 		{[]string{"status", url, "-w", "json"}, 0, "lifecycle rule 1 deletes objects of the archive 30 days after they were written"},
-		{[]string{"restore", url, "--data-dir", filepath.Join(t.TempDir(), "new")}, 0, "revision 2,"},
+		{[]string{"restore", url, "--data-dir", filepath.Join(t.TempDir(), "new")}, 0, "revision 101,"},
 		{[]string{"archive", "repair", url}, 1, "lists them in a format of its own"},
 	} {
 		if got := runWith(t.Context(), nil, step.args...); got.code != step.code || !strings.Contains(got.out+got.err, step.want) {

@@ -414,6 +414,7 @@ func revisionOfRealMembers(t *testing.T, v etcdtest.Version) {
 	if _, err := c.Client(t).Put(t.Context(), "a", "b"); err != nil {
 		t.Fatal(err)
 	}
+	const written = etcdtest.AgedRevision + 1
 	c.CatchUp(t)
 	file := filepath.Join(t.TempDir(), "snapshot.db")
 	succeeded(t, run(t, "save", file, "--endpoints", c.Endpoints()[0]))
@@ -421,12 +422,12 @@ func revisionOfRealMembers(t *testing.T, v etcdtest.Version) {
 
 	bare := strings.TrimPrefix(c.Endpoints()[1], "http://")
 	live := surveyed(t, 0, c.Endpoints()[0], bare+","+c.Endpoints()[2], " "+bare, "--for", file)
-	if len(live.Sources) != 4 || live.HighestRevision != 2 || len(live.Restore.Missing) > 0 || live.Restore.Floor || live.Restore.FirstRevision != 2+margin {
+	if len(live.Sources) != 4 || live.HighestRevision != written || len(live.Restore.Missing) > 0 || live.Restore.Floor || live.Restore.FirstRevision != written+margin {
 		t.Errorf("every member was asked: %+v", live)
 	}
 	for i, source := range []string{file, c.Endpoints()[0], bare, c.Endpoints()[2]} {
 		s := live.Sources[i]
-		if s.Source != source || s.ProvenRevision != 2 || i > 0 && (s.Kind != "live member" || s.OpenBecause != "running" || s.AtMost != 0 || s.MemberID == "" || s.ClusterID == "") {
+		if s.Source != source || s.ProvenRevision != written || i > 0 && (s.Kind != "live member" || s.OpenBecause != "running" || s.AtMost != 0 || s.MemberID == "" || s.ClusterID == "") {
 			t.Errorf("%+v", s)
 		}
 	}
@@ -436,7 +437,7 @@ func revisionOfRealMembers(t *testing.T, v etcdtest.Version) {
 	refused(t, run(t, "revision", c.Members[0].DataDir), 6, "holds the lock")
 	refused(t, run(t, "revision", datadir.DBPath(c.Members[0].DataDir)), 6, "running etcd")
 	refused(t, run(t, "revision", "--for", datadir.DBPath(c.Members[0].DataDir)), 6, "running etcd")
-	if s := surveyed(t, 6, c.Members[0].DataDir, c.Endpoints()[0]); s.HighestRevision != 2 || len(s.Failed) != 1 {
+	if s := surveyed(t, 6, c.Members[0].DataDir, c.Endpoints()[0]); s.HighestRevision != written || len(s.Failed) != 1 {
 		t.Errorf("%+v", s)
 	}
 

@@ -250,7 +250,7 @@ func TestSalvagePartial(t *testing.T) {
 	}
 	c.Kill(t)
 	dir := c.Members[0].DataDir
-	log := filepath.Join(dir, "member/wal", firstSegment)
+	log := c.Members[0].OldestSegment(t)
 	whole := read(t, log)
 	clear(whole[20<<10 : 21<<10])
 	if err := os.WriteFile(log, whole, 0o600); err != nil {

@@ -63,7 +63,7 @@ func TestSaveReportsWhatEtcdutlSees(t *testing.T) {
 			if err := json.Unmarshal(theirs, &want); err != nil {
 				t.Fatalf("%v: %s", err, theirs)
 			}
-			if ours != want || ours.Revision != 4 || ours.TotalKey != 2 {
+			if ours != want || ours.Revision != etcdtest.AgedRevision+3 || ours.TotalKey != 2 {
 				t.Errorf("save says %+v, etcdutl %+v", ours, want)
 			}
 		})
@@ -75,9 +75,9 @@ func TestSaveForms(t *testing.T) {
 	endpoint := startMember(t, etcdtest.Config{Version: etcdtest.V37}).Endpoints()[0]
 	file := filepath.Join(t.TempDir(), "s.db")
 	for form, wants := range map[string][]string{
-		"simple": {"Snapshot saved at " + file + "\n", "revision 4, 2 keys", "sha256 ", endpoint},
-		"table":  {"│ REVISION │", "4 │\n"},
-		"fields": {"\"Revision\" : 4\n", "\"Keys\" : 2\n", "\"Endpoint\" : " + endpoint + "\n"},
+		"simple": {"Snapshot saved at " + file + "\n", "revision 103, 2 keys", "sha256 ", endpoint},
+		"table":  {"│ REVISION │", "103 │\n"},
+		"fields": {"\"Revision\" : 103\n", "\"Keys\" : 2\n", "\"Endpoint\" : " + endpoint + "\n"},
 	} {
 		got := run(t, "save", file, "--force", "--endpoints", endpoint, "-w", form)
 		if got.code != 0 || got.err != "" {

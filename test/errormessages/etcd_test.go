@@ -37,7 +37,11 @@ func disasters() map[string]disaster {
 		return damaged(t, "wal/*.wal", func(text []byte) { text[5000]++ })
 	}
 	damagedPage := func(t *testing.T) string {
-		return damaged(t, "snap/db", func(text []byte) { copy(text[4*4096:], "damaged!") })
+		return damaged(t, "snap/db", func(text []byte) {
+			for page := range slices.Chunk(text[2*4096:], 4096) { // any single page may be a free one
+				copy(page, "damaged!")
+			}
+		})
 	}
 	return map[string]disaster{
 		"old data": {[]string{"tocommit(…) is out of range [lastIndex(…)]. Was the raft log corrupted, truncated, or lost?"}, oldData},
@@ -296,7 +300,7 @@ func damagedTree(t *testing.T) string {
 
 // missingDatabase deletes the database of a member, and keeps its log.
 func missingDatabase(t *testing.T) string {
-	c := single(t, "--snapshot-count", "10")
+	c := single(t)
 	m := c.Members[0]
 	m.Stop(t)
 	kit.Must(t, os.Remove(filepath.Join(m.DataDir, "member/snap/db")))
@@ -309,7 +313,6 @@ func downgrade(t *testing.T, from, to etcdtest.Version) string {
 	m := etcdtest.New(t, etcdtest.Config{Version: from}).Members[0]
 	m.Start(t)
 	m.Ready(t)
-	waitFor(t, m, "cluster version is updated")
 	m.Stop(t)
 	m.Version = to
 	return refusal(t, m)
@@ -377,8 +380,6 @@ func snapshots(t *testing.T) string {
 func revisions(t *testing.T) string {
 	client := single(t).Client(t)
 	output := answer(t, func(ctx context.Context) error { _, err := client.Get(ctx, "k", clientv3.WithRev(9999)); return err })
-	_, err := client.Compact(t.Context(), 20)
-	kit.Must(t, err)
 	return output + answer(t, func(ctx context.Context) error { _, err := client.Get(ctx, "k", clientv3.WithRev(5)); return err })
 }
 

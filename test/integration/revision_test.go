@@ -176,7 +176,7 @@ func TestSmallestBump(t *testing.T) {
 		c := etcdtest.New(t, etcdtest.Config{Version: v})
 		c.Start(t)
 		client := c.Client(t)
-		requireWrite(t, client, "saved", 2)
+		requireWrite(t, client, "saved", etcdtest.AgedRevision+1)
 		file := filepath.Join(t.TempDir(), "snap.db")
 		save(t, c, file)
 		saved := c.Members[0].Revision(t)

@@ -119,7 +119,7 @@ func TestCopiedDatabase(t *testing.T) {
 				file := filepath.Join(t.TempDir(), "db")
 				copyFile(t, dbPath(c.Members[0]), file)
 				want, rev := readDB(t, file)
-				if len(want) == 0 || rev < 20 {
+				if len(want) == 0 || rev < etcdtest.AgedRevision+19 {
 					t.Fatalf("the database has too little data: %d keys at revision %d", len(want), rev)
 				}
 

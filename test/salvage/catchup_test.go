@@ -62,6 +62,7 @@ func caughtUp(t *testing.T, v etcdtest.Version, settle bool) {
 func TestLongLog(t *testing.T) {
 	someVersion(t, func(t *testing.T, v etcdtest.Version) {
 		s := newScene(t, v, sample.Rand(t), plan{args: []string{"--snapshot-count=5", "--max-wals=1", "--max-snapshots=1"}})
+		oldest := filepath.Base(s.cluster.Members[0].OldestSegment(t))
 		w := s.newWriter(t, "bulk")
 		w.begin()
 		for i := range 70 { // a segment has 64 MB
@@ -70,8 +71,8 @@ func TestLongLog(t *testing.T) {
 		s.cluster.Stop(t)
 		s.cluster.Start(t)
 		for _, m := range s.cluster.Members {
-			awaitCondition(t, m.Name+" to remove its first segment", func() bool {
-				_, err := os.Stat(filepath.Join(m.DataDir, "member", "wal", "0000000000000000-0000000000000000.wal"))
+			awaitCondition(t, m.Name+" to remove its oldest segment", func() bool {
+				_, err := os.Stat(filepath.Join(m.DataDir, "member", "wal", oldest))
 				return os.IsNotExist(err)
 			})
 		}

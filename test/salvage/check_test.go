@@ -10,6 +10,8 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 )
 
 // requireJournal checks that the evidence contains everything that was acknowledged, and nothing that was not
@@ -48,7 +50,9 @@ func (j *journal) check(e evidence) []string {
 		c.problem("%d keys below %q were not written by any writer, for example %s", len(kvs), prefix, kvs[0].Key)
 	}
 	for rev, events := range c.unclaimed {
-		c.problem("revision %d does not belong to any request: %s", rev, describe(events))
+		if rev > etcdtest.AgedRevision {
+			c.problem("revision %d does not belong to any request: %s", rev, describe(events))
+		}
 	}
 	for id := range c.foreign {
 		c.problem("lease %x was not requested", id)

@@ -27,7 +27,7 @@ func TestCompaction(t *testing.T) {
 				s.await(t, 400+s.random.IntN(400))
 				s.disaster(t)
 				p := s.prove(t, s.cluster.Members[1:]...)
-				if p.include.CompactRevision == 0 {
+				if p.include.CompactRevision <= etcdtest.AgedCompacted {
 					t.Error("nothing is compacted")
 				}
 			})

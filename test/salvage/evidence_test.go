@@ -61,7 +61,7 @@ func (e evidence) below(prefix string) (kvs []*mvccpb.KeyValue) {
 // when to stop.
 func history(ctx context.Context, client *clientv3.Client, from, to int64) (map[int64][]*mvccpb.Event, error) {
 	events := make(map[int64][]*mvccpb.Event)
-	if from > max(to, 1) || to == 1 { // nothing was ever written, or nothing since the compaction
+	if from > to { // nothing was written since the compaction
 		return events, nil
 	}
 	ctx, cancel := context.WithCancel(ctx)

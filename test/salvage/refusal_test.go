@@ -121,7 +121,8 @@ func otherCluster(t *testing.T, s *scene) {
 func damage(t *testing.T, s *scene) {
 	m := s.cluster.Members[0]
 	dataDir, _ := m.Copy(t)
-	log := filepath.Join(dataDir, "member", "wal", "0000000000000000-0000000000000000.wal")
+	broken := []*etcdtest.Member{{Name: m.Name, DataDir: dataDir}}
+	log := broken[0].OldestSegment(t)
 	data, err := os.ReadFile(log)
 	if err != nil {
 		t.Fatal(err)
@@ -130,7 +131,6 @@ func damage(t *testing.T, s *scene) {
 	if err := os.WriteFile(log, data, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	broken := []*etcdtest.Member{{Name: m.Name, DataDir: dataDir}}
 	out := filepath.Join(t.TempDir(), "damaged.db")
 	requireExit(t, damaged, out, salvageArgs(broken, out, "--tail=include")...)
 }

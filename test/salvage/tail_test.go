@@ -13,7 +13,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/storage/wal"
-	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.uber.org/zap"
 
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
@@ -131,7 +130,11 @@ func lastIndex(t *testing.T, m *etcdtest.Member) uint64 {
 	if dir == "" {
 		dir = filepath.Join(m.DataDir, "member", "wal")
 	}
-	w, err := wal.OpenForRead(zap.NewNop(), dir, new(walpb.Snapshot))
+	snapshots, err := wal.ValidSnapshotEntries(zap.NewNop(), dir)
+	if err != nil {
+		t.Fatalf("log of %s: %v", m.Name, err)
+	}
+	w, err := wal.OpenForRead(zap.NewNop(), dir, snapshots[0])
 	if err != nil {
 		t.Fatalf("log of %s: %v", m.Name, err)
 	}

@@ -20,6 +20,9 @@ type Config struct {
 	TLS     *TLS     // nil: HTTP
 	Token   string   // "": etcd's default, as in a kubeadm cluster
 	Args    []string // additional flags of every member
+
+	// Fresh is the reason why the test needs a cluster that has never run. "": the members start with old data.
+	Fresh string
 }
 
 // Cluster is a cluster whose members may be running or not.

@@ -11,6 +11,11 @@
 //	restore(snapshot, "--initial-cluster", c.InitialCluster(), "--data-dir", c.Members[0].DataDir, …)
 //	c.Start(t)
 //
+// If no member has data at the first start, the cluster is old, like those of users: its history is compacted, its
+// databases have free pages, and the first segment of each log is purged. It is at [AgedRevision], and has no keys. A
+// real etcd writes this data once for each version, and each cluster gets a copy with its own members and IDs. A test
+// about a new cluster sets [Config.Fresh]. Members that join later, or that lose their data, start empty.
+//
 // All processes end with the test. If the test process is killed, the kernel kills them. If a test fails, their logs are
 // printed.
 //

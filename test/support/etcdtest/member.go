@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"syscall"
 	"time"
@@ -54,7 +55,10 @@ func (m *Member) Start(t T) {
 		t.Fatalf("%v", err)
 	}
 	defer log.Close() // the child has its own descriptor
-	cmd := exec.Command(Binary(t, cmp.Or(m.Version, m.cluster.cfg.Version), "etcd"), m.flags()...)
+	version := cmp.Or(m.Version, m.cluster.cfg.Version)
+	etcd := Binary(t, version, "etcd")
+	m.cluster.age(t, version, etcd)
+	cmd := exec.Command(etcd, m.flags()...)
 	cmd.Stdout, cmd.Stderr = log, log
 	m.proc = start(t, cmd)
 }
@@ -215,6 +219,16 @@ func (m *Member) Wait(t T) error {
 		t.Fatalf("%s still runs after %s\n%s", m.Name, readyTimeout, m.LogTail(10))
 		return nil
 	}
+}
+
+// OldestSegment returns the path of the first file of the member's write-ahead log.
+func (m *Member) OldestSegment(t T) string {
+	t.Helper()
+	segments, err := filepath.Glob(filepath.Join(m.walDir(), "*.wal"))
+	if err != nil || len(segments) == 0 {
+		t.Fatalf("%s has no segment in %s: %v", m.Name, m.walDir(), err)
+	}
+	return segments[0]
 }
 
 // LogTail returns the last lines of the member's log.
