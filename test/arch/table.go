@@ -415,6 +415,7 @@ func Table() []Row {
 		{"test/undo", nil, nil},
 		{"test/bench/undo", []string{etcdtest, "test/support/kubetest"}, nil},
 		{"test/support/kubelettest", []string{cri, control}, nil},
+		{"test/lab/age", nil, nil},
 		{"test/lab/image", nil, nil},
 		{"test/lab/pause", nil, nil},
 		{"test/lab/registry", nil, nil},

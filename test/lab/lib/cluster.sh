@@ -35,7 +35,7 @@ cluster_up() {
 	echo "$ip_family" >"$lab/family"
 	trap failed EXIT
 	make_disk
-	((!inhabited)) || { make_inhabitants; run_registry; }
+	((!inhabited)) || { make_inhabitants; build_own ./age; run_registry; }
 	local node
 	for node in $(seq -f 'cp%g' "$size") $(seq -f 'etcd%g' "$etcd_hosts") $(seq -f 'w%g' "$workers"); do boot_new "$node"; done
 	balance
@@ -50,7 +50,7 @@ cluster_up() {
 	[[ $all_run != systemd ]] || leave_kubeadm
 	say "waiting for every node, API server and etcd member"
 	until_true 180 all_ready || die "the cluster did not get ready"
-	((!inhabited)) || { take_inventory; move_in; }
+	((!inhabited)) || { take_inventory; move_in; age_etcd; }
 	trap - EXIT
 	kubectl get nodes
 }
