@@ -182,5 +182,7 @@ func contents(ctx context.Context, cfg Config) (hash keyspace.Hash, keys int64, 
 	if hash, err = f.HashKV(ctx, 0, cfg.Progress); err != nil {
 		return hash, 0, err
 	}
-	return hash, keys, f.Live(ctx, 0, nil, func(_, _ []byte) error { keys++; return nil })
+	// A compaction only removes the deleted keys below its revision.
+	err = f.Live(ctx, hash.Revision+1, nil, func(_, _ []byte) error { keys++; return nil })
+	return hash, keys, err
 }
