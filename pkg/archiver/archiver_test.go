@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/bbolt"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/archiver"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
@@ -63,7 +64,7 @@ func (w *observer) Follow(string, *archive.Head) {}
 func (w *observer) Trouble(err error) {
 	w.t.Logf("error: %v", err)
 	w.update(func() {
-		w.errors += err.Error() + "\n"
+		w.errors += err.Error() + "\n" + hint.Of(err) + "\n"
 		w.full = w.full || errors.Is(err, archiver.ErrFull)
 		w.refused = w.refused || errors.Is(err, archiver.ErrOther)
 	})

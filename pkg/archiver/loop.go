@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/archiver/internal/statemachine"
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
@@ -368,7 +369,7 @@ func (a *archiver) receive(ctx context.Context, t transaction) {
 }
 
 func missing(at, next int64) error {
-	return fmt.Errorf("revision %d came after %d: some are missing", next, at)
+	return hint.New(fmt.Errorf("revision %d came after %d: some are missing", next, at), namespaceHint)
 }
 
 // add records a revision in the backlog and in all tracks.

@@ -25,7 +25,7 @@ func TestNamespace(t *testing.T) {
 	refused := func(spool string) {
 		t.Helper()
 		w, stop := followWith(t, proxy, archiver.Config{Archive: a, Spool: spool})
-		w.until("the reason", func() bool { return strings.Contains(w.errors, "not all keys are served") })
+		w.until("the reason", func() bool { return strings.Contains(w.errors, "a proxy with a namespace") })
 		write(t, c, "not archived", 3)
 		if stop(); len(w.lines) > 0 || w.archived > 0 {
 			t.Errorf("timelines %q, archived %d", w.lines, w.archived)

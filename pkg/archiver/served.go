@@ -18,6 +18,9 @@ import (
 // the snapshots.
 var errServed = errors.New("not all keys are served as they are in a snapshot of the cluster")
 
+// namespaceHint is the hint for an endpoint that omits keys, or the revisions that have changed them.
+const namespaceHint = "this can be a proxy with a namespace: give the endpoints of the members"
+
 // errNoKey is returned for a proxy in front of a cluster without keys.
 var errNoKey = hint.New(errors.New("this is a proxy, and has no key yet that would show whether it serves all keys unchanged"),
 	"give the endpoints of the members")
@@ -53,7 +56,7 @@ func (m *etcdMember) serves(ctx context.Context, key []byte, changed, at int64) 
 	defer cancel()
 	answer, err := m.client.Get(ctx, string(key), clientv3.WithRev(at), clientv3.WithKeysOnly())
 	if err == nil && (len(answer.Kvs) == 0 || answer.Kvs[0].ModRevision != changed) {
-		err = hint.New(errServed, "this can be a proxy with a namespace: give the endpoints of the members")
+		err = hint.New(errServed, namespaceHint)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", m.endpoint(), err)
