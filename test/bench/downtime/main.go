@@ -7,6 +7,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -33,6 +34,7 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	note := func(format string, args ...any) { fmt.Fprintf(os.Stderr, format+"\n", args...) }
+	all := &results{}
 	err := etcdtest.Run(ctx, note, func(t etcdtest.T) {
 		file, err := filepath.Abs(*plugin)
 		if err != nil {
@@ -40,8 +42,6 @@ func main() {
 		}
 		c := setUp(t, *nodes, map[string]string{pluginName: file})
 		c.logs, c.largeBytes = *logs, *size
-		all := &results{}
-		defer all.print(*nodes) // also after a failure
 		for _, r := range rows(*nodes) {
 			if !only.MatchString(r.name()) {
 				continue
@@ -51,7 +51,7 @@ func main() {
 			}
 		}
 	})
-	if err != nil {
+	if err := errors.Join(err, all.print(*nodes)); err != nil {
 		note("error: %v", err)
 		os.Exit(1)
 	}

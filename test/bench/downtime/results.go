@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -80,8 +81,13 @@ func goals(nodes int) []goal {
 	}
 }
 
-// print prints the medians, and the goals for which there are measurements.
-func (r *results) print(nodes int) {
+// print prints the medians, and the goals for which there are measurements. It returns an error if one is missed, or if
+// nothing was measured.
+func (r *results) print(nodes int) error {
+	if len(r.names) == 0 {
+		return errors.New("no row was measured")
+	}
+	var missed []error
 	fmt.Print("\n| row | seconds | parts | no API server ready | not all ready |\n|---|---|---|---|---|\n")
 	for _, name := range r.names {
 		m := r.median(name, whole)
@@ -97,5 +103,9 @@ func (r *results) print(nodes int) {
 			got /= r.seconds(g.against, g.of)
 		}
 		fmt.Printf("| %s | %s | %s | %.2f | %.2f | %t |\n", g.text, g.row, g.against, got, g.limit, got <= g.limit)
+		if got > g.limit {
+			missed = append(missed, fmt.Errorf("%s misses the goal %q: %.2f instead of %.2f", g.row, g.text, got, g.limit))
+		}
 	}
+	return errors.Join(missed...)
 }
