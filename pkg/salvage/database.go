@@ -39,6 +39,12 @@ func (d *database) term() uint64 {
 	return d.facts.Term
 }
 
+// mayServeV2 reports whether the cluster may be older than etcd 3.6, which has no v2 API.
+func (d *database) mayServeV2() bool {
+	v, err := semver.NewVersion(d.facts.ClusterVersion)
+	return err != nil || v.LessThan(version.V3_6)
+}
+
 // readDB reads the parts of a db that the election needs.
 func readDB(path string) (database, error) {
 	d := database{db: path}

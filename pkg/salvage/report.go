@@ -129,7 +129,7 @@ func (e *election) report(cfg Config) *Report {
 	r.Replayed = r.AppliedIndex - e.winner.applied()
 	r.Needs = e.needs(cfg, r)
 	for _, m := range append([]*member{e.winner}, e.members...) { // check the winner first, because it has the newest data
-		if how := m.dir.V2Keys(m.log); how != "" {
+		if how := m.dir.V2Keys(m.log); how != "" && e.winner.mayServeV2() {
 			r.V2Keys, r.Notes = true, append(r.Notes, how)
 			break
 		}
