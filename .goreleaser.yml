@@ -14,7 +14,7 @@ builds:
     main: ./cmd/kubectl-etcd_restore
     binary: kubectl-etcd_restore
     env: [CGO_ENABLED=0]
-    flags: [-trimpath, -buildvcs=true, -tags=grpcnotrace]
+    flags: [-trimpath, -buildvcs=true, -tags=grpcnotrace, -gcflags=all=-dwarf=false]
     ldflags: [-s -w]
     mod_timestamp: '{{ .CommitTimestamp }}'
     goos: [linux, darwin, windows]
@@ -24,7 +24,7 @@ builds:
     main: ./cmd/etcdctl-snapshot-x
     binary: etcdctl-snapshot-x
     env: [CGO_ENABLED=0]
-    flags: [-trimpath, -buildvcs=true, -tags=grpcnotrace]
+    flags: [-trimpath, -buildvcs=true, -tags=grpcnotrace, -gcflags=all=-dwarf=false]
     ldflags: [-s -w]
     mod_timestamp: '{{ .CommitTimestamp }}'
     goos: [linux, darwin, windows]

@@ -1,12 +1,15 @@
-# Everything needs Go and nothing else. Servers and tools are built from pinned
-# modules below test/ into caches outside this directory. All is built one way, so
-# that nothing is compiled twice.
+# The targets build, demo, quick, test and lint need only Go. Servers and tools are built from
+# pinned modules below test/, into caches outside this directory. Every build uses the flags in
+# test/goflags, so that the modules share their compiled packages.
 
 export CGO_ENABLED = 0
-export GOFLAGS = -trimpath -tags=grpcnotrace
+export GOFLAGS := $(shell cat test/goflags)
 export AWS_EC2_METADATA_DISABLED = true # tests bring their own credentials
 
 FUZZTIME ?= 1m
+
+# These targets only compile and analyze, which is faster with fewer garbage collections.
+build servers needs-lab vet release-tools: export GOGC = 400
 
 .PHONY: help
 help: ## Show this list
@@ -28,13 +31,16 @@ servers: ## Build the real etcd 3.5, 3.6 and 3.7 that the tests run
 # they compute.
 ATONCE := $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
 
+# go test, followed by the number of skipped tests and their reasons.
+GOTEST = go run ./test/cmd/tally $(TALLYFLAGS) go test
+
 .PHONY: test
 test: servers ## Run the unit and integration tests against real servers, with samples of their cases
-	go test -p $(ATONCE) -timeout 20m $(TESTFLAGS) ./...
+	$(GOTEST) -p $(ATONCE) -timeout 20m $(TESTFLAGS) ./...
 
 .PHONY: quick
 quick: ## Run what needs no server and no disk of its own, in a minute or two
-	go test -p $(ATONCE) -short $(TESTFLAGS) ./...
+	$(GOTEST) -p $(ATONCE) -short $(TESTFLAGS) ./...
 
 # Packages in which goroutines share memory, but for those that would have client-go or
 # etcd's server compiled once more: RACE=./... takes them, too. It needs a C compiler.
@@ -51,7 +57,7 @@ race-packages: # for test/cmd/all
 	@echo $(RACE)
 
 .PHONY: test-all
-test-all: ## Run every test with all its cases, as root, in parts that are remembered (ARGS=-table, ARGS=PART)
+test-all: ## Run all kinds of tests, as root, in parts that are remembered (ARGS=-table, ARGS=PART, TEST_FULL=1)
 	@go build -o bin/tools/test-all ./test/cmd/all
 	@set -f; exec bin/tools/test-all $(ARGS)
 
@@ -70,9 +76,10 @@ E2E = -skip $(call listed,full)
 
 .PHONY: e2e
 e2e: needs-lab ## Restore real kubeadm clusters in every way, as root (LAB_NUMBER, KUBERNETES, ETCD as for the lab)
-	go test -tags e2e,grpcnotrace -count=1 -timeout 4h -p 1 -parallel $(E2E_PARALLEL) $(TESTFLAGS) $(E2E) ./test/e2e ./test/undo
+	$(GOTEST) -tags e2e,grpcnotrace -count=1 -timeout 4h -p 1 -parallel $(E2E_PARALLEL) $(TESTFLAGS) $(E2E) ./test/e2e ./test/undo
 
 .PHONY: e2e-ci
+e2e-ci: TALLYFLAGS = -strict -expect test/e2e/ci.txt
 e2e-ci: E2E = -run $(call listed,ci)
 e2e-ci: e2e ## The few of them that CI runs
 
@@ -122,15 +129,18 @@ bench: build servers ## Compare with etcdutl, etcdctl and cp on a 2 GiB database
 	go run ./test/bench
 
 LINT := go tool -modfile test/tools/go.mod
+ALLTAGS := -tags e2e,release,stores,grpcnotrace
 LINTERS := vet gofumpt revive ineffassign staticcheck errcheck unparam deadcode windows darwin
 
 .PHONY: lint $(LINTERS)
 lint: $(LINTERS) ## Run go vet and the linters of test/tools; "make -j2 lint" two at a time
 revive ineffassign staticcheck errcheck unparam deadcode: vet # which compiles what they read
 vet:
-	go vet -tags e2e,release,stores,grpcnotrace ./...
-windows darwin: vet # workstations that nothing else here builds for; reading costs less than compiling
-	GOOS=$@ GOARCH=amd64 $$($(LINT) -n deadcode) ./cmd/... >/dev/null
+	go vet $(ALLTAGS) ./...
+windows:
+	go run -exec 'env GOOS=windows GOARCH=amd64' ./test/cmd/typecheck ./cmd/...
+darwin:
+	go run -exec 'env GOOS=darwin GOARCH=arm64' ./test/cmd/typecheck -test $(ALLTAGS) ./...
 gofumpt:
 	@unformatted=$$($(LINT) gofumpt -l .) && { test -z "$$unformatted" || { echo "run gofumpt -w on:"; echo "$$unformatted"; exit 1; }; }
 revive:
@@ -138,13 +148,17 @@ revive:
 ineffassign:
 	$(LINT) ineffassign ./...
 staticcheck:
-	$(LINT) staticcheck -tags e2e,release,stores,grpcnotrace ./...
+	$(LINT) staticcheck $(ALLTAGS) ./...
 errcheck:
-	$(LINT) errcheck -tags e2e,release,stores,grpcnotrace -exclude test/tools/errcheck.txt ./...
+	$(LINT) errcheck $(ALLTAGS) -exclude test/tools/errcheck.txt ./...
 unparam:
 	$(LINT) unparam -tests ./...
-deadcode:
-	$(LINT) deadcode -test -tags e2e,release,stores,grpcnotrace ./...
+deadcode: # the program exits with 0 if it finds something
+	@found=$$($(LINT) deadcode -test $(ALLTAGS) ./...) && { test -z "$$found" || { echo "$$found"; exit 1; }; }
+
+.PHONY: compiled
+compiled: ## Count the lines that CI compiles, and fail if a module compiles too many of them again
+	go run ./test/cmd/compiled
 
 .PHONY: docs
 docs: ## Write docs/cli, what --help says, and docs/schemas, what JSON looks like
@@ -176,8 +190,7 @@ share: build ## Write what packages hold beside the programs, man pages and comp
 	bin/kubectl-etcd_restore completion kubectl > bin/share/kubectl_complete-etcd_restore
 	chmod 755 bin/share/kubectl_complete-etcd_restore
 
-# The flags of the lab, so that kubectl is not compiled twice.
-TOOLFLAGS = -gcflags all=-dwarf=false -ldflags '-s -w' -o $(CURDIR)/bin/tools/
+TOOLFLAGS = -ldflags '-s -w' -o $(CURDIR)/bin/tools/
 
 .PHONY: release-tools
 release-tools: ## Build goreleaser, krew and kubectl into bin/tools (slow the first time)

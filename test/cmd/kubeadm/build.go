@@ -37,7 +37,7 @@ func build(ctx context.Context, root, module string) (*release, error) {
 	const versionPackage = "k8s.io/component-base/version"
 	flags := fmt.Sprintf("-s -w -X %[1]s.gitVersion=%[2]s -X %[1]s.gitMajor=1 -X %[1]s.gitMinor=%[3]s -X %[1]s.gitTreeState=clean", versionPackage, version, minor)
 	for _, program := range []string{"k8s.io/kubernetes/cmd/kubeadm", joined} {
-		if _, err := run(ctx, module, []string{"CGO_ENABLED=0", "GOFLAGS=", "GOWORK=off"}, "go", "build", "-trimpath", "-ldflags", flags, "-o", dir+"/", program); err != nil {
+		if _, err := run(ctx, module, []string{"CGO_ENABLED=0", "GOWORK=off"}, "go", "build", "-trimpath", "-ldflags", flags, "-o", dir+"/", program); err != nil {
 			return nil, err
 		}
 	}

@@ -9,7 +9,7 @@ build() {
 	settle_versions
 	install_packages
 	[[ -d $etcd_bin ]] || build_etcd "$etcd_minor" >/dev/null
-	once "$containerd_bin" build_module "$here/containerd" '' -tags=no_btrfs,no_zfs,no_devmapper,no_aufs tool
+	once "$containerd_bin" build_module "$here/containerd" '' -tags=grpcnotrace,no_btrfs,no_zfs,no_devmapper,no_aufs tool
 	once "$crictl_bin" build_module "$here/crictl" '' tool
 	once "$kubernetes_bin" build_kubernetes k8s.io/kubernetes/cmd/kube{adm,ctl,let,-apiserver,-controller-manager,-scheduler}
 	once "$images" make_images
@@ -34,12 +34,14 @@ once() {
 	exec {lock}>&-
 }
 
-# build_module FOLDER LDFLAGS ARGS... builds into $part. The compiler writes no debug information, because the linker would drop it.
+# go_in FOLDER ARGS... runs go with the flags of the Makefile, so that nothing is compiled twice.
+go_in() { env -C "$1" CGO_ENABLED=0 GOFLAGS="$(<"$here/../goflags")" GOWORK=off GOGC=400 go "${@:2}"; }
+
+# build_module FOLDER LDFLAGS ARGS... builds into $part.
 build_module() {
 	local folder=$1 ldflags=$2
 	shift 2
-	quietly "$part/build.log" env -C "$folder" CGO_ENABLED=0 GOFLAGS= GOWORK=off GOGC=400 \
-		go build -trimpath -gcflags all=-dwarf=false -ldflags "-s -w $ldflags" -o "$part/" "$@" ||
+	quietly "$part/build.log" go_in "$folder" build -ldflags "-s -w $ldflags" -o "$part/" "$@" ||
 		die "building ${out##*/} failed: $part/build.log"
 	rm "$part/build.log"
 }
@@ -57,20 +59,20 @@ build_kubernetes() {
 
 # build_own PACKAGE builds a program of this repository into $lab/bin.
 build_own() {
-	env -C "$here" CGO_ENABLED=0 go build -trimpath -ldflags '-s -w' -o "$lab/bin/" "$1" || die "building $1 failed"
+	go_in "$here" build -ldflags '-s -w' -o "$lab/bin/" "$1" || die "building $1 failed"
 }
 
 # build_etcd MINOR prints the folder of etcd, etcdctl and etcdutl.
 build_etcd() {
 	[[ -d $here/../servers/v$1 ]] || die "no etcd $1: it is one of 3.5, 3.6, 3.7"
 	local line
-	line=$(env -C "$here" go run ../servers "$1") || die "building etcd $1 failed"
+	line=$(go_in "$here" run ../servers "$1") || die "building etcd $1 failed"
 	echo "${line#*: }"
 }
 
 make_images() {
 	local references name
-	env -C "$here" CGO_ENABLED=0 go build -trimpath -o "$part/" ./image ./pause || die "building the image maker failed"
+	go_in "$here" build -o "$part/" ./image ./pause || die "building the image maker failed"
 	references=$(kubeadm_images)
 	# The tests start these programs hundreds of times. With a larger heap, they collect less garbage while they start.
 	for name in kube-apiserver kube-controller-manager kube-scheduler; do

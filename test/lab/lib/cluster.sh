@@ -261,5 +261,5 @@ cluster_status() {
 
 print_env() {
 	settle_versions
-	echo "export KUBECONFIG='$lab/admin.conf' PATH='$programs:$addons_bin':\"\$PATH\""
+	echo "export KUBECONFIG='$lab/admin.conf' PATH='$programs:$helm_bin':\"\$PATH\""
 }

@@ -1,9 +1,10 @@
 # shellcheck shell=bash
 # The programs that run in an inhabited cluster: DNS, kube-proxy, volumes, an operator, a reconciler, and an application.
 
-# build_inhabitants builds the programs of other projects.
+# build_inhabitants builds or installs the programs of other projects.
 build_inhabitants() {
 	once "$addons_bin" build_module "$here/addons" '' ./coredns tool
+	once "$helm_bin" from_conda_forge "kubernetes-helm==$helm_version" helm
 	once "$proxy_bin" build_kubernetes k8s.io/kubernetes/cmd/kube-proxy
 }
 
@@ -49,5 +50,5 @@ all_admitted() {
 helm() {
 	((inhabited)) || die "Helm needs an inhabited cluster: test/lab/lab up --inhabited"
 	settle_versions
-	KUBECONFIG=$lab/admin.conf HELM_CACHE_HOME=$lab/helm HELM_CONFIG_HOME=$lab/helm HELM_DATA_HOME=$lab/helm "$addons_bin/helm" "$@"
+	KUBECONFIG=$lab/admin.conf HELM_CACHE_HOME=$lab/helm HELM_CONFIG_HOME=$lab/helm HELM_DATA_HOME=$lab/helm "$helm_bin/helm" "$@"
 }

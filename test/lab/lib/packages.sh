@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# What the distribution provides.
+# What the distribution and conda-forge provide.
 
 install_packages() {
 	local missing=() program package lock
@@ -39,4 +39,15 @@ install_now() {
 	timeout 5m apt-get update -q || return 1
 	RUNLEVEL=1 DEBIAN_FRONTEND=noninteractive timeout 10m \
 		apt-get install -q -y --no-install-recommends "$@"
+}
+
+# from_conda_forge PACKAGE PROGRAM installs a statically linked program into $part.
+from_conda_forge() {
+	local manager
+	manager=$(command -v micromamba || command -v mamba || command -v conda) ||
+		die "$2 is a package of conda-forge: install micromamba, mamba or conda"
+	quietly "$lab/conda.log" timeout 10m "$manager" create --yes --prefix "$part/prefix" --override-channels --channel conda-forge --no-deps "$1" ||
+		die "installing $1 failed: $lab/conda.log"
+	cp "$part/prefix/bin/$2" "$part/"
+	rm -r "$part/prefix"
 }

@@ -13,6 +13,7 @@ lab=${LAB:-/var/tmp/etcd-restore-lab${LAB_NUMBER:+-$LAB_NUMBER}}
 newest=1.37
 release=${KUBERNETES:-$(cat "$lab/release" 2>/dev/null || echo $newest)}
 etcd_minor=${ETCD:-$(cat "$lab/etcd" 2>/dev/null || true)}
+helm_version=4.2.0
 
 # What keeps the services of a node running: systemd, or a script, which needs less of the machine.
 node_init=${INIT:-$(cat "$lab/init" 2>/dev/null || echo script)}
@@ -78,6 +79,7 @@ settle_versions() {
 	crictl_bin=$cache/crictl-$crictl
 	proxy_bin=$cache/kube-proxy-$kubernetes
 	addons_bin=$cache/addons-$(cat "$here"/addons/{go.mod,coredns/main.go} | sha256sum | head -c 12)
+	helm_bin=$cache/helm-v$helm_version
 	etcd_bin=$(dirname "$cache")/etcd/$etcd
 	images=$cache/images-$kubernetes-etcd-$etcd
 	programs=$etcd_bin:$containerd_bin:$crictl_bin:$kubernetes_bin

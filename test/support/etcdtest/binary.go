@@ -114,9 +114,13 @@ func build(ctx context.Context, name, requires string) (dir string, err error) {
 
 // compile builds the programs of a module in test/servers into dir.
 func compile(ctx context.Context, module, dir string) error {
-	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-o", dir+"/", "tool")
+	flags, err := os.ReadFile(filepath.Join(module, "..", "..", "goflags"))
+	if err != nil {
+		return err
+	}
+	cmd := exec.CommandContext(ctx, "go", "build", "-ldflags", "-s -w", "-o", dir+"/", "tool")
 	cmd.Dir = module
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=", "GOWORK=off")
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS="+strings.TrimSpace(string(flags)), "GOWORK=off")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%s in %s: %w\n%s", cmd, module, err, out)
 	}
