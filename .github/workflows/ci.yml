@@ -18,11 +18,14 @@ jobs:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with:
           persist-credentials: false
-      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
+      - uses: ./.github/actions/go
         with:
-          go-version-file: go.mod
+          cache: ci
       - name: .ci/run
         run: sudo --preserve-env=HOME env "PATH=$PATH" .ci/run
+      - name: make root's files readable for the cache
+        if: always()
+        run: sudo chown -R "$USER" ~/.cache ~/go
   release:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
@@ -30,8 +33,8 @@ jobs:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with:
           persist-credentials: false
-      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
+      - uses: ./.github/actions/go
         with:
-          go-version-file: go.mod
+          cache: release
       - name: make test-release
         run: make test-release

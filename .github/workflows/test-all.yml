@@ -5,6 +5,10 @@ on:
   schedule:
     - cron: "17 2 * * 6"
   workflow_dispatch:
+    inputs:
+      full:
+        description: Run all cases, as before a release
+        type: boolean
 permissions:
   contents: read
 jobs:
@@ -20,16 +24,25 @@ jobs:
         with:
           fetch-depth: 0 # tests build the released commits
           persist-credentials: false
-      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
+      - uses: ./.github/actions/go
         with:
-          go-version-file: go.mod
+          cache: ci
       - name: .ci/packages
         run: sudo .ci/packages
       - name: make test-all
         timeout-minutes: 345 # leaves time to upload the logs
         env:
           ARGS: -shard ${{ matrix.shard }}/${{ strategy.job-total }}
-        run: sudo --preserve-env=HOME env "PATH=$PATH" make test-all "ARGS=$ARGS"
+          # The same in all shards, and one more in each run, so that the runs rotate through all cases. CI has the seed 1.
+          RUN: ${{ github.run_number }}
+          TEST_FULL: ${{ inputs.full && '1' || '' }}
+        run: |
+          export TEST_SEED=$((RUN + 1))
+          echo "TEST_SEED=$TEST_SEED" | tee -a "$GITHUB_STEP_SUMMARY"
+          sudo --preserve-env=HOME,TEST_SEED,TEST_FULL env "PATH=$PATH" make test-all "ARGS=$ARGS"
+      - name: make root's files readable for the cache
+        if: always()
+        run: sudo chown -R "$USER" ~/.cache ~/go
       - if: failure()
         uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with:
