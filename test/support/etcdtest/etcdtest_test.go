@@ -220,7 +220,7 @@ func TestPortsAreClaimed(t *testing.T) {
 	t.Parallel()
 	p := Port(t)
 	if claim, err := net.ListenPacket("udp", "127.0.0.1:"+strconv.Itoa(p)); err == nil {
-		claim.Close()
+		_ = claim.Close()
 		t.Errorf("port %d can be claimed twice", p)
 	}
 }

@@ -29,10 +29,10 @@ func Port(t T) int {
 			continue
 		}
 		if !bindable(port) {
-			claim.Close()
+			_ = claim.Close()
 			continue
 		}
-		t.Cleanup(func() { claim.Close() })
+		t.Cleanup(func() { _ = claim.Close() })
 		return port
 	}
 	t.Fatalf("no free port between %d and %d on loopback", firstPort, endPort)
