@@ -53,7 +53,7 @@ func TestFromSnapshot(t *testing.T) {
 		}
 		want := evidence.Source{
 			Kind: evidence.Snapshot, Name: path, Open: evidence.OpenCopy,
-			Proven: 125, LastKey: 125, Scheduled: 51, Finished: 51, ConsistentIndex: 200,
+			Proven: 125, LastKey: 125, Scheduled: 52, Finished: 52, ConsistentIndex: 200,
 			Members: []schema.Member{{ID: m0, Name: "m0", PeerURLs: []string{"http://127.0.0.1:2380"}, ClientURLs: []string{"http://127.0.0.1:2379"}}},
 		}
 		if diff := cmp.Diff(want, got); diff != "" {
@@ -86,7 +86,7 @@ func TestScheduledCompactionCounts(t *testing.T) {
 		return tx.Bucket([]byte(schema.MetaBucket)).Put([]byte(schema.ScheduledCompactKey), mark)
 	})
 	got := baseOf(t, path)
-	if got.Proven != 200 || got.LastKey != 125 || got.Scheduled != 200 || got.Finished != 51 || got.Compacted() != 200 {
+	if got.Proven != 200 || got.LastKey != 125 || got.Scheduled != 200 || got.Finished != 52 || got.Compacted() != 200 {
 		t.Errorf("%+v", got)
 	}
 }

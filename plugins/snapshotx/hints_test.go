@@ -63,7 +63,7 @@ func situations() map[string]situation {
 		"salvage without a log":       {given: three + " && rm -r m1.etcd/member/wal", line: "etcdctl-snapshot-x salvage m1.etcd -o s.db", then: "etcdctl-snapshot-x verify default.etcd/member/snap/db"},
 		"salvage with a log missing":  {given: three + " && rm -r m1.etcd/member/wal", line: "etcdctl-snapshot-x salvage m1.etcd m2.etcd m3.etcd -o s.db", then: "etcdctl-snapshot-x verify s.db"},
 		"salvage without a database":  {given: three + " && rm m1.etcd/member/snap/db", line: "etcdctl-snapshot-x salvage m1.etcd -o s.db", fill: "SNAPSHOT=m2.etcd/member/snap/db", then: "etcdctl-snapshot-x verify s.db"},
-		"salvage of a damaged log":    {given: "cp -r --sparse=always $ETCD m1 && printf damage | dd of=$(ls m1/member/wal/0*0.wal) bs=1 seek=6000 conv=notrunc", line: "etcdctl-snapshot-x salvage m1 -o s.db", then: "etcdctl-snapshot-x verify s.db"},
+		"salvage of a damaged log":    {given: "cp -r --sparse=always $ETCD m1 && printf damage | dd of=$(ls m1/member/wal/*.wal | tail -n 1) bs=1 seek=6000 conv=notrunc", line: "etcdctl-snapshot-x salvage m1 -o s.db", then: "etcdctl-snapshot-x verify s.db"},
 	}
 }
 

@@ -98,7 +98,7 @@ func TestStatusJSON(t *testing.T) {
 	}
 	delete(ours, "sha256")
 	want := map[string]any{
-		"trailer": "matched", "currentRevision": 149.0, "compactedRevision": 65.0, "leases": 500.0, "kubernetes": true,
+		"trailer": "matched", "currentRevision": 149.0, "compactedRevision": 66.0, "leases": 500.0, "kubernetes": true,
 		"members": []any{map[string]any{
 			"id": 9372538179322589801.0, "name": "m0",
 			"peerURLs": []any{"http://127.0.0.1:2380"}, "clientURLs": []any{"http://127.0.0.1:2379"},
@@ -219,7 +219,7 @@ error   bucket meta: malformed entry: meta key term has 5 bytes, not 8
 warning bucket zoo[2Joof: etcd 3.4 to 3.7 have no such bucket
 `
 	for form, want := range map[string]string{
-		"simple": listed + path + ": NOT OK, trailer missing, records: 136, leases: 500\nsha256 ",
+		"simple": listed + path + ": NOT OK, trailer missing, records: 134, leases: 500\nsha256 ",
 		"table":  listed + "┌",
 		"fields": listed + "\"OK\" : false\n\"Findings\" : 4\n",
 	} {
@@ -250,7 +250,7 @@ func TestVerifyJSON(t *testing.T) {
 		}
 		delete(object, "sha256")
 		want := map[string]any{
-			"path": path, "ok": true, "findings": []any{}, "truncated": false, "trailer": "matched", "records": 136.0, "leases": 500.0,
+			"path": path, "ok": true, "findings": []any{}, "truncated": false, "trailer": "matched", "records": 134.0, "leases": 500.0,
 		}
 		if wantCode != 0 {
 			finding := func(severity, where, what string) any {

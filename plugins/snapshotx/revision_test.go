@@ -149,7 +149,7 @@ func TestRevisionJSON(t *testing.T) {
 		"sources": []any{
 			map[string]any{
 				"source": file, "kind": "snapshot", "provenRevision": 125.0, "highestRevision": 125.0, "openBecause": "a copy",
-				"lastKey": 125.0, "scheduledCompaction": 51.0, "finishedCompaction": 51.0, "consistentIndex": 200.0,
+				"lastKey": 125.0, "scheduledCompaction": 52.0, "finishedCompaction": 52.0, "consistentIndex": 200.0,
 				"voters": []any{map[string]any{"id": "8211f1d0f64f3269", "name": "m0"}},
 			},
 			map[string]any{
@@ -157,7 +157,7 @@ func TestRevisionJSON(t *testing.T) {
 			},
 			map[string]any{
 				"source": dir, "kind": "data directory", "provenRevision": 1125.0, "highestRevision": 1125.0, "atMost": 1125.0,
-				"lastKey": 1125.0, "scheduledCompaction": 1125.0, "finishedCompaction": 51.0, "consistentIndex": 1.0,
+				"lastKey": 1125.0, "scheduledCompaction": 1125.0, "finishedCompaction": 52.0, "consistentIndex": 1.0,
 				"memberID": memberID(t, dir), "memberName": "m0", "clusterID": clusterID(t, dir),
 				"voters": []any{map[string]any{"id": memberID(t, dir), "name": "m0"}},
 			},
