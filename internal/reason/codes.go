@@ -22,6 +22,7 @@ const (
 	DataInUse         Code = "data-in-use"          // an etcd runs on the data directory
 	TargetNotEmpty    Code = "target-not-empty"     // the target of a restore is not an empty directory
 	NoSpaceForRestore Code = "no-space-for-restore" // the disk has no space for the restored data
+	DataLoss          Code = "data-loss"            // a database cannot be repaired completely, and the user has not accepted the loss
 	NoMajority        Code = "no-majority"          // the directories to salvage are not from a majority of the voters
 )
 

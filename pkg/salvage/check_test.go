@@ -19,6 +19,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logcheck"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logentry"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
@@ -124,7 +125,7 @@ func randomHistory(t *testing.T, s *store, seed uint64) (all requests) {
 			r = &pb.InternalRaftRequest{AuthUserGrantRole: &pb.AuthUserGrantRoleRequest{User: "app", Role: "root"}}
 		}
 		r.Header = &pb.RequestHeader{Username: []string{"root", "root", "app", ""}[w.IntN(4)], AuthRevision: s.auth.Revision()}
-		if w.IntN(10) == 0 {
+		if w.IntN(10) == 0 && !logentry.ChangesAuth(r) {
 			r.Header.AuthRevision--
 		}
 		s.apply(r)

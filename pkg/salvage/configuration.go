@@ -102,6 +102,12 @@ func (m *member) correctMembers(s *store, at uint64) error {
 	if err != nil {
 		return err
 	}
+	for _, known := range m.members { // a repaired database may have lost them
+		if id := types.ID(known.ID); list[0].Has(known.ID) && len(known.PeerURLs) > 0 && !s.cluster.IsMemberExist(id) {
+			raft := membership.RaftAttributes{PeerURLs: known.PeerURLs, IsLearner: known.IsLearner}
+			s.cluster.AddMember(&membership.Member{ID: id, RaftAttributes: raft}, membership.ApplyBoth)
+		}
+	}
 	for _, listed := range s.cluster.Members() {
 		id := uint64(listed.ID)
 		if !list[0].Has(id) {

@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/version"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logentry"
 	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
@@ -101,8 +102,8 @@ func (e *election) useBase(ctx context.Context, path string) error {
 	if err = errors.Join(err, d.dbErr); err == nil {
 		err = d.checkStructure(ctx)
 	}
-	if err == nil && d.applied() == 0 && d.revision > 1 {
-		err = fmt.Errorf("%w: %s does not contain the index of its last log entry: a snapshot from an archive never does", ErrConfig, path)
+	if err == nil && d.applied() == 0 && d.revision > 1 { // it can still fill holes
+		d.dbErr = fmt.Errorf("%w: %s does not contain the index of its last log entry: a snapshot from an archive never does", ErrConfig, path)
 	}
 	if err != nil {
 		return badBase(err)
@@ -170,7 +171,11 @@ func (m *member) written(ctx context.Context, from, to uint64) (map[pair]bool, e
 	pairs := map[pair]bool{}
 	log := m.readSteps(ctx, from, to)
 	for next := range log.steps {
-		eachPut(next.request, func(p *pb.PutRequest) { pairs[pairOf(p.Key, p.Value)] = true })
+		logentry.EachOperation(logentry.Operations(next.request), nil, func(op *pb.RequestOp, _ []*pb.Compare) {
+			if put := op.GetRequestPut(); put != nil {
+				pairs[pairOf(put.Key, put.Value)] = true
+			}
+		})
 	}
 	return pairs, log.err
 }
@@ -208,26 +213,4 @@ func pairOf(key, value []byte) pair {
 	sum.Write(key)
 	sum.Write(value)
 	return pair(sum.Sum(nil))
-}
-
-// eachPut calls visit for all puts in a request, also in branches of a transaction that may not have been
-// executed.
-func eachPut(r *pb.InternalRaftRequest, visit func(*pb.PutRequest)) {
-	if r.GetPut() != nil {
-		visit(r.GetPut())
-	}
-	var branches func(*pb.TxnRequest)
-	branches = func(txn *pb.TxnRequest) {
-		for _, ops := range [][]*pb.RequestOp{txn.GetSuccess(), txn.GetFailure()} {
-			for _, op := range ops {
-				if put := op.GetRequestPut(); put != nil {
-					visit(put)
-				}
-				if inner := op.GetRequestTxn(); inner != nil {
-					branches(inner)
-				}
-			}
-		}
-	}
-	branches(r.GetTxn())
 }

@@ -26,6 +26,8 @@ type election struct {
 
 	equalDBs int    // number of dbs that have the same keys at a common revision; 0: none were compared
 	dispute  string // which dbs differ, if it is not known which one is right
+
+	repaired *repaired // nil: an intact database fits the log, or nothing can be repaired
 }
 
 // elect reads the sources, and determines the winner. The caller must close the election, even after an
@@ -71,6 +73,9 @@ func elect(ctx context.Context, cfg Config) (*election, error) {
 }
 
 func (e *election) close() {
+	if e.repaired != nil {
+		e.repaired.discard()
+	}
 	for _, m := range e.members {
 		if m != nil {
 			m.close()
@@ -228,6 +233,9 @@ func (e *election) needs(cfg Config, r *Report) []Need {
 	if e.winner.dbErr != nil && e.base == nil {
 		needs = append(needs, NeedBase)
 	}
+	if e.repaired != nil && e.repaired.loss != nil && !cfg.AllowDataLoss {
+		needs = append(needs, NeedDataLoss)
+	}
 	if r.Lost != nil && !cfg.AllowPartial {
 		needs = append(needs, NeedPartial)
 	}
@@ -248,6 +256,8 @@ func (e *election) missingDecision(cfg Config, r *Report) error {
 	case NeedBase:
 		return hint.New(fmt.Errorf("no database matches the log of %s: %w", e.winner.Dir, e.winner.dbErr),
 			"give a snapshot of this cluster that the log reaches back to: %s", command)
+	case NeedDataLoss:
+		return e.repaired.needsConsent(command)
 	case NeedPartial:
 		return hint.New(e.partial(r), "add the directories of other members, or salvage only what can be read: %s", command)
 	}
@@ -269,6 +279,9 @@ func command(cfg Config, needs []Need) string {
 		words += " --base SNAPSHOT"
 	} else if cfg.Base != "" {
 		words += " --base " + hint.Path(cfg.Base)
+	}
+	if cfg.AllowDataLoss || slices.Contains(needs, NeedDataLoss) {
+		words += " --allow-data-loss"
 	}
 	if cfg.AllowPartial || slices.Contains(needs, NeedPartial) {
 		words += " --allow-partial"
@@ -317,6 +330,9 @@ func (e *election) checkUsable() error {
 		return e.winner.checkVersions()
 	case e.base == nil:
 		return nil // the user can give one
+	}
+	if e.base.dbErr != nil {
+		return badBase(e.base.dbErr)
 	}
 	return hint.New(fmt.Errorf("the base: %w", e.winner.dbErr),
 		"give another snapshot of this cluster, or the directories of more members")

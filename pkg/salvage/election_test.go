@@ -284,7 +284,7 @@ func TestDamageDeepInTheDB(t *testing.T) {
 	if r, path := salvaged(t, Config{Sources: sources(dir, other)}); len(keys(t, path)) != 1006 || !r.Complete {
 		t.Errorf("%+v", r)
 	}
-	if r, err := fails(t, Config{Sources: sources(dir), Tail: TailInclude}, snapshot.ErrCorrupt); !hinted(err) || len(r.Needs) != 1 || r.Needs[0] != NeedBase {
+	if r, err := fails(t, Config{Sources: sources(dir), Tail: TailInclude}, snapshot.ErrCorrupt); !hinted(err) || len(r.Needs) != 1 || r.Needs[0] != NeedDataLoss {
 		t.Errorf("%v, %+v", err, r)
 	}
 }

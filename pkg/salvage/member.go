@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 
@@ -16,6 +18,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logentry"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
@@ -44,12 +47,12 @@ type member struct {
 func examine(ctx context.Context, cfg Config, src Source) (*member, error) {
 	dir, err := datadir.Open(src.Dir, datadir.Options{WALDir: src.WALDir, LogOnly: true})
 	if err != nil {
-		return nil, withoutLog(cfg, src, err)
+		return nil, withoutLog(ctx, cfg, src, err)
 	}
 	m := &member{Source: src, dir: dir}
 	if err := m.read(ctx); err != nil {
 		m.close()
-		return nil, withoutLog(cfg, src, err)
+		return nil, withoutLog(ctx, cfg, src, err)
 	}
 	if err = m.checkOwn(); err == nil {
 		err = m.checkDB(ctx)
@@ -112,6 +115,12 @@ func (m *member) intact() bool {
 	return m.own.dbErr == nil && m.pieces[0].Damage == nil && m.pieces[0].Continues(m.own.applied())
 }
 
+// hasFirstSegment reports whether etcd has not purged any part of the log yet.
+func (m *member) hasFirstSegment() bool {
+	_, err := os.Stat(filepath.Join(m.dir.WALDir, datadir.WALName(0, 0)))
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
 // addHint adds a hint to an error that has none.
 func addHint(err error) error {
 	switch {
@@ -128,16 +137,28 @@ func addHint(err error) error {
 }
 
 // withoutLog adds a hint with the command for a directory that only has a db.
-func withoutLog(cfg Config, src Source, err error) error {
-	path := datadir.DBPath(src.Dir)
+func withoutLog(ctx context.Context, cfg Config, src Source, err error) error {
 	if !errors.Is(err, datadir.ErrNotDataDir) && !errors.Is(err, datadir.ErrCorrupt) {
 		return addHint(err)
 	}
-	if db, dbErr := readDB(path); dbErr != nil || db.dbErr != nil {
-		return addHint(err)
-	}
+	path := datadir.DBPath(src.Dir)
 	others := slices.DeleteFunc(slices.Clone(cfg.Sources), func(other Source) bool { return other == src })
-	if len(others) == 0 {
+	hasKeys, keysErr := repair.HasKeys(ctx, path)
+	if hasKeys && len(others) == 0 {
+		err = fmt.Errorf("%w%.0w", err, errOnlyDatabase)
+	}
+	db, dbErr := readDB(path)
+	if dbErr == nil && db.dbErr == nil {
+		db.dbErr = db.checkStructure(ctx)
+	}
+	switch damaged := isDamage(db.dbErr) && len(others) == 0 && keysErr == nil; {
+	case damaged && hasKeys:
+		return hint.New(err, "give its log as DIR,WAL-DIR; if that is lost, search the damaged database: %s", command(cfg, []Need{NeedDataLoss}))
+	case damaged:
+		return nothingLeft(err)
+	case dbErr != nil || db.dbErr != nil:
+		return addHint(err)
+	case len(others) == 0:
 		return hint.New(err, "give its log as DIR,WAL-DIR; if that is lost, restore the database: %s", restoreCommand(path))
 	}
 	cfg.Sources, cfg.Base = others, cmp.Or(cfg.Base, path)

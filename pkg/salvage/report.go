@@ -43,6 +43,15 @@ type Report struct {
 	Lost  *Lost    `json:"lost,omitempty"` // what is missing if the winner's log is damaged
 	Needs []Need   `json:"needs"`          // decisions that the user must make before a snapshot is written
 	Notes []string `json:"notes"`
+
+	Repair *Repair      `json:"repair,omitempty"` // present if the database was rebuilt from damaged pages
+	Loss   *schema.Loss `json:"loss,omitempty"`   // present if the result is partial, also because of an earlier salvage
+}
+
+// Repair describes a database that was rebuilt.
+type Repair struct {
+	Damage string `json:"damage"`   // the first damage that was found
+	Keys   int    `json:"totalKey"` // number of keys in the result, also if it was not written
 }
 
 // Base is the database on which the log is replayed.
@@ -102,6 +111,8 @@ const (
 	NeedBase    Need = "base"    // set [Config.Base], because no database matches the winner's log
 	NeedTail    Need = "tail"    // set [Config.Tail], because there is no majority
 	NeedPartial Need = "partial" // set [Config.AllowPartial], because the winner's log is damaged
+
+	NeedDataLoss Need = "dataLoss" // set [Config.AllowDataLoss], because the database cannot be repaired completely
 )
 
 // report returns the result of the election.
@@ -123,9 +134,14 @@ func (e *election) report(cfg Config) *Report {
 	if r.Tail == TailDefault && e.majority {
 		r.Tail = TailInclude
 	}
-	if r.AppliedIndex = last; r.Tail == TailCommitted {
-		r.AppliedIndex = e.proven
+	// An earlier loss stays in the data. It counts while the log reaches back to the restore that followed it.
+	if loss := e.winner.facts.Loss; loss != nil && (e.base != nil || e.winner.hasFirstSegment()) {
+		r.Loss = loss
+	} else if loss != nil {
+		r.Notes = append(r.Notes, loss.Warning())
 	}
+	r.setRepair(e.repaired)
+	r.AppliedIndex = e.target(cfg)
 	r.Replayed = r.AppliedIndex - e.winner.applied()
 	r.Needs = e.needs(cfg, r)
 	for _, m := range append([]*member{e.winner}, e.members...) { // check the winner first, because it has the newest data
@@ -134,7 +150,7 @@ func (e *election) report(cfg Config) *Report {
 			break
 		}
 	}
-	r.Complete = r.Majority && r.AppliedIndex == last && e.winner.dbErr == nil && !r.V2Keys && e.dispute == ""
+	r.Complete = r.Majority && r.AppliedIndex == last && e.winner.dbErr == nil && !r.V2Keys && e.dispute == "" && r.Loss == nil
 	for _, m := range e.members {
 		r.Directories = append(r.Directories, e.directory(m))
 	}
@@ -142,6 +158,24 @@ func (e *election) report(cfg Config) *Report {
 		r.Configurations = append(r.Configurations, Configuration{c.From, e.winner.names(c.Voters), e.votes(c), c.Quorum()})
 	}
 	return r
+}
+
+// target returns the entry at which the replay ends.
+func (e *election) target(cfg Config) uint64 {
+	if _, last := e.winner.last(); cfg.Tail != TailCommitted {
+		return last
+	}
+	return e.proven
+}
+
+// setRepair adds the result of a repair, which may be nil.
+func (r *Report) setRepair(done *repaired) {
+	if done == nil {
+		return
+	}
+	if r.Loss = cmp.Or(done.loss, r.Loss); done.damage != nil {
+		r.Repair = &Repair{Damage: done.damage.Error(), Keys: done.keys}
+	}
 }
 
 func (m *member) names(ids []uint64) []string {
@@ -229,7 +263,7 @@ func (e *election) notes() []string {
 		if at := m.forced(); at > 0 {
 			notes = append(notes, fmt.Sprintf("%s: etcd was started there with --force-new-cluster (entry %d): this has removed the end of its log", m.Dir, at))
 		}
-		if m.own.dbErr != nil {
+		if m.own.dbErr != nil && (e.repaired == nil || m != e.winner) {
 			notes = append(notes, fmt.Sprintf("%s: its database cannot be used, only its log: %v", m.Dir, m.own.dbErr))
 		}
 	}

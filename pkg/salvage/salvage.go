@@ -19,12 +19,17 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 )
 
-// Examine returns the result of the election, and writes nothing. It checks the databases as [Run] does.
+// Examine returns the result of the election, and leaves no file. It checks the databases as [Run] does. If they need a
+// repair, it tries that in a temporary file.
 func Examine(ctx context.Context, cfg Config) (*Report, error) {
+	cfg.Progress, cfg.Output = noProgress{}, ""
+	if isFile(cfg) {
+		return salvageFile(ctx, cfg)
+	}
 	e, err := prepare(ctx, cfg)
 	defer e.close()
 	if err != nil {
-		return nil, err
+		return salvageWithoutLog(ctx, cfg, err)
 	}
 	r := e.report(cfg)
 	return r, e.checkUsable()
@@ -39,10 +44,13 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 	if err := checkOutput(cfg); err != nil {
 		return nil, err
 	}
+	if isFile(cfg) {
+		return salvageFile(ctx, cfg)
+	}
 	e, err := prepare(ctx, cfg)
 	defer e.close()
 	if err != nil {
-		return nil, err
+		return salvageWithoutLog(ctx, cfg, err)
 	}
 	r := e.report(cfg)
 	if err := cmp.Or(e.checkUsable(), e.missingDecision(cfg, r)); err != nil {
@@ -87,42 +95,35 @@ func prepare(ctx context.Context, cfg Config) (*election, error) {
 	case cfg.Tail != TailDefault && cfg.Tail != TailInclude && cfg.Tail != TailCommitted:
 		return &election{}, fmt.Errorf("%w: the tail can be included or committed, not %q", ErrConfig, cfg.Tail)
 	}
-	return elect(ctx, cfg)
+	e, err := elect(ctx, cfg)
+	if err == nil && e.needsRepair() {
+		err = e.repair(ctx, cfg)
+	}
+	return e, err
 }
 
 // write replays the log on a copy of the winner's database, and publishes the result.
 func (e *election) write(ctx context.Context, cfg Config, r *Report) error {
-	out, err := newfile.Create(cfg.Output)
+	if e.repaired != nil {
+		return e.repaired.publish(ctx, cfg, r, e.checkRevision)
+	}
+	d, err := newDraft(cfg.Output)
 	if err != nil {
 		return err
 	}
-	defer out.Discard()
+	defer d.discard()
+	out := d.out
 	if err := e.winner.copyTo(ctx, out, cfg.Progress); err != nil {
 		return out.Explain(err)
 	}
-	done, err := e.winner.replay(ctx, out.Part(), r.AppliedIndex, cfg.KeepAlarms, cfg.Progress)
+	d.replayed, err = e.winner.replay(ctx, out.Part(), r.AppliedIndex, nil, cfg)
 	if err != nil {
 		if err = out.Explain(err); errors.Is(err, newfile.ErrNoSpace) {
 			return err
 		}
 		return explainReplay(err)
 	}
-	r.Notes, r.Keys = append(r.Notes, done.notes...), done.keys
-	if err := seal(ctx, out, r, cfg.Progress); err != nil {
-		return out.Explain(err)
-	}
-	if err := e.checkRevision(r); err != nil {
-		r.Complete = false
-		return err
-	}
-	if err := ctx.Err(); err != nil { // after this, an interrupted salvage would leave a file
-		return err
-	}
-	if err := out.Publish(false); err != nil {
-		return err
-	}
-	r.Path = cfg.Output
-	return nil
+	return d.publish(ctx, cfg, r, e.checkRevision)
 }
 
 // explainReplay adds a hint to an error from replaying the log.
@@ -161,9 +162,11 @@ type Config struct {
 	KeepAlarms   bool // do not remove the alarms
 
 	Progress Progress
+
+	AllowDataLoss bool // if the database cannot be repaired completely, use what is left
 }
 
-// Source is the data directory of a stopped member.
+// Source is the data directory of a stopped member. A single source can also be a damaged snapshot.
 type Source struct {
 	Dir    string
 	WALDir string // --wal-dir of the member; "": the log is in Dir

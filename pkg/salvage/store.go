@@ -26,6 +26,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/datalock"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
 )
 
 // store is etcd's own state machine, on a database that no other process uses. It consists of the parts of an
@@ -215,16 +216,17 @@ func (s *store) countKeys(ctx context.Context) (int, error) {
 	return all.Count, nil
 }
 
-// replay applies the entries that the log of a member has after the database at path, up to an entry.
-func (m *member) replay(ctx context.Context, path string, to uint64, keepAlarms bool, p Progress) (replayed, error) {
+// replay applies the entries that the log of a member has after the database at path, up to an entry. plan is nil
+// unless the database is a repaired one.
+func (m *member) replay(ctx context.Context, path string, to uint64, plan *repair.Plan, cfg Config) (replayed, error) {
 	var done replayed
 	err := supervised(ctx, func(lg *zap.Logger) error {
 		s, err := openStore(lg, path, m.logBytes())
 		if err != nil {
 			return err
 		}
-		err = m.applyLog(ctx, s, to, p)
-		if err == nil {
+		err = m.applyLog(ctx, s, to, plan, cfg.Progress)
+		if err == nil && m.log != nil {
 			err = m.correctMembers(s, to)
 		}
 		if err == nil {
@@ -236,7 +238,7 @@ func (m *member) replay(ctx context.Context, path string, to uint64, keepAlarms 
 		if err == nil {
 			done.notes, err = s.dropLock()
 		}
-		if err == nil && !keepAlarms {
+		if err == nil && !cfg.KeepAlarms {
 			done.notes = append(done.notes, s.dropAlarms()...)
 		}
 		return errors.Join(err, s.close())
@@ -248,7 +250,7 @@ func (m *member) replay(ctx context.Context, path string, to uint64, keepAlarms 
 }
 
 // applyLog applies the valid entries while more are being read.
-func (m *member) applyLog(ctx context.Context, s *store, to uint64, p Progress) error {
+func (m *member) applyLog(ctx context.Context, s *store, to uint64, plan *repair.Plan, p Progress) error {
 	p.Start("replaying", -1)
 	defer p.Finish()
 	ctx, cancel := context.WithCancel(ctx)
@@ -257,10 +259,13 @@ func (m *member) applyLog(ctx context.Context, s *store, to uint64, p Progress) 
 	var term uint64
 	batch := 0
 	for next := range log.steps {
+		term = next.entry.GetTerm()
+		if plan != nil && !plan.Replays(next.entry.GetIndex(), next.request, s.auth.Revision()) {
+			continue
+		}
 		if err := s.step(next); err != nil {
 			return fmt.Errorf("log %s: entry %d: %w", m.dir.WALDir, next.entry.GetIndex(), err)
 		}
-		term = next.entry.GetTerm()
 		p.Add(int64(len(next.entry.Data)))
 		if batch += len(next.entry.Data); batch >= batchBytes {
 			s.be.ForceCommit()

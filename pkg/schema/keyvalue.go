@@ -3,6 +3,7 @@ package schema
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -216,4 +217,23 @@ func isTyped(members []byte) bool {
 	kindFirst := bytes.HasPrefix(members, kind) && bytes.Contains(members, version)
 	versionFirst := bytes.HasPrefix(members, version) && bytes.Contains(members, kind)
 	return kindFirst || versionFirst
+}
+
+// Record decodes the value that the key bucket has at r. It returns an error if etcd would not have written it there.
+func (r Revision) Record(v []byte) (KeyValue, error) {
+	kv, err := ParseKeyValue(v)
+	switch {
+	case err != nil:
+	case len(v) == 0 && !r.Tombstone: // a restore raises the revision with such a record
+	case len(kv.Key) == 0:
+		err = errors.New("the key is empty")
+	case !kv.Canonical(len(v)):
+		err = errors.New("the value has fields that etcd 3.4 to 3.7 do not write, or write differently")
+	case r.Tombstone: // only the key is stored
+	case kv.Mod != r.Main:
+		err = fmt.Errorf("the value contains revision %d", kv.Mod)
+	case kv.Create < 1 || kv.Create > kv.Mod || kv.Version < 1:
+		err = fmt.Errorf("version %d of a key created at revision %d is impossible", kv.Version, kv.Create)
+	}
+	return kv, err
 }

@@ -23,6 +23,8 @@ type Facts struct {
 	StorageVersion  string          `json:"storageVersion"`  // "": written before etcd 3.6
 	ClusterVersion  string          `json:"clusterVersion"`
 	Downgrading     bool            `json:"downgrading"` // the cluster was being downgraded
+
+	Loss *schema.Loss `json:"loss,omitempty"` // of a partial salvage that the data comes from
 }
 
 // Alarm is an alarm raised when the snapshot was taken.
@@ -114,6 +116,10 @@ func (r *factReader) read() error {
 				r.removed = append(r.removed, id)
 			}
 			return nil
+		},
+		schema.LossBucket: func(_, v []byte) (err error) {
+			r.facts.Loss, err = schema.ParseLoss(v)
+			return err
 		},
 		schema.AlarmBucket: func(k, _ []byte) error {
 			a, err := schema.ParseAlarm(k)

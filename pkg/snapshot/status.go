@@ -158,6 +158,22 @@ func (s *File) Entries(visit func(bucket string, k, v []byte) error) error {
 	return nil
 }
 
+// Records calls visit for every entry of the key bucket. Unlike other methods, it returns ErrCorrupt for a page that does
+// not begin where its parent expects it, because a lost write can leave such a page.
+func (s *File) Records(ctx context.Context, visit func(schema.Revision, []byte) error) error {
+	b, found, err := s.db.Bucket(schema.KeyBucket)
+	if err != nil || !found {
+		return s.explain(err)
+	}
+	return s.explain(s.db.NewScan(ctx, boltfile.Scan{Exact: true}).Walk(b, func(k, v []byte) error {
+		rev, err := schema.ParseRevision(k)
+		if err != nil {
+			return err
+		}
+		return visit(rev, v)
+	}))
+}
+
 // Live calls visit for the records of the key bucket that remain after a compaction at revision at, see
 // [keyspace.View.Live].
 func (s *File) Live(ctx context.Context, at int64, p Progress, visit func(k, v []byte) error) error {

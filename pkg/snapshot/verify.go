@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"strings"
 
 	"github.com/coreos/go-semver/semver"
 
@@ -230,6 +231,7 @@ func (c *checker) bucket(scan *boltfile.Scan, b boltfile.Bucket) error {
 		schema.AuthBucket:           c.auth,
 		schema.AuthUsersBucket:      checkUser,
 		schema.AuthRolesBucket:      nothing,
+		schema.LossBucket:           checkLoss,
 	}[b.Name]
 	if check == nil {
 		if err := c.add(Warning, where, "etcd 3.4 to 3.7 have no such bucket"); err != nil {
@@ -299,21 +301,9 @@ func (c *checker) follows(main int64) error {
 
 // value checks the value of a record.
 func (c *checker) value(rev schema.Revision, v []byte) error {
-	kv, err := schema.ParseKeyValue(v)
-	switch {
-	case err != nil:
+	kv, err := rev.Record(v)
+	if err != nil {
 		return fmt.Errorf("revision %d_%d: %w", rev.Main, rev.Sub, err)
-	case len(kv.Key) == 0:
-		return fmt.Errorf("revision %d_%d: the key is empty", rev.Main, rev.Sub)
-	case !kv.Canonical(len(v)):
-		return fmt.Errorf("revision %d_%d: the value has fields that etcd 3.4 to 3.7 do not write, or write differently", rev.Main, rev.Sub)
-	case rev.Tombstone: // only the key is stored
-		c.leased(kv)
-		return nil
-	case kv.Mod != rev.Main:
-		return fmt.Errorf("revision %d_%d: the value contains revision %d", rev.Main, rev.Sub, kv.Mod)
-	case kv.Create < 1 || kv.Create > kv.Mod || kv.Version < 1:
-		return fmt.Errorf("revision %d_%d: version %d of a key created at revision %d is impossible", rev.Main, rev.Sub, kv.Version, kv.Create)
 	}
 	c.leased(kv)
 	return nil
@@ -446,6 +436,14 @@ func checkUser(_, v []byte) error {
 		return warning(datalock.Kept)
 	}
 	return nil
+}
+
+func checkLoss(_, v []byte) error {
+	loss, err := schema.ParseLoss(v)
+	if err != nil {
+		return err
+	}
+	return warning(strings.Join(append([]string{loss.Warning()}, loss.Details()...), "; "))
 }
 
 // clip returns the beginning of a damaged entry for a message.

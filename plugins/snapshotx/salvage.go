@@ -32,8 +32,13 @@ output shows how to save them.
 
 The directories complement each other: the log is replayed on the best intact
 database of any of them, and can be read from several logs. If no database is
-intact, give a snapshot of the cluster with --base, the newer the better. It
-must have been saved from a member, not from an archive.
+intact, it is repaired from its remaining pages and the log. If that loses data,
+or cannot be proven, the output describes the loss, and you must accept it with
+--allow-data-loss. Instead of DIR, you can also give one damaged snapshot.
+
+If you have a snapshot of the cluster, give it with --base, the newer the
+better. If it was saved from a member, and the log reaches back to it, it
+replaces the database. Otherwise it only fills holes in the damaged one.
 
 If the log of a DIR is in another directory, give DIR,WAL-DIR, or one --wal-dir
 for each DIR, in the same order. The directories are only read. They must not
@@ -97,6 +102,8 @@ type SalvageOptions struct {
 	KeepAlarms   bool
 	DryRun       bool
 
+	AllowDataLoss bool
+
 	streams Streams
 }
 
@@ -107,6 +114,7 @@ func (o *SalvageOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringArrayVar(&o.WALDirs, "wal-dir", nil, "log `DIR`, one for each data directory, in the same order")
 	fs.StringVar(&o.Tail, "tail", "", "`ENTRIES` to keep: include (the whole log) or committed (only entries that are known to be committed)")
 	fs.BoolVar(&o.AllowPartial, "allow-partial", false, "use a damaged log up to the damage")
+	fs.BoolVar(&o.AllowDataLoss, "allow-data-loss", false, "use what is left of a database that cannot be repaired completely")
 	fs.BoolVar(&o.KeepAlarms, "keep-alarms", false, "keep active alarms")
 	fs.BoolVar(&o.DryRun, "dry-run", false, "only show which directory would be used, and why")
 }
@@ -142,7 +150,7 @@ func (o *SalvageOptions) Run(ctx context.Context) error {
 	}
 	cfg := salvage.Config{
 		Sources: o.sources(), Output: o.Output, Base: base, Tail: salvage.Tail(o.Tail),
-		AllowPartial: o.AllowPartial, KeepAlarms: o.KeepAlarms,
+		AllowPartial: o.AllowPartial, AllowDataLoss: o.AllowDataLoss, KeepAlarms: o.KeepAlarms,
 	}
 	if o.DryRun {
 		report, err := salvage.Examine(ctx, cfg)

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -17,14 +18,13 @@ import (
 // salvageReport prints which directory was chosen, and the result.
 type salvageReport struct {
 	*salvage.Report
-	sources []salvage.Source
-	dryRun  bool
-	none    bool // no snapshot was written, although this is not a dry run
+	dryRun bool
+	none   bool // no snapshot was written, although this is not a dry run
 }
 
 func (o *SalvageOptions) report(r *salvage.Report) salvageReport {
 	_, err := os.Lstat(o.Output)
-	return salvageReport{r, o.sources(), o.DryRun, !o.DryRun && os.IsNotExist(err)}
+	return salvageReport{r, o.DryRun, !o.DryRun && os.IsNotExist(err)}
 }
 
 // salvageJSON is the output of salvage -w json.
@@ -121,6 +121,14 @@ func (r salvageReport) fields() (fields []output.Field) {
 	if r.Lost != nil {
 		add("Lost", lostWords(r.Lost))
 	}
+	if r.Repair != nil {
+		add("Damage", r.Repair.Damage)
+	}
+	if r.Loss != nil {
+		for _, line := range r.Loss.Details() {
+			add("Lost", line)
+		}
+	}
 	for _, note := range r.Notes {
 		add("Note", note)
 	}
@@ -133,7 +141,7 @@ func (r salvageReport) fields() (fields []output.Field) {
 // narrow wraps long sentences, so that the table fits into 80 columns.
 func narrow(fields []output.Field) (lines []output.Field) {
 	for _, f := range fields {
-		if !slices.Contains([]string{"Voters", "Lost", "Note", "Needed"}, f.Name) {
+		if !slices.Contains([]string{"Voters", "Damage", "Lost", "Note", "Needed"}, f.Name) {
 			lines = append(lines, f)
 			continue
 		}
@@ -169,14 +177,17 @@ func (r salvageReport) words() string {
 		fmt.Fprintf(&b, "%s (%s): %s%s\n", output.Clean(d.Name), output.Clean(d.Dir), mark, d.Why)
 		fmt.Fprintf(&b, "  log up to entry %d of term %d, committed up to %d\n", d.LastIndex, d.Term, d.CommitIndex)
 		if d.Revision == 0 {
-			b.WriteString("  no usable database\n")
+			b.WriteString("  no intact database\n")
 			continue
 		}
 		fmt.Fprintf(&b, "  database up to entry %d, revision %d\n", d.ConsistentIndex, d.Revision)
 	}
-	b.WriteString(baseWords(r.Base) + "\n" + verdict(r.Report) + "\n")
-	if !slices.Contains(r.Needs, salvage.NeedBase) {
+	b.WriteString(baseWords(r.Base) + repairWords(r.Report) + "\n" + verdict(r.Report) + "\n")
+	if !slices.Contains(r.Needs, salvage.NeedBase) && len(r.Directories) > 0 {
 		b.WriteString(tailWords(r.Report) + "\n" + checkWords(r.Report))
+	}
+	if r.Loss != nil {
+		b.WriteString(lossWords(r.Loss))
 	}
 	if r.Lost != nil {
 		b.WriteString(folded("lost: " + lostWords(r.Lost)))
@@ -220,10 +231,27 @@ func baseWords(b salvage.Base) string {
 	return fmt.Sprintf("The log is replayed on another database: %s\n  up to entry %d, revision %d\n", output.Clean(b.Path), b.ConsistentIndex, b.Revision)
 }
 
+// repairWords returns the damage of a database that was rebuilt, or "".
+func repairWords(r *salvage.Report) string {
+	if r.Repair == nil {
+		return ""
+	}
+	return folded("damage: "+output.Clean(r.Repair.Damage)) +
+		fmt.Sprintf("The database %s rebuilt from its remaining pages: %s\n", isOrWouldBe(r), output.Count(r.Repair.Keys, "key"))
+}
+
+// lossWords returns the details of a partial result.
+func lossWords(l *schema.Loss) (text string) {
+	for _, line := range l.Details() {
+		text += folded("lost: " + output.Clean(line))
+	}
+	return text
+}
+
 // checkWords returns with what the values of the database were compared, or "" if it has none.
 func checkWords(r *salvage.Report) string {
 	switch {
-	case r.Base.Revision <= 1:
+	case r.Base.Revision <= 1, r.Loss != nil:
 		return ""
 	case r.EqualDBs > 0:
 		return fmt.Sprintf("The databases of %d members agree with each other\n", r.EqualDBs)
@@ -237,10 +265,15 @@ func checkWords(r *salvage.Report) string {
 
 // verdict returns whether the directories are known to contain every acknowledged write.
 func verdict(r *salvage.Report) string {
-	if slices.Contains(r.Needs, salvage.NeedBase) {
-		return "No database in these directories matches the most recent log"
-	}
 	is := isOrWouldBe(r)
+	switch {
+	case slices.Contains(r.Needs, salvage.NeedBase):
+		return "No database in these directories matches the most recent log"
+	case r.Loss != nil:
+		return "The result " + is + " PARTIAL: keys may be missing, outdated or back from deletion"
+	case len(r.Configurations) == 0: // the source is a file
+		return "The snapshot is intact, and needs no salvage"
+	}
 	claim := "It is not proven that every acknowledged write " + is + " included:"
 	switch {
 	case r.Complete:
@@ -314,7 +347,10 @@ func lostWords(l *salvage.Lost) string {
 func needWords(r *salvage.Report, n salvage.Need) string {
 	switch {
 	case n == salvage.NeedBase:
-		return "--base SNAPSHOT, saved from any member of this cluster, to replay the log on"
+		return "--base SNAPSHOT, saved from any member of this cluster, to replay the log on; " +
+			"without one, --allow-data-loss keeps only the keys that the log has"
+	case n == salvage.NeedDataLoss:
+		return "--allow-data-loss, or the directories of other members, or a snapshot as --base"
 	case n == salvage.NeedPartial:
 		return "--allow-partial, or the directories of other members"
 	case r.Unproven > 0:
@@ -350,6 +386,9 @@ func (r salvageReport) nextCommand() string {
 			learners = append(learners, name)
 		}
 	}
+	if cluster == nil { // a repair has lost the members
+		cluster = []string{"NAME=PEER-URL"}
+	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "  etcdctl-snapshot-x restore %s --all-members --output-dir %s", output.Quote(r.Path), freeName("new"))
 	fmt.Fprintf(&b, " \\\n    --initial-cluster %s", output.Quote(strings.Join(cluster, ",")))
@@ -357,8 +396,8 @@ func (r salvageReport) nextCommand() string {
 		fmt.Fprintf(&b, " \\\n    --learner %s", output.Quote(name))
 	}
 	b.WriteString(" \\\n    " + bumpFlag(mayBeKubernetes(r.Path)))
-	for i, s := range r.sources {
-		if dir := s.Dir; r.Directories[i].Sound {
+	for _, s := range r.Directories {
+		if dir := s.Dir; s.Sound {
 			if s.WALDir != "" {
 				dir += "," + s.WALDir
 			}

@@ -23,6 +23,7 @@ const (
 	bootCompact   = "etcd ready after restore --compact"
 	forced        = "etcd --force-new-cluster ready"
 	salvaged      = "salvage"
+	repaired      = "salvage, damaged database"
 	reflinkOne    = "restore, 1 member, shared blocks"
 	reflinkThree  = "restore, 3 members, shared blocks"
 	bump          = "1000000000"
@@ -186,9 +187,12 @@ func groups() []group {
 			contestants: []contestant{
 				{name: forced, prepare: copyCrashed("crashed large"), run: forceNewCluster("m1.etcd")},
 				{name: salvaged, prepare: copyCrashed("crashed large"), run: func(b *bench) sample { return b.salvage("m1.etcd") }},
+				{name: repaired, prepare: copyDamaged, run: func(b *bench) sample { return b.salvage("m1.etcd") }},
 			},
 			claims: []claim{
 				{"200,000 entries and a database of 2 GiB, to copy and verify", salvaged, forced, 1, 2, seconds},
+				{"a repair against an intact database", repaired, salvaged, 1, 2, seconds},
+				{"its resident memory", repaired, salvaged, 1, 2, resident},
 				{"resident memory against etcd", salvaged, forced, 1, 1, resident},
 			},
 		},

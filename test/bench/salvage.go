@@ -107,3 +107,9 @@ func peak(b *bench, pid int) int64 {
 	}
 	return 0
 }
+
+// copyDamaged is like copyCrashed, and destroys both meta pages of the database, so that all of it must be rebuilt.
+func copyDamaged(b *bench) {
+	copyCrashed("crashed large")(b)
+	b.exec("dd", "if=/dev/zero", "of="+b.out("crashed/m1.etcd/member/snap/db"), fmt.Sprint("bs=", os.Getpagesize()), "count=2", "conv=notrunc")
+}

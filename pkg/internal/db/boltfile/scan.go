@@ -13,6 +13,10 @@ type Scan struct {
 	Progress func(n int64)       // called with the size of every page in bytes; may be nil
 	Damaged  func(*Damage) error // called for all damage, after which the scan continues unless it returns an error; nil: the scan ends at the first damage
 
+	// Exact also requires that the first key of a page equals its key in the parent. bbolt writes nothing else, but
+	// can read it, so a repair by hand may leave it.
+	Exact bool
+
 	known []bool // by page: do not read it, but visit it once, with its first key according to its parent
 
 	f        *File
@@ -124,7 +128,7 @@ func (s *Scan) branch(p page, in bounds, depth int, visit visitor) error {
 		if err != nil {
 			return s.damaged(err)
 		}
-		below := bounds{lo: e.key, hi: in.hi}
+		below := bounds{lo: e.key, hi: in.hi, exact: s.Exact}
 		if i+1 < p.count {
 			if next, err := p.branch(i + 1); err == nil {
 				below.hi = next.key
@@ -177,7 +181,10 @@ func (s *Scan) damaged(err error) error {
 
 // bounds are the limits for the keys on a page, according to the branch pages above it: from lo up to, but
 // not including, hi. nil means that there is no limit.
-type bounds struct{ lo, hi []byte }
+type bounds struct {
+	lo, hi []byte
+	exact  bool // lo is the first key
+}
 
 // checkLeaf checks that the keys are in order and within their bounds. It also checks that the data of the
 // elements is in order and without gaps, as bbolt writes it, so that a changed bit in an offset or a length
@@ -213,6 +220,8 @@ func (p page) check(in bounds, elem func(int) (element, error)) error {
 			return p.damage("key %x of element %d does not follow key %x", e.key, i, prev)
 		case i == 0 && in.lo != nil && bytes.Compare(e.key, in.lo) < 0:
 			return p.damage("first key %x is below %x, its key in the parent page", e.key, in.lo)
+		case i == 0 && in.exact && !bytes.Equal(e.key, in.lo):
+			return p.damage("first key %x is not %x, its key in the parent page", e.key, in.lo)
 		case in.hi != nil && bytes.Compare(e.key, in.hi) >= 0:
 			return p.damage("key %x of element %d is not below %x, where the next page begins", e.key, i, in.hi)
 		}

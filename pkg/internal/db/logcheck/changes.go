@@ -6,6 +6,8 @@ import (
 	"maps"
 	"math"
 	"slices"
+
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logentry"
 )
 
 // noRevision is above all revisions.
@@ -115,7 +117,7 @@ func lastCovering(keys []*key, spans map[span]*demand, visit func(*key, *demand)
 	newestFirst := func(a, b span) int { return cmp.Compare(spans[b].at, spans[a].at) }
 	for _, s := range slices.SortedFunc(maps.Keys(spans), newestFirst) {
 		end := find(s.to)
-		if s.to == toEnd {
+		if s.to == logentry.ToEnd {
 			end = len(keys)
 		}
 		for i := find(s.from); i < end; {

@@ -1,6 +1,7 @@
 package logcheck
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -27,14 +28,14 @@ func CheckDir(ctx context.Context, dir, walDir string) error {
 		return err
 	}
 	defer db.Close()
-	if err := checkMetaPages(db); err != nil {
-		return err
-	}
-	if err := db.CheckStructure(ctx, nil); err != nil {
-		return err
+	invalidMeta := checkMetaPages(db)
+	if invalidMeta == nil {
+		if err := db.CheckStructure(ctx, nil); err != nil {
+			return err
+		}
 	}
 	_, err = Compare(ctx, db, d.WALDir, log)
-	return err
+	return cmp.Or(err, invalidMeta)
 }
 
 // openUsed opens the database with which etcd would start: its own, or one that it has just received from the leader.

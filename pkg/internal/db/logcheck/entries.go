@@ -1,9 +1,9 @@
 package logcheck
 
 import (
-	"bytes"
-
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logentry"
 )
 
 // entry is a request in the log.
@@ -33,12 +33,6 @@ type demand struct {
 // span is the range of keys of a request, as etcd encodes it.
 type span struct{ from, to string }
 
-// toEnd is the end of a span that has all later keys.
-const toEnd = "\x00"
-
-// maxLeaseTTL is the longest time for which etcd grants a lease, in seconds.
-const maxLeaseTTL = 9_000_000_000
-
 // comparison collects what the entries may have done, and what they would do to the final state.
 type comparison struct {
 	*state
@@ -51,6 +45,7 @@ type comparison struct {
 	mayDelete   map[span]*demand // last entry that may have deleted a range
 	wouldDelete map[span]*demand // last entry that would delete a range in the final state
 	written     map[write]bool   // by any branch of any applied entry
+	authChanges []entry
 }
 
 func newComparison(final *state) *comparison {
@@ -64,12 +59,16 @@ func newComparison(final *state) *comparison {
 func (c *comparison) add(e entry) {
 	c.now++
 	r := e.request
-	ops := operations(r)
+	ops := logentry.Operations(r)
+	if logentry.ChangesAuth(r) {
+		c.authChanges = append(c.authChanges, e)
+	}
 	var d *demand
-	if e.certain && !e.later && c.refusals.accepts(r, ops) {
+	if e.certain && !e.later && c.refusals.accepts(r, ops, len(c.authChanges)) {
 		d = &demand{at: c.now, index: e.index}
 	}
 	switch {
+	case e.later && !c.ahead && (r.LeaseGrant != nil || r.LeaseRevoke != nil):
 	case r.LeaseGrant != nil:
 		c.grant(r.LeaseGrant, d)
 	case r.LeaseRevoke != nil:
@@ -79,11 +78,11 @@ func (c *comparison) add(e entry) {
 	case r.AuthDisable != nil, r.Alarm.GetAction() == pb.AlarmRequest_DEACTIVATE:
 		c.reopened = c.now
 	}
-	eachOperation(ops, nil, func(op *pb.RequestOp, conditions []*pb.Compare) {
+	logentry.EachOperation(ops, nil, func(op *pb.RequestOp, conditions []*pb.Compare) {
 		if put := op.GetRequestPut(); put != nil {
-			c.mayPut(put, expectedRevision(conditions, put.Key), e.later)
+			c.mayPut(put, logentry.ExpectedRevision(conditions, put.Key), e.later)
 		} else if del := op.GetRequestDeleteRange(); del != nil && !e.later {
-			c.mayRemove(del, expectedRevision(conditions, del.Key))
+			c.mayRemove(del, logentry.ExpectedRevision(conditions, del.Key))
 		}
 	})
 	if d != nil {
@@ -95,7 +94,7 @@ func (c *comparison) add(e entry) {
 func (c *comparison) grant(r *pb.LeaseGrantRequest, d *demand) {
 	if l := c.lease(r.ID); l.exists {
 		l.settled = c.now
-	} else if d != nil && r.ID != 0 && r.TTL <= maxLeaseTTL {
+	} else if d != nil && r.ID != 0 && r.TTL <= logentry.MaxLeaseTTL {
 		l.demand = d
 	}
 }
@@ -215,46 +214,4 @@ func (c *comparison) canPut(put *pb.PutRequest, d *demand) bool {
 		can, d.given = can && k.exists(), append(d.given, &k.subject)
 	}
 	return can
-}
-
-// operations returns a request for keys in the form of a branch of a transaction. It returns nil for other requests.
-func operations(r *pb.InternalRaftRequest) []*pb.RequestOp {
-	switch {
-	case r.Put != nil:
-		return []*pb.RequestOp{{Request: &pb.RequestOp_RequestPut{RequestPut: r.Put}}}
-	case r.DeleteRange != nil:
-		return []*pb.RequestOp{{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: r.DeleteRange}}}
-	case r.Txn != nil:
-		return []*pb.RequestOp{{Request: &pb.RequestOp_RequestTxn{RequestTxn: r.Txn}}}
-	}
-	return nil
-}
-
-// eachOperation visits the operations of all branches, each with conditions that hold if it runs.
-func eachOperation(ops []*pb.RequestOp, conditions []*pb.Compare, visit func(*pb.RequestOp, []*pb.Compare)) {
-	for _, op := range ops {
-		visit(op, conditions)
-		if txn := op.GetRequestTxn(); txn != nil {
-			eachOperation(txn.Success, txn.Compare, visit)
-			eachOperation(txn.Failure, conditions, visit)
-		}
-	}
-}
-
-// anyRevision is the expected revision of a key if the conditions do not determine it.
-const anyRevision = -1
-
-// expectedRevision returns the revision that a key has if the conditions hold; 0: the key does not exist.
-func expectedRevision(conditions []*pb.Compare, name []byte) int64 {
-	for _, c := range conditions {
-		switch {
-		case c.Result != pb.Compare_EQUAL, len(c.RangeEnd) > 0, !bytes.Equal(c.Key, name):
-		case c.Target == pb.Compare_MOD:
-			return c.GetModRevision()
-		case c.Target == pb.Compare_CREATE && c.GetCreateRevision() == 0,
-			c.Target == pb.Compare_VERSION && c.GetVersion() == 0:
-			return 0
-		}
-	}
-	return anyRevision
 }

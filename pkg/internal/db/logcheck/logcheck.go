@@ -9,7 +9,8 @@
 //   - No value differs (values.go). From the first revision on that the log has provably written, each value in the
 //     database is the value of a put.
 //
-// An entry that etcd may have refused is never certain (refusals.go).
+// An entry that etcd may have refused is never certain (refusals.go). The first rule also applies to users and roles
+// (auth.go). The records of each key must fit each other, too (history.go).
 package logcheck
 
 import (
@@ -25,6 +26,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logentry"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
@@ -36,21 +38,53 @@ func Compare(ctx context.Context, db *snapshot.File, walDir string, log *datadir
 	if err != nil {
 		return 0, err
 	}
-	if _, _, covered := log.Entry(facts.ConsistentIndex); !covered {
+	view, err := db.Keyspace()
+	if err != nil {
+		return 0, err
+	}
+	return Database{
+		Name: db.Name(), Facts: facts, AuthIndex: facts.ConsistentIndex,
+		Compacted: view.Compacted(), Finished: view.Finished(), Entries: db.Entries,
+		Records: func(visit func(schema.Revision, []byte) error) error { return db.Records(ctx, visit) },
+	}.Compare(ctx, walDir, log)
+}
+
+// Database is the content of a database, which need not be in a file.
+type Database struct {
+	Name                string
+	Facts               snapshot.Facts
+	AuthIndex           uint64 // last entry that users and roles contain
+	Compacted, Finished int64  // revisions of the last compaction, and of the last one that has ended
+
+	Entries func(visit func(bucket string, k, v []byte) error) error // of all buckets except that of the keys
+	Records func(visit func(schema.Revision, []byte) error) error    // in order
+}
+
+// Compare is like the function [Compare].
+func (db Database) Compare(ctx context.Context, walDir string, log *datadir.Info) (from int64, err error) {
+	if _, _, covered := log.Entry(db.Facts.ConsistentIndex); !covered {
 		return 0, nil
 	}
-	final, err := readState(ctx, db, facts)
+	final, err := readState(db)
 	if err != nil {
 		return 0, err
 	}
 	c := newComparison(final)
-	if err := c.read(ctx, walDir, log, facts.ConsistentIndex); err != nil {
+	if db.Facts.Auth.Enabled {
+		if err := read(ctx, walDir, log, db.Facts.ConsistentIndex, c.refusals.addPeriod); err != nil {
+			return 0, err
+		}
+	}
+	if err := read(ctx, walDir, log, db.Facts.ConsistentIndex, c.add); err != nil {
 		return 0, err
 	}
 	proven, missing := c.checkChanges()
 	from, different := c.checkValues(proven, SinceEmpty(log))
-	if err := cmp.Or(missing, different); err != nil {
-		return 0, fmt.Errorf("%.0w%s contradicts the log: %w", snapshot.ErrCorrupt, db.Name(), err)
+	if err := cmp.Or(missing, different, c.checkAuth(db.AuthIndex)); err != nil {
+		return 0, fmt.Errorf("%.0w%s contradicts the log: %w", snapshot.ErrCorrupt, db.Name, err)
+	}
+	if final.broken != nil {
+		return 0, fmt.Errorf("%.0w%s contradicts itself: %w", snapshot.ErrCorrupt, db.Name, final.broken)
 	}
 	return from, nil
 }
@@ -65,8 +99,8 @@ func SinceEmpty(log *datadir.Info) bool {
 	})
 }
 
-// read adds the entries of the log to the comparison. applied is the last entry that the database has applied.
-func (c *comparison) read(ctx context.Context, walDir string, log *datadir.Info, applied uint64) error {
+// read visits the entries of the log. applied is the last entry that the database has applied.
+func read(ctx context.Context, walDir string, log *datadir.Info, applied uint64, visit func(entry)) error {
 	r, err := datadir.NewReader(walDir)
 	if err != nil {
 		return err
@@ -94,7 +128,7 @@ func (c *comparison) read(ctx context.Context, walDir string, log *datadir.Info,
 		}
 		// An entry that cannot be decoded has changed nothing. A replay reports it.
 		if e.request, _ = logentry.Decode(rec.Entry.Data); e.request != nil {
-			c.add(e)
+			visit(e)
 		}
 	}
 	return ctx.Err()

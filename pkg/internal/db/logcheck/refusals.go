@@ -6,8 +6,8 @@ import (
 
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"google.golang.org/protobuf/proto"
 
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logentry"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
@@ -16,12 +16,19 @@ import (
 type refusals struct {
 	full, corrupt bool // the alarms NOSPACE and CORRUPT
 	auth          snapshot.Auth
-	roles         map[string][]string // by user
-	writable      map[string][]span   // by role: the keys that it may read and write
+	users         map[string]*authpb.User
+	roles         map[string]*authpb.Role
+	writable      map[string][]span // by role: the keys that it may read and write
+
+	// periods has the revision of users and roles before each entry that changes them; 0: not known.
+	periods []uint64
+	highest uint64 // revision in any header so far
 }
 
 func newRefusals(facts snapshot.Facts) refusals {
-	r := refusals{auth: facts.Auth, roles: map[string][]string{}, writable: map[string][]span{}}
+	r := refusals{
+		auth: facts.Auth, users: map[string]*authpb.User{}, roles: map[string]*authpb.Role{}, writable: map[string][]span{},
+	}
 	for _, a := range facts.Alarms {
 		r.full = r.full || a.Alarm == pb.AlarmType_NOSPACE.String()
 		r.corrupt = r.corrupt || a.Alarm == pb.AlarmType_CORRUPT.String()
@@ -33,13 +40,10 @@ func newRefusals(facts snapshot.Facts) refusals {
 func (r *refusals) addEntry(bucket string, k, v []byte) (err error) {
 	switch bucket {
 	case schema.AuthUsersBucket:
-		var user authpb.User
-		err = proto.Unmarshal(v, &user)
-		r.roles[string(k)] = user.Roles
+		r.users[string(k)], err = ParseUser(k, v)
 	case schema.AuthRolesBucket:
-		var role authpb.Role
-		err = proto.Unmarshal(v, &role)
-		for _, p := range role.KeyPermission {
+		r.roles[string(k)], err = ParseRole(k, v)
+		for _, p := range r.roles[string(k)].KeyPermission {
 			if p.PermType == authpb.Permission_READWRITE {
 				r.writable[string(k)] = append(r.writable[string(k)], span{string(p.Key), string(p.RangeEnd)})
 			}
@@ -51,17 +55,31 @@ func (r *refusals) addEntry(bucket string, k, v []byte) (err error) {
 	return nil
 }
 
+// addPeriod adds the next entry of the log. Each request has the revision of users and roles that its client knew, and
+// etcd refuses it if that is outdated. A client then repeats it with the current one. So the revision of a change counts as
+// current unless an earlier request has a higher one.
+func (r *refusals) addPeriod(e entry) {
+	revision := e.request.Header.GetAuthRevision()
+	if r.highest = max(r.highest, revision); revision < r.highest {
+		revision = 0
+	}
+	if logentry.ChangesAuth(e.request) {
+		r.periods = append(r.periods, revision)
+	}
+}
+
 // accepts reports whether etcd has certainly accepted a request, unless a later entry has ended an alarm or the
-// authentication. ops are the operations of the request.
-func (r *refusals) accepts(request *pb.InternalRaftRequest, ops []*pb.RequestOp) bool {
-	roles := r.roles[request.Header.GetUsername()]
+// authentication. ops are the operations of the request, and period is the number of changes of users and roles before it.
+func (r *refusals) accepts(request *pb.InternalRaftRequest, ops []*pb.RequestOp, period int) bool {
+	roles := r.users[request.Header.GetUsername()].GetRoles()
 	switch {
 	case r.corrupt, r.full && request.DeleteRange == nil && request.LeaseRevoke == nil:
 		return false
 	case !r.auth.Enabled:
 		return true
-	case request.Header.GetAuthRevision() != r.auth.Revision: // users or roles have changed since then
-		return false
+	case request.Header.GetAuthRevision() != r.auth.Revision: // users or roles have changed since then, but root may do everything
+		current := period < len(r.periods) && r.periods[period] > 0 && request.Header.GetAuthRevision() == r.periods[period]
+		return current && request.Header.GetUsername() == "root"
 	case slices.Contains(roles, "root"):
 		return true
 	}
@@ -77,7 +95,7 @@ func (r *refusals) permits(roles []string, ops []*pb.RequestOp) bool {
 			return slices.ContainsFunc(r.writable[role], wanted.within)
 		})
 	}
-	eachOperation(ops, nil, func(op *pb.RequestOp, _ []*pb.Compare) {
+	logentry.EachOperation(ops, nil, func(op *pb.RequestOp, _ []*pb.Compare) {
 		switch op := op.Request.(type) {
 		case *pb.RequestOp_RequestRange:
 			need(op.RequestRange.Key, op.RequestRange.RangeEnd)
@@ -97,10 +115,10 @@ func (r *refusals) permits(roles []string, ops []*pb.RequestOp) bool {
 
 // within reports whether s has any keys, and all of them are in outer.
 func (s span) within(outer span) bool {
-	if s.to == toEnd {
-		return outer.from <= s.from && outer.to == toEnd
+	if s.to == logentry.ToEnd {
+		return outer.from <= s.from && outer.to == logentry.ToEnd
 	}
-	return outer.from <= s.from && s.from < s.end() && (outer.to == toEnd || s.end() <= outer.end())
+	return outer.from <= s.from && s.from < s.end() && (outer.to == logentry.ToEnd || s.end() <= outer.end())
 }
 
 // end returns the first key after a span that does not reach to the end.

@@ -2,13 +2,12 @@ package logcheck
 
 import (
 	"cmp"
-	"context"
 	"hash/maphash"
+	"strings"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
-	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
 // state is the content of the database: the final state, after all applied entries.
@@ -16,8 +15,13 @@ type state struct {
 	keys      map[string]*key  // also keys that only the log names
 	leases    map[int64]*lease // also leases that only the log names
 	compacted int64
+	finished  int64 // revision of the last compaction that has ended
 	refusals  refusals
+	ahead     bool // it may contain effects of entries after its consistent index
 	seed      maphash.Seed
+
+	previous schema.Revision // of the last record that was added
+	broken   error           // the first record that does not fit the history of its key
 }
 
 // key is a key with its history. A compaction only removes the beginning of a history.
@@ -47,19 +51,16 @@ type lease struct {
 	emptied *demand  // last entry after which no key had this lease
 }
 
-func readState(ctx context.Context, db *snapshot.File, facts snapshot.Facts) (*state, error) {
-	view, err := db.Keyspace()
-	if err != nil {
-		return nil, err
-	}
+func readState(db Database) (*state, error) {
 	s := &state{
 		keys: map[string]*key{}, leases: map[int64]*lease{},
-		compacted: view.Compacted(), refusals: newRefusals(facts), seed: maphash.MakeSeed(),
+		compacted: db.Compacted, finished: db.Finished, refusals: newRefusals(db.Facts), seed: maphash.MakeSeed(),
+		ahead: db.Facts.Term == 0 || strings.HasPrefix(db.Facts.ClusterVersion, "3.4."),
 	}
 	if err := db.Entries(s.addEntry); err != nil {
 		return nil, err
 	}
-	return s, db.Explain(view.After(ctx, 0, s.addRecord))
+	return s, db.Records(s.addRecord)
 }
 
 // addEntry adds an entry of any bucket other than that of the keys.
@@ -78,6 +79,9 @@ func (s *state) addRecord(rev schema.Revision, stored []byte) error {
 		return err
 	}
 	k := s.key(kv.Key)
+	if s.broken == nil {
+		s.broken = s.checkHistory(k, rev, kv.Version)
+	}
 	k.records = append(k.records, record{
 		revision: rev.Main, create: kv.Create, version: kv.Version, lease: kv.Lease,
 		value: s.hash(kv.Value), size: int32(len(kv.Value)), deletion: rev.Tombstone,

@@ -1,0 +1,131 @@
+package logcheck
+
+import (
+	"bytes"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"slices"
+
+	"go.etcd.io/etcd/api/v3/authpb"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/proto"
+)
+
+var errOtherName = errors.New("it is not the user or role with that name")
+
+// ParseUser reads an entry of the users. After a lost write, their page can have the entries of another bucket.
+func ParseUser(k, v []byte) (*authpb.User, error) {
+	u := &authpb.User{}
+	return u, parseAccount(u, k, v)
+}
+
+// ParseRole is like ParseUser, for a role.
+func ParseRole(k, v []byte) (*authpb.Role, error) {
+	r := &authpb.Role{}
+	return r, parseAccount(r, k, v)
+}
+
+// named is a user or a role, as etcd stores it.
+type named interface {
+	proto.Message
+	GetName() []byte
+}
+
+func parseAccount(m named, k, v []byte) error {
+	err := proto.Unmarshal(v, m)
+	if err == nil && (!bytes.Equal(m.GetName(), k) || len(m.ProtoReflect().GetUnknown()) > 0) {
+		return errOtherName
+	}
+	return err
+}
+
+// account is a user or a role.
+type account struct{ kind, name string }
+
+// property is a part of an account that an entry sets. Without details, it is the existence of the account.
+type property struct {
+	account
+	password bool
+	role     string // of a user
+	keys     span   // of a role
+}
+
+func user(name string) property { return property{account: account{"user", name}} }
+func role(name string) property { return property{account: account{"role", name}} }
+
+func membership(name, role string) property { return property{account: user(name).account, role: role} }
+
+// checkAuth returns an error if the last entry about a property, up to the entry applied, would still change it.
+func (c *comparison) checkAuth(applied uint64) error {
+	later, enabled := map[property]bool{}, c.refusals.auth.Enabled
+	for _, e := range slices.Backward(c.authChanges) {
+		if e.index > applied && !c.ahead {
+			continue
+		}
+		enabled = enabled || e.request.AuthDisable != nil
+		about, lacks := c.refusals.lacks(e.request)
+		last := !later[about] && !later[property{account: about.account}] && !later[role(about.role)]
+		later[about] = true
+		by := e.request.Header.GetUsername()
+		isAdmin := by == "root" || slices.Contains(c.refusals.users[by].GetRoles(), "root") && !later[membership(by, "root")]
+		if lacks && last && about.name != "" && e.certain && e.index <= applied && (!enabled || isAdmin) {
+			return fmt.Errorf("it lacks the change of the %s %.200q in entry %d", about.kind, about.name, e.index)
+		}
+	}
+	return nil
+}
+
+// lacks returns the property that a request sets, and whether it would certainly change its final state. etcd protects
+// the user root and its role.
+func (r *refusals) lacks(req *pb.InternalRaftRequest) (about property, lacks bool) {
+	switch {
+	case req.AuthUserAdd != nil:
+		add := req.AuthUserAdd
+		_, err := base64.StdEncoding.DecodeString(add.HashedPassword)
+		return user(add.Name), r.users[add.Name] == nil && err == nil && len(add.Password) <= maxPassword
+	case req.AuthUserDelete != nil:
+		name := req.AuthUserDelete.Name
+		return user(name), r.users[name] != nil && name != "root"
+	case req.AuthUserChangePassword != nil:
+		change := req.AuthUserChangePassword
+		hash, err := base64.StdEncoding.DecodeString(change.HashedPassword)
+		has := r.users[change.Name].GetPassword()
+		about = property{account: user(change.Name).account, password: true}
+		return about, err == nil && len(hash) > 0 && len(has) > 0 && !bytes.Equal(has, hash)
+	case req.AuthUserGrantRole != nil:
+		name, role := req.AuthUserGrantRole.User, req.AuthUserGrantRole.Role
+		return membership(name, role), r.users[name] != nil && r.roles[role] != nil && !slices.Contains(r.users[name].Roles, role)
+	case req.AuthUserRevokeRole != nil:
+		name, role := req.AuthUserRevokeRole.Name, req.AuthUserRevokeRole.Role
+		return membership(name, role), name != "root" && slices.Contains(r.users[name].GetRoles(), role)
+	case req.AuthRoleAdd != nil:
+		return role(req.AuthRoleAdd.Name), r.roles[req.AuthRoleAdd.Name] == nil
+	case req.AuthRoleDelete != nil:
+		name := req.AuthRoleDelete.Role
+		return role(name), r.roles[name] != nil && name != "root"
+	case req.AuthRoleGrantPermission != nil:
+		name, p := req.AuthRoleGrantPermission.Name, req.AuthRoleGrantPermission.Perm
+		keys := span{string(p.GetKey()), string(p.GetRangeEnd())}
+		possible := r.roles[name] != nil && keys.from != "" && keys.within(keys)
+		return property{account: role(name).account, keys: keys}, possible && !slices.Contains(r.permissions(name, keys), p.PermType)
+	case req.AuthRoleRevokePermission != nil:
+		revoke := req.AuthRoleRevokePermission
+		keys := span{string(revoke.Key), string(revoke.RangeEnd)}
+		return property{account: role(revoke.Role).account, keys: keys}, len(r.permissions(revoke.Role, keys)) > 0
+	}
+	return property{}, false
+}
+
+// maxPassword is the length of the longest password that bcrypt accepts, in bytes.
+const maxPassword = 72
+
+// permissions returns the permissions that a role has for exactly these keys.
+func (r *refusals) permissions(role string, keys span) (types []authpb.Permission_Type) {
+	for _, p := range r.roles[role].GetKeyPermission() {
+		if keys == (span{string(p.Key), string(p.RangeEnd)}) {
+			types = append(types, p.PermType)
+		}
+	}
+	return types
+}

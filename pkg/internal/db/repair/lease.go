@@ -1,0 +1,131 @@
+package repair
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logentry"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
+)
+
+// leaseLog contains the entries about one lease.
+type leaseLog struct {
+	events     []leaseEvent
+	usedBefore uint64 // last entry before the first event that attaches a key to the lease; 0: none
+}
+
+// leaseEvent is an entry that grants or revokes a lease.
+type leaseEvent struct {
+	index  uint64
+	grants bool
+	ttl    int64 // seconds
+	byRoot bool
+}
+
+// unknownTTL is the time of a lease that is only known from its keys, in seconds. Kubernetes uses it for events.
+const unknownTTL = 3600
+
+func (s *summary) lease(id int64) *leaseLog {
+	if s.leases[id] == nil {
+		s.leases[id] = &leaseLog{}
+	}
+	return s.leases[id]
+}
+
+func (s *summary) addLease(index uint64, r *pb.InternalRaftRequest) {
+	id := cmp.Or(r.LeaseGrant.GetID(), r.LeaseRevoke.GetID())
+	if id == 0 || r.LeaseGrant.GetTTL() > logentry.MaxLeaseTTL {
+		return
+	}
+	l := s.lease(id)
+	e := leaseEvent{index, r.LeaseGrant != nil, r.LeaseGrant.GetTTL(), r.Header.GetUsername() == "root"}
+	if n := len(l.events); n > 0 && l.events[n-1].grants {
+		e.ttl = l.events[n-1].ttl // a second grant fails
+	}
+	l.events = append(l.events, e)
+}
+
+// upTo returns the number of events up to an entry.
+func (l *leaseLog) upTo(index uint64) int {
+	n, _ := slices.BinarySearchFunc(l.events, index+1, func(e leaseEvent, index uint64) int { return cmp.Compare(e.index, index) })
+	return n
+}
+
+// accepted reports whether etcd has certainly not refused an event.
+func (p *Plan) accepted(e leaseEvent) bool {
+	return !p.log.alarms && len(p.buckets[schema.AlarmBucket]) == 0 && (e.grants || e.byRoot || !p.usesAuth())
+}
+
+func leaseKey(id int64) string { return string(schema.Lease{ID: id}.Key()) }
+
+// leasesOf returns the leases of a root, and whether they are complete and agree with the log.
+func (p *Plan) leasesOf(at *root) (bucket, bool) {
+	leases, whole := at.bucket(schema.LeaseBucket)
+	for id, l := range p.log.leases {
+		// The database of etcd 3.4 can be ahead of its index, and a later commit can have reused the page.
+		if n := l.upTo(at.index); n > 0 && n == len(l.events) && p.accepted(l.events[n-1]) {
+			whole = whole && l.events[n-1].grants == (leases[leaseKey(id)] != nil)
+		}
+	}
+	return leases, whole
+}
+
+// setLeases sets the leases that existed after the entry keysAt. A root has those that the log does not mention.
+func (p *Plan) setLeases() {
+	at := p.root
+	leases, whole := p.leasesOf(at)
+	for _, other := range p.roots {
+		if whole || !p.log.continues(other) {
+			continue
+		}
+		more, ok := p.leasesOf(other)
+		if maps.Copy(leases, more); ok {
+			at, leases, whole = other, more, true
+		}
+	}
+	used := map[int64]bool{}
+	for _, rec := range p.latest() {
+		if rec.isPut() && rec.lease != 0 {
+			used[rec.lease] = true
+		}
+	}
+	for id := range used {
+		if l := p.log.leases[id]; leases[leaseKey(id)] == nil && (l == nil || len(l.events) == 0) {
+			leases[leaseKey(id)], whole = schema.Lease{ID: id, TTL: unknownTTL}.Value(), false
+		}
+	}
+	for id, l := range p.log.leases {
+		if len(l.events) > 0 && (!whole || l.upTo(min(at.index, p.keysAt)) < len(l.events)) {
+			p.setLease(leases, at, id, used[id])
+		} else if !whole && id != 0 && l.usedBefore > p.keysAt && leases[leaseKey(id)] == nil { // the replay needs it
+			leases[leaseKey(id)] = schema.Lease{ID: id, TTL: unknownTTL}.Value()
+		}
+	}
+	if p.buckets[schema.LeaseBucket] = leases; !whole {
+		p.doubt("leases are lost: those that keys use now have an hour, unless the log has their time")
+	}
+}
+
+// setLease changes a lease of a root to its state after the entry keysAt. used is true if a key has it then.
+func (p *Plan) setLease(leases bucket, at *root, id int64, used bool) {
+	l, key := p.log.leases[id], leaseKey(id)
+	n := l.upTo(p.keysAt)
+	state, certain := leaseEvent{grants: used || !l.events[0].grants, ttl: unknownTTL}, used || l.usedBefore <= p.keysAt
+	if n > 0 {
+		state, certain = l.events[n-1], p.accepted(l.events[n-1])
+	}
+	switch {
+	case !certain && n == l.upTo(at.index): // the root knows better
+		return
+	case !certain:
+		p.doubt("it is not known which leases existed at entry %d", p.keysAt)
+	}
+	if !state.grants {
+		delete(leases, key)
+	} else if leases[key] == nil || n > 1 {
+		leases[key] = schema.Lease{ID: id, TTL: state.ttl}.Value()
+	}
+}

@@ -1,0 +1,232 @@
+package repair
+
+import (
+	"cmp"
+	"context"
+	"hash/maphash"
+	"slices"
+	"sort"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logentry"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
+)
+
+// Log is the log that is replayed.
+type Log struct {
+	Dir  string
+	Info *datadir.Info
+	// Each visits the requests of all valid entries, in order.
+	Each func(ctx context.Context, visit func(index uint64, r *pb.InternalRaftRequest)) error
+}
+
+// summary is what a repair needs to know of the log.
+type summary struct {
+	*Log               // nil: there is none
+	first, last uint64 // entries
+
+	anchors []anchor // in order
+	changes []uint64 // entries that can change keys or leases, in order
+	rules   []rule   // in order
+	leases  map[int64]*leaseLog
+
+	alarms, switchesAuth bool  // an entry raises or ends an alarm; turns authentication on or off
+	compacted            int64 // revision of the last compaction that was requested
+	expected             int64 // highest revision that a transaction expects of a key
+}
+
+// anchor is a revision with the entry that has created it.
+type anchor struct {
+	revision int64
+	index    uint64
+}
+
+// rule is an entry that can change which requests etcd refuses.
+type rule struct {
+	index        uint64
+	authRevision uint64 // when it was proposed; 0: not known
+	alarm        bool   // false: it concerns users, roles or the authentication
+}
+
+// write is a key with the hash of a value.
+type write struct {
+	key   keyID
+	value uint64
+}
+
+// puts contains the puts in all branches of all entries.
+type puts struct {
+	entry      map[write]uint64 // 0: several entries have it, or a client may have sent it before the log began
+	keepsValue map[keyID]bool   // a put has ignore_value
+}
+
+// ReadLog reads the log, and compares the records with it. Call it after all databases were added.
+func (r *Remains) ReadLog(ctx context.Context, log *Log) error {
+	r.log = summary{Log: log, first: log.Info.FirstIndex, last: log.Info.LastIndex, leases: map[int64]*leaseLog{}}
+	all := puts{map[write]uint64{}, map[keyID]bool{}}
+	err := log.Each(ctx, func(index uint64, req *pb.InternalRaftRequest) {
+		r.log.add(index, req)
+		logentry.EachOperation(logentry.Operations(req), nil, func(op *pb.RequestOp, conditions []*pb.Compare) {
+			if put := op.GetRequestPut(); put != nil {
+				r.addPut(all, index, put, logentry.ExpectedRevision(conditions, put.Key), req.Txn)
+			}
+		})
+	})
+	if err != nil {
+		return err
+	}
+	r.findAnchors(all)
+	r.findGarbled(all)
+	return nil
+}
+
+func (s *summary) add(index uint64, r *pb.InternalRaftRequest) {
+	switch {
+	case r.Compaction != nil:
+		s.compacted = r.Compaction.Revision
+	case changesKeys(r):
+		s.changes = append(s.changes, index)
+		s.addLease(index, r)
+	case r.Alarm.GetAction() != pb.AlarmRequest_GET:
+		s.alarms, s.rules = true, append(s.rules, rule{index: index, alarm: true})
+	case logentry.ChangesAuth(r):
+		s.switchesAuth = s.switchesAuth || r.AuthEnable != nil || r.AuthDisable != nil
+		s.rules = append(s.rules, rule{index: index, authRevision: r.Header.GetAuthRevision()})
+	}
+}
+
+// changesKeys reports whether a request concerns keys, their history or leases. r may be nil.
+func changesKeys(r *pb.InternalRaftRequest) bool {
+	return r != nil && (r.Put != nil || r.DeleteRange != nil || r.Txn != nil || r.Compaction != nil ||
+		r.LeaseGrant != nil || r.LeaseRevoke != nil || r.LeaseCheckpoint != nil)
+}
+
+// addPut adds a put that runs if its key has the revision expected. txn is its request, or nil.
+func (r *Remains) addPut(all puts, index uint64, put *pb.PutRequest, expected int64, txn *pb.TxnRequest) {
+	w := write{r.id(put.Key), maphash.Bytes(r.seed, put.Value)}
+	if l := r.log.lease(put.Lease); len(l.events) == 0 {
+		l.usedBefore = index
+	}
+	if expected < maxRevision {
+		r.log.expected = max(r.log.expected, expected)
+	}
+	// Many clients try to create the same key at each start. An object of Kubernetes gets a new UID each time.
+	unique := len(txn.GetCompare()) == 0 || expected > 0 || schema.IsObject(put.Value)
+	switch _, repeated := all.entry[w]; {
+	case put.IgnoreValue:
+		all.keepsValue[w.key] = true
+	case repeated, !unique:
+		all.entry[w] = 0
+	default:
+		all.entry[w] = index
+	}
+}
+
+// minAnchors is the number of anchors that must fit each other. A single one can be a request that a client has
+// repeated just when the log began.
+const minAnchors = 2
+
+// findAnchors finds the values that occur in exactly one entry, and in exactly one revision.
+func (r *Remains) findAnchors(all puts) {
+	revisions := map[uint64]int64{} // by entry; 0: several
+	for rec := range r.records() {
+		if index := all.entry[write{rec.key, rec.value}]; index != 0 && rec.isPut() && !all.keepsValue[rec.key] {
+			if other, seen := revisions[index]; seen && other != rec.main {
+				revisions[index] = 0
+			} else {
+				revisions[index] = rec.main
+			}
+		}
+	}
+	var found, fitting []anchor
+	for index, revision := range revisions {
+		if revision != 0 {
+			found = append(found, anchor{revision, index})
+		}
+	}
+	slices.SortFunc(found, func(a, b anchor) int {
+		return cmp.Or(cmp.Compare(b.revision, a.revision), cmp.Compare(a.index, b.index))
+	})
+	for _, a := range found {
+		if n := len(fitting); n == 0 || r.log.leads(a, fitting[n-1]) {
+			fitting = append(fitting, a)
+		}
+	}
+	if slices.Reverse(fitting); len(fitting) >= minAnchors {
+		r.log.anchors = fitting
+	}
+}
+
+// leads reports whether the log can lead from one anchor to a later one. An entry creates one revision at most.
+func (s *summary) leads(from, to anchor) bool {
+	return from.revision < to.revision && to.revision-from.revision <= s.changesIn(from.index, to.index)
+}
+
+// changesIn returns the number of entries after one entry, up to another one, that can change keys or leases.
+func (s *summary) changesIn(after, to uint64) int64 {
+	from, _ := slices.BinarySearch(s.changes, after+1)
+	end, _ := slices.BinarySearch(s.changes, to+1)
+	return int64(max(0, end-from))
+}
+
+// findGarbled marks the records that the log must have written, and has not. A deletion only has the name of its key.
+func (r *Remains) findGarbled(all puts) {
+	if len(r.log.anchors) == 0 {
+		return
+	}
+	written := make([]bool, len(r.names))
+	for w := range all.entry {
+		written[w.key] = true
+	}
+	for rec := range r.records() {
+		written[rec.key] = written[rec.key] || !rec.deletion
+	}
+	from, last := r.log.anchors[0].revision, r.log.anchors[len(r.log.anchors)-1]
+	to := last.revision + r.log.changesIn(last.index, r.log.last) // the log may have lost its end
+	for rec := range r.records() {
+		if _, logged := all.entry[write{rec.key, rec.value}]; rec.main >= from && rec.main <= to {
+			rec.garbled = rec.isPut() && !logged && !all.keepsValue[rec.key] || rec.deletion && !written[rec.key]
+		}
+	}
+}
+
+// anchorBefore returns the last anchor below a revision whose entry is not after index.
+func (s *summary) anchorBefore(revision int64, index uint64) (a anchor, found bool) {
+	n := sort.Search(len(s.anchors), func(i int) bool { return s.anchors[i].revision >= revision || s.anchors[i].index > index })
+	if n == 0 {
+		return anchor{}, false
+	}
+	return s.anchors[n-1], true
+}
+
+// revisionsOf returns the revisions that an entry can have created.
+func (s *summary) revisionsOf(index uint64) span {
+	in := everything()
+	n, is := slices.BinarySearchFunc(s.anchors, index, func(a anchor, index uint64) int { return cmp.Compare(a.index, index) })
+	if is {
+		return span{position{main: s.anchors[n].revision}, position{main: s.anchors[n].revision + 1}}
+	}
+	if n < len(s.anchors) {
+		in.from.main, in.to.main = max(0, s.anchors[n].revision-s.changesIn(index, s.anchors[n].index)), s.anchors[n].revision
+	}
+	if n > 0 {
+		in.from.main = max(in.from.main, s.anchors[n-1].revision+1)
+	}
+	return in
+}
+
+// continues reports whether the log has all entries after a root.
+func (s *summary) continues(at *root) bool {
+	return s.Log != nil && at.file != nil && s.Info.Continues(at.index) && at.index <= s.last && s.owns(at)
+}
+
+// owns reports whether a root may belong to the cluster of the log.
+func (s *summary) owns(at *root) bool {
+	if s.Log == nil {
+		return true
+	}
+	members, whole := at.bucket(schema.MembersBucket)
+	return !whole || len(members) == 0 || members[schema.MemberKey(s.Info.MemberID)] != nil
+}

@@ -1,0 +1,127 @@
+package repair
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strconv"
+	"time"
+	"unicode/utf8"
+
+	"go.etcd.io/bbolt"
+
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
+)
+
+// mark makes a partial result of the database at path. It stores the report, raises the revision to the highest one that
+// a client can have seen, and marks the history as compacted, because it has gaps.
+func (p *Plan) mark(path string, done replayed) (result Result, err error) {
+	highest := max(done.revision, p.highestPossible())
+	result.Loss = p.describe(done, highest)
+	report, err := json.Marshal(result.Loss.Short())
+	if err != nil {
+		return result, err
+	}
+	err = edit(path, func(db *bbolt.DB) error {
+		return db.Update(func(tx *bbolt.Tx) (err error) {
+			keys, at := tx.Bucket([]byte(schema.KeyBucket)), schema.Revision{Main: highest}.Key()
+			for _, rec := range p.placeholders {
+				if keys.Get(rec.revision().Key()) != nil && !done.keys[rec.key] {
+					result.Removed++
+				}
+				err = errors.Join(err, keys.Delete(rec.revision().Key()))
+			}
+			if highest > done.revision {
+				err = errors.Join(err, keys.Put(at, []byte{})) // as a restore does, for old versions of etcd
+			}
+			return errors.Join(err, put(tx, schema.MetaBucket, []byte(schema.ScheduledCompactKey), at),
+				put(tx, schema.LossBucket, []byte(schema.LossKey), report))
+		})
+	})
+	return result, err
+}
+
+// highestPossible returns a limit for the revision that the cluster has reached. An entry creates one revision at most.
+func (p *Plan) highestPossible() int64 {
+	seen, last := max(p.highestSeen(), p.revision()), p.log.last
+	for _, at := range p.roots {
+		seen, last = max(seen, at.compacted), max(last, at.index)
+	}
+	if a, found := p.log.anchorBefore(maxRevision, last); found {
+		return max(seen, a.revision+p.log.changesIn(a.index, last)+int64(last-p.log.last))
+	}
+	if p.log.Log == nil && !p.final {
+		return seen
+	}
+	if len(p.roots) == 0 || p.log.Log == nil && !p.root.current {
+		p.doubt("the last revision is not known: restore with --bump-revision=auto")
+	}
+	return max(seen, p.log.expected) + int64(last)
+}
+
+// describe returns the loss.
+func (p *Plan) describe(done replayed, highest int64) *schema.Loss {
+	loss := &schema.Loss{Time: time.Now().UTC().Truncate(time.Second), Revision: highest, AuthLost: p.authLost, Revisions: []schema.LostRevisions{}}
+	for _, hole := range p.holes {
+		in := schema.LostRevisions{From: max(1, hole.from.main), To: min(hole.to.main, highest)}
+		if hole.to == (position{main: in.To}) {
+			in.To--
+		}
+		if in.From <= in.To {
+			loss.Revisions = append(loss.Revisions, in)
+		}
+		if in.To > p.root.finished { // below, a key has only one record
+			loss.StaleBefore = in.To
+		}
+	}
+	loss.Missing, loss.Stale, loss.Revived = p.affected(done)
+	if earlier, err := schema.ParseLoss(p.buckets[schema.LossBucket][schema.LossKey]); err == nil {
+		p.doubt("%s", earlier.Warning())
+	}
+	if len(p.doubts)+len(loss.Revisions) == 0 {
+		p.doubt("no tree and no replay of the log confirm each other")
+	}
+	loss.Doubts = append([]string{}, p.doubts...)
+	return loss
+}
+
+// affected returns the keys that are known to be uncertain.
+func (p *Plan) affected(done replayed) (missing, stale, revived schema.LostKeys) {
+	latest := p.latest()
+	for _, rec := range p.placeholders {
+		latest[rec.key] = nil
+	}
+	for rec := range p.records() {
+		if rec.garbled && rec.isPut() && (latest[rec.key] == nil || latest[rec.key].before(rec.position)) && p.holes.has(rec.position) {
+			p.suspect[rec.key] = true
+		}
+	}
+	var lists [3][]string
+	for id, rec := range latest {
+		switch key := keyID(id); {
+		case key == 0, done.keys[key] && !p.suspect[key]:
+		case !rec.isPut() && !done.keys[key]:
+			if p.suspect[key] {
+				lists[0] = append(lists[0], p.names[key])
+			}
+		case p.suspect[key], (p.ComparedFrom == 0 || rec.main < p.ComparedFrom) && bytes.Contains(rec.stored, zeros[:]):
+			lists[1] = append(lists[1], p.names[key])
+		case p.holes.has(rec.position):
+			lists[2] = append(lists[2], p.names[key])
+		}
+	}
+	return lostKeys(lists[0]), lostKeys(lists[1]), lostKeys(lists[2])
+}
+
+// lostKeys returns a list of keys. It quotes those that JSON cannot hold.
+func lostKeys(names []string) schema.LostKeys {
+	keys := schema.LostKeys{Count: len(names), Names: []string{}}
+	for _, name := range slices.Sorted(slices.Values(names)) {
+		if !utf8.ValidString(name) {
+			name = strconv.Quote(name)
+		}
+		keys.Names = append(keys.Names, name)
+	}
+	return keys
+}

@@ -1,0 +1,57 @@
+package repair
+
+import (
+	"context"
+	"errors"
+	"os"
+	"slices"
+
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
+)
+
+// ErrForeign is returned for a snapshot that does not provably have the history of the damaged databases.
+var ErrForeign = errors.New("its records are not those of the damaged database")
+
+// AddOlder scans an intact, older snapshot, whose records may fill holes. Call it after ReadLog.
+func (r *Remains) AddOlder(ctx context.Context, name string, db *os.File) (err error) {
+	if r.older, err = r.scan(ctx, name, db); err != nil {
+		return err
+	}
+	return r.guard(func() error {
+		if at := r.olderRoot(); at == nil || !r.sharesHistory(at) {
+			return ErrForeign
+		}
+		return nil
+	})
+}
+
+// olderRoot returns the root of the older snapshot, or nil.
+func (r *Remains) olderRoot() *root {
+	if r.older == nil {
+		return nil
+	}
+	if i := slices.IndexFunc(r.older.roots, func(at *root) bool { return at.current }); i >= 0 {
+		return r.older.roots[i]
+	}
+	return nil
+}
+
+// sharesHistory reports whether the newest position that both have has the same record. Histories that a restore has
+// separated only differ at their ends. Without a common position, the snapshot must list the member of the log.
+func (r *Remains) sharesHistory(older *root) bool {
+	records, newest, same := r.follow(older).records, position{}, false
+	for rec := range r.records() {
+		if !rec.isPut() || rec.garbled || rec.before(newest) {
+			continue
+		}
+		for _, other := range within(records, span{rec.position, rec.next()}) {
+			same = same && rec.position == newest || other.key == rec.key && other.value == rec.value
+			newest = rec.position
+		}
+	}
+	if newest == (position{}) && r.log.Log != nil {
+		members, _ := older.bucket(schema.MembersBucket)
+		return members[schema.MemberKey(r.log.Info.MemberID)] != nil
+	}
+	return same
+}

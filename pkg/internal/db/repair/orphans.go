@@ -1,0 +1,94 @@
+package repair
+
+import (
+	"slices"
+	"sync"
+)
+
+// supersededUpTo returns a function that reports whether a compaction at a revision removes a record: it is a deletion,
+// or any page has a later record of its key.
+func (r *Remains) supersededUpTo(revision int64) func(record) bool {
+	latest := sync.OnceValue(func() []position {
+		latest := make([]position, len(r.names))
+		for rec := range r.records() {
+			if rec.main <= revision && latest[rec.key].before(rec.position) {
+				latest[rec.key] = rec.position
+			}
+		}
+		return latest
+	})
+	return func(rec record) bool {
+		return rec.main < revision && !rec.isPut() || rec.before(latest()[rec.key])
+	}
+}
+
+// emptied returns ranges up to a revision from which a compaction has removed all records: those between two records of
+// a leaf, and between two leaves of a branch.
+func (r *Remains) emptied(holes spans, revision int64) spans {
+	var all spans
+	add := func(a, b position) {
+		if in := (span{a.next(), b}); b.main <= revision+1 && holes.find(in) >= 0 {
+			all = append(all, in)
+		}
+	}
+	for f, n := range r.nodes() {
+		for i := 1; n.intact && i < len(n.records); i++ {
+			add(n.records[i-1].position, n.records[i].position)
+		}
+		for i := 1; i < len(n.children); i++ {
+			if left := f.child(n.children[i-1]); left != nil && left.records != nil {
+				add(left.last(), n.children[i].first)
+			}
+		}
+	}
+	return union(all)
+}
+
+// adoptOrphans fills the holes with the records of leaves that no tree reaches, and with those of the older snapshot.
+// Free pages keep a deleted key longer than its deletion. So it leaves out each record whose removal any page shows.
+func (p *Plan) adoptOrphans() {
+	superseded, emptied := p.supersededUpTo(p.root.finished), p.emptied(p.holes, p.root.compacted)
+	removed := func(rec record) bool { return superseded(rec) || emptied.has(rec.position) }
+	var fresh, stale []*record
+	branch := make([]bool, len(p.holes)) // by hole: its first leaf exists, so the lost page was a branch
+	for _, n := range p.nodes() {
+		if n.records == nil || p.holes.find(span{n.first(), n.last().next()}) < 0 {
+			continue
+		}
+		list := &stale
+		if !slices.ContainsFunc(n.records, removed) {
+			list = &fresh
+			if i := p.holes.find(span{n.first(), n.first().next()}); i >= 0 && n.intact {
+				branch[i] = branch[i] || p.holes[i].from == n.first() || p.holes[i].from == position{}
+			}
+		}
+		for i := range n.records {
+			*list = append(*list, &n.records[i])
+		}
+	}
+	stale = slices.DeleteFunc(stale, func(rec *record) bool {
+		i := p.holes.find(span{rec.position, rec.next()})
+		return i >= 0 && branch[i] && rec.main <= p.root.finished
+	})
+	var older []*record
+	if at := p.olderRoot(); at != nil {
+		older = p.follow(at).records
+	}
+	adopted := slices.DeleteFunc(slices.Concat(older, fresh, stale), func(rec *record) bool {
+		return !p.holes.has(rec.position) || rec.garbled || !rec.deletion && removed(*rec)
+	})
+	p.kept = sorted(p.kept, adopted)
+	p.closeHoles()
+}
+
+// closeHoles removes the holes above the compaction that now have consecutive revisions. If a hole begins within a
+// revision, only a record at that position shows that the revision continues.
+func (p *Plan) closeHoles() {
+	open := spans{{to: position{main: p.root.compacted + 1}}}
+	for _, hole := range p.holes {
+		if hole.from.sub > 0 && len(within(p.kept, span{hole.from, hole.from.next()})) == 0 {
+			open = append(open, span{hole.from, position{main: hole.from.main + 1}})
+		}
+	}
+	p.holes = p.holes.without(union(gaps(p.kept, p.root.compacted), open).rest())
+}

@@ -1,0 +1,245 @@
+package repair
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logcheck"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+)
+
+// Plan is a database that can be built from the remains, and on which the log can be replayed.
+type Plan struct {
+	*Remains
+	ComparedFrom int64 // the values from this revision on were compared with the log; 0: none
+
+	roots []*root
+	root  *root  // gives the small buckets; without a file if no root is left
+	to    uint64 // last entry of the replay
+
+	kept     []*record
+	holes    spans  // in kept
+	keysAt   uint64 // kept and the leases are the state after this entry
+	lastRule uint64 // last entry after keysAt that has changed what the root refuses; 0: none
+	buckets  map[string]bucket
+	damaged  []string // names of buckets that lack entries
+
+	guessed      bool // the result is partial
+	final        bool // no replay changes keys, so there is nothing to confirm
+	doubts       []string
+	authLost     bool
+	suspect      map[keyID]bool // keys whose state is a guess from the log
+	placeholders []*record      // stand for lost records during the replay
+}
+
+// ErrRefuted is returned if the replay on a plan does not lead to the records that the files have.
+var ErrRefuted = errors.New("the replay contradicts the damaged database")
+
+// maxReplays limits the proven plans that are replayed, because each one writes a whole database.
+const maxReplays = 3
+
+// Try calls replay with one plan after the other, the best first, until it does not return ErrRefuted. The replay ends
+// at the entry to. doubt is a reason why no result is complete, or "".
+func (r *Remains) Try(ctx context.Context, to uint64, doubt string, replay func(*Plan) error) error {
+	return r.guard(func() error {
+		r.findMalformed()
+		roots := r.roots()
+		if doubt == "" {
+			if err := r.tryProven(ctx, roots, to, replay); !errors.Is(err, ErrRefuted) {
+				return err
+			}
+		}
+		try := func(final bool) error {
+			p, err := r.guess(ctx, roots, to, final)
+			if err != nil {
+				return err
+			}
+			if doubt != "" {
+				p.doubt("%s", doubt)
+			}
+			return replay(p)
+		}
+		if err := try(false); !errors.Is(err, ErrRefuted) {
+			return err
+		}
+		return try(true)
+	})
+}
+
+// tryProven is Try for the plans without a guess. It prefers anchors, because the index of a root does not prove that
+// its last leaf was written.
+func (r *Remains) tryProven(ctx context.Context, roots []*root, to uint64, replay func(*Plan) error) error {
+	replays := 0
+	for _, keep := range []func(*Plan) bool{(*Plan).keepUpToAnchor, (*Plan).keepWholeTree} {
+		for _, at := range roots {
+			p := r.newPlan(roots, at, to)
+			if replays == maxReplays || len(p.doubts) > 0 || !keep(p) {
+				continue
+			}
+			if p.rewind(); len(p.doubts) > 0 {
+				continue
+			}
+			if err := p.compare(ctx); errors.Is(err, snapshot.ErrCorrupt) {
+				continue
+			} else if err != nil {
+				return err
+			}
+			if err := replay(p); !errors.Is(err, ErrRefuted) {
+				return err
+			}
+			replays++
+		}
+	}
+	return ErrRefuted
+}
+
+// newPlan returns a plan with the small buckets of a root.
+func (r *Remains) newPlan(roots []*root, at *root, to uint64) *Plan {
+	p := &Plan{Remains: r, roots: roots, root: at, to: to, suspect: map[keyID]bool{}}
+	p.readBuckets()
+	switch {
+	case at.file == nil:
+		p.doubt("no root page is left: users, roles and members are lost, unless the log has them")
+	case len(p.damaged) > 0:
+		p.doubt("entries of these buckets are lost: %s", strings.Join(p.damaged, ", "))
+	case !r.log.continues(at) && (!at.current || at.index < r.log.last), len(roots) > 0 && roots[0].index > max(to, at.index):
+		p.doubt("users, roles and leases are those of entry %d, and may have changed later", at.index)
+	}
+	next := slices.IndexFunc(r.log.rules, func(r rule) bool { return r.index > at.index && !r.alarm })
+	if next >= 0 && !slices.Contains([]uint64{0, at.authRevision()}, r.log.rules[next].authRevision) {
+		p.doubt("users and roles are not those that entry %d expects", r.log.rules[next].index)
+	}
+	if p.unlock(); p.authLost {
+		p.doubt("the user root is lost, if there was one")
+	}
+	return p
+}
+
+func (p *Plan) doubt(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !slices.Contains(p.doubts, text) {
+		p.doubts = append(p.doubts, text)
+	}
+}
+
+// keepUpToAnchor keeps the records up to the last anchor before the first hole. It returns false if there is none.
+func (p *Plan) keepUpToAnchor() bool {
+	if !p.log.continues(p.root) {
+		return false
+	}
+	t := p.follow(p.root)
+	if p.kept, p.holes = t.records, t.holes; p.cutBefore(t.holes[0]) {
+		return true
+	}
+	t = p.filled(p.root, p.roots)
+	p.kept, p.holes = t.records, t.holes
+	return p.cutBefore(t.holes[0])
+}
+
+// cutBefore drops all that follows the last anchor before a hole. It returns false if the state at that anchor is compacted.
+func (p *Plan) cutBefore(hole span) bool {
+	a, found := p.log.anchorBefore(hole.from.main, p.root.index)
+	if !found || a.revision < p.root.compacted {
+		return false
+	}
+	p.cut(a)
+	return true
+}
+
+func (p *Plan) cut(a anchor) {
+	end := position{main: a.revision + 1}
+	p.kept, p.holes, p.keysAt = within(p.kept, span{to: end}), p.holes.without(spans{{end, everything().to}}), a.index
+}
+
+// keepWholeTree keeps all records of the root. It returns false if some are unknown.
+func (p *Plan) keepWholeTree() bool {
+	own, t := p.follow(p.root), p.filled(p.root, p.roots)
+	p.kept, p.holes = t.records, t.holes
+	return p.cutAtEnd(own) && len(p.holes) == 0
+}
+
+// cutAtEnd drops all that follows the root's own tree. It returns false if the end of that tree is damaged.
+func (p *Plan) cutAtEnd(own tree) bool {
+	if own.cutShort {
+		return false
+	}
+	tail := own.holes[len(own.holes)-1]
+	p.kept, p.holes, p.keysAt = within(p.kept, span{to: tail.from}), p.holes.without(spans{tail}), p.root.index
+	return true
+}
+
+func (p *Plan) usesAuth() bool { return p.authEnabled() || p.log.switchesAuth }
+
+// rewind prepares a replay that begins before the root. Users and alarms cannot be rewound, so the replay may accept other
+// entries than etcd did. A later anchor shows whether it has.
+func (p *Plan) rewind() {
+	p.setLeases()
+	for _, r := range p.log.rules {
+		if r.index > p.keysAt && r.index <= p.root.index && (r.alarm || p.usesAuth()) {
+			p.lastRule = r.index
+		}
+	}
+	last, _ := p.log.anchorBefore(maxRevision, p.to)
+	if p.log.changesIn(max(p.keysAt, last.index), p.lastRule) > 0 {
+		p.doubt("it is not known which entries before entry %d etcd has refused", p.lastRule)
+	}
+}
+
+// compare returns an error that wraps [snapshot.ErrCorrupt] if the plan contradicts the log.
+func (p *Plan) compare(ctx context.Context) (err error) {
+	if p.log.Log == nil {
+		return nil
+	}
+	db := logcheck.Database{
+		Name: "the rest of the database", Facts: p.facts(), AuthIndex: p.root.index, Compacted: p.root.compacted,
+		Entries: p.entries,
+		Records: func(visit func(schema.Revision, []byte) error) error {
+			return p.eachBatch(ctx, func(batch []*record) error {
+				for _, rec := range batch {
+					if err := visit(rec.revision(), rec.stored); err != nil {
+						return err
+					}
+				}
+				return nil
+			})
+		},
+	}
+	p.ComparedFrom, err = db.Compare(ctx, p.log.Dir, p.log.Info)
+	return err
+}
+
+// latest returns the last kept record of each key, or nil.
+func (p *Plan) latest() []*record {
+	latest := make([]*record, len(p.names))
+	for _, rec := range p.kept {
+		latest[rec.key] = rec
+	}
+	return latest
+}
+
+// Source returns the name of the file that the root is from, or "".
+func (p *Plan) Source() string {
+	if p.root.file == nil {
+		return ""
+	}
+	return p.root.file.name
+}
+
+// Replays reports whether the replay must apply an entry. r is nil unless the entry is a request. Replays may change r.
+func (p *Plan) Replays(index uint64, r *pb.InternalRaftRequest, authRevision uint64) bool {
+	if r.GetHeader() != nil && (index < p.lastRule || p.guessed) {
+		r.Header.AuthRevision = authRevision // etcd refuses a request from before the last change of a user
+		if r.Header.Username == "" && p.log.switchesAuth && index < p.lastRule {
+			r.Header.Username = "root"
+		}
+	}
+	if changesKeys(r) {
+		return index > p.keysAt
+	}
+	return index > p.root.index
+}

@@ -1,0 +1,157 @@
+package repair
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"slices"
+
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
+)
+
+// root is the state of a file after one commit.
+type root struct {
+	file    *file
+	headers bucket // of its buckets, by name
+	current bool   // the newest valid meta page points to it
+
+	index, term         uint64 // of the last applied entry; term is 0 before etcd 3.5
+	compacted, finished int64  // revisions of the last compaction, and of the last one that has ended
+
+	top  *node // of the key bucket; nil: it is empty or lost
+	none bool  // the key bucket is empty
+	tree *tree // nil: not followed yet
+}
+
+// bucket is the content of a small bucket.
+type bucket map[string][]byte
+
+// maxRoots is the number of roots that are tried. Later commits have overwritten most pages of older ones.
+const maxRoots = 12
+
+// maxDepth limits the depth of a tree, which may have a cycle.
+const maxDepth = 16
+
+// looksLikeRoot reports whether a node begins like the list of etcd's buckets.
+func looksLikeRoot(n boltfile.Node) bool {
+	return n.Intact && (n.Elements[0].Bucket || n.Branch && string(n.Elements[0].Key) == schema.AlarmBucket)
+}
+
+// addRoot adds the root at a page to f, if its meta bucket can be read.
+func (r *Remains) addRoot(f *file, page uint64) {
+	at := &root{file: f, headers: bucket{}, current: len(f.Metas) > 0 && f.Metas[0].Root == page}
+	if !f.read(f.Node(page), at.headers, 2) || at.headers[schema.KeyBucket] == nil || at.headers[schema.MetaBucket] == nil {
+		return
+	}
+	meta, whole := at.bucket(schema.MetaBucket)
+	if !whole {
+		return
+	}
+	scheduled, _ := schema.ParseRevision(meta[schema.ScheduledCompactKey]) // 0 if it is missing
+	finished, _ := schema.ParseRevision(meta[schema.FinishedCompactKey])
+	at.index, at.term = meta.number(schema.ConsistentIndexKey), meta.number(schema.TermKey)
+	at.compacted, at.finished = max(scheduled.Main, finished.Main), finished.Main
+	if at.compacted >= maxRevision || at.index >= maxRevision {
+		return
+	}
+	if top, leaf := boltfile.BucketIn(at.headers[schema.KeyBucket]); top == 0 {
+		at.top, at.none = r.parse(leaf), leaf.Intact && len(leaf.Elements) == 0
+		f.nodes[page] = at.top
+	}
+	f.roots = append(f.roots, at)
+}
+
+// number returns an entry of eight bytes, or 0.
+func (b bucket) number(name string) uint64 {
+	if len(b[name]) != 8 {
+		return 0
+	}
+	return binary.BigEndian.Uint64(b[name])
+}
+
+// read adds the entries below n to b, and reports whether all of them can be read within a number of levels.
+func (f *file) read(n boltfile.Node, b bucket, levels int) (whole bool) {
+	if !n.Intact || levels == 0 {
+		return false
+	}
+	whole = true
+	for i, e := range n.Elements {
+		if !n.Branch {
+			b[string(e.Key)] = e.Value
+			continue
+		}
+		below := f.Node(e.Child)
+		fits := below.Intact && bytes.Equal(below.Elements[0].Key, e.Key) && b[string(e.Key)] == nil &&
+			(i+1 == len(n.Elements) || bytes.Compare(below.Elements[len(below.Elements)-1].Key, n.Elements[i+1].Key) < 0)
+		whole = fits && f.read(below, b, levels-1) && whole
+	}
+	return whole
+}
+
+// bucket returns the valid entries of a small bucket, and whether these are all. at may have no file.
+func (at *root) bucket(name string) (b bucket, whole bool) {
+	b = bucket{}
+	if at.headers[name] == nil {
+		return b, at.file != nil
+	}
+	top, n := boltfile.BucketIn(at.headers[name])
+	if top != 0 {
+		n = at.file.Node(top)
+	}
+	whole = at.file.read(n, b, maxDepth)
+	for k, v := range b {
+		if !valid(name, k, v) {
+			delete(b, k)
+			whole = false
+		}
+	}
+	return b, whole
+}
+
+// authRevision returns the counter of the changes of users and roles.
+func (at *root) authRevision() uint64 {
+	auth, _ := at.bucket(schema.AuthBucket)
+	return auth.number(schema.AuthRevisionKey)
+}
+
+// roots returns the roots to try, the most promising first. Free pages can also have roots from before a restore, whose
+// indexes belong to another log.
+func (r *Remains) roots() (all []*root) {
+	rank := map[*root]int{}
+	for _, f := range r.files {
+		for _, at := range f.roots {
+			switch {
+			case at.current && at.index > r.log.last && r.log.owns(at):
+				rank[at] = 3 // there is no log, or it has lost its end
+			case r.log.continues(at):
+				rank[at] = 2
+			case at.index < r.log.first || r.log.Log == nil:
+				rank[at] = 1
+			default:
+				continue
+			}
+			all = append(all, at)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b *root) int {
+		return cmp.Or(rank[b]-rank[a], cmp.Compare(b.compacted, a.compacted), cmp.Compare(b.index, a.index),
+			cmp.Compare(b.finished, a.finished))
+	})
+	taken := map[*file]int{}
+	return slices.DeleteFunc(all, func(at *root) bool {
+		taken[at.file]++
+		return taken[at.file] > maxRoots
+	})
+}
+
+// Reached returns the last entry that one of the databases has applied, as far as their roots show it.
+func (r *Remains) Reached() (index uint64, err error) {
+	err = r.guard(func() error {
+		for _, at := range r.roots() {
+			index = max(index, at.index)
+		}
+		return nil
+	})
+	return index, err
+}

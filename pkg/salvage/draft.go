@@ -1,0 +1,61 @@
+package salvage
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+
+	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/newfile"
+)
+
+// draft is the result before it is published.
+type draft struct {
+	replayed
+	out  *newfile.File
+	temp string // directory of a draft that is only examined; "": it is next to the output
+}
+
+// newDraft begins the file at path. If path is "", it begins a temporary one.
+func newDraft(path string) (d draft, err error) {
+	if path == "" {
+		if d.temp, err = os.MkdirTemp("", "etcd-salvage-"); err != nil {
+			return d, hint.New(err, "set TMPDIR to a directory that you may write to")
+		}
+		path = filepath.Join(d.temp, "trial.db")
+	}
+	if d.out, err = newfile.Create(path); err != nil {
+		d.discard()
+	}
+	return d, err
+}
+
+// discard removes the draft, unless it was published.
+func (d *draft) discard() {
+	if d.out != nil {
+		d.out.Discard()
+	}
+	if d.temp != "" {
+		_ = os.Remove(d.temp) // an empty directory does no harm
+	}
+}
+
+// publish makes the output of the draft, if check accepts its report.
+func (d *draft) publish(ctx context.Context, cfg Config, r *Report, check func(*Report) error) error {
+	r.Notes, r.Keys = append(r.Notes, d.notes...), d.keys
+	if err := seal(ctx, d.out, r, cfg.Progress); err != nil {
+		return d.out.Explain(err)
+	}
+	if err := check(r); err != nil {
+		r.Complete = false
+		return err
+	}
+	if err := ctx.Err(); err != nil { // after this, an interrupted salvage would leave a file
+		return err
+	}
+	if err := d.out.Publish(false); err != nil {
+		return err
+	}
+	r.Path = cfg.Output
+	return nil
+}

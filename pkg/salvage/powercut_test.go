@@ -1,0 +1,203 @@
+package salvage
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/sample"
+)
+
+// The kinds of trials.
+const (
+	lastCommit  = "last commit"
+	lastTen     = "last ten"
+	compaction  = "compaction"
+	fileCut     = "file cut"
+	trialsEach  = 250
+	lowestShare = 0.95 // of the trials with the last ten commits in which all keys come back
+)
+
+// outcomes counts the trials of one kind.
+type outcomes struct{ trials, allKeys, proven, oldValue int }
+
+// TestPowerCut loses, zeroes and tears pages of the last commits of a real etcd. With TEST_FULL=1, it has 10,000 trials.
+func TestPowerCut(t *testing.T) {
+	t.Parallel()
+	all := map[string]*outcomes{lastCommit: {}, lastTen: {}, compaction: {}, fileCut: {}}
+	for _, n := range sample.Of(t, 19, sample.Numbers(0, 39)) {
+		version := etcdtest.Servers()[n%4]
+		t.Run(fmt.Sprint(n, " ", version), func(t *testing.T) {
+			random := sample.Rand(t)
+			j := judge{recording: record(t, version, random, n/4%2 == 1), answers: map[string]served{}}
+			seed := random.Uint64()
+			for _, trial := range sample.Of(t, 7, sample.Numbers(1, trialsEach)) {
+				db, kind := j.powerCut(rand.New(rand.NewPCG(seed, uint64(trial))))
+				j.try(t, fmt.Sprintf("trial %d (%s)", trial, kind), db, kind, all[kind])
+			}
+		})
+	}
+	for _, kind := range slices.Sorted(maps.Keys(all)) {
+		t.Logf("%s: %+v", kind, *all[kind])
+	}
+	// A small sample may be unlucky.
+	if o := all[lastTen]; o.trials-o.allKeys > max(8, int((1-lowestShare)*float64(o.trials))) {
+		t.Errorf("%s: %+v", lastTen, *o)
+	}
+}
+
+// powerCut returns a damaged database, and the kind of its damage.
+func (r *recording) powerCut(random *rand.Rand) (db []byte, kind string) {
+	end, commits := 10+random.IntN(len(r.states)-10), []int{1, 10, 10}[random.IntN(3)]
+	db, size := bytes.Clone(r.states[end]), os.Getpagesize()
+	var written []int
+	earlier := map[int][][]byte{} // by offset: the contents that the commits have overwritten
+	for at := 0; at < len(db); at += size {
+		for _, state := range r.states[end-commits : end] {
+			old := make([]byte, size)
+			if copy(old, state[min(at, len(state)):]); !bytes.Equal(old, db[at:at+size]) {
+				earlier[at] = append(earlier[at], old)
+			}
+		}
+		if earlier[at] != nil {
+			written = append(written, at)
+		}
+	}
+	for _, i := range random.Perm(len(written))[:1+random.IntN(1+random.IntN(len(written)))] {
+		at := written[i]
+		page, old := db[at:at+size], earlier[at][random.IntN(len(earlier[at]))]
+		switch random.IntN(4) {
+		case 0:
+			clear(page)
+		case 1:
+			for sector := 0; sector < size; sector += 512 {
+				copy(page[sector:], old[sector:sector+512*random.IntN(2)])
+			}
+		default:
+			copy(page, old)
+		}
+	}
+	switch {
+	case random.IntN(20) == 0:
+		return db[:len(db)-random.IntN(1+random.IntN(len(db)))], fileCut
+	case end >= r.compacts && end-commits+1 < r.compacted:
+		return db, compaction
+	case txID(newestMeta(r.states[end]))-txID(newestMeta(r.states[end-commits])) == 1:
+		return db, lastCommit
+	}
+	return db, lastTen
+}
+
+// judge compares results with the acknowledged writes.
+type judge struct {
+	*recording
+	answers map[string]served // of a real etcd, by the content of a result
+}
+
+// try salvages the log with db. A real etcd judges each complete result whose content it has not seen yet.
+func (j *judge) try(t *testing.T, name string, db []byte, kind string, o *outcomes) {
+	t.Helper()
+	overwrite(t, datadir.DBPath(j.dir), db)
+	path := filepath.Join(t.TempDir(), "s.db")
+	defer os.Remove(path)
+	r, err := Run(t.Context(), Config{Sources: sources(j.dir), Output: path, AllowDataLoss: true})
+	if o.trials++; err != nil {
+		t.Errorf("%s: %v", name, err)
+		return
+	}
+	values, content := readResult(t, path)
+	wrong := j.differing(values)
+	if len(wrong) == 0 {
+		o.allKeys++
+	} else if kind == lastCommit {
+		t.Errorf("%s: %q differ: %+v", name, wrong, r.Loss)
+	}
+	if !r.Complete {
+		if r.Loss == nil || r.Revision < j.want.revision || r.Compacted != r.Revision || r.Keys != len(values) {
+			t.Errorf("%s: the cluster had revision %d, and the result has %d keys: %+v", name, j.want.revision, len(values), r)
+		}
+		return
+	}
+	if _, seen := j.answers[content]; !seen {
+		j.answers[content] = j.serve(t, path)
+	}
+	got := j.answers[content]
+	switch diff := etcdtest.Diff(j.withoutOldValues(j.want.keys), j.withoutOldValues(got.keys)); {
+	case diff != "" || got.revision != j.want.revision || got.others != j.want.others:
+		t.Errorf("%s is called complete after %+v: revision %d of %d, log after %d, compared from %d\n%.600s\n%.600s",
+			name, r.Repair, got.revision, j.want.revision, j.beforeLog, r.ComparedFrom, diff, cmp.Diff(j.want.others, got.others))
+	case len(wrong) > 0:
+		o.oldValue++
+	default:
+		o.proven++
+	}
+}
+
+// withoutOldValues removes the values that are older than the log. Nothing can check them.
+func (r *recording) withoutOldValues(keys []*mvccpb.KeyValue) (all []*mvccpb.KeyValue) {
+	for _, kv := range keys {
+		if kv.ModRevision <= r.beforeLog {
+			kv = &mvccpb.KeyValue{Key: kv.Key, CreateRevision: kv.CreateRevision, ModRevision: kv.ModRevision, Version: kv.Version}
+		}
+		all = append(all, kv)
+	}
+	return all
+}
+
+// differing returns the keys that are missing, have another value, or should not exist.
+func (r *recording) differing(values map[string]string) []string {
+	rest := maps.Clone(values)
+	for _, kv := range r.want.keys {
+		if got, found := rest[string(kv.Key)]; found && got == string(kv.Value) {
+			delete(rest, string(kv.Key))
+		} else {
+			rest[string(kv.Key)] = ""
+		}
+	}
+	return slices.Sorted(maps.Keys(rest))
+}
+
+// readResult returns the values in a snapshot, and a hash of all that a client can read of its current state.
+func readResult(t *testing.T, path string) (values map[string]string, content string) {
+	t.Helper()
+	f, err := snapshot.Open(path)
+	kit.Must(t, err)
+	defer f.Close()
+	view, err := f.Keyspace()
+	kit.Must(t, err)
+	values, sum := map[string]string{}, sha256.New()
+	kit.Must(t, view.History(t.Context(), 0, nil, func(c keyspace.Change) error {
+		if c.Live {
+			values[string(c.Key)] = string(c.Value)
+			fmt.Fprintln(sum, string(c.Key), c.Create, c.Mod, c.Version, c.Lease, string(c.Value))
+		}
+		return nil
+	}), f.Entries(func(bucket string, k, v []byte) error {
+		if bucket == schema.AuthUsersBucket { // the replay of etcd 3.4's log salts the passwords again
+			v = passwordHash.ReplaceAll(v, nil)
+		}
+		if bucket != schema.MetaBucket {
+			fmt.Fprintln(sum, bucket, string(k), string(v))
+		}
+		return nil
+	}))
+	return values, fmt.Sprint(view.Revision(), sum.Sum(nil))
+}
+
+var passwordHash = regexp.MustCompile(`\$2a\$\d\d\$[./0-9A-Za-z]{53}`)

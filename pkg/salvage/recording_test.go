@@ -1,0 +1,280 @@
+package salvage
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+)
+
+// recording is the life of a real, single etcd: its database after each of the last commits, and the end of its log.
+type recording struct {
+	cluster *etcdtest.Cluster
+	dir     string   // a data directory with the log, into which a test writes a database
+	states  [][]byte // of the database
+	// The compaction is in the states from compacts on, up to compacted.
+	compacts, compacted int
+
+	backup, snapshot []byte // from before the log, and from the end
+	beforeLog        int64  // the last revision that the log lacks
+	want             served
+}
+
+// served is what an etcd answers.
+type served struct {
+	revision int64
+	keys     []*mvccpb.KeyValue
+	others   string // leases, users and roles
+}
+
+// ask returns all data of a running cluster.
+func ask(t *testing.T, c *etcdtest.Cluster) served {
+	t.Helper()
+	ctx, client := t.Context(), c.Client(t)
+	leases, err1 := client.Leases(ctx)
+	users, err2 := client.UserList(ctx)
+	roles, err3 := client.RoleList(ctx)
+	kit.Must(t, err1, err2, err3)
+	var others []string
+	for _, l := range leases.Leases {
+		lease, err := client.TimeToLive(ctx, l.ID)
+		kit.Must(t, err)
+		others = append(others, fmt.Sprint("lease ", l.ID, lease.GrantedTTL))
+	}
+	for _, name := range users.Users {
+		user, err := client.UserGet(ctx, name)
+		kit.Must(t, err)
+		others = append(others, fmt.Sprint("user ", name, user.Roles))
+	}
+	for _, name := range roles.Roles {
+		role, err := client.RoleGet(ctx, name)
+		kit.Must(t, err)
+		others = append(others, fmt.Sprint("role ", name, role.Perm))
+	}
+	slices.Sort(others)
+	return served{c.Members[0].Revision(t), c.Keys(t, 0), strings.Join(others, "\n")}
+}
+
+// application writes objects as an API server does, and sometimes sends any other request.
+type application struct {
+	workload
+	t      *testing.T
+	client *clientv3.Client
+	leases []clientv3.LeaseID
+	users  int
+}
+
+const namespaces, objects = 30, 25
+
+func objectKey(namespace, n int) string {
+	return fmt.Sprintf("/registry/things/ns%02d/%02d", namespace, n)
+}
+
+// object returns a unique value. Some need several pages.
+func (a *application) object() string {
+	return "k8s\x00" + strings.Repeat(fmt.Sprintf("%016x", a.Uint64()), []int{30, 45, 400}[a.IntN(61)/30])
+}
+
+func (a *application) grant() {
+	lease, err := a.client.Grant(a.t.Context(), 3600+a.Int64N(100))
+	kit.Must(a.t, err)
+	a.leases = append(a.leases, lease.ID)
+}
+
+func (a *application) addUser() {
+	a.users++
+	_, err := a.client.UserAdd(a.t.Context(), fmt.Sprint("user", a.users), "password")
+	kit.Must(a.t, err)
+}
+
+// fill creates so many keys that their tree has three levels, and so many leases and users that they have own pages.
+func (a *application) fill() {
+	for range 50 {
+		a.grant()
+	}
+	for range 15 {
+		a.addUser()
+	}
+	for namespace := range namespaces {
+		var ops []clientv3.Op
+		for n := range objects {
+			ops = append(ops, clientv3.OpPut(objectKey(namespace, n), a.object()))
+		}
+		_, err := a.client.Txn(a.t.Context()).Then(ops...).Commit()
+		kit.Must(a.t, err)
+	}
+}
+
+// step sends a request, which may fail.
+func (a *application) step() {
+	ctx, namespace, n := a.t.Context(), a.IntN(namespaces), a.IntN(objects)
+	key, lease := []byte(objectKey(namespace, n)), a.leases[a.IntN(len(a.leases))]
+	user := fmt.Sprint("user", 1+a.IntN(a.users))
+	switch kind := a.IntN(100); {
+	case kind < 55:
+		send(a.t, a.client, swap(key, a.revisionOf(key), putOp(set(string(key), a.object()).Put)))
+	case kind < 60:
+		send(a.t, a.client, swap(key, 0, putOp(set(string(key), a.object()).Put)))
+	case kind < 68:
+		send(a.t, a.client, swap(key, a.revisionOf(key), deleteOp(key, nil)))
+	case kind < 70:
+		_, _ = a.client.Delete(ctx, string(key), clientv3.WithRange(objectKey(namespace, n+10)))
+	case kind < 76:
+		_, _ = a.client.Put(ctx, string(key), a.object(), clientv3.WithLease(lease))
+	case kind < 79:
+		a.grant()
+	case kind < 81:
+		_, _ = a.client.Revoke(ctx, lease)
+	case kind < 82:
+		a.addUser()
+	case kind < 83:
+		_, _ = a.client.UserGrantRole(ctx, user, "app")
+	case kind < 84:
+		_, _ = a.client.UserDelete(ctx, user)
+	case kind < 85:
+		_, _ = a.client.RoleGrantPermission(ctx, "app", string(key), "", clientv3.PermissionType(clientv3.PermRead))
+	default:
+		send(a.t, a.client, a.mixed())
+	}
+}
+
+// churn sends requests, and compacts all but the last ones.
+func (a *application) churn(requests int) {
+	for range requests {
+		a.step()
+	}
+	now, err := a.client.Get(a.t.Context(), "any")
+	kit.Must(a.t, err)
+	_, err = a.client.Compact(a.t.Context(), now.Header.Revision-25, clientv3.WithCompactPhysical())
+	kit.Must(a.t, err)
+}
+
+// save returns a snapshot. etcd commits for it.
+func (a *application) save() []byte {
+	stream, err := a.client.Snapshot(a.t.Context())
+	kit.Must(a.t, err)
+	db, err := io.ReadAll(stream)
+	kit.Must(a.t, err, stream.Close())
+	return db
+}
+
+// record runs an etcd that only commits when it has to.
+func record(t *testing.T, version etcdtest.Version, random *rand.Rand, auth bool) *recording {
+	t.Helper()
+	c := etcdtest.New(t, etcdtest.Config{Version: version, Args: []string{"--backend-batch-interval=1h", "--bcrypt-cost=4", "--unsafe-no-fsync"}})
+	c.Start(t)
+	a := newApplication(t, c, random, auth)
+	m, r := c.Members[0], &recording{cluster: c, dir: t.TempDir()}
+	a.fill()
+	a.churn(100)
+	r.backup = a.save()
+	a.churn(100)
+	purged, err := a.client.Status(t.Context(), m.ClientURL)
+	kit.Must(t, err)
+	r.beforeLog = purged.Header.Revision
+	a.churn(80)
+	for len(r.states) < 45 {
+		if len(r.states) >= 32 && r.compacts == 0 {
+			r.compacts = len(r.states)
+			a.churn(0)
+			a.save()
+			r.addState(t)
+			r.compacted = len(r.states)
+		}
+		a.step()
+		if r.addState(t); a.IntN(3) == 0 {
+			a.save()
+			r.addState(t)
+		}
+	}
+	r.snapshot, r.want = a.save(), ask(t, c)
+	c.Kill(t)
+	r.copyLog(t, purged.RaftIndex)
+	return r
+}
+
+func newApplication(t *testing.T, c *etcdtest.Cluster, random *rand.Rand, auth bool) *application {
+	t.Helper()
+	ctx, client := t.Context(), c.Client(t)
+	_, err1 := client.UserAdd(ctx, "root", "password")
+	_, err2 := client.UserGrantRole(ctx, "root", "root")
+	_, err3 := client.RoleAdd(ctx, "app")
+	if kit.Must(t, err1, err2, err3); auth {
+		_, err := client.AuthEnable(ctx)
+		kit.Must(t, err)
+		c.User, c.Password = "root", "password"
+		client = c.Client(t)
+	}
+	return &application{t: t, client: client, workload: workload{Rand: random, large: true, revisionOf: func(key []byte) int64 {
+		found, err := client.Get(ctx, string(key))
+		if kit.Must(t, err); len(found.Kvs) == 0 {
+			return 0
+		}
+		return found.Kvs[0].ModRevision
+	}}}
+}
+
+// newestMeta returns the newer meta page of an intact database.
+func newestMeta(db []byte) []byte {
+	return slices.MaxFunc([][]byte{db, db[os.Getpagesize():]}, func(a, b []byte) int { return txID(a) - txID(b) })
+}
+
+func number(b []byte) int  { return int(binary.LittleEndian.Uint64(b)) }
+func txID(meta []byte) int { return number(meta[64:]) }
+
+// addState adds the database if etcd has committed.
+func (r *recording) addState(t *testing.T) {
+	t.Helper()
+	db, err := os.ReadFile(datadir.DBPath(r.cluster.Members[0].DataDir))
+	kit.Must(t, err)
+	db = db[:number(newestMeta(db)[56:])*os.Getpagesize()] // without the space that bbolt has reserved
+	if n := len(r.states); n == 0 || !bytes.Equal(r.states[n-1], db) {
+		r.states = append(r.states, bytes.Clone(db))
+	}
+}
+
+// copyLog writes the entries after purged into the directory of the recording.
+func (r *recording) copyLog(t *testing.T, purged uint64) {
+	t.Helper()
+	from := datadir.WALDir(r.cluster.Members[0].DataDir)
+	info, err1 := datadir.ReadInfo(t.Context(), from)
+	reader, err2 := datadir.NewReader(from)
+	kit.Must(t, err1, err2, os.MkdirAll(datadir.SnapDir(r.dir), 0o700))
+	defer reader.Close()
+	at := &walpb.Snapshot{Index: &purged, Term: &info.LastTerm, ConfState: &raftpb.ConfState{Voters: []uint64{info.MemberID}}}
+	c := crafted{member: info.MemberID, cluster: info.ClusterID, log: []any{purge{}, at, state(info.LastTerm, purged)}}
+	for rec, err := reader.Next(); !errors.Is(err, io.EOF); rec, err = reader.Next() {
+		if kit.Must(t, err); rec.Entry.GetIndex() > purged {
+			c.log = append(c.log, rec.Entry)
+		}
+	}
+	c.log = append(c.log, state(info.LastTerm, info.Commit))
+	c.makeLog(t, datadir.WALDir(r.dir))
+}
+
+// serve restores a snapshot, and returns what a real etcd answers with it.
+func (r *recording) serve(t *testing.T, path string) served {
+	t.Helper()
+	db, err := os.ReadFile(path)
+	kit.Must(t, err)
+	restoreAs(t, r.cluster, "restored", db[:len(db)/512*512])
+	defer os.RemoveAll(r.cluster.Members[0].DataDir)
+	r.cluster.Start(t)
+	defer r.cluster.Kill(t)
+	return ask(t, r.cluster)
+}

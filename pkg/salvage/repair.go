@@ -1,0 +1,171 @@
+package salvage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
+	"github.com/etcd-restore/etcd-restore/pkg/newfile"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+)
+
+// repaired is a database that was rebuilt from damaged ones, with the log replayed on it.
+type repaired struct {
+	draft
+	damage error        // why no database could be used
+	loss   *schema.Loss // nil: nothing is lost
+}
+
+// needsRepair reports whether no intact database fits the winner's log.
+func (e *election) needsRepair() bool {
+	w := e.winner
+	return w.dbErr != nil && !errors.Is(w.dbErr, ErrConflict) && (e.base == nil || w.own.dbErr != nil)
+}
+
+// repair rebuilds the winner's database from the pages of all members. If they have no keys, it asks for a snapshot
+// first, because the log alone only has the recent keys.
+func (e *election) repair(ctx context.Context, cfg Config) error {
+	w, remains := e.winner, repair.New()
+	defer remains.Close()
+	cfg.Progress.Start("searching all pages", -1)
+	defer cfg.Progress.Finish()
+	for _, m := range e.members {
+		if err := scan(ctx, m.own.db, remains.Add); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return addHint(err)
+		}
+	}
+	if !remains.HasRecords() && !cfg.AllowDataLoss && e.base == nil {
+		return nil
+	}
+	damage := cmp.Or(w.own.dbErr, w.dbErr)
+	w.setLog(w.pieces[0]) // with its end, if the log is damaged in the middle
+	e.extend(w)
+	if err := remains.ReadLog(ctx, &repair.Log{Dir: w.dir.WALDir, Info: w.log, Each: w.eachRequest}); err != nil {
+		return addHint(err)
+	}
+	if err := addOlder(ctx, remains, cfg.Base); err != nil {
+		return err
+	}
+	reached, err := remains.Reached()
+	if err != nil {
+		return err
+	}
+	w.reachedIndex = max(w.reachedIndex, reached)
+	if err := e.chooseAgain(); err != nil {
+		return err
+	}
+	if e.repaired, err = w.rebuild(ctx, cfg, remains, e.target(cfg), ""); err != nil {
+		return err
+	}
+	e.repaired.damage = damage
+	if e.repaired.loss != nil && e.repaired.keys == 0 && !remains.HasRecords() {
+		return nothingLeft(damage)
+	}
+	return e.chooseAgain()
+}
+
+// chooseAgain counts the votes with what is now known of the winner's database.
+func (e *election) chooseAgain() error {
+	e.winner.noVote = e.winner.whyNoVote()
+	return e.choose(e.winner)
+}
+
+// scan calls add with the database at path. It decompresses a compressed one as far as it can be read.
+func scan(ctx context.Context, path string, add func(context.Context, string, *os.File) error) error {
+	src, err := snapshot.OpenStream(path)
+	if errors.Is(err, snapshot.ErrNotSnapshot) || errors.Is(err, snapshot.ErrCorrupt) {
+		return nil // it has no pages
+	} else if err != nil {
+		return err
+	}
+	defer src.Close()
+	file, plain := src.Reader.(*os.File)
+	if !plain {
+		if file, err = durable.Nameless("etcd-snapshot-*.db"); err != nil {
+			return err
+		}
+		defer file.Close()
+		if err := copyBytes(ctx, file, src, noProgress{}); err != nil && !errors.Is(err, snapshot.ErrCorrupt) {
+			return err
+		}
+	}
+	return add(ctx, path, file)
+}
+
+// addOlder lets the snapshot at path fill holes. path may be "".
+func addOlder(ctx context.Context, remains *repair.Remains, path string) error {
+	if path == "" {
+		return nil
+	}
+	err := scan(ctx, path, remains.AddOlder)
+	if errors.Is(err, repair.ErrForeign) {
+		return badBase(fmt.Errorf("%.0w%s: %w", ErrConflict, path, err))
+	}
+	return err
+}
+
+// eachRequest visits all requests in the log.
+func (m *member) eachRequest(ctx context.Context, visit func(uint64, *pb.InternalRaftRequest)) error {
+	log := m.readSteps(ctx, m.log.FirstIndex, m.log.LastIndex)
+	for next := range log.steps {
+		if next.request != nil {
+			visit(next.entry.GetIndex(), next.request)
+		}
+	}
+	return log.err
+}
+
+// rebuild replays the log, up to an entry, on the best plan that the replay confirms. doubt is a reason why no result
+// is complete, or "".
+func (m *member) rebuild(ctx context.Context, cfg Config, remains *repair.Remains, to uint64, doubt string) (*repaired, error) {
+	r := &repaired{}
+	err := remains.Try(ctx, to, doubt, func(plan *repair.Plan) (err error) {
+		if r.draft, err = newDraft(cfg.Output); err != nil {
+			return err
+		}
+		if err = m.tryPlan(ctx, cfg, plan, to, r); err != nil {
+			err = r.out.Explain(err)
+			r.discard()
+		}
+		return err
+	})
+	if err != nil && !errors.Is(err, newfile.ErrNoSpace) {
+		err = explainReplay(err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+func (m *member) tryPlan(ctx context.Context, cfg Config, plan *repair.Plan, to uint64, r *repaired) error {
+	path := r.out.Part()
+	cfg.Progress.Start("rebuilding", -1)
+	err := plan.Write(ctx, path, cfg.Progress.Add)
+	cfg.Progress.Finish()
+	if err != nil {
+		return err
+	}
+	m.database = database{db: path, comparedFrom: plan.ComparedFrom}
+	if err := m.database.read(); err != nil {
+		return err
+	}
+	m.db = cmp.Or(plan.Source(), m.own.db)
+	if err := m.checkVersions(); err != nil {
+		return err
+	}
+	if r.replayed, err = m.replay(ctx, path, max(to, m.applied()), plan, cfg); err != nil {
+		return err
+	}
+	result, err := plan.Finish(ctx, path)
+	r.loss, r.keys = result.Loss, r.keys-result.Removed
+	return err
+}

@@ -1,0 +1,260 @@
+package salvage
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+)
+
+// layout finds the pages of an intact database.
+type layout []byte
+
+func (l layout) page(id int) []byte { return l[id*os.Getpagesize():][:os.Getpagesize()] }
+func (l layout) root() []byte       { return l.page(number(newestMeta(l)[32:])) }
+
+// elements returns the rest of a page from the header of each element on.
+func elements(page []byte) (all [][]byte) {
+	for i := range int(binary.LittleEndian.Uint16(page[10:])) {
+		all = append(all, page[16+16*i:])
+	}
+	return all
+}
+
+// top returns the top page of a bucket.
+func (l layout) top(bucket string) []byte {
+	for _, e := range elements(l.root()) {
+		if at, size := binary.LittleEndian.Uint32(e[4:]), binary.LittleEndian.Uint32(e[8:]); string(e[at:at+size]) == bucket {
+			return l.page(number(e[at+size:]))
+		}
+	}
+	return nil
+}
+
+func (l layout) leaves(page []byte) (all [][]byte) {
+	if page[8] == 2 {
+		return [][]byte{page}
+	}
+	for _, e := range elements(page) {
+		all = append(all, l.leaves(l.page(number(e[8:])))...)
+	}
+	return all
+}
+
+// leaf returns a leaf of the keys. A negative n counts from the end.
+func (l layout) leaf(n int) []byte {
+	all := l.leaves(l.top(schema.KeyBucket))
+	return all[(n+len(all))%len(all)]
+}
+
+// wipe zeroes all pages that contain a text, also free ones.
+func (l layout) wipe(text string) {
+	for page := range slices.Chunk(l, os.Getpagesize()) {
+		if bytes.Contains(page, []byte(text)) {
+			clear(page)
+		}
+	}
+}
+
+func tempFile(t *testing.T, content []byte) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "file.db")
+	overwrite(t, path, content)
+	return path
+}
+
+// damaged returns the configuration for the last state of the recording, with a damage.
+func (r *recording) damaged(t *testing.T, damage func(layout)) Config {
+	t.Helper()
+	db := bytes.Clone(r.states[len(r.states)-1])
+	damage(db)
+	dir := t.TempDir()
+	kit.Must(t, os.CopyFS(dir, os.DirFS(r.dir)))
+	overwrite(t, datadir.DBPath(dir), db)
+	return Config{Sources: sources(dir)}
+}
+
+// partial checks that a salvage needs consent, and that its report accounts for each wrong key. It returns these keys.
+func (r *recording) partial(t *testing.T, cfg Config) (*Report, []string) {
+	t.Helper()
+	cfg.AllowPartial = true // which is no consent
+	if dry, err := Examine(t.Context(), cfg); err != nil || dry.Complete || !slices.Equal(dry.Needs, []Need{NeedDataLoss}) {
+		t.Fatalf("dry run: %v, %+v", err, dry)
+	}
+	cfg.Output = filepath.Join(t.TempDir(), "s.db")
+	if _, err := Run(t.Context(), cfg); !isDamage(err) || !strings.Contains(hint.Of(err), "--allow-data-loss") {
+		t.Errorf("without consent: %v, %s", err, hint.Of(err))
+	}
+	left(t, filepath.Dir(cfg.Output))
+	cfg.AllowDataLoss = true
+	report, path := salvaged(t, cfg)
+	values, _ := readResult(t, path)
+	wrong, loss := r.differing(values), report.Loss
+	named := slices.Concat(loss.Missing.Names, loss.Stale.Names, loss.Revived.Names)
+	for _, kv := range r.want.keys {
+		if slices.ContainsFunc(loss.Revisions, func(in schema.LostRevisions) bool {
+			return in.From <= kv.ModRevision && kv.ModRevision <= in.To
+		}) {
+			named = append(named, string(kv.Key))
+		}
+	}
+	for _, key := range wrong {
+		if _, exists := values[key]; !slices.Contains(named, key) && (!exists || loss.StaleBefore == 0) {
+			t.Errorf("%s is wrong, and the report has: %q", key, loss.Details())
+		}
+	}
+	t.Logf("%d of %d keys are wrong", len(wrong), len(r.want.keys))
+	return report, wrong
+}
+
+// oldKey returns a key that has not changed since the first transactions.
+func (r *recording) oldKey() string {
+	for _, kv := range r.want.keys[100:] {
+		if kv.ModRevision <= etcdtest.AgedRevision+namespaces {
+			return string(kv.Key)
+		}
+	}
+	return ""
+}
+
+func TestRepair(t *testing.T) {
+	t.Parallel()
+	r := record(t, etcdtest.V37, rand.New(rand.NewPCG(1, 1)), true)
+	_, want := readResult(t, tempFile(t, r.snapshot))
+	for name, damage := range map[string]func(layout){
+		"newer meta page":    func(l layout) { clear(newestMeta(l)[:512]) },
+		"both meta pages":    func(l layout) { clear(l[:2*os.Getpagesize()]) },
+		"root":               func(l layout) { clear(l.root()) },
+		"top of the keys":    func(l layout) { clear(l.top(schema.KeyBucket)) },
+		"leaf at the top":    func(l layout) { copy(l.top(schema.KeyBucket)[8:], l.leaf(-2)[8:]) },
+		"last leaf":          func(l layout) { clear(l.leaf(-1)) },
+		"uncompacted leaf":   func(l layout) { clear(l.leaf(-4)) },
+		"sector of new leaf": func(l layout) { clear(l.leaf(-3)[512:1024]) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			report, path := salvaged(t, r.damaged(t, damage))
+			if _, got := readResult(t, path); got != want || !report.Complete || report.Repair == nil || len(report.Members) != 1 {
+				t.Errorf("same content: %t, %+v", got == want, report)
+			}
+		})
+	}
+	for name, c := range map[string]struct {
+		damage   func(layout)
+		maxWrong float64 // share of the keys
+	}{
+		"old leaf":        {func(l layout) { clear(l.leaf(3)) }, 0.04},
+		"branch":          {func(l layout) { clear(l.page(number(elements(l.top(schema.KeyBucket))[0][8:]))) }, 0.04},
+		"first half":      {func(l layout) { clear(l[:len(l)/2]) }, 0.8},
+		"second half":     {func(l layout) { clear(l[len(l)/2:]) }, 0.8},
+		"all roots":       {func(l layout) { l.wipe(schema.ConsistentIndexKey) }, 0.04},
+		"all of old leaf": {func(l layout) { l.wipe(r.oldKey()) }, 0.08},
+	} {
+		t.Run(name, func(t *testing.T) {
+			report, wrong := r.partial(t, r.damaged(t, c.damage))
+			if float64(len(wrong)) > c.maxWrong*float64(len(r.want.keys)) || report.Revision < r.want.revision {
+				t.Errorf("revision %d, wrong: %q", report.Revision, wrong)
+			}
+		})
+	}
+	t.Run("older snapshot", r.testOlderSnapshot)
+	t.Run("damaged snapshot", r.testDamagedSnapshot)
+	t.Run("only the log", r.testOnlyLog)
+	t.Run("no log", r.testNoLog)
+	t.Run("lost users", r.testLostUsers)
+	t.Run("second salvage", r.testSecondSalvage)
+}
+
+func (r *recording) testOlderSnapshot(t *testing.T) {
+	cfg := r.damaged(t, func(l layout) { l.wipe(r.oldKey()) })
+	_, without := r.partial(t, cfg)
+	cfg.Base = tempFile(t, r.backup)
+	if _, with := r.partial(t, cfg); !slices.Contains(without, r.oldKey()) || slices.Contains(with, r.oldKey()) {
+		t.Errorf("wrong without it: %q, with it: %q", without, with)
+	}
+	other := three(1)
+	other.keys = names(500)
+	cfg.Base = datadir.DBPath(other.make(t))
+	if _, err := fails(t, cfg, ErrConflict); !hinted(err) {
+		t.Errorf("a foreign one: %v", err)
+	}
+}
+
+func (r *recording) testDamagedSnapshot(t *testing.T) {
+	sector := layout(bytes.Clone(r.snapshot))
+	clear(sector.leaf(3)[:512])
+	for name, content := range map[string][]byte{"bad sector": sector, "no end": r.snapshot[:len(r.snapshot)*99/100], "half": r.snapshot[:len(r.snapshot)/2]} {
+		t.Run(name, func(t *testing.T) {
+			_, wrong := r.partial(t, Config{Sources: sources(tempFile(t, content))})
+			if cut := 1 - float64(len(content))/float64(len(r.snapshot)); float64(len(wrong)) > (0.1+1.5*cut)*float64(len(r.want.keys)) {
+				t.Errorf("wrong: %q", wrong)
+			}
+		})
+	}
+	if report, _ := salvaged(t, Config{Sources: sources(tempFile(t, r.snapshot))}); report.Loss != nil || report.Repair != nil {
+		t.Errorf("an intact one: %+v", report)
+	}
+	zeros := Config{Sources: sources(tempFile(t, make([]byte, 1<<16))), AllowDataLoss: true}
+	if _, err := fails(t, zeros, snapshot.ErrNotSnapshot); !hinted(err) {
+		t.Errorf("only zeros: %v", err)
+	}
+}
+
+func (r *recording) testOnlyLog(t *testing.T) {
+	cfg := r.damaged(t, func(l layout) { clear(l) })
+	cfg.AllowDataLoss = true
+	alone, _ := salvaged(t, cfg)
+	cfg.Base, cfg.AllowDataLoss = tempFile(t, r.backup), false
+	t.Logf("the log has %d keys", alone.Keys)
+	if _, wrong := r.partial(t, cfg); alone.Loss == nil || alone.Keys == 0 || len(wrong) > len(r.want.keys)/4 {
+		t.Errorf("alone: %+v; wrong with an older snapshot: %q", alone, wrong)
+	}
+}
+
+func (r *recording) testNoLog(t *testing.T) {
+	cfg := r.damaged(t, func(l layout) { clear(l.leaf(3)) })
+	kit.Must(t, os.RemoveAll(datadir.WALDir(cfg.Sources[0].Dir)))
+	if _, err := fails(t, cfg, datadir.ErrNotDataDir); !strings.Contains(hint.Of(err), "--allow-data-loss") {
+		t.Errorf("%v, %s", err, hint.Of(err))
+	}
+	cfg.AllowDataLoss = true
+	if report, _ := salvaged(t, cfg); report.Complete || report.Loss == nil || report.Keys < len(r.want.keys)*9/10 {
+		t.Errorf("%+v", report)
+	}
+}
+
+func (r *recording) testLostUsers(t *testing.T) {
+	report, _ := r.partial(t, r.damaged(t, func(l layout) { l.wipe("$2a$") }))
+	if !report.Loss.AuthLost || !strings.Contains(report.Loss.Warning(), "authentication") {
+		t.Errorf("%+v", report.Loss)
+	}
+}
+
+// testSecondSalvage salvages a partial result, and the directory of an etcd that has served it.
+func (r *recording) testSecondSalvage(t *testing.T) {
+	first, _ := r.partial(t, r.damaged(t, func(l layout) { l.wipe(r.oldKey()) }))
+	db, err := os.ReadFile(first.Path)
+	kit.Must(t, err)
+	restoreAs(t, r.cluster, "restored", db[:first.Size])
+	r.cluster.Start(t)
+	if got := ask(t, r.cluster); len(got.keys) != first.Keys || got.revision != first.Revision || got.others != r.want.others {
+		t.Errorf("etcd has %d keys at revision %d: %+v", len(got.keys), got.revision, first)
+	}
+	r.cluster.Kill(t)
+	for _, source := range []string{first.Path, r.cluster.Members[0].DataDir} {
+		second, _ := salvaged(t, Config{Sources: sources(source)})
+		if second.Complete || second.Loss == nil || !slices.Equal(second.Loss.Details(), first.Loss.Details()) {
+			t.Errorf("%s: %+v", source, second)
+		}
+	}
+}

@@ -1,0 +1,119 @@
+package salvage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
+	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+)
+
+// isFile reports whether the only source is a snapshot or a db without a log.
+func isFile(cfg Config) bool {
+	if len(cfg.Sources) != 1 || cfg.Sources[0].WALDir != "" {
+		return false
+	}
+	path := resolved(cfg.Sources[0].Dir)
+	dir := filepath.Join(path, "..", "..", "..")
+	if log, _ := os.ReadDir(datadir.WALDir(dir)); len(log) > 0 && path == datadir.DBPath(dir) {
+		return false // the user must give the directory, because its log has more
+	}
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular()
+}
+
+// errOnlyDatabase marks the error about the log of the only directory, if its database has keys.
+var errOnlyDatabase = reason.New(reason.DataLoss, "only the database is left")
+
+// salvageWithoutLog rebuilds the database of the only directory, if err allows that and the user accepts a loss. Otherwise
+// it returns err.
+func salvageWithoutLog(ctx context.Context, cfg Config, err error) (*Report, error) {
+	if !cfg.AllowDataLoss || !errors.Is(err, errOnlyDatabase) {
+		return nil, err
+	}
+	cfg.Sources = []Source{{Dir: datadir.DBPath(cfg.Sources[0].Dir)}}
+	return salvageFile(ctx, cfg)
+}
+
+// salvageFile rebuilds a database that has no log. It only examines it if cfg.Output is "".
+func salvageFile(ctx context.Context, cfg Config) (*Report, error) {
+	m := &member{own: database{db: cfg.Sources[0].Dir}}
+	damage := checkFile(ctx, m.own.db)
+	if damage != nil && !isDamage(damage) {
+		return nil, damage
+	}
+	remains := repair.New()
+	defer remains.Close()
+	if err := cmp.Or(scan(ctx, m.own.db, remains.Add), new(election).useBase(ctx, cfg.Base)); err != nil {
+		return nil, err
+	}
+	doubt := ""
+	if damage != nil {
+		if doubt = "no hash confirms the values, and no log adds later writes"; !remains.HasRecords() {
+			return nil, nothingLeft(damage)
+		}
+	}
+	if err := addOlder(ctx, remains, cfg.Base); err != nil {
+		return nil, err
+	}
+	done, err := m.rebuild(ctx, cfg, remains, 0, doubt)
+	if err != nil {
+		return nil, err
+	}
+	defer done.discard()
+	done.damage = damage
+	r := &Report{
+		Directories: []Directory{}, Configurations: []Configuration{}, Needs: []Need{}, Notes: []string{},
+		CommittedIndex: m.applied(), LastIndex: m.applied(), AppliedIndex: m.applied(),
+		Base: Base{m.own.db, m.applied(), m.revision, true}, Loss: m.facts.Loss,
+	}
+	if r.setRepair(done); done.loss != nil && !cfg.AllowDataLoss {
+		r.Needs = append(r.Needs, NeedDataLoss)
+	}
+	switch {
+	case cfg.Output == "":
+		return r, nil
+	case len(r.Needs) > 0:
+		return r, done.needsConsent(command(cfg, r.Needs))
+	}
+	return r, done.publish(ctx, cfg, r, func(*Report) error { return nil })
+}
+
+// checkFile returns an error unless the file at path is an intact snapshot with a hash.
+func checkFile(ctx context.Context, path string) error {
+	f, err := snapshot.OpenContext(ctx, path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	report, err := f.Verify(ctx, nil)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(report.Verdict(true), report.Verdict(false))
+}
+
+// isDamage reports whether err is about the content of a file.
+func isDamage(err error) bool {
+	unreadable := errors.Is(err, snapshot.ErrNotSnapshot) && !errors.Is(err, snapshot.ErrWrongFile)
+	return unreadable || errors.Is(err, snapshot.ErrCorrupt) || errors.Is(err, snapshot.ErrNoTrailer)
+}
+
+// nothingLeft returns the error for inputs without any key.
+func nothingLeft(damage error) error {
+	return hint.New(fmt.Errorf("no page and no log entry has a key: %w", damage),
+		"look for other members, snapshots, and kubeadm's copy in /etc/kubernetes/tmp")
+}
+
+// needsConsent returns the error for a partial result that the user has not accepted.
+func (r *repaired) needsConsent(command string) error {
+	err := fmt.Errorf("the database cannot be repaired completely: %w", cmp.Or(r.damage, snapshot.ErrCorrupt))
+	return hint.New(reason.With(err, reason.DataLoss), "add other members, or an older snapshot as --base; or accept the loss: %s", command)
+}
