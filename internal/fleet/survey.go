@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
@@ -200,7 +201,10 @@ func readSnapshots(paths []string) (all []topology.Snapshot) {
 		if err != nil {
 			s.Err = err
 		}
-		s.Revision = source.Changed()
+		s.Revision, s.Index = source.Changed(), source.ConsistentIndex
+		if source.Loss != nil {
+			s.Partial = strings.Join(source.Loss.Details(), "; ")
+		}
 		if source.RaisedFrom > 0 {
 			s.RaisedTo = source.Proven
 		}

@@ -7,22 +7,25 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
 // SaveRequest lets a node make a snapshot for a workstation.
 type SaveRequest struct {
-	Name         string // of the copy on the node, for Drop
-	From         string // FromLive or FromDataDir; "" with OldDataOf
-	OldDataOf    string // name of a run whose old data is saved
-	Tail         string // for a salvage: include or committed; "" needs a complete log
-	AllowPartial bool   // for a salvage: accept a damaged log
+	Name          string // of the copy on the node, for Drop
+	From          string // FromLive or FromDataDir; "" with OldDataOf
+	OldDataOf     string // name of a run whose old data is saved
+	Tail          string // for a salvage: include or committed; "" needs a complete log
+	Base          string // for a salvage: path of a snapshot on the node that replaces or completes a damaged database
+	AllowPartial  bool   // for a salvage: accept a damaged log
+	AllowDataLoss bool   // for a salvage: accept a database that cannot be repaired completely
 }
 
 // Save makes a snapshot, which stays on the node until Drop. The node prints its warnings to warnings, which may be nil.
 func (c Client) Save(ctx context.Context, r SaveRequest, warnings io.Writer) (Saved, error) {
 	args := command("save", "--progress", "none").json().flag("lend", r.Name).flag("source", r.From).flag("old-data-of", r.OldDataOf)
-	args = args.flag("tail", r.Tail).when(r.AllowPartial, "allow-partial")
+	args = args.flag("tail", r.Tail).flag("base", r.Base).when(r.AllowPartial, "allow-partial").when(r.AllowDataLoss, "allow-data-loss")
 	saved, err := ask[Saved](ctx, c, request{args: args, stderr: warnings, timeout: workTimeout})
 	if incomplete := saved.File == nil || r.OldDataOf != "" && saved.Salvage == nil; err == nil && incomplete {
 		err = fmt.Errorf("%s: invalid report about the saved snapshot: %w", c.node.Name(), transport.ErrProgram)
@@ -79,6 +82,9 @@ type Salvage struct {
 	V2Keys   bool   `json:"v2Keys,omitempty"` // the directory has or may have keys of etcd's v2 API, which a snapshot cannot contain
 
 	Notes []string `json:"notes"`
+
+	Damage string       `json:"damage,omitempty"` // of a database that was repaired
+	Loss   *schema.Loss `json:"loss,omitempty"`   // of a partial result
 }
 
 // NewSalvage returns the result of salvaging a directory.
@@ -91,6 +97,12 @@ func NewSalvage(dir string, r *salvage.Report) *Salvage {
 	}
 	if n := len(r.Configurations); n > 0 {
 		s.Voters, s.Given = len(r.Configurations[n-1].Voters), r.Configurations[n-1].Given
+	}
+	if r.Repair != nil {
+		s.Damage = r.Repair.Damage
+	}
+	if r.Loss != nil {
+		s.Loss = r.Loss.Short()
 	}
 	if r.Lost != nil {
 		s.Lost = fmt.Sprintf("the log after entry %d: %s, %s", r.Lost.After, r.Lost.At, r.Lost.Why)

@@ -70,6 +70,14 @@ func (s *Set) Inspect(pod string) string {
 	return s.Kubectl("logs %s -c %s --tail 30", pod, s.etcd.Name)
 }
 
+// StopCommand returns the command that stops all pods, or "" if that would delete their claims or run their preStop hook.
+func (s *Set) StopCommand() string {
+	if s.Replicas() > 0 && (s.deletesClaims(s.Object) != nil || s.Dismantles()) {
+		return ""
+	}
+	return s.Kubectl("scale statefulset %s --replicas 0", s.Name)
+}
+
 // Etcdctl returns the command that runs etcdctl in a pod, with the variables of its container.
 func (s *Set) Etcdctl(pod, arguments string) string {
 	return s.Kubectl("exec %s -c %s -- etcdctl %s", pod, s.etcd.Name, arguments)

@@ -71,6 +71,8 @@ type Source struct {
 	Alarms     []snapshot.Alarm
 	Forgotten  bool // the member has lost its data and was started again, see [datadir.Forgotten]
 
+	Loss *schema.Loss // of the partial salvage that has created the data; nil also if the data has changed since
+
 	// The last entry of the log, and the last entry that the log records as committed. Zero if the log was
 	// not read.
 	LastTerm, LastIndex, Commit uint64
@@ -170,11 +172,15 @@ func read(f *snapshot.File) (Source, error) {
 	if err != nil {
 		return Source{}, err
 	}
-	return Source{
+	s := Source{
 		Kind: Snapshot, Name: f.Name(), Open: OpenCopy,
 		Proven: view.Revision(), RaisedFrom: view.RaisedFrom(), LastKey: view.LastKey(), Scheduled: view.Scheduled(), Finished: view.Finished(),
 		ConsistentIndex: facts.ConsistentIndex, Members: facts.Members, Alarms: append([]snapshot.Alarm(nil), facts.Alarms...),
-	}, nil
+	}
+	if facts.Loss != nil && s.Changed() <= facts.Loss.Revision {
+		s.Loss = facts.Loss
+	}
+	return s, nil
 }
 
 // FromDataDir reads the data directory of a stopped member: its database, and the log after it. walDir is the

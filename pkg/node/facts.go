@@ -119,6 +119,8 @@ type Data struct {
 	// CheckErr is the result of checking the complete database of a stopped member. It wraps snapshot.ErrCorrupt if
 	// the database is damaged. Any other error is the reason why that is not known.
 	CheckErr error
+
+	Remains *Remains // nil unless Config.CheckData has shown that the database cannot be used
 }
 
 // Directory is a directory of the node.
@@ -185,6 +187,8 @@ type Runs struct {
 
 // Backups contains the copies of etcd's data that kubeadm made before upgrades, oldest first.
 type Backups struct {
+	Found []Found // the data directories in them; only read if no etcd serves the data
+
 	Paths []string
 	Err   error
 }

@@ -21,7 +21,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/runner"
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
-	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
@@ -56,6 +55,10 @@ func Look(ctx context.Context, cfg Config) *Facts {
 		l.inspect(ctx)
 	}
 	l.facts.Data.CheckErr = l.checkData(ctx)
+	l.facts.Data.Remains = l.remains(ctx)
+	if cfg.Member == nil {
+		l.findOlderData(ctx)
+	}
 	return l.facts
 }
 
@@ -125,6 +128,9 @@ func (l *inspector) inspect(ctx context.Context) {
 	parts.Go(func() { f.Archiver = l.archiver(ctx) })
 	parts.Go(func() { f.Backups.Paths, f.Backups.Err = l.node.EtcdBackups() })
 	parts.Wait()
+	if f.Data.Running && f.Live.Err != nil { // an etcd in a crash loop only locks its data for a moment
+		f.Data = l.data(ctx)
+	}
 	if f.Etcd.Runner().BySystemd() && f.Live.Err != nil {
 		f.Etcd.Ended = l.state(ctx, f.Etcd.Unit).Error
 	}
@@ -135,9 +141,6 @@ func (l *inspector) inspect(ctx context.Context) {
 	f.Layout = l.layout()
 	f.Live.OtherCA = f.trustsOtherCA()
 	f.Readiness = l.readiness(ctx)
-	if f.Live.Emptied || errors.Is(f.Data.SourceErr, datadir.ErrNotDataDir) && len(f.Data.Found) == 0 {
-		f.Data.Found = l.findDataDirs(ctx) // the old data may have been moved to another directory
-	}
 	if f.Etcd.VersionErr != nil && f.Live.Err == nil { // images from a private registry may have other tags
 		if v, err := semver.NewVersion(f.Live.Status.Version); err == nil {
 			f.Etcd.Version, f.Etcd.VersionErr = v, nil
@@ -326,6 +329,14 @@ func (l *inspector) kubelet(ctx context.Context) (kubelet.State, error) {
 		address = kubelet.DefaultHealthz
 	}
 	state, err := kubelet.Find(ctx, address)
+	for err == nil && state.Healthy != nil && time.Since(state.Started) < l.cfg.Timeout { // the user may just have started it
+		time.Sleep(l.cfg.Timeout / 20)
+		if again, err := kubelet.Find(ctx, address); err == nil && again.Healthy == nil {
+			state = again
+		} else if ctx.Err() != nil {
+			break
+		}
+	}
 	if k.ConfigErr == nil && k.Config.Healthz == "" {
 		state.Healthy = hint.New(fmt.Errorf("%w: its configuration switches its health port off", kubelet.ErrUnhealthy),
 			"remove healthzPort: 0 from /var/lib/kubelet/config.yaml and restart the kubelet")

@@ -126,7 +126,7 @@ type Basis struct {
 }
 
 // Decide returns the decision that all members share. It reads the whole snapshot once to compute its hash.
-// The notes describe the defaults that it chose.
+// The notes describe the defaults that it chose, and the loss of a partial salvage.
 func Decide(ctx context.Context, b Basis) (d Decision, notes []string, err error) {
 	if b.File == nil {
 		if b.File, err = snapshot.OpenContext(ctx, b.Snapshot); err != nil {
@@ -147,8 +147,11 @@ func Decide(ctx context.Context, b Basis) (d Decision, notes []string, err error
 		return Decision{}, nil, err
 	}
 	d.ID = runid.New(b.Now, d.Token[len(d.Token)-4:])
-	notes, err = d.chooseRevision(b)
-	return d, notes, err
+	if notes, err = d.chooseRevision(b); err != nil {
+		return d, notes, err
+	}
+	loss, err := d.Snapshot.describeLoss(ctx, b.File)
+	return d, append(notes, loss...), err
 }
 
 // chooseVersions sets the versions of a downgrade. TargetVersion is provisional until the nodes have found their manifests.

@@ -92,6 +92,7 @@ type Snapshot struct {
 	Later         int64     `json:"laterRevisions,omitempty"` // if its revision was raised above the known ones: how many of them follow its last change
 	Ahead         bool      `json:"ahead,omitempty"`          // its last change is newer than all old data, so that data is incomplete
 	SkipHashCheck bool      `json:"skipHashCheck"`            // it has no hash at its end, because it is a copy of a database file
+	Partial       bool      `json:"partial,omitempty"`        // it is the result of a partial salvage
 }
 
 // Voter is a voting member of the old cluster.

@@ -77,6 +77,9 @@ type Snapshot struct {
 	RaisedTo int64     `json:"-"`        // the higher revision at which a restore of it starts; 0: it was not raised
 	Members  []string  `json:"-"`        // IDs, in hexadecimal
 	Err      error     `json:"-"`        // why it cannot be read
+
+	Index   uint64 `json:"-"`                 // last entry of the log that it contains; 0: not known
+	Partial string `json:"partial,omitempty"` // what is lost, if it is the result of a partial salvage
 }
 
 // Kubernetes contains what an API server knows about the control plane.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/hint"
@@ -78,32 +79,48 @@ func (c *ControlPlane) lost() bool {
 	return true
 }
 
-// remains adds the steps that restore data which is not on any member, the best source first. It
-// returns a description of all sources.
-func (c *ControlPlane) remains() (texts []string) {
-	add := func(text string, steps ...Step) {
-		texts = append(texts, text)
-		if len(texts) == 1 {
-			c.Verdict.Steps = append(c.Verdict.Steps, steps...)
-		}
-	}
+// source is data of the cluster that no member has.
+type source struct {
+	text  string
+	steps []Step // that restore it
+}
+
+// otherSources returns the archive and older directories, the best source first.
+func (c *ControlPlane) otherSources() (all []source) {
 	if url := c.archive(); url != "" {
-		add("the archive has it: "+url, Step{Do: DoPlan, Arg: url})
+		all = append(all, source{"the archive has it: " + url, []Step{{Do: DoPlan, Arg: url}}})
 	}
 	n, old := c.setAside()
-	best := c.leastLossy()
-	if n != nil && !slices.ContainsFunc(c.Verdict.Snapshots, func(l Loss) bool { return l.Err == nil && l.Revision > old.Revision }) {
-		name := path.Base(old.Path)
-		add(fmt.Sprintf("%s has older data of etcd in %s, at revision %d", n.Name, old.Path, old.Revision),
-			Step{DoFetch, n.Name, old.Path},
-			Step{Do: DoElsewhere, Arg: "etcdctl-snapshot-x salvage " + hint.Path(name) + " --tail include -o " + hint.Path(name+".db")},
-			Step{Do: DoPlan, Arg: name + ".db"})
+	if n == nil || slices.ContainsFunc(c.Verdict.Snapshots, func(l Loss) bool { return l.Err == nil && l.Revision > old.Revision }) {
+		return all
 	}
-	if len(texts) == 0 {
-		c.step(DoPlan, "", best)
+	fetched := old.Path
+	if slices.Contains(n.Report.BackupData, old) { // its name is only "etcd", which may exist on the workstation
+		fetched = path.Dir(old.Path)
 	}
-	if len(texts) == 0 && best == "" {
+	dir, file := path.Base(fetched)+strings.TrimPrefix(old.Path, fetched), path.Base(fetched)+".db"
+	return append(all, source{fmt.Sprintf("%s has older data of etcd in %s, at revision %d", n.Name, old.Path, old.Revision), []Step{
+		{DoFetch, n.Name, fetched},
+		{Do: DoElsewhere, Arg: "etcdctl-snapshot-x salvage " + hint.Path(dir) + " --tail include -o " + hint.Path(file)},
+		{Do: DoPlan, Arg: file},
+	}})
+}
+
+// remains adds the steps that restore the best data which is not on any member. It returns a description of all sources.
+func (c *ControlPlane) remains() (texts []string) {
+	sources, best := c.otherSources(), c.leastLossy()
+	for _, s := range sources {
+		texts = append(texts, s.text)
+	}
+	if len(sources) > 0 {
+		c.Verdict.Steps = append(c.Verdict.Steps, sources[0].steps...)
+	} else if c.step(DoPlan, "", best); best == "" {
 		texts = append(texts, "take the newest snapshot that you have")
+	}
+	for _, n := range c.votersIn(Damaged) {
+		if n.Report.onlyDatabaseDamaged() {
+			return append(texts, fmt.Sprintf("the log of %s has later writes, which save --node %[1]s --base adds to a snapshot", n.Name))
+		}
 	}
 	return texts
 }
@@ -128,7 +145,7 @@ func (c *ControlPlane) archive() (url string) {
 func (c *ControlPlane) setAside() (at *Node, best Found) {
 	for i := range c.Nodes {
 		if n := &c.Nodes[i]; n.Report != nil {
-			for _, f := range n.Report.Data.Others {
+			for _, f := range slices.Concat(n.Report.Data.Others, n.Report.BackupData) {
 				if f.Revision > best.Revision {
 					at, best = n, f
 				}

@@ -45,8 +45,9 @@ type Report struct {
 	Kubelet      Kubelet       `json:"kubelet"`
 	Runtime      Runtime       `json:"runtime"`
 	Certificates []Certificate `json:"certificates"`
-	PKIDigest    string        `json:"pkiDigest,omitempty"` // of the files that a new machine needs besides the data
-	Backups      []string      `json:"backups"`             // of etcd's data, made by kubeadm's upgrades
+	PKIDigest    string        `json:"pkiDigest,omitempty"`  // of the files that a new machine needs besides the data
+	Backups      []string      `json:"backups"`              // of etcd's data, made by kubeadm's upgrades
+	BackupData   []Found       `json:"backupData,omitempty"` // the data directories in Backups, if no etcd serves the data
 	Restored     *Restored     `json:"restored,omitempty"`
 	RunsError    string        `json:"-"` // why the restores of the node, and so Restored, are not known
 
@@ -174,7 +175,8 @@ type Data struct {
 	MemberID        string   `json:"memberID,omitempty"`  // hexadecimal
 	ClusterID       string   `json:"clusterID,omitempty"` // hexadecimal
 	Members         []Member `json:"members"`
-	Log             *Log     `json:"log,omitempty"` // of a stopped etcd, if the log is complete
+	Log             *Log     `json:"log,omitempty"`     // of a stopped etcd, if the log is complete
+	Remains         *Remains `json:"remains,omitempty"` // if the database is damaged, outdated or missing
 
 	Began     *time.Time `json:"began,omitempty"`     // when etcd created the data
 	Forgotten bool       `json:"forgotten,omitempty"` // the member had other data before, and continues without it
@@ -285,6 +287,7 @@ func NewReport(f *node.Facts, evidence []revision.Evidence) Report {
 		Runtime:      Runtime{f.Runtime.Endpoint, f.Runtime.Name, f.Runtime.Version, jsonfield.Error(f.Runtime.Err)},
 		Certificates: []Certificate{},
 		Backups:      jsonfield.List(f.Backups.Paths),
+		BackupData:   othersOf(f.Backups.Found, ""),
 		Evidence:     evidence,
 		RunsError:    jsonfield.Error(f.Runs.Err),
 	}
@@ -508,7 +511,7 @@ func dataOf(f *node.Facts) Data {
 	d := f.Data
 	// A host without etcd can only have leftovers of an earlier member. Its f.Live describes the etcd of another host.
 	if !f.Role().Etcd {
-		return Data{ClusterID: jsonfield.ID(f.Live.Status.ClusterID), Members: []Member{}, Others: othersOf(d, ""), FreeUnknown: true}
+		return Data{ClusterID: jsonfield.ID(f.Live.Status.ClusterID), Members: []Member{}, Others: othersOf(d.Found, ""), FreeUnknown: true}
 	}
 	s := Data{
 		Error: jsonfield.Error(d.Err), Path: d.Dir.Path, Assumed: d.Assumed, MountPoint: d.Dir.MountPoint,
@@ -531,7 +534,7 @@ func dataOf(f *node.Facts) Data {
 		s.Unchecked = jsonfield.Error(d.CheckErr)
 	}
 	s.Unread = isSystemError(d.Err) || isSystemError(d.SourceErr)
-	s.Others = othersOf(d, d.Dir.Path)
+	s.Others = othersOf(d.Found, d.Dir.Path)
 	_, known := d.Dir.FreeSpace()
 	s.FreeUnknown = !known
 	if d.WAL != nil {
@@ -550,12 +553,13 @@ func dataOf(f *node.Facts) Data {
 	if d.Source.LastIndex > 0 {
 		s.Log = &Log{d.Source.LastTerm, d.Source.LastIndex, d.Source.Commit}
 	}
+	s.addRemains(d.Remains)
 	return s
 }
 
 // othersOf returns the data directories that were found, without the one that etcd uses.
-func othersOf(d node.Data, used string) (others []Found) {
-	for _, other := range d.Found {
+func othersOf(found []node.Found, used string) (others []Found) {
+	for _, other := range found {
 		if other.Path != used {
 			others = append(others, Found{other.Path, other.Source.Changed(), other.Written.UTC().Truncate(time.Second)})
 		}

@@ -61,6 +61,7 @@ const (
 	DoNote      Do = "note"      // Arg describes what the user has to do without a command
 	DoElsewhere Do = "elsewhere" // Arg is a command for other hosts
 	DoLogin     Do = "login"     // to Node by hand, which shows why it cannot be asked
+	DoStop      Do = "stop"      // keeps the pods of a StatefulSet from starting
 	DoLeaveOut  Do = "leave out" // shows how to restore without nodes that are gone permanently
 )
 

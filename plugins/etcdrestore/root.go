@@ -172,7 +172,7 @@ func markSecrets(root *cobra.Command) {
 	secret.Mark(root, secret.File,
 		"archive-key", "cacert", "cert", "certificate-authority", "client-certificate", "client-key", "encryption-provider-config", "key", "kubeconfig", "sse-c-key")
 	secret.Mark(root, secret.Open,
-		"add", "address", "as", "as-group", "as-uid", "as-user-extra", "assert-destroyed", "assert-rolled-back", "cache-dir", "cluster", "cluster-id",
+		"add", "address", "as", "as-group", "as-uid", "as-user-extra", "assert-destroyed", "assert-rolled-back", "base", "cache-dir", "cluster", "cluster-id",
 		"context", "continue", "data-dir-mode", "dry-run", "endpoint", "endpoints", "etcd", "etcd-prefix", "except", "excerpt", "exclude-node", "from", "from-archive", "helper-image",
 		"hook", "id", "ignore-preflight-errors", "image", "job", "keep", "kubeadm-config", "lend", "limit-upload", "member", "members", "metrics", "name", "namespace", "needs", "network",
 		"node", "node-program", "old-data-of", "others-data-dir", "output", "pki", "proxy-url", "remove", "request-timeout", "rootfs", "secret", "selector",

@@ -32,6 +32,7 @@ func Table() []Row {
 		boltfile     = "pkg/internal/db/boltfile"
 		lowpriority  = "pkg/internal/base/lowpriority"
 		logentry     = "pkg/internal/db/logentry"
+		repair       = "pkg/internal/db/repair"
 		logcheck     = "pkg/internal/db/logcheck"
 		keyset       = "pkg/internal/db/keyset"
 		zstdframes   = "pkg/internal/db/zstdframes"
@@ -46,6 +47,7 @@ func Table() []Row {
 		manualedits  = "pkg/internal/kube/manualedits"
 		kubeadmcmd   = "pkg/internal/kube/kubeadmcmd"
 		downgrade    = "pkg/internal/kube/downgrade"
+		dangling     = "pkg/internal/kube/dangling"
 		machines     = "pkg/internal/kube/machines"
 		unitfile     = "pkg/internal/host/unitfile"
 		systemd      = "pkg/internal/host/systemd"
@@ -196,7 +198,8 @@ func Table() []Row {
 		{logcheck, []string{boltfile, schema, snapshot, datadir, logentry}, ground()},
 		{evidence, []string{hint, schema, revision, snapshot, datadir}, ground()},
 		{restore, []string{hint, mounts, lowpriority, durable, boltfile, schema, datalock, membership, revision, keyspace, snapshot, datadir, evidence}, ground()},
-		{salvage, []string{hint, newfile, boltfile, schema, datalock, keyspace, snapshot, datadir, logentry, logcheck}, ground()},
+		{repair, []string{boltfile, schema, snapshot, datadir, logentry, logcheck}, ground()},
+		{salvage, []string{repair, durable, hint, newfile, boltfile, schema, datalock, keyspace, snapshot, datadir, logentry, logcheck}, ground()},
 		{encryption, []string{hint}, ground()},
 
 		// Archives: the history of a cluster, in a directory or bucket.
@@ -240,7 +243,7 @@ func Table() []Row {
 		// Operations on one node.
 		{foreign, []string{durable}, silent()},
 		{barrier, []string{foreign, hint, durable, mounts, datadir, journal}, silent()},
-		{node, []string{podmember, disk, bucket, barrier, components, hint, archstatus, schema, snapshot, datadir, logcheck, evidence, etcdclient, staticpod, kubeadm, nodebackup, unitfile, systemd, process, layout, mounts, identity, journal, cri, kubelet, apiserver, localapi}, live()},
+		{node, []string{podmember, disk, bucket, barrier, components, hint, archstatus, schema, snapshot, datadir, logcheck, repair, evidence, etcdclient, staticpod, kubeadm, nodebackup, unitfile, systemd, process, layout, mounts, identity, journal, cri, kubelet, apiserver, localapi}, live()},
 		{topology, []string{english, barrier, components, fact, quorum, hint, archstatus, jsonfield, etcdclient, consistency, revision, snapshot, datadir, evidence, staticpod, kubeadm, systemd, layout, mounts, identity, cri, node}, live()},
 		{preflight, []string{quorum, etcdca, components, topology, machines, hint, durable, schema, membership, snapshot, datadir, restore, encryption, enccheck, staticpod, kubeadm, unitfile, layout, cri, journal, apiserver, rendezvous, node}, silent()},
 		{noderun, []string{
@@ -248,7 +251,7 @@ func Table() []Row {
 			barrier, components, runsettings, ctxio, hint, durable, datadir, evidence, etcdclient, staticpod, kubeadm, unitfile, systemd, process, mounts, journal, workflow, cri, kubelet, control, apiserver, localapi, node,
 		}, silent()},
 		{noderest, []string{
-			foreign, barrier, topology, components, runsettings, ctxio, archstatus, typedjson, staticpod, downgrade,
+			foreign, barrier, topology, components, runsettings, ctxio, archstatus, typedjson, staticpod, downgrade, dangling,
 			hint, lowpriority, durable, schema, datalock, membership, revision, keyspace, snapshot, datadir, evidence, restore, salvage, etcdclient,
 			kubeadm, journal, workflow, cri, kubelet, control, apiserver, rendezvous, node, preflight, kubeobject, noderun,
 		}, silent()},
@@ -281,7 +284,7 @@ func Table() []Row {
 		{archivejobs, []string{bucket, podspec, archpods}, live()},
 		{runstate, []string{jsonfield, journal, topology, noderest, noderejoin, rebuild, transport}, silent()},
 		{nodeapi, []string{
-			runstate, runsettings, journal, jsonfield, nodeprune, rebuild, noderejoin, noderest, preflight, proof, salvage, topology, transport,
+			runstate, runsettings, journal, jsonfield, nodeprune, rebuild, noderejoin, noderest, preflight, proof, salvage, schema, topology, transport,
 			sweep, nodevolume,
 		}, silent()},
 		{follow, []string{nodeapi, runstate, transport}, silent()},
@@ -296,7 +299,7 @@ func Table() []Row {
 			english, follow, hint, nodeapi, runstate, evidence, journal, jsonfield, newfile, node, rebuild, noderejoin, noderest, proof, recovery,
 			topology, transport, helperpod, sweep, workflow, statefulset,
 		}, silent()},
-		{fleet + "/save", []string{fleet, hint, nodeapi, salvage, snapshot, topology}, silent()},
+		{fleet + "/save", []string{fleet, hint, nodeapi, salvage, snapshot, topology, transport}, silent()},
 		{fleet + "/restore", []string{fleet, hint, journal, preflight, recovery, restore, snapshot, topology}, silent()},
 		{fleet + "/olddata", []string{
 			fleet, hint, nodeapi, runstate, journal, noderest, recovery, salvage, shellword, transport,
@@ -312,6 +315,7 @@ func Table() []Row {
 		// Kubernetes objects in a snapshot.
 		{kubeobject, []string{secretcopy, hint, schema, keyspace, encryption}, live()},
 		{enccheck, []string{hint, schema, keyspace, encryption, kubeobject}, live()},
+		{dangling, []string{keyspace, kubeobject}, live()},
 		{machines, []string{schema, keyspace, snapshot, kubeobject}, live()},
 		{downgrade, []string{components, hint, yamledit, keyspace, snapshot, staticpod, kubeadm, kubeadmcmd, manualedits, kubeobject}, live()},
 		{kubediff, []string{secretcopy, encryption, kubeobject}, live()},

@@ -41,6 +41,7 @@ func TestStatefulSets(t *testing.T) {
 		{"resumed after the hook", etcdset.OldScripts, nil, (*setScene).testResumeAfterHook},
 		{"archive", etcdset.Scripts, nil, (*setScene).testArchive},
 		{"archive", etcdset.File, nil, (*setScene).testArchive},
+		{"damaged databases", etcdset.Guide, nil, (*setScene).testDamagedDatabases},
 		{"crash loop", etcdset.Guide, nil, (*setScene).testCrashLoop},
 		{"crash loop", etcdset.OldScripts, nil, (*setScene).testCrashLoop},
 		{"two volumes lost", etcdset.Scripts, userOfImage, (*setScene).testTwoLost},

@@ -3,5 +3,13 @@ package main
 // exceptions returns what changes have removed, changed or added on purpose since the release: the
 // reason, and what TestReleased reports for each.
 func exceptions() map[string][]string {
-	return map[string][]string{}
+	return map[string][]string{
+		"the released reports of salvage and of snapshots describe a repair and its loss": {
+			"pkg/schema.Loss: new", "pkg/schema.LossBucket: new", "pkg/schema.LossKey: new", "pkg/schema.LostKeys: new",
+			"pkg/schema.LostRevisions: new", "pkg/schema.ParseLoss: new", "pkg/salvage.NeedDataLoss: new", "pkg/salvage.Repair: new",
+		},
+		"the released facts and verdicts describe a damaged database": {
+			"pkg/node.Remains: new", "pkg/topology.DoStop: new", "pkg/topology.Remains: new",
+		},
+	}
 }

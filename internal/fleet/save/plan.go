@@ -21,9 +21,11 @@ var ErrNoSource = errors.New("no member has data to save")
 
 // Request contains the choices of the user. All fields are optional.
 type Request struct {
-	From         string // node whose data is saved; "" is the best one
-	Tail         string // without a quorum: include or committed
-	AllowPartial bool   // without a quorum: accept a damaged log
+	From          string // node whose data is saved; "" is the best one
+	Tail          string // without a quorum: include or committed
+	Base          string // without a quorum: path of a snapshot that replaces or completes a damaged database
+	AllowPartial  bool   // without a quorum: accept a damaged log
+	AllowDataLoss bool   // without a quorum: accept a database that cannot be repaired completely
 }
 
 // Plan names the member whose data is saved.
@@ -32,7 +34,9 @@ type Plan struct {
 	Why     string // why this node was chosen
 	Request nodeapi.SaveRequest
 
-	complete bool // a majority was compared, so every acknowledged write is included
+	complete bool           // a majority was compared, so every acknowledged write is included
+	base     string         // path of the snapshot to send to the node; "": none
+	baseFrom *topology.Node // intact member that makes that snapshot; nil: none
 }
 
 // NewPlan chooses the member to save.
@@ -68,7 +72,9 @@ func live(n *topology.Node, why string) *Plan {
 }
 
 func (c chooser) stopped(n *topology.Node, why, tail string) *Plan {
-	return &Plan{Node: n, Why: why, Request: nodeapi.SaveRequest{From: nodeapi.FromDataDir, Tail: tail, AllowPartial: c.AllowPartial}}
+	return &Plan{Node: n, Why: why, base: c.Base, Request: nodeapi.SaveRequest{
+		From: nodeapi.FromDataDir, Tail: tail, AllowPartial: c.AllowPartial, AllowDataLoss: c.AllowDataLoss,
+	}}
 }
 
 // client returns a node whose API server uses an etcd that serves, if no host of etcd has shown that it serves.
@@ -130,21 +136,31 @@ func (c chooser) withoutQuorum() (*Plan, error) {
 	switch {
 	case s == nil && (fleet.Managed(c.plane) || v.State == topology.StateUnknown):
 		return nil, hint.New(fmt.Errorf("%w: %s", ErrNoSource, strings.TrimSuffix(v.Message, ".")), "check the status: %s", c.status)
+	case s == nil && len(c.voters(topology.Damaged)) == 1 && (c.Base != "" || c.AllowDataLoss):
+		return c.stopped(c.voters(topology.Damaged)[0], "no other member has a log", c.Tail), nil
 	case s == nil:
 		return nil, hint.New(ErrNoSource, "check the status: %s", c.status)
 	case s.Running:
 		return c.running(c.plane.Node(s.From))
 	case s.Majority:
-		p := c.stopped(c.plane.Node(s.From), "its log reaches furthest of a majority", cmp.Or(c.Tail, string(salvage.TailInclude)))
+		p := c.salvage(s, "its log reaches furthest of a majority", cmp.Or(c.Tail, string(salvage.TailInclude)))
 		p.complete = p.Request.Tail == string(salvage.TailInclude)
 		return p, nil
 	case c.Tail == "":
 		return nil, hint.New(fmt.Errorf("%w: %s", salvage.ErrNoMajority, v.Message),
 			"bring more members back; without them, --tail include keeps everything in the log of %s", s.From)
-	case s.Damaged && !c.AllowPartial:
+	case s.Damaged && !s.Repair && !c.AllowPartial:
 		return nil, hint.New(fmt.Errorf("%w: the data on %s is damaged", ErrNoSource, s.From), "save the readable part: --allow-partial")
 	}
-	return c.stopped(c.plane.Node(s.From), "its log reaches furthest of the remaining members", c.Tail), nil
+	return c.salvage(s, "its log reaches furthest of the remaining members", c.Tail), nil
+}
+
+func (c chooser) salvage(s *topology.Salvage, why, tail string) *Plan {
+	p := c.stopped(c.plane.Node(s.From), why, tail)
+	if s.BaseNode != "" && c.Base == "" {
+		p.baseFrom, p.Why = c.plane.Node(s.BaseNode), why+", and is replayed on the database of "+s.BaseNode
+	}
+	return p
 }
 
 // running returns the plan if newest, the member with the highest revision, is running, and too few members are known

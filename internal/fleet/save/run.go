@@ -3,12 +3,16 @@ package save
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 
 	"github.com/etcd-restore/etcd-restore/internal/fleet"
 	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/reason"
+	"github.com/etcd-restore/etcd-restore/pkg/salvage"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
 // Result describes a snapshot on this machine.
@@ -24,6 +28,14 @@ func (p *Plan) Run(ctx context.Context, f *fleet.Fleet, path string) (*Result, e
 		return nil, hint.New(fmt.Errorf("%w: %s", fleet.ErrNotConnected, p.Node.Name), "check the status: %s", f.Command("status"))
 	}
 	f.Say("source: %s; %s", p.Node.Name, p.Why)
+	if p.base != "" || p.baseFrom != nil {
+		if f.Set == nil { // the files of a work pod end with it
+			defer f.Sweep(context.WithoutCancel(ctx))
+		}
+		if err := p.sendBase(ctx, f, n, filepath.Dir(path)); err != nil {
+			return nil, err
+		}
+	}
 	loan := f.NewLoan(n)
 	defer loan.Drop(ctx)
 	if err := loan.Make(ctx, p.Request, f.Warnings()); err != nil {
@@ -34,7 +46,7 @@ func (p *Plan) Run(ctx context.Context, f *fleet.Fleet, path string) (*Result, e
 	}
 	r := &Result{Saved: loan.Saved}
 	if s := r.Salvage; s != nil { // the node has only seen its own log
-		s.Complete = s.Complete || p.complete && !s.V2Keys
+		s.Complete = s.Complete || p.complete && !s.V2Keys && s.Loss == nil && s.Lost == ""
 		r.Complete = s.Complete
 	}
 	err := loan.Fetch(ctx, p.Node.Name, path, func(part string) error {
@@ -45,6 +57,30 @@ func (p *Plan) Run(ctx context.Context, f *fleet.Fleet, path string) (*Result, e
 		return err
 	})
 	return r, err
+}
+
+// sendBase copies the base to a node. The snapshot of another member is kept in dir meanwhile.
+func (p *Plan) sendBase(ctx context.Context, f *fleet.Fleet, to transport.Node, dir string) error {
+	path := p.base
+	if p.baseFrom != nil {
+		temp, err := os.MkdirTemp(dir, "etcd-base-")
+		if err != nil {
+			return err
+		}
+		defer os.RemoveAll(temp)
+		path = filepath.Join(temp, "base.db")
+		// Later entries may differ from those in the elected log.
+		first := chooser{}.stopped(p.baseFrom, "its database is the base", string(salvage.TailCommitted))
+		if _, err := first.Run(ctx, f, path); err != nil {
+			return err
+		}
+	}
+	file, err := transport.OpenFile(ctx, path)
+	if err != nil {
+		return err
+	}
+	p.Request.Base, err = f.Send(ctx, to, file)
+	return err
 }
 
 // ReadStatus reads the status of a snapshot whose hash was already checked.

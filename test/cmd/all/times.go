@@ -28,7 +28,6 @@ func times() map[string]cost {
 		"e2e-Inhabited":          {minutes: 13},
 		"e2e-InhabitedCluster":   {minutes: 10},
 		"e2e-InhabitedDowngrade": {minutes: 11},
-		"e2e-InhabitedUnits":     {minutes: 5},
 		"stores":                 {minutes: 6},
 		"salvage":                {minutes: 7},
 		"plugins":                {minutes: 12},
@@ -42,7 +41,7 @@ func times() map[string]cost {
 		"e2e-Faults":          {minutes: 15, fixed: 3, share: 1. / turns},
 		"e2e-Killed":          {minutes: 38, fixed: 3, share: 1. / turns},
 		"e2e-RandomDisasters": {minutes: 20, fixed: 3, share: 2. / 6},
-		"e2e-StatefulSets":    {minutes: 21, fixed: 3, share: 7. / 21},
+		"e2e-StatefulSets":    {minutes: 22, fixed: 3, share: 7. / 22},
 		"faults-syscalls":     {minutes: 12, fixed: 1, share: 1. / turns},
 		"faults-requests":     {minutes: 22, fixed: 1, share: 1. / turns},
 		"faults":              {minutes: 13, fixed: 1, share: 1. / turns},
@@ -51,11 +50,13 @@ func times() map[string]cost {
 		"noderestore":         {minutes: 17, fixed: 2, share: 1. / turns},
 
 		// These parts run in one turn. All turns take about the same time.
-		"e2e-layouts":    {minutes: 32, turn: 1},
-		"e2e-Topologies": {minutes: 13, turn: 1},
+		"e2e-layouts":        {minutes: 32, turn: 1},
+		"e2e-InhabitedUnits": {minutes: 5, turn: 1},
+		"e2e-Topologies":     {minutes: 13, turn: 1},
 
 		"release":              {minutes: 26, turn: 2},
 		"e2e-ClusterInUnits":   {minutes: 13, turn: 2},
+		"e2e-DamagedInUnits":   {minutes: 5, turn: 2},
 		"e2e-AdviceOnMachines": {minutes: 6, turn: 2},
 
 		"e2e-places":            {minutes: 11, turn: 3, regrouped: true},
@@ -71,6 +72,7 @@ func times() map[string]cost {
 		"e2e-BarrierInCluster":  {minutes: 8, turn: 4},
 		"e2e-AdviceAfterReboot": {minutes: 6, turn: 4},
 		"e2e-Rebuild":           {minutes: 5, turn: 4},
+		"e2e-DamagedDatabase":   {minutes: 5, turn: 4},
 		"e2e-Mixture":           {minutes: 3, turn: 4},
 
 		"e2e-Cluster-killed-workstation": {minutes: 12, turn: 5},

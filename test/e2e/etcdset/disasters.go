@@ -126,18 +126,38 @@ func (s *Set) Crash(t etcdtest.T, ordinals []int, change func(volume string)) {
 	node.Shell(t, `kill -KILL "$@"`, processes...)
 }
 
-// damageLog writes a record that cannot be decoded after the last record of the write-ahead log on a volume.
-func damageLog(volume string) error {
-	var newest string
-	err := filepath.WalkDir(volume, func(path string, entry fs.DirEntry, err error) error {
+// lastFile returns the last file on a volume whose path has a suffix. It ignores the old data of restores.
+func lastFile(volume, suffix string) (last string, err error) {
+	err = filepath.WalkDir(volume, func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.Name() == OldData {
 			return fs.SkipDir
 		}
-		if filepath.Ext(path) == ".wal" {
-			newest = path
+		if strings.HasSuffix(path, suffix) {
+			last = path
 		}
 		return err
 	})
+	return last, err
+}
+
+// LoseMetaPages zeroes the first two pages of the database on a volume.
+func LoseMetaPages(volume string) error {
+	path, err := lastFile(volume, "/snap/db")
+	if err != nil {
+		return err
+	}
+	db, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	_, err = db.Write(make([]byte, 2*os.Getpagesize()))
+	return err
+}
+
+// damageLog writes a record that cannot be decoded after the last record of the write-ahead log on a volume.
+func damageLog(volume string) error {
+	newest, err := lastFile(volume, ".wal")
 	if err != nil {
 		return err
 	}

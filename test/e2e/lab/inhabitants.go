@@ -31,6 +31,12 @@ func (l *Lab) Manage(t etcdtest.T) {
 	l.lab(t, limit, "manage")
 }
 
+// Age compacts the history of etcd, and removes the first segment of each log.
+func (l *Lab) Age(t etcdtest.T) {
+	t.Helper()
+	l.lab(t, limit, "age")
+}
+
 // UpgradeRecords runs helm upgrade for the application of an inhabited cluster, and waits until its new pods are ready.
 func (l *Lab) UpgradeRecords(t etcdtest.T, notice string) {
 	t.Helper()

@@ -35,7 +35,7 @@ cluster_up() {
 	echo "$ip_family" >"$lab/family"
 	trap failed EXIT
 	make_disk
-	((!inhabited)) || { make_inhabitants; build_own ./age; run_registry; }
+	((!inhabited)) || { make_inhabitants; run_registry; }
 	local node
 	for node in $(seq -f 'cp%g' "$size") $(seq -f 'etcd%g' "$etcd_hosts") $(seq -f 'w%g' "$workers"); do boot_new "$node"; done
 	balance

@@ -258,6 +258,7 @@ func toOne() map[string]func(*topology.Input, int) {
 		"bad page": report(func(r *topology.Report) {
 			Stopped(r, 4, 900)
 			r.Data.DatabaseError = "page 26: has the page number 0 in its header"
+			r.Data.Remains = &topology.Remains{FirstIndex: 500, Voters: len(r.Data.Members)}
 		}),
 		"moved away": report(func(r *topology.Report) {
 			r.Data.Others = []topology.Found{{Path: "/var/lib/etcd.old", Revision: 48211, Written: Noon.Add(-time.Minute)}}

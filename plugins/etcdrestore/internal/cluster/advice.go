@@ -167,8 +167,11 @@ func salvageFlags(plane *topology.ControlPlane) (flags string) {
 	if !s.Majority {
 		flags += " --tail include"
 	}
-	if s.Damaged {
+	if s.Damaged && !s.Repair {
 		flags += " --allow-partial"
+	}
+	if s.Base != "" {
+		flags += repeated("base", s.Base)
 	}
 	return flags
 }

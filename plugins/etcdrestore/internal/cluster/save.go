@@ -15,6 +15,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/fleet"
 	"github.com/etcd-restore/etcd-restore/internal/fleet/save"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
@@ -42,6 +43,9 @@ entries that are not in the databases yet. Of several stopped members, the one
 whose log reaches furthest is used. If a majority of the voters was compared,
 the snapshot contains every acknowledged write. Otherwise the end of the log may
 not be committed, and you have to choose with --tail whether to keep it.
+
+A damaged database is repaired from its remaining pages, the log, and an older
+snapshot if you give one with --base. A loss needs --allow-data-loss.
 
 The file is checked with its SHA-256, and appears only when it is complete. It
 contains the secrets of the cluster. Only you can read it, and no copy stays on
@@ -79,11 +83,13 @@ the node.
 // SaveOptions contains the flags of save.
 type SaveOptions struct {
 	cli.ClusterOptions
-	File         string
-	From         string
-	Tail         string
-	AllowPartial bool
-	Timeout      time.Duration
+	File          string
+	From          string
+	Tail          string
+	Base          string
+	AllowPartial  bool
+	AllowDataLoss bool
+	Timeout       time.Duration
 }
 
 // AddFlags adds the flags to fs.
@@ -93,7 +99,9 @@ func (o *SaveOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.From, "node", "", "save the data of this `NODE` instead of the best one")
 	command.OldName(fs, "from", "node")
 	fs.StringVar(&o.Tail, "tail", "", "without a quorum: `MODE` for the end of the log, include (keep all entries) or committed (keep only entries that are known to be committed)")
+	fs.StringVar(&o.Base, "base", "", "without a quorum: older `SNAPSHOT` that replaces or completes a damaged database")
 	fs.BoolVar(&o.AllowPartial, "allow-partial", false, "without a quorum: accept a damaged log, up to the damaged entry")
+	fs.BoolVar(&o.AllowDataLoss, "allow-data-loss", false, "without a quorum: accept a database that cannot be repaired completely")
 	fs.DurationVar(&o.Timeout, "node-timeout", fleet.Timeout, "how long to wait for a node to report its state")
 	command.OldName(fs, "timeout", "node-timeout")
 }
@@ -116,6 +124,11 @@ func (o *SaveOptions) Run(ctx context.Context) error {
 			return err
 		}
 	}
+	if o.Base != "" {
+		if _, err := save.ReadStatus(ctx, o.Base); err != nil {
+			return fmt.Errorf("--base: %w", err)
+		}
+	}
 	o.SurveyTimeout = o.Timeout
 	nodes, err := o.Connect(ctx)
 	if err != nil {
@@ -126,7 +139,11 @@ func (o *SaveOptions) Run(ctx context.Context) error {
 }
 
 func (o *SaveOptions) save(ctx context.Context, f *fleet.Fleet) error {
-	plane, err := f.Survey(ctx, fleet.SurveyRequest{Timeout: o.Timeout})
+	survey := fleet.SurveyRequest{Timeout: o.Timeout}
+	if o.Base != "" {
+		survey.Snapshots = []string{o.Base}
+	}
+	plane, err := f.Survey(ctx, survey)
 	if err != nil {
 		return err
 	}
@@ -141,21 +158,34 @@ func (o *SaveOptions) save(ctx context.Context, f *fleet.Fleet) error {
 		}
 	}
 	saved, err := plan.Run(ctx, f, o.File)
-	if err != nil {
+	if reason.Has(err, reason.DataLoss) {
+		return output.WithHint(err, "a snapshot as --base may fill the holes; or accept the loss: %s", o.Command(o.words()+" --allow-data-loss"))
+	} else if err != nil {
 		return err
 	}
 	report := clusterSavedReport{
 		TypeMeta: cli.Kind("ClusterSnapshot"), Path: o.File, Node: plan.Node.Name, Why: plan.Why,
 		Hash: fmt.Sprintf("%x", saved.Hash), FileSize: saved.File.Size, FileSHA256: saved.File.SHA256,
 		Saved: results.SavedReport{TypeMeta: cli.Kind("NodeSnapshot"), Saved: saved.Saved, Managed: fleet.Managed(plane)},
-		next:  o.afterSave(plane, o.File),
+		next:  append(o.startKubelets(plane), o.afterSave(plane, o.File)),
 	}
 	report.Saved.File = nil
 	return o.PrintDone(o.Streams, "saved "+o.File, report)
 }
 
 func (o *SaveOptions) request() save.Request {
-	return save.Request{From: o.From, Tail: o.Tail, AllowPartial: o.AllowPartial}
+	return save.Request{From: o.From, Tail: o.Tail, Base: o.Base, AllowPartial: o.AllowPartial, AllowDataLoss: o.AllowDataLoss}
+}
+
+// words returns the command with the flags that choose the data.
+func (o *SaveOptions) words() string {
+	words := "save " + output.Quote(o.File)
+	for _, flag := range [][2]string{{"node", o.From}, {"tail", o.Tail}, {"base", o.Base}} {
+		if flag[1] != "" {
+			words += repeated(flag[0], flag[1])
+		}
+	}
+	return words + flagIf(o.AllowPartial, "allow-partial")
 }
 
 // afterSave returns the next command after the snapshot was saved.
@@ -184,6 +214,17 @@ func (o *SaveOptions) afterSave(plane *topology.ControlPlane, file string) strin
 	return o.Command("plan " + output.Quote(file) + exclusionFlags(plane))
 }
 
+// startKubelets returns the commands that start the kubelets which were stopped for a repair. A restore needs them.
+func (o *SaveOptions) startKubelets(plane *topology.ControlPlane) (commands []string) {
+	for i := range plane.Nodes {
+		n := &plane.Nodes[i]
+		if r := n.Report; r != nil && r.Data.Remains != nil && r.Etcd.Runner().ByKubelet() && !r.Kubelet.Running && !fleet.Managed(plane) {
+			commands = append(commands, advice{ClusterOptions: &o.ClusterOptions}.on(n, "systemctl start kubelet"))
+		}
+	}
+	return commands
+}
+
 // SaveQuietly saves a snapshot for another command, which reports the result.
 func SaveQuietly(ctx context.Context, nodes cli.ClusterOptions) (file string, err error) {
 	nodes.Streams.Out = io.Discard
@@ -203,7 +244,7 @@ type clusterSavedReport struct {
 	Hash       string              `json:"hash"`       // hexadecimal, in the format of etcdutl snapshot status
 	Saved      results.SavedReport `json:"snapshot"`   // report of the node
 
-	next string
+	next []string
 }
 
 func (r clusterSavedReport) Words() string {
@@ -227,7 +268,9 @@ func (r clusterSavedReport) Words() string {
 	}
 	s.ManagedWords(&p)
 	p.Line("next:")
-	p.Command(r.next)
+	for _, next := range r.next {
+		p.Command(next)
+	}
 	return p.String()
 }
 

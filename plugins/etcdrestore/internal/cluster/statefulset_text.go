@@ -46,6 +46,11 @@ func (o advice) inSet(set *statefulset.Set, plane *topology.ControlPlane, s topo
 	switch s.Do {
 	case topology.DoOn, topology.DoLogin, topology.DoFetch, topology.DoAsk:
 		return o.Aimed(set.Inspect(s.Node)), true
+	case topology.DoStop:
+		if stop := set.StopCommand(); stop != "" {
+			return o.Aimed(stop), true
+		}
+		return "# do not scale this StatefulSet to zero, which can delete data; save now:", true
 	case topology.DoWatch:
 		return o.Command("status"), true
 	case topology.DoPlan: // a restore includes all pods

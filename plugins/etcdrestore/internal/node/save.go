@@ -15,6 +15,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/fleet/save"
 	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/reason"
 	"github.com/etcd-restore/etcd-restore/internal/runner"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
@@ -54,6 +55,9 @@ it may lack writes that other members have acknowledged, and the end of the log
 may not be committed: choose with --tail whether to keep it. Or combine the data
 directories of all members with etcdctl-snapshot-x salvage.
 
+A damaged database is repaired from its remaining pages, the log, and an older
+snapshot if you give one with --base. A loss needs --allow-data-loss.
+
 The file appears only when it is complete and on disk. The data directory is not
 changed, and is not read while an etcd uses it.
 
@@ -84,13 +88,15 @@ changed, and is not read while an etcd uses it.
 // NodeSaveOptions contains the flags of node save.
 type NodeSaveOptions struct {
 	*NodeOptions
-	File         string
-	Force        bool
-	From         string
-	Tail         string
-	AllowPartial bool
-	Lend         string // instead of File: name with which a workstation downloads the snapshot
-	OldDataOf    string // run whose old data is saved instead of the current data
+	File          string
+	Force         bool
+	From          string
+	Tail          string
+	Base          string
+	AllowPartial  bool
+	AllowDataLoss bool
+	Lend          string // instead of File: name with which a workstation downloads the snapshot
+	OldDataOf     string // run whose old data is saved instead of the current data
 
 	managed bool // a distribution manages this node's etcd
 }
@@ -101,7 +107,9 @@ func (o *NodeSaveOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.From, "source", "", "`SOURCE` of the snapshot: live or data-dir (default: live if the member answers)")
 	command.OldName(fs, "from", "source")
 	fs.StringVar(&o.Tail, "tail", "", "with data-dir: `MODE` for the end of the log, include (keep all entries) or committed (keep only entries that are known to be committed)")
+	fs.StringVar(&o.Base, "base", "", "with data-dir: older `SNAPSHOT` that replaces or completes a damaged database")
 	fs.BoolVar(&o.AllowPartial, "allow-partial", false, "with data-dir: accept a damaged log, up to the damaged entry")
+	fs.BoolVar(&o.AllowDataLoss, "allow-data-loss", false, "with data-dir: accept a database that cannot be repaired completely")
 	fs.StringVar(&o.Lend, "lend", "", "save the snapshot with this `NAME` in the directory for transfers")
 	fs.StringVar(&o.OldDataOf, "old-data-of", "", "save the old data that this `RUN` has replaced, instead of the current data")
 	_ = fs.MarkHidden("lend") // the flag exists, so there is no error
@@ -128,6 +136,8 @@ func (o *NodeSaveOptions) Validate() error {
 		return errors.New("--force is for a live member: a salvage replaces no file")
 	case o.From == nodeapi.FromLive && o.OldDataOf != "":
 		return errors.New("--old-data-of is for a salvage, not for --source live")
+	case o.From == nodeapi.FromLive && (o.AllowDataLoss || o.Base != ""):
+		return errors.New("--base and --allow-data-loss are for a salvage, not for --source live")
 	case o.From == nodeapi.FromLive && (o.Tail != "" || o.AllowPartial):
 		return errors.New("--tail and --allow-partial are for a salvage, not for --source live")
 	}
@@ -279,18 +289,11 @@ func (o *NodeSaveOptions) salvageFrom(ctx context.Context, src salvage.Source, p
 	defer reporter.Finish()
 	report, err := salvage.Run(ctx, salvage.Config{
 		Sources: []salvage.Source{src}, Output: o.File, Tail: salvage.Tail(o.Tail), AllowPartial: o.AllowPartial, Progress: reporter,
+		Base: o.Base, AllowDataLoss: o.AllowDataLoss,
 	})
 	reporter.Finish()
-	if errors.Is(err, salvage.ErrNoMajority) {
-		others := "the data directories of the other members"
-		if o.OldDataOf != "" {
-			others = "the old data directories that this run has left on the other members"
-		}
-		return output.WithHint(err, "collect %s and salvage all of them: etcdctl-snapshot-x salvage DIR... -o FILE; "+
-			"without them, --tail include keeps everything in this one's log", others)
-	}
 	if err != nil {
-		return err
+		return o.explainSalvage(report, err)
 	}
 	status, err := save.ReadStatus(ctx, o.File)
 	if err != nil {
@@ -300,7 +303,10 @@ func (o *NodeSaveOptions) salvageFrom(ctx context.Context, src salvage.Source, p
 	if err != nil {
 		return err
 	}
-	member := report.Directories[0]
+	var member salvage.Directory
+	if len(report.Directories) > 0 { // a database without its log has none
+		member = report.Directories[0]
+	}
 	return o.PrintDone(o.Streams, "salvaged into "+o.File, results.SavedReport{TypeMeta: cli.Kind("NodeSnapshot"), Program: o.Program, Managed: o.managed, Saved: nodeapi.Saved{
 		File: file, Path: report.Path, From: nodeapi.FromDataDir,
 		Revision: report.Revision, TotalKey: status.TotalKey, Size: report.Size, SHA256: report.SHA256, Kubernetes: status.Kubernetes,
@@ -308,6 +314,29 @@ func (o *NodeSaveOptions) salvageFrom(ctx context.Context, src salvage.Source, p
 		MemberID: member.MemberID, MemberName: member.Name, ClusterID: report.ClusterID,
 		Salvage: nodeapi.NewSalvage(path, report),
 	}})
+}
+
+// explainSalvage replaces the hints that name etcdctl-snapshot-x, and prints the loss that needs consent. report may be nil.
+func (o *NodeSaveOptions) explainSalvage(report *salvage.Report, err error) error {
+	switch {
+	case errors.Is(err, salvage.ErrNoMajority):
+		others := "the data directories of the other members"
+		if o.OldDataOf != "" {
+			others = "the old data directories that this run has left on the other members"
+		}
+		return output.WithHint(err, "collect %s and salvage all of them: etcdctl-snapshot-x salvage DIR... -o FILE; "+
+			"without them, --tail include keeps everything in this one's log", others)
+	case o.OldDataOf != "":
+		return err
+	case report != nil && slices.Contains(report.Needs, salvage.NeedBase):
+		return output.WithHint(err, "add --base SNAPSHOT; without one, --allow-data-loss keeps only the keys in the log")
+	case reason.Has(err, reason.DataLoss):
+		if report != nil {
+			o.printWarnings(report.Loss.Details())
+		}
+		return output.WithHint(err, "add --base SNAPSHOT to fill the holes, or --allow-data-loss to accept the loss")
+	}
+	return err
 }
 
 // sayWhy prints a warning if the snapshot does not come from a running member.

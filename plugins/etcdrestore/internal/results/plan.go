@@ -32,6 +32,18 @@ func FactName(name string) string {
 
 // LostWords describes the writes that the restore will lose.
 func LostWords(d *noderestore.Decision) string {
+	if !d.Snapshot.Partial {
+		return lostWrites(d)
+	}
+	const unrecovered = "what the PARTIAL salvage could not recover (see the notes)"
+	if n, known := d.Lost(); known && n == 0 && len(d.Proof.Missing) == 0 {
+		return unrecovered
+	}
+	return unrecovered + "; besides, " + lostWrites(d)
+}
+
+// lostWrites describes the writes after the snapshot.
+func lostWrites(d *noderestore.Decision) string {
 	switch n, known := d.Lost(); {
 	case !known:
 		return "all writes after the snapshot; the number is unknown, because a restore has raised the revision since"

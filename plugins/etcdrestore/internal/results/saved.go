@@ -68,6 +68,13 @@ func PrintSalvage(p *page.Page, s *nodeapi.Salvage) {
 	switch {
 	case s.Complete:
 		p.Fact("complete", "yes: it has every acknowledged write, if the directory has not changed since the member stopped")
+	case s.Loss != nil:
+		p.Fact("complete", "NO: keys may be missing, outdated or back from deletion")
+		for _, line := range s.Loss.Details() {
+			p.Fact("lost", "%s", line)
+		}
+	case s.Voters == 1 && s.Lost != "":
+		p.Fact("complete", "NOT PROVEN: the end of the log is damaged")
 	case s.V2Keys && s.Given > s.Voters/2:
 		p.Fact("complete", "NO: it has no keys of etcd's v2 API")
 	default:
@@ -77,6 +84,7 @@ func PrintSalvage(p *page.Page, s *nodeapi.Salvage) {
 	if s.Unproven > 0 {
 		text += fmt.Sprintf("; %d not known to be committed: %s", s.Unproven, map[string]string{"include": "included", "committed": "left out"}[s.Tail])
 	}
+	p.Fact("repaired", "%s", s.Damage)
 	p.Fact("log", "%s", text)
 	p.Fact("lost", "%s", s.Lost)
 	for _, n := range s.Notes {

@@ -1,0 +1,104 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logcheck"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+)
+
+// Remains is what a repair can use of a stopped member whose database is damaged, outdated or missing.
+type Remains struct {
+	NoKeys bool // no page of the database has a key
+
+	Log        *datadir.Info // nil: it cannot be read completely
+	SinceEmpty bool          // the log has all entries since the cluster was created
+	Voters     int           // at the end of the log; 0: not known
+	Forgotten  bool          // the member may have lost earlier data, see [datadir.Forgotten]
+}
+
+// remains returns the value of Data.Remains.
+func (l *inspector) remains(ctx context.Context) *Remains {
+	d := &l.facts.Data
+	err := errors.Join(d.SourceErr, d.CheckErr)
+	if !l.cfg.CheckData || d.Err != nil || d.Running || err == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	db := datadir.DBPath(d.Dir.Local)
+	damaged := isDamage(err) || d.SourceErr != nil && isDamage(checkStructure(ctx, db))
+	if !damaged && d.SourceErr == nil {
+		return nil
+	}
+	r := &Remains{}
+	r.readLog(ctx, d)
+	outdated := errors.Is(err, datadir.ErrIncomplete) || errors.Is(err, datadir.ErrNotDataDir)
+	if !damaged && (r.Log == nil || !outdated) {
+		return nil
+	}
+	found, err := repair.HasKeys(ctx, db)
+	r.NoKeys = !found && err == nil
+	return r
+}
+
+func isDamage(err error) bool {
+	return errors.Is(err, snapshot.ErrCorrupt) || errors.Is(err, snapshot.ErrNotSnapshot)
+}
+
+// checkStructure checks a database without its log.
+func checkStructure(ctx context.Context, path string) error {
+	f, err := snapshot.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return f.CheckStructure(ctx, nil)
+}
+
+// readLog sets the fields about the log, if it can be read.
+func (r *Remains) readLog(ctx context.Context, d *Data) {
+	dir, err := datadir.Open(d.Dir.Local, datadir.Options{WALDir: d.walDir(), LogOnly: true})
+	if err != nil {
+		return
+	}
+	defer dir.Close()
+	log, err := datadir.ReadInfo(ctx, dir.WALDir)
+	if err != nil || log.LastIndex == 0 {
+		return
+	}
+	r.Log, r.SinceEmpty = log, logcheck.SinceEmpty(log)
+	if list, err := dir.Configurations(log, d.Source.Members, d.Source.ConsistentIndex, log.LastIndex, log.LastIndex); err == nil {
+		r.Voters = len(list[0].Voters)
+	}
+	forgotten, err := datadir.Forgotten(d.Dir.Local, d.walDir())
+	r.Forgotten = forgotten || err != nil
+}
+
+// findOlderData searches for other data of etcd, if the member's own data is lost or damaged.
+func (l *inspector) findOlderData(ctx context.Context) {
+	f := l.facts
+	unusable := errors.Is(f.Data.SourceErr, datadir.ErrNotDataDir) || f.Data.Remains != nil
+	if f.Live.Emptied || unusable && len(f.Data.Found) == 0 {
+		f.Data.Found = l.findDataDirs(ctx) // the old data may have been moved to another directory
+	}
+	if f.Live.Err == nil && !f.Live.Emptied {
+		return
+	}
+	for _, backup := range f.Backups.Paths {
+		copies, _ := os.ReadDir(backup) // a directory that cannot be read is skipped
+		for _, entry := range copies {
+			local := filepath.Join(backup, entry.Name())
+			if info, err := os.Stat(datadir.DBPath(local)); err == nil {
+				path := filepath.Join("/", strings.TrimPrefix(local, l.node.Path("/")))
+				f.Backups.Found = append(f.Backups.Found, l.found(ctx, path, "", info))
+			}
+		}
+	}
+}

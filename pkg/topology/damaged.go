@@ -1,0 +1,177 @@
+package topology
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/etcd-restore/etcd-restore/internal/runner"
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
+	"github.com/etcd-restore/etcd-restore/pkg/node"
+)
+
+// Remains describes what is left of a stopped member whose database is damaged, outdated or missing.
+type Remains struct {
+	NoKeys     bool   `json:"noKeys"`     // no page of the database has a key
+	FirstIndex uint64 `json:"firstIndex"` // of the log; 0: the log cannot be read completely
+	SinceEmpty bool   `json:"sinceEmpty"` // the log has all entries since the cluster was created
+	Voters     int    `json:"voters"`     // according to the log; 0: not known
+}
+
+// addRemains adds the facts about a member without a usable database. left may be nil.
+func (d *Data) addRemains(left *node.Remains) {
+	if left == nil {
+		return
+	}
+	d.Remains = &Remains{NoKeys: left.NoKeys, SinceEmpty: left.SinceEmpty, Voters: left.Voters}
+	if log := left.Log; log != nil {
+		d.Log, d.Remains.FirstIndex = &Log{log.LastTerm, log.LastIndex, log.Commit}, log.FirstIndex
+		d.MemberID, d.ClusterID = jsonfield.ID(log.MemberID), jsonfield.ID(log.ClusterID)
+		d.Missing, d.Forgotten = false, left.Forgotten
+	}
+}
+
+// repairable reports whether a salvage needs no other database.
+func (d *Data) repairable() bool {
+	if d.Remains == nil {
+		return d.ConsistentIndex > 0
+	}
+	return !d.Remains.NoKeys || d.Remains.SinceEmpty
+}
+
+// onlyDatabaseDamaged reports whether the member has a complete log, and no usable database.
+func (r *Report) onlyDatabaseDamaged() bool { return r.Data.Remains != nil && r.sound() }
+
+// reaches reports whether the member's log can be replayed on a database that has applied an entry.
+func (r *Report) reaches(index uint64) bool {
+	return r.onlyDatabaseDamaged() && index > 0 && r.Data.Remains.FirstIndex <= index+1 && index <= r.Data.Log.LastIndex
+}
+
+// baseNode returns an intact member on whose database the log of a damaged one can be replayed, or "".
+func (c *ControlPlane) baseNode(damaged *Report) string {
+	for _, n := range c.votersIn(Stopped) {
+		if damaged.reaches(n.Report.Data.ConsistentIndex) && !n.Report.Data.Forgotten {
+			return n.Name
+		}
+	}
+	return ""
+}
+
+// baseSnapshot returns the given snapshot that helps a damaged member most, or "". If the log does not reach it, it can
+// still fill holes.
+func (c *ControlPlane) baseSnapshot(damaged *Report) (path string, reached bool) {
+	var best Snapshot
+	for _, l := range c.Verdict.Snapshots {
+		ours := l.Err == nil && l.Partial == "" && slices.Contains(l.Members, damaged.Data.MemberID)
+		reaches := damaged.reaches(l.Index)
+		if better := reaches && !reached || reaches == reached && l.Revision > best.Revision; ours && better {
+			best, reached = l.Snapshot, reaches
+		}
+	}
+	return best.Path, reached
+}
+
+// salvageable reports whether a damaged member is a source for a salvage.
+func (c *ControlPlane) salvageable(r *Report) bool {
+	_, reached := c.baseSnapshot(r)
+	return r.Data.repairable() || reached || c.baseNode(r) != ""
+}
+
+// stopRestarts returns the step that keeps a crashing etcd from starting, if it needs one. Each start can overwrite
+// pages that a repair needs.
+func (r *Report) stopRestarts(node string) []Step {
+	switch by := r.Etcd.Runner(); {
+	case by.ByController():
+		return []Step{{Do: DoStop}}
+	case by.ByKubelet() && r.kubelet().IsAbsent():
+		return nil
+	default:
+		return []Step{{DoOn, node, cmp.Or(by.Command(runner.Stop), stopKubelet)}}
+	}
+}
+
+const (
+	stopKubelet  = "systemctl stop kubelet"
+	restartsHarm = "stop etcd's restarts first, because they overwrite what a repair needs"
+)
+
+// behindDamaged reports whether the best member runs, and a log next to a damaged database may have later writes. save
+// only compares the logs of stopped members.
+func (c *ControlPlane) behindDamaged() bool {
+	s := c.Verdict.Salvage
+	return s.Running && len(c.unreached()) == 0 && slices.ContainsFunc(c.votersIn(Damaged), func(n *Node) bool {
+		return n.Report.onlyDatabaseDamaged() && n.Report.Data.Log.LastIndex > c.Node(s.From).Report.Data.ConsistentIndex
+	})
+}
+
+// protect puts the steps first that stop the restarts on all damaged databases, if the salvage uses one.
+func (c *ControlPlane) protect() (clauses []string) {
+	v := &c.Verdict
+	if v.Salvage == nil || !v.Salvage.Damaged && !c.behindDamaged() {
+		return nil
+	}
+	var steps []Step
+	for _, n := range c.votersIn(Damaged) {
+		if n.Report.Data.Remains != nil {
+			steps = append(steps, n.Report.stopRestarts(n.Name)...)
+		}
+	}
+	if len(steps) == 0 {
+		return nil
+	}
+	v.Steps = append(slices.Compact(steps), v.Steps...)
+	return []string{restartsHarm}
+}
+
+// repairClause describes the salvage of a member whose database is damaged.
+func (c *ControlPlane) repairClause() string {
+	s := c.Verdict.Salvage
+	r, text := c.Node(s.From).Report, "the database of "+s.From+" is damaged, "
+	switch {
+	case !s.Repair:
+		text += "and so is its log: "
+	case s.Majority:
+		text += "but its log has the latest writes: "
+	default:
+		text += "and its log may lack writes that only other members had: "
+	}
+	switch _, reached := c.baseSnapshot(r); {
+	case s.BaseNode != "":
+		return text + "save replays it on the database of " + s.BaseNode
+	case r.Data.Remains.SinceEmpty:
+		return text + "save replays it from the creation of the cluster"
+	case reached:
+		return text + "save replays it on " + s.Base
+	}
+	text += "save repairs the database, and stops if data would be lost"
+	for _, other := range c.otherSources() {
+		text += "; in that case, " + other.text
+	}
+	return text
+}
+
+// damaged returns the advice for a node whose database is damaged. restore is the steps that restore a snapshot.
+func (j nodeJudge) damaged(restore []Step) (Advice, bool) {
+	d := j.Data
+	text := "etcd is down, and its database is damaged: " + d.DatabaseError + "."
+	if len(d.Members) > 1 || d.Remains.Voters > 1 {
+		text += " If the other members serve, let this one rejoin instead of a restore."
+	}
+	for _, found := range j.BackupData {
+		text += fmt.Sprintf(" kubeadm has left a copy in %s, at revision %d.", found.Path, found.Revision)
+	}
+	flags := ""
+	switch {
+	case !d.repairable() && d.Log == nil:
+		return advise(StateDown, text, restore...)
+	case !d.repairable():
+		flags = " --base SNAPSHOT"
+	case d.Log == nil:
+		flags = " --tail include --allow-partial"
+	}
+	steps := append(j.stopRestarts(""), salvageHere(flags))
+	if j.Etcd.Runner().ByKubelet() {
+		steps = append(steps, commands(j.startKubelet()...)...)
+	}
+	return advise(StateDown, text+" To keep its data, "+restartsHarm+".", steps...)
+}
