@@ -16,6 +16,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logcheck"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/barrier"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
@@ -107,6 +108,9 @@ func (l *inspector) checkData(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	err := logcheck.CheckDir(ctx, d.Dir.Local, d.walDir())
+	if err == nil {
+		err = repair.CheckBeginning(datadir.DBPath(d.Dir.Local))
+	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("the check takes more than %s", checkTimeout)
 	}

@@ -1,6 +1,7 @@
 package salvage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logcheck"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
 	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
@@ -61,7 +63,7 @@ func (m *member) checkDB(ctx context.Context) error {
 	err := m.own.checkStructure(ctx)
 	if err == nil {
 		m.reachedRevision = m.own.revision
-		err = m.own.checkLog(ctx, m)
+		err = cmp.Or(m.own.checkLog(ctx, m), repair.CheckBeginning(m.own.db))
 	}
 	if errors.Is(err, snapshot.ErrCorrupt) {
 		return m.rejectDB(ctx, err)

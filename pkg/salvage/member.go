@@ -56,6 +56,8 @@ func examine(ctx context.Context, cfg Config, src Source) (*member, error) {
 	}
 	if err = m.checkOwn(); err == nil {
 		err = m.checkDB(ctx)
+	} else if len(cfg.Sources) == 1 {
+		err = hint.New(fmt.Errorf("%w%.0w", err, errOnlyDatabase), "if etcd has replaced a lost log, use only the database: %s", command(cfg, []Need{NeedDataLoss}))
 	}
 	if err != nil {
 		m.close()

@@ -169,6 +169,9 @@ func TestRepair(t *testing.T) {
 	}
 	t.Run("older snapshot", r.testOlderSnapshot)
 	t.Run("damaged snapshot", r.testDamagedSnapshot)
+	t.Run("any page at the top", r.testAnyTop)
+	t.Run("wrong old value", r.testWrongOldValue)
+	t.Run("end of the log lost", r.testLostEnd)
 	t.Run("only the log", r.testOnlyLog)
 	t.Run("no log", r.testNoLog)
 	t.Run("lost users", r.testLostUsers)
@@ -207,6 +210,75 @@ func (r *recording) testDamagedSnapshot(t *testing.T) {
 	zeros := Config{Sources: sources(tempFile(t, make([]byte, 1<<16))), AllowDataLoss: true}
 	if _, err := fails(t, zeros, snapshot.ErrNotSnapshot); !hinted(err) {
 		t.Errorf("only zeros: %v", err)
+	}
+}
+
+// withoutFirst returns a leaf without its first record.
+func withoutFirst(leaf []byte) []byte {
+	le, leaf := binary.LittleEndian, leaf[:cap(leaf)] // with its overflow pages
+	at, size := 16+le.Uint32(leaf[20:]), le.Uint32(leaf[24:])+le.Uint32(leaf[28:])
+	shorter := slices.Concat(leaf[:16], leaf[32:at], leaf[at+size:])
+	shorter[10]--
+	for _, e := range elements(shorter) {
+		le.PutUint32(e[4:], le.Uint32(e[4:])-size)
+	}
+	return shorter
+}
+
+// testAnyTop puts other pages at the top of the keys, where no parent limits them. Free branches lead to leaves from
+// before the compaction, with keys whose deletion the log no longer has.
+func (r *recording) testAnyTop(t *testing.T) {
+	_, want := readResult(t, tempFile(t, r.snapshot))
+	n := 1
+	for number(layout(r.states[n]).top(schema.KeyBucket)) == number(layout(r.states[n-1]).top(schema.KeyBucket)) {
+		n++ // the commit has not written the top page
+	}
+	state := layout(r.states[n])
+	tops := [][]byte{withoutFirst(state.leaf(0))}
+	for page := range slices.Chunk(state, os.Getpagesize()) {
+		if page[8] == 1 {
+			tops = append(tops, page)
+		}
+	}
+	for _, top := range tops {
+		cfg, db := r.damaged(t, func(layout) {}), slices.Clone(state)
+		copy(db.top(schema.KeyBucket)[8:], top[8:])
+		overwrite(t, datadir.DBPath(cfg.Sources[0].Dir), db)
+		cfg.AllowDataLoss = true
+		report, path := salvaged(t, cfg)
+		if values, got := readResult(t, path); report.Complete && got != want {
+			t.Errorf("page %d: complete, and wrong: %q", number(top), r.differing(values))
+		}
+	}
+}
+
+// testWrongOldValue changes a value that is older than the log. Only another copy shows that.
+func (r *recording) testWrongOldValue(t *testing.T) {
+	cfg := r.damaged(t, func(l layout) {
+		clear(l.leaf(-1))
+		for _, rest := range bytes.SplitAfter(l, []byte(r.oldKey()))[1:] {
+			copy(rest[100:], "garbage")
+		}
+	})
+	cfg.Base = tempFile(t, r.backup)
+	if _, wrong := r.partial(t, cfg); len(wrong) > 0 {
+		t.Errorf("wrong: %q", wrong)
+	}
+}
+
+// testLostEnd checks that roots count although the log ends before them.
+func (r *recording) testLostEnd(t *testing.T) {
+	cfg := r.damaged(t, func(l layout) { clear(l.root()) })
+	segments, err := filepath.Glob(filepath.Join(datadir.WALDir(cfg.Sources[0].Dir), "*.wal"))
+	kit.Must(t, err)
+	path, log := segment(t, cfg.Sources[0].Dir, len(segments)-1)
+	copy(log[end(log)/2:], "garbage")
+	overwrite(t, path, log)
+	cfg.Tail, cfg.AllowPartial, cfg.AllowDataLoss = TailInclude, true, true
+	report, result := salvaged(t, cfg)
+	values, _ := readResult(t, result)
+	if wrong := r.differing(values); report.Complete || report.Loss != nil && report.Loss.AuthLost || len(wrong) > 20 {
+		t.Errorf("wrong: %q, %+v", wrong, report.Loss)
 	}
 }
 

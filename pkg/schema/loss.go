@@ -88,6 +88,9 @@ func (l *Loss) Details() (lines []string) {
 			lines = append(lines, text)
 		}
 	}
+	if l.AuthLost {
+		lines = append(lines, "AUTHENTICATION IS OFF: if it was on, add the users again, and run etcdctl auth enable")
+	}
 	var ranges []string
 	for _, in := range l.Revisions {
 		if in.From == in.To {
@@ -102,9 +105,6 @@ func (l *Loss) Details() (lines []string) {
 	add("keys that may be back from deletion", l.Revived.Count, l.Revived.Names)
 	if l.StaleBefore > 0 {
 		lines = append(lines, fmt.Sprintf("any key that is older than revision %d may be outdated or deleted", l.StaleBefore))
-	}
-	if l.AuthLost {
-		lines = append(lines, "AUTHENTICATION IS OFF: if it was on, add the users again, and run etcdctl auth enable")
 	}
 	return append(lines, l.Doubts...)
 }

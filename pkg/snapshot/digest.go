@@ -176,7 +176,7 @@ func zero(b []byte) bool { return len(bytes.Trim(b, "\x00")) == 0 }
 // Hints for a damaged snapshot, and for a wrong hash.
 const (
 	another       = "copy it again from its source, or use another; without any: etcdctl-snapshot-x salvage --help"
-	otherSnapshot = "copy it again, or use another; if only the hash is wrong, restore with: --skip-hash-check"
+	otherSnapshot = "use another copy, or salvage it; if only the hash is wrong, restore with: --skip-hash-check"
 )
 
 // MismatchError returns the error for a database whose SHA-256 is sum, while its trailer contains claimed.

@@ -110,7 +110,7 @@ type SalvageOptions struct {
 // AddFlags adds the flags to fs.
 func (o *SalvageOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVarP(&o.Output, "output", "o", "", "`FILE` to write the snapshot to")
-	fs.StringVar(&o.Base, "base", "", "snapshot `FILE` to replay the log on, if no database is intact")
+	fs.StringVar(&o.Base, "base", "", "snapshot `FILE` to replay the log on, or to fill the holes of a damaged database")
 	fs.StringArrayVar(&o.WALDirs, "wal-dir", nil, "log `DIR`, one for each data directory, in the same order")
 	fs.StringVar(&o.Tail, "tail", "", "`ENTRIES` to keep: include (the whole log) or committed (only entries that are known to be committed)")
 	fs.BoolVar(&o.AllowPartial, "allow-partial", false, "use a damaged log up to the damage")

@@ -237,13 +237,13 @@ func repairWords(r *salvage.Report) string {
 		return ""
 	}
 	return folded("damage: "+output.Clean(r.Repair.Damage)) +
-		fmt.Sprintf("The database %s rebuilt from its remaining pages: %s\n", isOrWouldBe(r), output.Count(r.Repair.Keys, "key"))
+		fmt.Sprintf("The database %s rebuilt, with %s\n", isOrWouldBe(r), output.Count(r.Repair.Keys, "key"))
 }
 
 // lossWords returns the details of a partial result.
 func lossWords(l *schema.Loss) (text string) {
 	for _, line := range l.Details() {
-		text += folded("lost: " + output.Clean(line))
+		text += folded("- " + output.Clean(line))
 	}
 	return text
 }

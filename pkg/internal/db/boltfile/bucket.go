@@ -153,12 +153,7 @@ func (p page) childFor(key []byte) (element, error) {
 
 // Guard runs fn, which may read keys and values of the file. If the file was truncated in the meantime, Guard
 // returns an error instead of a crash.
-func (f *File) Guard(fn func() error) error {
-	if err := f.m.guard(fn); err != nil {
-		return fmt.Errorf("read database: %w", err)
-	}
-	return nil
-}
+func (f *File) Guard(fn func() error) error { return f.m.guard(fn) }
 
 // Walk visits every element of b in key order. It stops at the first damage.
 func (f *File) Walk(b Bucket, visit func(key, value []byte) error) error {

@@ -5,7 +5,8 @@
 //
 //  1. It scans all pages (scan.go), and finds the roots (root.go) and malformed objects (objects.go).
 //  2. It reads the log, and finds anchors: records whose entry is known (log.go).
-//  3. It follows the tree of a root. What fails is a hole, which other trees may fill (tree.go).
+//  3. It follows the tree of a root. A page that does not fit is a hole, which other trees may fill (tree.go) or
+//     contradict (copies.go).
 //  4. It keeps the records up to an anchor before the first hole, with the leases of that moment (plan.go, lease.go).
 //  5. The caller replays the log on them, and the result must have every later record in the file (result.go).
 //

@@ -32,7 +32,7 @@ func (r *Remains) guess(ctx context.Context, roots []*root, to uint64, final boo
 		return nil, err
 	}
 	if r.log.Log != nil && len(p.holes) > 0 {
-		if err := p.guessFromLog(ctx, err != nil || p.final); err != nil {
+		if err := p.guessFromLog(ctx, err != nil || p.final || p.keysAt > r.log.last); err != nil {
 			return nil, err
 		}
 	}

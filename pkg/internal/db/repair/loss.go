@@ -48,14 +48,16 @@ func (p *Plan) highestPossible() int64 {
 	for _, at := range p.roots {
 		seen, last = max(seen, at.compacted), max(last, at.index)
 	}
-	if a, found := p.log.anchorBefore(maxRevision, last); found {
+	a, found := p.log.anchorBefore(maxRevision, last)
+	endLost := p.log.Log != nil && (last > p.log.last || p.log.Info.Damage != nil)
+	if endLost || !found && len(p.roots) == 0 || p.log.Log == nil && !p.root.current {
+		p.doubt("the last revision is not known, and later ones may be lost, too: do not restore without --bump-revision")
+	}
+	if found {
 		return max(seen, a.revision+p.log.changesIn(a.index, last)+int64(last-p.log.last))
 	}
 	if p.log.Log == nil && !p.final {
 		return seen
-	}
-	if len(p.roots) == 0 || p.log.Log == nil && !p.root.current {
-		p.doubt("the last revision is not known: restore with --bump-revision=auto")
 	}
 	return max(seen, p.log.expected) + int64(last)
 }

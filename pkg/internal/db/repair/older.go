@@ -10,7 +10,7 @@ import (
 )
 
 // ErrForeign is returned for a snapshot that does not provably have the history of the damaged databases.
-var ErrForeign = errors.New("its records are not those of the damaged database")
+var ErrForeign = errors.New("it has another history than the damaged member, or is from before a restore")
 
 // AddOlder scans an intact, older snapshot, whose records may fill holes. Call it after ReadLog.
 func (r *Remains) AddOlder(ctx context.Context, name string, db *os.File) (err error) {

@@ -50,6 +50,7 @@ func (r *Remains) Try(ctx context.Context, to uint64, doubt string, replay func(
 	return r.guard(func() error {
 		r.findMalformed()
 		roots := r.roots()
+		r.compareCopies(roots)
 		if doubt == "" {
 			if err := r.tryProven(ctx, roots, to, replay); !errors.Is(err, ErrRefuted) {
 				return err
@@ -79,7 +80,7 @@ func (r *Remains) tryProven(ctx context.Context, roots []*root, to uint64, repla
 	for _, keep := range []func(*Plan) bool{(*Plan).keepUpToAnchor, (*Plan).keepWholeTree} {
 		for _, at := range roots {
 			p := r.newPlan(roots, at, to)
-			if replays == maxReplays || len(p.doubts) > 0 || !keep(p) {
+			if replays == maxReplays || len(p.doubts) > 0 || !keep(p) || p.contradicted() {
 				continue
 			}
 			if p.rewind(); len(p.doubts) > 0 {
@@ -114,6 +115,10 @@ func (r *Remains) newPlan(roots []*root, at *root, to uint64) *Plan {
 	next := slices.IndexFunc(r.log.rules, func(r rule) bool { return r.index > at.index && !r.alarm })
 	if next >= 0 && !slices.Contains([]uint64{0, at.authRevision()}, r.log.rules[next].authRevision) {
 		p.doubt("users and roles are not those that entry %d expects", r.log.rules[next].index)
+	}
+	for _, key := range r.disputed {
+		p.suspect[key] = true
+		p.doubt("the members have different values for the same revision")
 	}
 	if p.unlock(); p.authLost {
 		p.doubt("the user root is lost, if there was one")
@@ -208,6 +213,9 @@ func (p *Plan) compare(ctx context.Context) (err error) {
 				return nil
 			})
 		},
+	}
+	if !p.guessed {
+		db.Finished = p.root.finished
 	}
 	p.ComparedFrom, err = db.Compare(ctx, p.log.Dir, p.log.Info)
 	return err

@@ -120,9 +120,10 @@ func (at *root) authRevision() uint64 {
 func (r *Remains) roots() (all []*root) {
 	rank := map[*root]int{}
 	for _, f := range r.files {
+		endLost := r.log.Log != nil && (r.log.Info.Damage != nil || !slices.ContainsFunc(f.roots, r.log.continues))
 		for _, at := range f.roots {
 			switch {
-			case at.current && at.index > r.log.last && r.log.owns(at):
+			case (at.current || endLost) && at.index > r.log.last && r.log.owns(at):
 				rank[at] = 3 // there is no log, or it has lost its end
 			case r.log.continues(at):
 				rank[at] = 2

@@ -3,9 +3,7 @@ package repair
 import (
 	"cmp"
 	"context"
-	"errors"
 	"hash/maphash"
-	"io/fs"
 	"iter"
 	"math"
 	"os"
@@ -19,6 +17,8 @@ type Remains struct {
 	files []*file
 	older *file // an intact snapshot that the log does not reach; nil: none
 	log   summary
+
+	disputed []keyID // members have different values, and none has a majority
 
 	keys  map[string]keyID
 	names []string // by keyID
@@ -115,31 +115,6 @@ func (r *Remains) HasRecords() bool {
 		return true
 	}
 	return false
-}
-
-// HasKeys is like HasRecords for the database at path, which may be missing. It stops at the first key.
-func HasKeys(ctx context.Context, path string) (found bool, err error) {
-	db, err := os.Open(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	} else if err != nil {
-		return false, err
-	}
-	defer db.Close()
-	pages, err := boltfile.OpenPages(db)
-	if err != nil {
-		return false, err
-	}
-	defer pages.Close()
-	r, f := New(), &file{Pages: pages, nodes: make([]*node, pages.Count())}
-	err = f.Guard(func() error {
-		for id := uint64(0); id < f.Count() && !found && ctx.Err() == nil; id++ {
-			r.addPage(f, id)
-			found = f.nodes[id] != nil && f.nodes[id].records != nil
-		}
-		return ctx.Err()
-	})
-	return found, err
 }
 
 func (r *Remains) addPage(f *file, id uint64) {

@@ -15,6 +15,8 @@ type tree struct {
 	// its last leaf is the newest one.
 	holes    spans
 	cutShort bool // the last hole begins at a damaged page
+	// stale is set if a leaf is from before the compaction. Other ones may be, too, and have keys that were deleted.
+	stale bool
 }
 
 // span is a range of positions, without its end.
@@ -102,11 +104,12 @@ func (r *Remains) follow(at *root) tree {
 		if at.file.hasLeftSibling(at.top, r.supersededUpTo(at.finished)) {
 			all.from = at.top.first()
 		}
-		leaves = r.withoutStale(at.file.leaves(nil, at.top, all, maxDepth), at.finished)
+		leaves = at.file.leaves(nil, at.top, all, maxDepth)
 	}
-	t := tree{cutShort: !at.none}
+	fresh := r.withoutStale(leaves, at.finished)
+	t := tree{cutShort: !at.none, stale: len(fresh) < len(leaves)}
 	var known, garbled spans
-	for _, l := range leaves {
+	for _, l := range fresh {
 		known, t.cutShort = known.with(l.span), l.to != everything().to
 		for i := range l.records {
 			if rec := &l.records[i]; rec.garbled && (!rec.deletion || rec.main > at.compacted) {
@@ -179,31 +182,43 @@ func gaps(records []*record, compacted int64) (missing spans) {
 // hasLeftSibling reports whether top may be a part of a larger tree. The top page of a bucket has no bounds, so after a
 // lost write it can hold any earlier node. A node of the same height, or a higher one, then has the records before it.
 func (f *file) hasLeftSibling(top *node, removed func(record) bool) bool {
-	height, _ := f.descend(top)
+	height := f.height(top)
 	for _, n := range f.nodes {
 		if n == nil || !n.intact || !n.first().before(top.first()) {
 			continue
 		}
-		h, first := f.descend(n)
-		parent := h > height && slices.ContainsFunc(n.children, func(c child) bool { return c.first == top.first() })
-		sibling := h >= height && n.last().before(top.first())
-		if first != nil && (parent || sibling) && !slices.ContainsFunc(first.records, removed) {
+		// A stale top can overlap with its sibling, because a compaction moves children. An earlier top overlaps with more.
+		h := f.height(n)
+		if h < height || h == height && !n.middle().before(top.first()) {
+			continue
+		}
+		if slices.ContainsFunc(f.leaves(nil, n, everything(), maxDepth), func(l leaf) bool {
+			return l.first().before(top.first()) && !slices.ContainsFunc(l.records, removed)
+		}) {
 			return true
 		}
 	}
 	return false
 }
 
-// descend returns the height of a node, and the first leaf that can be reached from it, or nil.
-func (f *file) descend(n *node) (height int, first *node) {
+// middle returns the position of the middle child or record.
+func (n *node) middle() position {
+	if n.children != nil {
+		return n.children[len(n.children)/2].first
+	}
+	return n.records[len(n.records)/2].position
+}
+
+// height returns the number of levels below a node, as far as they can be reached.
+func (f *file) height(n *node) (height int) {
 	for ; n.children != nil; height++ {
 		i := slices.IndexFunc(n.children, func(c child) bool { return f.child(c) != nil })
 		if i < 0 || height == maxDepth {
-			return height + 1, nil
+			return height + 1
 		}
 		n = f.child(n.children[i])
 	}
-	return height, n
+	return height
 }
 
 // fill returns t with the records that another tree has in its holes, above a revision.
@@ -216,7 +231,7 @@ func (t tree) fill(other tree, above int64) tree {
 	for _, in := range gained {
 		lists = append(lists, within(other.records, in))
 	}
-	return tree{sorted(lists...), t.holes.without(gained), t.cutShort}
+	return tree{sorted(lists...), t.holes.without(gained), t.cutShort, t.stale}
 }
 
 // filled returns the tree of a root, with all that other trees prove about its holes. Trees have the same records above
@@ -225,7 +240,7 @@ func (r *Remains) filled(at *root, others []*root) tree {
 	t := r.follow(at)
 	for _, other := range others {
 		above := max(at.compacted, other.compacted)
-		if at.finished == above && other.finished == above {
+		if at.finished == above && other.finished == above && !r.follow(other).stale {
 			above = -1
 		}
 		t = t.fill(r.follow(other), above)

@@ -99,7 +99,7 @@ func (o *SaveOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.From, "node", "", "save the data of this `NODE` instead of the best one")
 	command.OldName(fs, "from", "node")
 	fs.StringVar(&o.Tail, "tail", "", "without a quorum: `MODE` for the end of the log, include (keep all entries) or committed (keep only entries that are known to be committed)")
-	fs.StringVar(&o.Base, "base", "", "without a quorum: older `SNAPSHOT` that replaces or completes a damaged database")
+	fs.StringVar(&o.Base, "base", "", "without a quorum: your newest `SNAPSHOT`, to replace or complete a damaged database")
 	fs.BoolVar(&o.AllowPartial, "allow-partial", false, "without a quorum: accept a damaged log, up to the damaged entry")
 	fs.BoolVar(&o.AllowDataLoss, "allow-data-loss", false, "without a quorum: accept a database that cannot be repaired completely")
 	fs.DurationVar(&o.Timeout, "node-timeout", fleet.Timeout, "how long to wait for a node to report its state")

@@ -107,7 +107,7 @@ func (o *NodeSaveOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.From, "source", "", "`SOURCE` of the snapshot: live or data-dir (default: live if the member answers)")
 	command.OldName(fs, "from", "source")
 	fs.StringVar(&o.Tail, "tail", "", "with data-dir: `MODE` for the end of the log, include (keep all entries) or committed (keep only entries that are known to be committed)")
-	fs.StringVar(&o.Base, "base", "", "with data-dir: older `SNAPSHOT` that replaces or completes a damaged database")
+	fs.StringVar(&o.Base, "base", "", "with data-dir: your newest `SNAPSHOT`, to replace or complete a damaged database")
 	fs.BoolVar(&o.AllowPartial, "allow-partial", false, "with data-dir: accept a damaged log, up to the damaged entry")
 	fs.BoolVar(&o.AllowDataLoss, "allow-data-loss", false, "with data-dir: accept a database that cannot be repaired completely")
 	fs.StringVar(&o.Lend, "lend", "", "save the snapshot with this `NAME` in the directory for transfers")

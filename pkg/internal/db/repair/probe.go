@@ -1,0 +1,66 @@
+package repair
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+)
+
+// probe calls read with the database at path, without scanning it.
+func probe(path string, read func(*Remains, *file) error) error {
+	db, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	pages, err := boltfile.OpenPages(db)
+	if err != nil {
+		return err
+	}
+	defer pages.Close()
+	return pages.Guard(func() error { return read(New(), &file{Pages: pages, nodes: make([]*node, pages.Count())}) })
+}
+
+// HasKeys reports whether any page of the database at path has a key. The file may be missing.
+func HasKeys(ctx context.Context, path string) (found bool, err error) {
+	err = probe(path, func(r *Remains, f *file) error {
+		for id := uint64(0); id < f.Count() && !found && ctx.Err() == nil; id++ {
+			r.addPage(f, id)
+			found = f.nodes[id] != nil && f.nodes[id].records != nil
+		}
+		return ctx.Err()
+	})
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return found, err
+}
+
+// CheckBeginning returns an error that wraps [snapshot.ErrCorrupt] if the last commit has lost the oldest records without
+// a compaction. The top page then holds a later part of the tree, which is valid by itself.
+func CheckBeginning(path string) error {
+	return probe(path, func(r *Remains, f *file) error {
+		for _, meta := range f.Metas {
+			r.addRoot(f, meta.Root)
+		}
+		if len(f.roots) != 2 || f.roots[0].compacted != f.roots[1].finished {
+			return nil
+		}
+		top := func(at *root) *node {
+			page, _ := boltfile.BucketIn(at.headers[schema.KeyBucket])
+			return r.parse(f.Node(page))
+		}
+		now, before := top(f.roots[0]), top(f.roots[1])
+		if now == nil || before == nil || !before.intact || !before.first().before(now.first()) {
+			return nil
+		}
+		return fmt.Errorf("%.0w%s begins at revision %d, but before its last commit at %d",
+			snapshot.ErrCorrupt, path, now.first().main, before.first().main)
+	})
+}
