@@ -65,6 +65,9 @@ func (m *member) checkDB(ctx context.Context) error {
 		m.reachedRevision = m.own.revision
 		err = cmp.Or(m.own.checkLog(ctx, m), repair.CheckBeginning(m.own.db))
 	}
+	if d := m.own; err == nil && m.pieces[0].Damage == nil {
+		err = repair.CheckEnd(ctx, d.db, m.repairLog(), d.applied(), d.lastKey, d.compacted)
+	}
 	if errors.Is(err, snapshot.ErrCorrupt) {
 		return m.rejectDB(ctx, err)
 	}

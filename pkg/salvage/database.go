@@ -25,6 +25,7 @@ type database struct {
 	dbErr error // why entries cannot be replayed on it; nil: they can
 
 	revision, compacted int64
+	lastKey             int64 // revision of the last record
 	comparedFrom        int64 // the values from this revision on were compared with a log; 0: none
 }
 
@@ -66,7 +67,7 @@ func (d *database) read() error {
 	if err != nil {
 		return err
 	}
-	d.revision, d.compacted = view.Revision(), view.Compacted()
+	d.revision, d.compacted, d.lastKey = view.Revision(), view.Compacted(), view.LastKey()
 	d.facts, err = f.Facts()
 	return err
 }

@@ -190,6 +190,9 @@ func record(t *testing.T, version etcdtest.Version, random *rand.Rand, auth bool
 	a.churn(80)
 	for len(r.states) < 45 {
 		if len(r.states) >= 32 && r.compacts == 0 {
+			_, _ = a.client.Revoke(t.Context(), a.leases[0]) // then any missing key may have had this lease
+			a.save()
+			r.addState(t)
 			r.compacts = len(r.states)
 			a.churn(0)
 			a.save()

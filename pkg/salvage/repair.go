@@ -48,7 +48,7 @@ func (e *election) repair(ctx context.Context, cfg Config) error {
 	damage := cmp.Or(w.own.dbErr, w.dbErr)
 	w.setLog(w.pieces[0]) // with its end, if the log is damaged in the middle
 	e.extend(w)
-	if err := remains.ReadLog(ctx, &repair.Log{Dir: w.dir.WALDir, Info: w.log, Each: w.eachRequest}); err != nil {
+	if err := remains.ReadLog(ctx, w.repairLog()); err != nil {
 		return addHint(err)
 	}
 	if err := addOlder(ctx, remains, cfg.Base); err != nil {
@@ -110,6 +110,10 @@ func addOlder(ctx context.Context, remains *repair.Remains, path string) error {
 		return badBase(fmt.Errorf("%.0w%s: %w", ErrConflict, path, err))
 	}
 	return err
+}
+
+func (m *member) repairLog() *repair.Log {
+	return &repair.Log{Dir: m.dir.WALDir, Info: m.log, Each: m.eachRequest}
 }
 
 // eachRequest visits all requests in the log.

@@ -170,6 +170,7 @@ func TestRepair(t *testing.T) {
 	t.Run("older snapshot", r.testOlderSnapshot)
 	t.Run("damaged snapshot", r.testDamagedSnapshot)
 	t.Run("any page at the top", r.testAnyTop)
+	t.Run("old leaf at the top, after a compaction", r.testTopAfterCompaction)
 	t.Run("wrong old value", r.testWrongOldValue)
 	t.Run("end of the log lost", r.testLostEnd)
 	t.Run("only the log", r.testOnlyLog)
@@ -249,6 +250,16 @@ func (r *recording) testAnyTop(t *testing.T) {
 		if values, got := readResult(t, path); report.Complete && got != want {
 			t.Errorf("page %d: complete, and wrong: %q", number(top), r.differing(values))
 		}
+	}
+}
+
+// testTopAfterCompaction checks that lost keys do not pass for keys whose deletion was compacted.
+func (r *recording) testTopAfterCompaction(t *testing.T) {
+	cfg, db := r.damaged(t, func(layout) {}), layout(bytes.Clone(r.states[r.compacted-1]))
+	copy(db.top(schema.KeyBucket)[8:], db.leaf(3)[8:])
+	overwrite(t, datadir.DBPath(cfg.Sources[0].Dir), db)
+	if report, err := Examine(t.Context(), cfg); err != nil || report.Directories[0].Sound {
+		t.Errorf("%v, %+v", err, report)
 	}
 }
 

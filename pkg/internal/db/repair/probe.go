@@ -64,3 +64,30 @@ func CheckBeginning(path string) error {
 			snapshot.ErrCorrupt, path, now.first().main, before.first().main)
 	})
 }
+
+// CheckEnd returns an error that wraps [snapshot.ErrCorrupt] if a page outside of the tree has a later record than the
+// tree, and its entry is applied. Right after a compaction, nothing else distinguishes lost keys from deleted ones.
+func CheckEnd(ctx context.Context, path string, log *Log, applied uint64, lastKey, compacted int64) error {
+	return probe(path, func(r *Remains, f *file) error {
+		for id := uint64(0); id < f.Count() && ctx.Err() == nil; id++ {
+			if n := f.Node(id); n.Intact && !n.Branch {
+				if last, _ := schema.ParseRevision(n.Elements[len(n.Elements)-1].Key); last.Main > lastKey {
+					r.files = []*file{f} // an unfinished commit leaves such a page, too
+				}
+			}
+		}
+		if r.files == nil {
+			return ctx.Err()
+		}
+		for id := uint64(0); id < f.Count() && ctx.Err() == nil; id++ {
+			r.addPage(f, id)
+		}
+		if err := r.ReadLog(ctx, log); errors.As(err, new(*fs.PathError)) { // an invalid entry only matters to a replay
+			return err
+		}
+		if a, _ := r.log.anchorBefore(maxRevision, applied); a.revision > lastKey && a.revision >= compacted {
+			return fmt.Errorf("%.0w%s lacks revision %d, which entry %d has written", snapshot.ErrCorrupt, path, a.revision, a.index)
+		}
+		return ctx.Err()
+	})
+}

@@ -147,7 +147,7 @@ func (p *Plan) confirm(done replayed) error {
 	}
 	from := p.revision()
 	for rec := range p.records() {
-		uncompacted := rec.main > p.root.compacted && rec.main <= from && !rec.garbled
+		uncompacted := (rec.main > p.root.compacted || rec.main == p.root.compacted && rec.isPut()) && rec.main <= from && !rec.garbled
 		if uncompacted && !p.guessed && len(within(p.kept, span{rec.position, rec.next()})) == 0 {
 			return fmt.Errorf("%w: it lacks a part of revision %d", ErrRefuted, rec.main)
 		}
