@@ -66,7 +66,7 @@ func (m *member) checkDB(ctx context.Context) error {
 		err = cmp.Or(m.own.checkLog(ctx, m), repair.CheckBeginning(m.own.db))
 	}
 	if d := m.own; err == nil && m.pieces[0].Damage == nil {
-		err = repair.CheckEnd(ctx, d.db, m.repairLog(), d.applied(), d.lastKey, d.compacted)
+		m.seenRevision, err = repair.CheckEnd(ctx, d.db, m.repairLog(), d.applied(), d.lastKey, d.compacted)
 	}
 	if errors.Is(err, snapshot.ErrCorrupt) {
 		return m.rejectDB(ctx, err)
@@ -193,7 +193,12 @@ func (d *database) sumAt(ctx context.Context, at int64, seed maphash.Seed) (uint
 
 // checkRevision returns an error if the result ends before a db that was rejected only for its content. Then the log
 // does not lead to that db. For example, etcd was started on a copied db without a log, and has begun a new one.
+// The result must also reach the unfinished commit of the winner.
 func (e *election) checkRevision(r *Report) error {
+	if w := e.winner; w.seenRevision > r.Revision {
+		return hint.New(fmt.Errorf("%.0wthe replay ends at revision %d, but a page of %s has %d", snapshot.ErrCorrupt, r.Revision, w.own.db, w.seenRevision),
+			"give a snapshot with --base; or salvage a copy of the database, without the log")
+	}
 	for _, m := range e.members {
 		if m.own.dbErr != nil && r.Base.Path == "" && m.reachedIndex <= r.AppliedIndex && m.reachedRevision > r.Revision {
 			return hint.New(fmt.Errorf("%w; the log alone only leads to revision %d, and the database has %d",

@@ -32,6 +32,7 @@ type member struct {
 
 	reachedIndex    uint64 // consistent index of its db, if that was rejected
 	reachedRevision int64  // revision of its db, if the structure of that is intact
+	seenRevision    int64  // of a committed entry, on a page outside of the tree; 0: none
 
 	log      *datadir.Info // the last piece, extended with earlier entries from other pieces and members
 	walDirs  []string      // directories of the logs that contain these entries, in order

@@ -171,6 +171,7 @@ func TestRepair(t *testing.T) {
 	t.Run("damaged snapshot", r.testDamagedSnapshot)
 	t.Run("any page at the top", r.testAnyTop)
 	t.Run("old leaf at the top, after a compaction", r.testTopAfterCompaction)
+	t.Run("stale root", r.testStaleRoot)
 	t.Run("wrong old value", r.testWrongOldValue)
 	t.Run("end of the log lost", r.testLostEnd)
 	t.Run("only the log", r.testOnlyLog)
@@ -260,6 +261,20 @@ func (r *recording) testTopAfterCompaction(t *testing.T) {
 	overwrite(t, datadir.DBPath(cfg.Sources[0].Dir), db)
 	if report, err := Examine(t.Context(), cfg); err != nil || report.Directories[0].Sound {
 		t.Errorf("%v, %+v", err, report)
+	}
+}
+
+// testStaleRoot gives an intact state the pages of later commits. One such commit may just be unfinished.
+func (r *recording) testStaleRoot(t *testing.T) {
+	cfg, db := r.damaged(t, func(layout) {}), bytes.Clone(r.states[5])
+	for commits, later := range []layout{r.states[20], r.states[25]} {
+		for _, page := range [][]byte{later.root(), later.leaf(-1), later.leaf(-2)} {
+			db = append(binary.LittleEndian.AppendUint64(db, uint64(len(db)/len(page))), page[8:]...)
+		}
+		overwrite(t, datadir.DBPath(cfg.Sources[0].Dir), db)
+		if report, err := Examine(t.Context(), cfg); err != nil || report.Directories[0].Sound != (commits == 0) {
+			t.Errorf("%d later commits: %v, %+v", commits+1, err, report)
+		}
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
@@ -65,29 +66,44 @@ func CheckBeginning(path string) error {
 	})
 }
 
-// CheckEnd returns an error that wraps [snapshot.ErrCorrupt] if a page outside of the tree has a later record than the
-// tree, and its entry is applied. Right after a compaction, nothing else distinguishes lost keys from deleted ones.
-func CheckEnd(ctx context.Context, path string, log *Log, applied uint64, lastKey, compacted int64) error {
-	return probe(path, func(r *Remains, f *file) error {
-		for id := uint64(0); id < f.Count() && ctx.Err() == nil; id++ {
-			if n := f.Node(id); n.Intact && !n.Branch {
-				if last, _ := schema.ParseRevision(n.Elements[len(n.Elements)-1].Key); last.Main > lastKey {
-					r.files = []*file{f} // an unfinished commit leaves such a page, too
-				}
-			}
-		}
-		if r.files == nil {
+// CheckEnd compares the end of a database with the pages outside of its tree. It returns an error that wraps
+// [snapshot.ErrCorrupt] if they show more than an unfinished commit can leave. Otherwise it returns a revision that a replay
+// of the committed entries must reach, or 0.
+func CheckEnd(ctx context.Context, path string, log *Log, applied uint64, lastKey, compacted int64) (reached int64, err error) {
+	err = probe(path, func(r *Remains, f *file) error {
+		if !f.hasRecordAfter(ctx, lastKey) {
 			return ctx.Err()
 		}
+		r.files = []*file{f}
 		for id := uint64(0); id < f.Count() && ctx.Err() == nil; id++ {
 			r.addPage(f, id)
 		}
 		if err := r.ReadLog(ctx, log); errors.As(err, new(*fs.PathError)) { // an invalid entry only matters to a replay
 			return err
 		}
+		// Right after a compaction, nothing else distinguishes lost keys from deleted ones.
 		if a, _ := r.log.anchorBefore(maxRevision, applied); a.revision > lastKey && a.revision >= compacted {
 			return fmt.Errorf("%.0w%s lacks revision %d, which entry %d has written", snapshot.ErrCorrupt, path, a.revision, a.index)
 		}
+		// Later commits may have reused the pages of a stale root.
+		if later := slices.DeleteFunc(f.roots, func(at *root) bool { return at.index <= applied || !r.log.continues(at) }); len(later) > 1 {
+			return fmt.Errorf("%.0w%s has a stale root page, and %d later ones", snapshot.ErrCorrupt, path, len(later))
+		}
+		last, _ := r.log.anchorBefore(maxRevision, log.Info.Commit)
+		reached = last.revision
 		return ctx.Err()
 	})
+	return reached, err
+}
+
+// hasRecordAfter reports whether any leaf ends after a revision.
+func (f *file) hasRecordAfter(ctx context.Context, revision int64) bool {
+	for id := uint64(0); id < f.Count() && ctx.Err() == nil; id++ {
+		if n := f.Node(id); n.Intact && !n.Branch {
+			if last, _ := schema.ParseRevision(n.Elements[len(n.Elements)-1].Key); last.Main > revision {
+				return true
+			}
+		}
+	}
+	return false
 }
