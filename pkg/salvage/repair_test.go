@@ -32,10 +32,10 @@ func elements(page []byte) (all [][]byte) {
 	return all
 }
 
-// top returns the top page of a bucket.
-func (l layout) top(bucket string) []byte {
+// top returns the top page of the keys.
+func (l layout) top() []byte {
 	for _, e := range elements(l.root()) {
-		if at, size := binary.LittleEndian.Uint32(e[4:]), binary.LittleEndian.Uint32(e[8:]); string(e[at:at+size]) == bucket {
+		if at, size := binary.LittleEndian.Uint32(e[4:]), binary.LittleEndian.Uint32(e[8:]); string(e[at:at+size]) == schema.KeyBucket {
 			return l.page(number(e[at+size:]))
 		}
 	}
@@ -54,7 +54,7 @@ func (l layout) leaves(page []byte) (all [][]byte) {
 
 // leaf returns a leaf of the keys. A negative n counts from the end.
 func (l layout) leaf(n int) []byte {
-	all := l.leaves(l.top(schema.KeyBucket))
+	all := l.leaves(l.top())
 	return all[(n+len(all))%len(all)]
 }
 
@@ -136,8 +136,8 @@ func TestRepair(t *testing.T) {
 		"newer meta page":    func(l layout) { clear(newestMeta(l)[:512]) },
 		"both meta pages":    func(l layout) { clear(l[:2*os.Getpagesize()]) },
 		"root":               func(l layout) { clear(l.root()) },
-		"top of the keys":    func(l layout) { clear(l.top(schema.KeyBucket)) },
-		"leaf at the top":    func(l layout) { copy(l.top(schema.KeyBucket)[8:], l.leaf(-2)[8:]) },
+		"top of the keys":    func(l layout) { clear(l.top()) },
+		"leaf at the top":    func(l layout) { copy(l.top()[8:], l.leaf(-2)[8:]) },
 		"last leaf":          func(l layout) { clear(l.leaf(-1)) },
 		"uncompacted leaf":   func(l layout) { clear(l.leaf(-4)) },
 		"sector of new leaf": func(l layout) { clear(l.leaf(-3)[512:1024]) },
@@ -154,7 +154,7 @@ func TestRepair(t *testing.T) {
 		maxWrong float64 // share of the keys
 	}{
 		"old leaf":        {func(l layout) { clear(l.leaf(3)) }, 0.04},
-		"branch":          {func(l layout) { clear(l.page(number(elements(l.top(schema.KeyBucket))[0][8:]))) }, 0.04},
+		"branch":          {func(l layout) { clear(l.page(number(elements(l.top())[0][8:]))) }, 0.04},
 		"first half":      {func(l layout) { clear(l[:len(l)/2]) }, 0.8},
 		"second half":     {func(l layout) { clear(l[len(l)/2:]) }, 0.8},
 		"all roots":       {func(l layout) { l.wipe(schema.ConsistentIndexKey) }, 0.04},
@@ -232,7 +232,7 @@ func withoutFirst(leaf []byte) []byte {
 func (r *recording) testAnyTop(t *testing.T) {
 	_, want := readResult(t, tempFile(t, r.snapshot))
 	n := 1
-	for number(layout(r.states[n]).top(schema.KeyBucket)) == number(layout(r.states[n-1]).top(schema.KeyBucket)) {
+	for number(layout(r.states[n]).top()) == number(layout(r.states[n-1]).top()) {
 		n++ // the commit has not written the top page
 	}
 	state := layout(r.states[n])
@@ -244,7 +244,7 @@ func (r *recording) testAnyTop(t *testing.T) {
 	}
 	for _, top := range tops {
 		cfg, db := r.damaged(t, func(layout) {}), slices.Clone(state)
-		copy(db.top(schema.KeyBucket)[8:], top[8:])
+		copy(db.top()[8:], top[8:])
 		overwrite(t, datadir.DBPath(cfg.Sources[0].Dir), db)
 		cfg.AllowDataLoss = true
 		report, path := salvaged(t, cfg)
@@ -257,7 +257,7 @@ func (r *recording) testAnyTop(t *testing.T) {
 // testTopAfterCompaction checks that lost keys do not pass for keys whose deletion was compacted.
 func (r *recording) testTopAfterCompaction(t *testing.T) {
 	cfg, db := r.damaged(t, func(layout) {}), layout(bytes.Clone(r.states[r.compacted-1]))
-	copy(db.top(schema.KeyBucket)[8:], db.leaf(3)[8:])
+	copy(db.top()[8:], db.leaf(3)[8:])
 	overwrite(t, datadir.DBPath(cfg.Sources[0].Dir), db)
 	if report, err := Examine(t.Context(), cfg); err != nil || report.Directories[0].Sound {
 		t.Errorf("%v, %+v", err, report)
