@@ -45,9 +45,8 @@ func TestRuns(t *testing.T) {
 	})
 	t.Run("prune", func(t *testing.T) {
 		items, err := nodeprune.Find(nodeprune.Request{Folder: folder, Runs: runs, All: true})
-		if errors.Is(err, os.ErrPermission) { // the runs name /var/lib/etcd, which an etcd on this machine may own
-			need.Root(t)
-		}
+		// The runs name /var/lib/etcd, which an etcd on this machine may own. The root of a user namespace cannot read it.
+		need.That(t, !errors.Is(err, os.ErrPermission), "root")
 		if err != nil {
 			t.Fatal(err)
 		}

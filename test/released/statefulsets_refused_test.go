@@ -7,18 +7,21 @@ import (
 	"strings"
 	"testing"
 
+	"golang.org/x/sys/unix"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // TestStatefulSetRefusals changes a stored StatefulSet so that a restore could destroy data. run must name the danger
 // with a hint, and change nothing. The test is not parallel, because TestStatefulSets uses the same address.
 func TestStatefulSetRefusals(t *testing.T) {
 	const refused = 6
+	need.That(t, unix.Access("/var/lib", unix.W_OK) == nil, "root") // the work pods keep their uploads there
 	n, flags := storedNamespace(t, "complete")
 	n.pods()
 	n.requireKeys(t, "early ")
