@@ -73,7 +73,7 @@ func TestExchangeRefuses(t *testing.T) {
 		"a mount point and another": {"/proc", filepath.Join(dir, "a"), durable.ErrNoExchange},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if tc.a == "/sys/kernel/mm" {
+			if tc.a == "/sys/kernel/mm" || tc.a == "/proc" {
 				need.Root(t)
 			}
 			err := durable.FS{}.Exchange(tc.a, tc.b)
