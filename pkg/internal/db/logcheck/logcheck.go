@@ -54,9 +54,9 @@ type Database struct {
 	Name                string
 	Facts               snapshot.Facts
 	AuthIndex           uint64 // last entry that users and roles contain
-	Compacted, Finished int64  // revisions of the last compaction, and of the last one that has ended
+	Compacted, Finished int64  // revisions of the last scheduled and the last finished compaction
 
-	Entries func(visit func(bucket string, k, v []byte) error) error // of all buckets except that of the keys
+	Entries func(visit func(bucket string, k, v []byte) error) error // of all buckets except the key bucket
 	Records func(visit func(schema.Revision, []byte) error) error    // in order
 }
 

@@ -59,7 +59,7 @@ func validSetting(name string, v []byte) bool {
 }
 
 // readBuckets reads the small buckets of the plan's root, except the leases. It takes a damaged one from another root
-// with the same content, and otherwise keeps what can be read.
+// with the same content, and otherwise keeps the readable entries.
 func (p *Plan) readBuckets() {
 	p.buckets = map[string]bucket{}
 	for _, name := range []string{

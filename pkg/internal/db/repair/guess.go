@@ -170,7 +170,7 @@ func (g *guesser) apply(ops []*pb.RequestOp, in span) {
 }
 
 // txn applies a transaction that only expects revisions of keys. A client has read the revision that it expects, so a
-// higher one than in the state is that of a lost record. The keys of other transactions become suspect.
+// revision above the state belongs to a lost record. The keys of other transactions become suspect.
 func (g *guesser) txn(txn *pb.TxnRequest, in span) {
 	for _, c := range txn.Compare {
 		key := g.key(c.Key)

@@ -22,7 +22,7 @@ type Log struct {
 	Each func(ctx context.Context, visit func(index uint64, r *pb.InternalRaftRequest)) error
 }
 
-// summary is what a repair needs to know of the log.
+// summary contains the facts about the log that a repair needs.
 type summary struct {
 	*Log               // nil: there is none
 	first, last uint64 // entries

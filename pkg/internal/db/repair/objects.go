@@ -7,7 +7,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// form is what the bytes of a value show about a Kubernetes object. One malformed object keeps an API server from
+// form classifies a value as a valid or invalid Kubernetes object. One malformed object keeps an API server from
 // listing its resource.
 type form uint8
 

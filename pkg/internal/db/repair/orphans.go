@@ -44,7 +44,7 @@ func (r *Remains) emptied(holes spans, revision int64) spans {
 	return union(all)
 }
 
-// adoptOrphans fills the holes with the records of leaves that no tree reaches, and with those of the older snapshot.
+// adoptOrphans fills the holes with records from unreachable leaves and from the older snapshot.
 // Free pages keep a deleted key longer than its deletion. So it leaves out each record whose removal any page shows.
 func (p *Plan) adoptOrphans() {
 	superseded, emptied := p.supersededUpTo(p.root.finished), p.emptied(p.holes, p.root.compacted)

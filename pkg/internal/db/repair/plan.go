@@ -26,7 +26,7 @@ type Plan struct {
 	kept     []*record
 	holes    spans  // in kept
 	keysAt   uint64 // kept and the leases are the state after this entry
-	lastRule uint64 // last entry after keysAt that has changed what the root refuses; 0: none
+	lastRule uint64 // last entry after keysAt that has changed the permissions or alarms in the root; 0: none
 	buckets  map[string]bucket
 	damaged  []string // names of buckets that lack entries
 

@@ -17,7 +17,7 @@ type root struct {
 	current bool   // the newest valid meta page points to it
 
 	index, term         uint64 // of the last applied entry; term is 0 before etcd 3.5
-	compacted, finished int64  // revisions of the last compaction, and of the last one that has ended
+	compacted, finished int64  // revisions of the last scheduled and the last finished compaction
 
 	top  *node // of the key bucket; nil: it is empty or lost
 	none bool  // the key bucket is empty
