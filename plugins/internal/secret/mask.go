@@ -123,7 +123,7 @@ func (m *Mask) Hide(text []byte) []byte {
 }
 
 // reveals reports whether a match has to be hidden. at contains the positions of its bytes in public. A few bytes next
-// to a public name match by chance, unless they complete a secret.
+// to a public name match by chance, unless they complete a secret. So do words that form a part of a public name.
 func (m *Mask) reveals(match string, at []int, public []bool) bool {
 	private := 0
 	for _, i := range at {
@@ -131,7 +131,7 @@ func (m *Mask) reveals(match string, at []int, public []bool) bool {
 			private++
 		}
 	}
-	secret := private >= size || private > 0 && m.hasWhole(match)
+	secret := private >= size && !m.inPublicName(match) || private > 0 && m.hasWhole(match)
 	return secret && !strings.Contains(m.manual, strings.ToLower(match))
 }
 

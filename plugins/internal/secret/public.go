@@ -82,6 +82,18 @@ func (m *Mask) publicBytes(text []byte) []bool {
 	return public
 }
 
+// inPublicName reports whether a text is a part of a public name.
+func (m *Mask) inPublicName(text string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for name := range m.public {
+		if strings.Contains(name, text) {
+			return true
+		}
+	}
+	return false
+}
+
 // occurrences returns the positions of a word in a text.
 func occurrences(text []byte, word string) (all []int) {
 	for from := 0; ; from += len(word) {

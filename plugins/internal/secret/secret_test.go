@@ -218,3 +218,19 @@ func TestPublicNames(t *testing.T) {
 		}
 	}
 }
+
+// A message may shorten a public name, and other words may form a part of it: "another cluster - status of".
+func TestPartsOfPublicNames(t *testing.T) {
+	t.Parallel()
+	const name = "etcd-cluster-ss95f"
+	for from := range name {
+		for to := from + 1; to <= len(name); to++ {
+			streams, out := guarded(name + ":token")
+			output.Publish(streams.Out, name)
+			text := strings.ReplaceAll(name[from:to], "-", "\n  - ")
+			if fmt.Fprint(streams.ErrOut, text); out.String() != text {
+				t.Fatalf("%q is printed as %q", text, out)
+			}
+		}
+	}
+}
