@@ -44,7 +44,7 @@ quick: ## Run what needs no server and no disk of its own, in a minute or two
 
 # Packages in which goroutines share memory, but for those that would have client-go or
 # etcd's server compiled once more: RACE=./... takes them, too. It needs a C compiler.
-RACE ?= ./internal/hint ./pkg/controlplane ./pkg/cri ./pkg/etcdclient ./pkg/internal/... ./pkg/rendezvous \
+RACE ?= ./internal/base/hint ./pkg/controlplane ./pkg/cri ./pkg/etcdclient ./pkg/internal/... ./pkg/rendezvous \
 	./pkg/transport ./pkg/transport/detached ./pkg/transport/ssh ./pkg/transport/store ./plugins/internal/...
 
 .PHONY: race

@@ -12,7 +12,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ioerr"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 )
 
 // Find returns the base from which to rebuild the state at a moment. If two timelines cover the moment, it

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 )
 
 // Within a timeline, each base continues the changes before it. If it does not, there are three reasons: prune has

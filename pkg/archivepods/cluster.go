@@ -20,7 +20,7 @@ import (
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/yaml"
 
-	"github.com/etcd-restore/etcd-restore/internal/podspec"
+	"github.com/etcd-restore/etcd-restore/internal/base/podspec"
 )
 
 const manager = "etcd-restore"

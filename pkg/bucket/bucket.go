@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/azure"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/directory"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/httplimit"

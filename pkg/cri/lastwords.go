@@ -1,6 +1,6 @@
 package cri
 
-import "github.com/etcd-restore/etcd-restore/internal/logerror"
+import "github.com/etcd-restore/etcd-restore/internal/base/logerror"
 
 // LastWords returns the error with which the program of an exited container ended, as the program has
 // logged it. It returns "" if the container has not exited or its log contains no such error. The error is

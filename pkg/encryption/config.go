@@ -7,7 +7,7 @@ import (
 	"os"
 	"syscall"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 )
 
 // Config contains the encryption providers of an API server. They determine how it encrypts

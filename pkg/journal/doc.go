@@ -22,7 +22,7 @@ package journal
 import (
 	"errors"
 
-	"github.com/etcd-restore/etcd-restore/internal/reason"
+	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 )
 
 var (

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
-	"github.com/etcd-restore/etcd-restore/internal/runid"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/runid"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 )
 

@@ -3,7 +3,7 @@ package journal
 import (
 	"fmt"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 )
 
 // Unfinished returns ErrUnfinished with the command that finishes the run, or nil if the run is finished.

@@ -15,7 +15,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/unitfile"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/yamledit"
 )

@@ -12,7 +12,7 @@ import (
 
 	"github.com/coreos/go-semver/semver"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/yamledit"
 )
 

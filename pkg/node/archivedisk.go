@@ -1,7 +1,7 @@
 package node
 
 import (
-	"github.com/etcd-restore/etcd-restore/internal/disk"
+	"github.com/etcd-restore/etcd-restore/internal/base/disk"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 )
 

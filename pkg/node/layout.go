@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/process"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/unitfile"

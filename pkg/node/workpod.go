@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/podmember"
-	"github.com/etcd-restore/etcd-restore/internal/runner"
+	"github.com/etcd-restore/etcd-restore/internal/base/runner"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/podmember"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"

@@ -14,7 +14,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	"sigs.k8s.io/yaml"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/encryption"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/kubeadmcmd"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/manualedits"

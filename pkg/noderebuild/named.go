@@ -10,8 +10,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/etcd-restore/etcd-restore/internal/english"
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/manualedits"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/nodebackup"

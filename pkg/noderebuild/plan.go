@@ -12,8 +12,8 @@ import (
 
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
-	"github.com/etcd-restore/etcd-restore/internal/runid"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/runid"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/typedjson"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/machines"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"

@@ -11,7 +11,7 @@ import (
 
 	"github.com/coreos/go-semver/semver"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"

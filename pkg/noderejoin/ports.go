@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/process"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"

@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/controlplane"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"

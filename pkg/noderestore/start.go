@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
-	"github.com/etcd-restore/etcd-restore/internal/reason"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"

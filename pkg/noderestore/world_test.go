@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/settings"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/controlplane"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
-	"github.com/etcd-restore/etcd-restore/internal/podmember"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/podmember"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"

@@ -7,8 +7,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
-	"github.com/etcd-restore/etcd-restore/internal/podmember"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/podmember"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/lowpriority"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"

@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/podmember"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/podmember"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"

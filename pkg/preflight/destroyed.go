@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/rendezvous"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )

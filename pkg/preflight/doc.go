@@ -13,7 +13,7 @@ package preflight
 import (
 	"errors"
 
-	"github.com/etcd-restore/etcd-restore/internal/reason"
+	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 )
 
 var (

@@ -8,7 +8,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/encryption"
 	"github.com/etcd-restore/etcd-restore/pkg/encryptioncheck"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"

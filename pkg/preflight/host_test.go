@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/mounts"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/unitfile"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"

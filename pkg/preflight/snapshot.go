@@ -10,8 +10,8 @@ import (
 
 	"github.com/coreos/go-semver/semver"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
-	"github.com/etcd-restore/etcd-restore/internal/runner"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/runner"
 	"github.com/etcd-restore/etcd-restore/pkg/encryptioncheck"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/machines"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"

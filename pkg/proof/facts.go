@@ -3,7 +3,7 @@ package proof
 import (
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/reason"
+	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/consistency"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"

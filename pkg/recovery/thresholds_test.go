@@ -3,8 +3,8 @@ package recovery
 import (
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/internal/follow"
-	"github.com/etcd-restore/etcd-restore/internal/runstate"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/follow"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
 )
 
 func TestJobKeepsDying(t *testing.T) {

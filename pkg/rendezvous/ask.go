@@ -16,7 +16,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 )
 
 // Client reads the states of other nodes.

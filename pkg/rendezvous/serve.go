@@ -16,7 +16,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 )
 
 // statePath is the path at which a node publishes its state. etcd does not use it.

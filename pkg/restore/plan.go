@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/datalock"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"

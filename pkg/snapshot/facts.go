@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/datalock"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
-	"github.com/etcd-restore/etcd-restore/internal/reason"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
 	"github.com/etcd-restore/etcd-restore/pkg/keyspace"

@@ -16,7 +16,7 @@ package staticpod
 import (
 	"errors"
 
-	"github.com/etcd-restore/etcd-restore/internal/reason"
+	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 )
 
 // Errors of manifests.

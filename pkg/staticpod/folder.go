@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 )
 
 // Folder is the kubelet's directory of manifests.

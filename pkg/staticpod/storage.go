@@ -5,7 +5,7 @@ import (
 	"path"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 )
 
 // Storage contains the directories in which an etcd stores its data.

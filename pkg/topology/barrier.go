@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/internal/english"
-	"github.com/etcd-restore/etcd-restore/internal/runner"
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/internal/base/runner"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/barrier"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 )

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
-	"github.com/etcd-restore/etcd-restore/internal/runner"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/runner"
 )
 
 // emptied reports whether the node's etcd serves, and the cluster's data was deleted from it. During

@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/reason"
-	"github.com/etcd-restore/etcd-restore/internal/runner"
+	"github.com/etcd-restore/etcd-restore/internal/base/reason"
+	"github.com/etcd-restore/etcd-restore/internal/base/runner"
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"

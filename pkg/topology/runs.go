@@ -3,7 +3,7 @@ package topology
 import (
 	"fmt"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 )
 

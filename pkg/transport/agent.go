@@ -12,7 +12,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/etcd-restore/etcd-restore/internal/reason"
+	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 )
 
 // AgentVerb is the only argument of the program when a transport starts it.

@@ -21,7 +21,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/etcd-restore/etcd-restore/internal/reason"
+	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 )
 
 var (

@@ -14,7 +14,7 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 )
 
 // Send copies a file to a node and returns its path there. If the node already has the file,

@@ -6,7 +6,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/detached"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
 

@@ -20,8 +20,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/detached"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/local"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 )
 
 // TestFirstAttempts checks that typical first attempts, from other tools or with mistakes, lead to a

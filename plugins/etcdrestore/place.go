@@ -10,12 +10,12 @@ import (
 	"github.com/spf13/pflag"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/node"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/page"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/node"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
 )
 
 // place is the output of the program without a command: where the user is, and what to run next.

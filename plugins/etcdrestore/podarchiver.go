@@ -10,10 +10,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/internal/podmember"
-	"github.com/etcd-restore/etcd-restore/internal/podspec"
+	"github.com/etcd-restore/etcd-restore/internal/base/podspec"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/podmember"
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/snapshotx"
 )

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/internal/nodeapi"
-	"github.com/etcd-restore/etcd-restore/internal/settings"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcd-restore/etcd-restore/internal/podmember"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/podmember"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/secret/secrettest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )

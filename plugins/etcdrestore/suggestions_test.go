@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cluster"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cluster"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
 

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/internal/archivejobs"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
@@ -30,7 +29,7 @@ func TestAlerts(t *testing.T) {
 	}
 }
 
-// TestAlertNames checks that each alert has a case in which it fires, and that its metrics and CronJobs exist.
+// TestAlertNames checks that each alert has a case in which it fires, and that its metrics exist.
 func TestAlertNames(t *testing.T) {
 	t.Parallel()
 	rules, err := os.ReadFile(alertRules)
@@ -51,11 +50,6 @@ func TestAlertNames(t *testing.T) {
 	for _, metric := range regexp.MustCompile(`etcd_archive_\w+`).FindAll(rules, -1) {
 		if !served[string(metric)] {
 			t.Errorf("no archiver serves %s", metric)
-		}
-	}
-	for _, kind := range archivejobs.Kinds() {
-		if !strings.Contains(string(cases), `cronjob="`+kind.Name()+`"`) {
-			t.Errorf("the CronJob %s has no case in %s", kind.Name(), alertCases)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -39,12 +40,13 @@ func TestLinks(t *testing.T) {
 
 func TestSource(t *testing.T) {
 	t.Parallel()
+	library := regexp.MustCompile(`^(pkg|internal)/|/procedures/\w+$`)
 	for path, p := range load(t) {
 		name, inside := strings.CutPrefix(path, Module+"/")
 		if !inside {
 			continue
 		}
-		findings, err := CheckSource(p, Library(strings.HasPrefix(name, "pkg/") || strings.HasPrefix(name, "internal/")))
+		findings, err := CheckSource(p, Library(library.MatchString(name)))
 		if err != nil {
 			t.Error(err)
 		}

@@ -91,7 +91,7 @@ func TestSuggested(t *testing.T) {
 	})
 	known, seen := suggested(), map[string]bool{}
 	source := regexp.MustCompile(`/(pkg/(agentpod|apiserver|controlplane|cri|journal|kubeadm|kubelet|node\w*|preflight|proof|recovery|rendezvous|staticpod|topology|transport)|` +
-		`internal/(archivers|fleet|hint|runner)|plugins/etcdrestore/internal/(archive|cli|cluster|node|results))/.*\w\.go$`)
+		`base/(hint|rules|runner)|pkg/internal/replace|procedures/(archivers|fleet|olddata|re\w+|save|stateful)|commands/(archive|cli|cluster|node|results))/.*\w\.go$`)
 	comment := regexp.MustCompile(`(?m)^//.*|\s// .*`)
 	eachFile(t, ".go", func(path, text string) {
 		if !source.MatchString(path) || strings.HasSuffix(path, "_test.go") {

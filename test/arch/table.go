@@ -6,7 +6,9 @@ import "slices"
 const Module = "github.com/etcd-restore/etcd-restore"
 
 // anywhere returns the packages that every package may import, because they only contain the project's vocabulary.
-func anywhere() []string { return []string{"internal/reason", "internal/runid", "internal/runner"} }
+func anywhere() []string {
+	return []string{"internal/base/reason", "internal/base/runid", "internal/base/runner"}
+}
 
 // Row has the rules for the imports of one package.
 type Row struct {
@@ -24,7 +26,7 @@ type Ban struct {
 // Table returns a row for every package, by level, the lowest first.
 func Table() []Row {
 	const (
-		hint         = "internal/hint"
+		hint         = "internal/base/hint"
 		textencoding = "pkg/internal/base/textencoding"
 		typedjson    = "pkg/internal/base/typedjson"
 		durable      = "pkg/internal/base/durable"
@@ -40,7 +42,7 @@ func Table() []Row {
 		ctxio        = "pkg/internal/base/ctxio"
 		datalock     = "pkg/internal/db/datalock"
 		ioerr        = "pkg/internal/base/ioerr"
-		logerror     = "internal/logerror"
+		logerror     = "internal/base/logerror"
 		localapi     = "pkg/internal/kube/localapi"
 		consistency  = "pkg/internal/db/consistency"
 		nodebackup   = "pkg/internal/kube/nodebackup"
@@ -59,17 +61,18 @@ func Table() []Row {
 		layout       = "pkg/internal/host/layout"
 		fact         = "pkg/internal/base/fact"
 		quorum       = "pkg/internal/base/quorum"
-		runstate     = "internal/runstate"
-		nodeapi      = "internal/nodeapi"
-		follow       = "internal/follow"
-		fleet        = "internal/fleet"
-		archivers    = "internal/archivers"
-		english      = "internal/english"
-		growth       = "internal/growth"
-		disk         = "internal/disk"
-		podspec      = "internal/podspec"
-		archivejobs  = "internal/archivejobs"
-		runsettings  = "internal/settings"
+		runstate     = "internal/protocol/runstate"
+		nodeapi      = "internal/protocol/nodeapi"
+		follow       = "internal/protocol/follow"
+		procedures   = "plugins/etcdrestore/internal/procedures"
+		fleet        = "plugins/etcdrestore/internal/procedures/fleet"
+		archivers    = "plugins/etcdrestore/internal/procedures/archivers"
+		english      = "internal/base/english"
+		growth       = "internal/base/growth"
+		disk         = "internal/base/disk"
+		podspec      = "internal/base/podspec"
+		archivejobs  = "plugins/etcdrestore/internal/procedures/archivejobs"
+		runsettings  = "internal/protocol/settings"
 		components   = "pkg/internal/kube/components"
 		secretcopy   = "pkg/internal/kube/secretcopy"
 		etcdca       = "pkg/internal/kube/etcdca"
@@ -125,10 +128,10 @@ func Table() []Row {
 		buildinfo    = "plugins/internal/buildinfo"
 		snapshotx    = "plugins/snapshotx"
 		etcdrest     = "plugins/etcdrestore"
-		page         = "plugins/etcdrestore/internal/page"
-		display      = "plugins/etcdrestore/internal/display"
-		cli          = "plugins/etcdrestore/internal/cli"
-		results      = "plugins/etcdrestore/internal/results"
+		page         = "plugins/etcdrestore/internal/commands/page"
+		display      = "plugins/etcdrestore/internal/commands/display"
+		cli          = "plugins/etcdrestore/internal/commands/cli"
+		results      = "plugins/etcdrestore/internal/commands/results"
 		etcdtest     = "test/support/etcdtest"
 		need         = "test/support/need"
 		linux        = "test/support/linux"
@@ -151,19 +154,19 @@ func Table() []Row {
 		kubediff     = "pkg/kubediff"
 		kubelog      = "pkg/kubelog"
 		undo         = "pkg/undo"
-		podmember    = "internal/podmember"
-		podexec      = "internal/podexec"
+		podmember    = "internal/protocol/podmember"
+		podexec      = "internal/protocol/podexec"
 		nodevolume   = "pkg/nodevolume"
-		statefulset  = "internal/statefulset"
+		statefulset  = "plugins/etcdrestore/internal/procedures/statefulset"
 	)
 	return []Row{
 		// The lowest level: only files.
-		{"internal/reason", nil, ground()},
-		{"internal/runid", nil, ground()},
+		{"internal/base/reason", nil, ground()},
+		{"internal/base/runid", nil, ground()},
 		{shellword, nil, ground()},
 		{hint, []string{shellword}, ground()},
 		{english, nil, ground()},
-		{"internal/runner", []string{hint}, ground()},
+		{"internal/base/runner", []string{hint}, ground()},
 		{textencoding, nil, ground()},
 		{typedjson, nil, ground()},
 		{durable, []string{hint}, ground()},
@@ -299,14 +302,14 @@ func Table() []Row {
 			english, follow, hint, nodeapi, runstate, evidence, journal, jsonfield, newfile, node, rebuild, noderejoin, noderest, proof, recovery,
 			topology, transport, helperpod, sweep, workflow, statefulset,
 		}, silent()},
-		{fleet + "/save", []string{fleet, hint, nodeapi, salvage, snapshot, topology, transport}, silent()},
-		{fleet + "/restore", []string{fleet, hint, journal, preflight, recovery, restore, snapshot, topology}, silent()},
-		{fleet + "/olddata", []string{
+		{procedures + "/save", []string{fleet, hint, nodeapi, salvage, snapshot, topology, transport}, silent()},
+		{procedures + "/restore", []string{fleet, hint, journal, preflight, recovery, restore, snapshot, topology}, silent()},
+		{procedures + "/olddata", []string{
 			fleet, hint, nodeapi, runstate, journal, noderest, recovery, salvage, shellword, transport,
 		}, silent()},
-		{fleet + "/rejoin", []string{fleet, hint, nodeapi, runstate, noderejoin, proof, shellword, topology, transport}, silent()},
-		{fleet + "/rebuild", []string{fleet, hint, nodeapi, runstate, journal, rebuild, transport}, silent()},
-		{fleet + "/stateful", []string{
+		{procedures + "/rejoin", []string{fleet, hint, nodeapi, runstate, noderejoin, proof, shellword, topology, transport}, silent()},
+		{procedures + "/rebuild", []string{fleet, hint, nodeapi, runstate, journal, rebuild, transport}, silent()},
+		{procedures + "/stateful", []string{
 			fleet, hint, nodeapi, runstate, statefulset, journal, nodeprune, noderejoin, noderest, nodevolume, preflight, recovery, salvage, schema,
 			snapshot, topology, transport, workflow,
 		}, silent()},
@@ -323,8 +326,8 @@ func Table() []Row {
 		{undo, []string{shellword, kubeobject, kubediff}, live()},
 
 		// The procedure that uses the checks of all others.
-		{fleet + "/ready", []string{
-			archivejobs, archivers, disk, english, fleet, fleet + "/restore", hint, archive, bucket, encryption, enccheck, rebuild, noderest, preflight,
+		{procedures + "/ready", []string{
+			archivejobs, archivers, disk, english, fleet, procedures + "/restore", hint, archive, bucket, encryption, enccheck, rebuild, noderest, preflight,
 			recovery, shellword, snapshot, topology, helperpod,
 		}, silent()},
 
@@ -353,30 +356,30 @@ func Table() []Row {
 		{results, []string{
 			archivers, english, nodeapi, bucket, journal, kubeadm, rebuild, noderejoin, noderest, proof, topology, sweep, cli, page, output,
 		}, printing()},
-		{"plugins/etcdrestore/internal/archive", []string{
+		{"plugins/etcdrestore/internal/commands/archive", []string{
 			statefulset, archivejobs, archivers, disk, english, fleet, growth, archive, archpods, archstatus, bucket, drill, enccheck, jsonfield, kubeobject, newfile, rebuild, snapshot, topology,
 			transport, helperpod, cli, page, results, archiveinput, command, exitcode, output,
 		}, printing()},
-		{"plugins/etcdrestore/internal/cluster", []string{
-			archivejobs, archivers, english, fleet, fleet + "/olddata", fleet + "/ready", fleet + "/rebuild", fleet + "/rejoin", fleet + "/restore", fleet + "/save", nodeapi,
+		{"plugins/etcdrestore/internal/commands/cluster", []string{
+			archivejobs, archivers, english, fleet, procedures + "/olddata", procedures + "/ready", procedures + "/rebuild", procedures + "/rejoin", procedures + "/restore", procedures + "/save", nodeapi,
 			runstate, runsettings, archive, archpods, journal, jsonfield, kubeadm, kubediff, kubeobject, newfile, node, rebuild, noderejoin,
 			noderest, preflight, proof, recovery, snapshot, topology, transport, helperpod, ssh, cli, display, page, results, archiveinput, command,
-			exitcode, iostreams, output, fleet + "/stateful", statefulset,
+			exitcode, iostreams, output, procedures + "/stateful", statefulset,
 		}, printing()},
-		{"plugins/etcdrestore/internal/node", []string{
-			english, fleet + "/save", nodeapi, runstate, runsettings, agentpod, archstatus, datadir, etcdclient, journal, jsonfield, kubeadm, newfile, node,
+		{"plugins/etcdrestore/internal/commands/node", []string{
+			english, procedures + "/save", nodeapi, runstate, runsettings, agentpod, archstatus, datadir, etcdclient, journal, jsonfield, kubeadm, newfile, node,
 			nodeprune, rebuild, noderejoin, noderest, preflight, proof, salvage, snapshot, staticpod, topology, transport, detached, store, sweep,
 			workflow, cli, display, page, results, command, exitcode, output, podmember, nodevolume,
 		}, printing()},
-		{"plugins/etcdrestore/internal/object", []string{
+		{"plugins/etcdrestore/internal/commands/object", []string{
 			english, nodeapi, archive, encryption, enccheck, etcdclient, jsonfield, kubeadm, kubediff, kubelog, kubeobject, snapshot, staticpod, undo, cli,
 			display, page, archiveinput, command, exitcode, iostreams, output, progress,
 		}, printing()},
 		{etcdrest, []string{
-			archivers, fleet, fleet + "/ready", fleet + "/save", nodeapi, runstate, archive, drill, encryption, enccheck, journal, kubeadm, kubeobject, membership,
+			archivers, fleet, procedures + "/ready", procedures + "/save", nodeapi, runstate, archive, drill, encryption, enccheck, journal, kubeadm, kubeobject, membership,
 			node, nodeprune, rebuild, noderejoin, noderest, preflight, proof, recovery, staticpod, topology, transport, detached, helperpod, ssh,
-			store, sweep, workflow, "plugins/etcdrestore/internal/archive", cli, "plugins/etcdrestore/internal/cluster",
-			"plugins/etcdrestore/internal/node", "plugins/etcdrestore/internal/object", page, results, archiveinput, buildinfo, command, exitcode,
+			store, sweep, workflow, "plugins/etcdrestore/internal/commands/archive", cli, "plugins/etcdrestore/internal/commands/cluster",
+			"plugins/etcdrestore/internal/commands/node", "plugins/etcdrestore/internal/commands/object", page, results, archiveinput, buildinfo, command, exitcode,
 			iostreams, output, prompt, secret, snapshotx, archstatus, podspec, podmember, nodevolume, statefulset,
 		}, printing()},
 		{"cmd/kubectl-etcd_restore", []string{etcdrest}, nil},
@@ -413,7 +416,7 @@ func Table() []Row {
 		{"test/e2e/etcdset", []string{etcdtest, "test/e2e/lab"}, nil},
 		{"test/e2e/stopat", []string{"test/support/syscalls"}, nil},
 		{"test/errormessages", nil, nil},
-		{"test/support/fleettest", []string{fleet, runstate, apiserver, proof, topology, transport, local, etcdtest, "test/support/nodetest"}, nil},
+		{"plugins/etcdrestore/internal/procedures/fleet/fleettest", []string{fleet, runstate, apiserver, proof, topology, transport, local, etcdtest, "test/support/nodetest"}, nil},
 		{"test/faults", nil, nil},
 		{"test/integration", nil, nil},
 		{"test/cmd/kubeadm", []string{kubeadm}, nil},

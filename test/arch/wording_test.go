@@ -12,11 +12,11 @@ import (
 func mayReadText() map[string][]string {
 	return map[string][]string{
 		"etcd, gRPC and TLS only give a text": {
-			"internal/reason.Relayed", "pkg/etcdclient.explain", "pkg/etcdclient.denied", "pkg/etcdclient.disconnected", "pkg/etcdclient.speaksGRPC",
+			"internal/base/reason.Relayed", "pkg/etcdclient.explain", "pkg/etcdclient.denied", "pkg/etcdclient.disconnected", "pkg/etcdclient.speaksGRPC",
 			"pkg/etcdclient.explainTLS", "pkg/etcdclient.withoutCluster", "pkg/etcdclient.reconfigure",
 		},
 		"Kubernetes and container runtimes only give a text": {
-			"internal/logerror.End",
+			"internal/base/logerror.End",
 			"pkg/apiserver.PassWebhook", "pkg/transport/pod.reason", "pkg/transport/pod.exec", "pkg/transport/pod.trouble", "pkg/undo.dropAddress", "pkg/undo.try",
 		},
 		"kubeadm, S3 servers and the YAML parser only give a text": {
@@ -27,8 +27,8 @@ func mayReadText() map[string][]string {
 			"plugins/snapshotx.String",
 		},
 		"they find the parts to print: the lines error: and hint: of a log, or the command in a hint": {
-			"internal/archivejobs.errorIn", "pkg/archivepods.endedError",
-			"plugins/etcdrestore/internal/cluster.withFlags", "plugins/etcdrestore/internal/cluster.remedy",
+			"plugins/etcdrestore/internal/procedures/archivejobs.errorIn", "pkg/archivepods.endedError",
+			"plugins/etcdrestore/internal/commands/cluster.withFlags", "plugins/etcdrestore/internal/commands/cluster.remedy",
 		},
 	}
 }
@@ -57,7 +57,7 @@ func TestWording(t *testing.T) {
 				used[function] = true
 				continue
 			}
-			t.Errorf("%s/%s:%d decides by the text of an error: %s\n\tinstead: errors.Is, or a reason of internal/reason; "+
+			t.Errorf("%s/%s:%d decides by the text of an error: %s\n\tinstead: errors.Is, or a reason of internal/base/reason; "+
 				"if another program only gives a text, add %s to mayReadText", name, d.File, d.Line, d.Expr, function)
 		}
 	}

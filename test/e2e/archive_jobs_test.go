@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/internal/archivejobs"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
@@ -27,8 +26,8 @@ func (s *scene) testArchiveJobs(t *testing.T) {
 		environment = append(environment, prefix+"AWS_ACCESS_KEY_ID="+etcdtest.S3AccessKey, prefix+"AWS_SECRET_ACCESS_KEY="+etcdtest.S3SecretKey)
 	}
 	a.work.Must(t, append(environment, plugin, "archive", "install", archiveURL, "--keep", "14d", "--copy-to", copied, "--copy-keep", "7d")...)
-	a.runJob(t, archivejobs.Prune, "prune-bucket")
-	a.runJob(t, archivejobs.Copy, "copy-bucket")
+	a.runJob(t, "prune", "prune-bucket")
+	a.runJob(t, "copy", "copy-bucket")
 	a.must(t, snapshotx, "verify", copied)
 
 	const directory = "/var/lib/backups"
@@ -37,7 +36,7 @@ func (s *scene) testArchiveJobs(t *testing.T) {
 	if requireCode(t, done, r); !strings.Contains(r.Stderr, "on the disk that etcd uses") {
 		t.Error("archive install does not warn about the disk")
 	}
-	a.runJob(t, archivejobs.Prune, "prune-directory")
+	a.runJob(t, "prune", "prune-directory")
 	status := a.must(t, plugin, "archive", "status")
 	_, arguments, suggests := strings.Cut(status, " archive keep-pki ")
 	if !suggests || !strings.Contains(status, "on the disk that etcd uses") {
@@ -54,23 +53,28 @@ func (s *scene) testArchiveJobs(t *testing.T) {
 }
 
 // runJob starts a run of a CronJob, and checks that it succeeds and that archive status reports this.
-func (a *archived) runJob(t *testing.T, kind archivejobs.Kind, name string) {
+func (a *archived) runJob(t *testing.T, kind, name string) {
 	t.Helper()
 	kubectl := func(args ...string) string {
 		return a.kubectl(t, append([]string{"-n", "kube-system"}, args...)...)
 	}
-	kubectl("create", "job", name, "--from=cronjob/"+kind.Name())
+	kubectl("create", "job", name, "--from=cronjob/"+kind+"-etcd-archive")
 	a.eventually(t, func(context.Context) error {
 		if ended := kubectl("get", "job", name, "-o", "jsonpath={.status.completionTime}{.status.failed}"); ended == "" {
-			return fmt.Errorf("%s has not ended:\n%s", name, kubectl("describe", "pod", "-l", kind.Selector()))
+			return fmt.Errorf("%s has not ended:\n%s", name, kubectl("describe", "pod", "-l", "job-name="+name))
 		}
 		return nil
 	})
 	t.Log(kubectl("logs", "job/"+name))
-	var status struct{ Jobs []archivejobs.State }
+	var status struct {
+		Jobs []struct {
+			Kind, Succeeded, Trouble string
+			Failed, Late             bool
+		}
+	}
 	kit.Must(t, json.Unmarshal([]byte(a.must(t, plugin, "archive", "status", "-o", "json")), &status))
 	for _, j := range status.Jobs {
-		if j.Kind == kind && j.Succeeded != nil && !j.Failed && !j.Late && j.Trouble == "" {
+		if j.Kind == kind && j.Succeeded != "" && !j.Failed && !j.Late && j.Trouble == "" {
 			return
 		}
 	}

@@ -16,7 +16,6 @@ import (
 
 	"k8s.io/client-go/kubernetes"
 
-	"github.com/etcd-restore/etcd-restore/internal/fleet/ready"
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
 	"github.com/etcd-restore/etcd-restore/test/support/encryptiontest"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
@@ -148,14 +147,18 @@ func (u operator) lacks(t *testing.T, preparation string, disasters ...string) s
 	r := u.Run(t, "bash", "-euc", u.setup+"kubectl etcd-restore ready -o json")
 	requireCode(t, 4, r)
 	schematest.Require(t, "Readiness", r.Stdout)
-	var report ready.Report
+	type answer struct {
+		Name, Answer, Detail string
+		Because, Next        []string
+	}
+	var report struct{ Disasters, Preparations []answer }
 	kit.Must(t, json.Unmarshal([]byte(r.Stdout), &report))
 	for _, d := range report.Disasters {
-		if slices.Contains(disasters, d.Name) && (d.Answer != ready.No || !slices.Contains(d.Because, preparation)) {
+		if slices.Contains(disasters, d.Name) && (d.Answer != "no" || !slices.Contains(d.Because, preparation)) {
 			t.Fatalf("%s is %s because of %v, want no because of %s: %+v", d.Name, d.Answer, d.Because, preparation, report.Preparations)
 		}
 	}
-	p := report.Preparations[slices.IndexFunc(report.Preparations, func(p ready.Preparation) bool { return p.Name == preparation })]
+	p := report.Preparations[slices.IndexFunc(report.Preparations, func(p answer) bool { return p.Name == preparation })]
 	t.Logf("after %.1f s: %+v", r.Took.Seconds(), p)
 	return strings.Join(p.Next, "\n")
 }

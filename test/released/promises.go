@@ -96,7 +96,7 @@ func (p promises) addCodes(plugins string) error {
 		name, file string
 		line       *regexp.Regexp
 	}{
-		{"reason", "../internal/reason/codes.go", regexp.MustCompile(`Code = "(([a-z-]+))"`)},
+		{"reason", "../internal/base/reason/codes.go", regexp.MustCompile(`Code = "(([a-z-]+))"`)},
 		{"exit code", "internal/exitcode/exitcode.go", regexp.MustCompile(`(?m)^\t(\w+) +Code = (\d+)$`)},
 		{"exit code of kubectl etcd-restore after", "etcdrestore/exit.go", rule},
 		{"exit code of kubectl etcd-restore after", "internal/exitcode/common.go", rule},

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/etcd-restore/etcd-restore/internal/english"
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/barrier"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 )

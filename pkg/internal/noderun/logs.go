@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/etcd-restore/etcd-restore/internal/logerror"
+	"github.com/etcd-restore/etcd-restore/internal/base/logerror"
 	"github.com/etcd-restore/etcd-restore/pkg/controlplane"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
 )

@@ -10,7 +10,7 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/etcd-restore/etcd-restore/internal/english"
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/barrier"
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"

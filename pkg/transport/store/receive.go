@@ -9,7 +9,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/lowpriority"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"

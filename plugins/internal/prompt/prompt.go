@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/internal/reason"
+	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
 )
 

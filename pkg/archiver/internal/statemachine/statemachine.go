@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
-	"github.com/etcd-restore/etcd-restore/internal/reason"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 )
 

@@ -16,7 +16,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"

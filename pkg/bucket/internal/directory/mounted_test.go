@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/mounttable"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/mounts"

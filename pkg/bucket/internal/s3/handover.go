@@ -7,7 +7,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/s3/awsconfig"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
 )

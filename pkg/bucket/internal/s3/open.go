@@ -19,7 +19,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 	"github.com/minio/minio-go/v7/pkg/signer"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/httplimit"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/s3/awsconfig"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"

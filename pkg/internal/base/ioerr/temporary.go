@@ -5,7 +5,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 )
 

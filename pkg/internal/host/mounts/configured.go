@@ -13,7 +13,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/unit"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/mounttable"
 )
 

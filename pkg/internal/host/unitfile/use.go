@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/internal/runner"
+	"github.com/etcd-restore/etcd-restore/internal/base/runner"
 )
 
 // Use is the strongest sign that a node uses a unit. A package may have installed a unit that nothing starts.

@@ -9,7 +9,7 @@ import (
 	kubernetes "go.yaml.in/yaml/v2" // the library that Kubernetes uses
 	"go.yaml.in/yaml/v3"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 )
 
 // Document is a parsed text.

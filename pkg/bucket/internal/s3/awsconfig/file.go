@@ -10,7 +10,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/etcd-restore/etcd-restore/internal/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/textencoding"
 )
 

@@ -1,0 +1,174 @@
+package podmember
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
+)
+
+// Member is the etcd of one pod.
+type Member struct {
+	Pod       string
+	Container *staticpod.Container // starts etcd directly, with the same settings as the pod
+	Data      Place
+	WAL       *Place // nil if the log is in Data
+	Scripts   bool   // Bitnami's scripts start etcd
+
+	flags staticpod.Flags
+	env   map[string]string
+}
+
+// Place is a directory of etcd.
+type Place struct {
+	Path  string
+	Claim string // where the claim that contains Path is mounted; "" if Path is not on a claim of this pod
+}
+
+// Read returns the member for the environment of a work pod, in the form of os.Environ.
+func Read(environ []string) (*Member, error) {
+	m := &Member{env: map[string]string{}}
+	for _, pair := range environ {
+		name, value, _ := strings.Cut(pair, "=")
+		m.env[name] = value
+	}
+	m.Pod, m.Scripts = m.env[VarPod], m.env[VarScripts] != ""
+	var err error
+	if m.Container, err = m.container(); err != nil {
+		return nil, err
+	}
+	if m.flags, err = m.Container.EtcdFlags(); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrSettings, err)
+	}
+	if m.Data, err = m.place("data-dir"); err != nil || m.Flag("wal-dir") == "" {
+		return m, err
+	}
+	wal, err := m.place("wal-dir")
+	if wal.Path != path.Join(m.Data.Path, "member", "wal") {
+		m.WAL = &wal
+	}
+	return m, err
+}
+
+// Flag returns the value that etcd uses for a flag.
+func (m *Member) Flag(name string) string {
+	flag, _ := m.flags.Get(name) // the kubelet has resolved all values
+	return flag.Value
+}
+
+// URLs returns the value of a flag with a list of URLs.
+func (m *Member) URLs(flag string) []string {
+	return strings.FieldsFunc(m.Flag(flag), func(r rune) bool { return r == ',' || r == ' ' })
+}
+
+// Variable returns the value of a variable of etcd's container.
+func (m *Member) Variable(name string) string { return m.env[name] }
+
+// container returns a container with etcd's arguments and variables. If etcd has a configuration file, it ignores both.
+// Then the container has the settings of the file as its arguments.
+func (m *Member) container() (*staticpod.Container, error) {
+	c := &staticpod.Container{Name: "etcd", Command: []string{"etcd"}}
+	for i := 0; ; i++ {
+		argument, given := m.env[VarArgument+strconv.Itoa(i)]
+		if !given {
+			break
+		}
+		c.Args = append(c.Args, argument)
+	}
+	if m.Scripts {
+		m.env["ETCD_DATA_DIR"] = cmp.Or(m.env["ETCD_DATA_DIR"], "/bitnami/etcd/data")
+	}
+	for _, name := range slices.Sorted(maps.Keys(m.env)) {
+		if strings.HasPrefix(name, "ETCD_") {
+			c.Env = append(c.Env, staticpod.EnvVar{Name: name, Value: m.env[name]})
+		}
+	}
+	given, err := c.ProgramFlags("etcd")
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrSettings, err)
+	}
+	flag, _ := given.Get("config-file") // the kubelet has resolved all values
+	if file := cmp.Or(flag.Value, m.env["ETCD_CONFIG_FILE"]); file != "" {
+		c.Env = nil
+		c.Args, err = argumentsOf(file)
+	}
+	return c, err
+}
+
+// argumentsOf returns the settings in a configuration file of etcd as arguments.
+func argumentsOf(file string) (arguments []string, err error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, hint.New(fmt.Errorf("%w: its configuration file is not in a ConfigMap, a Secret or a claim: %w", ErrSettings, err),
+			"mount the file from a ConfigMap or a Secret, or give etcd its settings as flags")
+	}
+	var settings map[string]any
+	if err := yaml.Unmarshal(text, &settings, func(d *json.Decoder) *json.Decoder { d.UseNumber(); return d }); err != nil {
+		return nil, fmt.Errorf("%w: %s: %w", ErrSettings, file, err)
+	}
+	for section, prefix := range map[string]string{"client-transport-security": "", "peer-transport-security": "peer-"} {
+		inner, _ := settings[section].(map[string]any)
+		for name, value := range inner {
+			settings[prefix+name] = value
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		switch value := settings[name].(type) {
+		case string, bool, json.Number:
+			if value != "" {
+				arguments = append(arguments, fmt.Sprintf("--%s=%v", name, value))
+			}
+		}
+	}
+	return arguments, nil
+}
+
+// place returns the directory in a flag, with the innermost mount that contains it.
+func (m *Member) place(flag string) (Place, error) {
+	p := Place{Path: path.Clean(m.Flag(flag))}
+	if !path.IsAbs(p.Path) {
+		if m.env[VarWorkDir] == "" {
+			return p, hint.New(fmt.Errorf("%w: --%s=%s is relative to a directory that only the image knows", ErrSettings, flag, p.Path),
+				"set workingDir in etcd's container to that directory")
+		}
+		p.Path = path.Join(m.env[VarWorkDir], p.Path)
+	}
+	claims, innermost := m.list(VarClaims), ""
+	for _, mount := range slices.Concat(claims, m.list(VarMounts)) {
+		if strings.HasPrefix(p.Path+"/", mount+"/") && len(mount) > len(innermost) {
+			innermost = mount
+		}
+	}
+	if slices.Contains(claims, innermost) {
+		p.Claim = innermost
+	}
+	return p, nil
+}
+
+func (m *Member) list(variable string) (dirs []string) {
+	for dir := range strings.SplitSeq(m.env[variable], ":") {
+		if dir != "" {
+			dirs = append(dirs, path.Clean(dir))
+		}
+	}
+	return dirs
+}
+
+// runsDir is the directory in a claim in which runs keep their files.
+const runsDir = ".etcd-restore"
+
+// Runs returns the directory that has a subdirectory for each run, on the same claim as the place.
+func (p Place) Runs() string { return path.Join(cmp.Or(p.Claim, p.Path), runsDir) }
+
+// PlanFile is the file in the directory of a run with the plan of a restore whose data was put in place.
+const PlanFile = "plan.json"

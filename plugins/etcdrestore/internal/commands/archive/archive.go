@@ -1,0 +1,129 @@
+// Package archive contains the commands below "archive".
+package archive
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+)
+
+// NewCmdArchive returns the command "archive", and those below it.
+func NewCmdArchive(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "archive",
+		Short: "Archive this cluster continuously",
+		Long: `Archive this cluster continuously, in a bucket or in a network directory. You
+can restore, inspect and compare any point in time, also on new machines: all
+commands that accept a SNAPSHOT also accept URL@TIME.`,
+		Example: `  kubectl etcd-restore archive install s3://backups/prod
+  kubectl etcd-restore archive status
+
+  # What happened in the last hour? What was different at 14:00?
+  kubectl etcd-restore log s3://backups/prod
+  kubectl etcd-restore diff s3://backups/prod@14:00 s3://backups/prod -n shop
+
+  # All control-plane nodes are lost: the same cluster on new machines
+  kubectl etcd-restore rebuild s3://backups/prod \
+    --archive-key archive-read.key --assert-destroyed cp1,cp2,cp3 \
+    --ssh root@10.0.0.11,root@10.0.0.12,root@10.0.0.13`,
+	}
+	command.Group(cmd)
+	cmd.AddCommand(NewCmdArchiveInstall(streams, opts), NewCmdArchiveStatus(streams, opts), NewCmdArchiveDrill(streams, opts),
+		NewCmdArchiveKeepPKI(streams, opts), NewCmdArchiveGetPKI(streams, opts), NewCmdArchiveCopy(streams, opts),
+		NewCmdArchivePrune(streams, opts), NewCmdArchiveRepair(streams, opts), NewCmdArchiveRemove(streams, opts), newCmdArchiveKeygen(streams, opts))
+	return cmd
+}
+
+// oneURL is the cobra.PositionalArgs of a command that works on a complete archive.
+func oneURL(cmd *cobra.Command, args []string) error {
+	if err := oneURLOrMoment(cmd, args); err != nil {
+		return err
+	}
+	if url, _, ok := archiveinput.Named(args[0]); ok && url != args[0] {
+		return command.UsageError(cmd, fmt.Errorf("%s is a point in time of an archive: give %s", args[0], url))
+	}
+	return nil
+}
+
+func newCmdArchiveKeygen(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	var keys archiveinput.Keygen
+	cmd := &cobra.Command{
+		Use:   "keygen",
+		Short: "Create the keys for an archive",
+		Long: `Create the keys for an archive, as two files in the current directory:
+
+  archive-read.key   decrypts the archive. Keep it safe, and not in the cluster:
+                     without it, nothing can be restored
+  archive-write.key  encrypts for the archive, and cannot decrypt it. The
+                     cluster needs it
+
+"archive install" creates these keys if you do not give it one.
+
+` + archiveinput.KeygenHelp + `
+
+` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused),
+		Example: `  kubectl etcd-restore archive keygen
+
+  # Another person needs a key. On the machine of that person:
+  kubectl etcd-restore archive keygen --own
+
+  # On this machine, with the output of that command:
+  kubectl etcd-restore archive keygen --add NAME=age1...
+  kubectl etcd-restore archive install s3://backups/prod \
+    --archive-key archive-write.key`,
+		Args: command.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			made, err := keys.Run()
+			if err != nil {
+				return err
+			}
+			return opts.PrintDone(streams, "the keys are written", archiveKeys{cli.Kind("ArchiveKeys"), made, opts.Program})
+		},
+	}
+	keys.AddFlags(cmd.Flags())
+	return cmd
+}
+
+// archiveKeys is the output of archive keygen -o json.
+type archiveKeys struct {
+	cli.TypeMeta
+	archiveinput.Keys
+
+	program string
+}
+
+func (k archiveKeys) Words() string {
+	if k.Read == "" || k.Write == "" {
+		return k.Next(k.program, k.program+" archive install URL --archive-key "+archiveinput.WriteKeyFile)
+	}
+	var p page.Page
+	p.Fact("made", "%s: keep it safe, and not in the cluster. Without it, the archive cannot be restored", k.Read)
+	p.Fact("", "%s: for the cluster. It cannot read the archive", k.Write)
+	return p.String()
+}
+
+// errNoArchive is returned if no archiver answers.
+var errNoArchive = errors.New("no archiver answers on any node")
+
+// Results returns the results of these commands, by kind.
+func Results() map[string]any {
+	return map[string]any{
+		"ArchiveDrill":     archiveDrill{},
+		"ArchiveInstalled": archiveInstalled{},
+		"ArchiveKeys":      archiveKeys{},
+		"ArchivePKI":       archivePKI{},
+		"ArchivePKIKept":   archivePKIKept{},
+		"ArchiveCopied":    archiveCopied{},
+		"ArchivePruned":    archivePruned{},
+		"ArchiveRepaired":  archiveRepaired{},
+		"ArchiveRemoved":   archiveRemoved{},
+		"ArchiveStatus":    archiveStatus{},
+	}
+}

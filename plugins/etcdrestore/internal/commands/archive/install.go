@@ -1,0 +1,377 @@
+package archive
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"k8s.io/client-go/rest"
+
+	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
+	"github.com/etcd-restore/etcd-restore/pkg/bucket"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/archivejobs"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/archivers"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// NewCmdArchiveInstall returns the command "archive install".
+func NewCmdArchiveInstall(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	o := &ArchiveInstallOptions{ClusterOptions: &cli.ClusterOptions{Options: opts, Streams: streams, Pods: cli.PodOptions{Clients: true}}}
+	cmd := &cobra.Command{
+		Use:   "install [URL]",
+		Short: "Archive this cluster from now on",
+		Long: `Archive this cluster from now on. A pod on each control-plane node runs an
+archiver: one of them writes, and another one takes over if it stops. The pods
+run in kube-system, and can only access etcd and a certificate for it. They keep
+running while no API server answers. Run the command again to change a setting,
+and after a node has joined. If the new archivers are not ready within
+--install-timeout, the previous ones are installed again.
+
+No image has to be pulled: this program is copied to the nodes, as for all other
+commands, and the pods use the image of the API servers. If you manage the
+objects with GitOps, use --image.
+
+URL is s3://BUCKET/PREFIX for any store with the S3 API, or
+azure://CONTAINER/PREFIX for Azure Blob Storage, or a directory that is shared
+by all control-plane nodes. The credentials and the endpoint of this machine are
+used, as by the commands aws and az, and stored in a Secret. Without
+credentials, the pods use the role of their machines. Without a URL, the
+archivers keep their archive.
+
+The archive is encrypted. If you do not give a key, two keys are created in the
+current directory. Keep archive-read.key safe, and not in the cluster.
+
+With --keep, a CronJob runs "archive prune" once a day. It needs credentials of
+its own, in variables such as PRUNE_AWS_ACCESS_KEY_ID, or in --prune-secret.
+With --copy-to, a CronJob runs "archive copy" once an hour, with variables such
+as TO_AWS_ACCESS_KEY_ID. If you install again without these flags, the CronJobs
+keep their settings. --no-prune and --no-copy remove them.
+
+With --statefulset, one archiver runs in the Deployment NAME-etcd-archive, in
+the namespace of the StatefulSet, with the variables and Secrets of etcd's pods.
+Run the command again after you have changed those. URL must be a bucket, and
+there are no CronJobs.
+
+First, the command tries each kind of request with the new credentials. This
+leaves two small objects in the folder probe/ of each store.
+
+` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.RolledBack, exitcode.NeedsPerson, exitcode.Refused, exitcode.Interrupted),
+		Example: `  export AWS_ACCESS_KEY_ID=... AWS_SECRET_ACCESS_KEY=...
+  kubectl etcd-restore archive install s3://backups/prod
+
+  # Keep every point in time for 14 days, and one a day for 90 days
+  export PRUNE_AWS_ACCESS_KEY_ID=... PRUNE_AWS_SECRET_ACCESS_KEY=...
+  kubectl etcd-restore archive install s3://backups/prod \
+    --keep 14d --keep-daily 90d
+
+  # An etcd in a StatefulSet
+  kubectl etcd-restore archive install s3://backups/milvus \
+    --statefulset milvus/etcd
+
+  # For GitOps, with a Secret of your own
+  kubectl etcd-restore archive install s3://backups/prod --secret etcd-archive \
+    --dry-run=client -o yaml`,
+		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.Whole: ""},
+		Args:        optional(oneURL),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if o.URL, err = urlOrInstalledIn(cmd.Context(), o.ClusterOptions, args); err != nil {
+				return err
+			}
+			return command.Run(cmd, o)
+		},
+	}
+	o.AddFlags(cmd.Flags())
+	return cmd
+}
+
+// ArchiveInstallOptions contains the flags of archive install.
+type ArchiveInstallOptions struct {
+	*cli.ClusterOptions
+	URL         string
+	Image       string
+	Secret      string
+	Unencrypted bool
+	Interval    time.Duration
+	Continue    string
+	Metrics     string
+	DryRun      string
+	Timeout     time.Duration
+
+	prune, copy  jobFlags
+	noProbe      bool
+	metricsGiven func() bool
+
+	key     archive.Key // of the archivers; zero if it is in the user's Secret
+	reached bool        // this machine has read the archive with the new credentials of the archivers
+	warned  []string    // texts of the archive's risks that a warning has named
+}
+
+// AddFlags adds the flags to fs.
+func (o *ArchiveInstallOptions) AddFlags(fs *pflag.FlagSet) {
+	o.ClusterOptions.AddFlags(fs)
+	fs.StringVar(&o.Image, "image", "", "`IMAGE` with etcdctl-snapshot-x, instead of copying this program to the nodes (default with --dry-run: the image of this release)")
+	fs.StringVar(&o.Secret, "secret", "", "`NAME` of a Secret in the namespace of the archivers that has "+archivepods.KeyName+" and the AWS_ or AZURE_ variables, instead of a new one")
+	fs.BoolVar(&o.Unencrypted, "unencrypted", false, "do not encrypt the archive: everybody with access to it can read it")
+	fs.DurationVar(&o.Interval, "interval", 10*time.Second, "how often changes are stored")
+	fs.StringVar(&o.Continue, "continue", "", "continue the `TIMELINE` of another cluster's archive, which this cluster replaces")
+	fs.StringVar(&o.Metrics, "metrics", "127.0.0.1:9379", "`ADDRESS` on the nodes for Prometheus; :9379 if it runs elsewhere")
+	o.Archives.Writing.AddFlags(fs)
+	o.prune.addFlags(fs, archivejobs.Prune)
+	o.copy.addFlags(fs, archivejobs.Copy)
+	fs.BoolVar(&o.noProbe, "no-probe", false, "do not try each kind of request from this machine, because the store only accepts some of them from the nodes")
+	fs.StringVar(&o.DryRun, "dry-run", "none", "client: only list the objects; with -o yaml, print them")
+	fs.Lookup("dry-run").NoOptDefVal = "client"
+	fs.DurationVar(&o.Timeout, "install-timeout", 5*time.Minute, "how long to wait for the first snapshot; 0 does not wait")
+	command.OldName(fs, "timeout", "install-timeout")
+	o.StatefulSet.AddFlags(fs)
+	o.metricsGiven = func() bool { return fs.Changed("metrics") }
+}
+
+// Validate reports invalid and conflicting flags.
+func (o *ArchiveInstallOptions) Validate() error {
+	switch {
+	case o.DryRun != "none" && o.DryRun != "client":
+		return fmt.Errorf("--dry-run must be none or client, not %s", o.DryRun)
+	case o.Interval < time.Second || o.Interval > 24*time.Hour:
+		return fmt.Errorf("--interval must be from 1s to 24h, not %s", o.Interval)
+	case !slices.Contains([]string{"127.0.0.1:9379", "localhost:9379", ":9379", "0.0.0.0:9379", "[::]:9379"}, o.Metrics):
+		return fmt.Errorf("--metrics must be 127.0.0.1:9379, or :9379 for all addresses, not %s", o.Metrics)
+	case o.Image != "" && !imageName.MatchString(o.Image):
+		return fmt.Errorf("--image must be the name of an image, such as registry.example.com/etcd-restore:0.1.0, not %q", o.Image)
+	case o.Unencrypted && o.Archives.KeyFile != "":
+		return errors.New("--unencrypted and --archive-key contradict each other")
+	case o.Secret != "" && o.Archives.KeyFile != "":
+		return errors.New("--secret and --archive-key contradict each other: the key is in the Secret")
+	case o.Secret != "" && o.Archives.CustomerKeyFile != "":
+		return errors.New("--secret and --sse-c-key contradict each other: the key is in the Secret, as " + archiveinput.CustomerKeyVariable)
+	}
+	return cmp.Or(archiveinput.CheckLine(o.Continue), o.validateForSet(), o.prune.validate(o.URL), o.copy.validate(o.URL), o.ClusterOptions.Validate())
+}
+
+// imageName matches image names that kubelets accept.
+var imageName = regexp.MustCompile(`^(([a-zA-Z0-9.-]+|\[[0-9a-fA-F:]+\])(:\d+)?/)?[a-z0-9]+([._/-]+[a-z0-9]+)*(:\w[\w.-]{0,127})?(@[a-z0-9]+:[0-9a-f]{32,})?$`)
+
+// Run installs the archivers, waits until they archive, and installs the CronJobs.
+func (o *ArchiveInstallOptions) Run(ctx context.Context) error {
+	if o.StatefulSet.Target != "" {
+		return o.AimHint(o.installInSet(ctx))
+	}
+	cfg, err := o.describe()
+	if err != nil {
+		return err
+	}
+	if o.DryRun == "client" {
+		return o.dryRun(ctx, cfg)
+	}
+	in, err := o.plan(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	if err := o.prepare(ctx, in); err != nil {
+		return err
+	}
+	f := cli.Fleet(o.ClusterOptions, &fleet.Nodes{})
+	if o.Image == "" {
+		if f, err = cli.Open(ctx, o.ClusterOptions); err != nil {
+			return err
+		}
+		defer o.Leave(f.Nodes)
+		if err := in.CopyProgram(ctx, f.Nodes); err != nil {
+			return err
+		}
+	}
+	return o.install(ctx, in, f)
+}
+
+// installation contains the archivers and the CronJobs that archive install creates.
+type installation struct {
+	*archivers.Installation
+	jobs  archivejobs.Cluster
+	plans []*jobPlan
+}
+
+// plan connects to the cluster, and reads what is installed.
+func (o *ArchiveInstallOptions) plan(ctx context.Context, cfg archivepods.Config) (*installation, error) {
+	config, err := archiversConfig(o.ClusterOptions)
+	if err != nil {
+		return nil, err
+	}
+	cluster, err := archivepods.Connect(cli.ForManyRequests(config))
+	if err != nil {
+		return nil, err
+	}
+	in := &installation{}
+	if in.jobs, err = cli.ConnectJobs(config); err != nil {
+		return nil, err
+	}
+	if err := cli.AwaitServer(ctx, config); err != nil {
+		return nil, err
+	}
+	explain := func(err error) error { return cli.PlainError(config.Host, err) }
+	in.Installation, err = archivers.Plan(ctx, cli.Fleet(o.ClusterOptions, nil), cluster, cfg, explain)
+	return in, err
+}
+
+// install installs the archivers, and then the CronJobs.
+func (o *ArchiveInstallOptions) install(ctx context.Context, in *installation, f *fleet.Fleet) error {
+	if err := checkJobs(ctx, in.jobs, in.plans, in.Config); err != nil {
+		return err
+	}
+	ready, err := in.Run(ctx, o.Timeout)
+	if err != nil {
+		if len(in.plans) > 0 {
+			o.Say("no CronJob was installed or changed")
+		}
+		return err
+	}
+	report := archiveInstalled{
+		TypeMeta: cli.Kind("ArchiveInstalled"), URL: o.URL, Nodes: ready.Nodes, Ready: ready.Ready,
+		program: o.Program, flags: o.Way(), encrypted: !o.Unencrypted,
+	}
+	if report.Jobs, err = o.applyJobs(ctx, in.jobs, in.plans, in.Config); err != nil {
+		return err
+	}
+	if set := o.StatefulSet.Set(); set != nil {
+		report.set, report.JobsUnknown = set.String(), noJobsInSet
+	}
+	if o.Timeout > 0 {
+		o.finish(ctx, in, f, &report)
+	}
+	return o.PrintDone(o.Streams, "the archivers are installed", report)
+}
+
+// prepare determines the credentials and the CronJobs, and tries the stores.
+func (o *ArchiveInstallOptions) prepare(ctx context.Context, in *installation) (err error) {
+	if err := o.useSecrets(ctx, &in.Config, in.Before); err != nil {
+		return err
+	}
+	if err := o.checkSecret(ctx, in.Cluster, archivepods.Namespace); err != nil {
+		return err
+	}
+	if in.plans, err = o.planJobs(ctx, &in.jobs, in.Config); err != nil {
+		return err
+	}
+	return o.probeStores(ctx, in.Cluster, in.Config, in.plans)
+}
+
+// finish reports what the running archivers have found, and removes older programs, which no pod uses any more.
+func (o *ArchiveInstallOptions) finish(ctx context.Context, in *installation, nodes *fleet.Fleet, report *archiveInstalled) {
+	o.sayNew(in.Cluster.Warnings(ctx))
+	status := o.addOutlook(ctx, nodes, in.Config, report)
+	report.pkiStored = hasCurrentPKI(status, in.Before.Data[archivepods.KeyName], in.Config.Data[archivepods.KeyName])
+	if err := in.RemoveOlderPrograms(ctx, nodes.Nodes); err != nil {
+		o.Say("warning: older programs are left on the nodes: %v", err)
+	}
+}
+
+// sayNew prints the warnings of the archivers, except those about risks that an earlier warning has named.
+func (o *ArchiveInstallOptions) sayNew(warnings []string) {
+	for _, warning := range warnings {
+		if !slices.ContainsFunc(o.warned, func(risk string) bool { return strings.Contains(warning, risk) }) {
+			o.Say("%s", warning)
+		}
+	}
+}
+
+// hasCurrentPKI reports whether keep-pki need not run again: the archive has the current files, and the installation has not
+// changed the key, which could have a new holder. status and the keys are nil if they are not known.
+func hasCurrentPKI(status *archiveStatus, keyBefore, key []byte) bool {
+	return status != nil && status.PKI != nil && status.PKI.State == archivers.PKIKept && key != nil && bytes.Equal(key, keyBefore)
+}
+
+// withoutKubernetes is the end of a hint for a user whose etcd may have no API servers.
+const withoutKubernetes = "; for an etcd without Kubernetes, see: etcdctl-snapshot-x archive --help"
+
+// archiversConfig returns the configuration for the API server that runs the archivers.
+func archiversConfig(o *cli.ClusterOptions) (*rest.Config, error) {
+	config, err := o.RESTConfig()
+	if err != nil && !errors.Is(err, cli.ErrKubeconfig) {
+		return nil, output.WithHint(fmt.Errorf("archivers are pods, so this command needs an API server: %w", err), "give a kubeconfig, such as a copy of /etc/kubernetes/admin.conf of a control-plane node: --kubeconfig FILE"+withoutKubernetes)
+	}
+	return config, err
+}
+
+// checkSecret returns an error if the Secret in --secret is missing, because the pods would wait for
+// it.
+func (o *ArchiveInstallOptions) checkSecret(ctx context.Context, cluster *archivepods.Cluster, namespace string) error {
+	if o.Secret == "" {
+		return nil
+	}
+	data, err := cluster.Secret(ctx, o.Secret)
+	usable := data != nil && (o.Unencrypted || data[archivepods.KeyName] != nil)
+	if err != nil || usable {
+		return err
+	}
+	return exitcode.Usage(output.WithHint(fmt.Errorf("--secret: there is no Secret %s in %s that has %s", o.Secret, namespace, archivepods.KeyName),
+		"make it first, or leave out --secret to have one made"))
+}
+
+// describe returns the configuration without its secrets.
+func (o *ArchiveInstallOptions) describe() (cfg archivepods.Config, err error) {
+	cfg = archivepods.Config{URL: o.URL, Image: o.Image, Secret: o.Secret, Encrypted: !o.Unencrypted, Settings: map[string]string{}, Data: map[string][]byte{}}
+	cfg.Arguments = []string{"--interval", o.Interval.String(), "--metrics", o.Metrics}
+	cfg.Arguments = append(cfg.Arguments, o.Archives.Arguments()...)
+	if o.Continue != "" {
+		cfg.Arguments = append(cfg.Arguments, "--continue", o.Continue)
+	}
+	if cfg.Directory, err = bucket.Directory(o.URL); err != nil {
+		return cfg, err
+	}
+	if cfg.Directory != "" && !path.IsAbs(cfg.Directory) {
+		return cfg, exitcode.Usage(output.WithHint(fmt.Errorf("%w: %s is a directory here, not on the nodes", bucket.ErrURL, cfg.Directory),
+			"give its absolute path there, such as /mnt/backups, or the URL of a bucket"))
+	}
+	if err := o.Archives.Check(o.URL); err != nil || cfg.Directory != "" {
+		return cfg, exitcode.Usage(err)
+	}
+	cfg.Settings, err = bucket.SettingsFor(o.URL, os.Getenv)
+	return cfg, err
+}
+
+// archiveInstalled is the output of archive install -o json.
+type archiveInstalled struct {
+	cli.TypeMeta
+	URL   string `json:"url"`
+	Nodes int    `json:"nodes"`
+	Ready int    `json:"ready"` // number of archivers that are ready
+	archiveOutlook
+
+	program   string
+	flags     string // that connect to the same cluster
+	encrypted bool
+	set       string // the StatefulSet; "" for a control plane
+	pkiStored bool   // keep-pki need not run again
+}
+
+func (a archiveInstalled) Words() string {
+	var p page.Page
+	if a.Ready > 0 {
+		p.Line("archiving to %s, from %s", a.URL, cmp.Or(a.set, output.Count(a.Nodes, "control-plane node")))
+	} else {
+		p.Line("installed, to archive to %s", a.URL)
+	}
+	a.describe(&p, a.URL, time.Now())
+	p.Line("next:")
+	if a.encrypted && !a.pkiStored && a.set == "" { // keys are not uploaded without a request
+		p.Command(a.program + " archive keep-pki " + keepPKIArguments(a.URL, time.Now()) + a.flags)
+	}
+	p.Command(a.program + " archive status" + a.flags)
+	return p.String()
+}

@@ -1,0 +1,108 @@
+package archive
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/etcd-restore/etcd-restore/pkg/bucket"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/archivejobs"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+)
+
+// jobFlags contains the flags of archive install for one CronJob.
+type jobFlags struct {
+	kind     archivejobs.Kind
+	policy   archiveinput.Policy
+	to       string // URL of the copy
+	schedule string
+	secret   string
+	remove   bool
+}
+
+// addFlags adds the flags for a kind of job to fs.
+func (f *jobFlags) addFlags(fs *pflag.FlagSet, kind archivejobs.Kind) {
+	f.kind = kind
+	fs.StringVar(&f.schedule, f.flag("schedule"), "", fmt.Sprintf("when to %s the archive, as a `SCHEDULE` of cron (default: the installed one, or %q)", kind, kind.DefaultSchedule()))
+	fs.StringVar(&f.secret, f.flag("secret"), "", fmt.Sprintf("`NAME` of a Secret in kube-system with the credentials for %s, instead of the %s variables", f.request(), f.prefix()))
+	fs.BoolVar(&f.remove, "no-"+string(kind), false, fmt.Sprintf("remove the CronJob that runs archive %s", kind))
+	if kind == archivejobs.Prune {
+		f.policy.AddFlags(fs)
+		return
+	}
+	fs.StringVar(&f.to, "copy-to", "", "regularly copy the archive to this `URL`")
+	policy := pflag.NewFlagSet("", pflag.ContinueOnError)
+	f.policy.AddFlags(policy)
+	policy.VisitAll(func(flag *pflag.Flag) {
+		fs.Var(flag.Value, f.flag(flag.Name), "as --"+flag.Name+" `TIME`, for the copy")
+	})
+}
+
+// flag returns the name of one of the job's flags.
+func (f *jobFlags) flag(name string) string { return string(f.kind) + "-" + name }
+
+// request returns the flag with which the user requests the job.
+func (f *jobFlags) request() string {
+	if f.kind == archivejobs.Copy {
+		return "--copy-to"
+	}
+	return "--keep"
+}
+
+// prefix returns the prefix of the environment variables with the job's credentials on this machine.
+func (f *jobFlags) prefix() string {
+	if f.kind == archivejobs.Copy {
+		return "TO_"
+	}
+	return "PRUNE_"
+}
+
+// requested reports whether the flags describe a complete job.
+func (f *jobFlags) requested() bool { return f.to != "" || !f.policy.IsZero() }
+
+// given reports whether the user has given any flag for the job.
+func (f *jobFlags) given() bool { return *f != jobFlags{kind: f.kind} }
+
+// validate reports invalid and conflicting flags for the archive at url.
+func (f *jobFlags) validate(url string) error {
+	switch {
+	case f.remove && *f != jobFlags{kind: f.kind, remove: true}:
+		return fmt.Errorf("--no-%s contradicts the other flags for archive %[1]s", f.kind)
+	case f.schedule != "" && !archivejobs.IsSchedule(f.schedule):
+		return fmt.Errorf("--%s must have the five fields of cron, such as %q, not %q", f.flag("schedule"), f.kind.DefaultSchedule(), f.schedule)
+	case f.kind == archivejobs.Copy && f.requested():
+		return f.validateCopy(url)
+	case f.requested():
+		return f.policy.Validate()
+	}
+	return nil
+}
+
+func (f *jobFlags) validateCopy(url string) error {
+	if f.to == "" {
+		return errors.New("--copy-to is missing: the policy of a copy needs its URL")
+	}
+	switch directory, err := bucket.Directory(f.to); {
+	case err != nil:
+		return fmt.Errorf("--copy-to: %w", err)
+	case directory != "" && !path.IsAbs(directory):
+		return fmt.Errorf("--copy-to must be the URL of a bucket, or the absolute path of a directory on the nodes, not %s", f.to)
+	case directory != "" && overlap(url, f.to):
+		return errors.New("--copy-to must be outside the archive, and must not contain it")
+	case f.policy.IsZero():
+		return nil
+	}
+	if err := f.policy.Validate(); err != nil {
+		return errors.New(strings.ReplaceAll(err.Error(), "--keep", "--copy-keep"))
+	}
+	return nil
+}
+
+// overlap reports whether two URLs name the same place in a store, or one inside the other.
+func overlap(a, b string) bool {
+	a, b = archivejobs.NormalURL(a)+"/", archivejobs.NormalURL(b)+"/"
+	return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
+}

@@ -1,0 +1,142 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/archivejobs"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/archivers"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// jobPlan is what archive install does with one CronJob.
+type jobPlan struct {
+	flags  *jobFlags
+	before *archivejobs.Job // nil: it is not installed
+	job    *archivejobs.Job // nil: it is not installed afterwards
+
+	getenv    func(string) string // environment of the job on this machine; nil for a directory and with kept
+	kept      bool                // the job keeps the credentials that it has
+	temporary bool                // its new credentials expire
+}
+
+// planJobs returns the plans for the CronJobs that are installed or requested. cluster is nil in a dry run.
+func (o *ArchiveInstallOptions) planJobs(ctx context.Context, cluster *archivejobs.Cluster, cfg archivepods.Config) (plans []*jobPlan, err error) {
+	for _, f := range []*jobFlags{&o.prune, &o.copy} {
+		p := &jobPlan{flags: f}
+		if cluster != nil {
+			p.before, err = cluster.Installed(ctx, f.kind)
+		}
+		if apierrors.IsForbidden(err) && !f.given() { // installing archivers needs no permission for CronJobs
+			o.Say("warning: it is not known whether a CronJob runs archive %s. If so, it is not updated, and may stop working: %v", f.kind, err)
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		if err := p.describe(o.URL); err != nil {
+			return nil, exitcode.Usage(err)
+		}
+		if p.job != nil {
+			if err := p.useCredentials(ctx, cfg); err != nil {
+				return nil, exitcode.Usage(err)
+			}
+		}
+		if p.job != nil || p.before != nil {
+			plans = append(plans, p)
+		}
+	}
+	return plans, nil
+}
+
+// describe sets the job without its credentials: the requested one, or else the installed one.
+func (p *jobPlan) describe(url string) error {
+	f, job := p.flags, archivejobs.Job{Kind: p.flags.kind, URL: url, Schedule: p.flags.kind.DefaultSchedule()}
+	switch {
+	case f.remove, p.before == nil && !f.given():
+		return nil
+	case f.requested():
+		job.To, job.Policy = f.to, f.policy.Args()
+	case p.before == nil:
+		return fmt.Errorf("%s is missing: --%s and --%s only configure its CronJob", f.request(), f.flag("schedule"), f.flag("secret"))
+	case archivejobs.NormalURL(p.before.URL) != archivejobs.NormalURL(url): // its policy was not meant for this archive
+		return output.WithHint(fmt.Errorf("nothing was changed: a CronJob runs archive %s for the previous archive, %s", f.kind, p.before.URL),
+			"add %s to run it for %s instead, or --no-%s to remove it", f.request(), url, f.kind)
+	default:
+		job.To, job.Policy = p.before.To, p.before.Policy
+	}
+	if p.before != nil {
+		job.Schedule = p.before.Schedule
+	}
+	job.Schedule = cmp.Or(f.schedule, job.Schedule)
+	p.job = &job
+	return nil
+}
+
+// change returns what happens to a job that was installed before, or "" if the user has requested the same again.
+func (p *jobPlan) change() string {
+	switch {
+	case p.before == nil:
+		return ""
+	case p.job == nil:
+		return fmt.Sprintf("removed the CronJob that ran %s", jobCommand(p.before))
+	case !p.flags.requested():
+		return fmt.Sprintf("the CronJob still runs %s. To remove it, install again with --no-%s", jobCommand(p.job), p.job.Kind)
+	case jobCommand(p.job) != jobCommand(p.before):
+		return fmt.Sprintf("warning: the CronJob now runs %s instead of %s", jobCommand(p.job), jobCommand(p.before))
+	}
+	return ""
+}
+
+// jobCommand returns the command of a job, for a message.
+func jobCommand(j *archivejobs.Job) string {
+	return page.Joined(" ", "archive", string(j.Kind), j.URL, j.To, strings.Join(j.Policy, " "))
+}
+
+// checkJobs returns the error with which the API server would refuse a job, before the archivers are changed.
+func checkJobs(ctx context.Context, cluster archivejobs.Cluster, plans []*jobPlan, cfg archivepods.Config) error {
+	for _, p := range plans {
+		if p.job == nil {
+			continue
+		}
+		err := cluster.Check(ctx, *p.job, cfg)
+		if apierrors.IsInvalid(err) {
+			err = exitcode.Usage(err)
+		}
+		if err != nil {
+			return fmt.Errorf("nothing was installed: %w", err)
+		}
+	}
+	return nil
+}
+
+// applyJobs installs and removes the jobs, and returns the states that the cluster reports afterwards.
+func (o *ArchiveInstallOptions) applyJobs(ctx context.Context, cluster archivejobs.Cluster, plans []*jobPlan, cfg archivepods.Config) (states []archivejobs.State, err error) {
+	for _, p := range plans {
+		if p.job != nil {
+			err = cluster.Apply(ctx, *p.job, cfg)
+		} else {
+			_, err = cluster.Remove(ctx, p.flags.kind)
+		}
+		if err != nil {
+			return nil, output.WithHint(fmt.Errorf("the archivers are %w %w", archivers.ErrUnwell, err), "fix that, and install again")
+		}
+		o.Say("%s", p.change())
+	}
+	if !slices.ContainsFunc(plans, func(p *jobPlan) bool { return p.job != nil }) {
+		return nil, nil
+	}
+	if states, err = cluster.States(ctx, time.Now()); err != nil {
+		return nil, output.WithHint(fmt.Errorf("the archivers and CronJobs are %w the state of the CronJobs cannot be read: %w", archivers.ErrUnwell, err), "try again: %s", o.Command("archive status"))
+	}
+	return states, nil
+}

@@ -1,0 +1,160 @@
+package archive
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"os"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
+	"github.com/etcd-restore/etcd-restore/pkg/bucket"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// useSecrets sets the credentials and the key of the archivers: the ones that the user gives, or else
+// the installed ones.
+func (o *ArchiveInstallOptions) useSecrets(ctx context.Context, cfg *archivepods.Config, before archivepods.Installation) error {
+	for _, file := range bucket.SecretFiles() {
+		delete(cfg.Settings, file.Variable) // a path on this machine, not on the nodes
+	}
+	if o.Secret != "" {
+		return nil
+	}
+	if forStore, err := o.Archives.CustomerKey(); err != nil {
+		return err
+	} else if forStore != nil {
+		cfg.Data[archiveinput.CustomerKeyVariable] = []byte(base64.StdEncoding.EncodeToString(forStore))
+	}
+	given, err := o.useCredentials(ctx, cfg, before)
+	if err != nil {
+		return err
+	}
+	key, err := o.Archives.Key()
+	if err == nil && !o.Unencrypted {
+		key, err = forAllHolders(o.ClusterOptions, key, before.Data)
+	}
+	if err != nil {
+		return err
+	}
+	if given && o.DryRun != "client" {
+		if err := o.tryStore(ctx, key); err != nil {
+			return err
+		}
+	}
+	switch {
+	case o.Unencrypted:
+		return nil
+	case key.Encrypts():
+	case o.DryRun == "client":
+		return exitcode.Usage(output.WithHint(errors.New("a key is missing"), "make one: %s archive keygen", o.Program))
+	default:
+		if key, err = archiveinput.MakeKeys(); err != nil {
+			return err
+		}
+		o.Say("created %s and %s: keep the first one safe, and not in the cluster. Without it, the archive cannot be restored.", archiveinput.ReadKeyFile, archiveinput.WriteKeyFile)
+	}
+	o.key = key
+	cfg.Data[archivepods.KeyName] = []byte(key.WritingText())
+	return nil
+}
+
+// useCredentials sets the credentials of this machine, and reports whether there are any. Otherwise the
+// archivers keep their credentials and settings, except settings that the user gives.
+func (o *ArchiveInstallOptions) useCredentials(ctx context.Context, cfg *archivepods.Config, before archivepods.Installation) (given bool, err error) {
+	if cfg.Directory != "" {
+		return false, nil
+	}
+	identity, err := bucket.IdentityFor(ctx, o.URL, os.Getenv)
+	maps.Copy(cfg.Data, identity.Files)
+	for name, value := range identity.Variables {
+		cfg.Data[name] = []byte(value)
+	}
+	if !identity.Own {
+		if err == nil && identity.Temporary {
+			o.Say("warning: these credentials are temporary: create permanent credentials for the cluster")
+		}
+		return err == nil, err
+	}
+	kept := false
+	for name, value := range before.Data {
+		if name != archiveinput.CustomerKeyVariable && name != archivepods.KeyName && cfg.Data[name] == nil {
+			cfg.Data[name] = value
+			kept = kept || name != archivepods.CAName
+		}
+	}
+	for name, value := range before.Settings {
+		cfg.Settings[name] = cmp.Or(cfg.Settings[name], value)
+	}
+	switch {
+	case kept:
+		o.Say("there are no credentials for the store on this machine: the archivers keep their credentials")
+	case err != nil:
+		return false, exitcode.Usage(err)
+	default:
+		o.Say("there are no credentials for the store on this machine: the archivers use the role of their machines")
+	}
+	return false, nil
+}
+
+// forAllHolders returns the key that encrypts for all key holders: the given key, the installed one, or
+// one that an earlier installation has created in this directory. A key that can decrypt belongs to one
+// person only, so it is replaced by the encryption key of the same archive.
+func forAllHolders(o *cli.ClusterOptions, given archive.Key, installed map[string][]byte) (archive.Key, error) {
+	if given.Encrypts() && !given.Reads() {
+		return given, nil
+	}
+	text, here := installed[archivepods.KeyName], false
+	if text == nil {
+		var err error
+		if text, err = os.ReadFile(archiveinput.WriteKeyFile); err != nil {
+			return given, nil //nolint:nilerr // the file does not exist
+		}
+		here = true
+	}
+	key, err := archive.ParseKey(bytes.NewReader(text))
+	if given.Encrypts() && !given.SameArchive(key) {
+		return given, nil //nolint:nilerr // it is for another archive
+	}
+	if err == nil && here {
+		o.Say("using %s in this directory", archiveinput.WriteKeyFile)
+	}
+	return key, err
+}
+
+// storeTimeout limits the request to the store from this machine, which may have no access to it.
+const storeTimeout = 15 * time.Second
+
+// tryStore finds wrong settings before they stop working archivers. The nodes may have another network
+// than this machine, so network errors are only a warning.
+func (o *ArchiveInstallOptions) tryStore(ctx context.Context, key archive.Key) error {
+	defer o.Waiting("the store")()
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	a, err := o.Archives.Place(ctx, o.URL)
+	if err == nil {
+		a.Key = key
+		_, err = a.Head(ctx)
+	}
+	switch {
+	case err == nil:
+		o.reached = true
+		return nil
+	case errors.Is(err, archive.ErrKey), errors.Is(err, archive.ErrSeal):
+		return exitcode.Usage(output.WithHint(fmt.Errorf("nothing was changed: the archive in %s was created with another key", o.URL),
+			"use the key of that archive: --archive-key %s; or use another URL", archiveinput.WriteKeyFile))
+	case errors.As(err, new(net.Error)):
+		o.Say("warning: the store cannot be reached from this machine, but maybe from the nodes: %v", err)
+		return nil
+	}
+	return fmt.Errorf("nothing was changed: %w", err)
+}

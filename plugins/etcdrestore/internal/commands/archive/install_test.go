@@ -1,0 +1,77 @@
+package archive
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/etcd-restore/etcd-restore/pkg/bucket"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/archivers"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+)
+
+// Without a kubeconfig, the commands that manage archivers name the alternative.
+func TestArchiversWithoutKubeconfig(t *testing.T) {
+	t.Parallel()
+	empty := t.TempDir() + "/config"
+	kit.Must(t, os.WriteFile(empty, nil, 0o600))
+	o := &cli.ClusterOptions{Options: cli.NewOptions()}
+	*o.KubeConfig = empty
+	if _, err := archiversConfig(o); !strings.Contains(output.HintOf(err), "etcdctl-snapshot-x archive") {
+		t.Errorf("%v, with the hint %q", err, output.HintOf(err))
+	}
+}
+
+// The commands after archive install connect to the same cluster.
+func TestInstalledKeepsFlags(t *testing.T) {
+	t.Parallel()
+	text := archiveInstalled{URL: "s3://backups/prod", program: "x", flags: " --context prod", encrypted: true}.Words()
+	for _, want := range []string{"x archive keep-pki s3://backups/prod --context prod\n", "x archive status --context prod\n"} {
+		if !strings.Contains(text, want) {
+			t.Errorf("%q is missing:\n%s", want, text)
+		}
+	}
+}
+
+// archive install suggests keep-pki unless it knows that all key holders can read the current files.
+func TestInstalledSuggestsKeepPKI(t *testing.T) {
+	t.Parallel()
+	with := func(state string) *archiveStatus {
+		return &archiveStatus{Status: archivers.Status{PKI: &archivers.PKIStatus{State: state}}}
+	}
+	key := []byte("key")
+	for name, tc := range map[string]struct {
+		status      *archiveStatus
+		before, now []byte
+		suggests    bool
+	}{
+		"stored":            {with(archivers.PKIKept), key, key, false},
+		"missing":           {with(archivers.PKIMissing), key, key, true},
+		"outdated":          {with(archivers.PKIOutdated), key, key, true},
+		"a new key holder":  {with(archivers.PKIKept), key, []byte("other"), true},
+		"the user's Secret": {with(archivers.PKIKept), nil, nil, true},
+		"no node was asked": {nil, key, key, true},
+	} {
+		text := archiveInstalled{URL: "s3://backups/prod", encrypted: true, pkiStored: hasCurrentPKI(tc.status, tc.before, tc.now)}.Words()
+		if strings.Contains(text, "keep-pki") != tc.suggests {
+			t.Errorf("%s:\n%s", name, text)
+		}
+	}
+}
+
+// The warning of a CronJob replaces that of the archivers if both are about the same store.
+func TestInstallWarnsOnce(t *testing.T) {
+	t.Parallel()
+	const url, risk = "s3://backups/prod", "no versions"
+	for target, want := range map[string]int{url: 1, "s3://offsite/prod": 2} {
+		var out strings.Builder
+		o := &ArchiveInstallOptions{URL: url, ClusterOptions: &cli.ClusterOptions{Options: cli.NewOptions(), Streams: cli.Streams{ErrOut: &out}}}
+		o.warnOfDeletion(storeUse{who: "a job", url: target}, []bucket.Risk{{Kind: riskNoVersions, Text: risk}}, false)
+		o.sayNew([]string{"warning: " + risk + "; to fix this: x", "warning: no lock"})
+		if text := oneLine(out.String()); strings.Count(text, risk) != want || !strings.Contains(text, "no lock") {
+			t.Errorf("%s: %s", target, text)
+		}
+	}
+}

@@ -1,0 +1,87 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
+	helperpod "github.com/etcd-restore/etcd-restore/pkg/transport/pod"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// installedHelp is the paragraph in the help of commands that have a default URL.
+const installedHelp = "Without a URL, the command uses the archive that is installed in the cluster."
+
+// optional returns a check that also accepts no arguments.
+func optional(check cobra.PositionalArgs) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		if len(args) == 0 {
+			return nil
+		}
+		return check(cmd, args)
+	}
+}
+
+// urlOrInstalled returns the first argument. Without one, it returns the URL of the installed archive, and prints it.
+func urlOrInstalled(ctx context.Context, streams cli.Streams, opts *cli.Options, args []string) (string, error) {
+	return urlOrInstalledIn(ctx, &cli.ClusterOptions{Options: opts, Streams: streams}, args)
+}
+
+// urlOrInstalledIn is urlOrInstalled for a command that also takes --statefulset.
+func urlOrInstalledIn(ctx context.Context, o *cli.ClusterOptions, args []string) (string, error) {
+	if len(args) > 0 {
+		return args[0], nil
+	}
+	url, server, err := askInstalled(ctx, o)
+	switch {
+	case ctx.Err() != nil:
+		return "", ctx.Err()
+	case err != nil:
+		err = fmt.Errorf("no URL is given, and the installed archive is not known: %w", err)
+	case url == "":
+		err = errors.New("no URL is given, and the cluster has no archivers")
+	default:
+		fmt.Fprintln(o.Streams.ErrOut, output.Clean(fmt.Sprintf("using %s, the archive of the cluster at %s", url, server)))
+		return url, nil
+	}
+	return "", exitcode.Usage(output.WithHint(err, "give the URL of the archive, such as s3://backups/prod"))
+}
+
+// askInstalled returns the URL of the installed archive, or "", and the API server that has reported it.
+func askInstalled(ctx context.Context, o *cli.ClusterOptions) (url, server string, err error) {
+	config, err := o.RESTConfig()
+	if err != nil {
+		return "", "", err
+	}
+	cluster, err := archivepods.Connect(config)
+	if o.StatefulSet.Target != "" {
+		cluster, err = objectsInSet(o)
+	}
+	if err != nil {
+		return "", "", err
+	}
+	ctx, cancel := context.WithTimeout(ctx, secretTimeout)
+	defer cancel()
+	url, err = helperpod.Within(ctx, func() (string, error) { return cluster.URL(ctx) })
+	return url, config.Host, cli.PlainError(config.Host, err)
+}
+
+// deletesOnlyWithURL returns the error for a command that would delete data without the URL of the archive. The context of
+// the kubeconfig may be another cluster than the user thinks, and a variable in a script may be empty.
+func deletesOnlyWithURL(command string) error {
+	return exitcode.Usage(output.WithHint(errors.New("nothing was deleted: a command that deletes needs the URL of the archive"),
+		"if this is the right archive: %s", command))
+}
+
+// quoted returns the arguments for a command that the user can paste, each after a space.
+func quoted(args ...string) (text string) {
+	for _, arg := range args {
+		text += " " + output.Quote(arg)
+	}
+	return text
+}

@@ -1,0 +1,238 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
+	"github.com/etcd-restore/etcd-restore/pkg/newfile"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/archivers"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// NewCmdArchiveKeepPKI returns the command "archive keep-pki".
+func NewCmdArchiveKeepPKI(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	o := &ArchiveKeepPKIOptions{ClusterOptions: &cli.ClusterOptions{Options: opts, Streams: streams, Pods: cli.PodOptions{DataOnly: true, Clients: true}}}
+	cmd := &cobra.Command{
+		Use:   "keep-pki [URL]",
+		Short: "Store the certificates and keys that new machines need",
+		Long: `Store the files that new machines need if all control-plane nodes are lost: the
+CAs of the cluster with their keys, static pods, and the files that these pods
+read, such as encryption keys. For kubeadm's own manifests, rebuild restores
+your manual changes. The command lists the files, and asks for a confirmation.
+Earlier versions are kept, because older data needs older keys.
+
+Only holders of a key for the archive can read these files. With them, they have
+full access to the cluster. Run the command again when "archive status"
+recommends it, and after you have added a key holder.
+
+URL is the URL of the archive. By default, the archivers report it. Without an
+archive, --to FILE stores the files next to a snapshot.
+
+` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused, exitcode.Interrupted),
+		Example: `  kubectl etcd-restore archive keep-pki s3://backups/prod
+
+  # Without an archive: create a key once, and keep archive-read.key safe
+  kubectl etcd-restore archive keygen
+  kubectl etcd-restore archive keep-pki --to pki.age \
+    --archive-key archive-write.key`,
+		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.Whole: ""},
+		Args:        optional(oneURL),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			o.URL = strings.Join(args, "")
+			return command.Run(cmd, o)
+		},
+	}
+	o.AddFlags(cmd.Flags())
+	return cmd
+}
+
+// ArchiveKeepPKIOptions contains the flags of archive keep-pki.
+type ArchiveKeepPKIOptions struct {
+	*cli.ClusterOptions
+	URL string
+	To  string
+	Yes bool
+}
+
+// AddFlags adds the flags to fs.
+func (o *ArchiveKeepPKIOptions) AddFlags(fs *pflag.FlagSet) {
+	o.ClusterOptions.AddFlags(fs)
+	fs.StringVar(&o.To, "to", "", "store the files in this new `FILE` instead of the archive")
+	fs.BoolVarP(&o.Yes, "yes", "y", false, "do not ask")
+}
+
+// Validate reports invalid and conflicting flags.
+func (o *ArchiveKeepPKIOptions) Validate() error {
+	if o.To != "" && o.URL != "" {
+		return errors.New("--to and a URL contradict each other: --to stores the files without an archive")
+	}
+	return o.ClusterOptions.Validate()
+}
+
+// Run collects the files and stores them.
+func (o *ArchiveKeepPKIOptions) Run(ctx context.Context) error {
+	if o.To != "" {
+		if err := newfile.Check(o.To, false); err != nil {
+			return err
+		}
+	}
+	key, err := o.key(ctx)
+	if err != nil {
+		return err
+	}
+	nodes, err := cli.Open(ctx, o.ClusterOptions)
+	if err != nil {
+		return err
+	}
+	defer o.Leave(nodes.Nodes)
+	return o.keepFrom(ctx, nodes, key)
+}
+
+func (o *ArchiveKeepPKIOptions) keepFrom(ctx context.Context, nodes *fleet.Fleet, key archive.Key) error {
+	plane, err := nodes.Survey(ctx, fleet.SurveyRequest{})
+	if err != nil {
+		return err
+	}
+	if o.URL == "" && o.To == "" {
+		known := archiveOf(plane)
+		if known == nil || known.URL == "" {
+			return exitcode.Usage(output.WithHint(errNoArchive, "give the URL of the archive, or --to FILE"))
+		}
+		o.URL = known.URL
+	}
+	collected, err := archivers.CollectPKI(ctx, nodes, plane)
+	if err != nil {
+		return err
+	}
+	kept := archivePKIKept{
+		TypeMeta: cli.Kind("ArchivePKIKept"), Archive: o.URL, File: o.To, Time: collected.Time, Holders: key.Holders(),
+		Nodes: collected.Nodes, Files: collected.Files, program: o.Program,
+	}
+	fmt.Fprint(o.Streams.ErrOut, kept.table())
+	if err := cli.Confirm(ctx, o.Streams, o.Yes, fmt.Sprintf("Store them in %s?", o.URL+o.To)); err != nil {
+		return err
+	}
+	if err := o.keep(ctx, key, collected.PKI, collected.Tar); err != nil {
+		return err
+	}
+	return o.PrintDone(o.Streams, "the files are stored", kept)
+}
+
+// secretTimeout limits the request to an API server that may be down.
+const secretTimeout = 5 * time.Second
+
+// key returns a key that encrypts for all key holders.
+func (o *ArchiveKeepPKIOptions) key(ctx context.Context) (archive.Key, error) {
+	given, err := o.Archives.Key()
+	if err != nil {
+		return given, err
+	}
+	var installed map[string][]byte // nil without an API server; then the key must be in this directory
+	if config, err := o.RESTConfig(); err == nil {
+		if cluster, err := archivepods.Connect(config); err == nil {
+			ctx, cancel := context.WithTimeout(ctx, secretTimeout)
+			defer cancel()
+			installed, _ = cluster.Data(ctx)
+		}
+	}
+	key, err := forAllHolders(o.ClusterOptions, given, installed)
+	if err == nil && !key.Encrypts() {
+		_, err = key.PackPKI(archive.PKI{}, nil) // returns why that is refused
+	}
+	return key, err
+}
+
+func (o *ArchiveKeepPKIOptions) keep(ctx context.Context, key archive.Key, v archive.PKI, files []byte) error {
+	if o.To == "" {
+		place, err := o.Archives.Place(ctx, o.URL)
+		if err != nil {
+			return err
+		}
+		place.Key = key
+		return place.PutPKI(ctx, v, files)
+	}
+	object, err := key.PackPKI(v, files)
+	if err != nil {
+		return err
+	}
+	file, err := newfile.Create(o.To)
+	if err != nil {
+		return err
+	}
+	defer file.Discard()
+	if _, err := file.Write(object); err != nil {
+		return err
+	}
+	if err := file.Sync(); err != nil {
+		return err
+	}
+	return file.Publish(false)
+}
+
+// archivePKIKept is the output of archive keep-pki -o json.
+type archivePKIKept struct {
+	cli.TypeMeta
+	Archive string           `json:"archive,omitempty"` // URL of the archive
+	File    string           `json:"file,omitempty"`    // if the files are not in an archive
+	Time    time.Time        `json:"time"`
+	Holders []string         `json:"holders"` // public keys that can decrypt the files, as NAME=KEY if they have a name
+	Nodes   []string         `json:"nodes"`
+	Files   []archivers.File `json:"files"`
+
+	program string
+}
+
+// oldManifests is the directory in which nodes report the manifests of kubeadm.
+const oldManifests = "/etc/kubernetes/old"
+
+// table returns the list of files for the user's confirmation.
+func (k *archivePKIKept) table() string {
+	t := page.Table{Head: []string{"FILE", "NODES", "FOR"}}
+	hasManifests := false
+	for _, f := range k.Files {
+		nodes := strings.Join(f.Nodes, ", ")
+		if len(f.Nodes) == len(k.Nodes) {
+			nodes = "all"
+		}
+		if !f.Alike {
+			nodes += ", differ"
+		}
+		if path.Dir(f.Path) == oldManifests {
+			f.For, hasManifests = "manual edits", true
+		}
+		t.Row(f.Path, nodes, f.For)
+	}
+	var p page.Page
+	if hasManifests {
+		p.Line("The files in %s are copies of kubeadm's manifests, and have this path only in the backup. rebuild carries your manual edits from them into the new manifests.", oldManifests)
+	}
+	p.Section("can only be read with these keys")
+	for _, who := range k.Holders {
+		p.Raw("  " + output.Clean(who))
+	}
+	return t.String() + "\n" + p.String()
+}
+
+func (k archivePKIKept) Words() string {
+	var p page.Page
+	p.Line("stored %s of %s in %s", output.Count(len(k.Files), "file"), english.List(k.Nodes), k.Archive+k.File)
+	p.Line("to get them back:")
+	p.Command(k.program + " archive get-pki " + output.Quote(k.Archive+k.File) + " DIRECTORY --archive-key " + archiveinput.ReadKeyFile)
+	return p.String()
+}

@@ -1,0 +1,156 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/disk"
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/internal/base/growth"
+	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
+	"github.com/etcd-restore/etcd-restore/pkg/bucket"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/archivejobs"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// archiveOutlook describes what happens to an archive over time.
+type archiveOutlook struct {
+	Jobs        []archivejobs.State `json:"jobs,omitempty"`        // CronJobs that prune and copy the archive
+	JobsUnknown string              `json:"jobsUnknown,omitempty"` // why it is not known whether there are such jobs
+	Growth      *archiveGrowth      `json:"growth,omitempty"`      // absent if a CronJob prunes the archive, or if no archiver has reported its sizes
+}
+
+// archiveGrowth is an estimate of how an archive grows if nothing prunes it.
+type archiveGrowth struct {
+	BytesPerYear int64         `json:"bytesPerYear"`
+	Sample       growth.Sample `json:"sample"` // from which it is estimated
+}
+
+// estimate sets the growth of the archive at url, unless a CronJob prunes it. sample may be nil.
+func (a *archiveOutlook) estimate(url string, sample *growth.Sample) {
+	pruned := slices.ContainsFunc(a.Jobs, func(j archivejobs.State) bool {
+		return j.Kind == archivejobs.Prune && !j.Suspended && archivejobs.NormalURL(j.URL) == archivejobs.NormalURL(url)
+	})
+	if sample != nil && !pruned {
+		a.Growth = &archiveGrowth{sample.PerYear(), *sample}
+	}
+}
+
+// sample returns the sizes that the writing archiver reports, or else those of one that has written before, or nil.
+func (a *archiveStatus) sample() (s *growth.Sample) {
+	for _, n := range a.Nodes {
+		if n.Growth != nil && (s == nil || n.Writing) {
+			s = n.Growth
+		}
+	}
+	return s
+}
+
+// addOutlook adds the growth and the risk of etcd's disk to the report of an installation. The archivers already
+// work, so it only omits what it cannot find out. It returns the status that the nodes report, or nil.
+func (o *ArchiveInstallOptions) addOutlook(ctx context.Context, nodes *fleet.Fleet, cfg archivepods.Config, report *archiveInstalled) *archiveStatus {
+	var err error
+	if len(nodes.All) == 0 && cfg.Directory == "" {
+		report.estimate(o.URL, o.sampleFromStore(ctx))
+		return nil
+	}
+	if len(nodes.All) == 0 { // only the nodes can inspect a directory
+		if nodes, err = cli.Open(ctx, o.ClusterOptions); err == nil {
+			defer o.Leave(nodes.Nodes)
+		}
+	}
+	var plane *topology.ControlPlane
+	if err == nil {
+		plane, err = nodes.Survey(ctx, fleet.SurveyRequest{})
+	}
+	status := archiveOf(plane)
+	if status == nil {
+		if cfg.Directory != "" {
+			o.Say("warning: it is not known whether %s is on the disk that etcd uses: %v", cfg.Directory, cmp.Or(err, errNoArchive))
+		}
+		return nil
+	}
+	report.estimate(o.URL, status.sample())
+	if i := slices.IndexFunc(status.Risks, func(r bucket.Risk) bool { return r.Kind == disk.RiskShared }); i >= 0 {
+		o.Say("warning: %s", status.Risks[i].Text)
+	}
+	return status
+}
+
+// sampleFromStore returns the sizes at the end of the archive, or nil if this machine cannot read them.
+func (o *ArchiveInstallOptions) sampleFromStore(ctx context.Context) *growth.Sample {
+	if !o.reached {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	a, err := o.Archives.Place(ctx, o.URL)
+	if err != nil {
+		return nil
+	}
+	a.Key = o.key
+	h, err := a.Head(ctx)
+	if err != nil || h == nil || h.Size == 0 {
+		return nil
+	}
+	const baseEvery = 24 * time.Hour // the default of the archivers
+	return &growth.Sample{SnapshotBytes: h.Size, SnapshotSeconds: baseEvery.Seconds(), ChangeBytes: h.Since, ChangeSeconds: max(0, h.Until.Sub(h.Taken).Seconds())}
+}
+
+// describe adds the jobs and the growth of the archive at url.
+func (a archiveOutlook) describe(p *page.Page, url string, now time.Time) {
+	for _, j := range a.Jobs {
+		describeJob(p, j, url, now)
+	}
+	switch {
+	case a.JobsUnknown != "":
+		p.Fact("retention", "not known: %s", a.JobsUnknown)
+	case !slices.ContainsFunc(a.Jobs, func(j archivejobs.State) bool { return j.Kind == archivejobs.Prune }):
+		p.Fact("retention", "no CronJob deletes old data; archive install adds one with --keep")
+	}
+	if a.Growth == nil {
+		return
+	}
+	s := a.Growth.Sample
+	changes := fmt.Sprintf("the changes of an idle cluster, %s a day, until enough are measured", output.Size(growth.IdlePerDay))
+	if s.Measured() {
+		changes = fmt.Sprintf("%s of changes in %s", output.Size(s.ChangeBytes), english.Period(time.Duration(s.ChangeSeconds)*time.Second))
+	}
+	p.Fact("in a year", "about %s larger, unless it is pruned. This is an estimate from a snapshot of %s and %s",
+		output.Size(a.Growth.BytesPerYear), output.Size(s.SnapshotBytes), changes)
+}
+
+// describeJob adds the settings of a job, and a warning if it does not work for the archive at url.
+func describeJob(p *page.Page, j archivejobs.State, url string, now time.Time) {
+	name, what := "retention", strings.Join(j.Policy, " ")
+	if j.Kind == archivejobs.Copy {
+		name, what = "copy", fmt.Sprintf("to %s, which keeps %s", j.To, cmp.Or(what, "everything"))
+	}
+	last := "no run has succeeded yet"
+	if j.Succeeded != nil {
+		last = "the last run succeeded " + english.Period(now.Sub(*j.Succeeded)) + " ago"
+		if j.Failed {
+			last = "the last success was " + english.Period(now.Sub(*j.Succeeded)) + " ago"
+		}
+	}
+	if j.Running {
+		last += ", and one has begun"
+	}
+	p.Fact(name, "%s, at %q; %s", what, j.Schedule, last)
+	problem := j.Problem(url)
+	if problem == "" {
+		return
+	}
+	p.Fact("warning", "the CronJob %s %s%s", j.Kind.Name(), problem, page.Prefixed(": ", j.Trouble))
+	if j.Failed {
+		p.Command("kubectl -n " + archivepods.Namespace + " logs --prefix -l " + j.Kind.Selector())
+	}
+}

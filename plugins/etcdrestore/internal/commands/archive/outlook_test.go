@@ -1,0 +1,61 @@
+package archive
+
+import (
+	"cmp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/growth"
+	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/archivejobs"
+)
+
+// oneLine returns a text without its line breaks.
+func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
+
+// TestArchiveStatusOfJobs checks the warning for each state of a job, and that the growth is only shown if no job prunes.
+func TestArchiveStatusOfJobs(t *testing.T) {
+	t.Parallel()
+	now := time.Date(2026, 12, 20, 14, 32, 0, 0, time.UTC)
+	const url, estimate = "s3://backups/prod", "about 12 GB larger, unless it is pruned. This is an estimate from a snapshot of 9.0 MB and 3.0 MB of changes in 3h"
+	for want, tc := range map[string]struct {
+		job          archivejobs.State
+		warns, grows bool
+	}{
+		"--keep=14d, at \"@daily\"; the last run succeeded 5h ago": {archivejobs.State{Succeeded: new(now.Add(-5 * time.Hour))}, false, false},
+		"FAILS: the store refuses kubectl -n kube-system logs":     {archivejobs.State{Failed: true, Trouble: "the store refuses"}, true, false},
+		"IS OVERDUE": {archivejobs.State{Late: true}, true, false},
+		"one has begun warning the CronJob prune-etcd-archive has a": {archivejobs.State{Running: true, Trouble: "no node"}, true, false},
+		"is suspended": {archivejobs.State{Suspended: true}, true, true},
+		"is for another archive, s3://backups/old": {archivejobs.State{URL: "s3://backups/old"}, true, true},
+		"to /mnt/copy, which keeps --keep=14d":     {archivejobs.State{Kind: archivejobs.Copy, To: "/mnt/copy"}, false, true},
+	} {
+		j := tc.job
+		j.Kind, j.URL, j.Policy, j.Schedule = cmp.Or(j.Kind, archivejobs.Prune), cmp.Or(j.URL, url+"/"), []string{"--keep=14d"}, "@daily"
+		sample := &growth.Sample{SnapshotBytes: 9e6, SnapshotSeconds: 86400, ChangeBytes: 3e6, ChangeSeconds: 3 * 3600}
+		a := archiveOf(archiving(now, &archiverstatus.Status{URL: url, Growth: &growth.Sample{}}, &archiverstatus.Status{URL: url, Until: &now, Writing: true, Growth: sample}))
+		a.Jobs = []archivejobs.State{j}
+		a.estimate(a.URL, a.sample())
+		if text := oneLine(a.Words()); !strings.Contains(text, want) || strings.Contains(text, "warning") != tc.warns || strings.Contains(text, estimate) != tc.grows {
+			t.Errorf("want %s:\n%s", want, a.Words())
+		}
+	}
+}
+
+// TestCommandsForDirectory checks that no suggested command opens a directory that only the nodes have.
+func TestCommandsForDirectory(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	for dir, here := range map[string]bool{"../../../../../pkg/archive/testdata/v2/archive": true, t.TempDir(): false} {
+		status := archiveOf(archiving(now, &archiverstatus.Status{URL: dir, Until: &now, Encrypted: true})).Words()
+		for _, text := range []string{status, archiveInstalled{URL: dir, encrypted: true}.Words()} {
+			if strings.Contains(text, "keep-pki "+dir) != here || strings.Contains(text, "keep-pki --to pki-") == here {
+				t.Error(text)
+			}
+		}
+		if strings.Contains(status, "drill "+dir) != here {
+			t.Error(status)
+		}
+	}
+}

@@ -1,0 +1,77 @@
+package archive
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+)
+
+// NewCmdArchivePrune returns the command "archive prune".
+func NewCmdArchivePrune(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	o := &ArchivePruneOptions{ClusterOptions: &cli.ClusterOptions{Options: opts, Streams: streams}}
+	cmd := &cobra.Command{
+		Use:   "prune [URL] --keep TIME",
+		Short: "Delete old data from an archive",
+		Long: archiveinput.PruneHelp + "\n\n" + installedHelp + "\nIt then only lists the data: --yes needs the URL.\n\n" +
+			exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused, exitcode.Interrupted),
+		Example: `  kubectl etcd-restore archive prune s3://backups/prod --keep 30d
+  kubectl etcd-restore archive prune s3://backups/prod --keep 30d --yes
+
+  # Every moment of 14 days, a snapshot a day for 90 days, then one a month
+  kubectl etcd-restore archive prune s3://backups/prod --yes \
+    --keep 14d --keep-daily 90d --keep-monthly forever`,
+		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.Whole: ""},
+		Args:        optional(oneURL),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if err := o.Validate(); err != nil {
+				return command.UsageError(cmd, err)
+			}
+			if o.URL, err = urlOrInstalled(cmd.Context(), streams, opts, args); err != nil {
+				return err
+			}
+			if len(args) == 0 && o.Yes {
+				return deletesOnlyWithURL(o.Program + " archive prune" + quoted(o.URL) + quoted(o.Policy.Args()...) + " --yes")
+			}
+			return o.Run(cmd.Context())
+		},
+	}
+	o.AddFlags(cmd.Flags())
+	return cmd
+}
+
+// ArchivePruneOptions contains the flags of archive prune. The command does not connect to the nodes.
+type ArchivePruneOptions struct {
+	*cli.ClusterOptions
+	archiveinput.Prune
+	URL string
+}
+
+// AddFlags adds the flags to fs.
+func (o *ArchivePruneOptions) AddFlags(fs *pflag.FlagSet) { o.Prune.AddFlags(fs) }
+
+// Validate reports invalid and conflicting flags.
+func (o *ArchivePruneOptions) Validate() error { return o.Prune.Validate() }
+
+// Run lists old objects, and deletes them with --yes.
+func (o *ArchivePruneOptions) Run(ctx context.Context) error {
+	pruned, listErr, err := o.Prune.Run(ctx, &o.Archives, o.URL)
+	if err != nil {
+		return err
+	}
+	if listErr != nil {
+		o.Say("warning: the archive was not checked for unfinished uploads: %v", listErr)
+	}
+	return o.PrintDone(o.Streams, "deleted them", archivePruned{cli.Kind("ArchivePruned"), pruned})
+}
+
+// archivePruned is the output of archive prune -o json.
+type archivePruned struct {
+	cli.TypeMeta
+	archiveinput.Pruned
+}

@@ -1,0 +1,112 @@
+package archive
+
+import (
+	"context"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
+	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/archivers"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// NewCmdArchiveRemove returns the command "archive remove".
+func NewCmdArchiveRemove(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	o := &ArchiveRemoveOptions{ClusterOptions: &cli.ClusterOptions{Options: opts, Streams: streams, Pods: cli.PodOptions{Clients: true}}}
+	cmd := &cobra.Command{
+		Use:         "remove",
+		Aliases:     []string{"uninstall"},
+		Short:       "Stop archiving this cluster",
+		Annotations: map[string]string{cli.AnnotationCluster: ""},
+		Long: `Stop archiving this cluster: remove the archivers, their Secret, their program
+and /var/lib/etcd-archive, and the CronJobs that prune and copy the archive.
+Changes that are not stored in the archive yet stay on the nodes. The archive
+itself is not changed.
+
+With --statefulset, the command removes the archiver of that StatefulSet and its
+Secret. Changes that it cannot store before its pod ends are not archived.
+
+` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Interrupted),
+		Example: `  kubectl etcd-restore archive remove`,
+		Args:    command.NoArgs,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return command.Run(cmd, o) },
+	}
+	o.AddFlags(cmd.Flags())
+	return cmd
+}
+
+// ArchiveRemoveOptions contains the flags of archive remove.
+type ArchiveRemoveOptions struct {
+	*cli.ClusterOptions
+	Yes bool
+}
+
+// AddFlags adds the flags to fs.
+func (o *ArchiveRemoveOptions) AddFlags(fs *pflag.FlagSet) {
+	o.ClusterOptions.AddFlags(fs)
+	o.StatefulSet.AddFlags(fs)
+	fs.BoolVarP(&o.Yes, "yes", "y", false, "do not ask")
+}
+
+// Run removes the archivers.
+func (o *ArchiveRemoveOptions) Run(ctx context.Context) error {
+	if o.StatefulSet.Target != "" {
+		return o.AimHint(o.removeInSet(ctx))
+	}
+	config, err := archiversConfig(o.ClusterOptions)
+	if err != nil {
+		return err
+	}
+	cluster, err := archivepods.Connect(cli.ForManyRequests(config))
+	if err != nil {
+		return err
+	}
+	if err := cli.Confirm(ctx, o.Streams, o.Yes, "Stop archiving this cluster? Later changes can be lost."); err != nil {
+		return err
+	}
+	if err := cli.AwaitServer(ctx, config); err != nil {
+		return err
+	}
+	jobs, err := cli.ConnectJobs(config)
+	if err != nil {
+		return err
+	}
+	removed, err := archivers.Remove(ctx, cli.Fleet(o.ClusterOptions, nil), cluster, jobs)
+	if err != nil {
+		return cli.PlainError(config.Host, err)
+	}
+	o.removeFiles(ctx)
+	return o.PrintDone(o.Streams, "the archivers are removed", archiveRemoved{cli.Kind("ArchiveRemoved"), jsonfield.List(removed)})
+}
+
+// removeFiles removes the files of the archivers from the nodes.
+func (o *ArchiveRemoveOptions) removeFiles(ctx context.Context) {
+	nodes, err := cli.Open(ctx, o.ClusterOptions)
+	if err != nil {
+		o.Say("warning: the nodes still have %s, and the archivers' program in %s: %v", archiverstatus.Spool, transport.Dir, err)
+		return
+	}
+	defer o.Leave(nodes.Nodes)
+	archivers.RemoveFiles(ctx, nodes, output.Size)
+}
+
+// archiveRemoved is the output of archive remove -o json.
+type archiveRemoved struct {
+	cli.TypeMeta
+	Removed []string `json:"removed"` // as kind/name, in kube-system or in the namespace of the StatefulSet
+}
+
+func (r archiveRemoved) Words() string {
+	if len(r.Removed) == 0 {
+		return "no archivers were installed\n"
+	}
+	return "removed " + strings.Join(r.Removed, ", ") + "; the archive is unchanged\n"
+}

@@ -1,0 +1,66 @@
+package archive
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+)
+
+// NewCmdArchiveRepair returns the command "archive repair".
+func NewCmdArchiveRepair(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	o := &ArchiveRepairOptions{ClusterOptions: &cli.ClusterOptions{Options: opts, Streams: streams}}
+	cmd := &cobra.Command{
+		Use:   "repair [URL]",
+		Short: "Bring back objects that were overwritten or deleted",
+		Long:  archiveinput.RepairHelp + "\n\n" + installedHelp + "\n\n" + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Interrupted),
+		Example: `  export ETCDCTL_ARCHIVE_KEY=archive-read.key
+  kubectl etcd-restore archive repair s3://backups/prod
+  kubectl etcd-restore archive repair s3://backups/prod --yes`,
+		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.Whole: ""},
+		Args:        optional(oneURL),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if o.URL, err = urlOrInstalled(cmd.Context(), streams, opts, args); err != nil {
+				return err
+			}
+			return command.Run(cmd, o)
+		},
+	}
+	o.AddFlags(cmd.Flags())
+	return cmd
+}
+
+// ArchiveRepairOptions contains the flags of archive repair. The command does not connect to the cluster.
+type ArchiveRepairOptions struct {
+	*cli.ClusterOptions
+	archiveinput.Repair
+	URL string
+}
+
+// AddFlags adds the flags to fs.
+func (o *ArchiveRepairOptions) AddFlags(fs *pflag.FlagSet) { o.Repair.AddFlags(fs) }
+
+// Validate implements command.Options. There is nothing to check.
+func (o *ArchiveRepairOptions) Validate() error { return nil }
+
+// Run lists the objects, and brings them back with --yes.
+func (o *ArchiveRepairOptions) Run(ctx context.Context) error {
+	repaired, err := o.Repair.Run(ctx, &o.Archives, o.URL)
+	if err != nil {
+		return err
+	}
+	return o.PrintDone(o.Streams, "brought them back", archiveRepaired{cli.Kind("ArchiveRepaired"), repaired})
+}
+
+// archiveRepaired is the output of archive repair -o json.
+type archiveRepaired struct {
+	cli.TypeMeta
+	archiveinput.Repaired
+}
+
+func (r archiveRepaired) Words() string { return r.Repaired.Words() + "\n" }

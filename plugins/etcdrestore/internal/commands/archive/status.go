@@ -1,0 +1,249 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/archivers"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// NewCmdArchiveStatus returns the command "archive status".
+func NewCmdArchiveStatus(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	o := &ArchiveStatusOptions{&cli.ClusterOptions{Options: opts, Streams: streams, Pods: cli.PodOptions{Clients: true}}}
+	cmd := &cobra.Command{
+		Use:         "status",
+		Short:       "Show whether this cluster is archived",
+		Annotations: map[string]string{cli.AnnotationCluster: ""},
+		Long: `Show the state of the archive, as reported by the archivers on the nodes. This
+also works without an API server, with --ssh HOST for each node.
+
+It also shows the CronJobs that prune and copy the archive, and warns if one
+fails or is overdue. If none prunes, it estimates how much the archive grows.
+
+To inspect the content of the archive without the cluster, use
+"etcdctl-snapshot-x status URL".
+
+` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Interrupted),
+		Example: `  kubectl etcd-restore archive status
+  kubectl etcd-restore archive status --statefulset milvus/etcd`,
+		Args: command.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return command.Run(cmd, o) },
+	}
+	o.AddFlags(cmd.Flags())
+	o.StatefulSet.AddFlags(cmd.Flags())
+	return cmd
+}
+
+// ArchiveStatusOptions contains the flags of archive status.
+type ArchiveStatusOptions struct{ *cli.ClusterOptions }
+
+// Run asks the archivers.
+func (o *ArchiveStatusOptions) Run(ctx context.Context) error {
+	if o.StatefulSet.Target != "" {
+		return o.AimHint(o.askInSet(ctx))
+	}
+	nodes, err := cli.Open(ctx, o.ClusterOptions)
+	if err != nil {
+		return err
+	}
+	defer o.Leave(nodes.Nodes)
+	plane, err := nodes.Survey(ctx, fleet.SurveyRequest{})
+	if err != nil {
+		return err
+	}
+	archive := archiveOf(plane)
+	if archive == nil {
+		return o.noArchiver(plane)
+	}
+	archive.program, archive.flags = o.Program, o.Way()
+	archive.JobsUnknown = "the archivers are not pods, and timers of systemd are not checked"
+	if slices.ContainsFunc(archive.Nodes, func(n archivers.Archiver) bool { return n.Pod }) {
+		archive.Jobs, archive.JobsUnknown = o.JobStates(ctx, plane)
+	}
+	archive.estimate(archive.URL, archive.sample())
+	return o.Print(o.Streams.Out, archive)
+}
+
+// noArchiver returns the error if no node has reported an archiver. It only advises to install archivers if the
+// nodes on which they would run have answered.
+func (o *ArchiveStatusOptions) noArchiver(plane *topology.ControlPlane) error {
+	const ssh = "add the control-plane nodes, where archivers run: --ssh root@HOST,root@HOST ..."
+	var silent []string
+	asked := false
+	for _, n := range plane.Nodes {
+		if n.Report == nil {
+			silent = append(silent, n.Name)
+		}
+		asked = asked || archivers.MayRunOn(n)
+	}
+	switch {
+	case asked || archivers.LastURL(plane) != "":
+		return output.WithHint(errNoArchive, "%s", o.begin(plane))
+	case len(silent) > 0:
+		return output.WithHint(fmt.Errorf("it is not known whether this cluster is archived: no answer from %s", english.List(silent)), ssh)
+	}
+	return output.WithHint(errors.New("it is not known whether this cluster is archived: only hosts of etcd were asked, and they run no archiver"), ssh+withoutKubernetes)
+}
+
+// begin returns how to install archivers, or how to repair the cluster first.
+func (o *ArchiveStatusOptions) begin(plane *topology.ControlPlane) string {
+	url := "URL"
+	if last := archivers.LastURL(plane); last != "" {
+		url = output.Quote(last)
+	}
+	if state := plane.Verdict.State; url != "URL" && state != topology.StateHealthy && state != topology.StateExternal {
+		return fmt.Sprintf("the last archiver wrote to %s; first repair the cluster: %s", url, o.Command("status"))
+	}
+	return "to archive this cluster: " + o.Command("archive install "+url)
+}
+
+// archiveStatus is the output of archive status -o json.
+type archiveStatus struct {
+	cli.TypeMeta
+	archivers.Status
+	archiveOutlook
+
+	program string
+	flags   string // that connect to the same cluster
+	setLogs string // command for the log of a StatefulSet's archiver; "" for a control plane
+}
+
+// archiveOf returns the state of the cluster's archive, or nil if there is no archiver.
+func archiveOf(plane *topology.ControlPlane) *archiveStatus {
+	s := archivers.StatusOf(plane)
+	if s == nil {
+		return nil
+	}
+	return &archiveStatus{TypeMeta: cli.Kind("ArchiveStatus"), Status: *s}
+}
+
+// late adds a warning if the archive is behind, with what is known about the cause.
+func (a *archiveStatus) late(p *page.Page) {
+	if !a.Late {
+		return
+	}
+	const warning = "NOT ARCHIVING: "
+	if slices.ContainsFunc(a.Nodes, func(n archivers.Archiver) bool { return n.Trouble != "" }) {
+		p.Fact("warning", warning+"the errors of the archivers are below")
+		return
+	}
+	cause := "no archiver reports an error"
+	if i := slices.IndexFunc(a.Nodes, func(n archivers.Archiver) bool { return n.Spooled > 0 }); i >= 0 {
+		cause = fmt.Sprintf("the store has not confirmed %s from %s, so it is slow or does not answer", output.Size(a.Nodes[i].Spooled), a.Nodes[i].Node)
+	} else if a.Until == nil {
+		cause = "the first snapshot is not stored yet"
+	}
+	p.Fact("warning", warning+"%s. See the logs of the archivers:", cause)
+	switch {
+	case a.setLogs != "":
+		p.Command(a.setLogs)
+	case a.Nodes[0].Pod:
+		p.Command("kubectl -n " + archivepods.Namespace + " logs --prefix -l app.kubernetes.io/name=" + archivepods.Name)
+	default:
+		p.Command("journalctl -u etcd-archive")
+	}
+}
+
+// drilled adds when a restore was last tested.
+func (a *archiveStatus) drilled(p *page.Page) {
+	if a.URL == "" {
+		return
+	}
+	said := "no restore was tested yet"
+	if a.Drilled != nil {
+		said = "a restore worked " + english.Period(max(0, a.Time.Sub(*a.Drilled))) + " ago"
+	}
+	switch {
+	case a.Drilled != nil && a.Time.Sub(*a.Drilled) <= archivers.DrillEvery:
+	case onlyOnNodes(a.URL):
+		said += ". This machine does not have the directory of the archive: mount it here, or run archive drill on a machine that has it"
+	default:
+		said += ". To check that you still have the right key, test a restore:"
+		defer p.Command(a.program + " archive drill " + output.Quote(a.URL))
+	}
+	p.Fact("restore test", "%s", said)
+}
+
+func (a *archiveStatus) Words() string {
+	var p page.Page
+	p.Fact("archive", "%s", cmp.Or(a.URL, "unknown: no archiver answers"))
+	p.Fact("up to", "revision %d, %s", a.Revision, results.ArchiveLag(&a.Status))
+	a.late(&p)
+	if a.Proven != nil {
+		p.Fact("proof", "it matched a snapshot of another member %s ago", english.Period(a.Time.Sub(*a.Proven)))
+	}
+	a.drilled(&p)
+	a.keptPKI(&p)
+	a.describe(&p, a.URL, a.Time)
+	for _, r := range a.Risks {
+		switch {
+		case r.Fix != "":
+			p.Fact("at risk", "%s. To fix this:", r.Text)
+			p.Command(r.Fix)
+		default:
+			p.Fact("at risk", "%s", r.Text) // nothing, if it is unknown
+		}
+	}
+	rows := [][]string{{"NODE", "ARCHIVER", "NOT STORED"}}
+	if a.setLogs != "" {
+		rows[0] = []string{"POD", "STATE", "NOT STORED"}
+	}
+	for _, n := range a.Nodes {
+		does := "stands by"
+		switch {
+		case n.Writing && a.Late:
+			does = "tries to write"
+		case n.Writing:
+			does = "writes"
+		case n.URL == "":
+			does = "no answer"
+		}
+		rows = append(rows, []string{n.Node, does, output.Size(n.Spooled)})
+	}
+	p.Raw("")
+	p.Table(rows)
+	for _, n := range a.Nodes {
+		if n.Trouble != "" {
+			p.Fold("", "  ", fmt.Sprintf("%s: %s", n.Node, n.Trouble))
+		}
+	}
+	if len(a.Missing) > 0 {
+		p.Line("no archiver answers on %s. If a node is new, install its archiver:", strings.Join(a.Missing, ", "))
+		url := "URL"
+		if a.URL != "" {
+			url = output.Quote(a.URL)
+		}
+		p.Command(a.program + " archive install " + url + a.flags)
+	}
+	return p.String()
+}
+
+func (a *archiveStatus) keptPKI(p *page.Page) {
+	switch todo := results.PKIProblem(a.PKI); {
+	case a.PKI == nil:
+	case todo == "":
+		p.Fact("new machines", "their certificates and keys were stored %s ago", english.Period(max(0, a.Time.Sub(*a.PKI.Time))))
+	default:
+		if onlyOnNodes(a.URL) {
+			todo += ". This machine does not have the directory of the archive, so keep them in a file"
+		}
+		p.Fact("new machines", "%s:", todo)
+		p.Command(a.program + " archive keep-pki " + keepPKIArguments(a.URL, a.Time.Local()) + a.flags)
+	}
+}

@@ -1,0 +1,142 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/pflag"
+	"k8s.io/client-go/rest"
+
+	helperpod "github.com/etcd-restore/etcd-restore/pkg/transport/pod"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/statefulset"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/buildinfo"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// StatefulSetFlags select an etcd in a StatefulSet instead of a control plane.
+type StatefulSetFlags struct {
+	Target       string // [NAMESPACE/]NAME; "" for a control plane
+	Image        string
+	ClientSecret string
+
+	given func(flag string) bool
+	set   *statefulset.Set // after the first connection
+}
+
+// AddFlags adds the flags to fs.
+func (o *StatefulSetFlags) AddFlags(fs *pflag.FlagSet) {
+	fs.StringVar(&o.Target, "statefulset", "", "work on the etcd in the StatefulSet `NAMESPACE/NAME` instead of the control plane")
+	fs.StringVar(&o.ClientSecret, "client-secret", "", "with --statefulset: `SECRET` with tls.crt and tls.key, or a password, of etcd's user root (default: what the pods use)")
+	if fs.Lookup("image") == nil {
+		fs.StringVar(&o.Image, "image", "", "with --statefulset: `IMAGE` of this program for the work pods (default: the image of this release)")
+	}
+	o.given = fs.Changed
+}
+
+// validate reports flags that contradict each other.
+func (o *StatefulSetFlags) validate() error {
+	if o.given == nil {
+		return nil
+	}
+	if o.Target == "" {
+		if o.given("statefulset") || o.Image != "" || o.ClientSecret != "" {
+			return errors.New("--image and --client-secret need --statefulset NAMESPACE/NAME, which must not be empty")
+		}
+		return nil
+	}
+	for _, flag := range []string{
+		"ssh", "local", "helper-image", "node-program", "exclude-node", "members", "data-dir-mode", "downgrade",
+		"hold", "grace-period", "meet-timeout", "straggler-timeout", "watch-timeout", "watch",
+	} {
+		if o.given(flag) {
+			return fmt.Errorf("--%s is for a control plane, not for --statefulset", flag)
+		}
+	}
+	return nil
+}
+
+// words returns the flags for commands that the user can paste.
+func (o *StatefulSetFlags) words() (flags string) {
+	target := o.Target
+	if o.set != nil {
+		target = o.set.String()
+	}
+	for _, f := range [][2]string{{"statefulset", target}, {"image", o.Image}, {"client-secret", o.ClientSecret}} {
+		if f[1] != "" {
+			flags += " --" + f[0] + " " + output.Quote(f[1])
+		}
+	}
+	return flags
+}
+
+// Set returns the StatefulSet after the first connection. It returns nil for a control plane.
+func (o *StatefulSetFlags) Set() *statefulset.Set { return o.set }
+
+// ReleaseImage returns the image of this release.
+func ReleaseImage() (string, error) {
+	version, released := strings.CutPrefix(buildinfo.Read().Version, "v")
+	if !released || strings.ContainsAny(version, "-+") {
+		return "", exitcode.Usage(output.WithHint(errors.New("this program is not a release, so it has no image"), "give one with both programs: --image IMAGE"))
+	}
+	return "ghcr.io/etcd-restore/etcd-restore:" + version, nil
+}
+
+// OpenStatefulSet reads the StatefulSet in the flags. It starts no work pod.
+func (o *ClusterOptions) OpenStatefulSet(ctx context.Context) (_ *statefulset.Set, err error) {
+	flags := &o.StatefulSet
+	options := statefulset.Options{Image: flags.Image, ClientSecret: flags.ClientSecret, Patience: o.Pods.Patience}
+	if options.Image == "" {
+		if options.Image, err = ReleaseImage(); err != nil {
+			return nil, err
+		}
+	}
+	config, target, err := o.StatefulSetTarget()
+	if err != nil {
+		return nil, err
+	}
+	limited, cancel := context.WithTimeout(ctx, 2*fleet.Timeout) // for the credential program of a kubeconfig
+	defer cancel()
+	set, err := helperpod.Within(limited, func() (*statefulset.Set, error) { return statefulset.Open(limited, config, target, options) })
+	if err != nil {
+		return nil, o.AimHint(err)
+	}
+	flags.set = set
+	output.Publish(o.Streams.ErrOut, set.Names())
+	return set, nil
+}
+
+// StatefulSetTarget returns the StatefulSet in the flags, and the configuration for its API server.
+func (o *ClusterOptions) StatefulSetTarget() (config *rest.Config, target statefulset.Target, err error) {
+	if config, err = o.RESTConfig(); err != nil {
+		return nil, target, output.WithHint(err, "give a kubeconfig with rights in the namespace of the StatefulSet: --kubeconfig FILE")
+	}
+	namespace, _, err := o.ToRawKubeConfigLoader().Namespace()
+	if err == nil {
+		target, err = statefulset.ParseTarget(o.StatefulSet.Target, namespace)
+	}
+	output.Publish(o.Streams.ErrOut, target)
+	return config, target, err
+}
+
+// connectWorkPods starts a work pod for each pod of the StatefulSet.
+func (o *ClusterOptions) connectWorkPods(ctx context.Context) (*fleet.Nodes, error) {
+	set, err := o.OpenStatefulSet(ctx)
+	if err != nil {
+		return nil, err
+	}
+	_ = set.DeleteWorkPods(ctx, true) // the next requests report missing rights
+	nodes, err := fleet.OfStatefulSet(ctx, set)
+	return nodes, o.AimHint(err)
+}
+
+// AimHint adds the connection flags to the kubectl commands in the hint of an error.
+func (o *Options) AimHint(err error) error {
+	if next := output.HintOf(err); next != o.Aimed(next) {
+		return output.WithHint(err, "%s", o.Aimed(next))
+	}
+	return err
+}

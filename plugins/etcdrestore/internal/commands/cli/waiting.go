@@ -1,0 +1,77 @@
+package cli
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/display"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/progress"
+)
+
+// Waiting prints what the program is waiting for, if it takes long. The caller has to call over at the
+// end.
+func (o *ClusterOptions) Waiting(what string) (over func()) {
+	stop := make(chan struct{})
+	var reminding sync.WaitGroup
+	reminding.Go(func() {
+		begun, timer := time.Now(), time.NewTimer(display.Silence)
+		defer timer.Stop()
+		for {
+			select {
+			case <-stop:
+				return
+			case <-timer.C:
+				o.Note(fmt.Sprintf("waiting %s for %s", page.Seconds(time.Since(begun)), what))
+				timer.Reset(display.Reminder)
+			}
+		}
+	})
+	return sync.OnceFunc(func() {
+		close(stop)
+		reminding.Wait()
+	})
+}
+
+// Leave closes the connections to the nodes, and warns if that fails. While a restore has stopped the API servers, helper pods
+// cannot be deleted.
+func (o *ClusterOptions) Leave(nodes *fleet.Nodes) {
+	defer o.Waiting("helper pods to be deleted")()
+	if err := nodes.Close(); err != nil && nodes.Set == nil { // a work pod ends by itself, and the next command deletes it
+		fmt.Fprintf(o.Streams.ErrOut, "warning: a helper pod could not be deleted, and will end by itself; to delete it now: %s\n", o.Command("cleanup"))
+	}
+}
+
+// Note prints a line of progress.
+func (o *ClusterOptions) Note(line string) {
+	switch o.Progress.On(o.Streams.ErrOut) {
+	case progress.None:
+	case progress.JSON:
+		// An error must not stop the work.
+		_ = output.WriteJSON(o.Streams.ErrOut, display.SayLine{MessageType: "message", Message: line})
+	default:
+		fmt.Fprintln(o.Streams.ErrOut, line)
+	}
+}
+
+// Say prints a message in addition to the result.
+func (o *ClusterOptions) Say(format string, args ...any) {
+	var p page.Page
+	p.Fold("", "  ", fmt.Sprintf(format, args...))
+	fmt.Fprint(o.Streams.ErrOut, p.String())
+}
+
+// NewRunProgress returns the display for a run on the nodes with these names. The caller has to close it.
+func (o *ClusterOptions) NewRunProgress(run string, names []string) *display.RunProgress {
+	viaAPI := func(name string) bool { return len(o.SSH) == 0 || slices.Contains(o.inPods, name) }
+	return display.NewCluster(o.Streams.ErrOut, o.Progress, run, names, viaAPI)
+}
+
+// NewNodeProgress returns the display for a run on one node. The caller has to close it.
+func (o *Options) NewNodeProgress(streams Streams) *display.RunProgress {
+	return display.NewNode(streams.ErrOut, o.Progress)
+}

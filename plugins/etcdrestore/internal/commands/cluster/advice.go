@@ -1,0 +1,396 @@
+package cluster
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
+	"github.com/etcd-restore/etcd-restore/pkg/recovery"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	helperpod "github.com/etcd-restore/etcd-restore/pkg/transport/pod"
+	"github.com/etcd-restore/etcd-restore/pkg/transport/ssh"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/archivers"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// advice writes commands that the user can paste, with the flags for the same nodes.
+type advice struct {
+	*cli.ClusterOptions
+	members string // value of --members
+}
+
+// Commands converts the steps of the verdict to commands that the user can paste.
+func (o advice) Commands(plane *topology.ControlPlane) []string {
+	all := []string{}
+	if plane.Verdict.State == topology.StateUnknown && !anyAnswered(plane) && o.StatefulSet.Set() == nil {
+		if len(o.SSH) == 0 {
+			return append(all, o.Program+" status"+overSSH(plane))
+		}
+		for i := range plane.Nodes { // ssh prints more details, and asks about unknown host keys
+			if n := &plane.Nodes[i]; n.State == topology.Unreached || n.State == topology.NoReport {
+				all = append(all, o.on(n, "true"))
+			}
+		}
+		return append(all, o.Program+" status"+o.Way())
+	}
+	saved := snapshotName(plane)
+	for _, s := range plane.Verdict.Steps {
+		if c := o.command(plane, s, saved); c != "" && (o.StatefulSet.Set() == nil || !slices.Contains(all, c)) {
+			all = append(all, c)
+		}
+	}
+	if url := archivers.EndedURL(plane); url != "" && plane.Verdict.State == topology.StateHealthy {
+		all = append(all, o.Command("archive install "+output.Quote(url)))
+	}
+	return all
+}
+
+func (o advice) command(plane *topology.ControlPlane, s topology.Step, saved string) string {
+	ours := func(words ...string) string { return o.Program + " " + strings.Join(words, " ") + o.Way() }
+	if set := o.StatefulSet.Set(); set != nil {
+		if command, differs := o.inSet(set, plane, s); differs {
+			return command
+		}
+	}
+	switch s.Do {
+	case topology.DoWatch:
+		return ours("status", "--watch")
+	case topology.DoStatus, topology.DoCheck:
+		return ours(string(s.Do))
+	case topology.DoResume, topology.DoRollback:
+		return ours(string(s.Do), output.Quote(s.Arg))
+	case topology.DoSave:
+		from := ""
+		if s.Node != "" {
+			from = " --node " + output.Quote(s.Node)
+		}
+		if n := plane.Node(s.Node); n != nil && n.Report != nil && n.Report.Health.Error != "" && plane.Verdict.Salvage == nil { // from its disk
+			from += " --tail include"
+		}
+		if s.Arg != "" {
+			saved = strings.TrimSuffix(saved, ".db") + "-" + output.Quote(s.Arg) + ".db"
+		}
+		return ours("save", saved+from+salvageFlags(plane))
+	case topology.DoPlan:
+		off := ""
+		for _, name := range strings.Fields(s.Node) {
+			off += " --exclude-node " + output.Quote(name) + " --assert-destroyed " + output.Quote(name)
+		}
+		if o.members != "" {
+			off += " --members " + output.Quote(o.members)
+		}
+		return ours("plan", o.planned(plane, s.Arg, saved)+off+exclusionFlags(plane))
+	case topology.DoFixPaths:
+		return ours(string(s.Do), "--yes")
+	case topology.DoRebuild:
+		return ours("rebuild", "SNAPSHOT")
+	case topology.DoLeaveOut:
+		return o.Program + " plan --help"
+	case topology.DoLogin:
+		if len(o.SSH) == 0 {
+			return o.Program + " status" + overSSH(plane)
+		}
+		return o.on(plane.Node(s.Node), "true")
+	case topology.DoRejoin:
+		return o.Rejoin(plane, s.Node)
+	case topology.DoOn:
+		return o.on(plane.Node(s.Node), s.Arg)
+	case topology.DoFetch:
+		return o.fetchDirectory(plane.Node(s.Node), s.Arg)
+	case topology.DoNote:
+		return "# " + s.Arg + ":"
+	case topology.DoAsk:
+		hosts := strings.Fields(s.Arg)
+		if len(o.SSH) == 0 && !o.Local {
+			if plane.Kubernetes != nil && len(plane.External()) > 0 { // helper pods reach the control-plane nodes
+				plane = &topology.ControlPlane{}
+			}
+			return o.Program + " status" + overSSH(plane, hosts...)
+		}
+		for i := range hosts {
+			hosts[i] = userOf(o.ClusterOptions) + hosts[i]
+		}
+		return o.Program + " status" + o.Way(hosts...)
+	case topology.DoRemove:
+		return o.etcdctl(plane, "", "member remove "+output.Quote(s.Arg))
+	case topology.DoEtcdctl:
+		return o.etcdctl(plane, s.Node, s.Arg)
+	}
+	return o.Aimed(s.Arg)
+}
+
+// anyAnswered reports whether any node has answered.
+func anyAnswered(plane *topology.ControlPlane) bool {
+	return slices.ContainsFunc(plane.Nodes, func(n topology.Node) bool {
+		return n.Report != nil || n.State == topology.Bare
+	})
+}
+
+// overSSH returns the flags for a connection to the nodes, and to other hosts, over ssh.
+func overSSH(plane *topology.ControlPlane, others ...string) string {
+	var hosts []string
+	for _, n := range plane.Nodes {
+		hosts = append(hosts, "root@"+cmp.Or(n.Host, n.Name))
+	}
+	for _, host := range others {
+		if plane.Node(host) == nil {
+			hosts = append(hosts, "root@"+host)
+		}
+	}
+	return cmp.Or(cli.OverSSH(hosts...), " --ssh root@HOST,root@HOST,root@HOST")
+}
+
+// planned returns the snapshot for plan: the given one, or the one that save will create.
+func (o advice) planned(plane *topology.ControlPlane, given, saved string) string {
+	switch {
+	case given != "":
+		return output.Quote(given)
+	case plane.Verdict.Salvage != nil, plane.Verdict.State == topology.StateSplit:
+		return saved
+	}
+	return "SNAPSHOT"
+}
+
+// salvageFlags returns the flags that save needs for a salvage.
+func salvageFlags(plane *topology.ControlPlane) (flags string) {
+	s := plane.Verdict.Salvage
+	if s == nil || s.Running && plane.Node(s.From).State != topology.Hanging { // an earlier step stops a hanging etcd
+		return ""
+	}
+	if !s.Majority {
+		flags += " --tail include"
+	}
+	if s.Damaged && !s.Repair {
+		flags += " --allow-partial"
+	}
+	if s.Base != "" {
+		flags += repeated("base", s.Base)
+	}
+	return flags
+}
+
+// exclusionFlags returns the flags that leave out nodes which would block a restore.
+func exclusionFlags(plane *topology.ControlPlane) (flags string) {
+	excluded, destroyed := plane.ToLeaveOut()
+	for _, name := range excluded {
+		flags += repeated("exclude-node", name)
+		if slices.Contains(destroyed, name) {
+			flags += repeated("assert-destroyed", name)
+		}
+	}
+	return flags
+}
+
+// on returns a command that runs on a node, over ssh if the user connects that way.
+func (o advice) on(n *topology.Node, command string) string {
+	if n == nil {
+		return ""
+	}
+	for _, host := range o.SSH {
+		if ssh.NameOf(host) != n.Host {
+			continue
+		}
+		login := "ssh "
+		if o.SSHConfig != "" {
+			login += "-F " + output.Quote(o.SSHConfig) + " "
+		}
+		if o.SSHSudo {
+			command = asRoot(command)
+		}
+		if strings.ContainsAny(command, "$'|;&") { // the local shell would interpret these characters
+			command = output.Quote(command)
+		}
+		return login + output.Quote(host) + " " + command
+	}
+	return fmt.Sprintf("%s  # on %s", command, n.Name)
+}
+
+// asRoot returns a command line that runs all programs of the given one with sudo.
+func asRoot(command string) string {
+	if several := strings.ContainsAny(command, "$|;&"); several && !strings.HasPrefix(command, "sh -c ") {
+		return "sudo sh -c " + output.Quote(command)
+	}
+	return "sudo " + command
+}
+
+// fetchDirectory returns a command that copies a directory of a node into the current directory.
+func (o advice) fetchDirectory(n *topology.Node, dir string) string {
+	command := "tar -cC " + output.Quote(path.Dir(dir)) + " " + output.Quote(path.Base(dir))
+	if over := o.on(n, command); strings.HasPrefix(over, "ssh ") {
+		return over + " | tar -x"
+	}
+	return fmt.Sprintf("# copy %s of %s into this directory:", dir, n.Name)
+}
+
+// etcdctl returns the command that runs etcdctl on a serving member, or on the given node. It runs in
+// etcd's pod if Kubernetes has one and an API server answers, and otherwise on the node.
+func (o advice) etcdctl(plane *topology.ControlPlane, node, args string) string {
+	for i := range plane.Nodes {
+		n := &plane.Nodes[i]
+		selected := n.Name == node
+		if node == "" {
+			selected = n.State == topology.Serving
+		}
+		if !selected {
+			continue
+		}
+		noKubectl := plane.Kubernetes == nil || plane.Kubernetes.Unproven
+		noPod := n.Report != nil && (!n.Report.Etcd.Runner().InPod() || !n.Report.Role.HasAPIServer())
+		if noKubectl || noPod {
+			return o.on(n, results.InEtcd(n.Report, args))
+		}
+		for _, pod := range plane.Kubernetes.Pods {
+			if plane.Node(pod.Node) == n {
+				return o.Aimed("kubectl -n kube-system exec " + output.Quote(pod.Name) + " -- " + kubeadm.Etcdctl(args))
+			}
+		}
+	}
+	return ""
+}
+
+// changeCluster returns a kubectl command that changes the cluster of these nodes. The user's
+// kubeconfig may belong to another cluster with the same names. Unless the API server is known to be
+// the right one, the command runs on a node.
+func (o advice) changeCluster(plane *topology.ControlPlane, args string) string {
+	throughKubernetes := len(o.SSH) == 0 && !o.Local
+	if proven := plane != nil && plane.Kubernetes != nil && !plane.Kubernetes.Unproven; throughKubernetes || proven {
+		return o.Aimed("kubectl " + args)
+	}
+	if plane != nil {
+		for i := range plane.Nodes {
+			if n := &plane.Nodes[i]; n.Report != nil && n.Report.Role.HasAPIServer() && !n.Excluded {
+				return o.on(n, cli.OwnKubectl+args)
+			}
+		}
+	}
+	return cli.OwnKubectl + args + "  # on a control-plane node"
+}
+
+// Rejoin returns the command that brings a node back, with the flags for a connection to all
+// nodes including this one.
+func (o advice) Rejoin(plane *topology.ControlPlane, name string) string {
+	if plane != nil {
+		if n := plane.Node(name); n != nil { // the name may be that of its member
+			name = n.Name
+		}
+	}
+	words := "rejoin " + output.Quote(name)
+	text := o.Command(words)
+	if len(o.SSH) == 0 {
+		return text // helper pods reach every node; with --local alone there is no other node
+	}
+	host := hostOf(plane, name)
+	switch {
+	case host == "":
+		return o.Program + " " + words + o.Way(cli.AnyHost)
+	case slices.ContainsFunc(o.SSH, func(given string) bool { return ssh.NameOf(given) == host }):
+		return text // the flags contain its --ssh already
+	case plane.Node(name).Host != "": // it is this machine
+		return text
+	}
+	return o.Program + " " + words + o.Way(userOf(o.ClusterOptions)+host)
+}
+
+// withFlags adds the connection flags to the command at the end of an advice.
+func withFlags(o *cli.ClusterOptions, text string) string {
+	words, verb, found := strings.Cut(text, "kubectl etcd-restore ")
+	if !found {
+		return o.Aimed(text)
+	}
+	return words + o.Command(verb)
+}
+
+// hostOf returns the host of a node: its name in the transport, or else the host in its peer URL.
+func hostOf(plane *topology.ControlPlane, name string) string {
+	if plane == nil {
+		return ""
+	}
+	n := plane.Node(name)
+	if n == nil {
+		return ""
+	}
+	if n.Host != "" || n.Member == nil || len(n.Member.PeerURLs) == 0 {
+		return n.Host
+	}
+	u, err := url.Parse(n.Member.PeerURLs[0])
+	if err != nil {
+		return ""
+	}
+	return u.Hostname()
+}
+
+// userOf returns the user in the first --ssh, as a guess for other hosts.
+func userOf(o *cli.ClusterOptions) string {
+	if len(o.SSH) > 0 {
+		if user, _, found := strings.Cut(strings.TrimPrefix(o.SSH[0], "ssh://"), "@"); found {
+			return user + "@"
+		}
+		return ""
+	}
+	return "root@"
+}
+
+// withHosts adds the hosts of these nodes, because a node that was not reached is only known by its
+// host.
+func withHosts(plane *topology.ControlPlane, names []string) []string {
+	all := slices.Clone(names)
+	for _, name := range names {
+		if host := hostOf(plane, name); host != "" && host != name {
+			all = append(all, host)
+		}
+	}
+	return all
+}
+
+// PlanAgain returns the command that makes a new plan with the choices of a stored one.
+func (o advice) PlanAgain(snapshot string, stored *recovery.Plan) string {
+	return o.Command("plan " + output.Quote(snapshot) + storedFlags(stored))
+}
+
+// storedFlags returns the flags with which a plan in a file was made.
+func storedFlags(p *recovery.Plan) string {
+	d := &p.Decision
+	return repeated("exclude-node", p.Excluded...) + repeated("assert-destroyed", d.Destroyed...) +
+		flagIf(d.Snapshot.SkipHashCheck, "skip-hash-check") + flagIf(d.Downgrade != "", "downgrade")
+}
+
+// repeated returns a flag once for each value.
+func repeated(flag string, values ...string) (text string) {
+	for _, v := range values {
+		text += " --" + flag + " " + output.Quote(v)
+	}
+	return text
+}
+
+// flagIf returns a flag without a value if set is true, and otherwise "".
+func flagIf(set bool, flag string) string {
+	if !set {
+		return ""
+	}
+	return " --" + flag
+}
+
+// remedy returns the steps in the hint of an error if an API server denies access to the nodes.
+func remedy(why error) (steps []string) {
+	denials := []error{helperpod.ErrCredentials, helperpod.ErrFull, helperpod.ErrForbidden, helperpod.ErrAdmission}
+	if !slices.ContainsFunc(denials, func(known error) bool { return errors.Is(why, known) }) {
+		return nil
+	}
+	for _, part := range strings.FieldsFunc(output.HintOf(why), func(r rune) bool { return r == ';' || r == '\n' }) {
+		words, command, found := strings.Cut(part, "kubectl ")
+		if words = strings.TrimSpace(words); words != "" {
+			steps = append(steps, "# "+words)
+		}
+		if found {
+			steps = append(steps, "kubectl "+command)
+		}
+	}
+	return steps
+}

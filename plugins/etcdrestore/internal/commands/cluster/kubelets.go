@@ -1,0 +1,158 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/version"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/klog/v2"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/pkg/recovery"
+	helperpod "github.com/etcd-restore/etcd-restore/pkg/transport/pod"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+)
+
+// A downgrade does not change the kubelets. Kubernetes does not support one with a newer minor version than the API
+// server, so the user gets the commands that take them back.
+
+// findKubelets asks the API server for the kubelets that are newer than a version. unavailable is the reason why the API
+// server has not answered before, or "".
+func findKubelets(ctx context.Context, o *cli.ClusterOptions, than, unavailable string) *recovery.Kubelets {
+	if unavailable != "" {
+		return &recovery.Kubelets{Newer: []recovery.Kubelet{}, Unknown: unavailable}
+	}
+	nodes, err := listNodes(ctx, o)
+	if err != nil {
+		return &recovery.Kubelets{Newer: []recovery.Kubelet{}, Unknown: err.Error()}
+	}
+	return newerKubelets(nodes, than)
+}
+
+func listNodes(ctx context.Context, o *cli.ClusterOptions) ([]corev1.Node, error) {
+	config, err := o.RESTConfig()
+	if err != nil {
+		return nil, err
+	}
+	client, err := kubernetes.NewForConfig(cli.ForManyRequests(config))
+	if err != nil {
+		return nil, err
+	}
+	// Without this logger, client-go would print the errors that it returns.
+	ctx, cancel := context.WithTimeout(klog.NewContext(ctx, klog.Logger{}), lossTimeout)
+	defer cancel()
+	list, err := helperpod.Within(ctx, func() (*corev1.NodeList, error) { return client.CoreV1().Nodes().List(ctx, metav1.ListOptions{}) })
+	if err != nil {
+		return nil, cli.PlainError(config.Host, err)
+	}
+	return list.Items, nil
+}
+
+func newerKubelets(nodes []corev1.Node, than string) *recovery.Kubelets {
+	k := &recovery.Kubelets{Newer: []recovery.Kubelet{}}
+	server, err := version.ParseMajorMinor(than)
+	if err != nil {
+		k.Unknown = err.Error()
+		return k
+	}
+	var unreported []string
+	for _, n := range nodes {
+		info := n.Status.NodeInfo
+		if v, err := version.ParseMajorMinor(info.KubeletVersion); err != nil {
+			unreported = append(unreported, n.Name)
+		} else if server.LessThan(v) {
+			k.Newer = append(k.Newer, recovery.Kubelet{Node: n.Name, Version: info.KubeletVersion, OS: info.OSImage})
+		}
+	}
+	if len(unreported) > 0 {
+		k.Unknown = "no version is reported by " + english.List(unreported)
+	}
+	return k
+}
+
+// packageManager is a package manager, with the repository of the Kubernetes project as its documentation sets it up.
+type packageManager struct {
+	name       string
+	systems    *regexp.Regexp // matches the operating systems that use it
+	repository string         // file with the URL, which contains a minor version
+	install    string         // format of the command, with a version
+}
+
+func packageManagers() []packageManager {
+	return []packageManager{
+		{
+			"apt", regexp.MustCompile(`(?i)debian|ubuntu`), "/etc/apt/sources.list.d/kubernetes.list",
+			"apt-get update && apt-get install -y --allow-downgrades --allow-change-held-packages 'kubeadm=%[1]s-*' 'kubelet=%[1]s-*' && apt-mark hold kubeadm kubelet",
+		},
+		{
+			"dnf", regexp.MustCompile(`(?i)red hat enterprise linux [0-9]|centos|rocky|almalinux|oracle|fedora linux|amazon linux 20`), "/etc/yum.repos.d/kubernetes.repo",
+			"dnf install -y --refresh --setopt=disable_excludes=kubernetes kubeadm-%[1]s kubelet-%[1]s",
+		},
+	}
+}
+
+// commands returns the commands that install a version on a node.
+func (m packageManager) commands(v *version.Version) []string {
+	return []string{
+		fmt.Sprintf("sed -i 's,:/v1\\.[0-9]*/,:/v%d.%d/,' %s", v.Major(), v.Minor(), m.repository),
+		fmt.Sprintf(m.install, v.String()),
+	}
+}
+
+// restoreSocket gives the kubelet its flag --container-runtime-endpoint back. kubeadm 1.34 moves the value into a file that
+// older versions ignore, so that the kubelet would look for containerd's socket.
+const restoreSocket = `(cd /var/lib/kubelet && ! grep -q container-runtime-endpoint kubeadm-flags.env && socket=$(grep -o 'unix://[^"]*' instance-config.yaml) && ` +
+	`sed -i "s,^KUBELET_KUBEADM_ARGS=.,&--container-runtime-endpoint=$socket ," kubeadm-flags.env) || true`
+
+// printKubelets adds the kubelets that are newer than a version, with the commands that take them back.
+func printKubelets(p *page.Page, k *recovery.Kubelets, to string) {
+	v, err := version.ParseGeneric(to)
+	switch {
+	case k == nil || err != nil:
+		return
+	case len(k.Newer) == 0 && k.Unknown == "":
+		p.Section("No kubelet is newer than Kubernetes %s.", to)
+		return
+	}
+	p.Section("Kubelets that are newer than Kubernetes %s are not supported", to)
+	managers := packageManagers()
+	needed := map[string]bool{}
+	for _, kubelet := range k.Newer {
+		with := "its package manager is not known"
+		if at := slices.IndexFunc(managers, func(m packageManager) bool { return m.systems.MatchString(kubelet.OS) }); at >= 0 {
+			with, needed[managers[at].name] = "use "+managers[at].name, true
+		} else {
+			needed[""] = true
+		}
+		p.Fact(kubelet.Node, "%s: %s", strings.TrimSpace(kubelet.Version+page.Prefixed(" on ", kubelet.OS)), with)
+	}
+	if k.Unknown != "" {
+		p.Fact("unknown", "%s. A minute after the restore, this command shows all versions: kubectl get nodes", k.Unknown)
+		needed[""] = true
+	}
+	p.Line("When the control plane runs %s, downgrade one node at a time. These commands expect the package repository of the Kubernetes project:", to)
+	p.Command("kubectl drain NODE --ignore-daemonsets")
+	for _, m := range managers {
+		if needed[m.name] || needed[""] {
+			p.Command("# on the node as root, with " + m.name + ":")
+			for _, command := range m.commands(v) {
+				p.Command(command)
+			}
+		}
+	}
+	p.Command("# then, still on the node:")
+	if v.LessThan(version.MajorMinor(1, 34)) {
+		p.Command(restoreSocket)
+	}
+	p.Command("kubeadm upgrade node phase kubelet-config")
+	p.Command("systemctl daemon-reload && systemctl restart kubelet")
+	p.Command("# here:")
+	p.Command("kubectl uncordon NODE")
+}

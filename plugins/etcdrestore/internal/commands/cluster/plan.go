@@ -1,0 +1,217 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"sigs.k8s.io/yaml"
+
+	"github.com/etcd-restore/etcd-restore/pkg/preflight"
+	"github.com/etcd-restore/etcd-restore/pkg/recovery"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// NewCmdPlan returns the command "plan".
+func NewCmdPlan(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	o := newPlanOptions(streams, opts)
+	cmd := &cobra.Command{
+		Use:         "plan SNAPSHOT|PLAN",
+		Annotations: map[string]string{cli.AnnotationCluster: ""},
+		Short:       "Show what a restore would lose and change",
+		Long: `Show what the restore of a snapshot would lose, how long it would take, and what
+it would change on each node. The command also runs all preflight checks on all
+nodes. Nothing is changed, except that --downgrade pulls missing images.
+
+All control-plane nodes and hosts of etcd take part. One that does not answer
+may still be running. Repair its connection, or make sure that it is off and
+exclude it with --exclude-node. If the excluded nodes could form a quorum of the
+old cluster, plan refuses. Then confirm with --assert-destroyed that members are
+destroyed. Do this only if you know that their data no longer exists: the
+machine was reset or reinstalled, or the console or the cloud provider shows
+that its disk is gone. If such a member runs again, there are two clusters, and
+both accept writes.
+
+With -o json, the output is a plan file for run. A given PLAN is compared with
+the current state of the nodes, and refused if that has changed.
+
+` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
+		Example: `  # With the API server up
+  kubectl etcd-restore plan snapshot.db
+
+  # With the API server down: over ssh; store the plan in a file
+  kubectl etcd-restore plan snapshot.db -o json \
+    --ssh root@cp1,root@cp2,root@cp3 > plan.json
+
+  # cp2 and cp3 no longer exist, and neither do their disks
+  kubectl etcd-restore plan snapshot.db --ssh root@cp1 \
+    --exclude-node cp2,cp3 --assert-destroyed cp2,cp3`,
+		Args: command.OneFile,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			o.Source = args[0]
+			return command.Run(cmd, o)
+		},
+	}
+	o.AddFlags(cmd.Flags())
+	command.Must(o.registerCompletion(cmd))
+	return cmd
+}
+
+// PlanOptions contains the flags of plan. run has the same flags and more.
+type PlanOptions struct {
+	cli.ClusterOptions
+	ChoiceOptions
+	Source          string // path of a snapshot or a plan
+	Snapshot        string // current path of the plan's snapshot
+	Mode            string
+	Destroyed       []string
+	SkipHashCheck   bool
+	IgnorePreflight []string
+	Downgrade       bool
+
+	given func(flag string) bool
+}
+
+func newPlanOptions(streams cli.Streams, opts *cli.Options) *PlanOptions {
+	return &PlanOptions{
+		ClusterOptions: cli.ClusterOptions{Options: opts, Streams: streams, Pods: cli.PodOptions{Replaces: true}},
+		given:          func(string) bool { return false },
+	}
+}
+
+// AddFlags adds the flags to fs.
+func (o *PlanOptions) AddFlags(fs *pflag.FlagSet) {
+	o.ClusterOptions.AddFlags(fs)
+	o.StatefulSet.AddFlags(fs)
+	o.ChoiceOptions.AddFlags(fs)
+	fs.StringVar(&o.Snapshot, "snapshot", "", "current path `FILE` of the plan's snapshot, if it was moved")
+	fs.StringVar(&o.Mode, "data-dir-mode", "", "`MODE`: manifest (point etcd.yaml at the new directory) or swap (exchange the directories); default: the mode that the next kubeadm upgrade supports")
+	fs.StringArrayVar(&o.Destroyed, "assert-destroyed", nil, "confirm that the old member `NAME` (or its host, peer URL or ID) will never run with its data again (repeatable)")
+	fs.BoolVar(&o.SkipHashCheck, "skip-hash-check", false, "accept a copy of a database, which has no hash, after checking its structure")
+	fs.StringSliceVar(&o.IgnorePreflight, "ignore-preflight-errors", nil, "`CHECKS` whose errors are only warnings, or all")
+	fs.BoolVar(&o.Downgrade, "downgrade", false, cli.DowngradeUsage)
+	o.given = fs.Changed
+}
+
+func (o *PlanOptions) registerCompletion(cmd *cobra.Command) error {
+	return errors.Join(
+		registerNodes(&o.ClusterOptions, cmd),
+		cmd.RegisterFlagCompletionFunc("data-dir-mode", cobra.FixedCompletions(cli.Modes(), cobra.ShellCompDirectiveNoFileComp)),
+		cmd.RegisterFlagCompletionFunc("ignore-preflight-errors", cobra.FixedCompletions(append(preflight.Names(), preflight.All), cobra.ShellCompDirectiveNoFileComp)),
+	)
+}
+
+// Validate reports invalid and conflicting flags.
+func (o *PlanOptions) Validate() error {
+	if o.Mode != "" && !slices.Contains(cli.Modes(), o.Mode) {
+		return fmt.Errorf("--data-dir-mode must be %s, not %q", strings.Join(cli.Modes(), " or "), o.Mode)
+	}
+	return o.ClusterOptions.Validate()
+}
+
+// Run prints the plan, even if the checks fail.
+func (o *PlanOptions) Run(ctx context.Context) error {
+	if o.StatefulSet.Target != "" {
+		return o.planSet(ctx)
+	}
+	r, err := o.prepare(ctx)
+	if err != nil {
+		return err
+	}
+	defer r.close()
+	err = r.check(ctx, o.Format == cli.Text)
+	if nothingPlanned(ctx, err) || err != nil && o.Format != cli.Text {
+		return err
+	}
+	report := r.report()
+	if err == nil {
+		report.next = o.runCommand()
+		if report.upgraded {
+			report.back = o.Command("plan " + output.Quote(r.Decision.Snapshot.Path) + storedFlags(r.Plan.Plan) + " --downgrade")
+		}
+	}
+	return cmp.Or(o.Print(o.Streams.Out, report), err)
+}
+
+// prepare makes the plan for the flags, or reads it. The caller has to close it.
+func (o *PlanOptions) prepare(ctx context.Context) (_ *plannedRestore, err error) {
+	r := restore.Request{
+		Snapshot: o.Source, Choice: o.Choice(), Destroyed: o.Destroyed, SkipHashCheck: o.SkipHashCheck, Downgrade: o.Downgrade,
+		Mode: o.Mode, Ignore: o.IgnorePreflight,
+	}
+	if r.Stored, err = o.planFile(); err != nil {
+		return nil, err
+	}
+	if r.Stored != nil {
+		r.Snapshot = cmp.Or(o.Snapshot, r.Stored.Decision.Snapshot.Path)
+	}
+	if r.Snapshot, err = o.Archives.File(ctx, r.Snapshot); err != nil {
+		return nil, err
+	}
+	return prepareRestore(ctx, &o.ClusterOptions, r)
+}
+
+// runCommand returns the command that carries out the plan.
+func (o *PlanOptions) runCommand() string {
+	return o.Command("run " + output.Quote(o.Source) + o.givenFlags())
+}
+
+// givenFlags returns the flags with which the plan was made, for a command that the user can paste.
+func (o *PlanOptions) givenFlags() string {
+	flags := repeated("exclude-node", o.ExcludeNode...) + repeated("assert-destroyed", o.Destroyed...) + repeated("ignore-preflight-errors", o.IgnorePreflight...)
+	for _, f := range []struct{ flag, value string }{{"members", o.Members}, {"snapshot", o.Snapshot}, {"data-dir-mode", o.Mode}} {
+		if o.given(f.flag) {
+			flags += repeated(f.flag, f.value)
+		}
+	}
+	return flags + flagIf(o.SkipHashCheck, "skip-hash-check") + flagIf(o.Downgrade, "downgrade")
+}
+
+// planFile reads the plan if the source is one.
+func (o *PlanOptions) planFile() (*recovery.Plan, error) {
+	text, err := o.planText()
+	if text == nil {
+		return nil, err
+	}
+	return recovery.Decode(text)
+}
+
+// planText returns the plan as JSON if the source is one, and otherwise nil. Flags that contradict the plan are an error.
+func (o *PlanOptions) planText() ([]byte, error) {
+	planned, err := cli.IsPlan(o.Source)
+	switch {
+	case err != nil:
+		return nil, err
+	case !planned && o.Snapshot != "":
+		return nil, exitcode.Usage(fmt.Errorf("--snapshot can only be used with a plan, and %s is not a plan", o.Source))
+	case !planned:
+		return nil, nil
+	}
+	if o.Downgrade {
+		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is a plan, and --downgrade cannot change a plan", o.Source),
+			"if the plan was made with this flag, omit it; otherwise name the snapshot instead of the plan"))
+	}
+	for _, flag := range []string{"exclude-node", "members", "assert-destroyed", "skip-hash-check", "data-dir-mode"} {
+		if o.given(flag) {
+			return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is a plan, and --%s cannot change a plan", o.Source, flag), "omit the flag, or make another plan"))
+		}
+	}
+	text, err := os.ReadFile(o.Source)
+	if err != nil {
+		return nil, err
+	}
+	if text, err = yaml.YAMLToJSON(text); err != nil { // JSON is valid YAML
+		return nil, fmt.Errorf("%w: %w", recovery.ErrPlan, err)
+	}
+	return text, nil
+}

@@ -1,0 +1,275 @@
+package cluster
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/preflight"
+	"github.com/etcd-restore/etcd-restore/pkg/recovery"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/stateful"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// clusterPlanReport prints a plan. Its JSON is the plan itself, so that run can read it.
+type clusterPlanReport struct {
+	plan *recovery.Plan
+	set  *stateful.Restore // nil for a control plane
+	now  time.Time
+	loss *objectLoss
+	next string // command to run next, or ""
+	back string // command that plans a downgrade instead; "" unless the snapshot is from before an upgrade
+
+	asked    bool // the nodes have checked the plan
+	serves   bool // etcd is serving with a quorum
+	onlyEtcd bool // no node has an API server
+
+	upgraded bool // Kubernetes was upgraded after the snapshot, and keeps its new version
+}
+
+// MarshalJSON encodes the plan.
+func (r clusterPlanReport) MarshalJSON() ([]byte, error) {
+	if r.set != nil {
+		return json.Marshal(r.set.Plan)
+	}
+	return json.Marshal(r.plan)
+}
+
+func (r clusterPlanReport) Words() string {
+	var p page.Page
+	plan, d := r.plan, &r.plan.Decision
+	p.Section("Restore of %s on %s", d.Snapshot.Path, english.List(plan.Names()))
+	p.Fact("loses", "%s", r.lost())
+	p.Fact("downtime", "%s", r.downtime())
+	p.Fact("Kubernetes", "%s", r.version())
+	r.loss.print(&p)
+	p.Section("Plan")
+	p.Fact("run", "%s", plan.ID())
+	p.Fact("snapshot", "%s, from %s (%s ago), db sha256 %.12s", output.Size(d.Snapshot.Size), d.Snapshot.Taken.Format(time.DateTime)+"Z", english.Period(r.now.Sub(d.Snapshot.Taken)), d.Snapshot.SHA256)
+	p.Fact("cluster", "%s (new), for etcd %s", d.ClusterID, d.TargetVersion)
+	p.Fact("left out", "%s", strings.Join(plan.Excluded, ", "))
+	if len(d.Destroyed) > 0 {
+		p.Fact("destroyed", "%s, according to you: never start them with the old data", english.List(d.Destroyed))
+	}
+	p.Section("Revision")
+	for _, f := range d.Proof.Facts() {
+		p.Fact(results.FactName(f.Name), "%s", f.Value)
+	}
+	if r.set != nil {
+		setWords(&p, r.set)
+	} else {
+		p.Section("On the nodes")
+		r.each(&p, func(name string) string {
+			part := plan.Nodes[name]
+			return page.Joined("; ", onNode(part), results.ForeignWords(&part))
+		})
+	}
+	r.replaced(&p)
+	p.Section("Estimates")
+	e := plan.Estimates
+	p.Fact("upload", "%s to all nodes, compressed in transit", output.Size(e.UploadBytes))
+	p.Fact("space", "%s on each node; free: %s", output.Size(e.SpaceBytes), r.free())
+	r.checked(&p)
+	if len(plan.Notes) > 0 {
+		p.Section("Notes")
+	}
+	for _, note := range plan.Notes {
+		text, commands, _ := strings.Cut(note, "\n")
+		p.Fold("  - ", "    ", text)
+		for command := range strings.Lines(commands) {
+			p.Command("  " + strings.TrimSpace(command))
+		}
+	}
+	if r.next != "" {
+		p.Section("next:")
+		if r.back != "" {
+			p.Command("# to undo the upgrade, too:")
+			p.Command(r.back)
+			p.Command("# to restore only the data:")
+		}
+		p.Command(r.next)
+	}
+	return p.String()
+}
+
+// replaced adds the manifests that the nodes get, and what a downgrade leaves to the user.
+func (r clusterPlanReport) replaced(p *page.Page) {
+	d := &r.plan.Decision
+	if !d.Replaces() {
+		return
+	}
+	p.Section("%s", results.ReplacementsTitle(d))
+	for _, name := range r.plan.Names() {
+		if part := r.plan.Nodes[name]; part.Empty() {
+			p.Fact(name, "not known")
+		} else {
+			results.PrintReplacements(p, name, &part)
+		}
+	}
+	for _, name := range r.plan.Excluded {
+		p.Fact(name, "is left out: before it rejoins, give it the manifests of the same version yourself")
+	}
+	if d.Downgrade != "" {
+		results.PrintNotRestored(p)
+		printKubelets(p, r.plan.Kubelets, d.Downgrade)
+	}
+}
+
+// version returns what the restore does to the version of Kubernetes, or "" if there was no upgrade.
+func (r clusterPlanReport) version() string {
+	switch d := &r.plan.Decision; {
+	case d.Downgrade != "":
+		return "returns to " + d.Downgrade
+	case r.upgraded:
+		return "was upgraded after this snapshot of " + d.Snapshot.Kubernetes + ", and keeps its new version without --downgrade"
+	}
+	return ""
+}
+
+// each adds a fact for each node, or only one if it is the same for all nodes.
+func (r clusterPlanReport) each(p *page.Page, of func(name string) string) {
+	names := r.plan.Names()
+	same := !slices.ContainsFunc(names, func(name string) bool { return of(name) != of(names[0]) })
+	if same && len(names) > 1 {
+		p.Fact("each node", "%s", of(names[0]))
+		return
+	}
+	for _, name := range names {
+		p.Fact(name, "%s", of(name))
+	}
+}
+
+// stakes repeats the loss and the downtime before the confirmation, because the start of the plan may
+// have scrolled away.
+func (r clusterPlanReport) stakes() string {
+	var p page.Page
+	if r.serves {
+		p.Line("etcd is serving with a quorum: a restore is only needed to go back to the snapshot.")
+	}
+	if gone := r.plan.Decision.Destroyed; len(gone) > 0 {
+		p.Line("You have confirmed that %s will never start with the old data: power a machine on only to rejoin, one at a time.", english.List(gone))
+	}
+	if text := r.version(); text != "" {
+		p.Line("Kubernetes %s.", text)
+	}
+	p.Line("The restore loses %s. It takes %s.", page.Joined(", and ", r.lost(), r.loss.namespaces()), r.downtime())
+	return p.String()
+}
+
+// downtime returns how long the restore interrupts the clients.
+func (r clusterPlanReport) downtime() string {
+	without := "any API server"
+	if r.onlyEtcd {
+		without = "etcd"
+	}
+	return fmt.Sprintf("about %.0f s without %s", r.plan.Estimates.DowntimeSeconds, without)
+}
+
+// lost returns the loss in revisions and in time.
+func (r clusterPlanReport) lost() string {
+	text := results.LostWords(&r.plan.Decision)
+	l := r.plan.Loss
+	if n, known := r.plan.Decision.Lost(); known && n > 0 && l.WindowSeconds > 0 {
+		text += fmt.Sprintf(": all writes in the %s between it and %s", english.Period(time.Duration(l.WindowSeconds)*time.Second), l.NewestTime.UTC().Format(time.DateTime)+"Z")
+	}
+	return text
+}
+
+// onNode describes the changes to the directories of a node.
+func onNode(p noderestore.Part) string {
+	switch {
+	case p.Member == "":
+		return "not asked"
+	case p.OldData == "":
+		return "no etcd: the API server is stopped until the members serve the new data"
+	case p.Mode == noderestore.ModeSwap:
+		text := fmt.Sprintf("%s and the new %s swap names", p.OldData, p.NewData)
+		if p.Why != "" {
+			text += ", because " + p.Why
+		}
+		return text
+	}
+	text := fmt.Sprintf("%s moves aside at the end; new %s", p.OldData, p.NewData)
+	if p.NewWAL != "" {
+		text += fmt.Sprintf(", log %s", p.NewWAL)
+	}
+	return text
+}
+
+func (r clusterPlanReport) free() string {
+	var words []string
+	for _, name := range r.plan.Names() {
+		free := "unknown"
+		if bytes, known := r.plan.Estimates.FreeBytes[name]; known {
+			free = output.Size(bytes)
+		}
+		words = append(words, name+" "+free)
+	}
+	return strings.Join(words, ", ")
+}
+
+// checked adds the results of the checks. If several nodes have the same result, it is printed once.
+func (r clusterPlanReport) checked(p *page.Page) {
+	type outcome struct{ severity, text, hint string }
+	var order []outcome
+	by := map[outcome][]string{}
+	p.Section("Checks")
+	r.each(p, func(name string) string { return r.tally(name) })
+	for _, name := range r.plan.Names() {
+		report := r.plan.Checks[name]
+		if report == nil {
+			continue
+		}
+		for _, c := range report.Results {
+			if c.Severity == preflight.Warning || c.Severity == preflight.Error {
+				s := outcome{string(c.Severity), c.Check + ": " + c.What, c.Hint}
+				if c.Severity == preflight.Error {
+					s.hint = "" // the error below contains it
+				}
+				if !slices.Contains(order, s) {
+					order = append(order, s)
+				}
+				by[s] = append(by[s], name)
+			}
+		}
+	}
+	for _, s := range order {
+		p.Fact(s.severity, "%s: %s", strings.Join(by[s], ", "), s.text)
+		p.Hint(s.hint)
+	}
+}
+
+// tally returns the number of results of a node, by severity. It includes the names of the skipped
+// checks, so that the numbers add up.
+func (r clusterPlanReport) tally(name string) string {
+	report := r.plan.Checks[name]
+	switch {
+	case report == nil && r.asked:
+		return "see the error below"
+	case report == nil:
+		return "not run"
+	}
+	passed, skips, skipped := 0, 0, []string{}
+	for _, c := range report.Results {
+		switch c.Severity {
+		case preflight.OK:
+			passed++
+		case preflight.Skipped:
+			skips++
+			if !slices.Contains(skipped, c.Check) { // a check can be skipped for several reasons
+				skipped = append(skipped, c.Check)
+			}
+		}
+	}
+	text := fmt.Sprintf("%d of %d passed", passed, len(report.Results))
+	if skips > 0 {
+		text += fmt.Sprintf(", %d skipped: %s", skips, english.List(skipped))
+	}
+	return text
+}

@@ -1,0 +1,74 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/olddata"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/stateful"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+)
+
+// NewCmdPrune returns the command "prune".
+func NewCmdPrune(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	o := &PruneOptions{ClusterOptions: &cli.ClusterOptions{Options: opts, Streams: streams}}
+	cmd := &cobra.Command{
+		Use:   "prune [RUN...]",
+		Short: "Show and remove the files that old restores left on the nodes",
+		Long: cli.PruneLong + `
+
+RUN is the ID of a restore, or the name of a run on one of the nodes.
+
+` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Refused),
+		Example: `  # Show the stored files of all nodes, and which can be removed
+  kubectl etcd-restore prune --ssh root@cp1,root@cp2,root@cp3`,
+		Annotations:       map[string]string{cli.AnnotationCluster: ""},
+		ValidArgsFunction: completeRuns(o.ClusterOptions),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := o.Validate(); err != nil {
+				return command.UsageError(cmd, err)
+			}
+			return o.Run(cmd.Context(), args)
+		},
+	}
+	o.AddFlags(cmd.Flags())
+	return cmd
+}
+
+// PruneOptions contains the flags of prune.
+type PruneOptions struct {
+	*cli.ClusterOptions
+	cli.PruneFlags
+}
+
+// AddFlags adds the flags to fs.
+func (o *PruneOptions) AddFlags(fs *pflag.FlagSet) {
+	o.ClusterOptions.AddFlags(fs)
+	o.StatefulSet.AddFlags(fs)
+	o.PruneFlags.AddFlags(fs)
+}
+
+// Run lists or removes the files. It returns no error if only some nodes know a run.
+func (o *PruneOptions) Run(ctx context.Context, names []string) error {
+	f, err := cli.Open(ctx, o.ClusterOptions)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	prune := olddata.Prune
+	if f.Set != nil {
+		prune = stateful.Prune
+	}
+	pruned, err := prune(ctx, f, nodeapi.PruneRequest{Runs: names, All: o.All, Yes: o.Yes})
+	if pruned == nil {
+		return err
+	}
+	return errors.Join(o.PrintDone(o.Streams, "the files are removed", results.PruneReport{TypeMeta: cli.Kind("Prune"), Pruned: *pruned}), err)
+}

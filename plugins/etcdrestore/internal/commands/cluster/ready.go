@@ -1,0 +1,177 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/ready"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// NewCmdReady returns the command "ready".
+func NewCmdReady(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	o := &ReadyOptions{ClusterOptions: &cli.ClusterOptions{Options: opts, Streams: streams, Pods: cli.PodOptions{Clients: true}}}
+	cmd := &cobra.Command{
+		Use:         "ready [URL|SNAPSHOT]",
+		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.Itself: ""},
+		Short:       "Show from which disasters the cluster could recover today",
+		Long: `Show from which disasters the cluster could recover today: a deleted object, a
+lost member, a lost quorum, all data lost, a bad upgrade, all machines lost, and
+the store lost. Each answer is yes, with the loss and the estimated duration; or
+no, with the command that changes it; or unknown, with the reason.
+
+The command tries each preparation with the checks of the real recovery. It
+connects to all hosts, reads the installed archive or the given backup, runs the
+preflight checks, and decrypts the stored Secrets with the stored keys. Run it
+on the machine from which you would recover.
+
+Nothing is changed in the cluster or in the store. As with status, this program
+stays on the nodes until you run cleanup. TMPDIR needs space for the database,
+and for the copy of the archive, if there is one.
+
+With -o markdown, the output is a page to print. It also has the commands for
+each disaster, with the hosts and URLs of this cluster, and no secrets.
+
+The exit code is 0 if all answers are yes, 4 if one is no, and 1 if none is no
+but one is unknown.
+
+` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Interrupted),
+		Example: `  # With the installed archive
+  kubectl etcd-restore ready --ssh root@cp1,root@cp2,root@cp3
+
+  # With a snapshot, and the file of "archive keep-pki --to"
+  kubectl etcd-restore ready snapshot.db --pki pki.age \
+    --archive-key archive-read.key
+
+  # The page for the day of the disaster
+  kubectl etcd-restore ready -o markdown > recovery.md
+
+  # In cron, for a cluster without a second store
+  kubectl etcd-restore ready --accept store -o json`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 1 {
+				return command.UsageError(cmd, fmt.Errorf("at most one URL or SNAPSHOT expected, got %d arguments", len(args)))
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			o.Backup = strings.Join(args, "")
+			return command.Run(cmd, o)
+		},
+	}
+	o.AddFlags(cmd.Flags())
+	command.Must(errors.Join(
+		cmd.RegisterFlagCompletionFunc("accept", cobra.FixedCompletions(ready.Disasters(), cobra.ShellCompDirectiveNoFileComp)),
+		cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(readyForms(), cobra.ShellCompDirectiveNoFileComp)),
+	))
+	return cmd
+}
+
+// ReadyOptions contains the flags of ready.
+type ReadyOptions struct {
+	*cli.ClusterOptions
+	ready.Request
+	Form string // value of --output
+
+	maxAge string
+}
+
+const markdownForm = "markdown"
+
+func readyForms() []string { return append(cli.Formats(), markdownForm) }
+
+// AddFlags adds the flags to fs.
+func (o *ReadyOptions) AddFlags(fs *pflag.FlagSet) {
+	o.ClusterOptions.AddFlags(fs)
+	fs.VarP(cli.FormFlag{Form: &o.Form, Format: &o.Format}, "output", "o", "`FORMAT`: markdown, json or yaml (default: human-readable text)")
+	fs.StringVar(&o.PKI, "pki", "", "`FILE` that archive keep-pki --to has written (default: the files in the archive)")
+	fs.StringVar(&o.Copy, "copy", "", "`URL` of a copy of the archive (default: the one of archive install --copy-to)")
+	fs.StringVar(&o.maxAge, "max-age", "25h", "`AGE` at which a backup or a copy is too old, such as 2h or 7d")
+	fs.StringSliceVar(&o.Accepted, "accept", nil, "`DISASTERS` whose answers do not change the exit code: "+strings.Join(ready.Disasters(), ", "))
+}
+
+// Validate reports invalid and conflicting flags.
+func (o *ReadyOptions) Validate() error {
+	if o.Form != "" && !slices.Contains(readyForms(), o.Form) {
+		return fmt.Errorf("--output must be markdown, json or yaml, not %q", o.Form)
+	}
+	var valid bool
+	if o.MaxAge, valid = archiveinput.Age(o.maxAge); !valid || o.MaxAge < time.Second {
+		return fmt.Errorf("--max-age must be a duration such as 2h or 7d, not %q", o.maxAge)
+	}
+	for _, name := range o.Accepted {
+		if !slices.Contains(ready.Disasters(), name) {
+			return fmt.Errorf("--accept must name some of %s, not %q", strings.Join(ready.Disasters(), ", "), name)
+		}
+	}
+	for _, name := range []string{o.Backup, o.Copy} {
+		if url, moment, is := archiveinput.Named(name); name != "" && is && moment != "" {
+			return fmt.Errorf("%s is a point in time of an archive: give %s", name, url)
+		}
+	}
+	if info, err := os.Stat(o.PKI); err == nil && info.IsDir() {
+		return output.WithHint(fmt.Errorf("--pki %s is a directory, which cannot be compared with the nodes", o.PKI),
+			"store the files of the nodes: %s", o.Command("archive keep-pki --to pki.age"))
+	}
+	return o.ClusterOptions.Validate()
+}
+
+// Run prints the answers. It returns an error unless all are yes.
+func (o *ReadyOptions) Run(ctx context.Context) error {
+	if err := archiveinput.CheckURL(o.Copy); err != nil {
+		return err
+	}
+	if _, err := o.Archives.Key(); err != nil {
+		return err
+	}
+	answered := o.Waiting("the nodes to answer")
+	nodes, err := cli.OpenAny(ctx, o.ClusterOptions)
+	answered()
+	if err != nil {
+		return err
+	}
+	defer o.Leave(nodes.Nodes)
+	facts, err := ready.Gather(ctx, nodes, readySources{o}, advice{ClusterOptions: o.ClusterOptions}, o.Request)
+	if err != nil {
+		return err
+	}
+	facts.Commands, facts.NoKubeconfig = o.commands(facts), !o.HasKubeconfig()
+	report := ready.Judge(facts)
+	result := readiness{cli.Kind("Readiness"), report, o.Form == markdownForm}
+	return cmp.Or(o.Print(o.Streams.Out, result), output.WithHint(report.Err(), "the output shows what is missing; --accept leaves a disaster out of the exit code"))
+}
+
+// commands returns the parts of the commands in the output. They name key files by their usual names, because the value
+// of a flag can be the key itself.
+func (o *ReadyOptions) commands(facts *ready.Facts) ready.Commands {
+	c := ready.Commands{Program: o.Program, Typed: o.Way(), Connection: o.Connection(), SSH: o.SSH, Login: "ssh", Sudo: o.SSHSudo}
+	if o.SSHConfig != "" {
+		c.Login += " -F " + output.Quote(o.SSHConfig)
+	}
+	for _, flag := range o.NodeFlags() {
+		if flag.Name != "ssh" {
+			c.SSHFlags += flag.Words()
+		}
+	}
+	if facts.Backup.Encrypted || o.PKI != "" {
+		c.Keys = " --archive-key " + archiveinput.ReadKeyFile
+	}
+	if key, _ := o.Archives.CustomerKey(); key != nil { // the answer for the backup has the error
+		c.StoreKey = " --sse-c-key sse-c.key"
+		c.Keys += c.StoreKey
+	}
+	return c
+}

@@ -1,0 +1,146 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/settings"
+	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/rejoin"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// NewCmdRejoin returns the command "rejoin".
+func NewCmdRejoin(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	o := &RejoinOptions{ClusterOptions: &cli.ClusterOptions{Options: opts, Streams: streams}}
+	cmd := &cobra.Command{
+		Use:   "rejoin NODE",
+		Short: "Bring a node back into the etcd cluster",
+		Long: `Bring a node back into the etcd cluster. Use it for a node that a restore left
+out, or that lost its data while the other nodes had a quorum.
+
+The node stops its control plane. Its old member is removed, and etcd starts in
+an empty directory as a learner. When it has copied all data, it gets its vote,
+and the API server and the controllers start. The old data is kept on the node.
+The node does this by itself, and this command only follows it. If a rejoin was
+interrupted, run the command again to resume it.
+
+` + exitcode.Help(exitcode.All()...),
+		Example: `  # cp3 was excluded from the restore, and has been repaired
+  kubectl etcd-restore rejoin cp3 --ssh root@cp1,root@cp2,root@cp3`,
+		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.Schemes: "ssh"},
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) != 1 {
+				return command.UsageError(cmd, fmt.Errorf("one NODE expected, got %d arguments", len(args)))
+			}
+			return nil
+		},
+		ValidArgsFunction: cli.CompleteOnce(completeNodes(o.ClusterOptions)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := o.Validate(); err != nil {
+				return command.UsageError(cmd, err)
+			}
+			return o.Run(cmd.Context(), args[0])
+		},
+	}
+	o.AddFlags(cmd.Flags())
+	return cmd
+}
+
+// RejoinOptions contains the flags of rejoin.
+type RejoinOptions struct {
+	*cli.ClusterOptions
+	ClusterID string
+	Mode      string
+	Sync      time.Duration     `setting:"sync-timeout"`
+	More      settings.Settings // without a field of their own here
+	DryRun    bool
+	Yes       bool
+
+	IgnorePreflight []string
+}
+
+// AddFlags adds the flags to fs.
+func (o *RejoinOptions) AddFlags(fs *pflag.FlagSet) {
+	o.ClusterOptions.AddFlags(fs)
+	o.StatefulSet.AddFlags(fs)
+	fs.StringVar(&o.ClusterID, "cluster-id", "", "`ID` of the cluster to join, if the other nodes belong to different clusters")
+	fs.StringVar(&o.Mode, "data-dir-mode", "", "`MODE`: manifest (point etcd.yaml at the new directory) or swap (move the old one away); default: the mode that matches kubeadm's configuration")
+	cli.AddSettings(fs, settings.Rejoin, o)
+	fs.StringSliceVar(&o.IgnorePreflight, "ignore-preflight-errors", nil, "with --statefulset: `CHECKS` whose errors are ignored, or all")
+	fs.BoolVar(&o.DryRun, "dry-run", false, "only show what would be done")
+	fs.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation")
+}
+
+// Run starts the rejoin on the node and follows it.
+func (o *RejoinOptions) Run(ctx context.Context, name string) error {
+	o.SurveyTimeout = fleet.Timeout
+	nodes, err := o.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer nodes.Close()
+	return o.rejoin(ctx, cli.Fleet(o.ClusterOptions, nodes), name)
+}
+
+func (o *RejoinOptions) rejoin(ctx context.Context, f *fleet.Fleet, name string) error {
+	if f.Set != nil {
+		return o.rejoinSet(ctx, f, name)
+	}
+	plan, err := rejoin.NewPlan(ctx, f, rejoin.Request{Node: name, ClusterID: o.ClusterID, Mode: o.Mode, Reconnect: o.Sync, Settings: o})
+	if err != nil {
+		return err
+	}
+	switch {
+	case plan.Unfinished != nil && o.DryRun:
+		return output.WithHint(fmt.Errorf("%w: %s is a rejoin of %s, and no other one can be planned", journal.ErrUnfinished, plan.Unfinished.Name, name),
+			"finish it: %s", o.Command("rejoin "+output.Quote(name)))
+	case plan.Unfinished != nil:
+		fmt.Fprintf(o.Streams.ErrOut, "Resuming run %s of %s.\n", plan.Unfinished.Name, name)
+	case o.DryRun:
+		return o.Print(o.Streams.Out, results.RejoinPlan{Plan: plan.New})
+	default:
+		cli.Show(o.Streams, results.RejoinPlan{Plan: plan.New})
+		if err := cli.Confirm(ctx, o.Streams, o.Yes, "Stop the control plane of "+name+" and rejoin?"); err != nil {
+			return err
+		}
+	}
+	end, err := plan.Run(ctx)
+	if err != nil {
+		return err
+	}
+	return printRejoin(o.ClusterOptions, plan.Node, end, false)
+}
+
+// printRejoin reports the result of a rejoin. back means that the user has requested a rollback.
+func printRejoin(o *cli.ClusterOptions, target transport.Node, s *runstate.Run, back bool) error {
+	report := results.RejoinReport{
+		TypeMeta: cli.Kind("NodeRejoin"), Run: s.Name, Outcome: s.State, Member: s.Member, ClusterID: s.ClusterID,
+		DataDir: s.NewData, OldDataDir: cmp.Or(s.Aside, s.OldData),
+	}
+	if s.Mode == string(noderestore.ModeSwap) {
+		report.DataDir, report.OldDataDir = s.OldData, s.NewData
+	}
+	if back && s.State == string(journal.RolledBack) {
+		report.DataDir, report.OldDataDir = s.OldData, ""
+		return o.PrintDone(o.Streams, "the rejoin is undone", report)
+	}
+	if err := fleet.Failure(target, s, o.Command("rejoin "+output.Quote(s.Member)), "; or roll back: "+o.Command("rollback "+s.Name)); err != nil {
+		return err
+	}
+	return o.PrintDone(o.Streams, "the node has rejoined", report)
+}

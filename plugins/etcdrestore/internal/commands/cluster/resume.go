@@ -1,0 +1,189 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
+	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
+	"github.com/etcd-restore/etcd-restore/pkg/recovery"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/stateful"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// NewCmdResume returns the command "resume".
+func NewCmdResume(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	o := &ResumeOptions{ClusterOptions: cli.ClusterOptions{Options: opts, Streams: streams}}
+	cmd := &cobra.Command{
+		Use:         "resume [RUN]",
+		Annotations: map[string]string{cli.AnnotationCluster: ""},
+		Short:       "Resume a restore of the control plane, or follow it again",
+		Long: `Resume a restore of the control plane. This works on any machine, because the
+nodes store the state of the run. Without RUN, the unfinished run is resumed.
+The command only follows nodes that are still working, and restarts the work on
+the others. If a run was rolling back, it continues to roll back.
+
+If the old cluster is still running, the restore continues if all its nodes are
+ready. Otherwise it is cancelled, and nothing was stopped.
+
+` + exitcode.Help(exitcode.All()...),
+		Example:           `  kubectl etcd-restore resume --ssh root@cp1,root@cp2,root@cp3`,
+		Args:              cli.AtMostOneRun,
+		ValidArgsFunction: cli.CompleteOnce(completeRuns(&o.ClusterOptions)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := o.Validate(); err != nil {
+				return command.UsageError(cmd, err)
+			}
+			return o.Run(cmd.Context(), args)
+		},
+	}
+	o.AddFlags(cmd.Flags())
+	return cmd
+}
+
+// ResumeOptions contains the flags of resume.
+type ResumeOptions struct {
+	cli.ClusterOptions
+	WorkOptions
+}
+
+// AddFlags adds the flags to fs.
+func (o *ResumeOptions) AddFlags(fs *pflag.FlagSet) {
+	o.ClusterOptions.AddFlags(fs)
+	o.StatefulSet.AddFlags(fs)
+	o.WorkOptions.AddFlags(fs)
+}
+
+// Validate reports invalid and conflicting flags.
+func (o *ResumeOptions) Validate() error {
+	return errors.Join(o.ClusterOptions.Validate(), o.WorkOptions.Validate())
+}
+
+// Run resumes the run.
+func (o *ResumeOptions) Run(ctx context.Context, args []string) error {
+	return o.work(ctx, args, resuming())
+}
+
+// direction contains the differences between resume and rollback.
+type direction struct {
+	verb    string
+	back    bool
+	restore func(context.Context, *recovery.Found, recovery.Nodes, recovery.Options) (*recovery.Result, error)
+	solo    func(*fleet.Fleet, context.Context, transport.Node, *runstate.Run, time.Duration, any) (*runstate.Run, error)
+	set     func(context.Context, *fleet.Fleet, string, stateful.Options) (*stateful.Result, error)
+}
+
+func resuming() direction {
+	return direction{"resume", false, recovery.Resume, (*fleet.Fleet).ResumeSolo, stateful.Resume}
+}
+
+func rollingBack() direction {
+	return direction{"rollback", true, recovery.Rollback, (*fleet.Fleet).RollbackSolo, stateful.Rollback}
+}
+
+// work connects to the nodes, and continues or undoes the run in the arguments.
+func (o *ResumeOptions) work(ctx context.Context, args []string, d direction) error {
+	if o.StatefulSet.Target != "" {
+		return o.workOnSet(ctx, cli.RunArgument(args), d)
+	}
+	over := o.Waiting("a connection to the nodes")
+	f, err := cli.Open(ctx, &o.ClusterOptions)
+	over()
+	if err != nil {
+		return err
+	}
+	defer o.Leave(f.Nodes)
+	for _, n := range f.Failed {
+		fmt.Fprintf(o.Streams.ErrOut, "warning: %s cannot be reached: %s\n", n.Name, output.Clean(n.Err.Error()))
+	}
+	return o.workOn(ctx, f, cli.RunArgument(args), d)
+}
+
+// workOn finds the run on the nodes, and continues or undoes it.
+func (o *ResumeOptions) workOn(ctx context.Context, f *fleet.Fleet, run string, d direction) error {
+	over := o.Waiting("the nodes to list their runs")
+	defer over()
+	node, solo, err := f.FindSolo(ctx, run)
+	if err != nil {
+		return err
+	}
+	if solo != nil {
+		over()
+		return o.workOnSolo(ctx, f, node, solo, d)
+	}
+	found, members, err := recovery.Find(ctx, f.All, run)
+	over()
+	if errors.Is(err, journal.ErrNoRun) && run == "" {
+		next := "check the status: " + o.Command("status")
+		if found != nil {
+			next += "; to undo the last run: " + o.Command("rollback "+found.Run+" --to-old-data")
+		}
+		return output.WithHint(err, "%s", next)
+	}
+	if err != nil {
+		return err
+	}
+	progress := o.NewRunProgress(found.Run, found.Names())
+	defer progress.Close()
+	result, err := d.restore(ctx, found, members, runOptions(&o.ClusterOptions, progress, o))
+	progress.Close()
+	err = finish(ctx, &o.ClusterOptions, f, result, nil, nil, err)
+	missing := slices.DeleteFunc(slices.Clone(found.Members), func(name string) bool { return members[name] != nil })
+	fmt.Fprint(o.Streams.ErrOut, missingText(missing, f.Nodes, o.Command(d.verb+" "+found.Run)))
+	return err
+}
+
+// missingText explains that no node has reported the part of these members in a run. A node that answers has no part if the
+// workstation was interrupted before it had started all jobs.
+func missingText(missing []string, nodes *fleet.Nodes, again string) string {
+	answered := func(name string) bool {
+		return slices.ContainsFunc(nodes.All, func(n transport.Node) bool { return n.Name() == name })
+	}
+	var p page.Page
+	switch unasked := slices.DeleteFunc(slices.Clone(missing), answered); {
+	case len(missing) == 0:
+	case len(unasked) == 0:
+		p.Line("There is no record of this run on %s.", english.List(missing))
+	case len(nodes.Failed) > 0:
+		p.Line("%s could not be asked, and may not have finished. When the connection works again, repeat the command:", english.List(unasked))
+		p.Command(again)
+	default: // a member may have another name than its host
+		p.Line("None of these nodes has a record of this run for %s. If a host is missing, add it to the command:", english.List(missing))
+		p.Command(again)
+	}
+	return p.String()
+}
+
+// workOnSolo continues or undoes a run of one node, and reports the result.
+func (o *ResumeOptions) workOnSolo(ctx context.Context, f *fleet.Fleet, node transport.Node, r *runstate.Run, d direction) error {
+	end, err := d.solo(f, ctx, node, r, o.Timeout, o)
+	switch {
+	case err != nil:
+		return err
+	case r.IsA(noderejoin.Kind):
+		return printRejoin(&o.ClusterOptions, node, end, d.back)
+	case end.State == string(journal.RolledBack) && d.back:
+		o.Note(node.Name() + " was rolled back")
+		return nil
+	case end.State == string(journal.Complete):
+		o.Note(node.Name() + " is finished. Continue with the other machines: " + o.Program + " rebuild --help")
+		return nil
+	case end.State == string(journal.RolledBack): // the arguments of the rebuild are not known here
+		return fleet.Failure(node, end, o.Program+" rebuild --help", "")
+	}
+	return fleet.Failure(node, end, o.Command(d.verb+" "+r.Name), "")
+}

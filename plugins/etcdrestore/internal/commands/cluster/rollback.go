@@ -1,0 +1,138 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/olddata"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+)
+
+// NewCmdRollback returns the command "rollback".
+func NewCmdRollback(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	o := &RollbackOptions{ResumeOptions: ResumeOptions{ClusterOptions: cli.ClusterOptions{Options: opts, Streams: streams}}}
+	cmd := &cobra.Command{
+		Use:         "rollback [RUN]",
+		Annotations: map[string]string{cli.AnnotationCluster: ""},
+		Short:       "Roll back a restore, or return to its old data",
+		Long: `Roll back a restore of the control plane on all nodes. The original manifests
+are restored, and the old cluster serves again. Without RUN, the unfinished run
+is rolled back.
+
+After the commit, a restore cannot be rolled back, because clients may have read
+the new data. Then use --to-old-data: it restores the data in the old data
+directories of all nodes, with a revision above both clusters. This is a new
+restore, with all checks. After a downgrade, the newer manifests return, too.
+
+` + exitcode.Help(exitcode.All()...),
+		Example: `  kubectl etcd-restore rollback --ssh root@cp1,root@cp2,root@cp3
+
+  # A finished restore was a mistake
+  kubectl etcd-restore rollback 20261126T120000Z-4f2a --to-old-data`,
+		Args:              cli.AtMostOneRun,
+		ValidArgsFunction: cli.CompleteOnce(completeRuns(&o.ResumeOptions.ClusterOptions)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := o.Validate(args); err != nil {
+				return command.UsageError(cmd, err)
+			}
+			return o.Run(cmd.Context(), args)
+		},
+	}
+	o.AddFlags(cmd.Flags())
+	command.Must(registerNodes(&o.ResumeOptions.ClusterOptions, cmd))
+	return cmd
+}
+
+// RollbackOptions contains the flags of rollback.
+type RollbackOptions struct {
+	ResumeOptions
+	ToOldData       bool
+	Yes             bool
+	ExcludeNode     []string
+	IgnorePreflight []string
+}
+
+// AddFlags adds the flags to fs.
+func (o *RollbackOptions) AddFlags(fs *pflag.FlagSet) {
+	o.ResumeOptions.AddFlags(fs)
+	fs.BoolVar(&o.ToOldData, "to-old-data", false, "restore the old data that a finished RUN left on the nodes")
+	fs.BoolVarP(&o.Yes, "yes", "y", false, "with --to-old-data: do not ask for confirmation")
+	fs.StringArrayVar(&o.ExcludeNode, "exclude-node", nil, "with --to-old-data: exclude this `NODE` (repeatable)")
+	fs.StringSliceVar(&o.IgnorePreflight, "ignore-preflight-errors", nil, "with --to-old-data: `CHECKS` whose errors are only warnings, or all")
+}
+
+// Validate reports invalid and conflicting flags.
+func (o *RollbackOptions) Validate(args []string) error {
+	hasRestoreFlags := o.Yes || len(o.ExcludeNode) > 0 || len(o.IgnorePreflight) > 0
+	switch {
+	case o.ToOldData && len(args) == 0 && o.StatefulSet.Target != "":
+		return errors.New("--to-old-data needs the RUN: the command prune lists the runs with old data")
+	case o.ToOldData && len(args) == 0:
+		return errors.New("--to-old-data needs the RUN: the command report shows the last one")
+	case !o.ToOldData && hasRestoreFlags:
+		return errors.New("--yes, --exclude-node and --ignore-preflight-errors go with --to-old-data")
+	}
+	return o.ResumeOptions.Validate()
+}
+
+// Run rolls the restore back.
+func (o *RollbackOptions) Run(ctx context.Context, args []string) error {
+	if o.ToOldData {
+		return o.toOldData(ctx, args[0])
+	}
+	return o.work(ctx, args, rollingBack())
+}
+
+// toOldData restores the data that a finished run has replaced, with a revision above all later ones. It is a new run,
+// with one decision for all nodes.
+func (o *RollbackOptions) toOldData(ctx context.Context, run string) error {
+	if o.StatefulSet.Target != "" {
+		return o.setToOldData(ctx, run)
+	}
+	f, err := cli.Open(ctx, &o.ClusterOptions)
+	if err != nil {
+		return err
+	}
+	request, err := o.fetchOldData(ctx, f, run)
+	_ = f.Close() // helper pods that are left have a deadline
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(o.Streams.ErrOut, "The old data is now in %s, as a snapshot.\n", request.Snapshot)
+	r, err := prepareRestore(ctx, &o.ClusterOptions, request)
+	if err != nil {
+		return err
+	}
+	defer r.close()
+	return r.confirmAndRun(ctx, o.Yes, o, nil)
+}
+
+// fetchOldData saves the old data of a run, and returns the request that restores it.
+func (o *RollbackOptions) fetchOldData(ctx context.Context, f *fleet.Fleet, run string) (r restore.Request, err error) {
+	plan, err := olddata.NewPlan(ctx, f, run, o.ExcludeNode)
+	if err != nil {
+		return r, err
+	}
+	r = restore.Request{Choice: topology.Choice{Exclude: o.ExcludeNode}, Ignore: o.IgnorePreflight}
+	if plan.ReplacedManifests() {
+		r.ManifestsOf = plan.Found.Run
+	}
+	if r.Snapshot, err = plan.Run(ctx); err != nil || len(plan.Stuck) == 0 {
+		return r, err
+	}
+	question := fmt.Sprintf("Run %s is not finished on %s, and cannot be resumed once you give it up. Give it up?", plan.Found.Run, english.List(plan.Stuck))
+	if err := cli.Confirm(ctx, o.Streams, o.Yes, question); err != nil {
+		return r, err
+	}
+	return r, plan.Abandon(ctx)
+}

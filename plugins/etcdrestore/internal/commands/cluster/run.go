@@ -1,0 +1,190 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/etcd-restore/etcd-restore/internal/protocol/settings"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+)
+
+// NewCmdRun returns the command "run".
+func NewCmdRun(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	o := newRunOptions(streams, opts)
+	cmd := &cobra.Command{
+		Use:         "run SNAPSHOT|PLAN",
+		Annotations: map[string]string{cli.AnnotationCluster: ""},
+		Short:       "Restore the whole control plane",
+		Long: `Restore a snapshot on the whole control plane, or execute a plan.
+
+First, the snapshot is copied to all nodes, and each node prepares a new data
+directory. The old cluster keeps running. If this fails, or you press Ctrl-C,
+all changes are undone.
+
+Then the nodes continue by themselves. They stop the control plane, verify that
+the old etcd is stopped on every node, start the new etcd, commit, start the API
+servers, and check the result. If a step before the commit fails, all nodes
+return to the old data. This machine only follows the nodes. If it disconnects,
+use resume or status on any machine.
+
+With --statefulset, this machine does the steps: it scales to zero, replaces the
+data on the claims, and scales up. If it disconnects, etcd may stay down until
+resume or rollback runs.
+
+If Kubernetes was upgraded after the snapshot, --downgrade takes the control
+plane back as a whole: all nodes get their old manifests together with the data.
+
+A hook is a shell command on this machine that runs before or after a phase:
+stage, stop, cutover, start, verify, post-restore. The variables
+ETCD_RESTORE_RUN, ETCD_RESTORE_PHASE and ETCD_RESTORE_NODES contain the run, the
+phase and the nodes. If a hook up to before-stop fails, the restore ends. The
+nodes do not wait for later hooks, and their errors are only warnings.
+
+` + exitcode.Help(exitcode.All()...),
+		Example: `  # With the API server up
+  kubectl etcd-restore run snapshot.db
+
+  # With the API server down: over ssh
+  kubectl etcd-restore run snapshot.db \
+    --ssh root@cp1,root@cp2,root@cp3
+
+  # An upgrade went wrong
+  kubectl etcd-restore run before-upgrade.db --downgrade
+
+  # A plan that was reviewed before
+  kubectl etcd-restore run plan.json --yes
+
+  # One node is down: bring it back later with rejoin
+  kubectl etcd-restore run snapshot.db \
+    --ssh root@cp1,root@cp2 --exclude-node cp3`,
+		Args: command.OneFile,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			o.Source = args[0]
+			return command.Run(cmd, o)
+		},
+	}
+	o.AddFlags(cmd.Flags())
+	command.Section(cmd, "Connection to the nodes", "ssh", "ssh-config", "ssh-sudo", "local", "helper-image", "node-program")
+	command.Section(cmd, "etcd in a StatefulSet", "statefulset", "image", "client-secret")
+	command.Section(cmd, "Lost nodes and members", "exclude-node", "assert-destroyed", "members")
+	command.Section(cmd, "Overriding safety", "ignore-preflight-errors", "skip-hash-check", "no-rollback")
+	command.Section(cmd, "Time limits", "watch-timeout", "serve-timeout", "meet-timeout", "straggler-timeout", "hold", "grace-period")
+	command.Must(errors.Join(
+		o.registerCompletion(cmd),
+		cmd.RegisterFlagCompletionFunc("dry-run", cobra.FixedCompletions(dryRuns(), cobra.ShellCompDirectiveNoFileComp)),
+	))
+	return cmd
+}
+
+// Values of --dry-run, as in kubectl.
+const (
+	dryRunNone   = "none"
+	dryRunClient = "client"
+	dryRunServer = "server"
+)
+
+func dryRuns() []string { return []string{dryRunNone, dryRunClient, dryRunServer} }
+
+// WorkOptions contains the flags of all commands that start or continue a run.
+type WorkOptions struct {
+	Timeout  time.Duration     `setting:"watch"`
+	Serve    time.Duration     `setting:"timeout"`
+	Grace    time.Duration     `setting:"grace-period"`
+	Meet     time.Duration     `setting:"meet-timeout"`
+	Straggle time.Duration     `setting:"straggler-timeout"`
+	More     settings.Settings // without a field of their own here
+}
+
+// AddFlags adds the flags to fs.
+func (o *WorkOptions) AddFlags(fs *pflag.FlagSet) {
+	cli.AddSettings(fs, settings.Resume, o)
+	passZero(fs, "grace-period")
+}
+
+// passZero lets a flag store the shortest duration instead of 0, which means the default on the way to the nodes.
+func passZero(fs *pflag.FlagSet, name string) {
+	flag := fs.Lookup(name)
+	flag.Value = notZero{flag.Value}
+}
+
+type notZero struct{ pflag.Value }
+
+func (v notZero) Set(text string) error {
+	if err := v.Value.Set(text); err != nil || v.String() != "0s" {
+		return err
+	}
+	return v.Value.Set("1ns")
+}
+
+// Validate reports invalid and conflicting flags.
+func (o *WorkOptions) Validate() error { return settings.Validate(settings.Resume, o) }
+
+// RunOptions contains the flags of run.
+type RunOptions struct {
+	*PlanOptions
+	WorkOptions
+	Yes        bool
+	DryRun     string
+	NoRollback bool          `setting:"no-rollback"`
+	Hold       time.Duration `setting:"hold"`
+	Hooks      []string
+
+	hooks []hook
+}
+
+func newRunOptions(streams cli.Streams, opts *cli.Options) *RunOptions {
+	return &RunOptions{PlanOptions: newPlanOptions(streams, opts)}
+}
+
+// AddFlags adds the flags to fs.
+func (o *RunOptions) AddFlags(fs *pflag.FlagSet) {
+	o.PlanOptions.AddFlags(fs)
+	cli.AddSettings(fs, settings.Run, o)
+	passZero(fs, "grace-period")
+	fs.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation")
+	fs.StringVar(&o.DryRun, "dry-run", dryRunNone, "`MODE`: client (make the plan on this machine) or server (run all checks on all nodes); nothing is changed")
+	fs.Lookup("dry-run").NoOptDefVal = dryRunClient
+	fs.StringArrayVar(&o.Hooks, "hook", nil, "run a command here before or after a phase, as `PHASE=CMD` (repeatable)")
+}
+
+// Validate reports invalid and conflicting flags.
+func (o *RunOptions) Validate() (err error) {
+	if !slices.Contains(dryRuns(), o.DryRun) {
+		return fmt.Errorf("--dry-run must be none, client or server, not %q", o.DryRun)
+	}
+	if o.hooks, err = parseHooks(o.Hooks); err != nil {
+		return err
+	}
+	return errors.Join(o.PlanOptions.Validate(), settings.Validate(settings.Run, o))
+}
+
+// Run restores the control plane.
+func (o *RunOptions) Run(ctx context.Context) error {
+	if o.StatefulSet.Target != "" {
+		return o.runSet(ctx)
+	}
+	r, err := o.prepare(ctx)
+	if err != nil {
+		return err
+	}
+	defer r.close()
+	switch o.DryRun {
+	case dryRunClient:
+		return o.Print(o.Streams.Out, r.report())
+	case dryRunServer:
+		err := r.check(ctx, true)
+		if nothingPlanned(ctx, err) {
+			return err
+		}
+		return errors.Join(o.Print(o.Streams.Out, r.report()), err)
+	}
+	return r.confirmAndRun(ctx, o.Yes, o, o.hooks)
+}

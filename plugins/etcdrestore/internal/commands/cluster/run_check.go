@@ -1,0 +1,65 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/pkg/proof"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+)
+
+const (
+	// proofTimeout is how long the checks may fail after a restore.
+	proofTimeout = 2 * time.Minute
+	// settlingTime is how long it is normal after a restore that leases are not renewed yet.
+	settlingTime = 45 * time.Second
+)
+
+// prove checks the restored control plane until all checks pass or the time is up.
+func prove(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, run string, excluded []string) (*proof.Report, error) {
+	fmt.Fprintln(o.Streams.ErrOut, "Checking the result ...")
+	answered := o.Waiting("the nodes to answer, and the members to compare their data")
+	defer answered()
+	check, begun, printed := f.Checker(run, proof.Scope{Excluded: excluded}), time.Now(), ""
+	wait := cli.WaitOptions{Wait: proofTimeout}
+	report, err := wait.Until(ctx, func(ctx context.Context) (*proof.Report, error) {
+		report, err := check(ctx)
+		answered()
+		if err != nil || report.Err() == nil {
+			return report, err
+		}
+		if text := whyNotYet(report, time.Since(begun)); text != printed {
+			printed = text
+			o.Note(text)
+		}
+		return report, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return report, report.Err()
+}
+
+// whyNotYet returns why the checks are repeated. waited is the time since the first round.
+func whyNotYet(report *proof.Report, waited time.Duration) string {
+	normal := map[string]string{
+		"Controllers": "the controllers to take their leases",
+		"Nodes":       "the kubelets to renew their leases",
+		"Leftovers":   "the jobs on the nodes to end",
+	}
+	var awaited []string
+	for _, r := range report.Results {
+		switch {
+		case r.State == proof.OK:
+		case normal[r.Check] == "" || waited > settlingTime:
+			return report.Err().Error() + "; repeating the checks for up to " + page.Seconds(proofTimeout)
+		default:
+			awaited = append(awaited, normal[r.Check])
+		}
+	}
+	return "waiting for " + english.List(awaited)
+}

@@ -1,0 +1,226 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
+	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
+	"github.com/etcd-restore/etcd-restore/pkg/preflight"
+	"github.com/etcd-restore/etcd-restore/pkg/proof"
+	"github.com/etcd-restore/etcd-restore/pkg/recovery"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/archivers"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// finish reports the result of a run. If the run is complete, it checks the control plane. If the run
+// has ended, it removes the copied files from the nodes.
+func finish(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, result *recovery.Result, plan *recovery.Plan, plane *topology.ControlPlane, err error) error {
+	if result == nil {
+		return err
+	}
+	var excluded, destroyed []string
+	if plan != nil {
+		excluded, destroyed = plan.Excluded, plan.Decision.Destroyed
+	}
+	r := newClusterResult(result, excluded, o.Command)
+	r.Downgrade, r.kubelets = result.Downgrade, &recovery.Kubelets{Unknown: "they were not listed before this command"}
+	if plan != nil {
+		r.kubelets, r.versions = plan.Kubelets, versionWarnings(plan)
+	}
+	r.destroyed, r.plane = destroyed, plane
+	r.onlyEtcd = r.Ready == nil && (plan == nil || plan.Decision.Snapshot.Kubernetes == "")
+	if f.Set != nil {
+		r.onlyEtcd, r.inSet, r.paused = true, true, f.Set.Reconcilers()
+	}
+	r.aimed, r.rejoin = o.Aimed, func(name string) string { return advice{ClusterOptions: o}.Rejoin(plane, name) }
+	r.change = func(args string) string { return advice{ClusterOptions: o}.changeCluster(plane, args) }
+	if err == nil && r.Outcome == string(journal.Complete) {
+		if plan == nil && f.Set == nil { // resumed: the nodes have the list
+			excluded = f.LeftOut(ctx, result.Run)
+			r.Excluded = jsonfield.List(excluded)
+		}
+		r.Check, err = prove(ctx, o, f, result.Run, withHosts(plane, excluded))
+		if err != nil {
+			again := "check " + result.Run
+			for _, name := range excluded {
+				again += " --exclude-node " + output.Quote(name)
+			}
+			err = output.WithHint(fmt.Errorf("the restore is complete, but not verified: %w", err), "check again: %s", o.Command(again))
+		}
+		r.Unarchived = unarchived(ctx, o, plane)
+	}
+	switch {
+	case errors.Is(err, recovery.ErrNothingStopped):
+		var p page.Page
+		p.Line("The files on the nodes are kept for the next attempt. To remove them:")
+		p.Command(o.Command("cleanup"))
+		fmt.Fprint(o.Streams.ErrOut, p.String())
+	case r.over() && f.Set == nil:
+		f.Sweep(context.WithoutCancel(ctx))
+	}
+	if err != nil && r.Check == nil {
+		if r.Stopped != nil { // else the error contains everything
+			cli.Show(o.Streams, r)
+		}
+		return err
+	}
+	return errors.Join(err, o.PrintDone(o.Streams, "run "+result.Run+" is finished", r))
+}
+
+// clusterResult is the output of run -o json.
+type clusterResult struct {
+	cli.TypeMeta
+	Run             string            `json:"run"`
+	Outcome         string            `json:"outcome"` // complete, rolled back, mixed
+	Stopped         *time.Time        `json:"stopped,omitempty"`
+	Ready           *time.Time        `json:"ready,omitempty"`
+	DowntimeSeconds float64           `json:"downtimeSeconds,omitempty"` // from the first stop until the first API server was ready
+	Nodes           []recovery.Status `json:"nodes"`
+	Excluded        []string          `json:"excluded"`
+	Check           *proof.Report     `json:"check,omitempty"`
+	Unarchived      string            `json:"unarchived,omitempty"` // URL of an archive whose archivers are not in the snapshot
+	Downgrade       string            `json:"downgrade,omitempty"`  // version of Kubernetes to which the run takes the control plane back
+
+	kubelets  *recovery.Kubelets
+	versions  []preflight.Result     // warnings of the plan about the snapshot's version of Kubernetes
+	destroyed []string               // excluded nodes that the user named as destroyed
+	plane     *topology.ControlPlane // before the restore; nil if it is not known
+	onlyEtcd  bool                   // neither the nodes nor the snapshot show that Kubernetes uses this etcd
+	inSet     bool                   // etcd runs in a StatefulSet
+	paused    []error                // its reconcilers, with their commands
+	command   func(string) string
+	aimed     func(string) string
+	change    func(args string) string // returns a kubectl command that changes the cluster
+	rejoin    func(node string) string
+}
+
+func newClusterResult(r *recovery.Result, excluded []string, command func(string) string) clusterResult {
+	c := clusterResult{
+		TypeMeta: cli.Kind("ClusterRestore"), Run: r.Run, Nodes: r.Nodes, Excluded: jsonfield.List(excluded),
+		Stopped: jsonfield.Time(r.Stopped), Ready: jsonfield.Time(r.Ready), command: command,
+	}
+	for i, n := range r.Nodes {
+		switch {
+		case i == 0:
+			c.Outcome = n.Outcome
+		case n.Outcome != c.Outcome:
+			c.Outcome = "mixed"
+		}
+	}
+	if c.Outcome == "" {
+		c.Outcome = "mixed"
+	}
+	if r.Ready.After(r.Stopped) && !r.Stopped.IsZero() {
+		c.DowntimeSeconds = r.Ready.Sub(r.Stopped).Seconds()
+	}
+	return c
+}
+
+// over reports whether the run has ended on every node.
+func (r clusterResult) over() bool {
+	return r.Outcome == string(journal.Complete) || r.Outcome == string(journal.RolledBack)
+}
+
+func (r clusterResult) Words() string {
+	var p page.Page
+	switch r.Outcome {
+	case string(journal.Complete):
+		p.Section("Restored: run %s", r.Run)
+	case string(journal.RolledBack):
+		p.Section("Rolled back: run %s", r.Run)
+	default:
+		p.Section("Not finished: run %s", r.Run)
+	}
+	for _, n := range r.Nodes {
+		p.Fact(n.Node, "%s", nodeWords(n))
+	}
+	if r.DowntimeSeconds > 0 && r.inSet {
+		p.Fact("stopped for", "%.0f s, until all members were seen to serve", r.DowntimeSeconds)
+	} else if r.DowntimeSeconds > 0 {
+		p.Fact("stopped for", "%.0f s, until an API server was ready", r.DowntimeSeconds)
+	}
+	if r.Outcome == string(journal.Complete) {
+		p.Fact("Kubernetes", "%s", r.Downgrade)
+	}
+	if r.Check != nil {
+		p.Section("Checks")
+		for _, c := range r.Check.Results {
+			p.Fold(fmt.Sprintf("  %-8s %-12s ", c.State, c.Check), "                        ", c.Evidence)
+		}
+	}
+	if r.Outcome != string(journal.Complete) {
+		return p.String()
+	}
+	r.restartOthers(&p)
+	if len(r.paused) > 0 {
+		p.Section("If you have paused Argo CD or Flux, resume it.")
+	}
+	r.bringBack(&p)
+	printVersionWarnings(&p, r.versions)
+	printKubelets(&p, r.kubelets, r.Downgrade)
+	if r.Unarchived != "" {
+		p.Section("The snapshot contains no archivers, so the cluster is no longer archived. To install them again:")
+		p.Command(r.command("archive install " + output.Quote(r.Unarchived)))
+	}
+	if r.Downgrade != "" {
+		p.Section("Until you prune this run, you can return to the upgraded cluster:")
+		p.Command(r.command("rollback " + r.Run + " --to-old-data"))
+	}
+	if !r.onlyEtcd {
+		results.PrintWatch(&p, r.aimed)
+	}
+	place := "nodes"
+	if r.inSet {
+		place = "claims"
+	}
+	p.Section("The old data is kept on the %s. When everything works, remove it:", place)
+	p.Command(r.command("prune " + r.Run))
+	return p.String()
+}
+
+// nodeWords describes the result on a node.
+func nodeWords(n recovery.Status) string {
+	text := n.Outcome
+	if text == "" {
+		text = "unfinished, at step " + n.Phase + "/" + n.Step
+	}
+	if n.Committed && n.Outcome == "" {
+		text += ", committed"
+	}
+	if n.Ready.After(n.Stopped) && !n.Stopped.IsZero() {
+		text += fmt.Sprintf(", ready %.0f s after it was stopped", n.Ready.Sub(n.Stopped).Seconds())
+	}
+	return page.Joined("; ", text, page.Prefixed("not responding: ", n.Lost), n.Error)
+}
+
+// unarchived returns the URL of an archive whose archivers a restore has removed, because the snapshot
+// is older than their pods. It returns "" if there are archivers, or if that is not known.
+func unarchived(ctx context.Context, o *cli.ClusterOptions, before *topology.ControlPlane) string {
+	a := archivers.StatusOf(before)
+	if a == nil || !a.Nodes[0].Pod {
+		return ""
+	}
+	config, err := o.RESTConfig()
+	if err != nil {
+		return ""
+	}
+	pods, err := archivepods.Connect(cli.ForManyRequests(config))
+	if err != nil {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, fleet.Timeout)
+	defer cancel()
+	if installed, err := pods.Installed(ctx); err != nil || installed {
+		return ""
+	}
+	return a.URL
+}

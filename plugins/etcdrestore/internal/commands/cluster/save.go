@@ -1,0 +1,288 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/reason"
+	"github.com/etcd-restore/etcd-restore/pkg/newfile"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/save"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// NewCmdSave returns the command "save".
+func NewCmdSave(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	o := &SaveOptions{ClusterOptions: cli.ClusterOptions{Options: opts, Streams: streams, Pods: cli.PodOptions{DataOnly: true, Clients: true}}}
+	cmd := &cobra.Command{
+		Use:         "save [FILE]",
+		Annotations: map[string]string{cli.AnnotationCluster: ""},
+		Short:       "Save a snapshot from the best member, running or stopped",
+		Long: `Save a snapshot of the cluster's etcd to a file on this machine. This works with
+the API servers up or down. Without FILE, the name contains the cluster and the
+time.
+
+With a quorum, the snapshot comes from the member with the highest revision.
+Without a quorum, it is salvaged from the data directories, including the log
+entries that are not in the databases yet. Of several stopped members, the one
+whose log reaches furthest is used. If a majority of the voters was compared,
+the snapshot contains every acknowledged write. Otherwise the end of the log may
+not be committed, and you have to choose with --tail whether to keep it.
+
+A damaged database is repaired from its remaining pages, the log, and an older
+snapshot if you give one with --base. A loss needs --allow-data-loss.
+
+The file is checked with its SHA-256, and appears only when it is complete. It
+contains the secrets of the cluster. Only you can read it, and no copy stays on
+the node.
+
+` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
+		Example: `  # With the API server up
+  kubectl etcd-restore save
+
+  # With the API server down: over ssh
+  kubectl etcd-restore save snapshot.db \
+    --ssh root@cp1,root@cp2,root@cp3
+
+  # Only one member is left: keep all entries in its log
+  kubectl etcd-restore save snapshot.db --ssh root@cp3 --node cp3 --tail include`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 1 {
+				return command.UsageError(cmd, fmt.Errorf("one FILE expected, got %d arguments", len(args)))
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			o.File = strings.Join(args, "")
+			return command.Run(cmd, o)
+		},
+	}
+	o.AddFlags(cmd.Flags())
+	command.Must(errors.Join(
+		registerNodes(&o.ClusterOptions, cmd),
+		cmd.RegisterFlagCompletionFunc("tail", cobra.FixedCompletions(cli.Tails(), cobra.ShellCompDirectiveNoFileComp)),
+	))
+	return cmd
+}
+
+// SaveOptions contains the flags of save.
+type SaveOptions struct {
+	cli.ClusterOptions
+	File          string
+	From          string
+	Tail          string
+	Base          string
+	AllowPartial  bool
+	AllowDataLoss bool
+	Timeout       time.Duration
+}
+
+// AddFlags adds the flags to fs.
+func (o *SaveOptions) AddFlags(fs *pflag.FlagSet) {
+	o.ClusterOptions.AddFlags(fs)
+	o.StatefulSet.AddFlags(fs)
+	fs.StringVar(&o.From, "node", "", "save the data of this `NODE` instead of the best one")
+	command.OldName(fs, "from", "node")
+	fs.StringVar(&o.Tail, "tail", "", "without a quorum: `MODE` for the end of the log, include (keep all entries) or committed (keep only entries that are known to be committed)")
+	fs.StringVar(&o.Base, "base", "", "without a quorum: your newest `SNAPSHOT`, to replace or complete a damaged database")
+	fs.BoolVar(&o.AllowPartial, "allow-partial", false, "without a quorum: accept a damaged log, up to the damaged entry")
+	fs.BoolVar(&o.AllowDataLoss, "allow-data-loss", false, "without a quorum: accept a database that cannot be repaired completely")
+	fs.DurationVar(&o.Timeout, "node-timeout", fleet.Timeout, "how long to wait for a node to report its state")
+	command.OldName(fs, "timeout", "node-timeout")
+}
+
+// Validate reports invalid and conflicting flags.
+func (o *SaveOptions) Validate() error {
+	switch {
+	case o.Tail != "" && !slices.Contains(cli.Tails(), o.Tail):
+		return fmt.Errorf("--tail must be %s, not %q", strings.Join(cli.Tails(), " or "), o.Tail)
+	case o.Timeout <= 0:
+		return errors.New("--node-timeout must be positive")
+	}
+	return o.ClusterOptions.Validate()
+}
+
+// Run saves the snapshot.
+func (o *SaveOptions) Run(ctx context.Context) error {
+	if o.File != "" {
+		if err := newfile.Check(o.File, false); err != nil {
+			return err
+		}
+	}
+	if o.Base != "" {
+		if _, err := save.ReadStatus(ctx, o.Base); err != nil {
+			return fmt.Errorf("--base: %w", err)
+		}
+	}
+	o.SurveyTimeout = o.Timeout
+	nodes, err := o.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer nodes.Close()
+	return o.save(ctx, cli.Fleet(&o.ClusterOptions, nodes))
+}
+
+func (o *SaveOptions) save(ctx context.Context, f *fleet.Fleet) error {
+	survey := fleet.SurveyRequest{Timeout: o.Timeout}
+	if o.Base != "" {
+		survey.Snapshots = []string{o.Base}
+	}
+	plane, err := f.Survey(ctx, survey)
+	if err != nil {
+		return err
+	}
+	plan, err := save.NewPlan(f, plane, o.request())
+	if err != nil {
+		return err
+	}
+	if o.File == "" {
+		o.File = snapshotName(plane)
+		if err := newfile.Check(o.File, false); err != nil {
+			return err
+		}
+	}
+	saved, err := plan.Run(ctx, f, o.File)
+	if reason.Has(err, reason.DataLoss) {
+		return output.WithHint(err, "a snapshot as --base may fill the holes; or accept the loss: %s", o.Command(o.words()+" --allow-data-loss"))
+	} else if err != nil {
+		return err
+	}
+	report := clusterSavedReport{
+		TypeMeta: cli.Kind("ClusterSnapshot"), Path: o.File, Node: plan.Node.Name, Why: plan.Why,
+		Hash: fmt.Sprintf("%x", saved.Hash), FileSize: saved.File.Size, FileSHA256: saved.File.SHA256,
+		Saved: results.SavedReport{TypeMeta: cli.Kind("NodeSnapshot"), Saved: saved.Saved, Managed: fleet.Managed(plane)},
+		next:  append(o.startKubelets(plane), o.afterSave(plane, o.File)),
+	}
+	report.Saved.File = nil
+	return o.PrintDone(o.Streams, "saved "+o.File, report)
+}
+
+func (o *SaveOptions) request() save.Request {
+	return save.Request{From: o.From, Tail: o.Tail, Base: o.Base, AllowPartial: o.AllowPartial, AllowDataLoss: o.AllowDataLoss}
+}
+
+// words returns the command with the flags that choose the data.
+func (o *SaveOptions) words() string {
+	words := "save " + output.Quote(o.File)
+	for _, flag := range [][2]string{{"node", o.From}, {"tail", o.Tail}, {"base", o.Base}} {
+		if flag[1] != "" {
+			words += repeated(flag[0], flag[1])
+		}
+	}
+	return words + flagIf(o.AllowPartial, "allow-partial")
+}
+
+// afterSave returns the next command after the snapshot was saved.
+func (o *SaveOptions) afterSave(plane *topology.ControlPlane, file string) string {
+	if fleet.Managed(plane) {
+		return results.SafeCopy(file)
+	}
+	if o.StatefulSet.Target != "" {
+		return o.Command("plan " + output.Quote(file))
+	}
+	for _, s := range plane.Verdict.Steps {
+		if s.Do == topology.DoAsk && plane.Verdict.State == topology.StateExternal { // a restore needs the hosts of etcd
+			hosts := strings.Fields(s.Arg)
+			for i := range hosts {
+				hosts[i] = userOf(&o.ClusterOptions) + hosts[i]
+			}
+			return o.Program + " plan " + output.Quote(file) + o.Way(hosts...)
+		}
+	}
+	switch plane.BeforePlan() {
+	case topology.DoStatus:
+		return o.Command("status")
+	case topology.DoLeaveOut:
+		return o.Program + " plan --help"
+	}
+	return o.Command("plan " + output.Quote(file) + exclusionFlags(plane))
+}
+
+// startKubelets returns the commands that start the kubelets which were stopped for a repair. A restore needs them.
+func (o *SaveOptions) startKubelets(plane *topology.ControlPlane) (commands []string) {
+	for i := range plane.Nodes {
+		n := &plane.Nodes[i]
+		if r := n.Report; r != nil && r.Data.Remains != nil && r.Etcd.Runner().ByKubelet() && !r.Kubelet.Running && !fleet.Managed(plane) {
+			commands = append(commands, advice{ClusterOptions: &o.ClusterOptions}.on(n, "systemctl start kubelet"))
+		}
+	}
+	return commands
+}
+
+// SaveQuietly saves a snapshot for another command, which reports the result.
+func SaveQuietly(ctx context.Context, nodes cli.ClusterOptions) (file string, err error) {
+	nodes.Streams.Out = io.Discard
+	o := &SaveOptions{ClusterOptions: nodes, Timeout: fleet.Timeout}
+	err = o.Run(ctx)
+	return o.File, err
+}
+
+// clusterSavedReport is the output of save -o json.
+type clusterSavedReport struct {
+	cli.TypeMeta
+	Path       string              `json:"path"`
+	Node       string              `json:"node"`
+	Why        string              `json:"why"` // why this node was chosen
+	FileSize   int64               `json:"fileSizeBytes"`
+	FileSHA256 string              `json:"fileSHA256"` // of the complete file; the hash of its database is in Saved
+	Hash       string              `json:"hash"`       // hexadecimal, in the format of etcdutl snapshot status
+	Saved      results.SavedReport `json:"snapshot"`   // report of the node
+
+	next []string
+}
+
+func (r clusterSavedReport) Words() string {
+	s := r.Saved
+	var p page.Page
+	p.Line("Snapshot saved at %s", r.Path)
+	from := "the live member at " + s.Endpoint
+	if s.Salvage != nil {
+		from = "the data directory " + s.Salvage.Dir + " of a member that does not answer"
+	}
+	p.Fact("from", "%s: %s", r.Node, from)
+	p.Fact("member", "%s", page.Joined(" ", s.MemberName, page.Parens(page.Joined(", ", s.MemberID, page.Prefixed("cluster ", s.ClusterID)))))
+	p.Fact("revision", "%d, %s, %s, hash %s", s.Revision, page.Count(s.TotalKey, "key"), output.Size(s.Size), r.Hash)
+	p.Fact("file sha256", "%s", r.FileSHA256) // in the format of sha256sum
+	p.Fact("db sha256", "%s", s.SHA256)       // as in a plan
+	if !s.Kubernetes {
+		p.Fact("note", "it has no Kubernetes keys")
+	}
+	if s.Salvage != nil {
+		results.PrintSalvage(&p, s.Salvage)
+	}
+	s.ManagedWords(&p)
+	p.Line("next:")
+	for _, next := range r.next {
+		p.Command(next)
+	}
+	return p.String()
+}
+
+// notInNames matches characters that must not be in a file name.
+var notInNames = regexp.MustCompile(`[^A-Za-z0-9._-]+`)
+
+// snapshotName returns a name for a new snapshot from the name of the cluster and the time.
+func snapshotName(plane *topology.ControlPlane) string {
+	cluster := ""
+	if plane.Kubernetes != nil {
+		cluster = plane.Kubernetes.Cluster
+	}
+	cluster = strings.Trim(notInNames.ReplaceAllString(cluster, "-"), "-.")
+	return page.Joined("-", "etcd", page.Shorten(cluster, 40), plane.Time.UTC().Format("20060102T150405Z")) + ".db"
+}

@@ -1,0 +1,72 @@
+package cluster
+
+import (
+	"path"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/stateful"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/statefulset"
+)
+
+// setWords adds what a restore does to a StatefulSet, and which guarantees are weaker than for a control plane.
+func setWords(p *page.Page, r *stateful.Restore) {
+	set := r.StatefulSet
+	p.Section("In the StatefulSet %s", set.Target)
+	p.Fact("replicas", "0, and then %d; the pod template and the claims stay", set.Replicas)
+	if r.Runs != "" {
+		p.Fact("old data", "moves to %s on each claim", path.Join(r.Runs, r.ID(), "old"))
+	}
+	if set.Dismantles {
+		p.Fact("commit", "before the pods stop, because their preStop hook removes the members. From then on, only rollback --to-old-data brings the old data back")
+	} else {
+		p.Fact("commit", "before the new etcd starts. If it does not start, rollback --to-old-data brings the old data back")
+	}
+	p.Fact("clients", "are not stopped, and can write before the members are checked")
+	p.Fact("this machine", "does the steps. If it is lost, etcd may stay down until resume or rollback runs on any machine")
+}
+
+// setRejoinPlan is the output of a dry run of rejoin for a StatefulSet.
+type setRejoinPlan struct{ *stateful.Rejoin }
+
+func (r setRejoinPlan) Words() string {
+	var p page.Page
+	p.Section("Pod %s rejoins cluster %s", r.Pod, r.ClusterID)
+	p.Fact("through", "%s", strings.Join(r.Endpoints, ", "))
+	p.Fact("new data", "%s, as a learner at first", r.DataDir)
+	p.Fact("old data", "moves to %s", r.OldDataDir)
+	p.Fact("old member", "leaves the cluster, and does not come back if this fails")
+	p.Fact("pod", "is deleted, and created again on the same claim")
+	return p.String()
+}
+
+// inSet returns the command for a step that differs for a StatefulSet, whose hosts the user cannot log in to.
+func (o advice) inSet(set *statefulset.Set, plane *topology.ControlPlane, s topology.Step) (command string, differs bool) {
+	switch s.Do {
+	case topology.DoOn, topology.DoLogin, topology.DoFetch, topology.DoAsk:
+		return o.Aimed(set.Inspect(s.Node)), true
+	case topology.DoStop:
+		if stop := set.StopCommand(); stop != "" {
+			return o.Aimed(stop), true
+		}
+		return "# do not scale this StatefulSet to zero, which can delete data; save now:", true
+	case topology.DoWatch:
+		return o.Command("status"), true
+	case topology.DoPlan: // a restore includes all pods
+		return o.Command("plan " + o.planned(plane, s.Arg, snapshotName(plane))), true
+	case topology.DoLeaveOut:
+		return "# only if a node or a disk is lost permanently, replace its claim: docs/runbooks/statefulset.md", true
+	case topology.DoRemove:
+		s.Node, s.Arg = "", "member remove "+s.Arg
+		fallthrough
+	case topology.DoEtcdctl:
+		for _, n := range plane.Nodes {
+			if n.Name == s.Node || s.Node == "" && n.State == topology.Serving {
+				return o.Aimed(set.Etcdctl(n.Name, s.Arg)), true
+			}
+		}
+		return "", true
+	}
+	return "", false
+}

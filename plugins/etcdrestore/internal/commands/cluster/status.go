@@ -1,0 +1,152 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/etcd-restore/etcd-restore/pkg/proof"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+)
+
+// NewCmdStatus returns the command "status".
+func NewCmdStatus(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	o := &StatusOptions{ClusterOptions: cli.ClusterOptions{Options: opts, Streams: streams}}
+	cmd := &cobra.Command{
+		Use:         "status [SNAPSHOT...]",
+		Args:        cobra.ArbitraryArgs,
+		Annotations: map[string]string{cli.AnnotationCluster: ""},
+		Short:       "Show the state of the control plane and the next steps",
+		Long: `Show the state of the control plane and the commands to run next. This works
+with the API servers up or down. The output contains each node with its etcd
+member, kubelet and API server, and contradictions between nodes, Kubernetes and
+etcd. If there is no quorum, it recommends the repair that loses the least data.
+For each given snapshot, it shows what its restore would lose.
+
+Nothing is changed. The data of serving members is compared, unless that would
+delay writes: from 64 MB of data on, only check compares it. The exit code is 0
+in all states. Scripts should read verdict.state from -o json: healthy,
+degraded, down, split (several clusters serve), lost (etcd serves without the
+cluster's data), unfinished, external or unknown.
+
+` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Interrupted),
+		Example: `  # With the API server up
+  kubectl etcd-restore status
+
+  # With the API server down: over ssh; what would two snapshots lose?
+  kubectl etcd-restore status --ssh root@cp1,root@cp2,root@cp3 \
+    a.db b.db
+
+  # In a script
+  kubectl etcd-restore status -o json | jq -r .verdict.state`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			o.Snapshots = args
+			return command.Run(cmd, o)
+		},
+	}
+	o.AddFlags(cmd.Flags())
+	command.Must(registerNodes(&o.ClusterOptions, cmd))
+	return cmd
+}
+
+// StatusOptions contains the flags of status.
+type StatusOptions struct {
+	cli.ClusterOptions
+	ChoiceOptions
+	Snapshots []string
+	Watch     bool
+	Timeout   time.Duration
+
+	hashes []proof.Hash // last comparison of the members' data
+}
+
+// AddFlags adds the flags to fs.
+func (o *StatusOptions) AddFlags(fs *pflag.FlagSet) {
+	o.ClusterOptions.AddFlags(fs)
+	o.StatefulSet.AddFlags(fs)
+	o.ChoiceOptions.AddFlags(fs)
+	fs.BoolVar(&o.Watch, "watch", false, "refresh every two seconds, until Ctrl-C")
+	fs.DurationVar(&o.Timeout, "node-timeout", fleet.Timeout, "how long to wait for a node to answer")
+	command.OldName(fs, "timeout", "node-timeout")
+}
+
+// Validate reports invalid and conflicting flags.
+func (o *StatusOptions) Validate() error {
+	if o.Timeout <= 0 {
+		return errors.New("--node-timeout must be positive")
+	}
+	return o.ClusterOptions.Validate()
+}
+
+// Run shows the status.
+func (o *StatusOptions) Run(ctx context.Context) error {
+	o.Pods.Patience, o.SurveyTimeout = o.Timeout, o.Timeout
+	if o.Watch {
+		return o.watch(ctx)
+	}
+	asked := "the nodes"
+	if o.StatefulSet.Target != "" {
+		asked = "the work pods"
+	} else if o.HasKubeconfig() {
+		asked += " and the API server"
+	}
+	answered := o.Waiting(asked + " to answer")
+	defer answered()
+	nodes, err := cli.OpenAny(ctx, &o.ClusterOptions)
+	if err != nil {
+		return err
+	}
+	defer nodes.Close()
+	status, err := o.diagnose(ctx, nodes)
+	if err != nil {
+		return err
+	}
+	answered()
+	return o.Print(o.Streams.Out, status)
+}
+
+// diagnose returns the state of the control plane, with the next steps.
+func (o *StatusOptions) diagnose(ctx context.Context, f *fleet.Fleet) (clusterStatus, error) {
+	plane, err := f.Survey(ctx, fleet.SurveyRequest{Choice: o.Choice(), Timeout: o.Timeout, Snapshots: o.Snapshots, Compare: true, Hashes: o.hashes})
+	if err != nil {
+		return clusterStatus{}, err
+	}
+	o.hashes = plane.Hashes
+	status := o.newClusterStatus(plane)
+	status.onlyEtcd = withoutKubernetes(plane) && !o.HasKubeconfig()
+	if f.Set != nil {
+		status.onlyEtcd, status.StatefulSet = true, f.Set.String()
+	}
+	if f.Why != nil {
+		status.Next = append(remedy(f.Why), status.Next...)
+	}
+	return status, nil
+}
+
+// clusterStatus is the output of status -o json.
+type clusterStatus struct {
+	cli.TypeMeta
+	*topology.ControlPlane
+	Next []string `json:"next"` // commands to run next, in this order
+
+	StatefulSet string `json:"statefulSet,omitempty"` // NAMESPACE/NAME, with --statefulset
+
+	here     bool // only this machine was asked
+	onlyEtcd bool // neither the hosts nor a kubeconfig show Kubernetes, so the text leaves it out
+}
+
+func (o *StatusOptions) newClusterStatus(plane *topology.ControlPlane) clusterStatus {
+	return clusterStatus{TypeMeta: cli.Kind("ControlPlaneStatus"), ControlPlane: plane, Next: o.Commands(plane), here: o.Local && len(o.SSH) == 0}
+}
+
+// Commands converts the steps of the verdict to commands that the user can paste.
+func (o *StatusOptions) Commands(plane *topology.ControlPlane) []string {
+	return advice{&o.ClusterOptions, o.Members}.Commands(plane)
+}

@@ -1,0 +1,280 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/archivers"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// Words returns the result as text that fits one screen. The verdict comes last, because the end of the
+// output is always visible.
+func (s clusterStatus) Words() string {
+	var p page.Page
+	s.headWords(&p)
+	s.nodeWords(&p)
+	s.findingWords(&p)
+	p.Section("")
+	p.Fold("", "  ", strings.ToUpper(s.Verdict.State)+": "+s.Verdict.Message)
+	if len(s.Next) > 0 {
+		p.Line("next:")
+		for _, c := range s.Next {
+			p.Command(c)
+		}
+	}
+	return p.String()
+}
+
+func (s clusterStatus) headWords(p *page.Page) {
+	title := "CONTROL PLANE"
+	if s.onlyEtcd {
+		title = page.Joined(" ", "ETCD", s.StatefulSet)
+	} else if s.Kubernetes != nil {
+		title = page.Joined(" ", title, s.Kubernetes.Cluster)
+	}
+	p.Section("%s, %s", title, s.Time.Format("2006-01-02 15:04:05 MST"))
+	switch k := s.Kubernetes; {
+	case s.onlyEtcd:
+	case k != nil && len(k.Nodes) == 0:
+		p.Fact("API server", "%s answers", k.Server)
+	case k != nil:
+		ready := 0
+		for _, n := range k.Nodes {
+			if n.Ready {
+				ready++
+			}
+		}
+		p.Fact("API server", "%s answers, %d of %s ready", k.Server, ready, page.Count(len(k.Nodes), "node"))
+	case s.KubernetesErr != "":
+		p.Fact("API server", "%s", clip(s.KubernetesErr, 2*(page.Columns-page.LabelWidth)))
+	}
+	if s.ClusterID != "" {
+		p.Fact("etcd", "cluster %s", s.ClusterID)
+	}
+	p.Fact("members", "%s", strings.Join(s.memberNames(), ", "))
+	if a := archivers.StatusOf(s.ControlPlane); a != nil {
+		p.Fact("archive", "%s", clip(results.ArchiveSummary(a), 3*(page.Columns-page.LabelWidth)))
+	} else if url := archivers.EndedURL(s.ControlPlane); url != "" {
+		p.Fact("archive", "NOT ARCHIVING: no archiver runs. The last one wrote to %s. If you want no archive: kubectl etcd-restore archive remove", url)
+	} else if s.lacksBackup() {
+		p.Fact("backup", "NONE KNOWN: no archiver runs. See kubectl etcd-restore ready")
+	}
+}
+
+// lacksBackup reports whether a cluster that serves has no known backup. During an outage, other lines matter more.
+func (s clusterStatus) lacksBackup() bool {
+	serves := s.Verdict.State == topology.StateHealthy || s.Verdict.State == topology.StateDegraded
+	silent := slices.ContainsFunc(s.Nodes, func(n topology.Node) bool { return n.Report == nil })
+	return serves && !silent && s.StatefulSet == "" && len(s.Verdict.Snapshots) == 0
+}
+
+// memberNames returns the nodes of members whose names differ from their nodes. Plans contain the names
+// of the members.
+func (s clusterStatus) memberNames() (words []string) {
+	for _, n := range s.Nodes {
+		ownName := n.Report != nil && !n.Report.Etcd.Runner().LikeKubeadm()
+		if ownName && n.Member != nil && n.Member.Name != n.Name {
+			words = append(words, n.Member.Name+" on "+n.Name)
+		}
+	}
+	return words
+}
+
+// clip shortens text from other programs, so that it cannot fill the screen.
+func clip(text string, width int) string {
+	return page.Shorten(strings.Join(strings.Fields(text), " "), width)
+}
+
+// nodeWords adds the table of the nodes. If the only node is this machine, it adds the output of node
+// status.
+func (s clusterStatus) nodeWords(p *page.Page) {
+	switch {
+	case len(s.Nodes) == 0:
+		return
+	case s.here && len(s.Nodes) == 1 && s.Nodes[0].Report != nil:
+		results.NodeWords(p, s.Nodes[0].Report)
+		return
+	}
+	rows := make([][]string, 1+len(s.Nodes))
+	for _, c := range s.columns() {
+		rows[0] = append(rows[0], c.title)
+		for i := range s.Nodes {
+			cell := dash
+			if n := &s.Nodes[i]; n.Report != nil || c.always {
+				cell = c.cell(n)
+			}
+			rows[1+i] = append(rows[1+i], cell)
+		}
+	}
+	p.Raw("")
+	p.Table(rows)
+}
+
+// column is a column of the table of the nodes.
+type column struct {
+	title  string
+	always bool // cell does not need the report of the node
+	cell   func(*topology.Node) string
+}
+
+func (s clusterStatus) columns() []column {
+	columns := []column{
+		{"NODE", true, func(n *topology.Node) string { return n.Name }},
+		{"ETCD", true, stateCell},
+		{"ROLE", false, roleCell},
+		{"REVISION", false, revisionCell},
+		{"DB", false, func(n *topology.Node) string { return sizeCell(n.Report.Data.DBSize, n.Report.Data.DBSize > 0) }},
+		{"FREE", false, func(n *topology.Node) string { return sizeCell(n.Report.Data.FreeSpace()) }},
+		{"CERTS", false, func(n *topology.Node) string { return s.expiry(n.Report) }},
+	}
+	if s.onlyEtcd {
+		return columns
+	}
+	return append(columns,
+		column{"KUBELET", false, func(n *topology.Node) string { return kubeletWord(n.Report) }},
+		column{"API", false, s.apiServer},
+	)
+}
+
+func stateCell(n *topology.Node) string {
+	if n.Excluded {
+		return "left out"
+	}
+	return stateWord(n.State)
+}
+
+func roleCell(n *topology.Node) string {
+	switch {
+	case n.Member == nil:
+		return "none"
+	case n.State == topology.Serving:
+		return results.MemberRole(n.Report.Health)
+	case n.Member.Learner:
+		return "learner"
+	}
+	return dash
+}
+
+func revisionCell(n *topology.Node) string {
+	if v := n.Report.Revision(); v > 0 && n.State != topology.NoEtcd {
+		return fmt.Sprint(v)
+	}
+	return dash
+}
+
+func sizeCell(bytes int64, known bool) string {
+	if !known {
+		return dash
+	}
+	return output.Size(bytes)
+}
+
+// stateWord returns the text for a state in the table. JSON contains the original state.
+func stateWord(s topology.State) string {
+	switch s {
+	case topology.Serving:
+		return "serving"
+	case topology.Hanging:
+		return "hanging"
+	case topology.Foreign:
+		return "wrong data"
+	case topology.Unseen:
+		return "no access"
+	}
+	return string(s)
+}
+
+// dash is shown for a missing or unknown value.
+const dash = "-"
+
+// expiry returns the time until the first certificate expires.
+func (s clusterStatus) expiry(r *topology.Report) string {
+	var first *time.Time
+	for _, c := range r.Certificates {
+		if c.State == "bad" {
+			return "BAD"
+		}
+		if c.Expires != nil && (first == nil || c.Expires.Before(*first)) {
+			first = c.Expires
+		}
+	}
+	if first == nil {
+		return dash
+	}
+	return english.Period(first.Sub(s.Time))
+}
+
+func kubeletWord(r *topology.Report) string {
+	switch k := r.Kubelet; {
+	case r.Bare():
+		return dash
+	case !k.Running:
+		return "down"
+	case !k.Healthy:
+		return "failing"
+	}
+	return "ok"
+}
+
+func (s clusterStatus) apiServer(n *topology.Node) string {
+	r := n.Report
+	etcdFails := n.State != topology.Serving && n.State != topology.NoEtcd
+	noAnswer := s.Kubernetes == nil && s.KubernetesErr != "" && r.APIServer.Ready == nil
+	for _, c := range r.Manifests.Components {
+		switch {
+		case c.Name != "kube-apiserver":
+		case c.Container == nil && r.Runtime.Error != "":
+			return "?"
+		case c.Container == nil:
+			return "none"
+		case r.APIServer.Unready():
+			return "unready"
+		case c.Container.State == "running" && r.APIServer.ReadyError != "":
+			return "up?" // it could not be asked
+		case c.Container.State == "running" && (etcdFails || noAnswer):
+			return "up?"
+		case c.Container.State == "running":
+			return "up" // short, to leave room for the names of the nodes
+		default:
+			return cmp.Or(c.Container.State, "?")
+		}
+	}
+	return dash
+}
+
+// mostFindings is the maximum number of findings that fit the screen.
+const mostFindings = 5
+
+func (s clusterStatus) findingWords(p *page.Page) {
+	if len(s.Findings) == 0 || s.Verdict.State == topology.StateExternal {
+		return
+	}
+	p.Section("PROBLEMS")
+	for i, f := range s.Findings {
+		if i == mostFindings-1 && len(s.Findings) > mostFindings {
+			p.Line("  and %d more: see -o json", len(s.Findings)-i)
+			return
+		}
+		p.Fold("  ", "    ", clip(f.Message, 2*(page.Columns-8)))
+		if resolvedByHand(f) {
+			p.Fold("    ", "    ", f.Resolve)
+		}
+	}
+}
+
+// resolvedByHand reports whether a finding needs more than the commands in the next steps.
+func resolvedByHand(f topology.Finding) bool {
+	switch f.Kind {
+	case topology.NodeUnreachable, topology.EtcdExternal:
+		return false
+	}
+	return f.Resolve != ""
+}

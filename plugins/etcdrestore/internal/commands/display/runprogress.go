@@ -1,0 +1,455 @@
+// Package display shows the progress of runs, on a terminal, as lines, or as JSON.
+package display
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
+	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/progress"
+)
+
+// RunProgress shows the progress of a run on one node, or on all nodes of a control plane. Each completed
+// step is printed as a line. On a terminal, the current step is redrawn in place. If there are several nodes,
+// the terminal has a line for the state of each node instead.
+type RunProgress struct {
+	w      io.Writer
+	mode   progress.Mode
+	one    bool     // there is only one node, which needs no name
+	names  []string // [""] for one node
+	width  int      // of the longest name
+	run    string
+	viaAPI func(name string) bool // the node is reached through an API server, and the restore stops it
+	stop   chan struct{}
+	idle   sync.WaitGroup // the ticker
+
+	mu    sync.Mutex // guards the fields below
+	phase string
+	begun time.Time // start of the phase, by the local clock
+	nodes map[string]*nodeProgress
+	block *Block // used on a terminal
+	rest  []byte // incomplete line of a hook's output
+
+	copying bool // the terminal shows the progress of a copy instead
+
+	said    time.Time     // time of the last output
+	silence time.Duration // time after said until a reminder is printed
+}
+
+// nodeProgress is the progress of one node.
+type nodeProgress struct {
+	runstate.Status
+	done, size int64     // bytes sent
+	told       time.Time // when the last line about them was printed
+	since      time.Time // start of the step, by the local clock
+}
+
+// NewCluster returns the display for a run on the nodes with these names. viaAPI reports whether a node is reached
+// through an API server. The caller has to close the display.
+func NewCluster(w io.Writer, mode progress.Mode, run string, names []string, viaAPI func(name string) bool) *RunProgress {
+	return newRunProgress(&RunProgress{w: w, mode: mode.On(w), run: run, names: names, width: 12, viaAPI: viaAPI})
+}
+
+// NewNode returns the display for a run on one node. The caller has to close it.
+func NewNode(w io.Writer, mode progress.Mode) *RunProgress {
+	return newRunProgress(&RunProgress{w: w, mode: mode.On(w), one: true, names: []string{""}, width: 9})
+}
+
+func newRunProgress(c *RunProgress) *RunProgress {
+	c.stop, c.nodes, c.begun, c.block = make(chan struct{}), map[string]*nodeProgress{}, time.Now(), NewBlock(c.w)
+	c.spoken()
+	for _, name := range c.names {
+		c.nodes[name] = &nodeProgress{}
+		c.width = max(c.width, min(len(name), 32))
+	}
+	if c.mode != progress.None {
+		c.idle.Go(c.tick)
+	}
+	return c
+}
+
+// tick redraws the lines regularly, because they show elapsed times. If lines are not redrawn, it
+// prints reminders when nothing has happened for a while.
+func (c *RunProgress) tick() {
+	t := time.NewTicker(250 * time.Millisecond)
+	defer t.Stop()
+	for {
+		select {
+		case <-c.stop:
+			return
+		case <-t.C:
+			c.mu.Lock()
+			c.draw("")
+			if c.mode != progress.Bar && time.Since(c.said) >= c.silence {
+				c.remind()
+			}
+			c.mu.Unlock()
+		}
+	}
+}
+
+// spoken stores the time of an output.
+func (c *RunProgress) spoken() { c.said, c.silence = time.Now(), Silence }
+
+// remind prints the current step of each node.
+func (c *RunProgress) remind() {
+	for _, name := range c.names {
+		if n := c.nodes[name]; !n.Done() && (!c.one || n.isBegun()) {
+			c.say(output.Clean(c.line(name)))
+		}
+	}
+	c.said, c.silence = time.Now(), Reminder
+}
+
+// Close draws the last state and stops.
+func (c *RunProgress) Close() {
+	select {
+	case <-c.stop:
+		return
+	default:
+	}
+	close(c.stop)
+	c.idle.Wait()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.draw(string(ended(c.rest)))
+}
+
+// makeRoom removes the lines from the terminal while a copy shows its own progress there, or draws them again.
+func (c *RunProgress) makeRoom(copying bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if copying && !c.copying && c.mode == progress.Bar {
+		_ = c.block.Draw("", nil) // an error while writing progress must not stop the work
+	}
+	c.copying = copying
+}
+
+// Phase implements recovery.Progress.
+func (c *RunProgress) Phase(name string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.phase, c.begun = name, time.Now()
+	c.spoken()
+	switch c.mode {
+	case progress.JSON:
+		c.json(phaseLine{"phase", c.run, name})
+	case progress.Plain:
+		fmt.Fprintf(c.w, "%s: %s\n", name, phaseWords(name))
+	case progress.Bar:
+		c.draw("")
+	}
+}
+
+// phaseWords returns a description of a phase.
+func phaseWords(phase string) string {
+	return map[string]string{
+		"upload":  "copying snapshot and plan to all nodes",
+		"stage":   "preparing new data, old cluster still up",
+		"go":      "starting the restore on all nodes",
+		"restore": "Ctrl-C stops watching, not the restore",
+		"back":    "starting the rollback on all nodes",
+	}[phase]
+}
+
+// Sent implements transport.Progress.
+func (c *RunProgress) Sent(node string, done, size int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	n := c.nodes[node]
+	if n == nil {
+		return
+	}
+	n.done, n.size = done, size
+	if now := time.Now(); done == size || now.Sub(n.told) >= 5*time.Second {
+		n.told = now
+		c.spoken()
+		switch c.mode {
+		case progress.JSON:
+			c.json(sentLine{"upload", node, done, size})
+		case progress.Plain:
+			fmt.Fprintf(c.w, "%-*s upload  %s\n", c.width, output.Clean(node), n.figures())
+		}
+	}
+}
+
+func (n *nodeProgress) figures() string {
+	if n.size == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%3d%%  %s/%s", 100*n.done/n.size, output.Size(n.done), output.Size(n.size))
+}
+
+// Node implements recovery.Progress.
+func (c *RunProgress) Node(s runstate.Status) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	n := c.nodes[s.Node]
+	if n == nil {
+		return
+	}
+	before := n.Status
+	n.Status = s
+	if isNext(before, s) || n.since.IsZero() {
+		n.since = time.Now()
+		c.spoken()
+	}
+	if s.Refused && !before.Refused {
+		c.say("warning: cannot ask " + output.Clean(s.Lost))
+		c.say("hint: " + output.Clean(s.Remedy))
+	}
+	line := c.news(before, s)
+	switch {
+	case c.mode == progress.None:
+	case c.mode == progress.JSON && !c.one:
+		c.json(nodeLine{"node", s})
+	case c.mode == progress.JSON && isNext(before, s):
+		c.json(newStepLine(before, s))
+	case c.mode == progress.Bar && !c.one, line == "":
+		c.draw("")
+	default:
+		c.say(c.prefix(s.Node) + line)
+	}
+}
+
+// isNext reports whether a status contains another event of a step than the status before.
+func isNext(before, s runstate.Status) bool {
+	return before.Step != s.Step || before.Event != s.Event || !before.Since.Equal(s.Since)
+}
+
+// isBegun reports whether the node is working on a step.
+func (n *nodeProgress) isBegun() bool {
+	return n.Event == string(journal.Intent) || n.Event == string(journal.Undoing)
+}
+
+// took returns the duration of a step that has ended, or 0 if it is not known.
+func took(before, s runstate.Status) time.Duration {
+	if before.Step != s.Step {
+		return 0
+	}
+	return max(0, s.Since.Sub(before.Since))
+}
+
+// news returns the text about a completed step or a problem, or "". The result of a run on one node contains
+// how it ended.
+func (c *RunProgress) news(before, s runstate.Status) string {
+	switch {
+	case s.Refused: // already reported
+		return ""
+	case s.Lost != "" && before.Lost == "" && c.isSilent(s.Node):
+		return "no API server to ask: the node continues by itself"
+	case s.Lost != "" && before.Lost == "":
+		return "not responding: " + output.Clean(s.Lost)
+	case c.one && (s.Done() || s.Still):
+		return ""
+	case s.Absent != before.Absent:
+		return output.Clean(s.Absent)
+	case s.Outcome != before.Outcome:
+		return output.Clean(s.Outcome)
+	case s.Still && !before.Still:
+		return "no process is running"
+	case !isNext(before, s), s.Event == string(journal.Intent), s.Event == string(journal.Undoing):
+		return ""
+	}
+	text := output.Clean(fmt.Sprintf("%-9s %-30s", s.Event, s.Phase+"/"+s.Step))
+	if d := took(before, s); d > 0 {
+		text += fmt.Sprintf(" %5.1fs", d.Seconds())
+	}
+	if s.Event == string(journal.Failed) {
+		text += "  " + output.Clean(s.Error)
+	}
+	return strings.TrimRight(text, " ")
+}
+
+// prefix returns the start of a line about a node.
+func (c *RunProgress) prefix(name string) string {
+	if c.one {
+		return ""
+	}
+	return fmt.Sprintf("%-*s ", c.width, output.Clean(name))
+}
+
+// Warn implements recovery.Progress.
+func (c *RunProgress) Warn(err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.say("warning: " + output.Clean(err.Error()))
+}
+
+// Hook announces a hook. Its output follows.
+func (c *RunProgress) Hook(when string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.say("hook " + when)
+}
+
+// Write prints the output of a hook. On a terminal, complete lines are printed above the lines of the
+// nodes.
+func (c *RunProgress) Write(text []byte) (int, error) {
+	if c.mode != progress.Bar {
+		return c.w.Write(text)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.rest = append(c.rest, text...)
+	if end := bytes.LastIndexByte(c.rest, '\n') + 1; end > 0 {
+		c.draw(string(c.rest[:end]))
+		c.rest = c.rest[end:]
+	}
+	return len(text), nil
+}
+
+// ended adds the end of a line.
+func ended(line []byte) []byte {
+	if len(line) == 0 {
+		return nil
+	}
+	return append(line, '\n')
+}
+
+// say prints a message, above the lines of the nodes.
+func (c *RunProgress) say(line string) {
+	switch c.mode {
+	case progress.JSON:
+		c.json(SayLine{MessageType: "message", Message: line})
+	case progress.Bar:
+		c.draw(line + "\n")
+	default:
+		fmt.Fprintln(c.w, line)
+	}
+}
+
+// draw redraws the lines of the nodes on a terminal, with text above them. They fit a small terminal, in
+// ASCII. The least important part of a line comes last, because it may be cut off.
+func (c *RunProgress) draw(text string) {
+	if c.mode != progress.Bar || c.copying {
+		return
+	}
+	var lines []string
+	width := iostreams.Width(c.w, page.Columns) - 1
+	switch {
+	case c.one && c.nodes[""].isBegun():
+		lines = append(lines, page.Shorten(c.line(""), width))
+	case c.phase != "":
+		lines = append(lines, page.Shorten(fmt.Sprintf("%s  %s %s: %s", c.run, c.phase, page.Seconds(time.Since(c.begun)), phaseWords(c.phase)), width))
+		for _, name := range c.names[:min(len(c.names), maxLines)] {
+			lines = append(lines, page.Shorten("  "+c.line(name), width))
+		}
+	}
+	_ = c.block.Draw(text, lines) // an error while writing progress must not stop the work
+}
+
+// isSilent reports whether no answers of a node are expected: the restore has stopped the API server
+// through which it is reached.
+func (c *RunProgress) isSilent(name string) bool {
+	return c.phase == "restore" && c.viaAPI != nil && c.viaAPI(name)
+}
+
+// maxLines leaves space for other text on a terminal with 24 lines.
+const maxLines = 18
+
+func (c *RunProgress) line(name string) string {
+	n := c.nodes[name]
+	text := fmt.Sprintf("%-*s ", c.width, name)
+	switch {
+	case n.Outcome != "":
+		text += n.Outcome
+	case n.Absent != "":
+		text += n.Absent
+	case n.Refused:
+		text += fmt.Sprintf("%s/%s, cannot be asked for %s: %s", n.Phase, n.Step, page.Seconds(time.Since(n.LostSince)), n.Lost)
+	case n.Lost != "" && c.isSilent(name):
+		text += fmt.Sprintf("waiting %s for an API server; last seen at %s/%s", page.Seconds(time.Since(n.LostSince)), n.Phase, n.Step)
+	case n.Lost != "":
+		text += fmt.Sprintf("%s/%s, not responding for %s: %s", n.Phase, n.Step, page.Seconds(time.Since(n.LostSince)), n.Lost)
+	case n.Still:
+		text += fmt.Sprintf("%s/%s, but no process is running", n.Phase, n.Step)
+	case n.Step == "" && n.size > 0 && n.done == n.size:
+		text += "has received the snapshot, and checks it"
+	case n.Step == "":
+		text += strings.TrimSpace(fmt.Sprintf("%s %s %s", c.phase, bar(n.done, n.size, 24), n.figures()))
+	case n.Held:
+		text += fmt.Sprintf("prepared, waiting for the other nodes  %s", page.Seconds(time.Since(n.since)))
+	case n.Event == string(journal.Failed):
+		text += fmt.Sprintf("%s/%s failed: %s", n.Phase, n.Step, n.Error)
+	case n.GoingBack:
+		text += fmt.Sprintf("rolling back: %s/%s  %s", n.Phase, n.Step, page.Seconds(time.Since(n.since)))
+	default:
+		text += fmt.Sprintf("%s/%s  %s", n.Phase, n.Step, page.Seconds(time.Since(n.since)))
+		if a := runstate.ActivityOf(n.Phase + "/" + n.Step); a.Waits && n.isBegun() && !c.one {
+			text += "  " + a.String()
+		}
+	}
+	return text
+}
+
+// bar draws a progress bar.
+func bar(done, size int64, width int) string {
+	if size <= 0 {
+		return ""
+	}
+	filled := int(int64(width) * min(done, size) / size)
+	return "[" + strings.Repeat("=", filled) + strings.Repeat(" ", width-filled) + "]"
+}
+
+// Lines of --progress=json.
+type (
+	phaseLine struct {
+		MessageType string `json:"message_type"`
+		Run         string `json:"run"`
+		Phase       string `json:"phase"`
+	}
+	sentLine struct {
+		MessageType string `json:"message_type"`
+		Node        string `json:"node"`
+		Done        int64  `json:"done"`
+		Total       int64  `json:"total"`
+	}
+	nodeLine struct {
+		MessageType string `json:"message_type"`
+		runstate.Status
+	}
+	stepLine struct { // for one node
+		MessageType string  `json:"message_type"`
+		Phase       string  `json:"phase"`
+		Step        string  `json:"step"`
+		Event       string  `json:"event"` // begin, done, undoing, undone, failed
+		Seconds     float64 `json:"elapsed_seconds,omitempty"`
+		Error       string  `json:"error,omitempty"`
+	}
+)
+
+func newStepLine(before, s runstate.Status) stepLine {
+	line := stepLine{"step", s.Phase, s.Step, s.Event, took(before, s).Seconds(), s.Error}
+	if s.Event == string(journal.Intent) {
+		line.Event = "begin"
+	}
+	return line
+}
+
+func (c *RunProgress) json(line any) {
+	// An error while writing progress must not stop the work.
+	_ = output.WriteJSON(c.w, line)
+}
+
+const (
+	// Silence is the time without output after which a message explains what the program is waiting
+	// for.
+	Silence = 4 * time.Second
+	// Reminder is the interval at which this message is repeated.
+	Reminder = 30 * time.Second
+)
+
+// SayLine is a line of progress in the format of --progress=json.
+type SayLine struct {
+	MessageType string `json:"message_type"`
+	Message     string `json:"message"`
+}

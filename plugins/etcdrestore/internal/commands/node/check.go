@@ -1,0 +1,121 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/etcd-restore/etcd-restore/pkg/proof"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+)
+
+// NewCmdNodeCheck returns the command "node check".
+func NewCmdNodeCheck(n *NodeOptions) *cobra.Command {
+	o := &NodeCheckOptions{NodeOptions: n}
+	cmd := &cobra.Command{
+		Use:   "check [RUN]",
+		Short: "Check the control plane from this node",
+		Long: `Check that the control plane is healthy, as far as this node can determine it:
+all etcd members, this node's API server, and the controllers and nodes. After a
+restore, also check that the result matches the plan. RUN is the ID of a restore
+or the name of a run, by default the last restore of this node. Nothing is
+changed.
+
+` + cli.CheckCodes + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Interrupted),
+		Example: `  sudo kubectl etcd-restore node check
+
+  # After a restore the controllers need a few seconds to take over
+  sudo kubectl etcd-restore node check --wait 1m`,
+		Args:              cli.AtMostOneRun,
+		ValidArgsFunction: n.completeRuns,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := o.Validate(); err != nil {
+				return command.UsageError(cmd, err)
+			}
+			return o.Run(cmd.Context(), cli.RunArgument(args))
+		},
+	}
+	o.AddFlags(cmd.Flags())
+	return cmd
+}
+
+// NodeCheckOptions contains the flags of node check.
+type NodeCheckOptions struct {
+	*NodeOptions
+	cli.WaitOptions
+	Facts        bool
+	HashRevision int64
+}
+
+// AddFlags adds the flags to fs.
+func (o *NodeCheckOptions) AddFlags(fs *pflag.FlagSet) {
+	o.WaitOptions.AddFlags(fs)
+	fs.BoolVar(&o.Facts, "facts", false, "print the facts about this node, for checks of all nodes")
+	fs.Int64Var(&o.HashRevision, "hash-revision", 0, "with --facts: hash this member at a `REVISION`")
+	for _, name := range []string{"facts", "hash-revision"} {
+		fs.Lookup(name).Hidden = true
+	}
+}
+
+// Validate reports invalid and conflicting flags.
+func (o *NodeCheckOptions) Validate() error {
+	switch {
+	case o.HashRevision != 0 && !o.Facts:
+		return errors.New("--hash-revision needs --facts")
+	case o.HashRevision < 0 || o.Wait < 0:
+		return errors.New("--hash-revision and --wait must not be negative")
+	case o.RootFS != "":
+		return errors.New("--rootfs is only for inspecting a node: check asks what is running on this one")
+	}
+	return nil
+}
+
+// Run runs the checks that are possible on this node.
+func (o *NodeCheckOptions) Run(ctx context.Context, run string) error {
+	if o.Facts {
+		facts, _, err := o.gather(ctx, run)
+		if err != nil {
+			return err
+		}
+		return o.Print(o.Streams.Out, results.NodeFacts{TypeMeta: cli.Kind("NodeFacts"), Facts: facts})
+	}
+	report, err := o.Until(ctx, func(ctx context.Context) (*proof.Report, error) {
+		facts, status, err := o.gather(ctx, run)
+		if err != nil {
+			return nil, err
+		}
+		report := proof.Evaluate([]proof.Facts{facts}, proof.Scope{})
+		report.Results = slices.Insert(report.Results, 0, status)
+		return report, nil
+	})
+	if err != nil {
+		return err
+	}
+	if err := o.Print(o.Streams.Out, results.CheckReport{TypeMeta: cli.Kind("NodeCheck"), Report: report}); err != nil {
+		return err
+	}
+	return report.Err()
+}
+
+// gather returns the facts for the checks, and the verdict of node status.
+func (o *NodeCheckOptions) gather(ctx context.Context, run string) (proof.Facts, proof.Result, error) {
+	seen, err := o.look(ctx)
+	if err != nil {
+		return proof.Facts{}, proof.Result{}, err
+	}
+	v, next := newNodeStatus(seen, o.Program).Verdict, o.Program+" node status"
+	if len(v.Next) == 1 {
+		next = v.Next[0]
+	}
+	facts, err := proof.Gather(ctx, proof.Request{
+		Facts: seen, Node: o.Node(), Run: run, Kubeconfigs: o.kubeconfigs(),
+		HashRevision: o.HashRevision, Alone: !o.Facts,
+	})
+	return facts, results.StatusResult(v.State, v.Message, next), err
+}

@@ -1,0 +1,99 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/settings"
+	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
+	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// NewCmdNodeJoin returns the command "node join", which workstations use.
+func NewCmdNodeJoin(n *NodeOptions) *cobra.Command {
+	o := &NodeJoinOptions{NodeOptions: n}
+	cmd := &cobra.Command{
+		Use:    "join [INVITATION]",
+		Hidden: true,
+		Short:  "Add this new machine as a control-plane node",
+		Long: `Add this new machine as a control-plane node, with a file from node invite.
+Without a file, only check whether the machine could join.`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return nil
+			}
+			return command.OneFile(cmd, args)
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return o.lookOnly(cmd.Context())
+			}
+			return o.Run(cmd.Context(), args[0])
+		},
+	}
+	o.Machine.AddFlags(cmd.Flags())
+	cmd.Flags().StringVar(&o.Network, "network", "", "`CIDR` in which the machines reach each other")
+	cmd.Flags().StringSliceVar(&o.IgnorePreflight, "ignore-preflight-errors", nil, "`CHECKS` of kubeadm whose errors are only warnings, or all")
+	cli.AddSettings(cmd.Flags(), settings.NodeJoin, &o.Work)
+	return cmd
+}
+
+// NodeJoinOptions contains the flags of node join.
+type NodeJoinOptions struct {
+	*NodeOptions
+	Machine         MachineOptions
+	Network         string
+	IgnorePreflight []string
+	Work            settings.Settings
+}
+
+// lookOnly prints a plan without the data of the invitation.
+func (o *NodeJoinOptions) lookOnly(ctx context.Context) error {
+	if err := o.checkRuns(); err != nil {
+		return err
+	}
+	plan, err := noderebuild.MakeJoin(ctx, o.Node(), o.Machine.machine(o.Network, o.IgnorePreflight), nil, "")
+	if err != nil {
+		return err
+	}
+	return output.WriteJSON(o.Streams.Out, plan)
+}
+
+// Run joins the machine to the cluster.
+func (o *NodeJoinOptions) Run(ctx context.Context, path string) error {
+	if err := o.checkRuns(); err != nil {
+		return err
+	}
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	var invitation nodeapi.Invitation
+	if err := json.Unmarshal(text, &invitation); err != nil {
+		return err
+	}
+	files, err := o.Archives.Unpack(invitation.Files, path)
+	if err != nil {
+		return err
+	}
+	plan, err := noderebuild.MakeJoin(ctx, o.Node(), o.Machine.machine(o.Network, o.IgnorePreflight), invitation.Join, files)
+	if err != nil {
+		return err
+	}
+	folder, err := journal.Open(o.StateDir, journal.Options{})
+	if err != nil {
+		return err
+	}
+	defer folder.Close()
+	return o.work(ctx, o.Work, func(work noderestore.Options) (*journal.Run, error) {
+		return noderebuild.Run(ctx, folder, plan, rebuildOptions(work))
+	})
+}

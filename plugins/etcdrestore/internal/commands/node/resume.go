@@ -1,0 +1,114 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcd-restore/etcd-restore/internal/protocol/settings"
+	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
+	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
+	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// NewCmdNodeResume returns the command "node resume".
+func NewCmdNodeResume(n *NodeOptions) *cobra.Command {
+	o := &NodeWorkOptions{NodeOptions: n}
+	cmd := &cobra.Command{
+		Use:   "resume [RUN]",
+		Short: "Resume an interrupted restore",
+		Long: `Resume an interrupted restore of this node after a crash or a power failure, or
+after you have fixed an error. Without RUN, the unfinished run is resumed. If it
+was rolling back, it continues to roll back.
+
+` + exitcode.Help(exitcode.All()...),
+		Example: `  sudo kubectl etcd-restore node resume`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := cmp.Or(settings.Validate(settings.NodeResume, o), o.Validate()); err != nil {
+				return command.UsageError(cmd, err)
+			}
+			return o.withRun(cmd.Context(), args, o, func(run *journal.Run, work noderestore.Options) error {
+				switch plan := run.Plan(); {
+				case noderejoin.IsPlan(plan):
+					return noderejoin.Resume(cmd.Context(), run, rejoinOptions(work))
+				case noderebuild.IsPlan(plan):
+					return noderebuild.Resume(cmd.Context(), run, rebuildOptions(work))
+				}
+				return noderestore.Resume(cmd.Context(), run, work)
+			})
+		},
+		Args:              cli.AtMostOneRun,
+		ValidArgsFunction: n.completeRuns,
+	}
+	cli.AddSettings(cmd.Flags(), settings.NodeResume, o)
+	return cmd
+}
+
+// withRun calls do with the run in the arguments, and the settings in flags.
+func (o *NodeOptions) withRun(ctx context.Context, args []string, flags any, do func(*journal.Run, noderestore.Options) error) error {
+	folder, run, err := o.open(args)
+	if err != nil {
+		return err
+	}
+	defer folder.Close()
+	return o.work(ctx, flags, func(work noderestore.Options) (*journal.Run, error) { return run, do(run, work) })
+}
+
+// resumeNamed opens a run by its name or decision ID. Without arguments, it opens the unfinished run.
+func (o *NodeOptions) resumeNamed(folder *journal.Folder, args []string) (*journal.Run, error) {
+	name := cli.RunArgument(args)
+	if noderestore.IsDecision(name) {
+		runs, err := journal.List(folder.Path)
+		if err != nil {
+			return nil, err
+		}
+		found, err := noderestore.Find(runs, name)
+		if err != nil {
+			return nil, err
+		}
+		name = found.Name
+	}
+	return folder.Resume(name)
+}
+
+// open locks the directory and opens the run in the arguments.
+func (o *NodeOptions) open(args []string) (*journal.Folder, *journal.Run, error) {
+	folder, err := journal.Open(o.StateDir, journal.Options{})
+	if err != nil {
+		return nil, nil, err
+	}
+	run, err := o.resumeNamed(folder, args)
+	switch {
+	case errors.Is(err, journal.ErrCorrupt):
+		err = output.WithHint(err, "repair it by hand: the original manifests are in the run's folder \"kept\", those taken out are in /etc/kubernetes/etcd-restore; then move the run out of %s", o.StateDir)
+	case errors.Is(err, journal.ErrNoRun):
+		next := "list them: " + o.Program + " node runs"
+		if last := lastComplete(folder.Path); last != "" {
+			next += "; to restore the old data of the last one: " + o.Program + " node rollback " + last + " --to-old-data"
+		}
+		err = output.WithHint(err, "%s", next)
+	}
+	if err != nil {
+		folder.Close()
+		return nil, nil, err
+	}
+	return folder, run, nil
+}
+
+// lastComplete returns the name of the last completed restore that left old data on this host, or "".
+func lastComplete(path string) (name string) {
+	runs, _ := journal.List(path) // the caller has handled this error
+	for _, r := range runs {
+		if plan, err := noderestore.Decode(r.Plan); err == nil && plan.Node.OldData != "" && r.State.Outcome == journal.Complete {
+			name = r.Name
+		}
+	}
+	return name
+}

@@ -1,0 +1,115 @@
+package node
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/nodeprune"
+	"github.com/etcd-restore/etcd-restore/pkg/transport/sweep"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// NewCmdNodeSweep returns the command "node sweep".
+func NewCmdNodeSweep(n *NodeOptions) *cobra.Command {
+	o := &NodeSweepOptions{NodeOptions: n}
+	var hold, check bool
+	cmd := &cobra.Command{
+		Use:    "sweep",
+		Hidden: true,
+		Short:  "Remove the files that workstations have copied to this node",
+		Long: `Remove the files that workstations have copied to this node: programs, uploads
+and the logs of jobs. Also remove private keys of CAs that older versions have
+left in finished runs. The records of runs are kept, and so are all files that
+an unfinished run needs. Nothing is removed while a workstation is connected.
+
+` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused),
+		Args: command.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			switch {
+			case hold:
+				sweep.Hold(cmd.Context(), o.StateDir, o.Streams.In)
+				return nil
+			case check:
+				return o.refuseInUse()
+			}
+			return o.Run()
+		},
+	}
+	cmd.Flags().BoolVar(&o.KeepProgram, "keep-program", false, "keep the running program")
+	cmd.Flags().BoolVar(&check, "check", false, "only check that the files are not in use")
+	cmd.Flags().BoolVar(&hold, "hold", false, "remove nothing, and protect the files for as long as bytes arrive on standard input")
+	return cmd
+}
+
+// NodeSweepOptions contains the flags of node sweep.
+type NodeSweepOptions struct {
+	*NodeOptions
+	KeepProgram bool
+}
+
+// Run removes the files.
+func (o *NodeSweepOptions) Run() error {
+	if err := o.refuseInUse(); err != nil {
+		return err
+	}
+	keys, err := o.removeKeys()
+	if err != nil {
+		return err
+	}
+	swept, err := sweep.Sweep(o.StateDir, o.KeepProgram)
+	if err != nil {
+		return err
+	}
+	swept.Removed = append(keys, swept.Removed...)
+	return o.PrintDone(o.Streams, "the node is swept", results.SweepReport{TypeMeta: cli.Kind("NodeSweep"), Swept: swept})
+}
+
+// removeKeys removes private keys of CAs that older versions have left in finished runs.
+func (o *NodeSweepOptions) removeKeys() (paths []string, err error) {
+	runs, err := o.runs()
+	if err != nil {
+		return nil, err
+	}
+	items, err := nodeprune.Find(nodeprune.Request{Folder: o.StateDir, Runs: runs})
+	for _, i := range items {
+		if i.Kind != nodeprune.Keys {
+			continue
+		}
+		if err := nodeprune.Remove(i); err != nil {
+			return paths, err
+		}
+		paths = append(paths, i.Path)
+	}
+	return paths, err
+}
+
+// refuseInUse returns an error if a run, an upload, a job or a workstation may need the files.
+func (o *NodeSweepOptions) refuseInUse() error {
+	if err := o.refuseUnfinished(); err != nil {
+		return err
+	}
+	return sweep.Check(o.StateDir)
+}
+
+// refuseUnfinished returns an error while a run is unfinished, because the run may need the files.
+func (o *NodeSweepOptions) refuseUnfinished() error {
+	if journal.Busy(o.StateDir) {
+		return output.WithHint(fmt.Errorf("%w in %s", journal.ErrLocked, o.StateDir), "wait for it: %s node runs", o.Program)
+	}
+	runs, err := o.runs()
+	if err != nil {
+		return err
+	}
+	for _, r := range runs {
+		if err := r.Unfinished(); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,419 @@
+package object
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	kubeschema "k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
+	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
+	"github.com/etcd-restore/etcd-restore/pkg/kubediff"
+	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/display"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// NewCmdDiff returns the command "diff".
+func NewCmdDiff(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	o := &DiffOptions{Options: opts, streams: streams}
+	cmd := &cobra.Command{
+		Use:   "diff SNAPSHOT [OTHER] [RESOURCE...]",
+		Short: "List objects that a restore brings back, removes or changes",
+		Long: `Show which objects of a cluster a restore of a snapshot would bring back (+),
+remove (-) and change (~). The snapshot is compared with another snapshot, with
+the live API server (--live), or with a live etcd (--endpoints). The output
+starts with the numbers for each resource, followed by the names. With -o diff,
+it also shows the fields that differ: - is the current value, + is the value
+after a restore.
+
+Events, leases, node heartbeats and times in endpoints change all the time: they
+are only counted, unless you give --all. Without --all, --live does not even
+fetch events and leases. The data of Secrets is masked unless you give
+--show-secrets. Encrypted values are compared as they are stored, or decrypted
+if you give --encryption-provider-config.
+
+With --spec, only changes that users can have made are shown: no status, and
+nothing that controllers set or create, such as endpoints and the pods of
+Deployments.
+
+Objects with the same key and the same revisions in two snapshots are considered
+equal, so both snapshots must be from the same cluster. Nothing is changed. The
+exit code is 0 whether or not there are differences.
+
+` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
+		Example: `  # What would a restore bring back, remove and change now?
+  kubectl etcd-restore diff snapshot.db --live
+
+  # Which fields have users changed since the snapshot?
+  kubectl etcd-restore diff snapshot.db --live --spec -o diff
+
+  # Compare the Deployments of a namespace in two snapshots
+  kubectl etcd-restore diff monday.db tuesday.db deployments -n shop -o diff
+
+  # On a control-plane node whose API server is down
+  sudo kubectl etcd-restore diff snapshot.db --endpoints https://127.0.0.1:2379
+
+  # In a script
+  kubectl etcd-restore diff monday.db tuesday.db -o name`,
+		Annotations:       map[string]string{cli.AnnotationCluster: ""},
+		Args:              func(cmd *cobra.Command, args []string) error { return usageOf(cmd, o.parseArgs(args)) },
+		ValidArgsFunction: o.completeArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return command.Run(cmd, o)
+		},
+	}
+	o.AddFlags(cmd.Flags())
+	command.Must(
+		cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(diffForms(), cobra.ShellCompDirectiveNoFileComp)),
+		cmd.RegisterFlagCompletionFunc("namespace", o.objects().completeNamespaces),
+	)
+	return cmd
+}
+
+// usageOf returns err as a usage error, or nil.
+func usageOf(cmd *cobra.Command, err error) error {
+	if err == nil {
+		return nil
+	}
+	return command.UsageError(cmd, err)
+}
+
+// DiffOptions are the flags of diff.
+type DiffOptions struct {
+	*cli.Options
+	EtcdOptions
+	Snapshot  string
+	Other     string // "": the live cluster
+	Resources []string
+
+	Live          bool
+	Form          string // value of -o, which allows more formats here than in other commands
+	All           bool
+	AllNamespaces bool
+	Spec          bool
+	Config        string
+	Prefix        string
+	ShowSecrets   bool
+
+	keys    func(*kubeobject.Layout) kubeobject.Decrypter
+	streams cli.Streams
+}
+
+// Values of -o that other commands do not have.
+const (
+	formDiff = "diff"
+	formName = "name"
+)
+
+func diffForms() []string {
+	return []string{formDiff, string(cli.JSON), formName, string(cli.YAML)}
+}
+
+// AddFlags adds the flags to fs. The command's own --output replaces the global one.
+func (o *DiffOptions) AddFlags(fs *pflag.FlagSet) {
+	fs.VarP(cli.FormFlag{Form: &o.Form, Format: &o.Format}, "output", "o", "`FORMAT`: diff, json, name or yaml (default: numbers and names)")
+	fs.StringVarP(o.Namespace, "namespace", "n", "", "only objects in `NAMESPACE`")
+	fs.BoolVarP(&o.AllNamespaces, "all-namespaces", "A", false, "objects in all namespaces (the default)")
+	fs.BoolVar(&o.Live, "live", false, "compare with the live cluster, through its API server")
+	o.EtcdOptions.AddFlags(fs)
+	fs.BoolVar(&o.Spec, "spec", false, "only fields that users set, not those that the cluster sets")
+	fs.BoolVar(&o.All, "all", false, "also list objects that change all the time")
+	fs.StringVar(&o.Config, providerConfigFlag, "", "`FILE` with the kube-apiserver's encryption keys")
+	fs.StringVar(&o.Prefix, "etcd-prefix", "", "`PREFIX` of all keys, as in the API server's --etcd-prefix (default: detected)")
+	fs.BoolVar(&o.ShowSecrets, "show-secrets", false, "show the data of Secrets")
+}
+
+// completeArgs completes the snapshots, and then resources.
+func (o *DiffOptions) completeArgs(cmd *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
+	comparesLive := o.Live || len(o.Endpoints) > 0
+	if len(args) == 0 || len(args) == 1 && !comparesLive {
+		return nil, cobra.ShellCompDirectiveDefault
+	}
+	return o.objects().completeResources(args[0])(cmd, args, begun)
+}
+
+func (o *DiffOptions) objects() *ObjectsOptions {
+	return &ObjectsOptions{Options: o.Options, Prefix: o.Prefix}
+}
+
+// parseArgs parses the arguments. The second one is a snapshot unless --live or --endpoints is given.
+func (o *DiffOptions) parseArgs(args []string) error {
+	switch {
+	case len(args) == 0:
+		return errors.New("SNAPSHOT is missing")
+	case o.Live || len(o.Endpoints) > 0:
+		o.Snapshot, o.Resources = args[0], args[1:]
+	case len(args) == 1:
+		return output.WithHint(errors.New("what to compare it with is missing"), "give another snapshot, --live, or --endpoints")
+	default:
+		o.Snapshot, o.Other, o.Resources = args[0], args[1], args[2:]
+	}
+	return nil
+}
+
+// Validate reports invalid and conflicting flags.
+func (o *DiffOptions) Validate() error {
+	if err := checkNamespaces(o.AllNamespaces, *o.Namespace); err != nil {
+		return err
+	}
+	if o.Spec && o.All {
+		return errors.New("--spec and --all exclude each other")
+	}
+	if o.Live && len(o.Endpoints) > 0 {
+		return errors.New("--live and --endpoints exclude each other")
+	}
+	if o.Form != "" && !slices.Contains(diffForms(), o.Form) {
+		return fmt.Errorf("--output must be one of %s, not %q", strings.Join(diffForms(), ", "), o.Form)
+	}
+	return nil
+}
+
+// Run compares the snapshot and prints the differences.
+func (o *DiffOptions) Run(ctx context.Context) error {
+	d := newDiffReport(o)
+	if err := o.compare(ctx, d); err != nil {
+		return err
+	}
+	return d.print(o)
+}
+
+// compare adds all differences to the report.
+func (o *DiffOptions) compare(ctx context.Context, d *diffReport) (err error) {
+	if o.keys, err = newDecrypter(o.Config); err != nil {
+		return err
+	}
+	snapshot, err := o.open(ctx, o.Snapshot)
+	if err != nil {
+		return err
+	}
+	defer snapshot.close()
+	switch {
+	case o.Live:
+		err = o.compareLive(ctx, snapshot, d)
+	case len(o.Endpoints) > 0:
+		err = o.compareEtcd(ctx, snapshot, d)
+	default:
+		err = o.compareOther(ctx, snapshot, d)
+	}
+	if len(d.Changes)+d.tally.Total().Noise == 0 && !snapshot.has(*o.Namespace) { // without any difference, the other side does not have the namespace either
+		d.Skipped = append(d.Skipped, "namespace "+*o.Namespace+", which neither side has")
+	}
+	if len(d.Changes) == 0 && isPlain(snapshot.file) {
+		d.Skipped = append(d.Skipped, "keys: "+plainEtcd(o.Snapshot))
+	}
+	return cmp.Or(err, snapshot.file.Unchanged())
+}
+
+func (o *DiffOptions) compareOther(ctx context.Context, snapshot *indexed, d *diffReport) error {
+	other, err := o.open(ctx, o.Other)
+	if err != nil {
+		return err
+	}
+	defer other.close()
+	want, err := o.wanted(snapshot.names, other.names)
+	if err != nil {
+		return err
+	}
+	err = kubediff.Compare(ctx, snapshot.index, other.index, o.etcdOptions(want), d.add)
+	return cmp.Or(snapshot.file.Explain(err), other.file.Unchanged())
+}
+
+func (o *DiffOptions) options(want func(kubeobject.Path) bool) kubediff.Options {
+	return kubediff.Options{Wanted: want, Fields: o.Form == formDiff, Noise: o.All, Secret: o.ShowSecrets, Spec: o.Spec}
+}
+
+// etcdOptions returns the options for comparing with an etcd or a snapshot, which can also contain keys of
+// other programs.
+func (o *DiffOptions) etcdOptions(want func(kubeobject.Path) bool) kubediff.Options {
+	options := o.options(want)
+	options.Foreign = len(o.Resources) == 0 && *o.Namespace == ""
+	return options
+}
+
+// wanted returns a function that reports whether -n and the arguments select an object. It accepts names of
+// custom resources that exist on either side.
+func (o *DiffOptions) wanted(names ...*kubeobject.Names) (func(kubeobject.Path) bool, error) {
+	var chosen []kubeschema.GroupResource
+	for _, arg := range o.Resources {
+		for name := range strings.SplitSeq(arg, ",") {
+			if strings.HasPrefix(name, "/") {
+				return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is not a resource of Kubernetes", name), "to see how many such keys differ, leave out all of them"))
+			}
+			var r kubeschema.GroupResource
+			var err error
+			for _, n := range names {
+				if r, err = n.Resolve(strings.TrimSpace(name)); err == nil {
+					break
+				}
+			}
+			if err != nil {
+				return nil, exitcode.Usage(err)
+			}
+			chosen = append(chosen, r)
+		}
+	}
+	namespace := *o.Namespace
+	return func(p kubeobject.Path) bool {
+		if len(chosen) == 0 {
+			return namespace == "" || p.Namespace == namespace
+		}
+		inNamespace := namespace == "" || p.Namespace == "" || p.Namespace == namespace
+		return slices.Contains(chosen, p.Resource) && inNamespace
+	}, nil
+}
+
+// indexed is a snapshot with an index of its objects.
+type indexed struct {
+	file  *snapshot.File
+	index *kubeobject.Index
+	names *kubeobject.Names
+}
+
+func (i *indexed) close() { i.file.Close() }
+
+// has reports whether the snapshot contains the namespace or an object in it. It returns true for "".
+func (i *indexed) has(namespace string) bool {
+	if namespace == "" {
+		return true
+	}
+	for e := range i.index.All() {
+		if e.Namespace == namespace || isNamespace(e.Resource) && e.Name == namespace {
+			return true
+		}
+	}
+	return false
+}
+
+// open opens a snapshot and reads its keys.
+func (o *DiffOptions) open(ctx context.Context, path string) (_ *indexed, err error) {
+	f, err := snapshot.OpenContext(ctx, path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			err = f.Explain(err)
+			f.Close()
+		}
+	}()
+	reporter := &display.SlowProgress{Reporter: o.Reporter(o.streams)}
+	defer reporter.Finish()
+	index, names, err := cli.IndexOf(ctx, f, kubeobject.Options{Prefix: o.Prefix, Decrypter: o.keys, Progress: reporter})
+	return &indexed{f, index, names}, err
+}
+
+// compareLive compares the snapshot with the objects on the API server.
+func (o *DiffOptions) compareLive(ctx context.Context, s *indexed, d *diffReport) error {
+	want, err := o.wanted(s.names)
+	if err != nil {
+		return err
+	}
+	cluster := &cli.ClusterOptions{Options: o.Options, Streams: o.streams}
+	config, err := cluster.RESTConfig()
+	if err != nil {
+		return output.WithHint(fmt.Errorf("--live needs an API server: %w", err), "give --kubeconfig, or save a snapshot to compare with: %s save now.db --ssh root@HOST,root@HOST,root@HOST", o.Program)
+	}
+	if err := cli.AwaitServer(ctx, config); err != nil {
+		return err
+	}
+	config = cli.ForManyRequests(config)
+	d.Other = config.Host
+	live, err := cli.NewLive(config)
+	if err != nil {
+		return err
+	}
+	d.Skipped, err = skippedWords(live.Compare(ctx, s.index, s.names, o.options(want), d.add))
+	return s.file.Explain(cli.PlainError(config.Host, err))
+}
+
+func skippedWords(skipped []error, err error) ([]string, error) {
+	words := []string{}
+	for _, s := range skipped {
+		words = append(words, s.Error())
+	}
+	return words, err
+}
+
+// EtcdOptions are the flags for connecting to an etcd directly.
+type EtcdOptions struct {
+	Endpoints         []string
+	CACert, Cert, Key string
+}
+
+// AddFlags adds the flags to fs, with the names of etcdctl.
+func (o *EtcdOptions) AddFlags(fs *pflag.FlagSet) {
+	command.EndpointsVar(fs, &o.Endpoints, "endpoints", nil, "compare with the etcd at these client `URLS`; the first that answers is used")
+	fs.StringVar(&o.CACert, "cacert", "", "CA certificate `FILE` for that etcd (default: kubeadm's, on a control-plane node)")
+	fs.StringVar(&o.Cert, "cert", "", "client certificate `FILE` for that etcd (same default)")
+	fs.StringVar(&o.Key, "key", "", "`FILE` with the key of the client certificate (same default)")
+}
+
+// config returns the configuration for a client. Without the certificate flags, it uses kubeadm's
+// certificates.
+func (o *EtcdOptions) config(endpoints []string) etcdclient.Config {
+	c := etcdclient.Config{Endpoints: endpoints, CAFile: o.CACert, CertFile: o.Cert, KeyFile: o.Key}
+	if o.CACert+o.Cert+o.Key != "" {
+		return c
+	}
+	node := kubeadm.Node{}
+	ca, cert, key := node.PKI("etcd/ca.crt"), node.PKI("etcd/healthcheck-client.crt"), node.PKI("etcd/healthcheck-client.key")
+	if _, err := os.Stat(key); err == nil {
+		c.CAFile, c.CertFile, c.KeyFile = ca, cert, key
+	}
+	return c
+}
+
+// compareEtcd compares the snapshot with the keys of a live etcd.
+func (o *DiffOptions) compareEtcd(ctx context.Context, s *indexed, d *diffReport) error {
+	want, err := o.wanted(s.names)
+	if err != nil {
+		return err
+	}
+	endpoints, err := etcdclient.ParseEndpoints(o.Endpoints)
+	if err != nil {
+		return exitcode.Usage(err)
+	}
+	client, err := etcdclient.Dial(ctx, o.config(endpoints))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	var errs []error
+	for _, endpoint := range endpoints {
+		other := &kubediff.Listed{Layout: kubeobject.NewLayout(s.index.Prefix), Decoder: s.index.Decoder}
+		revision, err := client.Keys(ctx, endpoint, "", func(k etcdclient.Key) error {
+			other.Add(string(k.Key), k.Create, k.Mod)
+			return nil
+		})
+		if err != nil {
+			errs = append(errs, err)
+			continue
+		}
+		other.Get = func(key string) ([]byte, error) { return client.Value(ctx, endpoint, key, revision) }
+		d.Other = endpoint
+		return s.file.Explain(kubediff.Compare(ctx, s.index, other, o.etcdOptions(want), d.add))
+	}
+	err = errors.Join(errs...)
+	if errors.Is(err, etcdclient.ErrDenied) { // this command has no flag for a user name
+		command := "etcdctl-snapshot-x save now.db --endpoints " + output.Quote(strings.Join(endpoints, ","))
+		for _, flag := range [][2]string{{"cacert", o.CACert}, {"cert", o.Cert}, {"key", o.Key}} {
+			if flag[1] != "" {
+				command += " --" + flag[0] + " " + output.Quote(flag[1])
+			}
+		}
+		return output.WithHint(err, "save a snapshot as a user with the role root, and compare with that: %s --user root:PASSWORD", command)
+	}
+	return err
+}

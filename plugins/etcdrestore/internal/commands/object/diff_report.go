@@ -1,0 +1,212 @@
+package object
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
+	"github.com/etcd-restore/etcd-restore/pkg/kubediff"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// diffReport is the output of diff -o json.
+type diffReport struct {
+	cli.TypeMeta
+	Snapshot  string       `json:"snapshot"`
+	Other     string       `json:"other"`
+	Resources []diffCounts `json:"resources"`
+	Noise     int          `json:"noise"`     // number of changes that are not listed
+	OtherKeys int          `json:"otherKeys"` // number of keys of other programs that differ
+	Changes   []diffChange `json:"changes"`
+	Warnings  []string     `json:"warnings"`
+	Skipped   []string     `json:"skipped"` // resources and namespaces that were not compared, with the reason
+	tally     kubediff.Tally
+	all       bool // noise is listed, too
+	spec      bool // noise includes all changes that no user can have made
+	fields    int  // number of objects whose fields are stored
+}
+
+type diffCounts struct {
+	Resource string `json:"resource"`
+	Restore  int    `json:"restore"`
+	Remove   int    `json:"remove"`
+	Change   int    `json:"change"`
+	Noise    int    `json:"noise"`
+}
+
+type diffChange struct {
+	Op        kubediff.Op `json:"op"`
+	Resource  string      `json:"resource"`
+	Namespace string      `json:"namespace,omitempty"`
+	Name      string      `json:"name"`
+	Noise     bool        `json:"noise,omitempty"`
+	Error     string      `json:"error,omitempty"` // why the object could not be read
+
+	fields  []kubediff.Field
+	dropped bool // the fields were not stored
+}
+
+func newDiffReport(o *DiffOptions) *diffReport {
+	return &diffReport{
+		TypeMeta: cli.Kind("Diff"), Snapshot: o.Snapshot, Other: o.Other, all: o.All, spec: o.Spec,
+		Resources: []diffCounts{}, Changes: []diffChange{}, Warnings: []string{}, Skipped: []string{},
+	}
+}
+
+const (
+	maxFields = 10_000 // number of objects whose fields are shown; more would need much memory
+	maxText   = 2_000  // bytes of a value that are shown
+)
+
+// add adds a change to the report.
+func (d *diffReport) add(c kubediff.Change) error {
+	if c.Foreign {
+		d.OtherKeys++
+		return nil
+	}
+	d.tally.Add(c)
+	if c.Noise && !d.all {
+		return nil
+	}
+	change := diffChange{Op: c.Op, Resource: c.Resource.String(), Namespace: c.Namespace, Name: c.Name, Noise: c.Noise, Error: jsonfield.Error(c.Err)}
+	if len(c.Fields) > 0 {
+		if change.dropped = d.fields >= maxFields; !change.dropped {
+			change.fields = shortened(c.Fields)
+			d.fields++
+		}
+	}
+	d.Changes = append(d.Changes, change)
+	return nil
+}
+
+func shortened(fields []kubediff.Field) []kubediff.Field {
+	for i := range fields {
+		for _, s := range []*string{&fields[i].Was, &fields[i].Will} {
+			if len(*s) > maxText {
+				*s = strings.ToValidUTF8((*s)[:maxText], "") + fmt.Sprintf("… (%d bytes)", len(*s))
+			}
+		}
+	}
+	return fields
+}
+
+// print writes the report in the requested format.
+func (d *diffReport) print(o *DiffOptions) error {
+	for _, r := range d.tally.Resources() {
+		d.Resources = append(d.Resources, diffCounts{r.Resource.String(), r.Restore, r.Remove, r.Alter, r.Noise})
+	}
+	d.Noise = d.tally.Total().Noise
+	d.Warnings = jsonfield.List(d.tally.Warnings())
+	if o.Form == formName {
+		for _, s := range d.Skipped {
+			fmt.Fprintf(o.streams.ErrOut, "not compared: %s\n", output.Clean(s))
+		}
+		_, err := io.WriteString(o.streams.Out, d.list(plainPaint))
+		return err
+	}
+	if o.Format != cli.Text {
+		return o.Print(o.streams.Out, d)
+	}
+	_, err := io.WriteString(o.streams.Out, d.text(painter(o.streams.Out)))
+	return err
+}
+
+// Words returns the result as text for the user, without colors.
+func (d *diffReport) Words() string { return d.text(plainPaint) }
+
+// paint adds a color to the sign of a line.
+type paint func(sign, line string) string
+
+func plainPaint(_, line string) string { return line }
+
+// painter returns a paint that uses colors on a terminal, unless NO_COLOR is set (no-color.org).
+func painter(w io.Writer) paint {
+	if !iostreams.Redraws(w) || os.Getenv("NO_COLOR") != "" {
+		return plainPaint
+	}
+	return colored
+}
+
+// colored colors only the sign. The text keeps the terminal's own color, because any other color is hard to
+// read on some background.
+func colored(sign, line string) string {
+	color := map[string]string{"+": "32", "-": "31", "~": "35", "?": "33"}[sign]
+	return strings.Replace(line, sign, "\x1b["+color+"m"+sign+"\x1b[0m", 1)
+}
+
+func (d *diffReport) text(paint paint) string {
+	var p page.Page
+	p.Line("A restore of %s, compared with %s", d.Snapshot, d.Other)
+	rows := [][]string{{"RESOURCE", "BRINGS BACK", "REMOVES", "CHANGES"}}
+	number := func(n int) string { return orDash(strings.TrimPrefix(strconv.Itoa(n), "0")) }
+	for _, r := range d.Resources {
+		if r.Restore+r.Remove+r.Change > 0 {
+			rows = append(rows, []string{r.Resource, number(r.Restore), number(r.Remove), number(r.Change)})
+		}
+	}
+	if len(rows) == 1 && d.OtherKeys == 0 {
+		p.Line("No difference.")
+	} else if len(rows) > 1 {
+		p.Section("")
+		p.Table(rows)
+	}
+	if names := d.list(paint); names != "" {
+		p.Section("")
+		p.Raw(strings.TrimSuffix(names, "\n"))
+	}
+	if (d.Noise > 0 && !d.all) || len(d.Warnings)+len(d.Skipped)+d.OtherKeys > 0 {
+		p.Section("")
+	}
+	if d.OtherKeys > 0 {
+		p.Line("note: %s of other programs also differ", page.Count(d.OtherKeys, "key"))
+	}
+	if d.Noise > 0 && d.spec {
+		p.Line("note: %s hidden", page.Count(d.Noise, "automatic change"))
+	} else if d.Noise > 0 && !d.all {
+		p.Line("note: %s left out, --all shows them", page.Count(d.Noise, "routine change"))
+	}
+	for _, w := range d.Warnings {
+		p.Fold("warning: ", "         ", w)
+	}
+	for _, s := range d.Skipped {
+		p.Fold("not compared: ", "              ", s)
+	}
+	return p.String()
+}
+
+// list returns a line for each object, followed by the lines for its fields.
+func (d *diffReport) list(paint paint) string {
+	var b strings.Builder
+	for _, c := range d.Changes {
+		sign := map[kubediff.Op]string{kubediff.Restore: "+", kubediff.Remove: "-", kubediff.Alter: "~"}[c.Op]
+		line := sign + " " + output.Clean(c.Resource+"/"+page.Joined("/", c.Namespace, c.Name))
+		if c.Error != "" {
+			line += " (" + output.Clean(c.Error) + ")"
+		}
+		if c.dropped {
+			line += " (fields not shown: too many objects differ, give a RESOURCE)"
+		}
+		b.WriteString(paint(sign, line) + "\n")
+		b.WriteString(fieldLines(c.fields, paint))
+	}
+	return b.String()
+}
+
+// fieldLines returns one line with the old value of each field, and one with the new value.
+func fieldLines(fields []kubediff.Field, paint paint) string {
+	var b strings.Builder
+	for _, f := range fields {
+		for _, half := range []struct{ sign, text string }{{"-", f.Was}, {"+", f.Will}} {
+			if half.text != "" {
+				b.WriteString(paint(half.sign, "  "+half.sign+" "+output.Clean(f.Path+": "+half.text)) + "\n")
+			}
+		}
+	}
+	return b.String()
+}

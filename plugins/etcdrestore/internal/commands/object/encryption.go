@@ -1,0 +1,307 @@
+package object
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"strconv"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/etcd-restore/etcd-restore/pkg/encryption"
+	"github.com/etcd-restore/etcd-restore/pkg/encryptioncheck"
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
+	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
+	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/display"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// NewCmdCheckEncryption returns the command "check-encryption".
+func NewCmdCheckEncryption(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	o := &CheckEncryptionOptions{Options: opts, streams: streams}
+	cmd := &cobra.Command{
+		Use:   "check-encryption SNAPSHOT",
+		Short: "Check that the API server has the keys to read a snapshot",
+		Long: `Check, before a restore, whether an API server with its current configuration
+can read everything in a snapshot. The output shows which resources are
+encrypted, with which provider and key, and why some of them cannot be read. The
+configuration is the file in --encryption-provider-config, or by default, on a
+control-plane node, the file that the manifest of the kube-apiserver uses.
+Nothing is changed, and no key is printed.
+
+For each resource and key, some values are decrypted: the first, second, fourth,
+eighth and so on. With --all, every value is decrypted. Values of a KMS plugin
+are listed, but not decrypted.
+
+The exit code is 0 if everything can be read, 4 if something cannot be read, and
+1 if this depends on a KMS plugin.
+
+` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Integrity, exitcode.Interrupted),
+		Example: `  # On a control-plane node
+  sudo kubectl etcd-restore check-encryption snapshot.db
+
+  # On any other computer, with a copy of the file
+  kubectl etcd-restore check-encryption snapshot.db \
+    --encryption-provider-config encryption.yaml
+
+  # Check every value, in a script
+  kubectl etcd-restore check-encryption snapshot.db --all -o json \
+    --encryption-provider-config encryption.yaml`,
+		Args: command.OneFile,
+		RunE: func(cmd *cobra.Command, args []string) error { return o.Run(cmd.Context(), args[0]) },
+	}
+	o.AddFlags(cmd.Flags())
+	return cmd
+}
+
+// CheckEncryptionOptions are the flags of check-encryption.
+type CheckEncryptionOptions struct {
+	*cli.Options
+	Config string
+	Prefix string
+	RootFS string
+	All    bool
+
+	streams cli.Streams
+}
+
+// AddFlags adds the flags to fs.
+func (o *CheckEncryptionOptions) AddFlags(fs *pflag.FlagSet) {
+	fs.StringVar(&o.Config, providerConfigFlag, "", "`FILE` with the kube-apiserver's encryption keys (default: the file of this node)")
+	fs.StringVar(&o.Prefix, "etcd-prefix", "", "`PREFIX` of the kube-apiserver's keys in etcd (default: as on this node, or detected)")
+	command.DirectoryVar(fs, &o.RootFS, "rootfs", "`DIR` where the node's root file system is mounted, if not at /")
+	fs.BoolVar(&o.All, "all", false, "decrypt every value")
+}
+
+// providerConfigFlag is the flag for the encryption configuration, with the same name as in the
+// kube-apiserver.
+const providerConfigFlag = "encryption-provider-config"
+
+// Run checks the snapshot and prints the result.
+func (o *CheckEncryptionOptions) Run(ctx context.Context, path string) error {
+	source, err := o.source()
+	if err != nil {
+		return err
+	}
+	result, err := o.check(ctx, path, source)
+	if err != nil {
+		return err
+	}
+	if err := o.Print(o.streams.Out, newEncryptionReport(path, source.path, result)); err != nil {
+		return err
+	}
+	return result.Err()
+}
+
+func (o *CheckEncryptionOptions) check(ctx context.Context, path string, source keySource) (*encryptioncheck.Result, error) {
+	f, err := snapshot.OpenContext(ctx, path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	view, err := f.Keyspace()
+	if err != nil {
+		return nil, err
+	}
+	reporter := &display.SlowProgress{Reporter: o.Reporter(o.streams)}
+	defer reporter.Finish()
+	if source.prefix == "" {
+		summary, err := kubeobject.Summarize(ctx, view, kubeobject.Options{Progress: reporter})
+		if err == nil {
+			err = summary.OnePrefix()
+		}
+		if err != nil {
+			return nil, f.Explain(err)
+		}
+	}
+	result, err := encryptioncheck.Check(ctx, view, source.config, encryptioncheck.Options{Prefix: source.prefix, All: o.All, Progress: reporter})
+	if err != nil {
+		return nil, f.Explain(err)
+	}
+	return result, f.Unchanged()
+}
+
+// keySource is the encryption configuration, and where it was found.
+type keySource struct {
+	config *encryption.Config
+	path   string // "": the API server does not encrypt
+	prefix string
+}
+
+// source returns the configuration in the file of the flag, or the one of the node's kube-apiserver.
+func (o *CheckEncryptionOptions) source() (s keySource, err error) {
+	s = keySource{config: encryption.None(), path: o.Config, prefix: o.Prefix}
+	if o.Config == "" {
+		node := kubeadm.Node{Root: o.RootFS}
+		m, err := apiServerManifest(node)
+		if err != nil {
+			return s, err
+		}
+		if _, s.path, err = m.FlagFile(apiServer, providerConfigFlag); err != nil {
+			return s, err
+		}
+		if s.prefix == "" {
+			if s.prefix, err = m.FlagValue(apiServer, "etcd-prefix"); err != nil {
+				return s, err
+			}
+			s.prefix = cmp.Or(s.prefix, kubeobject.DefaultPrefix)
+		}
+		if s.path == "" {
+			return s, nil
+		}
+		s.path = node.Path(s.path)
+	}
+	s.config, err = encryption.Load(s.path)
+	return s, err
+}
+
+const apiServer = "kube-apiserver"
+
+// apiServerManifest reads the manifest of this node's kube-apiserver.
+func apiServerManifest(node kubeadm.Node) (*staticpod.Manifest, error) {
+	dir := node.ManifestFolder()
+	if k, err := node.Kubelet(); err == nil && k.StaticPodPath != "" {
+		dir = node.Path(k.StaticPodPath)
+	}
+	folder, err := staticpod.Read(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("--%s is missing, and this is not a control-plane node: %w", providerConfigFlag, err), "copy the file from a control-plane node: /etc/kubernetes/manifests/kube-apiserver.yaml names it"))
+	}
+	if err != nil {
+		return nil, err
+	}
+	file, err := folder.Component(apiServer)
+	if err != nil {
+		return nil, err
+	}
+	return file.Manifest, nil
+}
+
+// encryptionReport is the output of check-encryption -o json.
+type encryptionReport struct {
+	cli.TypeMeta
+	Snapshot string            `json:"snapshot"`
+	Config   string            `json:"config"` // "": the API server does not encrypt
+	Readable string            `json:"readable"`
+	Groups   []encryptionGroup `json:"groups"`
+}
+
+// encryptionGroup contains all values of a resource that are encrypted with the same key, or that are not
+// encrypted.
+type encryptionGroup struct {
+	Resource string `json:"resource"`
+	Provider string `json:"provider,omitempty"` // "": not encrypted
+	Version  string `json:"version,omitempty"`
+	Key      string `json:"key,omitempty"` // name of the key, or of the KMS plugin
+	KeyID    string `json:"keyID,omitempty"`
+	Values   int    `json:"values"`
+	Tried    int    `json:"tried"`
+	Failed   int    `json:"failed"`
+	Readable string `json:"readable"` // yes, no, unknown
+	Reason   string `json:"reason,omitempty"`
+	First    string `json:"first,omitempty"` // key in etcd of the first value that could not be decrypted
+	Error    string `json:"error,omitempty"`
+}
+
+func newEncryptionReport(snapshot, config string, result *encryptioncheck.Result) encryptionReport {
+	r := encryptionReport{TypeMeta: cli.Kind("EncryptionCheck"), Snapshot: snapshot, Config: config, Groups: []encryptionGroup{}}
+	for _, g := range result.Groups {
+		r.Groups = append(r.Groups, encryptionGroup{
+			Resource: g.Resource, Provider: g.Stored.Provider, Version: g.Stored.Version, Key: g.Stored.Key, KeyID: g.Stored.KeyID,
+			Values: g.Values, Tried: g.Tried, Failed: g.Failed,
+			Readable: readable(g.Err), Reason: reasonWords(g.Err), First: g.Key, Error: jsonfield.Error(g.Err),
+		})
+	}
+	r.Readable = readable(result.Err())
+	return r
+}
+
+func readable(err error) string {
+	switch {
+	case err == nil:
+		return "yes"
+	case errors.Is(err, encryption.ErrPlugin), errors.Is(err, encryptioncheck.ErrUnknown):
+		return "unknown"
+	}
+	return "no"
+}
+
+// reasonWords returns an error in a few words, to fit into a column.
+func reasonWords(err error) string {
+	for _, r := range []struct {
+		is  error
+		say string
+	}{
+		{encryption.ErrPlugin, "ask the KMS plugin"},
+		{encryption.ErrNotCovered, "resource not covered"},
+		{encryption.ErrNoProvider, "no such provider"},
+		{encryption.ErrNoKey, "no key of that name"},
+		{encryption.ErrWrongKey, "another key of that name"},
+		{encryption.ErrDamaged, "cut short"},
+		{encryption.ErrPlain, "no provider identity"},
+	} {
+		if errors.Is(err, r.is) {
+			return r.say
+		}
+	}
+	return jsonfield.Error(err)
+}
+
+func (r encryptionReport) Words() string {
+	var p page.Page
+	rows, plain, values := [][]string{{"RESOURCE", "VALUES", "PROVIDER", "KEY", "READABLE"}}, 0, 0
+	for _, g := range r.Groups {
+		if g.Provider == "" && g.Readable == "yes" {
+			plain++
+			values += g.Values
+			continue
+		}
+		rows = append(rows, []string{page.Shorten(g.Resource, 40), strconv.Itoa(g.Values), orDash(g.provider()), page.Shorten(orDash(g.Key), 20), page.Joined(": ", g.Readable, g.Reason)})
+	}
+	p.Line("Keys: %s", r.from())
+	if len(rows) > 1 {
+		p.Section("")
+		p.Table(rows)
+		p.Section("")
+	}
+	for _, g := range r.Groups {
+		if g.Failed > 0 && g.Readable == "no" {
+			p.Fold("  ", "    ", g.Resource+": "+page.Count(g.Failed, "value")+" of "+strconv.Itoa(g.Tried)+" failed, first "+g.First)
+		}
+	}
+	switch {
+	case len(r.Groups) == 0:
+		p.Line("Nothing found below the prefix of the API server.")
+	case plain > 0:
+		p.Line("Not encrypted, and readable: %s of %s.", page.Count(values, "value"), page.Count(plain, "resource"))
+	}
+	return p.String()
+}
+
+func (r encryptionReport) from() string {
+	if r.Config == "" {
+		return "none, because the kube-apiserver of this node does not encrypt"
+	}
+	return r.Config
+}
+
+func (g encryptionGroup) provider() string {
+	return encryption.Stored{Provider: g.Provider, Version: g.Version}.Name()
+}
+
+func orDash(s string) string {
+	if s == "" {
+		return "-"
+	}
+	return s
+}

@@ -1,0 +1,226 @@
+// Package object contains the commands for the Kubernetes objects in a snapshot.
+package object
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	kubeschema "k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/etcd-restore/etcd-restore/pkg/encryption"
+	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/display"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// ObjectsOptions are the flags of commands that read the objects in a snapshot.
+type ObjectsOptions struct {
+	*cli.Options
+	Snapshot string
+	Revision int64
+	Prefix   string
+	Config   string // file with the API server's encryption keys, "" for none
+	Form     string // value of -o, which allows more formats here than in other commands
+
+	streams cli.Streams
+}
+
+// AddFlags adds the flags to fs. The command's own --output replaces the global one.
+func (o *ObjectsOptions) AddFlags(fs *pflag.FlagSet) {
+	fs.Int64Var(&o.Revision, "revision", 0, "use the state at revision `N`, if that is still in the history (default: the latest)")
+	fs.StringVar(&o.Prefix, "etcd-prefix", "", "`PREFIX` of all keys, as in the API server's --etcd-prefix (default: detected)")
+	fs.StringVar(&o.Config, providerConfigFlag, "", "`FILE` with the kube-apiserver's encryption keys")
+}
+
+// Validate reports invalid and conflicting flags.
+func (o *ObjectsOptions) Validate() error {
+	if o.Revision < 0 {
+		return errors.New("--revision must not be negative")
+	}
+	return nil
+}
+
+// readSnapshot opens the snapshot and calls read. It returns an error if the file has changed meanwhile.
+func (o *ObjectsOptions) readSnapshot(ctx context.Context, read func(*snapshot.File, kubeobject.Options) error) error {
+	keys, err := newDecrypter(o.Config)
+	if err != nil {
+		return err
+	}
+	f, err := snapshot.OpenContext(ctx, o.Snapshot)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	reporter := &display.SlowProgress{Reporter: o.Reporter(o.streams)}
+	defer reporter.Finish()
+	if err := read(f, kubeobject.Options{Revision: o.Revision, Prefix: o.Prefix, Decrypter: keys, Progress: reporter}); err != nil {
+		if isPlain(f) {
+			err = output.WithHint(err, "%s; %s", plainEtcd(o.Snapshot), "for other data, restore the snapshot and use etcdctl")
+		}
+		return f.Judge(ctx, f.Explain(err))
+	}
+	return f.Unchanged()
+}
+
+// isPlain reports whether the snapshot is known to contain no Kubernetes objects.
+func isPlain(f *snapshot.File) bool {
+	yes, err := f.Kubernetes()
+	return err == nil && !yes
+}
+
+func plainEtcd(name string) string {
+	return name + " contains no Kubernetes objects, and this command reads nothing else"
+}
+
+// resources returns the resources in a list of names, separated by commas.
+func (o *ObjectsOptions) resources(names *kubeobject.Names, list string) (all []kubeschema.GroupResource, err error) {
+	for name := range strings.SplitSeq(list, ",") {
+		r, err := names.Resolve(strings.TrimSpace(name))
+		if err != nil {
+			return nil, exitcode.Usage(output.WithHint(err, "list the resources: %s ls %s", o.Program, output.Quote(o.Snapshot)))
+		}
+		if !slices.Contains(all, r) {
+			all = append(all, r)
+		}
+	}
+	return all, nil
+}
+
+// namespace returns the value of -n, "" for all namespaces.
+func (o *ObjectsOptions) namespace() string { return *o.Namespace }
+
+// checkNamespaces returns an error if both -A and -n are given, because only one of them could take effect.
+func checkNamespaces(all bool, namespace string) error {
+	if all && namespace != "" {
+		return errors.New("-n and -A exclude each other")
+	}
+	return nil
+}
+
+// wide is the value of -o for more columns.
+const wide = "wide"
+
+// decrypter decrypts the objects of a snapshot with the configuration of an API server.
+type decrypter struct {
+	config *encryption.Config
+	layout *kubeobject.Layout
+}
+
+// newDecrypter returns a decrypter with the configuration in file, or nil if file is "". The file can be a
+// pipe, because it is read only once.
+func newDecrypter(file string) (func(*kubeobject.Layout) kubeobject.Decrypter, error) {
+	if file == "" {
+		return nil, nil
+	}
+	config, err := encryption.Load(file)
+	if err != nil {
+		return nil, err
+	}
+	return func(layout *kubeobject.Layout) kubeobject.Decrypter { return decrypter{config, layout} }, nil
+}
+
+// Decrypt implements kubeobject.Decrypter. If decryption fails, the error is the same as without a key,
+// because the API server could not read the value either.
+func (d decrypter) Decrypt(key string, value []byte) ([]byte, error) {
+	plain, err := d.config.Decrypt(d.layout.Path(key).Resource.String(), []byte(key), value)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", kubeobject.ErrEncrypted, err)
+	}
+	return plain, nil
+}
+
+// howToDecrypt returns a hint for an error of an object that is encrypted, or "".
+func (o *ObjectsOptions) howToDecrypt(err error) string {
+	switch {
+	case errors.Is(err, encryption.ErrPlugin):
+		return "an API server with that plugin can decrypt it: restore the snapshot into a separate etcd, start such an API server on it, and use kubectl get"
+	case errors.Is(err, kubeobject.ErrEncrypted) && o.Config == "":
+		return "use a copy of the kube-apiserver's configuration: --" + providerConfigFlag + " FILE"
+	}
+	return ""
+}
+
+// complete returns a completer for words that are read from a snapshot.
+func (o *ObjectsOptions) complete(file string, words func(*kubeobject.Index, *kubeobject.Names) ([]string, error)) cli.Completer {
+	return cli.CompleteWith(func(ctx context.Context, _ []string) ([]string, error) {
+		f, err := snapshot.Open(file)
+		if err != nil {
+			return nil, err
+		}
+		defer f.Close()
+		ix, names, err := cli.IndexOf(ctx, f, kubeobject.Options{Revision: o.Revision, Prefix: o.Prefix})
+		if err != nil {
+			return nil, err
+		}
+		return words(ix, names)
+	})
+}
+
+// completeResources completes the resources in a snapshot, with the shortest unique name of each.
+func (o *ObjectsOptions) completeResources(file string) cli.Completer {
+	return o.complete(file, func(ix *kubeobject.Index, names *kubeobject.Names) (words []string, _ error) {
+		for _, u := range ix.Usage {
+			word := u.Resource.String()
+			if r, err := names.Resolve(u.Resource.Resource); err == nil && r == u.Resource {
+				word = u.Resource.Resource
+			}
+			words = append(words, word)
+		}
+		slices.Sort(words)
+		return words, nil
+	})
+}
+
+// completeNames completes the names of a resource's objects, in the namespace of -n if that is given.
+// before is put in front of each name.
+func (o *ObjectsOptions) completeNames(file, resource, before string) cli.Completer {
+	return o.complete(file, func(ix *kubeobject.Index, names *kubeobject.Names) ([]string, error) {
+		r, err := names.Resolve(resource)
+		if err != nil {
+			return nil, err
+		}
+		return namesOf(ix, r, o.namespace(), before), nil
+	})
+}
+
+func namesOf(ix *kubeobject.Index, r kubeschema.GroupResource, namespace, before string) (words []string) {
+	for e := range ix.Of(r) {
+		if word := before + e.Name; (namespace == "" || e.Namespace == namespace) && !strings.ContainsFunc(word, unprintable) {
+			words = append(words, word)
+		}
+	}
+	slices.Sort(words)
+	return slices.Compact(words) // several namespaces can have the same name
+}
+
+// unprintable reports whether r cannot be part of an object's name. A key in etcd can contain any
+// character.
+func unprintable(r rune) bool { return r <= ' ' || r >= 0x7f }
+
+// completeChoice completes RESOURCE, and NAME after RESOURCE/.
+func (o *ObjectsOptions) completeChoice(file string) cli.Completer {
+	return func(cmd *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
+		if resource, _, slash := strings.Cut(begun, "/"); slash {
+			return o.completeNames(file, resource, resource+"/")(cmd, args, begun)
+		}
+		return o.completeResources(file)(cmd, args, begun)
+	}
+}
+
+// completeNamespaces completes the namespaces in the snapshot, which is the first argument.
+func (o *ObjectsOptions) completeNamespaces(cmd *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
+	if len(args) == 0 {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	return o.complete(args[0], func(ix *kubeobject.Index, _ *kubeobject.Names) ([]string, error) {
+		return namesOf(ix, kubeschema.GroupResource{Resource: "namespaces"}, "", ""), nil
+	})(cmd, args, begun)
+}

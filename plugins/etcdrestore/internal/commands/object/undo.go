@@ -1,0 +1,300 @@
+package object
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/client-go/rest"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/reason"
+	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/undo"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/progress"
+)
+
+var (
+	// ErrUndone is returned if some of the objects could not be restored.
+	ErrUndone = errors.New("not all objects can be restored")
+	// errNothing is returned if the snapshot has no objects that match the selection.
+	errNothing = reason.With(errors.New("the snapshot has no such object"), reason.NoSuchObject)
+)
+
+// SaveFunc saves the history of the live etcd to a file, and returns its name.
+type SaveFunc func(ctx context.Context, nodes cli.ClusterOptions) (file string, err error)
+
+// NewCmdUndo returns the command "undo".
+func NewCmdUndo(streams cli.Streams, opts *cli.Options, save SaveFunc) *cobra.Command {
+	o := &UndoOptions{
+		save:           save,
+		ObjectsOptions: ObjectsOptions{Options: opts, streams: streams},
+		Nodes:          cli.ClusterOptions{Options: opts, Streams: streams, Pods: cli.PodOptions{DataOnly: true, Clients: true}},
+	}
+	cmd := &cobra.Command{
+		Use:   "undo SNAPSHOT|live [RESOURCE[/NAME]...]",
+		Short: "Restore deleted objects, from a snapshot or etcd's history",
+		Long: `Restore selected objects from a snapshot in the live cluster, through its API
+server: a deleted namespace with everything in it, or a single ConfigMap. etcd
+itself is not restored, and nothing is removed from the cluster.
+
+If you have no snapshot, use the word "live" instead of a file name. etcd keeps
+deleted objects in its history for five to ten minutes: undo saves this history
+to a file in the current directory, like save, and finds the last state before
+the deletion, or before the last change. It also searches the history of a
+snapshot in which the objects are missing. If they are no longer in the history,
+use an older snapshot, or an archive (URL@MOMENT).
+
+namespaces/NAME selects a namespace and everything in it. Other arguments select
+a RESOURCE, by any name that kubectl accepts, or one of its objects; -n and -l
+restrict the selection. Without -n, a RESOURCE is selected in all namespaces,
+and a NAME must be unique; you can also write RESOURCE/NAMESPACE/NAME. undo also
+restores the objects that a deleted object owned, the objects of a deleted CRD,
+and missing objects that these need, such as claims, Secrets and the namespace.
+
+Without --yes, undo only prints a plan, after a dry run on the API server. With
+--yes, it restores the objects, binds claims to their old volumes before any
+workload starts, and reads everything back. Existing objects that differ are not
+changed unless you give --force. Objects that a controller creates, such as the
+pods of a Deployment, are left to that controller, and finished jobs are
+skipped. The status is not restored.
+
+Exit code 0 means that the selected objects are as they were, except for the
+differences in the output. It is 4, also in a dry run, if an object cannot be
+restored or read, or if a claim is not on its old volume although that exists.
+
+` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
+		Example: `  # A namespace was just deleted, and there is no backup
+  kubectl etcd-restore undo live namespaces/shop
+
+  # The same from a snapshot: first only show the objects, then restore them
+  kubectl etcd-restore undo snapshot.db namespaces/shop
+  kubectl etcd-restore undo snapshot.db namespaces/shop --yes
+
+  # One object, and all Secrets with a label
+  kubectl etcd-restore undo snapshot.db configmaps/settings -n shop --yes
+  kubectl etcd-restore undo snapshot.db secrets -n shop -l app=web --yes
+
+  # Restore an earlier version of a Deployment
+  kubectl etcd-restore undo snapshot.db deploy/web -n shop --force --yes
+  kubectl etcd-restore undo live deploy/web -n shop    # before its last change
+
+  # Revert one change, such as a new image, and keep later changes
+  kubectl etcd-restore undo live deploy/web -n shop --change 48211`,
+		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.History: ""},
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return command.UsageError(cmd, errors.New("SNAPSHOT is missing"))
+			}
+			o.Snapshot, o.Chosen = args[0], args[1:]
+			return nil
+		},
+		ValidArgsFunction: o.completeArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return command.Run(cmd, o)
+		},
+	}
+	o.AddFlags(cmd.Flags())
+	command.Must(cmd.RegisterFlagCompletionFunc("namespace", o.completeNamespaces))
+	return cmd
+}
+
+func (o *UndoOptions) completeArgs(cmd *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
+	if len(args) == 0 {
+		return nil, cobra.ShellCompDirectiveDefault
+	}
+	return o.completeChoice(args[0])(cmd, args, begun)
+}
+
+// UndoOptions are the flags of undo.
+type UndoOptions struct {
+	ObjectsOptions
+	Chosen   []string // RESOURCE or RESOURCE/NAME
+	Selector string
+	Change   int64 // revision of the only change to revert; 0: restore whole objects
+	Force    bool
+	Yes      bool
+	Nodes    cli.ClusterOptions // how to connect to etcd to save its history
+
+	save     SaveFunc
+	selector labels.Selector
+	live     bool          // the snapshot was saved by this command
+	moment   *undo.Moment  // the state that was found; nil if the user chose the revision
+	changes  []undo.Change // the last changes, if no object is missing
+	warnings []string
+}
+
+// AddFlags adds the flags to fs.
+func (o *UndoOptions) AddFlags(fs *pflag.FlagSet) {
+	o.ObjectsOptions.AddFlags(fs)
+	o.Nodes.AddFlags(fs)
+	fs.StringVarP(o.Namespace, "namespace", "n", "", "only objects in `NAMESPACE`; without a RESOURCE, all objects in it")
+	fs.StringVarP(&o.Selector, "selector", "l", "", "only objects with these `LABELS`, as in kubectl")
+	fs.Int64Var(&o.Change, "change", 0, "revert only the change at `REVISION`, and keep later changes")
+	fs.BoolVar(&o.Force, "force", false, "replace existing objects that differ")
+	fs.BoolVarP(&o.Yes, "yes", "y", false, "restore the objects instead of only showing them")
+}
+
+// Validate reports invalid and conflicting flags.
+func (o *UndoOptions) Validate() (err error) {
+	if o.selector, err = labels.Parse(o.Selector); err != nil {
+		return fmt.Errorf("--selector: %w", err)
+	}
+	if len(o.Chosen) == 0 && o.namespace() == "" && o.selector.Empty() {
+		return output.WithHint(errors.New("name the objects to restore"),
+			"for a namespace and everything in it: %s undo %s namespaces/NAME", o.Program, output.Quote(o.Snapshot))
+	}
+	if o.Change < 0 || o.Change > 0 && o.Revision > 0 {
+		return errors.New("--change must be the revision of a change, and cannot be combined with --revision")
+	}
+	return cmp.Or(o.Nodes.Validate(), o.ObjectsOptions.Validate())
+}
+
+// Run creates a plan, and carries it out if --yes is given.
+func (o *UndoOptions) Run(ctx context.Context) error {
+	if err := o.saveLive(ctx); err != nil {
+		return err
+	}
+	return o.readSnapshot(ctx, func(f *snapshot.File, opts kubeobject.Options) error {
+		from, plan, err := o.choose(ctx, f, opts)
+		if err != nil {
+			return err
+		}
+		config, err := o.config()
+		if err != nil {
+			return err
+		}
+		if err := cli.AwaitServer(ctx, config); err != nil {
+			return err
+		}
+		return o.undo(ctx, config, from, plan)
+	})
+}
+
+// planner returns the plan for a cluster.
+type planner func(context.Context, *undo.Cluster) (*undo.Plan, error)
+
+// choose returns the state to restore from, and the planner: for whole objects, or for reverting one
+// change.
+func (o *UndoOptions) choose(ctx context.Context, f *snapshot.File, opts kubeobject.Options) (undo.Snapshot, planner, error) {
+	if o.Change == 0 {
+		s, want, err := o.findState(ctx, f, opts)
+		if err == nil {
+			err = o.warnOfReplacement(ctx, s, want)
+		}
+		return s, func(ctx context.Context, c *undo.Cluster) (*undo.Plan, error) {
+			plan, err := c.Plan(ctx, s, want, o.Force, o.progressOf("checked on the API server"))
+			if err == nil && o.Revision == 0 && len(plan.Items) == plan.Count(undo.Same)+plan.Count(undo.Leave) {
+				err = o.warnOfDeletion(ctx, s, want)
+			}
+			return plan, err
+		}, err
+	}
+	s, want, err := o.stateAt(ctx, f, opts, 0)
+	if err != nil {
+		return s, nil, err
+	}
+	changes, err := s.Changes(ctx, want)
+	if err != nil {
+		return s, nil, err
+	}
+	n := slices.IndexFunc(changes, func(c undo.Change) bool { return c.Revision == o.Change })
+	if n < 0 {
+		return s, nil, o.errNoChange(changes)
+	}
+	before, _, _ := o.stateAt(ctx, f, opts, o.Change-1) // if it was compacted, missing objects are not restored
+	if before.Index == nil {
+		before = s
+	}
+	return s, func(ctx context.Context, c *undo.Cluster) (*undo.Plan, error) {
+		return c.PlanChange(ctx, before, changes[n], o.Force)
+	}, nil
+}
+
+// errNoChange returns the error for a --change that is not in the history. The hint lists the last changes.
+func (o *UndoOptions) errNoChange(changes []undo.Change) error {
+	err := fmt.Errorf("revision %d did not change the selected objects, or is no longer in the history", o.Change)
+	if len(changes) == 0 {
+		return output.WithHint(err, "for an archive, write the revision after the URL: URL@rev:%d", o.Change)
+	}
+	last := *o
+	last.Change = changes[0].Revision
+	return output.WithHint(err, "the last changes are\n%s\nto revert the first one in this list: %s", strings.Join(changeLines(changeFacts(changes)), "\n"), last.command(0))
+}
+
+func (o *UndoOptions) config() (*rest.Config, error) {
+	cluster := &cli.ClusterOptions{Options: o.Options, Streams: o.streams}
+	config, err := cluster.RESTConfig()
+	if err != nil {
+		return nil, output.WithHint(fmt.Errorf("undo needs an API server: %w", err), "give --kubeconfig")
+	}
+	config = cli.ForManyRequests(config)
+	config.QPS = -1 // no limit: undo sends few requests at a time, and the API server has its own flow control
+	return config, nil
+}
+
+func (o *UndoOptions) undo(ctx context.Context, config *rest.Config, s undo.Snapshot, find planner) error {
+	clients, err := cli.NewLive(config)
+	if err != nil {
+		return err
+	}
+	plan, err := find(ctx, undo.NewCluster(clients.Discovery, clients.Dynamic))
+	if err != nil {
+		return explainRequest(config.Host, err)
+	}
+	report, err := newUndoReport(o, config.Host, s.Index)
+	if err != nil {
+		return err
+	}
+	if len(plan.Items) == 0 {
+		return o.nothing()
+	}
+	if !o.Yes {
+		report.setPlan(plan)
+		return cmp.Or(o.Print(o.streams.Out, report), report.failure(nil))
+	}
+	err = explainRequest(config.Host, plan.Apply(ctx, o.progressOf("restored")))
+	report.setPlan(plan)
+	if err != nil {
+		report.Error = err.Error()
+	}
+	return cmp.Or(o.PrintDone(o.streams, "objects were restored", report), report.failure(err))
+}
+
+// explainRequest adds the server and the reason to errors of requests that got no answer. It leaves other
+// errors unchanged.
+func explainRequest(server string, err error) error {
+	if asked := (*url.Error)(nil); errors.As(err, &asked) {
+		return cli.PlainError(server, err)
+	}
+	return err
+}
+
+// progressOf returns a function that prints the progress to stderr every two seconds.
+func (o *UndoOptions) progressOf(what string) func(done, total int) {
+	last := time.Now()
+	return func(done, total int) {
+		if o.Progress != progress.None && time.Since(last) > 2*time.Second {
+			last = time.Now()
+			fmt.Fprintf(o.streams.ErrOut, "%s: %d of %s\n", what, done, page.Count(total, "object"))
+		}
+	}
+}
+
+func (o *UndoOptions) nothing() error {
+	return output.WithHint(errNothing, "list the resources: %s ls %s", o.Program, output.Quote(o.Snapshot))
+}

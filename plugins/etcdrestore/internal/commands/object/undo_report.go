@@ -1,0 +1,518 @@
+package object
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
+	"github.com/etcd-restore/etcd-restore/pkg/kubediff"
+	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
+	"github.com/etcd-restore/etcd-restore/pkg/undo"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// undoReport is the output of undo -o json.
+type undoReport struct {
+	cli.TypeMeta
+	Snapshot string     `json:"snapshot"`
+	Revision int64      `json:"revision"`
+	Time     *time.Time `json:"time,omitempty"`   // time of the revision, if undo has chosen it
+	Change   int64      `json:"change,omitempty"` // revision of the change, if only one is reverted
+	Server   string     `json:"server"`
+	DryRun   bool       `json:"dryRun"`
+	Error    string     `json:"error,omitempty"` // why undo stopped early
+	Objects  []undoFact `json:"objects"`
+	Warnings []string   `json:"warnings"`
+
+	Omitted        []string     `json:"omitted,omitempty"`        // objects that were deleted together with these, and are not restored, as RESOURCE/NAMESPACE/NAME
+	OmittedCommand string       `json:"omittedCommand,omitempty"` // the command that restores them
+	Changes        []changeFact `json:"changes,omitempty"`        // the last changes of the objects, if none is missing
+	// Commands have to run in this order before undo is repeated: they keep the data of volumes, or let deletions end.
+	Commands []string `json:"commands,omitempty"`
+
+	command       string // the same command, without --yes
+	connection    string // flags for the connection to the same cluster
+	force         bool
+	moment        *undo.Moment
+	options       *UndoOptions
+	advice        []string // how to deal with the causes of failures
+	missedCommand string   // prints an object that is left out
+	editable      bool     // advice explains how to edit an object
+	doomed        bool     // Commands keep the data of volumes
+}
+
+// undoFact is the planned or completed action for an object.
+type undoFact struct {
+	Action    undo.Action `json:"action"`
+	Done      bool        `json:"done"`
+	Resource  string      `json:"resource"`
+	Namespace string      `json:"namespace,omitempty"`
+	Name      string      `json:"name"`
+	Needed    bool        `json:"needed,omitempty"`    // not selected, but needed by selected objects
+	Dependent bool        `json:"dependent,omitempty"` // not selected, but Kubernetes deletes it with a selected object
+	Reason    string      `json:"reason,omitempty"`
+	Fields    []string    `json:"fields,omitempty"` // fields that differ
+	Notes     []string    `json:"notes,omitempty"`
+	Untried   string      `json:"untried,omitempty"` // why the dry run did not include it
+	// Altered contains the fields that the API server or another client has changed in the restored object, or in the dry run.
+	Altered []fieldFact `json:"altered,omitempty"`
+
+	missed bool // it is left out, and nothing else brings it back
+}
+
+// fieldFact is a field with two values. The data of Secrets is masked.
+type fieldFact struct {
+	Path string `json:"path"`
+	Was  string `json:"was,omitempty"` // the earlier value, as JSON; absent if the field was missing
+	Is   string `json:"is,omitempty"`  // the later value, as JSON; absent if the field is missing
+}
+
+func fieldFacts(fields []kubediff.Field) (facts []fieldFact) {
+	for _, f := range shortened(fields) {
+		facts = append(facts, fieldFact{f.Path, f.Was, f.Will})
+	}
+	return facts
+}
+
+func (f fieldFact) String() string {
+	value := func(text string) string {
+		const most = 120
+		if len(text) > most {
+			return strings.ToValidUTF8(text[:most], "") + "…"
+		}
+		return cmp.Or(text, "(none)")
+	}
+	return f.Path + ": " + value(f.Was) + " -> " + value(f.Is)
+}
+
+// changeFact is a change that --change can revert.
+type changeFact struct {
+	Revision int64       `json:"revision"`
+	Time     *time.Time  `json:"time,omitempty"` // to a few seconds; absent if it is unknown
+	Object   string      `json:"object"`         // RESOURCE/NAMESPACE/NAME
+	Fields   []fieldFact `json:"fields"`
+}
+
+// changeFacts describes the first changes in the list, which are the most recent ones.
+func changeFacts(changes []undo.Change) (facts []changeFact) {
+	const most = 5
+	for _, c := range changes[:min(most, len(changes))] {
+		facts = append(facts, changeFact{c.Revision, jsonfield.Time(c.Time), pathWords(c.Path), fieldFacts(c.Values)})
+	}
+	return facts
+}
+
+// changeLines returns a line for each change, followed by indented lines for its first fields.
+func changeLines(changes []changeFact) (lines []string) {
+	const most = 5
+	for _, c := range changes {
+		when := "time unknown"
+		if c.Time != nil {
+			when = c.Time.Format(time.DateTime) + " UTC"
+		}
+		lines = append(lines, fmt.Sprintf("%d  %s  %s", c.Revision, when, c.Object))
+		for _, f := range c.Fields[:min(most, len(c.Fields))] {
+			lines = append(lines, "    "+f.String())
+		}
+		if more := len(c.Fields) - most; more > 0 {
+			lines = append(lines, fmt.Sprintf("    and %d more", more))
+		}
+	}
+	return lines
+}
+
+// command returns this command line for the state at a revision, or for the latest state if revision is 0.
+func (o *UndoOptions) command(revision int64) string { return o.commandIn(o.namespace(), revision) }
+
+// commandIn is like command, with another value of -n.
+func (o *UndoOptions) commandIn(namespace string, revision int64) string {
+	words := []string{o.Program, "undo", output.Quote(o.Snapshot)}
+	for _, c := range o.Chosen {
+		words = append(words, output.Quote(c))
+	}
+	for _, f := range [][2]string{{"-n", namespace}, {"-l", o.Selector}, {"--" + providerConfigFlag, o.Config}, {"--etcd-prefix", o.Prefix}} {
+		if f[1] != "" {
+			words = append(words, f[0], output.Quote(f[1]))
+		}
+	}
+	if _, err := os.Stat(o.Archives.KeyFile); err == nil { // the flag can also contain the key itself
+		words = append(words, "--archive-key", output.Quote(o.Archives.KeyFile))
+	}
+	if revision > 0 {
+		words = append(words, fmt.Sprintf("--revision %d", revision))
+	}
+	if o.Change > 0 {
+		words = append(words, fmt.Sprintf("--change %d", o.Change))
+	}
+	if o.Force {
+		words = append(words, "--force")
+	}
+	return strings.Join(words, " ") + o.Connection()
+}
+
+func newUndoReport(o *UndoOptions, server string, state *kubeobject.Index) (*undoReport, error) {
+	r := &undoReport{
+		TypeMeta: cli.Kind("Undo"), Snapshot: o.Snapshot, Revision: state.Revision, Change: o.Change, Server: server, DryRun: !o.Yes,
+		Objects: []undoFact{}, Warnings: jsonfield.List(o.warnings), command: o.command(o.Revision), force: o.Force, moment: o.moment, Changes: changeFacts(o.changes),
+		connection: o.Connection(), options: o,
+	}
+	if o.moment == nil {
+		return r, nil
+	}
+	if m := o.moment; m.Earlier > 0 {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("%s had already been deleted before that; to restore from before these deletions, add --revision %d", page.Count(m.Earlier, "object"), m.Before))
+	}
+	at, err := state.Time()
+	r.Time = jsonfield.Time(at)
+	return r, err
+}
+
+// setPlan adds the objects and warnings of the plan.
+func (r *undoReport) setPlan(p *undo.Plan) {
+	for _, i := range p.Items {
+		needsNothing := i.Action == undo.Leave && !i.Missed || i.Action == undo.Same && len(i.Notes)+len(i.Altered) == 0
+		if i.Dependent && needsNothing {
+			continue
+		}
+		r.Objects = append(r.Objects, undoFact{
+			Action: i.Action, Done: i.Done, Resource: i.Resource.String(), Namespace: i.Namespace, Name: i.Name, Needed: i.Needed, Dependent: i.Dependent,
+			Reason: i.Reason, Fields: i.Fields, Notes: i.Notes, Untried: i.Untried, Altered: fieldFacts(i.Altered), missed: i.Missed,
+		})
+		r.advise(i)
+	}
+	r.setOmitted(p)
+	r.Warnings = append(r.Warnings, p.Warnings...)
+	r.setCommands(p)
+}
+
+// advise adds the way around the cause of a failure, once for each kind of cause.
+func (r *undoReport) advise(i *undo.Item) {
+	if i.Missed && r.missedCommand == "" {
+		r.missedCommand = r.options.getCommand(i.Path, r.Revision)
+	}
+	if i.Action != undo.Fail {
+		return
+	}
+	const immutable = "an existing object cannot get another value in an immutable field, or a port that is in use: " +
+		"if it is not a claim, delete it, and run undo again"
+	if apierrors.IsInvalid(i.Cause) && i.Fields != nil && !slices.Contains(r.advice, immutable) {
+		r.advice = append(r.advice, immutable)
+	}
+	if advice := r.options.howToDecrypt(i.Cause); advice != "" && !slices.Contains(r.advice, advice) {
+		r.advice = append(r.advice, advice)
+	}
+	needsEdit := apierrors.IsInvalid(i.Cause) && i.Fields == nil || errors.Is(i.Cause, undo.ErrOldVersion)
+	if !r.editable && needsEdit {
+		r.editable = true
+		r.advice = append(r.advice, "to correct an object by hand, print it, edit it and pass it to kubectl create: "+r.options.getCommand(i.Path, r.Revision))
+	}
+}
+
+// getCommand returns the command that prints an object for kubectl create.
+func (o *UndoOptions) getCommand(p kubeobject.Path, revision int64) string {
+	words := []string{o.Program, "get", output.Quote(o.Snapshot), output.Quote(p.Resource.String() + "/" + p.Name), "--for-apply"}
+	for _, f := range [][2]string{{"-n", p.Namespace}, {"--" + providerConfigFlag, o.Config}, {"--etcd-prefix", o.Prefix}} {
+		if f[1] != "" {
+			words = append(words, f[0], output.Quote(f[1]))
+		}
+	}
+	if o.Revision > 0 {
+		words = append(words, fmt.Sprintf("--revision %d", revision))
+	}
+	if p.Resource.String() == "secrets" {
+		words = append(words, "--show-secrets")
+	}
+	return strings.Join(words, " ")
+}
+
+// setOmitted adds the objects that were deleted together with those of the plan, and the command for them.
+func (r *undoReport) setOmitted(p *undo.Plan) {
+	if len(p.Omitted) == 0 {
+		return
+	}
+	for _, path := range p.Omitted {
+		r.Omitted = append(r.Omitted, pathWords(path))
+	}
+	r.OmittedCommand = r.commandFor(p.Origins)
+}
+
+// commandFor returns the command that restores other objects from the same state.
+func (r *undoReport) commandFor(paths []kubeobject.Path) string {
+	all := *r.options
+	if all.Change > 0 {
+		all.Change, all.Revision = 0, all.Change-1
+	}
+	all.Chosen, all.Selector, all.Force = nil, "", false
+	for _, path := range paths {
+		all.Chosen = append(all.Chosen, pathWords(path))
+	}
+	return all.commandIn("", all.Revision)
+}
+
+// setCommands adds the commands that remove the obstacles of a plan. While the data of a volume is in danger, they end
+// no deletion, because the command that keeps the data can fail.
+func (r *undoReport) setCommands(p *undo.Plan) {
+	const retain = ` -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'`
+	for _, name := range p.Doomed {
+		r.Commands = append(r.Commands, "kubectl patch persistentvolumes "+output.Quote(name)+retain+r.connection)
+	}
+	if r.doomed = len(p.Doomed) > 0; r.doomed {
+		return
+	}
+	for _, command := range p.Unblock {
+		r.Commands = append(r.Commands, command+r.connection)
+	}
+	r.Commands = append(r.Commands, waitCommands(p, r.connection)...)
+	if len(p.Volumes) > 0 {
+		r.Commands = append(r.Commands, r.commandFor(p.Volumes)+" --yes")
+	}
+}
+
+// waitCommands returns commands that wait until deletions are complete. If a namespace or a CRD is being deleted,
+// it is enough to wait for that.
+func waitCommands(p *undo.Plan, connection string) (commands []string) {
+	const most = 5
+	gone := map[string]bool{}
+	for _, i := range p.Items { // CRDs and namespaces come first
+		blocks := i.Ending && !i.Done
+		ofCRD := i.Resource.Group != "" && gone[i.Resource.String()]
+		if !blocks || gone[i.Namespace] || ofCRD || i.Action == undo.Leave || len(commands) == most {
+			continue
+		}
+		if isNamespace(i.Resource) || i.Resource.Resource == "customresourcedefinitions" {
+			gone[i.Name] = true
+		}
+		command := "kubectl wait --for=delete --timeout=5m " + output.Quote(i.Resource.String()+"/"+i.Name)
+		if i.Namespace != "" {
+			command += " -n " + output.Quote(i.Namespace)
+		}
+		commands = append(commands, command+connection)
+	}
+	return commands
+}
+
+// failure returns the error of an undo or dry run that has ended with err.
+func (r *undoReport) failure(err error) error {
+	if err != nil {
+		return output.WithHint(err, "run it again to continue: %s --yes", r.command)
+	}
+	n := r.count(undo.Fail)
+	what, next := "failed", "fix the problems marked with x above, then run it again. It continues with the remaining objects"
+	switch {
+	case n == 0:
+		return nil
+	case r.DryRun:
+		what, next = "would fail", "fix the problems marked with x above, or select only the other objects"
+	}
+	if len(r.Commands) > 0 {
+		next = "a deletion is in progress: read the reasons and warnings above, then run the commands in their order"
+	}
+	return output.WithHint(fmt.Errorf("%w: %s %s", ErrUndone, page.Count(n, "object"), what), "%s", strings.Join(append([]string{next}, r.advice...), "\n"))
+}
+
+func (r *undoReport) count(actions ...undo.Action) (n int) {
+	for _, f := range r.Objects {
+		for _, a := range actions {
+			if f.Action == a {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+// done returns the number of restored objects.
+func (r *undoReport) done() (n int) {
+	for _, f := range r.Objects {
+		if f.Done {
+			n++
+		}
+	}
+	return n
+}
+
+func (r *undoReport) Words() string {
+	var p page.Page
+	verb := "Objects from"
+	if !r.DryRun {
+		verb = "Restored from"
+	}
+	if r.Change > 0 {
+		done := "reverted"
+		if r.DryRun {
+			done = "to be reverted"
+		}
+		p.Fold("", "", fmt.Sprintf("The change at revision %d in %s, %s at %s", r.Change, r.Snapshot, done, r.Server))
+	} else {
+		p.Fold("", "", fmt.Sprintf("%s %s, as of revision %d, into %s", verb, r.Snapshot, r.Revision, r.Server))
+	}
+	if r.moment != nil {
+		p.Fold("", "", momentWords(r.moment, r.Time))
+	}
+	if len(r.Changes) > 0 {
+		p.Section("The last changes. To revert only one of them, add --change REVISION:")
+		for _, line := range changeLines(r.Changes) {
+			text := strings.TrimLeft(line, " ")
+			indent := "  " + line[:len(line)-len(text)]
+			p.Fold(indent, indent+"  ", text)
+		}
+	}
+	if slices.ContainsFunc(r.Objects, func(f undoFact) bool { return f.sign() != "" }) {
+		p.Section("")
+	}
+	for _, f := range r.Objects {
+		f.print(&p, r)
+	}
+	r.printTotals(&p)
+	for _, w := range r.Warnings {
+		p.Fold("warning: ", "         ", w)
+	}
+	if r.missedCommand != "" {
+		p.Section("To create an object marked with - anyway, print it for kubectl create:")
+		p.Command(r.missedCommand)
+	}
+	if len(r.Omitted) > 0 {
+		p.Section("Also missing, but not selected:")
+		p.Fold("  ", "  ", few(r.Omitted))
+		p.Line("To see and restore them:")
+		p.Command(r.OmittedCommand)
+	}
+	r.printNext(&p)
+	return p.String()
+}
+
+// printNext prints the commands that the user runs next.
+func (r *undoReport) printNext(p *page.Page) {
+	var title, flags string
+	switch {
+	case r.doomed:
+		title = "Run this now to keep the data in the volumes, and to see the next steps:"
+	case len(r.Commands) > 0 && r.count(undo.Fail) > 0:
+		title, flags = "To let the deletions end, and to restore the objects after that:", " --yes"
+	case r.DryRun && r.count(undo.Create, undo.Replace) > 0:
+		title, flags = "Nothing was changed. To do it:", " --yes"
+	case r.DryRun && r.moment != nil && r.count(undo.Conflict) > 0:
+		title, flags = "Nothing was changed. To replace the objects that differ:", " --force --yes"
+	default:
+		return
+	}
+	p.Section("%s", title)
+	for _, command := range r.Commands {
+		p.Command(command)
+	}
+	p.Command(r.command + flags)
+}
+
+// sign returns the sign of the object's line. It returns "" for an object that is only counted.
+func (f undoFact) sign() string {
+	if f.missed {
+		return "-"
+	}
+	if f.Action == undo.Same && len(f.Notes)+len(f.Altered) > 0 {
+		return "="
+	}
+	return map[undo.Action]string{undo.Create: "+", undo.Replace: "~", undo.Conflict: "!", undo.Fail: "x"}[f.Action]
+}
+
+// print writes a line for an object and below it the details.
+func (f undoFact) print(p *page.Page, r *undoReport) {
+	sign := f.sign()
+	if sign == "" {
+		return
+	}
+	p.Raw(output.Clean(sign + " " + f.Resource + "/" + page.Joined("/", f.Namespace, f.Name)))
+	below := func(text string) { p.Fold("    ", "    ", text) }
+	switch {
+	case f.Action == undo.Conflict && r.Change > 0:
+		below("changed again since then: " + few(f.Fields) + "; --force reverts that as well")
+	case f.Action == undo.Conflict && f.Dependent:
+		below("it belongs to a selected object, and differs in " + few(f.Fields) + "; to replace it, select it and give --force")
+	case f.Action == undo.Conflict:
+		below("it exists and differs in " + few(f.Fields) + "; --force replaces it")
+	case f.Action == undo.Replace:
+		below("differs in " + few(f.Fields))
+	case f.Action == undo.Fail, f.missed:
+		below(f.Reason)
+	}
+	writes := f.Action == undo.Create || f.Action == undo.Replace
+	if !r.DryRun && !f.Done && writes {
+		below("not done: undo stopped earlier")
+	}
+	if f.Needed {
+		below("needed by selected objects")
+	}
+	for _, n := range f.Notes {
+		below(n)
+	}
+	for _, field := range f.Altered {
+		verb := "changes "
+		if field.Is == "" {
+			verb = "drops "
+		}
+		below("the cluster " + verb + field.String())
+	}
+}
+
+// few joins the first words of a list.
+func few(words []string) string {
+	const some = 5
+	if len(words) > some {
+		return strings.Join(words[:some], ", ") + fmt.Sprintf(" and %d more", len(words)-some)
+	}
+	return strings.Join(words, ", ")
+}
+
+// printTotals prints the numbers of objects, and the reasons for those without a line.
+func (r *undoReport) printTotals(p *page.Page) {
+	left, untried := counter{}, counter{}
+	for _, f := range r.Objects {
+		if f.Action == undo.Leave && !f.missed {
+			left.add(f.Resource + ", " + f.Reason)
+		}
+		writes := f.Action == undo.Create || f.Action == undo.Replace
+		if r.DryRun && f.Untried != "" && writes {
+			untried.add(f.Untried)
+		}
+	}
+	p.Section("")
+	changes, verb := r.count(undo.Create, undo.Replace), "to restore"
+	if !r.DryRun {
+		changes, verb = r.done(), "restored"
+	}
+	p.Line("%s %s, %d unchanged, %d differ, %d cannot be restored",
+		page.Count(changes, "object"), verb, r.count(undo.Same), r.count(undo.Conflict), r.count(undo.Fail))
+	left.each(func(what string, n int) { p.Fold("left out: ", "          ", fmt.Sprintf("%s (%d)", what, n)) })
+	untried.each(func(why string, n int) {
+		p.Fold("note: ", "      ", fmt.Sprintf("%s not tried in a dry run: %s", page.Count(n, "object"), why))
+	})
+}
+
+// counter counts words, and keeps them in the order in which they were added.
+type counter struct {
+	words []string
+	times map[string]int
+}
+
+func (c *counter) add(word string) {
+	if c.times == nil {
+		c.times = map[string]int{}
+	}
+	if c.times[word]++; c.times[word] == 1 {
+		c.words = append(c.words, word)
+	}
+}
+
+func (c *counter) each(visit func(word string, n int)) {
+	for _, w := range c.words {
+		visit(w, c.times[w])
+	}
+}

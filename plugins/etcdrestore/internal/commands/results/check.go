@@ -1,0 +1,54 @@
+package results
+
+import (
+	"fmt"
+
+	"github.com/etcd-restore/etcd-restore/pkg/proof"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+)
+
+// StatusResult returns the verdict of status as the result of a check.
+func StatusResult(state, message, next string) proof.Result {
+	r := proof.Result{Check: "Status", State: proof.Failed, Evidence: state + ": " + message, Next: next}
+	switch state {
+	case topology.StateHealthy:
+		r.State, r.Next = proof.OK, ""
+	case topology.StateUnknown:
+		r.State = proof.Unknown
+	}
+	return r
+}
+
+// NodeFacts is the output of node check --facts.
+type NodeFacts struct {
+	cli.TypeMeta
+	proof.Facts
+}
+
+// Words returns the result as text for the user.
+func (n NodeFacts) Words() string { return fmt.Sprintf("%+v\n", n.Facts) }
+
+// CheckReport is the output of check -o json.
+type CheckReport struct {
+	cli.TypeMeta
+	*proof.Report
+}
+
+// Words returns the result as text for the user.
+func (r CheckReport) Words() string {
+	var p page.Page
+	if r.Run != "" {
+		p.Section("After restore %s", r.Run)
+	} else {
+		p.Section("No restore is known here: checks that need one are skipped")
+	}
+	for _, result := range r.Results {
+		p.Fold(fmt.Sprintf("  %-8s %-12s ", result.State, result.Check), "                        ", result.Evidence)
+	}
+	if r.Err() == nil { // otherwise the error follows
+		p.Section("All %s passed.", page.Count(len(r.Results), "check"))
+	}
+	return p.String()
+}

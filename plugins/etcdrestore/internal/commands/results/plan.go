@@ -1,0 +1,60 @@
+package results
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+)
+
+// SpacedMembers returns the members in --initial-cluster with spaces between them.
+func SpacedMembers(initialCluster string) string {
+	return strings.ReplaceAll(initialCluster, ",", ", ")
+}
+
+// FactName returns a short form of a name in revision.Facts that fits the column.
+func FactName(name string) string {
+	switch name {
+	case "snapshot revision":
+		return "snapshot"
+	case "highest revision seen":
+		return "highest seen"
+	case "revision unknown for":
+		return "unknown for"
+	case "starts at revision":
+		return "starts at"
+	default:
+		return name
+	}
+}
+
+// LostWords describes the writes that the restore will lose.
+func LostWords(d *noderestore.Decision) string {
+	if !d.Snapshot.Partial {
+		return lostWrites(d)
+	}
+	const unrecovered = "what the PARTIAL salvage could not recover (see the notes)"
+	if n, known := d.Lost(); known && n == 0 && len(d.Proof.Missing) == 0 {
+		return unrecovered
+	}
+	return unrecovered + "; besides, " + lostWrites(d)
+}
+
+// lostWrites describes the writes after the snapshot.
+func lostWrites(d *noderestore.Decision) string {
+	switch n, known := d.Lost(); {
+	case !known:
+		return "all writes after the snapshot; the number is unknown, because a restore has raised the revision since"
+	case n > 0:
+		return fmt.Sprintf("%s after the snapshot", page.Count(int(n), "revision"))
+	case d.Snapshot.Ahead && len(d.Proof.Missing) == 0:
+		return "all writes after the snapshot; the number is unknown, because the old data is older than the snapshot"
+	case len(d.Proof.Missing) > 0 && len(d.Proof.Missing) < len(d.Old):
+		return "no known writes; but writes that only " + english.List(d.Proof.Missing) + " had may be lost"
+	case len(d.Proof.Missing) > 0:
+		return "all writes after the snapshot; the number is unknown, because not all of the old data can be read"
+	}
+	return "nothing, according to the old data"
+}

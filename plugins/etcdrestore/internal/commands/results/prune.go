@@ -1,0 +1,61 @@
+package results
+
+import (
+	"fmt"
+
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// PruneReport is the output of prune -o json.
+type PruneReport struct {
+	cli.TypeMeta
+	nodeapi.Pruned
+}
+
+// Words returns the result as text for the user.
+func (r PruneReport) Words() string {
+	var p page.Page
+	if len(r.Items) == 0 {
+		p.Line("No old data is kept.")
+		r.runWords(&p)
+		return p.String()
+	}
+	size, n := int64(0), 0
+	for _, i := range r.Items {
+		state := "removable"
+		switch {
+		case i.Removed:
+			state = "removed"
+		case i.Keep != "":
+			state = "kept"
+		}
+		if i.Keep == "" {
+			size, n = size+i.Size, n+1
+		}
+		text := page.Joined(": ", i.Node, page.Joined(" ", string(i.Kind), i.Path, page.Parens(output.Size(i.Size))))
+		if i.Keep != "" {
+			text += ": " + i.Keep
+		}
+		p.Fold(fmt.Sprintf("  %-9s ", state), "            ", text)
+	}
+	switch {
+	case n == 0:
+		p.Section("None of it can be removed.")
+	case r.DryRun:
+		p.Section("Nothing was removed. Run it again with --yes to remove the removable files permanently: %s.", output.Size(size))
+	default:
+		p.Section("%s removed.", output.Size(size))
+	}
+	r.runWords(&p)
+	return p.String()
+}
+
+// runWords adds the number of runs that are not among the items.
+func (r PruneReport) runWords(p *page.Page) {
+	if r.Runs > 0 {
+		p.Line("Also kept: %s, with the original manifests. To see what can be removed, add --all.", page.Count(r.Runs, "run"))
+	}
+}

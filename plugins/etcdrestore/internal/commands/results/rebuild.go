@@ -1,0 +1,80 @@
+package results
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// RebuildPlan contains the plan for the first machine of the cluster, and the plans for the machines
+// that join it.
+type RebuildPlan struct {
+	*noderebuild.Plan
+	Join []*noderebuild.Plan `json:"-"`
+}
+
+// Words returns the result as text for the user.
+func (r RebuildPlan) Words() string {
+	var p page.Page
+	p.Section("The cluster will be rebuilt on %s, at %s", r.Member, r.Address)
+	p.Fact("snapshot", "%s", r.Snapshot)
+	p.Fact("authority", "%s", r.PKI)
+	p.Fact("Kubernetes", "%s", r.Version)
+	p.Fact("API server", "%s, for all nodes", r.Server())
+	p.Fact("data", "%s", r.DataDir)
+	for _, path := range r.Stays {
+		p.Fact("stays", "%s, which differs from the stored file", path)
+	}
+	printManualChanges(&p, "also", r.Carried, func(what string) string { // the values are in the configuration
+		name, _, _ := strings.Cut(what, "=")
+		return name
+	})
+	printManualChanges(&p, "not kept", r.Lost, func(what string) string { return what })
+	p.Fact("removed", "the Nodes of all other control-plane machines")
+	for _, m := range r.Join {
+		p.Fact("joins", "%s, at %s", m.Member, m.Address)
+	}
+	PrintWorkerSteps(&p, r.Plan)
+	return p.String()
+}
+
+// printManualChanges adds the manual changes in the manifests of the old control plane.
+func printManualChanges(p *page.Page, name string, changes map[string][]string, text func(what string) string) {
+	for _, component := range slices.Sorted(maps.Keys(changes)) {
+		var all []string
+		for _, what := range changes[component] {
+			all = append(all, text(what))
+		}
+		p.Fact(name, "%s: %s", component, strings.Join(slices.Compact(all), ", "))
+	}
+}
+
+// PrintWorkerSteps adds the commands for workers that still use the old address of the API server.
+func PrintWorkerSteps(p *page.Page, plan *noderebuild.Plan) {
+	if plan.WasAt == "" {
+		return
+	}
+	p.Section("Workers use the API server at %s. When the new API server is ready, run on each worker", plan.WasAt)
+	p.Command("sed -i 's#server: .*#server: " + plan.Server() + "#' /etc/kubernetes/kubelet.conf")
+	p.Command("systemctl restart kubelet")
+	p.Line("Your own kubeconfig contains the old address, too.")
+}
+
+// PrintKubeconfig adds how the user gets a kubeconfig for a rebuilt cluster.
+func PrintKubeconfig(p *page.Page) {
+	p.Section("For kubectl and the next commands, use a copy of /etc/kubernetes/admin.conf of a new machine. Your old kubeconfig works, too, if the API server has its old address.")
+}
+
+// PrintArchiveAgain adds the command that installs archivers on the new machines, if the cluster had an
+// archive. flags connect to these machines.
+func PrintArchiveAgain(p *page.Page, program, url, flags string) {
+	if url == "" {
+		return
+	}
+	p.Section("The cluster is not archived until archivers run on the new machines")
+	p.Command(program + " archive install " + output.Quote(url) + flags)
+}

@@ -1,0 +1,130 @@
+package fleet
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
+	helperpod "github.com/etcd-restore/etcd-restore/pkg/transport/pod"
+	"github.com/etcd-restore/etcd-restore/pkg/transport/sweep"
+)
+
+// Sweep removes the files that this command has copied to the nodes. Remaining files do no harm, so errors are only
+// warnings.
+func (f *Fleet) Sweep(ctx context.Context) {
+	defer f.Waiting("the nodes to remove the copied files")()
+	f.Release()
+	_, errs := nodeapi.All(ctx, f.All, func(c nodeapi.Client, ctx context.Context) (sweep.Swept, error) { return sweepWhenFree(ctx, c) })
+	for i, err := range errs {
+		if err != nil {
+			f.Say("warning: the files that were copied to %s could not be removed: %v", f.All[i].Name(), err)
+		}
+	}
+}
+
+// sweepInterval is the time between two attempts of sweepWhenFree.
+const sweepInterval = 200 * time.Millisecond
+
+// sweepWhenFree repeats the removal while a finished job is still ending.
+func sweepWhenFree(ctx context.Context, c nodeapi.Client) (sweep.Swept, error) {
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	defer cancel()
+	for {
+		swept, err := c.Sweep(ctx)
+		if !nodeapi.IsRefused(err) {
+			return swept, err
+		}
+		select {
+		case <-ctx.Done():
+			return swept, err
+		case <-time.After(sweepInterval):
+		}
+	}
+}
+
+// Cleanup lists the leftovers that were removed.
+type Cleanup struct {
+	HelperPods []helperpod.Swept `json:"helperPods"`
+	Nodes      []NodeCleanup     `json:"nodes"`
+}
+
+// NodeCleanup lists the leftovers that were removed from a node.
+type NodeCleanup struct {
+	Node  string   `json:"node"`
+	Jobs  []string `json:"jobs"`  // jobs whose static pods were removed
+	Files []string `json:"files"` // removed files and directories
+	Error string   `json:"error,omitempty"`
+
+	err error
+}
+
+// Clean removes the leftovers of a workstation that has crashed. If they are in use on any node, it removes nothing.
+// After another error on one node, it continues with the other nodes. removePods may be nil.
+func (n *Nodes) Clean(ctx context.Context, removePods func() ([]helperpod.Swept, error)) (Cleanup, error) {
+	c := Cleanup{HelperPods: []helperpod.Swept{}, Nodes: []NodeCleanup{}}
+	n.Release()
+	checked := n.checkUnused(ctx)
+	var errs []error
+	if slices.ContainsFunc(checked, nodeapi.IsRefused) {
+		for i, node := range n.All {
+			c.Nodes = append(c.Nodes, NodeCleanup{Node: node.Name(), Error: "nothing was removed, because another node is in use", err: checked[i]})
+		}
+	} else {
+		c.Nodes = n.removeLeftovers(ctx)
+		inUse := slices.ContainsFunc(c.Nodes, func(n NodeCleanup) bool { return nodeapi.IsRefused(n.err) })
+		if removePods != nil && !inUse && slices.Contains(checked, nil) { // a workstation is connected to all nodes, so one answer is enough
+			swept, err := removePods()
+			c.HelperPods, errs = append(c.HelperPods, swept...), append(errs, err)
+		}
+	}
+	for _, node := range n.Failed {
+		c.Nodes = append(c.Nodes, NodeCleanup{Node: node.Name, err: node.Err})
+	}
+	for i := range c.Nodes {
+		node := &c.Nodes[i]
+		node.Jobs, node.Files = jsonfield.List(node.Jobs), jsonfield.List(node.Files)
+		if node.err != nil {
+			node.Error, errs = jsonfield.Error(node.err), append(errs, node.err)
+		}
+	}
+	return c, errors.Join(errs...)
+}
+
+// checkTries is how often a node is asked whether it is in use, with checkInterval in between. A command or a job that
+// has just ended keeps its lock for a moment.
+const (
+	checkTries    = 4
+	checkInterval = 500 * time.Millisecond
+)
+
+// checkUnused returns for each node why its files cannot be removed, or nil.
+func (n *Nodes) checkUnused(ctx context.Context) []error {
+	_, errs := nodeapi.All(ctx, n.All, func(c nodeapi.Client, ctx context.Context) (struct{}, error) {
+		for try := 1; ; try++ {
+			if err := c.CheckSweep(ctx); !nodeapi.IsRefused(err) || try == checkTries {
+				return struct{}{}, err
+			}
+			time.Sleep(checkInterval)
+		}
+	})
+	return errs
+}
+
+// removeLeftovers removes the static pods of finished jobs, and then the files.
+func (n *Nodes) removeLeftovers(ctx context.Context) []NodeCleanup {
+	all, errs := nodeapi.All(ctx, n.All, func(c nodeapi.Client, ctx context.Context) (NodeCleanup, error) {
+		agents, err := c.SweepAgents(ctx)
+		if err != nil {
+			return NodeCleanup{}, err
+		}
+		files, err := c.Sweep(ctx)
+		return NodeCleanup{Jobs: agents.Jobs, Files: files.Removed}, err
+	})
+	for i := range all {
+		all[i].Node, all[i].err = n.All[i].Name(), errs[i]
+	}
+	return all
+}

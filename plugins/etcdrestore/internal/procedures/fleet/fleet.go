@@ -1,0 +1,51 @@
+// Package fleet works on all nodes of a control plane: it surveys and checks them, and copies and removes files. Each
+// package below it is one procedure, with a plan that changes nothing, and a run. Commands show the plan, and ask for
+// the confirmation.
+package fleet
+
+import (
+	"context"
+	"io"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
+)
+
+// Timeout is the default time limit for a node to report its state.
+const Timeout = 30 * time.Second
+
+// Fleet is a workstation with its connections to the nodes.
+type Fleet struct {
+	*Nodes
+	Workstation
+
+	OnSurvey func(*topology.ControlPlane) // receives the result of each survey; may be nil
+}
+
+// Workstation gives procedures the API server and the terminal of the user.
+type Workstation interface {
+	// AskKubernetes asks the API server of the user's kubeconfig about the control plane.
+	AskKubernetes(ctx context.Context) (*topology.Kubernetes, error)
+	// ThroughKubernetes reports whether all nodes are reached through helper pods.
+	ThroughKubernetes() bool
+
+	// Program returns the name of this program for the user.
+	Program() string
+	// Command returns a command of this program with the flags for the same nodes.
+	Command(words string) string
+
+	// Say prints a message in addition to the result.
+	Say(format string, args ...any)
+	// Note prints a line of progress.
+	Note(line string)
+	// Warnings returns the writer for the warnings of nodes.
+	Warnings() io.Writer
+	// Waiting prints what the program is waiting for if it takes long, until the caller calls over.
+	Waiting(what string) (over func())
+	// ShowCopy shows the progress of a copy, until the caller calls over.
+	ShowCopy(what string, size int64) (progress transport.Progress, over func())
+	// ShowRun shows the steps of a run on one node, until the caller calls over.
+	ShowRun() (show func(runstate.Status), over func())
+}

@@ -1,0 +1,220 @@
+package fleet
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
+	"github.com/etcd-restore/etcd-restore/pkg/evidence"
+	"github.com/etcd-restore/etcd-restore/pkg/node"
+	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/proof"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/statefulset"
+)
+
+// ErrSilent is returned if a node does not answer in time.
+var ErrSilent = errors.New("no answer")
+
+// SurveyRequest configures a survey. All fields are optional.
+type SurveyRequest struct {
+	Choice    topology.Choice
+	Timeout   time.Duration // for the answer of a node; 0 is Timeout
+	Snapshots []string      // paths of snapshots that the verdict considers
+	Compare   bool          // compare the data of the members, if that does not delay their writes
+	Hashes    []proof.Hash  // of an earlier comparison
+}
+
+// Survey asks all nodes and the API server concurrently. Missing answers are not an error, see
+// topology.ControlPlane. The first survey uses the answers of Nodes.HeadStart, and each later one asks again.
+func (f *Fleet) Survey(ctx context.Context, r SurveyRequest) (*topology.ControlPlane, error) {
+	requests := f.HeadStart
+	if requests == nil {
+		requests = NewHeadStart(ctx, f, cmp.Or(r.Timeout, Timeout))
+	}
+	f.HeadStart = nil
+	defer requests.Stop()
+	return f.survey(ctx, requests, r)
+}
+
+// Preview surveys the current nodes, but keeps the answers of Nodes.HeadStart for the next survey.
+func (f *Fleet) Preview(ctx context.Context) (*topology.ControlPlane, error) {
+	if f.HeadStart == nil {
+		return f.Survey(ctx, SurveyRequest{})
+	}
+	return f.survey(ctx, f.HeadStart, SurveyRequest{})
+}
+
+func (f *Fleet) survey(ctx context.Context, requests *HeadStart, r SurveyRequest) (*topology.ControlPlane, error) {
+	in, err := f.collect(ctx, requests, r)
+	if err != nil {
+		return nil, err
+	}
+	plane, err := topology.New(in, r.Choice)
+	if err == nil && f.OnSurvey != nil {
+		f.OnSurvey(plane)
+	}
+	if err != nil || !r.Compare {
+		return plane, err
+	}
+	members, revision := plane.Uncompared()
+	if len(members) == 0 {
+		return plane, nil
+	}
+	in.Hashes = f.hashes(ctx, members, revision)
+	return topology.New(in, r.Choice)
+}
+
+// collect returns the answers of the nodes and the API server.
+func (f *Fleet) collect(ctx context.Context, requests *HeadStart, r SurveyRequest) (topology.Input, error) {
+	in := topology.Input{Time: time.Now().UTC().Truncate(time.Second), Hashes: r.Hashes, Err: f.Why, ThroughKubernetes: f.ThroughKubernetes()}
+	snapshots := inBackground(func() []topology.Snapshot { return readSnapshots(r.Snapshots) })
+	archiver := inBackground(func() *statefulset.ArchiverState { return f.archiverOfSet(ctx) })
+	in.Answers = requests.answers(f.All)
+	if state, at := archiver.wait(), slices.IndexFunc(in.Answers, func(a topology.Answer) bool { return a.Report != nil }); state != nil && at >= 0 {
+		in.Answers[at].Report.Archiver, in.Answers[at].Report.Archive = &state.Status, state.URL
+	}
+	for _, n := range f.Failed {
+		switch {
+		case n.Pod:
+			n.Err = fmt.Errorf("%w: %w", topology.ErrNoPod, n.Err)
+		case errors.Is(n.Err, transport.ErrSilent):
+			n.Err = fmt.Errorf("%w: %w", topology.ErrSilent, n.Err)
+		}
+		in.Answers = append(in.Answers, topology.Answer{Host: n.Name, Err: n.Err})
+	}
+	var useless <-chan time.Time // never ready unless the API server cannot answer
+	if provesNoQuorum(in) {
+		useless = time.After(time.Until(requests.begun.Add(refusalTime)))
+	}
+	select {
+	case <-requests.kubernetes.done:
+	case <-useless:
+	}
+	select {
+	case <-requests.kubernetes.done:
+		in.Kubernetes, in.KubernetesErr = requests.kubernetes.value.Kubernetes, requests.kubernetes.value.err
+	default:
+		in.KubernetesErr = notAwaited{}
+	}
+	in.Snapshots = snapshots.wait()
+	return in, ctx.Err()
+}
+
+// archiverOfSet returns the state of a StatefulSet's archiver. It returns nil if there is none, or if that is not known.
+func (f *Fleet) archiverOfSet(ctx context.Context) *statefulset.ArchiverState {
+	if f.Set == nil {
+		return nil
+	}
+	state, _ := f.Set.Archiver().State(ctx) // archive status reports the error
+	return state
+}
+
+// refusalTime is how long a survey waits for the API server even without a quorum. Within that time, the address may
+// refuse the connection, or the API server of another cluster may answer.
+const refusalTime = 500 * time.Millisecond
+
+// notAwaited is the error of an API server whose answer was not worth waiting for. Like a timeout, it does not mean that
+// the API server is down.
+type notAwaited struct{}
+
+func (notAwaited) Error() string { return "no answer yet, and etcd has no quorum to give one" }
+
+func (notAwaited) Unwrap() error { return context.DeadlineExceeded }
+
+// provesNoQuorum reports whether the nodes show that no etcd serves. Members that are slow, or were not reached, may serve.
+func provesNoQuorum(in topology.Input) bool {
+	plane, err := topology.New(in, topology.Choice{})
+	if err != nil {
+		return false
+	}
+	mayServe := 0
+	for _, n := range plane.Nodes {
+		if n.Report != nil && n.Report.Health.Serves {
+			return false
+		}
+		out := []topology.State{topology.NoLeader, topology.Stopped, topology.Damaged, topology.NoData}
+		if n.Voter() && !slices.Contains(out, n.State) {
+			mayServe++
+		}
+	}
+	return plane.Verdict.Voters > 0 && mayServe < plane.Verdict.Quorum
+}
+
+// Ask asks one node for its state.
+func Ask(ctx context.Context, n transport.Node, timeout time.Duration) topology.Answer {
+	a := topology.Answer{Host: n.Name()}
+	limited, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	status, err := nodeapi.On(n).Status(limited)
+	switch {
+	case err == nil:
+		a.Report, a.Runs = &status.Report, runstate.Unfinished(status.Runs.Unfinished)
+		a.Report.RunsError = status.Runs.Error
+		if pod, is := n.(*statefulset.WorkPod); is {
+			pod.Complete(limited, &a)
+		}
+	case limited.Err() != nil && ctx.Err() == nil:
+		a.Err = fmt.Errorf("%w within %s", ErrSilent, timeout)
+	case errors.Is(err, nodeapi.ErrNoNode):
+		a.Err = fmt.Errorf("%s: %w", n.Name(), topology.ErrBare)
+	default:
+		a.Err = err
+	}
+	return a
+}
+
+// hashes returns the hashes of these members' data at a revision. It asks one after the other, because a member
+// applies no writes while it computes its hash.
+func (f *Fleet) hashes(ctx context.Context, members []*topology.Node, revision int64) (all []proof.Hash) {
+	for _, m := range members {
+		facts := factsOf(ctx, f.Named(m.Host), nodeapi.FactsRequest{HashRevision: revision})
+		if len(facts.Hashes) == 0 {
+			facts.Hashes = []proof.Hash{{Member: m.Member.ID, Error: cmp.Or(facts.Error, facts.Etcd.Error)}}
+		}
+		all = append(all, facts.Hashes...)
+	}
+	return all
+}
+
+// readSnapshots reads the revision and the members of the snapshots. It does not check their hashes.
+func readSnapshots(paths []string) (all []topology.Snapshot) {
+	for _, path := range paths {
+		s := topology.Snapshot{Path: path}
+		info, err := os.Stat(path)
+		if err != nil {
+			s.Err = err
+			all = append(all, s)
+			continue
+		}
+		s.Time = noderestore.TakenAt(path, info)
+		source, err := evidence.FromSnapshot(path)
+		if err != nil {
+			s.Err = err
+		}
+		s.Revision, s.Index = source.Changed(), source.ConsistentIndex
+		if source.Loss != nil {
+			s.Partial = strings.Join(source.Loss.Details(), "; ")
+		}
+		if source.RaisedFrom > 0 {
+			s.RaisedTo = source.Proven
+		}
+		for _, m := range source.Members {
+			s.Members = append(s.Members, strconv.FormatUint(m.ID, 16))
+		}
+		all = append(all, s)
+	}
+	return all
+}
+
+// Managed reports whether a distribution manages etcd, so that its own command restores snapshots.
+func Managed(plane *topology.ControlPlane) bool { return errors.Is(plane.Check(), node.ErrManaged) }

@@ -1,0 +1,142 @@
+// Package olddata works with the data that a finished restore has replaced: it fetches it as a snapshot, or removes it.
+package olddata
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/recovery"
+	"github.com/etcd-restore/etcd-restore/pkg/salvage"
+	"github.com/etcd-restore/etcd-restore/pkg/shellword"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+)
+
+// Plan names the nodes that have the old data of a run.
+type Plan struct {
+	Found *recovery.Found
+	// Stuck are the nodes on which the run is stuck after its commit point, and has exchanged manifests. Their API
+	// servers may never start, so resume could not finish it. See Abandon.
+	Stuck []string
+
+	fleet    *fleet.Fleet
+	nodes    recovery.Nodes
+	excluded []string
+}
+
+// NewPlan finds a run. It refuses one that resume can still finish. The old data of excluded nodes is only used if it
+// can be read.
+func NewPlan(ctx context.Context, f *fleet.Fleet, run string, excluded []string) (*Plan, error) {
+	found, nodes, err := recovery.Find(ctx, f.All, run)
+	if err != nil {
+		return nil, err
+	}
+	p := &Plan{Found: found, fleet: f, nodes: nodes, excluded: excluded}
+	for _, name := range found.Names() {
+		switch r := found.Nodes[name]; {
+		case r.Finished():
+		case r.Replaces && r.Committed && !r.Working:
+			p.Stuck = append(p.Stuck, name)
+		default:
+			return nil, hint.New(fmt.Errorf("%w: run %s is not finished on all nodes", noderestore.ErrNotCommitted, found.Run),
+				"finish it first: %s", f.Command("resume "+found.Run))
+		}
+	}
+	return p, nil
+}
+
+// ReplacedManifests reports whether the run has exchanged manifests, which have to return with the old data.
+func (p *Plan) ReplacedManifests() bool {
+	return slices.ContainsFunc(p.Found.Names(), func(name string) bool { return p.Found.Nodes[name].Replaces })
+}
+
+// offer is the snapshot that a node makes of its old data.
+type offer struct {
+	*fleet.Loan
+	member string
+	run    string // name of the run on the node
+	err    error  // why there is no snapshot
+}
+
+// Run saves the old data into a new file in the current directory, and returns its name. All old members are stopped.
+// So if a majority of them is compared, the member whose log reaches furthest has every acknowledged write.
+func (p *Plan) Run(ctx context.Context) (file string, err error) {
+	offers := p.collect(ctx)
+	for _, o := range offers {
+		defer o.Drop(ctx)
+	}
+	best, err := p.choose(offers)
+	if err != nil {
+		return "", err
+	}
+	file = fmt.Sprintf("old-data-%s-%s.db", p.Found.Run, time.Now().UTC().Format("20060102T150405Z"))
+	return file, best.Fetch(ctx, best.Node.Name(), file, func(string) error { return nil })
+}
+
+// collect lets all nodes with old data make a snapshot of it.
+func (p *Plan) collect(ctx context.Context) (offers []*offer) {
+	var all sync.WaitGroup
+	for _, name := range p.Found.Names() {
+		r := p.Found.Nodes[name]
+		if !r.Committed || !r.HasData { // this node was rolled back and uses its old data, or it runs no etcd
+			continue
+		}
+		o := &offer{Loan: p.fleet.NewLoan(p.nodes[name]), member: name, run: r.Name}
+		offers = append(offers, o)
+		all.Go(func() {
+			o.err = o.Make(ctx, nodeapi.SaveRequest{OldDataOf: r.Name, Tail: string(salvage.TailInclude)}, nil)
+		})
+	}
+	all.Wait()
+	return offers
+}
+
+// choose returns the snapshot whose log reaches furthest, if a majority of the old members has made one.
+func (p *Plan) choose(offers []*offer) (*offer, error) {
+	var made []*offer
+	var failed, ignored []error
+	for _, o := range offers {
+		switch {
+		case o.err == nil:
+			made = append(made, o)
+		case slices.Contains(p.excluded, o.member), slices.Contains(p.excluded, o.Node.Name()):
+			ignored = append(ignored, o.err)
+		default:
+			failed = append(failed, o.err)
+		}
+	}
+	switch {
+	case len(failed) > 0:
+		return nil, errors.Join(failed...)
+	case len(offers) == 0:
+		return nil, hint.New(fmt.Errorf("%w: run %s", noderestore.ErrNotCommitted, p.Found.Run), "the cluster is using the old data")
+	case len(made) == 0:
+		return nil, errors.Join(ignored...)
+	}
+	best := slices.MaxFunc(made, func(a, b *offer) int {
+		return cmp.Or(cmp.Compare(a.Salvage.Term, b.Salvage.Term), cmp.Compare(a.Salvage.Index, b.Salvage.Index))
+	})
+	if quorum := best.Salvage.Voters/2 + 1; len(made) < quorum {
+		err := fmt.Errorf("%w: there is old data of %d members, but %d are needed to prove that no write is missing", salvage.ErrNoMajority, len(made), quorum)
+		return nil, hint.New(err, "bring the other nodes back, or save the old data of one node, on %s: sudo %s node save old.db --old-data-of %s --tail include",
+			best.Node.Name(), p.fleet.Program(), shellword.Quote(best.run))
+	}
+	return best, nil
+}
+
+// Abandon ends the run on the nodes on which it is stuck. Call it after Run, because it cannot be undone.
+func (p *Plan) Abandon(ctx context.Context) error {
+	for _, name := range p.Stuck {
+		if err := nodeapi.On(p.nodes[name]).Abandon(ctx, p.Found.Nodes[name].Name); err != nil {
+			return err
+		}
+	}
+	return nil
+}

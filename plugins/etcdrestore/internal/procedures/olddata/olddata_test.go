@@ -1,0 +1,111 @@
+package olddata
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
+	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/salvage"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet/fleettest"
+)
+
+const downgradeID = "20261126T120000Z-4f2a"
+
+// afterDowngrade returns a node of a cluster of three with a committed downgrade in a state. If the node has no old
+// data, saving it fails. The test fails if the run is given up.
+func afterDowngrade(t *testing.T, name, state string, hasOldData bool) transport.Node {
+	run := runstate.Run{Name: "20261126T120001Z-" + name, State: state, Committed: true, Plan: &runstate.Plan{
+		Kind: "NodePlan", DecisionID: downgradeID, Member: name, Members: []string{"cp1", "cp2", "cp3"}, OldData: "/old", NewData: "/new", Downgrade: "v1.36.0",
+	}}
+	return &fleettest.Node{Host: name, Answer: func(args []string) (any, error) {
+		switch {
+		case args[1] == "runs":
+			return nodeapi.RunList{Items: []runstate.Run{run}}, nil
+		case args[1] == "save" && hasOldData:
+			return `{"file": {}, "salvage": {"voters": 3}}`, nil
+		case args[1] == "save":
+			return nil, &transport.ExitError{Node: name, Code: 1, Message: "no old data"}
+		case args[1] != "drop":
+			t.Errorf("%s was asked to run %q", name, args)
+		}
+		return nil, transport.ErrConnection
+	}}
+}
+
+func fetch(t *testing.T, nodes []transport.Node, excluded ...string) error {
+	plan, err := NewPlan(t.Context(), fleettest.New(nodes...), downgradeID, excluded)
+	if err == nil {
+		_, err = plan.Run(t.Context())
+	}
+	return err
+}
+
+// TestTooLittleOldData checks that the hint saves the old data, not the restored data, and that an excluded node
+// needs no old data.
+func TestTooLittleOldData(t *testing.T) {
+	t.Parallel()
+	const complete = string(journal.Complete)
+	nodes := []transport.Node{afterDowngrade(t, "cp1", complete, true), afterDowngrade(t, "cp2", complete, false)}
+	for name, nodes := range map[string][]transport.Node{"not connected": nodes[:1], "excluded": nodes} {
+		err := fetch(t, nodes, "cp2")
+		if next := hint.Of(err); !errors.Is(err, salvage.ErrNoMajority) || !strings.Contains(next, "on cp1") ||
+			!strings.HasSuffix(next, " node save old.db --old-data-of 20261126T120001Z-cp1 --tail include") {
+			t.Errorf("%s: %v\nhint: %s", name, err, next)
+		}
+	}
+}
+
+// TestRunStaysWithoutOldData checks that an unfinished run can still be resumed if its old data cannot be restored.
+func TestRunStaysWithoutOldData(t *testing.T) {
+	t.Parallel()
+	for _, has := range [][]bool{{false, false, false}, {true, true, false}, {true}} {
+		var nodes []transport.Node
+		for i, name := range []string{"cp1", "cp2", "cp3"}[:len(has)] {
+			nodes = append(nodes, afterDowngrade(t, name, "unfinished", has[i]))
+		}
+		if err := fetch(t, nodes); err == nil {
+			t.Errorf("%v: no error", has)
+		}
+	}
+}
+
+// TestPruneKeepsOldData checks that no node removes the old data of a run that is unfinished on another node.
+func TestPruneKeepsOldData(t *testing.T) {
+	t.Parallel()
+	for state, want := range map[string]error{"unfinished": journal.ErrUnfinished, string(journal.Complete): nil} {
+		nodes := []transport.Node{afterDowngrade(t, "cp1", string(journal.Complete), true), afterDowngrade(t, "cp2", state, true)}
+		for name, want := range map[string]error{downgradeID: want, "20261126T120001Z-cp1": want, "20251126T120000Z-aaaa": nil} {
+			if err := refuseUnfinished(t.Context(), fleettest.New(nodes...), []string{name}); !errors.Is(err, want) {
+				t.Errorf("%s, %s: %v", state, name, err)
+			}
+		}
+	}
+}
+
+// TestErrorsOfNodes checks that an error names its node once, and does not hide that the node may have changed.
+func TestErrorsOfNodes(t *testing.T) {
+	t.Parallel()
+	refusal := &transport.ExitError{Node: "cp1", Code: 2, Message: "no such run"}
+	for cause, unanswered := range map[error]bool{refusal: false, context.Canceled: true, transport.ErrConnection: true} {
+		for _, yes := range []bool{false, true} {
+			f := fleettest.New(&fleettest.Node{Host: "cp1", Answer: func([]string) (any, error) { return nil, cause }})
+			f.Failed = []fleet.Unreached{{Name: "cp2", Err: errors.New("cp2: no route")}}
+			_, fixing := FixPaths(t.Context(), f, yes)
+			_, pruning := Prune(t.Context(), f, nodeapi.PruneRequest{Runs: []string{"x"}, Yes: yes})
+			for _, err := range []error{fixing, pruning} {
+				once := strings.Count(err.Error(), "cp1") == 1 && strings.Count(err.Error(), "cp2") == 1
+				partly := errors.Is(err, nodeapi.ErrPartlyDone) && hint.Of(err) != ""
+				if !once || !errors.Is(err, cause) || partly != (yes && unanswered) {
+					t.Errorf("%v, yes %t: %v", cause, yes, err)
+				}
+			}
+		}
+	}
+}

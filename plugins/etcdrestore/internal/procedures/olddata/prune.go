@@ -1,0 +1,78 @@
+package olddata
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
+	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+)
+
+// Prune lists or removes the files that finished runs have kept. It is not an error if only some nodes know a run. If only
+// some nodes fail, it returns the result of the other nodes, and an error.
+func Prune(ctx context.Context, f *fleet.Fleet, r nodeapi.PruneRequest) (*nodeapi.Pruned, error) {
+	if r.Yes && len(r.Runs) > 0 {
+		if err := refuseUnfinished(ctx, f, r.Runs); err != nil {
+			return nil, err
+		}
+	}
+	answers, errs := nodeapi.All(ctx, f.All, func(c nodeapi.Client, ctx context.Context) (nodeapi.Pruned, error) { return c.Prune(ctx, r) })
+	all := &nodeapi.Pruned{DryRun: !r.Yes, Items: []nodeapi.PruneItem{}}
+	pruning := change{effect: "removed files", command: "prune"}
+	var failed, unknown []error
+	for i, n := range f.All {
+		switch {
+		case nodeapi.IsUnknownRun(errs[i]) && len(f.All) > 1 && len(r.Runs) > 0:
+			unknown = append(unknown, errs[i])
+		case errs[i] != nil:
+			failed = append(failed, pruning.failure(f, n.Name(), r.Yes, errs[i]))
+		default:
+			all.Runs += answers[i].Runs
+			for _, item := range answers[i].Items {
+				item.Node = n.Name()
+				all.Items = append(all.Items, item)
+			}
+		}
+	}
+	failed = append(failed, unreached(f.Nodes)...)
+	if !slices.Contains(errs, nil) {
+		return nil, errors.Join(append(failed, unknown...)...)
+	}
+	return all, errors.Join(failed...)
+}
+
+// unreached returns the errors of the nodes without a connection.
+func unreached(nodes *fleet.Nodes) (errs []error) {
+	for _, n := range nodes.Failed {
+		errs = append(errs, fleet.OnNode(n.Name, n.Err))
+	}
+	return errs
+}
+
+// refuseUnfinished returns an error if one of the runs is not finished on all nodes. The other nodes would remove their
+// old data, although a return to it needs a majority of them. It ignores nodes that do not answer, which may be lost.
+func refuseUnfinished(ctx context.Context, f *fleet.Fleet, names []string) error {
+	lists, _ := nodeapi.All(ctx, f.All, nodeapi.Client.Runs)
+	var ids []string
+	for _, list := range lists {
+		for _, name := range names {
+			if r := runstate.Find(list.Items, name); r != nil && r.Plan != nil {
+				ids = append(ids, r.DecisionID)
+			}
+		}
+	}
+	for i, list := range lists {
+		for _, r := range list.Items {
+			if !r.Finished() && r.Plan != nil && slices.Contains(ids, r.DecisionID) {
+				return hint.New(fmt.Errorf("%w: %s on %s; nothing was removed", journal.ErrUnfinished, r.DecisionID, f.All[i].Name()),
+					"finish it first: %s", f.Command("resume "+r.DecisionID))
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,27 @@
+package olddata
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+)
+
+// change describes a request that changes a node without a journal.
+type change struct {
+	effect  string // what the node may have done
+	command string // shows what is left to do
+}
+
+// failure returns the error of a node. If a request that is not a dry run has no answer, because of Ctrl-C or a lost
+// connection, the node may have done any part of it.
+func (c change) failure(f *fleet.Fleet, node string, yes bool, err error) error {
+	if !yes || errors.As(err, new(*transport.ExitError)) {
+		return fleet.OnNode(node, err)
+	}
+	err = fmt.Errorf("%w: %s may already have %s: %w", nodeapi.ErrPartlyDone, node, c.effect, err)
+	return hint.New(err, "show what is left to do: %s", f.Command(c.command))
+}

@@ -1,0 +1,222 @@
+package ready
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/disk"
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/internal/base/reason"
+	"github.com/etcd-restore/etcd-restore/pkg/bucket"
+	"github.com/etcd-restore/etcd-restore/pkg/preflight"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/archivejobs"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/archivers"
+)
+
+// age returns the time from t to the survey.
+func (f *Facts) age(t time.Time) time.Duration { return max(0, f.Plane.Time.Sub(t)) }
+
+// newBackup returns p with the command that makes a backup of this cluster.
+func (f *Facts) newBackup(p Preparation) Preparation {
+	switch {
+	case f.Backup.State == nil && f.Backup.Name != "", !f.isKubeadm():
+		return p.hint("save a snapshot, and give it to this command").next(f.Commands.Here("save"))
+	case f.installedURL() != "" && !f.isInstalled():
+		return p.next(f.Commands.Here("ready", f.installedURL()))
+	case f.Backup.Name == "":
+		return p.hint("URL is s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX or a network directory").next(f.Commands.Here("archive install", "URL"))
+	}
+	return p.next(f.Commands.Here("archive install", f.Backup.Name))
+}
+
+func (f *Facts) backup() Preparation {
+	switch b := f.Backup; {
+	case b.Name == "" && f.nothingAnswered():
+		return unknown("no snapshot or archive is given, and no node has answered, see the preparation %q", ssh)
+	case b.Name == "" && (f.Archive != nil || !f.nodeAnswered()):
+		return unknown("no node has reported an archive, and no snapshot is given").next(f.Commands.Here("archive status"))
+	case b.Name == "":
+		return f.newBackup(no("no archiver runs, and no snapshot or archive is given"))
+	case b.Err != nil:
+		return unreadable(b.Err)
+	case b.State == nil:
+		return yes("%s is intact", b.Name)
+	default:
+		return yes("this machine has read and checked %s up to revision %d", b.Name, b.State.Revision)
+	}
+}
+
+func (f *Facts) origin() Preparation {
+	with := func(severity preflight.Severity) []preflight.Result {
+		return f.results(func(r preflight.Result) bool { return r.Check == "SnapshotOrigin" && r.Severity == severity })
+	}
+	if wrong := with(preflight.Error); len(wrong) > 0 {
+		return f.newBackup(no("%s", wrong[0].What))
+	}
+	if len(with(preflight.OK)) > 0 {
+		return yes("the backup is from this cluster: the namespace kube-system has the same UID")
+	}
+	if f.hasKubernetes() { // kubeadm gives members with the same addresses the same IDs in all clusters
+		return unknown("no node has compared the backup with its data, see the preparation %q", checks)
+	}
+	for _, n := range f.Plane.Nodes {
+		if n.Member != nil && slices.ContainsFunc(f.Backup.Members, func(id uint64) bool { return strconv.FormatUint(id, 16) == n.Member.ID }) {
+			return yes("the backup lists %s, a member of this cluster, with its ID", n.Name)
+		}
+	}
+	return f.newBackup(unknown("the backup lists no member of this cluster: it is from another cluster, or from before a restore"))
+}
+
+func (f *Facts) recent() Preparation {
+	age, status := f.age(f.Backup.Until), f.Commands.Here("archive status")
+	switch {
+	case f.isInstalled() && f.Archive.Late:
+		return no("the archivers do not keep up: the archive ends %s ago", english.Period(age)).next(status)
+	case f.isInstalled() && f.Backup.State.Revision < f.Archive.Revision:
+		return no("the archivers have stored revision %d, but this machine finds only %d at that URL", f.Archive.Revision, f.Backup.State.Revision).
+			hint("check that this machine uses the same store, or mounts the same directory").next(status)
+	case f.Request.Backup == "" && !f.isInstalled():
+		return f.newBackup(no("no archiver runs any more, and the archive ends %s ago", english.Period(age)))
+	case age > f.Request.MaxAge:
+		return f.newBackup(no("the backup is %s old, and --max-age is %s", english.Period(age), english.Period(f.Request.MaxAge)))
+	}
+	return yes("the backup has all changes until %s ago", english.Period(age))
+}
+
+// risk returns a known risk of the installed archive, or nil.
+func (f *Facts) risk(kind string) *bucket.Risk {
+	if !f.isInstalled() {
+		return nil
+	}
+	if i := slices.IndexFunc(f.Archive.Risks, func(r bucket.Risk) bool { return string(r.Kind) == kind && r.Text != "" }); i >= 0 {
+		return &f.Archive.Risks[i]
+	}
+	return nil
+}
+
+func (f *Facts) elsewhere() Preparation {
+	if r := f.risk(disk.RiskShared); r != nil {
+		return no("%s", r.Text).next(f.Commands.Here("archive install", "URL"))
+	}
+	if f.anyNode(func(r *topology.Report) bool { return strings.EqualFold(r.Hostname, f.Hostname) }) {
+		return unknown("this machine is one of the nodes, so its files and keys would be lost, too").hint("run this command on another machine")
+	}
+	return yes("this machine is not one of the nodes, and can read the backup")
+}
+
+func (f *Facts) secondCopy() Preparation {
+	job := f.job(archivejobs.Copy)
+	switch {
+	case f.Backup.State == nil:
+		return unknown("copies of a snapshot file are not known").hint("run this command for the copy, too")
+	case f.Copy.Name == "" && f.JobsUnknown != "":
+		return unknown("%s", f.JobsUnknown).hint("give the URL of the copy: --copy URL")
+	case f.Copy.Name == "":
+		return no("no CronJob copies the archive, and --copy is not given").hint("set the variables for the other store, such as TO_AWS_ACCESS_KEY_ID").
+			next(f.Commands.Here("archive install", f.Backup.Name, "--copy-to", "URL"))
+	case job != nil && f.Request.Copy == "" && job.Problem(f.Backup.Name) != "":
+		return no("the CronJob %s %s", job.Kind.Name(), job.Problem(f.Backup.Name)).next(f.Commands.Here("archive status"))
+	}
+	return f.readCopy()
+}
+
+// readCopy returns the answer for a copy that Gather has tried to read.
+func (f *Facts) readCopy() Preparation {
+	c, again := f.Copy, f.Commands.Plain("archive copy", f.Backup.Name, f.Copy.Name)
+	ours, theirs := bucketOf(f.Backup.Name), bucketOf(c.Name)
+	switch {
+	case reason.Has(c.Err, reason.NoArchive):
+		return f.emptyCopy().next(again)
+	case c.Err != nil:
+		return unreadable(c.Err).next(again)
+	case c.State == nil:
+		return no("%s is not an archive", c.Name)
+	case ours != "" && ours == theirs && maps.Equal(f.Backup.Settings, c.Settings):
+		return no("%s is in the same bucket as the archive", c.Name).next(f.Commands.Here("archive install", f.Backup.Name, "--copy-to", "URL"))
+	case f.age(c.Until) > f.Request.MaxAge:
+		return no("%s ends %s ago, and --max-age is %s", c.Name, english.Period(f.age(c.Until)), english.Period(f.Request.MaxAge)).next(again)
+	case c.State.Line != f.Backup.State.Line:
+		return no("%s ends in another timeline than the archive", c.Name).next(again)
+	case ours == "" && theirs == "":
+		return unknown("%s is intact, but it is not known whether the two directories are on different disks", c.Name)
+	}
+	return yes("this machine has read and checked %s, which ends %s ago", c.Name, english.Period(f.age(c.Until)))
+}
+
+// emptyCopy returns the answer if there is no archive at the URL of the copy.
+func (f *Facts) emptyCopy() Preparation {
+	if job := f.job(archivejobs.Copy); job != nil && job.To == f.Copy.Name && job.Succeeded == nil {
+		return no("the CronJob %s has not copied the archive to %s yet", job.Kind.Name(), job.To).
+			hint(fmt.Sprintf("wait for its first run, at %q, or copy the archive now", job.Schedule))
+	}
+	return unreadable(f.Copy.Err).hint("check the URL and the variables that begin with TO_, or copy the archive now")
+}
+
+// bucketOf returns the scheme and the bucket of a URL, or "" for a directory.
+func bucketOf(url string) string {
+	if directory, err := bucket.Directory(url); err != nil || directory != "" {
+		return ""
+	}
+	return strings.Join(strings.SplitN(url+"/", "/", 4)[:3], "/")
+}
+
+func (f *Facts) secondKey() Preparation {
+	switch {
+	case f.HoldersErr != nil:
+		return failed(f.HoldersErr)
+	case len(f.Holders) == 0:
+		return unknown("the key of the archivers is not in the Secret that archive install creates")
+	case len(f.Holders) == 1:
+		return no("only one key can read the archive").hint("on the machine of a second person: " + f.Commands.Plain("archive keygen", "--own"))
+	}
+	return yes("the archivers encrypt for %d keys; only the one on this machine was tried", len(f.Holders))
+}
+
+func (f *Facts) retention() Preparation {
+	job, status := f.job(archivejobs.Prune), f.Commands.Here("archive status")
+	if r := f.risk(string(bucket.RiskExpiry)); r != nil {
+		return no("%s", r.Text).next(status)
+	}
+	switch {
+	case f.JobsUnknown != "":
+		return unknown("%s", f.JobsUnknown)
+	case job == nil:
+		return no("no CronJob deletes old data, so the archive grows without a limit").hint("set the credentials for deleting, such as PRUNE_AWS_ACCESS_KEY_ID").
+			next(f.Commands.Here("archive install", f.Backup.Name, "--keep", "30d"))
+	case job.Problem(f.Backup.Name) != "":
+		return no("the CronJob %s %s", job.Kind.Name(), job.Problem(f.Backup.Name)).next(status)
+	case job.Succeeded == nil:
+		return unknown("the CronJob %s has not run yet", job.Kind.Name())
+	}
+	return yes("a CronJob prunes the archive with %s; its last run succeeded %s ago",
+		strings.Join(job.Policy, " "), english.Period(f.age(*job.Succeeded)))
+}
+
+func (f *Facts) drill() Preparation {
+	b, again := f.Backup, f.Commands.Plain("archive drill", f.Backup.Name)
+	switch {
+	case b.DrillErr != nil:
+		return failed(b.DrillErr)
+	case b.Drilled.IsZero():
+		return no("no restore was tested yet").next(again)
+	case f.age(b.Drilled) > archivers.DrillEvery:
+		return no("the last restore test was %s ago", english.Period(f.age(b.Drilled))).next(again)
+	}
+	return yes("a restore test passed %s ago", english.Period(f.age(b.Drilled)))
+}
+
+func (f *Facts) standby() Preparation {
+	if missing := f.Archive.Missing; len(missing) > 0 {
+		return no("no archiver answers on %s", english.List(missing)).next(f.Commands.Here("archive install", f.Backup.Name))
+	}
+	var names []string
+	for _, n := range f.Archive.Nodes {
+		names = append(names, n.Node)
+	}
+	return yes("an archiver answers on %s", english.List(names))
+}

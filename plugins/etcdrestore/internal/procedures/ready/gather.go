@@ -1,0 +1,269 @@
+package ready
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
+	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/recovery"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	helperpod "github.com/etcd-restore/etcd-restore/pkg/transport/pod"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/archivejobs"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/archivers"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
+)
+
+// Request contains the choices of the user.
+type Request struct {
+	Backup   string        // URL of an archive, or path of a snapshot; "": the archive of the cluster
+	PKI      string        // file of archive keep-pki; "": the files in the archive
+	Copy     string        // URL of a copy of the archive; "": the one that the CronJob writes
+	MaxAge   time.Duration // age at which a backup is too old
+	Accepted []string      // disasters whose answers do not count for Report.Err
+}
+
+// Sources gives access to the stores and the API server with the user's flags and credentials.
+type Sources interface {
+	// Fetch returns a snapshot file, or the newest state of an archive.
+	Fetch(ctx context.Context, name string) (Stored, error)
+	// FetchCopy returns the newest state of the copy of an archive.
+	FetchCopy(ctx context.Context, archive, copy string) (Stored, error)
+	// PKI returns the files that a rebuild from the snapshot at path would use. Dir is "" if there are none.
+	PKI(ctx context.Context, path string) (PKI, error)
+	// JobStates returns the CronJobs of the archive, or why they are not known.
+	JobStates(ctx context.Context, plane *topology.ControlPlane) (states []archivejobs.State, unknown string)
+	// Holders returns the public keys for which the archivers encrypt.
+	Holders(ctx context.Context) ([]string, error)
+}
+
+// Stored is a snapshot on this machine, with its origin.
+type Stored struct {
+	Path      string
+	State     *archive.State    // nil if the snapshot is not from an archive
+	Encrypted bool              // the archive needs a key
+	Settings  map[string]string // environment variables that select the store
+	Drilled   time.Time         // last restore test; zero if there is none
+	DrillErr  error             // why Drilled is not known
+}
+
+// PKI describes the files of archive keep-pki.
+type PKI struct {
+	archive.PKI
+	Dir string // temporary directory with the files
+}
+
+// Backup is the result of reading a backup completely.
+type Backup struct {
+	Stored
+	Name    string        // "" if there is no backup
+	Err     error         // why it cannot be restored
+	Until   time.Time     // it contains the changes up to this time
+	Took    time.Duration // to read and check it
+	Members []uint64      // IDs of the members in the snapshot
+}
+
+// Facts contains the results of all attempts. The results that need a backup are only set if it could be read.
+type Facts struct {
+	Request  Request
+	Commands Commands
+	Plane    *topology.ControlPlane
+	InPods   []string // hosts that are only reached through helper pods
+	Hostname string   // of this machine
+	Archive  *archivers.Status
+
+	NoKubeconfig bool  // the user has configured no API server
+	ConnectErr   error // why no node could be reached; nil if one could
+
+	Backup, Copy Backup
+
+	Plan         *recovery.Plan // nil if no plan could be made
+	PlanErr      error
+	DowngradeErr error
+
+	PKI        PKI
+	PKIErr     error
+	Needs      noderebuild.Needs
+	RebuildErr error
+	Encrypted  int // number of values that the API server has encrypted
+	KeysErr    error
+
+	Jobs        []archivejobs.State
+	JobsUnknown string // why Jobs is not known
+	Holders     []string
+	HoldersErr  error
+}
+
+// Gather tries all preparations. A failed attempt is a fact, and not an error.
+func Gather(ctx context.Context, nodes *fleet.Fleet, sources Sources, advisor restore.Advisor, r Request) (*Facts, error) {
+	plane, err := nodes.Survey(ctx, fleet.SurveyRequest{})
+	if err != nil {
+		return nil, err
+	}
+	f := &Facts{Request: r, Plane: plane, Archive: archivers.StatusOf(plane), ConnectErr: nodes.Why}
+	f.Hostname, _ = os.Hostname() // without it, no node counts as this machine
+	for _, n := range nodes.All {
+		if _, is := n.(*helperpod.Node); is {
+			f.InPods = append(f.InPods, n.Name())
+		}
+	}
+	f.Backup.Name = cmp.Or(r.Backup, f.installedURL(), archivers.LastURL(plane))
+	if f.Backup.Name == "" {
+		return f, nil
+	}
+	file := f.Backup.read(ctx, func() (Stored, error) { return sources.Fetch(ctx, f.Backup.Name) })
+	if file == nil {
+		return f, ctx.Err()
+	}
+	defer file.Close()
+	f.tryRestore(ctx, nodes, file, advisor)
+	if f.hasKubernetes() {
+		f.tryRebuild(ctx, sources, file)
+	}
+	if f.Backup.State != nil {
+		f.tryArchive(ctx, sources)
+	}
+	return f, ctx.Err()
+}
+
+// read fetches and verifies the backup. It returns the open snapshot, or nil if it has set Err.
+func (b *Backup) read(ctx context.Context, fetch func() (Stored, error)) *snapshot.File {
+	begun := time.Now()
+	if b.Stored, b.Err = fetch(); b.Err != nil {
+		return nil
+	}
+	file, err := restore.OpenSnapshot(ctx, restore.Request{Snapshot: b.Path}, nil)
+	if b.Err = err; err != nil {
+		return nil
+	}
+	if b.Err = b.describe(file); b.Err != nil {
+		file.Close()
+		return nil
+	}
+	b.Took = time.Since(begun)
+	return file
+}
+
+// describe sets Members and Until.
+func (b *Backup) describe(file *snapshot.File) error {
+	facts, err := file.Facts()
+	if err != nil {
+		return err
+	}
+	for _, m := range facts.Members {
+		b.Members = append(b.Members, m.ID)
+	}
+	if b.State != nil {
+		b.Until = b.State.Until
+		return nil
+	}
+	info, err := os.Stat(b.Path)
+	if err == nil {
+		b.Until = noderestore.TakenAt(b.Path, info)
+	}
+	return err
+}
+
+// tryRestore does what the command plan does. It does not let the nodes check a downgrade, because they would refuse
+// one before the upgrade.
+func (f *Facts) tryRestore(ctx context.Context, nodes *fleet.Fleet, file *snapshot.File, advisor restore.Advisor) {
+	defer nodes.Waiting("the nodes to run the preflight checks")()
+	plan, err := restore.NewPlan(ctx, nodes, file, restore.Request{Snapshot: f.Backup.Path}, advisor)
+	if f.PlanErr = err; err != nil {
+		return
+	}
+	f.Plan, f.PlanErr = plan.Plan, plan.Check(ctx)
+	if f.isKubeadm() {
+		_, f.DowngradeErr = restore.NewPlan(ctx, nodes, file, restore.Request{Snapshot: f.Backup.Path, Downgrade: true}, advisor)
+	}
+}
+
+// tryRebuild checks the files for new machines against the snapshot.
+func (f *Facts) tryRebuild(ctx context.Context, sources Sources, file *snapshot.File) {
+	if f.PKI, f.PKIErr = sources.PKI(ctx, f.Backup.Path); f.PKIErr != nil {
+		return
+	}
+	f.Encrypted, f.KeysErr = noderebuild.CheckKeys(ctx, file, f.PKI.Dir)
+	if f.PKI.Dir != "" && f.isStacked() {
+		f.Needs, f.RebuildErr = noderebuild.CheckBackup(ctx, file, f.PKI.Dir)
+	}
+}
+
+// tryArchive asks for the CronJobs and the key holders, and reads the copy.
+func (f *Facts) tryArchive(ctx context.Context, sources Sources) {
+	f.JobsUnknown = "only the CronJobs of the installed archive are checked"
+	if f.isInstalled() && f.Archive.Nodes[0].Pod {
+		f.Jobs, f.JobsUnknown = sources.JobStates(ctx, f.Plane)
+	}
+	if f.isInstalled() && f.Backup.Encrypted {
+		f.Holders, f.HoldersErr = sources.Holders(ctx)
+	}
+	f.Copy.Name = f.Request.Copy
+	if job := f.job(archivejobs.Copy); job != nil {
+		f.Copy.Name = cmp.Or(f.Copy.Name, job.To)
+	}
+	if f.Copy.Name == "" {
+		return
+	}
+	if file := f.Copy.read(ctx, func() (Stored, error) { return sources.FetchCopy(ctx, f.Backup.Name, f.Copy.Name) }); file != nil {
+		file.Close()
+	}
+}
+
+// job returns the CronJob of a kind, or nil.
+func (f *Facts) job(kind archivejobs.Kind) *archivejobs.State {
+	if i := slices.IndexFunc(f.Jobs, func(j archivejobs.State) bool { return j.Kind == kind }); i >= 0 {
+		return &f.Jobs[i]
+	}
+	return nil
+}
+
+// installedURL returns the URL to which the archivers write, or "".
+func (f *Facts) installedURL() string {
+	if f.Archive == nil {
+		return ""
+	}
+	return f.Archive.URL
+}
+
+// isInstalled reports whether the backup is the archive to which the archivers write.
+func (f *Facts) isInstalled() bool {
+	return f.installedURL() != "" && archivejobs.NormalURL(f.installedURL()) == archivejobs.NormalURL(f.Backup.Name)
+}
+
+// anyNode reports whether the report of a node matches.
+func (f *Facts) anyNode(matches func(*topology.Report) bool) bool {
+	return slices.ContainsFunc(f.Plane.Nodes, func(n topology.Node) bool { return n.Report != nil && matches(n.Report) })
+}
+
+// nodeAnswered reports whether at least one node has answered.
+func (f *Facts) nodeAnswered() bool { return f.anyNode(func(*topology.Report) bool { return true }) }
+
+// nothingAnswered reports whether neither a node nor an API server has answered.
+func (f *Facts) nothingAnswered() bool { return !f.nodeAnswered() && f.Plane.Kubernetes == nil }
+
+// hasKubernetes reports whether API servers may use this etcd.
+func (f *Facts) hasKubernetes() bool {
+	return !f.nodeAnswered() || f.hasAPI() || f.anyNode(func(r *topology.Report) bool { return r.Role.HasAPIServer() || r.System != "" })
+}
+
+// hasAPI reports whether an API server of this cluster has answered.
+func (f *Facts) hasAPI() bool { return f.Plane.Kubernetes != nil && !f.Plane.Kubernetes.Unproven }
+
+// isKubeadm reports whether the API servers are static pods of kubeadm.
+func (f *Facts) isKubeadm() bool {
+	return f.anyNode(func(r *topology.Report) bool { return r.Role.HasAPIServer() && !r.Bare() }) && !fleet.Managed(f.Plane)
+}
+
+// isStacked reports whether kubeadm runs etcd on the control-plane nodes.
+func (f *Facts) isStacked() bool {
+	return f.isKubeadm() && !f.anyNode(func(r *topology.Report) bool {
+		return !r.Role.HasEtcd() || !r.Role.HasAPIServer() || !r.Etcd.Runner().LikeKubeadm()
+	})
+}

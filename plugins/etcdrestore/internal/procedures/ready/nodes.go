@@ -1,0 +1,159 @@
+package ready
+
+import (
+	"cmp"
+	"errors"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/reason"
+	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/preflight"
+	"github.com/etcd-restore/etcd-restore/pkg/recovery"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+)
+
+func (f *Facts) apiServer() Preparation {
+	switch k := f.Plane.Kubernetes; {
+	case f.NoKubeconfig:
+		return unknown("no kubeconfig is given").hint("give the kubeconfig of this cluster: --kubeconfig FILE")
+	case k == nil:
+		return unknown("no API server has answered: %s", f.Plane.KubernetesErr).next(f.Commands.Here("status"))
+	case k.Unproven:
+		return unknown("nothing shows that %s belongs to these nodes", k.Server).hint("give the kubeconfig of this cluster: --kubeconfig FILE")
+	default:
+		return yes("%s answers", k.Server)
+	}
+}
+
+// withoutSSH returns the hosts of the cluster for which no ssh connection is given.
+func (f *Facts) withoutSSH() (hosts []string) {
+	for _, n := range f.Plane.Nodes {
+		if n.Host == "" || slices.Contains(f.InPods, n.Host) {
+			hosts = append(hosts, n.Name)
+		}
+	}
+	for _, endpoint := range f.Plane.External() {
+		if u, err := url.Parse(endpoint); err == nil && f.Plane.Node(u.Hostname()) == nil {
+			hosts = append(hosts, u.Hostname())
+		}
+	}
+	return hosts
+}
+
+func (f *Facts) ssh() Preparation {
+	if f.nothingAnswered() && len(f.Commands.SSH) == 0 {
+		return unknown("no hosts are given, and no API server has named the nodes").hint("give all control-plane nodes and hosts of etcd: --ssh root@HOST,root@HOST,root@HOST")
+	}
+	if hosts := f.withoutSSH(); len(hosts) > 0 {
+		return no("no ssh connection is given for %s, and helper pods need an API server", english.List(hosts)).next(f.Commands.Hosts(hosts))
+	}
+	var names []string
+	for _, n := range f.Plane.Nodes {
+		if n.Report == nil {
+			why := strings.TrimPrefix(n.Error, n.Name+": ")
+			return no("%s: %s", n.Name, why).hint(hint.Of(f.ConnectErr)).next(f.Commands.Here("status"))
+		}
+		if !n.Report.Root {
+			return no("the login on %s is not root", n.Name).hint("log in as root, or add --ssh-sudo")
+		}
+		names = append(names, n.Name)
+	}
+	if len(names) == 0 {
+		return unknown("%s", f.Plane.Verdict.Message).next(f.Commands.Here("status"))
+	}
+	if !f.anyNode(func(r *topology.Report) bool { return r.Role.HasAPIServer() }) && f.hasKubernetes() {
+		return no("only hosts of etcd are given, and a restore also has to stop the API servers").hint("add the control-plane nodes to --ssh")
+	}
+	return yes("this program has run as root on %s, without an API server", english.List(names))
+}
+
+// isSmall reports whether the cluster has so few members that it loses its quorum with one of them.
+func (f *Facts) isSmall() bool {
+	v := f.Plane.Verdict
+	return v.Voters > 0 && v.Voters <= v.Quorum
+}
+
+func (f *Facts) members() Preparation {
+	v, status := f.Plane.Verdict, f.Commands.Here("status")
+	switch {
+	case f.nothingAnswered():
+		return unknown("no node has answered, see the preparation %q", ssh)
+	case fleet.Managed(f.Plane):
+		return failed(f.Plane.Check())
+	case v.State == topology.StateUnknown || v.State == topology.StateExternal:
+		return unknown("%s", v.Message).next(status)
+	case v.State != topology.StateHealthy && v.State != topology.StateDegraded:
+		return no("%s", v.Message).next(status)
+	case v.Serving > v.Quorum:
+		return yes("%d of %d members serve, and %d are a quorum", v.Serving, v.Voters, v.Quorum)
+	case slices.ContainsFunc(f.Plane.Nodes, func(n topology.Node) bool { return n.Voter() && n.Report == nil }):
+		return unknown("only %d of %d members are known to serve", v.Serving, v.Voters).next(status)
+	}
+	return no("only %d of %d members serve, so the next failure ends the quorum", v.Serving, v.Voters).next(status)
+}
+
+// results returns the results of the preflight checks that match, with the name of the node in front of What.
+func (f *Facts) results(matches func(preflight.Result) bool) (all []preflight.Result) {
+	if f.Plan == nil {
+		return nil
+	}
+	for _, name := range f.Plan.Names() {
+		for _, r := range cmp.Or(f.Plan.Checks[name], &preflight.Report{}).Results {
+			if matches(r) {
+				r.What = name + ": " + r.Check + ": " + r.What
+				all = append(all, r)
+			}
+		}
+	}
+	return all
+}
+
+func (f *Facts) preflight() Preparation {
+	if !f.nodeAnswered() {
+		return unknown("no node has answered, see the preparation %q", ssh)
+	}
+	plan := f.Commands.Here("plan", f.Backup.Name)
+	if errs := f.results(func(r preflight.Result) bool { return r.Severity == preflight.Error }); len(errs) > 0 {
+		return no("%s", errs[0].What).hint(errs[0].Hint).next(plan)
+	}
+	if f.PlanErr != nil {
+		p := failed(f.PlanErr, topology.ErrDisagree, topology.ErrExternal, recovery.ErrNodes, preflight.ErrPreflight, preflight.ErrTwoQuorums)
+		if reason.Has(f.PlanErr, reason.RunUnfinished) {
+			p.Answer = No
+		}
+		return p.next(plan)
+	}
+	var warned []string
+	for _, r := range f.results(func(r preflight.Result) bool { return r.Severity == preflight.Warning }) {
+		if !slices.Contains(warned, r.Check) {
+			warned = append(warned, r.Check)
+		}
+	}
+	p := yes("the checks of a restore pass on %s", english.List(f.Plan.Names()))
+	if f.isKubeadm() {
+		p.Detail += ", including images, certificates and free space"
+	}
+	if len(warned) > 0 {
+		p.Detail += "; the command plan shows warnings of " + english.Named("check", warned)
+	}
+	return p
+}
+
+func (f *Facts) downgrade() Preparation {
+	switch {
+	case !f.isKubeadm():
+		return unknown("only the static pods of kubeadm can be downgraded automatically, and other steps are not tried")
+	case f.Plan == nil:
+		return unknown("no plan could be made, see the preparation %q", checks)
+	case errors.Is(f.DowngradeErr, noderestore.ErrDowngrade):
+		return failed(f.DowngradeErr, noderestore.ErrDowngrade).next(f.Commands.Here("save"))
+	case f.DowngradeErr != nil:
+		return failed(f.DowngradeErr)
+	}
+	return yes("the backup shows its version of Kubernetes, and is not from the middle of an upgrade")
+}

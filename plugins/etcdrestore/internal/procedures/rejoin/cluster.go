@@ -1,0 +1,78 @@
+package rejoin
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
+	"github.com/etcd-restore/etcd-restore/pkg/proof"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+)
+
+// chooseCluster returns the ID of the right cluster, or "" if the survey names none. A node with the data of that
+// cluster must not lose it by joining nodes with other data.
+func chooseCluster(f fleet.Workstation, plane *topology.ControlPlane, name string) (string, error) {
+	var own topology.Report // empty if the node has not answered
+	if n := plane.Node(name); n != nil && n.Report != nil {
+		own = *n.Report
+	}
+	switch v := plane.Verdict; {
+	case fleet.Managed(plane):
+		return "", hint.New(plane.Check(), "let the distribution add the member again, as its documentation describes")
+	case own.Role != nil && !own.Role.Etcd:
+		return "", hint.New(fmt.Errorf("%w: %s runs no etcd: its API server uses etcd on other hosts", noderejoin.ErrNode, name), "name one of these hosts")
+	case v.State == topology.StateLost:
+		return "", hint.New(fmt.Errorf("%w: there is nothing to join: %s", noderejoin.ErrCluster, v.Message), "show the next steps: %s", f.Command("status"))
+	case v.State == topology.StateSplit && (plane.ClusterID == "" || own.Data.ClusterID == plane.ClusterID):
+		return "", hint.New(fmt.Errorf("%w: %s is not the node to rejoin: %s", noderejoin.ErrCluster, name, v.Message), "show the next steps: %s", f.Command("status"))
+	}
+	return plane.ClusterID, nil
+}
+
+// otherMembers returns the facts without those about the member at an index. A node without etcd reports a member that
+// its API server uses, which may be that one.
+func otherMembers(facts []proof.Facts, at int) []proof.Facts {
+	own := facts[at].Etcd
+	return slices.DeleteFunc(slices.Delete(slices.Clone(facts), at, at+1), func(f proof.Facts) bool {
+		return own.MemberID != "" && f.Etcd.MemberID == own.MemberID && f.Etcd.ClusterID == own.ClusterID
+	})
+}
+
+// serves reports whether the member in the facts answers and has a leader.
+func serves(f proof.Facts) bool { return f.Error == "" && f.Etcd.Error == "" && f.Etcd.Leader != "" }
+
+// newJob returns the request for the node, with the endpoints of the other members and the data directory in kubeadm's
+// configuration.
+func newJob(w fleet.Workstation, r Request, others []proof.Facts) (nodeapi.Rejoin, error) {
+	job := nodeapi.Rejoin{Mode: r.Mode, Settings: r.Settings}
+	var clusters []string
+	for _, f := range others {
+		e := f.Etcd
+		if wanted := r.ClusterID == "" || e.ClusterID == r.ClusterID; !serves(f) || e.Learner || !wanted {
+			continue
+		}
+		if !slices.Contains(clusters, e.ClusterID) {
+			clusters = append(clusters, e.ClusterID)
+		}
+		for _, m := range e.Members {
+			if m.ID == e.MemberID && len(m.Clients) > 0 {
+				job.Endpoints = append(job.Endpoints, m.Clients[0])
+			}
+		}
+		job.OthersDataDir = cmp.Or(f.API.DataDir, job.OthersDataDir, f.DataDir)
+	}
+	switch {
+	case len(job.Endpoints) == 0:
+		return job, hint.New(fmt.Errorf("%w: none of the other nodes has a serving etcd", noderejoin.ErrCluster), "see what to do: %s", w.Command("status"))
+	case len(clusters) > 1:
+		return job, hint.New(fmt.Errorf("%w: the other nodes serve several clusters: %s", noderejoin.ErrCluster, strings.Join(clusters, ", ")),
+			"name the right one: --cluster-id ID")
+	}
+	job.ClusterID = clusters[0]
+	return job, nil
+}

@@ -1,0 +1,161 @@
+// Package rejoin brings a node back into its etcd cluster. The node does the work by itself, see pkg/noderejoin.
+package rejoin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/reason"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
+	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
+	"github.com/etcd-restore/etcd-restore/pkg/proof"
+	"github.com/etcd-restore/etcd-restore/pkg/shellword"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+)
+
+// Request contains the choices of the user.
+type Request struct {
+	Node      string        // name of the node in Kubernetes, or of its host
+	ClusterID string        // "": the cluster of the other nodes
+	Mode      string        // --data-dir-mode; "" is the default
+	Reconnect time.Duration // time limit for a lost connection to the node
+	Settings  any           // a struct with settings for the node
+}
+
+// Plan is a new rejoin, or an unfinished one.
+type Plan struct {
+	Node       transport.Node
+	New        *noderejoin.Plan // nil if Unfinished is set
+	Unfinished *runstate.Run
+
+	fleet   *fleet.Fleet
+	request Request
+	job     nodeapi.Rejoin
+}
+
+// NewPlan checks that the node can join the cluster of the other nodes.
+func NewPlan(ctx context.Context, f *fleet.Fleet, r Request) (*Plan, error) {
+	facts := f.Facts(ctx, "")
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	at := slices.IndexFunc(facts, func(f proof.Facts) bool { return f.Node == r.Node })
+	switch {
+	case at < 0:
+		return nil, notReached(f.Nodes, facts, r.Node)
+	case facts[at].Error != "":
+		return nil, fmt.Errorf("%s: %s", r.Node, strings.TrimPrefix(facts[at].Error, r.Node+": "))
+	}
+	p := &Plan{Node: f.All[at], fleet: f, request: r}
+	if len(facts[at].Open) > 0 {
+		return p, p.findUnfinished(ctx)
+	}
+	plane, err := surveyBooted(ctx, f, p.Node)
+	if err != nil {
+		return nil, err
+	}
+	if r.ClusterID == "" {
+		if r.ClusterID, err = chooseCluster(f, plane, r.Node); err != nil {
+			return nil, err
+		}
+	}
+	if p.job, err = newJob(f, r, otherMembers(facts, at)); err != nil {
+		return nil, err
+	}
+	plan, err := nodeapi.On(p.Node).PlanRejoin(ctx, p.job)
+	if err != nil {
+		return nil, err
+	}
+	p.New, p.job.ID = &plan, plan.ID
+	return p, checkInbound(ctx, f, facts, p.Node, p.New)
+}
+
+// Run starts or resumes the rejoin, follows it, and returns its final state.
+func (p *Plan) Run(ctx context.Context) (*runstate.Run, error) {
+	s := &fleet.Solo{
+		Fleet: p.fleet, Node: p.Node, Kind: noderejoin.Kind,
+		Again: p.fleet.Command("rejoin " + shellword.Quote(p.request.Node)), Reconnect: p.request.Reconnect,
+	}
+	if r := p.Unfinished; r != nil {
+		s.ID = r.DecisionID
+		return s.Continue(ctx, r, nodeapi.Resume{Run: r.Name, Settings: p.request.Settings}.Job(s.JobName()))
+	}
+	s.ID = p.New.ID
+	if err := p.Node.Leave(ctx, p.job.Job(s.JobName())); err != nil {
+		return nil, err
+	}
+	return s.Follow(ctx)
+}
+
+// notReached returns the error for a node that is not among those with facts.
+func notReached(nodes *fleet.Nodes, facts []proof.Facts, name string) error {
+	var known []string
+	mayExist := len(nodes.Failed) > 0 // a host without a connection may have any name
+	for _, f := range facts {
+		known = append(known, f.Node)
+		mayExist = mayExist || slices.ContainsFunc(f.Etcd.Members, func(m proof.Member) bool { return m.Name == name })
+	}
+	if !mayExist {
+		err := fmt.Errorf("%w: %q is not one of %s", topology.ErrChoice, name, strings.Join(known, ", "))
+		return hint.New(reason.With(err, reason.NoSuchNode), "name one of these, or add the node with --ssh")
+	}
+	err := fmt.Errorf("%w: %s is not one of %s", fleet.ErrNotConnected, name, strings.Join(known, ", "))
+	for _, f := range nodes.Failed {
+		err = fmt.Errorf("%w; %w", err, fleet.OnNode(f.Name, f.Err))
+	}
+	return hint.New(reason.Default(err, reason.NoConnection),
+		"the node and its kubelet must be running: add it with --ssh")
+}
+
+// findUnfinished sets Unfinished. It returns an error if the unfinished run of the node is not a rejoin.
+func (p *Plan) findUnfinished(ctx context.Context) error {
+	runs, err := nodeapi.On(p.Node).Runs(ctx)
+	if err != nil {
+		return err
+	}
+	r := runstate.Find(runs.Items, "")
+	switch {
+	case r == nil || r.Finished():
+		return fmt.Errorf("%w: a run of %s has disappeared", noderejoin.ErrNode, p.request.Node)
+	case !r.IsA(noderejoin.Kind):
+		return hint.New(fmt.Errorf("%w: a restore of %s is not finished: run %s", noderejoin.ErrNode, p.request.Node, r.Name),
+			"finish it first, which may solve the problem: %s", p.fleet.Command("resume"))
+	}
+	p.Unfinished = r
+	return nil
+}
+
+// bootTime is the maximum time from the first answer of a machine until its kubelet runs.
+const bootTime = 30 * time.Second
+
+// surveyBooted surveys the nodes. If the kubelet of a node is still to start, it waits for that up to bootTime, and
+// repeats the survey.
+func surveyBooted(ctx context.Context, f *fleet.Fleet, n transport.Node) (*topology.ControlPlane, error) {
+	plane, err := f.Survey(ctx, fleet.SurveyRequest{})
+	if err != nil {
+		return nil, err
+	}
+	if own := plane.Node(n.Name()); own == nil || !lacksKubelet(own.Report) {
+		return plane, nil
+	}
+	defer f.Waiting("the kubelet of " + n.Name() + " to start")()
+	for begun := time.Now(); time.Since(begun) < bootTime && ctx.Err() == nil; {
+		time.Sleep(time.Second)
+		if !lacksKubelet(fleet.Ask(ctx, n, fleet.Timeout).Report) {
+			break
+		}
+	}
+	return f.Survey(ctx, fleet.SurveyRequest{})
+}
+
+// lacksKubelet reports whether a node has static pods, but no running kubelet. r may be nil.
+func lacksKubelet(r *topology.Report) bool {
+	return r != nil && !r.Kubelet.Running && slices.ContainsFunc(r.Manifests.Components, func(c topology.Component) bool { return c.Runner().ByKubelet() })
+}

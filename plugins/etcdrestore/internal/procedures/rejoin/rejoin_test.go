@@ -1,0 +1,78 @@
+package rejoin
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/settings"
+	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
+	"github.com/etcd-restore/etcd-restore/pkg/proof"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet/fleettest"
+)
+
+// TestRejoinArguments checks that endpoints, cluster and directory come from the serving nodes. If
+// there are two clusters, the user has to choose.
+func TestRejoinArguments(t *testing.T) {
+	t.Parallel()
+	r := Request{Settings: settings.Settings{Sync: time.Minute}}
+	arguments := func(others []proof.Facts) ([]string, error) {
+		job, err := newJob(fleettest.New(), r, others)
+		return job.Job("").Args, err
+	}
+	dead := proof.Facts{Node: "cp4", Etcd: proof.Etcd{Error: "refused"}}
+	args, err := arguments([]proof.Facts{dead, fleettest.Facts("cp1", "a1"), fleettest.Facts("cp2", "a2")})
+	want := "node rejoin --endpoints=https://10.0.0.1:2379,https://10.0.0.2:2379 --cluster-id=c1 --sync-timeout=1m0s --others-data-dir=/var/lib/etcd --yes"
+	if err != nil || strings.Join(args, " ") != want {
+		t.Errorf("%q, %v", args, err)
+	}
+	other := fleettest.Facts("cp2", "a2")
+	other.Etcd.ClusterID = "c2"
+	two := []proof.Facts{fleettest.Facts("cp1", "a1"), other}
+	if _, err := arguments(two); !errors.Is(err, noderejoin.ErrCluster) {
+		t.Errorf("two clusters: %v", err)
+	}
+	r.ClusterID = "c2"
+	if args, err := arguments(two); err != nil || !slices.Contains(args, "--endpoints=https://10.0.0.2:2379") {
+		t.Errorf("%q, %v", args, err)
+	}
+	if _, err := arguments([]proof.Facts{dead}); !errors.Is(err, noderejoin.ErrCluster) {
+		t.Errorf("nobody serves: %v", err)
+	}
+}
+
+// TestRejoinAwaitsTheKubelet checks that rejoin waits for a machine that is still booting, and for no other one.
+func TestRejoinAwaitsTheKubelet(t *testing.T) {
+	t.Parallel()
+	pod, unit := []topology.Component{{Name: "etcd"}}, []topology.Component{{Name: "kube-apiserver", Unit: "kube-apiserver.service"}}
+	for name, tc := range map[string]struct {
+		components  []topology.Component
+		boots, want time.Duration
+		requests    int
+	}{
+		"it runs":         {pod, 0, 0, 1},
+		"it boots":        {pod, 10 * time.Second, 10 * time.Second, 12},
+		"it never starts": {pod, time.Hour, bootTime, 32},
+		"only units":      {unit, time.Hour, 0, 1},
+		"only etcd's":     {nil, time.Hour, 0, 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			begun, requests := time.Now(), 0
+			n := &fleettest.Node{Host: "cp3", Answer: func([]string) (any, error) {
+				requests++
+				r := topology.Report{Kubelet: topology.Kubelet{Running: time.Since(begun) >= tc.boots}}
+				r.Manifests.Components = tc.components
+				return nodeapi.Status{Report: r}, nil
+			}}
+			_, err := surveyBooted(t.Context(), fleettest.New(n), n)
+			if took := time.Since(begun); err != nil || took != tc.want || requests != tc.requests {
+				t.Errorf("%s: %d requests in %s: %v", name, requests, took, err)
+			}
+		})
+	}
+}

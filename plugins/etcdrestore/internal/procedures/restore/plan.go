@@ -1,0 +1,177 @@
+// Package restore plans the restore of a control plane from a survey of its nodes. pkg/recovery makes the decision, and
+// drives the run.
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/preflight"
+	"github.com/etcd-restore/etcd-restore/pkg/recovery"
+	"github.com/etcd-restore/etcd-restore/pkg/restore"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+)
+
+// Request contains the choices of the user.
+type Request struct {
+	Snapshot      string         // local path
+	Stored        *recovery.Plan // a plan from a file; nil: a new plan is made
+	Choice        topology.Choice
+	Destroyed     []string // old members that will never run with their data again
+	SkipHashCheck bool
+	Downgrade     bool
+	ManifestsOf   string   // ID of an earlier restore; the manifests that it has replaced return
+	Mode          string   // --data-dir-mode; "" is the default
+	Ignore        []string // preflight checks whose errors become warnings
+}
+
+// Advisor returns commands for hints.
+type Advisor interface {
+	// Commands returns the next steps for a control plane.
+	Commands(plane *topology.ControlPlane) []string
+	// Rejoin returns the command that brings a node back.
+	Rejoin(plane *topology.ControlPlane, node string) string
+	// PlanAgain returns the command that makes a new plan with the same choices.
+	PlanAgain(snapshot string, stored *recovery.Plan) string
+}
+
+// Plan is the plan of a restore, with its nodes.
+type Plan struct {
+	*recovery.Plan
+	Request Request
+	Plane   *topology.ControlPlane // before the restore
+	File    *snapshot.File
+	Members recovery.Nodes
+}
+
+// OpenSnapshot opens the snapshot and checks it completely, before it is copied to the nodes. The caller has to close it.
+func OpenSnapshot(ctx context.Context, r Request, progress snapshot.Progress) (*snapshot.File, error) {
+	file, err := snapshot.OpenContext(ctx, r.Snapshot)
+	if r.Stored != nil && errors.Is(err, fs.ErrNotExist) {
+		return nil, hint.New(err, "if it was moved, give its new path: --snapshot FILE")
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := verify(ctx, file, r, progress); err != nil {
+		file.Close()
+		return nil, err
+	}
+	return file, nil
+}
+
+func verify(ctx context.Context, file *snapshot.File, r Request, progress snapshot.Progress) error {
+	report, err := file.Verify(ctx, progress)
+	if err != nil {
+		return err
+	}
+	if r.Stored == nil {
+		return report.Verdict(r.SkipHashCheck)
+	}
+	planned := r.Stored.Decision.Snapshot
+	if err := report.Verdict(r.SkipHashCheck || planned.SkipHashCheck); err != nil {
+		return err
+	}
+	if report.SHA256 != planned.SHA256 {
+		return hint.New(fmt.Errorf("%w: the SHA-256 of %s is %s, but %s in the plan", restore.ErrOther, r.Snapshot, report.SHA256, planned.SHA256),
+			"give the snapshot for which the plan was made: --snapshot FILE")
+	}
+	return nil
+}
+
+// NewPlan surveys the nodes, and makes a plan, or checks that the stored plan still fits. It does not run the preflight
+// checks, see Plan.Check.
+func NewPlan(ctx context.Context, f *fleet.Fleet, file *snapshot.File, r Request, advisor Advisor) (p *Plan, err error) {
+	p = &Plan{Plan: r.Stored, Request: r, File: file}
+	if r.Stored != nil {
+		r.Choice.Exclude = r.Stored.Excluded
+	}
+	if p.Plane, err = f.Survey(ctx, fleet.SurveyRequest{Choice: r.Choice}); err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(p.Plane.Check(), refuseUnfinished(p.Plane, advisor)); err != nil {
+		return nil, err
+	}
+	p.Members = members(f.Nodes, p.Plane)
+	input := p.input(advisor)
+	if r.Stored == nil {
+		p.Plan, err = recovery.Make(ctx, input)
+		return p, err
+	}
+	err = r.Stored.CheckUnchanged(input)
+	if !errors.Is(err, preflight.ErrTwoQuorums) { // a new plan would have the same problem
+		err = hint.New(err, "make a new plan: %s", advisor.PlanAgain(r.Snapshot, r.Stored))
+	}
+	return p, err
+}
+
+// refuseUnfinished returns an error while another run is unfinished. Each node checks that, too, but can only suggest
+// commands for itself.
+func refuseUnfinished(plane *topology.ControlPlane, advisor Advisor) error {
+	if !slices.ContainsFunc(plane.Runs, func(r topology.Run) bool { return !plane.Node(r.Node).Excluded }) {
+		return nil
+	}
+	return hint.New(fmt.Errorf("%w: %s", journal.ErrUnfinished, plane.Verdict.Message), "%s", strings.Join(advisor.Commands(plane), "\n  or: "))
+}
+
+// memberName returns the name of a node in a plan. Only kubeadm gives a member the name of its node.
+func memberName(n topology.Node) string { return cmp.Or(n.Report.Etcd.Name, n.Name) }
+
+// members returns the connections to the nodes that take part.
+func members(nodes *fleet.Nodes, plane *topology.ControlPlane) recovery.Nodes {
+	all := recovery.Nodes{}
+	for _, n := range plane.Nodes {
+		if connection := nodes.Named(n.Host); connection != nil && n.Report != nil && !n.Excluded {
+			all[memberName(n)] = connection
+		}
+	}
+	return all
+}
+
+// input returns the input for the decision.
+func (p *Plan) input(advisor Advisor) recovery.Request {
+	r := p.Request
+	in := recovery.Request{
+		File: p.File, SkipHashCheck: r.SkipHashCheck, Destroyed: r.Destroyed, Downgrade: r.Downgrade, ManifestsOf: r.ManifestsOf,
+		Nodes: map[string]topology.Report{}, Now: time.Now(),
+		Rejoin: func(name string) string { return advisor.Rejoin(p.Plane, name) },
+	}
+	for _, n := range p.Plane.Nodes {
+		switch {
+		case n.Excluded:
+			in.Excluded = append(in.Excluded, n.Name)
+			if n.Report != nil {
+				in.Others = append(in.Others, *n.Report)
+			}
+		case n.Report != nil:
+			in.Nodes[memberName(n)] = *n.Report
+		}
+	}
+	return in
+}
+
+// Check lets the nodes complete the plan, and run the preflight checks.
+func (p *Plan) Check(ctx context.Context) error {
+	excerpt, err := preflight.ExcerptOf(ctx, p.File)
+	if err != nil {
+		return err
+	}
+	return p.Ask(ctx, p.Members, recovery.AskOptions{Mode: p.Request.Mode, Ignore: p.Request.Ignore, Excerpt: excerpt, File: p.File})
+}
+
+// Run carries out a plan that Check has accepted.
+func (p *Plan) Run(ctx context.Context, o recovery.Options) (*recovery.Result, error) {
+	o.Snapshot, o.SHA256, o.Ignore = p.Request.Snapshot, p.File.FileSHA256(), p.Request.Ignore
+	o.Plane, o.File = p.Plane, p.File
+	return recovery.Restore(ctx, p.Plan, p.Members, o)
+}

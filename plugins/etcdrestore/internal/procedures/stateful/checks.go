@@ -1,0 +1,153 @@
+package stateful
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/preflight"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/statefulset"
+)
+
+// Check runs the preflight checks, and stores their results in the plan.
+func (p *Restore) Check(ctx context.Context) error {
+	f := p.fleet
+	facts, err := p.request.File.Facts()
+	if err != nil {
+		return err
+	}
+	rootHash, err := p.request.File.RootPassword()
+	if err != nil {
+		return err
+	}
+	volumes, errs := nodeapi.All(ctx, f.All, func(c nodeapi.Client, ctx context.Context) (nodeapi.Volume, error) { return c.Volume(ctx, rootHash) })
+	if err := errors.Join(errs...); err != nil {
+		return err
+	}
+	p.Runs = volumes[0].Runs
+	var space []error
+	for i, v := range volumes {
+		space = append(space, p.lacksSpace(f.All[i].Name(), v))
+	}
+	mayAbandon := f.Set.Record.Unfinished() && f.Set.Record.Journal.State().Committed
+	checks := slices.Concat(f.Set.Checks(true), volumeChecks(f.Set, volumes[0]), []preflight.Check{
+		statefulset.Check("NoRunInProgress", !mayAbandon, unfinished(f, mayAbandon && p.request.Abandon)),
+		statefulset.Check("Members", true, p.checkMembers(ctx, f.Set)),
+		statefulset.Check("DiskSpace", false, space...),
+		statefulset.Check("Quota", false, p.overQuota()),
+		statefulset.Check("RootPassword", false, otherPassword(facts, volumes[0])),
+		statefulset.Warning("SnapshotOrigin", p.otherOrigin(facts)),
+	})
+	report, err := preflight.Evaluate(ctx, checks, p.request.Ignore)
+	p.Checks = map[string]*preflight.Report{}
+	for _, name := range p.Names() {
+		p.Checks[name] = report
+	}
+	return err
+}
+
+// checkMembers lets each member compare its name and peer URLs in the plan with its own. It returns the first error.
+func (p *Plan) checkMembers(ctx context.Context, set *statefulset.Set) error {
+	r := nodeapi.VolumeRequest{Action: nodeapi.CheckPlan, Run: p.ID(), Plan: *p.forMember()}
+	return cmp.Or(set.Each(ctx, func(ctx context.Context, w *statefulset.WorkPod) error { return send(ctx, w, r) })...)
+}
+
+// volumeChecks returns the checks of the settings that only a work pod sees. They are the same in all pods.
+func volumeChecks(set *statefulset.Set, v nodeapi.Volume) []preflight.Check {
+	var elsewhere, unstable, recovers error
+	if len(v.NotOnClaim) > 0 {
+		elsewhere = hint.New(fmt.Errorf("the data in %s is not on a claim of its own, but in an emptyDir, a hostPath or the container, so it may be lost when the pod stops",
+			strings.Join(v.NotOnClaim, " and ")), "save a snapshot, create the StatefulSet again with volumeClaimTemplates, and restore the snapshot there")
+	}
+	if !v.StableAddress {
+		unstable = hint.New(errors.New("the peer URL contains the address of the pod, which changes at its next start"),
+			"advertise the pod's name in the headless Service instead")
+	}
+	if v.Recovers != "" {
+		recovers = hint.New(fmt.Errorf("%s turns on Bitnami's automatic recovery, which deletes the data of a pod that starts without a quorum", v.Recovers),
+			"save a snapshot, and then turn it off: disasterRecovery.enabled=false in the chart of %s; delete the file if it is one", set.Name)
+	}
+	return []preflight.Check{
+		statefulset.Check("DataOnClaim", true, elsewhere),
+		statefulset.Check("PeerURL", true, unstable),
+		statefulset.Check("AutomaticRecovery", true, recovers),
+	}
+}
+
+// unfinished returns an error if the last run has not ended, unless it is given up.
+func unfinished(f *fleet.Fleet, abandon bool) error {
+	r := f.Set.Record
+	if !r.Unfinished() || abandon {
+		return nil
+	}
+	err := fmt.Errorf("%w: %s", journal.ErrUnfinished, r.Run)
+	switch state := r.Journal.State(); {
+	case state.Committed:
+		return hint.New(err, "finish it: %s", f.Command("resume"))
+	case state.GoingBack:
+		return hint.New(err, "finish its rollback: %s", f.Command("rollback"))
+	}
+	return hint.New(err, "finish it: %s; or roll it back: %s", f.Command("resume"), f.Command("rollback"))
+}
+
+// logSpace is the size of the two log segments that a new etcd allocates.
+const logSpace = 128 << 20
+
+func (p *Restore) lacksSpace(pod string, v nodeapi.Volume) error {
+	need := p.Decision.Snapshot.Size + logSpace
+	if v.Free == nil || *v.Free >= need {
+		return nil
+	}
+	return hint.New(fmt.Errorf("the claim of %s has %d MiB free, and the new data needs %d MiB next to the old data", pod, *v.Free>>20, need>>20),
+		"expand the claim, or remove the old data of earlier runs: %s", p.fleet.Command("prune"))
+}
+
+func (p *Restore) overQuota() error {
+	for _, n := range p.Plane.Nodes {
+		if n.Report != nil && n.Report.Etcd.Quota > 0 && p.Decision.Snapshot.Size > n.Report.Etcd.Quota {
+			return hint.New(fmt.Errorf("%w: it has %d MiB, and the quota is %d MiB", preflight.ErrQuota, p.Decision.Snapshot.Size>>20, n.Report.Etcd.Quota>>20),
+				"raise --quota-backend-bytes in the StatefulSet, or etcd refuses all writes")
+		}
+	}
+	return nil
+}
+
+// otherPassword returns an error if the password of the pods does not fit the snapshot, as after a new installation.
+func otherPassword(facts snapshot.Facts, v nodeapi.Volume) error {
+	switch enabled := facts.Auth.Enabled && !facts.Auth.Lock; {
+	case !v.HasPassword:
+		return nil
+	case !enabled:
+		return hint.New(errors.New("the pods have a root password, but authentication is disabled in the snapshot, so every client would have all rights"),
+			"be prepared to run etcdctl user add root, and etcdctl auth enable, after the restore")
+	case !v.PasswordFits:
+		return hint.New(errors.New("the root password of the pods is not that in the snapshot, so their scripts and clients could not log in"),
+			"put the password from the time of the snapshot into the Secret of the pods")
+	}
+	return nil
+}
+
+func (p *Restore) otherOrigin(facts snapshot.Facts) error {
+	cluster, err := p.Decision.Cluster()
+	if err != nil || len(facts.Members) == 0 {
+		return err
+	}
+	for _, m := range facts.Members {
+		for _, planned := range cluster.Members {
+			if schema.SharesURL(m.PeerURLs, planned.PeerURLs) {
+				return nil
+			}
+		}
+	}
+	return hint.New(fmt.Errorf("the snapshot is from members at other addresses, such as %s", strings.Join(facts.Members[0].PeerURLs, ",")),
+		"make sure that it belongs to %s", p.StatefulSet.Target)
+}

@@ -1,0 +1,157 @@
+package statefulset
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/remotecommand"
+	"k8s.io/klog/v2"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/podexec"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/podmember"
+	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
+	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
+)
+
+// ArchiverLabel is on the pod of the archiver. Its value is the name of the StatefulSet. That pod lacks Label, because
+// runs delete the pods that have it.
+const ArchiverLabel = "etcd-restore.io/archives"
+
+// ArchiverPod returns the pod for an archivepods.Config. It is the work pod of the first member, without any claim.
+func (s *Set) ArchiverPod() *corev1.Pod {
+	p := s.Members[0].manifest("", nil)
+	p.GenerateName, p.Name = "", s.Archiver().Name()
+	delete(p.Labels, Label)
+	p.Labels[ArchiverLabel] = s.Name
+	for i, v := range p.Spec.Volumes {
+		if v.PersistentVolumeClaim != nil {
+			p.Spec.Volumes[i].VolumeSource = emptyDir()
+		}
+	}
+	p.Spec.RestartPolicy, p.Spec.TerminationGracePeriodSeconds, p.Spec.HostNetwork = corev1.RestartPolicyAlways, nil, false
+	p.Spec.Containers[0].Command = []string{Program, podmember.ArchiverVerb, strings.Join(s.Names(), ",")}
+	return p
+}
+
+// Archiver is the Deployment that archives a StatefulSet. Both need not exist.
+type Archiver struct{ set *Set }
+
+// Archiver returns the archiver of the StatefulSet.
+func (s *Set) Archiver() Archiver { return Archiver{s} }
+
+// OpenArchiver returns the archiver of a StatefulSet. It does not contact the API server yet.
+func OpenArchiver(config *rest.Config, t Target) (Archiver, error) {
+	s, err := connect(config, t, Options{})
+	return Archiver{s}, err
+}
+
+// Name returns the name of the Deployment, and of the Secret that is created for it.
+func (a Archiver) Name() string { return a.set.Name + "-" + archivepods.Name }
+
+// Logs returns the command that shows the log of the archiver.
+func (a Archiver) Logs() string { return a.set.Kubectl("logs deployment/%s", a.Name()) }
+
+// Explain adds a reason and a hint to an error of the API server about the archiver's objects.
+func (a Archiver) Explain(err error) error { return a.set.explain("patch deployments", err) }
+
+// Objects returns the client that installs and removes the archiver.
+func (a Archiver) Objects() (*archivepods.Cluster, error) {
+	config := rest.CopyConfig(a.set.config)
+	config.Timeout = requestTimeout
+	cluster, err := archivepods.Connect(config)
+	if err != nil {
+		return nil, err
+	}
+	return cluster.InDeployment(a.set.Namespace, a.Name()), nil
+}
+
+// ArchiverState is the state of an installed archiver.
+type ArchiverState struct {
+	URL    string                // in the Deployment
+	Status archiverstatus.Status // only Pod and Trouble are set if the archiver does not run
+}
+
+// State asks the archiver. It returns nil if none is installed.
+func (a Archiver) State(ctx context.Context) (*ArchiverState, error) {
+	objects, err := a.Objects()
+	if err != nil {
+		return nil, err
+	}
+	url, err := objects.URL(ctx)
+	if err != nil || url == "" {
+		return nil, a.set.explain("get deployments", err)
+	}
+	pod, err := a.running(ctx)
+	if err != nil {
+		return nil, err
+	}
+	state := &ArchiverState{URL: url}
+	if pod == "" {
+		state.Status.Trouble = "it does not run; see why: " + a.set.Kubectl("describe deployment,pod -l %s=%s", ArchiverLabel, a.set.Name)
+	} else if answer, err := a.exec(ctx, pod, podmember.ArchiverStatus); err != nil {
+		return nil, err
+	} else if err := json.Unmarshal(answer, &state.Status); err != nil {
+		return nil, fmt.Errorf("%s: %w: %w", pod, archiverstatus.ErrAnswer, err)
+	}
+	state.Status.Pod = true
+	return state, nil
+}
+
+// Keep allows the archiver to continue its archive with a restored cluster. An archiver whose pod has not followed the
+// old cluster would refuse that. Keep does nothing if no archiver runs.
+func (a Archiver) Keep(ctx context.Context) error {
+	pod, err := a.running(ctx)
+	if pod != "" {
+		_, err = a.exec(ctx, pod, podmember.ArchiverKeep)
+	}
+	return err
+}
+
+// archiverContainer is the name of the container that package archivepods creates.
+const archiverContainer = "archiver"
+
+// running returns the name of a pod in which the archiver runs, or "".
+func (a Archiver) running(ctx context.Context) (string, error) {
+	s := a.set
+	pods, err := s.kube.CoreV1().Pods(s.Namespace).List(ctx, metav1.ListOptions{LabelSelector: ArchiverLabel + "=" + s.Name})
+	if err != nil {
+		return "", s.explain("list pods", err)
+	}
+	runs := func(c corev1.ContainerStatus) bool { return c.Name == archiverContainer && c.State.Running != nil }
+	for _, p := range pods.Items {
+		if p.DeletionTimestamp == nil && slices.ContainsFunc(p.Status.ContainerStatuses, runs) {
+			return p.Name, nil
+		}
+	}
+	return "", nil
+}
+
+// exec returns the answer of the archiver's pod to a request.
+func (a Archiver) exec(ctx context.Context, pod, request string) ([]byte, error) {
+	s := a.set
+	executor, err := podexec.New(s.kube, s.config, s.Namespace, pod, &corev1.PodExecOptions{
+		Container: archiverContainer, Command: []string{Program, podmember.ArchiverVerb, request}, Stdout: true, Stderr: true,
+	})
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(klog.NewContext(ctx, klog.Logger{}), requestTimeout) // client-go would print the errors
+	defer cancel()
+	var out, errOut bytes.Buffer
+	if err := executor.StreamWithContext(ctx, remotecommand.StreamOptions{Stdout: &out, Stderr: &errOut}); err != nil {
+		if ctx.Err() == nil { // otherwise the stream may still write
+			err = fmt.Errorf("%w: %s", err, cmp.Or(strings.TrimSpace(errOut.String()), "no output"))
+		}
+		return nil, hint.New(fmt.Errorf("the archiver in %s does not answer: %w", pod, err), "see its log: %s", a.Logs())
+	}
+	return out.Bytes(), nil
+}

@@ -1,0 +1,104 @@
+package statefulset
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+)
+
+// entrypoint is the container of etcd, and the way in which it starts etcd.
+type entrypoint struct {
+	*corev1.Container
+	arguments []string // of etcd
+	scripts   bool     // Bitnami's scripts start etcd
+	assumed   bool     // the image determines the program, and is not known
+}
+
+// bitnamiScripts is the directory of the scripts in Bitnami's images.
+const bitnamiScripts = "/opt/bitnami/scripts/etcd/"
+
+// findEtcd returns the container that runs etcd.
+func findEtcd(spec *corev1.PodSpec) (entrypoint, error) {
+	var found []entrypoint
+	var others []string
+	for i := range spec.Containers {
+		c := &spec.Containers[i]
+		if e, is := entrypointOf(c); is && (!e.assumed || c.Name == "etcd" || len(spec.Containers) == 1) {
+			found = append(found, e)
+		}
+		words := slices.Concat(c.Command, c.Args)
+		others = append(others, fmt.Sprintf("%s runs %.60q", c.Name, strings.Join(words[:min(len(words), 2)], " ")))
+	}
+	switch len(found) {
+	case 1:
+		return found[0], nil
+	case 0:
+		return entrypoint{}, hint.New(fmt.Errorf("%w: unknown entrypoint, which may delete restored data: the container %s", ErrLayout, strings.Join(others, ", ")),
+			"if this is the StatefulSet of etcd, let the container's command be etcd itself, with each flag as an argument; Kubernetes replaces $(VARIABLE) in them")
+	}
+	return entrypoint{}, fmt.Errorf("%w: the containers %s and %s both run etcd", ErrLayout, found[0].Name, found[1].Name)
+}
+
+func entrypointOf(c *corev1.Container) (e entrypoint, is bool) {
+	e.Container = c
+	words := slices.Concat(c.Command, c.Args)
+	isScript := func(word string) bool {
+		return word == bitnamiScripts+"entrypoint.sh" || word == bitnamiScripts+"run.sh"
+	}
+	switch {
+	case len(words) > 0 && path.Base(words[0]) == "etcd":
+		e.arguments = words[1:]
+	case len(words) > 0 && !slices.ContainsFunc(words, func(w string) bool { return !isScript(w) }):
+		e.scripts = true
+	case len(words) == 0 && ofBitnami(c):
+		e.scripts = true
+	case len(c.Command) == 0 && (len(words) == 0 || strings.HasPrefix(words[0], "-")):
+		e.arguments, e.assumed = words, !ofEtcdProject(c.Image)
+	default:
+		return e, false
+	}
+	return e, true
+}
+
+// ofBitnami reports whether a container has an image of Bitnami, or the variables that its charts set for a fork.
+func ofBitnami(c *corev1.Container) bool {
+	marks := func(v corev1.EnvVar) bool { return v.Name == "BITNAMI_DEBUG" || v.Name == "ETCD_ON_K8S" }
+	return strings.Contains(c.Image, "bitnami") && strings.Contains(c.Image, "/etcd") || slices.ContainsFunc(c.Env, marks)
+}
+
+// ofEtcdProject reports whether an image is one of those that etcd and Kubernetes publish, which start etcd directly.
+func ofEtcdProject(image string) bool {
+	return slices.ContainsFunc([]string{"/coreos/etcd", "/etcd-development/etcd", "registry.k8s.io/etcd"}, func(name string) bool {
+		return strings.Contains(image, name+":") || strings.Contains(image, name+"@")
+	})
+}
+
+// version returns the version in the tag of the image, or "".
+func (e entrypoint) version() string {
+	name, _, _ := strings.Cut(path.Base(e.Image), "@")
+	_, tag, _ := strings.Cut(name, ":")
+	var major, minor, patch int
+	if _, err := fmt.Sscanf(strings.TrimPrefix(tag, "v"), "%d.%d.%d", &major, &minor, &patch); err != nil || major != 3 {
+		return ""
+	}
+	return fmt.Sprintf("%d.%d.%d", major, minor, patch)
+}
+
+// Dismantles reports whether each pod removes its member from the cluster when it stops. Then the old data no longer
+// forms a cluster after all pods have stopped. An unknown hook counts, too.
+func (s *Set) Dismantles() bool {
+	return s.etcd.Lifecycle != nil && runsProgram(s.etcd.Lifecycle.PreStop)
+}
+
+// runsProgram reports whether a hook does more than wait.
+func runsProgram(h *corev1.LifecycleHandler) bool {
+	if h == nil || h.Sleep != nil {
+		return false
+	}
+	return h.Exec == nil || len(h.Exec.Command) != 2 || path.Base(h.Exec.Command[0]) != "sleep"
+}

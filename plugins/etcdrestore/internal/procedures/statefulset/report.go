@@ -1,0 +1,84 @@
+package statefulset
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/logerror"
+	"github.com/etcd-restore/etcd-restore/internal/base/reason"
+	"github.com/etcd-restore/etcd-restore/pkg/revision"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+)
+
+// Complete adds what only the API server knows to the answer of the work pod.
+func (w *WorkPod) Complete(ctx context.Context, a *topology.Answer) {
+	s, r := w.set, a.Report
+	r.Etcd.Image, r.Etcd.Version = s.etcd.Image, cmp.Or(r.Health.Version, s.etcd.version())
+	if run, unfinished := s.Record.state(); unfinished {
+		a.Runs = append(a.Runs, run)
+	}
+	if first := s.Record.committedRevision(); first > 0 && w == s.Members[0] { // all claims may have been replaced since
+		r.Evidence = append(r.Evidence, revision.Evidence{Source: "the record of run " + s.Record.Run, Revision: first})
+	}
+	if Denied(r) {
+		r.Health.Error += "; " + credentials
+	} else if r.Health.Error != "" {
+		r.Etcd.Ended = w.ended(ctx)
+	}
+}
+
+// Denied reports whether a member runs, and refuses the credentials of its work pod.
+func Denied(r *topology.Report) bool { return r.Health.Reason == reason.EtcdDenied }
+
+// ended returns why etcd's container does not run, or "" if it runs or that is not known.
+func (w *WorkPod) ended(ctx context.Context) string {
+	s := w.set
+	pods, err := s.pods(ctx)
+	p := pods[w.pod]
+	if err != nil || p == nil {
+		return ""
+	}
+	status := s.statusOf(p)
+	last := cmp.Or(status.State.Terminated, status.LastTerminationState.Terminated)
+	switch {
+	case status.State.Running != nil:
+		return ""
+	case last != nil:
+		o := &corev1.PodLogOptions{Container: s.etcd.Name, TailLines: new(int64(200)), LimitBytes: new(int64(1 << 20))}
+		log, _ := s.kube.CoreV1().Pods(s.Namespace).GetLogs(w.pod, o).DoRaw(ctx) // without the log, the exit code is left
+		return cmp.Or(logerror.Last(strings.Split(string(log), "\n")), fmt.Sprintf("exit code %d, %s", last.ExitCode, last.Reason))
+	case status.State.Waiting != nil:
+		return status.State.Waiting.Message
+	}
+	return unscheduled(p)
+}
+
+// Inspect returns the command that starts a member, or shows why it does not serve.
+func (s *Set) Inspect(pod string) string {
+	switch p := s.found[pod]; {
+	case replicasOf(s.Object) == 0:
+		return s.Kubectl("scale statefulset %s --replicas %d", s.Name, len(s.Members))
+	case p == nil:
+		return s.Kubectl("describe statefulset %s", s.Name)
+	case s.statusOf(p).ContainerID == "", unattended(p):
+		return s.Kubectl("describe pod %s", pod)
+	}
+	return s.Kubectl("logs %s -c %s --tail 30", pod, s.etcd.Name)
+}
+
+// StopCommand returns the command that stops all pods, or "" if that would delete their claims or run their preStop hook.
+func (s *Set) StopCommand() string {
+	if s.Replicas() > 0 && (s.deletesClaims(s.Object) != nil || s.Dismantles()) {
+		return ""
+	}
+	return s.Kubectl("scale statefulset %s --replicas 0", s.Name)
+}
+
+// Etcdctl returns the command that runs etcdctl in a pod, with the variables of its container.
+func (s *Set) Etcdctl(pod, arguments string) string {
+	return s.Kubectl("exec %s -c %s -- etcdctl %s", pod, s.etcd.Name, arguments)
+}

@@ -1,0 +1,254 @@
+package statefulset
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/tools/remotecommand"
+	"k8s.io/client-go/util/exec"
+	"k8s.io/klog/v2"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/podexec"
+	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
+)
+
+// WorkPod runs this program on the claims of one member. A request starts the pod if it does not run.
+type WorkPod struct {
+	set     *Set
+	ordinal int
+	pod     string // of etcd
+
+	mu         sync.Mutex
+	name       string // of the work pod; "" if there is none
+	lacksClaim bool   // it has an empty directory instead of a claim
+}
+
+// Name implements transport.Node. It returns the name of etcd's pod.
+func (w *WorkPod) Name() string { return w.pod }
+
+// Start starts the work pod, unless it runs.
+func (w *WorkPod) Start(ctx context.Context) error {
+	_, err := w.running(ctx)
+	return err
+}
+
+// running returns the name of a work pod that runs.
+func (w *WorkPod) running(ctx context.Context) (string, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.name != "" {
+		err := w.state(ctx)
+		if !errors.Is(err, errEnded) {
+			return w.name, err
+		}
+		_ = w.delete() // it has ended, and the next command deletes it
+	}
+	err := w.create(ctx)
+	if err == nil {
+		err = Await(ctx, cmp.Or(w.set.options.Patience, 2*time.Minute), w.state)
+	}
+	if err != nil {
+		_ = w.delete() // it ends by itself
+		if errors.Is(err, errDeleted) {
+			err = fmt.Errorf("%w: %w", transport.ErrConnection, err)
+		}
+		return "", fmt.Errorf("the work pod for %s: %w", w.pod, err)
+	}
+	return w.name, nil
+}
+
+// create creates the work pod on the node of etcd's pod, because a claim may only be attached to one node.
+func (w *WorkPod) create(ctx context.Context) error {
+	s := w.set
+	claims, missing, err := w.claims(ctx)
+	for _, claim := range claims {
+		err = cmp.Or(err, w.usable(claim))
+	}
+	if err != nil {
+		return err
+	}
+	pods, err := s.pods(ctx)
+	if err != nil {
+		return err
+	}
+	node := ""
+	if p := pods[w.pod]; p != nil {
+		if node = p.Spec.NodeName; unattended(p) { // a work pod would not start there, and would hold the claim
+			return hint.New(fmt.Errorf("%w: the conditions of its pod suggest that the kubelet of %s does not report", transport.ErrConnection, node),
+				"check that node, and bring it back; only if it is lost permanently, see docs/runbooks/statefulset.md")
+		}
+	}
+	// The request is not canceled, so that Close knows the pod.
+	p, err := s.kube.CoreV1().Pods(s.Namespace).Create(context.WithoutCancel(ctx), w.manifest(node, missing), metav1.CreateOptions{})
+	if err != nil {
+		return s.explain("create pods", err)
+	}
+	w.name, w.lacksClaim = p.Name, len(missing) > 0
+	return nil
+}
+
+// unattended reports whether the kubelet of a pod has stopped reporting. The controller of the nodes then marks the pod as
+// not ready, but not its containers. Without readiness gates, a kubelet gives both conditions the same value.
+func unattended(p *corev1.Pod) bool {
+	status := map[corev1.PodConditionType]corev1.ConditionStatus{}
+	for _, c := range p.Status.Conditions {
+		status[c.Type] = c.Status
+	}
+	return len(p.Spec.ReadinessGates) == 0 && status[corev1.ContainersReady] == corev1.ConditionTrue && status[corev1.PodReady] == corev1.ConditionFalse
+}
+
+// Errors of a work pod that another one can replace.
+var (
+	errEnded   = errors.New("it has ended")
+	errDeleted = fmt.Errorf("%w: another user or program has deleted it", errEnded)
+)
+
+// credentials is the hint if etcd refuses a work pod.
+const credentials = "give a Secret with tls.crt and tls.key, or the password, of etcd's user root: --client-secret NAME"
+
+// state returns nil if the work pod runs.
+func (w *WorkPod) state(ctx context.Context) error {
+	s := w.set
+	p, err := s.kube.CoreV1().Pods(s.Namespace).Get(ctx, w.name, metav1.GetOptions{})
+	switch {
+	case apierrors.IsNotFound(err), err == nil && p.DeletionTimestamp != nil:
+		return errDeleted
+	case err != nil:
+		return s.explain("get pods", err)
+	}
+	const otherImage = "give an image of this version of the program that the node can pull: --image IMAGE"
+	why := cmp.Or(p.Status.Message, unscheduled(p), "the kubelet has not started it")
+	if at := slices.IndexFunc(p.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.Name == manager }); at >= 0 {
+		switch state := p.Status.ContainerStatuses[at].State; {
+		case state.Running != nil:
+			return nil
+		case state.Terminated != nil:
+			return hint.New(fmt.Errorf("%w with exit code %d: %s", errEnded, state.Terminated.ExitCode, cmp.Or(state.Terminated.Message, state.Terminated.Reason)), otherImage)
+		case state.Waiting == nil:
+		case slices.Contains([]string{"ErrImagePull", "ImagePullBackOff", "InvalidImageName"}, state.Waiting.Reason):
+			return hint.New(fmt.Errorf("the node cannot pull %s: %s", s.options.Image, state.Waiting.Message), otherImage)
+		default:
+			why = cmp.Or(state.Waiting.Message, state.Waiting.Reason)
+		}
+	}
+	if p.Status.Phase == corev1.PodFailed {
+		return fmt.Errorf("%w: %s", errEnded, why)
+	}
+	return Waiting(hint.New(fmt.Errorf("it does not start: %s", why), "see why: %s", s.Kubectl("events --for pod/%s", w.name)))
+}
+
+// unscheduled returns why a pod has no node, or "".
+func unscheduled(p *corev1.Pod) string {
+	for _, c := range p.Status.Conditions {
+		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
+			return cmp.Or(c.Message, c.Reason)
+		}
+	}
+	return ""
+}
+
+// Run implements transport.Node.
+func (w *WorkPod) Run(ctx context.Context, c transport.Command) error {
+	name, err := w.running(ctx)
+	if err != nil {
+		return err
+	}
+	s := w.set
+	executor, err := podexec.New(s.kube, s.config, s.Namespace, name, &corev1.PodExecOptions{
+		Container: manager, Command: []string{Program, transport.AgentVerb}, Stdin: true, Stdout: true, Stderr: true,
+	})
+	if err != nil {
+		return err
+	}
+	in, out := transport.NewInput(c), transport.NewOutcome(w.pod, c.Stderr)
+	defer in.Close()
+	stream, cut := context.WithCancel(klog.NewContext(context.WithoutCancel(ctx), klog.Logger{})) // client-go would print the errors
+	defer cut()
+	defer context.AfterFunc(ctx, func() {
+		_ = in.Close() // the agent stops the command
+		time.AfterFunc(transport.StopTime, cut)
+	})()
+	err = executor.StreamWithContext(stream, remotecommand.StreamOptions{Stdin: in, Stdout: cmp.Or(c.Stdout, io.Discard), Stderr: out})
+	var exit exec.CodeExitError
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case errors.As(err, &exit) && exit.Code != podexec.Killed && w.runs(ctx):
+		if err = out.Err(exit.Code); errors.Is(err, etcdclient.ErrDenied) {
+			return hint.New(err, credentials)
+		}
+		return err
+	case errors.As(err, &exit):
+		return fmt.Errorf("%s: %w: its work pod was deleted, or memory was short", w.pod, transport.ErrConnection)
+	case apierrors.IsNotFound(err):
+		return fmt.Errorf("%s: %w: %w", w.pod, transport.ErrConnection, err)
+	}
+	return fmt.Errorf("%s: %w", w.pod, s.explain("create pods/exec", err))
+}
+
+// runs reports whether the work pod still runs, or whether that is not known.
+func (w *WorkPod) runs(ctx context.Context) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.name != "" && !errors.Is(w.state(ctx), errEnded)
+}
+
+// Leave implements transport.Node. No job outlives the workstation, which keeps the journal.
+func (w *WorkPod) Leave(context.Context, transport.Job) error { return errors.ErrUnsupported }
+
+// Close implements transport.Node. It deletes the work pod.
+func (w *WorkPod) Close() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.delete()
+}
+
+func (w *WorkPod) delete() error {
+	name := w.name
+	if w.name = ""; name == "" {
+		return nil
+	}
+	return w.set.deletePod(context.Background(), &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name}})
+}
+
+// deletePod deletes a pod with its grace period, so that it only disappears when its kubelet has stopped it.
+func (s *Set) deletePod(ctx context.Context, p *corev1.Pod) error {
+	var o metav1.DeleteOptions
+	if p.UID != "" {
+		o.Preconditions = metav1.NewUIDPreconditions(string(p.UID))
+	}
+	err := s.kube.CoreV1().Pods(s.Namespace).Delete(ctx, p.Name, o)
+	if apierrors.IsNotFound(err) || apierrors.IsConflict(err) {
+		return nil
+	}
+	return s.explain("delete pods", err)
+}
+
+// DeleteWorkPods deletes the work pods of all workstations. If onlyEnded is set, it keeps those that may be in use.
+func (s *Set) DeleteWorkPods(ctx context.Context, onlyEnded bool) error {
+	list, err := s.kube.CoreV1().Pods(s.Namespace).List(ctx, metav1.ListOptions{LabelSelector: Label + "=" + s.Name})
+	if err != nil {
+		return s.explain("list pods", err)
+	}
+	var errs []error
+	for i, p := range list.Items {
+		ended := p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed
+		if len(p.OwnerReferences) == 0 && (ended || !onlyEnded) {
+			errs = append(errs, s.deletePod(ctx, &list.Items[i]))
+		}
+	}
+	return errors.Join(errs...)
+}
