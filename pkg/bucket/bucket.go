@@ -183,6 +183,12 @@ func IdentityFor(ctx context.Context, url string, getenv func(string) string) (s
 	return store.Identity{}, notURL(url)
 }
 
+// NamesFor returns the environment variables of the store at url. A directory has none.
+func NamesFor(url string) store.Names {
+	d, _ := driverOf(url)
+	return d.Names
+}
+
 // SecretVariables returns the environment variables of all stores that contain secrets.
 func SecretVariables() (all []string) {
 	for _, d := range drivers() {

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
 
@@ -27,7 +28,7 @@ type Configuration struct {
 }
 
 // Quorum returns how many votes are a majority.
-func (c Configuration) Quorum() int { return len(c.Voters)/2 + 1 }
+func (c Configuration) Quorum() int { return rules.Majority(len(c.Voters)) }
 
 // Configurations returns the configuration at entry from of the log, and all later ones up to entry to. If
 // the log does not contain the configuration with which it begins, Configurations uses db, the members in the

@@ -140,7 +140,7 @@ func (f *Folder) removePartial() error {
 	return nil
 }
 
-var runName = regexp.MustCompile(`^[0-9]{8}T[0-9]{6}Z-[a-z2-7]{6}$`)
+var runName = regexp.MustCompile(`^` + runid.StampForm + `-[a-z2-7]{6}$`)
 
 func isRun(name string) bool { return runName.MatchString(name) }
 

@@ -1,6 +1,7 @@
 package noderebuild
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -16,7 +17,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/runid"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/typedjson"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/machines"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
@@ -79,7 +79,7 @@ func Decode(text []byte) (*Plan, error) {
 	if err := typedjson.Decode(text, APIVersion, Kind, &p); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrPlan, err)
 	}
-	if !noderun.IsID(p.ID) || !filepath.IsAbs(p.DataDir) { // both are used in paths
+	if !runid.Valid(p.ID) || !filepath.IsAbs(p.DataDir) { // both are used in paths
 		return nil, fmt.Errorf("%w: invalid ID %q or data directory %q", ErrPlan, p.ID, p.DataDir)
 	}
 	return &p, nil
@@ -154,13 +154,7 @@ func (m Machine) plan() (*Plan, error) {
 		APIVersion: APIVersion, Kind: Kind, Created: m.Now.UTC().Truncate(time.Second), ID: m.ID, Member: m.Name, Address: m.Address,
 		DataDir: "/var/lib/etcd", Files: []File{}, Stays: []string{}, Before: []string{}, IgnoreErrs: m.Ignore,
 	}
-	if p.ID == "" {
-		token, err := membership.NewToken()
-		if err != nil {
-			return nil, err
-		}
-		p.ID = runid.New(m.Now, token[len(token)-4:])
-	}
+	p.ID = cmp.Or(p.ID, runid.Random(m.Now))
 	if p.Member == "" {
 		name, err := os.Hostname()
 		if err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 )
@@ -39,7 +40,7 @@ func (p *Plan) Check(ctx context.Context, facts *node.Facts, host kubeadm.Node) 
 	for _, m := range members {
 		if _, own := p.own([]etcdclient.Member{m}); !own && !m.Learner && !slices.ContainsFunc(peers, func(other peer) bool { return other.ID == m.ID }) {
 			p.Notes = append(p.Notes, fmt.Sprintf("member %s does not answer. Older versions of etcd add no member then, and the rejoin would fail after it has removed the old one: start that member first, or remove it",
-				cmp.Or(m.Name, hexID(m.ID))))
+				cmp.Or(m.Name, jsonfield.ID(m.ID))))
 		}
 	}
 	if err := checkOutbound(ctx, e, host, peers); err != nil {
@@ -86,7 +87,7 @@ func (c cluster) peers(ctx context.Context) (members []etcdclient.Member, peers 
 	statuses := client.Members(ctx)
 	for _, m := range members {
 		at := slices.IndexFunc(statuses, func(s etcdclient.MemberStatus) bool {
-			return s.Err == nil && s.MemberID == m.ID && hexID(s.ClusterID) == c.plan.ClusterID
+			return s.Err == nil && s.MemberID == m.ID && jsonfield.ID(s.ClusterID) == c.plan.ClusterID
 		})
 		if at >= 0 && m.ID != own.ID && !m.Learner {
 			peers = append(peers, peer{m, statuses[at]})
@@ -167,7 +168,7 @@ func (p *Plan) checkLearners(e *node.Etcd, members []etcdclient.Member) error {
 		return nil
 	}
 	return hint.New(fmt.Errorf("%w: the cluster accepts no further learner, because it already has one at %s", ErrNode, strings.Join(others[0].PeerURLs, ",")),
-		"wait until that member has joined, or remove it on another node: crictl exec $(crictl ps -q --name '^etcd$') %s", kubeadm.Etcdctl("member remove "+hexID(others[0].ID)))
+		"wait until that member has joined, or remove it on another node: crictl exec $(crictl ps -q --name '^etcd$') %s", kubeadm.Etcdctl("member remove "+jsonfield.ID(others[0].ID)))
 }
 
 // logSpace is the space for the two log files that etcd allocates at its start, in bytes.

@@ -9,6 +9,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 )
 
 // membershipTimeout is how long to retry a change of the members. The cluster refuses a change until all
@@ -138,7 +139,7 @@ func (m *machine) serves(ctx context.Context) error {
 	switch s := client.Members(ctx)[0]; {
 	case s.Err != nil:
 		return s.Err
-	case hexID(s.ClusterID) != m.plan.ClusterID:
+	case jsonfield.ID(s.ClusterID) != m.plan.ClusterID:
 		return fmt.Errorf("%w: %s is in cluster %x, not %s", ErrEtcd, endpoint, s.ClusterID, m.plan.ClusterID)
 	case s.Leader == 0:
 		return fmt.Errorf("%w: %s sees no leader", ErrEtcd, endpoint)

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/runid"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/controlplane"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
@@ -19,6 +20,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -95,7 +97,7 @@ func newMachine(t *testing.T, c *etcdtest.Cluster, e *etcdtest.Member, mode node
 		}
 	}
 	plan := &Plan{
-		APIVersion: APIVersion, Kind: Kind, ID: newID(time.Now()), Endpoints: endpoints, PeerURLs: []string{e.PeerURL},
+		APIVersion: APIVersion, Kind: Kind, ID: runid.Random(time.Now()), Endpoints: endpoints, PeerURLs: []string{e.PeerURL},
 		Node: noderun.Part{Member: e.Name, Mode: mode, OldData: e.DataDir, NewData: e.DataDir + "-new"},
 	}
 	config := etcdclient.Config{Endpoints: []string{e.ClientURL}, RequestTimeout: 10 * time.Second}
@@ -103,7 +105,7 @@ func newMachine(t *testing.T, c *etcdtest.Cluster, e *etcdtest.Member, mode node
 	m.cluster = cluster{config: config, plan: plan}
 	m.Old = &controlplane.Node{Runtime: kubelettest.Frozen{}}
 	kit.Must(t, m.cluster.ask(t.Context(), func(_ context.Context, _ *etcdclient.Client, s etcdclient.MemberStatus) error {
-		plan.ClusterID = hexID(s.ClusterID)
+		plan.ClusterID = jsonfield.ID(s.ClusterID)
 		return nil
 	}))
 	text, err := plan.Encode()

@@ -9,6 +9,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 )
 
@@ -19,7 +20,7 @@ const settleTime = 10 * time.Second
 // quorum may depend on it. moves is true if its data is in the wrong directory.
 func (p *Plan) checkOldMember(ctx context.Context, c cluster, facts *node.Facts, members []etcdclient.Member, own etcdclient.Member, moves bool) error {
 	isOwn := func(s etcdclient.MemberStatus) bool {
-		return s.Err == nil && s.MemberID == own.ID && hexID(s.ClusterID) == p.ClusterID
+		return s.Err == nil && s.MemberID == own.ID && jsonfield.ID(s.ClusterID) == p.ClusterID
 	}
 	// One late answer, or one during an election, does not show that the member is broken.
 	unsettled := func(s etcdclient.MemberStatus) bool {

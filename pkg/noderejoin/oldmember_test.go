@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -32,7 +33,7 @@ func TestOldMember(t *testing.T) {
 			"healthy": {Status: healthy}, "electing": {Status: electing},
 			"late": {Err: etcdclient.ErrUnreachable}, "late to read": {Status: healthy, Err: context.DeadlineExceeded},
 		} {
-			p := &Plan{ClusterID: hexID(healthy.ClusterID), PeerURLs: []string{etcd.Members[0].PeerURL}}
+			p := &Plan{ClusterID: jsonfield.ID(healthy.ClusterID), PeerURLs: []string{etcd.Members[0].PeerURL}}
 			own, _ := p.own(members)
 			facts := &node.Facts{Live: live, Data: node.Data{Running: true}}
 			if err := p.checkOldMember(t.Context(), c, facts, members, own, moves); !errors.Is(err, want) {

@@ -3,7 +3,6 @@ package noderejoin
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -17,6 +16,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/typedjson"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
@@ -58,7 +58,7 @@ func Decode(text []byte) (*Plan, error) {
 		return nil, fmt.Errorf("%w: %w", ErrPlan, err)
 	}
 	switch m := p.Node.Mode; {
-	case !noderun.IsID(p.ID): // the ID becomes part of paths
+	case !runid.Valid(p.ID): // the ID becomes part of paths
 		return nil, fmt.Errorf("%w: %q is not an ID", ErrPlan, p.ID)
 	case m != noderun.ModeManifest && m != noderun.ModeSwap:
 		return nil, fmt.Errorf("%w: there is no mode %q", ErrPlan, m)
@@ -108,7 +108,7 @@ func Make(ctx context.Context, facts *node.Facts, host kubeadm.Node, request Req
 	}
 	p := &Plan{
 		APIVersion: APIVersion, Kind: Kind, Created: request.Now.UTC().Truncate(time.Second), Notes: []string{},
-		ID:        cmp.Or(request.ID, newID(request.Now)),
+		ID:        cmp.Or(request.ID, runid.Random(request.Now)),
 		ClusterID: request.ClusterID, PeerURLs: facts.Etcd.PeerURLs,
 	}
 	// Ignore the node's own etcd, because it will be stopped, and may be in another cluster.
@@ -124,18 +124,10 @@ func Make(ctx context.Context, facts *node.Facts, host kubeadm.Node, request Req
 	if err == nil {
 		p.Node.FindForeign(facts, p.ID)
 	}
-	if live := facts.Live.Status; live.Corrupt() || hexID(live.ClusterID) == p.ClusterID { // a rollback must not wait for a member that may have been removed from the cluster
+	if live := facts.Live.Status; live.Corrupt() || jsonfield.ID(live.ClusterID) == p.ClusterID { // a rollback must not wait for a member that may have been removed from the cluster
 		p.Node.Served = noderun.Served{}
 	}
 	return p, err
-}
-
-// newID returns an ID for the names of the files that a rejoin creates. It has the same format as the ID of
-// a restore's decision.
-func newID(now time.Time) string {
-	var digits [2]byte
-	_, _ = rand.Read(digits[:]) // never fails
-	return runid.New(now, fmt.Sprintf("%x", digits))
 }
 
 // checkNode returns ErrNode if the state of the node prevents the rejoin.
@@ -185,7 +177,7 @@ func (p *Plan) findCluster(ctx context.Context, facts *node.Facts, host kubeadm.
 		if err != nil {
 			return err
 		}
-		p.ClusterID = hexID(s.ClusterID)
+		p.ClusterID = jsonfield.ID(s.ClusterID)
 		if lost, _, err := facts.Manifests.Emptied(ctx, client, s.Endpoint); err == nil && lost && facts.Data.Source.ConsistentIndex > 0 {
 			return hint.New(fmt.Errorf("%w: the data of the cluster is missing on %s, but this node still has data, up to revision %d", ErrCluster, s.Endpoint, facts.Data.Source.Highest()),
 				"restore the data first: kubectl etcd-restore status")
@@ -193,7 +185,7 @@ func (p *Plan) findCluster(ctx context.Context, facts *node.Facts, host kubeadm.
 		for _, other := range members {
 			if _, is := p.own([]etcdclient.Member{other}); !is && other.Name == facts.Etcd.Name {
 				return hint.New(fmt.Errorf("%w: the member list contains another member %s, at %s", ErrCluster, other.Name, strings.Join(other.PeerURLs, ",")),
-					"if that is this node with an earlier address, remove it on another node: crictl exec $(crictl ps -q --name '^etcd$') %s", kubeadm.Etcdctl("member remove "+hexID(other.ID)))
+					"if that is this node with an earlier address, remove it on another node: crictl exec $(crictl ps -q --name '^etcd$') %s", kubeadm.Etcdctl("member remove "+jsonfield.ID(other.ID)))
 			}
 		}
 		if own, ok := p.own(members); ok && own.Name != "" && own.Name != facts.Etcd.Name {
@@ -245,7 +237,7 @@ func (p *Plan) place(ctx context.Context, facts *node.Facts, request Request) (e
 		if done, err := p.follow(ctx, facts, request.DataDir); done || err != nil {
 			return err
 		}
-	} else if suffix := restoredSuffix(request.DataDir); suffix != "" && noderun.IsID(suffix) {
+	} else if suffix := restoredSuffix(request.DataDir); suffix != "" && runid.Valid(suffix) {
 		p.Node, err = noderun.NewPart(ctx, facts, noderun.ModeManifest, suffix, "")
 		logExists := func() bool { return p.Node.NewWAL != "" && noderun.IsThere(p.Node.NewWAL) }
 		if err == nil && p.Node.NewData == request.DataDir && !noderun.IsThere(p.Node.NewData) && !logExists() {
@@ -296,5 +288,3 @@ func restoredSuffix(dir string) string {
 	_, suffix, _ := strings.Cut(filepath.Base(dir), "restored-")
 	return suffix
 }
-
-func hexID(id uint64) string { return fmt.Sprintf("%x", id) }

@@ -16,6 +16,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/datalock"
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/rendezvous"
 )
 
@@ -107,7 +108,7 @@ func (m *machine) dialNew(ctx context.Context, endpoint string) (*etcdclient.Cli
 		return nil, err
 	}
 	s := client.Members(ctx)[0]
-	servesNew := s.Err == nil && hexID(s.ClusterID) == m.plan.Decision.ClusterID && s.Leader != 0
+	servesNew := s.Err == nil && jsonfield.ID(s.ClusterID) == m.plan.Decision.ClusterID && s.Leader != 0
 	if servesNew || errors.Is(s.Err, etcdclient.ErrDenied) {
 		user, err := etcdclient.Dial(ctx, m.loggedIn(endpoint)) // this needs a quorum
 		if err != nil {
@@ -121,7 +122,7 @@ func (m *machine) dialNew(ctx context.Context, endpoint string) (*etcdclient.Cli
 			client, s = user, status
 		}
 	}
-	if err = s.Err; err == nil && hexID(s.ClusterID) != m.plan.Decision.ClusterID {
+	if err = s.Err; err == nil && jsonfield.ID(s.ClusterID) != m.plan.Decision.ClusterID {
 		err = fmt.Errorf("%w: %s is in cluster %x", ErrEtcd, endpoint, s.ClusterID)
 	}
 	if err != nil {
@@ -180,7 +181,7 @@ func (m *machine) unlockAt(ctx context.Context, endpoint string) error {
 		return nil
 	case s.Err != nil:
 		return s.Err
-	case hexID(s.ClusterID) != m.plan.Decision.ClusterID:
+	case jsonfield.ID(s.ClusterID) != m.plan.Decision.ClusterID:
 		return fmt.Errorf("%w: %s is in cluster %x", ErrEtcd, endpoint, s.ClusterID)
 	}
 	return client.DisableAuth(ctx, endpoint, datalock.User, datalock.Role)

@@ -13,6 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/workflow"
 )
@@ -122,5 +123,5 @@ func (m *machine) isNew(dir string) (bool, error) {
 		dir = filepath.Dir(dir)
 	}
 	db, err := evidence.FromSnapshot(datadir.DBPath(dir))
-	return err == nil && slices.ContainsFunc(db.Members, func(e schema.Member) bool { return hexID(e.ID) == m.memberID() }), err
+	return err == nil && slices.ContainsFunc(db.Members, func(e schema.Member) bool { return jsonfield.ID(e.ID) == m.memberID() }), err
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
@@ -104,7 +105,7 @@ func TestMakeThree(t *testing.T) {
 			}
 			cluster, err := d.Cluster()
 			kit.Must(t, err)
-			if len(cluster.Members) != 1+len(request.Members) || hexID(cluster.ID) != d.ClusterID {
+			if len(cluster.Members) != 1+len(request.Members) || jsonfield.ID(cluster.ID) != d.ClusterID {
 				t.Errorf("%d members, cluster %s", len(cluster.Members), d.ClusterID)
 			}
 			if !d.Proof.Floor {

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
+	"github.com/etcd-restore/etcd-restore/internal/base/runid"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
@@ -13,7 +13,7 @@ import (
 
 // IsDecision reports whether a name is the ID of a decision, which all nodes share, and not the name of one
 // node's run.
-func IsDecision(name string) bool { return noderun.IsID(name) }
+func IsDecision(name string) bool { return runid.Valid(name) }
 
 // Find returns the run with a name. runs are sorted by time. The ID of a decision selects the run that
 // carries it out: the unfinished one, or else the last one. "" selects the unfinished run, or else the last

@@ -16,6 +16,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
@@ -103,7 +104,7 @@ func targetVersion(facts *node.Facts) (string, error) {
 func oldVoters(facts *node.Facts) []Voter {
 	var voters []Voter
 	for id, name := range facts.Data.Source.Voters() {
-		voters = append(voters, Voter{hexID(id), name})
+		voters = append(voters, Voter{jsonfield.ID(id), name})
 	}
 	slices.SortFunc(voters, func(a, b Voter) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
 	return voters
@@ -173,7 +174,7 @@ func (d *Decision) chooseRevision(b Basis) (notes []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	d.ClusterID = hexID(cluster.ID)
+	d.ClusterID = jsonfield.ID(cluster.ID)
 	r, err := restore.DecideOf(b.File, restore.Config{
 		Path: d.Snapshot.Path, Cluster: cluster, SkipHashCheck: d.Snapshot.SkipHashCheck,
 		Bump:          restore.Bump{Mode: restore.BumpByData},
@@ -232,7 +233,7 @@ func identify(ctx context.Context, f *snapshot.File, skipHashCheck bool) (Snapsh
 	s.DataDir, s.Kubernetes = noted(ctx, f)
 	if facts, err := f.Facts(); err == nil { // callers that need the facts report the error
 		for _, m := range facts.Members {
-			s.Members = append(s.Members, hexID(m.ID))
+			s.Members = append(s.Members, jsonfield.ID(m.ID))
 		}
 	}
 	return s, nil

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/rendezvous"
 )
@@ -169,7 +171,7 @@ func (m *machine) met(answers []rendezvous.Answer, digest string) (bool, error) 
 		case a.Err != nil:
 			all = false
 		case s.ClusterID != 0:
-			all = all && hexID(s.ClusterID) == m.plan.Decision.ClusterID
+			all = all && jsonfield.ID(s.ClusterID) == m.plan.Decision.ClusterID
 		case s.PlanSHA256 != digest:
 			return false, fmt.Errorf("%w: %s at %s uses another plan", ErrPlan, s.Member, a.Peer)
 		case s.Aborted:
@@ -197,7 +199,7 @@ func (m *machine) others() []membership.Member {
 }
 
 // newQuorum returns the size of a quorum in the new cluster.
-func (m *machine) newQuorum() int { return (len(m.others())+1)/2 + 1 }
+func (m *machine) newQuorum() int { return rules.Majority(len(m.others()) + 1) }
 
 // peerAddress returns the address where this node's etcd listens for peers, and its certificates, from the
 // manifest.

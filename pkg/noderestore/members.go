@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/rendezvous"
 )
 
@@ -44,7 +45,7 @@ func (m *machine) findMissing(ctx context.Context) (missing []string, err error)
 	}
 	var last error
 	for i, s := range statuses {
-		if err := m.isRestored(s, hexID(others[i].ID)); err != nil {
+		if err := m.isRestored(s, jsonfield.ID(others[i].ID)); err != nil {
 			missing, last = append(missing, others[i].Name), err
 		}
 	}

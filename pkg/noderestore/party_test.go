@@ -17,6 +17,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/rendezvous"
 	"github.com/etcd-restore/etcd-restore/pkg/workflow"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
@@ -50,7 +51,7 @@ func newTestCluster(t *testing.T, size int) *testCluster {
 	d := Decision{ID: id, Token: "the new one", InitialCluster: p.cluster.InitialCluster()}
 	cluster, err := d.Cluster()
 	kit.Must(t, err)
-	d.ClusterID = hexID(cluster.ID)
+	d.ClusterID = jsonfield.ID(cluster.ID)
 	clientURLs := map[string]string{}
 	for _, e := range p.cluster.Members {
 		clientURLs[e.Name] = e.ClientURL

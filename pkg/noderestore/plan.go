@@ -11,10 +11,12 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/runid"
 	"github.com/etcd-restore/etcd-restore/pkg/controlplane"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/typedjson"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
@@ -133,7 +135,7 @@ func Decode(text []byte) (*Plan, error) {
 	if err := typedjson.Decode(text, APIVersion, Kind, &p); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrPlan, err)
 	}
-	if !noderun.IsID(p.Decision.ID) { // the ID becomes part of paths
+	if !runid.Valid(p.Decision.ID) { // the ID becomes part of paths
 		return nil, fmt.Errorf("%w: %q is not the ID of a decision", ErrPlan, p.Decision.ID)
 	}
 	m := p.Node.Mode
@@ -146,7 +148,7 @@ func Decode(text []byte) (*Plan, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrPlan, err)
 	}
-	if id := hexID(c.ID); id != p.Decision.ClusterID {
+	if id := jsonfield.ID(c.ID); id != p.Decision.ClusterID {
 		return nil, fmt.Errorf("%w: its members and token result in cluster %s instead of %s", ErrPlan, id, p.Decision.ClusterID)
 	}
 	return &p, nil
@@ -200,8 +202,6 @@ func (d *Decision) Digest() (string, error) {
 	}
 	return noderun.Digest(text), nil
 }
-
-func hexID(id uint64) string { return fmt.Sprintf("%x", id) }
 
 // Adopt completes a plan for the node with these facts: it keeps the decision and creates this node's part.
 // It returns ErrChanged with the differences if the plan already has a part for this member that no longer

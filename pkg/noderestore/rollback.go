@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/rendezvous"
 	"github.com/etcd-restore/etcd-restore/pkg/workflow"
@@ -60,7 +61,7 @@ func othersFinished() error {
 
 // inNewCluster reports whether an answer is from an etcd of the new cluster.
 func (m *machine) inNewCluster(a rendezvous.Answer) bool {
-	return a.Err == nil && a.State.ClusterID != 0 && hexID(a.State.ClusterID) == m.plan.Decision.ClusterID
+	return a.Err == nil && a.State.ClusterID != 0 && jsonfield.ID(a.State.ClusterID) == m.plan.Decision.ClusterID
 }
 
 // inOldCluster reports whether an answer is from an etcd of another cluster, which must be the old one.

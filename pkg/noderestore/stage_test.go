@@ -14,6 +14,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
@@ -79,7 +80,7 @@ func TestStage(t *testing.T) {
 			}
 			s, err := evidence.FromDataDir(t.Context(), plan.Node.NewData, plan.Node.NewWAL)
 			kit.Must(t, err)
-			if hexID(s.ClusterID) != plan.Decision.ClusterID || s.Highest() != plan.Decision.Revision || s.MemberName != "cp1" {
+			if jsonfield.ID(s.ClusterID) != plan.Decision.ClusterID || s.Highest() != plan.Decision.Revision || s.MemberName != "cp1" {
 				t.Errorf("made %+v", s)
 			}
 			kit.Must(t, m.stage(t.Context())) // the second call replaces the existing result

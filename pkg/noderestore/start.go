@@ -11,6 +11,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
 )
 
@@ -57,7 +58,7 @@ func (m *machine) isRestored(s etcdclient.MemberStatus, member string) error {
 	switch {
 	case s.Err != nil:
 		return s.Err
-	case hexID(s.ClusterID) != d.ClusterID || hexID(s.MemberID) != member:
+	case jsonfield.ID(s.ClusterID) != d.ClusterID || jsonfield.ID(s.MemberID) != member:
 		return fmt.Errorf("%w: %s is member %x of cluster %x, not %s of %s", ErrEtcd, s.Endpoint, s.MemberID, s.ClusterID, member, d.ClusterID)
 	case s.Leader == 0:
 		return fmt.Errorf("%w: %s sees no leader", ErrEtcd, s.Endpoint)
@@ -73,7 +74,7 @@ func (m *machine) memberID() string {
 		return ""
 	}
 	member, _ := cluster.Member(m.Part.Member)
-	return hexID(member.ID)
+	return jsonfield.ID(member.ID)
 }
 
 // startClients starts the components that use etcd. From then on, the API server serves the new data.

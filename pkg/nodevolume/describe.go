@@ -12,10 +12,10 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/runid"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/podmember"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 )
 
@@ -74,7 +74,7 @@ func List(ctx context.Context, m *podmember.Member) (all []Kept, err error) {
 		return nil, err
 	}
 	for _, dir := range dirs {
-		if !noderun.IsID(dir.Name()) {
+		if !runid.Valid(dir.Name()) {
 			continue
 		}
 		r, err := Open(m, dir.Name())

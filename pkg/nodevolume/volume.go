@@ -12,10 +12,10 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/runid"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/podmember"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
 )
 
 // Run is the part of a run on the claims of one member.
@@ -29,7 +29,7 @@ type Run struct {
 
 // Open returns a run. It changes nothing.
 func Open(m *podmember.Member, id string) (*Run, error) {
-	if !noderun.IsID(id) { // the ID becomes part of paths
+	if !runid.Valid(id) { // the ID becomes part of paths
 		return nil, fmt.Errorf("%w: %q is not the ID of a run", ErrVolume, id)
 	}
 	r := &Run{ID: id, member: m, stat: os.Stat}

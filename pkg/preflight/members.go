@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/quorum"
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
@@ -156,11 +156,11 @@ func isPlanned(planned *membership.Cluster, m schema.Member) bool {
 
 // MayGoBack returns how many old voters can be rolled back in a network partition while the rest of the
 // new cluster has a quorum.
-func (v OldVoters) MayGoBack() int { return quorum.MayGoBack(v.Planned, v.Members) }
+func (v OldVoters) MayGoBack() int { return rules.MayGoBack(v.Planned, v.Members) }
 
 // Check returns ErrTwoQuorums if the old voters can form a quorum next to the new cluster.
 func (v OldVoters) Check() error {
-	enough, back, names := quorum.Of(v.All), v.MayGoBack(), strings.Join(v.Running, ", ")
+	enough, back, names := rules.Majority(v.All), v.MayGoBack(), strings.Join(v.Running, ", ")
 	switch {
 	case len(v.Running) == 0 && back < enough: // all are stopped before any new member starts
 		return nil

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logcheck"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
@@ -129,7 +130,7 @@ func (e *election) compareContents(ctx context.Context) error {
 			most = groups[sums[i]]
 		}
 	}
-	if 2*len(most) <= len(all) {
+	if len(most) < rules.Majority(len(all)) {
 		e.dispute = fmt.Sprintf("the databases of %s differ at revision %d, and the logs do not show which one is right: "+
 			"add the directory of another member, or give a snapshot as --base", strings.Join(all, ", "), at)
 		return nil

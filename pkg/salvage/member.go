@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logentry"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
@@ -219,7 +220,7 @@ func (m *member) last() (term, index uint64) {
 func (m *member) ahead(other *member) bool {
 	term, index := m.last()
 	otherTerm, otherIndex := other.last()
-	return term > otherTerm || term == otherTerm && index > otherIndex
+	return rules.LogEnd{Term: term, Index: index}.Compare(rules.LogEnd{Term: otherTerm, Index: otherIndex}) > 0
 }
 
 // name returns the name of the member with this ID, or the ID if it has no name.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/quorum"
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 )
 
 // preparePlan sets the steps of the verdict. It replaces a DoPlan that would be refused by the steps that come first.
@@ -156,7 +156,7 @@ func oldQuorum(old, planned []Member, gone []string) (left []string) {
 			left = append(left, m.name())
 		}
 	}
-	if len(left)+quorum.MayGoBack(restored, len(planned)) < quorum.Of(voters) {
+	if len(left)+rules.MayGoBack(restored, len(planned)) < rules.Majority(voters) {
 		return nil
 	}
 	return left

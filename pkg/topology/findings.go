@@ -9,6 +9,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/internal/base/runner"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
@@ -356,7 +357,7 @@ func (c *ControlPlane) agree(n *Node) []Step {
 			{Do: DoNote, Arg: "set etcd.local.dataDir to " + n.Report.Data.Path},
 			c.kubectlStep("-n kube-system edit configmap kubeadm-config"),
 		}
-	case others > voters/2:
+	case others >= rules.Majority(voters):
 		return []Step{{Do: DoRejoin, Node: n.Name}}
 	}
 	return []Step{{

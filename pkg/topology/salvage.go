@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/quorum"
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 )
 
 // Salvage describes the data that can be recovered from the remaining members.
@@ -71,7 +71,7 @@ func (c *ControlPlane) byElection(from *Node) *Salvage {
 		}
 	}
 	if own.Remains != nil { // without a database, only the log knows the members that were not asked
-		needed = max(needed, quorum.Of(own.Remains.Voters))
+		needed = max(needed, rules.Majority(own.Remains.Voters))
 	}
 	s := c.salvageOf(from, compared)
 	s.Majority = votes >= needed && (own.Remains == nil || own.Remains.Voters > 0)
@@ -104,7 +104,7 @@ func (c *ControlPlane) salvageOf(from *Node, compared []*Node) *Salvage {
 
 // compare compares the ends of two logs by Raft's election rule.
 func (l *Log) compare(other *Log) int {
-	return cmp.Or(cmp.Compare(l.LastTerm, other.LastTerm), cmp.Compare(l.LastIndex, other.LastIndex))
+	return rules.LogEnd{Term: l.LastTerm, Index: l.LastIndex}.Compare(rules.LogEnd{Term: other.LastTerm, Index: other.LastIndex})
 }
 
 // byLog compares stopped members by Raft's election rule. If they are equal, the member with fewer

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 )
 
@@ -84,7 +85,7 @@ func (c *ControlPlane) count() {
 			v.Voters++
 		}
 	}
-	v.Quorum = v.Voters/2 + 1
+	v.Quorum = rules.Majority(v.Voters)
 	v.Serving = len(c.serving())
 	if v.Serving > 0 {
 		for i := range c.Nodes {

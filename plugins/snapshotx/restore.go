@@ -402,3 +402,34 @@ func evidenceOf(sources []evidence.Source) []revision.Evidence {
 	}
 	return seen
 }
+
+// refuseSplit returns errSplit if one member of a larger cluster would get a random token or a computed
+// revision: the other members would get different ones. The hint has the commands for all members.
+func (o *RestoreOptions) refuseSplit(ctx context.Context, cfg restore.Config) error {
+	if o.AllMembers || len(cfg.Cluster.Members) == 1 {
+		return nil
+	}
+	decided := o.Token != "" && cfg.Bump.Mode == restore.BumpBy
+	if decided {
+		return nil
+	}
+	if cfg.Stream != nil {
+		return output.WithHint(fmt.Errorf("%w: %s is one of %d", errSplit, o.Name, len(cfg.Cluster.Members)),
+			"save the snapshot to a file, and run this command again on the file to get the commands for all members")
+	}
+	plan, err := restore.Prepare(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	if o.Token != "" && plan.Revision.Bump == 0 {
+		return nil // token and revision are the same for all members
+	}
+	o.warnOfDigits(plan)
+	if plan.Snapshot.SHA256 == "" {
+		if plan.Snapshot.SHA256, err = sumOf(ctx, o.File); err != nil {
+			return err
+		}
+	}
+	return output.WithHint(fmt.Errorf("%w: %s is one of %d", errSplit, o.Name, len(cfg.Cluster.Members)),
+		"use --all-members and copy the directories, or run each of these commands on its host:\n%s", lines(o.commands(cfg.Cluster.Members, plan)))
+}

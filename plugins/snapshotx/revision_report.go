@@ -6,11 +6,11 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -214,18 +214,10 @@ func (r revisionReport) clusters() []string {
 	ids := map[string]bool{}
 	for _, s := range r.sources {
 		if s.ClusterID != 0 {
-			ids[hexID(s.ClusterID)] = true
+			ids[jsonfield.ID(s.ClusterID)] = true
 		}
 	}
 	return slices.Sorted(maps.Keys(ids))
-}
-
-// hexID returns an ID in etcd's format, or "" for 0.
-func hexID(id uint64) string {
-	if id == 0 {
-		return ""
-	}
-	return strconv.FormatUint(id, 16)
 }
 
 // sourceFields returns a source for the format fields.
@@ -242,9 +234,9 @@ func sourceFields(s evidence.Source) []output.Field {
 		{Name: "Finished compaction", Value: s.Finished},
 		{Name: "Consistent index", Value: s.ConsistentIndex},
 		{Name: "Requests above", Value: s.Ahead},
-		{Name: "Member", Value: hexID(s.MemberID)},
+		{Name: "Member", Value: jsonfield.ID(s.MemberID)},
 		{Name: "Member name", Value: s.MemberName},
-		{Name: "Cluster", Value: hexID(s.ClusterID)},
+		{Name: "Cluster", Value: jsonfield.ID(s.ClusterID)},
 		{Name: "Voters", Value: strings.Join(slices.Sorted(maps.Values(voters)), ",")},
 		{Name: "Torn at", Value: s.Torn},
 	}
@@ -320,14 +312,14 @@ func newSourceJSON(s evidence.Source) sourceJSON {
 		Source: s.Name, Kind: string(s.Kind), ProvenRevision: proven(s), HighestRevision: s.Highest(), OpenBecause: s.Open,
 		LastKey: s.LastKey, ScheduledCompaction: s.Scheduled, FinishedCompaction: s.Finished,
 		ConsistentIndex: s.ConsistentIndex, RequestsAbove: s.Ahead,
-		MemberID: hexID(s.MemberID), MemberName: s.MemberName, ClusterID: hexID(s.ClusterID), TornAt: s.Torn,
+		MemberID: jsonfield.ID(s.MemberID), MemberName: s.MemberName, ClusterID: jsonfield.ID(s.ClusterID), TornAt: s.Torn,
 	}
 	if s.Open == "" {
 		j.AtMost = s.Highest()
 	}
 	voters := s.Voters()
 	for _, id := range slices.Sorted(maps.Keys(voters)) {
-		j.Voters = append(j.Voters, voterJSON{hexID(id), voters[id]})
+		j.Voters = append(j.Voters, voterJSON{jsonfield.ID(id), voters[id]})
 	}
 	return j
 }

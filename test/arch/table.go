@@ -7,7 +7,7 @@ const Module = "github.com/etcd-restore/etcd-restore"
 
 // anywhere returns the packages that every package may import, because they only contain the project's vocabulary.
 func anywhere() []string {
-	return []string{"internal/base/reason", "internal/base/runid", "internal/base/runner"}
+	return []string{"internal/base/reason", "internal/base/rules", "internal/base/runid", "internal/base/runner"}
 }
 
 // Row has the rules for the imports of one package.
@@ -60,7 +60,6 @@ func Table() []Row {
 		process      = "pkg/internal/host/process"
 		layout       = "pkg/internal/host/layout"
 		fact         = "pkg/internal/base/fact"
-		quorum       = "pkg/internal/base/quorum"
 		runstate     = "internal/protocol/runstate"
 		nodeapi      = "internal/protocol/nodeapi"
 		follow       = "internal/protocol/follow"
@@ -181,7 +180,7 @@ func Table() []Row {
 		{ioerr, []string{hint, durable}, ground()},
 		{jsonfield, nil, ground()},
 		{fact, nil, ground()},
-		{quorum, nil, ground()},
+		{"internal/base/rules", nil, ground()},
 		{runsettings, nil, ground()},
 		{growth, nil, ground()},
 		{disk, nil, ground()},
@@ -247,19 +246,19 @@ func Table() []Row {
 		{foreign, []string{durable}, silent()},
 		{barrier, []string{foreign, hint, durable, mounts, datadir, journal}, silent()},
 		{node, []string{podmember, disk, bucket, barrier, components, hint, archstatus, schema, snapshot, datadir, logcheck, repair, evidence, etcdclient, staticpod, kubeadm, nodebackup, unitfile, systemd, process, layout, mounts, identity, journal, cri, kubelet, apiserver, localapi}, live()},
-		{topology, []string{english, barrier, components, fact, quorum, hint, archstatus, jsonfield, etcdclient, consistency, revision, snapshot, datadir, evidence, staticpod, kubeadm, systemd, layout, mounts, identity, cri, node}, live()},
-		{preflight, []string{quorum, etcdca, components, topology, machines, hint, durable, schema, membership, snapshot, datadir, restore, encryption, enccheck, staticpod, kubeadm, unitfile, layout, cri, journal, apiserver, rendezvous, node}, silent()},
+		{topology, []string{english, barrier, components, fact, hint, archstatus, jsonfield, etcdclient, consistency, revision, snapshot, datadir, evidence, staticpod, kubeadm, systemd, layout, mounts, identity, cri, node}, live()},
+		{preflight, []string{etcdca, components, topology, machines, hint, durable, schema, membership, snapshot, datadir, restore, encryption, enccheck, staticpod, kubeadm, unitfile, layout, cri, journal, apiserver, rendezvous, node}, silent()},
 		{noderun, []string{
 			english, logerror,
 			barrier, components, runsettings, ctxio, hint, durable, datadir, evidence, etcdclient, staticpod, kubeadm, unitfile, systemd, process, mounts, journal, workflow, cri, kubelet, control, apiserver, localapi, node,
 		}, silent()},
 		{noderest, []string{
-			foreign, barrier, topology, components, runsettings, ctxio, archstatus, typedjson, staticpod, downgrade, dangling,
+			jsonfield, foreign, barrier, topology, components, runsettings, ctxio, archstatus, typedjson, staticpod, downgrade, dangling,
 			hint, lowpriority, durable, schema, datalock, membership, revision, keyspace, snapshot, datadir, evidence, restore, salvage, etcdclient,
 			kubeadm, journal, workflow, cri, kubelet, control, apiserver, rendezvous, node, preflight, kubeobject, noderun,
 		}, silent()},
 		{noderejoin, []string{
-			foreign, process, rendezvous, runsettings, topology, ctxio, hint, typedjson, durable, datadir, evidence, etcdclient, consistency, journal, workflow, control, cri, kubeadm, node, noderun,
+			jsonfield, foreign, process, rendezvous, runsettings, topology, ctxio, hint, typedjson, durable, datadir, evidence, etcdclient, consistency, journal, workflow, control, cri, kubeadm, node, noderun,
 		}, silent()},
 		{rebuild, []string{
 			components, runsettings, machines, schema, encryption, enccheck, staticpod,

@@ -2,14 +2,38 @@
 package runid
 
 import (
+	"crypto/rand"
+	"fmt"
+	"regexp"
 	"strings"
 	"time"
 )
 
 const layout = "20060102T150405Z"
 
+// Regular expressions for a time, and for the ID of a decision. The names of all files that a run creates end with it.
+const (
+	StampForm = `[0-9]{8}T[0-9]{6}Z`
+	Form      = StampForm + `-[0-9a-f]{4}`
+)
+
+var whole = regexp.MustCompile(`^` + Form + `$`)
+
+// Valid reports whether a text is the ID of a decision, and so can be part of a path.
+func Valid(id string) bool { return whole.MatchString(id) }
+
+// Stamp returns a time as in IDs and in the names of snapshots.
+func Stamp(t time.Time) string { return t.UTC().Format(layout) }
+
 // New returns the ID of a run that is planned now. The suffix tells the runs of one second apart.
-func New(now time.Time, suffix string) string { return now.UTC().Format(layout) + "-" + suffix }
+func New(now time.Time, suffix string) string { return Stamp(now) + "-" + suffix }
+
+// Random returns the ID of a decision with a random suffix.
+func Random(now time.Time) string {
+	var suffix [2]byte
+	_, _ = rand.Read(suffix[:]) // never fails
+	return New(now, fmt.Sprintf("%x", suffix))
+}
 
 // Time returns the time at the beginning of an ID. It returns the zero time if the ID does not begin with one.
 func Time(id string) time.Time {

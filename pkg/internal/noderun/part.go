@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"regexp"
 	"slices"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
@@ -66,14 +65,6 @@ type Served struct {
 	Etcd bool `json:"etcd"`
 	API  bool `json:"api"`
 }
-
-// idForm matches an ID: a time and four hexadecimal digits. All names of files and directories that a run
-// creates end with its ID.
-var idForm = regexp.MustCompile(`^[0-9]{8}T[0-9]{6}Z-[0-9a-f]{4}$`)
-
-// IsID reports whether a name has the form of a plan's ID. It must be checked because IDs become part of
-// paths.
-func IsID(name string) bool { return idForm.MatchString(name) }
 
 // Differences describes the changes on a node since the part was made. It ignores Served, because a
 // rollback starts the servers that were ready when the run began.

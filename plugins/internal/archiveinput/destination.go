@@ -33,21 +33,8 @@ func (a *Access) getenv(name string) string {
 	return os.Getenv(name)
 }
 
-const (
-	s3Prefix    = "AWS_"
-	azurePrefix = "AZURE_"
-)
-
-// storePrefix returns the prefix of the environment variables for the store at a URL, or "" for a directory.
-func storePrefix(url string) string {
-	scheme, _, _ := strings.Cut(url, "://")
-	return map[string]string{"s3": s3Prefix, "azure": azurePrefix}[scheme]
-}
-
-// endpointVariables returns the names in the result of bucket.SettingsFor that identify a store.
-func endpointVariables() []string {
-	return []string{"AWS_ENDPOINT_URL_S3", "AZURE_STORAGE_ACCOUNT", "AZURE_STORAGE_SERVICE_ENDPOINT"}
-}
+// s3Prefix identifies the only store that encrypts with keys of the user.
+const s3Prefix = "AWS_"
 
 // ownVariables returns the variables of the destination that are not empty, without their prefix.
 func ownVariables() map[string]string {
@@ -77,15 +64,12 @@ func (v *variables) setDefault(name, value string) { v.values[name] = cmp.Or(v.v
 // isolate hides all settings of the source from the destination at url, so that it never gets the source's
 // credentials. If the destination's variables only contain credentials, they are for the same store as the source's.
 func (v *variables) isolate(url string) {
-	v.hidden = storePrefix(url)
+	names := bucket.NamesFor(url)
+	v.hidden = names.Prefix
 	otherEndpoint, profile := v.hasAny("AWS_ENDPOINT_URL"), v.hasAny("AWS_PROFILE", "AWS_DEFAULT_PROFILE")
-	otherStore := map[string]bool{
-		s3Prefix:    otherEndpoint || profile || v.hasAny("AWS_REGION", "AWS_DEFAULT_REGION", "AWS_CONFIG_FILE"),
-		azurePrefix: v.hasAny("AZURE_STORAGE_ACCOUNT", "AZURE_STORAGE_SERVICE_ENDPOINT", "AZURE_STORAGE_CONNECTION_STRING"),
-	}[v.hidden]
-	if !otherStore {
+	if !v.hasAny(names.Elsewhere...) {
 		shared, _ := bucket.SettingsFor(url, os.Getenv) // after an error, the destination reports what it lacks
-		for _, name := range append(endpointVariables(), "AWS_REGION", "AWS_CA_BUNDLE", "AWS_USE_FIPS_ENDPOINT", "AWS_USE_DUALSTACK_ENDPOINT") {
+		for _, name := range slices.Concat(names.Endpoint, names.Shared) {
 			v.setDefault(name, shared[name])
 		}
 	}
@@ -107,12 +91,12 @@ func (a *Access) forCopy(from, to string) (source, destination *Access) {
 	source, destination = new(*a), new(*a)
 	source.Writing = Writing{}
 	source.variables = &variables{values: map[string]string{sseVariable: "", sseKeyVariable: ""}}
-	own, kind := &variables{values: ownVariables()}, storePrefix(to)
+	own, kind := &variables{values: ownVariables()}, bucket.NamesFor(to).Prefix
 	destination.variables = own
 	if kind != "" && own.hasAny(kind) {
 		own.isolate(to)
 	}
-	fromS3 := storePrefix(from) == s3Prefix
+	fromS3 := bucket.NamesFor(from).Prefix == s3Prefix
 	if fromS3 && (kind != s3Prefix || own.hidden != "") { // the keys with which the store encrypts are those of the source
 		for _, name := range []string{sseVariable, sseKeyVariable, CustomerKeyVariable} {
 			own.setDefault(name, "")
@@ -140,7 +124,7 @@ func (a *Access) location(url string) (string, error) {
 	}
 	settings, err := bucket.SettingsFor(url, a.getenv)
 	text := ""
-	for _, name := range endpointVariables() {
+	for _, name := range bucket.NamesFor(url).Endpoint {
 		text += strings.ToLower(strings.TrimRight(settings[name], "/")) + " "
 	}
 	return text + strings.TrimRight(url, "/") + "/", err
@@ -173,7 +157,7 @@ func checkApart(source, destination *Access, from, to string) error {
 		return aboutDestination(to, err)
 	}
 	next := "give another place for the copy"
-	if storePrefix(to) == s3Prefix {
+	if bucket.NamesFor(to).Prefix == s3Prefix {
 		next += ". If it is in another store, name that: export " + toPrefix + "AWS_ENDPOINT_URL=https://HOST"
 	}
 	switch {
@@ -188,7 +172,7 @@ func checkApart(source, destination *Access, from, to string) error {
 // aboutDestination adds to an error that it is about the destination. The hints of the stores name variables without
 // the prefix.
 func aboutDestination(url string, err error) error {
-	kind := storePrefix(url)
+	kind := bucket.NamesFor(url).Prefix
 	if next := output.HintOf(err); kind != "" && (&variables{values: ownVariables()}).hasAny(kind) {
 		return output.WithHint(fmt.Errorf("the copy %s, which only uses variables that begin with %s: %w", url, toPrefix, err), "%s",
 			cmp.Or(strings.ReplaceAll(next, " "+kind, " "+toPrefix+kind), "check the variables that begin with "+toPrefix+kind))

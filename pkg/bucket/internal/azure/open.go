@@ -41,6 +41,13 @@ func Driver() store.Driver {
 		Settings: handOver, Identity: identity,
 		Variables: []string{keyVariable, sasVariable, secretVariable},
 		Files:     []store.SecretFile{{Variable: caVariable, Name: caName}},
+		Names: store.Names{
+			Prefix: "AZURE_", Endpoint: []string{accountVariable, endpointVariable}, AccountKey: keyVariable,
+			Elsewhere: []string{accountVariable, endpointVariable, connectionVariable},
+			Login:     []string{keyVariable, sasVariable, connectionVariable, secretVariable},
+			Selectors: []string{connectionVariable, clientVariable, tokenVariable},
+			Usual:     "%[1]sAZURE_STORAGE_SAS_TOKEN, or %[1]sAZURE_CLIENT_ID and %[1]sAZURE_CLIENT_SECRET",
+		},
 	}
 }
 

@@ -38,6 +38,13 @@ func Driver() store.Driver {
 		Settings: Settings, Identity: identity,
 		Variables: []string{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"},
 		Files:     []store.SecretFile{{Variable: caVariable, Name: "ca.crt"}, {Variable: "AWS_CONFIG_FILE", Name: configName, Optional: true}},
+		Names: store.Names{
+			Prefix: "AWS_", Endpoint: []string{"AWS_ENDPOINT_URL_S3"}, Login: []string{"AWS_ACCESS_KEY_ID", "AWS_PROFILE"},
+			Shared:    []string{"AWS_REGION", caVariable, "AWS_USE_FIPS_ENDPOINT", "AWS_USE_DUALSTACK_ENDPOINT"},
+			Elsewhere: []string{"AWS_ENDPOINT_URL", "AWS_PROFILE", "AWS_DEFAULT_PROFILE", "AWS_REGION", "AWS_DEFAULT_REGION", "AWS_CONFIG_FILE"},
+			Selectors: []string{"AWS_PROFILE", "AWS_DEFAULT_PROFILE", "AWS_SECURITY_TOKEN", "AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_ROLE_ARN"},
+			Usual:     "%[1]sAWS_ACCESS_KEY_ID and %[1]sAWS_SECRET_ACCESS_KEY, or %[1]sAWS_PROFILE",
+		},
 	}
 }
 

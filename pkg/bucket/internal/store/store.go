@@ -93,6 +93,19 @@ type Driver struct {
 
 	Variables []string     // environment variables that contain secrets
 	Files     []SecretFile // environment variables with the path of a file that another machine needs
+	Names
+}
+
+// Names are the environment variables of a store, by their purpose.
+type Names struct {
+	Prefix     string   // of all of them
+	Endpoint   []string // the settings that identify a store
+	Shared     []string // the other settings that all its users need
+	Elsewhere  []string // beginnings of those with which the user selects a store
+	Login      []string // each one selects credentials
+	Selectors  []string // select an identity, but are not among Driver.Variables
+	AccountKey string   // has a key with all rights, while those of other credentials are not shown; "" if there is none
+	Usual      string   // the credentials to suggest; %[1]s is a prefix
 }
 
 // SecretFile is a file that an environment variable names.

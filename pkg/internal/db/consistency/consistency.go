@@ -8,6 +8,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 )
@@ -73,7 +74,7 @@ func Odd(hashes []Hash, voters int) (odd []string, differ bool) {
 				odd, differ = append(odd, other.Member), true
 			}
 		}
-		if 2*same > voters {
+		if same >= rules.Majority(voters) {
 			return slices.Clip(odd), differ
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/runid"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/mounts"
@@ -32,12 +33,9 @@ type plan struct {
 // Dirs contains the directories in the plan of a restore or a rejoin.
 type Dirs struct{ Mode, OldDataDir, NewDataDir, OldWALDir, NewWALDir string }
 
-const idForm = `[0-9]{8}T[0-9]{6}Z-[0-9a-f]{4}`
-
 var (
-	isID      = regexp.MustCompile(`^` + idForm + `$`)
-	madeByRun = regexp.MustCompile(`[-/]restored-` + idForm + `(/|$)`)
-	asideName = regexp.MustCompile(`[-/](old|replaced)-` + idForm + `$`)
+	madeByRun = regexp.MustCompile(`[-/]restored-` + runid.Form + `(/|$)`)
+	asideName = regexp.MustCompile(`[-/](old|replaced)-` + runid.Form + `$`)
 )
 
 // IsAside reports whether a run has moved old data to this directory.
@@ -68,7 +66,7 @@ func (h *History) Add(text []byte) {
 
 // AddRun adds the directories of the plan with this ID.
 func (h *History) AddRun(id string, n Dirs) {
-	if n.OldDataDir == "" || !isID.MatchString(id) { // the ID becomes part of paths
+	if n.OldDataDir == "" || !runid.Valid(id) { // the ID becomes part of paths
 		return
 	}
 	left := []Path{{h.Data, false, id}, {h.Log, true, id}, {n.OldDataDir, false, id}, {n.OldWALDir, true, id}}

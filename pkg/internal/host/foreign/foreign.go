@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"syscall"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/runid"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 )
 
@@ -35,7 +36,7 @@ var (
 		`|member/snap(/(` + inSnap + `))?|member/wal(\.tmp|\.broken\.[\d.]+)?(/(` + inLog + `))?)$`)
 	// neutral matches the names that belong to the file system, and the directories that runs create.
 	neutral = regexp.MustCompile(`^lost\+found$|^\.etcd-restore|\.part-` + index + `$` +
-		`|(^|-)(restored|old|replaced|files)-\d{8}T\d{6}Z-[0-9a-f]{4}(\.removed)?$`)
+		`|(^|-)(restored|old|replaced|files)-` + runid.Form + `(\.removed)?$`)
 )
 
 // Content lists the paths below a directory.

@@ -192,7 +192,7 @@ func (o *ArchiveInstallOptions) Run(ctx context.Context) error {
 		if f, err = cli.Open(ctx, o.ClusterOptions); err != nil {
 			return err
 		}
-		defer o.Leave(f.Nodes)
+		defer o.Disconnect(f.Nodes)
 		if err := in.CopyProgram(ctx, f.Nodes); err != nil {
 			return err
 		}

@@ -17,34 +17,24 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
-// isAzure reports whether a URL names a container of Azure Blob Storage.
-func isAzure(url string) bool { return strings.HasPrefix(url, "azure://") }
-
 // hasCredentials reports whether getenv selects credentials for the store at url. Otherwise a client would look for
 // those of the user or of the machine.
 func hasCredentials(url string, getenv func(string) string) bool {
-	names := []string{"AWS_ACCESS_KEY_ID", "AWS_PROFILE"}
-	if isAzure(url) {
-		names = []string{"AZURE_STORAGE_KEY", "AZURE_STORAGE_SAS_TOKEN", "AZURE_STORAGE_CONNECTION_STRING", "AZURE_CLIENT_SECRET"}
-	}
-	return slices.ContainsFunc(names, func(name string) bool { return getenv(name) != "" })
+	return slices.ContainsFunc(bucket.NamesFor(url).Login, func(name string) bool { return getenv(name) != "" })
 }
 
-// selectsIdentity reports whether an environment variable selects the identity in a store, and not the store.
-func selectsIdentity(name string) bool {
-	return slices.Contains(bucket.SecretVariables(), name) || slices.Contains([]string{
-		"AWS_PROFILE", "AWS_DEFAULT_PROFILE", "AWS_SECURITY_TOKEN", "AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_ROLE_ARN",
-		"AZURE_STORAGE_CONNECTION_STRING", "AZURE_CLIENT_ID", "AZURE_FEDERATED_TOKEN_FILE",
-	}, name)
+// selectsIdentity reports whether an environment variable selects the identity in the store at url, and not the store.
+func selectsIdentity(url, name string) bool {
+	return slices.Contains(bucket.SecretVariables(), name) || slices.Contains(bucket.NamesFor(url).Selectors, name)
 }
 
 // withSecret returns getenv with the settings of a pod, and with the credentials in the data of its Secret.
-func withSecret(getenv func(string) string, settings map[string]string, data map[string][]byte) func(string) string {
+func withSecret(url string, getenv func(string) string, settings map[string]string, data map[string][]byte) func(string) string {
 	return func(name string) string {
 		switch {
 		case slices.Contains(bucket.SecretVariables(), name):
 			return string(data[name])
-		case selectsIdentity(name):
+		case selectsIdentity(url, name):
 			return settings[name]
 		case name == archiveinput.CustomerKeyVariable:
 			return cmp.Or(string(data[name]), getenv(name))
@@ -60,7 +50,7 @@ func (p *jobPlan) environment(archivers archivepods.Config) func(string) string 
 	if p.job.Kind == archivejobs.Copy {
 		destination := archiveinput.DestinationEnvironment(p.job.URL, p.job.To)
 		return func(name string) string {
-			if selectsIdentity(name) || strings.HasPrefix(name, "ETCDCTL_") {
+			if selectsIdentity(p.job.To, name) || strings.HasPrefix(name, "ETCDCTL_") {
 				return own(name)
 			}
 			return destination(name)
@@ -68,7 +58,7 @@ func (p *jobPlan) environment(archivers archivepods.Config) func(string) string 
 	}
 	local, _ := bucket.SettingsFor(archivers.URL, os.Getenv) // with the paths of CA files on this machine; it has succeeded before
 	return func(name string) string {
-		if selectsIdentity(name) {
+		if selectsIdentity(archivers.URL, name) {
 			return own(name)
 		}
 		return cmp.Or(archivers.Settings[name], own(name), local[name], os.Getenv(name)) // the same store, even if a profile has named it
@@ -106,10 +96,7 @@ func (p *jobPlan) useCredentials(ctx context.Context, archivers archivepods.Conf
 
 // noCredentials returns the error for a job without credentials for the store at url.
 func (f *jobFlags) noCredentials(url string) error {
-	variables := f.prefix() + "AWS_ACCESS_KEY_ID and " + f.prefix() + "AWS_SECRET_ACCESS_KEY, or " + f.prefix() + "AWS_PROFILE"
-	if isAzure(url) {
-		variables = f.prefix() + "AZURE_STORAGE_SAS_TOKEN, or " + f.prefix() + "AZURE_CLIENT_ID and " + f.prefix() + "AZURE_CLIENT_SECRET"
-	}
+	variables := fmt.Sprintf(bucket.NamesFor(url).Usual, f.prefix())
 	return output.WithHint(fmt.Errorf("%s needs credentials of its own for %s", f.request(), url), "set %s; or give a Secret: --%s NAME", variables, f.flag("secret"))
 }
 
@@ -136,15 +123,11 @@ func (p *jobPlan) useSettings(getenv func(string) string, archivers archivepods.
 			p.job.Settings[name] = value
 		}
 	}
-	if overlap(p.job.To, p.job.URL) && sameEndpoint(p.job.Settings, archivers.Settings) {
+	differs := func(name string) bool { return p.job.Settings[name] != archivers.Settings[name] }
+	if overlap(p.job.To, p.job.URL) && !slices.ContainsFunc(bucket.NamesFor(target).Endpoint, differs) {
 		return output.WithHint(fmt.Errorf("--copy-to %s is the archive itself, or one is inside the other", target), "give another URL, or another store: export TO_AWS_ENDPOINT_URL=https://HOST")
 	}
 	return nil
-}
-
-// sameEndpoint reports whether two sets of settings name the same store.
-func sameEndpoint(a, b map[string]string) bool {
-	return !slices.ContainsFunc([]string{"AWS_ENDPOINT_URL_S3", "AZURE_STORAGE_ACCOUNT", "AZURE_STORAGE_SERVICE_ENDPOINT"}, func(name string) bool { return a[name] != b[name] })
 }
 
 // useVariables sets the credentials in the environment.
@@ -180,7 +163,7 @@ func (p *jobPlan) useVariables(ctx context.Context, getenv func(string) string, 
 func (p *jobPlan) keepCredentials(archivers archivepods.Config) {
 	p.kept, p.job.Settings, p.job.Secret, p.job.Data = true, p.before.Settings, p.before.Secret, p.before.Data
 	for name, value := range archivers.Settings {
-		if p.job.Kind == archivejobs.Prune && !selectsIdentity(name) {
+		if p.job.Kind == archivejobs.Prune && !selectsIdentity(archivers.URL, name) {
 			p.job.Settings[name] = value
 		}
 	}

@@ -28,7 +28,7 @@ func (o *ArchiveInstallOptions) probeStores(ctx context.Context, cluster *archiv
 		if data, err = cluster.Secret(ctx, o.Secret); err != nil {
 			return err
 		}
-		getenv = withSecret(os.Getenv, cfg.Settings, data)
+		getenv = withSecret(cfg.URL, os.Getenv, cfg.Settings, data)
 	}
 	access := o.Archives
 	if key := data[archiveinput.CustomerKeyVariable]; key != nil && o.Secret != "" {
@@ -63,7 +63,7 @@ func (o *ArchiveInstallOptions) probeJob(ctx context.Context, cluster *archivepo
 		} else if data == nil {
 			return exitcode.Usage(output.WithHint(fmt.Errorf("--%s: there is no Secret %s in %s", p.flags.flag("secret"), p.job.Secret, archivepods.Namespace), "create it first"))
 		}
-		use.getenv = withSecret(p.getenv, p.job.Settings, data)
+		use.getenv = withSecret(p.job.Target(), p.getenv, p.job.Settings, data)
 	}
 	if p.temporary {
 		o.Say("warning: the credentials of %s are temporary: create permanent credentials for the cluster", use.who)
@@ -91,7 +91,7 @@ func (o *ArchiveInstallOptions) probeDeletion(ctx context.Context, use storeUse,
 		}
 	}
 	if use.deletes {
-		o.warnOfDeletion(use, risks, data["AZURE_STORAGE_KEY"] != nil)
+		o.warnOfDeletion(use, risks, data[bucket.NamesFor(use.url).AccountKey] != nil)
 	}
 	return nil
 }
@@ -164,7 +164,7 @@ func (o *ArchiveInstallOptions) warnOfDeletion(use storeUse, risks []bucket.Risk
 			unknown = append(unknown, r)
 		case r.Kind != riskMayDelete:
 			known = append(known, r)
-		case isAzure(use.url) && !accountKey:
+		case bucket.NamesFor(use.url).AccountKey != "" && !accountKey:
 			unknown = append(unknown, bucket.Risk{Unknown: "Azure does not show whether credentials that can delete blobs can also delete their container"})
 		default: // a retention only protects new objects
 			known = append(known, bucket.Risk{Text: "the credentials also allow deleting earlier versions"})

@@ -100,7 +100,7 @@ func (o *ArchiveKeepPKIOptions) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer o.Leave(nodes.Nodes)
+	defer o.Disconnect(nodes.Nodes)
 	return o.keepFrom(ctx, nodes, key)
 }
 

@@ -64,7 +64,7 @@ func (o *ArchiveInstallOptions) addOutlook(ctx context.Context, nodes *fleet.Fle
 	}
 	if len(nodes.All) == 0 { // only the nodes can inspect a directory
 		if nodes, err = cli.Open(ctx, o.ClusterOptions); err == nil {
-			defer o.Leave(nodes.Nodes)
+			defer o.Disconnect(nodes.Nodes)
 		}
 	}
 	var plane *topology.ControlPlane

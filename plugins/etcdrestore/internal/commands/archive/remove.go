@@ -94,7 +94,7 @@ func (o *ArchiveRemoveOptions) removeFiles(ctx context.Context) {
 		o.Say("warning: the nodes still have %s, and the archivers' program in %s: %v", archiverstatus.Spool, transport.Dir, err)
 		return
 	}
-	defer o.Leave(nodes.Nodes)
+	defer o.Disconnect(nodes.Nodes)
 	archivers.RemoveFiles(ctx, nodes, output.Size)
 }
 

@@ -62,7 +62,7 @@ func (o *ArchiveStatusOptions) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer o.Leave(nodes.Nodes)
+	defer o.Disconnect(nodes.Nodes)
 	plane, err := nodes.Survey(ctx, fleet.SurveyRequest{})
 	if err != nil {
 		return err

@@ -37,9 +37,9 @@ func (o *ClusterOptions) Waiting(what string) (over func()) {
 	})
 }
 
-// Leave closes the connections to the nodes, and warns if that fails. While a restore has stopped the API servers, helper pods
+// Disconnect closes the connections to the nodes, and warns if that fails. While a restore has stopped the API servers, helper pods
 // cannot be deleted.
-func (o *ClusterOptions) Leave(nodes *fleet.Nodes) {
+func (o *ClusterOptions) Disconnect(nodes *fleet.Nodes) {
 	defer o.Waiting("helper pods to be deleted")()
 	if err := nodes.Close(); err != nil && nodes.Set == nil { // a work pod ends by itself, and the next command deletes it
 		fmt.Fprintf(o.Streams.ErrOut, "warning: a helper pod could not be deleted, and will end by itself; to delete it now: %s\n", o.Command("cleanup"))

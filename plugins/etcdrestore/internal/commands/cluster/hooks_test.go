@@ -58,7 +58,7 @@ func TestLeftHelperIsSaid(t *testing.T) {
 		var out bytes.Buffer
 		o := &cli.ClusterOptions{Options: cli.NewOptions(), Streams: cli.Streams{ErrOut: &out}}
 		o.Program = "kubectl etcd-restore"
-		o.Leave(&fleet.Nodes{All: []transport.Node{node}})
+		o.Disconnect(&fleet.Nodes{All: []transport.Node{node}})
 		if !strings.HasSuffix(out.String(), want) || want == "" && out.Len() > 0 {
 			t.Errorf("it says %q", out.String())
 		}

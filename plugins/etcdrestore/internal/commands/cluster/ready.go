@@ -143,7 +143,7 @@ func (o *ReadyOptions) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer o.Leave(nodes.Nodes)
+	defer o.Disconnect(nodes.Nodes)
 	facts, err := ready.Gather(ctx, nodes, readySources{o}, advice{ClusterOptions: o.ClusterOptions}, o.Request)
 	if err != nil {
 		return err

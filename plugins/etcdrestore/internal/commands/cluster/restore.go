@@ -45,7 +45,7 @@ func prepareRestore(ctx context.Context, o *cli.ClusterOptions, request restore.
 	plan, err := restore.NewPlan(ctx, f, file, request, advice{ClusterOptions: o})
 	if err != nil {
 		over()
-		o.Leave(f.Nodes)
+		o.Disconnect(f.Nodes)
 		file.Close()
 		return nil, err
 	}
@@ -57,7 +57,7 @@ func prepareRestore(ctx context.Context, o *cli.ClusterOptions, request restore.
 
 // close closes the connections and the snapshot.
 func (r *plannedRestore) close() {
-	r.cluster.Leave(r.fleet.Nodes)
+	r.cluster.Disconnect(r.fleet.Nodes)
 	r.File.Close()
 }
 

@@ -106,7 +106,7 @@ func (o *ResumeOptions) work(ctx context.Context, args []string, d direction) er
 	if err != nil {
 		return err
 	}
-	defer o.Leave(f.Nodes)
+	defer o.Disconnect(f.Nodes)
 	for _, n := range f.Failed {
 		fmt.Fprintf(o.Streams.ErrOut, "warning: %s cannot be reached: %s\n", n.Name, output.Clean(n.Err.Error()))
 	}

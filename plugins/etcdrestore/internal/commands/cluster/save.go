@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
+	"github.com/etcd-restore/etcd-restore/internal/base/runid"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
@@ -284,5 +285,5 @@ func snapshotName(plane *topology.ControlPlane) string {
 		cluster = plane.Kubernetes.Cluster
 	}
 	cluster = strings.Trim(notInNames.ReplaceAllString(cluster, "-"), "-.")
-	return page.Joined("-", "etcd", page.Shorten(cluster, 40), plane.Time.UTC().Format("20060102T150405Z")) + ".db"
+	return page.Joined("-", "etcd", page.Shorten(cluster, 40), runid.Stamp(plane.Time)) + ".db"
 }

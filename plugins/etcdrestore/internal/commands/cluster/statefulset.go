@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/runid"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
@@ -63,7 +64,7 @@ func prepareSet(ctx context.Context, o *cli.ClusterOptions, path string, r state
 		return nil, err
 	}
 	p.close = func() {
-		o.Leave(p.fleet.Nodes)
+		o.Disconnect(p.fleet.Nodes)
 		r.File.Close()
 	}
 	if p.Restore, err = stateful.NewRestore(ctx, p.fleet, r); err != nil {
@@ -170,14 +171,14 @@ func (o *ResumeOptions) workOnSet(ctx context.Context, run string, d direction) 
 		return err
 	}
 	f := cli.Fleet(&o.ClusterOptions, fleet.Unstarted(set))
-	defer o.Leave(f.Nodes)
+	defer o.Disconnect(f.Nodes)
 	result, err := d.set(ctx, f, run, setOptions(o))
 	return finishSet(ctx, &o.ClusterOptions, f, result, err)
 }
 
 // setToOldData restores the data that a run has replaced in a StatefulSet.
 func (o *RollbackOptions) setToOldData(ctx context.Context, run string) error {
-	path := "etcd-old-data-" + time.Now().UTC().Format("20060102T150405Z") + ".db"
+	path := "etcd-old-data-" + runid.Stamp(time.Now()) + ".db"
 	if err := newfile.Check(path, false); err != nil {
 		return err
 	}
@@ -186,7 +187,7 @@ func (o *RollbackOptions) setToOldData(ctx context.Context, run string) error {
 		return err
 	}
 	err = stateful.SaveOldData(ctx, f, run, path)
-	o.Leave(f.Nodes)
+	o.Disconnect(f.Nodes)
 	if err != nil {
 		return err
 	}

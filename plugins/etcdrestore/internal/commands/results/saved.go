@@ -3,6 +3,7 @@ package results
 import (
 	"fmt"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
@@ -75,7 +76,7 @@ func PrintSalvage(p *page.Page, s *nodeapi.Salvage) {
 		}
 	case s.Voters == 1 && s.Lost != "":
 		p.Fact("complete", "NOT PROVEN: the end of the log is damaged")
-	case s.V2Keys && s.Given > s.Voters/2:
+	case s.V2Keys && s.Given >= rules.Majority(s.Voters):
 		p.Fact("complete", "NO: it has no keys of etcd's v2 API")
 	default:
 		p.Fact("complete", "NOT PROVEN: only %d of %d voters was compared, the other voters may have acknowledged more writes", s.Given, s.Voters)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/runid"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
@@ -76,7 +77,7 @@ func (p *Plan) Run(ctx context.Context) (file string, err error) {
 	if err != nil {
 		return "", err
 	}
-	file = fmt.Sprintf("old-data-%s-%s.db", p.Found.Run, time.Now().UTC().Format("20060102T150405Z"))
+	file = fmt.Sprintf("old-data-%s-%s.db", p.Found.Run, runid.Stamp(time.Now()))
 	return file, best.Fetch(ctx, best.Node.Name(), file, func(string) error { return nil })
 }
 

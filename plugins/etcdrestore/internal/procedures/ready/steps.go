@@ -1,10 +1,11 @@
 package ready
 
 import (
+	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
+	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/pkg/shellword"
 )
 
@@ -32,10 +33,7 @@ func (f *Facts) access(b Backup) Step {
 	case bucketOf(b.Name) == "":
 		return Step{Text: "Copy or mount the backup, so that this machine has it at " + b.Name + "."}
 	}
-	credentials := "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE"
-	if strings.HasPrefix(b.Name, "azure://") {
-		credentials = "AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN, or log in with az login"
-	}
+	credentials := fmt.Sprintf(bucket.NamesFor(b.Name).Usual, "")
 	step := Step{Text: "Set the credentials for " + b.Name + ", which are not on this page: export " + credentials + "."}
 	for _, name := range slices.Sorted(maps.Keys(b.Settings)) {
 		if value := b.Settings[name]; value != "" {

@@ -3,7 +3,6 @@ package stateful
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"path"
@@ -64,7 +63,7 @@ func NewRejoin(ctx context.Context, f *fleet.Fleet, r RejoinRequest) (*Rejoin, e
 	if target.Report == nil {
 		return nil, fmt.Errorf("%w: %s: %s", noderejoin.ErrNode, r.Pod, target.Error)
 	}
-	id := runid.New(time.Now(), fmt.Sprintf("%x", rand.Text()[:2]))
+	id := runid.Random(time.Now())
 	p := &Rejoin{
 		APIVersion: recovery.APIVersion, Kind: KindRejoin, ID: id, StatefulSet: f.Set.Facts(), Pod: r.Pod, ClusterID: cmp.Or(r.ClusterID, plane.ClusterID),
 		DataDir: target.Report.Data.Path, OldDataDir: path.Join(volume.Runs, id, "old"),

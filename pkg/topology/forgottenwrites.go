@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 )
 
 // outage is the maximum time between the starts of members that were off during the same outage.
@@ -20,7 +22,7 @@ func (c *ControlPlane) findForgotten() {
 			voters++
 		}
 	}
-	quorum := voters/2 + 1
+	quorum := rules.Majority(voters)
 	for i := range len(forgot) - quorum + 1 {
 		first, last := forgot[i].Report.Data.Began, forgot[i+quorum-1].Report.Data.Began
 		if last.Sub(*first) > outage {
