@@ -60,10 +60,10 @@ func (c *Cluster) Wait(ctx context.Context, tell func(Progress)) error {
 // notReady returns the error for archivers that are not ready.
 func (c *Cluster) notReady(p Progress) error {
 	if c.isDeployment() {
-		return hint.New(fmt.Errorf("%w: %s", ErrNotArchiving, p.Says), "see why: kubectl -n %s logs deployment/%s", c.namespace(), c.name())
+		return hint.New(fmt.Errorf("%w: %s", ErrNotArchiving, p.Says), "see why: %s", hint.Kubectl("-n %s logs deployment/%s", c.namespace(), c.name()))
 	}
 	return hint.New(fmt.Errorf("%w on %d of %d nodes; %s", ErrNotArchiving, p.Nodes-p.Ready, p.Nodes, p.Says),
-		"see why: kubectl -n %s logs daemonset/%s; kubectl -n %s describe daemonset,pod -l app.kubernetes.io/name=%s", Namespace, Name, Namespace, Name)
+		"see why: %s; %s", hint.Kubectl("-n %s logs daemonset/%s", Namespace, Name), hint.Kubectl("-n %s describe daemonset,pod -l app.kubernetes.io/name=%s", Namespace, Name))
 }
 
 func (c *Cluster) progress(ctx context.Context) (p Progress, err error) {
@@ -156,7 +156,7 @@ func (c *Cluster) endedError(pod *corev1.Pod, how *corev1.ContainerStateTerminat
 		message += "; " + next
 	}
 	return hint.New(fmt.Errorf("%w: %s: %s", ErrNotArchiving, pod.Spec.NodeName, message),
-		"see more: kubectl -n %s logs --previous -c %s %s", c.namespace(), container, pod.Name)
+		"see more: %s", hint.Kubectl("-n %s logs --previous -c %s %s", c.namespace(), container, pod.Name))
 }
 
 // warning returns the last warning about a pod or a DaemonSet, or "" if there is none.

@@ -118,7 +118,7 @@ func findMember(dir string) (string, error) {
 	for _, e := range names {
 		if e.Name() == "member" && e.Type().IsRegular() {
 			return "", hint.New(fmt.Errorf("%w: it has no data, only the barrier at a path that etcd had before a restore", ErrNotDataDir),
-				"show where the data is now: kubectl etcd-restore node status")
+				"show where the data is now: %s", hint.OnNode("status"))
 		}
 		has[e.Name()] = true
 	}

@@ -69,7 +69,7 @@ func locked(path string) error {
 	if runs, listErr := List(path); listErr == nil {
 		for _, r := range runs {
 			if r.Err == nil && r.State.Outcome == "" {
-				return hint.New(fmt.Errorf("%w: run %s", err, r.Name), "let it finish; to see how far it is: kubectl etcd-restore node runs")
+				return hint.New(fmt.Errorf("%w: run %s", err, r.Name), "let it finish; to see how far it is: %s", hint.OnNode("runs"))
 			}
 		}
 	}

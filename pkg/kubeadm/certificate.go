@@ -142,7 +142,7 @@ func (c *Certificate) renewal() (command, note string, why reason.Code) {
 // withRenewal adds to err how to renew the certificate, unless its CA certificate has expired at a time.
 func (c *Certificate) withRenewal(err error, at time.Time) error {
 	if c.Outlived(at) {
-		return hint.New(err, "renewing it does not help, because %s has expired; for the next steps, run: kubectl etcd-restore node status", c.CA)
+		return hint.New(err, "renewing it does not help, because %s has expired; for the next steps, run: %s", c.CA, hint.OnNode("status"))
 	}
 	return &renewable{hint.New(err, "%s", c.Renewal()), c}
 }

@@ -126,7 +126,7 @@ func dataDir(config []byte) (*yamledit.Document, yamledit.Value, error) {
 	v := etcd.Get("local", "dataDir")
 	if dir, ok := v.Text(); !ok || dir == "" {
 		return nil, none, hint.New(fmt.Errorf("%w of kubeadm: it has no etcd.local.dataDir", ErrConfig),
-			"add dataDir below etcd and local: kubectl -n %s edit configmap %s", ConfigNamespace, ConfigMap)
+			"add dataDir below etcd and local: %s", hint.Kubectl("-n %s edit configmap %s", ConfigNamespace, ConfigMap))
 	}
 	return doc, v, nil
 }

@@ -41,10 +41,10 @@ func (p *Plan) checkOldMember(ctx context.Context, c cluster, facts *node.Facts,
 	case !isOwn(live) || live.Learner:
 		return nil
 	case !moves && !live.Corrupt() && !c.differs(ctx, members, own.ID):
-		return hint.New(fmt.Errorf("%w: %s (%x) of cluster %s", ErrMember, p.PeerURLs[0], own.ID, p.ClusterID), "nothing to do; to check it: kubectl etcd-restore check")
+		return hint.New(fmt.Errorf("%w: %s (%x) of cluster %s", ErrMember, p.PeerURLs[0], own.ID, p.ClusterID), "nothing to do; to check it: %s", hint.Plugin("check"))
 	}
 	if !c.spare(ctx, members, own.ID) {
-		return hint.New(fmt.Errorf("%w: without %s, the other members have no quorum", ErrCluster, own.Name), "start the other members first: kubectl etcd-restore status")
+		return hint.New(fmt.Errorf("%w: without %s, the other members have no quorum", ErrCluster, own.Name), "start the other members first: %s", hint.Plugin("status"))
 	}
 	return nil
 }

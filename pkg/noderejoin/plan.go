@@ -140,15 +140,15 @@ func checkNode(facts *node.Facts) error {
 	report := topology.NewReport(facts, nil)
 	if all := report.Obstacles(nil); len(all) > 0 {
 		o := all[0]
-		next := "see what to do: kubectl etcd-restore node status"
+		next := hint.Advise("see what to do: %s", hint.OnNode("status"))
 		switch {
 		case o.Name == topology.NoManifest && !facts.Role().APIServer: // kubeadm only joins nodes of Kubernetes
-			next = "restore the manifest or the unit of etcd first: kubectl etcd-restore node status"
+			next = hint.Advise("restore the manifest or the unit of etcd first: %s", hint.OnNode("status"))
 		case o.Name == topology.NoManifest:
-			next = "restore the manifest of etcd first; or let kubeadm do everything: kubeadm join phase etcd-join --control-plane, " +
-				"which may fail after two minutes with \"can only promote a learner\" before Kubernetes 1.36, although etcd is a member then; before 1.33, use kubeadm join phase control-plane-join etcd --control-plane"
+			next = hint.Advise("restore the manifest of etcd first; or let kubeadm do everything: kubeadm join phase etcd-join --control-plane, " +
+				"which may fail after two minutes with \"can only promote a learner\" before Kubernetes 1.36, although etcd is a member then; before 1.33, use kubeadm join phase control-plane-join etcd --control-plane")
 		case len(o.Steps) > 0 && o.Steps[0].Do == topology.DoOn:
-			next = o.Steps[0].Arg
+			next = hint.Advise("%s", o.Steps[0].Arg)
 		}
 		return hint.New(fmt.Errorf("%w: %s", ErrNode, strings.TrimSuffix(o.Message, ".")), "%s", next)
 	}
@@ -180,7 +180,7 @@ func (p *Plan) findCluster(ctx context.Context, facts *node.Facts, host kubeadm.
 		p.ClusterID = jsonfield.ID(s.ClusterID)
 		if lost, _, err := facts.Manifests.Emptied(ctx, client, s.Endpoint); err == nil && lost && facts.Data.Source.ConsistentIndex > 0 {
 			return hint.New(fmt.Errorf("%w: the data of the cluster is missing on %s, but this node still has data, up to revision %d", ErrCluster, s.Endpoint, facts.Data.Source.Highest()),
-				"restore the data first: kubectl etcd-restore status")
+				"restore the data first: %s", hint.Plugin("status"))
 		}
 		for _, other := range members {
 			if _, is := p.own([]etcdclient.Member{other}); !is && other.Name == facts.Etcd.Name {

@@ -41,7 +41,7 @@ func FixPaths(ctx context.Context, facts *node.Facts, dryRun bool) (fixes []Path
 		}
 	}
 	if err := cmp.Or(facts.Runs.Err, facts.Etcd.Err, facts.Etcd.StorageErr); err != nil {
-		return nil, hint.New(fmt.Errorf("%w: it is not known which directory etcd uses: %w", ErrChanged, err), "show the next steps: kubectl etcd-restore node status")
+		return nil, hint.New(fmt.Errorf("%w: it is not known which directory etcd uses: %w", ErrChanged, err), "show the next steps: %s", hint.OnNode("status"))
 	}
 	history := barrier.Read(facts.Runs.Runs)
 	now := topology.NewReport(facts, nil).Data
@@ -107,7 +107,7 @@ func restartWith(ctx context.Context, facts *node.Facts, manifest []byte) error 
 func repointed(facts *node.Facts, now topology.Data, h barrier.History) ([]byte, error) {
 	e := facts.Etcd
 	refuse := func(why string) error {
-		return hint.New(fmt.Errorf("%w: %s has a barrier, and %s", ErrChanged, now.Barrier, why), "show the next steps: kubectl etcd-restore node status")
+		return hint.New(fmt.Errorf("%w: %s has a barrier, and %s", ErrChanged, now.Barrier, why), "show the next steps: %s", hint.OnNode("status"))
 	}
 	switch {
 	case now.MovedTo == "":

@@ -205,5 +205,5 @@ func Tell(path string, run journal.Summary, signal journal.Signal) error {
 }
 
 func tooLate(run journal.Summary, why string) error {
-	return hint.New(fmt.Errorf("%w: run %s %s", ErrTooLate, run.Name, why), "check its state: kubectl etcd-restore node runs %s", run.Name)
+	return hint.New(fmt.Errorf("%w: run %s %s", ErrTooLate, run.Name, why), "check its state: %s", hint.OnNode("runs", run.Name))
 }

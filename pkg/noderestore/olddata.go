@@ -76,7 +76,7 @@ func OldDataOf(run *journal.Run) (OldData, error) {
 		return OldData{}, hint.New(fmt.Errorf("%w: run %s", ErrNoOldData, run.Name), "restore the old data of the whole cluster: %s", wayBack(plan, run.Name))
 	}
 	if state := run.State(); !state.Committed {
-		return OldData{}, hint.New(fmt.Errorf("%w: run %s", ErrNotCommitted, run.Name), "roll the run back to use the old data again: kubectl etcd-restore node rollback %s", run.Name)
+		return OldData{}, hint.New(fmt.Errorf("%w: run %s", ErrNotCommitted, run.Name), "roll the run back to use the old data again: %s", hint.OnNode("rollback", run.Name))
 	}
 	old := OldData{Mode: plan.Node.Mode, file: filepath.Join(filepath.Dir(run.Dir()), "old-data-"+run.Name+".db")}
 	old.dir, old.wal = noderun.OldDirs(&plan.Node, plan.Decision.ID)
@@ -91,7 +91,7 @@ func OldDataOf(run *journal.Run) (OldData, error) {
 	}
 	if err == nil && old.dir == barrier.Read(later).Data && !noderun.IsThere(old.file) { // a rejoin has returned to the path
 		return OldData{}, hint.New(fmt.Errorf("the old data of run %s: %w: etcd uses %s again", run.Name, fs.ErrNotExist, old.dir),
-			"list the old data that is kept: kubectl etcd-restore node prune")
+			"list the old data that is kept: %s", hint.OnNode("prune"))
 	}
 	return old, err
 }
@@ -130,7 +130,7 @@ func (o OldData) Snapshot(ctx context.Context, p salvage.Progress) (string, erro
 		Sources: []salvage.Source{{Dir: o.dir, WALDir: o.wal}}, Output: o.file, Progress: p,
 	})
 	if errors.Is(err, salvage.ErrNoMajority) {
-		return "", hint.New(err, "collect the old data directories of all members, and restore their combined content: etcdctl-snapshot-x salvage DIR... -o FILE; kubectl etcd-restore node plan FILE")
+		return "", hint.New(err, "collect the old data directories of all members, and restore their combined content: etcdctl-snapshot-x salvage DIR... -o FILE; %s", hint.OnNode("plan", "FILE"))
 	}
 	return o.file, err
 }

@@ -49,14 +49,14 @@ func Evaluate(ctx context.Context, checks []Check, ignore []string) (*Report, er
 			r.Results = append(r.Results, Result{Check: c.Name, Severity: OK})
 		}
 		for _, f := range findings {
-			r.Results = append(r.Results, c.result(f, ignored[c.Name]))
+			r.Results = append(r.Results, c.result(f, ignored[c.Name], hint.TargetOf(ctx)))
 		}
 	}
 	return r, r.failure()
 }
 
-func (c Check) result(f Finding, ignored bool) Result {
-	r := Result{Check: c.Name, Severity: f.Severity, What: f.Err.Error(), Hint: hint.Of(f.Err), err: f.Err, ignorable: !c.Vital}
+func (c Check) result(f Finding, ignored bool, hints hint.Target) Result {
+	r := Result{Check: c.Name, Severity: f.Severity, What: f.Err.Error(), Hint: hints.Hint(f.Err), err: f.Err, ignorable: !c.Vital}
 	if r.Severity == Error && ignored {
 		r.Severity, r.Ignored = Warning, true
 	}

@@ -41,7 +41,7 @@ func (s *subject) noRunInProgress(context.Context) []Finding {
 	}
 	for _, r := range runs.Runs {
 		if working && r.Err == nil && r.Unfinished() != nil { // another user may be working on it
-			return bad(hint.New(fmt.Errorf("%w: run %s", journal.ErrLocked, r.Name), "let it finish: kubectl etcd-restore status"))
+			return bad(hint.New(fmt.Errorf("%w: run %s", journal.ErrLocked, r.Name), "let it finish: %s", hint.Plugin("status")))
 		}
 		found = append(found, bad(r.Unfinished())...)
 	}
@@ -54,7 +54,7 @@ func (s *subject) nodeStatus(context.Context) (found []Finding) {
 	report := topology.NewReport(s.Facts, nil)
 	for _, o := range report.Obstacles(nil) {
 		if o.Check == "" {
-			found = append(found, bad(hint.New(fmt.Errorf("%w: %s", ErrNode, strings.TrimSuffix(o.Message, ".")), "see what to do: kubectl etcd-restore node status"))...)
+			found = append(found, bad(hint.New(fmt.Errorf("%w: %s", ErrNode, strings.TrimSuffix(o.Message, ".")), "see what to do: %s", hint.OnNode("status")))...)
 		}
 	}
 	return found

@@ -191,7 +191,7 @@ func (s *subject) cutover() []Finding {
 	}
 	if other := s.Facts.OtherData(s.Node, s.Noted); other != "" {
 		return warn(hint.New(fmt.Errorf("%s contains older data of etcd. A kubeadm upgrade would start etcd with that data, unless a patch names %s", other, e.Storage.Data.HostPath()),
-			"if there is such a patch, move %s away; if not, correct etcd.local.dataDir after the restore: kubectl -n kube-system edit configmap kubeadm-config", hint.Path(other)))
+			"if there is such a patch, move %s away; if not, correct etcd.local.dataDir after the restore: %s", hint.Path(other), hint.Kubectl("-n kube-system edit configmap kubeadm-config")))
 	}
 	return nil
 }
@@ -202,7 +202,7 @@ func (s *subject) oldData() []Finding {
 	switch now := topology.NewReport(s.Facts, nil).Data; {
 	case now.MovedTo != "":
 		return bad(hint.New(fmt.Errorf("%w: etcd is configured with %s, which has a barrier, but its data is in %s: a restore would not see the writes there", ErrNode, now.Barrier, now.MovedTo),
-			"you probably need no restore; correct the path first: kubectl etcd-restore status"))
+			"you probably need no restore; correct the path first: %s", hint.Plugin("status")))
 	case errors.Is(d.Err, fs.ErrNotExist), errors.Is(d.Dir.Err, fs.ErrNotExist):
 		return warn(fmt.Errorf("the old data directory %s is gone: no revision can be read from it, and a rollback will not find any data", e.Storage.Data.HostPath()))
 	case d.Err != nil:

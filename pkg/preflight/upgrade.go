@@ -62,5 +62,5 @@ func (s *subject) kubeletAccess() []Finding {
 		return nil
 	}
 	return warn(hint.New(fmt.Errorf("the certificate %s needs the ClusterRoleBinding %s, which a snapshot from Kubernetes %s may lack: then kubectl logs and exec fail through this API server", name, binding, was),
-		"after the restore, create it unless it exists: kubectl create clusterrolebinding %s --clusterrole=system:kubelet-api-admin --user=%s", binding, hint.Path(c.Leaf.Subject.CommonName)))
+		"after the restore, create it unless it exists: %s", hint.Kubectl("create clusterrolebinding %s --clusterrole=system:kubelet-api-admin --user=%s", binding, hint.Path(c.Leaf.Subject.CommonName))))
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
 )
@@ -154,13 +155,14 @@ func (e *evaluation) dataDir(f *finding) {
 		case noted == "" || n.DataDir == noted:
 		case n.Patched && n.Other != "":
 			f.fail("the manifest of %s has %s, but kubeadm-config has %s, and %s contains older data", n.Node, n.DataDir, noted, n.Other)
-			f.next = fmt.Sprintf("the next kubeadm upgrade may use the older data: if its patches name %s, move %s away on %s; if there are none, correct etcd.local.dataDir: kubectl -n kube-system edit configmap kubeadm-config", n.DataDir, n.Other, n.Node)
+			f.next = fmt.Sprintf("the next kubeadm upgrade may use the older data: if its patches name %s, move %s away on %s; if there are none, correct etcd.local.dataDir: %s", n.DataDir, n.Other, n.Node,
+				hint.Kubectl("-n kube-system edit configmap kubeadm-config")(e.scope.Hints))
 		case n.Patched:
 			patched = true
 			f.see("%s has %s by a patch, which every kubeadm upgrade needs", n.Node, n.DataDir)
 		default:
 			f.fail("the manifest of %s has %s, but kubeadm-config has %s", n.Node, n.DataDir, noted)
-			f.next = next
+			f.next = e.next()
 		}
 	}
 	if !patched {

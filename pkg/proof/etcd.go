@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
@@ -13,7 +14,7 @@ import (
 
 // next is the hint for problems of members. status considers all members, because the right step for
 // one member depends on the others.
-const next = "see what to do: kubectl etcd-restore status"
+func (e *evaluation) next() string { return "see what to do: " + hint.Plugin("status")(e.scope.Hints) }
 
 // members checks that all members return the same list, without learners and members that were never
 // started. After a restore, no planned member may be missing.
@@ -32,7 +33,7 @@ func (e *evaluation) members(f *finding) {
 			f.doubt("%s: %s", n.Node, n.Etcd.MembersError)
 		case n.Etcd.ClusterID != list.ClusterID:
 			f.fail("%s is in cluster %s, but %s in %s", n.Node, n.Etcd.ClusterID, answering[0].Node, list.ClusterID)
-			f.next = next
+			f.next = e.next()
 		case !slices.Equal(idsOf(n.Etcd.Members), idsOf(list.Members)):
 			f.fail("%s lists %s, but %s lists %s", n.Node, wordsOf(n.Etcd.Members), answering[0].Node, wordsOf(list.Members))
 		}
@@ -46,7 +47,7 @@ func (e *evaluation) members(f *finding) {
 		default:
 			continue
 		}
-		f.next = cmp.Or(f.next, next)
+		f.next = cmp.Or(f.next, e.next())
 	}
 	e.planned(f, list)
 	f.see("%s of cluster %s", wordsOf(list.Members), list.ClusterID)
@@ -70,7 +71,7 @@ func (e *evaluation) planned(f *finding, list Etcd) {
 	for name, id := range e.run.Members {
 		if !there[name] && !e.gone(name) {
 			f.fail("member %s (%s) in the plan is missing", name, id)
-			f.next = cmp.Or(f.next, next)
+			f.next = cmp.Or(f.next, e.next())
 		}
 	}
 }
@@ -110,10 +111,10 @@ func (e *evaluation) leader(f *finding) {
 		switch {
 		case n.Etcd.Error != "" && !reason.Stored(n.Etcd.Reason, n.Etcd.Error).Is(reason.NoAnswer):
 			f.doubt("%s: %s", n.Node, n.Etcd.Error)
-			f.next = next
+			f.next = e.next()
 		case n.Etcd.Error != "":
 			f.fail("%s: %s", n.Node, n.Etcd.Error)
-			f.next = next
+			f.next = e.next()
 		case n.Etcd.Leader == "":
 			f.fail("%s has no leader", n.Node)
 		case leader != "" && n.Etcd.Leader != leader:
@@ -179,7 +180,7 @@ func (e *evaluation) hashes(f *finding) {
 			f.next = "try again"
 		case h.Hash != first.Hash:
 			f.fail("%s has %08x at revision %d, but %s has %08x", name, h.Hash, h.Revision, e.nameOf(first.Member), first.Hash)
-			f.next = next
+			f.next = e.next()
 		}
 	}
 	for _, n := range e.etcds {
@@ -204,7 +205,7 @@ func (e *evaluation) revision(f *finding) {
 	for _, n := range e.answering(f) {
 		if n.Etcd.Revision < e.run.Revision {
 			f.fail("etcd of %s is at %d, below %d", n.Node, n.Etcd.Revision, e.run.Revision)
-			f.next = otherData
+			f.next = e.otherData()
 			continue
 		}
 		f.see("%s at %d", n.Node, n.Etcd.Revision)
@@ -244,11 +245,13 @@ func (e *evaluation) compacted(f *finding) {
 			f.fail("%s: %s", n.Node, n.API.ExpiredError)
 			f.next = "restart every client of the API server, controllers and kubelets first"
 			if slices.ContainsFunc(e.facts, func(n Facts) bool { return n.Etcd.Error == "" && n.Etcd.Revision < e.run.Revision }) {
-				f.next = otherData
+				f.next = e.otherData()
 			}
 		}
 	}
 }
 
 // otherData is the hint if etcd's revision is lower than that of the restore.
-const otherData = "find out which data etcd uses: kubectl etcd-restore status"
+func (e *evaluation) otherData() string {
+	return "find out which data etcd uses: " + hint.Plugin("status")(e.scope.Hints)
+}

@@ -12,7 +12,8 @@ import (
 
 // Scope contains the user's settings.
 type Scope struct {
-	Excluded []string // nodes that do not belong to the cluster
+	Excluded []string    // nodes that do not belong to the cluster
+	Hints    hint.Target // for the commands in the results
 }
 
 // Evaluate judges the facts of all nodes. Checks that need a restore are omitted if there was none.
@@ -144,7 +145,7 @@ func (e *evaluation) open() []string {
 func (e *evaluation) finished(f *finding) {
 	for _, text := range e.open() {
 		f.fail("%s", text)
-		f.next = next
+		f.next = e.next()
 	}
 	if e.run == nil {
 		return
@@ -159,7 +160,7 @@ func (e *evaluation) finished(f *finding) {
 			f.see("%s joined since", n.Node)
 		case n.Run.Decision != e.run.Decision:
 			f.fail("%s was restored by %s, the other nodes by %s", n.Node, n.Run.Decision, e.run.Decision)
-			f.next = cmp.Or(f.next, "bring the node into the cluster of the other nodes: kubectl etcd-restore rejoin "+n.Node)
+			f.next = cmp.Or(f.next, "bring the node into the cluster of the other nodes: "+hint.Plugin("rejoin "+hint.Path(n.Node))(e.scope.Hints))
 		case n.Run.State == stateComplete:
 			f.see("%s complete", n.Node)
 		case !slices.Contains(n.Open, n.Run.Name):
@@ -175,7 +176,7 @@ func (e *evaluation) alarms(f *finding) {
 	for _, n := range e.answering(f) {
 		if len(n.Etcd.Alarms) > 0 || n.Disk != "" { // etcd raises no alarm for a full disk
 			f.fail("%s: %s", n.Node, cmp.Or(strings.Join(n.Etcd.Alarms, ", "), n.Disk))
-			f.next = next
+			f.next = e.next()
 			continue
 		}
 		f.see("%s none", n.Node)
@@ -226,7 +227,7 @@ func (e *evaluation) leftovers(f *finding) {
 		}
 		switch {
 		case len(n.Files.Agents)+len(n.Files.Parked) > 0:
-			f.next = "compare them with those in the kubelet's folder and remove them; or, if a run is unfinished: kubectl etcd-restore resume"
+			f.next = "compare them with those in the kubelet's folder and remove them; or, if a run is unfinished: " + hint.Plugin("resume")(e.scope.Hints)
 		case n.Files.Uploads == 1:
 			f.see("%s none but 1 upload, which cleanup removes", n.Node)
 		case n.Files.Uploads > 0:
@@ -248,7 +249,7 @@ func (e *evaluation) helpers(f *finding) {
 		for _, p := range n.API.Helpers {
 			if p.Ended() || n.Time.Sub(p.Created) > time.Hour {
 				f.fail("pod %s/%s (%s)", p.Namespace, p.Name, p.Phase)
-				f.next = cmp.Or(f.next, "kubectl -n "+hint.Path(p.Namespace)+" delete pods -l "+Selector) // cleanup over ssh does not delete pods
+				f.next = cmp.Or(f.next, hint.Kubectl("-n %s delete pods -l %s", hint.Path(p.Namespace), Selector)(e.scope.Hints)) // cleanup over ssh does not delete pods
 			}
 		}
 		return // all API servers return the same pods

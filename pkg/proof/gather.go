@@ -163,7 +163,7 @@ func gatherAPI(ctx context.Context, r Request, run *Run) API {
 	a := emptyAPI()
 	client, err := dialAPI(ctx, r, &a)
 	if err != nil {
-		a.Error, a.Reason, a.Next = err.Error(), reason.OfRequest(err), hint.Of(err)
+		a.Error, a.Reason, a.Next = err.Error(), reason.OfRequest(err), hint.TargetOf(ctx).Hint(err)
 		return a
 	}
 	defer client.Close()
@@ -184,7 +184,7 @@ func gatherAPI(ctx context.Context, r Request, run *Run) API {
 	a.HelpersError = jsonfield.Error(err)
 	a.DataDir, err = client.DataDir(ctx)
 	if a.NoConfig = errors.Is(err, apiserver.ErrNoConfig) || errors.Is(err, kubeadm.ErrExternal); !a.NoConfig {
-		a.DataDirError, a.DataDirNext = jsonfield.Error(err), hint.Of(err)
+		a.DataDirError, a.DataDirNext = jsonfield.Error(err), hint.TargetOf(ctx).Hint(err)
 	}
 	return a
 }

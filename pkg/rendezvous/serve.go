@@ -171,7 +171,7 @@ func (f Files) config() (*tls.Config, error) {
 		return nil, hint.New(fmt.Errorf("%w: %s with %s: %w", ErrCertificate, f.Cert, f.Key, err), next)
 	}
 	if end := pair.Leaf.NotAfter; time.Now().After(end) {
-		return nil, hint.New(fmt.Errorf("%w: %s expired on %s", ErrCertificate, f.Cert, end.UTC().Format(time.DateTime)), "for the command that renews it, run: kubectl etcd-restore node status")
+		return nil, hint.New(fmt.Errorf("%w: %s expired on %s", ErrCertificate, f.Cert, end.UTC().Format(time.DateTime)), "for the command that renews it, run: %s", hint.OnNode("status"))
 	}
 	pem, err := os.ReadFile(f.CA)
 	if err != nil {

@@ -273,7 +273,7 @@ func (c *ControlPlane) findHidden(n *Node) {
 		}
 		c.add(Excluded, nil, true, remedy, "%s is left out, but it may run, and its %s would keep serving the old data: %s", n.Name, server, n.why())
 	case sign != "":
-		c.add(Excluded, nil, true, "let it take part, or power it off; see how etcd serves: kubectl etcd-restore status",
+		c.add(Excluded, nil, true, "let it take part, or power it off; see how etcd serves: "+hint.Plugin("status")(c.hints),
 			"%s is left out, but etcd may serve with it: %s", n.Name, sign)
 	default:
 		return

@@ -7,6 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/identity"
 )
 
@@ -82,7 +83,7 @@ func (c *ControlPlane) kubectl(args string) {
 
 func (c *ControlPlane) kubectlStep(args string) Step {
 	if c.Kubernetes != nil && !c.Kubernetes.Unproven {
-		return Step{Do: DoElsewhere, Arg: "kubectl " + args}
+		return Step{Do: DoElsewhere, Arg: hint.Kubectl("%s", args)(c.hints)}
 	}
 	const own = "kubectl --kubeconfig /etc/kubernetes/admin.conf "
 	if n := c.withServer(); n != nil {

@@ -14,6 +14,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"sigs.k8s.io/yaml"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/consistency"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
@@ -33,6 +34,8 @@ type Input struct {
 	Snapshots []Snapshot // that could be restored
 
 	Hashes []consistency.Hash // of the members, if their data was compared
+
+	Hints hint.Target // for the commands in the steps
 }
 
 // Answer is the answer of one node.

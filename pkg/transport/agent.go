@@ -12,6 +12,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 )
 
@@ -58,6 +59,10 @@ func encode(w io.Writer, c Command) error {
 	if err != nil {
 		return err
 	}
+	if c.Hints != (hint.Target{}) { // a second value, which earlier versions ignore
+		hints, _ := json.Marshal(c.Hints) // it only has strings
+		line = append(line, hints...)
+	}
 	if _, err := w.Write(append(line, '\n')); err != nil {
 		return err
 	}
@@ -84,7 +89,9 @@ func Accept(ctx context.Context, in io.Reader) (context.Context, []string, io.Re
 	if err := d.Decode(&r); err != nil || len(r.Args) == 0 {
 		return nil, nil, nil, fmt.Errorf("%w: no arguments in its first line", ErrRequest)
 	}
-	ctx, cancel := context.WithCancelCause(ctx)
+	var hints hint.Target
+	_ = d.Decode(&hints) // it is optional
+	ctx, cancel := context.WithCancelCause(hint.WithTarget(ctx, func() hint.Target { return hints }))
 	stdin, w := io.Pipe()
 	go func() {
 		_, err := io.Copy(w, httputil.NewChunkedReader(buffered))

@@ -36,6 +36,8 @@ type Command struct {
 	Stdin  io.Reader // nil for none
 	Stdout io.Writer // nil discards it
 	Stderr io.Writer // progress, without the error at the end; nil discards it
+
+	Hints hint.Target // for the commands in the hints of the node
 }
 
 // Job is a command that keeps running on a node when the connection ends.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/workflow"
@@ -66,7 +67,10 @@ func run(ctx context.Context, streams cli.Streams, opts *cli.Options, remote boo
 	if len(args) > 0 && strings.HasPrefix(args[0], cobra.ShellCompRequestCmd) {
 		command.DropBackquotes(root)
 	}
-	return end(streams, opts, remote, cli.ForWorkstation(opts, command.Execute(ctx, root)))
+	if !remote { // an agent has the target of its workstation
+		ctx = hint.WithTarget(ctx, opts.Hints)
+	}
+	return end(streams, opts, remote, cli.ForUser(ctx, opts, command.Execute(ctx, root)))
 }
 
 // end prints the error of a command, if any, and returns the exit code.

@@ -34,6 +34,7 @@ func TestSuggestionsCanBeTyped(t *testing.T) {
 			continue
 		}
 		told := topologytest.Situation(t, int(size[0]-'0'), text)
+		told.Hints = opts.Hints()
 		plane, err := topology.New(told, topology.Choice{})
 		if err != nil {
 			t.Fatal(err)

@@ -28,7 +28,6 @@ func mayReadText() map[string][]string {
 		},
 		"they find the parts to print: the lines error: and hint: of a log, or the command in a hint": {
 			"plugins/etcdrestore/internal/procedures/archivejobs.errorIn", "pkg/archivepods.endedError",
-			"plugins/etcdrestore/internal/commands/cluster.withFlags", "plugins/etcdrestore/internal/commands/cluster.remedy",
 		},
 	}
 }

@@ -1,6 +1,6 @@
 // Package hint attaches to an error what the user should do next. A command can then print this hint on a
 // line of its own. If a hint contains a shell command, the command comes last, after a colon, so that users
-// can copy it.
+// can copy it. A command that needs flags for the user's cluster is a [Command].
 package hint
 
 import (
@@ -20,7 +20,7 @@ func New(err error, format string, args ...any) error {
 	if err == nil {
 		return nil
 	}
-	return &hinted{err: err, hint: fmt.Sprintf(format, args...)}
+	return &hinted{err: err, advice: Advise(format, args...)}
 }
 
 // Default is like New, but does not replace a hint that err already has.
@@ -32,24 +32,30 @@ func Default(err error, format string, args ...any) error {
 }
 
 // Of returns the hint of err, or "" if it has none.
-func Of(err error) string {
-	var h interface{ Hint() string }
-	if errors.As(err, &h) {
-		return h.Hint()
+func Of(err error) string { return AdviceOf(err).plain }
+
+// AdviceOf is like Of, but keeps the commands. Use it for a hint that becomes part of another one.
+func AdviceOf(err error) Advice {
+	var outermost interface{ Hint() string }
+	if !errors.As(err, &outermost) {
+		return Advice{}
 	}
-	return ""
+	if h, is := outermost.(*hinted); is {
+		return h.advice
+	}
+	return Advise("%s", outermost.Hint())
 }
 
 type hinted struct {
-	err  error
-	hint string
+	err    error
+	advice Advice
 }
 
 func (h *hinted) Error() string { return h.err.Error() }
 func (h *hinted) Unwrap() error { return h.err }
 
 // Hint returns the hint: a sentence or a command.
-func (h *hinted) Hint() string { return h.hint }
+func (h *hinted) Hint() string { return h.advice.plain }
 
 // Unreadable adds a hint to the error of reading the file at path, if that file exists. Without that hint, a
 // caller could advise to replace the file, although it may be intact.

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
@@ -57,7 +58,8 @@ type request struct {
 func (c Client) send(ctx context.Context, r request) ([]byte, error) {
 	limited, cancel := context.WithTimeout(ctx, r.timeout)
 	defer cancel()
-	command := transport.Command{Args: commandLine(r.args), Stderr: r.stderr}
+	command := transport.Command{Args: commandLine(r.args), Stderr: r.stderr, Hints: hint.TargetOf(ctx)}
+	command.Hints.Node = c.node.Name()
 	if r.stdin != nil {
 		command.Stdin = bytes.NewReader(r.stdin)
 	}

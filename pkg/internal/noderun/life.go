@@ -78,7 +78,7 @@ func Rollback(ctx context.Context, run *journal.Run, o Options, prepare Prepare)
 }
 
 func finished(run *journal.Run) error {
-	return hint.New(fmt.Errorf("%w: run %s is %s", ErrFinished, run.Name, run.State().Outcome), "check its steps: kubectl etcd-restore node runs %s", run.Name)
+	return hint.New(fmt.Errorf("%w: run %s is %s", ErrFinished, run.Name, run.State().Outcome), "check its steps: %s", hint.OnNode("runs", run.Name))
 }
 
 // Forward executes the remaining steps. If the rollback after a failed step finds that the other nodes have
@@ -100,8 +100,8 @@ func (m *Machine) rollback(ctx context.Context) error {
 // explain adds a hint with the next command to an error of the workflow.
 func (m *Machine) explain(err error) error {
 	state, refused := m.Run.State(), errors.Is(err, workflow.ErrCommitted)
-	resume, rollback := "kubectl etcd-restore node resume "+m.Run.Name, "kubectl etcd-restore node rollback "+m.Run.Name
-	remedy := cmp.Or(hint.Of(err), "fix the cause")
+	resume, rollback := hint.OnNode("resume", m.Run.Name), hint.OnNode("rollback", m.Run.Name)
+	remedy := hint.AdviceOf(err).Or(hint.Advise("fix the cause"))
 	wayBack := ""
 	if m.WayBack != "" {
 		wayBack = "; to return to the old data, restore it: " + m.WayBack

@@ -115,10 +115,11 @@ func (c *Cluster) reason(ctx context.Context, what string, err error) error {
 		return hint.New(fmt.Errorf("%w: %w", ErrFull, err), "%s", c.reclaim(ctx))
 	case strings.Contains(text, "violates PodSecurity"):
 		return hint.New(fmt.Errorf("%w: %w", ErrAdmission, err),
-			"a helper pod needs directories of its node: kubectl label namespace %s --overwrite pod-security.kubernetes.io/enforce=privileged; or connect over ssh: --ssh root@HOST", namespace)
+			"a helper pod needs directories of its node: %s; or connect over ssh: --ssh root@HOST",
+			hint.Kubectl("label namespace %s --overwrite pod-security.kubernetes.io/enforce=privileged", namespace))
 	case apierrors.IsForbidden(err) && strings.Contains(text, " cannot "), strings.Contains(text, "is forbidden: User "):
-		return hint.New(fmt.Errorf("%w: %w", ErrForbidden, err), "check your permissions: kubectl auth can-i %s -n %s; use an administrator's kubeconfig, or connect over ssh, which also shows whether the cluster has lost its data: --ssh root@HOST",
-			strings.Replace(what, "/", " --subresource=", 1), namespace) // kubectl would take a subresource after a slash for the name of an object
+		return hint.New(fmt.Errorf("%w: %w", ErrForbidden, err), "check your permissions: %s; use an administrator's kubeconfig, or connect over ssh, which also shows whether the cluster has lost its data: --ssh root@HOST",
+			hint.Kubectl("auth can-i %s -n %s", strings.Replace(what, "/", " --subresource=", 1), namespace)) // kubectl would take a subresource after a slash for the name of an object
 	case strings.Contains(text, "admission webhook"), strings.Contains(text, "ValidatingAdmissionPolicy"), apierrors.IsForbidden(err), apierrors.IsInvalid(err):
 		return hint.New(fmt.Errorf("%w: %w", ErrAdmission, err), "exempt namespace %s from that rule temporarily, or connect over ssh: --ssh root@HOST", namespace)
 	case apierrors.IsUnauthorized(err), strings.Contains(text, "Unauthorized"):
@@ -135,7 +136,7 @@ func (c *Cluster) reason(ctx context.Context, what string, err error) error {
 
 // reclaim returns the hint for a full database: compact it, defragment it, and disarm the alarm. The API
 // servers, which usually compact it, cannot do that any more, because they write a key before each compaction.
-func (c *Cluster) reclaim(ctx context.Context) string {
+func (c *Cluster) reclaim(ctx context.Context) hint.Advice {
 	request, cancel := short(ctx)
 	defer cancel()
 	members, revision := []string{"etcd-NODE"}, "REVISION"
@@ -145,9 +146,9 @@ func (c *Cluster) reclaim(ctx context.Context) string {
 			members = append(members, pods.Items[i].Name)
 		}
 	}
-	text := "no data is lost; free space in the database:"
+	text := hint.Advise("no data is lost; free space in the database:")
 	do := func(member, args string) {
-		text += fmt.Sprintf("\n  kubectl -n %s exec %s -- %s", namespace, hint.Path(member), kubeadm.Etcdctl(args))
+		text = hint.Advise("%s\n  %s", text, hint.Kubectl("-n %s exec %s -- %s", namespace, hint.Path(member), kubeadm.Etcdctl(args)))
 	}
 	do(members[0], "compact --physical "+revision)
 	for _, member := range members {

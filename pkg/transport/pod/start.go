@@ -192,7 +192,7 @@ func (c *Cluster) stuck(ctx context.Context, p *corev1.Pod, startTimeout time.Du
 		}
 	}
 	return hint.New(fmt.Errorf("%w within %s: %s", ErrNotStarted, startTimeout, strings.Join(why, "; ")),
-		"inspect the node: kubectl describe node %s; or connect to the nodes over ssh: --ssh root@HOST", p.Spec.NodeName)
+		"inspect the node: %s; or connect to the nodes over ssh: --ssh root@HOST", hint.Kubectl("describe node %s", p.Spec.NodeName))
 }
 
 // events returns the warnings about a pod, if the user may read them.

@@ -10,26 +10,14 @@ import (
 	"syscall"
 	"unicode/utf8"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
 )
 
 // WithHint adds a hint to an error: the next step for the user. It is printed on its own line. Errors of
 // the packages in pkg/ have the same method Hint.
-func WithHint(err error, format string, args ...any) error {
-	if err == nil {
-		return nil
-	}
-	return hinted{err, fmt.Sprintf(format, args...)}
-}
-
-type hinted struct {
-	error
-	hint string
-}
-
-func (h hinted) Unwrap() error { return h.error }
-func (h hinted) Hint() string  { return h.hint }
+func WithHint(err error, format string, args ...any) error { return hint.New(err, format, args...) }
 
 // HintOf returns the outermost hint of err. That is the most specific one, because the outermost caller
 // knows most about the user's goal.
@@ -47,8 +35,8 @@ func HintOf(err error) string {
 func Error(w io.Writer, err error) {
 	width := iostreams.Width(w, math.MaxInt)
 	fmt.Fprintln(w, fold("error: "+cleanLines(err.Error()), width))
-	if hint := HintOf(err); hint != "" {
-		fmt.Fprintln(w, fold("hint: "+cleanLines(hint), width))
+	if next := HintOf(err); next != "" {
+		fmt.Fprintln(w, fold("hint: "+cleanLines(next), width))
 	}
 }
 

@@ -171,7 +171,7 @@ var imageName = regexp.MustCompile(`^(([a-zA-Z0-9.-]+|\[[0-9a-fA-F:]+\])(:\d+)?/
 // Run installs the archivers, waits until they archive, and installs the CronJobs.
 func (o *ArchiveInstallOptions) Run(ctx context.Context) error {
 	if o.StatefulSet.Target != "" {
-		return o.AimHint(o.installInSet(ctx))
+		return o.installInSet(ctx)
 	}
 	cfg, err := o.describe()
 	if err != nil {

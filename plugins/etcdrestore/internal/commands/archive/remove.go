@@ -59,7 +59,7 @@ func (o *ArchiveRemoveOptions) AddFlags(fs *pflag.FlagSet) {
 // Run removes the archivers.
 func (o *ArchiveRemoveOptions) Run(ctx context.Context) error {
 	if o.StatefulSet.Target != "" {
-		return o.AimHint(o.removeInSet(ctx))
+		return o.removeInSet(ctx)
 	}
 	config, err := archiversConfig(o.ClusterOptions)
 	if err != nil {

@@ -102,7 +102,7 @@ func (o *ArchiveStatusOptions) askInSet(ctx context.Context) error {
 	}
 	s := &archiveStatus{
 		TypeMeta: cli.Kind("ArchiveStatus"), Status: *archivers.StatusOfSet(state.URL, state.Status, time.Now().UTC().Truncate(time.Second)),
-		program: o.Program, flags: o.Way(), setLogs: o.Aimed(a.Logs()),
+		program: o.Program, flags: o.Way(), setLogs: a.Logs()(o.Hints()),
 	}
 	s.JobsUnknown = noJobsInSet
 	s.estimate(s.URL, s.sample())

@@ -56,7 +56,7 @@ type ArchiveStatusOptions struct{ *cli.ClusterOptions }
 // Run asks the archivers.
 func (o *ArchiveStatusOptions) Run(ctx context.Context) error {
 	if o.StatefulSet.Target != "" {
-		return o.AimHint(o.askInSet(ctx))
+		return o.askInSet(ctx)
 	}
 	nodes, err := cli.Open(ctx, o.ClusterOptions)
 	if err != nil {

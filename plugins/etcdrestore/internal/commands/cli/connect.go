@@ -189,8 +189,7 @@ func (o *ClusterOptions) Cluster() (*helperpod.Cluster, error) {
 }
 
 // ConnectPods creates a helper pod on every control-plane node that is not in except, concurrently.
-func (o *ClusterOptions) ConnectPods(ctx context.Context, program transport.Program, except []string) (_ *fleet.Nodes, err error) {
-	defer func() { err = o.AimHint(err) }()
+func (o *ClusterOptions) ConnectPods(ctx context.Context, program transport.Program, except []string) (*fleet.Nodes, error) {
 	cluster, err := o.Cluster()
 	if err != nil {
 		return nil, err

@@ -80,8 +80,6 @@ type workstation struct{ *ClusterOptions }
 
 func (w workstation) ThroughKubernetes() bool { return len(w.SSH) == 0 && !w.Local }
 
-func (w workstation) Program() string { return w.Options.Program }
-
 func (w workstation) Warnings() io.Writer { return w.Streams.ErrOut }
 
 func (w workstation) ShowCopy(what string, size int64) (transport.Progress, func()) {

@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -128,12 +127,6 @@ func (o *Options) Connection() (flags string) {
 // OwnKubectl is the start of a kubectl command on a control-plane node. It always connects to the
 // cluster of that node.
 const OwnKubectl = "kubectl --kubeconfig /etc/kubernetes/admin.conf "
-
-// Aimed adds the connection flags to the kubectl commands in a text.
-func (o *Options) Aimed(text string) string {
-	plugin := Plugin + " " // these commands have the flags at their end, where kubectl expects those of plugins
-	return strings.NewReplacer(plugin, plugin, OwnKubectl, OwnKubectl, "kubectl ", "kubectl"+o.Connection()+" ").Replace(text)
-}
 
 // AnnotationCluster marks commands that use the API server. All commands accept kubectl's flags, but
 // only these commands show them in their help.

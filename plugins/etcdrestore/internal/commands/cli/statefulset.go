@@ -102,7 +102,7 @@ func (o *ClusterOptions) OpenStatefulSet(ctx context.Context) (_ *statefulset.Se
 	defer cancel()
 	set, err := helperpod.Within(limited, func() (*statefulset.Set, error) { return statefulset.Open(limited, config, target, options) })
 	if err != nil {
-		return nil, o.AimHint(err)
+		return nil, err
 	}
 	flags.set = set
 	output.Publish(o.Streams.ErrOut, set.Names())
@@ -111,6 +111,7 @@ func (o *ClusterOptions) OpenStatefulSet(ctx context.Context) (_ *statefulset.Se
 
 // StatefulSetTarget returns the StatefulSet in the flags, and the configuration for its API server.
 func (o *ClusterOptions) StatefulSetTarget() (config *rest.Config, target statefulset.Target, err error) {
+	o.connected = o
 	if config, err = o.RESTConfig(); err != nil {
 		return nil, target, output.WithHint(err, "give a kubeconfig with rights in the namespace of the StatefulSet: --kubeconfig FILE")
 	}
@@ -129,14 +130,5 @@ func (o *ClusterOptions) connectWorkPods(ctx context.Context) (*fleet.Nodes, err
 		return nil, err
 	}
 	_ = set.DeleteWorkPods(ctx, true) // the next requests report missing rights
-	nodes, err := fleet.OfStatefulSet(ctx, set)
-	return nodes, o.AimHint(err)
-}
-
-// AimHint adds the connection flags to the kubectl commands in the hint of an error.
-func (o *Options) AimHint(err error) error {
-	if next := output.HintOf(err); next != o.Aimed(next) {
-		return output.WithHint(err, "%s", o.Aimed(next))
-	}
-	return err
+	return fleet.OfStatefulSet(ctx, set)
 }

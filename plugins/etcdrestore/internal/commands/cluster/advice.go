@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
@@ -123,7 +124,7 @@ func (o advice) command(plane *topology.ControlPlane, s topology.Step, saved str
 	case topology.DoEtcdctl:
 		return o.etcdctl(plane, s.Node, s.Arg)
 	}
-	return o.Aimed(s.Arg)
+	return s.Arg
 }
 
 // anyAnswered reports whether any node has answered.
@@ -248,7 +249,7 @@ func (o advice) etcdctl(plane *topology.ControlPlane, node, args string) string 
 		}
 		for _, pod := range plane.Kubernetes.Pods {
 			if plane.Node(pod.Node) == n {
-				return o.Aimed("kubectl -n kube-system exec " + output.Quote(pod.Name) + " -- " + kubeadm.Etcdctl(args))
+				return o.Kubectl("-n kube-system exec " + output.Quote(pod.Name) + " -- " + kubeadm.Etcdctl(args))
 			}
 		}
 	}
@@ -261,7 +262,7 @@ func (o advice) etcdctl(plane *topology.ControlPlane, node, args string) string 
 func (o advice) changeCluster(plane *topology.ControlPlane, args string) string {
 	throughKubernetes := len(o.SSH) == 0 && !o.Local
 	if proven := plane != nil && plane.Kubernetes != nil && !plane.Kubernetes.Unproven; throughKubernetes || proven {
-		return o.Aimed("kubectl " + args)
+		return o.Kubectl(args)
 	}
 	if plane != nil {
 		for i := range plane.Nodes {
@@ -296,15 +297,6 @@ func (o advice) Rejoin(plane *topology.ControlPlane, name string) string {
 		return text
 	}
 	return o.Program + " " + words + o.Way(userOf(o.ClusterOptions)+host)
-}
-
-// withFlags adds the connection flags to the command at the end of an advice.
-func withFlags(o *cli.ClusterOptions, text string) string {
-	words, verb, found := strings.Cut(text, "kubectl etcd-restore ")
-	if !found {
-		return o.Aimed(text)
-	}
-	return words + o.Command(verb)
 }
 
 // hostOf returns the host of a node: its name in the transport, or else the host in its peer URL.
@@ -378,18 +370,21 @@ func flagIf(set bool, flag string) string {
 }
 
 // remedy returns the steps in the hint of an error if an API server denies access to the nodes.
-func remedy(why error) (steps []string) {
+func remedy(why error, hints hint.Target) (steps []string) {
 	denials := []error{helperpod.ErrCredentials, helperpod.ErrFull, helperpod.ErrForbidden, helperpod.ErrAdmission}
 	if !slices.ContainsFunc(denials, func(known error) bool { return errors.Is(why, known) }) {
 		return nil
 	}
-	for _, part := range strings.FieldsFunc(output.HintOf(why), func(r rune) bool { return r == ';' || r == '\n' }) {
-		words, command, found := strings.Cut(part, "kubectl ")
-		if words = strings.TrimSpace(words); words != "" {
-			steps = append(steps, "# "+words)
-		}
-		if found {
-			steps = append(steps, "kubectl "+command)
+	var commands []string
+	text := hint.AdviceOf(why).Text(func(c hint.Command) string {
+		commands = append(commands, c(hints))
+		return "\n" + c(hints) + "\n"
+	})
+	for line := range strings.Lines(text) {
+		if line = strings.Trim(line, "; \n"); slices.Contains(commands, line) {
+			steps = append(steps, line)
+		} else if line != "" {
+			steps = append(steps, strings.Split("# "+strings.ReplaceAll(line, "; ", "\n# "), "\n")...)
 		}
 	}
 	return steps

@@ -51,20 +51,6 @@ func TestRejoinCommand(t *testing.T) {
 	}
 }
 
-func TestLead(t *testing.T) {
-	t.Parallel()
-	o := &cli.ClusterOptions{Options: cli.NewOptions(), SSH: []string{"root@cp1"}}
-	o.Program = "kubectl etcd-restore"
-	for text, want := range map[string]string{
-		"": "", "look at it": "look at it",
-		"go on with it: kubectl etcd-restore resume":      "go on with it: kubectl etcd-restore resume --ssh root@cp1",
-		"bring it in: kubectl etcd-restore rejoin 'cp 3'": "bring it in: kubectl etcd-restore rejoin 'cp 3' --ssh root@cp1",
-	} {
-		if got := withFlags(o, text); got != want {
-			t.Errorf("%s, want %s", got, want)
-		}
-	}
-}
 
 // TestChangeCluster checks that no command changes Kubernetes with the user's kubeconfig, unless it is
 // known to belong to this cluster. Another cluster may have the same node names.

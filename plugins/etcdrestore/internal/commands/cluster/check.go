@@ -97,10 +97,7 @@ func (o *CheckOptions) Run(ctx context.Context, run string) error {
 		if err != nil {
 			return nil, err
 		}
-		report := proof.Evaluate(facts, proof.Scope{Excluded: withHosts(plane, o.ExcludeNode)})
-		for i := range report.Results {
-			report.Results[i].Next = withFlags(o.ClusterOptions, report.Results[i].Next)
-		}
+		report := proof.Evaluate(facts, proof.Scope{Excluded: withHosts(plane, o.ExcludeNode), Hints: o.Hints()})
 		report.Results = slices.Insert(report.Results, 0, status)
 		return report, nil
 	})

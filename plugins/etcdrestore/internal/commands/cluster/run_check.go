@@ -24,7 +24,7 @@ func prove(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, run strin
 	fmt.Fprintln(o.Streams.ErrOut, "Checking the result ...")
 	answered := o.Waiting("the nodes to answer, and the members to compare their data")
 	defer answered()
-	check, begun, printed := f.Checker(run, proof.Scope{Excluded: excluded}), time.Now(), ""
+	check, begun, printed := f.Checker(run, proof.Scope{Excluded: excluded, Hints: o.Hints()}), time.Now(), ""
 	wait := cli.WaitOptions{Wait: proofTimeout}
 	report, err := wait.Until(ctx, func(ctx context.Context) (*proof.Report, error) {
 		report, err := check(ctx)

@@ -41,7 +41,7 @@ func finish(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, result *
 	if f.Set != nil {
 		r.onlyEtcd, r.inSet, r.paused = true, true, f.Set.Reconcilers()
 	}
-	r.aimed, r.rejoin = o.Aimed, func(name string) string { return advice{ClusterOptions: o}.Rejoin(plane, name) }
+	r.kubectl, r.rejoin = o.Kubectl, func(name string) string { return advice{ClusterOptions: o}.Rejoin(plane, name) }
 	r.change = func(args string) string { return advice{ClusterOptions: o}.changeCluster(plane, args) }
 	if err == nil && r.Outcome == string(journal.Complete) {
 		if plan == nil && f.Set == nil { // resumed: the nodes have the list
@@ -98,7 +98,7 @@ type clusterResult struct {
 	inSet     bool                   // etcd runs in a StatefulSet
 	paused    []error                // its reconcilers, with their commands
 	command   func(string) string
-	aimed     func(string) string
+	kubectl   func(string) string
 	change    func(args string) string // returns a kubectl command that changes the cluster
 	rejoin    func(node string) string
 }
@@ -176,7 +176,7 @@ func (r clusterResult) Words() string {
 		p.Command(r.command("rollback " + r.Run + " --to-old-data"))
 	}
 	if !r.onlyEtcd {
-		results.PrintWatch(&p, r.aimed)
+		results.PrintWatch(&p, r.kubectl)
 	}
 	place := "nodes"
 	if r.inSet {

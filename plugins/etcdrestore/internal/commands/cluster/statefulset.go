@@ -69,7 +69,7 @@ func prepareSet(ctx context.Context, o *cli.ClusterOptions, path string, r state
 	}
 	if p.Restore, err = stateful.NewRestore(ctx, p.fleet, r); err != nil {
 		p.close()
-		return nil, o.AimHint(err)
+		return nil, err
 	}
 	if r.Stored == nil {
 		p.Decision.Snapshot.Path = o.Archives.Name(p.Decision.Snapshot.Path)
@@ -148,7 +148,7 @@ func setOptions(flags any) stateful.Options {
 
 // finishSet reports the result of a run. If a restore is complete, it checks the members.
 func finishSet(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, result *stateful.Result, err error) error {
-	switch err = o.AimHint(err); {
+	switch {
 	case result == nil, err != nil && result.Rejoin != nil:
 		return err
 	case result.Rejoin == nil:
@@ -204,7 +204,7 @@ func (o *RollbackOptions) setToOldData(ctx context.Context, run string) error {
 func (o *RejoinOptions) rejoinSet(ctx context.Context, f *fleet.Fleet, pod string) error {
 	plan, err := stateful.NewRejoin(ctx, f, stateful.RejoinRequest{Pod: pod, ClusterID: o.ClusterID, Ignore: o.IgnorePreflight})
 	if err != nil {
-		return o.AimHint(err)
+		return err
 	}
 	if o.DryRun {
 		return o.Print(o.Streams.Out, setRejoinPlan{plan})

@@ -45,10 +45,10 @@ func (r setRejoinPlan) Words() string {
 func (o advice) inSet(set *statefulset.Set, plane *topology.ControlPlane, s topology.Step) (command string, differs bool) {
 	switch s.Do {
 	case topology.DoOn, topology.DoLogin, topology.DoFetch, topology.DoAsk:
-		return o.Aimed(set.Inspect(s.Node)), true
+		return set.Inspect(s.Node)(o.Hints()), true
 	case topology.DoStop:
-		if stop := set.StopCommand(); stop != "" {
-			return o.Aimed(stop), true
+		if stop := set.StopCommand(); stop != nil {
+			return stop(o.Hints()), true
 		}
 		return "# do not scale this StatefulSet to zero, which can delete data; save now:", true
 	case topology.DoWatch:
@@ -63,7 +63,7 @@ func (o advice) inSet(set *statefulset.Set, plane *topology.ControlPlane, s topo
 	case topology.DoEtcdctl:
 		for _, n := range plane.Nodes {
 			if n.Name == s.Node || s.Node == "" && n.State == topology.Serving {
-				return o.Aimed(set.Etcdctl(n.Name, s.Arg)), true
+				return set.Etcdctl(n.Name, s.Arg)(o.Hints()), true
 			}
 		}
 		return "", true

@@ -125,7 +125,7 @@ func (o *StatusOptions) diagnose(ctx context.Context, f *fleet.Fleet) (clusterSt
 		status.onlyEtcd, status.StatefulSet = true, f.Set.String()
 	}
 	if f.Why != nil {
-		status.Next = append(remedy(f.Why), status.Next...)
+		status.Next = append(remedy(f.Why, o.Hints()), status.Next...)
 	}
 	return status, nil
 }

@@ -11,7 +11,7 @@ import (
 func TestResultWithoutKubernetes(t *testing.T) {
 	t.Parallel()
 	for _, onlyEtcd := range []bool{false, true} {
-		r := clusterResult{Outcome: "complete", onlyEtcd: onlyEtcd, command: strings.Clone, aimed: strings.Clone}
+		r := clusterResult{Outcome: "complete", onlyEtcd: onlyEtcd, command: strings.Clone, kubectl: strings.Clone}
 		if text := r.Words(); strings.Contains(text, "kubectl get") == onlyEtcd || !strings.Contains(text, "prune") {
 			t.Errorf("only etcd: %v\n%s", onlyEtcd, text)
 		}
@@ -42,7 +42,7 @@ func TestTextsWithoutKubernetes(t *testing.T) {
 		plane, o := advise(t, in, topology.Choice{})
 		status := o.newClusterStatus(plane)
 		status.onlyEtcd = withoutKubernetes(plane)
-		result := clusterResult{Outcome: "complete", onlyEtcd: true, plane: plane, command: strings.Clone, aimed: strings.Clone}
+		result := clusterResult{Outcome: "complete", onlyEtcd: true, plane: plane, command: strings.Clone, kubectl: strings.Clone}
 		if text := status.Words() + result.Words(); strings.Contains(text, "API") != tc.kubernetes {
 			t.Errorf("%s: mentioning an API server should be %v:\n%s", name, tc.kubernetes, text)
 		}

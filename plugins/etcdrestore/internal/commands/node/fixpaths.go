@@ -2,7 +2,6 @@ package node
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
@@ -19,7 +19,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // NewCmdNodeFixPaths returns the command "node fix-paths".
@@ -98,5 +97,5 @@ func (o *NodeFixPathsOptions) withChanges(err error, before staticpod.File, barr
 	default:
 		return err
 	}
-	return output.WithHint(err, "%s", cmp.Or(output.HintOf(err), "show what is left to do: "+o.Program+" node status"))
+	return hint.Default(err, "show what is left to do: %s", hint.OnNode("status"))
 }

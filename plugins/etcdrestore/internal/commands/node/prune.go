@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
@@ -90,7 +90,7 @@ func (o *NodePruneOptions) Run(ctx context.Context, names []string) error {
 	if err := errors.Join(errs...); err != nil {
 		if len(removed) > 0 {
 			err = fmt.Errorf("%w after the removal of %s: %w", nodeapi.ErrPartlyDone, english.List(removed), err)
-			return output.WithHint(err, "%s", cmp.Or(output.HintOf(err), "show what is left: "+o.Program+" node prune"))
+			return hint.Default(err, "show what is left: %s", hint.OnNode("prune"))
 		}
 		return err
 	}

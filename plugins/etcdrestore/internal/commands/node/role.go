@@ -65,7 +65,7 @@ func (o *NodeOptions) needsEtcd(f *node.Facts, instead string) error {
 	servers, _ := f.Manifests.EtcdServers() // empty while a restore has disabled the manifest
 	err := fmt.Errorf("%w: it runs no etcd, its API server uses %s", ErrRole, strings.Join(servers, ", "))
 	if len(servers) == 0 {
-		return output.WithHint(fmt.Errorf("%w: it runs no etcd", ErrRole), "show the next steps: %s node status", o.Program)
+		return output.WithHint(fmt.Errorf("%w: it runs no etcd", ErrRole), "show the next steps: %s", hint.OnNode("status"))
 	}
 	var hosts []string
 	for _, server := range servers {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -304,7 +303,7 @@ func (r workReport) Words() string {
 	}
 	switch {
 	case !r.Ready.IsZero(): // this node has an API server, but root need not have a kubeconfig
-		results.PrintWatch(&p, func(command string) string { return strings.Replace(command, "kubectl ", cli.OwnKubectl, 1) })
+		results.PrintWatch(&p, func(args string) string { return cli.OwnKubectl + args })
 	case r.plan != nil && r.plan.Decision.Snapshot.Kubernetes != "":
 		results.PrintWatch(&p, func(command string) string { return command + "  # on your workstation" })
 	}

@@ -179,7 +179,7 @@ func (o *NodeSaveOptions) Run(ctx context.Context) error {
 		return o.refuseRunning(facts)
 	case facts.Data.Err != nil:
 		return output.WithHint(fmt.Errorf("no member answers (%w), and there is no data directory: %w", facts.Live.Err, facts.Data.Err),
-			"see %s node status", o.Program)
+			"see %s", hint.OnNode("status"))
 	}
 	return o.salvage(ctx, facts)
 }
@@ -191,7 +191,7 @@ func (o *NodeSaveOptions) refuseRunning(f *node.Facts) error {
 		return output.WithHint(err, "it answers: use --source live, or stop it first")
 	}
 	stop := cmp.Or(f.Etcd.Runner().Command(runner.Stop), "move etcd.yaml out of "+output.Quote(f.Manifests.Path)+" and wait until it has stopped")
-	return output.WithHint(fmt.Errorf("%w, and does not answer: %w", err, f.Live.Err), "see why: %s node status; or stop it first: %s", o.Program, stop)
+	return output.WithHint(fmt.Errorf("%w, and does not answer: %w", err, f.Live.Err), "see why: %s; or stop it first: %s", hint.OnNode("status"), stop)
 }
 
 // saveLive saves a snapshot from this node's member. A learner is refused, because its data may be old.

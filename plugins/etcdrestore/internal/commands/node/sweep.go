@@ -100,7 +100,7 @@ func (o *NodeSweepOptions) refuseInUse() error {
 // refuseUnfinished returns an error while a run is unfinished, because the run may need the files.
 func (o *NodeSweepOptions) refuseUnfinished() error {
 	if journal.Busy(o.StateDir) {
-		return output.WithHint(fmt.Errorf("%w in %s", journal.ErrLocked, o.StateDir), "wait for it: %s node runs", o.Program)
+		return output.WithHint(fmt.Errorf("%w in %s", journal.ErrLocked, o.StateDir), "wait for it: %s", hint.OnNode("runs"))
 	}
 	runs, err := o.runs()
 	if err != nil {

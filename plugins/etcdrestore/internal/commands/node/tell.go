@@ -55,7 +55,7 @@ func (o *NodeOptions) tell(signal journal.Signal, name string) error {
 	goesForward := run.State.Outcome == "" && !run.State.GoingBack
 	if signal == journal.Abort && noderejoin.IsPlan(run.Plan) && goesForward && journal.Busy(o.runsFolder()) {
 		return output.WithHint(fmt.Errorf("%w: run %s is a rejoin, which does not listen while it works", noderestore.ErrTooLate, run.Name),
-			"wait until it has ended, then roll it back if it is not complete: kubectl etcd-restore node runs %s", run.Name)
+			"wait until it has ended, then roll it back if it is not complete: %s", hint.OnNode("runs", run.Name))
 	}
 	if err := noderestore.Tell(o.runsFolder(), run, signal); err != nil {
 		return err
@@ -74,7 +74,7 @@ func (o *NodeOptions) find(name string) (journal.Summary, error) {
 	}
 	run, err := noderestore.Find(runs, name)
 	if err != nil {
-		err = output.WithHint(fmt.Errorf("%w in %s", err, o.runsFolder()), "list them: %s node runs", o.Program)
+		err = output.WithHint(fmt.Errorf("%w in %s", err, o.runsFolder()), "list them: %s", hint.OnNode("runs"))
 	}
 	return run, err
 }

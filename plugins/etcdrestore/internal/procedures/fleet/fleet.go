@@ -8,6 +8,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
@@ -31,8 +32,8 @@ type Workstation interface {
 	// ThroughKubernetes reports whether all nodes are reached through helper pods.
 	ThroughKubernetes() bool
 
-	// Program returns the name of this program for the user.
-	Program() string
+	// Hints returns the target for the commands in hints.
+	Hints() hint.Target
 	// Command returns a command of this program with the flags for the same nodes.
 	Command(words string) string
 

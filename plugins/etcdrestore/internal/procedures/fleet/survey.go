@@ -76,7 +76,7 @@ func (f *Fleet) survey(ctx context.Context, requests *HeadStart, r SurveyRequest
 
 // collect returns the answers of the nodes and the API server.
 func (f *Fleet) collect(ctx context.Context, requests *HeadStart, r SurveyRequest) (topology.Input, error) {
-	in := topology.Input{Time: time.Now().UTC().Truncate(time.Second), Hashes: r.Hashes, Err: f.Why, ThroughKubernetes: f.ThroughKubernetes()}
+	in := topology.Input{Time: time.Now().UTC().Truncate(time.Second), Hashes: r.Hashes, Err: f.Why, ThroughKubernetes: f.ThroughKubernetes(), Hints: f.Hints()}
 	snapshots := inBackground(func() []topology.Snapshot { return readSnapshots(r.Snapshots) })
 	archiver := inBackground(func() *statefulset.ArchiverState { return f.archiverOfSet(ctx) })
 	in.Answers = requests.answers(f.All)

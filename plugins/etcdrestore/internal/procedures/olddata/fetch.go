@@ -127,7 +127,7 @@ func (p *Plan) choose(offers []*offer) (*offer, error) {
 	if quorum := best.Salvage.Voters/2 + 1; len(made) < quorum {
 		err := fmt.Errorf("%w: there is old data of %d members, but %d are needed to prove that no write is missing", salvage.ErrNoMajority, len(made), quorum)
 		return nil, hint.New(err, "bring the other nodes back, or save the old data of one node, on %s: sudo %s node save old.db --old-data-of %s --tail include",
-			best.Node.Name(), p.fleet.Program(), shellword.Quote(best.run))
+			best.Node.Name(), p.fleet.Hints().Program, shellword.Quote(best.run))
 	}
 	return best, nil
 }

@@ -4,11 +4,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/shellword"
 )
 
 // Commands contains the parts of commands that the user can paste. Flags begin with a space.
 type Commands struct {
+	Hints      hint.Target
 	Program    string
 	Typed      string   // flags that the user has typed for the nodes and the API server
 	Connection string   // flags for the API server

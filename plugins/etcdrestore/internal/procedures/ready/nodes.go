@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
@@ -56,7 +55,7 @@ func (f *Facts) ssh() Preparation {
 	for _, n := range f.Plane.Nodes {
 		if n.Report == nil {
 			why := strings.TrimPrefix(n.Error, n.Name+": ")
-			return no("%s: %s", n.Name, why).hint(hint.Of(f.ConnectErr)).next(f.Commands.Here("status"))
+			return no("%s: %s", n.Name, why).hint(f.Commands.Hints.Hint(f.ConnectErr)).next(f.Commands.Here("status"))
 		}
 		if !n.Report.Root {
 			return no("the login on %s is not root", n.Name).hint("log in as root, or add --ssh-sudo")

@@ -109,7 +109,7 @@ func (d *driver) result() *Result {
 
 // advise adds the next step to the error of a run.
 func (d *driver) advise(err error) error {
-	first := cmp.Or(hint.Of(err), "fix the cause")
+	first := cmp.Or(d.Hints().Hint(err), "fix the cause")
 	then := first + "; then "
 	if errors.Is(err, context.Canceled) {
 		first, then = "check the status", ""

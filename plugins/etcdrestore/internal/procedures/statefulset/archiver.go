@@ -58,7 +58,7 @@ func OpenArchiver(config *rest.Config, t Target) (Archiver, error) {
 func (a Archiver) Name() string { return a.set.Name + "-" + archivepods.Name }
 
 // Logs returns the command that shows the log of the archiver.
-func (a Archiver) Logs() string { return a.set.Kubectl("logs deployment/%s", a.Name()) }
+func (a Archiver) Logs() hint.Command { return a.set.Kubectl("logs deployment/%s", a.Name()) }
 
 // Explain adds a reason and a hint to an error of the API server about the archiver's objects.
 func (a Archiver) Explain(err error) error { return a.set.explain("patch deployments", err) }
@@ -96,7 +96,7 @@ func (a Archiver) State(ctx context.Context) (*ArchiverState, error) {
 	}
 	state := &ArchiverState{URL: url}
 	if pod == "" {
-		state.Status.Trouble = "it does not run; see why: " + a.set.Kubectl("describe deployment,pod -l %s=%s", ArchiverLabel, a.set.Name)
+		state.Status.Trouble = "it does not run; see why: " + a.set.Kubectl("describe deployment,pod -l %s=%s", ArchiverLabel, a.set.Name)(hint.TargetOf(ctx))
 	} else if answer, err := a.exec(ctx, pod, podmember.ArchiverStatus); err != nil {
 		return nil, err
 	} else if err := json.Unmarshal(answer, &state.Status); err != nil {

@@ -148,7 +148,7 @@ func (s *Set) Reconcilers() (errs []error) {
 	labels := s.Object.Labels
 	found := func(tool, object, pause, resume string) {
 		errs = append(errs, hint.New(fmt.Errorf("%s manages the StatefulSet with %s: if it scales it up, the run stops", tool, object),
-			"pause it first: %s; afterwards: %s", pause, resume))
+			"pause it first: %s; afterwards: %s", hint.Kubectl("%s", pause), hint.Kubectl("%s", resume)))
 	}
 	app, _, _ := strings.Cut(s.Object.Annotations["argocd.argoproj.io/tracking-id"], ":")
 	if app == "" {
@@ -159,13 +159,13 @@ func (s *Set) Reconcilers() (errs []error) {
 		if !elsewhere {
 			namespace, name = "argocd", app
 		}
-		annotate := fmt.Sprintf("kubectl -n %s annotate applications.argoproj.io %s argocd.argoproj.io/skip-reconcile", hint.Path(namespace), hint.Path(name))
+		annotate := fmt.Sprintf("-n %s annotate applications.argoproj.io %s argocd.argoproj.io/skip-reconcile", hint.Path(namespace), hint.Path(name))
 		found("Argo CD", "the Application "+name, annotate+"=true", annotate+"-")
 	}
 	for _, flux := range []struct{ group, kind string }{{"helm", "HelmRelease"}, {"kustomize", "Kustomization"}} {
 		group := flux.group + ".toolkit.fluxcd.io"
 		if name := labels[group+"/name"]; name != "" {
-			patch := fmt.Sprintf(`kubectl -n %s patch %ss.%s %s --type merge -p '{"spec":{"suspend":%%t}}'`,
+			patch := fmt.Sprintf(`-n %s patch %ss.%s %s --type merge -p '{"spec":{"suspend":%%t}}'`,
 				hint.Path(labels[group+"/namespace"]), strings.ToLower(flux.kind), group, hint.Path(name))
 			found("Flux", "the "+flux.kind+" "+name, fmt.Sprintf(patch, true), fmt.Sprintf(patch, false))
 		}

@@ -171,7 +171,7 @@ func (r *Record) awaitExpiry(ctx context.Context) error {
 }
 
 func (r *Record) taken() error {
-	return hint.New(fmt.Errorf("%w: another workstation works on %s", journal.ErrLocked, r.set), "see its run: kubectl etcd-restore status --statefulset %s", r.set)
+	return hint.New(fmt.Errorf("%w: another workstation works on %s", journal.ErrLocked, r.set), "see its run: %s", hint.Plugin("status"))
 }
 
 // Begin replaces the last run by a new one. plan has a field statefulSet with the Facts.

@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/logerror"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
@@ -58,7 +59,7 @@ func (w *WorkPod) ended(ctx context.Context) string {
 }
 
 // Inspect returns the command that starts a member, or shows why it does not serve.
-func (s *Set) Inspect(pod string) string {
+func (s *Set) Inspect(pod string) hint.Command {
 	switch p := s.found[pod]; {
 	case replicasOf(s.Object) == 0:
 		return s.Kubectl("scale statefulset %s --replicas %d", s.Name, len(s.Members))
@@ -70,15 +71,15 @@ func (s *Set) Inspect(pod string) string {
 	return s.Kubectl("logs %s -c %s --tail 30", pod, s.etcd.Name)
 }
 
-// StopCommand returns the command that stops all pods, or "" if that would delete their claims or run their preStop hook.
-func (s *Set) StopCommand() string {
+// StopCommand returns the command that stops all pods, or nil if that would delete their claims or run their preStop hook.
+func (s *Set) StopCommand() hint.Command {
 	if s.Replicas() > 0 && (s.deletesClaims(s.Object) != nil || s.Dismantles()) {
-		return ""
+		return nil
 	}
 	return s.Kubectl("scale statefulset %s --replicas 0", s.Name)
 }
 
 // Etcdctl returns the command that runs etcdctl in a pod, with the variables of its container.
-func (s *Set) Etcdctl(pod, arguments string) string {
+func (s *Set) Etcdctl(pod, arguments string) hint.Command {
 	return s.Kubectl("exec %s -c %s -- etcdctl %s", pod, s.etcd.Name, arguments)
 }

@@ -34,7 +34,7 @@ func ParseTarget(text, namespace string) (Target, error) {
 		t = Target{before, after}
 	}
 	if len(validation.IsDNS1123Label(t.Namespace))+len(validation.IsDNS1123Label(t.Name)) > 0 {
-		return t, hint.New(fmt.Errorf("%w: %q is not NAMESPACE/NAME", ErrTarget, text), "list them: kubectl get statefulsets --all-namespaces")
+		return t, hint.New(fmt.Errorf("%w: %q is not NAMESPACE/NAME", ErrTarget, text), "list them: %s", hint.Kubectl("get statefulsets --all-namespaces"))
 	}
 	return t, nil
 }
@@ -42,8 +42,8 @@ func ParseTarget(text, namespace string) (Target, error) {
 func (t Target) String() string { return t.Namespace + "/" + t.Name }
 
 // Kubectl returns a command of kubectl for the namespace.
-func (t Target) Kubectl(format string, args ...any) string {
-	return "kubectl -n " + t.Namespace + " " + fmt.Sprintf(format, args...)
+func (t Target) Kubectl(format string, args ...any) hint.Command {
+	return hint.Kubectl("-n %s %s", t.Namespace, fmt.Sprintf(format, args...))
 }
 
 // Options configure the work pods.
@@ -282,7 +282,7 @@ func Await(ctx context.Context, limit time.Duration, condition func(context.Cont
 			return err
 		}
 		if time.Now().After(end) {
-			return hint.New(fmt.Errorf("after %s: %s", limit, err.Error()), "%s", hint.Of(err)) // no outer Await repeats it
+			return hint.New(fmt.Errorf("after %s: %s", limit, err.Error()), "%s", hint.AdviceOf(err)) // no outer Await repeats it
 		}
 		select {
 		case <-ctx.Done():

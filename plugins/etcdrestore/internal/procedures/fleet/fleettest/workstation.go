@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
@@ -23,9 +24,9 @@ func (workstation) AskKubernetes(context.Context) (*topology.Kubernetes, error) 
 }
 
 func (workstation) ThroughKubernetes() bool { return false }
-func (workstation) Program() string         { return "kubectl etcd-restore" }
+func (workstation) Hints() hint.Target      { return hint.Target{Program: "kubectl etcd-restore"} }
 
-func (w workstation) Command(words string) string                       { return w.Program() + " " + words }
+func (w workstation) Command(words string) string                       { return hint.Plugin(words)(w.Hints()) }
 func (workstation) Say(string, ...any)                                  {}
 func (workstation) Note(string)                                         {}
 func (workstation) Warnings() io.Writer                                 { return io.Discard }

@@ -1,0 +1,45 @@
+package cli
+
+import (
+	"context"
+	"errors"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/reason"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
+)
+
+// Hints returns the target for the commands in hints.
+func (o *Options) Hints() hint.Target {
+	if o.connected != nil {
+		return o.connected.Hints()
+	}
+	return hint.Target{Program: o.Program, Flags: o.Connection(), Connection: o.Connection()}
+}
+
+// Hints returns the target for the commands in hints, with the flags for the same nodes.
+func (o *ClusterOptions) Hints() hint.Target {
+	return hint.Target{Program: o.Program, Flags: o.Way(), Connection: o.Connection()}
+}
+
+// Kubectl returns a command of kubectl for the same API server and user.
+func (o *Options) Kubectl(args string) string { return hint.Kubectl("%s", args)(o.Hints()) }
+
+// ForUser returns the error of a command with a hint that works for the target in ctx.
+func ForUser(ctx context.Context, opts *Options, err error) error {
+	var outermost interface{ Hint() string }
+	hasHint := errors.As(err, &outermost)
+	_, ofNode := outermost.(*transport.ExitError)
+	if opts.connected != nil && reason.Of(err) == reason.NoSuchRun && (ofNode || !hasHint) {
+		err = hint.New(err, "list the finished runs, which removes nothing: %s; or show an unfinished one: %s",
+			hint.Plugin("prune --all"), hint.Plugin("status"))
+	}
+	return aim(hint.TargetOf(ctx), err)
+}
+
+func aim(t hint.Target, err error) error {
+	if next := t.Hint(err); next != hint.Of(err) {
+		return hint.New(err, "%s", next)
+	}
+	return err
+}
