@@ -17,7 +17,8 @@ import (
 // Run runs a command, and returns its system calls that can fail. If f is not nil, that call fails. The
 // result of the command is in cmd.ProcessState.
 func Run(cmd *exec.Cmd, f *Fault) ([]Site, error) {
-	cmd.Env = append(cmd.Environ(), "GOMAXPROCS=1") // so that the calls have the same order each time
+	// The calls must be the same each time. The signal of a preemption would restart a call, which then counts twice.
+	cmd.Env = append(cmd.Environ(), "GOMAXPROCS=1", "GODEBUG=asyncpreemptoff=1")
 	noLocks := f != nil && f.Site == Site{Name: "flock"}
 	known := table()
 	intercepted, err := Start(cmd, func(n uint32) bool { _, is := known[int32(n)]; return is || noLocks && n == unix.SYS_FCNTL })

@@ -125,6 +125,8 @@ func (l Layout) Finish(files durable.FS, dir string) error {
 	}
 	if _, err := os.Lstat(renamed); errors.Is(err, fs.ErrNotExist) {
 		return nil
+	} else if err != nil {
+		return err
 	}
 	if err := files.Rename(renamed, dir); !errors.Is(err, fs.ErrExist) { // a barrier may have taken the name
 		return err
