@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/barrier"
@@ -167,9 +168,7 @@ func (f *finder) find(k known) error {
 		default:
 			continue
 		}
-		if item.Keep == "" && k.Name == f.newest && !f.named(k) {
-			item.Keep = fmt.Sprintf("a rollback of the newest run needs it; `prune %s` removes it anyway", cmp.Or(k.id, k.Name))
-		}
+		item.Keep = cmp.Or(item.Keep, rules.KeepNewest(cmp.Or(k.id, k.Name), k.Name == f.newest, f.named(k)))
 		if err := f.addData(item); err != nil {
 			return err
 		}

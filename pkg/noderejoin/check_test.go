@@ -12,7 +12,6 @@ import (
 	"github.com/coreos/go-semver/semver"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
@@ -122,17 +121,6 @@ func TestCheck(t *testing.T) {
 				t.Errorf("%v\nhint: %s", err, hint.Of(err))
 			}
 		})
-	}
-}
-
-func TestCheckSpace(t *testing.T) {
-	t.Parallel()
-	p := &Plan{Node: noderun.Part{Mode: noderun.ModeManifest, NewData: "/var/lib/etcd-new"}}
-	for size, want := range map[int64]error{1: nil, 1 << 60: ErrNode} {
-		leader := peer{status: etcdclient.MemberStatus{MemberID: 1, Leader: 1, DBSize: size}}
-		if err := p.checkSpace(kubeadm.Node{Root: t.TempDir()}, []peer{leader}); !errors.Is(err, want) {
-			t.Errorf("%d bytes: %v", size, err)
-		}
 	}
 }
 

@@ -12,10 +12,10 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
-	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/foreign"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/replace"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 )
 
@@ -164,9 +164,9 @@ func (m *machine) makeEmpty(dir, like string) error {
 }
 
 // beginLog writes the beginning of the log that etcd itself would write as this node's new member.
-func (m *machine) beginLog(members []etcdclient.Member) error {
-	own, ok := m.plan.own(members)
-	if !ok {
+func (m *machine) beginLog(members replace.View) error {
+	own := members.Own
+	if own == nil {
 		return fmt.Errorf("%w: the learner was removed", ErrCluster)
 	}
 	cluster, err := strconv.ParseUint(m.plan.ClusterID, 16, 64)

@@ -21,6 +21,7 @@ package noderejoin
 import (
 	"errors"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
 )
 
@@ -28,11 +29,11 @@ var (
 	// ErrPlan is returned if a file is not the plan of a rejoin.
 	ErrPlan = errors.New("not a plan to rejoin")
 	// ErrMember is returned if the node's etcd is already a running member of the cluster.
-	ErrMember = errors.New("already a serving member")
+	ErrMember = rules.ErrMember
 	// ErrNode is returned if the node cannot rejoin in its current state.
-	ErrNode = errors.New("the node cannot rejoin now")
+	ErrNode = rules.ErrNode
 	// ErrCluster is returned if no member of the cluster answers as expected.
-	ErrCluster = errors.New("no member of the cluster to rejoin answers")
+	ErrCluster = rules.ErrCluster
 	// ErrEtcd is returned if this node's etcd is not running in the cluster.
 	ErrEtcd = noderun.ErrEtcd
 	// ErrFinished is returned for a run that has ended.

@@ -1,45 +1,48 @@
 package noderejoin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
-	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/replace"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 )
 
-// membershipTimeout is how long to retry a change of the members. The cluster refuses a change until all
-// members have been connected for five seconds.
+// membershipTimeout is how long to retry a change of the members.
 const membershipTimeout = 30 * time.Second
+
+func (m *machine) retry(ctx context.Context, do func(context.Context, replace.View) error) error {
+	limited, cancel := context.WithTimeout(ctx, membershipTimeout)
+	defer cancel()
+	err := m.plan.cluster(m.Etcd).Retry(limited, do)
+	return cmp.Or(ctx.Err(), err)
+}
+
+// listed returns the members of the cluster. The client in the view is closed.
+func (m *machine) listed(ctx context.Context) (now replace.View, err error) {
+	err = m.retry(ctx, func(_ context.Context, v replace.View) error { now = v; return nil })
+	return now, err
+}
 
 // addMember adds this node to the cluster as a learner. A voter with the same address is the node's old
 // member, whose etcd is proved to have stopped, so it is removed. A learner with that address was added by
 // this run, unless the data on the disk belongs to another member.
 func (m *machine) addMember(ctx context.Context) error {
-	return m.cluster.retry(ctx, func(ctx context.Context, client *etcdclient.Client, endpoint string) error {
-		members, err := client.MemberList(ctx, endpoint)
-		if err != nil {
-			return err
-		}
-		if own, ok := m.plan.own(members); ok {
-			if own.Learner && m.fits(own.ID) {
-				return nil
-			}
-			if err := client.Remove(ctx, endpoint, own.ID); err != nil {
-				return err
-			}
-		}
-		if err := client.ForgetGone(ctx, endpoint); err != nil { // the old member may be the reason why the cluster accepts no writes
-			return err
+	return m.retry(ctx, func(ctx context.Context, v replace.View) error {
+		if v.Own != nil && v.Own.Learner && m.fits(v.Own.ID) {
+			return nil
 		}
 		if err := m.removeFetched(); err != nil {
 			return noderun.Final(err)
 		}
-		_, err = client.AddLearner(ctx, endpoint, m.plan.PeerURLs)
+		_, err := v.AddLearner(ctx)
 		return err
 	})
 }
@@ -68,27 +71,18 @@ func (m *machine) fits(member uint64) bool {
 
 // removeMember undoes addMember. It does not remove a voter, because the run is committed then.
 func (m *machine) removeMember(ctx context.Context) error {
-	return m.cluster.retry(ctx, func(ctx context.Context, client *etcdclient.Client, endpoint string) error {
-		members, err := client.MemberList(ctx, endpoint)
-		if err != nil {
-			return err
-		}
-		own, ok := m.plan.own(members)
-		if !ok || !own.Learner {
+	return m.retry(ctx, func(ctx context.Context, v replace.View) error {
+		if v.Own == nil || !v.Own.Learner {
 			return nil
 		}
-		return client.Remove(ctx, endpoint, own.ID)
+		return v.Client.Remove(ctx, v.Via.Endpoint, v.Own.ID)
 	})
 }
 
 // edit sets the new directory and the flags for joining in etcd's manifest. The flags of a systemd service
 // are not changed: instead, edit writes a log that identifies the member.
 func (m *machine) edit(ctx context.Context) error {
-	var members []etcdclient.Member
-	err := m.cluster.retry(ctx, func(ctx context.Context, client *etcdclient.Client, endpoint string) (err error) {
-		members, err = client.MemberList(ctx, endpoint)
-		return err
-	})
+	members, err := m.listed(ctx)
 	if err != nil {
 		return err
 	}
@@ -100,6 +94,26 @@ func (m *machine) edit(ctx context.Context) error {
 		return err
 	}
 	return m.Edit(joinFlags(initial)...)
+}
+
+// initialCluster returns the value of --initial-cluster for joining these members. A member that has never
+// started does not have a name yet. Then it uses the ID, because etcd accepts any name.
+func (p *Plan) initialCluster(v replace.View) (string, error) {
+	if v.Own == nil {
+		return "", fmt.Errorf("%w: the member list does not contain %s", ErrCluster, p.PeerURLs[0])
+	}
+	var parts []string
+	for _, m := range v.Members {
+		name := cmp.Or(m.Name, jsonfield.ID(m.ID))
+		if m.ID == v.Own.ID {
+			name = p.Node.Member
+		}
+		for _, u := range m.PeerURLs {
+			parts = append(parts, name+"="+u)
+		}
+	}
+	slices.Sort(parts)
+	return strings.Join(parts, ","), nil
 }
 
 // joinFlags returns the flags with which etcd joins the members in initial.
@@ -157,33 +171,12 @@ func (m *machine) stopEtcd(ctx context.Context) error {
 
 // promote makes the learner a voter as soon as it has the same data as the leader.
 func (m *machine) promote(ctx context.Context) error {
-	return hint.New(m.WaitEtcd(ctx, m.Sync, func(ctx context.Context) error {
-		return m.cluster.ask(ctx, func(ctx context.Context, client *etcdclient.Client, s etcdclient.MemberStatus) error {
-			members, err := client.MemberList(ctx, s.Endpoint)
-			if err != nil {
-				return err
-			}
-			own, ok := m.plan.own(members)
-			switch {
-			case !ok:
-				return noderun.Final(fmt.Errorf("%w: the learner was removed", ErrCluster))
-			case !own.Learner:
-				return nil
-			}
-			return client.Promote(ctx, s.Endpoint, own.ID)
-		})
-	}), "%s; allow more time with --sync-timeout", m.SeeEtcd())
+	promote := func(ctx context.Context) error { return m.plan.cluster(m.Etcd).Ask(ctx, replace.Promote) }
+	return hint.New(m.WaitEtcd(ctx, m.Sync, promote), "%s; allow more time with --sync-timeout", m.SeeEtcd())
 }
 
 // promoted reports whether this node is a voter of the cluster.
-func (m *machine) promoted(ctx context.Context) (done bool, err error) {
-	err = m.cluster.retry(ctx, func(ctx context.Context, client *etcdclient.Client, endpoint string) error {
-		members, err := client.MemberList(ctx, endpoint)
-		if err == nil {
-			own, ok := m.plan.own(members)
-			done = ok && !own.Learner
-		}
-		return err
-	})
-	return done, err
+func (m *machine) promoted(ctx context.Context) (bool, error) {
+	v, err := m.listed(ctx)
+	return v.Own != nil && !v.Own.Learner, err
 }

@@ -1,6 +1,7 @@
 package noderejoin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -15,10 +16,10 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/runid"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/controlplane"
-	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/replace"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
@@ -27,55 +28,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/kubelettest"
 	"github.com/etcd-restore/etcd-restore/test/support/linux"
 )
-
-// A running member may only be replaced if the other members have a quorum without it.
-func TestSpare(t *testing.T) {
-	t.Parallel()
-	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37, Size: 3})
-	c.Start(t)
-	client, err := etcdclient.Dial(t.Context(), etcdclient.Config{Endpoints: c.Endpoints()[:1]})
-	kit.Must(t, err)
-	defer client.Close()
-	members, err := client.MemberList(t.Context(), c.Endpoints()[0])
-	kit.Must(t, err)
-	own := client.Members(t.Context())[0].MemberID
-	if !(cluster{}).spare(t.Context(), members, own) {
-		t.Error("spare is false, although two of three members are a quorum")
-	}
-	c.Members[2].Kill(t)
-	if (cluster{}).spare(t.Context(), members, own) {
-		t.Error("spare is true, although one of three members is not a quorum")
-	}
-}
-
-// differs detects different data on a running member, even if etcd has not detected it.
-func TestDiffers(t *testing.T) {
-	t.Parallel()
-	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37, Size: 3})
-	c.Start(t)
-	client, err := etcdclient.Dial(t.Context(), etcdclient.Config{Endpoints: c.Endpoints()})
-	kit.Must(t, err)
-	defer client.Close()
-	members, err := client.MemberList(t.Context(), c.Endpoints()[0])
-	kit.Must(t, err)
-	_, err = c.Members[0].Client(t).Put(t.Context(), "key", "value")
-	kit.Must(t, err)
-	corrupt := c.Members[2]
-	check := func(want bool) {
-		t.Helper()
-		for _, m := range members {
-			if got := (cluster{}).differs(t.Context(), members, m.ID); got != (want && m.Name == corrupt.Name) {
-				t.Errorf("%s differs: %t", m.Name, got)
-			}
-		}
-	}
-	check(false)
-	corrupt.Stop(t)
-	etcdtest.ChangeData(t, datadir.DBPath(corrupt.DataDir))
-	corrupt.Start(t)
-	corrupt.Ready(t)
-	check(true)
-}
 
 // The steps that other programs search for in a journal have the same names as in a restore.
 func TestSteps(t *testing.T) {
@@ -102,10 +54,9 @@ func newMachine(t *testing.T, c *etcdtest.Cluster, e *etcdtest.Member, mode node
 	}
 	config := etcdclient.Config{Endpoints: []string{e.ClientURL}, RequestTimeout: 10 * time.Second}
 	m := &machine{Machine: &noderun.Machine{Part: &plan.Node, Etcd: config, Options: noderun.Options{Settings: settings.Settings{Timeout: time.Minute, Sync: time.Minute}}}, plan: plan}
-	m.cluster = cluster{config: config, plan: plan}
 	m.Old = &controlplane.Node{Runtime: kubelettest.Frozen{}}
-	kit.Must(t, m.cluster.ask(t.Context(), func(_ context.Context, _ *etcdclient.Client, s etcdclient.MemberStatus) error {
-		plan.ClusterID = jsonfield.ID(s.ClusterID)
+	kit.Must(t, m.retry(t.Context(), func(_ context.Context, v replace.View) error {
+		plan.ClusterID = jsonfield.ID(v.Via.ClusterID)
 		return nil
 	}))
 	text, err := plan.Encode()
@@ -131,13 +82,18 @@ func (m *machine) directory(t *testing.T) {
 }
 
 // members returns the members of the cluster.
-func (m *machine) members(t *testing.T) (members []etcdclient.Member) {
+func (m *machine) members(t *testing.T) replace.View {
 	t.Helper()
-	kit.Must(t, m.cluster.retry(t.Context(), func(ctx context.Context, client *etcdclient.Client, endpoint string) (err error) {
-		members, err = client.MemberList(ctx, endpoint)
-		return err
-	}))
-	return members
+	v, err := m.listed(t.Context())
+	kit.Must(t, err)
+	return v
+}
+
+// own returns the member with the address of the node.
+func (m *machine) own(t *testing.T) (etcdclient.Member, bool) {
+	t.Helper()
+	own := m.members(t).Own
+	return *cmp.Or(own, &etcdclient.Member{}), own != nil
 }
 
 // startProcess starts etcd like the kubelet.
@@ -182,16 +138,16 @@ func TestJoin(t *testing.T) {
 			if name == "service" {
 				m.Part.Manifests = []noderun.Manifest{{Component: controlplane.Etcd, File: "etcd.service"}}
 			}
-			before, _ := m.plan.own(m.members(t))
+			before, _ := m.own(t)
 
 			m.directory(t)
 			kit.Must(t, m.addMember(t.Context()))
-			added, ok := m.plan.own(m.members(t))
+			added, ok := m.own(t)
 			if !ok || !added.Learner || added.ID == before.ID {
 				t.Fatalf("%+v after %+v", added, before)
 			}
 			kit.Must(t, m.addMember(t.Context()))
-			if again, _ := m.plan.own(m.members(t)); again.ID != added.ID {
+			if again, _ := m.own(t); again.ID != added.ID {
 				t.Errorf("added twice: %x and %x", added.ID, again.ID)
 			}
 			if done, err := m.promoted(t.Context()); done || err != nil {
@@ -202,14 +158,14 @@ func TestJoin(t *testing.T) {
 				state = "new"
 				kit.Must(t, m.edit(t.Context()), m.unedit(t.Context()), m.edit(t.Context()), m.edit(t.Context()))
 				kit.Must(t, m.addMember(t.Context()))
-				if again, _ := m.plan.own(m.members(t)); again.ID != added.ID {
+				if again, _ := m.own(t); again.ID != added.ID {
 					t.Errorf("the log was not recognized as this member's: %x and %x", added.ID, again.ID)
 				}
 			}
 			m.startProcess(t, lost, state)
 			kit.Must(t, m.WaitEtcd(t.Context(), time.Minute, m.serves))
 			kit.Must(t, m.addMember(t.Context())) // now with data on the disk
-			if again, _ := m.plan.own(m.members(t)); again.ID != added.ID {
+			if again, _ := m.own(t); again.ID != added.ID {
 				t.Errorf("added again: %x and %x", added.ID, again.ID)
 			}
 			kit.Must(t, m.promote(t.Context()))
@@ -218,7 +174,7 @@ func TestJoin(t *testing.T) {
 				t.Errorf("promoted: %t, %v", done, err)
 			}
 			kit.Must(t, m.removeMember(t.Context())) // does not remove a voter
-			if now, ok := m.plan.own(m.members(t)); !ok || now.Learner {
+			if now, ok := m.own(t); !ok || now.Learner {
 				t.Errorf("removed: %+v", now)
 			}
 			reply, err := lost.Client(t).Get(t.Context(), "key")
@@ -253,7 +209,7 @@ func TestJoinBack(t *testing.T) {
 			kit.Must(t, m.removeFetched())
 			kit.Must(t, m.removeMember(t.Context()))
 			kit.Must(t, m.removeMember(t.Context()))
-			if _, ok := m.plan.own(m.members(t)); ok {
+			if _, ok := m.own(t); ok {
 				t.Error("the learner still exists")
 			}
 			kit.Must(t, m.removeDirectory(t.Context()))
@@ -284,7 +240,7 @@ func TestJoinRefuses(t *testing.T) {
 	right := m.plan.ClusterID
 	m.plan.ClusterID = "1"
 	ask := func() error {
-		return m.cluster.ask(t.Context(), func(context.Context, *etcdclient.Client, etcdclient.MemberStatus) error { return nil })
+		return m.plan.cluster(m.Etcd).Ask(t.Context(), func(context.Context, replace.View) error { return nil })
 	}
 	if err := ask(); !errors.Is(err, ErrCluster) || !strings.Contains(err.Error(), right) {
 		t.Errorf("another cluster: %v", err)

@@ -11,11 +11,12 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/internal/base/runid"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
-	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/typedjson"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/replace"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
@@ -167,52 +168,23 @@ func misplaced(facts *node.Facts, noted string) bool {
 // findCluster reads the cluster ID from a member. It also checks that this node is not already a running
 // member of that cluster, unless its data is corrupt or has to move.
 func (p *Plan) findCluster(ctx context.Context, facts *node.Facts, host kubeadm.Node, moves bool) error {
-	cfg, err := facts.EtcdClient(host)
-	if err != nil {
-		return err
-	}
-	c := cluster{config: cfg, plan: p}
-	return c.ask(ctx, func(ctx context.Context, client *etcdclient.Client, s etcdclient.MemberStatus) error {
-		members, err := client.MemberList(ctx, s.Endpoint)
-		if err != nil {
-			return err
-		}
+	return p.ask(ctx, facts, host, func(ctx context.Context, v replace.View) error {
+		s := v.Via
 		p.ClusterID = jsonfield.ID(s.ClusterID)
-		if lost, _, err := facts.Manifests.Emptied(ctx, client, s.Endpoint); err == nil && lost && facts.Data.Source.ConsistentIndex > 0 {
+		if lost, _, err := facts.Manifests.Emptied(ctx, v.Client, s.Endpoint); err == nil && lost && facts.Data.Source.ConsistentIndex > 0 {
 			return hint.New(fmt.Errorf("%w: the data of the cluster is missing on %s, but this node still has data, up to revision %d", ErrCluster, s.Endpoint, facts.Data.Source.Highest()),
 				"restore the data first: %s", hint.Plugin("status"))
 		}
-		for _, other := range members {
-			if _, is := p.own([]etcdclient.Member{other}); !is && other.Name == facts.Etcd.Name {
-				return hint.New(fmt.Errorf("%w: the member list contains another member %s, at %s", ErrCluster, other.Name, strings.Join(other.PeerURLs, ",")),
-					"if that is this node with an earlier address, remove it on another node: crictl exec $(crictl ps -q --name '^etcd$') %s", kubeadm.Etcdctl("member remove "+jsonfield.ID(other.ID)))
-			}
-		}
-		if own, ok := p.own(members); ok && own.Name != "" && own.Name != facts.Etcd.Name {
-			return hint.New(fmt.Errorf("%w: %s is the address of member %s, but this node's manifest contains the name %s", ErrNode, strings.Join(own.PeerURLs, ","), own.Name, facts.Etcd.Name),
-				"fix --initial-advertise-peer-urls, or --name, in the manifest of etcd on this node")
-		}
-		if own, ok := p.own(members); ok {
-			if err := p.checkOldMember(ctx, c, facts, members, own, moves); err != nil {
-				return err
-			}
+		old := v.OldMember(ctx, facts, moves)
+		r := report(ctx, v, facts, host, facts.Data.Dir.Path)
+		if r.Old = old; old == rules.Silent {
+			p.Notes = append(p.Notes, "this node's etcd is running, but has not answered with a leader: its data may be intact")
 		}
 		if live := facts.Live.Status; facts.Live.Err == nil && live.Leader != 0 && live.ClusterID != s.ClusterID {
 			p.Notes = append(p.Notes, fmt.Sprintf("this node's etcd is serving another cluster, %x, at revision %d: what was written there is not in the cluster it joins", live.ClusterID, live.Revision))
 		}
-		return nil
+		return rules.First(r.MayRemove())
 	})
-}
-
-// own returns the member with this node's address.
-func (p *Plan) own(members []etcdclient.Member) (etcdclient.Member, bool) {
-	i := slices.IndexFunc(members, func(m etcdclient.Member) bool {
-		return slices.ContainsFunc(m.PeerURLs, func(u string) bool { return slices.Contains(p.PeerURLs, u) })
-	})
-	if i < 0 {
-		return etcdclient.Member{}, false
-	}
-	return members[i], true
 }
 
 // place chooses the directory for the new data. kubeadm's configuration contains one directory for all

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/process"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
@@ -67,7 +68,7 @@ func Reach(ctx context.Context, peerURLs []string) error {
 
 // checkOutbound returns an error unless this node can connect to the peer port of each member that serves, with
 // certificates that both sides accept.
-func checkOutbound(ctx context.Context, e *node.Etcd, host kubeadm.Node, peers []peer) error {
+func checkOutbound(ctx context.Context, e *node.Etcd, host kubeadm.Node, peers []rules.Member) error {
 	files := rendezvous.Files{Cert: flagFile(e, host, "peer-cert-file"), Key: flagFile(e, host, "peer-key-file"), CA: flagFile(e, host, "peer-trusted-ca-file")}
 	if cert := flagFile(e, host, "peer-client-cert-file"); cert != "" {
 		files.Cert, files.Key = cert, flagFile(e, host, "peer-client-key-file")

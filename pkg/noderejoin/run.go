@@ -64,8 +64,7 @@ func Rollback(ctx context.Context, run *journal.Run, o Options) error {
 // machine carries out a plan on this node.
 type machine struct {
 	*noderun.Machine
-	plan    *Plan
-	cluster cluster
+	plan *Plan
 }
 
 // prepare returns the machine for a run. noderun calls it when a run begins, is resumed or is rolled back.
@@ -79,7 +78,7 @@ func prepare(run *journal.Run, o noderun.Options) (*noderun.Machine, error) {
 		return nil, err
 	}
 	shared.Committed = "the node is a member again"
-	m := &machine{Machine: shared, plan: plan, cluster: cluster{config: shared.Etcd, plan: plan}}
+	m := &machine{Machine: shared, plan: plan}
 	m.Phases = m.phases()
 	return shared, nil
 }

@@ -3,7 +3,6 @@ package noderejoin
 import (
 	"context"
 
-	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 )
@@ -18,17 +17,12 @@ func (m *machine) prove(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var members []etcdclient.Member
-	err = m.cluster.retry(ctx, func(ctx context.Context, client *etcdclient.Client, endpoint string) (err error) {
-		members, err = client.MemberList(ctx, endpoint)
-		return err
-	})
+	members, err := m.listed(ctx)
 	if err != nil {
 		return err
 	}
 	e := node.EtcdOf(file)
-	_, isMember := m.plan.own(members)
-	return checkPorts(ctx, &e, isMember)
+	return checkPorts(ctx, &e, members.Own != nil)
 }
 
 // serveAgain undoes the stop phase. The old etcd may not get a leader again, because the other members may

@@ -14,10 +14,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/podmember"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
+	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
@@ -373,14 +375,17 @@ func TestOtherIdentity(t *testing.T) {
 		{etcd.Name, other, noderestore.ErrChanged, noderejoin.ErrCluster},
 		{etcd.Name, "", noderestore.ErrChanged, noderejoin.ErrCluster},
 		{etcd.Name, etcd.PeerURL + "," + other, noderestore.ErrChanged, nil},
-		{"other", etcd.PeerURL, noderestore.ErrChanged, noderejoin.ErrCluster},
+		{"other", etcd.PeerURL, noderestore.ErrChanged, noderejoin.ErrNode},
 		{"removed", other, noderestore.ErrChanged, nil},
 	} {
 		r := settings(t, is.name, is.urls)
 		if err := r.Stage(t.Context(), plan, snapshot); !errors.Is(err, is.restore) || isDir(r.file()) != (err == nil) {
 			t.Errorf("restore of %s at %s: %v", is.name, is.urls, err)
 		}
-		if err := r.CheckListed(t.Context(), cluster); !errors.Is(err, is.rejoin) {
+		report, err := r.Report(t.Context(), cluster, &node.Facts{Etcd: node.Etcd{Name: is.name}})
+		kit.Must(t, err)
+		report.Etcdctl = strings.Clone
+		if err := rules.First(report.MayRemove()); !errors.Is(err, is.rejoin) {
 			t.Errorf("rejoin of %s at %s: %v", is.name, is.urls, err)
 		}
 	}

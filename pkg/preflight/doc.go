@@ -14,6 +14,7 @@ import (
 	"errors"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 )
 
 var (
@@ -32,7 +33,7 @@ var (
 	ErrTwoQuorums = errors.New("the old cluster could go on")
 	// ErrVersion is returned, within ErrPreflight, if the version of etcd cannot serve the restored
 	// data.
-	ErrVersion = errors.New("version of etcd does not fit")
+	ErrVersion = rules.ErrVersion
 	// ErrQuota is returned, within ErrPreflight, if a snapshot is larger than etcd's quota.
-	ErrQuota = errors.New("the snapshot is too large for etcd's quota")
+	ErrQuota = rules.ErrQuota
 )

@@ -12,6 +12,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
@@ -133,13 +134,6 @@ func inside(path, dir string) bool {
 	return err == nil && filepath.IsLocal(rel)
 }
 
-// A new member needs more space than its restored files: etcd allocates two log segments of 64 MB in
-// advance, and the database grows from the first write on.
-const (
-	logAhead = 128 << 20
-	growth   = 128 << 20
-)
-
 // need is the space that a restore needs on one file system.
 type need struct {
 	dir         string // an existing directory on it
@@ -157,7 +151,7 @@ func (s *subject) freeSpace(ctx context.Context) []Finding {
 	if err != nil {
 		return skip("%w", err)
 	}
-	data := int64(growth)
+	data := int64(rules.GrowthSpace)
 	if !s.clones(c) {
 		data += c.size
 	}
@@ -171,7 +165,7 @@ func (s *subject) freeSpace(ctx context.Context) []Finding {
 	if needs, err = add(needs, targets[0], data); err != nil {
 		return bad(err)
 	}
-	if needs, err = add(needs, targets[len(targets)-1], logAhead); err != nil { // the log may have a disk of its own
+	if needs, err = add(needs, targets[len(targets)-1], rules.LogSpace); err != nil { // the log may have a disk of its own
 		return bad(err)
 	}
 	var found []Finding

@@ -11,6 +11,7 @@ import (
 	"github.com/coreos/go-semver/semver"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/internal/base/runner"
 	"github.com/etcd-restore/etcd-restore/pkg/encryptioncheck"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/machines"
@@ -141,43 +142,18 @@ func (s *subject) sized(ctx context.Context) (*contents, error) {
 	return s.usable(ctx)
 }
 
-// quota compares the size of the snapshot with the limit at which etcd refuses writes. A larger
-// database would start, raise an alarm, and refuse the API server's first write.
+// quota compares the size of the snapshot with etcd's limit.
 func (s *subject) quota(ctx context.Context) []Finding {
 	e := s.nextEtcd()
-	limit := e.Quota
-	switch {
-	case e.Err != nil || limit == 0:
+	if e.Err != nil || e.Quota == 0 {
 		return skip("the quota is not known, see EtcdFlags")
-	case limit < 0: // no limit
-		return nil
 	}
 	c, err := s.sized(ctx)
 	if err != nil {
 		return skip("%w", err)
 	}
-	const remedy = "raise --quota-backend-bytes in %s, for example to %d, or defragment etcd before the next snapshot"
-	manifest, more := hint.Path(e.File.Path), max(2*c.size, 8<<30)
-	switch {
-	case c.size >= limit:
-		return bad(hint.New(fmt.Errorf("%w: it has %d bytes, --quota-backend-bytes allows %d", ErrQuota, c.size, limit), remedy, manifest, more))
-	case c.size > limit/5*4:
-		return warn(hint.New(fmt.Errorf("%w soon: it has %d bytes, --quota-backend-bytes allows %d", ErrQuota, c.size, limit), remedy, manifest, more))
-	}
-	return nil
-}
-
-// bumpSafe returns the first patch release of a minor version whose revision does not decrease after a
-// crash during a compaction (etcd-io/etcd#17780). Marking old revisions as compacted starts such a
-// compaction. All versions from 3.6 on are safe.
-func bumpSafe(minor int64) (patch int64, known bool) {
-	switch minor {
-	case 4:
-		return 32, true
-	case 5:
-		return 14, true
-	}
-	return 0, minor >= 6
+	warning, err := rules.FitsQuota(c.size, e.Quota, hint.Path(e.File.Path))
+	return append(bad(err), warn(warning)...)
 }
 
 // etcdVersion checks the version of the etcd that will serve the restored data.
@@ -191,15 +167,13 @@ func (s *subject) etcdVersion(context.Context) []Finding {
 		return bad(hint.Default(e.VersionErr, "find its version: %s; if it is at least 3.4.32, 3.5.14 or 3.6.0, this can be ignored", see))
 	}
 	v := e.Version
-	patch, known := bumpSafe(v.Minor)
 	versions := restore.Versions()
-	switch {
-	case v.Major != 3 || !known:
+	switch unsafe := rules.KeepsRevision(v, hint.Path(e.File.Path)); {
+	case v.Major != 3 || v.Minor < 4:
 		return bad(hint.New(fmt.Errorf("%w: the node runs etcd %s; restores are made for %s to %s", ErrVersion, v, versions[0], versions[len(versions)-1]),
 			"change the image in %s first", hint.Path(e.File.Path)))
-	case s.Bump && v.Patch < patch:
-		return bad(hint.New(fmt.Errorf("%w: etcd %s can lose revisions if it crashes during a compaction, including the raised revision; 3.%d.%d cannot", ErrVersion, v, v.Minor, patch),
-			"change the image in %s to 3.%d.%d or later first", hint.Path(e.File.Path), v.Minor, patch))
+	case s.Bump && unsafe != nil:
+		return bad(unsafe)
 	case !supported(v):
 		return warn(fmt.Errorf("%w: etcd %s is newer than %s, the last version that was tested", ErrVersion, v, versions[len(versions)-1]))
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/machines"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
@@ -222,7 +223,7 @@ const (
 	// extraSpace is the space in bytes that etcd needs in addition to its database, for
 	// preallocated WAL segments and growth in the first hours. It is an estimate; the preflight
 	// check on the node decides.
-	extraSpace = 256 << 20
+	extraSpace = rules.LogSpace + rules.GrowthSpace
 	// stopAndStart is the downtime of a restore with a small database: stopping
 	// containers, waiting for the kubelet, starting etcd and an API server.
 	stopAndStart = 20 * time.Second

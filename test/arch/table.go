@@ -98,6 +98,7 @@ func Table() []Row {
 		apiserver    = "pkg/apiserver"
 		noderun      = "pkg/internal/noderun"
 		noderest     = "pkg/noderestore"
+		replace      = "pkg/internal/replace"
 		noderejoin   = "pkg/noderejoin"
 		rebuild      = "pkg/noderebuild"
 		nodeprune    = "pkg/nodeprune"
@@ -256,8 +257,9 @@ func Table() []Row {
 			lowpriority, durable, schema, datalock, membership, revision, keyspace, snapshot, datadir, evidence, restore, salvage, etcdclient,
 			kubeadm, journal, workflow, cri, kubelet, control, apiserver, rendezvous, node, preflight, kubeobject, noderun,
 		}, silent()},
+		{replace, []string{ctxio, durable, jsonfield, schema, etcdclient, consistency, node, noderun}, silent()},
 		{noderejoin, []string{
-			jsonfield, foreign, process, rendezvous, runsettings, topology, ctxio, typedjson, durable, datadir, evidence, etcdclient, consistency, journal, workflow, control, cri, kubeadm, node, noderun,
+			replace, jsonfield, foreign, process, rendezvous, runsettings, topology, ctxio, typedjson, durable, datadir, evidence, etcdclient, consistency, journal, workflow, control, cri, kubeadm, node, noderun,
 		}, silent()},
 		{rebuild, []string{
 			components, runsettings, machines, schema, encryption, enccheck, staticpod,
@@ -266,7 +268,7 @@ func Table() []Row {
 		}, silent()},
 		{nodeprune, []string{foreign, barrier, durable, datadir, journal, noderest, noderejoin, rebuild}, silent()},
 		{nodevolume, []string{
-			podmember, durable, lowpriority, datadir, etcdclient, evidence, jsonfield, noderun, noderest, noderejoin, restore, schema,
+			podmember, durable, lowpriority, datadir, etcdclient, evidence, jsonfield, node, noderest, replace, restore,
 		}, silent()},
 		{proof, []string{fact, jsonfield, revision, datadir, etcdclient, consistency, layout, kubeadm, journal, apiserver, node, noderest, noderejoin}, silent()},
 
@@ -308,7 +310,7 @@ func Table() []Row {
 		{procedures + "/rejoin", []string{fleet, nodeapi, runstate, noderejoin, proof, shellword, topology, transport}, silent()},
 		{procedures + "/rebuild", []string{fleet, nodeapi, runstate, journal, rebuild, transport}, silent()},
 		{procedures + "/stateful", []string{
-			fleet, nodeapi, runstate, statefulset, journal, nodeprune, noderejoin, noderest, nodevolume, preflight, recovery, salvage, schema,
+			procedures + "/olddata", procedures + "/restore", fleet, nodeapi, runstate, statefulset, journal, nodeprune, noderejoin, noderest, nodevolume, preflight, recovery, salvage, schema,
 			snapshot, topology, transport, workflow,
 		}, silent()},
 		{archivers, []string{statefulset, archivejobs, fleet, nodeapi, archive, archpods, archstatus, bucket, topology, transport}, silent()},
@@ -436,6 +438,7 @@ func Table() []Row {
 		{"test/released", []string{noderest, noderejoin, rebuild, snapshotx, etcdrest}, nil},
 		{"test/support/s3test", nil, nil},
 		{"test/salvage", nil, nil},
+		{"test/support/settest", []string{podmember, transport, etcdtest}, nil},
 		{"test/support/sample", nil, nil},
 		{"test/cmd/schemas", []string{revision, snapshotx, etcdrest}, nil},
 		{"test/support/schematest", nil, nil},

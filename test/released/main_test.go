@@ -13,13 +13,13 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/podmember"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/settest"
 )
 
 func TestMain(m *testing.M) {
-	if os.Getenv(podmember.VarPod) != "" { // this process is a command in a work pod
+	if settest.InWorkPod() {
 		streams := etcdrestore.Streams{In: os.Stdin, Out: os.Stdout, ErrOut: os.Stderr}
 		os.Exit(etcdrestore.Run(context.Background(), streams, os.Args[1:]))
 	}

@@ -3,13 +3,15 @@ package main
 import (
 	"bytes"
 	"encoding/json"
-	"net/http/httptest"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/settest"
 )
 
 // TestStatefulSets continues the runs that version 3f6362ad has left in StatefulSets of etcd 3.7.3. Each file has the
@@ -51,15 +53,20 @@ func TestStatefulSets(t *testing.T) {
 						t.Fatalf("the old data: %s", out)
 					}
 					if want.keys == restored {
-						n.etcd.Stop(t)
-						n.etcd.Members[0].DataDir = filepath.Join(kept.Items[0].Path, "old")
-						n.etcd.Start(t)
+						n.Etcd.Stop(t)
+						n.Etcd.Members[0].DataDir = filepath.Join(kept.Items[0].Path, "old")
+						n.Etcd.Start(t)
 						n.requireKeys(t, old)
 					}
 				})
 			}
 		})
 	}
+}
+
+type namespace struct {
+	settest.Namespace
+	Address string // of all members
 }
 
 // storedNamespace serves a stored namespace, and returns the flags that select its StatefulSet.
@@ -70,33 +77,25 @@ func storedNamespace(t *testing.T, name string) (n *namespace, flags []string) {
 	text, err := os.ReadFile(filepath.Join(dir, "namespace.json"))
 	kit.Must(t, err, json.Unmarshal(text, &n))
 	delete(n.ConfigMap.Data, "holder") // otherwise each command would wait for the lock to expire
-	claims, err := filepath.Glob(filepath.Join(dir, "etcd-*", mount))
+	claims, err := filepath.Glob(filepath.Join(dir, "etcd-*", settest.Mount))
 	kit.Must(t, err)
 	for _, claim := range claims { // a barrier contains the path of its claim
 		barrier := filepath.Join(claim, "data", "member")
 		if text, err := os.ReadFile(barrier); err == nil {
-			kit.Must(t, os.WriteFile(barrier, bytes.ReplaceAll(text, []byte(mount), []byte(claim)), 0o600))
+			kit.Must(t, os.WriteFile(barrier, bytes.ReplaceAll(text, []byte(settest.Mount), []byte(claim)), 0o600))
 		}
 	}
-	n.prepare(t, dir, len(claims))
-	server := httptest.NewServer(n)
-	t.Cleanup(server.Close)
-	return n, []string{"--statefulset=app/etcd", "--image=test", "--kubeconfig=" + os.DevNull, "--server=" + server.URL}
+	etcd := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37, Size: len(claims)})
+	for i, m := range etcd.Members {
+		m.ClientURL, m.PeerURL = fmt.Sprintf("http://%s:237%d", n.Address, i), fmt.Sprintf("http://%s:238%d", n.Address, i)
+	}
+	n.Serve(t, dir, etcd)
+	return n, n.Flags
 }
 
-// requireKeys checks that all members serve, and that the cluster has these keys.
 func (n *namespace) requireKeys(t *testing.T, want string) {
 	t.Helper()
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for _, m := range n.etcd.Members {
-		m.Ready(t)
-	}
-	got := ""
-	for _, kv := range n.etcd.Keys(t, 0) {
-		got += string(kv.Key) + " "
-	}
-	if got != want {
+	if got := n.Keys(t); got != want {
 		t.Errorf("etcd has the keys %q, want %q", got, want)
 	}
 }

@@ -1,5 +1,5 @@
-// Package rules contains the rules of safety that need neither a host nor a pod. Each is a function of reported facts.
-// The rules for the snapshot of a restore are in pkg/preflight.
+// Package rules contains the rules of safety for hosts and for StatefulSets. Each is a function of reported facts.
+// TestRules, in procedures/stateful, gives each one to both.
 package rules
 
 // Majority returns the number of voters that form a quorum in a cluster of this size: 2 of 2 or 3, and 3 of 4 or 5.

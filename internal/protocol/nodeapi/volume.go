@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/nodevolume"
 )
@@ -23,7 +24,7 @@ const (
 	Prove       VolumeAction = "prove"
 	Place       VolumeAction = "place"
 	MayJoin     VolumeAction = "may-join"
-	CheckListed VolumeAction = "check-listed"
+	Report      VolumeAction = "report"
 	AddLearner  VolumeAction = "join"
 	Promote     VolumeAction = "promote"
 	PruneVolume VolumeAction = "prune"
@@ -38,16 +39,22 @@ type VolumeRequest struct {
 	RootHash string             `json:",omitzero"` // for Describe
 	Plan     noderestore.Plan   `json:",omitzero"` // for CheckPlan and Stage
 	Snapshot string             `json:",omitzero"` // for Stage: the path in the work pod
-	Cluster  nodevolume.Cluster `json:",omitzero"` // for MayJoin, CheckListed, AddLearner and Promote
+	Cluster  nodevolume.Cluster `json:",omitzero"` // for MayJoin, Report, AddLearner and Promote
 }
 
 // ChangeVolume lets a work pod carry out an action.
 func (c Client) ChangeVolume(ctx context.Context, r VolumeRequest) error {
-	text, err := json.Marshal(r)
-	if err != nil {
-		return err
-	}
-	return c.do(ctx, request{args: command("volume"), stdin: text, timeout: workTimeout})
+	return c.do(ctx, r.request(workTimeout))
+}
+
+func (r VolumeRequest) request(timeout time.Duration) request {
+	text, _ := json.Marshal(r) // it has no value that JSON lacks
+	return request{args: command("volume"), stdin: text, timeout: timeout}
+}
+
+// ReportRejoin returns the facts for the rules of a rejoin. The request has the action Report.
+func (c Client) ReportRejoin(ctx context.Context, r VolumeRequest) (rules.Rejoin, error) {
+	return ask[rules.Rejoin](ctx, c, r.request(checkTimeout))
 }
 
 // Volume describes the claim of a member.
@@ -58,9 +65,5 @@ type Volume struct {
 
 // Volume returns the description of the claim. rootHash is the hash of root's password in a snapshot, or "".
 func (c Client) Volume(ctx context.Context, rootHash string) (Volume, error) {
-	text, err := json.Marshal(VolumeRequest{Action: Describe, RootHash: rootHash})
-	if err != nil {
-		return Volume{}, err
-	}
-	return ask[Volume](ctx, c, request{args: command("volume"), stdin: text, timeout: checkTimeout})
+	return ask[Volume](ctx, c, VolumeRequest{Action: Describe, RootHash: rootHash}.request(checkTimeout))
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 )
 
@@ -50,6 +51,7 @@ type hookRunner struct {
 	nodes    []string
 	out      io.Writer // for their output
 	announce func(when string)
+	warn     func(error)
 }
 
 // Fire implements recovery.Hooks.
@@ -59,8 +61,11 @@ func (h *hookRunner) Fire(ctx context.Context, when string) error {
 			continue
 		}
 		h.announce(when)
-		if err := h.do(ctx, hook); err != nil {
+		if err := h.do(ctx, hook); err != nil && rules.HookEndsRun(when) {
 			return err
+		} else if err != nil {
+			h.warn(err)
+			break
 		}
 	}
 	return nil

@@ -18,17 +18,21 @@ func TestHooks(t *testing.T) {
 	t.Parallel()
 	hooks, err := parseHooks([]string{
 		`before-stop=echo "$ETCD_RESTORE_RUN $ETCD_RESTORE_PHASE $ETCD_RESTORE_NODES"`,
-		"after-verify=exit 3",
+		"after-stage=exit 3", "after-verify=exit 3",
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	var out bytes.Buffer
-	h := &hookRunner{hooks, "20260102T030405Z-4f2a", []string{"cp1", "cp2"}, &out, func(string) {}}
-	for when, want := range map[string]error{"before-stop": nil, "after-stop": nil, "after-verify": recovery.ErrHook} {
+	var warning error
+	h := &hookRunner{hooks, "20260102T030405Z-4f2a", []string{"cp1", "cp2"}, &out, func(string) {}, func(err error) { warning = err }}
+	for when, want := range map[string]error{"before-stop": nil, "after-stop": nil, "after-stage": recovery.ErrHook, "after-verify": nil} {
 		if err := h.Fire(t.Context(), when); !errors.Is(err, want) {
 			t.Errorf("%s: %v, want %v", when, err, want)
 		}
+	}
+	if !errors.Is(warning, recovery.ErrHook) {
+		t.Errorf("the warning is %v", warning)
 	}
 	if got, want := out.String(), "20260102T030405Z-4f2a before-stop cp1,cp2\n"; got != want {
 		t.Errorf("it printed %q, want %q", got, want)

@@ -128,7 +128,7 @@ func (r *plannedRestore) run(ctx context.Context, flags any, hooks []hook) error
 	progress := r.cluster.NewRunProgress(r.ID(), r.Names())
 	defer progress.Close()
 	options := runOptions(r.cluster, progress, flags)
-	options.Hooks = &hookRunner{hooks, r.ID(), r.Names(), progress, progress.Hook}
+	options.Hooks = &hookRunner{hooks, r.ID(), r.Names(), progress, progress.Hook, progress.Warn}
 	result, err := r.Run(ctx, options)
 	progress.Close()
 	return finish(ctx, r.cluster, r.fleet, result, r.Plan.Plan, r.Plane, err)

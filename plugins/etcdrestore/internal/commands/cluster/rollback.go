@@ -123,7 +123,8 @@ func (o *RollbackOptions) fetchOldData(ctx context.Context, f *fleet.Fleet, run 
 	if err != nil {
 		return r, err
 	}
-	r = restore.Request{Choice: topology.Choice{Exclude: o.ExcludeNode}, Ignore: o.IgnorePreflight}
+	plan.Ignore = o.IgnorePreflight
+	r = restore.Request{Choice: topology.Choice{Exclude: o.ExcludeNode}, Ignore: olddata.OtherChecks(o.IgnorePreflight)}
 	if plan.ReplacedManifests() {
 		r.ManifestsOf = plan.Found.Run
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/olddata"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/stateful"
 )
@@ -136,7 +137,7 @@ func (p *plannedSet) confirmAndRun(ctx context.Context, yes bool, flags any, hoo
 		return err
 	}
 	options := setOptions(flags)
-	options.Hooks = &hookRunner{hooks, p.ID(), p.Names(), streams.ErrOut, func(when string) { p.cluster.Note("hook " + when) }}
+	options.Hooks = &hookRunner{hooks, p.ID(), p.Names(), streams.ErrOut, func(when string) { p.cluster.Note("hook " + when) }, func(err error) { p.cluster.Say("warning: %v", err) }}
 	result, err := p.Run(ctx, options)
 	return finishSet(ctx, p.cluster, p.fleet, result, err)
 }
@@ -186,13 +187,13 @@ func (o *RollbackOptions) setToOldData(ctx context.Context, run string) error {
 	if err != nil {
 		return err
 	}
-	err = stateful.SaveOldData(ctx, f, run, path)
+	err = stateful.SaveOldData(ctx, f, run, path, o.IgnorePreflight)
 	o.Disconnect(f.Nodes)
 	if err != nil {
 		return err
 	}
 	fmt.Fprintf(o.Streams.ErrOut, "The old data is now in %s, as a snapshot.\n", path)
-	p, err := prepareSet(ctx, &o.ClusterOptions, path, stateful.Request{Ignore: o.IgnorePreflight, Abandon: run == f.Set.Record.Run})
+	p, err := prepareSet(ctx, &o.ClusterOptions, path, stateful.Request{Ignore: olddata.OtherChecks(o.IgnorePreflight), Abandon: run == f.Set.Record.Run})
 	if err != nil {
 		return err
 	}

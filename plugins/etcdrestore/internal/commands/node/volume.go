@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/nodevolume"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -68,8 +69,12 @@ func (o *NodeOptions) changeVolume(ctx context.Context, r nodeapi.VolumeRequest)
 		return run.Place(ctx)
 	case nodeapi.MayJoin:
 		return run.MayJoin(ctx, r.Cluster)
-	case nodeapi.CheckListed:
-		return run.CheckListed(ctx, r.Cluster)
+	case nodeapi.Report:
+		report, err := run.Report(ctx, r.Cluster, node.Look(ctx, o.Config()))
+		if err != nil {
+			return err
+		}
+		return output.WriteJSON(o.Streams.Out, report)
 	case nodeapi.AddLearner:
 		return run.Join(ctx, r.Cluster)
 	case nodeapi.Promote:

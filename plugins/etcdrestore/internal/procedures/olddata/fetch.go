@@ -2,21 +2,21 @@
 package olddata
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/internal/base/runid"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
-	"github.com/etcd-restore/etcd-restore/pkg/shellword"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 )
 
@@ -25,7 +25,8 @@ type Plan struct {
 	Found *recovery.Found
 	// Stuck are the nodes on which the run is stuck after its commit point, and has exchanged manifests. Their API
 	// servers may never start, so resume could not finish it. See Abandon.
-	Stuck []string
+	Stuck  []string
+	Ignore []string // checks, for Run
 
 	fleet    *fleet.Fleet
 	nodes    recovery.Nodes
@@ -62,12 +63,10 @@ func (p *Plan) ReplacedManifests() bool {
 type offer struct {
 	*fleet.Loan
 	member string
-	run    string // name of the run on the node
-	err    error  // why there is no snapshot
+	err    error // why there is no snapshot
 }
 
-// Run saves the old data into a new file in the current directory, and returns its name. All old members are stopped.
-// So if a majority of them is compared, the member whose log reaches furthest has every acknowledged write.
+// Run saves the old data into a new file in the current directory, and returns its name.
 func (p *Plan) Run(ctx context.Context) (file string, err error) {
 	offers := p.collect(ctx)
 	for _, o := range offers {
@@ -89,7 +88,7 @@ func (p *Plan) collect(ctx context.Context) (offers []*offer) {
 		if !r.Committed || !r.HasData { // this node was rolled back and uses its old data, or it runs no etcd
 			continue
 		}
-		o := &offer{Loan: p.fleet.NewLoan(p.nodes[name]), member: name, run: r.Name}
+		o := &offer{Loan: p.fleet.NewLoan(p.nodes[name]), member: name}
 		offers = append(offers, o)
 		all.Go(func() {
 			o.err = o.Make(ctx, nodeapi.SaveRequest{OldDataOf: r.Name, Tail: string(salvage.TailInclude)}, nil)
@@ -121,15 +120,34 @@ func (p *Plan) choose(offers []*offer) (*offer, error) {
 	case len(made) == 0:
 		return nil, errors.Join(ignored...)
 	}
-	best := slices.MaxFunc(made, func(a, b *offer) int {
-		return cmp.Or(cmp.Compare(a.Salvage.Term, b.Salvage.Term), cmp.Compare(a.Salvage.Index, b.Salvage.Index))
-	})
-	if quorum := best.Salvage.Voters/2 + 1; len(made) < quorum {
-		err := fmt.Errorf("%w: there is old data of %d members, but %d are needed to prove that no write is missing", salvage.ErrNoMajority, len(made), quorum)
-		return nil, hint.New(err, "bring the other nodes back, or save the old data of one node, on %s: sudo %s node save old.db --old-data-of %s --tail include",
-			best.Node.Name(), p.fleet.Hints().Program, shellword.Quote(best.run))
+	var reports []rules.OldData
+	for _, o := range made {
+		reports = append(reports, rules.OldData{Log: rules.LogEnd{Term: o.Salvage.Term, Index: o.Salvage.Index}, Voters: o.Salvage.Voters})
 	}
-	return best, nil
+	at, err := Choose(p.fleet, reports, p.Ignore)
+	return made[at], err
+}
+
+// majorityCheck is the name with which the user accepts the old data of a minority.
+const majorityCheck = "OldMajority"
+
+// Choose returns the index of the old data to restore.
+func Choose(w fleet.Workstation, all []rules.OldData, ignore []string) (int, error) {
+	at, err := rules.ChooseOldData(all)
+	switch {
+	case err == nil:
+	case len(OtherChecks(ignore)) < len(ignore):
+		w.Say("warning: %v", err)
+	default:
+		return at, hint.New(fmt.Errorf("%w: %w", salvage.ErrNoMajority, err),
+			"bring the other members back, or accept that loss: --ignore-preflight-errors=%s", majorityCheck)
+	}
+	return at, nil
+}
+
+// OtherChecks returns the names of the ignored checks that belong to the restore of the old data.
+func OtherChecks(ignore []string) []string {
+	return slices.DeleteFunc(slices.Clone(ignore), func(name string) bool { return strings.EqualFold(name, majorityCheck) })
 }
 
 // Abandon ends the run on the nodes on which it is stuck. Call it after Run, because it cannot be undone.

@@ -47,16 +47,14 @@ func fetch(t *testing.T, nodes []transport.Node, excluded ...string) error {
 	return err
 }
 
-// TestTooLittleOldData checks that the hint saves the old data, not the restored data, and that an excluded node
-// needs no old data.
+// TestTooLittleOldData checks that a minority is refused, and that an excluded node needs no old data.
 func TestTooLittleOldData(t *testing.T) {
 	t.Parallel()
 	const complete = string(journal.Complete)
 	nodes := []transport.Node{afterDowngrade(t, "cp1", complete, true), afterDowngrade(t, "cp2", complete, false)}
 	for name, nodes := range map[string][]transport.Node{"not connected": nodes[:1], "excluded": nodes} {
 		err := fetch(t, nodes, "cp2")
-		if next := hint.Of(err); !errors.Is(err, salvage.ErrNoMajority) || !strings.Contains(next, "on cp1") ||
-			!strings.HasSuffix(next, " node save old.db --old-data-of 20261126T120001Z-cp1 --tail include") {
+		if next := hint.Of(err); !errors.Is(err, salvage.ErrNoMajority) || !strings.HasSuffix(next, majorityCheck) {
 			t.Errorf("%s: %v\nhint: %s", name, err, next)
 		}
 	}

@@ -8,12 +8,16 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/coreos/go-semver/semver"
+
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/statefulset"
 )
@@ -38,12 +42,20 @@ func (p *Restore) Check(ctx context.Context) error {
 	for i, v := range volumes {
 		space = append(space, p.lacksSpace(f.All[i].Name(), v))
 	}
+	reports, _ := reportsOf(f, p.Plane) // the plan was made from them
+	nearQuota, overQuota := rules.FitsQuota(p.Decision.Snapshot.Size, reports[0].Etcd.Quota, settings)
+	quota := statefulset.Check("Quota", false, overQuota)
+	if nearQuota != nil {
+		quota = statefulset.Warning("Quota", nearQuota)
+	}
 	mayAbandon := f.Set.Record.Unfinished() && f.Set.Record.Journal.State().Committed
 	checks := slices.Concat(f.Set.Checks(true), volumeChecks(f.Set, volumes[0]), []preflight.Check{
 		statefulset.Check("NoRunInProgress", !mayAbandon, unfinished(f, mayAbandon && p.request.Abandon)),
 		statefulset.Check("Members", true, p.checkMembers(ctx, f.Set)),
 		statefulset.Check("DiskSpace", false, space...),
-		statefulset.Check("Quota", false, p.overQuota()),
+		quota,
+		p.versionCheck(reports),
+		statefulset.Check("EtcdCertificates", false, badCertificate(reports...)),
 		statefulset.Check("RootPassword", false, otherPassword(facts, volumes[0])),
 		statefulset.Warning("SnapshotOrigin", p.otherOrigin(facts)),
 	})
@@ -99,23 +111,39 @@ func unfinished(f *fleet.Fleet, abandon bool) error {
 	return hint.New(err, "finish it: %s; or roll it back: %s", f.Command("resume"), f.Command("rollback"))
 }
 
-// logSpace is the size of the two log segments that a new etcd allocates.
-const logSpace = 128 << 20
+// settings is where the user changes the flags and the image of etcd.
+const settings = "the StatefulSet"
+
+func makeRoom(f *fleet.Fleet) string {
+	return "expand the claim, or remove the old data of earlier runs: " + f.Command("prune")
+}
 
 func (p *Restore) lacksSpace(pod string, v nodeapi.Volume) error {
-	need := p.Decision.Snapshot.Size + logSpace
+	need := p.Decision.Snapshot.Size + rules.LogSpace + rules.GrowthSpace
 	if v.Free == nil || *v.Free >= need {
 		return nil
 	}
 	return hint.New(fmt.Errorf("the claim of %s has %d MiB free, and the new data needs %d MiB next to the old data", pod, *v.Free>>20, need>>20),
-		"expand the claim, or remove the old data of earlier runs: %s", p.fleet.Command("prune"))
+		"%s", makeRoom(p.fleet))
 }
 
-func (p *Restore) overQuota() error {
-	for _, n := range p.Plane.Nodes {
-		if n.Report != nil && n.Report.Etcd.Quota > 0 && p.Decision.Snapshot.Size > n.Report.Etcd.Quota {
-			return hint.New(fmt.Errorf("%w: it has %d MiB, and the quota is %d MiB", preflight.ErrQuota, p.Decision.Snapshot.Size>>20, n.Report.Etcd.Quota>>20),
-				"raise --quota-backend-bytes in the StatefulSet, or etcd refuses all writes")
+// versionCheck checks the etcd that will start. Members that run may have an earlier image.
+func (p *Restore) versionCheck(reports []*topology.Report) preflight.Check {
+	version := p.fleet.Set.Version()
+	for _, r := range reports {
+		version = cmp.Or(version, r.Health.Version)
+	}
+	if v, err := semver.NewVersion(version); err == nil {
+		return statefulset.Check("EtcdVersion", false, rules.KeepsRevision(v, settings))
+	}
+	return statefulset.Warning("EtcdVersion", errors.New("no member answers, and the image does not show whether etcd is at least 3.4.32 or 3.5.14"))
+}
+
+// badCertificate returns an error if a member has a certificate that is not valid.
+func badCertificate(reports ...*topology.Report) error {
+	for _, r := range reports {
+		if at := slices.IndexFunc(r.Certificates, func(c topology.Certificate) bool { return c.State == "bad" }); at >= 0 {
+			return hint.New(fmt.Errorf("%s: %s", r.Hostname, r.Certificates[at].Error), "put a new certificate into its Secret")
 		}
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/internal/base/runid"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
@@ -18,6 +19,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/olddata"
 )
 
 // kept is the old data of a run on the claim of one pod.
@@ -43,7 +45,7 @@ func listKept(ctx context.Context, f *fleet.Fleet, runs ...string) (all []kept, 
 }
 
 // SaveOldData saves the data that a run has replaced into a new file, from the member whose log reaches furthest.
-func SaveOldData(ctx context.Context, f *fleet.Fleet, run, path string) error {
+func SaveOldData(ctx context.Context, f *fleet.Fleet, run, path string, ignore []string) error {
 	all, err := listKept(ctx, f, run)
 	if err != nil {
 		return err
@@ -56,20 +58,16 @@ func SaveOldData(ctx context.Context, f *fleet.Fleet, run, path string) error {
 	if len(readable) == 0 {
 		return hint.New(fmt.Errorf("%.0wno claim has readable old data of run %s", noderestore.ErrNoOldData, run), "list the old data: %s", f.Command("prune"))
 	}
-	members := func(cluster string) (n int) {
-		for _, k := range readable {
-			if k.ClusterID == cluster && !k.Forgotten {
-				n++
-			}
-		}
-		return n
+	var reports []rules.OldData
+	for _, k := range readable {
+		end := rules.LogEnd{Term: k.LastTerm, Index: k.LastIndex}
+		reports = append(reports, rules.OldData{ClusterID: k.ClusterID, Log: end, Voters: len(f.Set.Members), Forgotten: k.Forgotten})
 	}
-	best := slices.MaxFunc(readable, func(a, b kept) int {
-		return cmp.Or(cmp.Compare(members(a.ClusterID), members(b.ClusterID)), cmp.Compare(a.LastTerm, b.LastTerm), cmp.Compare(a.LastIndex, b.LastIndex))
-	})
-	if n := members(best.ClusterID); n <= len(f.Set.Members)/2 {
-		f.Say("warning: only %d of %d members have readable old data, so it may lack the last writes", n, len(f.Set.Members))
+	at, err := olddata.Choose(f, reports, ignore)
+	if err != nil {
+		return err
 	}
+	best := readable[at]
 	f.Say("source: %s; its old log reaches furthest", best.pod.Name())
 	loan := f.NewLoan(best.pod)
 	defer loan.Drop(ctx)
@@ -106,10 +104,8 @@ func Prune(ctx context.Context, f *fleet.Fleet, r nodeapi.PruneRequest) (*nodeap
 	}
 	pruned, errs := &nodeapi.Pruned{DryRun: !r.Yes, Items: []nodeapi.PruneItem{}}, []error{unasked}
 	for _, k := range all {
-		item := nodeapi.PruneItem{Node: k.pod.Name(), Item: nodeprune.Item{Kind: nodeprune.Data, Run: k.Run, Path: k.Path, Size: k.Size, Keep: keep}}
-		if keep == "" && len(r.Runs) == 0 && k.Run == newest {
-			item.Keep = "a rollback of the newest run needs it; name that run to remove it anyway"
-		}
+		item := nodeapi.PruneItem{Node: k.pod.Name(), Item: nodeprune.Item{Kind: nodeprune.Data, Run: k.Run, Path: k.Path, Size: k.Size}}
+		item.Keep = cmp.Or(keep, rules.KeepNewest(k.Run, k.Run == newest, len(r.Runs) > 0))
 		if r.Yes && item.Keep == "" {
 			err := nodeapi.On(k.pod).ChangeVolume(ctx, nodeapi.VolumeRequest{Action: nodeapi.PruneVolume, Run: k.Run})
 			item.Removed, errs = err == nil, append(errs, err)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/internal/base/runid"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
@@ -72,29 +73,45 @@ func NewRejoin(ctx context.Context, f *fleet.Fleet, r RejoinRequest) (*Rejoin, e
 	for _, n := range others {
 		p.Endpoints = append(p.Endpoints, n.Report.Health.Endpoint)
 	}
-	var denied, misnamed error
+	var denied error
+	report := rules.Rejoin{Name: r.Pod, Old: rules.Silent} // no other member serves
 	if len(others) > 0 {
-		if denied = p.ask(ctx, w, nodeapi.MayJoin); denied == nil {
-			misnamed = p.ask(ctx, w, nodeapi.CheckListed)
+		report.Old = rules.NoVote
+		if denied = send(ctx, w, p.request(nodeapi.MayJoin, fleet.Timeout)); denied == nil {
+			if report, err = p.report(ctx, f, others[0].Host); err != nil {
+				return nil, err
+			}
 		}
 	}
-	_, err = preflight.Evaluate(ctx, slices.Concat(f.Set.Checks(false), volumeChecks(f.Set, volume), []preflight.Check{
+	report.Version, report.Certificate = cmp.Or(f.Set.Version(), target.Report.Etcd.Version), badCertificate(target.Report)
+	for _, note := range report.Doubts() {
+		f.Say("warning: %s", note)
+	}
+	checks := slices.Concat(f.Set.Checks(false), volumeChecks(f.Set, volume), []preflight.Check{
 		statefulset.Check("NoRunInProgress", true, unfinished(f, false)),
-		statefulset.Check("Quorum", true, p.lacksQuorum(f, others)),
 		statefulset.Check("Credentials", true, denied),
-		statefulset.Check("Members", true, misnamed),
 		statefulset.Check("NewerData", false, p.newerData(f, target, others)),
-	}), r.Ignore)
+	})
+	for _, rule := range append(report.MayRemove(), report.CanJoin()...) {
+		checks = append(checks, statefulset.Check(rule.Name, rule.Vital, rule.Err))
+	}
+	_, err = preflight.Evaluate(ctx, checks, r.Ignore)
 	return p, err
 }
 
-// ask lets the work pod check something with the cluster of the plan.
-func (p *Rejoin) ask(ctx context.Context, w *statefulset.WorkPod, check nodeapi.VolumeAction) error {
-	return send(ctx, w, nodeapi.VolumeRequest{Action: check, Run: p.ID, Timeout: fleet.Timeout, Cluster: p.cluster()})
+// report returns the facts for the rules, with the advice for a pod. other is the pod of another member.
+func (p *Rejoin) report(ctx context.Context, f *fleet.Fleet, other string) (r rules.Rejoin, err error) {
+	err = statefulset.Await(ctx, reconnectTime, func(ctx context.Context) (err error) {
+		r, err = nodeapi.On(f.Set.Member(p.Pod)).ReportRejoin(ctx, p.request(nodeapi.Report, 2*nodeapi.Timeout))
+		return err
+	})
+	r.Settings, r.MakeRoom = settings, makeRoom(f)
+	r.Etcdctl = func(args string) string { return f.Set.Etcdctl(other, args)(f.Hints()) }
+	return r, err
 }
 
-func (p *Rejoin) cluster() nodevolume.Cluster {
-	return nodevolume.Cluster{ID: p.ClusterID, Endpoints: p.Endpoints}
+func (p *Rejoin) request(action nodeapi.VolumeAction, limit time.Duration) nodeapi.VolumeRequest {
+	return nodeapi.VolumeRequest{Action: action, Run: p.ID, Timeout: limit, Cluster: nodevolume.Cluster{ID: p.ClusterID, Endpoints: p.Endpoints}}
 }
 
 // others returns the other voters that serve the cluster of the plan.
@@ -102,19 +119,6 @@ func (p *Rejoin) others(plane *topology.ControlPlane) []topology.Node {
 	return slices.DeleteFunc(slices.Clone(plane.Nodes), func(n topology.Node) bool {
 		return n.Host == p.Pod || n.Report == nil || !n.Report.Health.Serves || n.Report.Health.Learner || n.Report.Data.ClusterID != p.ClusterID
 	})
-}
-
-// lacksQuorum returns an error unless the other members keep their quorum without the pod.
-func (p *Rejoin) lacksQuorum(f *fleet.Fleet, others []topology.Node) error {
-	voters := 0
-	if len(others) > 0 {
-		voters = len(slices.DeleteFunc(slices.Clone(others[0].Report.Data.Members), func(m topology.Member) bool { return m.Learner }))
-	}
-	if len(others) > voters/2 {
-		return nil
-	}
-	return hint.New(fmt.Errorf("%w: %d other members are known to serve, which is no quorum without %s", noderejoin.ErrCluster, len(others), p.Pod),
-		"see the next steps: %s", f.Command("status"))
 }
 
 // newerData returns an error if the pod has writes that the cluster lacks. Pods without data may have formed an empty
@@ -150,16 +154,12 @@ func (d *driver) rejoinPhases(p *Rejoin) ([]workflow.Phase, error) {
 		return nil, fmt.Errorf("%w: %q is not a pod of %s", recovery.ErrPlan, p.Pod, d.Set)
 	}
 	do := func(action nodeapi.VolumeAction, limit time.Duration) func(context.Context) error {
-		r := nodeapi.VolumeRequest{Action: action, Timeout: limit, Cluster: p.cluster()}
-		return func(ctx context.Context) error { return d.change(ctx, w, r) }
+		return func(ctx context.Context) error { return send(ctx, w, p.request(action, limit)) }
 	}
-	stillQuorate := func(ctx context.Context) error { // the confirmation may have taken long
-		plane, err := d.Survey(ctx, fleet.SurveyRequest{})
-		if err != nil {
-			return err
-		}
-		return p.lacksQuorum(d.Fleet, p.others(plane))
-	}
+	commit := d.commit(func(ctx context.Context) error { // the confirmation may have taken long
+		r, err := p.report(ctx, d.Fleet, "POD")
+		return cmp.Or(err, rules.First(slices.DeleteFunc(r.MayRemove(), func(rule rules.Result) bool { return !rule.Vital })))
+	})
 	// The work pod takes the data between the end of the old pod and the start of the next one.
 	replacePod := func(ctx context.Context) error {
 		aside := make(chan error, 1)
@@ -168,7 +168,6 @@ func (d *driver) rejoinPhases(p *Rejoin) ([]workflow.Phase, error) {
 	}
 	wake := func(ctx context.Context) error { return d.Set.Wake(ctx, p.Pod) }
 	serves := func(ctx context.Context) error { return d.awaitServing(ctx, p.ClusterID, p.Pod) }
-	commit := d.commit(inOrder(stillQuorate, do(nodeapi.CheckListed, fleet.Timeout)))
 	return []workflow.Phase{
 		{Name: "stop", Steps: []workflow.Step{commit, {Name: "pod", Do: inOrder(w.CreateClaims, replacePod)}}},
 		{Name: "start", Steps: []workflow.Step{{Name: "member", Do: inOrder(do(nodeapi.AddLearner, d.Serve), wake, do(nodeapi.Promote, d.Sync))}}},

@@ -213,23 +213,15 @@ func (d *driver) commit(check func(context.Context) error) workflow.Step {
 	}
 }
 
-// withHooks lets the user's hooks run around each phase. Only those before the stop can end the run.
+// withHooks lets the user's hooks run around each phase.
 func (d *driver) withHooks(phases []workflow.Phase) []workflow.Phase {
 	if d.Hooks == nil {
 		return phases
 	}
-	fire := func(ctx context.Context, when string) error {
-		err := d.Hooks.Fire(ctx, when)
-		if err == nil || slices.Contains([]string{"before-stage", "after-stage", "before-stop"}, when) {
-			return err
-		}
-		d.Say("warning: %v", err)
-		return nil
-	}
 	for _, p := range phases {
 		first, last := &p.Steps[0], &p.Steps[len(p.Steps)-1]
-		first.Do = inOrder(func(ctx context.Context) error { return fire(ctx, "before-"+p.Name) }, first.Do)
-		last.Do = inOrder(last.Do, func(ctx context.Context) error { return fire(ctx, "after-"+p.Name) })
+		first.Do = inOrder(func(ctx context.Context) error { return d.Hooks.Fire(ctx, "before-"+p.Name) }, first.Do)
+		last.Do = inOrder(last.Do, func(ctx context.Context) error { return d.Hooks.Fire(ctx, "after-"+p.Name) })
 	}
 	return phases
 }
@@ -249,12 +241,6 @@ func inOrder(all ...func(context.Context) error) func(context.Context) error {
 // reconnectTime is how long a request is repeated if its work pod or the API server is lost.
 const reconnectTime = 2 * time.Minute
 
-// change lets a work pod carry out an action of the run on its claim.
-func (d *driver) change(ctx context.Context, w *statefulset.WorkPod, r nodeapi.VolumeRequest) error {
-	r.Run = d.record.Run
-	return send(ctx, w, r)
-}
-
 // send sends a request to a work pod, and repeats it if the connection is lost.
 func send(ctx context.Context, w *statefulset.WorkPod, r nodeapi.VolumeRequest) error {
 	return statefulset.Await(ctx, reconnectTime, func(ctx context.Context) error { return nodeapi.On(w).ChangeVolume(ctx, r) })
@@ -264,7 +250,7 @@ func send(ctx context.Context, w *statefulset.WorkPod, r nodeapi.VolumeRequest) 
 func (d *driver) onAll(action nodeapi.VolumeAction) func(context.Context) error {
 	return func(ctx context.Context) error {
 		return errors.Join(d.Set.Each(ctx, func(ctx context.Context, w *statefulset.WorkPod) error {
-			return d.change(ctx, w, nodeapi.VolumeRequest{Action: action, Timeout: time.Minute})
+			return send(ctx, w, nodeapi.VolumeRequest{Action: action, Run: d.record.Run, Timeout: time.Minute})
 		})...)
 	}
 }

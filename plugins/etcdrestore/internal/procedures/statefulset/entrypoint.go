@@ -78,9 +78,9 @@ func ofEtcdProject(image string) bool {
 	})
 }
 
-// version returns the version in the tag of the image, or "".
-func (e entrypoint) version() string {
-	name, _, _ := strings.Cut(path.Base(e.Image), "@")
+// Version returns the version in the tag of the image, or "".
+func (s *Set) Version() string {
+	name, _, _ := strings.Cut(path.Base(s.etcd.Image), "@")
 	_, tag, _ := strings.Cut(name, ":")
 	var major, minor, patch int
 	if _, err := fmt.Sscanf(strings.TrimPrefix(tag, "v"), "%d.%d.%d", &major, &minor, &patch); err != nil || major != 3 {

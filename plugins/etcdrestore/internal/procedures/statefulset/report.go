@@ -18,7 +18,7 @@ import (
 // Complete adds what only the API server knows to the answer of the work pod.
 func (w *WorkPod) Complete(ctx context.Context, a *topology.Answer) {
 	s, r := w.set, a.Report
-	r.Etcd.Image, r.Etcd.Version = s.etcd.Image, cmp.Or(r.Health.Version, s.etcd.version())
+	r.Etcd.Image, r.Etcd.Version = s.etcd.Image, cmp.Or(r.Health.Version, s.Version())
 	if run, unfinished := s.Record.state(); unfinished {
 		a.Runs = append(a.Runs, run)
 	}

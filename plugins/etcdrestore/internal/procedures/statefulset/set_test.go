@@ -183,7 +183,7 @@ func TestManifest(t *testing.T) {
 		"starts without a missing claim":     s.Members[1].manifest("", []string{"data"}).Spec.Volumes[0].EmptyDir != nil,
 		"has no token":                       !*p.Spec.AutomountServiceAccountToken,
 		"leaves the pod template as it was":  s.etcd.SecurityContext.RunAsUser == nil && len(s.etcd.VolumeMounts) == 2,
-		"knows the version in the image tag": s.etcd.version() == "3.6.4",
+		"knows the version in the image tag": s.Version() == "3.6.4",
 	} {
 		if !holds {
 			t.Errorf("it is not true that the work pod %s", what)

@@ -1,38 +1,31 @@
-package main
+package stateful_test
 
 import (
-	"bytes"
 	"encoding/json"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"golang.org/x/sys/unix"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
-	"github.com/etcd-restore/etcd-restore/test/support/need"
+	"github.com/etcd-restore/etcd-restore/test/support/settest"
 )
 
-// TestStatefulSetRefusals changes a stored StatefulSet so that a restore could destroy data. run must name the danger
-// with a hint, and change nothing. The test is not parallel, because TestStatefulSets uses the same address.
+// TestStatefulSetRefusals changes a StatefulSet so that a restore could destroy data. run must name the danger
+// with a hint, and change nothing.
 func TestStatefulSetRefusals(t *testing.T) {
-	const refused = 6
-	need.That(t, unix.Access("/var/lib", unix.W_OK) == nil, "root") // the work pods keep their uploads there
-	n, flags := storedNamespace(t, "complete")
-	n.pods()
-	n.requireKeys(t, "early ")
-	snapshot := filepath.Join(t.TempDir(), "snapshot.db")
-	expect(t, 0, etcdrestore.Run, append(flags, "save", snapshot)...)
-	_, err := n.etcd.Client(t).Put(t.Context(), "unsaved", "")
-	kit.Must(t, err)
+	t.Parallel()
+	n := newScene(t, etcdtest.Config{Size: 1})
+	snapshot := n.save(t)
+	n.put(t, "unsaved")
 	original := n.StatefulSet
 	change := func(edit setEdit) {
-		n.mu.Lock()
-		defer n.mu.Unlock()
+		n.Lock()
+		defer n.Unlock()
 		n.StatefulSet = *original.DeepCopy()
 		edit(&n.StatefulSet, &n.StatefulSet.Spec.Template.Spec.Containers[0])
 	}
@@ -40,7 +33,7 @@ func TestStatefulSetRefusals(t *testing.T) {
 		t.Run(text, func(t *testing.T) {
 			change(edit)
 			before := n.state(t)
-			out := expect(t, refused, etcdrestore.Run, append(flags, "run", snapshot, "--yes")...)
+			out := n.expect(t, refused, "run", snapshot, "--yes")
 			requireTexts(t, out, text, "hint:")
 			if after := n.state(t); after != before {
 				t.Errorf("the namespace was\n%s\nand is\n%s", before, after)
@@ -55,12 +48,7 @@ func TestStatefulSetRefusals(t *testing.T) {
 				"helm.toolkit.fluxcd.io/name": "routes", "helm.toolkit.fluxcd.io/namespace": "flux-system",
 			}
 		})
-		var out bytes.Buffer
-		streams := etcdrestore.Streams{In: strings.NewReader(""), Out: &out, ErrOut: &out}
-		if code := etcdrestore.Run(t.Context(), streams, append(flags, "plan", snapshot)); code != 0 {
-			t.Fatalf("exit code %d\n%s", code, &out)
-		}
-		requireTexts(t, out.Bytes(), "Argo CD", "gateway argocd.argoproj.io/skip-reconcile=true",
+		requireTexts(t, n.expect(t, 0, "plan", snapshot), "Argo CD", "gateway argocd.argoproj.io/skip-reconcile=true",
 			"Flux", "-n flux-system patch helmreleases.helm.toolkit.fluxcd.io routes", `"suspend":true`)
 	})
 }
@@ -99,14 +87,14 @@ func dangers() map[string]setEdit {
 
 // state returns the StatefulSet, the record of its last run and the names of the files on its claims, as JSON. It also
 // checks that no work pod is left.
-func (n *namespace) state(t *testing.T) string {
+func (n *scene) state(t *testing.T) string {
 	t.Helper()
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for name := range n.workPods {
+	n.Lock()
+	defer n.Unlock()
+	for name := range n.WorkPods {
 		t.Errorf("the work pod %s is left", name)
 	}
-	files, err := filepath.Glob(filepath.Join(n.dir, "etcd-*", mount, "*", "*"))
+	files, err := filepath.Glob(filepath.Join(n.Dir, "etcd-*", settest.Mount, "*", "*"))
 	kit.Must(t, err)
 	text, err := json.Marshal([]any{n.StatefulSet, n.ConfigMap, files})
 	kit.Must(t, err)
@@ -114,10 +102,10 @@ func (n *namespace) state(t *testing.T) string {
 }
 
 // requireTexts checks that an output contains the texts, regardless of its line breaks.
-func requireTexts(t *testing.T, out []byte, texts ...string) {
+func requireTexts(t *testing.T, out string, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
-		if !strings.Contains(strings.Join(strings.Fields(string(out)), " "), text) {
+		if !strings.Contains(strings.Join(strings.Fields(out), " "), text) {
 			t.Errorf("%q is missing in:\n%s", text, out)
 		}
 	}
