@@ -80,6 +80,8 @@ type Etcd struct {
 	Ended string          // the error with which that unit has ended; "" if it is running, or if the error is unknown
 	Files []kubeadm.Files // certificates of a systemd unit's etcd, with paths on the node; the last one is a client certificate
 
+	Etcdctl map[string]string // in a StatefulSet: the flags for etcdctl in its pod
+
 	Version    *semver.Version // of the image
 	VersionErr error
 

@@ -48,7 +48,7 @@ func etcdOfMember(m *podmember.Member) Etcd {
 	at := func(p podmember.Place) staticpod.Location {
 		return staticpod.Location{Path: p.Path, VolumePath: p.Path}
 	}
-	e := Etcd{Container: m.Container, RunBy: runner.StatefulSet, VersionErr: errors.New("etcd does not answer")}
+	e := Etcd{Container: m.Container, RunBy: runner.StatefulSet, Etcdctl: m.Etcdctl(), VersionErr: errors.New("etcd does not answer")}
 	e.Storage.Data = at(m.Data)
 	if m.WAL != nil {
 		e.Storage.WAL = new(at(*m.WAL))

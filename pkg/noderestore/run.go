@@ -165,7 +165,7 @@ type Downtime struct{ Stopped, Ready time.Time }
 // Take applies the next event of the journal.
 func (d *Downtime) Take(step string, event journal.Event, at time.Time) {
 	switch {
-	case step == StepManifests && event == journal.Intent && d.Stopped.IsZero():
+	case (step == StepManifests || step == "stop/pods") && event == journal.Intent && d.Stopped.IsZero():
 		d.Stopped = at
 	case step == StepReady && event == journal.Done, step == StepManifests && event == journal.Undone:
 		d.Ready = at

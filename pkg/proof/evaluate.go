@@ -127,7 +127,10 @@ func (e *evaluation) reached(f *finding) {
 	}
 	for _, n := range e.silent {
 		f.doubt("%s: %s", n.Node, strings.TrimPrefix(n.Error, n.Node+": "))
-		f.next = "exclude a node that is meant to be down: --exclude-node NAME"
+		f.next = e.next()
+		if !e.scope.Hints.Pods {
+			f.next = "exclude a node that is meant to be down: --exclude-node NAME"
+		}
 	}
 }
 

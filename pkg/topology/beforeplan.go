@@ -119,7 +119,7 @@ func (c *ControlPlane) mayContinue(gone []string) []string {
 	if hidden := c.hiddenNodes(true); len(hidden) >= c.Verdict.Quorum {
 		return names(hidden)
 	}
-	if slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.Report != nil && n.Report.Etcd.Runner().ByController() }) {
+	if c.inPods() {
 		return nil // a restore of a StatefulSet leaves no pod out
 	}
 	excluded, destroyed := c.ToLeaveOut()

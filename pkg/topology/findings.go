@@ -60,7 +60,7 @@ func (c *ControlPlane) add(k Kind, n *Node, blocks bool, resolve, format string,
 	if n != nil {
 		f.Node = n.Name
 		f.Blocks = blocks && !n.Excluded
-		if blocks && n.Report != nil && n.Report.Etcd.Runner().ByController() { // a restore leaves no pod out
+		if blocks && n.State != NoReport && c.inPods() {
 			f.Resolve = ""
 		}
 	}
@@ -318,10 +318,10 @@ func (c *ControlPlane) findNames(n *Node) {
 	e, m := n.Report.Etcd, n.Member
 	members := "name the right members with --members"
 	if e.Name != "" && m.Name != "" && e.Name != m.Name {
-		c.add(NameDiffers, n, true, members, "the manifest on %s names its member %s, but the cluster lists it as %s", cmp.Or(n.Report.Hostname, n.Host), e.Name, m.Name)
+		c.add(NameDiffers, n, true, members, "the etcd on %s names its member %s, but the cluster lists it as %s", cmp.Or(n.Report.Hostname, n.Host), e.Name, m.Name)
 	}
 	if len(e.PeerURLs) > 0 && len(m.PeerURLs) > 0 && !sharesURL(e.PeerURLs, m.PeerURLs) {
-		c.add(URLDiffers, n, c.MembersFrom != "--members", members, "the manifest on %s has the peer URL %s, but the cluster lists %s",
+		c.add(URLDiffers, n, c.MembersFrom != "--members", members, "the etcd on %s has the peer URL %s, but the cluster lists %s",
 			n.Name, strings.Join(e.PeerURLs, ","), strings.Join(m.PeerURLs, ","))
 	}
 	k := c.Kubernetes

@@ -155,6 +155,9 @@ func (c *ControlPlane) askToo(others []*Node) (text string) {
 	}
 	if len(unknown) > 0 {
 		text = fmt.Sprintf("%s %s not asked: add %s with --ssh.", enumerate(names(unknown)), plural(len(unknown), "was", "were"), plural(len(unknown), "it", "them"))
+		if c.inPods() {
+			text = "The StatefulSet has no pod for " + enumerate(names(unknown)) + ": if it was scaled down, give it its replicas back."
+		}
 		c.step(DoAsk, strings.Join(names(unknown), " "), strings.Join(addresses, " "))
 	}
 	if len(stale) > 0 {

@@ -126,7 +126,7 @@ type Etcd struct {
 	FlagsError       string      `json:"flagsError,omitempty"`
 	StorageError     string      `json:"storageError,omitempty"` // why the data is not on the node, and is lost with the container
 
-	Client map[string]string `json:"client,omitempty"` // for a systemd unit: files for etcdctl, with its flags cacert, cert and key as keys
+	Client map[string]string `json:"client,omitempty"` // for a systemd unit or a StatefulSet: the flags of etcdctl, such as cacert, cert and key; no passwords
 }
 
 // Runner returns what runs etcd.
@@ -347,7 +347,7 @@ func etcdOf(e node.Etcd) Etcd {
 		RunBy: e.RunBy, Unit: e.Unit, Ended: e.Ended, Image: e.Container.Image, Name: e.Name,
 		PeerURLs: jsonfield.List(e.PeerURLs), ClientURLs: jsonfield.List(e.ClientURLs),
 		ListenPeerURLs: jsonfield.List(e.ListenPeerURLs), ListenClientURLs: jsonfield.List(e.ListenClientURLs),
-		InitialCluster: e.InitialCluster, Quota: e.Quota, FlagsError: jsonfield.Error(e.FlagsErr),
+		InitialCluster: e.InitialCluster, Quota: e.Quota, FlagsError: jsonfield.Error(e.FlagsErr), Client: e.Etcdctl,
 	}
 	if e.Version != nil {
 		s.Version = e.Version.String()

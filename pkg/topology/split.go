@@ -120,6 +120,10 @@ func (c *ControlPlane) split() bool {
 	if len(strangers) == len(c.emptied()) {
 		other = "an empty cluster, since its data was deleted, beside that of " + c.right()
 	}
+	if c.inPods() {
+		v.Message = fmt.Sprintf("%s %s %s, and clients get answers from both%s.", enumerate(names(strangers)), plural(len(strangers), "serves", "serve"), other, c.replaceLost(strangers))
+		return true
+	}
 	v.Message = fmt.Sprintf("%s %s %s, and clients get answers from both. Power %s off now, then bring %s back with rejoin%s.",
 		enumerate(names(strangers)), plural(len(strangers), "serves", "serve"), other, enumerate(names(strangers)),
 		plural(len(strangers), "it", "them"), plural(len(strangers), "", ", one at a time"))
@@ -146,9 +150,14 @@ func (c *ControlPlane) keepOne(sides [][]*Node, revisions []string) {
 		}
 	}
 	c.Verdict.State = StateSplit
+	c.step(DoSave, best.Name, "")
+	if c.inPods() {
+		c.Verdict.Message = fmt.Sprintf("%d clusters serve different data: %s. Keep one, such as that of %s: save it, and restore it.", len(sides), strings.Join(revisions, ", "), best.Name)
+		c.step(DoPlan, "", "")
+		return
+	}
 	c.Verdict.Message = fmt.Sprintf("%d clusters serve different data: %s. Each was restored by itself. Keep one, such as that of %s: save it, power %s off, restore it on %s alone, and bring the others back with rejoin.",
 		len(sides), strings.Join(revisions, ", "), best.Name, enumerate(others), best.Name)
-	c.step(DoSave, best.Name, "")
 	for _, name := range others {
 		c.step(DoOn, name, "poweroff")
 	}
@@ -260,6 +269,9 @@ func (c *ControlPlane) warnOfOldData() string {
 	since := "other data"
 	if last := c.lastRestored(); last != nil {
 		since = "the data from before restore " + last.Decision
+	}
+	if c.inPods() {
+		return " The claims of " + enumerate(away) + " may have " + since + ": add one replica at a time, and let it rejoin."
 	}
 	c.comeBackWithRejoin(away)
 	c.replace(away)

@@ -24,6 +24,9 @@ func (r *Report) logs(component string) string {
 	if logs := r.runner(component).Command(runner.Logs); logs != "" {
 		return logs
 	}
+	if r.Etcd.Runner().ByController() { // only the workstation knows the namespace
+		return ""
+	}
 	if r.container(component).IsKnown() {
 		return fmt.Sprintf("crictl logs --tail 30 $(crictl ps -lq --name %s)", component)
 	}

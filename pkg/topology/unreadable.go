@@ -25,8 +25,11 @@ func (c *ControlPlane) unreadable() bool {
 	}
 	d := closed[0].Report.Data
 	c.Verdict.State = StateUnknown
-	c.Verdict.Message = fmt.Sprintf("The data of %s cannot be read, and the advice depends on it: %s. Find out why, and check the status again. If it cannot be fixed, leave the node out: --exclude-node %s.",
-		enumerate(names(closed)), cmp.Or(d.Error, d.DatabaseError), hint.Path(closed[0].Name))
+	c.Verdict.Message = fmt.Sprintf("The data of %s cannot be read, and the advice depends on it: %s. Find out why, and check the status again.",
+		enumerate(names(closed)), cmp.Or(d.Error, d.DatabaseError))
+	if !c.inPods() {
+		c.Verdict.Message += " If it cannot be fixed, leave the node out: --exclude-node " + hint.Path(closed[0].Name) + "."
+	}
 	c.inspect(closed)
 	c.step(DoStatus, "", "")
 	return true

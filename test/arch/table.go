@@ -295,7 +295,7 @@ func Table() []Row {
 			follow, nodeapi, runstate, runsettings, ctxio, typedjson, components, downgrade, machines, noderun, journal, membership, noderest, preflight,
 			restore, revision, schema, snapshot, topology, transport, workflow,
 		}, silent()},
-		{statefulset, []string{archpods, archstatus, etcdclient, logerror, podexec, podmember, runstate, journal, preflight, revision, topology, transport}, silent()},
+		{statefulset, []string{shellword, archpods, archstatus, etcdclient, logerror, podexec, podmember, runstate, journal, preflight, revision, topology, transport}, silent()},
 
 		// The procedures of a workstation.
 		{fleet, []string{

@@ -79,6 +79,7 @@ type Target struct {
 	Program    string // name of this program; "" is that of the plugin
 	Flags      string // of this program
 	Connection string // flags of kubectl
+	Pods       bool   // it is a StatefulSet
 	Node       string // that gives the advice to a workstation; "" on the machine of the user
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
+	"maps"
 	"net"
 	"net/url"
 	"os"
@@ -21,10 +22,16 @@ func (m *Member) Client() etcdclient.Config {
 	if !strings.HasPrefix(cfg.Endpoints[0], "https:") {
 		return cfg
 	}
-	cfg.CAFile = cmp.Or(given("ca.crt"), m.env["ETCDCTL_CACERT"], m.Flag("trusted-ca-file"), m.Flag("cert-file"))
+	cfg.CAFile = cmp.Or(given("ca.crt"), m.authority())
 	cfg.InsecureSkipVerify = cfg.CAFile == "" // with --auto-tls, etcd signs its own certificate
-	cfg.CertFile, cfg.KeyFile = m.certificate()
+	if cfg.CertFile, cfg.KeyFile = given("tls.crt"), given("tls.key"); cfg.CertFile == "" {
+		cfg.CertFile, cfg.KeyFile = m.certificate()
+	}
 	return cfg
+}
+
+func (m *Member) authority() string {
+	return cmp.Or(m.env["ETCDCTL_CACERT"], m.Flag("trusted-ca-file"), m.Flag("cert-file"))
 }
 
 // endpoint returns a client URL of this member alone. A member may also advertise the Service of all members.
@@ -77,11 +84,8 @@ func (m *Member) login() (user, password string) {
 	return user, cmp.Or(password, m.env["ETCDCTL_PASSWORD"])
 }
 
-// certificate returns the files of the client certificate with the most rights. etcd takes its common name as the user.
+// certificate returns the files of the pod's certificate with the most rights. etcd takes its common name as the user.
 func (m *Member) certificate() (cert, key string) {
-	if given("tls.crt") != "" {
-		return given("tls.crt"), given("tls.key")
-	}
 	pairs := [][2]string{
 		{m.env["ETCDCTL_CERT"], m.env["ETCDCTL_KEY"]},
 		{m.Flag("cert-file"), m.Flag("key-file")},
@@ -142,4 +146,25 @@ func given(key string) string {
 func content(path string) string {
 	text, _ := os.ReadFile(path)
 	return strings.TrimRight(string(text), "\r\n")
+}
+
+// Etcdctl returns the flags that etcdctl needs in etcd's own container, without those that its variables set. "login"
+// is the user with the password, as a shell in that container expands it.
+func (m *Member) Etcdctl() map[string]string {
+	cfg := m.Client()
+	flags := map[string]string{"endpoints": cfg.Endpoints[0], "cacert": m.authority(), "user": cfg.Username}
+	flags["cert"], flags["key"] = m.certificate()
+	switch {
+	case m.env["ETCD_ROOT_PASSWORD_FILE"] != "":
+		flags["user"], flags["login"] = "", `root:$(cat "$ETCD_ROOT_PASSWORD_FILE")`
+	case m.env["ETCD_ROOT_PASSWORD"] != "":
+		flags["user"], flags["login"] = "", "root:$ETCD_ROOT_PASSWORD"
+	}
+	if cfg.InsecureSkipVerify {
+		flags["insecure-skip-tls-verify"] = "true"
+	}
+	maps.DeleteFunc(flags, func(name, value string) bool { // etcdctl refuses a flag together with its variable
+		return value == "" || m.env["ETCDCTL_"+strings.ToUpper(strings.ReplaceAll(name, "-", "_"))] != ""
+	})
+	return flags
 }

@@ -75,6 +75,14 @@ func (n *Namespace) Crash(members ...*etcdtest.Member) {
 	}
 }
 
+// Scale sets the replicas, and starts or stops the members.
+func (n *Namespace) Scale(replicas int) {
+	n.Lock()
+	defer n.Unlock()
+	n.StatefulSet.Spec.Replicas = new(int32(replicas))
+	n.pods()
+}
+
 // Keys waits until all members serve, and returns the keys of the cluster, with a space after each.
 func (n *Namespace) Keys(t *testing.T) (keys string) {
 	t.Helper()

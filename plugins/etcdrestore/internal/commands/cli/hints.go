@@ -19,7 +19,7 @@ func (o *Options) Hints() hint.Target {
 
 // Hints returns the target for the commands in hints, with the flags for the same nodes.
 func (o *ClusterOptions) Hints() hint.Target {
-	return hint.Target{Program: o.Program, Flags: o.Way(), Connection: o.Connection()}
+	return hint.Target{Program: o.Program, Flags: o.Way(), Connection: o.Connection(), Pods: o.StatefulSet.Target != ""}
 }
 
 // Kubectl returns a command of kubectl for the same API server and user.

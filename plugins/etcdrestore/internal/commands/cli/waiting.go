@@ -41,7 +41,7 @@ func (o *ClusterOptions) Waiting(what string) (over func()) {
 // cannot be deleted.
 func (o *ClusterOptions) Disconnect(nodes *fleet.Nodes) {
 	defer o.Waiting("helper pods to be deleted")()
-	if err := nodes.Close(); err != nil && nodes.Set == nil { // a work pod ends by itself, and the next command deletes it
+	if err := nodes.Close(); err != nil {
 		fmt.Fprintf(o.Streams.ErrOut, "warning: a helper pod could not be deleted, and will end by itself; to delete it now: %s\n", o.Command("cleanup"))
 	}
 }

@@ -29,8 +29,11 @@ type advice struct {
 
 // Commands converts the steps of the verdict to commands that the user can paste.
 func (o advice) Commands(plane *topology.ControlPlane) []string {
-	all := []string{}
-	if plane.Verdict.State == topology.StateUnknown && !anyAnswered(plane) && o.StatefulSet.Set() == nil {
+	return targetOf(o.ClusterOptions).commands(o, plane)
+}
+
+func (onHosts) commands(o advice, plane *topology.ControlPlane) (all []string) {
+	if plane.Verdict.State == topology.StateUnknown && !anyAnswered(plane) {
 		if len(o.SSH) == 0 {
 			return append(all, o.Program+" status"+overSSH(plane))
 		}
@@ -41,9 +44,14 @@ func (o advice) Commands(plane *topology.ControlPlane) []string {
 		}
 		return append(all, o.Program+" status"+o.Way())
 	}
-	saved := snapshotName(plane)
+	return o.steps(plane, o.command)
+}
+
+// steps returns the command for each step that has one. saved is the file that the step save creates.
+func (o advice) steps(plane *topology.ControlPlane, command func(_ *topology.ControlPlane, _ topology.Step, saved string) string) []string {
+	all := []string{}
 	for _, s := range plane.Verdict.Steps {
-		if c := o.command(plane, s, saved); c != "" && (o.StatefulSet.Set() == nil || !slices.Contains(all, c)) {
+		if c := command(plane, s, snapshotName(plane)); c != "" {
 			all = append(all, c)
 		}
 	}
@@ -55,11 +63,6 @@ func (o advice) Commands(plane *topology.ControlPlane) []string {
 
 func (o advice) command(plane *topology.ControlPlane, s topology.Step, saved string) string {
 	ours := func(words ...string) string { return o.Program + " " + strings.Join(words, " ") + o.Way() }
-	if set := o.StatefulSet.Set(); set != nil {
-		if command, differs := o.inSet(set, plane, s); differs {
-			return command
-		}
-	}
 	switch s.Do {
 	case topology.DoWatch:
 		return ours("status", "--watch")

@@ -121,44 +121,41 @@ func (o *PlanOptions) Validate() error {
 
 // Run prints the plan, even if the checks fail.
 func (o *PlanOptions) Run(ctx context.Context) error {
-	if o.StatefulSet.Target != "" {
-		return o.planSet(ctx)
-	}
-	r, err := o.prepare(ctx)
-	if err != nil {
-		return err
-	}
-	defer r.close()
-	err = r.check(ctx, o.Format == cli.Text)
-	if nothingPlanned(ctx, err) || err != nil && o.Format != cli.Text {
-		return err
-	}
-	report := r.report()
-	if err == nil {
-		report.next = o.runCommand()
-		if report.upgraded {
-			report.back = o.Command("plan " + output.Quote(r.Decision.Snapshot.Path) + storedFlags(r.Plan.Plan) + " --downgrade")
+	return o.prepare(ctx, func(r restoration) error {
+		err := r.check(ctx, o.Format == cli.Text)
+		if nothingPlanned(ctx, r, err) || err != nil && o.Format != cli.Text {
+			return err
 		}
-	}
-	return cmp.Or(o.Print(o.Streams.Out, report), err)
+		report := r.report()
+		if err == nil {
+			report.next = o.runCommand()
+			if report.upgraded {
+				report.back = o.Command("plan " + output.Quote(report.plan.Decision.Snapshot.Path) + storedFlags(report.plan) + " --downgrade")
+			}
+		}
+		return cmp.Or(o.Print(o.Streams.Out, report), err)
+	})
 }
 
-// prepare makes the plan for the flags, or reads it. The caller has to close it.
-func (o *PlanOptions) prepare(ctx context.Context) (_ *plannedRestore, err error) {
+// prepare makes the plan for the flags, or reads it, and calls use.
+func (o *PlanOptions) prepare(ctx context.Context, use func(restoration) error) (err error) {
 	r := restore.Request{
 		Snapshot: o.Source, Choice: o.Choice(), Destroyed: o.Destroyed, SkipHashCheck: o.SkipHashCheck, Downgrade: o.Downgrade,
 		Mode: o.Mode, Ignore: o.IgnorePreflight,
 	}
-	if r.Stored, err = o.planFile(); err != nil {
-		return nil, err
+	if r.Text, err = o.planText(); err != nil {
+		return err
 	}
-	if r.Stored != nil {
+	if r.Text != nil {
+		if r.Stored, err = targetOf(&o.ClusterOptions).decode(r.Text); err != nil {
+			return err
+		}
 		r.Snapshot = cmp.Or(o.Snapshot, r.Stored.Decision.Snapshot.Path)
 	}
 	if r.Snapshot, err = o.Archives.File(ctx, r.Snapshot); err != nil {
-		return nil, err
+		return err
 	}
-	return prepareRestore(ctx, &o.ClusterOptions, r)
+	return withRestore(ctx, &o.ClusterOptions, r, use)
 }
 
 // runCommand returns the command that carries out the plan.
@@ -175,15 +172,6 @@ func (o *PlanOptions) givenFlags() string {
 		}
 	}
 	return flags + flagIf(o.SkipHashCheck, "skip-hash-check") + flagIf(o.Downgrade, "downgrade")
-}
-
-// planFile reads the plan if the source is one.
-func (o *PlanOptions) planFile() (*recovery.Plan, error) {
-	text, err := o.planText()
-	if text == nil {
-		return nil, err
-	}
-	return recovery.Decode(text)
 }
 
 // planText returns the plan as JSON if the source is one, and otherwise nil. Flags that contradict the plan are an error.

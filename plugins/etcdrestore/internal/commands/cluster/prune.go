@@ -10,8 +10,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/olddata"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/stateful"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
@@ -62,13 +62,13 @@ func (o *PruneOptions) Run(ctx context.Context, names []string) error {
 		return err
 	}
 	defer f.Close()
-	prune := olddata.Prune
-	if f.Set != nil {
-		prune = stateful.Prune
-	}
-	pruned, err := prune(ctx, f, nodeapi.PruneRequest{Runs: names, All: o.All, Yes: o.Yes})
+	pruned, err := targetOf(o.ClusterOptions).prune(ctx, f, nodeapi.PruneRequest{Runs: names, All: o.All, Yes: o.Yes})
 	if pruned == nil {
 		return err
 	}
 	return errors.Join(o.PrintDone(o.Streams, "the files are removed", results.PruneReport{TypeMeta: cli.Kind("Prune"), Pruned: *pruned}), err)
+}
+
+func (onHosts) prune(ctx context.Context, f *fleet.Fleet, r nodeapi.PruneRequest) (*nodeapi.Pruned, error) {
+	return olddata.Prune(ctx, f, r)
 }

@@ -56,6 +56,9 @@ but one is unknown.
   kubectl etcd-restore ready snapshot.db --pki pki.age \
     --archive-key archive-read.key
 
+  # For an etcd in a StatefulSet
+  kubectl etcd-restore ready snapshot.db --statefulset milvus/etcd
+
   # The page for the day of the disaster
   kubectl etcd-restore ready -o markdown > recovery.md
 
@@ -96,6 +99,7 @@ func readyForms() []string { return append(cli.Formats(), markdownForm) }
 // AddFlags adds the flags to fs.
 func (o *ReadyOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ClusterOptions.AddFlags(fs)
+	o.StatefulSet.AddFlags(fs)
 	fs.VarP(cli.FormFlag{Form: &o.Form, Format: &o.Format}, "output", "o", "`FORMAT`: markdown, json or yaml (default: human-readable text)")
 	fs.StringVar(&o.PKI, "pki", "", "`FILE` that archive keep-pki --to has written (default: the files in the archive)")
 	fs.StringVar(&o.Copy, "copy", "", "`URL` of a copy of the archive (default: the one of archive install --copy-to)")
@@ -144,20 +148,20 @@ func (o *ReadyOptions) Run(ctx context.Context) error {
 		return err
 	}
 	defer o.Disconnect(nodes.Nodes)
-	facts, err := ready.Gather(ctx, nodes, readySources{o}, advice{ClusterOptions: o.ClusterOptions}, o.Request)
+	facts, err := ready.Gather(ctx, nodes, readySources{o}, o.Request)
 	if err != nil {
 		return err
 	}
 	facts.Commands, facts.NoKubeconfig = o.commands(facts), !o.HasKubeconfig()
 	report := ready.Judge(facts)
-	result := readiness{cli.Kind("Readiness"), report, o.Form == markdownForm}
+	result := readiness{cli.Kind("Readiness"), report, o.Form == markdownForm, facts.InSet}
 	return cmp.Or(o.Print(o.Streams.Out, result), output.WithHint(report.Err(), "the output shows what is missing; --accept leaves a disaster out of the exit code"))
 }
 
 // commands returns the parts of the commands in the output. They name key files by their usual names, because the value
 // of a flag can be the key itself.
 func (o *ReadyOptions) commands(facts *ready.Facts) ready.Commands {
-	c := ready.Commands{Hints: o.Hints(), Program: o.Program, Typed: o.Way(), Connection: o.Connection(), SSH: o.SSH, Login: "ssh", Sudo: o.SSHSudo}
+	c := ready.Commands{Target: o.Hints(), SSH: o.SSH, Login: "ssh", Sudo: o.SSHSudo}
 	if o.SSHConfig != "" {
 		c.Login += " -F " + output.Quote(o.SSHConfig)
 	}

@@ -8,7 +8,11 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
+	"github.com/etcd-restore/etcd-restore/pkg/recovery"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/ready"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 )
 
@@ -71,6 +75,9 @@ func (s readySources) Holders(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	if set := s.StatefulSet.Set(); set != nil {
+		cluster = cluster.InDeployment(set.Namespace, set.Archiver().Name())
+	}
 	ctx, cancel := context.WithTimeout(ctx, holdersTimeout)
 	defer cancel()
 	data, err := cluster.Data(ctx)
@@ -79,4 +86,12 @@ func (s readySources) Holders(ctx context.Context) ([]string, error) {
 	}
 	key, err := archive.ParseKey(bytes.NewReader(data[archivepods.KeyName]))
 	return key.Holders(), err
+}
+
+func (s readySources) Plan(ctx context.Context, f *fleet.Fleet, file *snapshot.File, request restore.Request) (*recovery.Plan, error) {
+	r, err := targetOf(s.ClusterOptions).plan(ctx, f, file, request)
+	if err != nil || request.Downgrade {
+		return nil, err
+	}
+	return r.report().plan, r.check(ctx, false)
 }

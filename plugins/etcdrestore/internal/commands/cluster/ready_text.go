@@ -18,7 +18,7 @@ type readiness struct {
 	cli.TypeMeta
 	*ready.Report
 
-	asMarkdown bool
+	asMarkdown, inSet bool
 }
 
 const readyTime = "2006-01-02 15:04:05 MST"
@@ -94,8 +94,11 @@ func (r readiness) markdown() string {
 	var m markdown
 	m.line("# %s\n", escape(page.Joined(" ", "Recovery of the cluster", r.Cluster)))
 	m.line("The command `ready` made this page on %s. Keep it outside the cluster.", r.Time.Format(readyTime))
-	m.line("You also need this program, the ssh key, a kubeconfig, the credentials of the store, and the files that the commands name.")
-	m.line("On another machine, first log in to each node with ssh, because the commands refuse unknown host keys.\n")
+	m.line("You also need this program, a kubeconfig, the credentials of the store, and the files that the commands name.")
+	if !r.inSet {
+		m.line("On another machine, first log in to each node with its ssh key, because the commands refuse unknown host keys.")
+	}
+	m.line("")
 	m.line("- Nodes: %s", escape(english.List(r.Nodes)))
 	m.line("- Backup: %s", escape(cmp.Or(r.Backup, "none")))
 	drilled := "none is recorded"

@@ -37,7 +37,8 @@ The node stops its control plane. Its old member is removed, and etcd starts in
 an empty directory as a learner. When it has copied all data, it gets its vote,
 and the API server and the controllers start. The old data is kept on the node.
 The node does this by itself, and this command only follows it. If a rejoin was
-interrupted, run the command again to resume it.
+interrupted, run the command again to resume it. With --statefulset, this
+machine does the steps, and the command resume continues them.
 
 ` + exitcode.Help(exitcode.All()...),
 		Example: `  # cp3 was excluded from the restore, and has been repaired
@@ -94,13 +95,10 @@ func (o *RejoinOptions) Run(ctx context.Context, name string) error {
 		return err
 	}
 	defer nodes.Close()
-	return o.rejoin(ctx, cli.Fleet(o.ClusterOptions, nodes), name)
+	return targetOf(o.ClusterOptions).rejoin(ctx, o, cli.Fleet(o.ClusterOptions, nodes), name)
 }
 
-func (o *RejoinOptions) rejoin(ctx context.Context, f *fleet.Fleet, name string) error {
-	if f.Set != nil {
-		return o.rejoinSet(ctx, f, name)
-	}
+func (onHosts) rejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet, name string) error {
 	plan, err := rejoin.NewPlan(ctx, f, rejoin.Request{Node: name, ClusterID: o.ClusterID, Mode: o.Mode, Reconnect: o.Sync, Settings: o})
 	if err != nil {
 		return err

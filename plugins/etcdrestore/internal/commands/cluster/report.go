@@ -35,6 +35,7 @@ data, the downtime of the control plane, how long each node worked and what it
 waited for, the steps of all nodes in order of time, and the current result of
 the checks. RUN is the ID of a restore or the name of a run, by default the last
 restore on any node. The report contains names and addresses, but no secrets.
+A StatefulSet only keeps the journal of its last run.
 
 ` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused),
 		Example: `  kubectl etcd-restore report 20261126T120000Z-4f2a incident.md \
@@ -72,6 +73,7 @@ type ReportOptions struct {
 // AddFlags adds the flags to fs.
 func (o *ReportOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ClusterOptions.AddFlags(fs)
+	o.StatefulSet.AddFlags(fs)
 	fs.BoolVar(&o.NoCheck, "no-check", false, "omit the current results of the checks")
 }
 
@@ -82,12 +84,16 @@ func (o *ReportOptions) Run(ctx context.Context, run, file string) error {
 		return err
 	}
 	defer nodes.Close()
-	r, err := o.gather(ctx, nodes.Nodes, run)
+	r, err := targetOf(o.ClusterOptions).journals(ctx, nodes.Nodes, run)
 	if err != nil {
 		return err
 	}
 	if !o.NoCheck {
-		if r.Checks, err = nodes.Check(ctx, r.Run, proof.Scope{}); err != nil {
+		checked := r.Run
+		if r.StatefulSet != "" { // its claims only know the restores that have put data there
+			checked = ""
+		}
+		if r.Checks, err = nodes.Check(ctx, checked, proof.Scope{Hints: o.Hints()}); err != nil {
 			return err
 		}
 	}
@@ -103,10 +109,13 @@ func (o *ReportOptions) Run(ctx context.Context, run, file string) error {
 	return errors.Join(o.Print(f, r), f.Close())
 }
 
-// gather returns the report of a run, without the checks. "" is the last restore.
-func (o *ReportOptions) gather(ctx context.Context, nodes *fleet.Nodes, run string) (restoreReport, error) {
+func newRestoreReport(run string) restoreReport {
+	return restoreReport{TypeMeta: cli.Kind("RestoreReport"), Run: run, Time: time.Now().UTC().Truncate(time.Second), Nodes: []reportedNode{}, Silent: []string{}}
+}
+
+func (o onHosts) journals(ctx context.Context, nodes *fleet.Nodes, run string) (restoreReport, error) {
 	last, err := nodes.LastRestore(ctx)
-	r := restoreReport{TypeMeta: cli.Kind("RestoreReport"), Run: cmp.Or(run, last), Time: time.Now().UTC().Truncate(time.Second), Nodes: []reportedNode{}}
+	r := newRestoreReport(cmp.Or(run, last))
 	if r.Run != "" {
 		err = r.ask(ctx, nodes)
 	}
@@ -134,6 +143,8 @@ type restoreReport struct {
 	Nodes    []reportedNode        `json:"nodes"`
 	Silent   []string              `json:"silent"` // nodes without data about the run, and the reason
 	Checks   *proof.Report         `json:"checks,omitempty"`
+
+	StatefulSet string `json:"statefulSet,omitempty"` // NAMESPACE/NAME, with --statefulset; then it is the only node
 }
 
 // reportedNode describes the run on one node.
@@ -151,7 +162,6 @@ func (r *restoreReport) ask(ctx context.Context, nodes *fleet.Nodes) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	r.Silent = []string{}
 	for i, n := range nodes.All {
 		if errs[i] != nil {
 			r.Silent = append(r.Silent, fleet.OnNode(n.Name(), errs[i]).Error())

@@ -91,14 +91,14 @@ func TestWhichReport(t *testing.T) {
 	}}}}
 	o := &ReportOptions{ClusterOptions: &cli.ClusterOptions{Options: cli.NewOptions(), SSH: []string{"cp1"}}}
 	for run, want := range map[string]restoreReport{"": {Run: last}, last: {Run: last}, first: {Run: first, Later: last}} {
-		got, err := o.gather(t.Context(), nodes, run)
+		got, err := targetOf(o.ClusterOptions).journals(t.Context(), nodes, run)
 		kit.Must(t, err)
 		got.Checks = &proof.Report{}
 		if got.Run != want.Run || got.Later != want.Later || strings.Contains(got.Words(), last+" began after") != (want.Later != "") {
 			t.Errorf("%q: got the run %q and the later restore %q:\n%s", run, got.Run, got.Later, got.Words())
 		}
 	}
-	if _, err := o.gather(t.Context(), nodes, "unknown"); !strings.HasSuffix(output.HintOf(err), " report "+last+" --ssh cp1") {
+	if _, err := targetOf(o.ClusterOptions).journals(t.Context(), nodes, "unknown"); !strings.HasSuffix(output.HintOf(err), " report "+last+" --ssh cp1") {
 		t.Errorf("%v, with the hint %q", err, output.HintOf(err))
 	}
 }

@@ -33,7 +33,11 @@ func (r restoreReport) Words() string {
 
 func (r restoreReport) summary(m *markdown) {
 	m.section("Summary")
-	m.table("Node", "Outcome", "Started", "Ended", "Control plane down", "Run on the node")
+	what, nothing := "Control plane", "No API server on these nodes was serving"
+	if r.StatefulSet != "" {
+		what, nothing = "etcd", "Not all members were seen to serve"
+	}
+	m.table("Node", "Outcome", "Started", "Ended", what+" down", "Run on the node")
 	for _, n := range r.Nodes {
 		stopped, ready := n.down()
 		down := ""
@@ -46,7 +50,7 @@ func (r restoreReport) summary(m *markdown) {
 	}
 	if stopped, ready := r.down(); !ready.IsZero() {
 		m.line("")
-		m.line("No API server on these nodes was serving from %s to %s: **%s**.", clock(stopped), clock(ready), round(ready.Sub(stopped)))
+		m.line("%s from %s to %s: **%s**.", nothing, clock(stopped), clock(ready), round(ready.Sub(stopped)))
 	}
 	for _, text := range r.Silent {
 		m.line("")

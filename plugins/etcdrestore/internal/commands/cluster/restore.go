@@ -11,13 +11,14 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/protocol/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
 )
 
-// plannedRestore is a restore as plan, run and rollback --to-old-data show it to the user.
+// plannedRestore is the restoration of hosts.
 type plannedRestore struct {
 	*restore.Plan
 	cluster *cli.ClusterOptions
@@ -26,39 +27,42 @@ type plannedRestore struct {
 	checked bool        // the nodes have checked the plan
 }
 
-// prepareRestore reads the snapshot, connects to the nodes, and makes the plan. The caller has to close it.
-func prepareRestore(ctx context.Context, o *cli.ClusterOptions, request restore.Request) (*plannedRestore, error) {
+// withRestore reads the snapshot, connects to the nodes, makes the plan, and calls use.
+func withRestore(ctx context.Context, o *cli.ClusterOptions, request restore.Request, use func(restoration) error) error {
 	reporter := o.Reporter(o.Streams)
 	file, err := restore.OpenSnapshot(ctx, request, reporter)
 	reporter.Finish()
 	if err != nil {
-		return nil, err
+		return err
 	}
+	defer file.Close()
 	over := o.Waiting("the nodes to report their state")
 	defer over()
 	o.SurveyTimeout = fleet.Timeout
 	f, err := cli.Open(ctx, o)
 	if err != nil {
-		file.Close()
-		return nil, err
+		return err
 	}
-	plan, err := restore.NewPlan(ctx, f, file, request, advice{ClusterOptions: o})
-	if err != nil {
-		over()
-		o.Disconnect(f.Nodes)
-		file.Close()
-		return nil, err
+	defer o.Disconnect(f.Nodes)
+	r, err := targetOf(o).plan(ctx, f, file, request)
+	if over(); err != nil {
+		return err
 	}
-	if request.Stored == nil {
-		plan.Decision.Snapshot.Path = o.Archives.Name(plan.Decision.Snapshot.Path)
+	if planned := &r.report().plan.Decision.Snapshot; request.Stored == nil {
+		planned.Path = o.Archives.Name(planned.Path)
 	}
-	return &plannedRestore{Plan: plan, cluster: o, fleet: f}, nil
+	return use(r)
 }
 
-// close closes the connections and the snapshot.
-func (r *plannedRestore) close() {
-	r.cluster.Disconnect(r.fleet.Nodes)
-	r.File.Close()
+func (onHosts) decode(plan []byte) (*recovery.Plan, error) { return recovery.Decode(plan) }
+
+func (o onHosts) plan(ctx context.Context, f *fleet.Fleet, file *snapshot.File, r restore.Request) (restoration, error) {
+	plan, err := restore.NewPlan(ctx, f, file, r, advice{ClusterOptions: o.ClusterOptions})
+	return &plannedRestore{Plan: plan, cluster: o.ClusterOptions, fleet: f}, err
+}
+
+func (r *plannedRestore) question() string {
+	return "Stop the control plane on " + english.List(r.Names()) + " and restore?"
 }
 
 func (r *plannedRestore) report() clusterPlanReport {
@@ -72,8 +76,6 @@ func (r *plannedRestore) report() clusterPlanReport {
 	}
 }
 
-// check lets the nodes complete and check the plan. If compare is set, it compares the objects in the snapshot with the
-// live objects at the same time.
 func (r *plannedRestore) check(ctx context.Context, compare bool) error {
 	defer r.cluster.Waiting("the nodes to check the plan, and the API server to list its objects")()
 	var comparing sync.WaitGroup
@@ -99,15 +101,14 @@ func (r *plannedRestore) compareObjects(ctx context.Context) *objectLoss {
 }
 
 // nothingPlanned reports whether check has ended without a plan that is worth showing.
-func nothingPlanned(ctx context.Context, err error) bool {
-	return ctx.Err() != nil || errors.Is(err, noderestore.ErrDowngrade)
+func nothingPlanned(ctx context.Context, r restoration, err error) bool {
+	return ctx.Err() != nil || !r.report().asked || errors.Is(err, noderestore.ErrDowngrade)
 }
 
 // confirmAndRun checks and shows the plan, asks for the confirmation, and restores. flags is a struct with settings.
-func (r *plannedRestore) confirmAndRun(ctx context.Context, yes bool, flags any, hooks []hook) error {
-	streams := r.cluster.Streams
+func confirmAndRun(ctx context.Context, streams cli.Streams, r restoration, yes bool, flags any, hooks []hook) error {
 	err := r.check(ctx, true)
-	if nothingPlanned(ctx, err) {
+	if nothingPlanned(ctx, r, err) {
 		return err
 	}
 	cli.Show(streams, r.report())
@@ -117,13 +118,12 @@ func (r *plannedRestore) confirmAndRun(ctx context.Context, yes bool, flags any,
 	if !yes {
 		fmt.Fprint(streams.ErrOut, r.report().stakes())
 	}
-	if err := cli.Confirm(ctx, streams, yes, "Stop the control plane on "+english.List(r.Names())+" and restore?"); err != nil {
+	if err := cli.Confirm(ctx, streams, yes, r.question()); err != nil {
 		return err
 	}
 	return r.run(ctx, flags, hooks)
 }
 
-// run restores, and reports the result.
 func (r *plannedRestore) run(ctx context.Context, flags any, hooks []hook) error {
 	progress := r.cluster.NewRunProgress(r.ID(), r.Names())
 	defer progress.Close()

@@ -19,7 +19,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/stateful"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -75,7 +74,7 @@ func (o *ResumeOptions) Validate() error {
 
 // Run resumes the run.
 func (o *ResumeOptions) Run(ctx context.Context, args []string) error {
-	return o.work(ctx, args, resuming())
+	return targetOf(&o.ClusterOptions).proceed(ctx, o, cli.RunArgument(args), resuming())
 }
 
 // direction contains the differences between resume and rollback.
@@ -84,22 +83,17 @@ type direction struct {
 	back    bool
 	restore func(context.Context, *recovery.Found, recovery.Nodes, recovery.Options) (*recovery.Result, error)
 	solo    func(*fleet.Fleet, context.Context, transport.Node, *runstate.Run, time.Duration, any) (*runstate.Run, error)
-	set     func(context.Context, *fleet.Fleet, string, stateful.Options) (*stateful.Result, error)
 }
 
 func resuming() direction {
-	return direction{"resume", false, recovery.Resume, (*fleet.Fleet).ResumeSolo, stateful.Resume}
+	return direction{"resume", false, recovery.Resume, (*fleet.Fleet).ResumeSolo}
 }
 
 func rollingBack() direction {
-	return direction{"rollback", true, recovery.Rollback, (*fleet.Fleet).RollbackSolo, stateful.Rollback}
+	return direction{"rollback", true, recovery.Rollback, (*fleet.Fleet).RollbackSolo}
 }
 
-// work connects to the nodes, and continues or undoes the run in the arguments.
-func (o *ResumeOptions) work(ctx context.Context, args []string, d direction) error {
-	if o.StatefulSet.Target != "" {
-		return o.workOnSet(ctx, cli.RunArgument(args), d)
-	}
+func (onHosts) proceed(ctx context.Context, o *ResumeOptions, run string, d direction) error {
 	over := o.Waiting("a connection to the nodes")
 	f, err := cli.Open(ctx, &o.ClusterOptions)
 	over()
@@ -110,7 +104,7 @@ func (o *ResumeOptions) work(ctx context.Context, args []string, d direction) er
 	for _, n := range f.Failed {
 		fmt.Fprintf(o.Streams.ErrOut, "warning: %s cannot be reached: %s\n", n.Name, output.Clean(n.Err.Error()))
 	}
-	return o.workOn(ctx, f, cli.RunArgument(args), d)
+	return o.workOn(ctx, f, run, d)
 }
 
 // workOn finds the run on the nodes, and continues or undoes it.

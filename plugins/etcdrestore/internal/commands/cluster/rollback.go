@@ -75,8 +75,6 @@ func (o *RollbackOptions) AddFlags(fs *pflag.FlagSet) {
 func (o *RollbackOptions) Validate(args []string) error {
 	hasRestoreFlags := o.Yes || len(o.ExcludeNode) > 0 || len(o.IgnorePreflight) > 0
 	switch {
-	case o.ToOldData && len(args) == 0 && o.StatefulSet.Target != "":
-		return errors.New("--to-old-data needs the RUN: the command prune lists the runs with old data")
 	case o.ToOldData && len(args) == 0:
 		return errors.New("--to-old-data needs the RUN: the command report shows the last one")
 	case !o.ToOldData && hasRestoreFlags:
@@ -90,41 +88,33 @@ func (o *RollbackOptions) Run(ctx context.Context, args []string) error {
 	if o.ToOldData {
 		return o.toOldData(ctx, args[0])
 	}
-	return o.work(ctx, args, rollingBack())
+	return targetOf(&o.ClusterOptions).proceed(ctx, &o.ResumeOptions, cli.RunArgument(args), rollingBack())
 }
 
 // toOldData restores the data that a finished run has replaced, with a revision above all later ones. It is a new run,
 // with one decision for all nodes.
 func (o *RollbackOptions) toOldData(ctx context.Context, run string) error {
-	if o.StatefulSet.Target != "" {
-		return o.setToOldData(ctx, run)
-	}
 	f, err := cli.Open(ctx, &o.ClusterOptions)
 	if err != nil {
 		return err
 	}
-	request, err := o.fetchOldData(ctx, f, run)
+	request, err := targetOf(&o.ClusterOptions).oldData(ctx, o, f, run)
 	_ = f.Close() // helper pods that are left have a deadline
 	if err != nil {
 		return err
 	}
 	fmt.Fprintf(o.Streams.ErrOut, "The old data is now in %s, as a snapshot.\n", request.Snapshot)
-	r, err := prepareRestore(ctx, &o.ClusterOptions, request)
-	if err != nil {
-		return err
-	}
-	defer r.close()
-	return r.confirmAndRun(ctx, o.Yes, o, nil)
+	request.Ignore = olddata.OtherChecks(o.IgnorePreflight)
+	return withRestore(ctx, &o.ClusterOptions, request, func(r restoration) error { return confirmAndRun(ctx, o.Streams, r, o.Yes, o, nil) })
 }
 
-// fetchOldData saves the old data of a run, and returns the request that restores it.
-func (o *RollbackOptions) fetchOldData(ctx context.Context, f *fleet.Fleet, run string) (r restore.Request, err error) {
+func (onHosts) oldData(ctx context.Context, o *RollbackOptions, f *fleet.Fleet, run string) (r restore.Request, err error) {
 	plan, err := olddata.NewPlan(ctx, f, run, o.ExcludeNode)
 	if err != nil {
 		return r, err
 	}
 	plan.Ignore = o.IgnorePreflight
-	r = restore.Request{Choice: topology.Choice{Exclude: o.ExcludeNode}, Ignore: olddata.OtherChecks(o.IgnorePreflight)}
+	r = restore.Request{Choice: topology.Choice{Exclude: o.ExcludeNode}}
 	if plan.ReplacedManifests() {
 		r.ManifestsOf = plan.Found.Run
 	}

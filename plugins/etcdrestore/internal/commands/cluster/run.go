@@ -168,23 +168,17 @@ func (o *RunOptions) Validate() (err error) {
 
 // Run restores the control plane.
 func (o *RunOptions) Run(ctx context.Context) error {
-	if o.StatefulSet.Target != "" {
-		return o.runSet(ctx)
-	}
-	r, err := o.prepare(ctx)
-	if err != nil {
-		return err
-	}
-	defer r.close()
-	switch o.DryRun {
-	case dryRunClient:
-		return o.Print(o.Streams.Out, r.report())
-	case dryRunServer:
-		err := r.check(ctx, true)
-		if nothingPlanned(ctx, err) {
-			return err
+	return o.prepare(ctx, func(r restoration) error {
+		switch o.DryRun {
+		case dryRunClient:
+			return o.Print(o.Streams.Out, r.report())
+		case dryRunServer:
+			err := r.check(ctx, true)
+			if nothingPlanned(ctx, r, err) {
+				return err
+			}
+			return errors.Join(o.Print(o.Streams.Out, r.report()), err)
 		}
-		return errors.Join(o.Print(o.Streams.Out, r.report()), err)
-	}
-	return r.confirmAndRun(ctx, o.Yes, o, o.hooks)
+		return confirmAndRun(ctx, o.Streams, r, o.Yes, o, o.hooks)
+	})
 }

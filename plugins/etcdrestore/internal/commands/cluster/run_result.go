@@ -44,7 +44,7 @@ func finish(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, result *
 	r.kubectl, r.rejoin = o.Kubectl, func(name string) string { return advice{ClusterOptions: o}.Rejoin(plane, name) }
 	r.change = func(args string) string { return advice{ClusterOptions: o}.changeCluster(plane, args) }
 	if err == nil && r.Outcome == string(journal.Complete) {
-		if plan == nil && f.Set == nil { // resumed: the nodes have the list
+		if plan == nil && !r.inSet { // resumed: the nodes have the list
 			excluded = f.LeftOut(ctx, result.Run)
 			r.Excluded = jsonfield.List(excluded)
 		}
@@ -64,7 +64,7 @@ func finish(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, result *
 		p.Line("The files on the nodes are kept for the next attempt. To remove them:")
 		p.Command(o.Command("cleanup"))
 		fmt.Fprint(o.Streams.ErrOut, p.String())
-	case r.over() && f.Set == nil:
+	case r.over():
 		f.Sweep(context.WithoutCancel(ctx))
 	}
 	if err != nil && r.Check == nil {

@@ -168,7 +168,7 @@ func (o *SaveOptions) save(ctx context.Context, f *fleet.Fleet) error {
 		TypeMeta: cli.Kind("ClusterSnapshot"), Path: o.File, Node: plan.Node.Name, Why: plan.Why,
 		Hash: fmt.Sprintf("%x", saved.Hash), FileSize: saved.File.Size, FileSHA256: saved.File.SHA256,
 		Saved: results.SavedReport{TypeMeta: cli.Kind("NodeSnapshot"), Saved: saved.Saved, Managed: fleet.Managed(plane)},
-		next:  append(o.startKubelets(plane), o.afterSave(plane, o.File)),
+		next:  append(o.startKubelets(plane), targetOf(&o.ClusterOptions).afterSave(plane, o.File)),
 	}
 	report.Saved.File = nil
 	return o.PrintDone(o.Streams, "saved "+o.File, report)
@@ -189,19 +189,15 @@ func (o *SaveOptions) words() string {
 	return words + flagIf(o.AllowPartial, "allow-partial")
 }
 
-// afterSave returns the next command after the snapshot was saved.
-func (o *SaveOptions) afterSave(plane *topology.ControlPlane, file string) string {
+func (o onHosts) afterSave(plane *topology.ControlPlane, file string) string {
 	if fleet.Managed(plane) {
 		return results.SafeCopy(file)
-	}
-	if o.StatefulSet.Target != "" {
-		return o.Command("plan " + output.Quote(file))
 	}
 	for _, s := range plane.Verdict.Steps {
 		if s.Do == topology.DoAsk && plane.Verdict.State == topology.StateExternal { // a restore needs the hosts of etcd
 			hosts := strings.Fields(s.Arg)
 			for i := range hosts {
-				hosts[i] = userOf(&o.ClusterOptions) + hosts[i]
+				hosts[i] = userOf(o.ClusterOptions) + hosts[i]
 			}
 			return o.Program + " plan " + output.Quote(file) + o.Way(hosts...)
 		}

@@ -168,7 +168,9 @@ func TestSettingsArrive(t *testing.T) {
 		"resume of a rebuild": {settings.Resume, rebuilt, encoded(rebuild), false, func(ctx context.Context, w *realNode) error {
 			return rebuilt.workOn(ctx, fleettest.New(w), "", resuming())
 		}},
-		"rejoin": {settings.Rejoin, rejoined, encoded(rejoin), false, func(ctx context.Context, w *realNode) error { return rejoined.rejoin(ctx, fleettest.New(w), "cp1") }},
+		"rejoin": {settings.Rejoin, rejoined, encoded(rejoin), false, func(ctx context.Context, w *realNode) error {
+			return onHosts{}.rejoin(ctx, rejoined, fleettest.New(w), "cp1")
+		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -1,143 +1,54 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/runid"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
-	"github.com/etcd-restore/etcd-restore/pkg/newfile"
+	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/recovery"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/olddata"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/stateful"
 )
 
-// plannedSet is a restore of a StatefulSet as plan, run and rollback --to-old-data show it to the user.
+// plannedSet is the restoration of a StatefulSet.
 type plannedSet struct {
 	*stateful.Restore
 	cluster *cli.ClusterOptions
 	fleet   *fleet.Fleet
-	close   func()
-	checked bool
 }
 
-// prepareSet reads the snapshot or the plan in the flags, and makes the plan. The caller has to close it.
-func (o *PlanOptions) prepareSet(ctx context.Context) (*plannedSet, error) {
-	r := stateful.Request{SkipHashCheck: o.SkipHashCheck, Destroyed: o.Destroyed, Ignore: o.IgnorePreflight}
-	text, err := o.planText()
-	if err != nil {
-		return nil, err
-	}
-	source := o.Source
-	if text != nil {
-		if r.Stored, err = stateful.Decode(text); err != nil {
-			return nil, err
-		}
-		source = cmp.Or(o.Snapshot, r.Stored.Decision.Snapshot.Path)
-	}
-	if source, err = o.Archives.File(ctx, source); err != nil {
-		return nil, err
-	}
-	return prepareSet(ctx, &o.ClusterOptions, source, r)
+func (inSet) decode(text []byte) (*recovery.Plan, error) {
+	plan, err := stateful.Decode(text)
+	return &plan.Plan, err
 }
 
-func prepareSet(ctx context.Context, o *cli.ClusterOptions, path string, r stateful.Request) (_ *plannedSet, err error) {
-	source, reporter := restore.Request{Snapshot: path, SkipHashCheck: r.SkipHashCheck}, o.Reporter(o.Streams)
-	if r.Stored != nil {
-		source.Stored = &r.Stored.Plan
-	}
-	r.File, err = restore.OpenSnapshot(ctx, source, reporter)
-	reporter.Finish()
-	if err != nil {
-		return nil, err
-	}
-	defer o.Waiting("the work pods to start and report")()
-	p := &plannedSet{cluster: o}
-	if p.fleet, err = cli.Open(ctx, o); err != nil {
-		r.File.Close()
-		return nil, err
-	}
-	p.close = func() {
-		o.Disconnect(p.fleet.Nodes)
-		r.File.Close()
-	}
-	if p.Restore, err = stateful.NewRestore(ctx, p.fleet, r); err != nil {
-		p.close()
-		return nil, err
-	}
-	if r.Stored == nil {
-		p.Decision.Snapshot.Path = o.Archives.Name(p.Decision.Snapshot.Path)
-	}
-	return p, nil
+func (o inSet) plan(ctx context.Context, f *fleet.Fleet, file *snapshot.File, r restore.Request) (restoration, error) {
+	plan, err := stateful.NewRestore(ctx, f, file, r)
+	return plannedSet{plan, o.ClusterOptions, f}, err
 }
 
-func (p *plannedSet) check(ctx context.Context) error {
-	p.checked = true
-	return p.Check(ctx)
+func (p plannedSet) check(ctx context.Context, _ bool) error { return p.Check(ctx) }
+
+func (p plannedSet) report() clusterPlanReport {
+	return clusterPlanReport{plan: &p.Plan.Plan, set: p.Restore, now: p.Plane.Time, asked: p.Checked, serves: p.Served, onlyEtcd: true}
 }
 
-func (p *plannedSet) report() clusterPlanReport {
-	return clusterPlanReport{plan: &p.Plan.Plan, set: p.Restore, now: p.Plane.Time, asked: p.checked, serves: p.Served, onlyEtcd: true}
+func (p plannedSet) question() string {
+	return "Scale " + p.fleet.Set.String() + " to zero and restore?"
 }
 
-// planSet prints the plan, even if the checks fail.
-func (o *PlanOptions) planSet(ctx context.Context) error {
-	p, err := o.prepareSet(ctx)
-	if err != nil {
-		return err
-	}
-	defer p.close()
-	if err = p.check(ctx); p.Checks == nil || err != nil && o.Format != cli.Text {
-		return err
-	}
-	report := p.report()
-	if err == nil {
-		report.next = o.runCommand()
-	}
-	return cmp.Or(o.Print(o.Streams.Out, report), err)
-}
-
-func (o *RunOptions) runSet(ctx context.Context) error {
-	p, err := o.prepareSet(ctx)
-	if err != nil {
-		return err
-	}
-	defer p.close()
-	switch o.DryRun {
-	case dryRunClient:
-		return o.Print(o.Streams.Out, p.report())
-	case dryRunServer:
-		err := p.check(ctx)
-		return errors.Join(o.Print(o.Streams.Out, p.report()), err)
-	}
-	return p.confirmAndRun(ctx, o.Yes, o, o.hooks)
-}
-
-// confirmAndRun checks and shows the plan, asks for the confirmation, and restores. flags is a struct with settings.
-func (p *plannedSet) confirmAndRun(ctx context.Context, yes bool, flags any, hooks []hook) error {
-	streams := p.cluster.Streams
-	err := p.check(ctx)
-	if p.Checks != nil {
-		cli.Show(streams, p.report())
-	}
-	if err != nil {
-		return err
-	}
-	if !yes {
-		fmt.Fprint(streams.ErrOut, p.report().stakes())
-	}
-	if err := cli.Confirm(ctx, streams, yes, "Scale "+p.fleet.Set.String()+" to zero and restore?"); err != nil {
-		return err
-	}
+func (p plannedSet) run(ctx context.Context, flags any, hooks []hook) error {
 	options := setOptions(flags)
-	options.Hooks = &hookRunner{hooks, p.ID(), p.Names(), streams.ErrOut, func(when string) { p.cluster.Note("hook " + when) }, func(err error) { p.cluster.Say("warning: %v", err) }}
+	announce, warn := func(when string) { p.cluster.Note("hook " + when) }, func(err error) { p.cluster.Say("warning: %v", err) }
+	options.Hooks = &hookRunner{hooks, p.ID(), p.Names(), p.cluster.Streams.ErrOut, announce, warn}
 	result, err := p.Run(ctx, options)
 	return finishSet(ctx, p.cluster, p.fleet, result, err)
 }
@@ -165,44 +76,40 @@ func finishSet(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, resul
 	return o.PrintDone(o.Streams, "run "+p.ID+" is finished", report)
 }
 
-// workOnSet continues or undoes the unfinished run of a StatefulSet. Its steps start the work pods that they need.
-func (o *ResumeOptions) workOnSet(ctx context.Context, run string, d direction) error {
+// proceed starts no work pod. The steps start those that they need.
+func (inSet) proceed(ctx context.Context, o *ResumeOptions, run string, d direction) error {
 	set, err := o.OpenStatefulSet(ctx)
 	if err != nil {
 		return err
 	}
 	f := cli.Fleet(&o.ClusterOptions, fleet.Unstarted(set))
 	defer o.Disconnect(f.Nodes)
-	result, err := d.set(ctx, f, run, setOptions(o))
+	result, err := stateful.Proceed(ctx, f, run, setOptions(o), d.back)
 	return finishSet(ctx, &o.ClusterOptions, f, result, err)
 }
 
-// setToOldData restores the data that a run has replaced in a StatefulSet.
-func (o *RollbackOptions) setToOldData(ctx context.Context, run string) error {
-	path := "etcd-old-data-" + runid.Stamp(time.Now()) + ".db"
-	if err := newfile.Check(path, false); err != nil {
-		return err
-	}
-	f, err := cli.Open(ctx, &o.ClusterOptions)
-	if err != nil {
-		return err
-	}
-	err = stateful.SaveOldData(ctx, f, run, path, o.IgnorePreflight)
-	o.Disconnect(f.Nodes)
-	if err != nil {
-		return err
-	}
-	fmt.Fprintf(o.Streams.ErrOut, "The old data is now in %s, as a snapshot.\n", path)
-	p, err := prepareSet(ctx, &o.ClusterOptions, path, stateful.Request{Ignore: olddata.OtherChecks(o.IgnorePreflight), Abandon: run == f.Set.Record.Run})
-	if err != nil {
-		return err
-	}
-	defer p.close()
-	return p.confirmAndRun(ctx, o.Yes, o, nil)
+func (inSet) oldData(ctx context.Context, o *RollbackOptions, f *fleet.Fleet, run string) (restore.Request, error) {
+	r := restore.Request{Snapshot: "etcd-old-data-" + runid.Stamp(time.Now()) + ".db", Abandon: run == f.Set.Record.Run}
+	return r, stateful.SaveOldData(ctx, f, run, r.Snapshot, o.IgnorePreflight)
 }
 
-// rejoinSet gives a pod of a StatefulSet the data of the other members.
-func (o *RejoinOptions) rejoinSet(ctx context.Context, f *fleet.Fleet, pod string) error {
+func (inSet) prune(ctx context.Context, f *fleet.Fleet, r nodeapi.PruneRequest) (*nodeapi.Pruned, error) {
+	return stateful.Prune(ctx, f, r)
+}
+
+func (o inSet) journals(_ context.Context, nodes *fleet.Nodes, run string) (restoreReport, error) {
+	j, err := stateful.Journal(nodes.Set, run)
+	r, name := newRestoreReport(j.Name), nodes.Set.String()
+	r.Decision, r.StatefulSet, r.Nodes = j.Decision, name, []reportedNode{{name, results.NewRunReport(j), account(j.Events), name}}
+	for i, spent := range r.Nodes[0].Spent {
+		if spent.Step == noderestore.StepReady {
+			r.Nodes[0].Spent[i].Activity = "waiting for the members to serve"
+		}
+	}
+	return r, err
+}
+
+func (inSet) rejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet, pod string) error {
 	plan, err := stateful.NewRejoin(ctx, f, stateful.RejoinRequest{Pod: pod, ClusterID: o.ClusterID, Ignore: o.IgnorePreflight})
 	if err != nil {
 		return err

@@ -7,7 +7,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/stateful"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/statefulset"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // setWords adds what a restore does to a StatefulSet, and which guarantees are weaker than for a control plane.
@@ -41,32 +41,54 @@ func (r setRejoinPlan) Words() string {
 	return p.String()
 }
 
-// inSet returns the command for a step that differs for a StatefulSet, whose hosts the user cannot log in to.
-func (o advice) inSet(set *statefulset.Set, plane *topology.ControlPlane, s topology.Step) (command string, differs bool) {
+func (o inSet) commands(a advice, plane *topology.ControlPlane) []string {
+	seen := map[string]bool{} // one command starts or stops all pods
+	return a.steps(plane, func(plane *topology.ControlPlane, s topology.Step, saved string) string {
+		c := o.command(a, plane, s, saved)
+		if seen[c] {
+			return ""
+		}
+		seen[c] = true
+		return c
+	})
+}
+
+// command returns the command for a step. The user cannot log in to the hosts of a StatefulSet.
+func (o inSet) command(a advice, plane *topology.ControlPlane, s topology.Step, saved string) string {
+	set := o.StatefulSet.Set()
 	switch s.Do {
-	case topology.DoOn, topology.DoLogin, topology.DoFetch, topology.DoAsk:
-		return set.Inspect(s.Node)(o.Hints()), true
+	case topology.DoOn, topology.DoLogin, topology.DoFetch:
+		return set.Inspect(s.Node)(o.Hints())
+	case topology.DoAsk:
+		if scale := set.ScaleBack(len(strings.Fields(s.Node))); scale != nil {
+			return scale(o.Hints())
+		}
+		return "# the StatefulSet has no claims for these members: docs/runbooks/statefulset.md"
 	case topology.DoStop:
 		if stop := set.StopCommand(); stop != nil {
-			return stop(o.Hints()), true
+			return stop(o.Hints())
 		}
-		return "# do not scale this StatefulSet to zero, which can delete data; save now:", true
+		return "# do not scale this StatefulSet to zero, which can delete data; save now:"
 	case topology.DoWatch:
-		return o.Command("status"), true
+		return o.Command("status")
 	case topology.DoPlan: // a restore includes all pods
-		return o.Command("plan " + o.planned(plane, s.Arg, snapshotName(plane))), true
+		return o.Command("plan " + a.planned(plane, s.Arg, saved))
 	case topology.DoLeaveOut:
-		return "# only if a node or a disk is lost permanently, replace its claim: docs/runbooks/statefulset.md", true
+		return "# only if a node or a disk is lost permanently, replace its claim: docs/runbooks/statefulset.md"
 	case topology.DoRemove:
 		s.Node, s.Arg = "", "member remove "+s.Arg
 		fallthrough
 	case topology.DoEtcdctl:
 		for _, n := range plane.Nodes {
 			if n.Name == s.Node || s.Node == "" && n.State == topology.Serving {
-				return set.Etcdctl(n.Name, s.Arg)(o.Hints()), true
+				return set.Etcdctl(n.Report, s.Arg)(o.Hints())
 			}
 		}
-		return "", true
+		return ""
 	}
-	return "", false
+	return a.command(plane, s, saved)
+}
+
+func (o inSet) afterSave(_ *topology.ControlPlane, file string) string {
+	return o.Command("plan " + output.Quote(file))
 }

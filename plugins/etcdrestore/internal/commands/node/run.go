@@ -305,7 +305,7 @@ func (r workReport) Words() string {
 	case !r.Ready.IsZero(): // this node has an API server, but root need not have a kubeconfig
 		results.PrintWatch(&p, func(args string) string { return cli.OwnKubectl + args })
 	case r.plan != nil && r.plan.Decision.Snapshot.Kubernetes != "":
-		results.PrintWatch(&p, func(command string) string { return command + "  # on your workstation" })
+		results.PrintWatch(&p, func(args string) string { return "kubectl " + args + "  # on your workstation" })
 	}
 	p.Section("What the run has replaced is kept. When everything works, remove it:")
 	p.Command(cli.ProgramName() + " node prune " + r.Run)

@@ -15,6 +15,9 @@ import (
 // Sweep removes the files that this command has copied to the nodes. Remaining files do no harm, so errors are only
 // warnings.
 func (f *Fleet) Sweep(ctx context.Context) {
+	if f.Set != nil { // the files of a work pod end with it
+		return
+	}
 	defer f.Waiting("the nodes to remove the copied files")()
 	f.Release()
 	_, errs := nodeapi.All(ctx, f.All, func(c nodeapi.Client, ctx context.Context) (sweep.Swept, error) { return sweepWhenFree(ctx, c) })

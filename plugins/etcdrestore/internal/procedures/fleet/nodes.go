@@ -67,12 +67,13 @@ func Unstarted(set *statefulset.Set) *Nodes {
 func (n *Nodes) Close() error {
 	n.HeadStart.Stop()
 	n.Release()
+	if n.Set != nil { // a run may have started the work pod of a node in Failed. One that is left ends by itself
+		n.Set.Each(context.Background(), func(_ context.Context, w *statefulset.WorkPod) error { return w.Close() })
+		return nil
+	}
 	var errs []error
 	for _, node := range n.All {
 		errs = append(errs, node.Close())
-	}
-	if n.Set != nil { // a run may have started the work pod of a node in Failed
-		errs = append(errs, n.Set.Each(context.Background(), func(_ context.Context, w *statefulset.WorkPod) error { return w.Close() })...)
 	}
 	return errors.Join(errs...)
 }

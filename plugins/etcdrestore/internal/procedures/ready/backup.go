@@ -24,7 +24,7 @@ func (f *Facts) age(t time.Time) time.Duration { return max(0, f.Plane.Time.Sub(
 // newBackup returns p with the command that makes a backup of this cluster.
 func (f *Facts) newBackup(p Preparation) Preparation {
 	switch {
-	case f.Backup.State == nil && f.Backup.Name != "", !f.isKubeadm():
+	case f.Backup.State == nil && f.Backup.Name != "", !f.isKubeadm() && (!f.InSet || f.Backup.Name == ""):
 		return p.hint("save a snapshot, and give it to this command").next(f.Commands.Here("save"))
 	case f.installedURL() != "" && !f.isInstalled():
 		return p.next(f.Commands.Here("ready", f.installedURL()))
@@ -58,7 +58,7 @@ func (f *Facts) origin() Preparation {
 	if wrong := with(preflight.Error); len(wrong) > 0 {
 		return f.newBackup(no("%s", wrong[0].What))
 	}
-	if len(with(preflight.OK)) > 0 {
+	if len(with(preflight.OK)) > 0 && !f.InSet {
 		return yes("the backup is from this cluster: the namespace kube-system has the same UID")
 	}
 	if f.hasKubernetes() { // kubeadm gives members with the same addresses the same IDs in all clusters
@@ -137,6 +137,9 @@ func (f *Facts) readCopy() Preparation {
 	case c.State == nil:
 		return no("%s is not an archive", c.Name)
 	case ours != "" && ours == theirs && maps.Equal(f.Backup.Settings, c.Settings):
+		if f.InSet {
+			return no("%s is in the same bucket as the archive", c.Name)
+		}
 		return no("%s is in the same bucket as the archive", c.Name).next(f.Commands.Here("archive install", f.Backup.Name, "--copy-to", "URL"))
 	case f.age(c.Until) > f.Request.MaxAge:
 		return no("%s ends %s ago, and --max-age is %s", c.Name, english.Period(f.age(c.Until)), english.Period(f.Request.MaxAge)).next(again)

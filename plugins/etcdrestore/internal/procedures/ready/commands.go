@@ -10,16 +10,13 @@ import (
 
 // Commands contains the parts of commands that the user can paste. Flags begin with a space.
 type Commands struct {
-	Hints      hint.Target
-	Program    string
-	Typed      string   // flags that the user has typed for the nodes and the API server
-	Connection string   // flags for the API server
-	SSH        []string // hosts, including those that the command hosts has stored
-	SSHFlags   string   // the other flags for the nodes, including stored ones
-	Login      string   // ssh with the configuration file of the nodes, without a host
-	Sudo       bool     // the login needs sudo to become root
-	Keys       string   // flags with all key files of the archive
-	StoreKey   string   // the flag in Keys with the key of the store, which archivers need, too
+	hint.Target          // with the flags that the user has typed
+	SSH         []string // hosts, including those that the command hosts has stored
+	SSHFlags    string   // the other flags for the nodes, including stored ones
+	Login       string   // ssh with the configuration file of the nodes, without a host
+	Sudo        bool     // the login needs sudo to become root
+	Keys        string   // flags with all key files of the archive
+	StoreKey    string   // the flag in Keys with the key of the store, which archivers need, too
 }
 
 // Plain returns a command that connects to no node. It quotes the arguments.
@@ -33,7 +30,7 @@ func (c Commands) Plain(command string, args ...string) string {
 
 // Here returns a command for the same nodes that works on this machine.
 func (c Commands) Here(command string, args ...string) string {
-	return c.Plain(command, args...) + c.Typed
+	return c.Plain(command, args...) + c.Flags
 }
 
 // Hosts returns the command that stores the ssh hosts, with additional nodes.

@@ -30,7 +30,7 @@ const (
 // disasters returns the table of disasters. Scripts use their names.
 func (f *Facts) disasters() []disaster {
 	data := []string{backup, origin, recent}
-	restore := slices.Concat([]string{ssh, checks}, data)
+	restore := slices.Concat([]string{ssh, workPods, checks}, data)
 	age, read, restoreTime := f.age(f.Backup.Until), f.Backup.Took, f.Backup.Took
 	if f.Plan != nil {
 		restoreTime += time.Duration(f.Plan.Estimates.DowntimeSeconds * float64(time.Second))

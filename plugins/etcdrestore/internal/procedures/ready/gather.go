@@ -41,6 +41,9 @@ type Sources interface {
 	JobStates(ctx context.Context, plane *topology.ControlPlane) (states []archivejobs.State, unknown string)
 	// Holders returns the public keys for which the archivers encrypt.
 	Holders(ctx context.Context) ([]string, error)
+	// Plan does what the command plan does. It also returns the plan if its checks fail. It does not check a downgrade,
+	// because the nodes would refuse one before the upgrade.
+	Plan(context.Context, *fleet.Fleet, *snapshot.File, restore.Request) (*recovery.Plan, error)
 }
 
 // Stored is a snapshot on this machine, with its origin.
@@ -78,6 +81,7 @@ type Facts struct {
 	Hostname string   // of this machine
 	Archive  *archivers.Status
 
+	InSet        bool  // etcd runs in a StatefulSet
 	NoKubeconfig bool  // the user has configured no API server
 	ConnectErr   error // why no node could be reached; nil if one could
 
@@ -101,12 +105,12 @@ type Facts struct {
 }
 
 // Gather tries all preparations. A failed attempt is a fact, and not an error.
-func Gather(ctx context.Context, nodes *fleet.Fleet, sources Sources, advisor restore.Advisor, r Request) (*Facts, error) {
+func Gather(ctx context.Context, nodes *fleet.Fleet, sources Sources, r Request) (*Facts, error) {
 	plane, err := nodes.Survey(ctx, fleet.SurveyRequest{})
 	if err != nil {
 		return nil, err
 	}
-	f := &Facts{Request: r, Plane: plane, Archive: archivers.StatusOf(plane), ConnectErr: nodes.Why}
+	f := &Facts{Request: r, Plane: plane, Archive: archivers.StatusOf(plane), ConnectErr: nodes.Why, InSet: nodes.Set != nil}
 	f.Hostname, _ = os.Hostname() // without it, no node counts as this machine
 	for _, n := range nodes.All {
 		if _, is := n.(*helperpod.Node); is {
@@ -122,7 +126,10 @@ func Gather(ctx context.Context, nodes *fleet.Fleet, sources Sources, advisor re
 		return f, ctx.Err()
 	}
 	defer file.Close()
-	f.tryRestore(ctx, nodes, file, advisor)
+	f.Plan, f.PlanErr = sources.Plan(ctx, nodes, file, restore.Request{Snapshot: f.Backup.Path})
+	if f.Plan != nil && f.isKubeadm() {
+		_, f.DowngradeErr = sources.Plan(ctx, nodes, file, restore.Request{Snapshot: f.Backup.Path, Downgrade: true})
+	}
 	if f.hasKubernetes() {
 		f.tryRebuild(ctx, sources, file)
 	}
@@ -170,20 +177,6 @@ func (b *Backup) describe(file *snapshot.File) error {
 	return err
 }
 
-// tryRestore does what the command plan does. It does not let the nodes check a downgrade, because they would refuse
-// one before the upgrade.
-func (f *Facts) tryRestore(ctx context.Context, nodes *fleet.Fleet, file *snapshot.File, advisor restore.Advisor) {
-	defer nodes.Waiting("the nodes to run the preflight checks")()
-	plan, err := restore.NewPlan(ctx, nodes, file, restore.Request{Snapshot: f.Backup.Path}, advisor)
-	if f.PlanErr = err; err != nil {
-		return
-	}
-	f.Plan, f.PlanErr = plan.Plan, plan.Check(ctx)
-	if f.isKubeadm() {
-		_, f.DowngradeErr = restore.NewPlan(ctx, nodes, file, restore.Request{Snapshot: f.Backup.Path, Downgrade: true}, advisor)
-	}
-}
-
 // tryRebuild checks the files for new machines against the snapshot.
 func (f *Facts) tryRebuild(ctx context.Context, sources Sources, file *snapshot.File) {
 	if f.PKI, f.PKIErr = sources.PKI(ctx, f.Backup.Path); f.PKIErr != nil {
@@ -198,7 +191,9 @@ func (f *Facts) tryRebuild(ctx context.Context, sources Sources, file *snapshot.
 // tryArchive asks for the CronJobs and the key holders, and reads the copy.
 func (f *Facts) tryArchive(ctx context.Context, sources Sources) {
 	f.JobsUnknown = "only the CronJobs of the installed archive are checked"
-	if f.isInstalled() && f.Archive.Nodes[0].Pod {
+	if f.InSet {
+		f.JobsUnknown = "a StatefulSet has no CronJobs for its archive"
+	} else if f.isInstalled() && f.Archive.Nodes[0].Pod {
 		f.Jobs, f.JobsUnknown = sources.JobStates(ctx, f.Plane)
 	}
 	if f.isInstalled() && f.Backup.Encrypted {
@@ -250,6 +245,9 @@ func (f *Facts) nothingAnswered() bool { return !f.nodeAnswered() && f.Plane.Kub
 
 // hasKubernetes reports whether API servers may use this etcd.
 func (f *Facts) hasKubernetes() bool {
+	if f.InSet { // the API servers of a hosted control plane are not known
+		return false
+	}
 	return !f.nodeAnswered() || f.hasAPI() || f.anyNode(func(r *topology.Report) bool { return r.Role.HasAPIServer() || r.System != "" })
 }
 

@@ -55,7 +55,7 @@ func (f *Facts) ssh() Preparation {
 	for _, n := range f.Plane.Nodes {
 		if n.Report == nil {
 			why := strings.TrimPrefix(n.Error, n.Name+": ")
-			return no("%s: %s", n.Name, why).hint(f.Commands.Hints.Hint(f.ConnectErr)).next(f.Commands.Here("status"))
+			return no("%s: %s", n.Name, why).hint(f.Commands.Hint(f.ConnectErr)).next(f.Commands.Here("status"))
 		}
 		if !n.Report.Root {
 			return no("the login on %s is not root", n.Name).hint("log in as root, or add --ssh-sudo")
@@ -69,6 +69,15 @@ func (f *Facts) ssh() Preparation {
 		return no("only hosts of etcd are given, and a restore also has to stop the API servers").hint("add the control-plane nodes to --ssh")
 	}
 	return yes("this program has run as root on %s, without an API server", english.List(names))
+}
+
+func (f *Facts) workPods() Preparation {
+	for _, n := range f.Plane.Nodes {
+		if n.Report == nil {
+			return no("%s: %s", n.Name, cmp.Or(n.Error, "it has no pod")).next(f.Commands.Here("status"))
+		}
+	}
+	return yes("this program has run on the claims of all pods")
 }
 
 // isSmall reports whether the cluster has so few members that it loses its quorum with one of them.

@@ -15,6 +15,7 @@ import (
 const (
 	apiServer   = "api-server"
 	ssh         = "ssh"
+	workPods    = "work-pods"
 	members     = "members"
 	backup      = "backup"
 	origin      = "origin"
@@ -46,7 +47,8 @@ func (f *Facts) preparations() []preparation {
 	archived := read && f.Backup.State != nil
 	return []preparation{
 		{apiServer, kubernetes, f.apiServer},
-		{ssh, true, f.ssh},
+		{ssh, !f.InSet, f.ssh},
+		{workPods, f.InSet, f.workPods},
 		{members, !f.isSmall(), f.members},
 		{backup, true, f.backup},
 		{origin, read, f.origin},

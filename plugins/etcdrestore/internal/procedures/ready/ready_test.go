@@ -55,7 +55,7 @@ func prepared(t *testing.T, size int, change func(*topology.Input)) *Facts {
 	}
 	plane, state := survey(), &archive.State{Line: "first", Revision: 100}
 	return &Facts{
-		Request: Request{MaxAge: day}, Commands: Commands{Program: "k"}, Plane: plane, Hostname: "laptop", Archive: archivers.StatusOf(plane),
+		Request: Request{MaxAge: day}, Commands: Commands{Target: hint.Target{Program: "k"}}, Plane: plane, Hostname: "laptop", Archive: archivers.StatusOf(plane),
 		Backup: Backup{Name: archiveURL, Until: ago(10 * time.Second), Members: []uint64{0xa1}, Stored: Stored{State: state, Encrypted: true, Drilled: ago(day)}},
 		Copy:   Backup{Name: copyURL, Until: ago(time.Hour), Stored: Stored{State: new(*state)}},
 		Plan:   checked(preflight.Result{Check: "SnapshotOrigin", Severity: preflight.OK}),

@@ -14,6 +14,9 @@ import (
 
 // onNodes returns a command with the flags for all nodes. words are not quoted.
 func (f *Facts) onNodes(words string) string {
+	if f.InSet {
+		return f.Commands.Here(words)
+	}
 	return f.Commands.Program + " " + words + f.Commands.overSSH(f.withoutSSH())
 }
 
@@ -78,14 +81,19 @@ func (f *Facts) rejoinSteps() []Step {
 	}
 }
 
-// silentNodes is the advice for a restore without some of the nodes.
-const silentNodes = "If a node does not answer, add --exclude-node NAME to run and check."
+// silentNodes returns the advice for a restore without some of the nodes.
+func (f *Facts) silentNodes() string {
+	if f.InSet {
+		return "If a pod cannot be asked, follow the advice of status."
+	}
+	return "If a node does not answer, add --exclude-node NAME to run and check."
+}
 
 func (f *Facts) salvageSteps() []Step {
 	return []Step{
 		{"Find the cause, and start the stopped members if you can.", []string{f.onNodes("status")}},
 		{
-			"Otherwise restore from the members' disks, which are newer than any backup. " + silentNodes + " If no disk is left, see \"all data lost\".",
+			"Otherwise restore from the members' disks, which are newer than any backup. " + f.silentNodes() + " If no disk is left, see \"all data lost\".",
 			[]string{f.onNodes("save salvaged.db --tail include"), f.onNodes("run salvaged.db")},
 		},
 		f.checkStep(),
@@ -99,14 +107,14 @@ func (f *Facts) restoreSteps() []Step {
 func (f *Facts) restoreStep() Step {
 	text := "Restore the backup. The command shows its plan, and asks."
 	if len(f.Plane.Nodes) > 1 {
-		text += " " + silentNodes
+		text += " " + f.silentNodes()
 	}
 	return Step{text, []string{f.onNodes("run " + f.source() + f.Commands.Keys)}}
 }
 
 func (f *Facts) downgradeSteps() []Step {
 	if !f.isKubeadm() {
-		return append([]Step{{Text: "Install the previous versions on all hosts. You need a backup from before the upgrade."}}, f.restoreSteps()...)
+		return append([]Step{{Text: "Install the previous versions. You need a backup from before the upgrade."}}, f.restoreSteps()...)
 	}
 	text, source := "Stop kubeadm, and restore the backup from before the upgrade.", f.source()
 	if f.Backup.State != nil {

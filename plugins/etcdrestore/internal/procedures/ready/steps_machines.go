@@ -88,6 +88,9 @@ func (f *Facts) archiveAgainStep() Step {
 
 // reinstallSteps returns the steps for a cluster that rebuild cannot install.
 func (f *Facts) reinstallSteps() []Step {
+	if f.InSet {
+		return append([]Step{{Text: "Install the StatefulSet again, with its old Secrets."}}, f.restoreSteps()...)
+	}
 	install := Step{Text: "Install the same hosts again, with their old names, addresses and certificate authorities."}
 	if f.PKI.Dir != "" {
 		install.Text += " This command writes the stored files of the control-plane nodes into the directory pki."

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -35,7 +36,7 @@ func stepsText(f *Facts, name string) string {
 func TestSteps(t *testing.T) {
 	t.Parallel()
 	commands := Commands{
-		Program: "k", Connection: " --context prod", SSH: []string{"cp1", "cp2", "cp3"}, SSHFlags: " --ssh-config config",
+		Target: hint.Target{Program: "k", Connection: " --context prod"}, SSH: []string{"cp1", "cp2", "cp3"}, SSHFlags: " --ssh-config config",
 		Login: "ssh -F config", Keys: " --archive-key archive-read.key",
 	}
 	f := prepared(t, 3, nil)

@@ -26,6 +26,8 @@ import (
 type Request struct {
 	Snapshot      string         // local path
 	Stored        *recovery.Plan // a plan from a file; nil: a new plan is made
+	Text          []byte         // of that file, as JSON
+	Abandon       bool           // in a StatefulSet: a committed run that is not finished may be given up
 	Choice        topology.Choice
 	Destroyed     []string // old members that will never run with their data again
 	SkipHashCheck bool

@@ -29,9 +29,7 @@ func (p *Plan) Run(ctx context.Context, f *fleet.Fleet, path string) (*Result, e
 	}
 	f.Say("source: %s; %s", p.Node.Name, p.Why)
 	if p.base != "" || p.baseFrom != nil {
-		if f.Set == nil { // the files of a work pod end with it
-			defer f.Sweep(context.WithoutCancel(ctx))
-		}
+		defer f.Sweep(context.WithoutCancel(ctx))
 		if err := p.sendBase(ctx, f, n, filepath.Dir(path)); err != nil {
 			return nil, err
 		}

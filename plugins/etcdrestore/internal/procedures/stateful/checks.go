@@ -25,11 +25,11 @@ import (
 // Check runs the preflight checks, and stores their results in the plan.
 func (p *Restore) Check(ctx context.Context) error {
 	f := p.fleet
-	facts, err := p.request.File.Facts()
+	facts, err := p.file.Facts()
 	if err != nil {
 		return err
 	}
-	rootHash, err := p.request.File.RootPassword()
+	rootHash, err := p.file.RootPassword()
 	if err != nil {
 		return err
 	}
@@ -60,7 +60,7 @@ func (p *Restore) Check(ctx context.Context) error {
 		statefulset.Warning("SnapshotOrigin", p.otherOrigin(facts)),
 	})
 	report, err := preflight.Evaluate(ctx, checks, p.request.Ignore)
-	p.Checks = map[string]*preflight.Report{}
+	p.Checks, p.Checked = map[string]*preflight.Report{}, report != nil
 	for _, name := range p.Names() {
 		p.Checks[name] = report
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/statefulset"
 )
 
@@ -40,10 +41,10 @@ type Plan struct {
 func Decode(text []byte) (*Plan, error) {
 	var p Plan
 	if kind := kindOf(text); kind != KindRestore {
-		return nil, hint.New(fmt.Errorf("%w: its kind is %q, not %s", recovery.ErrPlan, kind, KindRestore), "make a new plan with --statefulset")
+		return &p, hint.New(fmt.Errorf("%w: its kind is %q, not %s", recovery.ErrPlan, kind, KindRestore), "make a new plan with --statefulset")
 	}
 	if err := decode(text, &p); err != nil {
-		return nil, err
+		return &p, err
 	}
 	own, err := p.forMember().Encode()
 	if err == nil {
@@ -69,39 +70,32 @@ func kindOf(plan []byte) string {
 
 func (p *Plan) forMember() *noderestore.Plan { return noderestore.NewPlan(p.Decision, p.Created) }
 
-// Request contains the choices of the user for a restore.
-type Request struct {
-	File          *snapshot.File // its hash was checked
-	Stored        *Plan          // a plan from a file; nil: a new plan is made
-	SkipHashCheck bool
-	Destroyed     []string // members outside the StatefulSet that will never run again
-	Ignore        []string // preflight checks whose errors become warnings
-	Abandon       bool     // a committed run that is not finished may be given up
-}
-
 // Restore is a plan with the state from which it was made.
 type Restore struct {
 	*Plan
-	Plane *topology.ControlPlane
-	Runs  string // directory on each claim with the files of the runs; set by Check
+	Plane   *topology.ControlPlane
+	Runs    string // directory on each claim with the files of the runs; set by Check
+	Checked bool   // Check has run the checks
 
 	fleet   *fleet.Fleet
-	request Request
+	file    *snapshot.File
+	request restore.Request
 }
 
 // NewRestore surveys the members, and makes the plan or checks the stored one. It changes nothing.
-func NewRestore(ctx context.Context, f *fleet.Fleet, r Request) (*Restore, error) {
+func NewRestore(ctx context.Context, f *fleet.Fleet, file *snapshot.File, r restore.Request) (*Restore, error) {
 	plane, err := f.Survey(ctx, fleet.SurveyRequest{})
 	if err != nil {
 		return nil, err
 	}
-	p := &Restore{Plan: r.Stored, Plane: plane, fleet: f, request: r}
+	p := &Restore{file: file, Plane: plane, fleet: f, request: r}
 	in, err := p.input()
 	if err != nil {
 		return nil, err
 	}
 	if r.Stored != nil {
-		if was, now := r.Stored.StatefulSet, f.Set.Facts(); was.Target != now.Target || was.Template != now.Template {
+		p.Plan, _ = Decode(r.Text) // r.Stored is a part of it
+		if was, now := p.StatefulSet, f.Set.Facts(); was.Target != now.Target || was.Template != now.Template {
 			return nil, hint.New(fmt.Errorf("%w: the plan is for another pod template, that of %s", statefulset.ErrChanged, was.Target), "make a new plan")
 		}
 		p.takeState()
@@ -126,8 +120,8 @@ func (p *Restore) takeState() {
 // input returns the reports of all pods. Each pod becomes a member, whatever it is now.
 func (p *Restore) input() (recovery.Request, error) {
 	r := p.request
-	in := recovery.Request{File: r.File, SkipHashCheck: r.SkipHashCheck, Destroyed: r.Destroyed, Nodes: map[string]topology.Report{}, Now: time.Now()}
-	facts, err := r.File.Facts()
+	in := recovery.Request{File: p.file, SkipHashCheck: r.SkipHashCheck, Destroyed: r.Destroyed, Nodes: map[string]topology.Report{}, Now: time.Now()}
+	facts, err := p.file.Facts()
 	if err != nil {
 		return in, err
 	}

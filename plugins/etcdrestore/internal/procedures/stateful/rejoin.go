@@ -78,7 +78,7 @@ func NewRejoin(ctx context.Context, f *fleet.Fleet, r RejoinRequest) (*Rejoin, e
 	if len(others) > 0 {
 		report.Old = rules.NoVote
 		if denied = send(ctx, w, p.request(nodeapi.MayJoin, fleet.Timeout)); denied == nil {
-			if report, err = p.report(ctx, f, others[0].Host); err != nil {
+			if report, err = p.report(ctx, f, others[0].Report); err != nil {
 				return nil, err
 			}
 		}
@@ -99,8 +99,8 @@ func NewRejoin(ctx context.Context, f *fleet.Fleet, r RejoinRequest) (*Rejoin, e
 	return p, err
 }
 
-// report returns the facts for the rules, with the advice for a pod. other is the pod of another member.
-func (p *Rejoin) report(ctx context.Context, f *fleet.Fleet, other string) (r rules.Rejoin, err error) {
+// report returns the facts for the rules, with the advice for a pod. other is that of another member.
+func (p *Rejoin) report(ctx context.Context, f *fleet.Fleet, other *topology.Report) (r rules.Rejoin, err error) {
 	err = statefulset.Await(ctx, reconnectTime, func(ctx context.Context) (err error) {
 		r, err = nodeapi.On(f.Set.Member(p.Pod)).ReportRejoin(ctx, p.request(nodeapi.Report, 2*nodeapi.Timeout))
 		return err
@@ -157,7 +157,7 @@ func (d *driver) rejoinPhases(p *Rejoin) ([]workflow.Phase, error) {
 		return func(ctx context.Context) error { return send(ctx, w, p.request(action, limit)) }
 	}
 	commit := d.commit(func(ctx context.Context) error { // the confirmation may have taken long
-		r, err := p.report(ctx, d.Fleet, "POD")
+		r, err := p.report(ctx, d.Fleet, &topology.Report{Hostname: "POD"})
 		return cmp.Or(err, rules.First(slices.DeleteFunc(r.MayRemove(), func(rule rules.Result) bool { return !rule.Vital })))
 	})
 	// The work pod takes the data between the end of the old pod and the start of the next one.

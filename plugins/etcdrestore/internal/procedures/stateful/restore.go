@@ -24,7 +24,7 @@ const (
 // Run restores the snapshot. It returns a result with an error if the run has begun.
 func (p *Restore) Run(ctx context.Context, o Options) (*Result, error) {
 	f := p.fleet
-	file, err := transport.OpenFile(ctx, p.request.File.Name())
+	file, err := transport.OpenFile(ctx, p.file.Name())
 	if err != nil {
 		return nil, err
 	}

@@ -92,9 +92,6 @@ func (d *driver) result() *Result {
 	status := runstate.Status{Run: d.record.Run}
 	for _, r := range d.record.Journal.Records() {
 		runstate.Event{Record: &r}.Apply(&status)
-		if r.Step == stepStop && r.Event == journal.Intent && status.Stopped.IsZero() {
-			status.Stopped = r.Time
-		}
 	}
 	r := &Result{Result: recovery.Result{Run: d.record.Run, Stopped: status.Stopped, Ready: status.Ready}}
 	for _, status.Node = range d.Set.Names() {
@@ -139,17 +136,8 @@ func (d *driver) recorded(event journal.Event, step string) bool {
 	return slices.ContainsFunc(d.record.Journal.Records(), func(r journal.Record) bool { return r.Step == step && r.Event == event })
 }
 
-// Resume continues the unfinished run, or its rollback. id may be "".
-func Resume(ctx context.Context, f *fleet.Fleet, id string, o Options) (*Result, error) {
-	return proceed(ctx, f, id, o, false)
-}
-
-// Rollback undoes the unfinished run, unless it is committed. id may be "".
-func Rollback(ctx context.Context, f *fleet.Fleet, id string, o Options) (*Result, error) {
-	return proceed(ctx, f, id, o, true)
-}
-
-func proceed(ctx context.Context, f *fleet.Fleet, id string, o Options, back bool) (*Result, error) {
+// Proceed continues the unfinished run or its rollback. With back, it undoes a run that is not committed. id may be "".
+func Proceed(ctx context.Context, f *fleet.Fleet, id string, o Options, back bool) (*Result, error) {
 	d := &driver{Fleet: f, Options: o, record: f.Set.Record}
 	if err := d.refuseOther(id); err != nil {
 		return nil, err
@@ -275,4 +263,20 @@ func (d *driver) awaitServing(ctx context.Context, cluster string, pods ...strin
 			return nil
 		})
 	})...)
+}
+
+// Journal returns the journal of the last run, which is the only one that a StatefulSet keeps. run is its ID, or "".
+func Journal(set *statefulset.Set, run string) (j nodeapi.Journal, _ error) {
+	r := set.Record
+	switch {
+	case r.Journal == nil:
+		return j, hint.New(fmt.Errorf("%w: %s has had none", journal.ErrNoRun, set), "for the current state, run: %s", hint.Plugin("status"))
+	case run != "" && run != r.Run:
+		return j, hint.New(fmt.Errorf("%w: %s only keeps the journal of its last run", journal.ErrNoRun, set), "show that: %s", hint.Plugin("report "+r.Run))
+	}
+	j = nodeapi.NewJournal(journal.Summary{Name: r.Run, State: r.Journal.State(), Records: r.Journal.Records()}, false)
+	if plan, err := Decode(r.Plan); err == nil { // a rejoin has no decision
+		j.Decision = &plan.Decision
+	}
+	return j, nil
 }

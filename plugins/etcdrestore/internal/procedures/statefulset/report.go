@@ -12,6 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/logerror"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
+	"github.com/etcd-restore/etcd-restore/pkg/shellword"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 )
 
@@ -79,7 +80,28 @@ func (s *Set) StopCommand() hint.Command {
 	return s.Kubectl("scale statefulset %s --replicas 0", s.Name)
 }
 
-// Etcdctl returns the command that runs etcdctl in a pod, with the variables of its container.
-func (s *Set) Etcdctl(pod, arguments string) hint.Command {
-	return s.Kubectl("exec %s -c %s -- etcdctl %s", pod, s.etcd.Name, arguments)
+// ScaleBack returns the command that gives pods to this many further members, or nil if they have no claims.
+func (s *Set) ScaleBack(members int) hint.Command {
+	if len(s.Members)+members > s.claimed {
+		return nil
+	}
+	return s.Kubectl("scale statefulset %s --replicas %d", s.Name, len(s.Members)+members)
+}
+
+// Etcdctl returns the command that runs etcdctl in the pod of a member, with the credentials that the pod has.
+func (s *Set) Etcdctl(member *topology.Report, arguments string) hint.Command {
+	client, command := member.Etcd.Client, "etcdctl"
+	for _, flag := range []string{"endpoints", "cacert", "cert", "key", "insecure-skip-tls-verify", "user"} {
+		if value := client[flag]; value != "" {
+			command += " --" + flag + "=" + shellword.Quote(value)
+		}
+	}
+	terminal := ""
+	switch command += " " + arguments; {
+	case client["login"] != "":
+		command = "sh -c " + shellword.Quote(`ETCDCTL_USER="`+client["login"]+`" `+command)
+	case client["user"] != "": // etcdctl asks for the password
+		terminal = "-it "
+	}
+	return s.Kubectl("exec %s%s -c %s -- %s", terminal, hint.Path(member.Hostname), s.etcd.Name, command)
 }

@@ -1,6 +1,7 @@
 package statefulset
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -66,6 +67,7 @@ type Set struct {
 	options Options
 	etcd    entrypoint
 	found   map[string]*corev1.Pod // the pods of etcd
+	claimed int                    // number of pods that run or have claims
 }
 
 // requestTimeout limits every request except exec.
@@ -129,12 +131,9 @@ func (s *Set) count(ctx context.Context) (int, error) {
 		return min(s.Record.Facts.Replicas, mostMembers), nil
 	case replicas > mostMembers:
 		return 0, fmt.Errorf("%w: %s has %d replicas, and the limit is %d", ErrLayout, s, replicas, mostMembers)
-	case replicas > 0:
-		return replicas, nil
 	}
-	count := 0
-	for ; count < mostMembers; count++ {
-		claims, missing, err := s.member(count).claims(ctx)
+	for s.claimed = s.Replicas(); s.claimed < mostMembers; s.claimed++ {
+		claims, missing, err := s.member(s.claimed).claims(ctx)
 		if err != nil {
 			return 0, err
 		}
@@ -142,10 +141,10 @@ func (s *Set) count(ctx context.Context) (int, error) {
 			break
 		}
 	}
-	if count == 0 {
+	if s.claimed == 0 {
 		return 0, hint.New(fmt.Errorf("%w: %s has neither replicas nor claims", ErrLayout, s), "scale it up: %s", s.Kubectl("scale statefulset %s --replicas 3", s.Name))
 	}
-	return count, nil
+	return cmp.Or(s.Replicas(), s.claimed), nil
 }
 
 // Replicas returns the replicas that the StatefulSet had when it was opened.

@@ -1,0 +1,56 @@
+package cluster
+
+import (
+	"context"
+
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/recovery"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
+)
+
+// target is what the commands do differently for hosts and for a StatefulSet.
+type target interface {
+	// decode reads a plan of this kind.
+	decode(plan []byte) (*recovery.Plan, error)
+	// plan plans a restore, and does not check it.
+	plan(context.Context, *fleet.Fleet, *snapshot.File, restore.Request) (restoration, error)
+	// proceed continues or undoes a run. "" is the unfinished one.
+	proceed(ctx context.Context, o *ResumeOptions, run string, d direction) error
+	// oldData saves the data that a run has replaced, and returns the request that restores it.
+	oldData(ctx context.Context, o *RollbackOptions, f *fleet.Fleet, run string) (restore.Request, error)
+	rejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet, name string) error
+	prune(context.Context, *fleet.Fleet, nodeapi.PruneRequest) (*nodeapi.Pruned, error)
+	// journals returns the report of a run, without the checks. "" is the last restore.
+	journals(ctx context.Context, nodes *fleet.Nodes, run string) (restoreReport, error)
+	// commands returns the steps of the verdict as commands that the user can paste.
+	commands(advice, *topology.ControlPlane) []string
+	// afterSave returns the command that follows a snapshot.
+	afterSave(plane *topology.ControlPlane, file string) string
+}
+
+// The targets. The methods of onHosts are next to their commands.
+type (
+	onHosts struct{ *cli.ClusterOptions }
+	inSet   struct{ *cli.ClusterOptions }
+)
+
+func targetOf(o *cli.ClusterOptions) target {
+	if o.StatefulSet.Target != "" {
+		return inSet{o}
+	}
+	return onHosts{o}
+}
+
+// restoration is a restore as plan, run and rollback --to-old-data show it to the user.
+type restoration interface {
+	// check completes and checks the plan. If compare is set, it also finds the objects that the restore loses.
+	check(ctx context.Context, compare bool) error
+	report() clusterPlanReport
+	question() string
+	// run restores, and reports the result. flags is a struct with settings.
+	run(ctx context.Context, flags any, hooks []hook) error
+}
