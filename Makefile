@@ -19,6 +19,16 @@ help: ## Show this list
 build: ## Build static binaries into bin/
 	go build -buildvcs=auto -ldflags '-s -w' -o bin/ ./cmd/...
 
+ARCH ?= amd64
+IMAGE ?= etcd-restore:$(shell git rev-parse --short HEAD)
+CAS ?= $(firstword $(wildcard /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt /etc/ssl/cert.pem))
+
+.PHONY: image
+image: ## Write IMAGE for nodes with ARCH into bin/image.tar, without Docker; it trusts the authorities in CAS
+	GOOS=linux GOARCH=$(ARCH) go build -buildvcs=auto -ldflags '-s -w' -o bin/linux-$(ARCH)/ ./cmd/...
+	go run ./test/lab/image -arch $(ARCH) bin/image.tar $(IMAGE) /usr/local/bin/kubectl-etcd_restore /LICENSE=LICENSE \
+		/etc/ssl/certs/ca-certificates.crt=$(CAS) $(foreach p,$(PROGRAMS),/usr/local/bin/$(p)=bin/linux-$(ARCH)/$(p))
+
 .PHONY: demo
 demo: build ## Lose a real three-member etcd cluster and restore it, in under a minute
 	@go run ./test/cmd/demo

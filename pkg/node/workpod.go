@@ -54,6 +54,9 @@ func etcdOfMember(m *podmember.Member) Etcd {
 		e.Storage.WAL = new(at(*m.WAL))
 	}
 	e.readFlags()
+	if m.Unknown && !m.Advertises() { // its script sets them
+		e.Name, e.PeerURLs, e.InitialCluster = "", nil, ""
+	}
 	e = e.InUnit("", nil)
 	e.Files = slices.DeleteFunc(e.Files, func(f kubeadm.Files) bool { return f.CA == "" })
 	return e

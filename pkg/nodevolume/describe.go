@@ -25,6 +25,7 @@ type Description struct {
 	NotOnClaim    []string // directories of etcd that are lost with the pod, or shared with other pods
 	Free          *int64   // bytes on the claim with the data; nil if it is not known
 	StableAddress bool
+	Unknown       bool   // the command of the container does more than to start etcd, or less
 	Recovers      string // the variable or file that makes Bitnami's scripts restore by themselves; "" if there is none
 	HasPassword   bool   // the pod logs in as root
 	PasswordFits  bool   // that password has the hash in the request
@@ -32,7 +33,7 @@ type Description struct {
 
 // Describe returns the description of a member. rootHash is the hash of root's password in a snapshot, or "".
 func Describe(m *podmember.Member, rootHash string) Description {
-	d := Description{Runs: m.Data.Runs(), StableAddress: m.StableAddress(), HasPassword: m.RootPassword() != ""}
+	d := Description{Runs: m.Data.Runs(), Unknown: m.Unknown, StableAddress: m.StableAddress(), HasPassword: m.RootPassword() != ""}
 	d.PasswordFits = bcrypt.CompareHashAndPassword([]byte(rootHash), []byte(m.RootPassword())) == nil
 	for _, p := range []*podmember.Place{&m.Data, m.WAL} {
 		if p != nil && p.Claim == "" {

@@ -40,11 +40,17 @@ func (s *setScene) record(t *testing.T) map[string]string {
 // runUntil starts a restore of the snapshot, and returns when it has recorded a line. The restore continues meanwhile.
 func (s *setScene) runUntil(t *testing.T, line string) *lab.Process {
 	t.Helper()
+	return s.startUntil(t, line, "run", setSnapshot, "--yes")
+}
+
+// startUntil is like runUntil, for any command.
+func (s *setScene) startUntil(t *testing.T, line string, args ...string) *lab.Process {
+	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	changes, err := s.Kube.CoreV1().ConfigMaps(s.Namespace).Watch(ctx, metav1.ListOptions{FieldSelector: "metadata.name=" + setRecord})
 	kit.Must(t, err)
-	p := s.start(t, "run", setSnapshot, "--yes")
+	p := s.start(t, args...)
 	go func() {
 		p.AwaitEnd()
 		cancel()

@@ -39,6 +39,7 @@ type setScene struct {
 	*etcdset.Set
 	work      *lab.Workstation
 	variables []string // of the plugin, as NAME=VALUE
+	image     []string // the flags that choose the image of the work pods
 	watcher   *etcdset.Watcher
 	shape     etcdset.Shape // after the installation
 	latest    etcdset.Mark  // after the last write
@@ -48,6 +49,7 @@ type setScene struct {
 func newSetScene(t *testing.T, s *etcdset.Set) *setScene {
 	t.Helper()
 	scene := &setScene{Set: s, work: s.Lab.Workstation(t, programs()), watcher: s.Watch(t), shape: s.Shape(t)}
+	scene.image = []string{"--image", etcdset.ReleaseImage}
 	scene.limitRights(t)
 	scene.awaitVersion(t)
 	scene.write(t)
@@ -112,7 +114,7 @@ func (s *setScene) write(t *testing.T) etcdset.Mark {
 // start starts a command of the plugin for this StatefulSet.
 func (s *setScene) start(t *testing.T, args ...string) *lab.Process {
 	t.Helper()
-	target := []string{"--statefulset", s.Target(), "--image", etcdset.ReleaseImage}
+	target := append([]string{"--statefulset", s.Target()}, s.image...)
 	return s.work.Start(t, slices.Concat([]string{"env"}, s.variables, []string{plugin}, args, target)...)
 }
 

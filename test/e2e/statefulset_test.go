@@ -25,6 +25,7 @@ func TestStatefulSets(t *testing.T) {
 	defer all.running.Wait()
 	// As in APISIX's chart, only the image names the user.
 	userOfImage := etcdset.Values{"container": etcdset.Values{"securityContext": nil}}
+	slowStart := etcdset.Values{"quirk": "temporary-etcd", "container": etcdset.Values{"readinessProbe": etcdset.Values{"initialDelaySeconds": 20}}}
 	type row struct {
 		name   string
 		layout etcdset.Layout
@@ -49,6 +50,11 @@ func TestStatefulSets(t *testing.T) {
 		{"two claims deleted", etcdset.OldScripts, nil, (*setScene).testTwoClaimsDeleted},
 		{"scaled to zero", etcdset.OldScripts, nil, (*setScene).testShrunk},
 		{"the survivor waits", etcdset.Guide, nil, (*setScene).testSurvivorWaits},
+		{"slow start", etcdset.Scripts, slowStart, (*setScene).testCrashLoop},
+		{"endless trial", etcdset.Scripts, etcdset.Values{"quirk": "endless-trial"}, (*setScene).testEndlessTrial},
+		{"no image", etcdset.Shell, nil, (*setScene).testOwnImage},
+		{"no shell", etcdset.File, nil, (*setScene).testHelperImage},
+		{"scaled down", etcdset.OldScripts, etcdset.Values{"quirk": "idle-hook"}, (*setScene).testScaledDown},
 		{"one volume lost", etcdset.Guide, nil, (*setScene).testOneLost},
 		{"one volume lost", etcdset.TLS, nil, (*setScene).testOneLost},
 		{"one volume lost", etcdset.OldScripts, nil, (*setScene).testOneLost},
@@ -154,7 +160,12 @@ func (s *setScene) follow(t *testing.T, advice string) {
 // A healthy cluster is restored by mistake, and returns to its old data. Then prune deletes what the runs have kept.
 func (s *setScene) testOldData(t *testing.T) {
 	s.variables = []string{"DEPLOY_TOKEN=" + s.Namespace} // the workstation must not mask the namespace, either
+	image := s.image
+	if s.Layout == etcdset.OldScripts { // it has a shell
+		s.image = nil
+	}
 	s.requireState(t, "healthy")
+	s.image = image
 	saved := s.save(t)
 	old := s.latest
 	s.must(t, "plan", setSnapshot)

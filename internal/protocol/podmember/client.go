@@ -40,18 +40,26 @@ func (m *Member) endpoint() string {
 	if peers := m.URLs("initial-advertise-peer-urls"); len(peers) > 0 {
 		host = parse(peers[0]).Hostname()
 	}
+	if host == AnyAddress || isLoopback(host) { // that would be the work pod
+		host = cmp.Or(m.env[VarAddress], host)
+	}
 	for _, advertised := range m.URLs("advertise-client-urls") {
-		if h := parse(advertised).Hostname(); h == host || strings.HasPrefix(h, m.Pod+".") {
+		u := parse(advertised)
+		h, alone := u.Hostname(), !m.Advertises() && !m.Unknown
+		certified := alone && u.Scheme == "https" && h != AnyAddress && !isLoopback(h) // its certificate lacks the address
+		if h == host || strings.HasPrefix(h, m.Pod+".") || certified {
 			return advertised
 		}
 	}
 	for _, listen := range m.URLs("listen-client-urls") {
-		if u := parse(listen); u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback() {
+		if u := parse(listen); !isLoopback(u.Hostname()) {
 			return u.Scheme + "://" + net.JoinHostPort(host, u.Port())
 		}
 	}
 	return "http://" + net.JoinHostPort(host, "2379")
 }
+
+func isLoopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
 
 // parse returns an empty URL for an invalid one, with which etcd would not start.
 func parse(text string) *url.URL {

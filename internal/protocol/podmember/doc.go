@@ -16,6 +16,8 @@ const (
 	VarSecrets  = "ETCD_RESTORE_SECRETS"   // those of the other volumes that contain Secrets
 	VarWorkDir  = "ETCD_RESTORE_WORK_DIR"  // working directory of etcd; not set if the image determines it
 	VarScripts  = "ETCD_RESTORE_SCRIPTS"   // set if Bitnami's scripts start etcd
+	VarCommand  = "ETCD_RESTORE_COMMAND"   // set if the arguments are a command that is not etcd, such as a shell
+	VarAddress  = "ETCD_RESTORE_ADDRESS"   // the address of etcd's pod, or else its name in DNS
 )
 
 // ClientDir is where a work pod mounts the Secret of --client-secret.

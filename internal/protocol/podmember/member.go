@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"path"
@@ -24,6 +25,7 @@ type Member struct {
 	Data      Place
 	WAL       *Place // nil if the log is in Data
 	Scripts   bool   // Bitnami's scripts start etcd
+	Unknown   bool   // another command starts etcd, or none does, so the settings may be incomplete
 
 	flags staticpod.Flags
 	env   map[string]string
@@ -47,7 +49,7 @@ func Read(environ []string) (*Member, error) {
 	if m.Container, err = m.container(); err != nil {
 		return nil, err
 	}
-	if m.flags, err = m.Container.EtcdFlags(); err != nil {
+	if err := m.complete(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSettings, err)
 	}
 	if m.Data, err = m.place("data-dir"); err != nil || m.Flag("wal-dir") == "" {
@@ -59,6 +61,51 @@ func Read(environ []string) (*Member, error) {
 	}
 	return m, err
 }
+
+// defaultPeerURL is etcd's default for --initial-advertise-peer-urls.
+const defaultPeerURL = "http://localhost:2380"
+
+// complete reads the flags, and adds those for which etcd does not use its defaults.
+func (m *Member) complete() (err error) {
+	if m.flags, err = m.Container.EtcdFlags(); err != nil {
+		return err
+	}
+	var listed []string // a new cluster lists each member with its URLs in --initial-cluster
+	for _, entry := range m.URLs("initial-cluster") {
+		if u, own := strings.CutPrefix(entry, m.Flag("name")+"="); own {
+			listed = append(listed, u)
+		}
+	}
+	if !m.Advertises() && len(listed) > 0 {
+		m.Container.Args = append(m.Container.Args, "--initial-advertise-peer-urls="+strings.Join(listed, ","))
+	}
+	if m.Unknown && !path.IsAbs(m.Flag("data-dir")) {
+		found := m.dataOnClaims()
+		if len(found) != 1 {
+			return hint.New(fmt.Errorf("the command of the container does not show the data directory, and its claims have %d", len(found)),
+				"set ETCD_DATA_DIR in the container, and remove --data-dir from its script")
+		}
+		m.Container.Args = append(m.Container.Args, "--data-dir="+found[0])
+	}
+	m.flags, err = m.Container.EtcdFlags()
+	return err
+}
+
+// dataOnClaims returns the data directories on the first three levels of the claims.
+func (m *Member) dataOnClaims() (dirs []string) {
+	for _, claim := range m.list(VarClaims) {
+		for _, below := range []string{"", "[^.]*", "[^.]*/*"} {
+			found, _ := fs.Glob(os.DirFS(claim), path.Join(below, "member/snap")) // the pattern is valid
+			for _, snap := range found {
+				dirs = append(dirs, path.Join(claim, snap, "../.."))
+			}
+		}
+	}
+	return dirs
+}
+
+// Advertises reports whether the settings have a peer URL.
+func (m *Member) Advertises() bool { return m.Flag("initial-advertise-peer-urls") != defaultPeerURL }
 
 // Flag returns the value that etcd uses for a flag.
 func (m *Member) Flag(name string) string {
@@ -84,6 +131,11 @@ func (m *Member) container() (*staticpod.Container, error) {
 			break
 		}
 		c.Args = append(c.Args, argument)
+	}
+	if m.env[VarCommand] != "" {
+		var plain bool
+		c.Args, plain = readCommand(c.Args, m.Pod, m.env)
+		m.Unknown = !plain
 	}
 	if m.Scripts {
 		m.env["ETCD_DATA_DIR"] = cmp.Or(m.env["ETCD_DATA_DIR"], "/bitnami/etcd/data")

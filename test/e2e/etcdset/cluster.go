@@ -31,6 +31,7 @@ const (
 	File       Layout = "file"
 	Scripts    Layout = "scripts"
 	OldScripts Layout = "oldscripts"
+	Shell      Layout = "shell" // Karmada and Pachyderm
 )
 
 // ReleaseImage is the image with the programs under test.

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"runtime"
 )
 
 // config is as much of an image's configuration as a runtime needs.
@@ -43,14 +42,14 @@ type manifest struct {
 	Layers   []string
 }
 
-func write(out, ref, entrypoint string, p process, files []string) (err error) {
+func write(arch, out, ref, entrypoint string, p process, files []string) (err error) {
 	layer, err := layerOf(files)
 	if err != nil {
 		return err
 	}
 	diff := digest(layer)
 	c := config{
-		Architecture: runtime.GOARCH,
+		Architecture: arch,
 		OS:           "linux",
 		Config:       p,
 		RootFS:       rootFS{Type: "layers", DiffIDs: []string{"sha256:" + diff}},

@@ -23,7 +23,7 @@ kind: ConfigMap
 metadata: {name: local-path-config, namespace: volumes}
 data:
   config.json: '{"nodePathMap": [{"node": "DEFAULT_PATH_FOR_NON_LISTED_NODES", "paths": ["/opt/volumes"]}]}'
-  setup: mkdir -p "$VOL_DIR"
+  setup: mkdir -m 0777 -p "$VOL_DIR"
   teardown: rm -r "$VOL_DIR"
   helperPod.yaml: '{apiVersion: v1, kind: Pod, metadata: {name: helper}, spec: {containers: [{name: helper, image: "lab.test/shell:1"}]}}'
 ---

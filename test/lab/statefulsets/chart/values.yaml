@@ -11,6 +11,7 @@ scheme: http
 suffix: ""           # of the peers' host names, after POD.SERVICE
 certificates: false  # create the Secrets for TLS
 rootPassword: ""
+publishUnready: true # the headless Service has the names of pods that are not ready
 
 # Tests set these values.
 generation: 0        # a new value restarts the pods
@@ -20,3 +21,4 @@ ownerReferences: []
 disasterRecovery: false
 emptyDir: false
 whenScaled: Retain
+quirk: ""            # of the scripts: idle-hook, temporary-etcd or endless-trial

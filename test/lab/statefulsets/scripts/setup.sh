@@ -9,6 +9,9 @@ rejected='cluster ID mismatch|permanently removed|ID mismatch|"level":"fatal"'
 # accepted starts etcd on trial, and reports whether its peers accept it.
 accepted() {
 	etcd >/tmp/trial.log 2>&1 &
+	if [ "$QUIRK" = is-endless-trial ]; then # it does not notice that etcd has ended
+		until grep -q 'established TCP streaming connection' /tmp/trial.log; do sleep 0.2; done
+	fi
 	until grep -qE "established TCP streaming connection|$rejected" /tmp/trial.log || ! kill -0 $! 2>/dev/null; do sleep 0.2; done
 	kill $! 2>/dev/null || true
 	wait $! || true
@@ -49,4 +52,9 @@ else
 		delete_data "the peers reject this member"
 		replace_member
 	fi
+fi
+
+# The first pod ends a temporary etcd shortly after it has become ready.
+if [ "$QUIRK" = is-temporary-etcd ] && [ "$ETCD_NAME" = "$MY_STS_NAME-0" ] && has_data; then
+	timeout 24 etcd || true
 fi

@@ -44,6 +44,11 @@ func (o *ArchiveInstallOptions) installInSet(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if o.Image == "" { // a Deployment cannot wait for a copy of the program
+		if o.StatefulSet.Image, err = cli.ReleaseImage(); err != nil {
+			return err
+		}
+	}
 	set, err := o.OpenStatefulSet(ctx)
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 	"k8s.io/client-go/rest"
 
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	helperpod "github.com/etcd-restore/etcd-restore/pkg/transport/pod"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/statefulset"
@@ -32,7 +33,7 @@ func (o *StatefulSetFlags) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.Target, "statefulset", "", "work on the etcd in the StatefulSet `NAMESPACE/NAME` instead of the control plane")
 	fs.StringVar(&o.ClientSecret, "client-secret", "", "with --statefulset: `SECRET` with tls.crt and tls.key, or a password, of etcd's user root (default: what the pods use)")
 	if fs.Lookup("image") == nil {
-		fs.StringVar(&o.Image, "image", "", "with --statefulset: `IMAGE` of this program for the work pods (default: the image of this release)")
+		fs.StringVar(&o.Image, "image", "", "with --statefulset: `IMAGE` of this program for the work pods (default: the image of this release; without a release, etcd's own, with a copy of the program)")
 	}
 	o.given = fs.Changed
 }
@@ -48,8 +49,11 @@ func (o *StatefulSetFlags) validate() error {
 		}
 		return nil
 	}
+	if o.given("image") && (o.given("helper-image") || o.given("node-program")) {
+		return errors.New("--image has the program already, so --helper-image and --node-program do not go with it")
+	}
 	for _, flag := range []string{
-		"ssh", "local", "helper-image", "node-program", "exclude-node", "members", "data-dir-mode", "downgrade",
+		"ssh", "local", "exclude-node", "members", "data-dir-mode", "downgrade",
 		"hold", "grace-period", "meet-timeout", "straggler-timeout", "watch-timeout", "watch",
 	} {
 		if o.given(flag) {
@@ -80,7 +84,7 @@ func (o *StatefulSetFlags) Set() *statefulset.Set { return o.set }
 func ReleaseImage() (string, error) {
 	version, released := strings.CutPrefix(buildinfo.Read().Version, "v")
 	if !released || strings.ContainsAny(version, "-+") {
-		return "", exitcode.Usage(output.WithHint(errors.New("this program is not a release, so it has no image"), "give one with both programs: --image IMAGE"))
+		return "", exitcode.Usage(output.WithHint(errors.New("this program is not a release, so it has no image"), "build one with make image, as in docs/install.md, and give it: --image IMAGE"))
 	}
 	return "ghcr.io/etcd-restore/etcd-restore:" + version, nil
 }
@@ -89,10 +93,15 @@ func ReleaseImage() (string, error) {
 func (o *ClusterOptions) OpenStatefulSet(ctx context.Context) (_ *statefulset.Set, err error) {
 	flags := &o.StatefulSet
 	options := statefulset.Options{Image: flags.Image, ClientSecret: flags.ClientSecret, Patience: o.Pods.Patience}
+	if options.Image+o.HelperImage+o.NodeProgram == "" {
+		options.Image, _ = ReleaseImage() // other builds have none
+	}
 	if options.Image == "" {
-		if options.Image, err = ReleaseImage(); err != nil {
+		program, err := transport.OpenProgram(o.NodeProgram)
+		if err != nil {
 			return nil, err
 		}
+		options.Image, options.Copy = o.HelperImage, &program
 	}
 	config, target, err := o.StatefulSetTarget()
 	if err != nil {

@@ -179,3 +179,15 @@ func (p *Restore) otherOrigin(facts snapshot.Facts) error {
 	return hint.New(fmt.Errorf("the snapshot is from members at other addresses, such as %s", strings.Join(facts.Members[0].PeerURLs, ",")),
 		"make sure that it belongs to %s", p.StatefulSet.Target)
 }
+
+// unknownCommand refuses a change if the command of the container is not understood. No other check can rely on its settings.
+func unknownCommand(ctx context.Context, f *fleet.Fleet) error {
+	if !f.Set.HasOwnCommand() {
+		return nil
+	}
+	if v, err := nodeapi.On(f.All[0]).Volume(ctx, ""); err != nil || !v.Unknown {
+		return err
+	}
+	return hint.New(fmt.Errorf("%w: the entrypoint of the container does not just start etcd, so it may delete restored data", statefulset.ErrLayout),
+		"let its command be etcd itself, or a shell that only executes etcd; before that change, keep the data: %s", hint.Plugin("save"))
+}

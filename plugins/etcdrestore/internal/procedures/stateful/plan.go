@@ -84,6 +84,9 @@ type Restore struct {
 
 // NewRestore surveys the members, and makes the plan or checks the stored one. It changes nothing.
 func NewRestore(ctx context.Context, f *fleet.Fleet, file *snapshot.File, r restore.Request) (*Restore, error) {
+	if err := unknownCommand(ctx, f); err != nil {
+		return nil, err
+	}
 	plane, err := f.Survey(ctx, fleet.SurveyRequest{})
 	if err != nil {
 		return nil, err
@@ -107,6 +110,7 @@ func NewRestore(ctx context.Context, f *fleet.Fleet, file *snapshot.File, r rest
 	}
 	made.Kind = KindRestore
 	made.Estimates.SpaceBytes -= made.Decision.Snapshot.Size // the snapshot is not sent to the claim
+	made.Estimates.DowntimeSeconds += f.Set.ReadyDelay().Seconds()
 	p.Plan = &Plan{Plan: *made}
 	p.takeState()
 	return p, nil

@@ -60,7 +60,7 @@ type setEdit func(*appsv1.StatefulSet, *corev1.Container)
 func dangers() map[string]setEdit {
 	return map[string]setEdit{
 		"entrypoint": func(_ *appsv1.StatefulSet, c *corev1.Container) {
-			c.Command = []string{"/bin/sh", "-c", "exec etcd"}
+			c.Command = []string{"/bin/sh", "-c", "rm -rf /claim/data; exec etcd"}
 		},
 		"preStop": func(_ *appsv1.StatefulSet, c *corev1.Container) {
 			hook := &corev1.ExecAction{Command: []string{"etcdctl", "version"}}
@@ -109,4 +109,19 @@ func requireTexts(t *testing.T, out string, texts ...string) {
 			t.Errorf("%q is missing in:\n%s", text, out)
 		}
 	}
+}
+
+// A shell that only executes etcd is like etcd itself. With any other command, the data can still be saved.
+func TestOtherCommands(t *testing.T) {
+	t.Parallel()
+	s := newScene(t, etcdtest.Config{Size: 1})
+	s.container.Command = []string{"sleep", "infinity"}
+	s.Crash(s.last)
+	requireTexts(t, s.expect(t, 0, "status"), "etcd is down")
+	snapshot := s.save(t)
+	requireTexts(t, s.expect(t, refused, "plan", snapshot, "--ignore-preflight-errors=all"), "entrypoint")
+	s.container.Command, s.container.ReadinessProbe = []string{"sh", "-c", "exec etcd"}, &corev1.Probe{InitialDelaySeconds: 60}
+	requireTexts(t, s.expect(t, 0, "plan", snapshot, "-o", "json"), `"downtimeSeconds": 80`)
+	s.expect(t, 0, "run", snapshot, "--yes")
+	s.requireKeys(t, "early ")
 }

@@ -53,7 +53,7 @@ func NewRejoin(ctx context.Context, f *fleet.Fleet, r RejoinRequest) (*Rejoin, e
 		return nil, hint.New(err, "name one of these: %s", strings.Join(f.Set.Names(), ", "))
 	}
 	volume, err := nodeapi.On(w).Volume(ctx, "")
-	if err != nil {
+	if err = cmp.Or(err, unknownCommand(ctx, f)); err != nil {
 		return nil, err
 	}
 	plane, err := f.Survey(ctx, fleet.SurveyRequest{})
@@ -166,11 +166,28 @@ func (d *driver) rejoinPhases(p *Rejoin) ([]workflow.Phase, error) {
 		go func() { aside <- do(nodeapi.SetAside, d.Set.StopTime())(ctx) }()
 		return errors.Join(d.Set.Replace(ctx, p.Pod), <-aside)
 	}
-	wake := func(ctx context.Context) error { return d.Set.Wake(ctx, p.Pod) }
+	wake := func(ctx context.Context) error { return d.wake(ctx, w) }
 	serves := func(ctx context.Context) error { return d.awaitServing(ctx, p.ClusterID, p.Pod) }
 	return []workflow.Phase{
 		{Name: "stop", Steps: []workflow.Step{commit, {Name: "pod", Do: inOrder(w.CreateClaims, replacePod)}}},
 		{Name: "start", Steps: []workflow.Step{{Name: "member", Do: inOrder(do(nodeapi.AddLearner, d.Serve), wake, do(nodeapi.Promote, d.Sync))}}},
 		{Name: "verify", Steps: []workflow.Step{{Name: "ready", Do: serves}}},
 	}, nil
+}
+
+// scriptTime is how long a pod may take to start etcd with its new data.
+const scriptTime = 45 * time.Second
+
+// wake lets the pod start etcd. A script may wait forever for an etcd that has ended at the barrier, so such a pod is
+// replaced, unless its hook would remove the new member.
+func (d *driver) wake(ctx context.Context, w *statefulset.WorkPod) error {
+	if err := d.Set.Wake(ctx, w.Name()); err != nil || d.Set.Dismantles() {
+		return err
+	}
+	for begun := time.Now(); time.Since(begun) < scriptTime; time.Sleep(time.Second) {
+		if r := fleet.Ask(ctx, w, fleet.Timeout).Report; r == nil || r.Data.InUse {
+			return ctx.Err()
+		}
+	}
+	return d.Set.Replace(ctx, w.Name())
 }

@@ -141,7 +141,9 @@ func (r *restoring) keepStopped(ctx context.Context) error {
 	return r.Set.Unchanged(ctx, template, 0)
 }
 
-func (r *restoring) start(ctx context.Context) error { return r.Set.Start(ctx, r.Serve) }
+func (r *restoring) start(ctx context.Context) error {
+	return r.Set.Start(ctx, r.Serve+r.Set.ReadyDelay())
+}
 
 // startOld scales up again. If someone else has chosen another number of replicas, that number stays.
 func (r *restoring) startOld(ctx context.Context) error {

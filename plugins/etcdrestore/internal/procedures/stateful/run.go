@@ -245,7 +245,7 @@ func (d *driver) onAll(action nodeapi.VolumeAction) func(context.Context) error 
 
 // awaitServing waits until pods are ready, and their members serve a cluster, or any cluster if that is "".
 func (d *driver) awaitServing(ctx context.Context, cluster string, pods ...string) error {
-	if err := d.Set.AwaitReady(ctx, d.Serve, pods...); err != nil {
+	if err := d.Set.AwaitReady(ctx, d.Serve+d.Set.ReadyDelay(), pods...); err != nil {
 		return err
 	}
 	return errors.Join(d.Set.Each(ctx, func(ctx context.Context, w *statefulset.WorkPod) error {

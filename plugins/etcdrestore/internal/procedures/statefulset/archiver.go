@@ -28,7 +28,7 @@ const ArchiverLabel = "etcd-restore.io/archives"
 
 // ArchiverPod returns the pod for an archivepods.Config. It is the work pod of the first member, without any claim.
 func (s *Set) ArchiverPod() *corev1.Pod {
-	p := s.Members[0].manifest("", nil)
+	p := s.Members[0].manifest(&corev1.Pod{}, nil)
 	p.GenerateName, p.Name = "", s.Archiver().Name()
 	delete(p.Labels, Label)
 	p.Labels[ArchiverLabel] = s.Name

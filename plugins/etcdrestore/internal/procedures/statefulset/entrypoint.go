@@ -5,10 +5,13 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 )
 
 // entrypoint is the container of etcd, and the way in which it starts etcd.
@@ -17,6 +20,7 @@ type entrypoint struct {
 	arguments []string // of etcd
 	scripts   bool     // Bitnami's scripts start etcd
 	assumed   bool     // the image determines the program, and is not known
+	command   bool     // arguments is another command, which only a work pod can read
 }
 
 // bitnamiScripts is the directory of the scripts in Bitnami's images.
@@ -24,7 +28,7 @@ const bitnamiScripts = "/opt/bitnami/scripts/etcd/"
 
 // findEtcd returns the container that runs etcd.
 func findEtcd(spec *corev1.PodSpec) (entrypoint, error) {
-	var found []entrypoint
+	var found, possible []entrypoint
 	var others []string
 	for i := range spec.Containers {
 		c := &spec.Containers[i]
@@ -32,14 +36,20 @@ func findEtcd(spec *corev1.PodSpec) (entrypoint, error) {
 			found = append(found, e)
 		}
 		words := slices.Concat(c.Command, c.Args)
+		if c.Name == "etcd" || len(spec.Containers) == 1 && strings.Contains(c.Name+path.Base(c.Image), "etcd") {
+			possible = append(possible, entrypoint{Container: c, arguments: words, scripts: ofBitnami(c), command: true})
+		}
 		others = append(others, fmt.Sprintf("%s runs %.60q", c.Name, strings.Join(words[:min(len(words), 2)], " ")))
+	}
+	if len(found) == 0 {
+		found = possible
 	}
 	switch len(found) {
 	case 1:
 		return found[0], nil
 	case 0:
-		return entrypoint{}, hint.New(fmt.Errorf("%w: unknown entrypoint, which may delete restored data: the container %s", ErrLayout, strings.Join(others, ", ")),
-			"if this is the StatefulSet of etcd, let the container's command be etcd itself, with each flag as an argument; Kubernetes replaces $(VARIABLE) in them")
+		return entrypoint{}, hint.New(fmt.Errorf("%w: no container is known to run etcd: %s", ErrLayout, strings.Join(others, ", ")),
+			"if this is the StatefulSet of etcd, give its container the name etcd")
 	}
 	return entrypoint{}, fmt.Errorf("%w: the containers %s and %s both run etcd", ErrLayout, found[0].Name, found[1].Name)
 }
@@ -87,6 +97,22 @@ func (s *Set) Version() string {
 		return ""
 	}
 	return fmt.Sprintf("%d.%d.%d", major, minor, patch)
+}
+
+// HasOwnCommand reports whether the container runs neither etcd itself nor known scripts.
+func (s *Set) HasOwnCommand() bool { return s.etcd.command }
+
+// ReadyDelay returns how long the probes keep all pods out of their Service after their start.
+func (s *Set) ReadyDelay() (delay time.Duration) {
+	for _, probe := range []*corev1.Probe{s.etcd.StartupProbe, s.etcd.ReadinessProbe} {
+		if probe != nil {
+			delay = max(delay, time.Duration(probe.InitialDelaySeconds)*time.Second)
+		}
+	}
+	if s.Object.Spec.PodManagementPolicy != appsv1.ParallelPodManagement { // each pod waits for the one before it
+		delay *= time.Duration(rules.Majority(len(s.Members)))
+	}
+	return delay
 }
 
 // Dismantles reports whether each pod removes its member from the cluster when it stops. Then the old data no longer

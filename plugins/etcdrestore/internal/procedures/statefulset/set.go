@@ -49,9 +49,10 @@ func (t Target) Kubectl(format string, args ...any) hint.Command {
 
 // Options configure the work pods.
 type Options struct {
-	Image        string        // with this version of the program
-	ClientSecret string        // name of a Secret with credentials for etcd; "": those of etcd's pods are used
-	Patience     time.Duration // time limit for the start of a work pod; 0: two minutes
+	Image        string             // with this version of the program, unless Copy is set; "": that of etcd
+	Copy         *transport.Program // to copy into each work pod, whose image then needs a shell
+	ClientSecret string             // name of a Secret with credentials for etcd; "": those of etcd's pods are used
+	Patience     time.Duration      // time limit for the start of a work pod; 0: two minutes
 }
 
 // Set is a StatefulSet of etcd, as it was when it was opened.

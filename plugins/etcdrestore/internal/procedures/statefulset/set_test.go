@@ -99,8 +99,8 @@ func TestChecks(t *testing.T) {
 		want   string // the findings, and whether the stop dismantles the cluster
 	}{
 		"plain":            {nil, ""},
-		"a shell":          {func(_ *set, c *container) { c.Command = []string{"sh", "-c", "exec etcd"} }, "refused"},
-		"another script":   {func(_ *set, c *container) { bitnami(c); c.Command = []string{"/scripts/setup.sh"} }, "refused"},
+		"a shell":          {func(_ *set, c *container) { c.Command = []string{"sh", "-c", "exec etcd"} }, ""},
+		"another program":  {func(_ *set, c *container) { c.Name, c.Image, c.Command = "db", "redis", []string{"redis"} }, "refused"},
 		"an unknown image": {func(_ *set, c *container) { c.Command = nil }, "Entrypoint:error"},
 		"etcd's image":     {func(_ *set, c *container) { c.Command, c.Image = nil, "quay.io/coreos/etcd:v3.6.4" }, ""},
 		"a hook":           {func(_ *set, c *container) { c.Lifecycle = preStop("/leave") }, "Hooks:error dismantles"},
@@ -165,7 +165,7 @@ func TestManifest(t *testing.T) {
 	}
 	s, err := open(t, cluster(t, nil, running))
 	kit.Must(t, err)
-	p := s.Members[1].manifest("node", nil)
+	p := s.Members[1].manifest(&corev1.Pod{Spec: corev1.PodSpec{NodeName: "node"}}, nil)
 	c := p.Spec.Containers[0]
 	for name, want := range map[string]string{
 		"POD": "etcd-1", "SERVICE": "peers$$", podmember.VarArgument + "0": "--name=$(POD)", podmember.VarClaims: ":/data", podmember.VarSecrets: ":/certs",
@@ -180,7 +180,7 @@ func TestManifest(t *testing.T) {
 		"is in no Service":                   p.Labels["app"] == "",
 		"may run next to etcd":               p.Spec.NodeName == "node" && p.Spec.Affinity.PodAntiAffinity == nil,
 		"has the member's claim":             p.Spec.Volumes[0].PersistentVolumeClaim.ClaimName == "data-etcd-1",
-		"starts without a missing claim":     s.Members[1].manifest("", []string{"data"}).Spec.Volumes[0].EmptyDir != nil,
+		"starts without a missing claim":     s.Members[1].manifest(&corev1.Pod{}, []string{"data"}).Spec.Volumes[0].EmptyDir != nil,
 		"has no token":                       !*p.Spec.AutomountServiceAccountToken,
 		"leaves the pod template as it was":  s.etcd.SecurityContext.RunAsUser == nil && len(s.etcd.VolumeMounts) == 2,
 		"knows the version in the image tag": s.Version() == "3.6.4",

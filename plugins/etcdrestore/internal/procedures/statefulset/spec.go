@@ -1,6 +1,7 @@
 package statefulset
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -14,18 +15,15 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/protocol/podmember"
 )
 
-// Program is the path of this program in the image of a release.
-const Program = "/usr/local/bin/kubectl-etcd_restore"
-
 // manifest returns the work pod. It has the variables, volumes and security settings of etcd's container, so it passes
-// the Pod Security levels that etcd's pods pass. It lacks their labels, so that no Service selects it. node is where
-// etcd's pod is, or "". An empty directory replaces the claims that are missing.
-func (w *WorkPod) manifest(node string, missing []string) *corev1.Pod {
+// the Pod Security levels that etcd's pods pass. It lacks their labels, so that no Service selects it. beside is
+// etcd's pod, and may be empty. An empty directory replaces the claims that are missing.
+func (w *WorkPod) manifest(beside *corev1.Pod, missing []string) *corev1.Pod {
 	s := w.set
 	spec := s.Object.Spec.Template.Spec.DeepCopy()
 	c := corev1.Container{
-		Name: manager, Image: s.options.Image, ImagePullPolicy: corev1.PullIfNotPresent, Command: []string{Program, "node", "idle"},
-		EnvFrom: s.etcd.EnvFrom, Env: w.variables(), VolumeMounts: slices.Clone(s.etcd.VolumeMounts),
+		Name: manager, Image: s.image(), ImagePullPolicy: corev1.PullIfNotPresent, Command: s.idle(),
+		EnvFrom: s.etcd.EnvFrom, Env: w.variables(beside.Status.PodIP), VolumeMounts: slices.Clone(s.etcd.VolumeMounts),
 		SecurityContext: s.etcd.SecurityContext.DeepCopy(), Resources: s.resources(),
 	}
 	if s.User != nil {
@@ -50,7 +48,7 @@ func (w *WorkPod) manifest(node string, missing []string) *corev1.Pod {
 		client.SecretName, client.Optional = s.Name+"-root-client-certs", new(true)
 	}
 	add(manager+"-client", podmember.ClientDir, corev1.VolumeSource{Secret: client})
-	spec.Containers, spec.InitContainers, spec.NodeName = []corev1.Container{c}, nil, node
+	spec.Containers, spec.InitContainers, spec.NodeName = []corev1.Container{c}, nil, beside.Spec.NodeName
 	spec.RestartPolicy, spec.TerminationGracePeriodSeconds, spec.AutomountServiceAccountToken = corev1.RestartPolicyNever, new(int64(2)), new(false)
 	spec.Hostname, spec.Subdomain, spec.HostPID, spec.ShareProcessNamespace = "", "", false, nil
 	spec.TopologySpreadConstraints, spec.ReadinessGates, spec.SchedulingGates, spec.ResourceClaims, spec.Resources = nil, nil, nil, nil, nil
@@ -105,7 +103,7 @@ func (w *WorkPod) source(volume string, missing []string) corev1.VolumeSource {
 func (w *WorkPod) claimName(volume string) string { return volume + "-" + w.pod }
 
 // variables returns the variables of etcd's container, with the fields of etcd's pod, and those for package podmember.
-func (w *WorkPod) variables() (all []corev1.EnvVar) {
+func (w *WorkPod) variables(address string) (all []corev1.EnvVar) {
 	e := w.set.etcd
 	for _, v := range e.Env {
 		v = *v.DeepCopy()
@@ -119,6 +117,12 @@ func (w *WorkPod) variables() (all []corev1.EnvVar) {
 		all = append(all, v)
 	}
 	own := map[string]string{podmember.VarPod: w.pod, podmember.VarWorkDir: e.WorkingDir}
+	if service := w.set.Object.Spec.ServiceName; address != "" || service != "" {
+		own[podmember.VarAddress] = cmp.Or(address, w.pod+"."+service)
+	}
+	if e.command {
+		own[podmember.VarCommand] = "yes"
+	}
 	if e.scripts {
 		own[podmember.VarScripts] = "bitnami"
 	}

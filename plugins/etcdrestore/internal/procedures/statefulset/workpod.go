@@ -58,6 +58,9 @@ func (w *WorkPod) running(ctx context.Context) (string, error) {
 	if err == nil {
 		err = Await(ctx, cmp.Or(w.set.options.Patience, 2*time.Minute), w.state)
 	}
+	if err == nil && w.set.options.Copy != nil {
+		err = w.install(ctx)
+	}
 	if err != nil {
 		_ = w.delete() // it ends by itself
 		if errors.Is(err, errDeleted) {
@@ -82,15 +85,13 @@ func (w *WorkPod) create(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	node := ""
-	if p := pods[w.pod]; p != nil {
-		if node = p.Spec.NodeName; unattended(p) { // a work pod would not start there, and would hold the claim
-			return hint.New(fmt.Errorf("%w: the conditions of its pod suggest that the kubelet of %s does not report", transport.ErrConnection, node),
-				"check that node, and bring it back; only if it is lost permanently, see docs/runbooks/statefulset.md")
-		}
+	beside := cmp.Or(pods[w.pod], &corev1.Pod{})
+	if unattended(beside) { // a work pod would not start there, and would hold the claim
+		return hint.New(fmt.Errorf("%w: the conditions of its pod suggest that the kubelet of %s does not report", transport.ErrConnection, beside.Spec.NodeName),
+			"check that node, and bring it back; only if it is lost permanently, see docs/runbooks/statefulset.md")
 	}
 	// The request is not canceled, so that Close knows the pod.
-	p, err := s.kube.CoreV1().Pods(s.Namespace).Create(context.WithoutCancel(ctx), w.manifest(node, missing), metav1.CreateOptions{})
+	p, err := s.kube.CoreV1().Pods(s.Namespace).Create(context.WithoutCancel(ctx), w.manifest(beside, missing), metav1.CreateOptions{})
 	if err != nil {
 		return s.explain("create pods", err)
 	}
@@ -127,17 +128,16 @@ func (w *WorkPod) state(ctx context.Context) error {
 	case err != nil:
 		return s.explain("get pods", err)
 	}
-	const otherImage = "give an image of this version of the program that the node can pull: --image IMAGE"
 	why := cmp.Or(p.Status.Message, unscheduled(p), "the kubelet has not started it")
 	if at := slices.IndexFunc(p.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.Name == manager }); at >= 0 {
 		switch state := p.Status.ContainerStatuses[at].State; {
 		case state.Running != nil:
 			return nil
 		case state.Terminated != nil:
-			return hint.New(fmt.Errorf("%w with exit code %d: %s", errEnded, state.Terminated.ExitCode, cmp.Or(state.Terminated.Message, state.Terminated.Reason)), otherImage)
+			return hint.New(fmt.Errorf("%w with exit code %d: %s", errEnded, state.Terminated.ExitCode, cmp.Or(state.Terminated.Message, state.Terminated.Reason)), "%s", s.otherImage())
 		case state.Waiting == nil:
 		case slices.Contains([]string{"ErrImagePull", "ImagePullBackOff", "InvalidImageName"}, state.Waiting.Reason):
-			return hint.New(fmt.Errorf("the node cannot pull %s: %s", s.options.Image, state.Waiting.Message), otherImage)
+			return hint.New(fmt.Errorf("the node cannot pull %s: %s", s.image(), state.Waiting.Message), "%s", s.otherImage())
 		default:
 			why = cmp.Or(state.Waiting.Message, state.Waiting.Reason)
 		}
@@ -166,7 +166,7 @@ func (w *WorkPod) Run(ctx context.Context, c transport.Command) error {
 	}
 	s := w.set
 	executor, err := podexec.New(s.kube, s.config, s.Namespace, name, &corev1.PodExecOptions{
-		Container: manager, Command: []string{Program, transport.AgentVerb}, Stdin: true, Stdout: true, Stderr: true,
+		Container: manager, Command: []string{s.program(), transport.AgentVerb}, Stdin: true, Stdout: true, Stderr: true,
 	})
 	if err != nil {
 		return err

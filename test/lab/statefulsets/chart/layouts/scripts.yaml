@@ -10,6 +10,7 @@ container:
   - {name: MY_POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
   - {name: MY_POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
   - {name: MY_STS_NAME, value: "{{ .Release.Name }}"}
+  - {name: QUIRK, value: "is-{{ .Values.quirk }}"}
   - {name: ETCD_ON_K8S, value: "yes"}
   - {name: ETCD_START_FROM_SNAPSHOT, value: "no"}
   - {name: ETCD_DISASTER_RECOVERY, value: "{{ ternary `yes` `no` .Values.disasterRecovery }}"}

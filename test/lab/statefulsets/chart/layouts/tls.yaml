@@ -3,6 +3,7 @@ podManagementPolicy: OrderedReady
 scheme: https
 suffix: .{{ .Release.Namespace }}.svc.cluster.local
 certificates: true
+publishUnready: false
 volumes: [{name: certs, secret: {secretName: "{{ .Release.Name }}-certs"}}]
 container:
   image: lab.test/etcd:tls
