@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/disk"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logcheck"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/barrier"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
@@ -107,10 +107,7 @@ func (l *inspector) checkData(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	err := logcheck.CheckDir(ctx, d.Dir.Local, d.walDir())
-	if err == nil {
-		err = repair.CheckBeginning(datadir.DBPath(d.Dir.Local))
-	}
+	err := repair.CheckDir(ctx, d.Dir.Local, d.walDir())
 	if errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("the check takes more than %s", checkTimeout)
 	}
@@ -132,22 +129,8 @@ func (l *inspector) directory(path string) Directory {
 		d.Err = fmt.Errorf("%s: %w", path, err)
 		return d
 	}
-	d.Size = sizeOf(d.Local)
+	d.Size = disk.SizeOf(d.Local)
 	return d
-}
-
-// sizeOf returns the total size of all files. It ignores files that it cannot read, because a running etcd
-// may remove some at the same time.
-func sizeOf(dir string) (size int64) {
-	_ = filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error {
-		if err == nil && e.Type().IsRegular() {
-			if info, err := e.Info(); err == nil {
-				size += info.Size()
-			}
-		}
-		return nil
-	})
-	return size
 }
 
 // defaultData is kubeadm's default data directory for etcd.

@@ -18,8 +18,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logcheck"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logentry"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
@@ -89,7 +89,7 @@ func TestNoIntactDatabaseIsRefused(t *testing.T) {
 	t.Parallel()
 	for _, seed := range sample.Of(t, 99, sample.Numbers(1, 5000)) {
 		dir := aged(t, 1, func(s *store) requests { return randomHistory(t, s, uint64(seed)) })
-		if err := logcheck.CheckDir(t.Context(), dir, ""); err != nil {
+		if err := repair.CheckDir(t.Context(), dir, ""); err != nil {
 			t.Errorf("history %d: %v", seed, err)
 		}
 		kit.Must(t, os.RemoveAll(dir))
@@ -174,7 +174,7 @@ func TestLostChanges(t *testing.T) {
 				if _, err := fails(t, Config{Sources: sources(dir), Tail: TailInclude}, snapshot.ErrCorrupt); !hinted(err) {
 					t.Errorf("no hint: %v", err)
 				}
-				if err := logcheck.CheckDir(t.Context(), dir, ""); !errors.Is(err, snapshot.ErrCorrupt) {
+				if err := repair.CheckDir(t.Context(), dir, ""); !errors.Is(err, snapshot.ErrCorrupt) {
 					t.Errorf("the check of status returns %v", err)
 				}
 			})
@@ -207,7 +207,7 @@ func TestOverwrittenAfterItWasApplied(t *testing.T) {
 	t.Parallel()
 	all := requests{set("k", "1"), set("k", "2")}
 	dir := aged(t, 1, having(all, all), put(3, purged+2), state(3, purged+2))
-	kit.Must(t, logcheck.CheckDir(t.Context(), dir, ""))
+	kit.Must(t, repair.CheckDir(t.Context(), dir, ""))
 }
 
 // TestDatabasesDiffer damages a value that is older than all logs, in the member with the longest log.

@@ -62,6 +62,34 @@ func TestPowerCut(t *testing.T) {
 	}
 }
 
+// TestStaleTops gives the root and the top page of the keys each content that their place has ever had. No parent limits
+// these two pages, so an earlier one is valid by itself.
+func TestStaleTops(t *testing.T) {
+	t.Parallel()
+	var all outcomes
+	for _, n := range sample.Of(t, 9, sample.Numbers(0, 8)) {
+		t.Run(fmt.Sprint(n), func(t *testing.T) {
+			j := judge{recording: record(t, etcdtest.Servers()[n%4], sample.Rand(t), n/4 == 1), answers: map[string]served{}}
+			for _, end := range sample.Of(t, 7, sample.Numbers(1, len(j.states)-1)) {
+				state := layout(j.states[end])
+				for _, id := range []int{number(state.root()), number(state.top())} {
+					seen := map[string]bool{string(state.page(id)): true}
+					for at, earlier := range j.states[:end] {
+						if len(earlier) <= id*os.Getpagesize() || seen[string(layout(earlier).page(id))] {
+							continue
+						}
+						db := slices.Clone(state)
+						copy(db.page(id), layout(earlier).page(id))
+						seen[string(db.page(id))] = true
+						j.try(t, fmt.Sprintf("state %d with page %d of state %d", end, id, at), db, "stale", &all)
+					}
+				}
+			}
+		})
+	}
+	t.Logf("%+v", all)
+}
+
 // powerCut returns a damaged database, and the kind of its damage.
 func (r *recording) powerCut(random *rand.Rand) (db []byte, kind string) {
 	end, commits := 10+random.IntN(len(r.states)-10), []int{1, 10, 10}[random.IntN(3)]
@@ -140,6 +168,9 @@ func (j *judge) try(t *testing.T, name string, db []byte, kind string, o *outcom
 	got := j.answers[content]
 	switch diff := etcdtest.Diff(j.withoutOldValues(j.want.keys), j.withoutOldValues(got.keys)); {
 	case diff != "" || got.revision != j.want.revision || got.others != j.want.others:
+		kept, err := os.MkdirTemp("", "power-cut-") // a seed does not determine the pages of bbolt
+		kit.Must(t, err, os.CopyFS(kept, os.DirFS(j.dir)), os.WriteFile(filepath.Join(kept, "acknowledged.db"), j.snapshot, 0o600))
+		t.Log("the data directory is kept in", kept)
 		t.Errorf("%s is called complete after %+v: revision %d of %d, log after %d, compared from %d\n%.600s\n%.600s",
 			name, r.Repair, got.revision, j.want.revision, j.beforeLog, r.ComparedFrom, diff, cmp.Diff(j.want.others, got.others))
 	case len(wrong) > 0:

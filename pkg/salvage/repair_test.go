@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
@@ -274,6 +275,9 @@ func (r *recording) testStaleRoot(t *testing.T) {
 		overwrite(t, datadir.DBPath(cfg.Sources[0].Dir), db)
 		if report, err := Examine(t.Context(), cfg); err != nil || report.Directories[0].Sound != (commits == 0) {
 			t.Errorf("%d later commits: %v, %+v", commits+1, err, report)
+		}
+		if err := repair.CheckDir(t.Context(), cfg.Sources[0].Dir, ""); (err == nil) != (commits == 0) {
+			t.Errorf("%d later commits, for status: %v", commits+1, err)
 		}
 	}
 }

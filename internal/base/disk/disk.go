@@ -1,7 +1,8 @@
-// Package disk finds out whether two file systems are on the same disk.
+// Package disk finds out how much of a disk a directory uses, and whether two file systems are on the same disk.
 package disk
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -41,3 +42,17 @@ func disks(device string) (all []string) {
 
 // RiskShared is the kind of the risk that an archive is on the disk that etcd uses.
 const RiskShared = "sameDisk"
+
+// SizeOf returns the total size of all files. It ignores files that it cannot read, because a running etcd
+// may remove some at the same time.
+func SizeOf(dir string) (size int64) {
+	_ = filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error {
+		if err == nil && e.Type().IsRegular() {
+			if info, err := e.Info(); err == nil {
+				size += info.Size()
+			}
+		}
+		return nil
+	})
+	return size
+}

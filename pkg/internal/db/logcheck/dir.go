@@ -13,7 +13,8 @@ import (
 
 // CheckDir reads the complete database of a stopped member, and compares it with its log. It returns an error that
 // wraps [snapshot.ErrCorrupt] if the database is damaged. walDir is "" if the log is in dir.
-func CheckDir(ctx context.Context, dir, walDir string) error {
+// If both agree, it returns the result of a further check.
+func CheckDir(ctx context.Context, dir, walDir string, further func(db *snapshot.File, walDir string, log *datadir.Info) error) error {
 	d, err := datadir.Open(dir, datadir.Options{WALDir: walDir})
 	if err != nil {
 		return err
@@ -34,8 +35,10 @@ func CheckDir(ctx context.Context, dir, walDir string) error {
 			return err
 		}
 	}
-	_, err = Compare(ctx, db, d.WALDir, log)
-	return cmp.Or(err, invalidMeta)
+	if _, err = Compare(ctx, db, d.WALDir, log); err != nil || invalidMeta != nil {
+		return cmp.Or(err, invalidMeta)
+	}
+	return further(db, d.WALDir, log)
 }
 
 // openUsed opens the database with which etcd would start: its own, or one that it has just received from the leader.

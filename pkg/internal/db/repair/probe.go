@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,7 +9,13 @@ import (
 	"os"
 	"slices"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logcheck"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logentry"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
@@ -41,6 +48,44 @@ func HasKeys(ctx context.Context, path string) (found bool, err error) {
 		return false, nil
 	}
 	return found, err
+}
+
+// CheckDir checks the data of a stopped member as a salvage does before it replays the log. An error wraps
+// [snapshot.ErrCorrupt] if the database is damaged. walDir is "" if the log is in dir.
+func CheckDir(ctx context.Context, dir, walDir string) error {
+	return logcheck.CheckDir(ctx, dir, walDir, func(db *snapshot.File, walDir string, info *datadir.Info) error {
+		facts, factsErr := db.Facts()
+		view, err := db.Keyspace()
+		if err := cmp.Or(factsErr, err, CheckBeginning(db.Name())); err != nil {
+			return err
+		}
+		log := &Log{Dir: walDir, Info: info}
+		log.Each = log.readAll
+		_, err = CheckEnd(ctx, db.Name(), log, facts.ConsistentIndex, view.LastKey(), view.Compacted())
+		return err
+	})
+}
+
+// readAll is Each for a log without damage.
+func (l *Log) readAll(ctx context.Context, visit func(uint64, *pb.InternalRaftRequest)) error {
+	r, err := datadir.NewReader(l.Dir)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	for next := l.Info.FirstIndex; next <= l.Info.LastIndex && ctx.Err() == nil; {
+		record, err := r.Next()
+		if err != nil {
+			return err
+		}
+		if e := record.Entry; e != nil && e.GetIndex() == next && l.Info.Stands(e) {
+			if request, err := logentry.Decode(e.GetData()); err == nil && e.GetType() == raftpb.EntryNormal {
+				visit(next, request)
+			}
+			next++
+		}
+	}
+	return ctx.Err()
 }
 
 // CheckBeginning returns an error that wraps [snapshot.ErrCorrupt] if the last commit has lost the oldest records without
