@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/disk"
 	"github.com/etcd-restore/etcd-restore/internal/base/runid"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/podmember"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
@@ -92,7 +93,7 @@ func List(ctx context.Context, m *podmember.Member) (all []Kept, err error) {
 			LastTerm: s.LastTerm, LastIndex: s.LastIndex, Forgotten: s.Forgotten,
 		}
 		for _, path := range r.kept() {
-			k.Size += sizeOf(path)
+			k.Size += disk.SizeOf(path)
 		}
 		all = append(all, k)
 	}
@@ -110,19 +111,6 @@ func (r *Run) kept() (paths []string) {
 		}
 	}
 	return paths
-}
-
-func sizeOf(path string) (size int64) {
-	_ = filepath.WalkDir(path, func(_ string, e fs.DirEntry, err error) error { // the size is only shown
-		if err != nil {
-			return nil
-		}
-		if info, err := e.Info(); err == nil && info.Mode().IsRegular() {
-			size += info.Size()
-		}
-		return nil
-	})
-	return size
 }
 
 // Prune removes the old data of the run permanently.

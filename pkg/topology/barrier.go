@@ -76,7 +76,7 @@ func (r *Report) noBarrier() []problem {
 	}
 	return []problem{{
 		message: fmt.Sprintf("there is no barrier at %s, where etcd had its data before: if a tool writes that path into its manifest again, etcd serves old data or an empty cluster",
-			enumerate(r.Data.NoBarrier)),
+			english.List(r.Data.NoBarrier)),
 		steps: []Step{{Do: DoFixPaths}},
 	}}
 }

@@ -5,7 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/rules"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
 
 // preparePlan sets the steps of the verdict. It replaces a DoPlan that would be refused by the steps that come first.
@@ -52,7 +54,7 @@ func (c *ControlPlane) planOrPrepare(plan Step) {
 	}
 	c.step(DoLeaveOut, "", "")
 	if v.State != StateUnknown { // that verdict names the condition
-		v.Message += fmt.Sprintf(" A restore without %s needs your confirmation that the old data will never run there again.", enumerate(left))
+		v.Message += fmt.Sprintf(" A restore without %s needs your confirmation that the old data will never run there again.", english.List(left))
 	}
 }
 
@@ -64,9 +66,9 @@ func (c *ControlPlane) powerOffFirst(serving []*Node) {
 			c.seekManifest(n)
 		}
 	}
-	c.step(DoNote, "", "to restore, power off "+enumerate(names(serving))+", then")
+	c.step(DoNote, "", "to restore, power off "+english.List(names(serving))+", then")
 	c.step(DoStatus, "", "") // a node that is off may have another name in the command plan
-	c.Verdict.Message += fmt.Sprintf(" For a restore, %s must be off, because it does not stop the API server there.", enumerate(names(serving)))
+	c.Verdict.Message += fmt.Sprintf(" For a restore, %s must be off, because it does not stop the API server there.", english.List(names(serving)))
 }
 
 // BeforePlan returns the kind of step that has to precede DoPlan, or "". It is DoStatus while nodes that may be running
@@ -150,7 +152,7 @@ func oldQuorum(old, planned []Member, gone []string) (left []string) {
 		}
 		voters++
 		switch {
-		case slices.ContainsFunc(planned, func(p Member) bool { return p.name() == m.name() || sharesURL(p.PeerURLs, m.PeerURLs) }):
+		case slices.ContainsFunc(planned, func(p Member) bool { return p.name() == m.name() || schema.SharesURL(p.PeerURLs, m.PeerURLs) }):
 			restored++
 		case !slices.Contains(gone, m.name()):
 			left = append(left, m.name())

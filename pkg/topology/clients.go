@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
 )
@@ -141,13 +142,13 @@ func (c *ControlPlane) clientsOnly() {
 	serves := slices.ContainsFunc(c.clients, func(n Node) bool { return n.Report != nil && n.Report.Health.Serves })
 	if c.allNew() && serves {
 		v.State = StateUnknown
-		v.Message = "There is no etcd on " + enumerate(c.names()) +
+		v.Message = "There is no etcd on " + english.List(c.names()) +
 			", but the etcd of the API servers serves: ask its hosts with --ssh."
 		return
 	}
 	if c.allNew() {
 		v.State, v.Message = StateLost, "The hosts of etcd answer, but have neither etcd nor its data. Install etcd there again, and restore an archive or a snapshot."
-		c.step(DoNote, "", "install etcd on "+enumerate(c.names())+", with its certificates, then")
+		c.step(DoNote, "", "install etcd on "+english.List(c.names())+", with its certificates, then")
 		c.step(DoStatus, "", "")
 		return
 	}

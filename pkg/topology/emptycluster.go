@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/runner"
 )
@@ -58,14 +59,14 @@ func (c *ControlPlane) lost() bool {
 	v, first := &c.Verdict, emptied[0].Report
 	v.State = StateLost
 	if d := first.Data; !first.Etcd.Runner().ByKubelet() && !d.InUse && d.ConsistentIndex > 0 { // a kubelet would have restarted etcd
-		v.Message = fmt.Sprintf("etcd on %s serves an empty cluster, and does not use %s, where its data is, at revision %d. Restart it.", enumerate(names(emptied)), d.Path, max(d.Revision, d.HighestRevision))
+		v.Message = fmt.Sprintf("etcd on %s serves an empty cluster, and does not use %s, where its data is, at revision %d. Restart it.", english.List(names(emptied)), d.Path, max(d.Revision, d.HighestRevision))
 		for _, n := range emptied {
 			c.step(DoOn, n.Name, cmp.Or(n.Report.Etcd.Runner().Command(runner.Restart), restartKubelet))
 		}
 		return true
 	}
 	if first.anew() {
-		v.Message = fmt.Sprintf("The data of this cluster is gone from etcd on %s, which found none, and began an empty cluster at %s.", enumerate(names(emptied)), c.clock(*first.Health.Began))
+		v.Message = fmt.Sprintf("The data of this cluster is gone from etcd on %s, which found none, and began an empty cluster at %s.", english.List(names(emptied)), c.clock(*first.Health.Began))
 	} else {
 		v.Message = "The data of this cluster was deleted from etcd while etcd was running. Its history still contains what was deleted in the last minutes: save it now, for undo."
 		c.step(DoSave, emptied[0].Name, "emptied")

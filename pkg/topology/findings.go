@@ -13,6 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/runner"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
 
 // Kind is the subject of a finding.
@@ -320,7 +321,7 @@ func (c *ControlPlane) findNames(n *Node) {
 	if e.Name != "" && m.Name != "" && e.Name != m.Name {
 		c.add(NameDiffers, n, true, members, "the etcd on %s names its member %s, but the cluster lists it as %s", cmp.Or(n.Report.Hostname, n.Host), e.Name, m.Name)
 	}
-	if len(e.PeerURLs) > 0 && len(m.PeerURLs) > 0 && !sharesURL(e.PeerURLs, m.PeerURLs) {
+	if len(e.PeerURLs) > 0 && len(m.PeerURLs) > 0 && !schema.SharesURL(e.PeerURLs, m.PeerURLs) {
 		c.add(URLDiffers, n, c.MembersFrom != "--members", members, "the etcd on %s has the peer URL %s, but the cluster lists %s",
 			n.Name, strings.Join(e.PeerURLs, ","), strings.Join(m.PeerURLs, ","))
 	}

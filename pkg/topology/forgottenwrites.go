@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 )
 
@@ -29,7 +30,7 @@ func (c *ControlPlane) findForgotten() {
 			continue
 		}
 		c.add(MembersForgot, nil, false, "compare the cluster with a snapshot or an archive from before that: diff SNAPSHOT --live",
-			"%s began on empty disks at %s, and are a majority: if they were members before, writes that only they had acknowledged are lost", enumerate(names(forgot[i:])), c.clock(*first))
+			"%s began on empty disks at %s, and are a majority: if they were members before, writes that only they had acknowledged are lost", english.List(names(forgot[i:])), c.clock(*first))
 		return
 	}
 }
@@ -43,5 +44,5 @@ func (c *ControlPlane) rememberFirst(running int, stopped, away []*Node) string 
 		return ""
 	}
 	return fmt.Sprintf("bring %s back first: %s began without the data that %s had, and may lack the last writes",
-		enumerate(names(away)), enumerate(names(forgot)), plural(len(forgot), "it", "they"))
+		english.List(names(away)), english.List(names(forgot)), plural(len(forgot), "it", "they"))
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
 )
 
 // hasQuorum sets the verdict if the cluster has a quorum: then no restore is needed. It returns false
@@ -116,9 +118,9 @@ func (c *ControlPlane) outdated() bool {
 	}
 	first := nodes[0].Report.old()[0]
 	v.Message = fmt.Sprintf("Certificates have expired on %s (%s on %s), and clients no longer trust the servers there. The data is unharmed: renew the certificates, no restore is needed.",
-		enumerate(names(nodes)), first.Name, first.Expires.UTC().Format("2006-01-02 15:04 MST"))
+		english.List(names(nodes)), first.Name, first.Expires.UTC().Format("2006-01-02 15:04 MST"))
 	if old := nodes[0].Report.old(); caExpired(old) {
-		v.Message = fmt.Sprintf("The certificates on %s are no longer valid: %s. The data is unharmed, no restore is needed.", enumerate(names(nodes)), expiredClause(old))
+		v.Message = fmt.Sprintf("The certificates on %s are no longer valid: %s. The data is unharmed, no restore is needed.", english.List(names(nodes)), expiredClause(old))
 	}
 	c.renew(nodes)
 	return true
@@ -282,7 +284,7 @@ func (c *ControlPlane) bringBack(nonMembers []*Node) string {
 	for _, n := range nonMembers {
 		c.rejoin(n)
 	}
-	return fmt.Sprintf(" %s %s: bring %s back with rejoin.%s", enumerate(names(nonMembers)), plural(len(nonMembers), "is not a member", "are not members"), plural(len(nonMembers), "it", "them"), newer)
+	return fmt.Sprintf(" %s %s: bring %s back with rejoin.%s", english.List(names(nonMembers)), plural(len(nonMembers), "is not a member", "are not members"), plural(len(nonMembers), "it", "them"), newer)
 }
 
 // knownFromKubernetes returns a sentence with the members whose state is known only from Kubernetes, or "".
@@ -296,7 +298,7 @@ func (c *ControlPlane) knownFromKubernetes() string {
 	if len(members) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" The state of %s is known only from Kubernetes: %s not asked.", enumerate(members), plural(len(members), "it was", "they were"))
+	return fmt.Sprintf(" The state of %s is known only from Kubernetes: %s not asked.", english.List(members), plural(len(members), "it was", "they were"))
 }
 
 // readinessUnknown returns a sentence about the running API servers that could not be asked whether they are ready, or "".
@@ -307,5 +309,5 @@ func (c *ControlPlane) readinessUnknown() string {
 	if len(nodes) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" It is not known whether the API server on %s is ready: %s.", enumerate(names(nodes)), nodes[0].Report.APIServer.ReadyError)
+	return fmt.Sprintf(" It is not known whether the API server on %s is ready: %s.", english.List(names(nodes)), nodes[0].Report.APIServer.ReadyError)
 }

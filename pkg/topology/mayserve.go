@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
 )
 
 // A node that could not be asked is hidden. Its etcd may be serving, stopped or destroyed. The verdict
@@ -53,7 +55,7 @@ func (c *ControlPlane) elsewhere() string {
 		return ""
 	}
 	if followers := c.serving(); len(followers) > 0 {
-		return fmt.Sprintf("%s %s a leader", enumerate(followers), plural(len(followers), "has", "have"))
+		return fmt.Sprintf("%s %s a leader", english.List(followers), plural(len(followers), "has", "have"))
 	}
 	seen := slices.ContainsFunc(c.Nodes, func(n Node) bool { // by an API server; a learner does not serve one
 		isLearner := n.Member != nil && n.Member.Learner
@@ -79,7 +81,7 @@ func (c *ControlPlane) undetermined() bool {
 	nodes, hidden := c.mayServe(voters), c.hiddenNodes(voters)
 	if others := c.runningOthers(); len(others) > 0 {
 		v.State = StateUnknown
-		v.Message = fmt.Sprintf("An etcd with the data of another cluster runs on %s, and it is not known whether it serves.", enumerate(names(others)))
+		v.Message = fmt.Sprintf("An etcd with the data of another cluster runs on %s, and it is not known whether it serves.", english.List(names(others)))
 		for _, n := range others {
 			v.Message += c.findWhyMute(n)
 		}
@@ -96,12 +98,12 @@ func (c *ControlPlane) undetermined() bool {
 		return false
 	}
 	v.State = StateUnknown
-	where := strings.Replace(enumerate(names(nodes)), " and ", " or ", 1)
+	where := strings.Replace(english.List(names(nodes)), " and ", " or ", 1)
 	switch {
 	case sign != "":
 		v.Message = fmt.Sprintf("%s, so etcd serves, and it must be on %s.", strings.ToUpper(sign[:1])+sign[1:], where)
 	case len(anew) > 0:
-		v.Message = fmt.Sprintf("%s %s an empty cluster, but %s may have the data.", enumerate(names(anew)), plural(len(anew), "serves", "serve"), where)
+		v.Message = fmt.Sprintf("%s %s an empty cluster, but %s may have the data.", english.List(names(anew)), plural(len(anew), "serves", "serve"), where)
 	default:
 		v.Message = "It is not known whether etcd serves."
 	}
@@ -115,7 +117,7 @@ func (c *ControlPlane) undetermined() bool {
 		}
 	}
 	v.Message += c.findOut(nodes)
-	gone := enumerate(names(hidden)) + " " + plural(len(hidden), "is", "are") + " gone permanently, with " + plural(len(hidden), "its disk", "their disks")
+	gone := english.List(names(hidden)) + " " + plural(len(hidden), "is", "are") + " gone permanently, with " + plural(len(hidden), "its disk", "their disks")
 	v.Salvage = c.Salvage()
 	rest := c.restore("only if " + gone)
 	if v.Salvage != nil {
@@ -161,7 +163,7 @@ func (c *ControlPlane) findOut(nodes []*Node) (text string) {
 		for _, n := range nodes {
 			c.step(DoLogin, n.Name, "")
 		}
-		text += fmt.Sprintf(" %s could not be asked, so the state of etcd there is unknown: fix that first.", enumerate(names(nodes)))
+		text += fmt.Sprintf(" %s could not be asked, so the state of etcd there is unknown: fix that first.", english.List(names(nodes)))
 		if last := c.lastRestored(); last != nil && slices.ContainsFunc(nodes, func(n *Node) bool { return n.Member == nil }) {
 			text += " Nodes that restore " + last.Decision + " left out may serve the data from before it."
 		}
@@ -175,7 +177,7 @@ func (c *ControlPlane) findOut(nodes []*Node) (text string) {
 			addresses = append(addresses, c.whereabouts(n))
 		}
 		c.step(DoAsk, strings.Join(names(podless), " "), strings.Join(addresses, " "))
-		text += fmt.Sprintf(" %s %s no helper pod, so the state of etcd there is unknown: ask over ssh.", enumerate(names(podless)), plural(len(podless), "starts", "start"))
+		text += fmt.Sprintf(" %s %s no helper pod, so the state of etcd there is unknown: ask over ssh.", english.List(names(podless)), plural(len(podless), "starts", "start"))
 	}
 	switch {
 	case len(silent) > 0 && (!askFirst || c.quorate()):
@@ -263,9 +265,9 @@ func (c *ControlPlane) powerOn(silent []*Node) string {
 	if c.Verdict.Serving < c.Verdict.Quorum { // with new disks they would serve again, without the last writes
 		disks = " with " + plural(len(silent), "its old disk", "their old disks")
 	}
-	c.step(DoNote, "", "power on "+enumerate(names(silent))+disks+", if "+is+" off, then")
+	c.step(DoNote, "", "power on "+english.List(names(silent))+disks+", if "+is+" off, then")
 	c.step(DoStatus, "", "")
-	text := fmt.Sprintf(" %s %s not answer: power %s on, if %s off", enumerate(names(silent)), plural(len(silent), "does", "do"), it, is)
+	text := fmt.Sprintf(" %s %s not answer: power %s on, if %s off", english.List(names(silent)), plural(len(silent), "does", "do"), it, is)
 	if c.Verdict.Serving < c.Verdict.Quorum { // some of them may be running
 		return text + newDisks(silent) + "."
 	}
@@ -273,7 +275,7 @@ func (c *ControlPlane) powerOn(silent []*Node) string {
 	if len(removable) == 0 {
 		return text + "."
 	}
-	c.step(DoNote, "", "only if "+enumerate(names(removable))+" "+plural(len(removable), "is", "are")+" gone permanently")
+	c.step(DoNote, "", "only if "+english.List(names(removable))+" "+plural(len(removable), "is", "are")+" gone permanently")
 	for _, n := range removable {
 		c.step(DoRemove, n.Name, n.Member.ID)
 	}

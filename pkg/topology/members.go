@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
 
 // members returns the members of the cluster. The first source that has members is used: the user's
@@ -23,7 +24,7 @@ func (c *ControlPlane) members(input string) ([]Member, error) {
 	}
 	c.MembersFrom = "--members"
 	for i, m := range wanted {
-		same := slices.IndexFunc(list, func(l Member) bool { return l.Name == m.Name || sharesURL(l.PeerURLs, m.PeerURLs) })
+		same := slices.IndexFunc(list, func(l Member) bool { return l.Name == m.Name || schema.SharesURL(l.PeerURLs, m.PeerURLs) })
 		if same >= 0 {
 			wanted[i].ID, wanted[i].Learner = list[same].ID, list[same].Learner
 		}
@@ -291,7 +292,7 @@ func byName(n *Node, m Member) bool {
 }
 
 func byURL(n *Node, m Member) bool {
-	return n.Report != nil && sharesURL(n.Report.Etcd.PeerURLs, m.PeerURLs)
+	return n.Report != nil && schema.SharesURL(n.Report.Etcd.PeerURLs, m.PeerURLs)
 }
 
 // byHost compares nodes that do not answer or have no manifest.
@@ -373,8 +374,4 @@ func hostOf(raw string) string {
 		return ""
 	}
 	return u.Hostname()
-}
-
-func sharesURL(a, b []string) bool {
-	return slices.ContainsFunc(a, func(u string) bool { return slices.Contains(b, u) })
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 )
 
@@ -20,13 +21,13 @@ func (c *ControlPlane) repair() string {
 
 	text := c.replaceLost(lost) + c.startAgain(stopped) + c.correct(crashing) + "."
 	if odd := c.votersIn(NoLeader); len(odd) > 0 {
-		text += fmt.Sprintf(" %s %s not taking part.", enumerate(names(odd)), plural(len(odd), "is", "are"))
+		text += fmt.Sprintf(" %s %s not taking part.", english.List(names(odd)), plural(len(odd), "is", "are"))
 		for _, n := range odd {
 			c.step(DoOn, n.Name, n.Report.logs("etcd"))
 		}
 	}
 	if closed := c.votersIn(Unread); len(closed) > 0 {
-		text += fmt.Sprintf(" The data of %s cannot be read: find out why.", enumerate(names(closed)))
+		text += fmt.Sprintf(" The data of %s cannot be read: find out why.", english.List(names(closed)))
 		c.inspect(closed)
 	}
 	for _, n := range c.votersIn(Bare, Stopped, NoData, Damaged, Foreign, NoEtcd) {
@@ -48,7 +49,7 @@ func (c *ControlPlane) replaceLost(lost []*Node) string {
 	for _, n := range lost {
 		c.rejoin(n)
 	}
-	return "; replace " + enumerate(names(lost))
+	return "; replace " + english.List(names(lost))
 }
 
 // rejoin adds the steps that give a node the data of the other members. The node needs a manifest of
@@ -84,7 +85,7 @@ func (c *ControlPlane) startAgain(stopped []*Node) string {
 		c.step(DoStatus, "", "")
 	}
 	data, _ := dataClause(stopped)
-	return fmt.Sprintf("; start %s: %s", enumerate(names(stopped)), data)
+	return fmt.Sprintf("; start %s: %s", english.List(names(stopped)), data)
 }
 
 // correct adds the steps for members that end for a reason other than their data. They would end with
@@ -103,7 +104,7 @@ func (c *ControlPlane) correct(crashing []*Node) string {
 		c.step(DoNote, "", "correct that on "+n.Name+", if it is a flag in "+n.Report.Manifests.Path+"/etcd.yaml, and then")
 	}
 	c.step(DoStatus, "", "")
-	return fmt.Sprintf("; %s %s up: fix the error in the log", enumerate(names(crashing)), plural(len(crashing), "does not stay", "do not stay"))
+	return fmt.Sprintf("; %s %s up: fix the error in the log", english.List(names(crashing)), plural(len(crashing), "does not stay", "do not stay"))
 }
 
 // printJoin prints the command with which a machine joins the control plane. It repeats the upload, because kubeadm asks
@@ -129,7 +130,7 @@ func (c *ControlPlane) joinWithKubeadm(n *Node) string {
 	}
 	first := ""
 	if len(remove) > 0 {
-		first = "remove " + enumerate(remove) + ", and "
+		first = "remove " + english.List(remove) + ", and "
 	}
 	if n.State != Bare && !n.Report.Data.Missing { // kubeadm requires an empty directory
 		dir := n.Report.Data.Path
@@ -154,14 +155,14 @@ func (c *ControlPlane) askToo(others []*Node) (text string) {
 		addresses = append(addresses, c.whereabouts(n))
 	}
 	if len(unknown) > 0 {
-		text = fmt.Sprintf("%s %s not asked: add %s with --ssh.", enumerate(names(unknown)), plural(len(unknown), "was", "were"), plural(len(unknown), "it", "them"))
+		text = fmt.Sprintf("%s %s not asked: add %s with --ssh.", english.List(names(unknown)), plural(len(unknown), "was", "were"), plural(len(unknown), "it", "them"))
 		if c.inPods() {
-			text = "The StatefulSet has no pod for " + enumerate(names(unknown)) + ": if it was scaled down, give it its replicas back."
+			text = "The StatefulSet has no pod for " + english.List(names(unknown)) + ": if it was scaled down, give it its replicas back."
 		}
 		c.step(DoAsk, strings.Join(names(unknown), " "), strings.Join(addresses, " "))
 	}
 	if len(stale) > 0 {
-		text = strings.TrimSpace(fmt.Sprintf("%s Kubernetes has no node for %s: if the machine is running, restart its kubelet, which registers the node.", text, enumerate(names(stale))))
+		text = strings.TrimSpace(fmt.Sprintf("%s Kubernetes has no node for %s: if the machine is running, restart its kubelet, which registers the node.", text, english.List(names(stale))))
 		c.registerAgain(stale)
 	}
 	return strings.TrimSpace(text)
@@ -173,7 +174,7 @@ func (c *ControlPlane) registerAgain(stale []*Node) {
 	for _, n := range stale {
 		c.step(DoOn, n.Name, restartKubelet)
 	}
-	c.step(DoNote, "", "only if "+enumerate(names(stale))+" "+plural(len(stale), "is", "are")+" gone permanently")
+	c.step(DoNote, "", "only if "+english.List(names(stale))+" "+plural(len(stale), "is", "are")+" gone permanently")
 	for _, n := range stale {
 		c.step(DoRemove, n.Name, n.Member.ID)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 )
 
@@ -79,7 +80,7 @@ func (c *ControlPlane) misplaced() bool {
 	if c.quorate() {
 		c.Verdict.State = StateDegraded
 	}
-	c.Verdict.Message = fmt.Sprintf("On %s, %s", enumerate(names(nodes)), nodes[0].Report.misplacement())
+	c.Verdict.Message = fmt.Sprintf("On %s, %s", english.List(names(nodes)), nodes[0].Report.misplacement())
 	if slices.ContainsFunc(nodes, func(n *Node) bool { return n.Report.Health.Serves }) {
 		c.step(DoSave, "", "")
 	}

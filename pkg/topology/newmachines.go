@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
 )
 
 // isNew reports whether a machine was reinstalled or reset, and has no data of etcd.
@@ -32,7 +34,7 @@ func (c *ControlPlane) onlyNewMachines() {
 	v.State = StateUnknown
 	v.Message = fmt.Sprintf("%s %s no control plane, and no other node answered."+
 		" The cluster may still run on other machines: ask them with --ssh.",
-		enumerate(fresh), plural(len(fresh), "has", "have"))
+		english.List(fresh), plural(len(fresh), "has", "have"))
 	if c.Kubernetes == nil && c.allNew() {
 		v.Message += " If all control-plane machines are lost, rebuild the control plane from an archive or a snapshot."
 		c.step(DoNote, "", "if all control-plane machines are lost")

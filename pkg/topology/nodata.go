@@ -3,6 +3,8 @@ package topology
 import (
 	"fmt"
 	"slices"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
 )
 
 // firstRevision is the revision of an etcd that has never stored a key.
@@ -29,5 +31,5 @@ func (c *ControlPlane) blankClause() []string {
 	if len(blank) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("etcd on %s has started without its data, and contains no keys", enumerate(names(blank)))}
+	return []string{fmt.Sprintf("etcd on %s has started without its data, and contains no keys", english.List(names(blank)))}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
@@ -139,7 +140,7 @@ func (j nodeJudge) others() string {
 	if len(all) == 0 {
 		return ""
 	}
-	return ", where etcd wrote last; there is also " + enumerate(all)
+	return ", where etcd wrote last; there is also " + english.List(all)
 }
 
 // salvageHere returns the step that makes a snapshot from the data of the node.

@@ -1,6 +1,10 @@
 package topology
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
+)
 
 // otherCAAdvice explains why a running etcd refuses valid certificates, and what to do.
 const otherCAAdvice = "etcd reads its CA certificate only when it starts. If that was replaced since, restart etcd and the API servers. " +
@@ -16,7 +20,7 @@ func (c *ControlPlane) restartForCA(nodes []*Node) string {
 	if len(nodes) == 0 {
 		return ""
 	}
-	text := fmt.Sprintf(" The etcd on %s runs, and refuses the valid certificates on its disk. %s", enumerate(names(nodes)), otherCAAdvice)
+	text := fmt.Sprintf(" The etcd on %s runs, and refuses the valid certificates on its disk. %s", english.List(names(nodes)), otherCAAdvice)
 	for _, n := range c.withClients() {
 		if n.isClient() && !n.Report.Health.Serves {
 			nodes = append(nodes, n)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
 )
 
@@ -106,7 +107,7 @@ func (c *ControlPlane) otherLayout() bool {
 	c.Verdict.State, c.Verdict.Message = a.State, a.Message
 	if first.Report.Health.Serves && len(silent) > 0 {
 		c.Verdict.State = StateDegraded
-		c.Verdict.Message += fmt.Sprintf(" %s %s not serve.", enumerate(silent), plural(len(silent), "does", "do"))
+		c.Verdict.Message += fmt.Sprintf(" %s %s not serve.", english.List(silent), plural(len(silent), "does", "do"))
 	}
 	for _, s := range a.Steps {
 		s.Node = first.Name

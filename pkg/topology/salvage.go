@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 )
 
@@ -145,7 +146,7 @@ func (c *ControlPlane) salvageClause() string {
 	case c.behindDamaged():
 		return holds + ", and the logs next to the damaged databases may have later writes: with all members stopped, save combines them"
 	case s.Complete:
-		return fmt.Sprintf("%s, and a salvage of %s loses nothing", holds, enumerate(s.Nodes))
+		return fmt.Sprintf("%s, and a salvage of %s loses nothing", holds, english.List(s.Nodes))
 	case s.Majority:
 		return fmt.Sprintf("%s, and its log has every acknowledged write; a salvage shows whether its database is damaged", holds)
 	}
@@ -156,7 +157,7 @@ func (c *ControlPlane) salvageClause() string {
 		}
 	}
 	if len(others) == 0 { // some of these members are still running
-		return fmt.Sprintf("%s, and with all stopped, a salvage of %s gets every write, unless it finds damage", holds, enumerate(s.Nodes))
+		return fmt.Sprintf("%s, and with all stopped, a salvage of %s gets every write, unless it finds damage", holds, english.List(s.Nodes))
 	}
-	return fmt.Sprintf("%s, but a salvage of %s may lack writes that only %s had", holds, enumerate(s.Nodes), enumerate(others))
+	return fmt.Sprintf("%s, but a salvage of %s may lack writes that only %s had", holds, english.List(s.Nodes), english.List(others))
 }

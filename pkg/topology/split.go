@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 )
 
@@ -93,7 +94,7 @@ func (c *ControlPlane) split() bool {
 				strangers = append(strangers, n)
 			}
 		}
-		revisions = append(revisions, fmt.Sprintf("%s at revision %d", enumerate(cluster.Nodes), cluster.Revision))
+		revisions = append(revisions, fmt.Sprintf("%s at revision %d", english.List(cluster.Nodes), cluster.Revision))
 		if len(sides) > 1 {
 			c.Clusters = append(c.Clusters, cluster)
 		}
@@ -114,18 +115,18 @@ func (c *ControlPlane) split() bool {
 	}
 	if !c.quorate() { // only nodes of other clusters serve, and it is not known yet whether the right members can
 		v.Message = fmt.Sprintf("%s %s %s, but nothing serves that now. Leave %s on until it is served: %s.",
-			enumerate(names(strangers)), plural(len(strangers), "serves", "serve"), other, enumerate(names(strangers)), c.wayBack())
+			english.List(names(strangers)), plural(len(strangers), "serves", "serve"), other, english.List(names(strangers)), c.wayBack())
 		return true
 	}
 	if len(strangers) == len(c.emptied()) {
 		other = "an empty cluster, since its data was deleted, beside that of " + c.right()
 	}
 	if c.inPods() {
-		v.Message = fmt.Sprintf("%s %s %s, and clients get answers from both%s.", enumerate(names(strangers)), plural(len(strangers), "serves", "serve"), other, c.replaceLost(strangers))
+		v.Message = fmt.Sprintf("%s %s %s, and clients get answers from both%s.", english.List(names(strangers)), plural(len(strangers), "serves", "serve"), other, c.replaceLost(strangers))
 		return true
 	}
 	v.Message = fmt.Sprintf("%s %s %s, and clients get answers from both. Power %s off now, then bring %s back with rejoin%s.",
-		enumerate(names(strangers)), plural(len(strangers), "serves", "serve"), other, enumerate(names(strangers)),
+		english.List(names(strangers)), plural(len(strangers), "serves", "serve"), other, english.List(names(strangers)),
 		plural(len(strangers), "it", "them"), plural(len(strangers), "", ", one at a time"))
 	for _, n := range strangers {
 		c.step(DoOn, n.Name, "poweroff")
@@ -157,7 +158,7 @@ func (c *ControlPlane) keepOne(sides [][]*Node, revisions []string) {
 		return
 	}
 	c.Verdict.Message = fmt.Sprintf("%d clusters serve different data: %s. Each was restored by itself. Keep one, such as that of %s: save it, power %s off, restore it on %s alone, and bring the others back with rejoin.",
-		len(sides), strings.Join(revisions, ", "), best.Name, enumerate(others), best.Name)
+		len(sides), strings.Join(revisions, ", "), best.Name, english.List(others), best.Name)
 	for _, name := range others {
 		c.step(DoOn, name, "poweroff")
 	}
@@ -181,9 +182,9 @@ func (c *ControlPlane) right() string {
 		}
 	}
 	if last := c.lastRestored(); last != nil {
-		return fmt.Sprintf("%s, which restore %s made", enumerate(members), last.Decision)
+		return fmt.Sprintf("%s, which restore %s made", english.List(members), last.Decision)
 	}
-	return enumerate(members)
+	return english.List(members)
 }
 
 // BringBack returns the steps that bring back nodes which a restore left out. These nodes start with
@@ -271,11 +272,11 @@ func (c *ControlPlane) warnOfOldData() string {
 		since = "the data from before restore " + last.Decision
 	}
 	if c.inPods() {
-		return " The claims of " + enumerate(away) + " may have " + since + ": add one replica at a time, and let it rejoin."
+		return " The claims of " + english.List(away) + " may have " + since + ": add one replica at a time, and let it rejoin."
 	}
 	c.comeBackWithRejoin(away)
 	c.replace(away)
-	text := fmt.Sprintf(" %s %s not answer, and would serve %s when %s: power %s on only to rejoin%s.", enumerate(away), plural(len(away), "does", "do"),
+	text := fmt.Sprintf(" %s %s not answer, and would serve %s when %s: power %s on only to rejoin%s.", english.List(away), plural(len(away), "does", "do"),
 		since, plural(len(away), "it starts", "they start"), plural(len(away), "it", "them"), plural(len(away), "", ", one at a time"))
 	if c.apart {
 		text += " If a host is gone permanently, remove it from --etcd-servers of the API servers."

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/runner"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/mounts"
@@ -89,7 +90,7 @@ func (c *ControlPlane) mountFirst() bool {
 		on[clause] = append(on[clause], n.Name)
 	}
 	for i, clause := range clauses {
-		clauses[i] = fmt.Sprintf("On %s, %s.", enumerate(on[clause]), clause)
+		clauses[i] = fmt.Sprintf("On %s, %s.", english.List(on[clause]), clause)
 	}
 	c.step(DoStatus, "", "")
 	v.Message = strings.Join(clauses, " ") + mountIt
@@ -103,7 +104,7 @@ func (r *Report) unmountedClause() string {
 	for _, m := range r.Unmounted {
 		all = append(all, m.String())
 	}
-	return enumerate(all)
+	return english.List(all)
 }
 
 // mount returns the steps that mount the missing file systems and restart the control plane. Running

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 )
 
@@ -26,7 +27,7 @@ func (c *ControlPlane) unreadable() bool {
 	d := closed[0].Report.Data
 	c.Verdict.State = StateUnknown
 	c.Verdict.Message = fmt.Sprintf("The data of %s cannot be read, and the advice depends on it: %s. Find out why, and check the status again.",
-		enumerate(names(closed)), cmp.Or(d.Error, d.DatabaseError))
+		english.List(names(closed)), cmp.Or(d.Error, d.DatabaseError))
 	if !c.inPods() {
 		c.Verdict.Message += " If it cannot be fixed, leave the node out: --exclude-node " + hint.Path(closed[0].Name) + "."
 	}

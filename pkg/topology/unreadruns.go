@@ -3,6 +3,7 @@ package topology
 import (
 	"fmt"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 )
@@ -25,7 +26,7 @@ func (c *ControlPlane) runsUnknown() bool {
 		return false
 	}
 	c.Verdict.State = StateUnknown
-	c.Verdict.Message = fmt.Sprintf("The records of restores on %s cannot be read: %s. A restore may be unfinished there. Find out why, and check the status again.", enumerate(names(nodes)), nodes[0].Report.RunsError)
+	c.Verdict.Message = fmt.Sprintf("The records of restores on %s cannot be read: %s. A restore may be unfinished there. Find out why, and check the status again.", english.List(names(nodes)), nodes[0].Report.RunsError)
 	for _, n := range nodes {
 		c.step(DoOn, n.Name, lookAtRuns)
 	}

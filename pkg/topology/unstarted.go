@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/coreos/go-semver/semver"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
 )
 
 // unstarted reports whether a member was added and its etcd was never started. A started member
@@ -42,13 +44,13 @@ func (c *ControlPlane) startFirst(nodes []*Node) string {
 	if len(nodes) == 0 {
 		return ""
 	}
-	text := fmt.Sprintf("%s %s added, and etcd was never started there: ", enumerate(names(nodes)), plural(len(nodes), "was", "were"))
+	text := fmt.Sprintf("%s %s added, and etcd was never started there: ", english.List(names(nodes)), plural(len(nodes), "was", "were"))
 	if c.Verdict.Serving < c.Verdict.Quorum {
-		c.step(DoNote, "", "start etcd on "+enumerate(names(nodes))+", then")
+		c.step(DoNote, "", "start etcd on "+english.List(names(nodes))+", then")
 		c.step(DoStatus, "", "")
 		return text + "start it, because the other members are not a quorum."
 	}
-	c.step(DoNote, "", "unless "+enumerate(names(nodes))+" "+plural(len(nodes), "is", "are")+" joining now")
+	c.step(DoNote, "", "unless "+english.List(names(nodes))+" "+plural(len(nodes), "is", "are")+" joining now")
 	for _, n := range nodes {
 		c.step(DoRemove, n.Name, n.Member.ID)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
@@ -166,21 +167,21 @@ func (c *ControlPlane) unfinished() bool {
 		damaged = damaged || r.State == runDamaged
 		staging = staging && strings.HasPrefix(r.Step, "stage/")
 	}
-	id, where := last.ID(), enumerate(stopped)
+	id, where := last.ID(), english.List(stopped)
 	at := ""
 	if last.Step != "" {
 		at = fmt.Sprintf(", at step %q", last.Step)
 	}
 	if len(working) > 0 && len(stopped) > 0 {
-		at += ", and " + enumerate(working) + " " + plural(len(working), "waits", "wait") + " for " + plural(len(stopped), "it", "them")
+		at += ", and " + english.List(working) + " " + plural(len(working), "waits", "wait") + " for " + plural(len(stopped), "it", "them")
 	}
 	v := &c.Verdict
 	v.State = StateUnfinished
 	switch {
 	case len(stopped) == 0:
-		v.Message = fmt.Sprintf("Restore %s is in progress on %s%s. Let it finish.", id, enumerate(working), at)
+		v.Message = fmt.Sprintf("Restore %s is in progress on %s%s. Let it finish.", id, english.List(working), at)
 		if off := names(c.votersIn(Unreached)); len(off) > 0 {
-			v.Message += fmt.Sprintf(" If it waits for %s, power %s on, if %s off.", enumerate(off), plural(len(off), "it", "them"), plural(len(off), "it is", "they are"))
+			v.Message += fmt.Sprintf(" If it waits for %s, power %s on, if %s off.", english.List(off), plural(len(off), "it", "them"), plural(len(off), "it is", "they are"))
 		}
 		c.step(DoWatch, "", "")
 	case damaged:
@@ -287,14 +288,6 @@ func names(nodes []*Node) (names []string) {
 		names = append(names, n.Name)
 	}
 	return names
-}
-
-// enumerate joins names for a sentence: "a, b and c".
-func enumerate(names []string) string {
-	if n := len(names); n > 1 {
-		return strings.Join(names[:n-1], ", ") + " and " + names[n-1]
-	}
-	return strings.Join(names, "")
 }
 
 func plural(n int, one, many string) string {

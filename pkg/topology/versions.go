@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/version"
 	"k8s.io/client-go/kubernetes"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 )
@@ -69,7 +70,7 @@ func (vs versions) words(prefix string) string {
 		if len(nodes) > 3 {
 			nodes = append(nodes[:2], fmt.Sprintf("%d more nodes", len(nodes)-2))
 		}
-		texts = append(texts, prefix+v.String()+" on "+enumerate(nodes))
+		texts = append(texts, prefix+v.String()+" on "+english.List(nodes))
 	}
 	return strings.Join(texts, ", ")
 }

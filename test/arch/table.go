@@ -224,7 +224,6 @@ func Table() []Row {
 		{unitfile, []string{staticpod}, settings()},
 		{kubeadm, []string{etcdca, yamledit, unitfile}, settings()},
 		{podmember, []string{staticpod, etcdclient}, live()},
-		{podexec, nil, live()},
 		{nodebackup, []string{components, staticpod, kubeadm}, settings()},
 		{manualedits, []string{components}, live()},
 		{kubeadmcmd, []string{components}, live()},
@@ -246,7 +245,7 @@ func Table() []Row {
 		{foreign, []string{durable}, silent()},
 		{barrier, []string{foreign, durable, mounts, datadir, journal}, silent()},
 		{node, []string{podmember, disk, bucket, barrier, components, archstatus, schema, snapshot, datadir, logcheck, repair, evidence, etcdclient, staticpod, kubeadm, nodebackup, unitfile, systemd, process, layout, mounts, identity, journal, cri, kubelet, apiserver, localapi}, live()},
-		{topology, []string{english, barrier, components, fact, archstatus, jsonfield, etcdclient, consistency, revision, snapshot, datadir, evidence, staticpod, kubeadm, systemd, layout, mounts, identity, cri, node}, live()},
+		{topology, []string{schema, english, barrier, components, fact, archstatus, jsonfield, etcdclient, consistency, revision, snapshot, datadir, evidence, staticpod, kubeadm, systemd, layout, mounts, identity, cri, node}, live()},
 		{preflight, []string{etcdca, components, topology, machines, durable, schema, membership, snapshot, datadir, restore, encryption, enccheck, staticpod, kubeadm, unitfile, layout, cri, journal, apiserver, rendezvous, node}, silent()},
 		{noderun, []string{
 			english, logerror,
@@ -268,12 +267,13 @@ func Table() []Row {
 		}, silent()},
 		{nodeprune, []string{foreign, barrier, durable, datadir, journal, noderest, noderejoin, rebuild}, silent()},
 		{nodevolume, []string{
-			podmember, durable, lowpriority, datadir, etcdclient, evidence, jsonfield, node, noderest, replace, restore,
+			disk, podmember, durable, lowpriority, datadir, etcdclient, evidence, jsonfield, node, noderest, replace, restore,
 		}, silent()},
 		{proof, []string{fact, jsonfield, revision, datadir, etcdclient, consistency, layout, kubeadm, journal, apiserver, node, noderest, noderejoin}, silent()},
 
 		// A whole control plane.
 		{transport, []string{ctxio, durable}, live()},
+		{podexec, []string{transport}, live()},
 		{procattr, nil, live()},
 		{local, []string{transport, procattr}, live()},
 		{ssh, []string{newfile, transport, procattr}, live()},

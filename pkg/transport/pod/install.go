@@ -14,10 +14,6 @@ import (
 	"strconv"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
-	"k8s.io/client-go/tools/remotecommand"
-	"k8s.io/client-go/util/exec"
-
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/podexec"
@@ -132,12 +128,12 @@ func (f installFailure) damaged(code int) bool {
 // outside of this program.
 func (c *Cluster) script(ctx context.Context, pod, script string, in io.Reader) (int, string, error) {
 	var out, errs bytes.Buffer
-	code, err := c.exec(ctx, pod, []string{"sh", "-c", script}, streams{in, &out, &errs})
+	code, err := c.container(pod).Run(ctx, transport.Command{Args: []string{"sh", "-c", script}, Stdin: in, Stdout: &out, Stderr: &errs})
 	text := out.String()
 	if code != 0 {
 		text += errs.String()
 	}
-	return code, strings.TrimSpace(text), err
+	return code, strings.TrimSpace(text), c.notRun(ctx, "sh", code, err)
 }
 
 // fits checks that the program can run on a node.
@@ -159,36 +155,25 @@ func fits(p transport.Program, t Target) error {
 		"give the program for %s, from the release of the same version: --node-program FILE", t.Architecture)
 }
 
-type streams struct {
-	in       io.Reader
-	out, err io.Writer
+func (c *Cluster) container(pod string) podexec.Container {
+	return podexec.Container{Kube: c.kube, Config: c.config, Namespace: namespace, Pod: pod, Name: ourName}
 }
 
-// exec runs a command in a pod and returns its exit code.
-func (c *Cluster) exec(ctx context.Context, pod string, command []string, s streams) (code int, err error) {
-	executor, err := podexec.New(c.kube, c.config, namespace, pod, &corev1.PodExecOptions{
-		Container: ourName, Command: command, Stdin: s.in != nil, Stdout: s.out != nil, Stderr: s.err != nil,
-	})
-	if err != nil {
-		return 0, c.explain(ctx, "create pods/exec", err)
-	}
-	err = executor.StreamWithContext(quiet(ctx), remotecommand.StreamOptions{Stdin: s.in, Stdout: s.out, Stderr: s.err})
-	var exit exec.CodeExitError
+// notRun returns why a program in a pod has not run to its end, or nil.
+func (c *Cluster) notRun(ctx context.Context, program string, code int, err error) error {
 	switch {
+	case code == podexec.Killed:
+		return fmt.Errorf("%w: the program was killed, because its pod was deleted or memory was short", transport.ErrConnection)
 	case err == nil:
-		return 0, nil
-	case errors.As(err, &exit) && exit.Code == podexec.Killed:
-		return 0, fmt.Errorf("%w: the program was killed, because its pod was deleted or memory was short", transport.ErrConnection)
-	case errors.As(err, &exit):
-		return exit.Code, nil
+		return nil
 	case strings.Contains(err.Error(), "executable file not found"), strings.Contains(err.Error(), "no such file or directory"):
-		return 0, hint.New(fmt.Errorf("%w: it cannot run %s: %w", ErrImage, command[0], err), "give another image that contains sh, cat and chmod: --helper-image IMAGE")
+		return hint.New(fmt.Errorf("%w: it cannot run %s: %w", ErrImage, program, err), "give another image that contains sh, cat and chmod: --helper-image IMAGE")
 	}
 	if err = c.explain(ctx, "create pods/exec", err); errors.Is(err, ErrForbidden) || errors.Is(err, ErrCredentials) || errors.Is(err, ErrAdmission) || ctx.Err() != nil {
-		return 0, err
+		return err
 	}
 	if !errors.Is(err, transport.ErrConnection) { // for example, because the pod no longer exists
 		err = fmt.Errorf("%w: %w", transport.ErrConnection, err)
 	}
-	return 0, err
+	return err
 }

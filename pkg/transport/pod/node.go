@@ -6,9 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"sync"
-	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
@@ -100,21 +98,9 @@ func (n *Node) Run(ctx context.Context, c transport.Command) error {
 	if err != nil {
 		return err
 	}
-	in := transport.NewInput(c)
-	defer in.Close()
-	out := transport.NewOutcome(n.Name(), c.Stderr)
-	stream, cut := context.WithCancel(context.WithoutCancel(ctx))
-	defer cut()
-	defer context.AfterFunc(ctx, func() {
-		_ = in.Close() // the agent stops the command
-		time.AfterFunc(transport.StopTime, cut)
-	})()
-	s := streams{in, c.Stdout, out}
-	if s.out == nil {
-		s.out = io.Discard
-	}
-	code, err := n.cluster.exec(stream, pod, []string{n.opts.Program.Path(), transport.AgentVerb}, s)
-	switch {
+	program, out := n.opts.Program.Path(), transport.NewOutcome(n.Name(), c.Stderr)
+	code, err := n.cluster.container(pod).Agent(ctx, program, c, out)
+	switch err = n.cluster.notRun(ctx, program, code, err); {
 	case err == nil && code == 0:
 		return nil
 	case ctx.Err() != nil:

@@ -220,6 +220,16 @@ func NoArgs(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
+// Between returns the check for a number of arguments. expected describes them.
+func Between(least, most int, expected string) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		if len(args) < least || len(args) > most {
+			return UsageError(cmd, fmt.Errorf("%s expected, got %d arguments", expected, len(args)))
+		}
+		return nil
+	}
+}
+
 // DropBackquotes removes the backquotes around placeholders from the help of all flags, because shell
 // completion prints these texts unchanged.
 func DropBackquotes(cmd *cobra.Command) {

@@ -2,15 +2,11 @@ package cli
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"os"
 
-	"github.com/spf13/cobra"
-
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 )
 
 // Modes returns the values of --data-dir-mode.
@@ -45,14 +41,6 @@ func IsPlan(source string) (bool, error) {
 
 // Tails returns the values of --tail.
 func Tails() []string { return []string{string(salvage.TailInclude), string(salvage.TailCommitted)} }
-
-// AtMostOneRun is the cobra.PositionalArgs of a command with an optional RUN.
-func AtMostOneRun(cmd *cobra.Command, args []string) error {
-	if len(args) > 1 {
-		return command.UsageError(cmd, fmt.Errorf("one RUN expected, got %d arguments", len(args)))
-	}
-	return nil
-}
 
 // RunArgument returns the only argument, or "".
 func RunArgument(args []string) string {

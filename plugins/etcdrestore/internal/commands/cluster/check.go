@@ -42,7 +42,7 @@ one. Without a restore, the checks that need one are skipped.
 
   # cp3 is down, and was excluded from the restore
   kubectl etcd-restore check --ssh root@cp1,root@cp2 --exclude-node cp3`,
-		Args:              cli.AtMostOneRun,
+		Args:              command.Between(0, 1, "one RUN"),
 		Annotations:       map[string]string{cli.AnnotationCluster: ""},
 		ValidArgsFunction: cli.CompleteOnce(completeRuns(o.ClusterOptions)),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -64,12 +64,7 @@ but one is unknown.
 
   # In cron, for a cluster without a second store
   kubectl etcd-restore ready --accept store -o json`,
-		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 1 {
-				return command.UsageError(cmd, fmt.Errorf("at most one URL or SNAPSHOT expected, got %d arguments", len(args)))
-			}
-			return nil
-		},
+		Args: command.Between(0, 1, "at most one URL or SNAPSHOT"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.Backup = strings.Join(args, "")
 			return command.Run(cmd, o)

@@ -43,13 +43,8 @@ machine does the steps, and the command resume continues them.
 ` + exitcode.Help(exitcode.All()...),
 		Example: `  # cp3 was excluded from the restore, and has been repaired
   kubectl etcd-restore rejoin cp3 --ssh root@cp1,root@cp2,root@cp3`,
-		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.Schemes: "ssh"},
-		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) != 1 {
-				return command.UsageError(cmd, fmt.Errorf("one NODE expected, got %d arguments", len(args)))
-			}
-			return nil
-		},
+		Annotations:       map[string]string{cli.AnnotationCluster: "", archiveinput.Schemes: "ssh"},
+		Args:              command.Between(1, 1, "one NODE"),
 		ValidArgsFunction: cli.CompleteOnce(completeNodes(o.ClusterOptions)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := o.Validate(); err != nil {

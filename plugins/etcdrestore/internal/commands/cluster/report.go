@@ -41,12 +41,7 @@ A StatefulSet only keeps the journal of its last run.
 		Example: `  kubectl etcd-restore report 20261126T120000Z-4f2a incident.md \
     --ssh root@cp1,root@cp2,root@cp3`,
 		Annotations: map[string]string{cli.AnnotationCluster: ""},
-		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 2 {
-				return command.UsageError(cmd, fmt.Errorf("at most RUN and FILE expected, got %d arguments", len(args)))
-			}
-			return nil
-		},
+		Args:        command.Between(0, 2, "at most RUN and FILE"),
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
 			if len(args) == 1 { // FILE
 				return nil, cobra.ShellCompDirectiveDefault

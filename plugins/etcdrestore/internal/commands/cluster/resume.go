@@ -41,7 +41,7 @@ ready. Otherwise it is cancelled, and nothing was stopped.
 
 ` + exitcode.Help(exitcode.All()...),
 		Example:           `  kubectl etcd-restore resume --ssh root@cp1,root@cp2,root@cp3`,
-		Args:              cli.AtMostOneRun,
+		Args:              command.Between(0, 1, "one RUN"),
 		ValidArgsFunction: cli.CompleteOnce(completeRuns(&o.ClusterOptions)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := o.Validate(); err != nil {

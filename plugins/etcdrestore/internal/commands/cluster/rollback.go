@@ -39,7 +39,7 @@ restore, with all checks. After a downgrade, the newer manifests return, too.
 
   # A finished restore was a mistake
   kubectl etcd-restore rollback 20261126T120000Z-4f2a --to-old-data`,
-		Args:              cli.AtMostOneRun,
+		Args:              command.Between(0, 1, "one RUN"),
 		ValidArgsFunction: cli.CompleteOnce(completeRuns(&o.ResumeOptions.ClusterOptions)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := o.Validate(args); err != nil {

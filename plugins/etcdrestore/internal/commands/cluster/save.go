@@ -62,12 +62,7 @@ the node.
 
   # Only one member is left: keep all entries in its log
   kubectl etcd-restore save snapshot.db --ssh root@cp3 --node cp3 --tail include`,
-		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 1 {
-				return command.UsageError(cmd, fmt.Errorf("one FILE expected, got %d arguments", len(args)))
-			}
-			return nil
-		},
+		Args: command.Between(0, 1, "one FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.File = strings.Join(args, "")
 			return command.Run(cmd, o)

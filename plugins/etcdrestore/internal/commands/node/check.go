@@ -32,7 +32,7 @@ changed.
 
   # After a restore the controllers need a few seconds to take over
   sudo kubectl etcd-restore node check --wait 1m`,
-		Args:              cli.AtMostOneRun,
+		Args:              command.Between(0, 1, "one RUN"),
 		ValidArgsFunction: n.completeRuns,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := o.Validate(); err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/detached"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -32,7 +33,7 @@ line is {"state": ...}, an item of node runs -o json. If there is no run and the
 --job that should create it has ended, it is {"absent": "reason"}.
 
 ` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Interrupted),
-		Args: cli.AtMostOneRun,
+		Args: command.Between(0, 1, "one RUN"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return o.Run(cmd.Context(), cli.RunArgument(args))
 		},

@@ -44,7 +44,7 @@ was rolling back, it continues to roll back.
 				return noderestore.Resume(cmd.Context(), run, work)
 			})
 		},
-		Args:              cli.AtMostOneRun,
+		Args:              command.Between(0, 1, "one RUN"),
 		ValidArgsFunction: n.completeRuns,
 	}
 	cli.AddSettings(cmd.Flags(), settings.NodeResume, o)

@@ -40,7 +40,7 @@ restore, with all checks. After a downgrade, the newer manifests return, too.
 
   # A finished restore was a mistake
   sudo kubectl etcd-restore node rollback 20261126T120000Z-4f2a9c --to-old-data`,
-		Args: cli.AtMostOneRun,
+		Args: command.Between(0, 1, "one RUN"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := o.Validate(args); err != nil {
 				return command.UsageError(cmd, err)

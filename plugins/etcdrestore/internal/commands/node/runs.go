@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -31,7 +32,7 @@ func NewCmdNodeRuns(o *NodeOptions) *cobra.Command {
 
   # Show each step with its time; RUN can also be the ID of a restore
   sudo kubectl etcd-restore node runs 20261126T120000Z-4f2a9c`,
-		Args:              cli.AtMostOneRun,
+		Args:              command.Between(0, 1, "one RUN"),
 		ValidArgsFunction: o.completeRuns,
 		RunE: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {

@@ -12,14 +12,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/remotecommand"
-	"k8s.io/klog/v2"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/podexec"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/podmember"
 	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
 // ArchiverLabel is on the pod of the archiver. Its value is the name of the StatefulSet. That pod lacks Label, because
@@ -137,20 +135,14 @@ func (a Archiver) running(ctx context.Context) (string, error) {
 
 // exec returns the answer of the archiver's pod to a request.
 func (a Archiver) exec(ctx context.Context, pod, request string) ([]byte, error) {
-	s := a.set
-	executor, err := podexec.New(s.kube, s.config, s.Namespace, pod, &corev1.PodExecOptions{
-		Container: archiverContainer, Command: []string{Program, podmember.ArchiverVerb, request}, Stdout: true, Stderr: true,
-	})
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(klog.NewContext(ctx, klog.Logger{}), requestTimeout) // client-go would print the errors
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	var out, errOut bytes.Buffer
-	if err := executor.StreamWithContext(ctx, remotecommand.StreamOptions{Stdout: &out, Stderr: &errOut}); err != nil {
-		if ctx.Err() == nil { // otherwise the stream may still write
-			err = fmt.Errorf("%w: %s", err, cmp.Or(strings.TrimSpace(errOut.String()), "no output"))
-		}
+	code, err := a.set.container(pod, archiverContainer).Run(ctx, transport.Command{Args: []string{Program, podmember.ArchiverVerb, request}, Stdout: &out, Stderr: &errOut})
+	if code != 0 {
+		err = fmt.Errorf("exit code %d: %s", code, cmp.Or(strings.TrimSpace(errOut.String()), "no output"))
+	}
+	if err != nil {
 		return nil, hint.New(fmt.Errorf("the archiver in %s does not answer: %w", pod, err), "see its log: %s", a.Logs())
 	}
 	return out.Bytes(), nil

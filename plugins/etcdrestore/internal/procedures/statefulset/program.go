@@ -8,11 +8,6 @@ import (
 	"os"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
-	"k8s.io/client-go/tools/remotecommand"
-	"k8s.io/client-go/util/exec"
-	"k8s.io/klog/v2"
-
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/podexec"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
@@ -68,22 +63,16 @@ func (w *WorkPod) install(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", transport.ErrProgram, err)
 	}
 	defer file.Close()
-	executor, err := podexec.New(s.kube, s.config, s.Namespace, w.name, &corev1.PodExecOptions{
-		Container: manager, Command: []string{"sh", "-c", script, arrived, program.SHA256}, Stdin: true, Stderr: true,
-	})
-	if err != nil {
-		return err
-	}
 	var said strings.Builder
-	err = executor.StreamWithContext(klog.NewContext(ctx, klog.Logger{}), remotecommand.StreamOptions{Stdin: file, Stderr: &said})
-	var exit exec.CodeExitError
-	if err == nil {
-		return nil
-	} else if !errors.As(err, &exit) || exit.Code == podexec.Killed {
+	code, err := s.container(w.name, manager).Run(ctx, transport.Command{Args: []string{"sh", "-c", script, arrived, program.SHA256}, Stdin: file, Stderr: &said})
+	if code == podexec.Killed {
+		err = errors.New("the copy of the program was killed")
+	}
+	if err != nil || code == 0 {
 		return cmp.Or(w.state(ctx), s.explain("create pods/exec", err))
 	}
 	err = fmt.Errorf("%w: in %s: %s", transport.ErrProgram, s.image(), strings.TrimSpace(said.String()))
-	if exit.Code == notFound {
+	if code == notFound {
 		return hint.New(err, "the program has to be static, as from make build; or %s", s.otherImage())
 	}
 	return hint.New(err, "it is for %s; if the node has another processor, give the program for that: --node-program FILE", program.Machine)

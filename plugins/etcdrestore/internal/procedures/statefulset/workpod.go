@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"sync"
 	"time"
@@ -13,9 +12,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/tools/remotecommand"
-	"k8s.io/client-go/util/exec"
-	"k8s.io/klog/v2"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/podexec"
@@ -164,39 +160,28 @@ func (w *WorkPod) Run(ctx context.Context, c transport.Command) error {
 	if err != nil {
 		return err
 	}
-	s := w.set
-	executor, err := podexec.New(s.kube, s.config, s.Namespace, name, &corev1.PodExecOptions{
-		Container: manager, Command: []string{s.program(), transport.AgentVerb}, Stdin: true, Stdout: true, Stderr: true,
-	})
-	if err != nil {
-		return err
-	}
-	in, out := transport.NewInput(c), transport.NewOutcome(w.pod, c.Stderr)
-	defer in.Close()
-	stream, cut := context.WithCancel(klog.NewContext(context.WithoutCancel(ctx), klog.Logger{})) // client-go would print the errors
-	defer cut()
-	defer context.AfterFunc(ctx, func() {
-		_ = in.Close() // the agent stops the command
-		time.AfterFunc(transport.StopTime, cut)
-	})()
-	err = executor.StreamWithContext(stream, remotecommand.StreamOptions{Stdin: in, Stdout: cmp.Or(c.Stdout, io.Discard), Stderr: out})
-	var exit exec.CodeExitError
+	s, out := w.set, transport.NewOutcome(w.pod, c.Stderr)
+	code, err := s.container(name, manager).Agent(ctx, s.program(), c, out)
 	switch {
-	case err == nil:
+	case err == nil && code == 0:
 		return nil
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case errors.As(err, &exit) && exit.Code != podexec.Killed && w.runs(ctx):
-		if err = out.Err(exit.Code); errors.Is(err, etcdclient.ErrDenied) {
+	case err == nil && code != podexec.Killed && w.runs(ctx):
+		if err = out.Err(code); errors.Is(err, etcdclient.ErrDenied) {
 			return hint.New(err, credentials)
 		}
 		return err
-	case errors.As(err, &exit):
+	case err == nil:
 		return fmt.Errorf("%s: %w: its work pod was deleted, or memory was short", w.pod, transport.ErrConnection)
 	case apierrors.IsNotFound(err):
 		return fmt.Errorf("%s: %w: %w", w.pod, transport.ErrConnection, err)
 	}
 	return fmt.Errorf("%s: %w", w.pod, s.explain("create pods/exec", err))
+}
+
+func (s *Set) container(pod, name string) podexec.Container {
+	return podexec.Container{Kube: s.kube, Config: s.config, Namespace: s.Namespace, Pod: pod, Name: name}
 }
 
 // runs reports whether the work pod still runs, or whether that is not known.
