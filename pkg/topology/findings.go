@@ -193,7 +193,7 @@ func (c *ControlPlane) findOutside(n *Node) bool {
 	}
 	const other = "the data on %s is from cluster %s, not %s: %s"
 	cause := "a restore may have left it out"
-	if n.unwritten() {
+	if n.Report != nil && n.Report.Revision() == 1 {
 		cause = "it has no keys, and may have started without its data"
 	}
 	switch {
@@ -321,7 +321,8 @@ func (c *ControlPlane) findNames(n *Node) {
 	if e.Name != "" && m.Name != "" && e.Name != m.Name {
 		c.add(NameDiffers, n, true, members, "the etcd on %s names its member %s, but the cluster lists it as %s", cmp.Or(n.Report.Hostname, n.Host), e.Name, m.Name)
 	}
-	if len(e.PeerURLs) > 0 && len(m.PeerURLs) > 0 && !schema.SharesURL(e.PeerURLs, m.PeerURLs) {
+	chosenByEtcd := c.inPods() && slices.Equal(e.PeerURLs, []string{"http://localhost:2380"}) // it may take the address of the pod
+	if !chosenByEtcd && len(e.PeerURLs) > 0 && len(m.PeerURLs) > 0 && !schema.SharesURL(e.PeerURLs, m.PeerURLs) {
 		c.add(URLDiffers, n, c.MembersFrom != "--members", members, "the etcd on %s has the peer URL %s, but the cluster lists %s",
 			n.Name, strings.Join(e.PeerURLs, ","), strings.Join(m.PeerURLs, ","))
 	}

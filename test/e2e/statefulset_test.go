@@ -71,7 +71,8 @@ func TestStatefulSets(t *testing.T) {
 func (s *setScene) testOneLost(t *testing.T) {
 	advice := s.adviceWithoutData(t, "degraded", 1)
 	s.write(t)
-	s.paste(t, advice, "rejoin "+etcdset.Pod(1), " --yes")
+	// An etcd whose peers answer late starts with its old ID, and may have copied their data by now.
+	s.paste(t, advice, "rejoin "+etcdset.Pod(1), " --yes --ignore-preflight-errors=HealthyMember")
 	s.requireUnchanged(t)
 	s.requireAfterwards(t)
 	requireEqual(t, "the compactions", 0, s.watcher.Compactions())

@@ -41,7 +41,7 @@ func times() map[string]cost {
 		"e2e-Faults":          {minutes: 15, fixed: 3, share: 1. / turns},
 		"e2e-Killed":          {minutes: 38, fixed: 3, share: 1. / turns},
 		"e2e-RandomDisasters": {minutes: 20, fixed: 3, share: 2. / 6},
-		"e2e-StatefulSets":    {minutes: 22, fixed: 3, share: 7. / 22},
+		"e2e-StatefulSets":    {minutes: 27, fixed: 3, share: 8. / 27},
 		"faults-syscalls":     {minutes: 12, fixed: 1, share: 1. / turns},
 		"faults-requests":     {minutes: 22, fixed: 1, share: 1. / turns},
 		"faults":              {minutes: 13, fixed: 1, share: 1. / turns},

@@ -55,6 +55,6 @@ else
 fi
 
 # The first pod ends a temporary etcd shortly after it has become ready.
-if [ "$QUIRK" = is-temporary-etcd ] && [ "$ETCD_NAME" = "$MY_STS_NAME-0" ] && has_data; then
+if [ "$QUIRK" = is-temporary-etcd ] && [ "$ETCD_NAME" = "$MY_STS_NAME-0" ] && [ -d "$ETCD_DATA_DIR/member" ]; then
 	timeout 24 etcd || true
 fi

@@ -78,7 +78,9 @@ func (r restoreReport) timeSpent(m *markdown) {
 		}
 	}
 	position := func(s spentTime) uint { return uint(slices.Index(noderestore.Steps(), s.Step)) } // other rows come last
-	slices.SortStableFunc(rows, func(a, b spentTime) int { return cmp.Compare(position(a), position(b)) })
+	if r.StatefulSet == "" {                                                                      // its only journal is in order
+		slices.SortStableFunc(rows, func(a, b spentTime) int { return cmp.Compare(position(a), position(b)) })
+	}
 	m.section("Time")
 	if planned, begun := r.planned(), r.begun(); !planned.IsZero() && begun.After(planned) {
 		m.line("The plan was made at %s, about %s before the first job began. That time includes the confirmation and the upload.",

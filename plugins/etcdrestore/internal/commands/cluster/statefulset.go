@@ -110,8 +110,9 @@ func (o inSet) journals(_ context.Context, nodes *fleet.Nodes, run string) (rest
 }
 
 func (inSet) rejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet, pod string) error {
+	over := o.Waiting("the members to report their state")
 	plan, err := stateful.NewRejoin(ctx, f, stateful.RejoinRequest{Pod: pod, ClusterID: o.ClusterID, Ignore: o.IgnorePreflight})
-	if err != nil {
+	if over(); err != nil {
 		return err
 	}
 	if o.DryRun {

@@ -19,7 +19,7 @@ func setWords(p *page.Page, r *stateful.Restore) {
 		p.Fact("old data", "moves to %s on each claim", path.Join(r.Runs, r.ID(), "old"))
 	}
 	if set.Dismantles {
-		p.Fact("commit", "before the pods stop, because their preStop hook removes the members. From then on, only rollback --to-old-data brings the old data back")
+		p.Fact("commit", "before the pods stop, because their preStop hook may remove the members. From then on, only rollback --to-old-data brings the old data back")
 	} else {
 		p.Fact("commit", "before the new etcd starts. If it does not start, rollback --to-old-data brings the old data back")
 	}

@@ -153,6 +153,12 @@ func provesNoQuorum(in topology.Input) bool {
 // Ask asks one node for its state.
 func Ask(ctx context.Context, n transport.Node, timeout time.Duration) topology.Answer {
 	a := topology.Answer{Host: n.Name()}
+	pod, inSet := n.(*statefulset.WorkPod)
+	if inSet { // on a slow link, the copy of the program takes longer than the timeout
+		if a.Err = pod.Start(ctx); a.Err != nil {
+			return a
+		}
+	}
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	status, err := nodeapi.On(n).Status(limited)
@@ -160,7 +166,7 @@ func Ask(ctx context.Context, n transport.Node, timeout time.Duration) topology.
 	case err == nil:
 		a.Report, a.Runs = &status.Report, runstate.Unfinished(status.Runs.Unfinished)
 		a.Report.RunsError = status.Runs.Error
-		if pod, is := n.(*statefulset.WorkPod); is {
+		if inSet {
 			pod.Complete(limited, &a)
 		}
 	case limited.Err() != nil && ctx.Err() == nil:

@@ -82,6 +82,8 @@ func (f *Facts) secrets() Preparation {
 
 func (f *Facts) rebuild() Preparation {
 	switch {
+	case f.InSet:
+		return unknown("a new installation of the chart is not tried").hint("try it yourself, and add --accept machines")
 	case !f.isStacked():
 		return unknown("rebuild only installs kubeadm with etcd on its nodes, and an installation by hand is not tried")
 	case f.PKIErr != nil || f.PKI.Dir == "":

@@ -154,6 +154,8 @@ func (f *Facts) preflight() Preparation {
 
 func (f *Facts) downgrade() Preparation {
 	switch {
+	case f.InSet:
+		return unknown("a return to an earlier chart is not tried").hint("try it yourself, and add --accept upgrade")
 	case !f.isKubeadm():
 		return unknown("only the static pods of kubeadm can be downgraded automatically, and other steps are not tried")
 	case f.Plan == nil:

@@ -73,7 +73,7 @@ func TestAdvice(t *testing.T) {
 }
 
 // forHosts matches advice that cannot be followed in a StatefulSet.
-var forHosts = regexp.MustCompile(`(?i)ssh|--exclude-node|power|kubelet|systemctl|manifest`)
+var forHosts = regexp.MustCompile(`(?i)ssh|--exclude-node|power|kubelet|kubeadm|systemctl|manifest`)
 
 // paste runs the commands at the end of an output, and the restore that a plan suggests. It confirms their questions.
 func (s *scene) paste(t *testing.T, output string) {

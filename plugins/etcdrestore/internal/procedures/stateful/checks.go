@@ -170,6 +170,9 @@ func (p *Restore) otherOrigin(facts snapshot.Facts) error {
 		return err
 	}
 	for _, m := range facts.Members {
+		if slices.ContainsFunc(p.Plane.Nodes, func(n topology.Node) bool { return n.Member != nil && schema.SharesURL(m.PeerURLs, n.Member.PeerURLs) }) {
+			return nil
+		}
 		for _, planned := range cluster.Members {
 			if schema.SharesURL(m.PeerURLs, planned.PeerURLs) {
 				return nil
@@ -182,12 +185,12 @@ func (p *Restore) otherOrigin(facts snapshot.Facts) error {
 
 // unknownCommand refuses a change if the command of the container is not understood. No other check can rely on its settings.
 func unknownCommand(ctx context.Context, f *fleet.Fleet) error {
-	if !f.Set.HasOwnCommand() {
+	if f.Set.OwnCommand() == "" {
 		return nil
 	}
 	if v, err := nodeapi.On(f.All[0]).Volume(ctx, ""); err != nil || !v.Unknown {
 		return err
 	}
-	return hint.New(fmt.Errorf("%w: the entrypoint of the container does not just start etcd, so it may delete restored data", statefulset.ErrLayout),
+	return hint.New(fmt.Errorf("%w: the entrypoint %s does not just start etcd, so it may delete restored data", statefulset.ErrLayout, f.Set.OwnCommand()),
 		"let its command be etcd itself, or a shell that only executes etcd; before that change, keep the data: %s", hint.Plugin("save"))
 }

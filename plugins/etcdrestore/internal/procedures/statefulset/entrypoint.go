@@ -99,8 +99,13 @@ func (s *Set) Version() string {
 	return fmt.Sprintf("%d.%d.%d", major, minor, patch)
 }
 
-// HasOwnCommand reports whether the container runs neither etcd itself nor known scripts.
-func (s *Set) HasOwnCommand() bool { return s.etcd.command }
+// OwnCommand returns the beginning of the container's command, in quotes. It returns "" for etcd itself and known scripts.
+func (s *Set) OwnCommand() string {
+	if !s.etcd.command {
+		return ""
+	}
+	return fmt.Sprintf("%.60q", strings.Join(s.etcd.arguments[:min(len(s.etcd.arguments), 2)], " "))
+}
 
 // ReadyDelay returns how long the probes keep all pods out of their Service after their start.
 func (s *Set) ReadyDelay() (delay time.Duration) {

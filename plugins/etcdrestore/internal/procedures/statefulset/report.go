@@ -29,15 +29,15 @@ func (w *WorkPod) Complete(ctx context.Context, a *topology.Answer) {
 	if Denied(r) {
 		r.Health.Error += "; " + credentials
 	} else if r.Health.Error != "" {
-		r.Etcd.Ended = w.ended(ctx)
+		r.Etcd.Ended = w.ended(ctx, r.Data.InUse)
 	}
 }
 
 // Denied reports whether a member runs, and refuses the credentials of its work pod.
 func Denied(r *topology.Report) bool { return r.Health.Reason == reason.EtcdDenied }
 
-// ended returns why etcd's container does not run, or "" if it runs or that is not known.
-func (w *WorkPod) ended(ctx context.Context) string {
+// ended returns why etcd does not run, or "" if it runs or that is not known.
+func (w *WorkPod) ended(ctx context.Context, inUse bool) string {
 	s := w.set
 	pods, err := s.pods(ctx)
 	p := pods[w.pod]
@@ -47,6 +47,8 @@ func (w *WorkPod) ended(ctx context.Context) string {
 	status := s.statusOf(p)
 	last := cmp.Or(status.State.Terminated, status.LastTerminationState.Terminated)
 	switch {
+	case status.State.Running != nil && s.etcd.command && !inUse:
+		return "its container runs " + s.OwnCommand() + ", but no etcd; turn off a diagnostic mode of its chart"
 	case status.State.Running != nil:
 		return ""
 	case last != nil:

@@ -129,6 +129,8 @@ func (w *WorkPod) state(ctx context.Context) error {
 		switch state := p.Status.ContainerStatuses[at].State; {
 		case state.Running != nil:
 			return nil
+		case state.Terminated != nil && state.Terminated.Reason == "StartError" && s.options.Copy != nil:
+			return hint.New(fmt.Errorf("%.0wno shell starts in %s: %s", errEnded, s.image(), state.Terminated.Message), "%s", s.otherImage())
 		case state.Terminated != nil:
 			return hint.New(fmt.Errorf("%w with exit code %d: %s", errEnded, state.Terminated.ExitCode, cmp.Or(state.Terminated.Message, state.Terminated.Reason)), "%s", s.otherImage())
 		case state.Waiting == nil:
