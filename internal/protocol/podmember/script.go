@@ -16,8 +16,8 @@ import (
 // script reads the text of "sh -c" without running it.
 type script struct {
 	pod       string
-	env       map[string]string // those of etcd
-	variables map[string]string // those of the shell
+	env       map[string]string // the exported variables
+	variables map[string]string // all variables of the shell
 	arguments []string          // of etcd
 	starts    int               // commands that start etcd
 	doubtful  bool              // it does more, or has a value that is only known when it runs

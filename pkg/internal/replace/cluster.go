@@ -81,7 +81,7 @@ func (c Cluster) Ask(ctx context.Context, do func(context.Context, View) error) 
 // Retry repeats Ask until it succeeds, its error is final, or ctx ends. etcd refuses changes of the members until all of
 // them have been connected for five seconds.
 func (c Cluster) Retry(ctx context.Context, do func(context.Context, View) error) (last error) {
-	for ; ; ctxio.Wait(ctx, 250*time.Millisecond) {
+	for pause := 250 * time.Millisecond; ; pause = min(pause*5/4, 2*time.Second) { // each attempt logs in again
 		err := c.Ask(ctx, do)
 		if err == nil || noderun.IsFinal(err) || errors.Is(err, etcdclient.ErrDenied) {
 			return err
@@ -90,6 +90,7 @@ func (c Cluster) Retry(ctx context.Context, do func(context.Context, View) error
 			return cmp.Or(last, err)
 		}
 		last = err
+		ctxio.Wait(ctx, pause)
 	}
 }
 

@@ -51,7 +51,6 @@ func TestRejoinCommand(t *testing.T) {
 	}
 }
 
-
 // TestChangeCluster checks that no command changes Kubernetes with the user's kubeconfig, unless it is
 // known to belong to this cluster. Another cluster may have the same node names.
 func TestChangeCluster(t *testing.T) {

@@ -23,7 +23,7 @@ func TestResultEndsWithWhatCounts(t *testing.T) {
 		Nodes:   []recovery.Status{{Node: "cp1", Outcome: "complete"}},
 		command: func(verb string) string { return "kubectl etcd-restore " + verb },
 		change:  func(args string) string { return "kubectl " + args },
-		kubectl:   strings.Clone, rejoin: func(name string) string { return "rejoin " + name },
+		kubectl: strings.Clone, rejoin: func(name string) string { return "rejoin " + name },
 		Excluded: []string{"cp2", "cp3"}, destroyed: []string{"cp3"},
 	}
 	got := r.Words()
