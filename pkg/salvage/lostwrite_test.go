@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -178,7 +179,8 @@ func loseWrites(t *testing.T, c *etcdtest.Cluster, states [][]byte) {
 			overwrite(t, datadir.DBPath(dir), slices.Concat(db[:at], before[at:at+page], db[at+page:]))
 			r, err := Run(t.Context(), Config{Sources: sources(dir), Output: filepath.Join(t.TempDir(), "s.db")})
 			switch {
-			case errors.Is(err, snapshot.ErrCorrupt):
+			// The meta pages of a snapshot have the same root, so one from before the restore looks like another cluster.
+			case errors.Is(err, snapshot.ErrCorrupt), errors.Is(err, ErrConflict) && at/page == number(newestMeta(db)[32:]):
 				refused++
 			case err != nil:
 				t.Errorf("state %d, page %d: %v", i, at/page, err)
@@ -188,4 +190,33 @@ func loseWrites(t *testing.T, c *etcdtest.Cluster, states [][]byte) {
 		}
 	}
 	t.Logf("%d lost writes, %d refused", trials, refused)
+}
+
+// TestRootFromBeforeRestore gives the root another member, as a lost write does if the page was free since a restore.
+func TestRootFromBeforeRestore(t *testing.T) {
+	t.Parallel()
+	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37})
+	c.Start(t)
+	client := c.Client(t)
+	for _, key := range names(6) {
+		send(t, client, set(key, key))
+		_, err := pb.NewMaintenanceClient(client.ActiveConnection()).Hash(t.Context(), &pb.HashRequest{}) // it commits
+		kit.Must(t, err)
+	}
+	list, err := client.MemberList(t.Context())
+	kit.Must(t, err)
+	id, revision, count := list.Members[0].ID, c.Members[0].Revision(t), len(c.Keys(t, 0))
+	c.Kill(t)
+	dir := c.Members[0].DataDir
+	db, err := os.ReadFile(datadir.DBPath(dir))
+	kit.Must(t, err)
+	for _, base := range []int{10, 16} {
+		root := layout(db).root()
+		copy(root, strings.ReplaceAll(string(root), strconv.FormatUint(id, base), strconv.FormatUint(id^1, base)))
+	}
+	overwrite(t, datadir.DBPath(dir), db)
+	r, err := Run(t.Context(), Config{Sources: sources(dir), Output: filepath.Join(t.TempDir(), "s.db")})
+	if err != nil || !r.Complete || r.Repair == nil || r.Revision != revision || r.Keys != count {
+		t.Errorf("%v: %+v", err, r)
+	}
 }

@@ -111,6 +111,24 @@ func CheckBeginning(path string) error {
 	})
 }
 
+// CheckOwner returns an error that wraps [snapshot.ErrCorrupt] if only the last commit belongs to another cluster than
+// the log. Free pages keep the roots from before a restore, and a lost write brings one back.
+func CheckOwner(path string, log *Log) error {
+	return probe(path, func(r *Remains, f *file) error {
+		for _, meta := range f.Metas {
+			r.addRoot(f, meta.Root)
+		}
+		listsOwner := func(at *root) bool {
+			members, _ := at.bucket(schema.MembersBucket)
+			return members[schema.MemberKey(log.Info.MemberID)] != nil
+		}
+		if len(f.roots) != 2 || listsOwner(f.roots[0]) || !listsOwner(f.roots[1]) {
+			return nil
+		}
+		return fmt.Errorf("%.0w%s has a stale root page, with the members of an earlier cluster", snapshot.ErrCorrupt, path)
+	})
+}
+
 // CheckEnd compares the end of a database with the pages outside of its tree. It returns an error that wraps
 // [snapshot.ErrCorrupt] if they show more than an unfinished commit can leave. Otherwise it returns a revision that a replay
 // of the committed entries must reach, or 0.
