@@ -39,10 +39,10 @@ func suggested() map[string]string {
 		"kubeadm token":                    "TestAdviceOnMachines",
 		"kubeadm upgrade node":             "TestSuggestions",
 		"kubectl --kubeconfig":             "TestSuggestionsOnCertificates",
+		"kubectl -n %s delete":             "(removes helper pods that a restore has brought back)",
 		"kubectl -n %s edit":               "TestSuggestions",
 		"kubectl -n %s exec":               "TestSuggestions",
 		"kubectl -n kube-system edit":      "TestSuggestions",
-		"kubectl -n kube-system exec":      "TestAdviceWhenFull",
 		"kubectl -n kube-system logs":      "(only shows information, if an archiver has ended)",
 		"kubectl auth":                     "TestPod",
 		"kubectl config":                   "(only shows information, if a context is misspelt)",
@@ -97,7 +97,8 @@ func TestSuggested(t *testing.T) {
 		if !source.MatchString(path) || strings.HasSuffix(path, "_test.go") {
 			return
 		}
-		for _, command := range begins.FindAllString(comment.ReplaceAllString(text, ""), -1) {
+		text = strings.ReplaceAll(comment.ReplaceAllString(text, ""), `hint.Kubectl("`, "kubectl ")
+		for _, command := range begins.FindAllString(text, -1) {
 			if seen[command] = true; known[command] == "" {
 				t.Errorf("%s suggests %q, which no test runs", path, command)
 			}
