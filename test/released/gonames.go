@@ -54,7 +54,8 @@ func newImports(ctx context.Context, root string, patterns ...string) (*imports,
 	for line := range strings.Lines(string(out)) {
 		path, file, _ := strings.Cut(strings.TrimSpace(line), " ")
 		compiled[path] = file
-		if strings.HasPrefix(path, module) && !internal(path) {
+		forTests := strings.HasPrefix(path, module+"test/") // fleettest imports these
+		if strings.HasPrefix(path, module) && !internal(path) && !forTests {
 			all.ours = append(all.ours, path)
 		}
 	}
