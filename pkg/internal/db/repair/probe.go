@@ -134,10 +134,10 @@ func CheckOwner(path string, log *Log) error {
 // of the committed entries must reach, or 0.
 func CheckEnd(ctx context.Context, path string, log *Log, applied uint64, lastKey, compacted int64) (reached int64, err error) {
 	err = probe(path, func(r *Remains, f *file) error {
-		if !f.hasRecordAfter(ctx, lastKey) {
+		if !r.hasLaterPage(ctx, f, applied, lastKey) {
 			return ctx.Err()
 		}
-		r.files = []*file{f}
+		r.files, f.roots = []*file{f}, nil
 		for id := uint64(0); id < f.Count() && ctx.Err() == nil; id++ {
 			r.addPage(f, id)
 		}
@@ -149,7 +149,8 @@ func CheckEnd(ctx context.Context, path string, log *Log, applied uint64, lastKe
 			return fmt.Errorf("%.0w%s lacks revision %d, which entry %d has written", snapshot.ErrCorrupt, path, a.revision, a.index)
 		}
 		// Later commits may have reused the pages of a stale root.
-		if later := slices.DeleteFunc(f.roots, func(at *root) bool { return at.index <= applied || !r.log.continues(at) }); len(later) > 1 {
+		later := slices.DeleteFunc(f.roots, func(at *root) bool { return at.index <= applied || !r.log.continues(at) })
+		if len(later) > 1 || len(later) == 1 && r.endsBefore(later[0], lastKey) {
 			return fmt.Errorf("%.0w%s has a stale root page, and %d later ones", snapshot.ErrCorrupt, path, len(later))
 		}
 		last, _ := r.log.anchorBefore(maxRevision, log.Info.Commit)
@@ -159,14 +160,22 @@ func CheckEnd(ctx context.Context, path string, log *Log, applied uint64, lastKe
 	return reached, err
 }
 
-// hasRecordAfter reports whether any leaf ends after a revision.
-func (f *file) hasRecordAfter(ctx context.Context, revision int64) bool {
+// endsBefore reports whether the tree of a root is whole, and lacks a revision above its compaction.
+func (r *Remains) endsBefore(at *root, revision int64) bool {
+	t := r.follow(at)
+	return !t.cutShort && len(t.holes) == 1 && max(t.holes[0].from.main, at.compacted) < revision
+}
+
+// hasLaterPage reports whether any root is after an entry, or any leaf ends after a revision.
+func (r *Remains) hasLaterPage(ctx context.Context, f *file, index uint64, revision int64) bool {
 	for id := uint64(0); id < f.Count() && ctx.Err() == nil; id++ {
-		if n := f.Node(id); n.Intact && !n.Branch {
+		if n := f.Node(id); looksLikeRoot(n) {
+			r.addRoot(f, id)
+		} else if n.Intact && !n.Branch {
 			if last, _ := schema.ParseRevision(n.Elements[len(n.Elements)-1].Key); last.Main > revision {
 				return true
 			}
 		}
 	}
-	return false
+	return slices.ContainsFunc(f.roots, func(at *root) bool { return at.index > index })
 }
