@@ -76,7 +76,7 @@ func (a Advice) Text(spell func(Command) string) string {
 
 // Target is the way in which the user reaches the hosts or the StatefulSet. Flags begin with a space.
 type Target struct {
-	Program    string // name of this program; "" is that of the plugin
+	Program    string // name of this program; "" means "kubectl etcd-restore"
 	Flags      string // of this program
 	Connection string // flags of kubectl
 	Pods       bool   // it is a StatefulSet

@@ -42,7 +42,7 @@ func ChooseOldData(all []OldData) (int, error) {
 	return at, nil
 }
 
-// KeepNewest returns why prune keeps the old data of a run, or "". It keeps that of the newest run unless the user names it.
+// KeepNewest returns why prune keeps the old data of a run, or "". Prune keeps the newest run unless the user names it.
 func KeepNewest(run string, newest, named bool) string {
 	if !newest || named {
 		return ""

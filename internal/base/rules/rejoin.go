@@ -132,8 +132,8 @@ func (r *Rejoin) needsRepair() error {
 	return hint.New(fmt.Errorf("%w: %s of cluster %s", ErrMember, r.PeerURLs[0], r.ClusterID), "nothing to do; to check it: %s", hint.Plugin("check"))
 }
 
-// keepsQuorum requires that the other members can commit the removal. The old member stops first, and counts until
-// then: of 3 voters, both others have to serve, and of 5, three. If it has no vote, the leader proves that they do.
+// keepsQuorum requires that the other members can commit the removal. The old member stops first, but remains a
+// voter until its removal. If the old member has no vote, the existing leader proves the quorum.
 func (r *Rejoin) keepsQuorum() error {
 	voters, serving := r.Where(func(m Member) bool { return !m.Learner }), r.Where(func(m Member) bool { return m.Serves })
 	if r.Old == NoVote || len(serving) >= Majority(len(voters)) {
@@ -150,7 +150,7 @@ func (r *Rejoin) validCertificates() error {
 }
 
 // newEnough refuses a node if all other members have a later minor version. The cluster has their version as soon as the
-// old member is removed, and then refuses an older etcd. An unknown version is no reason to refuse.
+// old member is removed, and then refuses an older etcd. newEnough accepts an unknown version.
 func (r *Rejoin) newEnough() error {
 	own, _ := semver.NewVersion(r.Version)
 	others := r.Where(func(m Member) bool { return m.Answers })

@@ -51,7 +51,7 @@ func (v View) Report(ctx context.Context, e *node.Etcd, dir string) *rules.Rejoi
 func (v View) isOwn(id uint64) bool { return v.Own != nil && v.Own.ID == id }
 
 // otherVoters returns the status of those that answer, by their IDs. The addresses in the list of members may not be
-// reachable from here, or may be those of a Service for all members.
+// reachable from here, or may belong to a Service for all members.
 func (v View) otherVoters(ctx context.Context) map[uint64]etcdclient.MemberStatus {
 	endpoints := slices.Clone(v.Endpoints)
 	for _, m := range v.Members {

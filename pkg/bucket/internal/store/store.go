@@ -104,7 +104,7 @@ type Names struct {
 	Elsewhere  []string // beginnings of those with which the user selects a store
 	Login      []string // each one selects credentials
 	Selectors  []string // select an identity, but are not among Driver.Variables
-	AccountKey string   // has a key with all rights, while those of other credentials are not shown; "" if there is none
+	AccountKey string   // variable for a key with all rights, or ""; the rights of other credentials are unknown
 	Usual      string   // the credentials to suggest; %[1]s is a prefix
 }
 
