@@ -64,7 +64,7 @@ func (m *member) checkDB(ctx context.Context) error {
 	err := m.own.checkStructure(ctx)
 	if err == nil {
 		m.reachedRevision = m.own.revision
-		err = cmp.Or(m.own.checkLog(ctx, m), repair.CheckBeginning(m.own.db))
+		err = cmp.Or(m.own.checkLog(ctx, m), repair.CheckLastCommit(m.own.db))
 	}
 	if d := m.own; err == nil && m.pieces[0].Damage == nil {
 		m.seenRevision, err = repair.CheckEnd(ctx, d.db, m.repairLog(), d.applied(), d.lastKey, d.compacted)

@@ -3,9 +3,11 @@ package salvage
 import (
 	"bytes"
 	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"io"
 	"maps"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,6 +22,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -55,7 +58,7 @@ func TestLostWrites(t *testing.T) {
 	for _, s := range sample.Of(t, 7, scenes) {
 		t.Run(string(s.version)+" "+s.origin, func(t *testing.T) {
 			t.Parallel()
-			cfg := etcdtest.Config{Version: s.version}
+			cfg := etcdtest.Config{Version: s.version, Args: []string{"--backend-batch-interval=1h"}}
 			if s.origin == "new" {
 				cfg.Fresh = "a log from entry 1 can replace the database"
 			}
@@ -121,11 +124,13 @@ func commits(t *testing.T, c *etcdtest.Cluster, n int) (states [][]byte) {
 			_, err := client.Compact(t.Context(), c.Members[0].Revision(t)-w.Int64N(3), clientv3.WithCompactPhysical())
 			kit.Must(t, err)
 		}
-		stream, err := client.Snapshot(t.Context()) // it commits, and has all pages in their places
+		stream, err := client.Snapshot(t.Context()) // it commits
 		kit.Must(t, err)
-		db, err := io.ReadAll(stream)
+		size, err := io.Copy(io.Discard, stream)
 		kit.Must(t, errors.Join(err, stream.Close()))
-		states = append(states, db[:len(db)-snapshot.TrailerSize])
+		db, err := os.ReadFile(datadir.DBPath(c.Members[0].DataDir)) // unlike the snapshot, it has the root before the last one
+		kit.Must(t, err)
+		states = append(states, db[:size-snapshot.TrailerSize])
 	}
 	return states
 }
@@ -152,23 +157,51 @@ func send(t *testing.T, client *clientv3.Client, r *pb.InternalRaftRequest) {
 	}
 }
 
+// lostWrite is a page with an earlier content.
+type lostWrite struct {
+	page    int
+	content []byte
+}
+
+// lostWrites returns the pages that differ in the state before the last one. For the root, it returns all earlier
+// contents, because those of a small database often point to valid, newer pages.
+func lostWrites(states [][]byte) (all []lostWrite) {
+	db := layout(states[len(states)-1])
+	for i, state := range states[:len(states)-1] {
+		earlier := layout(slices.Concat(state, make([]byte, len(db))))
+		for id := 2; id < len(db)/os.Getpagesize(); id++ {
+			wanted := i == len(states)-2 || id == number(db.root()) && indexIn(earlier.page(id)) > 0
+			if wanted && !bytes.Equal(db.page(id), earlier.page(id)) {
+				all = append(all, lostWrite{id, earlier.page(id)})
+			}
+		}
+	}
+	return all
+}
+
+// indexIn returns the consistent index in a root page, or 0.
+func indexIn(page []byte) uint64 {
+	if _, rest, _ := bytes.Cut(page, []byte(schema.ConsistentIndexKey)); len(rest) >= 8 {
+		return binary.BigEndian.Uint64(rest)
+	}
+	return 0
+}
+
 // loseWrites kills the only member of c, and salvages its log with each of the states, intact and damaged.
 func loseWrites(t *testing.T, c *etcdtest.Cluster, states [][]byte) {
 	t.Helper()
 	dir, revision, want := c.Members[0].DataDir, c.Members[0].Revision(t), map[string]string{}
-	written := map[string]int64{} // by value: its last revision
 	for _, kv := range c.Keys(t, 0) {
 		want[string(kv.Key)] = string(kv.Value)
-		written[string(kv.Value)] = max(written[string(kv.Value)], kv.ModRevision)
 	}
 	c.Kill(t)
 	log, content := segment(t, dir, 0)
 	overwrite(t, log, content[:min(len(content), end(content)/4096*4096+64<<10)])
 	right := func(r *Report) bool { return r.Revision == revision && maps.Equal(keys(t, r.Path), want) }
 	// A large value continues on pages without a header. The report says from which revision on it has checked them.
-	withinLimit := func(r *Report) bool {
+	withinLimit := func(r *Report, intact []byte) bool {
 		return r.Revision == revision && maps.EqualFunc(keys(t, r.Path), want, func(got, want string) bool {
-			return got == want || len(got) == len(want) && written[want] < r.ComparedFrom
+			return got == want || len(got) == len(want) && firstRevision(t, intact, want) < r.ComparedFrom
 		})
 	}
 	page, trials, refused := os.Getpagesize(), 0, 0
@@ -176,28 +209,42 @@ func loseWrites(t *testing.T, c *etcdtest.Cluster, states [][]byte) {
 		overwrite(t, datadir.DBPath(dir), db)
 		r, err := Run(t.Context(), Config{Sources: sources(dir), Output: filepath.Join(t.TempDir(), "s.db")})
 		if err != nil || !r.Directories[0].Sound || !right(r) {
-			t.Fatalf("the intact state %d is refused or changed: %v, %+v", i, err, r)
+			t.Fatalf("the intact state %d is refused or changed: %v, %+v; %s", i, err, r, keep(t, dir, db))
 		}
-		before := slices.Concat(states[max(0, i-1)], make([]byte, len(db)))
-		for at := 2 * page; at < len(db); at += page {
-			if bytes.Equal(db[at:at+page], before[at:at+page]) {
-				continue
-			}
+		last := r.LastIndex
+		for _, lost := range lostWrites(states[:i+1]) {
+			at := lost.page * page
 			trials++
-			overwrite(t, datadir.DBPath(dir), slices.Concat(db[:at], before[at:at+page], db[at+page:]))
+			overwrite(t, datadir.DBPath(dir), slices.Concat(db[:at], lost.content, db[at+page:]))
 			r, err := Run(t.Context(), Config{Sources: sources(dir), Output: filepath.Join(t.TempDir(), "s.db")})
 			switch {
-			// The meta pages of a snapshot have the same root, so one from before the restore looks like another cluster.
-			case errors.Is(err, snapshot.ErrCorrupt), errors.Is(err, ErrConflict) && at/page == number(newestMeta(db)[32:]):
+			// A root from the middle of a restore has the new members and the old index, as if the log had lost its end.
+			case errors.Is(err, snapshot.ErrCorrupt), errors.Is(err, datadir.ErrIncomplete) && indexIn(lost.content) > last:
 				refused++
 			case err != nil:
-				t.Errorf("state %d, page %d: %v", i, at/page, err)
-			case !withinLimit(r):
-				t.Errorf("state %d, page %d: wrong keys, or revision %d instead of %d", i, at/page, r.Revision, revision)
+				t.Errorf("state %d, page %d: %v; %s", i, at/page, err, keep(t, dir, db))
+			case !withinLimit(r, db):
+				t.Errorf("state %d, page %d: wrong keys, or revision %d instead of %d; %s", i, at/page, r.Revision, revision, keep(t, dir, db))
 			}
 		}
 	}
 	t.Logf("%d lost writes, %d refused", trials, refused)
+}
+
+// firstRevision returns the first revision at which a database has a value, or the highest possible one.
+func firstRevision(t *testing.T, db []byte, value string) int64 {
+	t.Helper()
+	f, err := snapshot.Open(tempFile(t, db))
+	kit.Must(t, err)
+	defer f.Close()
+	first := int64(math.MaxInt64)
+	kit.Must(t, f.Records(t.Context(), func(rev schema.Revision, stored []byte) error {
+		if bytes.Contains(stored, []byte(value)) {
+			first = min(first, rev.Main)
+		}
+		return nil
+	}))
+	return first
 }
 
 // TestRootFromBeforeRestore gives the root another member, as a lost write does if the page was free since a restore.

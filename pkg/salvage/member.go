@@ -56,11 +56,11 @@ func examine(ctx context.Context, cfg Config, src Source) (*member, error) {
 		m.close()
 		return nil, withoutLog(ctx, cfg, src, err)
 	}
-	if err = m.checkOwn(); err == nil {
-		err = m.checkDB(ctx)
-	} else if stale := repair.CheckOwner(m.own.db, m.repairLog()); errors.Is(stale, snapshot.ErrCorrupt) {
+	if stale := repair.CheckOwner(m.own.db, m.log.MemberID); errors.Is(stale, snapshot.ErrCorrupt) {
 		m.own = database{db: m.own.db} // its index belongs to another log
 		err = m.rejectDB(ctx, stale)
+	} else if err = m.checkOwn(); err == nil {
+		err = m.checkDB(ctx)
 	} else if len(cfg.Sources) == 1 {
 		err = hint.New(fmt.Errorf("%w%.0w", err, errOnlyDatabase), "if etcd has replaced a lost log, use only the database: %s", command(cfg, []Need{NeedDataLoss}))
 	}

@@ -3,7 +3,6 @@ package salvage
 import (
 	"bytes"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -28,7 +27,6 @@ import (
 // The kinds of trials.
 const (
 	lastCommit  = "last commit"
-	lastTorn    = "last commit, torn" // docs/repair.md names the tears that cost a key
 	lastTen     = "last ten"
 	compaction  = "compaction"
 	fileCut     = "file cut"
@@ -42,7 +40,7 @@ type outcomes struct{ trials, allKeys, proven, oldValue int }
 // TestPowerCut loses, zeroes and tears pages of the last commits of a real etcd. With TEST_FULL=1, it has 10,000 trials.
 func TestPowerCut(t *testing.T) {
 	t.Parallel()
-	all := map[string]*outcomes{lastCommit: {}, lastTorn: {}, lastTen: {}, compaction: {}, fileCut: {}}
+	all := map[string]*outcomes{lastCommit: {}, lastTen: {}, compaction: {}, fileCut: {}}
 	for _, n := range sample.Of(t, 19, sample.Numbers(0, 39)) {
 		version := etcdtest.Servers()[n%4]
 		t.Run(fmt.Sprint(n, " ", version), func(t *testing.T) {
@@ -61,9 +59,6 @@ func TestPowerCut(t *testing.T) {
 	// A small sample may be unlucky.
 	if o := all[lastTen]; o.trials-o.allKeys > max(8, int((1-lowestShare)*float64(o.trials))) {
 		t.Errorf("%s: %+v", lastTen, *o)
-	}
-	if o := all[lastTorn]; o.trials-o.allKeys > max(3, o.trials/100) {
-		t.Errorf("%s: %+v", lastTorn, *o)
 	}
 }
 
@@ -112,7 +107,6 @@ func (r *recording) powerCut(random *rand.Rand) (db []byte, kind string) {
 			written = append(written, at)
 		}
 	}
-	ofOneCommit := lastCommit
 	for _, i := range random.Perm(len(written))[:1+random.IntN(1+random.IntN(len(written)))] {
 		at := written[i]
 		page, old := db[at:at+size], earlier[at][random.IntN(len(earlier[at]))]
@@ -120,7 +114,6 @@ func (r *recording) powerCut(random *rand.Rand) (db []byte, kind string) {
 		case 0:
 			clear(page)
 		case 1:
-			ofOneCommit = lastTorn
 			for sector := 0; sector < size; sector += 512 {
 				copy(page[sector:], old[sector:sector+512*random.IntN(2)])
 			}
@@ -134,7 +127,7 @@ func (r *recording) powerCut(random *rand.Rand) (db []byte, kind string) {
 	case end >= r.compacts && end-commits+1 < r.compacted:
 		return db, compaction
 	case txID(newestMeta(r.states[end]))-txID(newestMeta(r.states[end-commits])) == 1:
-		return db, ofOneCommit
+		return db, lastCommit
 	}
 	return db, lastTen
 }
@@ -153,15 +146,11 @@ func (j *judge) try(t *testing.T, name string, db []byte, kind string, o *outcom
 	defer os.Remove(path)
 	defer func(failedBefore bool) {
 		if t.Failed() && !failedBefore {
-			kept, err := os.MkdirTemp("", "power-cut-") // a seed does not determine the pages of bbolt
-			kit.Must(t, err, os.CopyFS(kept, os.DirFS(j.dir)), os.WriteFile(filepath.Join(kept, "acknowledged.db"), j.snapshot, 0o600))
-			t.Log("the data directory is kept in", kept)
+			t.Log(keep(t, j.dir, j.snapshot))
 		}
 	}(t.Failed())
 	r, err := Run(t.Context(), Config{Sources: sources(j.dir), Output: path, AllowDataLoss: true})
-	if o.trials++; errors.Is(err, datadir.ErrIncomplete) && kind != lastCommit && indexSpansSectors(db) {
-		return
-	} else if err != nil {
+	if o.trials++; err != nil {
 		t.Errorf("%s: %v", name, err)
 		return
 	}
@@ -193,10 +182,12 @@ func (j *judge) try(t *testing.T, name string, db []byte, kind string, o *outcom
 	}
 }
 
-// indexSpansSectors reports whether a tear can have mixed the bytes of two consistent indexes.
-func indexSpansSectors(db []byte) bool {
-	names := regexp.MustCompile(schema.ConsistentIndexKey).FindAllIndex(db, -1)
-	return slices.ContainsFunc(names, func(name []int) bool { return name[1]%512 > 512-8 })
+// keep copies a data directory and an intact database for debugging, because a seed does not determine bbolt's pages.
+func keep(t *testing.T, dir string, intact []byte) string {
+	t.Helper()
+	kept, err := os.MkdirTemp("", "power-cut-")
+	kit.Must(t, err, os.CopyFS(kept, os.DirFS(dir)), os.WriteFile(filepath.Join(kept, "acknowledged.db"), intact, 0o600))
+	return "the data directory is kept in " + kept
 }
 
 // withoutOldValues removes the values that are older than the log. Nothing can check them.

@@ -54,11 +54,10 @@ func (e *election) repair(ctx context.Context, cfg Config) error {
 	if err := addOlder(ctx, remains, cfg.Base); err != nil {
 		return err
 	}
-	reached, err := remains.Reached()
-	if err != nil {
+	var err error
+	if w.reachedIndex, err = remains.Reached(w.reachedIndex); err != nil {
 		return err
 	}
-	w.reachedIndex = max(w.reachedIndex, reached)
 	if err := e.chooseAgain(); err != nil {
 		return err
 	}

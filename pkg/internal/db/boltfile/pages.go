@@ -1,6 +1,7 @@
 package boltfile
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"os"
@@ -116,6 +117,14 @@ func (p *Pages) Node(id uint64) Node {
 		}
 	}
 	return at.node()
+}
+
+// SplitsAfter reports whether a sector begins within the n bytes after a text in the node at a page.
+func (p *Pages) SplitsAfter(id uint64, text string, n int) bool {
+	const sector = 512
+	at, err := p.f.page(id)
+	i := bytes.Index(at.data, []byte(text))
+	return err == nil && i >= 0 && (i+len(text)+n-1)%sector < n
 }
 
 // BucketIn returns the top page of the bucket in an element. For an inline bucket, it returns 0 and the leaf.

@@ -102,9 +102,31 @@ func (c *comparison) checkValues(proven int64, sinceEmpty bool) (from int64, err
 		}
 	}
 	if from = min(proven, witnessed); from == noRevision {
-		from = 0
+		return 0, err
 	}
-	return from, err
+	return max(from, c.lastInherited()+1), err
+}
+
+// lastInherited returns the last revision at which ignore_value may have kept a value that neither the database nor the
+// log still has, or 0.
+func (c *comparison) lastInherited() (revision int64) {
+	logged, keeps := map[write]bool{}, map[*key]bool{}
+	for w := range c.written {
+		if w.keepsValue {
+			keeps[w.key] = true
+		}
+	}
+	for w := range c.written {
+		if keeps[w.key] {
+			logged[write{key: w.key, value: w.value}] = true
+		}
+	}
+	for k := range keeps {
+		if len(k.records) > 0 && k.records[0].version > 1 && !logged[write{key: k, value: k.records[0].value}] {
+			revision = max(revision, k.records[0].revision)
+		}
+	}
+	return revision
 }
 
 // explains reports whether any put in the log can have resulted in record i of a key.

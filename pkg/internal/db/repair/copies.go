@@ -1,15 +1,78 @@
 package repair
 
-import "slices"
+import (
+	"bytes"
+	"cmp"
+	"slices"
+)
+
+// rivals reports whether another record is a copy of the same put with another value.
+func (r *record) rivals(other record) bool {
+	return r.position == other.position && r.key == other.key && r.isPut() && other.isPut() && r.value != other.value
+}
+
+// compareCommits gives the two newest trees of each file the same values. bbolt copies all records of a leaf that it
+// changes, so a tear can hit a value that is older than the log. The log decides, or else the number of copies.
+func (r *Remains) compareCommits(roots []*root) {
+	pairs := r.rivalPairs(roots)
+	if len(pairs) == 0 {
+		return
+	}
+	copies := map[write]int{}
+	for rec := range r.records() {
+		copies[write{rec.key, rec.value}]++
+	}
+	for _, pair := range pairs {
+		newer, older := pair[0], pair[1]
+		lead := copies[write{newer.key, newer.value}] - copies[write{older.key, older.value}]
+		switch {
+		case newer.logged && !older.logged:
+			lead = 1
+		case older.logged && !newer.logged:
+			lead = -1
+		case lead == 0:
+			r.disputed = append(r.disputed, newer.key)
+		}
+		if cmp.Or(lead, bytes.Count(older.stored, zeros[:32])-bytes.Count(newer.stored, zeros[:32])) > 0 {
+			*older = *newer
+		} else {
+			*newer = *older
+		}
+	}
+}
+
+// rivalPairs returns the records whose values differ in the first two trees of a file.
+func (r *Remains) rivalPairs(roots []*root) (pairs [][2]*record) {
+	for _, f := range r.files {
+		trees := r.treesOf(f, roots, 2)
+		if len(trees) < 2 {
+			continue
+		}
+		for _, rec := range trees[0] {
+			if old := within(trees[1], span{rec.position, rec.next()}); len(old) > 0 && rec.rivals(*old[0]) {
+				pairs = append(pairs, [2]*record{rec, old[0]})
+			}
+		}
+	}
+	return pairs
+}
+
+// treesOf returns the records of the first n trees of a file that have any.
+func (r *Remains) treesOf(f *file, roots []*root, n int) (trees [][]*record) {
+	for _, at := range roots {
+		if len(trees) < n && at.file == f && len(r.follow(at).records) > 0 {
+			trees = append(trees, r.follow(at).records)
+		}
+	}
+	return trees
+}
 
 // compareCopies compares the records that several members, or a member and the older snapshot, have. It marks those in
 // the minority as garbled. If there is no majority, it adds the key to r.disputed.
 func (r *Remains) compareCopies(roots []*root) {
 	var trees [][]*record
 	for _, f := range r.files {
-		if i := slices.IndexFunc(roots, func(at *root) bool { return at.file == f && len(r.follow(at).records) > 0 }); i >= 0 {
-			trees = append(trees, r.follow(roots[i]).records)
-		}
+		trees = append(trees, r.treesOf(f, roots, 1)...)
 	}
 	if older := r.olderRoot(); older != nil { // it counts twice, because it is from before the damage
 		trees = append(trees, r.follow(older).records, r.follow(older).records)

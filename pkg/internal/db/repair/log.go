@@ -77,6 +77,9 @@ func (r *Remains) ReadLog(ctx context.Context, log *Log) error {
 	if err != nil {
 		return err
 	}
+	for rec := range r.records() {
+		_, rec.logged = all.entry[write{rec.key, rec.value}]
+	}
 	r.findAnchors(all)
 	r.findGarbled(all)
 	return nil
@@ -183,13 +186,18 @@ func (r *Remains) findGarbled(all puts) {
 	for rec := range r.records() {
 		written[rec.key] = written[rec.key] || !rec.deletion
 	}
-	from, last := r.log.anchors[0].revision, r.log.anchors[len(r.log.anchors)-1]
-	to := last.revision + r.log.changesIn(last.index, r.log.last) // the log may have lost its end
+	from, to := r.log.anchors[0].revision, r.log.highest() // the log may have lost its end
 	for rec := range r.records() {
-		if _, logged := all.entry[write{rec.key, rec.value}]; rec.main >= from && rec.main <= to {
-			rec.garbled = rec.isPut() && !logged && !all.keepsValue[rec.key] || rec.deletion && !written[rec.key]
+		if rec.main >= from && rec.main <= to {
+			rec.garbled = rec.isPut() && !rec.logged && !all.keepsValue[rec.key] || rec.deletion && !written[rec.key]
 		}
 	}
+}
+
+// highest returns the highest revision that the log can have created. It needs anchors.
+func (s *summary) highest() int64 {
+	last := s.anchors[len(s.anchors)-1]
+	return last.revision + s.changesIn(last.index, s.last)
 }
 
 // anchorBefore returns the last anchor below a revision whose entry is not after index.

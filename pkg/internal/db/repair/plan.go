@@ -50,7 +50,11 @@ func (r *Remains) Try(ctx context.Context, to uint64, doubt string, replay func(
 	return r.guard(func() error {
 		r.findMalformed()
 		roots := r.roots()
+		r.compareCommits(roots)
 		r.compareCopies(roots)
+		if r.doubtfulIndex() != 0 {
+			doubt = indexDoubt
+		}
 		if doubt == "" {
 			if err := r.tryProven(ctx, roots, to, replay); !errors.Is(err, ErrRefuted) {
 				return err
@@ -118,7 +122,7 @@ func (r *Remains) newPlan(roots []*root, at *root, to uint64) *Plan {
 	}
 	for _, key := range r.disputed {
 		p.suspect[key] = true
-		p.doubt("the members have different values for the same revision")
+		p.doubt("the copies of a revision have different values")
 	}
 	if p.unlock(); p.authLost {
 		p.doubt("the user root is lost, if there was one")

@@ -56,7 +56,7 @@ func CheckDir(ctx context.Context, dir, walDir string) error {
 	return logcheck.CheckDir(ctx, dir, walDir, func(db *snapshot.File, walDir string, info *datadir.Info) error {
 		facts, factsErr := db.Facts()
 		view, err := db.Keyspace()
-		if err := cmp.Or(factsErr, err, CheckBeginning(db.Name())); err != nil {
+		if err := cmp.Or(factsErr, err, CheckOwner(db.Name(), info.MemberID), CheckLastCommit(db.Name())); err != nil {
 			return err
 		}
 		log := &Log{Dir: walDir, Info: info}
@@ -88,53 +88,12 @@ func (l *Log) readAll(ctx context.Context, visit func(uint64, *pb.InternalRaftRe
 	return ctx.Err()
 }
 
-// CheckBeginning returns an error that wraps [snapshot.ErrCorrupt] if the last commit has lost the oldest records without
-// a compaction. The top page then holds a later part of the tree, which is valid by itself.
-func CheckBeginning(path string) error {
-	return probe(path, func(r *Remains, f *file) error {
-		for _, meta := range f.Metas {
-			r.addRoot(f, meta.Root)
-		}
-		if len(f.roots) != 2 || f.roots[0].compacted != f.roots[1].finished {
-			return nil
-		}
-		top := func(at *root) *node {
-			page, _ := boltfile.BucketIn(at.headers[schema.KeyBucket])
-			return r.parse(f.Node(page))
-		}
-		now, before := top(f.roots[0]), top(f.roots[1])
-		if now == nil || before == nil || !before.intact || !before.first().before(now.first()) {
-			return nil
-		}
-		return fmt.Errorf("%.0w%s begins at revision %d, but before its last commit at %d",
-			snapshot.ErrCorrupt, path, now.first().main, before.first().main)
-	})
-}
-
-// CheckOwner returns an error that wraps [snapshot.ErrCorrupt] if only the last commit belongs to another cluster than
-// the log. Free pages keep the roots from before a restore, and a lost write brings one back.
-func CheckOwner(path string, log *Log) error {
-	return probe(path, func(r *Remains, f *file) error {
-		for _, meta := range f.Metas {
-			r.addRoot(f, meta.Root)
-		}
-		listsOwner := func(at *root) bool {
-			members, _ := at.bucket(schema.MembersBucket)
-			return members[schema.MemberKey(log.Info.MemberID)] != nil
-		}
-		if len(f.roots) != 2 || listsOwner(f.roots[0]) || !listsOwner(f.roots[1]) {
-			return nil
-		}
-		return fmt.Errorf("%.0w%s has a stale root page, with the members of an earlier cluster", snapshot.ErrCorrupt, path)
-	})
-}
-
 // CheckEnd compares the end of a database with the pages outside of its tree. It returns an error that wraps
 // [snapshot.ErrCorrupt] if they show more than an unfinished commit can leave. Otherwise it returns a revision that a replay
 // of the committed entries must reach, or 0.
 func CheckEnd(ctx context.Context, path string, log *Log, applied uint64, lastKey, compacted int64) (reached int64, err error) {
 	err = probe(path, func(r *Remains, f *file) error {
-		if !r.hasLaterPage(ctx, f, applied, lastKey) {
+		if applied <= log.Info.LastIndex && !r.hasLaterPage(ctx, f, applied, lastKey) {
 			return ctx.Err()
 		}
 		r.files, f.roots = []*file{f}, nil
@@ -144,12 +103,17 @@ func CheckEnd(ctx context.Context, path string, log *Log, applied uint64, lastKe
 		if err := r.ReadLog(ctx, log); errors.As(err, new(*fs.PathError)) { // an invalid entry only matters to a replay
 			return err
 		}
+		if r.doubtfulIndex() != 0 {
+			return fmt.Errorf("%.0w%s: %s", snapshot.ErrCorrupt, path, indexDoubt)
+		}
 		// Right after a compaction, nothing else distinguishes lost keys from deleted ones.
 		if a, _ := r.log.anchorBefore(maxRevision, applied); a.revision > lastKey && a.revision >= compacted {
 			return fmt.Errorf("%.0w%s lacks revision %d, which entry %d has written", snapshot.ErrCorrupt, path, a.revision, a.index)
 		}
 		// Later commits may have reused the pages of a stale root.
-		later := slices.DeleteFunc(f.roots, func(at *root) bool { return at.index <= applied || !r.log.continues(at) })
+		later := slices.DeleteFunc(f.roots, func(at *root) bool {
+			return at.index <= applied || at.compacted < compacted || !r.log.continues(at)
+		})
 		if len(later) > 1 || len(later) == 1 && r.endsBefore(later[0], lastKey) {
 			return fmt.Errorf("%.0w%s has a stale root page, and %d later ones", snapshot.ErrCorrupt, path, len(later))
 		}
@@ -166,7 +130,8 @@ func (r *Remains) endsBefore(at *root, revision int64) bool {
 	return !t.cutShort && len(t.holes) == 1 && max(t.holes[0].from.main, at.compacted) < revision
 }
 
-// hasLaterPage reports whether any root is after an entry, or any leaf ends after a revision.
+// hasLaterPage reports whether a leaf ends after a revision, or a root may be after an entry. Free pages can have the roots
+// from before a restore, with any index. So they do not count if the two meta pages lead to roots in the right order.
 func (r *Remains) hasLaterPage(ctx context.Context, f *file, index uint64, revision int64) bool {
 	for id := uint64(0); id < f.Count() && ctx.Err() == nil; id++ {
 		if n := f.Node(id); looksLikeRoot(n) {
@@ -177,5 +142,6 @@ func (r *Remains) hasLaterPage(ctx context.Context, f *file, index uint64, revis
 			}
 		}
 	}
-	return slices.ContainsFunc(f.roots, func(at *root) bool { return at.index > index })
+	inOrder := slices.ContainsFunc(f.roots, func(at *root) bool { return at.txID > 0 && !at.current && at.index <= index })
+	return !inOrder && slices.ContainsFunc(f.roots, func(at *root) bool { return at.index > index })
 }

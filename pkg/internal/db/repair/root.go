@@ -14,6 +14,7 @@ import (
 type root struct {
 	file    *file
 	headers bucket // of its buckets, by name
+	txID    uint64 // of the meta page that points to it; 0: none
 	current bool   // the newest valid meta page points to it
 
 	index, term         uint64 // of the last applied entry; term is 0 before etcd 3.5
@@ -45,6 +46,9 @@ func (r *Remains) addRoot(f *file, page uint64) {
 		return
 	}
 	meta, whole := at.bucket(schema.MetaBucket)
+	if at.current {
+		f.index, f.indexSplit = meta.number(schema.ConsistentIndexKey), f.SplitsAfter(page, schema.ConsistentIndexKey, 8)
+	}
 	if !whole {
 		return
 	}
@@ -52,6 +56,9 @@ func (r *Remains) addRoot(f *file, page uint64) {
 	finished, _ := schema.ParseRevision(meta[schema.FinishedCompactKey])
 	at.index, at.term = meta.number(schema.ConsistentIndexKey), meta.number(schema.TermKey)
 	at.compacted, at.finished = max(scheduled.Main, finished.Main), finished.Main
+	if i := slices.IndexFunc(f.Metas, func(m boltfile.Meta) bool { return m.Root == page }); i >= 0 {
+		at.txID = f.Metas[i].TxID
+	}
 	if at.compacted >= maxRevision || at.index >= maxRevision {
 		return
 	}
@@ -118,11 +125,13 @@ func (at *root) authRevision() uint64 {
 // roots returns the roots to try, the most promising first. Free pages can also have roots from before a restore, whose
 // indexes belong to another log.
 func (r *Remains) roots() (all []*root) {
-	rank := map[*root]int{}
+	rank, doubtful := map[*root]int{}, r.doubtfulIndex()
 	for _, f := range r.files {
 		endLost := r.log.Log != nil && (r.log.Info.Damage != nil || !slices.ContainsFunc(f.roots, r.log.continues))
 		for _, at := range f.roots {
 			switch {
+			case doubtful != 0 && at.index == doubtful, r.foreign(at):
+				continue
 			case (at.current || endLost) && at.index > r.log.last && r.log.owns(at):
 				rank[at] = 3 // there is no log, or it has lost its end
 			case r.log.continues(at):
@@ -137,7 +146,7 @@ func (r *Remains) roots() (all []*root) {
 	}
 	slices.SortStableFunc(all, func(a, b *root) int {
 		return cmp.Or(rank[b]-rank[a], cmp.Compare(b.compacted, a.compacted), cmp.Compare(b.index, a.index),
-			cmp.Compare(b.finished, a.finished))
+			cmp.Compare(b.finished, a.finished), cmp.Compare(b.txID, a.txID))
 	})
 	taken := map[*file]int{}
 	return slices.DeleteFunc(all, func(at *root) bool {
@@ -146,9 +155,43 @@ func (r *Remains) roots() (all []*root) {
 	})
 }
 
-// Reached returns the last entry that one of the databases has applied, as far as their roots show it.
-func (r *Remains) Reached() (index uint64, err error) {
+// foreign reports whether a root is the one that [CheckOwner] rejects.
+func (r *Remains) foreign(at *root) bool {
+	return at.current && r.log.Log != nil && slices.ContainsFunc(at.file.roots, func(before *root) bool {
+		return before.txID > 0 && r.log.continues(before) && at.foreignTo(before, r.log.Info.MemberID)
+	})
+}
+
+// doubtfulIndex returns the index of a current root if it is after the end of the log, although nothing else shows that the
+// log has lost entries. It may consist of the bytes of two writes, or be from before a restore. Otherwise it returns 0.
+func (r *Remains) doubtfulIndex() uint64 {
+	if len(r.log.anchors) == 0 {
+		return 0
+	}
+	last := r.log.anchors[len(r.log.anchors)-1].revision
+	lacksLast := func(at *root) bool {
+		once := *at // follow stores the tree, in which more records may still become holes
+		return at.current && at.compacted < last && r.follow(&once).holes.has(position{main: last})
+	}
+	for _, f := range r.files {
+		beyond := f.index > r.log.last && slices.ContainsFunc(f.roots, r.log.continues) && r.highestSeen() <= r.log.highest()
+		if beyond && (f.indexSplit || slices.ContainsFunc(f.roots, lacksLast)) {
+			return f.index
+		}
+	}
+	return 0
+}
+
+// indexDoubt describes a doubtful index.
+const indexDoubt = "the root page is torn or stale, or the log has lost its last entries"
+
+// Reached returns the last entry that one of the databases has applied, as far as their roots show it. known is the index
+// of a database that was rejected, or 0.
+func (r *Remains) Reached(known uint64) (index uint64, err error) {
 	err = r.guard(func() error {
+		if known != r.doubtfulIndex() {
+			index = known
+		}
 		for _, at := range r.roots() {
 			index = max(index, at.index)
 		}

@@ -18,7 +18,7 @@ type Remains struct {
 	older *file // an intact snapshot that the log does not reach; nil: none
 	log   summary
 
-	disputed []keyID // members have different values, and none has a majority
+	disputed []keyID // copies have different values, and none has a majority
 
 	keys  map[string]keyID
 	names []string // by keyID
@@ -34,6 +34,9 @@ type file struct {
 	name  string
 	nodes []*node // by page; nil: no node of the key bucket begins there
 	roots []*root
+
+	index      uint64 // consistent index of the current root, even if that is damaged
+	indexSplit bool   // a sector begins within that index
 }
 
 // node is a branch or a leaf of the key bucket. It has children or records.
@@ -73,6 +76,7 @@ type record struct {
 	key      keyID
 	deletion bool
 	form     form
+	logged   bool // the log has a put with its key and value
 	garbled  bool // the log contradicts it, or it is a malformed object
 }
 

@@ -3,9 +3,6 @@ package repair
 import (
 	"slices"
 	"sort"
-
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
-	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
 
 // tree is the known part of a key bucket.
@@ -96,7 +93,7 @@ func (r *Remains) follow(at *root) tree {
 	if at.tree != nil {
 		return *at.tree
 	}
-	if page, _ := boltfile.BucketIn(at.headers[schema.KeyBucket]); page != 0 {
+	if page := at.topPage(); page != 0 {
 		at.top = at.file.node(page)
 	}
 	var leaves []leaf
