@@ -13,8 +13,7 @@ import (
 )
 
 // If a server accepts a connection and then does not answer, the login ends with an error after a time limit.
-func TestSilentServer(t *testing.T) {
-	t.Parallel()
+func TestSilentServer(t *testing.T) { // not parallel: a file cannot be executed while a forked process has it open for writing
 	need.Program(t, "ssh")
 	n, err := connect(Config{Host: "cp3"})
 	if err != nil {
