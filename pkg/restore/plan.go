@@ -96,7 +96,7 @@ func (c *Config) decide(f *snapshot.File, now time.Time, kubernetes kubernetesCh
 		d.notes = append(d.notes, datalock.Removed)
 	}
 	if facts.Loss != nil {
-		d.notes = append(d.notes, facts.Loss.Warning())
+		d.notes = append(append(d.notes, facts.Loss.Warning()), facts.Loss.Details()...)
 	}
 	if n := len(c.Cluster.Learners()); n > 1 && !isBefore(c.TargetVersion, "3.6") {
 		d.notes = append(d.notes, fmt.Sprintf("there are %d learners: etcd 3.6 and later do not start with more than one, unless every member has --max-learners=%d", n, n))

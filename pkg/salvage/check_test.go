@@ -202,6 +202,23 @@ func TestWitnesses(t *testing.T) {
 	}
 }
 
+// TestUncertainPutAfterWitnesses changes the value of a put that may not have run, after the log counts as the origin.
+func TestUncertainPutAfterWitnesses(t *testing.T) {
+	t.Parallel()
+	log := func(value string) (all requests) {
+		for n := range int64(4) {
+			all = append(all, swap([]byte("k"), n+2, putOp(set("k", fmt.Sprint(n)).Put)))
+		}
+		return append(all, swap([]byte("k"), 6, putOp(set("other", value).Put)), swap([]byte("k"), 6, deleteOp([]byte("k"), nil)))
+	}
+	for value, sound := range map[string]bool{"a": true, "b": false} {
+		r := examined(t, aged(t, 1, having(slices.Concat(requests{set("k", "")}, log(value)), log("a"))))
+		if r.Directories[0].Sound != sound {
+			t.Errorf("the value %s: %+v", value, r)
+		}
+	}
+}
+
 // TestOverwrittenAfterItWasApplied has the log that --force-new-cluster of old versions leaves after a crash.
 func TestOverwrittenAfterItWasApplied(t *testing.T) {
 	t.Parallel()

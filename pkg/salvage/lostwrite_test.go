@@ -275,3 +275,23 @@ func TestRootFromBeforeRestore(t *testing.T) {
 		t.Errorf("%v: %+v", err, r)
 	}
 }
+
+// TestBaseFromBeforeRestore has only the log of a restored member, and its snapshot, whose index belongs to another log.
+func TestBaseFromBeforeRestore(t *testing.T) {
+	t.Parallel()
+	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37})
+	c.Start(t)
+	send(t, c.Client(t), set("before", "1"))
+	base := (&application{t: t, client: c.Client(t)}).save()
+	c.Kill(t)
+	restoreAs(t, c, "etcdutl", base[:len(base)-snapshot.TrailerSize])
+	c.Start(t)
+	send(t, c.Client(t), set("after", "1"))
+	c.Kill(t)
+	dir := c.Members[0].DataDir
+	overwrite(t, datadir.DBPath(dir), nil)
+	r, path := salvaged(t, Config{Sources: sources(dir), Base: tempFile(t, base), AllowDataLoss: true})
+	if got := keys(t, path); r.Lost != nil || r.Complete || got["before"] == "" || got["after"] == "" {
+		t.Errorf("%v: %+v", got, r)
+	}
+}

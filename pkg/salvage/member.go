@@ -148,6 +148,10 @@ func withoutLog(ctx context.Context, cfg Config, src Source, err error) error {
 	if !errors.Is(err, datadir.ErrNotDataDir) && !errors.Is(err, datadir.ErrCorrupt) {
 		return addHint(err)
 	}
+	if dir := filepath.Join(src.Dir, "..", "..", ".."); len(cfg.Sources) == 1 && datadir.DBPath(dir) == filepath.Clean(src.Dir) {
+		cfg.Sources = []Source{{Dir: dir, WALDir: src.WALDir}}
+		return hint.New(err, "give the directory, because its log has more: %s", command(cfg, nil))
+	}
 	path := datadir.DBPath(src.Dir)
 	others := slices.DeleteFunc(slices.Clone(cfg.Sources), func(other Source) bool { return other == src })
 	hasKeys, keysErr := repair.HasKeys(ctx, path)

@@ -175,6 +175,7 @@ func TestRepair(t *testing.T) {
 	t.Run("stale root", r.testStaleRoot)
 	t.Run("wrong old value", r.testWrongOldValue)
 	t.Run("torn old value", r.testTornOldValue)
+	t.Run("any sector of an old leaf", r.testAnySector)
 	t.Run("torn index", r.testTornIndex)
 	t.Run("stale root with newer keys", r.testRootWithNewerKeys)
 	t.Run("end of the log lost", r.testLostEnd)
@@ -321,7 +322,7 @@ func (r *recording) testOnlyLog(t *testing.T) {
 	alone, _ := salvaged(t, cfg)
 	cfg.Base, cfg.AllowDataLoss = tempFile(t, r.backup), false
 	t.Logf("the log has %d keys", alone.Keys)
-	if _, wrong := r.partial(t, cfg); alone.Loss == nil || alone.Keys == 0 || len(wrong) > len(r.want.keys)/4 {
+	if _, wrong := r.partial(t, cfg); alone.Loss == nil || alone.Keys == 0 || alone.Revision < r.want.revision || len(wrong) > len(r.want.keys)/4 {
 		t.Errorf("alone: %+v; wrong with an older snapshot: %q", alone, wrong)
 	}
 }

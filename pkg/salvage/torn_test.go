@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"go.etcd.io/bbolt"
@@ -83,5 +84,20 @@ func (r *recording) testRootWithNewerKeys(t *testing.T) {
 	copy(index, earlier[:8])
 	if report := r.requireAllKeys(t, db); report.Complete && report.Revision != r.want.revision {
 		t.Errorf("%+v", report)
+	}
+}
+
+// testAnySector zeroes each sector of a leaf in a snapshot. The report must name each changed value as stale.
+func (r *recording) testAnySector(t *testing.T) {
+	for at := 0; at < os.Getpagesize(); at += 512 {
+		db := layout(bytes.Clone(r.snapshot))
+		clear(db.leaf(3)[at : at+512])
+		report, path := salvaged(t, Config{Sources: sources(tempFile(t, db)), AllowDataLoss: true})
+		values, _ := readResult(t, path)
+		for _, key := range r.differing(values) {
+			if strings.Contains(values[key], strings.Repeat("\x00", 8)) && !slices.Contains(report.Loss.Stale.Names, key) {
+				t.Errorf("sector at %d: %s has zeros, and the report has: %q", at, key, report.Loss.Details())
+			}
+		}
 	}
 }

@@ -36,8 +36,8 @@ intact, it is repaired from its remaining pages and the log. If that loses data,
 or cannot be proven, the output describes the loss, and you must accept it with
 --allow-data-loss. Instead of DIR, you can also give one damaged snapshot.
 
-If you have a snapshot of the cluster, give it with --base, the newer the
-better. If it was saved from a member, and the log reaches back to it, it
+If you have a snapshot since the last restore, give it with --base, the newer
+the better. If it was saved from a member, and the log reaches back to it, it
 replaces the database. Otherwise it only fills holes in the damaged one.
 
 If the log of a DIR is in another directory, give DIR,WAL-DIR, or one --wal-dir

@@ -183,11 +183,11 @@ func (r salvageReport) words() string {
 		fmt.Fprintf(&b, "  database up to entry %d, revision %d\n", d.ConsistentIndex, d.Revision)
 	}
 	b.WriteString(baseWords(r.Base) + repairWords(r.Report) + "\n" + verdict(r.Report) + "\n")
-	if !slices.Contains(r.Needs, salvage.NeedBase) && len(r.Directories) > 0 {
-		b.WriteString(tailWords(r.Report) + "\n" + checkWords(r.Report))
-	}
 	if r.Loss != nil {
 		b.WriteString(lossWords(r.Loss))
+	}
+	if !slices.Contains(r.Needs, salvage.NeedBase) && len(r.Directories) > 0 {
+		b.WriteString(tailWords(r.Report) + "\n" + checkWords(r.Report))
 	}
 	if r.Lost != nil {
 		b.WriteString(folded("lost: " + lostWords(r.Lost)))

@@ -45,12 +45,14 @@ type comparison struct {
 	mayDelete   map[span]*demand // last entry that may have deleted a range
 	wouldDelete map[span]*demand // last entry that would delete a range in the final state
 	written     map[write]bool   // by any branch of any applied entry
+	shapes      map[shape]bool   // of these puts
 	authChanges []entry
 }
 
 func newComparison(final *state) *comparison {
 	return &comparison{
 		state: final, mayDelete: map[span]*demand{}, wouldDelete: map[span]*demand{}, written: map[write]bool{},
+		shapes: map[shape]bool{},
 	}
 }
 
@@ -121,7 +123,7 @@ func (c *comparison) mayPut(put *pb.PutRequest, expected int64, later bool) {
 	if later {
 		return
 	}
-	c.written[w] = true
+	c.written[w], c.shapes[shape{k, len(put.Value), put.IgnoreValue}] = true, true
 	if k.exists() && expected < k.last().revision && w.results(len(k.records)-1) {
 		k.settled = c.now
 	}

@@ -17,6 +17,13 @@ type write struct {
 	keepsValue, keepsLease bool
 }
 
+// shape is a put without the bytes of its value. A torn page can change these, but not their number.
+type shape struct {
+	key        *key
+	size       int
+	keepsValue bool
+}
+
 func (c *comparison) writeOf(k *key, put *pb.PutRequest) write {
 	return write{key: k, value: c.hash(put.Value), lease: put.Lease}.keeping(put.IgnoreValue, put.IgnoreLease)
 }
@@ -94,7 +101,8 @@ func (c *comparison) checkValues(proven int64, sinceEmpty bool) (from int64, err
 	}
 	for _, k := range c.keys {
 		for i, r := range k.records {
-			covered := r.revision >= proven || r.claimed && r.revision > witnessed
+			fits := r.claimed || c.shapes[shape{key: k, size: int(r.size)}] || c.keepsValue(k)
+			covered := r.revision >= proven || fits && r.revision > witnessed
 			if covered && !r.deletion && r.revision < first && !c.explains(k, i) {
 				first = r.revision
 				err = fmt.Errorf("no entry has the value of the key %.200q at revision %d", k.name, r.revision)
@@ -107,22 +115,20 @@ func (c *comparison) checkValues(proven int64, sinceEmpty bool) (from int64, err
 	return max(from, c.lastInherited()+1), err
 }
 
+// keepsValue reports whether a put of a key has ignore_value.
+func (c *comparison) keepsValue(k *key) bool { return c.shapes[shape{key: k, keepsValue: true}] }
+
 // lastInherited returns the last revision at which ignore_value may have kept a value that neither the database nor the
 // log still has, or 0.
 func (c *comparison) lastInherited() (revision int64) {
-	logged, keeps := map[write]bool{}, map[*key]bool{}
+	logged := map[*key]bool{}
 	for w := range c.written {
-		if w.keepsValue {
-			keeps[w.key] = true
+		if c.keepsValue(w.key) && len(w.key.records) > 0 {
+			logged[w.key] = logged[w.key] || w.value == w.key.records[0].value
 		}
 	}
-	for w := range c.written {
-		if keeps[w.key] {
-			logged[write{key: w.key, value: w.value}] = true
-		}
-	}
-	for k := range keeps {
-		if len(k.records) > 0 && k.records[0].version > 1 && !logged[write{key: k, value: k.records[0].value}] {
+	for k, found := range logged {
+		if !found && k.records[0].version > 1 {
 			revision = max(revision, k.records[0].revision)
 		}
 	}

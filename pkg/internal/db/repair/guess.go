@@ -53,7 +53,9 @@ func (r *Remains) leastDoubtful(roots []*root, to uint64) (best *Plan) {
 	}
 	none := root{compacted: r.lastGap()}
 	if older := r.olderRoot(); older != nil {
-		none.file, none.headers, none.index, none.term = older.file, older.headers, older.index, older.term
+		if none.file, none.headers = older.file, older.headers; !r.precedesLog(older) {
+			none.index, none.term = older.index, older.term
+		}
 	}
 	none.finished, none.tree = none.compacted, &tree{holes: spans{everything()}, cutShort: true}
 	return r.newPlan(roots, &none, to)

@@ -31,6 +31,7 @@ type summary struct {
 	changes []uint64 // entries that can change keys or leases, in order
 	rules   []rule   // in order
 	leases  map[int64]*leaseLog
+	puts    puts
 
 	alarms, switchesAuth bool  // an entry raises or ends an alarm; turns authentication on or off
 	compacted            int64 // revision of the last compaction that was requested
@@ -80,6 +81,7 @@ func (r *Remains) ReadLog(ctx context.Context, log *Log) error {
 	for rec := range r.records() {
 		_, rec.logged = all.entry[write{rec.key, rec.value}]
 	}
+	r.log.puts = all
 	r.findAnchors(all)
 	r.findGarbled(all)
 	return nil

@@ -59,7 +59,7 @@ func (p *Plan) highestPossible() int64 {
 	if p.log.Log == nil && !p.final {
 		return seen
 	}
-	return max(seen, p.log.expected) + int64(last)
+	return max(seen, p.log.expected, min(p.log.compacted, maxRevision/2)) + int64(last)
 }
 
 // describe returns the loss.
@@ -107,13 +107,20 @@ func (p *Plan) affected(done replayed) (missing, stale, revived schema.LostKeys)
 			if p.suspect[key] {
 				lists[0] = append(lists[0], p.names[key])
 			}
-		case p.suspect[key], (p.ComparedFrom == 0 || rec.main < p.ComparedFrom) && bytes.Contains(rec.stored, zeros[:]):
+		case p.suspect[key], p.mayBeTorn(rec):
 			lists[1] = append(lists[1], p.names[key])
 		case p.holes.has(rec.position):
 			lists[2] = append(lists[2], p.names[key])
 		}
 	}
 	return lostKeys(lists[0]), lostKeys(lists[1]), lostKeys(lists[2])
+}
+
+// mayBeTorn reports whether a value that the log does not confirm is in a damaged leaf, or has a sector of zeros. Such a
+// sector can also begin within the last value of a leaf.
+func (p *Plan) mayBeTorn(rec *record) bool {
+	confirmed := rec.logged || p.ComparedFrom > 0 && rec.main >= p.ComparedFrom
+	return !confirmed && (rec.torn || bytes.Contains(rec.stored, zeros[:]) || bytes.HasSuffix(rec.stored, zeros[:8]))
 }
 
 // lostKeys returns a list of keys. It quotes those that JSON cannot hold.

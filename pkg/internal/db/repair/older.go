@@ -55,3 +55,10 @@ func (r *Remains) sharesHistory(older *root) bool {
 	}
 	return same
 }
+
+// precedesLog reports whether the older snapshot has a later index than the log, but none of its values. Then it is from
+// before a restore, and its index belongs to another log.
+func (r *Remains) precedesLog(older *root) bool {
+	logged := func(rec *record) bool { return r.log.puts.entry[write{rec.key, rec.value}] != 0 }
+	return older.index > r.log.last && r.log.first <= 1 && len(r.log.puts.entry) > 0 && !slices.ContainsFunc(r.follow(older).records, logged)
+}

@@ -77,7 +77,8 @@ func (p *Plan) adoptOrphans() {
 	adopted := slices.DeleteFunc(slices.Concat(older, fresh, stale), func(rec *record) bool {
 		return !p.holes.has(rec.position) || rec.garbled || !rec.deletion && removed(*rec)
 	})
-	p.kept = sorted(p.kept, adopted)
+	intact := slices.DeleteFunc(slices.Clone(adopted), func(rec *record) bool { return rec.torn })
+	p.kept = sorted(p.kept, intact, adopted)
 	p.closeHoles()
 }
 

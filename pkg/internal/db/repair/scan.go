@@ -76,6 +76,7 @@ type record struct {
 	key      keyID
 	deletion bool
 	form     form
+	torn     bool // its leaf is damaged
 	logged   bool // the log has a put with its key and value
 	garbled  bool // the log contradicts it, or it is a malformed object
 }
@@ -168,6 +169,9 @@ func (r *Remains) parse(n boltfile.Node) *node {
 	}
 	if len(parsed.children)+len(parsed.records) == 0 || n.Branch && !parsed.intact {
 		return nil
+	}
+	for i := range parsed.records {
+		parsed.records[i].torn = !parsed.intact
 	}
 	return &parsed
 }
