@@ -88,12 +88,7 @@ func (o *NodeJoinOptions) Run(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
-	folder, err := journal.Open(o.StateDir, journal.Options{})
-	if err != nil {
-		return err
-	}
-	defer folder.Close()
-	return o.work(ctx, o.Work, func(work noderestore.Options) (*journal.Run, error) {
+	return o.begin(ctx, o.Work, func(folder *journal.Folder, work noderestore.Options) (*journal.Run, error) {
 		return noderebuild.Run(ctx, folder, plan, rebuildOptions(work))
 	})
 }

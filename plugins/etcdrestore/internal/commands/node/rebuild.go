@@ -129,12 +129,7 @@ func (o *NodeRebuildOptions) Run(ctx context.Context) error {
 	if err := cli.Confirm(ctx, o.Streams, o.Yes, "Make the cluster again on this machine?"); err != nil {
 		return err
 	}
-	folder, err := journal.Open(o.StateDir, journal.Options{})
-	if err != nil {
-		return err
-	}
-	defer folder.Close()
-	return o.work(ctx, o.Work, func(work noderestore.Options) (*journal.Run, error) {
+	return o.begin(ctx, o.Work, func(folder *journal.Folder, work noderestore.Options) (*journal.Run, error) {
 		return noderebuild.Run(ctx, folder, plan, rebuildOptions(work))
 	})
 }

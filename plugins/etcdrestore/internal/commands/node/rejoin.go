@@ -122,12 +122,7 @@ func (o *NodeRejoinOptions) Run(ctx context.Context) error {
 	if err := cli.Confirm(ctx, o.Streams, o.Yes, "Stop the control plane of this node and rejoin?"); err != nil {
 		return err
 	}
-	folder, err := journal.Open(o.StateDir, journal.Options{})
-	if err != nil {
-		return err
-	}
-	defer folder.Close()
-	return o.work(ctx, o, func(work noderestore.Options) (*journal.Run, error) {
+	return o.begin(ctx, o, func(folder *journal.Folder, work noderestore.Options) (*journal.Run, error) {
 		return noderejoin.Run(ctx, folder, plan, rejoinOptions(work))
 	})
 }

@@ -119,12 +119,7 @@ func (o *NodeRunOptions) Run(ctx context.Context) error {
 	if err := cli.Confirm(ctx, o.Streams, o.Yes, "Stop the control plane of this node and restore?"); err != nil {
 		return err
 	}
-	folder, err := journal.Open(o.StateDir, journal.Options{})
-	if err != nil {
-		return err
-	}
-	defer folder.Close()
-	return o.work(ctx, o, func(work noderestore.Options) (*journal.Run, error) {
+	return o.begin(ctx, o, func(folder *journal.Folder, work noderestore.Options) (*journal.Run, error) {
 		return noderestore.Run(ctx, folder, plan, work)
 	})
 }
@@ -150,6 +145,16 @@ func (o *NodeWorkOptions) Validate() error {
 		return errors.New("--rootfs is only for inspecting a node: a restore runs on the node itself")
 	}
 	return settings.Validate(settings.NodeRollback, o)
+}
+
+// begin is like work, for a new run. It locks the directory of the runs.
+func (o *NodeOptions) begin(ctx context.Context, flags any, do func(*journal.Folder, noderestore.Options) (*journal.Run, error)) error {
+	folder, err := journal.Open(o.StateDir, journal.Options{})
+	if err != nil {
+		return err
+	}
+	defer folder.Close()
+	return o.work(ctx, flags, func(work noderestore.Options) (*journal.Run, error) { return do(folder, work) })
 }
 
 // work calls do with the settings in flags, shows the steps of the run, and reports the result.
