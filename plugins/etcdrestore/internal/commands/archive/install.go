@@ -162,7 +162,8 @@ func (o *ArchiveInstallOptions) Validate() error {
 	case o.Secret != "" && o.Archives.CustomerKeyFile != "":
 		return errors.New("--secret and --sse-c-key contradict each other: the key is in the Secret, as " + archiveinput.CustomerKeyVariable)
 	}
-	return cmp.Or(archiveinput.CheckLine(o.Continue), o.validateForSet(), o.prune.validate(o.URL), o.copy.validate(o.URL), o.ClusterOptions.Validate())
+	return cmp.Or(archiveinput.CheckLine(o.Continue), targetOf(o.ClusterOptions).validate(o),
+		o.prune.validate(o.URL), o.copy.validate(o.URL), o.ClusterOptions.Validate())
 }
 
 // imageName matches image names that kubelets accept.
@@ -170,17 +171,15 @@ var imageName = regexp.MustCompile(`^(([a-zA-Z0-9.-]+|\[[0-9a-fA-F:]+\])(:\d+)?/
 
 // Run installs the archivers, waits until they archive, and installs the CronJobs.
 func (o *ArchiveInstallOptions) Run(ctx context.Context) error {
-	if o.StatefulSet.Target != "" {
-		return o.installInSet(ctx)
-	}
-	cfg, err := o.describe()
+	target := targetOf(o.ClusterOptions)
+	cfg, err := target.describe(ctx, o)
 	if err != nil {
 		return err
 	}
 	if o.DryRun == "client" {
 		return o.dryRun(ctx, cfg)
 	}
-	in, err := o.plan(ctx, cfg)
+	in, err := target.plan(ctx, cfg)
 	if err != nil {
 		return err
 	}
@@ -188,7 +187,7 @@ func (o *ArchiveInstallOptions) Run(ctx context.Context) error {
 		return err
 	}
 	f := cli.Fleet(o.ClusterOptions, &fleet.Nodes{})
-	if o.Image == "" {
+	if cfg.Image == "" {
 		if f, err = cli.Open(ctx, o.ClusterOptions); err != nil {
 			return err
 		}
@@ -203,12 +202,20 @@ func (o *ArchiveInstallOptions) Run(ctx context.Context) error {
 // installation contains the archivers and the CronJobs that archive install creates.
 type installation struct {
 	*archivers.Installation
-	jobs  archivejobs.Cluster
-	plans []*jobPlan
+	namespace string
+	set       string // name of the StatefulSet; "": a control plane
+	noJobs    string // why there are no CronJobs; "": jobs is set
+	jobs      archivejobs.Cluster
+	plans     []*jobPlan
 }
 
-// plan connects to the cluster, and reads what is installed.
-func (o *ArchiveInstallOptions) plan(ctx context.Context, cfg archivepods.Config) (*installation, error) {
+func (onHosts) validate(*ArchiveInstallOptions) error { return nil }
+
+func (onHosts) describe(_ context.Context, o *ArchiveInstallOptions) (archivepods.Config, error) {
+	return o.describe()
+}
+
+func (o onHosts) plan(ctx context.Context, cfg archivepods.Config) (*installation, error) {
 	config, err := archiversConfig(o.ClusterOptions)
 	if err != nil {
 		return nil, err
@@ -217,7 +224,7 @@ func (o *ArchiveInstallOptions) plan(ctx context.Context, cfg archivepods.Config
 	if err != nil {
 		return nil, err
 	}
-	in := &installation{}
+	in := &installation{namespace: archivepods.Namespace}
 	if in.jobs, err = cli.ConnectJobs(config); err != nil {
 		return nil, err
 	}
@@ -248,9 +255,7 @@ func (o *ArchiveInstallOptions) install(ctx context.Context, in *installation, f
 	if report.Jobs, err = o.applyJobs(ctx, in.jobs, in.plans, in.Config); err != nil {
 		return err
 	}
-	if set := o.StatefulSet.Set(); set != nil {
-		report.set, report.JobsUnknown = set.String(), noJobsInSet
-	}
+	report.set, report.JobsUnknown = in.set, in.noJobs
 	if o.Timeout > 0 {
 		o.finish(ctx, in, f, &report)
 	}
@@ -262,11 +267,13 @@ func (o *ArchiveInstallOptions) prepare(ctx context.Context, in *installation) (
 	if err := o.useSecrets(ctx, &in.Config, in.Before); err != nil {
 		return err
 	}
-	if err := o.checkSecret(ctx, in.Cluster, archivepods.Namespace); err != nil {
+	if err := o.checkSecret(ctx, in.Cluster, in.namespace); err != nil {
 		return err
 	}
-	if in.plans, err = o.planJobs(ctx, &in.jobs, in.Config); err != nil {
-		return err
+	if in.noJobs == "" {
+		if in.plans, err = o.planJobs(ctx, &in.jobs, in.Config); err != nil {
+			return err
+		}
 	}
 	return o.probeStores(ctx, in.Cluster, in.Config, in.plans)
 }

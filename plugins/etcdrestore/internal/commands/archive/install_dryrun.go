@@ -27,7 +27,7 @@ func (o *ArchiveInstallOptions) dryRun(ctx context.Context, cfg archivepods.Conf
 			return err
 		}
 	}
-	if o.StatefulSet.Target == "" && o.Format != cli.Text { // the text only has the names of the objects
+	if cfg.Pod == nil && o.Format != cli.Text { // the text only has the names of the objects
 		switch fitted, err := o.fit(ctx, cfg); {
 		case ctx.Err() != nil:
 			return ctx.Err()

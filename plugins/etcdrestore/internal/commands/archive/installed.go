@@ -58,10 +58,7 @@ func askInstalled(ctx context.Context, o *cli.ClusterOptions) (url, server strin
 	if err != nil {
 		return "", "", err
 	}
-	cluster, err := archivepods.Connect(config)
-	if o.StatefulSet.Target != "" {
-		cluster, err = objectsInSet(o)
-	}
+	cluster, err := targetOf(o).objects()
 	if err != nil {
 		return "", "", err
 	}
@@ -69,6 +66,14 @@ func askInstalled(ctx context.Context, o *cli.ClusterOptions) (url, server strin
 	defer cancel()
 	url, err = helperpod.Within(ctx, func() (string, error) { return cluster.URL(ctx) })
 	return url, config.Host, cli.PlainError(config.Host, err)
+}
+
+func (o onHosts) objects() (*archivepods.Cluster, error) {
+	config, err := o.RESTConfig()
+	if err != nil {
+		return nil, err
+	}
+	return archivepods.Connect(config)
 }
 
 // deletesOnlyWithURL returns the error for a command that would delete data without the URL of the archive. The context of

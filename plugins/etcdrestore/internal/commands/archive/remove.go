@@ -58,37 +58,42 @@ func (o *ArchiveRemoveOptions) AddFlags(fs *pflag.FlagSet) {
 
 // Run removes the archivers.
 func (o *ArchiveRemoveOptions) Run(ctx context.Context) error {
-	if o.StatefulSet.Target != "" {
-		return o.removeInSet(ctx)
-	}
-	config, err := archiversConfig(o.ClusterOptions)
+	removed, err := targetOf(o.ClusterOptions).remove(ctx, o.Yes)
 	if err != nil {
 		return err
 	}
-	cluster, err := archivepods.Connect(cli.ForManyRequests(config))
-	if err != nil {
-		return err
-	}
-	if err := cli.Confirm(ctx, o.Streams, o.Yes, "Stop archiving this cluster? Later changes can be lost."); err != nil {
-		return err
-	}
-	if err := cli.AwaitServer(ctx, config); err != nil {
-		return err
-	}
-	jobs, err := cli.ConnectJobs(config)
-	if err != nil {
-		return err
-	}
-	removed, err := archivers.Remove(ctx, cli.Fleet(o.ClusterOptions, nil), cluster, jobs)
-	if err != nil {
-		return cli.PlainError(config.Host, err)
-	}
-	o.removeFiles(ctx)
 	return o.PrintDone(o.Streams, "the archivers are removed", archiveRemoved{cli.Kind("ArchiveRemoved"), jsonfield.List(removed)})
 }
 
+func (o onHosts) remove(ctx context.Context, yes bool) ([]string, error) {
+	config, err := archiversConfig(o.ClusterOptions)
+	if err != nil {
+		return nil, err
+	}
+	cluster, err := archivepods.Connect(cli.ForManyRequests(config))
+	if err != nil {
+		return nil, err
+	}
+	if err := cli.Confirm(ctx, o.Streams, yes, "Stop archiving this cluster? Later changes can be lost."); err != nil {
+		return nil, err
+	}
+	if err := cli.AwaitServer(ctx, config); err != nil {
+		return nil, err
+	}
+	jobs, err := cli.ConnectJobs(config)
+	if err != nil {
+		return nil, err
+	}
+	removed, err := archivers.Remove(ctx, cli.Fleet(o.ClusterOptions, nil), cluster, jobs)
+	if err != nil {
+		return nil, cli.PlainError(config.Host, err)
+	}
+	o.removeFiles(ctx)
+	return removed, nil
+}
+
 // removeFiles removes the files of the archivers from the nodes.
-func (o *ArchiveRemoveOptions) removeFiles(ctx context.Context) {
+func (o onHosts) removeFiles(ctx context.Context) {
 	nodes, err := cli.Open(ctx, o.ClusterOptions)
 	if err != nil {
 		o.Say("warning: the nodes still have %s, and the archivers' program in %s: %v", archiverstatus.Spool, transport.Dir, err)

@@ -55,29 +55,34 @@ type ArchiveStatusOptions struct{ *cli.ClusterOptions }
 
 // Run asks the archivers.
 func (o *ArchiveStatusOptions) Run(ctx context.Context) error {
-	if o.StatefulSet.Target != "" {
-		return o.askInSet(ctx)
-	}
-	nodes, err := cli.Open(ctx, o.ClusterOptions)
+	s, err := targetOf(o.ClusterOptions).status(ctx, o)
 	if err != nil {
 		return err
+	}
+	s.program, s.flags = o.Program, o.Way()
+	s.estimate(s.URL, s.sample())
+	return o.Print(o.Streams.Out, s)
+}
+
+func (onHosts) status(ctx context.Context, o *ArchiveStatusOptions) (*archiveStatus, error) {
+	nodes, err := cli.Open(ctx, o.ClusterOptions)
+	if err != nil {
+		return nil, err
 	}
 	defer o.Disconnect(nodes.Nodes)
 	plane, err := nodes.Survey(ctx, fleet.SurveyRequest{})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	archive := archiveOf(plane)
 	if archive == nil {
-		return o.noArchiver(plane)
+		return nil, o.noArchiver(plane)
 	}
-	archive.program, archive.flags = o.Program, o.Way()
 	archive.JobsUnknown = "the archivers are not pods, and timers of systemd are not checked"
 	if slices.ContainsFunc(archive.Nodes, func(n archivers.Archiver) bool { return n.Pod }) {
 		archive.Jobs, archive.JobsUnknown = o.JobStates(ctx, plane)
 	}
-	archive.estimate(archive.URL, archive.sample())
-	return o.Print(o.Streams.Out, archive)
+	return archive, nil
 }
 
 // noArchiver returns the error if no node has reported an archiver. It only advises to install archivers if the

@@ -141,3 +141,11 @@ func (o *ClusterOptions) connectWorkPods(ctx context.Context) (*fleet.Nodes, err
 	_ = set.DeleteWorkPods(ctx, true) // the next requests report missing rights
 	return fleet.OfStatefulSet(ctx, set)
 }
+
+// ForTarget returns the value for the kind of target that the flags select.
+func ForTarget[T any](o *ClusterOptions, hosts, statefulSet T) T {
+	if o.StatefulSet.Target != "" {
+		return statefulSet
+	}
+	return hosts
+}

@@ -42,7 +42,10 @@ machine does the steps, and the command resume continues them.
 
 ` + exitcode.Help(exitcode.All()...),
 		Example: `  # cp3 was excluded from the restore, and has been repaired
-  kubectl etcd-restore rejoin cp3 --ssh root@cp1,root@cp2,root@cp3`,
+  kubectl etcd-restore rejoin cp3 --ssh root@cp1,root@cp2,root@cp3
+
+  # In a StatefulSet, NODE is a pod
+  kubectl etcd-restore rejoin etcd-2 --statefulset milvus/etcd`,
 		Annotations:       map[string]string{cli.AnnotationCluster: "", archiveinput.Schemes: "ssh"},
 		Args:              command.Between(1, 1, "one NODE"),
 		ValidArgsFunction: cli.CompleteOnce(completeNodes(o.ClusterOptions)),

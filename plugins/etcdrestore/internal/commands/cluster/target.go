@@ -38,12 +38,7 @@ type (
 	inSet   struct{ *cli.ClusterOptions }
 )
 
-func targetOf(o *cli.ClusterOptions) target {
-	if o.StatefulSet.Target != "" {
-		return inSet{o}
-	}
-	return onHosts{o}
-}
+func targetOf(o *cli.ClusterOptions) target { return cli.ForTarget[target](o, onHosts{o}, inSet{o}) }
 
 // restoration is a restore as plan, run and rollback --to-old-data show it to the user.
 type restoration interface {
