@@ -176,6 +176,7 @@ func TestRepair(t *testing.T) {
 	t.Run("wrong old value", r.testWrongOldValue)
 	t.Run("torn old value", r.testTornOldValue)
 	t.Run("any sector of an old leaf", r.testAnySector)
+	t.Run("stale leaf below the compaction", r.testStaleLeaf)
 	t.Run("torn index", r.testTornIndex)
 	t.Run("stale root with newer keys", r.testRootWithNewerKeys)
 	t.Run("end of the log lost", r.testLostEnd)

@@ -101,3 +101,28 @@ func (r *recording) testAnySector(t *testing.T) {
 		}
 	}
 }
+
+// testStaleLeaf gives a leaf below the compaction what an earlier one has: a deletion, or fewer records. A missing key
+// passes if the log may have deleted it.
+func (r *recording) testStaleLeaf(t *testing.T) {
+	dir := r.damaged(t, func(layout) {}).Sources[0].Dir
+	found := func(change func(keys *bbolt.Bucket) error) bool {
+		overwrite(t, datadir.DBPath(dir), committed(t, r.states[r.compacted], func(tx *bbolt.Tx) error {
+			return change(tx.Bucket([]byte(schema.KeyBucket)))
+		}))
+		return isDamage(repair.CheckDir(t.Context(), dir, ""))
+	}
+	deletion := schema.Revision{Main: r.beforeLog, Sub: 100, Tombstone: true}
+	if !found(func(keys *bbolt.Bucket) error { return keys.Put(deletion.Key(), []byte("\n\x04gone")) }) {
+		t.Error("a compacted deletion is no damage")
+	}
+	outcomes := map[bool]int{}
+	for _, kv := range r.want.keys {
+		if age := kv.ModRevision - r.beforeLog; age > 50 && age < 90 && kv.Version > 1 && kv.Lease == 0 {
+			outcomes[found(func(keys *bbolt.Bucket) error { return keys.Delete(schema.Revision{Main: kv.ModRevision}.Key()) })]++
+		}
+	}
+	if outcomes[true] <= 3*outcomes[false] {
+		t.Errorf("missing keys that were found: %v", outcomes)
+	}
+}

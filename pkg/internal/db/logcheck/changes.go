@@ -80,7 +80,7 @@ func (k *key) after(revision int64) int {
 func (c *comparison) addDeletions(keys []*key) {
 	lastCovering(keys, c.mayDelete, func(k *key, d *demand) {
 		if !k.exists() {
-			k.settled = max(k.settled, d.at)
+			k.settled, k.removable = max(k.settled, d.at), true
 		}
 	})
 	lastCovering(keys, c.wouldDelete, (*key).demandDeletion)

@@ -124,6 +124,7 @@ func (c *comparison) mayPut(put *pb.PutRequest, expected int64, later bool) {
 		return
 	}
 	c.written[w], c.shapes[shape{k, len(put.Value), put.IgnoreValue}] = true, true
+	k.removable = k.removable || put.Lease != 0 || put.IgnoreLease
 	if k.exists() && expected < k.last().revision && w.results(len(k.records)-1) {
 		k.settled = c.now
 	}
@@ -134,7 +135,7 @@ func (c *comparison) mayRemove(del *pb.DeleteRangeRequest, expected int64) {
 	if len(del.RangeEnd) > 0 {
 		c.mayDelete[span{string(del.Key), string(del.RangeEnd)}] = &demand{at: c.now}
 	} else if k := c.key(del.Key); !k.exists() && expected < max(k.last().revision, c.compacted) {
-		k.settled = c.now
+		k.settled, k.removable = c.now, true
 	}
 }
 

@@ -14,6 +14,8 @@ func (s *state) checkHistory(k *key, rev schema.Revision, version int64) error {
 	switch {
 	case rev.Main <= s.finished && len(k.records) > 0:
 		return fmt.Errorf("it has revision %d of the key %.200q, which a compaction has removed", before.revision, k.name)
+	case rev.Main < s.finished && rev.Tombstone:
+		return fmt.Errorf("it has the deletion of the key %.200q at revision %d, which a compaction has removed", k.name, rev.Main)
 	case rev.Main <= s.compacted:
 		return nil
 	case rev.Sub > 0 && (previous.Main != rev.Main || previous.Sub != rev.Sub-1):

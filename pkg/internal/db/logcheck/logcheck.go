@@ -10,7 +10,8 @@
 //     database is the value of a put.
 //
 // An entry that etcd may have refused is never certain (refusals.go). The first rule also applies to users and roles
-// (auth.go). The records of each key must fit each other, too (history.go).
+// (auth.go). The records of each key must fit each other, too (history.go). A free page can show that a put
+// has succeeded (vanished.go).
 package logcheck
 
 import (
@@ -46,6 +47,7 @@ func Compare(ctx context.Context, db *snapshot.File, walDir string, log *datadir
 		Name: db.Name(), Facts: facts, AuthIndex: facts.ConsistentIndex,
 		Compacted: view.Compacted(), Finished: view.Finished(), Entries: db.Entries,
 		Records: func(visit func(schema.Revision, []byte) error) error { return db.Records(ctx, visit) },
+		Scan:    func(visit func(schema.Revision, []byte)) error { return scan(ctx, db.Name(), visit) },
 	}.Compare(ctx, walDir, log)
 }
 
@@ -58,6 +60,7 @@ type Database struct {
 
 	Entries func(visit func(bucket string, k, v []byte) error) error // of all buckets except the key bucket
 	Records func(visit func(schema.Revision, []byte) error) error    // in order
+	Scan    func(visit func(schema.Revision, []byte)) error          // of the records on all pages, also free ones; may be nil
 }
 
 // Compare is like the function [Compare].
@@ -86,7 +89,7 @@ func (db Database) Compare(ctx context.Context, walDir string, log *datadir.Info
 	if final.broken != nil {
 		return 0, fmt.Errorf("%.0w%s contradicts itself: %w", snapshot.ErrCorrupt, db.Name, final.broken)
 	}
-	return from, nil
+	return from, c.checkVanished(db, from)
 }
 
 // SinceEmpty reports whether a log contains every entry since its cluster was created without data. The log

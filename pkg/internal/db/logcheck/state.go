@@ -30,6 +30,8 @@ type key struct {
 	name    string
 	records []record   // oldest first; none: the key never existed, or its deletion is compacted
 	puts    []position // of the entries that have written the key, whatever its state was
+
+	removable bool // an entry may have deleted it, or given it a lease
 }
 
 // record is a change of a key.

@@ -220,6 +220,12 @@ func (p *Plan) compare(ctx context.Context) (err error) {
 	}
 	if !p.guessed {
 		db.Finished = p.root.finished
+		db.Scan = func(visit func(schema.Revision, []byte)) error {
+			for rec := range p.records() {
+				visit(rec.revision(), rec.stored)
+			}
+			return nil
+		}
 	}
 	p.ComparedFrom, err = db.Compare(ctx, p.log.Dir, p.log.Info)
 	return err
