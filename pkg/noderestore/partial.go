@@ -8,20 +8,20 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
-// describeLoss sets Partial. For the result of a partial salvage, it returns what is lost, and what follows for Kubernetes.
+// describeLoss sets Partial. For the result of a partial salvage, it returns the consequences for Kubernetes. The notes of
+// package restore already list the loss.
 func (s *Snapshot) describeLoss(ctx context.Context, f *snapshot.File) ([]string, error) {
 	source, err := evidence.Of(f)
 	if s.Partial = source.Loss != nil; !s.Partial {
 		return nil, err
 	}
-	notes := source.Loss.Details()
 	if kubernetes, err := f.Kubernetes(); !kubernetes {
-		return notes, err
+		return nil, err
 	}
 	view, err := f.Keyspace()
 	if err != nil {
 		return nil, err
 	}
 	problems, err := dangling.Describe(ctx, view)
-	return append(notes, problems...), f.Explain(err)
+	return problems, f.Explain(err)
 }

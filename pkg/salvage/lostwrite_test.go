@@ -164,7 +164,7 @@ type lostWrite struct {
 }
 
 // lostWrites returns the pages that differ in the state before the last one. For the root, it returns all earlier
-// contents, because those of a small database often point to valid, newer pages.
+// contents, because a stale root of a small database often points to valid, newer pages.
 func lostWrites(states [][]byte) (all []lostWrite) {
 	db := layout(states[len(states)-1])
 	for i, state := range states[:len(states)-1] {

@@ -150,7 +150,7 @@ func withoutLog(ctx context.Context, cfg Config, src Source, err error) error {
 	}
 	if dir := filepath.Join(src.Dir, "..", "..", ".."); len(cfg.Sources) == 1 && datadir.DBPath(dir) == filepath.Clean(src.Dir) {
 		cfg.Sources = []Source{{Dir: dir, WALDir: src.WALDir}}
-		return hint.New(err, "give the directory, because its log has more: %s", command(cfg, nil))
+		return hint.New(err, "give the data directory, so that its log is used, too: %s", command(cfg, nil))
 	}
 	path := datadir.DBPath(src.Dir)
 	others := slices.DeleteFunc(slices.Clone(cfg.Sources), func(other Source) bool { return other == src })

@@ -102,7 +102,7 @@ func (r *recording) testAnySector(t *testing.T) {
 	}
 }
 
-// testStaleLeaf gives a leaf below the compaction what an earlier one has: a deletion, or fewer records. A missing key
+// testStaleLeaf imitates a stale leaf below the compaction: it adds a deletion, or removes a record. A missing key
 // passes if the log may have deleted it.
 func (r *recording) testStaleLeaf(t *testing.T) {
 	dir := r.damaged(t, func(layout) {}).Sources[0].Dir
@@ -114,7 +114,7 @@ func (r *recording) testStaleLeaf(t *testing.T) {
 	}
 	deletion := schema.Revision{Main: r.beforeLog, Sub: 100, Tombstone: true}
 	if !found(func(keys *bbolt.Bucket) error { return keys.Put(deletion.Key(), []byte("\n\x04gone")) }) {
-		t.Error("a compacted deletion is no damage")
+		t.Error("the check accepts a deletion below the compaction")
 	}
 	outcomes := map[bool]int{}
 	for _, kv := range r.want.keys {

@@ -4,8 +4,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
+	"unicode"
 )
 
 // A partial salvage stores its [Loss] as JSON. etcd keeps this bucket, and does not read it.
@@ -78,10 +80,15 @@ func (l *Loss) Warning() string {
 // maxNamed limits the items of a list in a sentence.
 const maxNamed = 5
 
-// Details returns a sentence for each part of the loss.
+// Details returns a sentence for each part of the loss. It quotes keys that have control characters.
 func (l *Loss) Details() (lines []string) {
 	add := func(what string, count int, items []string) {
-		items = items[:min(len(items), maxNamed)]
+		items = slices.Clone(items[:min(len(items), maxNamed)])
+		for i, item := range items {
+			if strings.ContainsFunc(item, unicode.IsControl) {
+				items[i] = strconv.Quote(item)
+			}
+		}
 		if text := what + ": " + strings.Join(items, ", "); count > len(items) {
 			lines = append(lines, fmt.Sprintf("%s and %d more", text, count-len(items)))
 		} else if count > 0 {

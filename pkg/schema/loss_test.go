@@ -1,6 +1,18 @@
 package schema
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
+
+// A plan prints the second line of a note as a command, so a key must not begin one.
+func TestDetailsQuoteKeys(t *testing.T) {
+	keys := LostKeys{2, []string{"/plain", "/a\nreboot"}}
+	lines := (&Loss{Missing: keys, Stale: keys, Revived: keys}).Details()
+	if strings.Count(strings.Join(lines, " "), `: /plain, "/a\nreboot"`) != 3 {
+		t.Errorf("%q", lines)
+	}
+}
 
 func TestShortLoss(t *testing.T) {
 	for _, n := range []int{maxStored, maxStored + 1} {

@@ -49,6 +49,21 @@ func OpenPages(f *os.File) (*Pages, error) {
 	return p, nil
 }
 
+// ReadPages calls read with the pages of the file at path, within [Pages.Guard].
+func ReadPages(path string, read func(*Pages) error) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	pages, err := OpenPages(f)
+	if err != nil {
+		return err
+	}
+	defer pages.Close()
+	return pages.Guard(func() error { return read(pages) })
+}
+
 // findPageSize reads the meta pages. Without them, it takes the size at which most pages have their own number.
 func (p *Pages) findPageSize() error {
 	if m, err := p.f.metaAt(0, 0); err == nil {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
 
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
@@ -39,17 +38,7 @@ func (c *comparison) checkVanished(db Database, from int64) error {
 
 // scan visits the records on all pages of the database at path.
 func scan(ctx context.Context, path string, visit func(schema.Revision, []byte)) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	pages, err := boltfile.OpenPages(f)
-	if err != nil {
-		return err
-	}
-	defer pages.Close()
-	return pages.Guard(func() error {
+	return boltfile.ReadPages(path, func(pages *boltfile.Pages) error {
 		for id := uint64(0); id < pages.Count() && ctx.Err() == nil; id++ {
 			for _, e := range pages.Node(id).Elements {
 				if rev, err := schema.ParseRevision(e.Key); err == nil && e.Value != nil {

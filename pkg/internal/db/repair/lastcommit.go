@@ -42,7 +42,8 @@ func CheckOwner(path string, member uint64) error {
 	})
 }
 
-// foreignTo reports whether a root cannot follow one that lists a member: it reverts a compaction, or replaces all members.
+// foreignTo reports whether a root belongs to another cluster than the root before it, which must list the member. No
+// commit reverts a compaction, or replaces all members.
 func (at *root) foreignTo(before *root, member uint64) bool {
 	members, whole := at.bucket(schema.MembersBucket)
 	earlier, _ := before.bucket(schema.MembersBucket)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -22,17 +21,9 @@ import (
 
 // probe calls read with the database at path, without scanning it.
 func probe(path string, read func(*Remains, *file) error) error {
-	db, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer db.Close()
-	pages, err := boltfile.OpenPages(db)
-	if err != nil {
-		return err
-	}
-	defer pages.Close()
-	return pages.Guard(func() error { return read(New(), &file{Pages: pages, nodes: make([]*node, pages.Count())}) })
+	return boltfile.ReadPages(path, func(pages *boltfile.Pages) error {
+		return read(New(), &file{Pages: pages, nodes: make([]*node, pages.Count())})
+	})
 }
 
 // HasKeys reports whether any page of the database at path has a key. The file may be missing.

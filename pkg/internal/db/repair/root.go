@@ -155,7 +155,7 @@ func (r *Remains) roots() (all []*root) {
 	})
 }
 
-// foreign reports whether a root is the one that [CheckOwner] rejects.
+// foreign reports whether [CheckOwner] rejects a root.
 func (r *Remains) foreign(at *root) bool {
 	return at.current && r.log.Log != nil && slices.ContainsFunc(at.file.roots, func(before *root) bool {
 		return before.txID > 0 && r.log.continues(before) && at.foreignTo(before, r.log.Info.MemberID)

@@ -7,13 +7,13 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 )
 
-// target is what the commands do differently for the archivers of hosts and for the archiver of a StatefulSet.
+// target contains the steps of the archive commands that differ between hosts and a StatefulSet.
 type target interface {
 	// validate reports the flags of archive install that cannot work.
 	validate(*ArchiveInstallOptions) error
 	// describe returns the archivers that the flags ask for.
 	describe(context.Context, *ArchiveInstallOptions) (archivepods.Config, error)
-	// plan connects to the cluster, and reads what is installed.
+	// plan connects to the cluster, and reads the installed archivers.
 	plan(context.Context, archivepods.Config) (*installation, error)
 	// objects returns the client for the objects of the archivers.
 	objects() (*archivepods.Cluster, error)
