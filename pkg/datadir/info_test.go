@@ -325,7 +325,7 @@ func writeTurbulentLog(t *testing.T, walDir string, random *rand.Rand) {
 				e.Data = make([]byte, random.IntN(500))
 			}
 			if random.IntN(20) == 0 {
-				e.Type = raftpb.EntryConfChange.Enum()
+				e.Type, e.Data = raftpb.EntryConfChange.Enum(), append(e.Data, 0) // a change is never empty
 			}
 			entries = append(entries, e)
 			terms[next] = term + 1

@@ -25,6 +25,16 @@ type Record struct {
 	Snapshot *walpb.Snapshot   // only valid if the last State in the log has committed its index
 }
 
+// mistaken reports whether an entry was decoded as a state, or a state as an entry. Their types differ in one
+// bit. The first field is the type of an entry, where 0 is a normal one, and the term of a state, which is
+// never 0. Only an entry has a fourth field, and every change of the configuration uses it.
+func (r Record) mistaken() bool {
+	if r.State != nil {
+		return r.State.GetTerm() == 0 || len(r.State.ProtoReflect().GetUnknown()) > 0
+	}
+	return r.Entry.GetType() != raftpb.EntryNormal && len(r.Entry.GetData()) == 0
+}
+
 // Reader reads all records of a log, from the oldest to the newest. It keeps one record in memory, and one
 // file open.
 //
@@ -152,6 +162,7 @@ func (r *Reader) closeSegment() error {
 }
 
 func (r *Reader) next() (Record, error) {
+	head := false // the previous record began a segment
 	for {
 		if r.current == nil {
 			if err := r.openNext(); err != nil {
@@ -170,9 +181,14 @@ func (r *Reader) next() (Record, error) {
 			return Record{}, err
 		}
 		if raw.GetType() == recordCRC {
+			head = true
 			continue
 		}
-		return r.decode(r.pos, raw)
+		rec, err := r.decode(r.pos, raw)
+		if err == nil && (head && rec.Metadata == nil || rec.mistaken()) {
+			return Record{}, fmt.Errorf("%w: %s: %w", ErrCorrupt, r.pos, errWrongType)
+		}
+		return rec, err
 	}
 }
 
@@ -274,8 +290,15 @@ var errHole = errors.New("there are zeros, but the log continues after them")
 // missing or damaged.
 var errNotChained = errors.New("the segment does not continue the previous one")
 
+// errWrongType is the cause if etcd writes no record of this type at this place, or with this content.
+var errWrongType = errors.New("the type of the record is damaged")
+
 // chain returns the checksum of all records up to raw. It returns an error if this is not the checksum in raw.
 func (r *Reader) chain(raw *walpb.Record) (uint32, error) {
+	// No checksum includes the type, so damage can give a record any type.
+	if first := r.current.off == 0; first != (raw.GetType() == recordCRC) {
+		return 0, errWrongType
+	}
 	if raw.GetType() == recordCRC {
 		// The first segment may follow one that etcd has deleted. Then r.crc is 0.
 		if r.crc != 0 && raw.GetCrc() != r.crc {
@@ -290,8 +313,7 @@ func (r *Reader) chain(raw *walpb.Record) (uint32, error) {
 	return crc, nil
 }
 
-// decode decodes a record with a correct checksum. If it returns an error, etcd wrote invalid data: the disk did not
-// damage it.
+// decode decodes a record with a correct checksum.
 func (r *Reader) decode(pos Position, raw *walpb.Record) (Record, error) {
 	rec := Record{Pos: pos}
 	var err error

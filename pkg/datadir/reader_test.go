@@ -88,10 +88,26 @@ func (l log) read(t *testing.T) (recs []Record, torn bool, err error) {
 				t.Errorf("error %v is followed by %v", err, again)
 			}
 			_, torn = r.Torn()
+			l.requireEnd(t, r)
 			return recs, torn, err
 		}
 		recs = append(recs, rec)
 	}
+}
+
+// requireEnd checks that a caller who resumes after each damage reaches the end of the log. A segment can
+// fail twice: it does not continue the previous one, and it is damaged itself.
+func (l log) requireEnd(t *testing.T, r *Reader) {
+	t.Helper()
+	for resumed := 0; resumed <= 2*len(l); {
+		switch _, err := r.Next(); {
+		case errors.Is(err, ErrCorrupt) && r.Resume():
+			resumed++
+		case err != nil:
+			return
+		}
+	}
+	t.Errorf("the reader returns to %s again and again", r.pos)
 }
 
 func TestReaderReadsAll(t *testing.T) {
@@ -199,22 +215,23 @@ func TestReaderRefusesDamage(t *testing.T) {
 }
 
 // TestReaderNoticesEveryFlippedBit checks that a flipped bit causes an error, does not change the result, or,
-// in the last segment, looks like an incomplete write. It skips the type of each record, because etcd's
-// checksums only include the data.
+// in the last segment, looks like an incomplete write. It takes every bit at the beginning of each record,
+// because etcd's checksums only include the data.
 func TestReaderNoticesEveryFlippedBit(t *testing.T) {
 	t.Parallel()
 	whole, ends := sampleLog()
 	want, _, _ := whole.read(t)
+	bits := sample.Of(t, 24, sample.Numbers(0, 8*ends[len(ends)-1]-1))
+	for _, begin := range append([]int{0}, ends...) {
+		bits = append(bits, sample.Numbers(8*begin, 8*(begin+frameHeader+12)-1)...)
+	}
 	for segment := range whole {
-		for _, at := range sample.Of(t, 3, sample.Numbers(0, ends[len(ends)-1]-1)) {
-			if typeAt := at - frameHeader - 1; typeAt == 0 || slices.Contains(ends, typeAt) {
-				continue
-			}
+		for _, bit := range bits {
 			l := whole.clone()
-			l[segment][at] ^= 1 << (at % 8)
+			l[segment][bit/8] ^= 1 << (bit % 8)
 			got, torn, err := l.read(t)
 			if err == io.EOF && !torn && !slices.EqualFunc(got, want, sameRecord) {
-				t.Fatalf("segment %d, byte %d: read without an error, but differently", segment, at)
+				t.Errorf("segment %d, bit %d: read without an error, but differently", segment, bit)
 			}
 		}
 	}
@@ -242,6 +259,7 @@ func TestReaderRefusesForeignRecords(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
 			w := &walEncoder{}
+			w.record(recordCRC, nil)
 			w.record(recordMetadata, Metadata{7, 9}.encode())
 			tc.add(w)
 			_, _, err := log{w.buf}.read(t)
