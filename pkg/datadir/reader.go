@@ -291,7 +291,7 @@ var errHole = errors.New("there are zeros, but the log continues after them")
 var errNotChained = errors.New("the segment does not continue the previous one")
 
 // errWrongType is the cause if etcd writes no record of this type at this place, or with this content.
-var errWrongType = errors.New("the type of the record is damaged")
+var errWrongType = errors.New("the record has an unexpected type")
 
 // chain returns the checksum of all records up to raw. It returns an error if this is not the checksum in raw.
 func (r *Reader) chain(raw *walpb.Record) (uint32, error) {

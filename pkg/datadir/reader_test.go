@@ -95,8 +95,8 @@ func (l log) read(t *testing.T) (recs []Record, torn bool, err error) {
 	}
 }
 
-// requireEnd checks that a caller who resumes after each damage reaches the end of the log. A segment can
-// fail twice: it does not continue the previous one, and it is damaged itself.
+// requireEnd calls Resume after each damage, and checks that the reader reaches the end of the log.
+// It allows two errors for each segment: one for a gap before it, and one for damage in it.
 func (l log) requireEnd(t *testing.T, r *Reader) {
 	t.Helper()
 	for resumed := 0; resumed <= 2*len(l); {
@@ -251,6 +251,9 @@ func TestReaderRefusesForeignRecords(t *testing.T) {
 	}{
 		{"unknown type", func(w *walEncoder) { w.record(6, nil) }, "unknown type 6"},
 		{"other member", func(w *walEncoder) { w.record(recordMetadata, Metadata{8, 9}.encode()) }, "continues as the log of member 8"},
+		{"change of the configuration as a state", func(w *walEncoder) {
+			w.message(recordState, &raftpb.Entry{Type: raftpb.EntryConfChange.Enum(), Data: []byte{1}})
+		}, "unexpected type"},
 		{"invalid metadata", func(w *walEncoder) { w.record(recordMetadata, []byte{0xff}) }, "at offset"},
 		{"invalid entry", func(w *walEncoder) { w.record(recordEntry, []byte{0xff}) }, "at offset"},
 		{"invalid state", func(w *walEncoder) { w.record(recordState, []byte{0xff}) }, "at offset"},
