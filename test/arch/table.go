@@ -7,7 +7,7 @@ const Module = "github.com/etcd-restore/etcd-restore"
 
 // anywhere returns the packages that every package may import, because they only contain the project's vocabulary.
 func anywhere() []string {
-	return []string{"internal/base/hint", "internal/base/reason", "internal/base/rules", "internal/base/runid", "internal/base/runner"}
+	return []string{"internal/base/hint", "internal/base/outage", "internal/base/reason", "internal/base/rules", "internal/base/runid", "internal/base/runner"}
 }
 
 // Row has the rules for the imports of one package.
@@ -162,6 +162,7 @@ func Table() []Row {
 		// The lowest level: only files.
 		{"internal/base/reason", nil, ground()},
 		{"internal/base/runid", nil, ground()},
+		{"internal/base/outage", nil, ground()},
 		{shellword, nil, ground()},
 		{"internal/base/hint", []string{shellword}, ground()},
 		{english, nil, ground()},

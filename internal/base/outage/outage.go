@@ -1,0 +1,138 @@
+// Package outage repeats requests to a node while the link to it is down. All requests and transfers use it, so it is
+// the only place that decides what is repeated, how often, and for how long.
+package outage
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/reason"
+)
+
+// Limit is the longest outage that Bridge waits for by default.
+const Limit = 30 * time.Second
+
+// The pause between two attempts doubles from firstPause to longestPause.
+const (
+	firstPause   = 200 * time.Millisecond
+	longestPause = 3 * time.Second
+)
+
+// Bridge calls attempt until it ends without a dropped link, or until the node has been out of reach for the limit. It
+// returns the last error. An attempt must be safe to repeat after it was cut off at any point. If it gets further than
+// all earlier attempts, it calls advanced, and the limit begins again.
+func Bridge(ctx context.Context, node string, attempt func(advanced func()) error) error {
+	links, limit := linksOf(ctx), limitOf(ctx)
+	links.forgetOld(node)
+	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+		err := attempt(func() { links.up(node) })
+		switch {
+		case ctx.Err() != nil:
+			return err
+		case !reason.Has(err, reason.NoConnection):
+			links.up(node)
+			return err
+		case !IsDrop(err) || limit == 0:
+			return err
+		}
+		length, begins := links.down(node)
+		if length >= limit {
+			return Lasting(err)
+		}
+		if begins {
+			pause = firstPause
+			links.notify(err)
+		}
+		select {
+		case <-ctx.Done():
+			return errors.Join(ctx.Err(), err)
+		case <-time.After(min(pause, limit-length)):
+		}
+	}
+}
+
+// IsDrop reports whether a connection has failed in a way that may pass by itself.
+func IsDrop(err error) bool {
+	return reason.Has(err, reason.NoConnection) && !errors.As(err, new(lasting))
+}
+
+// Lasting marks a failed connection that Bridge must not try again, such as a rejected login.
+func Lasting(err error) error { return lasting{err} }
+
+type lasting struct{ error }
+
+func (l lasting) Unwrap() error { return l.error }
+
+type (
+	limitKey struct{}
+	linksKey struct{}
+)
+
+// WithLimit returns a context in which Bridge has another limit. With 0, it makes one attempt.
+func WithLimit(ctx context.Context, limit time.Duration) context.Context {
+	return context.WithValue(ctx, limitKey{}, limit)
+}
+
+func limitOf(ctx context.Context) time.Duration {
+	if limit, set := ctx.Value(limitKey{}).(time.Duration); set {
+		return limit
+	}
+	return Limit
+}
+
+// Shared returns a context in which all requests to a node share the limit, so that a command waits only once for each
+// outage. Bridge calls notify when an outage begins, possibly from several goroutines.
+func Shared(ctx context.Context, notify func(error)) context.Context {
+	return context.WithValue(ctx, linksKey{}, newLinks(notify))
+}
+
+// links contains the current outages, by the names of the nodes.
+type links struct {
+	notify func(error)
+
+	mu      sync.Mutex
+	outages map[string]failures
+}
+
+// failures has the times of the first and the last failed attempt of an outage.
+type failures struct{ first, last time.Time }
+
+func newLinks(notify func(error)) *links {
+	return &links{notify: notify, outages: map[string]failures{}}
+}
+
+func linksOf(ctx context.Context) *links {
+	if l, set := ctx.Value(linksKey{}).(*links); set {
+		return l
+	}
+	return newLinks(func(error) {})
+}
+
+// down records a failed attempt. It returns the length of the outage so far, and whether it begins with this attempt.
+func (l *links) down(node string) (length time.Duration, begins bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	f, known := l.outages[node]
+	if f.last = time.Now(); !known {
+		f.first = f.last
+	}
+	l.outages[node] = f
+	return f.last.Sub(f.first), !known
+}
+
+func (l *links) up(node string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.outages, node)
+}
+
+// forgetOld ends an outage that no recent attempt has confirmed.
+func (l *links) forgetOld(node string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if time.Since(l.outages[node].last) > Limit {
+		delete(l.outages, node)
+	}
+}
