@@ -12,6 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/settings"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/spread"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
@@ -22,6 +23,8 @@ type Options struct {
 	Snapshot string   // local file; "" is the path in the plan
 	SHA256   string   // SHA-256 of that file; "" reads the file to compute it
 	Ignore   []string // preflight checks whose errors become warnings
+
+	Source spread.Source // if set, it replaces Snapshot and SHA256; it may be a file on a node
 
 	Grace      time.Duration     `setting:"grace-period"` // time between SIGTERM and SIGKILL, for each container
 	Serve      time.Duration     `setting:"timeout"`      // time limit for etcd, and for an API server, to serve
@@ -124,18 +127,17 @@ func (d *driver) upload(ctx context.Context, p *Plan) error {
 	var reading sync.WaitGroup
 	defer reading.Wait()
 	reading.Go(func() { d.release = p.leaseRelease(ctx, d.Plane, d.File) })
+	paths, err := spread.To(ctx, d.receivers(p), snapshot, spread.Options{Progress: d.Progress})
+	if err != nil {
+		return err
+	}
 	var mu sync.Mutex
 	failed := each(d.names, func(name string) (err error) {
 		plan, err := d.writePlan(ctx, p, name, dir)
 		if err != nil {
 			return err
 		}
-		job := nodeapi.Restore{Ignore: d.Ignore, Settings: d.Options}
-		if p.hasEtcd(name) || p.Decision.Downgrade != "" { // the snapshot also shows the old manifests
-			if job.Snapshot, err = transport.Send(ctx, d.nodes[name], snapshot, sent{name, d.Progress}); err != nil {
-				return err
-			}
-		}
+		job := nodeapi.Restore{Snapshot: paths[name], Ignore: d.Ignore, Settings: d.Options}
 		if job.Plan, err = transport.Send(ctx, d.nodes[name], plan, nil); err != nil {
 			return err
 		}
@@ -148,18 +150,33 @@ func (d *driver) upload(ctx context.Context, p *Plan) error {
 	return errors.Join(inOrder(failed)...)
 }
 
+// receivers returns the nodes that need the snapshot.
+func (d *driver) receivers(p *Plan) Nodes {
+	nodes := Nodes{}
+	for _, name := range d.names {
+		if p.hasEtcd(name) || p.Decision.Downgrade != "" { // the snapshot also shows the old manifests
+			nodes[name] = d.nodes[name]
+		}
+	}
+	return nodes
+}
+
 // snapshot returns the file to be sent. If it has changed since its SHA-256 was computed, the nodes
 // report another SHA-256.
-func (d *driver) snapshot(ctx context.Context, p *Plan) (transport.File, error) {
+func (d *driver) snapshot(ctx context.Context, p *Plan) (spread.Source, error) {
+	if d.Source.File.Path != "" {
+		return d.Source, nil
+	}
 	path := cmp.Or(d.Snapshot, p.Decision.Snapshot.Path)
 	if d.SHA256 == "" {
-		return transport.OpenFile(ctx, path)
+		file, err := transport.OpenFile(ctx, path)
+		return spread.Source{File: file}, err
 	}
 	info, err := os.Stat(path)
 	if err != nil {
-		return transport.File{}, err
+		return spread.Source{}, err
 	}
-	return transport.File{Path: path, Size: info.Size(), SHA256: d.SHA256}, nil
+	return spread.Source{File: transport.File{Path: path, Size: info.Size(), SHA256: d.SHA256}}, nil
 }
 
 // writePlan writes the plan of a node to a temporary file, for transport.Send.
@@ -178,12 +195,3 @@ func (d *driver) writePlan(ctx context.Context, p *Plan, name, dir string) (tran
 	}
 	return transport.OpenFile(ctx, f.Name())
 }
-
-// sent reports progress under the name of the node's member.
-type sent struct {
-	name string
-	to   transport.Progress
-}
-
-// Sent implements transport.Progress.
-func (s sent) Sent(_ string, done, size int64) { s.to.Sent(s.name, done, size) }

@@ -9,7 +9,6 @@ import (
 	"io"
 	"os"
 	"regexp"
-	"time"
 
 	"github.com/klauspost/compress/zstd"
 
@@ -120,36 +119,4 @@ func Decompress(w io.Writer, r io.Reader) error {
 	defer z.Close()
 	_, err = z.WriteTo(w)
 	return err
-}
-
-const (
-	maxTries  = 5 // in a row without progress
-	firstWait = 200 * time.Millisecond
-)
-
-// tries counts the attempts to transfer a file.
-type tries struct {
-	best   int64
-	failed int
-	wait   time.Duration
-}
-
-// again waits before the next attempt. It returns false after maxTries attempts without
-// progress.
-func (t *tries) again(ctx context.Context, have int64) bool {
-	if have > t.best {
-		t.best, t.failed = have, 0
-	}
-	if t.failed++; t.failed > maxTries {
-		return false
-	}
-	if t.wait *= 3; t.failed == 1 {
-		t.wait = firstWait
-	}
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(t.wait):
-		return true
-	}
 }

@@ -15,6 +15,7 @@ import (
 	"sync"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/outage"
 )
 
 // Send copies a file to a node and returns its path there. If the node already has the file,
@@ -24,32 +25,81 @@ import (
 // Send runs the command "node receive", which first reports how much of the file it has. Then
 // Send writes the rest to its standard input, compressed, while the command reports progress.
 func Send(ctx context.Context, n Node, f File, p Progress) (string, error) {
-	var tries tries
-	wrong := false
-	for {
-		a, err := send(ctx, n, f, p)
+	return delivery{
+		to: n, file: f, progress: p, feed: f.compress,
+		check: func() error { return unchanged(ctx, f) },
+	}.run(ctx)
+}
+
+// compress writes the file from an offset, for node receive. It only returns the errors of the file.
+func (f File) compress(_ context.Context, first Arrived, w io.Writer) error {
+	file, err := os.Open(f.Path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	part := &errorKeeper{r: io.NewSectionReader(file, first.Have, f.Size-first.Have)}
+	if _ = Compress(w, part); part.err != nil {
+		return fmt.Errorf("read %s: %w", f.Path, part.err)
+	}
+	return nil
+}
+
+// delivery is the transfer of a file to the command "node receive".
+type delivery struct {
+	to       Node
+	file     File
+	progress Progress // may be nil
+
+	// feed writes the input of the command, after its first report.
+	feed func(ctx context.Context, first Arrived, w io.Writer) error
+	// check returns an error if the source is the reason why the file has arrived damaged. It may be nil.
+	check func() error
+}
+
+// run returns the path of the file on the node. If the file arrives damaged, run sends it once more.
+func (d delivery) run(ctx context.Context) (string, error) {
+	for range 2 {
+		a, err := d.all(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return "", ctx.Err()
-		case err != nil && !errors.Is(err, ErrConnection):
+		case errors.Is(err, ErrConnection):
+			return "", hint.New(fmt.Errorf("send %s: %w", d.file.Path, err), "run it again: it continues where it stopped")
+		case err != nil:
 			return "", err
-		case a.Complete && err == nil:
+		case a.Complete:
 			return a.Path, nil
-		case a.Wrong && wrong:
-			return "", hint.New(fmt.Errorf("%s: %w: %s", n.Name(), ErrDigest, f.Path), "check the disk and memory of the node: dmesg")
-		case a.Wrong:
-			if err := unchanged(ctx, f); err != nil {
+		case d.check != nil:
+			if err := d.check(); err != nil {
 				return "", err
 			}
-			wrong, tries.best = true, 0
-			continue
-		case err == nil:
-			err = fmt.Errorf("%s: %w: it received %d of %d bytes: %s", n.Name(), ErrConnection, a.Have, f.Size, a.Broken)
-		}
-		if !tries.again(ctx, a.Have) && ctx.Err() == nil {
-			return "", hint.New(fmt.Errorf("send %s: %w", f.Path, err), "run it again: it continues where it stopped")
 		}
 	}
+	return "", damaged(d.to, d.file.Path)
+}
+
+func damaged(n Node, path string) error {
+	return hint.New(fmt.Errorf("%s: %w: %s", n.Name(), ErrDigest, path), "check the disk and memory of the node: dmesg")
+}
+
+// all sends the missing bytes, over as many connections as it takes. It returns the last report of the node.
+func (d delivery) all(ctx context.Context) (a Arrived, err error) {
+	var best int64
+	err = outage.Bridge(ctx, d.to.Name(), func(advanced func()) (err error) {
+		if a, err = d.attempt(ctx); a.Have > best {
+			best = a.Have
+			advanced()
+		}
+		switch {
+		case a.Wrong:
+			return nil
+		case err != nil || a.Complete:
+			return err
+		}
+		return fmt.Errorf("%s: %w: it received %d of %d bytes: %s", d.to.Name(), ErrConnection, a.Have, d.file.Size, clean(a.Broken))
+	})
+	return a, err
 }
 
 // unchanged checks that the file has not changed since OpenFile.
@@ -61,42 +111,43 @@ func unchanged(ctx context.Context, f File) error {
 	return err
 }
 
-// send is one attempt. It returns the last report of the node.
-func send(ctx context.Context, n Node, f File, p Progress) (Arrived, error) {
-	file, err := os.Open(f.Path)
-	if err != nil {
-		return Arrived{}, err
-	}
-	defer file.Close()
+// attempt runs node receive once. It returns the last report of the node.
+func (d delivery) attempt(ctx context.Context) (Arrived, error) {
 	r, w := io.Pipe()
-	answers := &answers{first: make(chan int64, 1), report: func(have int64) {
-		if p != nil {
-			p.Sent(n.Name(), have, f.Size)
+	answers := &answers{first: make(chan Arrived, 1), report: func(have int64) {
+		if d.progress != nil {
+			d.progress.Sent(d.to.Name(), have, d.file.Size)
 		}
 	}}
-	read := make(chan error, 1)
-	ended, end := context.WithCancel(ctx)
-	go func() {
+	receiving, end := context.WithCancel(ctx)
+	var feeding sync.WaitGroup
+	var feedErr error
+	feeding.Go(func() {
+		defer w.Close()
 		select {
-		case have := <-answers.first:
-			part := &errorKeeper{r: io.NewSectionReader(file, have, f.Size-have)}
-			w.CloseWithError(Compress(w, part))
-			read <- part.err
-		case <-ended.Done(): // the command ended before its first report
-			read <- nil
+		case first := <-answers.first:
+			if first.Have >= d.file.Size {
+				return
+			}
+			if err := d.feed(receiving, first, w); receiving.Err() == nil {
+				feedErr = err
+			}
+		case <-receiving.Done(): // the command ended before its first report
 		}
-	}()
-	err = n.Run(ctx, Command{
-		Args:   []string{"node", "receive", "--size", strconv.FormatInt(f.Size, 10), "--sha256", f.SHA256},
+	})
+	err := d.to.Run(ctx, Command{
+		Args:   []string{"node", "receive", "--size", strconv.FormatInt(d.file.Size, 10), "--sha256", d.file.SHA256},
 		Stdin:  r,
 		Stdout: answers,
 	})
 	end()
-	r.Close() // ends Compress, which may still be writing
-	if readErr := <-read; readErr != nil {
-		return answers.latest(), fmt.Errorf("read %s: %w", f.Path, readErr)
+	r.Close() // ends feed, which may still be writing
+	feeding.Wait()
+	last := answers.latest()
+	if err == nil && !last.Complete {
+		err = feedErr
 	}
-	return answers.latest(), err
+	return last, err
 }
 
 // errorKeeper stores the errors of a reader, so that they can be distinguished from those of the writer to
@@ -120,7 +171,7 @@ type answers struct {
 	line   []byte
 	last   Arrived
 	begun  bool
-	first  chan int64 // receives the number of bytes in the first report
+	first  chan Arrived // receives the first report
 	report func(have int64)
 }
 
@@ -159,7 +210,7 @@ func (a *answers) take() error {
 	a.report(now.Have)
 	if !a.begun {
 		a.begun = true
-		a.first <- now.Have
+		a.first <- now
 	}
 	return nil
 }
@@ -169,42 +220,37 @@ func (a *answers) take() error {
 // continues where it stopped. After an error, w contains the received part. Fetch does not
 // sync w.
 func Fetch(ctx context.Context, n Node, path string, size int64, sha256hex string, w *os.File, p Progress) error {
-	var tries tries
 	s := &sink{w: w, hash: sha256.New(), size: size, report: func(have int64) {
 		if p != nil {
 			p.Sent(n.Name(), have, size)
 		}
 	}}
-	wrong := false
-	for {
-		err := fetch(ctx, n, path, s)
+	for first := true; ; first = false {
+		err := outage.Bridge(ctx, n.Name(), func(advanced func()) error {
+			before := s.have
+			err := fetch(ctx, n, path, s)
+			if s.have > before {
+				advanced()
+			}
+			return err
+		})
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case s.err != nil:
-			return s.err
-		case err != nil && !errors.Is(err, ErrConnection):
-			return err
-		case s.have == size && hex.EncodeToString(s.hash.Sum(nil)) == sha256hex:
-			return nil
-		case s.have == size && wrong:
-			return hint.New(fmt.Errorf("%s: %w: %s", n.Name(), ErrDigest, path), "check the disk and memory of the node: dmesg")
-		case s.have == size:
-			wrong, tries.best = true, 0
-			if err := s.restart(); err != nil {
-				return err
-			}
-			continue
-		case err == nil:
-			err = fmt.Errorf("%s: %w: it sent %d of %d bytes", n.Name(), ErrConnection, s.have, size)
-		}
-		if !tries.again(ctx, s.have) && ctx.Err() == nil {
+		case errors.Is(err, ErrConnection):
 			return fmt.Errorf("fetch %s: %w", path, err)
+		case err != nil || hex.EncodeToString(s.hash.Sum(nil)) == sha256hex:
+			return err
+		case !first:
+			return damaged(n, path)
+		}
+		if err := s.restart(); err != nil {
+			return err
 		}
 	}
 }
 
-// fetch is one attempt.
+// fetch is one attempt. It returns nil if all bytes have arrived.
 func fetch(ctx context.Context, n Node, path string, s *sink) error {
 	r, w := io.Pipe()
 	written := make(chan struct{})
@@ -213,13 +259,23 @@ func fetch(ctx context.Context, n Node, path string, s *sink) error {
 		// The error is ignored, because the size shows whether the stream was complete.
 		r.CloseWithError(Decompress(s, r))
 	}()
-	err := n.Run(ctx, Command{
-		Args:   []string{"node", "send", "--offset", strconv.FormatInt(s.have, 10), "--", path},
-		Stdout: w,
-	})
+	err := n.Run(ctx, sendCommand(path, s.have, w))
 	w.Close()
 	<-written
+	switch {
+	case s.err != nil:
+		return s.err
+	case s.have == s.size && errors.Is(err, ErrConnection):
+		return nil
+	case s.have < s.size && err == nil:
+		return fmt.Errorf("%s: %w: it sent %d of %d bytes", n.Name(), ErrConnection, s.have, s.size)
+	}
 	return err
+}
+
+// sendCommand returns the command that writes a file of a node to w, from an offset.
+func sendCommand(path string, offset int64, w io.Writer) Command {
+	return Command{Args: []string{"node", "send", "--offset", strconv.FormatInt(offset, 10), "--", path}, Stdout: w}
 }
 
 // sink writes and hashes a file that arrives in pieces.

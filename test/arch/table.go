@@ -61,6 +61,7 @@ func Table() []Row {
 		fact         = "pkg/internal/base/fact"
 		runstate     = "internal/protocol/runstate"
 		nodeapi      = "internal/protocol/nodeapi"
+		spread       = "internal/protocol/spread"
 		follow       = "internal/protocol/follow"
 		procedures   = "plugins/etcdrestore/internal/procedures"
 		fleet        = "plugins/etcdrestore/internal/procedures/fleet"
@@ -292,8 +293,9 @@ func Table() []Row {
 			sweep, nodevolume,
 		}, silent()},
 		{follow, []string{nodeapi, runstate, transport}, silent()},
+		{spread, []string{transport}, silent()},
 		{recovery, []string{
-			follow, nodeapi, runstate, runsettings, ctxio, typedjson, components, downgrade, machines, noderun, journal, membership, noderest, preflight,
+			spread, follow, nodeapi, runstate, runsettings, ctxio, typedjson, components, downgrade, machines, noderun, journal, membership, noderest, preflight,
 			restore, revision, schema, snapshot, topology, transport, workflow,
 		}, silent()},
 		{statefulset, []string{shellword, archpods, archstatus, etcdclient, logerror, podexec, podmember, runstate, journal, preflight, revision, topology, transport}, silent()},

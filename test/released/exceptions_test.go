@@ -8,6 +8,9 @@ func exceptions() map[string][]string {
 			"pkg/schema.Loss: new", "pkg/schema.LossBucket: new", "pkg/schema.LossKey: new", "pkg/schema.LostKeys: new",
 			"pkg/schema.LostRevisions: new", "pkg/schema.ParseLoss: new", "pkg/salvage.NeedDataLoss: new", "pkg/salvage.Repair: new",
 		},
+		"transfers between nodes share their code with the released Send": {
+			"pkg/transport.Relay: new",
+		},
 		"the plugins ask the driver of a store for its variables": {"pkg/bucket.NamesFor: new"},
 		"the released facts and verdicts describe a damaged database": {
 			"pkg/node.Remains: new", "pkg/topology.DoStop: new", "pkg/topology.Remains: new",

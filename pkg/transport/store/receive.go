@@ -7,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
@@ -17,12 +16,6 @@ import (
 )
 
 const (
-	// An input that is idle for idleTimeout counts as broken. busyTimeout limits the wait for
-	// another upload of the same file. It is longer, so that an upload with a broken connection
-	// has ended by then.
-	idleTimeout = 30 * time.Second
-	busyTimeout = idleTimeout + 15*time.Second
-
 	syncEvery   = 16 << 20 // bytes; a larger sync would delay the writes of an etcd on the same disk
 	reportEvery = 1 << 20  // bytes
 )
@@ -76,33 +69,6 @@ func (s *Store) have(ctx context.Context, name string, f transport.File) (bool, 
 		return true, nil
 	}
 	return false, s.root.Remove(name)
-}
-
-// openPart opens and locks the incomplete file.
-func (s *Store) openPart(ctx context.Context, name string) (*os.File, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, busyTimeout, hint.InUse(fmt.Errorf("%w: %s", ErrBusy, s.Path(name)), s.Path(name)))
-	defer cancel()
-	again := time.NewTicker(100 * time.Millisecond)
-	defer again.Stop()
-	for {
-		file, err := s.root.OpenFile(name, os.O_RDWR|os.O_CREATE|durable.NoFollow|durable.NoWait, 0o600)
-		if err != nil {
-			return nil, newfileError(s.path, err)
-		}
-		err = durable.Lock(file)
-		if err == nil && s.is(file, name) {
-			return file, nil
-		}
-		file.Close()
-		if err != nil && !errors.Is(err, durable.ErrLocked) {
-			return nil, fmt.Errorf("lock %s: %w", s.Path(name), err)
-		}
-		select {
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
-		case <-again.C:
-		}
-	}
 }
 
 // is reports whether an open file still has this name: the upload that held the lock

@@ -22,7 +22,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
@@ -59,9 +58,6 @@ func (s *Store) Close() { _ = s.root.Close() }
 
 // Path returns the path of a file in the store.
 func (s *Store) Path(name string) string { return filepath.Join(s.path, name) }
-
-// errSilence is the error of an input that is idle for idleTimeout.
-var errSilence = errors.New("no more data arrived")
 
 // upload is a file that is being received.
 type upload struct {
@@ -110,11 +106,12 @@ func (u *upload) receive(ctx context.Context, in io.Reader) error {
 	}
 	r, w := io.Pipe()
 	defer r.Close()
-	defer context.AfterFunc(ctx, func() { w.CloseWithError(context.Cause(ctx)) })()
-	silent := time.AfterFunc(idleTimeout, func() { w.CloseWithError(errSilence) })
-	defer silent.Stop()
+	input := &watched{Reader: in}
+	watching, end := context.WithCancel(ctx)
+	defer end()
+	go func() { w.CloseWithError(input.watch(watching, u.File)) }()
 	go func() {
-		_, err := io.Copy(struct{ io.Writer }{w}, resetting{in, silent})
+		_, err := io.Copy(struct{ io.Writer }{w}, input)
 		w.CloseWithError(err)
 	}()
 	err := transport.Decompress(u, r)
@@ -130,20 +127,6 @@ func (u *upload) receive(ctx context.Context, in io.Reader) error {
 	last := u.arrived()
 	last.Broken = err.Error()
 	return errors.Join(u.Sync(), u.report(last))
-}
-
-// resetting is a reader that resets a timer whenever it has read something.
-type resetting struct {
-	io.Reader
-	timer *time.Timer
-}
-
-func (r resetting) Read(p []byte) (int, error) {
-	n, err := r.Reader.Read(p)
-	if n > 0 {
-		r.timer.Reset(idleTimeout)
-	}
-	return n, err
 }
 
 // Write implements io.Writer.
