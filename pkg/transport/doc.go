@@ -22,6 +22,7 @@ import (
 	"fmt"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeprogram"
 )
 
 var (
@@ -36,7 +37,7 @@ var (
 	// the API server, forbids it. The user may have to change that rule.
 	ErrRefused = reason.New(reason.NotAdmitted, "not admitted")
 	// ErrProgram is returned if this program cannot be used on a node.
-	ErrProgram = errors.New("the program cannot be used on the node")
+	ErrProgram = nodeprogram.ErrUnusable
 	// ErrRequest is returned by the agent if its input does not come from a transport.
 	ErrRequest = errors.New("not a request of a transport")
 	// ErrGone is the cancellation cause of a command whose caller has gone.

@@ -1,10 +1,8 @@
 package transport
 
 import (
+	"cmp"
 	"context"
-	"crypto/sha256"
-	"debug/elf"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +13,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeprogram"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 )
 
@@ -74,6 +73,11 @@ type Program struct {
 	SHA256 string // hex
 
 	Machine string // as printed by uname -m
+
+	// Builds replaces the other fields if it is set. Each node then gets the build for its processor.
+	Builds *nodeprogram.Set
+	// Progress may be nil. When the copy to a node ends, complete or not, it is called with the size 0.
+	Progress Progress
 }
 
 // OpenProgram reads a program for the nodes. "" is the running one.
@@ -84,47 +88,28 @@ func OpenProgram(file string) (Program, error) {
 			return Program{}, fmt.Errorf("%w: %w", ErrProgram, err)
 		}
 	}
-	f, err := os.Open(file)
+	b, err := nodeprogram.Open(file)
 	if err != nil {
-		return Program{}, fmt.Errorf("%w: %w", ErrProgram, err)
+		return Program{}, err
 	}
-	defer f.Close()
-	machine := machineOf(f)
-	if machine == "" {
-		return Program{}, hint.New(fmt.Errorf("%w: %s is not a program for Linux", ErrProgram, file),
-			"give the program for Linux and the nodes' processors, from the release of the same version: --node-program FILE")
-	}
-	hash := sha256.New()
-	n, err := io.Copy(hash, f)
-	if err != nil {
-		return Program{}, fmt.Errorf("%w: %w", ErrProgram, err)
-	}
-	return Program{File: file, Size: n, SHA256: hex.EncodeToString(hash.Sum(nil)), Machine: machine}, nil
+	return Program{File: b.File, Size: b.Size, SHA256: b.SHA256, Machine: b.Machine}, nil
 }
 
-// machineOf returns the machine for which a program is built, "" if it is not a Linux program.
-func machineOf(r io.ReaderAt) string {
-	f, err := elf.NewFile(r)
+// Set returns Builds, or else a set with only File.
+func (p Program) Set() (*nodeprogram.Set, error) {
+	if p.Builds != nil {
+		return p.Builds, nil
+	}
+	b, err := nodeprogram.Open(p.File)
 	if err != nil {
-		return ""
+		return nil, err
 	}
-	switch f.Machine {
-	case elf.EM_X86_64:
-		return "x86_64"
-	case elf.EM_AARCH64:
-		return "aarch64"
-	case elf.EM_PPC64:
-		return "ppc64le"
-	case elf.EM_S390:
-		return "s390x"
-	case elf.EM_RISCV:
-		return "riscv64"
-	}
-	return f.Machine.String()
+	b.SHA256, b.Machine = cmp.Or(p.SHA256, b.SHA256), cmp.Or(p.Machine, b.Machine)
+	return &nodeprogram.Set{Given: b}, nil
 }
 
 // Path returns the path of the program on a node.
-func (p Program) Path() string { return path.Join(Programs, p.SHA256, "kubectl-etcd_restore") }
+func (p Program) Path() string { return path.Join(Programs, p.SHA256, nodeprogram.Name) }
 
 // Detach implements Leave for transports that can start processes on the host. It runs the
 // command "node leave", see package detached.

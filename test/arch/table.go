@@ -109,6 +109,8 @@ func Table() []Row {
 		topology     = "pkg/topology"
 		recovery     = "pkg/recovery"
 		kubeobject   = "pkg/kubeobject"
+		nodeprogram  = "internal/protocol/nodeprogram"
+		delivery     = "internal/protocol/delivery"
 		transport    = "pkg/transport"
 		local        = "pkg/transport/local"
 		ssh          = "pkg/transport/ssh"
@@ -274,15 +276,17 @@ func Table() []Row {
 		{proof, []string{fact, jsonfield, revision, datadir, etcdclient, consistency, layout, kubeadm, journal, apiserver, node, noderest, noderejoin}, silent()},
 
 		// A whole control plane.
-		{transport, []string{ctxio, durable}, live()},
+		{nodeprogram, nil, live()},
+		{transport, []string{nodeprogram, ctxio, durable}, live()},
+		{delivery, []string{nodeprogram, transport}, live()},
 		{podexec, []string{transport}, live()},
 		{procattr, nil, live()},
 		{local, []string{transport, procattr}, live()},
-		{ssh, []string{newfile, transport, procattr}, live()},
+		{ssh, []string{delivery, nodeprogram, newfile, transport, procattr}, live()},
 		{store, []string{lowpriority, durable, newfile, transport}, live()},
 		{detached, []string{durable, transport, procattr}, live()},
-		{sweep, []string{durable, transport}, live()},
-		{helperpod, []string{podexec, kubeadm, layout, apiserver, transport}, live()},
+		{sweep, []string{delivery, nodeprogram, durable, transport}, live()},
+		{helperpod, []string{delivery, nodeprogram, podexec, kubeadm, layout, apiserver, transport}, live()},
 		{agentpod, []string{durable, staticpod, transport, detached}, live()},
 		{podspec, nil, live()},
 		{archpods, []string{bucket, podspec}, live()},
@@ -298,7 +302,7 @@ func Table() []Row {
 			spread, follow, nodeapi, runstate, runsettings, ctxio, typedjson, components, downgrade, machines, noderun, journal, membership, noderest, preflight,
 			restore, revision, schema, snapshot, topology, transport, workflow,
 		}, silent()},
-		{statefulset, []string{shellword, archpods, archstatus, etcdclient, logerror, podexec, podmember, runstate, journal, preflight, revision, topology, transport}, silent()},
+		{statefulset, []string{delivery, shellword, archpods, archstatus, etcdclient, logerror, podexec, podmember, runstate, journal, preflight, revision, topology, transport}, silent()},
 
 		// The procedures of a workstation.
 		{fleet, []string{
@@ -354,7 +358,7 @@ func Table() []Row {
 		{display, []string{runstate, journal, page, iostreams, output, progress}, printing()},
 		{cli, []string{
 			archivejobs, fleet, nodeapi, runstate, kubediff, kubeobject, newfile, rebuild, noderest, proof, salvage, snapshot, topology, transport, local,
-			helperpod, ssh, display, page, archiveinput, command, exitcode, iostreams, output, progress, prompt, buildinfo, statefulset, runsettings,
+			nodeprogram, helperpod, ssh, display, page, archiveinput, command, exitcode, iostreams, output, progress, prompt, buildinfo, statefulset, runsettings,
 		}, printing()},
 		{results, []string{
 			archivers, english, nodeapi, bucket, journal, kubeadm, rebuild, noderejoin, noderest, proof, topology, sweep, cli, page, output,

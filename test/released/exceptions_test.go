@@ -11,6 +11,7 @@ func exceptions() map[string][]string {
 		"transfers between nodes share their code with the released Send": {
 			"pkg/transport.Relay: new",
 		},
+		"a new program on a node replaces the unused ones":        {"pkg/transport/sweep.OtherPrograms: new"},
 		"the plugins ask the driver of a store for its variables": {"pkg/bucket.NamesFor: new"},
 		"the released facts and verdicts describe a damaged database": {
 			"pkg/node.Remains: new", "pkg/topology.DoStop: new", "pkg/topology.Remains: new",

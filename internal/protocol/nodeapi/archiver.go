@@ -16,12 +16,13 @@ func (c Client) PKI(ctx context.Context) (PKI, error) {
 // ArchiverRequest configures InstallArchiver.
 type ArchiverRequest struct {
 	Needs string // file that must exist on the node; "" for none
+	Name  string // of the directory; "" for one that depends on the build
 	Only  bool   // also remove the programs of other versions
 }
 
 // InstallArchiver copies the program to the directory from which the archivers run it, and returns its path.
 func (c Client) InstallArchiver(ctx context.Context, r ArchiverRequest) (string, error) {
-	return ask[string](ctx, c, request{args: command("archiver").when(r.Only, "only").flag("needs", r.Needs), timeout: checkTimeout})
+	return ask[string](ctx, c, request{args: command("archiver").when(r.Only, "only").flag("needs", r.Needs).flag("name", r.Name), timeout: checkTimeout})
 }
 
 // RemoveArchiver waits until the archiver has ended, and removes its files. It keeps the changes that are not in the

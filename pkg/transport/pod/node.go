@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeprogram"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
@@ -20,6 +21,7 @@ type Node struct {
 	cluster *Cluster
 	target  Target
 	opts    Options
+	build   *nodeprogram.Build
 
 	mu   sync.Mutex
 	name string // name of the helper pod; "" if there is none
@@ -33,10 +35,12 @@ func (c *Cluster) Open(ctx context.Context, t Target, o Options) (*Node, error) 
 	if t.Err != nil {
 		return nil, t.Err
 	}
-	if err := fits(o.Program, t); err != nil {
-		return nil, err
+	build, err := buildFor(o.Program, t)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", t.Name, err)
 	}
-	n := &Node{cluster: c, target: t, opts: o}
+	o.Program.SHA256 = build.SHA256 // determines the path on this node
+	n := &Node{cluster: c, target: t, opts: o, build: build}
 	if _, err := n.helper(ctx); err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
@@ -53,7 +57,8 @@ func (n *Node) helper(ctx context.Context) (string, error) {
 	if err := n.ensurePod(ctx); err != nil {
 		return "", err
 	}
-	return n.name, n.equip(ctx)
+	err := n.equip(ctx) // may replace the pod
+	return n.name, err
 }
 
 // ensurePod creates a helper pod if there is none, or if it is known to have ended. An error of the API server says
@@ -77,18 +82,6 @@ func (n *Node) ensurePod(ctx context.Context) error {
 		return err
 	}
 	n.name, n.uid, n.bare = p.Name, p.UID, true
-	return nil
-}
-
-// equip copies the program to the node, unless the node is known to have it.
-func (n *Node) equip(ctx context.Context) error {
-	if !n.bare {
-		return nil
-	}
-	if err := n.cluster.install(ctx, n.name, n.opts.Program); err != nil {
-		return fmt.Errorf("%s: copy the program to the node: %w", n.Name(), err)
-	}
-	n.bare = false
 	return nil
 }
 

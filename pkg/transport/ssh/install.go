@@ -4,143 +4,98 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"strings"
+	"sync"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/delivery"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeprogram"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
-
-// script installs the program on a host, or reports that it is missing. It must work in
-// any sh, and be quoted for any login shell: so it becomes one line, and has no single
-// quotes.
-//
-// The program is hashed each time before it is started. Only root has access to its
-// directory, so no other user can replace it after that. openssl is optional: it uses the
-// SHA instructions of the processor, and so can be ten times as fast as sha256sum.
-const script = `set -eu; umask 077; export LC_ALL=C;
-fail() { echo "etcd-restore: $*" >&2; exit 1; };
-for tool in id uname sha256sum stat cut mkdir chmod mv rm cat; do command -v $tool >/dev/null || fail tool $tool; done;
-[ "$(id -u)" = 0 ] || fail root;
-dir=PROGRAMS/DIGEST; file=$dir/kubectl-etcd_restore;
-mkdir -p "$dir";
-for d in DIR PROGRAMS "$dir"; do
-  [ "$(stat -c "%u %F" "$d")" = "0 directory" ] || fail folder "$d";
-  chmod 0700 "$d";
-done;
-sum() { { openssl dgst -sha256 -r < "$1" 2>/dev/null || sha256sum < "$1"; } | cut -d " " -f 1; };
-if [ "$1" = put ]; then
-  new=$file.$$;
-  cat > "$new" || { rm -f "$new"; fail write; };
-  [ "$(sum "$new")" = DIGEST ] || { rm -f "$new"; fail digest; };
-  chmod 0700 "$new";
-  mv "$new" "$file";
-elif [ -L "$file" ] || [ "$(sum "$file" 2>/dev/null)" != DIGEST ]; then
-  echo etcd-restore: missing $(uname -m); exit 0;
-fi;
-"$file" version >/dev/null </dev/null || fail exec;
-echo etcd-restore: there`
 
 const (
 	cannotExec = 126 // of sh: see POSIX, 2.8.2
 	notFound   = 127
 )
 
+// installed is the program on the host.
+type installed struct {
+	mu   sync.Mutex
+	path string // "" if the host may not have it
+}
+
+// install copies the program to the host, unless the host has it.
 func (n *Node) install(ctx context.Context) error {
-	answer, err := n.shell(ctx, "look", strings.NewReader(""))
-	if err != nil || answer == "there" {
-		return err
-	}
-	if machine := lastOf(strings.Fields(answer)); machine != n.cfg.Program.Machine {
-		return n.otherKind(fmt.Sprintf("the program is for %s, and the node is %s", n.cfg.Program.Machine, clean(machine)))
-	}
-	f, err := os.Open(n.cfg.Program.File)
-	if err != nil {
-		return fmt.Errorf("%w: %w", transport.ErrProgram, err)
-	}
-	defer f.Close()
-	_, err = n.shell(ctx, "put", f)
+	_, err := n.agent(ctx)
 	return err
 }
 
-// shell runs the script as root, and returns its answer.
-func (n *Node) shell(ctx context.Context, arg string, stdin io.Reader) (answer string, err error) {
-	line := strings.NewReplacer(
-		"PROGRAMS", transport.Programs, "DIGEST", n.cfg.Program.SHA256, "DIR", transport.Dir, "\n", " ",
-	).Replace(script)
-	stdout, stderr := &tail{}, &tail{}
-	err = n.run(ctx, call{
-		remote: "sh -c '" + line + "' sh " + arg, in: stdin, stdout: stdout, stderr: stderr, log: stderr,
-		failed: func(code int) error { return n.explainScript(code, stderr.String()) },
-	})
-	if err != nil {
-		return "", err
+// agent installs the program if necessary, and returns the command line of its agent.
+func (n *Node) agent(ctx context.Context) (string, error) {
+	n.program.mu.Lock()
+	defer n.program.mu.Unlock()
+	if n.program.path == "" {
+		builds, err := n.cfg.Program.Set()
+		if err != nil {
+			return "", err
+		}
+		d := delivery.Delivery{
+			Node: n.Name(), Choose: builds.For, Progress: n.cfg.Program.Progress,
+			Session: func(stdin io.Reader, stdout io.Writer) error { return n.script(ctx, stdin, stdout) },
+		}
+		if n.program.path, err = d.Run(ctx); err != nil {
+			return "", err
+		}
 	}
-	answer, found := strings.CutPrefix(lastLine(stdout.String()), linePrefix)
-	if !found {
-		return "", fmt.Errorf("%s: %w: it answered %q", n.Name(), transport.ErrProgram, lastLine(stdout.String()))
-	}
-	return answer, nil
+	return "env " + n.program.path + " " + transport.AgentVerb, nil // for a missing program, sudo itself would exit with 1
 }
 
-// linePrefix begins every line that the script prints.
-const linePrefix = "etcd-restore: "
+// script runs the script that receives the program, as root.
+func (n *Node) script(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
+	stderr := &tail{}
+	return n.run(ctx, call{
+		remote: "sh -c '" + delivery.HostScript() + "'", in: stdin, stdout: stdout, stderr: stderr, log: stderr,
+		failed: func(code int) error { return n.explainScript(code, stderr.String()) },
+	})
+}
 
 // explainScript explains why the script has failed.
 func (n *Node) explainScript(code int, stderr string) error {
-	var why []string
-	for line := range strings.Lines(stderr) {
-		if text, found := strings.CutPrefix(strings.TrimSpace(line), linePrefix); found {
-			why = strings.Fields(text)
-		}
+	f := delivery.FailureOf(code, stderr)
+	err := fmt.Errorf("%s: %w", n.Name(), f.Err())
+	place := transport.Dir
+	if f.Cause == delivery.NoWrite && !strings.HasPrefix(f.Subject, place) {
+		place = f.Subject
 	}
 	switch {
 	case strings.Contains(stderr, "No space left on device"), strings.Contains(stderr, "Disk quota exceeded"):
-		return hint.New(fmt.Errorf("%s: %w for the program in %s", n.Name(), newfile.ErrNoSpace, transport.Programs), "free some on the node: df -h %s", transport.Dir)
+		return hint.New(fmt.Errorf("%s: %w for the program in %s", n.Name(), newfile.ErrNoSpace, place), "free some on the node: df -h %s", hint.Path(place))
 	case strings.Contains(stderr, "Read-only file system"):
-		return hint.New(fmt.Errorf("%s: %w: the file system of %s is read-only", n.Name(), transport.ErrProgram, transport.Dir), "find out why: %s", n.byHand("dmesg"))
-	case len(why) == 0:
-		return n.unexpected(code, stderr)
+		return hint.New(fmt.Errorf("%s: %w: the file system of %s is read-only", n.Name(), transport.ErrProgram, place), "find out why: %s", n.byHand("dmesg"))
 	}
-	fail := func(text string, args ...any) error {
-		return fmt.Errorf("%s: %w: %s", n.Name(), transport.ErrProgram, fmt.Sprintf(text, args...))
+	switch f.Cause {
+	case delivery.NotRoot:
+		return hint.New(err, "log in as root: --ssh root@%s; or let the user use sudo: --ssh-sudo", n.Name())
+	case delivery.NoTool:
+		return hint.New(err, "install coreutils on the node")
+	case delivery.NotOwned:
+		return hint.New(err, "inspect it on the node, and move it away: ls -ld %s", hint.Path(f.Subject))
+	case delivery.NoExec:
+		return hint.New(err, "install the same build on the node as /usr/bin/%s, writable only by root", nodeprogram.Name)
+	case delivery.NoStart:
+		return hint.New(err, "start it there by hand: %s", n.byHand(hint.Path(f.Subject)+" version"))
 	}
-	switch why[0] {
-	case "root":
-		return hint.New(fail("the user there is not root"), "log in as root: --ssh root@%s; or let the user use sudo: --ssh-sudo", n.Name())
-	case "tool":
-		return hint.New(fail("%s is not installed", lastOf(why)), "install coreutils on the node")
-	case "folder":
-		return hint.New(fail("%s is not a directory owned by root", lastOf(why)), "inspect it on the node, and move it away: ls -ld %s", hint.Path(lastOf(why)))
-	case "digest":
-		return hint.New(fail("it arrived damaged"), "run it again")
-	case "exec":
-		return n.cannotRun(stderr)
-	default:
-		return n.unexpected(code, stderr)
-	}
+	return err
 }
 
-func lastOf(words []string) string { return words[len(words)-1] }
-
-// cannotRun explains why the installed program does not start.
+// cannotRun returns the error if the agent does not start any more, for example after a cleanup. The command has not
+// begun, so it counts as a dropped link: the next attempt installs the program again, or finds out why it cannot.
 func (n *Node) cannotRun(stderr string) error {
-	text := "it does not start"
-	next := "start it there by hand: " + n.byHand(n.cfg.Program.Path()+" version")
-	switch {
-	case strings.Contains(stderr, "Exec format error"), strings.Contains(stderr, "cannot execute binary file"), strings.Contains(stderr, "cannot execute: required file not found"):
-		return n.otherKind("it is built for another kind of processor")
-	case strings.Contains(stderr, "Permission denied"):
-		text, next = "programs in "+transport.Dir+" cannot be run", "check whether its file system is mounted noexec: "+n.byHand("findmnt -T "+transport.Dir)
-	case strings.Contains(stderr, "not found"), strings.Contains(stderr, "No such file"):
-		text, next = "it was removed from the node", "run it again"
-	}
-	return hint.New(fmt.Errorf("%s: %w: %s", n.Name(), transport.ErrProgram, text), "%s", next)
-}
-
-func (n *Node) otherKind(text string) error {
-	return hint.New(fmt.Errorf("%s: %w: %s", n.Name(), transport.ErrProgram, text), "give the program for the node's processor, from the release of the same version: --node-program FILE")
+	n.program.mu.Lock()
+	defer n.program.mu.Unlock()
+	n.program.path = ""
+	return hint.New(fmt.Errorf("%s: %w: the program was removed, or does not start any more: %s", n.Name(), transport.ErrConnection, clean(lastLine(stderr))), "run it again")
 }
 
 // notBegun returns the error if the login shell has ended without starting the command.
@@ -154,11 +109,5 @@ func (n *Node) notBegun(code int, output string) error {
 
 // unexpected returns an error with the last message of a failed command, for failures that this package does not know.
 func (n *Node) unexpected(code int, stderr string) error {
-	text := fmt.Sprintf("exit code %d", code)
-	for line := range strings.Lines(stderr) {
-		if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, linePrefix) {
-			text = line
-		}
-	}
-	return fmt.Errorf("%s: %w: %s", n.Name(), transport.ErrProgram, text)
+	return fmt.Errorf("%s: %w", n.Name(), delivery.FailureOf(code, stderr).Err())
 }

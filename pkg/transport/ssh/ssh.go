@@ -48,6 +48,8 @@ type Node struct {
 	master *master       // the shared login, nil if there is none
 	plain  bool          // sharing a login does not work: each command logs in
 	login  time.Duration // time limit for a login
+
+	program installed
 }
 
 // Dial connects to a host, and copies the program there if it is missing. Close the
@@ -138,12 +140,16 @@ func (n *Node) command(ctx context.Context, remote string, more ...string) *exec
 
 // Run implements transport.Node.
 func (n *Node) Run(ctx context.Context, c transport.Command) error {
+	agent, err := n.agent(ctx)
+	if err != nil {
+		return err
+	}
 	in := transport.NewInput(c)
 	defer in.Close()
 	log := &tail{}
 	out := transport.NewOutcome(n.Name(), io.MultiWriter(log, orDiscard(c.Stderr)))
 	return n.run(ctx, call{
-		remote: n.cfg.Program.Path() + " " + transport.AgentVerb, in: in, stdout: c.Stdout, stderr: out, log: log,
+		remote: agent, in: in, stdout: c.Stdout, stderr: out, log: log,
 		failed: func(code int) error {
 			if code == cannotExec || code == notFound {
 				return n.cannotRun(log.String())

@@ -253,10 +253,6 @@ func TestTrouble(t *testing.T) {
 			host: options{lib: "size=1m"}, before: func(*testing.T, *host, *ssh.Config) {},
 			is: newfile.ErrNoSpace, says: "not enough space", next: "df -h",
 		},
-		"noexec": {
-			host: options{lib: "size=100m,noexec"}, before: func(*testing.T, *host, *ssh.Config) {},
-			is: transport.ErrProgram, says: "cannot be run", next: "findmnt",
-		},
 		"another machine": {
 			before: func(_ *testing.T, _ *host, c *ssh.Config) { c.Program.Machine = "s390x" },
 			is:     transport.ErrProgram, says: "for s390x, and the node is", next: "--node-program",

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
@@ -27,6 +28,11 @@ type Swept struct {
 // in it. If any of it is in use, nothing is removed. With keepProgram, the running
 // program is kept.
 func Sweep(dir string, keepProgram bool) (Swept, error) {
+	return sweep(dir, []string{filepath.Base(transport.Uploads), filepath.Base(transport.Logs)}, keepProgram)
+}
+
+// sweep removes some directories in dir, and then the programs.
+func sweep(dir string, folders []string, keepProgram bool) (Swept, error) {
 	swept := Swept{Removed: []string{}}
 	if _, err := os.Lstat(dir); errors.Is(err, fs.ErrNotExist) {
 		return swept, nil
@@ -41,16 +47,13 @@ func Sweep(dir string, keepProgram bool) (Swept, error) {
 	if err != nil {
 		return swept, err
 	}
-	keep := ""
-	if keepProgram {
-		if keep, err = running(dir); err != nil {
-			return swept, err
-		}
-	}
-	for _, folder := range folders() {
-		if err := swept.remove(root, folder, keep); err != nil {
+	for _, folder := range folders {
+		if err := swept.remove(root, folder, nil); err != nil {
 			return swept, fmt.Errorf("remove the files in %s: %w", filepath.Join(dir, folder), err)
 		}
+	}
+	if err := swept.removePrograms(dir, keepProgram); err != nil {
+		return swept, err
 	}
 	if os.Remove(dir) == nil { // only possible if it contains no runs
 		swept.Removed = append(swept.Removed, dir)
@@ -75,22 +78,6 @@ func Check(dir string) error {
 // folders returns the directories in transport.Dir, apart from the runs.
 func folders() []string {
 	return []string{filepath.Base(transport.Programs), filepath.Base(transport.Uploads), filepath.Base(transport.Logs)}
-}
-
-// running returns the path of the running program relative to dir, "" if it is not in dir.
-func running(dir string) (string, error) {
-	program, err := os.Executable()
-	if err != nil {
-		return "", err
-	}
-	if dir, err = filepath.EvalSymlinks(dir); err != nil {
-		return "", err
-	}
-	rel, err := filepath.Rel(dir, program)
-	if err != nil || !filepath.IsLocal(rel) {
-		return "", nil
-	}
-	return rel, nil
 }
 
 // lockAll locks every upload, every job, and the directories that [Hold] locks.
@@ -149,11 +136,11 @@ func openToLock(root *os.Root, name string) (*os.File, error) {
 	return file, nil
 }
 
-// remove deletes a directory with its contents, except for one path.
-func (s *Swept) remove(root *os.Root, path, keep string) error {
+// remove deletes a directory with its contents, except for some paths.
+func (s *Swept) remove(root *os.Root, path string, keep []string) error {
 	info, err := root.Lstat(path)
 	switch {
-	case errors.Is(err, fs.ErrNotExist), path == keep:
+	case errors.Is(err, fs.ErrNotExist), slices.Contains(keep, path):
 		return nil
 	case err != nil:
 		return err
@@ -168,7 +155,7 @@ func (s *Swept) remove(root *os.Root, path, keep string) error {
 			}
 		}
 	}
-	if keep != "" && strings.HasPrefix(keep, path+"/") {
+	if slices.ContainsFunc(keep, func(kept string) bool { return strings.HasPrefix(kept, path+"/") }) {
 		return nil
 	}
 	if err := root.Remove(path); err != nil {

@@ -43,6 +43,8 @@ type ClusterOptions struct {
 
 	inPods  []string // nodes with helper pods
 	aliases []string // hosts that were reported as a second name of a machine
+
+	builds transport.Program // the result of ProgramFor
 }
 
 // AddFlags adds the flags to fs.
@@ -76,7 +78,7 @@ func (o *ClusterOptions) Connect(ctx context.Context) (*fleet.Nodes, error) {
 	if o.StatefulSet.Target != "" {
 		return o.connectWorkPods(ctx)
 	}
-	program, err := transport.OpenProgram(o.NodeProgram)
+	program, err := ProgramFor(o)
 	if err != nil {
 		return nil, err
 	}

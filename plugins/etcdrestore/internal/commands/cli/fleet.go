@@ -21,7 +21,7 @@ func Open(ctx context.Context, o *ClusterOptions) (*fleet.Fleet, error) {
 	if err != nil || len(o.SSH) == 0 || !nodes.OnlyEtcd(ctx) {
 		return f, err
 	}
-	program, err := transport.OpenProgram(o.NodeProgram)
+	program, err := ProgramFor(o)
 	if err != nil {
 		return nil, errors.Join(err, nodes.Close())
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/pflag"
 	"k8s.io/client-go/rest"
 
-	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	helperpod "github.com/etcd-restore/etcd-restore/pkg/transport/pod"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/statefulset"
@@ -97,7 +96,7 @@ func (o *ClusterOptions) OpenStatefulSet(ctx context.Context) (_ *statefulset.Se
 		options.Image, _ = ReleaseImage() // other builds have none
 	}
 	if options.Image == "" {
-		program, err := transport.OpenProgram(o.NodeProgram)
+		program, err := ProgramFor(o)
 		if err != nil {
 			return nil, err
 		}

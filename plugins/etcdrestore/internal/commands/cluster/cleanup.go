@@ -23,8 +23,8 @@ func NewCmdCleanup(streams cli.Streams, opts *cli.Options) *cobra.Command {
 		Short:       "Clean up after a crash: helper pods, static pods, uploads",
 		Annotations: map[string]string{cli.AnnotationCluster: ""},
 		Long: `Remove the leftovers of a crashed workstation from the control plane: helper
-pods, finished static pods, and unused uploads. The records of runs and etcd's
-old data are kept.
+pods, finished static pods, and unused uploads. Also remove the copies of this
+program. The records of runs and etcd's old data are kept.
 
 Nothing is removed while a command on another workstation is connected to the
 nodes, or while a run is unfinished on any node.

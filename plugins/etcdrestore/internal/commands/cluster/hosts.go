@@ -128,6 +128,9 @@ func (o *HostsOptions) Run(context.Context) error {
 			}
 		}
 	}
+	if _, err := cli.ProgramFor(o.ClusterOptions); err != nil {
+		return err
+	}
 	changed, err := file.Remember(report.ClusterID, o.NodeFlags())
 	if err != nil {
 		return err

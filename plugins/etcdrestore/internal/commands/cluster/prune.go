@@ -24,7 +24,8 @@ func NewCmdPrune(streams cli.Streams, opts *cli.Options) *cobra.Command {
 		Short: "Show and remove the files that old restores left on the nodes",
 		Long: cli.PruneLong + `
 
-RUN is the ID of a restore, or the name of a run on one of the nodes.
+RUN is the ID of a restore, or the name of a run on one of the nodes. With
+--yes, uploads and the copies of this program are removed, too.
 
 ` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Refused),
 		Example: `  # Show the stored files of all nodes, and which can be removed
@@ -70,5 +71,9 @@ func (o *PruneOptions) Run(ctx context.Context, names []string) error {
 }
 
 func (onHosts) prune(ctx context.Context, f *fleet.Fleet, r nodeapi.PruneRequest) (*nodeapi.Pruned, error) {
-	return olddata.Prune(ctx, f, r)
+	pruned, err := olddata.Prune(ctx, f, r)
+	if r.Yes && err == nil {
+		f.SweepWithProgram(ctx)
+	}
+	return pruned, err
 }

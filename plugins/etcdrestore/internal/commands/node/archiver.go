@@ -10,7 +10,9 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -36,6 +38,7 @@ func NewCmdNodeArchiver(n *NodeOptions) *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&o.Only, "only", false, "remove older programs")
 	cmd.Flags().StringVar(&o.Needs, "needs", "", "client certificate `FILE` for etcd, if it is not kubeadm's")
+	cmd.Flags().StringVar(&o.name, "name", "", "`NAME` of the directory, which nodes with different processors share")
 	cmd.Flags().BoolVar(&o.Remove, "remove", false, "remove all programs and files of archivers, except changes that are not stored yet, and print the size of those in bytes")
 	return cmd
 }
@@ -45,6 +48,8 @@ type NodeArchiverOptions struct {
 	*NodeOptions
 	Only, Remove bool
 	Needs        string
+
+	name string // of the directory; "" for the beginning of the hash
 }
 
 // endTime is the maximum time until archivers end after their pods were deleted.
@@ -70,7 +75,12 @@ func (o *NodeArchiverOptions) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if path, err = keepProgram(program, dir); err != nil {
+	if path, err = keepProgram(program, dir, o.name); err != nil {
+		return err
+	}
+	if _, err := exec.LookPath(path); errors.Is(err, fs.ErrPermission) {
+		return output.WithHint(fmt.Errorf("archivers could not start, possibly because of a mount with noexec: %w", err), "give an image that contains the program: --image IMAGE")
+	} else if err != nil {
 		return err
 	}
 	if o.Only {
@@ -81,9 +91,12 @@ func (o *NodeArchiverOptions) Run(ctx context.Context) error {
 	return json.NewEncoder(o.Streams.Out).Encode(path)
 }
 
-// keepProgram copies a program into a directory that is named after its hash, and returns its path. The
+// keepProgram copies a program into a directory with that name, or else its hash, and returns its path. The
 // new path creates new pods, and the old pods keep their program until then.
-func keepProgram(file, dir string) (path string, err error) {
+func keepProgram(file, dir, name string) (path string, err error) {
+	if strings.ContainsAny(name, "./") {
+		return "", fmt.Errorf("--name %q contains a dot or a slash", name)
+	}
 	program, err := os.Open(file)
 	if err != nil {
 		return "", err
@@ -93,7 +106,7 @@ func keepProgram(file, dir string) (path string, err error) {
 	if _, err := io.Copy(hash, program); err != nil {
 		return "", err
 	}
-	path = filepath.Join(dir, fmt.Sprintf("%x", hash.Sum(nil))[:16], "etcdctl-snapshot-x")
+	path = filepath.Join(dir, cmp.Or(name, fmt.Sprintf("%x", hash.Sum(nil))[:16]), "etcdctl-snapshot-x")
 	if err := errors.Join(transport.MakeFolder(dir), transport.MakeFolder(filepath.Dir(path))); err != nil {
 		return "", err
 	}

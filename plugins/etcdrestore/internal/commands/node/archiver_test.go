@@ -13,7 +13,7 @@ func TestPrograms(t *testing.T) {
 	dir, file := filepath.Join(t.TempDir(), "etcd-restore", "archiver"), filepath.Join(t.TempDir(), "program")
 	keep := func(text string) string {
 		kit.Must(t, os.WriteFile(file, []byte(text), 0o600))
-		path, err := keepProgram(file, dir)
+		path, err := keepProgram(file, dir, "")
 		kit.Must(t, err)
 		info, err := os.Stat(path)
 		if got, readErr := os.ReadFile(path); err != nil || readErr != nil || string(got) != text || info.Mode() != 0o700 {

@@ -19,7 +19,7 @@ import (
 // NewCmdNodeSweep returns the command "node sweep".
 func NewCmdNodeSweep(n *NodeOptions) *cobra.Command {
 	o := &NodeSweepOptions{NodeOptions: n}
-	var hold, check bool
+	var hold, check, otherPrograms bool
 	cmd := &cobra.Command{
 		Use:    "sweep",
 		Hidden: true,
@@ -38,11 +38,14 @@ an unfinished run needs. Nothing is removed while a workstation is connected.
 				return nil
 			case check:
 				return o.refuseInUse()
+			case otherPrograms:
+				return o.removeOtherPrograms()
 			}
 			return o.Run()
 		},
 	}
 	cmd.Flags().BoolVar(&o.KeepProgram, "keep-program", false, "keep the running program")
+	cmd.Flags().BoolVar(&otherPrograms, "other-programs", false, "only remove the other versions of the running program")
 	cmd.Flags().BoolVar(&check, "check", false, "only check that the files are not in use")
 	cmd.Flags().BoolVar(&hold, "hold", false, "remove nothing, and protect the files for as long as bytes arrive on standard input")
 	return cmd
@@ -69,6 +72,13 @@ func (o *NodeSweepOptions) Run() error {
 	}
 	swept.Removed = append(keys, swept.Removed...)
 	return o.PrintDone(o.Streams, "the node is swept", results.SweepReport{TypeMeta: cli.Kind("NodeSweep"), Swept: swept})
+}
+
+func (o *NodeSweepOptions) removeOtherPrograms() error {
+	if err := o.refuseUnfinished(); err != nil {
+		return err
+	}
+	return sweep.OtherPrograms(o.StateDir)
 }
 
 // removeKeys removes private keys of CAs that older versions have left in finished runs.

@@ -12,8 +12,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/transport/sweep"
 )
 
-// Sweep removes the files that this command has copied to the nodes. Remaining files do no harm, so errors are only
-// warnings.
+// Sweep removes the files that this command has copied to the nodes, except for the program, which the next command
+// needs. The work of the command is done, so errors are only warnings.
 func (f *Fleet) Sweep(ctx context.Context) {
 	if f.Set != nil { // the files of a work pod end with it
 		return
@@ -21,6 +21,20 @@ func (f *Fleet) Sweep(ctx context.Context) {
 	defer f.Waiting("the nodes to remove the copied files")()
 	f.Release()
 	_, errs := nodeapi.All(ctx, f.All, func(c nodeapi.Client, ctx context.Context) (sweep.Swept, error) { return sweepWhenFree(ctx, c) })
+	f.warnUnswept(errs)
+}
+
+// SweepWithProgram is Sweep, but also removes the program. If the files are in use on any node, it removes nothing.
+func (f *Fleet) SweepWithProgram(ctx context.Context) {
+	f.Release()
+	errs := f.checkUnused(ctx)
+	if !slices.ContainsFunc(errs, nodeapi.IsRefused) {
+		_, errs = nodeapi.All(ctx, f.All, nodeapi.Client.Sweep)
+	}
+	f.warnUnswept(errs)
+}
+
+func (f *Fleet) warnUnswept(errs []error) {
 	for i, err := range errs {
 		if err != nil {
 			f.Say("warning: the files that were copied to %s could not be removed: %v", f.All[i].Name(), err)
@@ -36,7 +50,7 @@ func sweepWhenFree(ctx context.Context, c nodeapi.Client) (sweep.Swept, error) {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
 	for {
-		swept, err := c.Sweep(ctx)
+		swept, err := c.SweepExceptProgram(ctx)
 		if !nodeapi.IsRefused(err) {
 			return swept, err
 		}

@@ -5,10 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
+	"io"
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/delivery"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/podexec"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
@@ -18,12 +19,11 @@ const Program = "/usr/local/bin/kubectl-etcd_restore"
 
 func (s *Set) image() string { return cmp.Or(s.options.Image, s.etcd.Image) }
 
-// program returns the path of this program in a work pod.
-func (s *Set) program() string {
-	if s.options.Copy != nil {
-		return s.options.Copy.Path()
-	}
-	return Program
+// program returns the path of this program in the work pod.
+func (w *WorkPod) program() string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return cmp.Or(w.copied, Program)
 }
 
 // otherImage is the hint if the image of the work pods cannot be used. It names none: the pod gets the data of etcd.
@@ -35,45 +35,58 @@ func (s *Set) otherImage() string {
 	return "use --image for another image of this version of the program, or " + shell
 }
 
-// awaitProgram starts the program $0 when it has arrived. It waits two minutes for the copy to begin, and an hour for its end.
+// awaitProgram starts the program that matches the pattern $0 when it has arrived. Its directory depends on the processor
+// of the node. It waits two minutes for the copy to begin, and an hour for its end.
 const awaitProgram = `trap exit TERM; n=0; limit=120
-until [ -x "$0" ]; do
-	[ ! -e ` + arrived + ` ] || limit=3600
+while :; do
+	for file in $0; do [ ! -x "$file" ] || exec "$file" node idle; done
+	for part in ` + scratch + `/*` + delivery.PartSuffix + ` ` + transport.Programs + `; do [ ! -e "$part" ] || limit=3600; done
 	n=$((n + 1)); [ $n -le $limit ] && sleep 1 || exit
-done
-exec "$0" node idle`
+done`
 
-// arrived is the program before it has checked its hash. It is in the empty directory of the work pod.
-const arrived = "/var/lib/etcd-restore-program"
+// scratch is the empty directory of a work pod.
+const scratch = "/var/lib"
 
 // idle returns the first process of a work pod.
 func (s *Set) idle() []string {
 	if s.options.Copy != nil {
-		return []string{"sh", "-c", strings.ReplaceAll(awaitProgram, "$", "$$"), s.program()} // the kubelet expands $
+		return []string{"sh", "-c", strings.ReplaceAll(awaitProgram, "$", "$$"), transport.Program{SHA256: "*"}.Path()} // the kubelet expands $
 	}
 	return []string{Program, "node", "idle"}
 }
 
 // install copies the program into the work pod.
 func (w *WorkPod) install(ctx context.Context) error {
-	const script, notFound = `cat >"$0" && chmod 0700 "$0" && exec "$0" node install "$1"`, 127
-	s, program := w.set, w.set.options.Copy
-	file, err := os.Open(program.File)
+	builds, err := w.set.options.Copy.Set()
 	if err != nil {
-		return fmt.Errorf("%w: %w", transport.ErrProgram, err)
+		return err
 	}
-	defer file.Close()
-	var said strings.Builder
-	code, err := s.container(w.name, manager).Run(ctx, transport.Command{Args: []string{"sh", "-c", script, arrived, program.SHA256}, Stdin: file, Stderr: &said})
+	d := delivery.Delivery{
+		Node: w.pod, Choose: builds.Static, Progress: w.set.options.Copy.Progress,
+		Session: func(stdin io.Reader, stdout io.Writer) error { return w.script(ctx, stdin, stdout) },
+	}
+	w.copied, err = d.Run(ctx)
+	return err
+}
+
+// script runs the script that receives the program.
+func (w *WorkPod) script(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
+	s := w.set
+	var stderr strings.Builder
+	code, err := s.container(w.name, manager).Run(ctx, transport.Command{Args: delivery.PodScript(scratch), Stdin: stdin, Stdout: stdout, Stderr: &stderr})
 	if code == podexec.Killed {
 		err = errors.New("the copy of the program was killed")
 	}
 	if err != nil || code == 0 {
 		return cmp.Or(w.state(ctx), s.explain("create pods/exec", err))
 	}
-	err = fmt.Errorf("%w: in %s: %s", transport.ErrProgram, s.image(), strings.TrimSpace(said.String()))
-	if code == notFound {
-		return hint.New(err, "the program has to be static, as from make build; or %s", s.otherImage())
+	f := delivery.FailureOf(code, stderr.String())
+	err = fmt.Errorf("in %s: %w", s.image(), f.Err())
+	switch f.Cause {
+	case delivery.NoExec:
+		return hint.New(err, "give an image that contains the program, as in docs/install.md: --image IMAGE")
+	case delivery.NoStart:
+		return hint.New(err, "if the image has no uname, give the program for the node's processor: --node-program FILE")
 	}
-	return hint.New(err, "it is for %s; if the node has another processor, give the program for that: --node-program FILE", program.Machine)
+	return hint.Default(err, "%s", s.otherImage())
 }

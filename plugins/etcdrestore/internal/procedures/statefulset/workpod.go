@@ -27,6 +27,7 @@ type WorkPod struct {
 
 	mu         sync.Mutex
 	name       string // of the work pod; "" if there is none
+	copied     string // path of the program in it; "" if its image has the program
 	lacksClaim bool   // it has an empty directory instead of a claim
 }
 
@@ -163,7 +164,7 @@ func (w *WorkPod) Run(ctx context.Context, c transport.Command) error {
 		return err
 	}
 	s, out := w.set, transport.NewOutcome(w.pod, c.Stderr)
-	code, err := s.container(name, manager).Agent(ctx, s.program(), c, out)
+	code, err := s.container(name, manager).Agent(ctx, w.program(), c, out)
 	switch {
 	case err == nil && code == 0:
 		return nil

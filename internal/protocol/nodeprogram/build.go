@@ -1,0 +1,117 @@
+// Package nodeprogram finds the build of this program for the processor of a node, among the files of the workstation.
+package nodeprogram
+
+import (
+	"bytes"
+	"compress/gzip"
+	"crypto/sha256"
+	"debug/elf"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"slices"
+	"sync"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+)
+
+// Name is the name of the program's file.
+const Name = "kubectl-etcd_restore"
+
+// ErrUnusable is returned if this program cannot be used on a node.
+var ErrUnusable = errors.New("the program cannot be used on the node")
+
+// Build is the file of a program for Linux.
+type Build struct {
+	File    string // local path
+	Size    int64  // bytes
+	SHA256  string // hex
+	Machine string // as printed by uname -m
+	Dynamic bool   // it needs shared libraries
+	Package string // import path of its main package; "" if Go has not built it
+	Version string // of its module
+
+	compress   sync.Once
+	compressed []byte
+	err        error // of the compression
+}
+
+// Open reads a program.
+func Open(file string) (*Build, error) {
+	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() { // opening a pipe would wait
+		return nil, wrongFile(fmt.Errorf("%s is not a regular file", file))
+	}
+	f, err := os.Open(file)
+	if err != nil {
+		return nil, wrongFile(err)
+	}
+	defer f.Close()
+	program, err := elf.NewFile(f)
+	if err != nil {
+		return nil, wrongFile(fmt.Errorf("%s is not a program for Linux, or is incomplete", file))
+	}
+	b, hash := &Build{File: file, Machine: machineOf(program)}, sha256.New()
+	if b.Size, err = io.Copy(hash, f); err != nil {
+		return nil, wrongFile(err)
+	}
+	b.SHA256 = hex.EncodeToString(hash.Sum(nil))
+	b.Dynamic = slices.ContainsFunc(program.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP })
+	b.Package, b.Version = originOf(program)
+	return b, nil
+}
+
+func wrongFile(err error) error {
+	return hint.New(fmt.Errorf("%w: %w", ErrUnusable, err), "give %s for Linux, from the release of the same version: --node-program FILE", Name)
+}
+
+// origin matches the first lines of "go version -m". Package debug/buildinfo would link readers for four more formats.
+var origin = regexp.MustCompile(`path\t([!-~]+)\n(?:mod\t[!-~]+\t([!-~]+))?`)
+
+func originOf(program *elf.File) (pkg, version string) {
+	section := program.Section(".go.buildinfo")
+	if section == nil {
+		return "", ""
+	}
+	text, _ := io.ReadAll(io.LimitReader(section.Open(), 4<<10)) // a damaged section does not match
+	if m := origin.FindSubmatch(text); m != nil {
+		return string(m[1]), string(m[2])
+	}
+	return "", ""
+}
+
+// Content returns the bytes of the program.
+func (b *Build) Content() ([]byte, error) {
+	content, err := os.ReadFile(b.File)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrUnusable, err)
+	}
+	if fmt.Sprintf("%x", sha256.Sum256(content)) != b.SHA256 {
+		return nil, hint.New(fmt.Errorf("%w: %s has changed during this command", ErrUnusable, b.File), "run it again")
+	}
+	return content, nil
+}
+
+// Gzip returns the compressed program. It compresses it once for all nodes, and to the same bytes in each command.
+func (b *Build) Gzip() ([]byte, error) {
+	b.compress.Do(func() {
+		var content []byte
+		content, b.err = b.Content()
+		members := slices.Collect(slices.Chunk(content, 4<<20)) // gzip reads a series of members as one file
+		var all sync.WaitGroup
+		for i, member := range members {
+			all.Go(func() {
+				var out bytes.Buffer
+				w := gzip.NewWriter(&out)
+				_, _ = w.Write(member) // writing to memory does not fail
+				_ = w.Close()
+				members[i] = out.Bytes()
+			})
+		}
+		all.Wait()
+		b.compressed = slices.Concat(members...)
+	})
+	return b.compressed, b.err
+}
