@@ -1,120 +1,198 @@
 package ssh
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/outage"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
+// cause is the kind of a failure.
+type cause int
+
+const (
+	dropped       cause = iota + 1 // a connection has ended
+	absent                         // no connection was made
+	silent                         // nothing answers at the address of the host itself
+	rejected                       // by ssh, sshd or sudo
+	misconfigured                  // ssh has not contacted the host
+	needsPassword                  // for sudo
+	wrongPassword
+)
+
+// lasts reports whether a failure will not pass by itself.
+func (c cause) lasts() bool { return c >= rejected }
+
+// failure is an error of ssh or sudo. Node.explain turns it into one for the user.
+type failure struct {
+	cause cause
+	text  string
+	next  string // hint; %s is a command to paste
+	says  string // the known message that ssh has printed, if any
+}
+
+func (f *failure) Error() string { return f.text }
+
+// causeOf returns 0 if err is not a failure.
+func causeOf(err error) cause {
+	if f, is := errors.AsType[*failure](err); is {
+		return f.cause
+	}
+	return 0
+}
+
+// notForwarded reports whether the shared login to a jump host has not forwarded a connection.
+func notForwarded(err error) bool {
+	f, is := errors.AsType[*failure](err)
+	return is && f.says == sessionRefused
+}
+
 // trouble is a known error message of ssh or sudo.
 type trouble struct {
-	says string // part of the line
-	is   string // message for the user; "" for the line itself
-	next string // hint; %s is a command to paste
+	says  string // part of the line
+	cause cause
+	is    string // message for the user; "" for the line itself
+	next  string // as in failure
 }
 
-// configTroubles returns the messages about the configuration of ssh, after which it does not contact the host.
-func configTroubles() []trouble {
-	return []trouble{
-		{"Bad configuration option", "", "correct the configuration of ssh, then try: %s"},
-		{"terminating, ", "", "correct the configuration of ssh, then try: %s"},
-		{"Can't open user config", "", "give a configuration file that exists: --ssh-config FILE"},
-		{"Bad owner or permissions on", "", "let only its owner write to that file, then try: %s"},
-	}
-}
+const (
+	tryByHand = "try it by hand: %s"
+	checkNode = "check that the node is up and can be reached, and try: %s"
+	checkSlow = "check that the node is up and can be reached; if this command is only slow, raise ConnectTimeout in the configuration of ssh: %s"
+)
 
-// troubles returns the known messages in order of importance, because ssh can print several
+// loginTroubles returns the messages of a failed login in order of importance, because ssh can print several
 // of them. For example, it also reports a closed connection when a jump host refuses.
-func troubles() []trouble {
+func loginTroubles(canAsk bool) []trouble {
+	const correct = "correct the configuration of ssh, then try: %s"
+	denied := trouble{"Permission denied (", rejected, "", "check the key or password, or give the right user: --ssh USER@HOST; then try: %s"}
+	if !canAsk {
+		denied.is = "no key of this machine is accepted there, or the login needs a passphrase, password or code, and there is no terminal to ask on"
+		denied.next = "run it at a terminal, load the key with ssh-add, or give the right user: --ssh USER@HOST; then try: %s"
+	}
 	return []trouble{
-		{"REMOTE HOST IDENTIFICATION HAS CHANGED", "its host key has changed", "find out why before you continue; ssh prints where the old key is stored: %s"},
-		{"Host key verification failed", "its host key is not known", "log in once by hand, and compare the key that is shown: %s"},
-		{"Too many authentication failures", "too many keys were tried", "set IdentityFile and IdentitiesOnly in the configuration of ssh, then try: %s"},
-		{"Permission denied (", "no key of this machine is accepted there, or the key needs a passphrase, for which this program does not ask", "load the key with ssh-add, which asks for the passphrase, or give the right user: --ssh USER@HOST; then try: %s"},
-		{"Could not resolve hostname", "", "give the host's name in DNS or in the configuration of ssh, then try: %s"},
-		{"sudo: a password is required", "sudo asks for a password there", "log in as root, or let the user use sudo without one (NOPASSWD), then try: %s"},
-		{"sudo: a terminal is required", "sudo asks for a password there", "log in as root, or let the user use sudo without one (NOPASSWD), then try: %s"},
-		{"interactive authentication is required", "sudo asks for a password there", "log in as root, or let the user use sudo without one (NOPASSWD), then try: %s"}, // sudo-rs
-		{"you must have a tty", "sudo needs a terminal there", "remove requiretty from its sudoers file, then try: %s"},
-		{"is not in the sudoers", "the user may not use sudo there", "log in as root: --ssh root@HOST"},
-		{"is not allowed to execute", "the user may not use sudo there", "log in as root: --ssh root@HOST"},
-		{"I'm afraid I can't do that", "the user may not use sudo there", "log in as root: --ssh root@HOST"}, // sudo-rs
-		{"sudo: not found", "sudo is not installed there", "log in as root: --ssh root@HOST"},
-		{"sudo: command not found", "sudo is not installed there", "log in as root: --ssh root@HOST"},
-		{"administratively prohibited", "the jump host does not forward ssh", "check AllowTcpForwarding in its sshd_config, then try: %s"},
-		{"Connection refused", "", "check that sshd runs there, and try: %s"},
-		{"Connection timed out", "", "check that the node is up and can be reached, and try: %s"},
-		{"Operation timed out", "", "check that the node is up and can be reached, and try: %s"},
-		{"No route to host", "", "check that the node is up and can be reached, and try: %s"},
-		{"Network is unreachable", "", "check that the node is up and can be reached, and try: %s"},
-		{"not responding", "", "check that the node is up and can be reached, and try: %s"},
-		{"Connection reset by", "", "try it by hand: %s"},
-		{"closed by remote host", "", "try it by hand: %s"},
-		{"Connection closed by", "", "try it by hand: %s"},
-		{"Broken pipe", "", "try it by hand: %s"},
+		{"Bad configuration option", misconfigured, "", correct},
+		{"terminating, ", misconfigured, "", correct},
+		{"jumphost loop", misconfigured, "", correct},
+		{"Can't open user config", misconfigured, "", "give a configuration file that exists: --ssh-config FILE"},
+		{"Bad owner or permissions on", misconfigured, "", "let only its owner write to that file, then try: %s"},
+		{"REMOTE HOST IDENTIFICATION HAS CHANGED", rejected, "its host key has changed", "find out why before you continue; ssh prints where the old key is stored: %s"},
+		{"Host key verification failed", rejected, "its host key is not known", "log in once by hand, and compare the key that is shown: %s"},
+		{"Too many authentication failures", rejected, "too many keys or passwords were tried", "set IdentityFile and IdentitiesOnly in the configuration of ssh, then try: %s"},
+		denied,
+		{"Unable to negotiate with", rejected, "", correct},
+		{"administratively prohibited", rejected, "the jump host does not forward ssh", "check AllowTcpForwarding in its sshd_config, then try: %s"},
+		{"Could not resolve hostname", absent, "", "give the host's name in DNS or in the configuration of ssh, then try: %s"},
+		{"Connection refused", absent, "", "check that sshd runs there, and try: %s"},
+		{"timed out during banner exchange", absent, "", checkSlow},
+		{"connect to host", absent, "", checkNode},
+		{"connect to address", absent, "", checkNode},
+		{"connect failed", absent, "", checkNode},
+		{sessionRefused, dropped, "the jump host has not forwarded the connection", checkNode},
 	}
 }
 
-// find returns the most important trouble in the output of ssh, and its line.
-func find(stderr string) (trouble, string, bool) {
-	for _, t := range slices.Concat(configTroubles(), troubles()) {
+// dropTroubles returns the messages about a connection that has ended.
+func dropTroubles() []trouble {
+	return []trouble{
+		{"Connection timed out", dropped, "", checkNode},
+		{"Operation timed out", dropped, "", checkNode},
+		{"No route to host", dropped, "", checkNode},
+		{"Network is unreachable", dropped, "", checkNode},
+		{"not responding", dropped, "", checkNode},
+		{"Received disconnect", dropped, "", tryByHand},
+		{"Connection reset by", dropped, "", tryByHand},
+		{"closed by remote host", dropped, "", tryByHand},
+		{"Connection closed by", dropped, "", tryByHand},
+		{"Broken pipe", dropped, "", tryByHand},
+	}
+}
+
+// find returns the failure for the first of the troubles that is in stderr, or nil.
+func find(stderr string, troubles []trouble) *failure {
+	for _, t := range troubles {
 		for line := range strings.Lines(stderr) {
 			if strings.Contains(line, t.says) {
-				return t, strings.TrimSpace(line), true
+				return &failure{cause: t.cause, text: cmp.Or(t.is, clean(strings.TrimSpace(line))), next: t.next, says: t.says}
 			}
 		}
 	}
-	return trouble{}, "", false
+	return nil
 }
 
-func known(stderr string) bool {
-	_, _, found := find(stderr)
-	return found
+// loginFailure returns the reason why ssh has not logged in.
+func (l *link) loginFailure(stderr string) *failure {
+	f := find(stderr, slices.Concat(loginTroubles(l.group.Ask != nil || l.group.OwnAskpass), dropTroubles()))
+	if f == nil {
+		return dropFailure(stderr)
+	}
+	if f.cause == absent && isSilent(stderr) {
+		f.cause = silent
+	}
+	return f
 }
 
-// explain turns an error of ssh or sudo into one of this package. If the command on the
-// host has failed, exited returns the error.
-func (n *Node) explain(ctx context.Context, err error, stderr *tail, exited func(code int) error) error {
-	const ofSSH = 255
-	var exit *exec.ExitError
+// dropFailure returns the reason why a connection has ended.
+func dropFailure(stderr string) *failure {
+	return cmp.Or(find(stderr, dropTroubles()), &failure{cause: dropped, text: cmp.Or(clean(lastLine(stderr)), "the connection was closed"), next: tryByHand})
+}
+
+// unfinished returns the failure for an error of process.await.
+func unfinished(err error) error {
+	switch {
+	case errors.Is(err, errUnanswered):
+		return &failure{cause: rejected, text: "the question of ssh was not answered", next: tryByHand}
+	case errors.As(err, new(lateError)):
+		return &failure{cause: absent, text: err.Error(), next: checkSlow}
+	}
+	return err
+}
+
+// ofJumpHost returns the error of a host whose jump host has failed with err.
+func ofJumpHost(host string, err error) error {
+	f, is := errors.AsType[*failure](err)
+	if !is {
+		return err
+	}
+	behind := &failure{cause: f.cause, text: "jump host " + NameOf(host) + ": " + f.text, next: f.next}
+	if f.cause == silent {
+		behind.cause = absent
+	}
+	return behind
+}
+
+// explain adds the node, the sentinels and the hint to an error of ssh or sudo.
+func (n *Node) explain(ctx context.Context, err error) error {
 	switch {
 	case err == nil:
 		return nil
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case errors.As(err, &exit) && exit.Exited() && exit.ExitCode() != ofSSH && !n.sudoFailed(stderr.String()):
-		return exited(exit.ExitCode())
+	case errors.Is(err, transport.ErrProgram):
+		return err
 	}
-	t, line, found := find(stderr.String())
-	ofConfig := slices.Contains(configTroubles(), t)
+	f, is := errors.AsType[*failure](err)
+	err = fmt.Errorf("%s: %w: %w", n.Name(), transport.ErrConnection, err)
 	switch {
-	case !found && errors.Is(err, transport.ErrConnection):
-		return hint.New(fmt.Errorf("%s: %w", n.Name(), err), "try it by hand: %s", n.byHand("true"))
-	case !found:
-		t.next, line = "try it by hand: %s", lastLine(stderr.String())
-	}
-	if t.is == "" {
-		t.is = clean(line)
-	}
-	if t.is == "" {
-		t.is = "ssh ended without an error message"
-	}
-	err = fmt.Errorf("%s: %w: %s", n.Name(), transport.ErrConnection, t.is)
-	if ofConfig {
+	case !is: // this machine cannot start ssh
+		return outage.Lasting(err)
+	case f.cause == misconfigured:
 		err = reason.With(err, reason.SSHConfig)
-	}
-	if isSilent(stderr.String()) {
+	case f.cause == silent:
 		err = silentError{err}
 	}
-	return hint.New(err, "%s", strings.ReplaceAll(t.next, "%s", n.byHand("true")))
+	if f.cause.lasts() {
+		err = outage.Lasting(err)
+	}
+	return hint.New(err, "%s", strings.ReplaceAll(f.next, "%s", n.byHand("true")))
 }
 
 // unanswered matches the message of ssh if nothing answers at an address, which may be behind a jump host.
@@ -134,21 +212,19 @@ type silentError struct{ error }
 
 func (e silentError) Unwrap() []error { return []error{e.error, transport.ErrSilent} }
 
-// sudoFailed reports whether sudo has refused to start the command.
-func (n *Node) sudoFailed(stderr string) bool {
-	t, _, found := find(stderr)
-	return n.cfg.Sudo && found && strings.Contains(t.is, "sudo")
-}
-
 // byHand returns a command line with which the user can try to log in.
 func (n *Node) byHand(remote string) string {
 	words := []string{"ssh"}
 	if n.cfg.ConfigFile != "" {
 		words = append(words, "-F", hint.Path(n.cfg.ConfigFile))
 	}
-	words = append(words, hint.Path(n.cfg.Host))
-	if n.cfg.Sudo {
-		words = append(words, "sudo", "-n")
+	switch host := hint.Path(n.cfg.Host); {
+	case n.sudoAsks.Load():
+		words = append(words, "-t", host, "sudo")
+	case n.cfg.Sudo:
+		words = append(words, host, "sudo", "-n")
+	default:
+		words = append(words, host)
 	}
 	return strings.Join(append(words, remote), " ")
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/outage"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
@@ -20,11 +21,11 @@ func TestSilentServer(t *testing.T) { // not parallel: a file cannot be executed
 		t.Fatal(err)
 	}
 	defer n.Close()
-	n.ssh, n.login = filepath.Join(t.TempDir(), "ssh"), 100*time.Millisecond
-	if err := os.WriteFile(n.ssh, []byte("#!/bin/sh\nexec sleep 600\n"), 0o700); err != nil {
+	n.link.ssh, n.link.loginLimit, n.link.timeout = filepath.Join(t.TempDir(), "ssh"), 100*time.Millisecond, time.Millisecond
+	if err := os.WriteFile(n.link.ssh, []byte("#!/bin/sh\nexec sleep 600\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := n.share(t.Context()); !errors.Is(err, transport.ErrConnection) || !strings.Contains(err.Error(), "no login within") {
+	if err := n.run(outage.WithLimit(t.Context(), 0), call{}); !errors.Is(err, transport.ErrConnection) || !strings.Contains(err.Error(), "no login within") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -47,10 +48,8 @@ func TestSilence(t *testing.T) {
 		"channel 0: open failed: administratively prohibited: open failed\nstdio forwarding failed\n" + closed: false,
 		"": false,
 	} {
-		n := &Node{cfg: Config{Host: "cp2"}}
-		log := &tail{}
-		_, _ = log.Write([]byte(stderr))
-		err := n.explain(t.Context(), errors.New("exit status 255"), log, nil)
+		n := &Node{cfg: Config{Host: "cp2"}, link: &link{group: &Group{}}}
+		err := n.explain(t.Context(), n.link.loginFailure(stderr))
 		if !errors.Is(err, transport.ErrConnection) || errors.Is(err, transport.ErrSilent) != want {
 			t.Errorf("%q: %v", stderr, err)
 		}

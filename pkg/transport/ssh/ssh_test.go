@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/outage"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/detached"
@@ -226,6 +227,7 @@ func TestTrouble(t *testing.T) {
 			is:     transport.ErrProgram, says: "not root", next: "--ssh-sudo",
 		},
 		"no sudo": {
+			host:   options{bashrc: "mkdir -p /run/bin; ln -sf /usr/bin/env /run/bin; PATH=/run/bin"},
 			before: func(_ *testing.T, _ *host, c *ssh.Config) { c.Sudo = true },
 			is:     transport.ErrConnection, says: "sudo is not installed", next: "root@",
 		},
@@ -285,7 +287,10 @@ func TestTrouble(t *testing.T) {
 			h := startHost(t, tc.host)
 			c := h.config(t)
 			tc.before(t, h, &c)
-			n, err := ssh.Dial(t.Context(), c)
+			n, err := ssh.Dial(outage.WithLimit(t.Context(), 0), c)
+			if outage.IsDrop(err) {
+				t.Errorf("it would be repeated: %v", err)
+			}
 			if err == nil {
 				n.Close()
 			}

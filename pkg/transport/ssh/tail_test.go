@@ -25,7 +25,7 @@ func TestLongMessages(t *testing.T) {
 			messages, greeting, text := &tail{}, &marked{to: &output}, strings.Repeat("-", dropped)+kept
 			write(messages, text)
 			write(greeting, text)
-			if begun, noise := greeting.state(); begun || noise != kept || messages.String() != kept {
+			if begun, noise := greeting.begun.Load(), greeting.before(); begun || noise != kept || messages.String() != kept {
 				t.Errorf("%d bytes in writes of %d: kept %.9q and %.9q", len(text), size, messages, noise)
 			}
 			if write(greeting, mark+"\n"+text); output.String() != text {

@@ -106,12 +106,13 @@ func (o *ClusterOptions) connectHosts(ctx context.Context, program transport.Pro
 	if err != nil {
 		return nil, err
 	}
+	group := &ssh.Group{}
 	dialled := make([]transport.Node, len(o.SSH))
 	errs := make([]error, len(o.SSH))
 	var all sync.WaitGroup
 	for i, host := range o.SSH {
 		all.Go(func() {
-			node, err := ssh.Dial(ctx, ssh.Config{Host: host, ConfigFile: o.SSHConfig, Sudo: o.SSHSudo, Program: program})
+			node, err := ssh.Dial(ctx, ssh.Config{Host: host, ConfigFile: o.SSHConfig, Sudo: o.SSHSudo, Group: group, Program: program})
 			if err != nil {
 				errs[i] = err
 				return
