@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
@@ -49,12 +50,7 @@ func (d *driver) prepare(ctx, watching context.Context, p *Plan) error {
 	d.Progress.Phase("stage")
 	d.begun = true
 	failed := each(d.names, func(name string) error { return d.startJob(ctx, name) })
-	d.Follow(watching, func(name string) string {
-		if failed[name] != nil && ctx.Err() == nil {
-			return "" // unknown whether the job has started: follow waits for the run in any case
-		}
-		return d.jobs[name].Name
-	})
+	d.Follow(watching, func(name string) string { return d.jobs[name].Name })
 	if len(failed) > 0 {
 		for name, err := range failed {
 			if errors.As(err, new(*transport.ExitError)) {
@@ -104,7 +100,7 @@ func (d *driver) staged() (bool, error) {
 		case s.Still:
 			return false, fmt.Errorf("%s has stopped at %s/%s: %s", name, s.Phase, s.Step, cmp.Or(s.Error, "its process has ended"))
 		case s.Lost != "" && time.Since(s.LostSince) > d.Reach:
-			return false, fmt.Errorf("%s is not responding: %s", name, s.Lost)
+			return false, reason.With(fmt.Errorf("%s is not responding: %s", name, s.Lost), reason.NoConnection)
 		}
 		all = all && (s.Held || s.Gone)
 	}

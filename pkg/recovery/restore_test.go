@@ -432,7 +432,7 @@ func TestNoRun(t *testing.T) {
 		"it does not start": {func(w *world) {
 			w.node("cp2").dead = &transport.ExitError{Node: "cp2", Code: 1, Message: "it ended immediately"}
 		}, "it ended immediately", "fix the cause and run it again", "rolled back, none, rolled back"},
-		"unknown on one": {func(w *world) { w.node("cp2").dead = transport.ErrConnection }, "no connection", "cp2 could not be reached: if the restore has started there", "rolled back, none, rolled back"},
+		"unknown on one": {func(w *world) { w.node("cp2").dead = transport.ErrConnection }, "no connection", "when the connection works, run it again", "rolled back, none, rolled back"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -448,7 +448,7 @@ func TestNoRun(t *testing.T) {
 				if next := hint.Of(err); !strings.Contains(next, tc.next) {
 					t.Errorf("next step %q, want %q", next, tc.next)
 				}
-				if took := time.Since(begun); !strings.Contains(tc.next, "could not be reached") && took > 20*time.Second {
+				if took := time.Since(begun); !strings.Contains(tc.next, "the connection") && took > 20*time.Second {
 					t.Errorf("it took %s", took)
 				}
 				if got := w.outcomes(); got != tc.outcomes {

@@ -55,11 +55,19 @@ func (d *driver) judge(cause error) (*Result, error) {
 		return r, nil
 	case ended[string(journal.RolledBack)]:
 		if r.Stopped.IsZero() {
-			return r, hint.New(fmt.Errorf("%w: %w", ErrNothingStopped, why), "fix the cause and run it again")
+			return r, hint.New(fmt.Errorf("%w: %w", ErrNothingStopped, why), "%s", d.retry(why))
 		}
-		return r, hint.New(fmt.Errorf("%w on all nodes: %w", workflow.ErrRolledBack, why), "the old control plane is restored: fix the cause and run it again")
+		return r, hint.New(fmt.Errorf("%w on all nodes: %w", workflow.ErrRolledBack, why), "the old control plane is restored: %s", d.retry(why))
 	}
 	return r, hint.New(fmt.Errorf("%w: run %s: %s: %w", workflow.ErrStuck, d.run, r.words(), why), "%s", d.nextStep(r))
+}
+
+// retry returns the advice after a run was undone. The command of the user only helps if it has begun the run.
+func (d *driver) retry(cause error) hint.Advice {
+	if resumed := len(d.checks) == 0; resumed || !reason.Has(cause, reason.NoConnection) {
+		return hint.Advise("fix the cause and run it again")
+	}
+	return hint.Advise("when the connection works, %s", hint.Again())
 }
 
 // why returns the first cause of a failure. It ignores errors of nodes that only stopped because another

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/outage"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
@@ -28,7 +29,7 @@ const (
 // the run has not begun, it tries again, until ctx ends.
 func (d *driver) tell(ctx context.Context, name string, signal journal.Signal) error {
 	for {
-		err := nodeapi.On(d.nodes[name]).Tell(ctx, d.run, signal)
+		err := nodeapi.On(d.nodes[name]).Tell(outage.Endless(ctx), d.run, signal)
 		if answered := err == nil || errors.As(err, new(*transport.ExitError)); answered && !nodeapi.IsUnknownRun(err) {
 			return err
 		}
@@ -99,9 +100,10 @@ func (d *driver) giveUp(ctx context.Context, cause error) (*Result, error) {
 	case len(left) > 0 && d.NoRollback:
 		err = hint.New(err, "--no-rollback leaves %s unchanged; to roll back anyway: %s", strings.Join(left, " and "), d.Command("rollback "+d.run))
 	case len(left) > 0:
-		err = hint.New(err, "%s could not be reached: if the restore has started there, it waits for at most %s, and then ends by itself; fix the cause, then run it again", strings.Join(left, " and "), d.Hold)
-	case hint.Of(cause) == "" && ctx.Err() == nil:
-		err = hint.New(err, "fix the cause and run it again")
+		err = hint.New(err, "%s could not be reached: if the restore has started there, it waits for at most %s, and then ends by itself. To continue it: %s; if that restores nothing, %s",
+			strings.Join(left, " and "), d.Hold, d.Command("resume "+d.run), hint.Again())
+	case outage.IsDrop(cause), hint.Of(cause) == "" && ctx.Err() == nil:
+		err = hint.New(err, "%s", d.retry(cause))
 	}
 	return d.result(), err
 }
@@ -126,7 +128,10 @@ func (d *driver) abort(ctx context.Context, limit time.Duration) (left []string)
 	failed := d.tellAll(ctx, d.names, journal.Abort)
 	_ = d.Until(ctx, func() (bool, error) {
 		d.intervene(ctx)
-		return !slices.ContainsFunc(d.names, func(name string) bool { return failed[name] == nil && !d.hasEnded(name) }), nil
+		return !slices.ContainsFunc(d.names, func(name string) bool {
+			reached := failed[name] == nil || nodeapi.IsRefused(failed[name]) // a node refuses after its commit
+			return reached && !d.hasEnded(name)
+		}), nil
 	})
 	for _, name := range d.names {
 		if !d.Status[name].Done() {

@@ -447,7 +447,7 @@ func (n *node) follow(ctx context.Context, c transport.Command) error {
 		<-time.After(n.late)
 		return n.say(c, map[string]string{"absent": "no run was made: " + n.busy})
 	}
-	if n.slow && forJob {
+	if forJob && len(n.runs()) == 0 {
 		return n.say(c, map[string]string{"absent": "no run was made"})
 	}
 	ctx, cancel := context.WithCancel(ctx)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/once"
 )
 
 // AgentVerb is the only argument of the program when a transport starts it.
@@ -24,6 +25,12 @@ const maxRequest = 1 << 20
 
 type request struct {
 	Args []string `json:"args"`
+}
+
+// extras is an optional second value in the first line. Earlier versions ignore it.
+type extras struct {
+	hint.Target
+	Once once.Request `json:",omitzero"`
 }
 
 // Input is the standard input of the agent. It ends only at Close, which the transport
@@ -59,9 +66,9 @@ func encode(w io.Writer, c Command) error {
 	if err != nil {
 		return err
 	}
-	if c.Hints != (hint.Target{}) { // a second value, which earlier versions ignore
-		hints, _ := json.Marshal(c.Hints) // it only has strings
-		line = append(line, hints...)
+	if e := (extras{c.Hints, c.Once}); e != (extras{}) {
+		text, _ := json.Marshal(e) // it has no value that JSON lacks
+		line = append(line, text...)
 	}
 	if _, err := w.Write(append(line, '\n')); err != nil {
 		return err
@@ -89,9 +96,17 @@ func Accept(ctx context.Context, in io.Reader) (context.Context, []string, io.Re
 	if err := d.Decode(&r); err != nil || len(r.Args) == 0 {
 		return nil, nil, nil, fmt.Errorf("%w: no arguments in its first line", ErrRequest)
 	}
-	var hints hint.Target
-	_ = d.Decode(&hints) // it is optional
-	ctx, cancel := context.WithCancelCause(hint.WithTarget(ctx, func() hint.Target { return hints }))
+	var e extras
+	_ = d.Decode(&e) // it is optional
+	ctx, cancel := context.WithCancelCause(once.With(hint.WithTarget(ctx, func() hint.Target { return e.Target }), e.Once))
+	if e.Once.Outlives {
+		go func() {
+			if _, dropped := io.Copy(io.Discard, httputil.NewChunkedReader(buffered)); dropped == nil {
+				cancel(ErrGone)
+			}
+		}()
+		return ctx, r.Args, strings.NewReader(""), nil
+	}
 	stdin, w := io.Pipe()
 	go func() {
 		_, err := io.Copy(w, httputil.NewChunkedReader(buffered))

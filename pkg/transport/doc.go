@@ -11,7 +11,7 @@
 //
 // If that stream ends early, the caller has gone, and the agent stops the command, so
 // that nothing keeps running by accident. Jobs that have to outlive the connection are
-// started with Leave.
+// started with Leave. A few short commands outlive it, too, see Command.Once.
 //
 // The program writes its error as the last line of JSON to standard error. Together with
 // the exit code, it becomes an ExitError here.

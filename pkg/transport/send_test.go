@@ -58,15 +58,15 @@ func TestSendGivesUp(t *testing.T) {
 	}{
 		"no connection": {func(int, transport.Command) error {
 			return fmt.Errorf("%w: no route", transport.ErrConnection)
-		}, transport.ErrConnection, 14},
+		}, transport.ErrConnection, 19},
 		"a byte each, then none": {func(try int, c transport.Command) error {
 			say(c, transport.Arrived{Have: int64(min(try, 7))})
 			return fmt.Errorf("%w: broke", transport.ErrConnection)
-		}, transport.ErrConnection, 20},
+		}, transport.ErrConnection, 25},
 		"broken off without an error": {func(_ int, c transport.Command) error {
 			say(c, transport.Arrived{Have: 3, Broken: "unexpected EOF"})
 			return nil
-		}, transport.ErrConnection, 14},
+		}, transport.ErrConnection, 19},
 		"wrong twice": {func(_ int, c transport.Command) error {
 			say(c, transport.Arrived{})
 			_, _ = io.Copy(io.Discard, c.Stdin)

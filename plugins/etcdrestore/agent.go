@@ -1,9 +1,13 @@
 package etcdrestore
 
 import (
+	"bytes"
 	"context"
 	"os"
+	"path/filepath"
+	"slices"
 
+	"github.com/etcd-restore/etcd-restore/internal/protocol/once"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/detached"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
@@ -22,7 +26,30 @@ func runAgent(ctx context.Context, streams cli.Streams) int {
 		return end(streams, opts, true, err)
 	}
 	streams.In = stdin
-	return run(ctx, streams, opts, true, args)
+	request := once.Of(ctx)
+	if request.ID == "" || transport.MakeFolder(logsOf(args)) != nil {
+		return run(ctx, streams, opts, true, args)
+	}
+	answer, err := request.Do(ctx, logsOf(args), func() once.Answer {
+		var out, errOut bytes.Buffer // a write to a dropped link would end the process
+		code := run(ctx, cli.Streams{In: stdin, Out: &out, ErrOut: &errOut}, opts, true, args)
+		return once.Answer{Code: code, Stdout: out.Bytes(), Stderr: errOut.Bytes()}
+	})
+	if err != nil {
+		return end(streams, opts, true, err)
+	}
+	// These writes only fail if the link has dropped.
+	_, _ = streams.Out.Write(answer.Stdout)
+	_, _ = streams.ErrOut.Write(answer.Stderr)
+	return answer.Code
+}
+
+// logsOf returns the directory with the logs for a command below "node".
+func logsOf(args []string) string {
+	if at := slices.Index(args, "--state-dir"); at >= 0 && at+1 < len(args) {
+		return filepath.Join(args[at+1], filepath.Base(transport.Logs))
+	}
+	return transport.Logs
 }
 
 // isLeft reports whether this process is a detached job, see pkg/transport/detached. Users do not type

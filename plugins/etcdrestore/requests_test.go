@@ -32,6 +32,10 @@ func (r *recorder) Run(_ context.Context, c transport.Command) error {
 	return nil
 }
 
+func (r *recorder) Leave(ctx context.Context, j transport.Job) error {
+	return transport.Detach(ctx, r, j)
+}
+
 func (r *recorder) parse(args []string) {
 	r.t.Helper()
 	r.args = args
@@ -80,17 +84,27 @@ func example(t reflect.Type) reflect.Value {
 	return v
 }
 
+// request calls a method of nodeapi.Client with examples, and returns its results as text.
+func request(ctx context.Context, n transport.Node, method reflect.Method) (results string) {
+	in := []reflect.Value{reflect.ValueOf(nodeapi.On(n)), reflect.ValueOf(ctx)}
+	for i := len(in); i < method.Type.NumIn(); i++ {
+		in = append(in, example(method.Type.In(i)))
+	}
+	for _, v := range method.Func.Call(in) {
+		if v.Kind() != reflect.Func {
+			results += fmt.Sprintf("%+v\n", v)
+		}
+	}
+	return results
+}
+
 // TestRequests gives each request and each job of package nodeapi to the command that receives it.
 func TestRequests(t *testing.T) {
 	t.Parallel()
 	for method := range reflect.TypeFor[nodeapi.Client]().Methods() {
 		t.Run(method.Name, func(t *testing.T) {
 			r := &recorder{t: t}
-			in := []reflect.Value{reflect.ValueOf(nodeapi.On(r)), reflect.ValueOf(t.Context())}
-			for i := len(in); i < method.Type.NumIn(); i++ {
-				in = append(in, example(method.Type.In(i)))
-			}
-			if method.Func.Call(in); r.args == nil {
+			if request(t.Context(), r, method); r.args == nil {
 				t.Error("it has sent nothing")
 			}
 		})

@@ -16,7 +16,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/workflow"
@@ -68,7 +67,7 @@ func run(ctx context.Context, streams cli.Streams, opts *cli.Options, remote boo
 		command.DropBackquotes(root)
 	}
 	if !remote { // an agent has the target of its workstation
-		ctx = hint.WithTarget(ctx, opts.Hints)
+		ctx = cli.OnWorkstation(ctx, opts, args)
 	}
 	return end(streams, opts, remote, cli.ForUser(ctx, opts, command.Execute(ctx, root)))
 }

@@ -60,6 +60,7 @@ func Table() []Row {
 		layout       = "pkg/internal/host/layout"
 		fact         = "pkg/internal/base/fact"
 		runstate     = "internal/protocol/runstate"
+		once         = "internal/protocol/once"
 		nodeapi      = "internal/protocol/nodeapi"
 		spread       = "internal/protocol/spread"
 		follow       = "internal/protocol/follow"
@@ -277,7 +278,8 @@ func Table() []Row {
 
 		// A whole control plane.
 		{nodeprogram, nil, live()},
-		{transport, []string{nodeprogram, ctxio, durable}, live()},
+		{once, nil, live()},
+		{transport, []string{once, nodeprogram, ctxio, durable}, live()},
 		{delivery, []string{nodeprogram, transport}, live()},
 		{podexec, []string{transport}, live()},
 		{procattr, nil, live()},
@@ -286,14 +288,14 @@ func Table() []Row {
 		{store, []string{lowpriority, durable, newfile, transport}, live()},
 		{detached, []string{durable, transport, procattr}, live()},
 		{sweep, []string{delivery, nodeprogram, durable, transport}, live()},
-		{helperpod, []string{delivery, nodeprogram, podexec, kubeadm, layout, apiserver, transport}, live()},
+		{helperpod, []string{once, delivery, nodeprogram, podexec, kubeadm, layout, apiserver, transport}, live()},
 		{agentpod, []string{durable, staticpod, transport, detached}, live()},
 		{podspec, nil, live()},
 		{archpods, []string{bucket, podspec}, live()},
 		{archivejobs, []string{bucket, podspec, archpods}, live()},
 		{runstate, []string{jsonfield, journal, topology, noderest, noderejoin, rebuild, transport}, silent()},
 		{nodeapi, []string{
-			runstate, runsettings, journal, jsonfield, nodeprune, rebuild, noderejoin, noderest, preflight, proof, salvage, schema, topology, transport,
+			once, runstate, runsettings, journal, jsonfield, nodeprune, rebuild, noderejoin, noderest, preflight, proof, salvage, schema, topology, transport,
 			sweep, nodevolume,
 		}, silent()},
 		{follow, []string{nodeapi, runstate, transport}, silent()},
@@ -383,7 +385,7 @@ func Table() []Row {
 			display, page, archiveinput, command, exitcode, iostreams, output, progress,
 		}, printing()},
 		{etcdrest, []string{
-			archivers, fleet, procedures + "/ready", procedures + "/save", nodeapi, runstate, archive, drill, encryption, enccheck, journal, kubeadm, kubeobject, membership,
+			once, archivers, fleet, procedures + "/ready", procedures + "/save", nodeapi, runstate, archive, drill, encryption, enccheck, journal, kubeadm, kubeobject, membership,
 			node, nodeprune, rebuild, noderejoin, noderest, preflight, proof, recovery, staticpod, topology, transport, detached, helperpod, ssh,
 			store, sweep, workflow, "plugins/etcdrestore/internal/commands/archive", cli, "plugins/etcdrestore/internal/commands/cluster",
 			"plugins/etcdrestore/internal/commands/node", "plugins/etcdrestore/internal/commands/object", page, results, archiveinput, buildinfo, command, exitcode,

@@ -11,8 +11,9 @@ func exceptions() map[string][]string {
 		"transfers between nodes share their code with the released Send": {
 			"pkg/transport.Relay: new",
 		},
-		"a new program on a node replaces the unused ones":        {"pkg/transport/sweep.OtherPrograms: new"},
-		"the plugins ask the driver of a store for its variables": {"pkg/bucket.NamesFor: new"},
+		"a new program on a node replaces the unused ones":            {"pkg/transport/sweep.OtherPrograms: new"},
+		"a transport passes the ID of a repeated request to the node": {"pkg/transport.Command.Once: new"},
+		"the plugins ask the driver of a store for its variables":     {"pkg/bucket.NamesFor: new"},
 		"the released facts and verdicts describe a damaged database": {
 			"pkg/node.Remains: new", "pkg/topology.DoStop: new", "pkg/topology.Remains: new",
 		},

@@ -18,6 +18,16 @@ func Plugin(words string) Command {
 	return func(t Target) string { return t.program() + " " + words + t.Flags }
 }
 
+// Again returns the request to repeat the command of the user, with its command line if that is known.
+func Again() Command {
+	return func(t Target) string {
+		if t.Line == "" {
+			return "run it again"
+		}
+		return "run it again: " + t.program() + t.Line
+	}
+}
+
 // Kubectl returns a command of kubectl for the cluster of the user.
 func Kubectl(format string, args ...any) Command {
 	words := fmt.Sprintf(format, args...)
@@ -81,6 +91,8 @@ type Target struct {
 	Connection string // flags of kubectl
 	Pods       bool   // it is a StatefulSet
 	Node       string // that gives the advice to a workstation; "" on the machine of the user
+
+	Line string `json:"-"` // the arguments that the user has typed, quoted; they stay on the workstation
 }
 
 func (t Target) program() string { return cmp.Or(t.Program, "kubectl etcd-restore") }

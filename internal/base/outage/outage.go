@@ -5,9 +5,11 @@ package outage
 import (
 	"context"
 	"errors"
+	"math"
 	"sync"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 )
 
@@ -17,7 +19,7 @@ const Limit = 30 * time.Second
 // The pause between two attempts doubles from firstPause to longestPause.
 const (
 	firstPause   = 200 * time.Millisecond
-	longestPause = 3 * time.Second
+	longestPause = 2 * time.Second
 )
 
 // Bridge calls attempt until it ends without a dropped link, or until the node has been out of reach for the limit. It
@@ -38,16 +40,21 @@ func Bridge(ctx context.Context, node string, attempt func(advanced func()) erro
 			return err
 		}
 		length, begins := links.down(node)
-		if length >= limit {
+		switch known := links.wasUp(node); {
+		case length >= limit && known:
+			return hint.New(Lasting(err), "when the connection works, %s", hint.Again())
+		case length >= limit:
 			return Lasting(err)
-		}
-		if begins {
+		case begins && known:
 			pause = firstPause
 			links.notify(err)
 		}
 		select {
 		case <-ctx.Done():
-			return errors.Join(ctx.Err(), err)
+			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+				return err // which explains the wait
+			}
+			return ctx.Err()
 		case <-time.After(min(pause, limit-length)):
 		}
 	}
@@ -75,6 +82,12 @@ func WithLimit(ctx context.Context, limit time.Duration) context.Context {
 	return context.WithValue(ctx, limitKey{}, limit)
 }
 
+// Endless returns a context in which Bridge repeats until the context ends, and reports nothing. It is for callers
+// that expect an outage, for example because they stop the API server through which they reach the node.
+func Endless(ctx context.Context) context.Context {
+	return WithLimit(Shared(ctx, func(error) {}), math.MaxInt64)
+}
+
 func limitOf(ctx context.Context) time.Duration {
 	if limit, set := ctx.Value(limitKey{}).(time.Duration); set {
 		return limit
@@ -83,7 +96,7 @@ func limitOf(ctx context.Context) time.Duration {
 }
 
 // Shared returns a context in which all requests to a node share the limit, so that a command waits only once for each
-// outage. Bridge calls notify when an outage begins, possibly from several goroutines.
+// outage. Bridge calls notify when it loses a node that has answered, possibly from several goroutines.
 func Shared(ctx context.Context, notify func(error)) context.Context {
 	return context.WithValue(ctx, linksKey{}, newLinks(notify))
 }
@@ -94,13 +107,14 @@ type links struct {
 
 	mu      sync.Mutex
 	outages map[string]failures
+	reached map[string]bool
 }
 
 // failures has the times of the first and the last failed attempt of an outage.
 type failures struct{ first, last time.Time }
 
 func newLinks(notify func(error)) *links {
-	return &links{notify: notify, outages: map[string]failures{}}
+	return &links{notify: notify, outages: map[string]failures{}, reached: map[string]bool{}}
 }
 
 func linksOf(ctx context.Context) *links {
@@ -126,6 +140,13 @@ func (l *links) up(node string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.outages, node)
+	l.reached[node] = true
+}
+
+func (l *links) wasUp(node string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.reached[node]
 }
 
 // forgetOld ends an outage that no recent attempt has confirmed.

@@ -59,6 +59,7 @@ func TestCommandWaitsOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		notices, began := 0, time.Now()
 		ctx := outage.Shared(t.Context(), func(error) { notices++ })
+		_ = outage.Bridge(ctx, "cp1", failing(nil, 0))
 		for range 3 {
 			_ = outage.Bridge(ctx, "cp1", failing(errDrop, time.Hour))
 		}

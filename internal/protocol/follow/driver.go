@@ -6,6 +6,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/outage"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
@@ -37,7 +38,7 @@ func NewDriver(run string, names []string, nodes map[string]transport.Node, noti
 func (d *Driver) Start(ctx context.Context, name string, job transport.Job) error {
 	ctx, cancel := context.WithTimeout(ctx, nodeapi.Timeout)
 	defer cancel()
-	return d.nodes[name].Leave(ctx, job)
+	return nodeapi.On(d.nodes[name]).Start(outage.Endless(ctx), job)
 }
 
 // Follow receives the events of all nodes in the background, until ctx ends. job returns the name of the job that

@@ -3,7 +3,9 @@ package nodeapi
 import (
 	"context"
 	"fmt"
+	"io"
 	"sync"
+	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
@@ -27,6 +29,28 @@ func answerOf(ctx context.Context, n transport.Node, c transport.Command) ([]byt
 		return nil, fmt.Errorf("%s: %w", n.Name(), errTooLong)
 	}
 	return out.text, err
+}
+
+// answerOfOutliving is answerOf for a command that ignores the end of its connection. If ctx ends, it stops the command
+// by ending its input.
+func answerOfOutliving(ctx context.Context, n transport.Node, c transport.Command) ([]byte, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	input, open := io.Pipe()
+	defer open.CloseWithError(transport.ErrConnection) // not an end of the input, which would stop the command
+	connected, cut := context.WithCancel(context.WithoutCancel(ctx))
+	defer cut()
+	defer context.AfterFunc(ctx, func() {
+		open.Close()
+		time.AfterFunc(time.Second, cut)
+	})()
+	c.Stdin = input
+	out, err := answerOf(connected, n, c)
+	if err != nil && ctx.Err() != nil {
+		err = ctx.Err()
+	}
+	return out, err
 }
 
 // buffer collects an answer. Write is its only method, so that io.Copy cannot bypass the limit.

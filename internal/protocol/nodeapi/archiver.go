@@ -22,11 +22,12 @@ type ArchiverRequest struct {
 
 // InstallArchiver copies the program to the directory from which the archivers run it, and returns its path.
 func (c Client) InstallArchiver(ctx context.Context, r ArchiverRequest) (string, error) {
-	return ask[string](ctx, c, request{args: command("archiver").when(r.Only, "only").flag("needs", r.Needs).flag("name", r.Name), timeout: checkTimeout})
+	args := command("archiver").when(r.Only, "only").flag("needs", r.Needs).flag("name", r.Name)
+	return ask[string](ctx, c, request{args: args, timeout: checkTimeout, repeat: replayOrRestart})
 }
 
 // RemoveArchiver waits until the archiver has ended, and removes its files. It keeps the changes that are not in the
 // archive yet, and returns their size in bytes.
 func (c Client) RemoveArchiver(ctx context.Context) (int64, error) {
-	return ask[int64](ctx, c, request{args: command("archiver", "--remove"), timeout: checkTimeout})
+	return ask[int64](ctx, c, request{args: command("archiver", "--remove"), timeout: checkTimeout, repeat: replayOrRestart})
 }

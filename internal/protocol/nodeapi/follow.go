@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/outage"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
@@ -22,7 +23,7 @@ type Line struct {
 }
 
 const (
-	// Reconnect is the time between two attempts to connect to a node.
+	// Reconnect is the time between two questions about a run on which no process works.
 	Reconnect = time.Second
 	// appearTimeout limits how long a run may take to begin. It reads the snapshot first.
 	appearTimeout = 10 * time.Minute
@@ -35,22 +36,38 @@ const (
 func (c Client) Follow(ctx context.Context, run, job string, take func(runstate.Event)) {
 	args := commandLine(command("follow", run).flag("appear-timeout", appearTimeout.String()).flag("job", job))
 	for ctx.Err() == nil {
-		o := &lines{ctx: ctx, take: take}
-		err := c.node.Run(ctx, transport.Command{Args: args, Stdout: o})
-		switch {
-		case o.finished:
+		var o *lines
+		err := outage.Bridge(outage.Endless(ctx), c.node.Name(), func(func()) error {
+			o = &lines{ctx: ctx, take: take}
+			return c.followOnce(ctx, args, o)
+		})
+		if o.finished {
 			return
-		case err == nil && !o.ended:
-			err = fmt.Errorf("%w: %s reports nothing about its run", transport.ErrConnection, c.node.Name())
 		}
-		if err != nil && ctx.Err() == nil {
-			take(runstate.Event{Lost: err})
+		pause := Reconnect
+		if errors.Is(err, transport.ErrConnection) { // a login was rejected, and hosts ban clients that try too often
+			pause = 10 * Reconnect
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(Reconnect):
+		case <-time.After(pause):
 		}
 	}
+}
+
+// followOnce follows a run through one connection. It also reports its error as an event.
+func (c Client) followOnce(ctx context.Context, args []string, o *lines) error {
+	err := c.node.Run(ctx, transport.Command{Args: args, Stdout: o})
+	switch {
+	case o.finished:
+		return nil
+	case err == nil && !o.ended:
+		err = fmt.Errorf("%w: %s reports nothing about its run", transport.ErrConnection, c.node.Name())
+	}
+	if err != nil && ctx.Err() == nil {
+		o.take(runstate.Event{Lost: err})
+	}
+	return err
 }
 
 // lines parses the output of node follow.

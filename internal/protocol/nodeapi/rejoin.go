@@ -40,27 +40,28 @@ func (c Client) ReachPeer(ctx context.Context, urls []string) error {
 	return c.do(ctx, request{args: command("peer-port").positional(urls...), timeout: Timeout})
 }
 
-// ListenAsPeer lets the node listen at its peer port. stop returns when the port is free again.
-func (c Client) ListenAsPeer(ctx context.Context) (stop func(), err error) {
-	ctx, cancel := context.WithCancel(ctx)
-	input, open := io.Pipe()
-	ready, ended := make(chan struct{}), make(chan struct{})
-	var failure error // valid after ended is closed
-	go func() {
-		defer close(ended)
-		failure = c.node.Run(ctx, transport.Command{Args: commandLine(command("peer-port")), Stdin: input, Stdout: onWrite(sync.OnceFunc(func() { close(ready) }))})
-	}()
-	end := func() {
-		cancel()
-		open.Close()
-	}
-	select {
-	case <-ready:
-		return func() { end(); <-ended }, nil
-	case <-ended: // without an error, it has no TCP port
-		end()
-		return func() {}, failure
-	}
+// ListenAsPeer calls probe while the node listens at its peer port, and returns when the port is free again. If the link
+// drops, the node stops listening, so ListenAsPeer calls probe once more.
+func (c Client) ListenAsPeer(ctx context.Context, probe func()) error {
+	return c.repeat(ctx, "peer-port", checkTimeout, func(ctx context.Context) error {
+		input, open := io.Pipe()
+		defer open.Close()
+		ready, ended := make(chan struct{}), make(chan error, 1)
+		go func() {
+			ended <- c.node.Run(ctx, transport.Command{Args: commandLine(command("peer-port")), Stdin: input, Stdout: onWrite(sync.OnceFunc(func() { close(ready) }))})
+		}()
+		select {
+		case <-ready:
+			probe()
+			open.Close()
+			return <-ended
+		case err := <-ended:
+			if err == nil { // it has no TCP port
+				probe()
+			}
+			return err
+		}
+	})
 }
 
 // onWrite is a writer that calls a function, and discards the text.

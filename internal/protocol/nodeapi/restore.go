@@ -47,7 +47,7 @@ func (c Client) Tell(ctx context.Context, run string, signal journal.Signal) err
 
 // Abandon ends a run that is stuck after its commit point. The run cannot be resumed afterwards.
 func (c Client) Abandon(ctx context.Context, run string) error {
-	return c.do(ctx, request{args: command("rollback", run, "--abandon"), timeout: checkTimeout})
+	return c.do(ctx, request{args: command("rollback", run, "--abandon"), timeout: checkTimeout, repeat: replay})
 }
 
 // Restore carries out the plan of a restore. Starting it again resumes the run.

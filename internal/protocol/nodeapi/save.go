@@ -26,7 +26,7 @@ type SaveRequest struct {
 func (c Client) Save(ctx context.Context, r SaveRequest, warnings io.Writer) (Saved, error) {
 	args := command("save", "--progress", "none").json().flag("lend", r.Name).flag("source", r.From).flag("old-data-of", r.OldDataOf)
 	args = args.flag("tail", r.Tail).flag("base", r.Base).when(r.AllowPartial, "allow-partial").when(r.AllowDataLoss, "allow-data-loss")
-	saved, err := ask[Saved](ctx, c, request{args: args, stderr: warnings, timeout: workTimeout})
+	saved, err := ask[Saved](ctx, c, request{args: args, stderr: warnings, timeout: workTimeout, repeat: replayOrRestart})
 	if incomplete := saved.File == nil || r.OldDataOf != "" && saved.Salvage == nil; err == nil && incomplete {
 		err = fmt.Errorf("%s: invalid report about the saved snapshot: %w", c.node.Name(), transport.ErrProgram)
 	}

@@ -5,6 +5,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/outage"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/sweep"
 )
@@ -29,9 +30,11 @@ func (c Client) SweepAgents(ctx context.Context) (SweptAgents, error) {
 	return ask[SweptAgents](ctx, c, request{args: command("agent-pod", "sweep").json(), timeout: checkTimeout})
 }
 
-// Hold protects the files on the node from Sweep, until ctx ends or the connection breaks.
+// Hold protects the files on the node from Sweep, until ctx ends. The protection pauses during an outage of the link.
 func (c Client) Hold(ctx context.Context) error {
-	return c.node.Run(ctx, transport.Command{Args: commandLine(command("sweep", "--hold")), Stdin: &beats{stop: ctx.Done()}})
+	return outage.Bridge(outage.Endless(ctx), c.node.Name(), func(func()) error {
+		return c.node.Run(ctx, transport.Command{Args: commandLine(command("sweep", "--hold")), Stdin: &beats{stop: ctx.Done()}})
+	})
 }
 
 // beatInterval is the interval at which a workstation shows the nodes that it is still at work.

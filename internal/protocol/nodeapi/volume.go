@@ -44,7 +44,9 @@ type VolumeRequest struct {
 
 // ChangeVolume lets a work pod carry out an action.
 func (c Client) ChangeVolume(ctx context.Context, r VolumeRequest) error {
-	return c.do(ctx, r.request(workTimeout))
+	change := r.request(workTimeout)
+	change.repeat = replayOrRestart
+	return c.do(ctx, change)
 }
 
 func (r VolumeRequest) request(timeout time.Duration) request {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
 	"net/http"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 	"k8s.io/klog/v2"
 	"k8s.io/streaming/pkg/httpstream"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/outage"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
@@ -64,4 +66,17 @@ func (in Container) Agent(ctx context.Context, program string, c transport.Comma
 		time.AfterFunc(transport.StopTime, cut)
 	})()
 	return in.Run(stream, transport.Command{Args: []string{program, transport.AgentVerb}, Stdin: input, Stdout: cmp.Or(c.Stdout, io.Discard), Stderr: outcome})
+}
+
+// Start repeats the start of a pod for a node while the link to the API server is down. It does not repeat other
+// failures, because an API server whose etcd hangs would delay each attempt.
+func Start(ctx context.Context, node string, start func() error) error {
+	return outage.Bridge(ctx, node, func(func()) error {
+		err := start()
+		ofNetwork := errors.As(err, new(*net.OpError)) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+		if outage.IsDrop(err) && !ofNetwork {
+			return outage.Lasting(err)
+		}
+		return err
+	})
 }

@@ -51,7 +51,7 @@ func (h Host) Leave(ctx context.Context, j transport.Job) (Left, error) {
 		return Left{}, err
 	}
 	lock.Close()
-	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), startTimeout) // a dropped link must not leave it half started
 	defer cancel()
 	args := append([]string{Verb, h.Folder, j.Name}, j.Args...)
 	left.Started, left.Unit, err = h.start(ctx, p, args)

@@ -13,6 +13,8 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeprogram"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/once"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/podexec"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
@@ -41,7 +43,11 @@ func (c *Cluster) Open(ctx context.Context, t Target, o Options) (*Node, error) 
 	}
 	o.Program.SHA256 = build.SHA256 // determines the path on this node
 	n := &Node{cluster: c, target: t, opts: o, build: build}
-	if _, err := n.helper(ctx); err != nil {
+	start := func() error {
+		_, err := n.helper(ctx)
+		return err
+	}
+	if err := podexec.Start(ctx, t.Name, start); err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
 	return n, nil
@@ -119,7 +125,7 @@ func (n *Node) Leave(ctx context.Context, j transport.Job) error {
 	if err != nil {
 		return err
 	}
-	return n.Run(ctx, transport.Command{Args: []string{"node", "agent-pod", "leave", "--name", j.Name}, Stdin: bytes.NewReader(text)})
+	return n.Run(ctx, transport.Command{Args: []string{"node", "agent-pod", "leave", "--name", j.Name}, Stdin: bytes.NewReader(text), Once: once.Of(ctx)})
 }
 
 // Close implements transport.Node. It deletes the helper pods.

@@ -5,8 +5,10 @@ import (
 	"errors"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/outage"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // Hints returns the target for the commands in hints.
@@ -24,6 +26,23 @@ func (o *ClusterOptions) Hints() hint.Target {
 
 // Kubectl returns a command of kubectl for the same API server and user.
 func (o *Options) Kubectl(args string) string { return hint.Kubectl("%s", args)(o.Hints()) }
+
+// OnWorkstation returns the context for a command line that the user has typed. It has the target for hints, and shows
+// outages of the link.
+func OnWorkstation(ctx context.Context, opts *Options, args []string) context.Context {
+	ctx = outage.Shared(ctx, func(err error) {
+		if opts.connected != nil {
+			opts.connected.Note(output.Clean(err.Error()) + "; trying again")
+		}
+	})
+	return hint.WithTarget(ctx, func() hint.Target {
+		t := opts.Hints()
+		for _, arg := range args {
+			t.Line += " " + output.Quote(arg)
+		}
+		return t
+	})
+}
 
 // ForUser returns the error of a command with a hint that works for the target in ctx.
 func ForUser(ctx context.Context, opts *Options, err error) error {

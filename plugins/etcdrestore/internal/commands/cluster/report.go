@@ -16,6 +16,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/proof"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
@@ -115,6 +116,8 @@ func (o onHosts) journals(ctx context.Context, nodes *fleet.Nodes, run string) (
 		err = r.ask(ctx, nodes)
 	}
 	switch { // the hint of a node would only work on that node
+	case errors.Is(err, transport.ErrConnection):
+		return r, err
 	case err != nil && last == "":
 		return r, output.WithHint(err, "a report describes a restore; for the current state, run: %s", o.Command("status"))
 	case err != nil && last != r.Run:
@@ -175,7 +178,7 @@ func (r *restoreReport) ask(ctx context.Context, nodes *fleet.Nodes) error {
 		r.Silent = append(r.Silent, fleet.OnNode(f.Name, f.Err).Error())
 	}
 	if len(r.Nodes) == 0 {
-		return errors.Join(errs...)
+		return nodes.NoRun(errors.Join(errs...), errs...)
 	}
 	return nil
 }

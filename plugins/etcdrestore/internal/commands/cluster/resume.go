@@ -121,6 +121,9 @@ func (o *ResumeOptions) workOn(ctx context.Context, f *fleet.Fleet, run string, 
 	}
 	found, members, err := recovery.Find(ctx, f.All, run)
 	over()
+	if errors.Is(err, journal.ErrNoRun) {
+		err = f.NoRun(err)
+	}
 	if errors.Is(err, journal.ErrNoRun) && run == "" {
 		next := "check the status: " + o.Command("status")
 		if found != nil {

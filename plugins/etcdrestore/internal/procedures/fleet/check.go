@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
@@ -43,7 +42,7 @@ func (n *Nodes) FactsWithHashes(ctx context.Context, run string) ([]proof.Facts,
 
 // factsWith is FactsWithHashes. If hashed is not nil, it takes the hashes from these earlier facts.
 func (n *Nodes) factsWith(ctx context.Context, run string, hashed []proof.Facts) ([]proof.Facts, error) {
-	facts := n.Facts(ctx, run)
+	facts, errs := n.facts(ctx, run)
 	if revision := proof.LowestRevision(facts); revision > 0 && hashed == nil {
 		for _, node := range n.All {
 			hashed = append(hashed, factsOf(ctx, node, nodeapi.FactsRequest{Run: run, HashRevision: revision}))
@@ -54,7 +53,7 @@ func (n *Nodes) factsWith(ctx context.Context, run string, hashed []proof.Facts)
 		return nil, err
 	}
 	if run != "" && !slices.ContainsFunc(facts, func(f proof.Facts) bool { return f.Run != nil }) {
-		return nil, fmt.Errorf("%w: %s, on any node that could be asked", journal.ErrNoRun, run)
+		return nil, n.NoRun(fmt.Errorf("%w: %s, on any node", journal.ErrNoRun, run), errs...)
 	}
 	for _, f := range n.Failed {
 		facts = append(facts, proof.Facts{Node: f.Name, Error: f.Err.Error()})
@@ -64,13 +63,20 @@ func (n *Nodes) factsWith(ctx context.Context, run string, hashed []proof.Facts)
 
 // Facts returns the facts of the nodes in All, in their order.
 func (n *Nodes) Facts(ctx context.Context, run string) []proof.Facts {
-	facts := make([]proof.Facts, len(n.All))
-	var all sync.WaitGroup
-	for i, node := range n.All {
-		all.Go(func() { facts[i] = factsOf(ctx, node, nodeapi.FactsRequest{Run: run}) })
-	}
-	all.Wait()
+	facts, _ := n.facts(ctx, run) // they contain the texts of the errors
 	return facts
+}
+
+func (n *Nodes) facts(ctx context.Context, run string) ([]proof.Facts, []error) {
+	facts, errs := nodeapi.All(ctx, n.All, func(c nodeapi.Client, ctx context.Context) (proof.Facts, error) {
+		return c.Facts(ctx, nodeapi.FactsRequest{Run: run})
+	})
+	for i, err := range errs {
+		if err != nil {
+			facts[i] = proof.Facts{Node: n.All[i].Name(), Error: err.Error()}
+		}
+	}
+	return facts, errs
 }
 
 // factsOf returns the facts of a node, or why it has not answered.

@@ -46,8 +46,8 @@ func TestCheckNodes(t *testing.T) {
 	if err := report.Err(); !errors.Is(err, proof.ErrUnknown) {
 		t.Errorf("not excluded: %v", err)
 	}
-	if _, err := nodes.Check(t.Context(), "20261126T120000Z-4f2a", proof.Scope{}); !errors.Is(err, journal.ErrNoRun) {
-		t.Errorf("a run that nobody knows: %v", err)
+	if _, err := nodes.Check(t.Context(), "20261126T120000Z-4f2a", proof.Scope{}); err == nil || errors.Is(err, journal.ErrNoRun) {
+		t.Errorf("a run that only cp3 may know: %v", err)
 	}
 }
 

@@ -82,7 +82,7 @@ func (n *Nodes) Close() error {
 const releaseTimeout = time.Second
 
 // Hold protects this command's helper pods, program and uploads from a cleanup by another workstation, until Release
-// or Close. If the connection to a node breaks, its protection ends. Then an unfinished run protects the files.
+// or Close. While the link to a node is down, only an unfinished run protects its files.
 func (n *Nodes) Hold(ctx context.Context) *Nodes {
 	ctx, stop := context.WithCancel(ctx)
 	var all sync.WaitGroup

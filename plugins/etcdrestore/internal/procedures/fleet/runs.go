@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
@@ -22,9 +23,22 @@ func (n *Nodes) LastRestore(ctx context.Context) (string, error) {
 		}
 	}
 	if last == "" {
-		return "", errors.Join(append(errs, fmt.Errorf("%w: no node knows of a restore", journal.ErrNoRun))...)
+		return "", n.NoRun(fmt.Errorf("%w: no node knows of a restore", journal.ErrNoRun), errs...)
 	}
 	return last, ctx.Err()
+}
+
+// NoRun returns the error if no node has reported a run. That is none, which is a journal.ErrNoRun, only if all nodes
+// have answered: the others may have the run. answers are the errors of the nodes in All.
+func (n *Nodes) NoRun(none error, answers ...error) error {
+	unknown := slices.DeleteFunc(slices.Clone(answers), func(err error) bool { return err == nil || errors.Is(err, journal.ErrNoRun) })
+	for _, f := range n.Failed {
+		unknown = append(unknown, OnNode(f.Name, f.Err))
+	}
+	if len(unknown) == 0 {
+		return none
+	}
+	return fmt.Errorf("no node has reported the run, but not all have answered: %w", errors.Join(unknown...))
 }
 
 // LeftOut returns the old members that a completed restore has left out.

@@ -48,7 +48,7 @@ func (s *Solo) JobName() string {
 // Continue starts a job, unless the run is finished or a process is working on it. Then it follows the run.
 func (s *Solo) Continue(ctx context.Context, r *runstate.Run, job transport.Job) (*runstate.Run, error) {
 	if !r.Working && !r.Finished() {
-		if err := s.Node.Leave(ctx, job); err != nil {
+		if err := nodeapi.On(s.Node).Start(ctx, job); err != nil {
 			return nil, err
 		}
 	}
@@ -100,7 +100,11 @@ func (s *Solo) outcome(e runstate.Event) (*runstate.Run, error) {
 	case e.Lost != nil && !errors.Is(e.Lost, transport.ErrConnection):
 		return nil, hint.New(e.Lost, "see its log on %s: %s", name, transport.Logs)
 	case e.Lost != nil && time.Since(s.shown.LostSince) > s.Reconnect:
-		return nil, e.Lost
+		again := s.Again
+		if s.Kind == noderejoin.Kind { // rejoin refuses a node that has finished in the meantime
+			again = s.Fleet.Command("resume " + s.ID)
+		}
+		return nil, hint.New(e.Lost, "the node continues by itself; to follow it again: %s", again)
 	}
 	return nil, nil
 }
@@ -120,7 +124,7 @@ func Failure(n transport.Node, r *runstate.Run, again, undo string) error {
 // FindSolo finds the unfinished run, or the given one, if only one node takes part in it: a rejoin, or a part of a
 // rebuild. Otherwise it returns nil.
 func (n *Nodes) FindSolo(ctx context.Context, run string) (at transport.Node, found *runstate.Run, err error) {
-	lists, _ := nodeapi.All(ctx, n.All, nodeapi.Client.Runs) // the caller reports nodes that do not answer
+	lists, errs := nodeapi.All(ctx, n.All, nodeapi.Client.Runs)
 	var all []string
 	for i, list := range lists {
 		r := runstate.Find(list.Items, run)
@@ -132,8 +136,11 @@ func (n *Nodes) FindSolo(ctx context.Context, run string) (at transport.Node, fo
 			at, found = n.All[i], r
 		}
 	}
+	if found == nil {
+		return nil, nil, errors.Join(errs...) // a node without an answer may have the run
+	}
 	slices.Sort(all)
-	if all = slices.Compact(all); len(all) > 1 && found != nil && found.IsA(noderejoin.Kind) {
+	if all = slices.Compact(all); len(all) > 1 && found.IsA(noderejoin.Kind) {
 		return nil, nil, hint.New(fmt.Errorf("%w: %s are not finished", recovery.ErrWhich, english.List(all)), "name one of them")
 	}
 	return at, found, nil

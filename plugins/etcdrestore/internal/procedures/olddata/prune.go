@@ -1,6 +1,7 @@
 package olddata
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,7 +42,7 @@ func Prune(ctx context.Context, f *fleet.Fleet, r nodeapi.PruneRequest) (*nodeap
 	}
 	failed = append(failed, unreached(f.Nodes)...)
 	if !slices.Contains(errs, nil) {
-		return nil, errors.Join(append(failed, unknown...)...)
+		return nil, cmp.Or(errors.Join(failed...), errors.Join(unknown...)) // a node that has failed may know the run
 	}
 	return all, errors.Join(failed...)
 }

@@ -86,7 +86,7 @@ func (p *Plan) resume(ctx context.Context, m *machine) error {
 // start starts a job on a machine, and follows it.
 func (p *Plan) start(ctx context.Context, m *machine, id string, job func(name string) transport.Job) error {
 	m.work = p.solo(m, id)
-	if err := m.Leave(ctx, job(m.work.JobName())); err != nil {
+	if err := nodeapi.On(m.Node).Start(ctx, job(m.work.JobName())); err != nil {
 		return err
 	}
 	return p.follow(ctx, m)

@@ -16,22 +16,19 @@ import (
 // That node cannot test this by itself. facts has the same order as f.All.
 func checkInbound(ctx context.Context, f *fleet.Fleet, facts []proof.Facts, target transport.Node, plan *noderejoin.Plan) error {
 	defer f.Waiting("the other members to connect to " + target.Name())()
-	stop, err := nodeapi.On(target).ListenAsPeer(ctx)
+	errs := make([]error, len(f.All))
+	err := nodeapi.On(target).ListenAsPeer(ctx, func() {
+		var all sync.WaitGroup
+		for i, n := range f.All {
+			if n != target && serves(facts[i]) && facts[i].Etcd.ClusterID == plan.ClusterID {
+				all.Go(func() { errs[i] = nodeapi.On(n).ReachPeer(ctx, plan.PeerURLs) })
+			}
+		}
+		all.Wait()
+	})
 	if err != nil {
 		return err
 	}
-	defer stop()
-	errs := make([]error, len(f.All))
-	var all sync.WaitGroup
-	for i, n := range f.All {
-		if n == target || !serves(facts[i]) || facts[i].Etcd.ClusterID != plan.ClusterID {
-			continue
-		}
-		all.Go(func() {
-			errs[i] = nodeapi.On(n).ReachPeer(ctx, plan.PeerURLs)
-		})
-	}
-	all.Wait()
 	for i, err := range errs {
 		switch {
 		case ctx.Err() != nil:

@@ -88,7 +88,7 @@ func (p *Plan) Run(ctx context.Context) (*runstate.Run, error) {
 		return s.Continue(ctx, r, nodeapi.Resume{Run: r.Name, Settings: p.request.Settings}.Job(s.JobName()))
 	}
 	s.ID = p.New.ID
-	if err := p.Node.Leave(ctx, p.job.Job(s.JobName())); err != nil {
+	if err := nodeapi.On(p.Node).Start(ctx, p.job.Job(s.JobName())); err != nil {
 		return nil, err
 	}
 	return s.Follow(ctx)

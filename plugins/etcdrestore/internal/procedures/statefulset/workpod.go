@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/outage"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/podexec"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
@@ -36,8 +37,10 @@ func (w *WorkPod) Name() string { return w.pod }
 
 // Start starts the work pod, unless it runs.
 func (w *WorkPod) Start(ctx context.Context) error {
-	_, err := w.running(ctx)
-	return err
+	return podexec.Start(ctx, w.pod, func() error {
+		_, err := w.running(ctx)
+		return err
+	})
 }
 
 // running returns the name of a work pod that runs.
@@ -84,7 +87,7 @@ func (w *WorkPod) create(ctx context.Context) error {
 	}
 	beside := cmp.Or(pods[w.pod], &corev1.Pod{})
 	if unattended(beside) { // a work pod would not start there, and would hold the claim
-		return hint.New(fmt.Errorf("%w: the conditions of its pod suggest that the kubelet of %s does not report", transport.ErrConnection, beside.Spec.NodeName),
+		return hint.New(fmt.Errorf("%w: the conditions of its pod suggest that the kubelet of %s does not report", outage.Lasting(transport.ErrConnection), beside.Spec.NodeName),
 			"check that node, and bring it back; only if it is lost permanently, see docs/runbooks/statefulset.md")
 	}
 	// The request is not canceled, so that Close knows the pod.

@@ -7,6 +7,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/outage"
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
 	"github.com/etcd-restore/etcd-restore/pkg/proof"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
@@ -35,6 +36,9 @@ func (n *Node) Leave(_ context.Context, j transport.Job) error {
 // Run implements transport.Node.
 func (n *Node) Run(_ context.Context, c transport.Command) error {
 	answer, err := n.Answer(c.Args)
+	if outage.IsDrop(err) { // the next attempt would get the same answer
+		return outage.Lasting(err)
+	}
 	if err != nil || c.Stdout == nil {
 		return err
 	}

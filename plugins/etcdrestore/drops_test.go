@@ -1,0 +1,89 @@
+package etcdrestore_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/outage"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
+)
+
+// dropping is a node whose link is down until a time. Its first request still gets a part of the answer.
+type dropping struct {
+	transport.Node
+	part     int // bytes
+	until    time.Time
+	attempts []transport.Command
+}
+
+const wholeAnswer = `{"absent": "it ends node follow"}` + "\n"
+
+func (d *dropping) Name() string { return "cp1" }
+
+func (d *dropping) Leave(ctx context.Context, j transport.Job) error {
+	return transport.Detach(ctx, d, j)
+}
+
+func (d *dropping) Run(_ context.Context, c transport.Command) (err error) {
+	d.attempts = append(d.attempts, c)
+	answer := wholeAnswer
+	if time.Now().Before(d.until) {
+		answer, d.part, err = answer[:d.part], 0, transport.ErrConnection
+	}
+	if c.Stdout != nil && answer != "" {
+		_, _ = io.WriteString(c.Stdout, answer)
+	}
+	return err
+}
+
+// mayRunTwice returns the requests that a node carries out at each attempt.
+func mayRunTwice() []string {
+	return []string{
+		// They change nothing.
+		"CheckSweep", "Facts", "Follow", "Hold", "Journal", "ListenAsPeer", "Machine", "PKI", "Plan", "PlanJoin", "PlanRebuild", "PlanRejoin",
+		"ReachPeer", "ReportRejoin", "Role", "Runs", "Status", "Volume",
+		// They have the same effect each time.
+		"Drop", "Sweep", "SweepAgents", "Tell",
+		// Its answer is a secret, and the first token expires.
+		"Invite",
+	}
+}
+
+// TestDrops drops the link before, during and after the answer to each request of nodeapi.
+func TestDrops(t *testing.T) {
+	t.Parallel()
+	for method := range reflect.TypeFor[nodeapi.Client]().Methods() {
+		t.Run(method.Name, func(t *testing.T) {
+			for _, part := range []int{0, len(wholeAnswer) / 2, len(wholeAnswer)} {
+				synctest.Test(t, func(t *testing.T) { testDrop(t, method, part) })
+			}
+		})
+	}
+}
+
+func testDrop(t *testing.T, method reflect.Method, part int) {
+	good := request(t.Context(), &dropping{}, method)
+	short := &dropping{part: part, until: time.Now().Add(outage.Limit / 2)}
+	if got := request(t.Context(), short, method); got != good {
+		t.Errorf("a short outage after %d bytes gives %s, and a good link %s", part, got, good)
+	}
+	first, last := short.attempts[0], short.attempts[len(short.attempts)-1]
+	if a, b := fmt.Sprint(first.Args, first.Once), fmt.Sprint(last.Args, last.Once); a != b {
+		t.Errorf("%s is repeated as %s", a, b)
+	}
+	if (first.Once.ID == "") != slices.Contains(mayRunTwice(), method.Name) {
+		t.Error("it needs either a value for request.repeat, or a reason in mayRunTwice")
+	}
+	got := request(t.Context(), &dropping{part: part, until: time.Now().Add(2 * outage.Limit)}, method)
+	if got != good && !strings.Contains(got, transport.ErrConnection.Error()) {
+		t.Errorf("a long outage after %d bytes gives %s", part, got)
+	}
+}
