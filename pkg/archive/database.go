@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ioerr"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
@@ -289,14 +290,10 @@ const headSize = 24
 
 // namelessFile creates a temporary file that disappears when it is closed. content describes it in errors.
 func namelessFile(pattern, content string) (*os.File, error) {
-	f, err := os.CreateTemp("", pattern)
+	f, err := durable.Nameless(pattern)
 	if err != nil {
 		err = fmt.Errorf("create a temporary file for %s: %w", content, err)
 		return nil, hint.New(err, "set TMPDIR to a directory that you may write to")
-	}
-	if err := os.Remove(f.Name()); err != nil {
-		f.Close()
-		return nil, err
 	}
 	return f, nil
 }

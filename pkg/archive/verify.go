@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ioerr"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
@@ -269,11 +270,15 @@ func hashAt(ctx context.Context, file string, b Base) (uint32, error) {
 
 // withTempFile calls use with a temporary file. name describes its content in errors.
 func (a *Archive) withTempFile(name string, use func(*os.File) error) error {
-	tmp, err := os.CreateTemp("", "etcd-archive-*.db")
+	var tmp *os.File
+	dir, err := scratch.New("")
+	if err == nil {
+		defer dir.Discard()
+		tmp, err = os.CreateTemp(dir.Path, "*.db")
+	}
 	if err != nil {
 		return hint.New(fmt.Errorf("create a temporary file for %s: %w", name, err), "set TMPDIR to a directory that you may write to")
 	}
-	defer os.Remove(tmp.Name())
 	defer tmp.Close()
 	return ioerr.NoRoom(use(tmp))
 }

@@ -9,13 +9,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
@@ -59,13 +59,13 @@ func Run(ctx context.Context, cfg Config) (out Outcome, err error) {
 	} else if err != nil {
 		return out, fmt.Errorf("%w: %w", ErrEtcd, err)
 	}
-	dir, err := os.MkdirTemp("", "drill-")
+	dir, err := scratch.New("")
 	if err != nil {
 		return out, err
 	}
 	defer func() {
-		if failed := os.RemoveAll(dir); failed != nil {
-			err = errors.Join(err, hint.New(fmt.Errorf("the temporary copy of all data remains: %w", failed), "delete it: rm -rf %s", hint.Path(dir)))
+		if failed := dir.Remove(); failed != nil {
+			err = errors.Join(err, hint.New(fmt.Errorf("the temporary copy of all data remains: %w", failed), "delete it: rm -rf %s", hint.Path(dir.Path)))
 		}
 	}()
 
@@ -74,7 +74,7 @@ func Run(ctx context.Context, cfg Config) (out Outcome, err error) {
 	if err != nil {
 		return out, err
 	}
-	data := filepath.Join(dir, "data")
+	data := filepath.Join(dir.Path, "data")
 	_, err = restore.Run(ctx, restore.Config{
 		Path: cfg.Snapshot, Cluster: cluster, Targets: []restore.Target{{Member: member, DataDir: data}},
 		Bump:     restore.Bump{Mode: restore.BumpBy}, // restore exactly the revision of the snapshot
@@ -90,7 +90,7 @@ func Run(ctx context.Context, cfg Config) (out Outcome, err error) {
 	}
 
 	begun = time.Now()
-	server, err := start(ctx, program, dir, data)
+	server, err := start(ctx, program, dir.Path, data)
 	if err != nil {
 		return out, err
 	}

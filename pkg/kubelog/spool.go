@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ioerr"
 )
 
@@ -31,11 +32,11 @@ type spool struct {
 }
 
 func newSpool() (*spool, error) {
-	f, err := os.CreateTemp("", "etcd-log-*")
+	f, err := durable.Nameless("etcd-log-*")
 	if err != nil {
 		return nil, hint.New(fmt.Errorf("create a temporary file for changes: %w", err), "set TMPDIR to a writable directory")
 	}
-	return &spool{file: f, out: bufio.NewWriterSize(ioerr.Temporary(f), 1<<20)}, os.Remove(f.Name())
+	return &spool{file: f, out: bufio.NewWriterSize(ioerr.Temporary(f), 1<<20)}, nil
 }
 
 func (s *spool) close() { s.file.Close() }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/kubeadmcmd"
@@ -133,12 +134,12 @@ func (p *Plan) hasPrograms() error {
 
 // preflight runs kubeadm's checks of the machine: versions, ports, swap, the container runtime, images.
 func (p *Plan) preflight(ctx context.Context) error {
-	dir, err := os.MkdirTemp("", "etcd-restore-")
+	dir, err := scratch.New("")
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir)
-	config := filepath.Join(dir, "kubeadm.yaml")
+	defer dir.Discard()
+	config := filepath.Join(dir.Path, "kubeadm.yaml")
 	if err := os.WriteFile(config, []byte(p.Config), 0o600); err != nil {
 		return err
 	}

@@ -2,10 +2,10 @@ package salvage
 
 import (
 	"context"
-	"os"
 	"path/filepath"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 )
 
@@ -13,16 +13,16 @@ import (
 type draft struct {
 	replayed
 	out  *newfile.File
-	temp string // directory of a draft that is only examined; "": it is next to the output
+	temp *scratch.Dir // directory of a draft that is only examined; nil: it is next to the output
 }
 
 // newDraft begins the file at path. If path is "", it begins a temporary one.
 func newDraft(path string) (d draft, err error) {
 	if path == "" {
-		if d.temp, err = os.MkdirTemp("", "etcd-salvage-"); err != nil {
+		if d.temp, err = scratch.New(""); err != nil {
 			return d, hint.New(err, "set TMPDIR to a directory that you may write to")
 		}
-		path = filepath.Join(d.temp, "trial.db")
+		path = filepath.Join(d.temp.Path, "trial.db")
 	}
 	if d.out, err = newfile.Create(path); err != nil {
 		d.discard()
@@ -35,8 +35,8 @@ func (d *draft) discard() {
 	if d.out != nil {
 		d.out.Discard()
 	}
-	if d.temp != "" {
-		_ = os.Remove(d.temp) // an empty directory does no harm
+	if d.temp != nil {
+		d.temp.Discard()
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 
@@ -16,6 +15,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 )
 
 // Azure keeps earlier content in three ways: as a version, as a snapshot, or by marking the blob itself as deleted. The
@@ -129,11 +129,10 @@ func (b *bucket) MakeCurrent(ctx context.Context, name, id string) error {
 		return err
 	}
 	defer content.Close()
-	file, err := os.CreateTemp("", "etcd-archive-")
+	file, err := durable.Nameless("etcd-archive-")
 	if err != nil {
 		return hint.New(fmt.Errorf("create a temporary file for %s: %w", b.objectURL(name), err), "set TMPDIR to a directory that you may write to")
 	}
-	defer os.Remove(file.Name())
 	defer file.Close()
 	size, err := io.Copy(file, content)
 	if err != nil {
