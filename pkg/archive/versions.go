@@ -400,7 +400,7 @@ func (o *onlyVersion) Get(ctx context.Context, name string) (io.ReadCloser, erro
 // authenticate returns ErrForged if no archiver wrote this version of an object under its name.
 func (a *Archive) authenticate(ctx context.Context, version *onlyVersion) error {
 	one := *a
-	one.Bucket = version
+	one.Bucket, one.Cache = version, ""
 	parts := strings.Split(version.name, "/")
 	folder := &Folder{Line: parts[0]}
 	if len(parts) > 1 {
