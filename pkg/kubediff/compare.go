@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/etcd-restore/etcd-restore/pkg/encryption"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
@@ -107,7 +108,7 @@ func (c comparison) both(a, b kubeobject.Entry) (*Change, error) {
 	change := &Change{Op: Alter, Path: a.Path, Key: a.Key, Noise: IsNoise(a.Path)}
 	hiddenNoise := change.Noise && !c.Noise
 	wantsFields := c.Fields || c.Spec
-	needsContent := encrypted || hasNoisyFields(a.Resource) || a.Resource == services() || a.Resource == claims()
+	needsContent := encrypted || contentMatters(a.Resource)
 	if a.Foreign || hiddenNoise || !wantsFields && !needsContent {
 		return change, nil
 	}
@@ -127,6 +128,11 @@ func (c comparison) both(a, b kubeobject.Entry) (*Change, error) {
 	}
 	change.Err = err
 	return change, nil
+}
+
+// contentMatters reports whether the values of a resource decide about noise or warnings.
+func contentMatters(r schema.GroupResource) bool {
+	return hasNoisyFields(r) || r == services() || r == claims()
 }
 
 // Judge compares an object after the restore with the same object before it. One of them may be nil, if the

@@ -34,14 +34,31 @@ const pageSize = 500
 // at a time. It skips resources that the API server does not list, for example because the user lacks the
 // permission. skipped contains the reasons.
 func (l Live) Compare(ctx context.Context, snapshot *kubeobject.Index, names *kubeobject.Names, o Options, visit func(Change) error) (skipped []error, err error) {
+	var stored []schema.GroupResource
+	for _, u := range snapshot.Usage {
+		if !u.Foreign {
+			stored = append(stored, u.Resource)
+		}
+	}
+	return l.compareState(ctx, snapshot, stored, names, o, visit)
+}
+
+// indexed is a State that lists the objects of one resource.
+type indexed interface {
+	State
+	Of(schema.GroupResource) iter.Seq[kubeobject.Entry]
+}
+
+// compareState is Compare for a snapshot with the stored resources.
+func (l Live) compareState(ctx context.Context, snapshot indexed, stored []schema.GroupResource, names *kubeobject.Names, o Options, visit func(Change) error) (skipped []error, err error) {
 	served, skipped, err := l.served(ctx, names)
 	if err != nil {
 		return nil, err
 	}
 	all := maps.Clone(served)
-	for _, u := range snapshot.Usage {
-		if _, found := all[u.Resource]; !found && !u.Foreign && !kubeobject.Unserved(u.Resource) {
-			all[u.Resource] = nil
+	for _, r := range stored {
+		if _, found := all[r]; !found && !kubeobject.Unserved(r) {
+			all[r] = nil
 		}
 	}
 	resources := slices.SortedFunc(maps.Keys(all), func(a, b schema.GroupResource) int { return cmp.Compare(a.String(), b.String()) })
@@ -148,7 +165,7 @@ func (l Live) aggregated(ctx context.Context) (map[schema.GroupVersion]bool, err
 type liveComparison struct {
 	Live
 	Options
-	index    *kubeobject.Index
+	index    indexed
 	resource schema.GroupResource
 	versions []version // empty: the resource is not served
 }
@@ -214,7 +231,8 @@ var errNotServed = errors.New("the API server itself does not serve it, so it is
 // server, which never had a CRD.
 func (c *liveComparison) requireDeleted(ctx context.Context) error {
 	crds := schema.GroupVersionResource{Group: "apiextensions.k8s.io", Version: "v1", Resource: "customresourcedefinitions"}
-	if len(c.index.Find(crds.GroupResource(), "", c.resource.String())) == 0 {
+	defines := func(e kubeobject.Entry) bool { return e.Name == c.resource.String() }
+	if !slices.ContainsFunc(slices.Collect(c.index.Of(crds.GroupResource())), defines) {
 		return errNotServed
 	}
 	_, err := c.Dynamic.Resource(crds).Get(ctx, c.resource.String(), metav1.GetOptions{})

@@ -18,6 +18,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // api is a fake API server for the comparison. It can fail in ways that a real one cannot be made to, such
@@ -142,6 +143,7 @@ func TestLive(t *testing.T) {
 		"/api/v1/configmaps":           objects("next", live("kept", 50, "new"), live("later", 51, "new"), live("kube-root-ca.crt", 54, "made")),
 		"/api/v1/configmaps?next":      objects("", live("same", 4, "whatever"), live("touched", 52, "old")),
 		"/apis/example.com/v1/widgets": objects("", widget("v1", "w", "2", 53)),
+		"/apis/example.com/v2/widgets": objects("", widget("v2", "w", "2", 53)),
 	}})
 	t.Cleanup(server.Close)
 	config := &rest.Config{Host: server.URL, Timeout: 20 * time.Second}
@@ -196,6 +198,18 @@ func TestLive(t *testing.T) {
 	})
 	if diff := cmp.Diff([]string{"deleted", "kept", "later", "t", "w"}, got); diff != "" || err != nil {
 		t.Errorf("with Options.Spec: %v\n%s", err, diff)
+	}
+	packed, err := new(Keys).Pack(index)
+	var keys Keys
+	kit.Must(t, err, keys.Unpack(packed))
+	got = nil
+	unlisted, err := Live{d, client}.CompareKeys(t.Context(), &keys, func(c Change) error {
+		got = append(got, fmt.Sprint(c.Op, " ", c.Name))
+		return nil
+	})
+	want = []string{"restore deleted", "change kept", "remove kube-root-ca.crt", "remove later", "change touched", "restore t", "change w"}
+	if diff := cmp.Diff(want, got); diff != "" || err != nil || len(unlisted) != len(skipped) || len(keys.Values) > 0 {
+		t.Errorf("by keys, with %d values: %v, skipped %v\n%s", len(keys.Values), err, unlisted, diff)
 	}
 	if len(skipped) != 4+len(aggregated) { // the CRDs, the Secrets, the gadgets, and the group whose server is down
 		t.Errorf("%v", skipped)

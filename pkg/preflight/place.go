@@ -2,11 +2,13 @@ package preflight
 
 import (
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 
 	"github.com/dustin/go-humanize"
@@ -16,6 +18,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
 // targets returns the paths of the new directories on this machine.
@@ -156,7 +159,7 @@ func (s *subject) freeSpace(ctx context.Context) []Finding {
 		data += c.size
 	}
 	var needs []need
-	if s.Snapshot.Elsewhere { // the snapshot is copied to this node first
+	if s.Snapshot.Elsewhere && !hasSnapshot(filepath.Dir(s.Snapshot.Path), c.size, s.Snapshot.SHA256) { // it is copied to this node first
 		if needs, err = add(needs, filepath.Dir(s.Snapshot.Path), c.size); err != nil {
 			return bad(err)
 		}
@@ -213,4 +216,22 @@ func (s *subject) clones(c *contents) bool {
 	}
 	_, device, err := durable.Space(dir)
 	return err == nil && device == source && durable.SharesBlocks(dir)
+}
+
+// hasSnapshot reports whether a file in dir ends with the SHA-256 of a database of this size.
+func hasSnapshot(dir string, size int64, sum string) bool {
+	entries, _ := os.ReadDir(dir) // after an error, the check demands more space
+	return slices.ContainsFunc(entries, func(e os.DirEntry) bool {
+		if !e.Type().IsRegular() {
+			return false
+		}
+		file, err := os.Open(filepath.Join(dir, e.Name()))
+		if err != nil {
+			return false
+		}
+		defer file.Close()
+		trailer := make([]byte, snapshot.TrailerSize)
+		_, err = file.ReadAt(trailer, size)
+		return err == nil && hex.EncodeToString(trailer) == sum
+	})
 }

@@ -54,6 +54,8 @@ type AskOptions struct {
 	Excerpt *preflight.Excerpt
 	// File is the open snapshot. Only a downgrade needs it; nil: it is opened at the path in the plan.
 	File *snapshot.File
+	// Remote is a snapshot on a node, instead of Excerpt and File.
+	Remote *nodeapi.Remote
 
 	past *downgrade.Past
 }
@@ -66,7 +68,9 @@ func (p *Plan) Ask(ctx context.Context, nodes Nodes, o AskOptions) error {
 		return err
 	}
 	var err error
-	if o.past, err = p.readPast(ctx, o.File); err != nil {
+	if o.Remote != nil {
+		o.Excerpt, o.past = o.Remote.Excerpt, o.Remote.Past
+	} else if o.past, err = p.readPast(ctx, o.File); err != nil {
 		return err
 	}
 	fresh := slices.DeleteFunc(p.Names(), func(name string) bool { return p.Nodes[name].Mode != "" })

@@ -39,8 +39,9 @@ type Options struct {
 
 	// Plane is the survey from which the plan was made, and File is the open snapshot. If both show that the run stops all
 	// controllers, their leases are released. Both may be nil.
-	Plane *topology.ControlPlane
-	File  *snapshot.File
+	Plane  *topology.ControlPlane
+	File   *snapshot.File
+	Remote *nodeapi.Remote // instead of File
 
 	Progress Progress
 	Hooks    Hooks
@@ -126,7 +127,7 @@ func (d *driver) upload(ctx context.Context, p *Plan) error {
 	defer os.RemoveAll(dir)
 	var reading sync.WaitGroup
 	defer reading.Wait()
-	reading.Go(func() { d.release = p.leaseRelease(ctx, d.Plane, d.File) })
+	reading.Go(func() { d.release = p.leaseRelease(ctx, &d.Options) })
 	paths, err := spread.To(ctx, d.receivers(p), snapshot, spread.Options{Progress: d.Progress})
 	if err != nil {
 		return err

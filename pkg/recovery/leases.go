@@ -9,7 +9,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/machines"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
-	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 )
 
@@ -20,14 +19,14 @@ import (
 // leaseDuration is how long a controller manager or a scheduler may act after it has renewed its lease, by default.
 const leaseDuration = 15 * time.Second
 
-// leaseRelease returns the release for this plan. It is empty if a controller may keep running. plane and file may be nil.
-func (p *Plan) leaseRelease(ctx context.Context, plane *topology.ControlPlane, file *snapshot.File) leaseRelease {
-	if plane == nil || file == nil {
+// leaseRelease returns the release for this plan. It is empty if a controller may keep running.
+func (p *Plan) leaseRelease(ctx context.Context, o *Options) leaseRelease {
+	if o.Plane == nil {
 		return leaseRelease{}
 	}
 	r := leaseRelease{to: p.controllerHosts(), after: p.clientHosts()}
 	switch {
-	case p.knowsAllHosts(plane):
+	case p.knowsAllHosts(o.Plane):
 	case len(p.Decision.Old) == 0 && len(p.clientHosts()) == 0:
 		// No member has data, so a host that has joined after the snapshot would be unknown. Its controllers cannot have
 		// renewed their leases since the survey, because the old cluster has no quorum.
@@ -35,7 +34,7 @@ func (p *Plan) leaseRelease(ctx context.Context, plane *topology.ControlPlane, f
 	default:
 		return leaseRelease{}
 	}
-	if !p.stopsKnownControllers(ctx, plane, file) {
+	if !p.stopsKnownControllers(ctx, o) {
 		return leaseRelease{}
 	}
 	return r
@@ -43,7 +42,7 @@ func (p *Plan) leaseRelease(ctx context.Context, plane *topology.ControlPlane, f
 
 // stopsKnownControllers reports whether the plan stops the controller manager and the scheduler on every host in the survey
 // and in the snapshot. It returns false if that is not known.
-func (p *Plan) stopsKnownControllers(ctx context.Context, plane *topology.ControlPlane, file *snapshot.File) bool {
+func (p *Plan) stopsKnownControllers(ctx context.Context, o *Options) bool {
 	if len(p.Excluded) > 0 || len(p.Decision.LeftOut()) > 0 {
 		return false
 	}
@@ -53,14 +52,14 @@ func (p *Plan) stopsKnownControllers(ctx context.Context, plane *topology.Contro
 		}
 	}
 	var words []string
-	for _, n := range plane.Nodes {
+	for _, n := range o.Plane.Nodes {
 		if n.Report == nil {
 			return false
 		}
 		words = append(append(words, n.Name, n.Host, n.Report.Hostname, n.Report.Etcd.Name), n.Report.Etcd.PeerURLs...)
 	}
-	inSnapshot, err := machines.In(ctx, file)
-	return err == nil && len(machines.Left(inSnapshot, words)) == 0
+	inSnapshot, known := o.machinesInSnapshot(ctx)
+	return known && len(machines.Left(inSnapshot, words)) == 0
 }
 
 // knowsAllHosts reports whether a current source lists the hosts of the control plane. A snapshot lacks those that have

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/rules"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/machines"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
@@ -24,8 +25,9 @@ import (
 
 // Request contains the user's choices for a restore, and the reports about the control plane.
 type Request struct {
-	Snapshot      string         // local file
-	File          *snapshot.File // the same file, if it is already open
+	Snapshot      string          // local file
+	File          *snapshot.File  // the same file, if it is already open
+	Remote        *nodeapi.Remote // a snapshot on a node, instead of File
 	SkipHashCheck bool
 	Nodes         map[string]topology.Report // nodes to restore, by the names of their members
 	Others        []topology.Report          // reports of nodes that are not restored, but know the old cluster
@@ -53,7 +55,7 @@ func Make(ctx context.Context, req Request) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if req.File == nil {
+	if req.File == nil && req.Remote == nil {
 		if req.File, err = snapshot.OpenContext(ctx, req.Snapshot); err != nil {
 			return nil, err
 		}
@@ -63,8 +65,8 @@ func Make(ctx context.Context, req Request) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	d, notes, err := noderestore.Decide(ctx, noderestore.Basis{
-		File: req.File, SkipHashCheck: req.SkipHashCheck, InitialCluster: initial,
+	d, notes, err := req.decide(ctx, noderestore.Basis{
+		SkipHashCheck: req.SkipHashCheck, InitialCluster: initial,
 		Seen: req.evidence(), Old: req.oldVoters(), Destroyed: slices.Sorted(slices.Values(req.Destroyed)),
 		TargetVersion: version, Downgrade: req.Downgrade, ManifestsOf: req.ManifestsOf, Now: req.Now,
 	})
@@ -259,6 +261,9 @@ type configuration struct {
 func (req *Request) inSnapshot(ctx context.Context) ([]schema.Member, error) {
 	if slices.ContainsFunc(req.reports(), func(r topology.Report) bool { return len(r.Data.Members) > 0 }) {
 		return nil, nil
+	}
+	if req.Remote != nil {
+		return req.Remote.Members, nil
 	}
 	return machines.Members(ctx, req.File)
 }

@@ -58,7 +58,7 @@ func TestDamagedDatabases(t *testing.T) {
 		"snapshot alone":        {one(at("a1", 498), only, noKeys, copied), nil, "plan X"},
 		"copy of kubeadm": {
 			one(nil, only, noLog, noKeys, copied), nil,
-			"fetch cp1 /tmp/backup, elsewhere etcdctl-snapshot-x salvage backup/etcd --tail include -o backup.db, plan backup.db",
+			"salvage cp1 /tmp/backup/etcd, plan cp1:/tmp/backup/etcd.db",
 		},
 		"a damaged member votes": {
 			three(apiDown, on(0, broken(3, 905)), on(1, broken(3, 900)), on(2, stopped(4, 900))),

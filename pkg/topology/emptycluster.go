@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/nodepath"
 	"github.com/etcd-restore/etcd-restore/internal/base/runner"
 )
 
@@ -95,13 +95,14 @@ func (c *ControlPlane) otherSources() (all []source) {
 	if n == nil || slices.ContainsFunc(c.Verdict.Snapshots, func(l Loss) bool { return l.Err == nil && l.Revision > old.Revision }) {
 		return all
 	}
-	fetched := old.Path
-	if slices.Contains(n.Report.BackupData, old) { // its name is only "etcd", which may exist on the workstation
-		fetched = path.Dir(old.Path)
+	text := fmt.Sprintf("%s has older data of etcd in %s, at revision %d", n.Name, old.Path, old.Revision)
+	if slices.Contains(n.Report.BackupData, old) { // no etcd uses its parent directory, so the snapshot can be written there
+		saved := nodepath.Path{Node: n.Name, File: old.Path + ".db"}
+		return append(all, source{text, []Step{{DoSalvage, n.Name, old.Path}, {Do: DoPlan, Arg: saved.String()}}})
 	}
-	dir, file := path.Base(fetched)+strings.TrimPrefix(old.Path, fetched), path.Base(fetched)+".db"
-	return append(all, source{fmt.Sprintf("%s has older data of etcd in %s, at revision %d", n.Name, old.Path, old.Revision), []Step{
-		{DoFetch, n.Name, fetched},
+	dir, file := path.Base(old.Path), path.Base(old.Path)+".db"
+	return append(all, source{text, []Step{
+		{DoFetch, n.Name, old.Path},
 		{Do: DoElsewhere, Arg: "etcdctl-snapshot-x salvage " + hint.Path(dir) + " --tail include -o " + hint.Path(file)},
 		{Do: DoPlan, Arg: file},
 	}})

@@ -382,7 +382,7 @@ func (w *world) obey(t *testing.T, c *topology.ControlPlane) (person bool, wrong
 					return false, "save fails: the etcd of " + from.From + " has locked its data, and does not answer"
 				}
 			}
-		case topology.DoFetch:
+		case topology.DoFetch, topology.DoSalvage:
 		default:
 			return false, "nobody knows how to " + string(s.Do)
 		}

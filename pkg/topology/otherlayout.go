@@ -121,7 +121,7 @@ func (c *ControlPlane) otherLayout() bool {
 func (c *ControlPlane) careful(steps []Step) (rest []Step) {
 	for _, s := range steps {
 		n := c.Node(s.Node)
-		if n == nil || !n.Report.ran(layout.Unknown) || s.Do == DoSave || s.Do == DoFetch {
+		if n == nil || !n.Report.ran(layout.Unknown) || s.Do == DoSave || s.Do == DoFetch || s.Do == DoSalvage {
 			rest = append(rest, s)
 			continue
 		}

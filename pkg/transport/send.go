@@ -217,14 +217,15 @@ func (a *answers) take() error {
 
 // Fetch copies a file from a node to w, and checks its size and SHA-256. The file must
 // be in Uploads, where the command "node save" writes it. If the connection breaks, Fetch
-// continues where it stopped. After an error, w contains the received part. Fetch does not
-// sync w.
+// continues where it stopped. After an error, w contains the received part, and another
+// call continues after it. Fetch does not sync w.
 func Fetch(ctx context.Context, n Node, path string, size int64, sha256hex string, w *os.File, p Progress) error {
 	s := &sink{w: w, hash: sha256.New(), size: size, report: func(have int64) {
 		if p != nil {
 			p.Sent(n.Name(), have, size)
 		}
 	}}
+	s.have, _ = io.Copy(s.hash, UnlessDone(ctx, io.NewSectionReader(w, 0, size))) // what cannot be read is fetched again
 	for first := true; ; first = false {
 		err := outage.Bridge(ctx, n.Name(), func(advanced func()) error {
 			before := s.have

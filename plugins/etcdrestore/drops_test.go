@@ -50,7 +50,9 @@ func mayRunTwice() []string {
 		// They change nothing.
 		"CheckSweep", "Facts", "Follow", "Hold", "Journal", "ListenAsPeer", "Machine", "PKI", "Plan", "PlanJoin", "PlanRebuild", "PlanRejoin",
 		"ReachPeer", "ReportRejoin", "Role", "Runs", "Status", "Volume",
+		"Compare", "Decide", "Describe", "Keys",
 		// They have the same effect each time.
+		"Export", "Import",
 		"Drop", "Sweep", "SweepAgents", "Tell",
 		// Its answer is a secret, and the first token expires.
 		"Invite",

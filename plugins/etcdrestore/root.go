@@ -62,6 +62,7 @@ func run(ctx context.Context, streams cli.Streams, opts *cli.Options, remote boo
 		return end(streams, opts, remote, err)
 	}
 	fetcher.Serve(root, &opts.Archives, func() archive.Progress { return opts.Reporter(streams) })
+	cli.GuardSnapshots(root, opts)
 	root.SetArgs(append([]string{}, args...)) // if this is nil, cobra uses os.Args
 	if len(args) > 0 && strings.HasPrefix(args[0], cobra.ShellCompRequestCmd) {
 		command.DropBackquotes(root)
@@ -145,6 +146,9 @@ a command, the program shows where you are and what to run next.
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
 			if err := opts.Recall(cmd.Flags()); err != nil {
 				return err
+			}
+			if cmd.Flags().Lookup("ssh") != nil {
+				archiveinput.RemoveLeftovers()
 			}
 			opts.TellRemembered(streams, cmd.Flags())
 			return nil

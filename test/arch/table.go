@@ -68,6 +68,9 @@ func Table() []Row {
 		fleet        = "plugins/etcdrestore/internal/procedures/fleet"
 		archivers    = "plugins/etcdrestore/internal/procedures/archivers"
 		english      = "internal/base/english"
+		nodepath     = "internal/base/nodepath"
+		scratch      = "internal/base/scratch"
+		blocks       = "internal/protocol/blocks"
 		growth       = "internal/base/growth"
 		disk         = "internal/base/disk"
 		podspec      = "internal/base/podspec"
@@ -187,6 +190,8 @@ func Table() []Row {
 		{fact, nil, ground()},
 		{"internal/base/rules", nil, ground()},
 		{runsettings, nil, ground()},
+		{nodepath, nil, ground()},
+		{scratch, nil, ground()},
 		{growth, nil, ground()},
 		{disk, nil, ground()},
 		{components, nil, ground()},
@@ -206,7 +211,7 @@ func Table() []Row {
 		{evidence, []string{schema, revision, snapshot, datadir}, ground()},
 		{restore, []string{mounts, lowpriority, durable, boltfile, schema, datalock, membership, revision, keyspace, snapshot, datadir, evidence}, ground()},
 		{repair, []string{boltfile, schema, snapshot, datadir, logentry, logcheck}, ground()},
-		{salvage, []string{repair, durable, newfile, boltfile, schema, datalock, keyspace, snapshot, datadir, logentry, logcheck}, ground()},
+		{salvage, []string{scratch, repair, durable, newfile, boltfile, schema, datalock, keyspace, snapshot, datadir, logentry, logcheck}, ground()},
 		{encryption, nil, ground()},
 
 		// Archives: the history of a cluster, in a directory or bucket.
@@ -215,9 +220,9 @@ func Table() []Row {
 		{directory, []string{mounttable, mounts, ctxio, durable, newfile, bktstore}, library()},
 		{awsconfig, []string{textencoding, bktstore}, library()},
 		{s3, []string{shellword, ctxio, textencoding, bktstore, httplimit, awsconfig}, library()},
-		{azure, []string{shellword, bktstore, httplimit}, library()},
+		{azure, []string{durable, shellword, bktstore, httplimit}, library()},
 		{bucket, []string{bktstore, httplimit, directory, s3, azure}, library()},
-		{archive, []string{ioerr, durable, textencoding, boltfile, zstdframes, schema, keyspace, snapshot, bucket}, library()},
+		{archive, []string{scratch, ioerr, durable, textencoding, boltfile, zstdframes, schema, keyspace, snapshot, bucket}, library()},
 		{archstatus, []string{growth, bucket}, library()},
 		{statemachine, []string{bucket, archive}, library()},
 		{archiver, []string{ctxio, archstatus, lowpriority, durable, keyspace, snapshot, etcdclient, bucket, archive, statemachine}, library()},
@@ -241,7 +246,7 @@ func Table() []Row {
 		{apiserver, []string{components, staticpod, kubeadm}, live()},
 		{localapi, []string{apiserver}, live()},
 		{rendezvous, nil, silent()},
-		{drill, []string{keyspace, membership, restore, snapshot, etcdclient}, library()},
+		{drill, []string{scratch, keyspace, membership, restore, snapshot, etcdclient}, library()},
 		{control, []string{logerror, ctxio, durable, cri}, live()},
 		{journal, []string{durable}, ground()},
 		{workflow, []string{journal}, ground()},
@@ -250,13 +255,14 @@ func Table() []Row {
 		{foreign, []string{durable}, silent()},
 		{barrier, []string{foreign, durable, mounts, datadir, journal}, silent()},
 		{node, []string{podmember, disk, bucket, barrier, components, archstatus, schema, snapshot, datadir, logcheck, repair, evidence, etcdclient, staticpod, kubeadm, nodebackup, unitfile, systemd, process, layout, mounts, identity, journal, cri, kubelet, apiserver, localapi}, live()},
-		{topology, []string{schema, english, barrier, components, fact, archstatus, jsonfield, etcdclient, consistency, revision, snapshot, datadir, evidence, staticpod, kubeadm, systemd, layout, mounts, identity, cri, node}, live()},
+		{topology, []string{nodepath, schema, english, barrier, components, fact, archstatus, jsonfield, etcdclient, consistency, revision, snapshot, datadir, evidence, staticpod, kubeadm, systemd, layout, mounts, identity, cri, node}, live()},
 		{preflight, []string{etcdca, components, topology, machines, durable, schema, membership, snapshot, datadir, restore, encryption, enccheck, staticpod, kubeadm, unitfile, layout, cri, journal, apiserver, rendezvous, node}, silent()},
 		{noderun, []string{
 			english, logerror,
 			barrier, components, runsettings, ctxio, durable, datadir, evidence, etcdclient, staticpod, kubeadm, unitfile, systemd, process, mounts, journal, workflow, cri, kubelet, control, apiserver, localapi, node,
 		}, silent()},
 		{noderest, []string{
+			machines,
 			jsonfield, foreign, barrier, topology, components, runsettings, ctxio, archstatus, typedjson, staticpod, downgrade, dangling,
 			lowpriority, durable, schema, datalock, membership, revision, keyspace, snapshot, datadir, evidence, restore, salvage, etcdclient,
 			kubeadm, journal, workflow, cri, kubelet, control, apiserver, rendezvous, node, preflight, kubeobject, noderun,
@@ -266,6 +272,7 @@ func Table() []Row {
 			replace, jsonfield, foreign, process, rendezvous, runsettings, topology, ctxio, typedjson, durable, datadir, evidence, etcdclient, consistency, journal, workflow, control, cri, kubeadm, node, noderun,
 		}, silent()},
 		{rebuild, []string{
+			scratch,
 			components, runsettings, machines, schema, encryption, enccheck, staticpod,
 			control, english, foreign,
 			typedjson, nodebackup, manualedits, kubeadmcmd, layout, cri, kubelet, ctxio, archstatus, durable, membership, keyspace, snapshot, datadir, restore, kubeadm, journal, workflow, apiserver, kubeobject, noderun,
@@ -294,7 +301,9 @@ func Table() []Row {
 		{archpods, []string{bucket, podspec}, live()},
 		{archivejobs, []string{bucket, podspec, archpods}, live()},
 		{runstate, []string{jsonfield, journal, topology, noderest, noderejoin, rebuild, transport}, silent()},
+		{blocks, []string{transport}, silent()},
 		{nodeapi, []string{
+			blocks,
 			once, runstate, runsettings, journal, jsonfield, nodeprune, rebuild, noderejoin, noderest, preflight, proof, salvage, schema, topology, transport,
 			sweep, nodevolume,
 		}, silent()},
@@ -308,11 +317,12 @@ func Table() []Row {
 
 		// The procedures of a workstation.
 		{fleet, []string{
+			nodepath, scratch, blocks, "internal/protocol/spread",
 			english, follow, nodeapi, runstate, evidence, journal, jsonfield, newfile, node, rebuild, noderejoin, noderest, proof, recovery,
 			topology, transport, helperpod, sweep, workflow, statefulset,
 		}, silent()},
-		{procedures + "/save", []string{fleet, nodeapi, salvage, snapshot, topology, transport}, silent()},
-		{procedures + "/restore", []string{fleet, journal, preflight, recovery, restore, snapshot, topology}, silent()},
+		{procedures + "/save", []string{nodepath, fleet, nodeapi, salvage, snapshot, topology, transport}, silent()},
+		{procedures + "/restore", []string{nodepath, nodeapi, transport, fleet, journal, preflight, recovery, restore, snapshot, topology}, silent()},
 		{procedures + "/olddata", []string{
 			fleet, nodeapi, runstate, journal, noderest, recovery, salvage, shellword, transport,
 		}, silent()},
@@ -331,11 +341,12 @@ func Table() []Row {
 		{machines, []string{schema, keyspace, snapshot, kubeobject}, live()},
 		{downgrade, []string{components, yamledit, keyspace, snapshot, staticpod, kubeadm, kubeadmcmd, manualedits, kubeobject}, live()},
 		{kubediff, []string{secretcopy, encryption, kubeobject}, live()},
-		{kubelog, []string{ioerr, schema, keyspace, snapshot, archive, kubeobject, kubediff}, live()},
+		{kubelog, []string{durable, ioerr, schema, keyspace, snapshot, archive, kubeobject, kubediff}, live()},
 		{undo, []string{shellword, kubeobject, kubediff}, live()},
 
 		// The procedure that uses the checks of all others.
 		{procedures + "/ready", []string{
+			nodepath,
 			archivejobs, archivers, disk, english, fleet, procedures + "/restore", archive, bucket, encryption, enccheck, rebuild, noderest, preflight,
 			recovery, shellword, snapshot, topology, helperpod,
 		}, silent()},
@@ -350,7 +361,7 @@ func Table() []Row {
 		{prompt, []string{iostreams}, tree()},
 		{command, []string{exitcode, output, secret}, tree()},
 		{buildinfo, nil, tree()},
-		{archiveinput, []string{bucket, archive, archstatus, newfile, iostreams, exitcode, output}, tree()},
+		{archiveinput, []string{nodepath, scratch, bucket, archive, archstatus, newfile, iostreams, exitcode, output}, tree()},
 		{snapshotx, []string{
 			disk, growth, bucket, archive, archiver, archstatus, archiveinput, jsonfield, durable, schema, membership, newfile, revision, keyspace, snapshot, datadir, evidence, restore, salvage, etcdclient,
 			iostreams, exitcode, output, progress, command, buildinfo, secret,
@@ -359,6 +370,7 @@ func Table() []Row {
 		{page, []string{output}, printing()},
 		{display, []string{runstate, journal, page, iostreams, output, progress}, printing()},
 		{cli, []string{
+			nodepath,
 			archivejobs, fleet, nodeapi, runstate, kubediff, kubeobject, newfile, rebuild, noderest, proof, salvage, snapshot, topology, transport, local,
 			nodeprogram, helperpod, ssh, display, page, archiveinput, command, exitcode, iostreams, output, progress, prompt, buildinfo, statefulset, runsettings,
 		}, printing()},
@@ -370,12 +382,14 @@ func Table() []Row {
 			transport, helperpod, cli, page, results, archiveinput, command, exitcode, output,
 		}, printing()},
 		{"plugins/etcdrestore/internal/commands/cluster", []string{
+			nodepath,
 			archivejobs, archivers, english, fleet, procedures + "/olddata", procedures + "/ready", procedures + "/rebuild", procedures + "/rejoin", procedures + "/restore", procedures + "/save", nodeapi,
 			runstate, runsettings, archive, archpods, journal, jsonfield, kubeadm, kubediff, kubeobject, newfile, node, rebuild, noderejoin,
 			noderest, preflight, proof, recovery, snapshot, topology, transport, helperpod, ssh, cli, display, page, results, archiveinput, command,
 			exitcode, iostreams, output, procedures + "/stateful", statefulset,
 		}, printing()},
 		{"plugins/etcdrestore/internal/commands/node", []string{
+			scratch, blocks, kubediff, kubeobject, procedures + "/restore",
 			english, procedures + "/save", nodeapi, runstate, runsettings, agentpod, archstatus, datadir, etcdclient, journal, jsonfield, kubeadm, newfile, node,
 			nodeprune, rebuild, noderejoin, noderest, preflight, proof, salvage, snapshot, staticpod, topology, transport, detached, store, sweep,
 			workflow, cli, display, page, results, command, exitcode, output, podmember, nodevolume,

@@ -4,6 +4,9 @@ package main
 // reason, and what TestReleased reports for each.
 func exceptions() map[string][]string {
 	return map[string][]string{
+		"a snapshot can stay on its node, and an interrupted download continues": {
+			"pkg/kubediff.Keys: new", "pkg/newfile.Continue: new", "pkg/noderestore.Outline: new", "pkg/topology.DoSalvage: new",
+		},
 		"the released reports of salvage and of snapshots describe a repair and its loss": {
 			"pkg/schema.Loss: new", "pkg/schema.LossBucket: new", "pkg/schema.LossKey: new", "pkg/schema.LostKeys: new",
 			"pkg/schema.LostRevisions: new", "pkg/schema.ParseLoss: new", "pkg/salvage.NeedDataLoss: new", "pkg/salvage.Repair: new",

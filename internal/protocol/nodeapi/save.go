@@ -15,6 +15,7 @@ import (
 type SaveRequest struct {
 	Name          string // of the copy on the node, for Drop
 	From          string // FromLive or FromDataDir; "" with OldDataOf
+	Path          string // data directory or snapshot on the node, instead of the member's data
 	OldDataOf     string // name of a run whose old data is saved
 	Tail          string // for a salvage: include or committed; "" needs a complete log
 	Base          string // for a salvage: path of a snapshot on the node that replaces or completes a damaged database
@@ -26,6 +27,9 @@ type SaveRequest struct {
 func (c Client) Save(ctx context.Context, r SaveRequest, warnings io.Writer) (Saved, error) {
 	args := command("save", "--progress", "none").json().flag("lend", r.Name).flag("source", r.From).flag("old-data-of", r.OldDataOf)
 	args = args.flag("tail", r.Tail).flag("base", r.Base).when(r.AllowPartial, "allow-partial").when(r.AllowDataLoss, "allow-data-loss")
+	if r.Path != "" {
+		args = args.flag("snapshot", r.Path).root(c.node)
+	}
 	saved, err := ask[Saved](ctx, c, request{args: args, stderr: warnings, timeout: workTimeout, repeat: replayOrRestart})
 	if incomplete := saved.File == nil || r.OldDataOf != "" && saved.Salvage == nil; err == nil && incomplete {
 		err = fmt.Errorf("%s: invalid report about the saved snapshot: %w", c.node.Name(), transport.ErrProgram)
@@ -47,7 +51,7 @@ const (
 // Saved describes a snapshot that a node has made.
 type Saved struct {
 	Path       string `json:"path"`
-	From       string `json:"from"` // live or data-dir
+	From       string `json:"from"` // live, data-dir or file
 	Revision   int64  `json:"revision"`
 	TotalKey   int    `json:"totalKey"`
 	Size       int64  `json:"sizeBytes"` // of the database

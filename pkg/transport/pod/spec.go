@@ -102,7 +102,7 @@ func skeleton(t Target, hostPID bool, labels map[string]string) *corev1.Pod {
 	}
 	if t.podless {
 		container := &p.Spec.Containers[0]
-		container.Env = []corev1.EnvVar{{Name: transport.HostRoot, Value: "/proc/1/root"}}
+		container.Env = []corev1.EnvVar{{Name: transport.HostRoot, Value: hostRoot}}
 		container.SecurityContext.Capabilities.Add = append(container.SecurityContext.Capabilities.Add, "SYS_CHROOT")
 	}
 	if hostPID {

@@ -11,6 +11,7 @@ import (
 	"path"
 	"path/filepath"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -22,11 +23,15 @@ func Extract(files []byte, dir string) (names []string, err error) {
 	if _, err := os.Lstat(dir); err == nil {
 		return nil, output.WithHint(fmt.Errorf("%s: %w", dir, newfile.ErrExists), "give a new directory, because existing files are not replaced")
 	}
-	part, err := os.MkdirTemp(filepath.Dir(dir), "."+filepath.Base(dir)+"-")
+	temp, err := scratch.New(filepath.Dir(dir))
 	if err != nil {
 		return nil, err
 	}
-	defer os.RemoveAll(part)
+	defer temp.Discard()
+	part := filepath.Join(temp.Path, "files")
+	if err := os.Mkdir(part, 0o700); err != nil {
+		return nil, err
+	}
 	root, err := os.OpenRoot(part) // so that no name in the tar can leave the directory
 	if err != nil {
 		return nil, err

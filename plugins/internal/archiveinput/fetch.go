@@ -16,6 +16,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/nodepath"
+	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
@@ -41,17 +43,21 @@ const Late = "writes it itself"
 // Schemes is an annotation for commands whose arguments can be the URLs of servers. Its value lists their schemes.
 const Schemes = "takes URLs of servers"
 
+// OnNodes is an annotation for commands whose arguments can be files on nodes.
+const OnNodes = "takes files on nodes"
+
 // Fetcher replaces each moment of an archive in the arguments of a command by a temporary snapshot. The
 // command does not notice this. In its output, the user sees the URL with the revision instead of the path.
 type Fetcher struct {
 	streams  iostreams.Streams
 	access   *Access
 	progress func() archive.Progress
+	cache    string // directory for downloads; "" unless the command is Cached
 
 	logged sync.Once // the user was informed which key is used
 
 	mu    sync.Mutex // a command can print and fetch at the same time
-	dir   string
+	dir   *scratch.Dir
 	names []string                 // pairs: the path of a file, and its name for the user
 	pasts map[string]*archive.Past // by path
 	urls  map[string]string        // URLs of the archives, by path
@@ -87,11 +93,11 @@ func (f *Fetcher) Close() {
 	for _, past := range f.pasts {
 		past.Close()
 	}
-	if f.dir == "" {
+	if f.dir == nil {
 		return
 	}
-	if err := os.RemoveAll(f.dir); err != nil {
-		fmt.Fprintf(f.streams.ErrOut, "warning: a temporary copy of the archive's data remains: %v\nhint: delete it: rm -rf %s\n", err, output.Quote(f.dir))
+	if err := f.dir.Remove(); err != nil {
+		fmt.Fprintf(f.streams.ErrOut, "warning: a temporary copy of the archive's data remains: %v\nhint: delete it: rm -rf %s\n", err, output.Quote(f.dir.Path))
 	}
 }
 
@@ -137,7 +143,14 @@ func (f *Fetcher) serve(cmd *cobra.Command) {
 func (f *Fetcher) replace(cmd *cobra.Command, args []string) (fetched bool, err error) {
 	_, itself := cmd.Annotations[Itself]
 	_, whole := cmd.Annotations[Whole]
+	_, onNodes := cmd.Annotations[OnNodes]
+	if _, cached := cmd.Annotations[Cached]; cached {
+		f.cache = cacheDir()
+	}
 	for i, arg := range args {
+		if onNodes && nodepath.Is(arg) {
+			continue
+		}
 		url, moment, ok := Named(arg)
 		if ok && isOtherURL(url) {
 			if takesURL(cmd, url) {
@@ -285,7 +298,7 @@ func (f *Fetcher) recall(ctx context.Context, access *Access, url, text string, 
 	if err != nil {
 		return "", err
 	}
-	a.Sure = text != ""
+	a.Sure, a.Cache = text != "", f.cache
 	recall := a.Recall
 	if history {
 		recall = a.RecallHistory
@@ -338,16 +351,16 @@ func (f *Fetcher) reserve(past *archive.Past, url string) (path string, err erro
 		past.Close()
 		return "", fmt.Errorf("%s: %w", url, err)
 	}
-	path = filepath.Join(f.dir, fmt.Sprintf("%d.db", len(f.pasts)))
+	path = filepath.Join(f.dir.Path, fmt.Sprintf("%d.db", len(f.pasts)))
 	f.pasts[path], f.urls[path] = past, url
 	return path, nil
 }
 
 func (f *Fetcher) makeDir() (err error) {
-	if f.dir != "" {
+	if f.dir != nil {
 		return nil
 	}
-	if f.dir, err = os.MkdirTemp("", "etcd-archive-"); err != nil {
+	if f.dir, err = scratch.New(""); err != nil {
 		return output.WithHint(fmt.Errorf("create a temporary directory: %w", err), "set TMPDIR to a directory that you may write to")
 	}
 	f.pasts, f.urls = map[string]*archive.Past{}, map[string]string{}

@@ -153,7 +153,7 @@ func (a *Access) Unpack(files []byte, name string) (dir string, err error) {
 	if err := f.makeDir(); err != nil {
 		return "", err
 	}
-	dir = filepath.Join(f.dir, fmt.Sprintf("pki-%d", len(f.names)))
+	dir = filepath.Join(f.dir.Path, fmt.Sprintf("pki-%d", len(f.names)))
 	_, err = Extract(files, dir)
 	f.names = append(f.names, dir, name)
 	return dir, err

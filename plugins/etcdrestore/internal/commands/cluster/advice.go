@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/nodepath"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
@@ -108,6 +109,9 @@ func (o advice) command(plane *topology.ControlPlane, s topology.Step, saved str
 		return o.on(plane.Node(s.Node), s.Arg)
 	case topology.DoFetch:
 		return o.fetchDirectory(plane.Node(s.Node), s.Arg)
+	case topology.DoSalvage:
+		dir := nodepath.Path{Node: s.Node, File: s.Arg}.String()
+		return ours("save", output.Quote(dir+".db"), "--node", output.Quote(dir), "--tail include")
 	case topology.DoNote:
 		return "# " + s.Arg + ":"
 	case topology.DoAsk:

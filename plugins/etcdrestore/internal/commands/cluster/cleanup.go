@@ -48,6 +48,7 @@ type CleanupOptions struct{ *cli.ClusterOptions }
 
 // Run removes the leftovers and reports them.
 func (o *CleanupOptions) Run(ctx context.Context) error {
+	o.Archives.RemoveDownloads()
 	var removePods func() ([]helperpod.Swept, error)
 	var listErr error
 	if len(o.SSH) == 0 && !o.Local {

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/internal/base/nodepath"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/kubediff"
@@ -18,6 +20,7 @@ import (
 	helperpod "github.com/etcd-restore/etcd-restore/pkg/transport/pod"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -37,20 +40,22 @@ type objectLoss struct {
 
 // findObjectLoss compares the snapshot with the API server of the kubeconfig, if it answers. If unavailable is set, it is the reason
 // why the API server is not asked again.
-func findObjectLoss(ctx context.Context, o *cli.ClusterOptions, f *snapshot.File, unavailable string) *objectLoss {
-	l := &objectLoss{more: o.Program + " diff " + output.Quote(f.Name()) + " --live" + o.Connection()}
+func findObjectLoss(ctx context.Context, o *cli.ClusterOptions, p *restore.Plan, unavailable string) *objectLoss {
+	l, blank := &objectLoss{}, &objectLoss{}
 	comparing, cancel := context.WithTimeout(ctx, lossTimeout)
 	defer cancel()
-	blank := *l
-	again, err := f.Again() // the comparison may continue after this function has returned
-	if err != nil {
-		l.unknown = err.Error()
-		return l
+	compare := func() (*objectLoss, error) { return blank, blank.compareRemote(comparing, o, p, unavailable) }
+	if p.Remote == nil {
+		again, err := p.File.Again() // the comparison may continue after this function has returned
+		if err != nil {
+			return &objectLoss{unknown: err.Error()}
+		}
+		compare = func() (*objectLoss, error) {
+			defer again.Close()
+			return blank, blank.compare(comparing, o, again, unavailable)
+		}
 	}
-	found, err := helperpod.Within(comparing, func() (*objectLoss, error) {
-		defer again.Close()
-		return &blank, blank.compare(comparing, o, again, unavailable)
-	})
+	found, err := helperpod.Within(comparing, compare)
 	if found != nil {
 		l = found
 	}
@@ -68,6 +73,7 @@ func findObjectLoss(ctx context.Context, o *cli.ClusterOptions, f *snapshot.File
 // point in time of an archive, it compares it with the newest state of the archive.
 func (l *objectLoss) compare(ctx context.Context, o *cli.ClusterOptions, f *snapshot.File, unavailable string) error {
 	path := f.Name()
+	l.more = diffCommand(o, path)
 	if unavailable != "" && o.Archives.Later(path) == 0 {
 		return errors.New(unavailable)
 	}
@@ -76,7 +82,8 @@ func (l *objectLoss) compare(ctx context.Context, o *cli.ClusterOptions, f *snap
 		return err
 	}
 	if unavailable == "" {
-		if err = l.compareLive(ctx, o, index, names); err == nil || o.Archives.Later(path) == 0 {
+		err = l.compareLive(o, func(live kubediff.Live) ([]error, error) { return live.Compare(ctx, index, names, everything(), l.add) })
+		if err == nil || o.Archives.Later(path) == 0 {
 			return err
 		}
 	}
@@ -99,7 +106,33 @@ func (l *objectLoss) compare(ctx context.Context, o *cli.ClusterOptions, f *snap
 	return kubediff.Compare(ctx, index, now, everything(), l.add)
 }
 
-func (l *objectLoss) compareLive(ctx context.Context, o *cli.ClusterOptions, index *kubeobject.Index, names *kubeobject.Names) error {
+// compareRemote compares the keys of a snapshot on a node with the API server.
+func (l *objectLoss) compareRemote(ctx context.Context, o *cli.ClusterOptions, p *restore.Plan, unavailable string) error {
+	if unavailable != "" {
+		return errors.New(unavailable)
+	}
+	if at, named := nodepath.Parse(p.Request.Snapshot); named {
+		words, file := cli.Download(at)
+		l.more = o.Command(words) + " && " + diffCommand(o, file)
+	}
+	return l.compareLive(o, func(live kubediff.Live) ([]error, error) {
+		packed, err := nodeapi.On(p.Remote.Node).Keys(ctx, p.Remote.File.Path)
+		if err != nil {
+			return nil, err
+		}
+		var keys kubediff.Keys
+		if err := keys.Unpack(packed); err != nil {
+			return nil, err
+		}
+		return live.CompareKeys(ctx, &keys, l.add)
+	})
+}
+
+func diffCommand(o *cli.ClusterOptions, file string) string {
+	return o.Program + " diff " + output.Quote(file) + " --live" + o.Connection()
+}
+
+func (l *objectLoss) compareLive(o *cli.ClusterOptions, compare func(kubediff.Live) (skipped []error, err error)) error {
 	config, err := o.RESTConfig()
 	if err != nil {
 		return err
@@ -109,7 +142,7 @@ func (l *objectLoss) compareLive(ctx context.Context, o *cli.ClusterOptions, ind
 	if err != nil {
 		return err
 	}
-	l.skipped, err = live.Compare(ctx, index, names, everything(), l.add)
+	l.skipped, err = compare(live)
 	return cli.PlainError(config.Host, err)
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -27,11 +28,13 @@ func NewCmdPlan(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	o := newPlanOptions(streams, opts)
 	cmd := &cobra.Command{
 		Use:         "plan SNAPSHOT|PLAN",
-		Annotations: map[string]string{cli.AnnotationCluster: ""},
+		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.OnNodes: "", archiveinput.Cached: ""},
 		Short:       "Show what a restore would lose and change",
 		Long: `Show what the restore of a snapshot would lose, how long it would take, and what
 it would change on each node. The command also runs all preflight checks on all
 nodes. Nothing is changed, except that --downgrade pulls missing images.
+
+SNAPSHOT is a local file, an archive, or NODE:/PATH for a file on a node.
 
 All control-plane nodes and hosts of etcd take part. One that does not answer
 may still be running. Repair its connection, or make sure that it is off and
@@ -152,7 +155,12 @@ func (o *PlanOptions) prepare(ctx context.Context, use func(restoration) error) 
 		}
 		r.Snapshot = cmp.Or(o.Snapshot, r.Stored.Decision.Snapshot.Path)
 	}
-	if r.Snapshot, err = o.Archives.File(ctx, r.Snapshot); err != nil {
+	if r.OnNode() {
+		err = o.StatefulSet.RefuseNodePaths(r.Snapshot)
+	} else {
+		r.Snapshot, err = o.Archives.File(ctx, r.Snapshot)
+	}
+	if err != nil {
 		return err
 	}
 	return withRestore(ctx, &o.ClusterOptions, r, use)

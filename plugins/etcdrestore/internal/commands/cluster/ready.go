@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/nodepath"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/ready"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
@@ -26,7 +27,7 @@ func NewCmdReady(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	o := &ReadyOptions{ClusterOptions: &cli.ClusterOptions{Options: opts, Streams: streams, Pods: cli.PodOptions{Clients: true}}}
 	cmd := &cobra.Command{
 		Use:         "ready [URL|SNAPSHOT]",
-		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.Itself: ""},
+		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.Itself: "", archiveinput.OnNodes: ""},
 		Short:       "Show from which disasters the cluster could recover today",
 		Long: `Show from which disasters the cluster could recover today: a deleted object, a
 lost member, a lost quorum, all data lost, a bad upgrade, all machines lost, and
@@ -55,6 +56,9 @@ but one is unknown.
   # With a snapshot, and the file of "archive keep-pki --to"
   kubectl etcd-restore ready snapshot.db --pki pki.age \
     --archive-key archive-read.key
+
+  # With a snapshot on a node
+  kubectl etcd-restore ready cp1:/var/backups/etcd.db
 
   # For an etcd in a StatefulSet
   kubectl etcd-restore ready snapshot.db --statefulset milvus/etcd
@@ -117,7 +121,7 @@ func (o *ReadyOptions) Validate() error {
 		}
 	}
 	for _, name := range []string{o.Backup, o.Copy} {
-		if url, moment, is := archiveinput.Named(name); name != "" && is && moment != "" {
+		if url, moment, is := archiveinput.Named(name); name != "" && is && moment != "" && !nodepath.Is(name) {
 			return fmt.Errorf("%s is a point in time of an archive: give %s", name, url)
 		}
 	}
@@ -130,7 +134,7 @@ func (o *ReadyOptions) Validate() error {
 
 // Run prints the answers. It returns an error unless all are yes.
 func (o *ReadyOptions) Run(ctx context.Context) error {
-	if err := archiveinput.CheckURL(o.Copy); err != nil {
+	if err := cmp.Or(archiveinput.CheckURL(o.Copy), o.StatefulSet.RefuseNodePaths(o.Backup)); err != nil {
 		return err
 	}
 	if _, err := o.Archives.Key(); err != nil {

@@ -28,22 +28,34 @@ type plannedRestore struct {
 }
 
 // withRestore reads the snapshot, connects to the nodes, makes the plan, and calls use.
-func withRestore(ctx context.Context, o *cli.ClusterOptions, request restore.Request, use func(restoration) error) error {
-	reporter := o.Reporter(o.Streams)
-	file, err := restore.OpenSnapshot(ctx, request, reporter)
-	reporter.Finish()
-	if err != nil {
-		return err
+func withRestore(ctx context.Context, o *cli.ClusterOptions, request restore.Request, use func(restoration) error) (err error) {
+	var file *snapshot.File
+	if !request.OnNode() {
+		reporter := o.Reporter(o.Streams)
+		file, err = restore.OpenSnapshot(ctx, request, reporter)
+		reporter.Finish()
+		if err != nil {
+			return err
+		}
+		defer file.Close()
 	}
-	defer file.Close()
 	over := o.Waiting("the nodes to report their state")
-	defer over()
 	o.SurveyTimeout = fleet.Timeout
 	f, err := cli.Open(ctx, o)
-	if err != nil {
+	if over(); err != nil {
 		return err
 	}
 	defer o.Disconnect(f.Nodes)
+	return withPlan(ctx, o, f, file, request, use)
+}
+
+// withPlan makes the plan, and calls use. file is nil if the snapshot is on a node.
+func withPlan(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, file *snapshot.File, request restore.Request, use func(restoration) error) error {
+	what := "the nodes to report their state"
+	if file == nil {
+		what += ", and to check the snapshot"
+	}
+	over := o.Waiting(what)
 	r, err := targetOf(o).plan(ctx, f, file, request)
 	if over(); err != nil {
 		return err
@@ -95,9 +107,9 @@ func (r *plannedRestore) compareObjects(ctx context.Context) *objectLoss {
 	case v.State == topology.StateLost:
 		return &objectLoss{unknown: "they are missing in etcd, and the API server may answer from its cache"}
 	case v.Serving < v.Quorum: // an API server then accepts requests for objects, but does not answer them
-		return findObjectLoss(ctx, r.cluster, r.File, r.Plane.KubernetesErr)
+		return findObjectLoss(ctx, r.cluster, r.Plan, r.Plane.KubernetesErr)
 	}
-	return findObjectLoss(ctx, r.cluster, r.File, "")
+	return findObjectLoss(ctx, r.cluster, r.Plan, "")
 }
 
 // nothingPlanned reports whether check has ended without a plan that is worth showing.

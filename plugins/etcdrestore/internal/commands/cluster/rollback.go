@@ -99,13 +99,22 @@ func (o *RollbackOptions) toOldData(ctx context.Context, run string) error {
 		return err
 	}
 	request, err := targetOf(&o.ClusterOptions).oldData(ctx, o, f, run)
-	_ = f.Close() // helper pods that are left have a deadline
+	request.Ignore = olddata.OtherChecks(o.IgnorePreflight)
+	use := func(r restoration) error { return confirmAndRun(ctx, o.Streams, r, o.Yes, o, nil) }
+	if request.Loan != nil {
+		defer o.Disconnect(f.Nodes)
+		defer request.Loan.Drop(ctx)
+		if err != nil {
+			return err
+		}
+		return withPlan(ctx, &o.ClusterOptions, f, nil, request, use)
+	}
+	_ = f.Close() // pods that are left have a deadline
 	if err != nil {
 		return err
 	}
 	fmt.Fprintf(o.Streams.ErrOut, "The old data is now in %s, as a snapshot.\n", request.Snapshot)
-	request.Ignore = olddata.OtherChecks(o.IgnorePreflight)
-	return withRestore(ctx, &o.ClusterOptions, request, func(r restoration) error { return confirmAndRun(ctx, o.Streams, r, o.Yes, o, nil) })
+	return withRestore(ctx, &o.ClusterOptions, request, use)
 }
 
 func (onHosts) oldData(ctx context.Context, o *RollbackOptions, f *fleet.Fleet, run string) (r restore.Request, err error) {
@@ -118,7 +127,7 @@ func (onHosts) oldData(ctx context.Context, o *RollbackOptions, f *fleet.Fleet, 
 	if plan.ReplacedManifests() {
 		r.ManifestsOf = plan.Found.Run
 	}
-	if r.Snapshot, err = plan.Run(ctx); err != nil || len(plan.Stuck) == 0 {
+	if r.Loan, err = plan.Run(ctx); err != nil || len(plan.Stuck) == 0 {
 		return r, err
 	}
 	question := fmt.Sprintf("Run %s is not finished on %s, and cannot be resumed once you give it up. Give it up?", plan.Found.Run, english.List(plan.Stuck))

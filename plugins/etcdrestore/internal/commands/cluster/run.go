@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/protocol/settings"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
@@ -21,7 +22,7 @@ func NewCmdRun(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	o := newRunOptions(streams, opts)
 	cmd := &cobra.Command{
 		Use:         "run SNAPSHOT|PLAN",
-		Annotations: map[string]string{cli.AnnotationCluster: ""},
+		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.OnNodes: "", archiveinput.Cached: ""},
 		Short:       "Restore the whole control plane",
 		Long: `Restore a snapshot on the whole control plane, or execute a plan.
 
@@ -55,6 +56,9 @@ nodes do not wait for later hooks, and their errors are only warnings.
   # With the API server down: over ssh
   kubectl etcd-restore run snapshot.db \
     --ssh root@cp1,root@cp2,root@cp3
+
+  # A snapshot on a node, which is not downloaded
+  kubectl etcd-restore run cp1:/var/backups/etcd.db
 
   # An upgrade went wrong
   kubectl etcd-restore run before-upgrade.db --downgrade

@@ -44,6 +44,7 @@ func finish(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, result *
 	r.kubectl, r.rejoin = o.Kubectl, func(name string) string { return advice{ClusterOptions: o}.Rejoin(plane, name) }
 	r.change = func(args string) string { return advice{ClusterOptions: o}.changeCluster(plane, args) }
 	if err == nil && r.Outcome == string(journal.Complete) {
+		o.Archives.RemoveDownloads()
 		if plan == nil && !r.inSet { // resumed: the nodes have the list
 			excluded = f.LeftOut(ctx, result.Run)
 			r.Excluded = jsonfield.List(excluded)

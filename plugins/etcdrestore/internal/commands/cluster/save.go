@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,8 +14,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/nodepath"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/internal/base/runid"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
@@ -22,6 +25,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/save"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -32,11 +36,11 @@ func NewCmdSave(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	o := &SaveOptions{ClusterOptions: cli.ClusterOptions{Options: opts, Streams: streams, Pods: cli.PodOptions{DataOnly: true, Clients: true}}}
 	cmd := &cobra.Command{
 		Use:         "save [FILE]",
-		Annotations: map[string]string{cli.AnnotationCluster: ""},
+		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.OnNodes: ""},
 		Short:       "Save a snapshot from the best member, running or stopped",
-		Long: `Save a snapshot of the cluster's etcd to a file on this machine. This works with
-the API servers up or down. Without FILE, the name contains the cluster and the
-time.
+		Long: `Save a snapshot of the cluster's etcd to a file on this machine, or to
+NODE:/PATH. This works with the API servers up or down. Without FILE, the name
+contains the cluster and the time.
 
 With a quorum, the snapshot comes from the member with the highest revision.
 Without a quorum, it is salvaged from the data directories, including the log
@@ -49,8 +53,8 @@ A damaged database is repaired from its remaining pages, the log, and an older
 snapshot if you give one with --base. A loss needs --allow-data-loss.
 
 The file is checked with its SHA-256, and appears only when it is complete. It
-contains the secrets of the cluster. Only you can read it, and no copy stays on
-the node.
+contains the secrets of the cluster. Only you can read it. Without a quorum, the
+node keeps a copy, so that run need not upload it; run and cleanup remove it.
 
 ` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
 		Example: `  # With the API server up
@@ -92,7 +96,7 @@ type SaveOptions struct {
 func (o *SaveOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ClusterOptions.AddFlags(fs)
 	o.StatefulSet.AddFlags(fs)
-	fs.StringVar(&o.From, "node", "", "save the data of this `NODE` instead of the best one")
+	fs.StringVar(&o.From, "node", "", "save the data of this `NODE` instead of the best one; NODE:/PATH is a data directory or a snapshot there")
 	command.OldName(fs, "from", "node")
 	fs.StringVar(&o.Tail, "tail", "", "without a quorum: `MODE` for the end of the log, include (keep all entries) or committed (keep only entries that are known to be committed)")
 	fs.StringVar(&o.Base, "base", "", "without a quorum: your newest `SNAPSHOT`, to replace or complete a damaged database")
@@ -115,7 +119,13 @@ func (o *SaveOptions) Validate() error {
 
 // Run saves the snapshot.
 func (o *SaveOptions) Run(ctx context.Context) error {
-	if o.File != "" {
+	if err := cmp.Or(o.StatefulSet.RefuseNodePaths(o.File, o.From), o.NeedsLocal("--base", o.Base)); err != nil {
+		return err
+	}
+	if nodepath.Is(o.File) || nodepath.Is(o.From) {
+		o.Pods.DataOnly = false // helper pods reach other paths through the processes of the node
+	}
+	if o.File != "" && !nodepath.Is(o.File) {
 		if err := newfile.Check(o.File, false); err != nil {
 			return err
 		}
@@ -166,6 +176,7 @@ func (o *SaveOptions) save(ctx context.Context, f *fleet.Fleet) error {
 		next:  append(o.startKubelets(plane), targetOf(&o.ClusterOptions).afterSave(plane, o.File)),
 	}
 	report.Saved.File = nil
+	report.Kept, report.named = saved.Kept, plan.Request.Path != ""
 	return o.PrintDone(o.Streams, "saved "+o.File, report)
 }
 
@@ -232,11 +243,13 @@ type clusterSavedReport struct {
 	Node       string              `json:"node"`
 	Why        string              `json:"why"` // why this node was chosen
 	FileSize   int64               `json:"fileSizeBytes"`
-	FileSHA256 string              `json:"fileSHA256"` // of the complete file; the hash of its database is in Saved
-	Hash       string              `json:"hash"`       // hexadecimal, in the format of etcdutl snapshot status
-	Saved      results.SavedReport `json:"snapshot"`   // report of the node
+	FileSHA256 string              `json:"fileSHA256"`     // of the complete file; the hash of its database is in Saved
+	Hash       string              `json:"hash"`           // hexadecimal, in the format of etcdutl snapshot status
+	Saved      results.SavedReport `json:"snapshot"`       // report of the node
+	Kept       bool                `json:"kept,omitempty"` // the node keeps a copy until run or cleanup
 
-	next []string
+	next  []string
+	named bool // the user has named the path of the source
 }
 
 func (r clusterSavedReport) Words() string {
@@ -244,7 +257,12 @@ func (r clusterSavedReport) Words() string {
 	var p page.Page
 	p.Line("Snapshot saved at %s", r.Path)
 	from := "the live member at " + s.Endpoint
-	if s.Salvage != nil {
+	switch {
+	case s.From == nodeapi.FromFile:
+		from = "the file " + s.Path
+	case s.Salvage != nil && r.named:
+		from = "the data directory " + s.Salvage.Dir + ", which may be older than the cluster"
+	case s.Salvage != nil:
 		from = "the data directory " + s.Salvage.Dir + " of a member that does not answer"
 	}
 	p.Fact("from", "%s: %s", r.Node, from)
@@ -252,6 +270,9 @@ func (r clusterSavedReport) Words() string {
 	p.Fact("revision", "%d, %s, %s, hash %s", s.Revision, page.Count(s.TotalKey, "key"), output.Size(s.Size), r.Hash)
 	p.Fact("file sha256", "%s", r.FileSHA256) // in the format of sha256sum
 	p.Fact("db sha256", "%s", s.SHA256)       // as in a plan
+	if r.Kept {
+		p.Fact("copy", "on %s, so that run need not upload it; run or cleanup removes it", r.Node)
+	}
 	if !s.Kubernetes {
 		p.Fact("note", "it has no Kubernetes keys")
 	}

@@ -76,6 +76,12 @@ func saveFrom(t *testing.T, p *fleettest.Plane, tail string) (clusterSavedReport
 	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("%v %v", info.Mode(), err)
 	}
+	if r.Kept != (r.Saved.From == nodeapi.FromDataDir) {
+		t.Errorf("from %s, kept: %t", r.Saved.From, r.Kept)
+	}
+	if r.Kept {
+		fleettest.New(p.All().All...).Sweep(t.Context())
+	}
 	return r, nil
 }
 
@@ -194,7 +200,7 @@ func TestClusterSaveLeavesNothing(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 		p.CheckClean(t)
-		if left, _ := filepath.Glob(file + "*"); len(left) > 0 {
+		if left, _ := os.ReadDir(filepath.Dir(file)); len(left) > 0 {
 			t.Errorf("%s: left %v", name, left)
 		}
 	}

@@ -82,6 +82,7 @@ as root.`,
 		NewCmdNodePKI(o),
 		NewCmdNodeInvite(o),
 		NewCmdNodeJoin(o),
+		newCmdNodeSnapshot(o),
 		newCmdNodeIdle(),
 		newCmdNodeVolume(o),
 	)

@@ -99,7 +99,8 @@ type NodeSaveOptions struct {
 	Lend          string // instead of File: name with which a workstation downloads the snapshot
 	OldDataOf     string // run whose old data is saved instead of the current data
 
-	managed bool // a distribution manages this node's etcd
+	path    string // data directory or snapshot that is saved instead of the member's data
+	managed bool   // a distribution manages this node's etcd
 }
 
 // AddFlags adds the flags to fs.
@@ -113,7 +114,8 @@ func (o *NodeSaveOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&o.AllowDataLoss, "allow-data-loss", false, "with data-dir: accept a database that cannot be repaired completely")
 	fs.StringVar(&o.Lend, "lend", "", "save the snapshot with this `NAME` in the directory for transfers")
 	fs.StringVar(&o.OldDataOf, "old-data-of", "", "save the old data that this `RUN` has replaced, instead of the current data")
-	_ = fs.MarkHidden("lend") // the flag exists, so there is no error
+	fs.StringVar(&o.path, "snapshot", "", "save the data directory or the snapshot at `PATH`")
+	command.Must(errors.Join(fs.MarkHidden("lend"), fs.MarkHidden("snapshot")))
 }
 
 func sources() []string { return []string{nodeapi.FromLive, nodeapi.FromDataDir} }
@@ -159,6 +161,9 @@ func (o *NodeSaveOptions) Run(ctx context.Context) error {
 	}
 	if o.OldDataOf != "" {
 		return o.saveOldData(ctx)
+	}
+	if o.path != "" {
+		return o.asOnNode(o.savePath(ctx))
 	}
 	facts, err := o.look(ctx)
 	if err != nil {

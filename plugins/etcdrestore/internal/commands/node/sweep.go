@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/nodeprune"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/sweep"
@@ -34,6 +35,9 @@ an unfinished run needs. Nothing is removed while a workstation is connected.
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
 			case hold:
+				if o.refuseInUse() == nil { // the command that has left them cannot remove them any more
+					scratch.Expire(o.uploads())
+				}
 				sweep.Hold(cmd.Context(), o.StateDir, o.Streams.In)
 				return nil
 			case check:
@@ -47,7 +51,7 @@ an unfinished run needs. Nothing is removed while a workstation is connected.
 	cmd.Flags().BoolVar(&o.KeepProgram, "keep-program", false, "keep the running program")
 	cmd.Flags().BoolVar(&otherPrograms, "other-programs", false, "only remove the other versions of the running program")
 	cmd.Flags().BoolVar(&check, "check", false, "only check that the files are not in use")
-	cmd.Flags().BoolVar(&hold, "hold", false, "remove nothing, and protect the files for as long as bytes arrive on standard input")
+	cmd.Flags().BoolVar(&hold, "hold", false, "remove only expired uploads, and protect the files for as long as bytes arrive on standard input")
 	return cmd
 }
 

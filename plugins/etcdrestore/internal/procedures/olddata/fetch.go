@@ -1,4 +1,4 @@
-// Package olddata works with the data that a finished restore has replaced: it fetches it as a snapshot, or removes it.
+// Package olddata works with the data that a finished restore has replaced: it makes a snapshot of it, or removes it.
 package olddata
 
 import (
@@ -8,11 +8,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/rules"
-	"github.com/etcd-restore/etcd-restore/internal/base/runid"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
@@ -66,18 +64,19 @@ type offer struct {
 	err    error // why there is no snapshot
 }
 
-// Run saves the old data into a new file in the current directory, and returns its name.
-func (p *Plan) Run(ctx context.Context) (file string, err error) {
+// Run returns a snapshot of the old data, which stays on its node. The caller has to drop it.
+func (p *Plan) Run(ctx context.Context) (*fleet.Loan, error) {
 	offers := p.collect(ctx)
-	for _, o := range offers {
-		defer o.Drop(ctx)
-	}
 	best, err := p.choose(offers)
-	if err != nil {
-		return "", err
+	for _, o := range offers {
+		if err != nil || o != best {
+			o.Drop(ctx)
+		}
 	}
-	file = fmt.Sprintf("old-data-%s-%s.db", p.Found.Run, runid.Stamp(time.Now()))
-	return file, best.Fetch(ctx, best.Node.Name(), file, func(string) error { return nil })
+	if err != nil {
+		return nil, err
+	}
+	return best.Loan, nil
 }
 
 // collect lets all nodes with old data make a snapshot of it.

@@ -100,6 +100,9 @@ func (f *Facts) risk(kind string) *bucket.Risk {
 }
 
 func (f *Facts) elsewhere() Preparation {
+	if node := f.Backup.node(); node != "" {
+		return no("the backup is on %s, and would be lost with it", node).hint("download it, and give that file to this command").next(f.download())
+	}
 	if r := f.risk(disk.RiskShared); r != nil {
 		return no("%s", r.Text).next(f.Commands.Here("archive install", "URL"))
 	}

@@ -121,11 +121,15 @@ func Gather(ctx context.Context, nodes *fleet.Fleet, sources Sources, r Request)
 	if f.Backup.Name == "" {
 		return f, nil
 	}
-	file := f.Backup.read(ctx, func() (Stored, error) { return sources.Fetch(ctx, f.Backup.Name) })
-	if file == nil {
+	var file *snapshot.File // nil for a snapshot on a node
+	if f.Backup.node() != "" {
+		f.Backup.readOnNode(ctx, nodes, plane)
+	} else if file = f.Backup.read(ctx, func() (Stored, error) { return sources.Fetch(ctx, f.Backup.Name) }); file != nil {
+		defer file.Close()
+	}
+	if f.Backup.Err != nil {
 		return f, ctx.Err()
 	}
-	defer file.Close()
 	f.Plan, f.PlanErr = sources.Plan(ctx, nodes, file, restore.Request{Snapshot: f.Backup.Path})
 	if f.Plan != nil && f.isKubeadm() {
 		_, f.DowngradeErr = sources.Plan(ctx, nodes, file, restore.Request{Snapshot: f.Backup.Path, Downgrade: true})
@@ -180,6 +184,10 @@ func (b *Backup) describe(file *snapshot.File) error {
 // tryRebuild checks the files for new machines against the snapshot.
 func (f *Facts) tryRebuild(ctx context.Context, sources Sources, file *snapshot.File) {
 	if f.PKI, f.PKIErr = sources.PKI(ctx, f.Backup.Path); f.PKIErr != nil {
+		return
+	}
+	if file == nil {
+		f.KeysErr, f.RebuildErr = errOnNode, errOnNode
 		return
 	}
 	f.Encrypted, f.KeysErr = noderebuild.CheckKeys(ctx, file, f.PKI.Dir)

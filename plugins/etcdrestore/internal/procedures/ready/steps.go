@@ -33,6 +33,8 @@ func (f *Facts) access(b Backup) Step {
 	switch {
 	case b.Name == "":
 		return Step{Text: "There is no backup. If you find one, set SNAPSHOT to its path or URL."}
+	case b.node() != "":
+		return Step{Text: "The backup is on " + b.node() + ", so that node has to answer."}
 	case bucketOf(b.Name) == "":
 		return Step{Text: "Copy or mount the backup, so that this machine has it at " + b.Name + "."}
 	}
@@ -68,8 +70,8 @@ func (f *Facts) undoSteps() []Step {
 				"Without --yes, undo only shows its plan. For five minutes after the deletion, etcd still has the object, and you can skip the other steps.",
 			[]string{c.Program + ` undo live "$OBJECT" --yes` + c.Connection},
 		},
-		f.access(f.Backup),
-		{text, []string{c.Program + " undo " + f.source() + when + ` "$OBJECT" --yes` + c.Keys + c.Connection}},
+		f.localAccess(),
+		{text, []string{c.Program + " undo " + f.localSource() + when + ` "$OBJECT" --yes` + c.Keys + c.Connection}},
 	}
 }
 

@@ -23,7 +23,7 @@ func (f *Facts) rebuildSteps() []Step {
 		endpoint = "Direct " + f.Needs.Endpoint + " to the first machine."
 	}
 	steps := []Step{
-		f.access(f.Backup),
+		f.localAccess(),
 		{Text: fmt.Sprintf("Install a container runtime, kubeadm and the kubelet on new machines, for %s. %s", cmp.Or(f.Needs.Version, "the old version"), endpoint)},
 		{
 			"Set NEW to the new machines, as root@HOST,root@HOST. " + hostKeys,
@@ -59,7 +59,7 @@ func (f *Facts) rebuildCommand() string {
 	if f.Request.PKI != "" {
 		pki = " --pki " + shellword.Quote(f.Request.PKI)
 	}
-	return f.Commands.Program + " rebuild " + f.source() + pki + f.Commands.Keys + " --assert-destroyed " + shellword.Quote(strings.Join(old, ",")) + f.onNew()
+	return f.Commands.Program + " rebuild " + f.localSource() + pki + f.Commands.Keys + " --assert-destroyed " + shellword.Quote(strings.Join(old, ",")) + f.onNew()
 }
 
 // kubeconfigStep returns the step that copies a kubeconfig from the first new machine. The commands after it must not have

@@ -7,16 +7,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
-	"github.com/etcd-restore/etcd-restore/pkg/restore"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
@@ -24,7 +23,8 @@ import (
 
 // Request contains the choices of the user.
 type Request struct {
-	Snapshot      string         // local path
+	Snapshot      string         // local path, or NODE:PATH
+	Loan          *fleet.Loan    // instead of Snapshot: one that a node has just made. The caller has to drop it
 	Stored        *recovery.Plan // a plan from a file; nil: a new plan is made
 	Text          []byte         // of that file, as JSON
 	Abandon       bool           // in a StatefulSet: a committed run that is not finished may be given up
@@ -52,47 +52,13 @@ type Plan struct {
 	*recovery.Plan
 	Request Request
 	Plane   *topology.ControlPlane // before the restore
-	File    *snapshot.File
+	File    *snapshot.File         // nil if the snapshot is on a node
+	Remote  *nodeapi.Remote        // nil if it is local
 	Members recovery.Nodes
 }
 
-// OpenSnapshot opens the snapshot and checks it completely, before it is copied to the nodes. The caller has to close it.
-func OpenSnapshot(ctx context.Context, r Request, progress snapshot.Progress) (*snapshot.File, error) {
-	file, err := snapshot.OpenContext(ctx, r.Snapshot)
-	if r.Stored != nil && errors.Is(err, fs.ErrNotExist) {
-		return nil, hint.New(err, "if it was moved, give its new path: --snapshot FILE")
-	}
-	if err != nil {
-		return nil, err
-	}
-	if err := verify(ctx, file, r, progress); err != nil {
-		file.Close()
-		return nil, err
-	}
-	return file, nil
-}
-
-func verify(ctx context.Context, file *snapshot.File, r Request, progress snapshot.Progress) error {
-	report, err := file.Verify(ctx, progress)
-	if err != nil {
-		return err
-	}
-	if r.Stored == nil {
-		return report.Verdict(r.SkipHashCheck)
-	}
-	planned := r.Stored.Decision.Snapshot
-	if err := report.Verdict(r.SkipHashCheck || planned.SkipHashCheck); err != nil {
-		return err
-	}
-	if report.SHA256 != planned.SHA256 {
-		return hint.New(fmt.Errorf("%w: the SHA-256 of %s is %s, but %s in the plan", restore.ErrOther, r.Snapshot, report.SHA256, planned.SHA256),
-			"give the snapshot for which the plan was made: --snapshot FILE")
-	}
-	return nil
-}
-
 // NewPlan surveys the nodes, and makes a plan, or checks that the stored plan still fits. It does not run the preflight
-// checks, see Plan.Check.
+// checks, see Plan.Check. file is nil if the snapshot is on a node.
 func NewPlan(ctx context.Context, f *fleet.Fleet, file *snapshot.File, r Request, advisor Advisor) (p *Plan, err error) {
 	p = &Plan{Plan: r.Stored, Request: r, File: file}
 	if r.Stored != nil {
@@ -103,6 +69,11 @@ func NewPlan(ctx context.Context, f *fleet.Fleet, file *snapshot.File, r Request
 	}
 	if err := cmp.Or(p.Plane.Check(), refuseUnfinished(p.Plane, advisor)); err != nil {
 		return nil, err
+	}
+	if r.OnNode() {
+		if p.Remote, err = OpenRemote(ctx, f, p.Plane, r); err != nil {
+			return nil, err
+		}
 	}
 	p.Members = members(f.Nodes, p.Plane)
 	input := p.input(advisor)
@@ -144,7 +115,7 @@ func members(nodes *fleet.Nodes, plane *topology.ControlPlane) recovery.Nodes {
 func (p *Plan) input(advisor Advisor) recovery.Request {
 	r := p.Request
 	in := recovery.Request{
-		File: p.File, SkipHashCheck: r.SkipHashCheck, Destroyed: r.Destroyed, Downgrade: r.Downgrade, ManifestsOf: r.ManifestsOf,
+		File: p.File, Remote: p.Remote, SkipHashCheck: r.SkipHashCheck, Destroyed: r.Destroyed, Downgrade: r.Downgrade, ManifestsOf: r.ManifestsOf,
 		Nodes: map[string]topology.Report{}, Now: time.Now(),
 		Rejoin: func(name string) string { return advisor.Rejoin(p.Plane, name) },
 	}
@@ -163,17 +134,27 @@ func (p *Plan) input(advisor Advisor) recovery.Request {
 }
 
 // Check lets the nodes complete the plan, and run the preflight checks.
-func (p *Plan) Check(ctx context.Context) error {
-	excerpt, err := preflight.ExcerptOf(ctx, p.File)
-	if err != nil {
-		return err
+func (p *Plan) Check(ctx context.Context) (err error) {
+	o := recovery.AskOptions{Mode: p.Request.Mode, Ignore: p.Request.Ignore, File: p.File, Remote: p.Remote}
+	if p.Remote == nil {
+		if o.Excerpt, err = preflight.ExcerptOf(ctx, p.File); err != nil {
+			return err
+		}
 	}
-	return p.Ask(ctx, p.Members, recovery.AskOptions{Mode: p.Request.Mode, Ignore: p.Request.Ignore, Excerpt: excerpt, File: p.File})
+	return p.Ask(ctx, p.Members, o)
 }
 
 // Run carries out a plan that Check has accepted.
-func (p *Plan) Run(ctx context.Context, o recovery.Options) (*recovery.Result, error) {
-	o.Snapshot, o.SHA256, o.Ignore = p.Request.Snapshot, p.File.FileSHA256(), p.Request.Ignore
-	o.Plane, o.File = p.Plane, p.File
+func (p *Plan) Run(ctx context.Context, o recovery.Options) (_ *recovery.Result, err error) {
+	o.Plane, o.File, o.Remote, o.Ignore = p.Plane, p.File, p.Remote, p.Request.Ignore
+	if p.Remote == nil {
+		o.Snapshot, o.SHA256 = p.Request.Snapshot, p.File.FileSHA256()
+	} else {
+		o.Source.Node = p.Remote.Node
+		if o.Source.File, err = nodeapi.On(p.Remote.Node).Import(ctx, p.Remote.File); err != nil {
+			return nil, err
+		}
+		p.Request.Loan.Drop(ctx) // the run has its own copy
+	}
 	return recovery.Restore(ctx, p.Plan, p.Members, o)
 }

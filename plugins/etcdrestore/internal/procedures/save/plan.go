@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/nodepath"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
@@ -21,7 +22,7 @@ var ErrNoSource = errors.New("no member has data to save")
 
 // Request contains the choices of the user. All fields are optional.
 type Request struct {
-	From          string // node whose data is saved; "" is the best one
+	From          string // node whose data is saved, or NODE:PATH of a data directory or a snapshot; "" is the best node
 	Tail          string // without a quorum: include or committed
 	Base          string // without a quorum: path of a snapshot that replaces or completes a damaged database
 	AllowPartial  bool   // without a quorum: accept a damaged log
@@ -34,6 +35,7 @@ type Plan struct {
 	Why     string // why this node was chosen
 	Request nodeapi.SaveRequest
 
+	plane    *topology.ControlPlane
 	complete bool           // a majority was compared, so every acknowledged write is included
 	base     string         // path of the snapshot to send to the node; "": none
 	baseFrom *topology.Node // intact member that makes that snapshot; nil: none
@@ -41,10 +43,24 @@ type Plan struct {
 
 // NewPlan chooses the member to save.
 func NewPlan(w fleet.Workstation, plane *topology.ControlPlane, r Request) (*Plan, error) {
-	c := chooser{r, plane, w.Command("status")}
-	if r.From != "" && plane.Node(r.From) == nil {
-		err := reason.With(fmt.Errorf("--node: %w: %q", topology.ErrChoice, r.From), reason.NoSuchNode)
+	p, err := chooser{r, plane, w.Command("status")}.choose()
+	if err == nil {
+		p.plane = plane
+	}
+	return p, err
+}
+
+func (c chooser) choose() (*Plan, error) {
+	plane := c.plane
+	at, isPath := nodepath.Parse(c.From)
+	if name := cmp.Or(at.Node, c.From); name != "" && plane.Node(name) == nil {
+		err := reason.With(fmt.Errorf("--node: %w: %q", topology.ErrChoice, name), reason.NoSuchNode)
 		return nil, hint.New(err, "list the names: %s", c.status)
+	}
+	if isPath {
+		p := c.stopped(plane.Node(at.Node), at.File+" was chosen with --node", c.Tail)
+		p.Request.Path = at.File
+		return p, nil
 	}
 	if n := c.client(); n != nil {
 		return live(n, "its API server uses etcd on other hosts, which serves"), nil
@@ -52,7 +68,7 @@ func NewPlan(w fleet.Workstation, plane *topology.ControlPlane, r Request) (*Pla
 	switch v := plane.Verdict; {
 	case len(plane.External()) > 0:
 		return nil, plane.Check()
-	case r.From != "":
+	case c.From != "":
 		return c.named()
 	case v.Voters > 0 && v.Serving >= v.Quorum:
 		return live(c.newestServing(), "it is serving at the highest revision"), nil

@@ -3,10 +3,9 @@ package save
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/nodepath"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
@@ -15,70 +14,116 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 )
 
-// Result describes a snapshot on this machine.
+// Result describes a saved snapshot.
 type Result struct {
 	nodeapi.Saved
 	Hash uint32 // as in etcdutl snapshot status
+	Kept bool   // the node keeps a copy for the restore
 }
 
-// Run lets the node make the snapshot, and downloads it into a new file. No copy stays on the node.
+// Run saves the snapshot into a new file, which is local or NODE:PATH. If the cluster is down, the node keeps a copy of
+// a download, so that the restore need not upload it.
 func (p *Plan) Run(ctx context.Context, f *fleet.Fleet, path string) (*Result, error) {
-	n := f.Named(p.Node.Host)
-	if n == nil {
-		return nil, hint.New(fmt.Errorf("%w: %s", fleet.ErrNotConnected, p.Node.Name), "check the status: %s", f.Command("status"))
-	}
-	f.Say("source: %s; %s", p.Node.Name, p.Why)
-	if p.base != "" || p.baseFrom != nil {
-		defer f.Sweep(context.WithoutCancel(ctx))
-		if err := p.sendBase(ctx, f, n, filepath.Dir(path)); err != nil {
+	var to transport.Node
+	at, onNode := nodepath.Parse(path)
+	if onNode {
+		var err error
+		if to, err = f.Holder(p.plane, at); err != nil {
 			return nil, err
 		}
 	}
-	loan := f.NewLoan(n)
-	defer loan.Drop(ctx)
-	if err := loan.Make(ctx, p.Request, f.Warnings()); err != nil {
-		if reason.Has(err, reason.EtcdUnreachable) && reason.Has(err, reason.NoAnswer) { // the hint of the node is a restart, which brings no quorum
-			err = hint.New(err, "an etcd that starts without a quorum does not answer; see the next steps: %s", f.Command("status"))
+	r := &Result{}
+	defer func() {
+		if uploaded := p.base != "" || p.baseFrom != nil || onNode && to != f.Named(p.Node.Host); uploaded && !r.Kept {
+			f.Sweep(context.WithoutCancel(ctx))
 		}
+	}()
+	loan, err := p.Make(ctx, f)
+	if err != nil {
 		return nil, err
 	}
-	r := &Result{Saved: loan.Saved}
-	if s := r.Salvage; s != nil { // the node has only seen its own log
-		s.Complete = s.Complete || p.complete && !s.V2Keys && s.Loss == nil && s.Lost == ""
-		r.Complete = s.Complete
+	defer loan.Drop(ctx)
+	r.Saved = loan.Saved
+	if onNode {
+		return r, r.export(ctx, loan, to, at.File)
 	}
-	err := loan.Fetch(ctx, p.Node.Name, path, func(part string) error {
+	err = loan.Fetch(ctx, p.Node.Name, path, func(part string) error {
 		status, err := ReadStatus(ctx, part)
 		if err == nil {
 			r.Hash, r.TotalKey = status.Hash, status.TotalKey
 		}
 		return err
 	})
+	if err == nil && f.Set == nil && p.precedesRestore() {
+		if _, failed := loan.Keep(ctx); failed != nil {
+			f.Say("warning: a restore may have to upload the snapshot again: %v", failed)
+		} else {
+			r.Kept = true
+		}
+	}
 	return r, err
 }
 
-// sendBase copies the base to a node. The snapshot of another member is kept in dir meanwhile.
-func (p *Plan) sendBase(ctx context.Context, f *fleet.Fleet, to transport.Node, dir string) error {
-	path := p.base
-	if p.baseFrom != nil {
-		temp, err := os.MkdirTemp(dir, "etcd-base-")
-		if err != nil {
-			return err
-		}
-		defer os.RemoveAll(temp)
-		path = filepath.Join(temp, "base.db")
-		// Later entries may differ from those in the elected log.
-		first := chooser{}.stopped(p.baseFrom, "its database is the base", string(salvage.TailCommitted))
-		if _, err := first.Run(ctx, f, path); err != nil {
-			return err
-		}
+// precedesRestore reports whether the cluster has no quorum, and this program can restore it.
+func (p *Plan) precedesRestore() bool {
+	v, r := p.plane.Verdict, p.Node.Report
+	return v.Serving < max(v.Quorum, 1) && r != nil && !r.Health.Serves && !fleet.Managed(p.plane)
+}
+
+// Make lets the node make the snapshot, which stays there. The caller has to drop it.
+func (p *Plan) Make(ctx context.Context, f *fleet.Fleet) (_ *fleet.Loan, err error) {
+	n := f.Named(p.Node.Host)
+	if n == nil {
+		return nil, hint.New(fmt.Errorf("%w: %s", fleet.ErrNotConnected, p.Node.Name), "check the status: %s", f.Command("status"))
 	}
-	file, err := transport.OpenFile(ctx, path)
-	if err != nil {
+	f.Say("source: %s; %s", p.Node.Name, p.Why)
+	if p.Request.Base, err = p.sendBase(ctx, f, n); err != nil {
+		return nil, err
+	}
+	loan := f.NewLoan(n)
+	if err := loan.Make(ctx, p.Request, f.Warnings()); err != nil {
+		loan.Drop(ctx)
+		if reason.Has(err, reason.EtcdUnreachable) && reason.Has(err, reason.NoAnswer) { // the hint of the node is a restart, which brings no quorum
+			err = hint.New(err, "an etcd that starts without a quorum does not answer; see the next steps: %s", f.Command("status"))
+		}
+		return nil, err
+	}
+	if s := loan.Salvage; s != nil { // the node has only seen its own log
+		s.Complete = s.Complete || p.complete && !s.V2Keys && s.Loss == nil && s.Lost == ""
+		loan.Complete = s.Complete && p.Request.Path == "" // the cluster may have continued without that directory
+	}
+	return loan, nil
+}
+
+// export writes the snapshot into a new file on a node, and sets Hash.
+func (r *Result) export(ctx context.Context, loan *fleet.Loan, to transport.Node, path string) (err error) {
+	request := nodeapi.ExportRequest{File: *loan.File, To: path}
+	if request.File.Path, err = loan.CopyTo(ctx, to); err != nil {
 		return err
 	}
-	p.Request.Base, err = f.Send(ctx, to, file)
-	return err
+	r.Hash, err = nodeapi.On(to).Export(ctx, request)
+	return fleet.HintOnNode(err)
+}
+
+// sendBase copies the base to a node, and returns its path there, or "" if there is no base.
+func (p *Plan) sendBase(ctx context.Context, f *fleet.Fleet, to transport.Node) (string, error) {
+	if p.baseFrom != nil {
+		// Later entries may differ from those in the elected log.
+		loan, err := chooser{}.stopped(p.baseFrom, "its database is the base", string(salvage.TailCommitted)).Make(ctx, f)
+		if err != nil {
+			return "", err
+		}
+		defer loan.Drop(ctx)
+		return loan.CopyTo(ctx, to)
+	}
+	if p.base == "" {
+		return "", nil
+	}
+	file, err := transport.OpenFile(ctx, p.base)
+	if err != nil {
+		return "", err
+	}
+	return f.Send(ctx, to, file)
 }
 
 // ReadStatus reads the status of a snapshot whose hash was already checked.

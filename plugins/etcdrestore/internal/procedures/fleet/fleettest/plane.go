@@ -3,9 +3,12 @@ package fleettest
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
@@ -21,6 +24,8 @@ type Rooted struct {
 	transport.Node
 	Root, state string
 	Before      func(args []string) // called before each command; may be nil
+
+	Bytes atomic.Int64 // of all requests and answers
 }
 
 // Run implements transport.Node.
@@ -29,7 +34,27 @@ func (r *Rooted) Run(ctx context.Context, c transport.Command) error {
 		r.Before(c.Args)
 	}
 	c.Args = slices.Insert(slices.Clone(c.Args), 2, "--rootfs", r.Root, "--state-dir", r.state)
+	r.Bytes.Add(int64(len(strings.Join(c.Args, " "))))
+	if c.Stdin != nil {
+		c.Stdin = io.TeeReader(c.Stdin, counter{&r.Bytes})
+	}
+	if c.Stdout != nil {
+		c.Stdout = io.MultiWriter(c.Stdout, counter{&r.Bytes})
+	}
 	return r.Node.Run(ctx, c)
+}
+
+type counter struct{ *atomic.Int64 }
+
+func (c counter) Write(p []byte) (int, error) {
+	c.Add(int64(len(p)))
+	return len(p), nil
+}
+
+// Uploads returns the paths of the node's uploads.
+func (r *Rooted) Uploads() []string {
+	all, _ := filepath.Glob(filepath.Join(r.state, "uploads", "*")) // the pattern is valid
+	return all
 }
 
 // Plane is a control plane in directories, with real members. The test binary runs the commands on its nodes, so
@@ -90,9 +115,8 @@ func (p *Plane) All() *fleet.Nodes {
 func (p *Plane) CheckClean(t *testing.T) {
 	t.Helper()
 	for _, n := range p.Nodes {
-		left, err := filepath.Glob(filepath.Join(n.state, "uploads", "*"))
-		if err != nil || len(left) > 0 {
-			t.Errorf("left: %v %v", left, err)
+		if left := n.Uploads(); len(left) > 0 {
+			t.Errorf("left: %v", left)
 		}
 	}
 }

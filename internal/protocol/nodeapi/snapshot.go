@@ -1,0 +1,123 @@
+package nodeapi
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+
+	"github.com/etcd-restore/etcd-restore/internal/protocol/blocks"
+	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
+)
+
+// Actions of the command "node snapshot". Each reads its request from standard input, as JSON, and can be repeated.
+const (
+	SnapshotDescribe = "describe"
+	SnapshotDecide   = "decide"
+	SnapshotKeys     = "keys"
+	SnapshotImport   = "import"
+	SnapshotExport   = "export"
+	SnapshotCompare  = "compare"
+)
+
+// FromFile is the source of a snapshot that is the copy of a file on a node.
+const FromFile = "file"
+
+// root adds the flag with which a command in a helper pod finds any file of its node.
+func (a arguments) root(n transport.Node) arguments {
+	if pod, is := n.(interface{ Root() string }); is {
+		return a.flag("rootfs", pod.Root())
+	}
+	return a
+}
+
+func askSnapshot[T any](ctx context.Context, c Client, action string, input any) (answer T, err error) {
+	text, err := json.Marshal(input)
+	if err != nil {
+		return answer, err
+	}
+	return ask[T](ctx, c, request{args: command("snapshot", action).root(c.node), stdin: text, timeout: workTimeout})
+}
+
+// DescribeRequest names a snapshot on the node.
+type DescribeRequest struct {
+	Path          string
+	SkipHashCheck bool
+	Downgrade     bool
+}
+
+// Description describes an intact snapshot on a node.
+type Description struct {
+	noderestore.Outline
+	File    transport.File `json:"file"`
+	SHA256  string         `json:"sha256"`            // of the database
+	Missing bool           `json:"missing,omitempty"` // with an error: the file does not exist
+}
+
+// Describe verifies a snapshot on the node. The error is fs.ErrNotExist if there is no such file.
+func (c Client) Describe(ctx context.Context, r DescribeRequest) (Description, error) {
+	d, err := askSnapshot[Description](ctx, c, SnapshotDescribe, r)
+	switch {
+	case err != nil && d.Missing:
+		err = fmt.Errorf("%w%.0w", err, fs.ErrNotExist)
+	case err == nil && (d.Excerpt == nil || d.File.Check() != nil):
+		err = fmt.Errorf("%s: invalid report about %s: %w", c.node.Name(), r.Path, transport.ErrProgram)
+	}
+	return d, err
+}
+
+// Remote is a snapshot that stays on a node while a workstation plans its restore.
+type Remote struct {
+	Description
+	Node transport.Node
+	Name string // for the user, as NODE:PATH
+}
+
+// Decided is the result of noderestore.Decide.
+type Decided struct {
+	Decision    noderestore.Decision `json:"decision"`
+	Notes       []string             `json:"notes"`
+	NoDowngrade bool                 `json:"noDowngrade,omitempty"` // with an error: it is noderestore.ErrDowngrade
+}
+
+// Decide makes the decision for a snapshot on the node. It changes nothing.
+func (c Client) Decide(ctx context.Context, b noderestore.Basis) (Decided, error) {
+	d, err := askSnapshot[Decided](ctx, c, SnapshotDecide, b)
+	if err != nil && d.NoDowngrade {
+		err = fmt.Errorf("%w%.0w", err, noderestore.ErrDowngrade)
+	}
+	return d, err
+}
+
+// Keys returns the kubediff.Keys of a snapshot on the node, packed.
+func (c Client) Keys(ctx context.Context, path string) ([]byte, error) {
+	return askSnapshot[[]byte](ctx, c, SnapshotKeys, path)
+}
+
+// Import copies a file of the node into its store of uploads, and returns the copy.
+func (c Client) Import(ctx context.Context, f transport.File) (transport.File, error) {
+	return askSnapshot[transport.File](ctx, c, SnapshotImport, f)
+}
+
+// ExportRequest names a snapshot that Save has made, and a new file on the same node.
+type ExportRequest struct {
+	File LentFile
+	To   string
+}
+
+// Export copies the snapshot to the file, and returns its hash as in etcdutl snapshot status. It replaces no file.
+func (c Client) Export(ctx context.Context, r ExportRequest) (uint32, error) {
+	return askSnapshot[uint32](ctx, c, SnapshotExport, r)
+}
+
+// CompareRequest has the checksums of an earlier download, and the name of a snapshot that Save has made.
+type CompareRequest struct {
+	Name string
+	Sums blocks.Sums
+}
+
+// Compare returns the blocks of the snapshot that differ from the download.
+func (c Client) Compare(ctx context.Context, r CompareRequest) (blocks.Changes, error) {
+	return askSnapshot[blocks.Changes](ctx, c, SnapshotCompare, r)
+}

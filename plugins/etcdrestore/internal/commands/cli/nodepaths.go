@@ -1,0 +1,69 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/nodepath"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// Download returns the words of the command that copies a snapshot from a node, and the name of the new local file.
+func Download(at nodepath.Path) (words, file string) {
+	name := strings.TrimLeft(path.Base(at.File), "-/.")
+	file = cmp.Or(name, "snapshot.db")
+	for n := 2; ; n++ {
+		if _, err := os.Lstat(file); err != nil {
+			return "save " + output.Quote(file) + " --node " + output.Quote(at.String()), file
+		}
+		file = fmt.Sprintf("%d-%s", n, name)
+	}
+}
+
+// NeedsLocal returns an error if one of the names is a file on a node. reader is the command or flag that takes them.
+func (o *ClusterOptions) NeedsLocal(reader string, names ...string) error {
+	for _, name := range names {
+		if at, is := nodepath.Parse(name); is {
+			words, _ := Download(at)
+			return exitcode.Usage(output.WithHint(fmt.Errorf("%s is on a node, and %s needs a file on this machine", name, reader), "download it: %s", o.Command(words)))
+		}
+	}
+	return nil
+}
+
+// RefuseNodePaths returns an error if one of the names is a file on a node, and the command is for a StatefulSet.
+func (f *StatefulSetFlags) RefuseNodePaths(names ...string) error {
+	if i := slices.IndexFunc(names, nodepath.Is); i >= 0 && f.Target != "" {
+		return exitcode.Usage(output.WithHint(fmt.Errorf("%s is on a node, and --statefulset connects to no node", names[i]), "give a file on this machine"))
+	}
+	return nil
+}
+
+// GuardSnapshots lets all commands below cmd that only read local snapshots refuse one on a node.
+func GuardSnapshots(cmd *cobra.Command, opts *Options) {
+	_, takes := cmd.Annotations[archiveinput.OnNodes]
+	if check := cmd.Args; check != nil && !takes && strings.Contains(cmd.Use, "SNAPSHOT") {
+		cmd.Args = func(cmd *cobra.Command, args []string) error {
+			o, flags := &ClusterOptions{Options: opts}, cmd.Flags()
+			o.SSH, _ = flags.GetStringArray("ssh") // not all commands have these flags
+			o.SSHConfig, _ = flags.GetString("ssh-config")
+			o.SSHSudo, _ = flags.GetBool("ssh-sudo")
+			o.Local, _ = flags.GetBool("local")
+			if err := o.NeedsLocal(cmd.Name(), args...); err != nil {
+				return err
+			}
+			return check(cmd, args)
+		}
+	}
+	for _, below := range cmd.Commands() {
+		GuardSnapshots(below, opts)
+	}
+}

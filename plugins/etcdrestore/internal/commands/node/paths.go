@@ -1,0 +1,38 @@
+package node
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+)
+
+// locate returns where this program finds a path that a workstation has named. A helper pod has mounted the uploads, and
+// reaches all other files below --rootfs.
+func (o *NodeOptions) locate(path string) string {
+	if filepath.Dir(path) == o.uploads() {
+		return path
+	}
+	return o.Config().Locate(path)
+}
+
+// withoutRoot returns a text with paths as they are on the node.
+func (o *NodeOptions) withoutRoot(text string) string {
+	if root := filepath.Clean(o.RootFS); len(root) > 1 {
+		return strings.NewReplacer(root+"/", "/", root, "/").Replace(text)
+	}
+	return text
+}
+
+// asOnNode applies withoutRoot to an error and its hint.
+func (o *NodeOptions) asOnNode(err error) error {
+	if err == nil {
+		return nil
+	}
+	renamed := fmt.Errorf("%s%.0w", o.withoutRoot(fmt.Sprint(err)), err)
+	if next := o.withoutRoot(hint.Of(err)); next != hint.Of(err) {
+		return hint.New(renamed, "%s", next)
+	}
+	return renamed
+}

@@ -1,0 +1,149 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcd-restore/etcd-restore/internal/protocol/blocks"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/kubediff"
+	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
+	"github.com/etcd-restore/etcd-restore/pkg/newfile"
+	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/pkg/transport/store"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/save"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// newCmdNodeSnapshot returns the command "node snapshot".
+func newCmdNodeSnapshot(n *NodeOptions) *cobra.Command {
+	o := snapshotOptions{n}
+	actions := map[string]func(context.Context) error{
+		nodeapi.SnapshotDescribe: answering(n, o.describe),
+		nodeapi.SnapshotDecide:   answering(n, o.decide),
+		nodeapi.SnapshotKeys:     answering(n, o.keys),
+		nodeapi.SnapshotImport:   answering(n, o.importFile),
+		nodeapi.SnapshotExport:   answering(n, o.export),
+		nodeapi.SnapshotCompare:  answering(n, o.compare),
+	}
+	return &cobra.Command{
+		Use:    "snapshot ACTION",
+		Hidden: true,
+		Short:  "Read or copy a snapshot on this node for a workstation",
+		Args:   command.Between(1, 1, "one ACTION"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if actions[args[0]] == nil {
+				return command.UsageError(cmd, fmt.Errorf("%q is not an action", args[0]))
+			}
+			return actions[args[0]](cmd.Context())
+		},
+	}
+}
+
+// answering returns a function that reads a request from standard input, and prints the answer, also with an error.
+func answering[R, A any](o *NodeOptions, action func(context.Context, R) (A, error)) func(context.Context) error {
+	return func(ctx context.Context) error {
+		var request R
+		if err := json.NewDecoder(snapshot.Interruptible(ctx, o.Streams.In)).Decode(&request); err != nil {
+			return fmt.Errorf("read the request: %w", err)
+		}
+		answer, err := action(ctx, request)
+		return cmp.Or(o.asOnNode(err), output.WriteJSON(o.Streams.Out, answer))
+	}
+}
+
+type snapshotOptions struct{ *NodeOptions }
+
+func (o snapshotOptions) describe(ctx context.Context, r nodeapi.DescribeRequest) (d nodeapi.Description, err error) {
+	file, err := restore.OpenSnapshot(ctx, restore.Request{Snapshot: o.locate(r.Path), SkipHashCheck: r.SkipHashCheck}, nil)
+	if err != nil {
+		return nodeapi.Description{Missing: errors.Is(err, fs.ErrNotExist)}, err
+	}
+	defer file.Close()
+	if d.SHA256, _, err = file.Digest(ctx); err != nil {
+		return d, err
+	}
+	if d.File, err = transport.OpenFile(ctx, file.Name()); err != nil {
+		return d, err
+	}
+	d.File.Path = r.Path
+	if err := d.Read(ctx, file, r.Downgrade); err != nil {
+		return d, err
+	}
+	return d, file.Unchanged()
+}
+
+func (o snapshotOptions) decide(ctx context.Context, b noderestore.Basis) (d nodeapi.Decided, err error) {
+	b.Snapshot, b.File = o.locate(b.Snapshot), nil
+	d.Decision, d.Notes, err = noderestore.Decide(ctx, b)
+	d.NoDowngrade = errors.Is(err, noderestore.ErrDowngrade)
+	for i, note := range d.Notes {
+		d.Notes[i] = o.withoutRoot(note)
+	}
+	return d, err
+}
+
+func (o snapshotOptions) keys(ctx context.Context, path string) ([]byte, error) {
+	file, err := snapshot.OpenContext(ctx, o.locate(path))
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	index, _, err := cli.IndexOf(ctx, file, kubeobject.Options{})
+	if err != nil {
+		return nil, err
+	}
+	return new(kubediff.Keys).Pack(index)
+}
+
+func (o snapshotOptions) importFile(ctx context.Context, f transport.File) (transport.File, error) {
+	files, err := store.Open(o.uploads())
+	if err != nil {
+		return f, err
+	}
+	defer files.Close()
+	f.Path = o.locate(f.Path)
+	f.Path, err = files.Import(ctx, f)
+	return f, err
+}
+
+func (o snapshotOptions) export(ctx context.Context, r nodeapi.ExportRequest) (hash uint32, err error) {
+	status, err := save.ReadStatus(ctx, r.File.Path)
+	if err != nil {
+		return 0, err
+	}
+	dir, name := filepath.Split(r.To)
+	to := filepath.Join(o.locate(dir), name)
+	if err = copyFile(ctx, r.File.Path, to); errors.Is(err, newfile.ErrExists) {
+		if there, failed := transport.OpenFile(ctx, to); failed == nil && there.SHA256 == r.File.SHA256 { // the request was repeated
+			err = nil
+		}
+	}
+	return status.Hash, err
+}
+
+func (o snapshotOptions) compare(_ context.Context, r nodeapi.CompareRequest) (blocks.Changes, error) {
+	path, err := (&NodeSaveOptions{NodeOptions: o.NodeOptions, Lend: r.Name}).lend()
+	if err != nil {
+		return blocks.Changes{}, err
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return blocks.Changes{}, err
+	}
+	defer file.Close()
+	return blocks.Compare(file, r.Sums)
+}

@@ -1,0 +1,96 @@
+package fleet
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/blocks"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/newfile"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
+)
+
+// An unfinished download is in downloadDir next to its target, in a file with the name of its loan.
+const (
+	downloadDir = ".etcd-restore-download"
+	partSuffix  = ".part"
+)
+
+// Fetch downloads the snapshot into a new file. The file gets its final name when it is complete and inspect has
+// accepted it. from is the name of the node for the user. If the link stays down or this process is killed, the next
+// download into the same directory reuses the received part.
+func (l *Loan) Fetch(ctx context.Context, from, path string, inspect func(part string) error) error {
+	shared := filepath.Join(filepath.Dir(path), downloadDir)
+	dir, err := scratch.Reopen(shared)
+	if err != nil {
+		err = fmt.Errorf("cannot create a file in %s: %w", filepath.Dir(path), cmp.Or(errors.Unwrap(err), err))
+		return hint.New(err, "choose a directory that you may write to")
+	}
+	part := filepath.Join(dir.Path, l.name+partSuffix)
+	l.takeOver(ctx, part)
+	err = l.download(ctx, from, path, part, inspect)
+	if errors.Is(err, transport.ErrConnection) && ctx.Err() == nil && dir.Path == shared {
+		dir.Keep()
+		l.fleet.Say("the received part has secrets, and stays in %s until the next download into that directory", dir.Path)
+		return err
+	}
+	dir.Discard()
+	return err
+}
+
+// takeOver renames the file of an earlier download to part, and removes that snapshot from its node.
+func (l *Loan) takeOver(ctx context.Context, part string) {
+	dir := filepath.Dir(part)
+	entries, _ := os.ReadDir(dir) // after an error, the download begins at byte 0
+	for _, e := range entries {
+		if name, is := strings.CutSuffix(e.Name(), partSuffix); is && os.Rename(filepath.Join(dir, e.Name()), part) == nil {
+			limited, cancel := context.WithTimeout(ctx, dropTimeout)
+			nodeapi.All(limited, l.fleet.All, func(c nodeapi.Client, ctx context.Context) (struct{}, error) { return struct{}{}, c.Drop(ctx, name) })
+			cancel()
+		}
+	}
+}
+
+func (l *Loan) download(ctx context.Context, from, path, part string, inspect func(part string) error) error {
+	file, have, err := newfile.Continue(path, part)
+	if err != nil {
+		return err
+	}
+	defer file.OS().Close()
+	if err := file.Begin(l.File.Size - have); err != nil {
+		return err
+	}
+	if err := l.receive(ctx, from, file.OS()); err != nil {
+		return file.Explain(err)
+	}
+	if err := cmp.Or(file.Sync(), file.OS().Close()); err != nil { // Windows does not rename the open file
+		return err
+	}
+	if err := inspect(part); err != nil {
+		return err
+	}
+	return file.Publish(false)
+}
+
+// receive corrects the blocks of part that have changed since an earlier download, and appends the rest.
+func (l *Loan) receive(ctx context.Context, from string, part *os.File) error {
+	progress, over := l.fleet.ShowCopy("fetch from "+from, l.File.Size)
+	defer over()
+	err := blocks.Update(part, l.File.Size, func(s blocks.Sums) (blocks.Changes, error) {
+		if progress != nil {
+			progress.Sent(from, s.Offset, l.File.Size)
+		}
+		return nodeapi.On(l.Node).Compare(ctx, nodeapi.CompareRequest{Name: l.name, Sums: s})
+	})
+	if err != nil {
+		return err
+	}
+	return transport.Fetch(ctx, l.Node, l.File.Path, l.File.Size, l.File.SHA256, part, progress)
+}

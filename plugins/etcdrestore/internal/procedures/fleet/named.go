@@ -1,0 +1,42 @@
+package fleet
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/nodepath"
+	"github.com/etcd-restore/etcd-restore/internal/base/reason"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
+)
+
+// Holder returns the connection to the node that has a file.
+func (f *Fleet) Holder(plane *topology.ControlPlane, at nodepath.Path) (transport.Node, error) {
+	host, known := at.Node, plane.Node(at.Node)
+	if known != nil {
+		host = cmp.Or(known.Host, known.Name)
+	}
+	if n := f.Named(host); n != nil {
+		return n, nil
+	}
+	for _, n := range f.Failed {
+		if n.Name == host {
+			return nil, hint.Default(fmt.Errorf("cannot reach %s: %w", at, n.Err), "check the status: %s", f.Command("status"))
+		}
+	}
+	if known != nil || len(f.All) == 0 {
+		return nil, hint.New(fmt.Errorf("cannot reach %s: there is no connection to %s", at, at.Node), "check the status: %s", f.Command("status"))
+	}
+	err := fmt.Errorf("%s: %.0w%q is not a node of this control plane", at, topology.ErrChoice, at.Node)
+	return nil, hint.New(reason.With(err, reason.NoSuchNode), "list the names: %s", f.Command("status"))
+}
+
+// HintOnNode adds the name of the node to the hint of its error, whose paths the user could take for local ones.
+func HintOnNode(err error) error {
+	if exit := (*transport.ExitError)(nil); errors.As(err, &exit) && exit.Next != "" {
+		return hint.New(err, "on %s, %s", exit.Node, exit.Next)
+	}
+	return err
+}

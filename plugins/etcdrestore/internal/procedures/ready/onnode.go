@@ -1,0 +1,58 @@
+package ready
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/nodepath"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
+)
+
+// errOnNode is why the stored files are not tried: they would have to be sent to the node.
+var errOnNode = errors.New("the stored keys and files are only tried with a backup on this machine")
+
+// node returns the node that has the backup, or "".
+func (b *Backup) node() string {
+	at, _ := nodepath.Parse(b.Name)
+	return at.Node
+}
+
+// readOnNode lets the node verify the backup.
+func (b *Backup) readOnNode(ctx context.Context, nodes *fleet.Fleet, plane *topology.ControlPlane) {
+	begun := time.Now()
+	s, err := restore.OpenRemote(ctx, nodes, plane, restore.Request{Snapshot: b.Name})
+	if b.Err = err; err != nil {
+		return
+	}
+	b.Path, b.Until, b.Took = b.Name, s.Taken, time.Since(begun)
+	for _, m := range s.Members {
+		b.Members = append(b.Members, m.ID)
+	}
+}
+
+// downloaded is the local copy of a backup on a node.
+const downloaded = "downloaded.db"
+
+// download returns the command that creates the file downloaded.
+func (f *Facts) download() string {
+	return f.Commands.Here("save", downloaded, "--node", f.Backup.Name)
+}
+
+// localAccess is like access, for a command that cannot read a snapshot on a node.
+func (f *Facts) localAccess() Step {
+	if node := f.Backup.node(); node != "" {
+		return Step{"Download the backup while " + node + " answers.", []string{f.onNodes("save " + downloaded + " --node " + f.source())}}
+	}
+	return f.access(f.Backup)
+}
+
+// localSource returns the backup as an argument, after localAccess.
+func (f *Facts) localSource() string {
+	if f.Backup.node() != "" {
+		return downloaded
+	}
+	return f.source()
+}

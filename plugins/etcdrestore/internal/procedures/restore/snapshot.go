@@ -1,0 +1,86 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/nodepath"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/restore"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+)
+
+// OnNode reports whether the snapshot is on a node. Then NewPlan needs no open file.
+func (r *Request) OnNode() bool { return r.Loan != nil || nodepath.Is(r.Snapshot) }
+
+// OpenSnapshot opens the snapshot and checks it completely, before it is copied to the nodes. The caller has to close it.
+func OpenSnapshot(ctx context.Context, r Request, progress snapshot.Progress) (*snapshot.File, error) {
+	file, err := snapshot.OpenContext(ctx, r.Snapshot)
+	if err != nil {
+		return nil, r.explainMissing(err)
+	}
+	report, err := file.Verify(ctx, progress)
+	if err == nil {
+		err = cmp.Or(report.Verdict(r.skipsHashCheck()), r.checkPlanned(report.SHA256))
+	}
+	if err != nil {
+		file.Close()
+		return nil, err
+	}
+	return file, nil
+}
+
+// OpenRemote lets the node that has the snapshot call OpenSnapshot, and returns its description.
+func OpenRemote(ctx context.Context, f *fleet.Fleet, plane *topology.ControlPlane, r Request) (s *nodeapi.Remote, err error) {
+	s = &nodeapi.Remote{}
+	at, _ := nodepath.Parse(r.Snapshot)
+	if r.Loan != nil {
+		s.Node, at = r.Loan.Node, nodepath.Path{Node: r.Loan.Node.Name(), File: r.Loan.File.Path}
+	} else if s.Node, err = f.Holder(plane, at); err != nil {
+		return nil, err
+	}
+	s.Name = at.String()
+	s.Description, err = nodeapi.On(s.Node).Describe(ctx, nodeapi.DescribeRequest{
+		Path: at.File, SkipHashCheck: r.skipsHashCheck(), Downgrade: r.Downgrade || r.Stored != nil && r.Stored.Decision.Downgrade != "",
+	})
+	if !errors.Is(err, snapshot.ErrNoTrailer) { // its hint is a flag of this command
+		err = fleet.HintOnNode(err)
+	}
+	if err != nil {
+		return nil, r.explainMissing(err)
+	}
+	s.Excerpt.File = s.Name
+	return s, r.checkPlanned(s.SHA256)
+}
+
+func (r *Request) skipsHashCheck() bool {
+	return r.SkipHashCheck || r.Stored != nil && r.Stored.Decision.Snapshot.SkipHashCheck
+}
+
+// explainMissing improves the hint for a snapshot that does not exist.
+func (r *Request) explainMissing(err error) error {
+	switch node, _, found := strings.Cut(r.Snapshot, ":"); {
+	case !errors.Is(err, fs.ErrNotExist):
+	case r.Stored != nil:
+		return hint.New(err, "if it was moved, give its new path: --snapshot FILE")
+	case found && !r.OnNode() && nodepath.Is(node+":/"):
+		return hint.New(err, "a file on a node needs its absolute path, as in NODE:/root/snapshot.db; for a local file, %s", hint.Of(err))
+	}
+	return err
+}
+
+// checkPlanned returns an error if the stored plan was made for a database with another SHA-256.
+func (r *Request) checkPlanned(sum string) error {
+	if r.Stored == nil || sum == r.Stored.Decision.Snapshot.SHA256 {
+		return nil
+	}
+	return hint.New(fmt.Errorf("%w: the SHA-256 of %s is %s, but %s in the plan", restore.ErrOther, r.Snapshot, sum, r.Stored.Decision.Snapshot.SHA256),
+		"give the snapshot for which the plan was made: --snapshot FILE")
+}
