@@ -1,4 +1,4 @@
-// Package prompt asks the user for confirmation.
+// Package prompt asks the user for confirmations and passwords.
 package prompt
 
 import (
@@ -25,6 +25,11 @@ func Confirm(ctx context.Context, streams iostreams.Streams, question string) er
 	if !iostreams.IsTerminal(streams.In) || !iostreams.IsTerminal(streams.ErrOut) {
 		return ErrNoTerminal
 	}
+	release, err := TerminalOf(ctx).reserve(ctx)
+	if err != nil {
+		return fmt.Errorf("nothing was changed: %w", err)
+	}
+	defer release()
 	iostreams.DropTyped(streams.In)
 	fmt.Fprintf(streams.ErrOut, "%s [y/N] ", question)
 	answer := make(chan string, 1)

@@ -1,0 +1,36 @@
+package prompt
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"strings"
+
+	"golang.org/x/sys/windows"
+
+	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
+)
+
+// hasConsole reports whether the user can be asked.
+func hasConsole(streams iostreams.Streams) bool {
+	return iostreams.IsTerminal(streams.In) && iostreams.IsTerminal(streams.ErrOut)
+}
+
+func askConsole(ctx context.Context, streams iostreams.Streams, question string, echo bool) (string, error) {
+	var before uint32
+	if err := windows.GetConsoleMode(windows.Stdin, &before); err != nil {
+		return "", err
+	}
+	if !echo {
+		if err := windows.SetConsoleMode(windows.Stdin, before&^windows.ENABLE_ECHO_INPUT); err != nil {
+			return "", err
+		}
+		defer func() { _ = windows.SetConsoleMode(windows.Stdin, before) }()
+	}
+	iostreams.DropTyped(streams.In)
+	fmt.Fprint(streams.ErrOut, question)
+	defer context.AfterFunc(ctx, func() { _ = windows.CancelIoEx(windows.Stdin, nil) })()
+	line, err := bufio.NewReader(streams.In).ReadString('\n')
+	endLine(streams.ErrOut, echo, err)
+	return strings.TrimRight(line, "\r\n"), err
+}
