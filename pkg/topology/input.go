@@ -88,6 +88,7 @@ type Snapshot struct {
 // Kubernetes contains what an API server knows about the control plane.
 type Kubernetes struct {
 	Server   string     `json:"server"`
+	Through  string     `json:"through,omitempty"` // the host through which it was asked, because this machine does not reach it
 	Cluster  string     `json:"cluster,omitempty"` // in kubeadm's configuration
 	Version  string     `json:"version,omitempty"` // of Kubernetes, in kubeadm's configuration
 	Nodes    []KubeNode `json:"nodes"`             // of the control plane

@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"io"
 	"net/http/httputil"
-	"os"
 	"strings"
+	"syscall"
 	"unicode"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
@@ -114,7 +114,7 @@ func Accept(ctx context.Context, in io.Reader) (context.Context, []string, io.Re
 		_, _ = io.Copy(io.Discard, buffered)
 		cancel(ErrGone)
 	}()
-	if f, ok := in.(*os.File); ok { // needed if the command does not read its input
+	if f, ok := in.(syscall.Conn); ok { // needed if the command does not read its input
 		go func() {
 			if waitGone(f) {
 				cancel(ErrGone)

@@ -2,14 +2,14 @@ package transport
 
 import (
 	"errors"
-	"os"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 )
 
 // waitGone waits until the other end of a pipe or socket is closed, and reports whether it is. A
 // reader would notice that only after reading all input.
-func waitGone(f *os.File) (gone bool) {
+func waitGone(f syscall.Conn) (gone bool) {
 	conn, err := f.SyscallConn()
 	if err != nil {
 		return false

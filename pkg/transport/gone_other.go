@@ -2,7 +2,7 @@
 
 package transport
 
-import "os"
+import "syscall"
 
 // waitGone is only needed on nodes, and these run Linux.
-func waitGone(*os.File) bool { return false }
+func waitGone(syscall.Conn) bool { return false }

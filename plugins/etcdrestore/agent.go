@@ -3,10 +3,12 @@ package etcdrestore
 import (
 	"bytes"
 	"context"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
 
+	"github.com/etcd-restore/etcd-restore/internal/protocol/encrypted"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/once"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/detached"
@@ -17,6 +19,16 @@ import (
 // isAgent reports whether a transport has started this program, see pkg/transport. Users do not type
 // this command, and it has no flags.
 func isAgent(args []string) bool { return len(args) == 1 && args[0] == transport.AgentVerb }
+
+// isEncryptedAgent is isAgent for a transport that uses sudo.
+func isEncryptedAgent(args []string) bool { return len(args) == 1 && args[0] == encrypted.Verb }
+
+// runEncryptedAgent is runAgent with an encrypted standard input and output.
+func runEncryptedAgent(ctx context.Context, streams cli.Streams) int {
+	return encrypted.Serve(streams.In, streams.Out, func(in io.Reader, out io.Writer) int {
+		return runAgent(ctx, cli.Streams{In: in, Out: out, ErrOut: streams.ErrOut})
+	})
+}
 
 // runAgent runs a command that another machine sends on standard input. It prints errors as JSON.
 func runAgent(ctx context.Context, streams cli.Streams) int {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/etcd-restore/etcd-restore/internal/protocol/askpass"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/workflow"
@@ -40,13 +41,18 @@ func Run(ctx context.Context, streams cli.Streams, args []string) int {
 	switch {
 	case filepath.Base(os.Args[0]) == "etcdctl-snapshot-x": // the name of the archivers that it copies to the nodes
 		return snapshotx.Run(ctx, streams, args)
+	case askpass.Called(args, os.Getenv):
+		return askpass.Forward(args[0], os.Getenv, streams.Out)
 	case isAgent(args):
 		return runAgent(ctx, streams)
+	case isEncryptedAgent(args):
+		return runEncryptedAgent(ctx, streams)
 	case isPodArchiver(args):
 		return runPodArchiver(ctx, streams, args[1:])
 	case isLeft(args):
 		return runLeft(ctx, streams, args)
 	}
+	ctx, streams = prompt.WithTerminal(ctx, streams)
 	return run(ctx, streams, cli.NewOptions(), false, args)
 }
 

@@ -7,7 +7,7 @@ const Module = "github.com/etcd-restore/etcd-restore"
 
 // anywhere returns the packages that every package may import, because they only contain the project's vocabulary.
 func anywhere() []string {
-	return []string{"internal/base/hint", "internal/base/outage", "internal/base/reason", "internal/base/rules", "internal/base/runid", "internal/base/runner"}
+	return []string{"internal/base/hint", "internal/base/outage", "internal/base/reason", "internal/base/rules", "internal/base/runid", "internal/base/runner", "internal/base/typing"}
 }
 
 // Row has the rules for the imports of one package.
@@ -123,6 +123,8 @@ func Table() []Row {
 		sweep        = "pkg/transport/sweep"
 		helperpod    = "pkg/transport/pod"
 		procattr     = "pkg/transport/internal/procattr"
+		encrypted    = "internal/protocol/encrypted"
+		askpass      = "internal/protocol/askpass"
 		agentpod     = "pkg/agentpod"
 		control      = "pkg/controlplane"
 		iostreams    = "plugins/internal/iostreams"
@@ -169,6 +171,7 @@ func Table() []Row {
 		// The lowest level: only files.
 		{"internal/base/reason", nil, ground()},
 		{"internal/base/runid", nil, ground()},
+		{"internal/base/typing", nil, ground()},
 		{"internal/base/outage", nil, ground()},
 		{shellword, nil, ground()},
 		{"internal/base/hint", []string{shellword}, ground()},
@@ -291,7 +294,9 @@ func Table() []Row {
 		{podexec, []string{transport}, live()},
 		{procattr, nil, live()},
 		{local, []string{transport, procattr}, live()},
-		{ssh, []string{delivery, nodeprogram, newfile, transport, procattr}, live()},
+		{askpass, nil, live()},
+		{encrypted, nil, live()},
+		{ssh, []string{askpass, encrypted, shellword, delivery, nodeprogram, newfile, transport, procattr}, live()},
 		{store, []string{lowpriority, durable, newfile, transport}, live()},
 		{detached, []string{durable, transport, procattr}, live()},
 		{sweep, []string{delivery, nodeprogram, durable, transport}, live()},
@@ -372,7 +377,7 @@ func Table() []Row {
 		{cli, []string{
 			nodepath,
 			archivejobs, fleet, nodeapi, runstate, kubediff, kubeobject, newfile, rebuild, noderest, proof, salvage, snapshot, topology, transport, local,
-			nodeprogram, helperpod, ssh, display, page, archiveinput, command, exitcode, iostreams, output, progress, prompt, buildinfo, statefulset, runsettings,
+			nodeprogram, helperpod, ssh, askpass, display, page, archiveinput, command, exitcode, iostreams, output, progress, prompt, buildinfo, statefulset, runsettings,
 		}, printing()},
 		{results, []string{
 			archivers, english, nodeapi, bucket, journal, kubeadm, rebuild, noderejoin, noderest, proof, topology, sweep, cli, page, output,
@@ -400,7 +405,7 @@ func Table() []Row {
 		}, printing()},
 		{etcdrest, []string{
 			once, archivers, fleet, procedures + "/ready", procedures + "/save", nodeapi, runstate, archive, drill, encryption, enccheck, journal, kubeadm, kubeobject, membership,
-			node, nodeprune, rebuild, noderejoin, noderest, preflight, proof, recovery, staticpod, topology, transport, detached, helperpod, ssh,
+			node, nodeprune, rebuild, noderejoin, noderest, preflight, proof, recovery, staticpod, topology, transport, detached, helperpod, ssh, askpass, encrypted,
 			store, sweep, workflow, "plugins/etcdrestore/internal/commands/archive", cli, "plugins/etcdrestore/internal/commands/cluster",
 			"plugins/etcdrestore/internal/commands/node", "plugins/etcdrestore/internal/commands/object", page, results, archiveinput, buildinfo, command, exitcode,
 			iostreams, output, prompt, secret, snapshotx, archstatus, podspec, podmember, nodevolume, statefulset,

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
+	"github.com/etcd-restore/etcd-restore/internal/base/typing"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/once"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
@@ -74,7 +75,7 @@ func (c Client) Start(ctx context.Context, job transport.Job) error {
 // repeat makes the attempts of the command with a name. Each has the time limit.
 func (c Client) repeat(ctx context.Context, name string, timeout time.Duration, attempt func(context.Context) error) error {
 	return outage.Bridge(ctx, c.node.Name(), func(func()) error {
-		limited, cancel := context.WithTimeout(ctx, timeout)
+		limited, cancel := typing.WithTimeout(ctx, timeout)
 		defer cancel()
 		err := attempt(limited)
 		if err != nil && ctx.Err() == nil && limited.Err() != nil {

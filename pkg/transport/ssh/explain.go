@@ -69,6 +69,9 @@ const (
 	checkSlow = "check that the node is up and can be reached; if this command is only slow, raise ConnectTimeout in the configuration of ssh: %s"
 )
 
+// prohibited is in the message of ssh if the configuration of sshd forbids a forwarding.
+const prohibited = "administratively prohibited"
+
 // loginTroubles returns the messages of a failed login in order of importance, because ssh can print several
 // of them. For example, it also reports a closed connection when a jump host refuses.
 func loginTroubles(canAsk bool) []trouble {
@@ -89,7 +92,7 @@ func loginTroubles(canAsk bool) []trouble {
 		{"Too many authentication failures", rejected, "too many keys or passwords were tried", "set IdentityFile and IdentitiesOnly in the configuration of ssh, then try: %s"},
 		denied,
 		{"Unable to negotiate with", rejected, "", correct},
-		{"administratively prohibited", rejected, "the jump host does not forward ssh", "check AllowTcpForwarding in its sshd_config, then try: %s"},
+		{prohibited, rejected, "the jump host does not forward ssh", "check AllowTcpForwarding in its sshd_config, then try: %s"},
 		{"Could not resolve hostname", absent, "", "give the host's name in DNS or in the configuration of ssh, then try: %s"},
 		{"Connection refused", absent, "", "check that sshd runs there, and try: %s"},
 		{"timed out during banner exchange", absent, "", checkSlow},

@@ -25,6 +25,7 @@ type Group struct {
 
 	mu    sync.Mutex
 	links []*link // all that are open
+	keeps bool    // see KeepLogins
 }
 
 // link returns the link to a destination. The caller has to close it. Links to jump hosts are shared.
@@ -32,16 +33,34 @@ func (g *Group) link(to destination) (*link, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, l := range g.links {
-		if to.depth > 0 && l.destination == to {
+		if (to.depth > 0 || g.keeps) && l.destination == to {
 			l.users++
 			return l, nil
 		}
 	}
 	l, err := newLink(g, to)
-	if err == nil {
-		g.links = append(g.links, l)
+	if err != nil {
+		return nil, err
 	}
-	return l, err
+	if g.keeps {
+		l.users++
+	}
+	g.links = append(g.links, l)
+	return l, nil
+}
+
+// KeepLogins keeps the logins of closed nodes for the next Dial, until end is called. Call it before the first Dial.
+func (g *Group) KeepLogins() (end func()) {
+	g.keeps = true
+	return func() {
+		g.mu.Lock()
+		kept := slices.Clone(g.links)
+		g.keeps = false
+		g.mu.Unlock()
+		for _, l := range kept {
+			_ = l.close() // only a directory without data can be left
+		}
+	}
 }
 
 // forget removes one user of a link, and reports whether it was the last one.

@@ -31,7 +31,7 @@ func (n *Node) install(ctx context.Context) error {
 	return err
 }
 
-// agent installs the program if necessary, and returns the command line of its agent.
+// agent installs the program if necessary, and returns its path.
 func (n *Node) agent(ctx context.Context) (string, error) {
 	n.program.mu.Lock()
 	defer n.program.mu.Unlock()
@@ -48,7 +48,7 @@ func (n *Node) agent(ctx context.Context) (string, error) {
 			return "", err
 		}
 	}
-	return "env " + n.program.path + " " + transport.AgentVerb, nil // for a missing program, sudo itself would exit with 1
+	return n.program.path, nil
 }
 
 // script runs the script that receives the program, as root.
@@ -105,9 +105,4 @@ func (n *Node) notBegun(code int, output string) error {
 		text += fmt.Sprintf(", after %q", line)
 	}
 	return hint.New(fmt.Errorf("%s: %w: %s", n.Name(), transport.ErrProgram, text), "log in as a user with an ordinary shell: --ssh USER@HOST; or find out what the shell does: %s", n.byHand("true"))
-}
-
-// unexpected returns an error with the last message of a failed command, for failures that this package does not know.
-func (n *Node) unexpected(code int, stderr string) error {
-	return fmt.Errorf("%s: %w", n.Name(), delivery.FailureOf(code, stderr).Err())
 }

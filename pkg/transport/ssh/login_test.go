@@ -2,14 +2,17 @@ package ssh
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
@@ -52,6 +55,33 @@ func TestSilence(t *testing.T) {
 		err := n.explain(t.Context(), n.link.loginFailure(stderr))
 		if !errors.Is(err, transport.ErrConnection) || errors.Is(err, transport.ErrSilent) != want {
 			t.Errorf("%q: %v", stderr, err)
+		}
+	}
+}
+
+// The user's time limits replace the defaults, also for a jump host.
+func TestOwnTimeouts(t *testing.T) {
+	t.Parallel()
+	need.Program(t, "ssh")
+	for config, want := range map[string]string{
+		"BatchMode yes": "10 5 3 45s 10s",
+		"ConnectTimeout 60\nConnectionAttempts 2\nServerAliveInterval 30\nServerAliveCountMax 2": "60 30 2 2m35s 1m0s",
+	} {
+		file := filepath.Join(t.TempDir(), "config")
+		kit.Must(t, os.WriteFile(file, []byte("Port 1\n"+config+"\n"), 0o600))
+		n, err := connect(Config{Host: "127.0.0.1", ConfigFile: file})
+		kit.Must(t, err)
+		l := n.link
+		_, _ = l.acquire(t.Context()) // reads the settings
+		d, err := l.newDialog(t.Context(), true)
+		kit.Must(t, err)
+		text, err := l.query(t.Context(), slices.Concat(l.settings().options(), d.options, []string{"-G", "-J", "me@[::1]:2"})...)
+		kit.Must(t, errors.Join(err, n.Close()))
+		used := parseSettings(text)
+		jump, _ := used.jumpHost(l.destination)
+		got := fmt.Sprintln(used["connecttimeout"], used["serveraliveinterval"], used["serveralivecountmax"], l.limit(), jump.timeout)
+		if got != want+"\n" || jump.host != "me@::1" || jump.port != "2" {
+			t.Errorf("%q: %s%+v", config, got, jump)
 		}
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/internal/protocol/askpass"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/encrypted"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/detached"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/store"
@@ -24,7 +26,14 @@ func TestMain(m *testing.M) {
 	case slices.Equal(os.Args[1:], []string{"version"}), slices.Contains(os.Args, "--other-programs"):
 		os.Exit(0)
 	case slices.Equal(os.Args[1:], []string{transport.AgentVerb}):
-		os.Exit(agent())
+		os.Exit(agent(os.Stdin, os.Stdout))
+	case slices.Equal(os.Args[1:], []string{encrypted.Verb}):
+		if _, err := os.Stat("/var/log/old-program"); err == nil {
+			os.Exit(2)
+		}
+		os.Exit(encrypted.Serve(os.Stdin, os.Stdout, agent))
+	case askpass.Called(os.Args[1:], os.Getenv):
+		os.Exit(askpass.Forward(os.Args[1], os.Getenv, os.Stdout))
 	case len(os.Args) > 1 && os.Args[1] == detached.Verb:
 		if _, err := detached.Enter(os.Args[2], os.Args[3], os.Getenv(detached.NotifySocket)); err != nil {
 			os.Exit(1)
@@ -37,10 +46,10 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-func agent() int {
-	ctx, args, stdin, err := transport.Accept(context.Background(), os.Stdin)
+func agent(in io.Reader, out io.Writer) int {
+	ctx, args, stdin, err := transport.Accept(context.Background(), in)
 	if err == nil {
-		err = verb(ctx, args, stdin)
+		err = verb(ctx, args, stdin, out)
 	}
 	var exit *transport.ExitError
 	switch {
@@ -54,13 +63,13 @@ func agent() int {
 }
 
 // verb runs a command: one that a transport needs, or one for the tests.
-func verb(ctx context.Context, args []string, stdin io.Reader) error {
+func verb(ctx context.Context, args []string, stdin io.Reader, out io.Writer) error {
 	switch args[0] {
 	case "echo":
-		if err := json.NewEncoder(os.Stdout).Encode(args); err != nil {
+		if err := json.NewEncoder(out).Encode(args); err != nil {
 			return err
 		}
-		_, err := io.Copy(os.Stdout, stdin)
+		_, err := io.Copy(out, stdin)
 		return err
 	case "fail":
 		fmt.Fprintln(os.Stderr, "working")
@@ -73,7 +82,7 @@ func verb(ctx context.Context, args []string, stdin io.Reader) error {
 		if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX); err != nil {
 			return err
 		}
-		fmt.Println("here")
+		fmt.Fprintln(out, "here")
 		<-ctx.Done()
 		return context.Cause(ctx)
 	}
@@ -84,11 +93,11 @@ func verb(ctx context.Context, args []string, stdin io.Reader) error {
 	switch args[1] {
 	case "receive": // --size N --sha256 HEX
 		size, _ := strconv.ParseInt(args[3], 10, 64)
-		answers := json.NewEncoder(os.Stdout)
+		answers := json.NewEncoder(out)
 		return files.Receive(ctx, transport.File{Size: size, SHA256: args[5]}, stdin, func(a transport.Arrived) error { return answers.Encode(a) })
 	case "send": // --offset N -- FILE
 		offset, _ := strconv.ParseInt(args[3], 10, 64)
-		return files.Send(ctx, args[5], offset, os.Stdout)
+		return files.Send(ctx, args[5], offset, out)
 	case "leave": // --name NAME -- ARGS
 		program, err := os.Executable()
 		if err != nil {
@@ -98,7 +107,7 @@ func verb(ctx context.Context, args []string, stdin io.Reader) error {
 		if err != nil {
 			return err
 		}
-		return json.NewEncoder(os.Stdout).Encode(left)
+		return json.NewEncoder(out).Encode(left)
 	}
 	return errors.New("no such verb")
 }

@@ -13,10 +13,12 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/encrypted"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
@@ -39,10 +41,14 @@ type Config struct {
 // Node is a host with this program on it.
 type Node struct {
 	cfg      Config
+	close    func() error // closes the link once
 	link     *link
 	reached  atomic.Bool // a login has succeeded
 	sudoAsks atomic.Bool // sudo needs a password
 	sudo     sudoState
+
+	unencrypted atomic.Bool // the program cannot hide its streams from sudo
+	warned      sync.Once
 
 	program installed
 }
@@ -69,7 +75,7 @@ func connect(cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Node{cfg: cfg, link: l}, nil
+	return &Node{cfg: cfg, link: l, close: sync.OnceValue(l.close)}, nil
 }
 
 // CheckHost returns an error for host names that ssh, or a shell that ssh starts, could misread.
@@ -105,15 +111,26 @@ func NameOf(host string) string {
 
 // Run implements transport.Node.
 func (n *Node) Run(ctx context.Context, c transport.Command) error {
-	agent, err := n.agent(ctx)
+	program, err := n.agent(ctx)
 	if err != nil {
 		return err
 	}
 	in := transport.NewInput(c)
 	defer in.Close()
+	if n.cfg.Sudo && !n.unencrypted.Load() {
+		if err := n.runEncrypted(ctx, n.agentCall(program+" "+encrypted.Verb, in, c)); !errors.Is(err, errCannotEncrypt) {
+			return err
+		}
+		n.stopEncrypting()
+	}
+	return n.run(ctx, n.agentCall(program+" "+transport.AgentVerb, in, c))
+}
+
+// agentCall returns the call that starts an agent with a command line, and sends it the input for a command.
+func (n *Node) agentCall(agent string, in io.Reader, c transport.Command) call {
 	log := &tail{}
 	out := transport.NewOutcome(n.Name(), io.MultiWriter(log, orDiscard(c.Stderr)))
-	return n.run(ctx, call{
+	return call{
 		remote: agent, in: in, stdout: c.Stdout, stderr: out, log: log,
 		failed: func(code int) error {
 			if code == cannotExec || code == notFound {
@@ -121,7 +138,7 @@ func (n *Node) Run(ctx context.Context, c transport.Command) error {
 			}
 			return out.Err(code)
 		},
-	})
+	}
 }
 
 // Leave implements transport.Node.
@@ -131,7 +148,7 @@ func (n *Node) Leave(ctx context.Context, j transport.Job) error {
 
 // Close implements transport.Node. It ends the login, and with it all commands that still run
 // on the host, except for jobs.
-func (n *Node) Close() error { return n.link.close() }
+func (n *Node) Close() error { return n.close() }
 
 // maxCat is more than a hundred plans need.
 const maxCat = 4 << 20 // bytes

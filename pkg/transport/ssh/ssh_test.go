@@ -50,7 +50,11 @@ func TestRun(t *testing.T) {
 func TestRunCanceled(t *testing.T) {
 	t.Parallel()
 	h := startHost(t, options{})
-	n := h.dial(t)
+	requireCancel(t, h, h.dial(t))
+}
+
+func requireCancel(t *testing.T, h *host, n *ssh.Node) {
+	t.Helper()
 	lock := filepath.Join(h.dir, "lock")
 	ctx, cancel := context.WithCancel(t.Context())
 	err := n.Run(ctx, transport.Command{Args: []string{"wait", lock}, Stdout: writerFunc(cancel)})
@@ -231,11 +235,6 @@ func TestTrouble(t *testing.T) {
 			before: func(_ *testing.T, _ *host, c *ssh.Config) { c.Sudo = true },
 			is:     transport.ErrConnection, says: "sudo is not installed", next: "root@",
 		},
-		"sudo with a password": {
-			host:   options{bin: map[string]string{"sudo": "#!/bin/sh\necho 'sudo: a password is required' >&2; exit 1\n"}},
-			before: func(_ *testing.T, _ *host, c *ssh.Config) { c.Sudo = true },
-			is:     transport.ErrConnection, says: "sudo asks for a password", next: "NOPASSWD",
-		},
 		"sudo-rs with a password": {
 			host:   options{bin: map[string]string{"sudo": "#!/bin/sh\necho 'sudo: interactive authentication is required' >&2; exit 1\n"}},
 			before: func(_ *testing.T, _ *host, c *ssh.Config) { c.Sudo = true },
@@ -326,18 +325,6 @@ func TestGreeting(t *testing.T) {
 	}
 }
 
-// With sudo, a user who is not root becomes root.
-func TestSudo(t *testing.T) {
-	t.Parallel()
-	h := startHost(t, options{bin: map[string]string{"sudo": "#!/bin/sh\n[ \"$1 $2\" = '-n --' ] || exit 9\nshift 2\nexec \"$@\"\n"}})
-	c := h.config(t)
-	c.Sudo = true
-	n, err := ssh.Dial(t.Context(), c)
-	kit.Must(t, err)
-	defer n.Close()
-	kit.Must(t, n.Run(t.Context(), transport.Command{Args: []string{"echo"}}))
-}
-
 // Files can be read without copying anything to the host.
 func TestCat(t *testing.T) {
 	t.Parallel()
@@ -355,13 +342,6 @@ func TestCat(t *testing.T) {
 		t.Errorf("%d bytes were read", len(got))
 	}
 	run(t, "ssh", "-F", h.dir+"/config", "cp1", "! ls -d /var/lib/etcd-restore")
-}
-
-// If a server allows only one session per connection, each command logs in.
-func TestOneSession(t *testing.T) {
-	t.Parallel()
-	n := startHost(t, options{sshd: "MaxSessions 1"}).dial(t)
-	kit.Must(t, n.Run(t.Context(), transport.Command{Args: []string{"echo"}}))
 }
 
 // A damaged program is replaced before it is run.

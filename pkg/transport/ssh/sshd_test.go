@@ -31,6 +31,7 @@ type options struct {
 	lib  string            // of mount: options of /var/lib
 	sshd string            // lines for sshd_config
 	bin  map[string]string // programs for its PATH
+	etc  map[string]string // files for its /etc; if not nil, users have the password, and /var/log is the directory log
 
 	bashrc string // root's ~/.bashrc, which bash also reads for a command over ssh; "" is none
 }
@@ -62,8 +63,9 @@ func startHost(t *testing.T, o options) *host {
 		root = dir + ":/bin/bash"
 	}
 	h.write(t, "passwd", strings.NewReplacer("/nonexistent:/usr/sbin/nologin", "/:/bin/sh", "/root:/bin/bash", root).Replace(string(passwd)))
-	h.write(t, "sshd_config", fmt.Sprintf(`ListenAddress 127.0.0.1
-Port %s
+	h.write(t, "sshd_config", fmt.Sprintf(`%[3]s
+ListenAddress 127.0.0.1
+Port %[1]s
 HostKey %[2]s/host_key
 PidFile none
 AuthorizedKeysFile %[2]s/authorized_keys
@@ -73,8 +75,10 @@ PasswordAuthentication no
 KbdInteractiveAuthentication no
 PermitRootLogin yes
 SetEnv PATH=%[2]s/bin:/usr/sbin:/usr/bin:/sbin:/bin
-%s
 `, h.port, dir, o.sshd))
+	if o.etc != nil {
+		h.writeEtc(t, o.etc)
+	}
 	if o.lib == "" {
 		o.lib = "size=100m"
 	}
@@ -82,6 +86,10 @@ SetEnv PATH=%[2]s/bin:/usr/sbin:/usr/bin:/sbin:/bin
 mount -t tmpfs -o "$1" tmpfs /var/lib
 mount -t tmpfs -o mode=0755 tmpfs /run
 mkdir /run/sshd
+if [ -d "$2/etc" ]; then
+	for file in "$2"/etc/*; do mount --bind "$file" "/etc/${file##*/}"; done
+	mount --bind "$2/log" /var/log
+fi
 mount --bind "$2/passwd" /etc/passwd
 exec /usr/sbin/sshd -D -e -f "$2/sshd_config"`, "sh", o.lib, dir)
 	stderr, err := cmd.StderrPipe()
@@ -101,6 +109,22 @@ exec /usr/sbin/sshd -D -e -f "$2/sshd_config"`, "sh", o.lib, dir)
 	h.write(t, "known", "node "+string(key))
 	h.configure(t, h.port, "root")
 	return h
+}
+
+// password is that of root and nobody. It is not in the program, which passes through the logs of sudo.
+var password = strings.ToUpper("it's 100% $ecret")
+
+func (h *host) writeEtc(t *testing.T, files map[string]string) {
+	t.Helper()
+	need.Program(t, "openssl")
+	kit.Must(t, os.MkdirAll(filepath.Join(h.dir, "etc", "pam.d"), 0o755))
+	kit.Must(t, os.Mkdir(filepath.Join(h.dir, "log"), 0o755))
+	hash, err := exec.CommandContext(t.Context(), "openssl", "passwd", "-6", password).Output()
+	kit.Must(t, err)
+	h.write(t, "etc/shadow", fmt.Sprintf("root:%s:20000::::::\nnobody:%[1]s:20000::::::\n", strings.TrimSpace(string(hash))))
+	for name, text := range files {
+		h.write(t, "etc/"+name, text)
+	}
 }
 
 func (h *host) write(t *testing.T, name, text string) {
@@ -149,10 +173,12 @@ func run(t *testing.T, name string, args ...string) {
 
 // dropping forwards connections to a host, and breaks each after a number of bytes.
 type dropping struct {
-	port  string
-	mu    sync.Mutex
-	limit int64 // 0 for none
-	conns int
+	port   string
+	mu     sync.Mutex
+	limit  int64 // 0 for none
+	conns  int
+	open   []net.Conn
+	closes int // number of new connections that are closed immediately
 }
 
 func drop(t *testing.T, to string) *dropping {
@@ -192,10 +218,25 @@ func (d *dropping) breakAfter(bytes int64) {
 	d.limit, d.conns = bytes, 0
 }
 
+// cut ends all connections, and a number of new ones.
+func (d *dropping) cut(next int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, conn := range d.open {
+		conn.Close()
+	}
+	d.closes = next
+}
+
 func (d *dropping) pass(in, out net.Conn) {
 	d.mu.Lock()
 	limit := d.limit
 	d.conns++
+	d.open = append(d.open, in)
+	if d.closes > 0 {
+		d.closes--
+		in.Close()
+	}
 	d.mu.Unlock()
 	go func() {
 		_, _ = io.Copy(in, out)

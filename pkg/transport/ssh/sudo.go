@@ -97,7 +97,7 @@ func (n *Node) beginAsRoot(ctx context.Context, c call) (session, error) {
 }
 
 // tryPassword begins a command on a host that has not accepted the password yet. Only one host at a time does that, so that a
-// typing error counts once against an account that the hosts share.
+// typing error does not lock an account that the hosts share.
 func (n *Node) tryPassword(ctx context.Context, c call) (session, error) {
 	p := &n.link.group.password
 	if err := p.turn.take(ctx); err != nil {

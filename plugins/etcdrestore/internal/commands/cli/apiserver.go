@@ -52,6 +52,9 @@ func (o *ClusterOptions) RESTConfig() (*rest.Config, error) {
 	if inPod := config.BearerTokenFile != ""; err == nil && !chosen && !inPod && *o.APIServer == "" {
 		return nil, noKubeconfig()
 	}
+	if node := o.detour.node(); node != nil {
+		return through(config, node), nil
+	}
 	return config, nil
 }
 
@@ -102,6 +105,11 @@ func (o *ClusterOptions) AskKubernetes(ctx context.Context) (*topology.Kubernete
 	if err != nil {
 		return nil, err
 	}
+	return askKubernetes(ctx, config, o.detour.node())
+}
+
+// askKubernetes asks the API server of config. node is nil if config connects directly.
+func askKubernetes(ctx context.Context, config *rest.Config, node forwarder) (*topology.Kubernetes, error) {
 	config = rest.CopyConfig(config)
 	config.WarningHandler = rest.NoWarnings{}
 	client, err := kubernetes.NewForConfig(config)
@@ -109,7 +117,11 @@ func (o *ClusterOptions) AskKubernetes(ctx context.Context) (*topology.Kubernete
 		return nil, err
 	}
 	return AskServer(ctx, config.Host, func(ctx context.Context) (*topology.Kubernetes, error) {
-		return topology.Ask(ctx, config.Host, client)
+		answer, err := topology.Ask(ctx, config.Host, client)
+		if answer != nil && node != nil {
+			answer.Through = node.Name()
+		}
+		return answer, err
 	})
 }
 

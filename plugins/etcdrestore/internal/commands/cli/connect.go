@@ -41,8 +41,9 @@ type ClusterOptions struct {
 	// with this time limit.
 	SurveyTimeout time.Duration
 
-	inPods  []string // nodes with helper pods
-	aliases []string // hosts that were reported as a second name of a machine
+	group   *ssh.Group // nil before the first connection
+	inPods  []string   // nodes with helper pods
+	aliases []string   // hosts that were reported as a second name of a machine
 
 	builds transport.Program // the result of ProgramFor
 }
@@ -106,7 +107,7 @@ func (o *ClusterOptions) connectHosts(ctx context.Context, program transport.Pro
 	if err != nil {
 		return nil, err
 	}
-	group := &ssh.Group{}
+	group := o.sshGroup(ctx)
 	dialled := make([]transport.Node, len(o.SSH))
 	errs := make([]error, len(o.SSH))
 	var all sync.WaitGroup

@@ -38,6 +38,7 @@ type Options struct {
 
 	remembered map[string]string // flags that the user did not type, and their sources, see Recall
 	connected  *ClusterOptions   // with which the command has connected to nodes; nil if it has not
+	detour     *detour           // nil if the command always connects directly
 
 	Execute func(ctx context.Context, streams Streams, args []string) int // runs another command line
 }
@@ -46,6 +47,7 @@ type Options struct {
 func NewOptions() *Options {
 	return &Options{
 		ConfigFlags: genericclioptions.NewConfigFlags(true),
+		detour:      &detour{},
 		Progress:    progress.Auto,
 		Program:     ProgramName(),
 	}

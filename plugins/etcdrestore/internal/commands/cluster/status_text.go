@@ -44,7 +44,7 @@ func (s clusterStatus) headWords(p *page.Page) {
 	switch k := s.Kubernetes; {
 	case s.onlyEtcd:
 	case k != nil && len(k.Nodes) == 0:
-		p.Fact("API server", "%s answers", k.Server)
+		p.Fact("API server", "%s answers%s", k.Server, page.Prefixed(" through ", k.Through))
 	case k != nil:
 		ready := 0
 		for _, n := range k.Nodes {
@@ -52,7 +52,7 @@ func (s clusterStatus) headWords(p *page.Page) {
 				ready++
 			}
 		}
-		p.Fact("API server", "%s answers, %d of %s ready", k.Server, ready, page.Count(len(k.Nodes), "node"))
+		p.Fact("API server", "%s answers%s, %d of %s ready", k.Server, page.Prefixed(" through ", k.Through), ready, page.Count(len(k.Nodes), "node"))
 	case s.KubernetesErr != "":
 		p.Fact("API server", "%s", clip(s.KubernetesErr, 2*(page.Columns-page.LabelWidth)))
 	}

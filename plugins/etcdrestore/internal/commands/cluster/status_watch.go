@@ -28,6 +28,7 @@ func (o *StatusOptions) watch(ctx context.Context) error {
 		}
 		defer iostreams.DropEcho(o.Streams.Out)
 	}
+	defer cli.KeepLogins(ctx, &o.ClusterOptions)()
 	c := connection{options: o}
 	defer c.close()
 	for {

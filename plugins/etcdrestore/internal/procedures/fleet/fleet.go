@@ -23,6 +23,8 @@ type Fleet struct {
 	Workstation
 
 	OnSurvey func(*topology.ControlPlane) // receives the result of each survey; may be nil
+	// AskThrough asks the API server through one of the nodes, after AskKubernetes has failed with direct. It may be nil.
+	AskThrough func(ctx context.Context, nodes []transport.Node, direct error) (*topology.Kubernetes, error)
 }
 
 // Workstation gives procedures the API server and the terminal of the user.

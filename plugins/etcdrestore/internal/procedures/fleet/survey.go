@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/typing"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
@@ -103,11 +104,24 @@ func (f *Fleet) collect(ctx context.Context, requests *HeadStart, r SurveyReques
 	select {
 	case <-requests.kubernetes.done:
 		in.Kubernetes, in.KubernetesErr = requests.kubernetes.value.Kubernetes, requests.kubernetes.value.err
+		if nodes := f.withAPIServer(in.Answers); in.KubernetesErr != nil && len(nodes) > 0 && f.AskThrough != nil {
+			in.Kubernetes, in.KubernetesErr = f.AskThrough(ctx, nodes, in.KubernetesErr) // perhaps only ssh passes a bastion
+		}
 	default:
 		in.KubernetesErr = notAwaited{}
 	}
 	in.Snapshots = snapshots.wait()
 	return in, ctx.Err()
+}
+
+// withAPIServer returns the nodes whose API server is ready, or may be. answers begins with those of All.
+func (f *Fleet) withAPIServer(answers []topology.Answer) (nodes []transport.Node) {
+	for i, n := range f.All {
+		if r := answers[i].Report; r != nil && !r.APIServer.Unready() && (r.APIServer.Ready != nil || r.APIServer.ReadyError != "") {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
 }
 
 // archiverOfSet returns the state of a StatefulSet's archiver. It returns nil if there is none, or if that is not known.
@@ -159,7 +173,7 @@ func Ask(ctx context.Context, n transport.Node, timeout time.Duration) topology.
 			return a
 		}
 	}
-	limited, cancel := context.WithTimeout(ctx, timeout)
+	limited, cancel := typing.WithTimeout(ctx, timeout)
 	defer cancel()
 	status, err := nodeapi.On(n).Status(limited)
 	switch {

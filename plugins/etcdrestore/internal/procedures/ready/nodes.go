@@ -21,9 +21,11 @@ func (f *Facts) apiServer() Preparation {
 	case f.NoKubeconfig:
 		return unknown("no kubeconfig is given").hint("give the kubeconfig of this cluster: --kubeconfig FILE")
 	case k == nil:
-		return unknown("no API server has answered: %s", f.Plane.KubernetesErr).next(f.Commands.Here("status"))
+		return unknown("this machine gets no answer from an API server: %s", f.Plane.KubernetesErr).next(f.Commands.Here("status"))
 	case k.Unproven:
 		return unknown("nothing shows that %s belongs to these nodes", k.Server).hint("give the kubeconfig of this cluster: --kubeconfig FILE")
+	case k.Through != "":
+		return yes("%s answers through %s", k.Server, k.Through)
 	default:
 		return yes("%s answers", k.Server)
 	}

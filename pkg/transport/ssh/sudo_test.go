@@ -1,0 +1,212 @@
+package ssh_test
+
+import (
+	"bytes"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/outage"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/pkg/transport/ssh"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
+)
+
+// Lines for sudoers.
+const (
+	withPassword    = "nobody ALL=(ALL) ALL\n"
+	withoutPassword = "nobody ALL=(ALL) NOPASSWD: ALL\n"
+	audited         = "Defaults log_input, log_output, !compress_io\n"
+	debian          = "Defaults env_reset, use_pty, secure_path=\"/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin\"\n"
+	redHat          = "Defaults !visiblepw, always_set_home, match_group_by_gid, always_query_group_plugin, env_reset, lecture=always\n" +
+		"Defaults env_keep += \"LANG LC_ALL\", secure_path=\"/sbin:/bin:/usr/sbin:/usr/bin\"\n"
+)
+
+// sudoHost starts a host with the real sudo for the user nobody. Each password that sudo checks adds a line to log/checked.
+func sudoHost(t *testing.T, sudoers, sshd string) (*host, ssh.Config) {
+	t.Helper()
+	need.Program(t, "sudo")
+	h := startHost(t, options{sshd: sshd, etc: map[string]string{
+		"sudoers": "Defaults !fqdn, !syslog, !mailerpath, logfile=/var/log/sudo\n" + sudoers,
+		"pam.d/sudo": "auth required pam_unix.so nodelay\nauth optional pam_exec.so seteuid /bin/sh -c [echo >>/var/log/checked]\n" +
+			"account required pam_permit.so\nsession required pam_permit.so\n",
+	}})
+	h.configure(t, h.port, "nobody")
+	c := h.config(t)
+	c.Sudo = true
+	return h, c
+}
+
+// logs returns the content of all files in /var/log.
+func (h *host) logs(t *testing.T) (all []byte) {
+	t.Helper()
+	kit.Must(t, filepath.WalkDir(filepath.Join(h.dir, "log"), func(path string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		text, err := os.ReadFile(path)
+		all = append(all, text...)
+		return err
+	}))
+	return all
+}
+
+func (h *host) checkedPasswords() int {
+	text, _ := os.ReadFile(filepath.Join(h.dir, "log", "checked")) // it is missing before the first
+	return len(text)
+}
+
+// With the real sudo, the user is asked once at most, and no log has the password, the arguments or the data of a request.
+func TestRealSudo(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		sudoers, sshd string
+		questions     int
+	}{
+		"without a password":                        {debian + withoutPassword, "", 0},
+		"Debian, with a shell that prints commands": {debian + withPassword, `ForceCommand sh -xc "$SSH_ORIGINAL_COMMAND"`, 1},
+		"Red Hat":       {redHat + withPassword, "", 1},
+		"no timestamps": {debian + "Defaults timestamp_timeout=0, umask=0077, pwfeedback, passprompt=\"PIN:\"\n" + withPassword, "", 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h, c := sudoHost(t, audited+tc.sudoers, tc.sshd)
+			u := &user{}
+			c.Group = u.group(t)
+			n, err := ssh.Dial(t.Context(), c)
+			kit.Must(t, err)
+			defer n.Close()
+			secret := filepath.Base(h.dir) + "-secret"
+			input := strings.Repeat(secret, 20000)
+			var all sync.WaitGroup
+			for range 3 {
+				all.Go(func() {
+					var out strings.Builder
+					err := n.Run(t.Context(), transport.Command{Args: []string{"echo", secret}, Stdin: strings.NewReader(input), Stdout: &out})
+					if err != nil || out.String() != `["echo","`+secret+"\"]\n"+input {
+						t.Errorf("%d bytes, %v", out.Len(), err)
+					}
+				})
+			}
+			all.Wait()
+			var rest strings.Builder
+			err = n.Run(t.Context(), transport.Command{Args: []string{"fail"}, Stderr: &rest})
+			if hint.Of(err) != "make room" || rest.String() != "working\n" {
+				t.Errorf("error %v, and on standard error %q", err, rest.String())
+			}
+			requireCancel(t, h, n)
+			u.requireQuestions(t, tc.questions)
+			logs := h.logs(t)
+			for text, want := range map[string]bool{"working\n": true, secret: false, password: false} {
+				if bytes.Contains(logs, []byte(text)) != want {
+					t.Errorf("%q in the logs: %t", text, !want)
+				}
+			}
+		})
+	}
+}
+
+// The password is asked once for all hosts. If it is wrong, sudo checks it once in total.
+func TestSudoOnSeveralHosts(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		sudoers, typed string
+		checked        int
+	}{
+		"right":          {"", password, 6},
+		"wrong":          {"", "wrong", 2}, // PAM also runs for the second question, which gets no answer
+		"wrong, one try": {"Defaults passwd_tries=1\n", "wrong", 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h, c := sudoHost(t, "Defaults timestamp_timeout=0\n"+tc.sudoers+withPassword, "")
+			u := &user{types: tc.typed}
+			c.Group = u.group(t)
+			for _, err := range append(catAll(t, c, 3), catAll(t, c, 3)...) {
+				if (err == nil) != (tc.typed == password) || outage.IsDrop(err) || err != nil && !strings.Contains(err.Error(), "password") {
+					t.Errorf("error %v", err)
+				}
+			}
+			u.requireQuestions(t, 1)
+			if got := h.checkedPasswords(); got != tc.checked || bytes.Contains(h.logs(t), []byte("incorrect password attempts")) {
+				t.Errorf("%d passwords were checked: %s", got, h.logs(t))
+			}
+		})
+	}
+}
+
+// After a password has become invalid, further requests do not send it.
+func TestSudoPasswordChanges(t *testing.T) {
+	t.Parallel()
+	h, c := sudoHost(t, "Defaults timestamp_timeout=0, passwd_tries=1\n"+withPassword, "")
+	c.Group = new(user).group(t)
+	n, err := ssh.Dial(t.Context(), c)
+	kit.Must(t, err)
+	defer n.Close()
+	before := h.checkedPasswords()
+	h.write(t, "etc/shadow", "nobody:*:20000::::::\n")
+	var all sync.WaitGroup
+	for range 3 {
+		all.Go(func() {
+			requireTrouble(t, echo(t, n), transport.ErrConnection, "not accepted the password", "run it again")
+		})
+	}
+	all.Wait()
+	if got := h.checkedPasswords() - before; got != 1 {
+		t.Errorf("%d passwords were checked", got)
+	}
+}
+
+// Each refusal of sudo has its reason. If the hint is a line for sudoers, that line helps.
+func TestSudoRefuses(t *testing.T) {
+	t.Parallel()
+	for says, sudoers := range map[string]string{
+		"no terminal to ask on": withPassword,
+		"may not use sudo":      "Defaults !authenticate\nnobody ALL=(ALL) /usr/bin/true\n",
+		"(requiretty)":          "Defaults requiretty\n" + withoutPassword,
+		"(noexec)":              "Defaults noexec\n" + withoutPassword,
+	} {
+		t.Run(says, func(t *testing.T) {
+			t.Parallel()
+			_, c := sudoHost(t, sudoers, "")
+			_, err := ssh.Dial(t.Context(), c)
+			requireTrouble(t, err, transport.ErrConnection, says, "log in as root")
+			if outage.IsDrop(err) {
+				t.Error("it would be repeated")
+			}
+			if _, line, _ := strings.Cut(hint.Of(err), "on the node: "); strings.HasPrefix(says, "(") {
+				_, c = sudoHost(t, sudoers+line+"\n", "")
+				kit.Must(t, errors.Join(catAll(t, c, 1)...))
+			}
+		})
+	}
+}
+
+// If the program on the node cannot encrypt, the user is warned before a request is sent.
+func TestSudoWithOldProgram(t *testing.T) {
+	t.Parallel()
+	h, c := sudoHost(t, audited+withoutPassword, "")
+	h.write(t, "log/old-program", "")
+	secret, warnings := filepath.Base(h.dir)+"-secret", 0
+	c.Group = &ssh.Group{Warn: func(string) {
+		if warnings++; bytes.Contains(h.logs(t), []byte(secret)) {
+			t.Error("the warning is too late")
+		}
+	}}
+	n, err := ssh.Dial(t.Context(), c)
+	kit.Must(t, err)
+	defer n.Close()
+	for range 2 {
+		var out strings.Builder
+		kit.Must(t, n.Run(t.Context(), transport.Command{Args: []string{"echo"}, Stdin: strings.NewReader(secret), Stdout: &out}))
+		if !strings.HasSuffix(out.String(), secret) || warnings != 1 || !bytes.Contains(h.logs(t), []byte(secret)) {
+			t.Errorf("output %q, %d warnings", out.String(), warnings)
+		}
+	}
+}

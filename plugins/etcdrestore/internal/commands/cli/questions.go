@@ -1,0 +1,51 @@
+package cli
+
+import (
+	"context"
+	"os"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/internal/protocol/askpass"
+	"github.com/etcd-restore/etcd-restore/pkg/transport/ssh"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/prompt"
+)
+
+// KeepLogins lets a command that connects repeatedly log in to each host once, until it calls end.
+func KeepLogins(ctx context.Context, o *ClusterOptions) (end func()) {
+	return o.sshGroup(ctx).KeepLogins()
+}
+
+// sshGroup returns the group for the hosts of --ssh.
+func (o *ClusterOptions) sshGroup(ctx context.Context) *ssh.Group {
+	if o.group == nil {
+		o.group = o.newSSHGroup(ctx)
+	}
+	return o.group
+}
+
+// newSSHGroup returns a group that asks on the terminal of the command, if there is one.
+func (o *ClusterOptions) newSSHGroup(ctx context.Context) *ssh.Group {
+	wanted := os.Getenv("SSH_ASKPASS_REQUIRE")
+	group := &ssh.Group{
+		OwnAskpass: os.Getenv("SSH_ASKPASS") != "" && (wanted == "force" || wanted == "prefer"),
+		Warn:       func(text string) { o.Say("warning: %s", text) },
+	}
+	terminal := prompt.TerminalOf(ctx)
+	if terminal == nil {
+		return group
+	}
+	group.Ask = func(ctx context.Context, q askpass.Question) (string, error) {
+		var lines []string
+		for line := range strings.Lines(q.Text) {
+			lines = append(lines, output.Clean(strings.TrimRight(line, "\r\n")))
+		}
+		text := strings.Join(lines, "\n")
+		if q.Kind == askpass.Notice {
+			o.Say("%s", text)
+			return "", nil
+		}
+		return terminal.Ask(ctx, text, q.Kind == askpass.Visible)
+	}
+	return group
+}
