@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -76,7 +77,7 @@ func Beside(old, suffix string) (path string, inside bool, err error) {
 // Origin returns the path of the data directory before the first restore. It removes from dir everything that
 // restores have added to the path.
 func Origin(dir string) string {
-	elements := strings.Split(filepath.Clean(dir), string(filepath.Separator))
+	elements := strings.Split(path.Clean(dir), "/")
 	kept := elements[:0]
 	for i, e := range elements {
 		if i > 1 && restoredInside.MatchString(e) {
@@ -84,7 +85,7 @@ func Origin(dir string) string {
 		}
 		kept = append(kept, restoredSuffix.ReplaceAllString(e, ""))
 	}
-	return strings.Join(kept, string(filepath.Separator))
+	return strings.Join(kept, "/")
 }
 
 // SameOrigin reports whether etcd uses the directory dir now, or used it before a restore. now is the

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -110,7 +109,7 @@ func CheckKeys(ctx context.Context, f *snapshot.File, dir string) (encrypted int
 		return 0, err
 	}
 	for _, n := range nodes {
-		keys, err := storedKeys(filepath.Join(dir, n.Name()))
+		keys, err := storedKeys(inCopy(dir, n.Name()))
 		if err == nil {
 			encrypted, err = decryptAll(ctx, f, keys)
 		}
@@ -139,7 +138,7 @@ func storedKeys(root string) (*encryption.Config, error) {
 	if err != nil || path == "" {
 		return encryption.None(), err
 	}
-	text, err = os.ReadFile(filepath.Join(root, filepath.Clean("/"+path)))
+	text, err = os.ReadFile(inCopy(root, path))
 	if os.IsNotExist(err) {
 		return nil, fmt.Errorf("%w: %s is not stored", encryptioncheck.ErrUnreadable, path)
 	} else if err != nil {

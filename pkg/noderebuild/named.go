@@ -101,10 +101,10 @@ func (p *Plan) storedPods() (pods []*staticpod.Manifest, err error) {
 		return nil, err
 	}
 	for _, dir := range []string{nodebackup.OldManifests, kubeadm.Node{}.ManifestFolder()} {
-		if !noderun.IsThere(filepath.Join(root, dir)) {
+		if !noderun.IsThere(inCopy(root, dir)) {
 			continue
 		}
-		folder, err := staticpod.Read(filepath.Join(root, dir))
+		folder, err := staticpod.Read(inCopy(root, dir))
 		if err != nil {
 			return nil, err
 		}

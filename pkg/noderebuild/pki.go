@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -66,7 +65,7 @@ func (p *Plan) hasAuthority(host kubeadm.Node, root string) error {
 
 // pathOf returns the current path of a CA's file: on the machine, or where the plan copies it from.
 func (p *Plan) pathOf(host kubeadm.Node, name string) string {
-	if i := slices.IndexFunc(p.Files, func(f File) bool { return f.Path == filepath.Join(pkiDir, name) }); i >= 0 {
+	if i := slices.IndexFunc(p.Files, func(f File) bool { return f.Path == pkiDir+"/"+name }); i >= 0 {
 		return p.Files[i].From
 	}
 	return host.PKI(name)

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
 	"time"
@@ -79,7 +80,7 @@ func Decode(text []byte) (*Plan, error) {
 	if err := typedjson.Decode(text, APIVersion, Kind, &p); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrPlan, err)
 	}
-	if !runid.Valid(p.ID) || !filepath.IsAbs(p.DataDir) { // both are used in paths
+	if !runid.Valid(p.ID) || !path.IsAbs(p.DataDir) { // both are used in paths
 		return nil, fmt.Errorf("%w: invalid ID %q or data directory %q", ErrPlan, p.ID, p.DataDir)
 	}
 	return &p, nil

@@ -331,7 +331,7 @@ func (c *ControlPlane) findNames(n *Node) {
 	known := n.Report.Data.Path != "" && !n.Report.Data.Assumed
 	if configured && known && n.Report.Data.Path != k.DataDir {
 		c.add(DataDirDiffers, n, false, "", "kubeadm's configuration has etcd's data in %s, but the manifest on %s has it in %s", k.DataDir, n.Name, n.Report.Data.Path)
-		if datadir.Strays(k.DataDir, n.Report.Data.Path) {
+		if datadir.Origin(k.DataDir) == datadir.Origin(n.Report.Data.Path) { // Strays would follow the links of this machine
 			c.Findings[len(c.Findings)-1].steps = c.agree(n)
 		}
 	}
