@@ -31,7 +31,8 @@ builds:
     goarch: [amd64, arm64]
     ignore: [{ goos: windows, goarch: arm64 }] # which runs that for amd64
 
-# One program in each: krew wants it so.
+# The plugin's archives and packages contain its builds for the nodes, except for the one that is the plugin itself.
+# krew installs all files of an archive.
 archives:
   - id: kubectl-etcd_restore
     ids: [kubectl-etcd_restore]
@@ -42,6 +43,14 @@ archives:
     files:
       - { src: LICENSE, info: &file { owner: root, group: root, mode: 0644, mtime: '{{ .CommitDate }}' } }
       - { src: README.md, info: *file }
+      - src: 'dist/kubectl-etcd_restore_linux_amd64_*/{{ if eq (print .Os .Arch) "linuxamd64" }}none{{ else }}kubectl-etcd_restore{{ end }}'
+        dst: linux_amd64
+        strip_parent: true
+        info: *program
+      - src: 'dist/kubectl-etcd_restore_linux_arm64_*/{{ if eq (print .Os .Arch) "linuxarm64" }}none{{ else }}kubectl-etcd_restore{{ end }}'
+        dst: linux_arm64
+        strip_parent: true
+        info: *program
       - { src: bin/share/kubectl_complete-etcd_restore, dst: ., strip_parent: true, info: *program }
       - { src: bin/share/completions/kubectl-etcd_restore.*, dst: completions, strip_parent: true, info: *file }
       - { src: bin/share/man/kubectl-etcd*.1.gz, dst: man, strip_parent: true, info: *file }
@@ -75,8 +84,11 @@ nfpms:
     bindir: /usr/bin
     mtime: '{{ .CommitDate }}'
     rpm: { buildhost: localhost }
-    deb: { lintian_overrides: [statically-linked-binary] }
+    deb: { lintian_overrides: [statically-linked-binary, binary-from-other-architecture] }
     contents:
+      - src: 'dist/kubectl-etcd_restore_linux_{{ if eq .Arch "amd64" }}arm64_v8.0{{ else }}amd64_v1{{ end }}/kubectl-etcd_restore'
+        dst: '/usr/lib/etcd-restore/linux_{{ if eq .Arch "amd64" }}arm64{{ else }}amd64{{ end }}/kubectl-etcd_restore'
+        file_info: { mode: 0755 }
       - { src: bin/share/kubectl_complete-etcd_restore, dst: /usr/bin/kubectl_complete-etcd_restore, file_info: { mode: 0755 } }
       - { src: bin/share/completions/kubectl-etcd_restore.bash, dst: /usr/share/bash-completion/completions/kubectl-etcd_restore, file_info: { mode: 0644 } }
       - { src: bin/share/completions/kubectl-etcd_restore.fish, dst: /usr/share/fish/vendor_completions.d/kubectl-etcd_restore.fish, file_info: { mode: 0644 } }
@@ -149,9 +161,6 @@ krews:
 
         kubectl etcd-restore completion kubectl > kubectl_complete-etcd_restore
         sudo install -m 755 kubectl_complete-etcd_restore /usr/local/bin
-
-      The nodes run Linux. From a machine that does not, or with other processors, give
-      the program for them, of the same release: --node-program FILE.
     skip_upload: true
 
 sboms:

@@ -9,7 +9,7 @@ export AWS_EC2_METADATA_DISABLED = true # tests bring their own credentials
 FUZZTIME ?= 1m
 
 # These targets only compile and analyze, which is faster with fewer garbage collections.
-build servers needs-lab vet release-tools: export GOGC = 400
+build node-programs servers needs-lab vet release-tools: export GOGC = 400
 
 .PHONY: help
 help: ## Show this list
@@ -18,6 +18,28 @@ help: ## Show this list
 .PHONY: build
 build: ## Build static binaries into bin/
 	go build -buildvcs=auto -ldflags '-s -w' -o bin/ ./cmd/...
+
+PREFIX ?= /usr/local
+override PREFIX := $(patsubst ~/%,$(HOME)/%,$(PREFIX))
+NODE_ARCHS ?= amd64 arm64
+
+# On Linux, the plugin itself serves the nodes with its processor.
+NODE_PLATFORMS = $(filter-out $(shell go env GOOS)_$(shell go env GOARCH),$(NODE_ARCHS:%=linux_%))
+
+.PHONY: node-programs
+node-programs:
+	for platform in $(NODE_PLATFORMS); do \
+		GOOS=linux GOARCH=$${platform#linux_} go build -buildvcs=auto -ldflags '-s -w' -o bin/$$platform/ ./cmd/kubectl-etcd_restore || exit 1; \
+	done
+
+# The install of macOS has no -D, and install -d would change the mode of an existing directory.
+.PHONY: install
+install: build node-programs ## Install the programs, and those for nodes with NODE_ARCHS, below PREFIX (SUDO=sudo for /usr/local)
+	umask 022 && $(SUDO) mkdir -p "$(DESTDIR)$(PREFIX)/bin"
+	umask 022 && for platform in $(NODE_PLATFORMS); do dir="$(DESTDIR)$(PREFIX)/lib/etcd-restore/$$platform"; \
+		$(SUDO) mkdir -p "$$dir" && $(SUDO) install -m 755 bin/$$platform/kubectl-etcd_restore "$$dir" || exit 1; \
+	done
+	$(SUDO) install -m 755 $(PROGRAMS:%=bin/%) "$(DESTDIR)$(PREFIX)/bin"
 
 ARCH ?= amd64
 IMAGE ?= etcd-restore:$(shell git rev-parse --short HEAD)

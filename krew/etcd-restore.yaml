@@ -48,9 +48,6 @@ spec:
 
       kubectl etcd-restore completion kubectl > kubectl_complete-etcd_restore
       sudo install -m 755 kubectl_complete-etcd_restore /usr/local/bin
-
-    The nodes run Linux. From a machine that does not, or with other processors, give
-    the program for them, of the same release: --node-program FILE.
   description: |
     Brings back the etcd of a kubeadm control plane, through the API server while it
     answers and over ssh when it does not: looks at what is broken, saves a snapshot,

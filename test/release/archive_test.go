@@ -27,7 +27,11 @@ func requireArchives(t *testing.T, dist string) {
 			if p.system == "windows" {
 				modes = unzipped
 			}
-			requireEntries(t, file, name, modes(t, filepath.Join(dist, file)), append([]string{p.program(name)}, with...))
+			programs := append([]string{p.program(name)}, with...)
+			if name == "kubectl-etcd_restore" {
+				programs = append(programs, p.nodePrograms()...)
+			}
+			requireEntries(t, file, name, modes(t, filepath.Join(dist, file)), programs)
 		}
 		dir := t.TempDir()
 		run(t, dir, nil, "tar", "-xzf", filepath.Join(dist, archive(name, platform{"linux", runtime.GOARCH})))

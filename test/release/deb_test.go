@@ -39,6 +39,7 @@ func installWithDpkg(t *testing.T, dist string) {
 	if output := run(t, root, env, "kubectl", "__complete", "etcd-restore", "roll"); !strings.Contains(output, "rollback") {
 		t.Errorf("kubectl completes with %q", output)
 	}
+	requireNodePrograms(t, root+"/usr/bin/kubectl-etcd_restore", platform{"linux", runtime.GOARCH})
 	requireService(t, dist, root)
 }
 

@@ -5,5 +5,6 @@
 //	make test-release
 //
 // This command builds goreleaser, krew and kubectl from the modules in this directory into bin/tools. The
-// tests need Linux, git, make, and Debian's dpkg, bash and man. They need no root, and the network only for Go modules.
+// tests need Linux, git, make, and Debian's dpkg, bash and man. They need the network only for Go modules.
+// The restore from another processor also needs root, qemu-user, sshd and systemd.
 package release

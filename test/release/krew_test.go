@@ -30,6 +30,7 @@ func requireManifest(t *testing.T, dist string) {
 func installWithKrew(t *testing.T, dist string) {
 	for _, p := range platforms {
 		root := krew(t, dist, p)
+		requireNodePrograms(t, filepath.Join(root, "bin", p.program("kubectl-etcd_restore")), p)
 		if p == (platform{"linux", runtime.GOARCH}) {
 			requirePlugin(t, root)
 		}

@@ -29,6 +29,8 @@ func TestRelease(t *testing.T) {
 	t.Run("KrewManifest", func(t *testing.T) { requireManifest(t, first) })
 	t.Run("KrewInstall", func(t *testing.T) { installWithKrew(t, first) })
 	t.Run("Deb", func(t *testing.T) { installWithDpkg(t, first) })
+	t.Run("MakeInstall", func(t *testing.T) { installWithMake(t, filepath.Dir(first)) })
+	t.Run("OtherProcessor", func(t *testing.T) { restoreFromOtherProcessor(t, first) })
 }
 
 // release builds a release of a commit in a new clone, and returns goreleaser's output directory.
