@@ -315,7 +315,7 @@ func (f *fleet) upgrade(t *testing.T, nodes ...*lab.Node) {
 func (f *fleet) followRunbook(t *testing.T, connection string, last int) string {
 	t.Helper()
 	output := pasteSteps(t, shellOf(f.work), "bad-upgrade.md", 1, last, "SNAPSHOT="+fromCP1, "NODES='"+connection+"'")
-	requireCode(t, done, f.cluster(t, "cleanup")) // check has copied the program to the nodes again
+	requireCode(t, done, f.cluster(t, "cleanup")) // removes the files of the runbook's commands
 	return output
 }
 

@@ -253,9 +253,9 @@ func (f *fleet) requireClean(t *testing.T) {
 	}
 }
 
-// left returns an error with the files in the plugin's directory that do not belong to a run.
+// left returns an error with the files in the plugin's directory that do not belong to a run, apart from the program.
 func (f *fleet) left(ctx context.Context, n *lab.Node) error {
-	return nothing(ctx, n, `[[ ! -d $1 ]] || find "$1" -mindepth 1 -maxdepth 1 ! -name '20*Z-*' ! -name lock -exec find {} ! -type d \;`)
+	return nothing(ctx, n, `[[ ! -d $1 ]] || find "$1" -mindepth 1 -maxdepth 1 ! -name '20*Z-*' ! -name lock -exec find {} ! -type d ! -path "$1/bin/*/kubectl-etcd_restore" \;`)
 }
 
 // nothing returns an error if a script prints anything on a node.

@@ -84,12 +84,15 @@ func (b *unstable) breaks(n int64) bool {
 // testCutOff checks that the upload of the program continues after a broken connection.
 func (s *scene) testCutOff(t *testing.T) {
 	s.node.Must(t, "rm", "-rf", transport.Programs)
-	config, proxy := s.throughProxy(t, 20<<20, 1)
+	config, proxy := s.throughProxy(t, 12<<20, 1)
 	n, err := s.podNode(t, config, nil)
 	kit.Must(t, err)
 	kit.Must(t, n.Close())
 	if proxy.left.Load() >= 1 {
 		t.Error("the connection was not broken")
+	}
+	if sent := proxy.sent.Load(); sent > 31e6 { // a second start would need 33 MB; the buffers on the way are lost
+		t.Errorf("%d bytes were sent for a compressed program of 20 MB", sent)
 	}
 	s.node.Must(t, "find", transport.Programs, "-name", plugin, "-perm", "0700", "-user", "root")
 }

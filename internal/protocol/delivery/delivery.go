@@ -3,7 +3,7 @@
 //
 //	script                   workstation
 //	machine x86_64           SHA256           of the build for that processor
-//	missing gzip|plain       NAME SIZE        of the stream; these two rows are omitted if the node has the program
+//	missing zstd|gzip|plain  NAME SIZE        of the stream; these two rows are omitted if the node has the program
 //	have OFFSET              the rest of the stream, and the end of the input
 //	there PATH|short|damaged
 //
@@ -23,6 +23,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
@@ -72,8 +73,10 @@ func (d *Delivery) attempt(advanced func()) (string, error) {
 		ended <- d.Session(stdin, stdout)
 		_, _ = stdin.Close(), stdout.Close()
 	}()
-	path, err := (&dialog{Delivery: d, script: toScript, advanced: advanced}).follow(fromScript)
+	talk := &dialog{Delivery: d, script: toScript, advanced: advanced}
+	path, err := talk.follow(fromScript)
 	_ = toScript.Close()
+	talk.sending.Wait()
 	_, _ = io.Copy(io.Discard, fromScript)
 	switch failure := <-ended; {
 	case err != nil:
@@ -92,6 +95,7 @@ type dialog struct {
 	advanced func()
 	build    *nodeprogram.Build
 	stream   []byte
+	sending  sync.WaitGroup
 }
 
 // plainPath matches paths that no shell interprets.
@@ -128,31 +132,29 @@ func (d *dialog) follow(script io.Reader) (path string, err error) {
 
 // offer announces the stream in an encoding.
 func (d *dialog) offer(encoding string) (err error) {
-	if encoding == "gzip" {
-		d.stream, err = d.build.Gzip()
-	} else {
-		d.stream, err = d.build.Content()
-	}
-	if err == nil {
+	if d.stream, err = d.build.Stream(nodeprogram.Encoding(encoding)); err == nil {
 		sum := sha256.Sum256(d.stream)
 		fmt.Fprintf(d.script, "%x %d\n", sum[:8], len(d.stream))
 	}
 	return err
 }
 
-// send writes the stream from an offset, and ends the input.
+// send starts to write the stream from an offset, and then ends the input. The script may answer before it has read all.
 func (d *dialog) send(offset int64) {
-	defer d.script.Close()
 	size := int64(len(d.stream))
 	if offset = min(offset, size); offset > d.arrived {
 		d.arrived = offset
 		d.advanced()
 	}
-	for chunk := range slices.Chunk(d.stream[offset:], 64<<10) {
-		if _, err := d.script.Write(chunk); err != nil {
-			return
+	rest := d.stream[offset:]
+	d.sending.Go(func() {
+		defer d.script.Close()
+		for chunk := range slices.Chunk(rest, 64<<10) {
+			if _, err := d.script.Write(chunk); err != nil {
+				return
+			}
+			offset += int64(len(chunk))
+			d.report(offset, size)
 		}
-		offset += int64(len(chunk))
-		d.report(offset, size)
-	}
+	})
 }

@@ -21,7 +21,7 @@ func SparePlaces() []string {
 }
 
 // functions begins both scripts. They must work in any sh, and be quoted for any login shell: so they become one line, and
-// have no single quotes.
+// have no single quotes. Each script defines tool, which prints the command line of an optional tool.
 //
 //   - executes reports whether a new file of that name could run, before any byte is sent.
 //   - receive collects the stream in the directory $1, and unpacks it to $new. Counting the bytes moves descriptor 3 to
@@ -39,7 +39,9 @@ executes() {
 damaged() { remove "$part" "$new"; [ ! -e "$part" ] || true > "$part"; say damaged; exit 0; };
 unwritten() { echo "$why" >&2; remove "$part" "$new"; fail write "$dir"; };
 receive() {
-  if [ "$gzip" ]; then unpack="$gzip -dc"; say missing gzip; else unpack=cat; say missing plain; fi;
+  encoding=plain; unpack=cat; wc=$(tool wc);
+  for e in zstd gzip; do found=$(tool $e); if [ "$found" ]; then encoding=$e; unpack="$found -dc"; break; fi; done;
+  say missing $encoding;
   read -r stream size; part=$1/$stream@PART;
   if [ -L "$part" ] || { [ -e "$part" ] && [ ! -O "$part" ]; }; then rm -f "$part"; fi;
   exec 3<>"$part" 4<"$part" 5<"$part";
@@ -66,7 +68,7 @@ finish() {
 // An installed program is only the second choice, because an upgrade could replace it during a run.
 const onHost = `for tool in id uname sha256sum stat cut mkdir chmod mv rm cat wc readlink; do command -v $tool >/dev/null || fail tool $tool; done;
 [ "$(id -u)" = 0 ] || fail root;
-wc=wc; gzip=$(command -v gzip) || true;
+tool() { if command -v $1 >/dev/null; then echo $1; fi; };
 intact() {
   [ -f "$1" ] && [ ! -L "$1" ] && [ -O "$1" ] &&
   [ "$({ openssl dgst -sha256 -r < "$1" 2>/dev/null || sha256sum < "$1"; } | cut -d " " -f 1)" = "$digest" ];
@@ -105,7 +107,7 @@ fail noexec`
 // installs itself. It has no gzip and no mkdir either. If the pod sees the processes of the node, it uses the node's
 // tools, with the node's libraries. Without mkdir, the part is in the pod's directory $1, and ends with the pod.
 //
-// A program that crashes counts as damaged, unless gzip has verified its checksum.
+// A program that crashes counts as damaged, unless the checksum of a compressed stream was correct.
 const inPod = `for tool in cat chmod; do command -v $tool >/dev/null || fail tool $tool; done;
 tool() {
   if command -v $1 >/dev/null; then echo $1; return; fi;
@@ -117,7 +119,7 @@ tool() {
 say machine "$(uname -m 2>/dev/null || cat /proc/sys/kernel/arch 2>/dev/null)"; read -r digest;
 dir=@PROGRAMS/$digest; file=$dir/@NAME; new=$1/@NAME.$$;
 if own @DIR @PROGRAMS "$dir" && [ -s "$file" ] && "$file" node install "$digest" >/dev/null 2>&1 </dev/null; then finish "$file"; fi;
-gzip=$(tool gzip); wc=$(tool wc); mkdir=$(tool mkdir);
+mkdir=$(tool mkdir);
 for d in @DIR @PROGRAMS "$dir"; do
   [ -e "$d" ] || ${mkdir:-false} "$d" 2>/dev/null || true;
   own "$d" && chmod 0700 "$d" || { dir=$1; break; };
@@ -132,7 +134,7 @@ case $code:$why in
   *message_type*) echo "$why" >&2; fail install;;
   137:*) exit 137;;
   12[67]:*) ;;
-  *) [ "$gzip" ] || damaged;;
+  *) [ $encoding != plain ] || damaged;;
 esac;
 echo "$why" >&2; fail exec`
 

@@ -2,8 +2,6 @@
 package nodeprogram
 
 import (
-	"bytes"
-	"compress/gzip"
 	"crypto/sha256"
 	"debug/elf"
 	"encoding/hex"
@@ -34,9 +32,8 @@ type Build struct {
 	Package string // import path of its main package; "" if Go has not built it
 	Version string // of its module
 
-	compress   sync.Once
-	compressed []byte
-	err        error // of the compression
+	mu      sync.Mutex
+	streams map[Encoding][]byte
 }
 
 // Open reads a program.
@@ -53,7 +50,7 @@ func Open(file string) (*Build, error) {
 	if err != nil {
 		return nil, wrongFile(fmt.Errorf("%s is not a program for Linux, or is incomplete", file))
 	}
-	b, hash := &Build{File: file, Machine: machineOf(program)}, sha256.New()
+	b, hash := &Build{File: file, Machine: machineOf(program), streams: map[Encoding][]byte{}}, sha256.New()
 	if b.Size, err = io.Copy(hash, f); err != nil {
 		return nil, wrongFile(err)
 	}
@@ -80,38 +77,4 @@ func originOf(program *elf.File) (pkg, version string) {
 		return string(m[1]), string(m[2])
 	}
 	return "", ""
-}
-
-// Content returns the bytes of the program.
-func (b *Build) Content() ([]byte, error) {
-	content, err := os.ReadFile(b.File)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrUnusable, err)
-	}
-	if fmt.Sprintf("%x", sha256.Sum256(content)) != b.SHA256 {
-		return nil, hint.New(fmt.Errorf("%w: %s has changed during this command", ErrUnusable, b.File), "run it again")
-	}
-	return content, nil
-}
-
-// Gzip returns the compressed program. It compresses it once for all nodes, and to the same bytes in each command.
-func (b *Build) Gzip() ([]byte, error) {
-	b.compress.Do(func() {
-		var content []byte
-		content, b.err = b.Content()
-		members := slices.Collect(slices.Chunk(content, 4<<20)) // gzip reads a series of members as one file
-		var all sync.WaitGroup
-		for i, member := range members {
-			all.Go(func() {
-				var out bytes.Buffer
-				w := gzip.NewWriter(&out)
-				_, _ = w.Write(member) // writing to memory does not fail
-				_ = w.Close()
-				members[i] = out.Bytes()
-			})
-		}
-		all.Wait()
-		b.compressed = slices.Concat(members...)
-	})
-	return b.compressed, b.err
 }

@@ -40,6 +40,17 @@ func (in *Installation) CopyProgram(ctx context.Context, nodes *fleet.Nodes) (er
 			}
 		}
 	}
+	if err := in.placeProgram(ctx, nodes); err != nil {
+		return err
+	}
+	for _, n := range nodes.Failed {
+		in.workstation.Say("warning: %s cannot be reached, and will not archive: %v. When it is back, run this command again", n.Name, n.Err)
+	}
+	return nil
+}
+
+// placeProgram gives each node's build the same path, and sets it in the configuration.
+func (in *Installation) placeProgram(ctx context.Context, nodes *fleet.Nodes) error {
 	paths, err := in.installProgram(ctx, nodes, nodeapi.ArchiverRequest{})
 	if err != nil {
 		return err
@@ -51,10 +62,7 @@ func (in *Installation) CopyProgram(ctx context.Context, nodes *fleet.Nodes) (er
 			return err
 		}
 	}
-	for _, n := range nodes.Failed {
-		in.workstation.Say("warning: %s cannot be reached, and will not archive: %v. When it is back, run this command again", n.Name, n.Err)
-	}
-	cfg.Program = paths[0] // the program has the same path on all nodes
+	in.Config.Program = paths[0]
 	return nil
 }
 
