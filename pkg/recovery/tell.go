@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
+	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
@@ -102,7 +103,7 @@ func (d *driver) giveUp(ctx context.Context, cause error) (*Result, error) {
 	case len(left) > 0:
 		err = hint.New(err, "%s could not be reached: if the restore has started there, it waits for at most %s, and then ends by itself. To continue it: %s; if that restores nothing, %s",
 			strings.Join(left, " and "), d.Hold, d.Command("resume "+d.run), hint.Again())
-	case outage.IsDrop(cause), hint.Of(cause) == "" && ctx.Err() == nil:
+	case d.begun && reason.Has(cause, reason.NoConnection), hint.Of(cause) == "" && ctx.Err() == nil:
 		err = hint.New(err, "%s", d.retry(cause))
 	}
 	return d.result(), err

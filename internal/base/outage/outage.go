@@ -28,33 +28,30 @@ const (
 func Bridge(ctx context.Context, node string, attempt func(advanced func()) error) error {
 	links, limit := linksOf(ctx), limitOf(ctx)
 	links.forgetOld(node)
+	var last error // of the last dropped attempt
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {
 		err := attempt(func() { links.up(node) })
 		switch {
-		case ctx.Err() != nil:
-			return err
+		case ctx.Err() != nil && err != nil:
+			return links.ended(ctx, node, last, err)
 		case !reason.Has(err, reason.NoConnection):
 			links.up(node)
 			return err
 		case !IsDrop(err) || limit == 0:
 			return err
 		}
+		last = err
 		length, begins := links.down(node)
-		switch known := links.wasUp(node); {
-		case length >= limit && known:
-			return hint.New(Lasting(err), "when the connection works, %s", hint.Again())
-		case length >= limit:
-			return Lasting(err)
-		case begins && known:
+		if length >= limit {
+			return links.giveUp(node, err)
+		}
+		if begins && links.wasUp(node) {
 			pause = firstPause
 			links.notify(err)
 		}
 		select {
 		case <-ctx.Done():
-			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-				return err // which explains the wait
-			}
-			return ctx.Err()
+			return links.ended(ctx, node, last, ctx.Err())
 		case <-time.After(min(pause, limit-length)):
 		}
 	}
@@ -141,6 +138,22 @@ func (l *links) up(node string) {
 	defer l.mu.Unlock()
 	delete(l.outages, node)
 	l.reached[node] = true
+}
+
+// ended returns the error after the end of ctx. If its time has run out after a drop, that is the cause.
+func (l *links) ended(ctx context.Context, node string, drop, err error) error {
+	if drop != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return l.giveUp(node, drop)
+	}
+	return err
+}
+
+// giveUp returns the error of an outage that has lasted too long.
+func (l *links) giveUp(node string, last error) error {
+	if !l.wasUp(node) {
+		return Lasting(last)
+	}
+	return hint.New(Lasting(last), "%s; when it works, %s", hint.AdviceOf(last).Or(hint.Advise("check the connection")), hint.Again())
 }
 
 func (l *links) wasUp(node string) bool {

@@ -2,11 +2,13 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/pkg/proof"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
 // WaitOptions contains the flag of commands that can repeat their checks.
@@ -26,7 +28,8 @@ const checkInterval = 500 * time.Millisecond
 func (o *WaitOptions) Until(ctx context.Context, ask func(context.Context) (*proof.Report, error)) (*proof.Report, error) {
 	for begun := time.Now(); ; {
 		report, err := ask(ctx)
-		if err != nil || report.Err() == nil || time.Since(begun) >= o.Wait {
+		mayPass := errors.Is(err, transport.ErrConnection) || err == nil && report.Err() != nil
+		if !mayPass || time.Since(begun) >= o.Wait {
 			return report, err
 		}
 		select {

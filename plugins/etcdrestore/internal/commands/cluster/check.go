@@ -114,7 +114,7 @@ func (o *CheckOptions) Run(ctx context.Context, run string) error {
 // status returns the verdict of the command status as the first check. Only status gives advice, so
 // that there are no contradictions.
 func (o *CheckOptions) status(ctx context.Context, f *fleet.Fleet, facts []proof.Facts) (proof.Result, *topology.ControlPlane, error) {
-	request := fleet.SurveyRequest{Choice: topology.Choice{Exclude: o.ExcludeNode}, Compare: true}
+	request := fleet.SurveyRequest{Choice: topology.Choice{Exclude: o.ExcludeNode}, Compare: true, OnlyShown: true}
 	for _, n := range facts {
 		request.Hashes = append(request.Hashes, n.Hashes...)
 	}

@@ -114,7 +114,7 @@ func (o *StatusOptions) Run(ctx context.Context) error {
 
 // diagnose returns the state of the control plane, with the next steps.
 func (o *StatusOptions) diagnose(ctx context.Context, f *fleet.Fleet) (clusterStatus, error) {
-	plane, err := f.Survey(ctx, fleet.SurveyRequest{Choice: o.Choice(), Timeout: o.Timeout, Snapshots: o.Snapshots, Compare: true, Hashes: o.hashes})
+	plane, err := f.Survey(ctx, fleet.SurveyRequest{Choice: o.Choice(), Timeout: o.Timeout, Snapshots: o.Snapshots, Compare: true, Hashes: o.hashes, OnlyShown: true})
 	if err != nil {
 		return clusterStatus{}, err
 	}

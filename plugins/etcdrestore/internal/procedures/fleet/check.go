@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -61,10 +62,10 @@ func (n *Nodes) factsWith(ctx context.Context, run string, hashed []proof.Facts)
 	return facts, nil
 }
 
-// Facts returns the facts of the nodes in All, in their order.
-func (n *Nodes) Facts(ctx context.Context, run string) []proof.Facts {
-	facts, _ := n.facts(ctx, run) // they contain the texts of the errors
-	return facts
+// Facts returns the facts of the nodes in All, in their order. It returns an error if the link is lost.
+func (n *Nodes) Facts(ctx context.Context, run string) ([]proof.Facts, error) {
+	facts, errs := n.facts(ctx, run)
+	return facts, cmp.Or(ctx.Err(), linkLost(errs))
 }
 
 func (n *Nodes) facts(ctx context.Context, run string) ([]proof.Facts, []error) {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/typing"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
@@ -33,6 +34,7 @@ type SurveyRequest struct {
 	Snapshots []string      // paths of snapshots that the verdict considers
 	Compare   bool          // compare the data of the members, if that does not delay their writes
 	Hashes    []proof.Hash  // of an earlier comparison
+	OnlyShown bool          // the caller decides nothing, so a lost link is not an error
 }
 
 // Survey asks all nodes and the API server concurrently. Missing answers are not an error, see
@@ -81,6 +83,13 @@ func (f *Fleet) collect(ctx context.Context, requests *HeadStart, r SurveyReques
 	snapshots := inBackground(func() []topology.Snapshot { return readSnapshots(r.Snapshots) })
 	archiver := inBackground(func() *statefulset.ArchiverState { return f.archiverOfSet(ctx) })
 	in.Answers = requests.answers(f.All)
+	var errs []error
+	for _, a := range in.Answers {
+		errs = append(errs, a.Err)
+	}
+	if err := linkLost(errs); err != nil && !r.OnlyShown {
+		return in, err
+	}
 	if state, at := archiver.wait(), slices.IndexFunc(in.Answers, func(a topology.Answer) bool { return a.Report != nil }); state != nil && at >= 0 {
 		in.Answers[at].Report.Archiver, in.Answers[at].Report.Archive = &state.Status, state.URL
 	}
@@ -183,6 +192,8 @@ func Ask(ctx context.Context, n transport.Node, timeout time.Duration) topology.
 		if inSet {
 			pod.Complete(limited, &a)
 		}
+	case errors.Is(err, transport.ErrConnection):
+		a.Err = hint.New(err, "%s", hint.TargetOf(ctx).Hint(err)) // a diagnosis only keeps the text of a hint
 	case limited.Err() != nil && ctx.Err() == nil:
 		a.Err = fmt.Errorf("%w within %s", ErrSilent, timeout)
 	case errors.Is(err, nodeapi.ErrNoNode):

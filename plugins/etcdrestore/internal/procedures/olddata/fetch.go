@@ -12,6 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
@@ -35,6 +36,9 @@ type Plan struct {
 // can be read.
 func NewPlan(ctx context.Context, f *fleet.Fleet, run string, excluded []string) (*Plan, error) {
 	found, nodes, err := recovery.Find(ctx, f.All, run)
+	if errors.Is(err, journal.ErrNoRun) {
+		err = f.NoRun(err)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package rejoin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -42,8 +43,8 @@ type Plan struct {
 
 // NewPlan checks that the node can join the cluster of the other nodes.
 func NewPlan(ctx context.Context, f *fleet.Fleet, r Request) (*Plan, error) {
-	facts := f.Facts(ctx, "")
-	if err := ctx.Err(); err != nil {
+	facts, err := f.Facts(ctx, "")
+	if err != nil {
 		return nil, err
 	}
 	at := slices.IndexFunc(facts, func(f proof.Facts) bool { return f.Node == r.Node })
@@ -51,7 +52,7 @@ func NewPlan(ctx context.Context, f *fleet.Fleet, r Request) (*Plan, error) {
 	case at < 0:
 		return nil, notReached(f.Nodes, facts, r.Node)
 	case facts[at].Error != "":
-		return nil, fmt.Errorf("%s: %s", r.Node, strings.TrimPrefix(facts[at].Error, r.Node+": "))
+		return nil, hint.New(fleet.OnNode(r.Node, errors.New(facts[at].Error)), "when the node answers, %s", hint.Again())
 	}
 	p := &Plan{Node: f.All[at], fleet: f, request: r}
 	if len(facts[at].Open) > 0 {
@@ -100,7 +101,7 @@ func notReached(nodes *fleet.Nodes, facts []proof.Facts, name string) error {
 	mayExist := len(nodes.Failed) > 0 // a host without a connection may have any name
 	for _, f := range facts {
 		known = append(known, f.Node)
-		mayExist = mayExist || slices.ContainsFunc(f.Etcd.Members, func(m proof.Member) bool { return m.Name == name })
+		mayExist = mayExist || f.Error != "" || slices.ContainsFunc(f.Etcd.Members, func(m proof.Member) bool { return m.Name == name })
 	}
 	if !mayExist {
 		err := fmt.Errorf("%w: %q is not one of %s", topology.ErrChoice, name, strings.Join(known, ", "))

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
@@ -36,7 +37,7 @@ func (n *Node) Leave(_ context.Context, j transport.Job) error {
 // Run implements transport.Node.
 func (n *Node) Run(_ context.Context, c transport.Command) error {
 	answer, err := n.Answer(c.Args)
-	if outage.IsDrop(err) { // the next attempt would get the same answer
+	if outage.IsDrop(err) && !slices.Contains(c.Args, "follow") { // so that tests do not wait for the end of an outage
 		return outage.Lasting(err)
 	}
 	if err != nil || c.Stdout == nil {
