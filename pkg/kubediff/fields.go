@@ -197,7 +197,7 @@ func hasNoisyFields(r schema.GroupResource) bool { return len(noisyFields(r)) > 
 func noisyFields(r schema.GroupResource) [][2]string {
 	const (
 		trigger = "metadata.annotations[endpoints.kubernetes.io/last-change-trigger-time]"
-		leader  = "metadata.annotations[control-plane.alpha.kubernetes.io/leader]"
+		leader  = "metadata.annotations[" + leaderAnnotation + "]"
 	)
 	switch r {
 	case schema.GroupResource{Resource: "nodes"}:
@@ -248,3 +248,6 @@ func isLoadBalancer(o *unstructured.Unstructured) bool {
 	kind, _, _ := unstructured.NestedString(o.Object, "spec", "type") // "" if it is not a string
 	return kind == "LoadBalancer" && o.GetKind() == "Service"
 }
+
+// leaderAnnotation marks an object that older controllers use instead of a Lease.
+const leaderAnnotation = "control-plane.alpha.kubernetes.io/leader"

@@ -40,7 +40,12 @@ func (k *Keys) Pack(index *kubeobject.Index) ([]byte, error) {
 		if !contentMatters(e.Resource) {
 			continue
 		}
-		if err := index.Value(e, func(value []byte) error { k.Values[e.Key] = bytes.Clone(value); return nil }); err != nil {
+		if err := index.Value(e, func(value []byte) error {
+			if e.Resource.Resource != "configmaps" || bytes.Contains(value, []byte(leaderAnnotation)) { // the others are no noise, and may be large
+				k.Values[e.Key] = bytes.Clone(value)
+			}
+			return nil
+		}); err != nil {
 			return nil, err
 		}
 	}

@@ -2,9 +2,10 @@ package etcdrestore_test
 
 import (
 	"bytes"
-	"crypto/rand"
 	"fmt"
 	"io"
+	"io/fs"
+	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -24,6 +25,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/test/support/archivetest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/s3test"
 )
 
@@ -59,7 +61,7 @@ func TestArchiveIsDownloadedOnce(t *testing.T) {
 	kit.Must(t, err)
 	value, revision := make([]byte, size), int64(0)
 	write := func(archive func()) {
-		_, _ = rand.Read(value)
+		_, _ = rand.NewChaCha8([32]byte{byte(revision)}).Read(value)
 		revision, c.Now = c.Put(fmt.Sprint("/registry/secrets/shop/", revision), slices.Clone(value)), c.Now.Add(time.Minute)
 		archive()
 	}
@@ -129,4 +131,29 @@ func TestCommandsWithSnapshots(t *testing.T) {
 		}
 	}
 	visit(etcdrestore.NewRoot(etcdrestore.Streams{Out: io.Discard, ErrOut: io.Discard}), nil)
+}
+
+// TestUploadsExpire checks that a workstation that connects removes the old uploads of a node, unless they are in use.
+func TestUploadsExpire(t *testing.T) {
+	t.Parallel()
+	need.Linux(t)
+	state := filepath.Join(t.TempDir(), "state")
+	uploads := filepath.Join(state, "uploads")
+	kit.Must(t, os.MkdirAll(uploads, 0o700), os.WriteFile(uploads+"/new.db", nil, 0o600), os.WriteFile(uploads+"/lent-old.db", nil, 0o600),
+		os.Chtimes(uploads+"/lent-old.db", time.Time{}, time.Now().Add(-2*scratch.Retention)))
+	connect := func() string {
+		etcdrestore.Run(t.Context(), etcdrestore.Streams{In: new(bytes.Buffer), Out: t.Output(), ErrOut: t.Output()}, []string{"node", "sweep", "--hold", "--state-dir", state})
+		left, _ := fs.Glob(os.DirFS(uploads), "*")
+		return strings.Join(left, " ")
+	}
+	other, err := scratch.Reopen(uploads) // locks it, as a connected workstation does
+	if kit.Must(t, err); connect() != "lent-old.db new.db" {
+		t.Error("uploads in use were removed")
+	}
+	other.Keep()
+	for begun := time.Now(); connect() != "new.db"; time.Sleep(10 * time.Millisecond) { // a starting process may share the lock
+		if time.Since(begun) > time.Minute {
+			t.Fatalf("left: %s", connect())
+		}
+	}
 }

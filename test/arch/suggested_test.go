@@ -58,7 +58,6 @@ func suggested() map[string]string {
 		"pkill":                            "TestAdviceOnMachines",
 		"poweroff":                         "TestAdvice",
 		"rm %s":                            "(removes what could not be removed)",
-		"rm -":                             "(removes what could not be removed)",
 		"sed -":                            "TestSuggestionsOnCertificates",
 		"systemctl cat":                    "(only shows information, if a unit names other data than its etcd uses)",
 		"systemctl daemon":                 "(goes with systemctl restart, after a package has replaced the unit)",

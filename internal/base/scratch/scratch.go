@@ -79,14 +79,14 @@ func Sweep(parent string) {
 }
 
 // Expire removes the entries of dir that were last changed more than Retention ago. It ignores errors, because the next
-// call tries again.
-func Expire(dir string) {
+// call tries again. unused is only called for such entries, and keeps them by returning an error; it may be nil.
+func Expire(dir string, unused func() error) {
 	if info, err := os.Lstat(dir); err != nil || !info.IsDir() {
 		return
 	}
 	entries, _ := os.ReadDir(dir)
 	for _, e := range entries {
-		if info, err := e.Info(); err == nil && time.Since(info.ModTime()) > Retention {
+		if info, err := e.Info(); err == nil && time.Since(info.ModTime()) > Retention && (unused == nil || unused() == nil) {
 			_ = os.RemoveAll(filepath.Join(dir, e.Name()))
 		}
 	}

@@ -66,7 +66,7 @@ func TestExpire(t *testing.T) {
 	for age, stays := range map[time.Duration]bool{Retention - time.Hour: true, Retention + time.Hour: false} {
 		file := filepath.Join(t.TempDir(), "file")
 		kit.Must(t, os.WriteFile(file, nil, 0o600), os.Chtimes(file, time.Time{}, time.Now().Add(-age)))
-		if Expire(filepath.Dir(file)); exists(file) != stays {
+		if Expire(filepath.Dir(file), nil); exists(file) != stays {
 			t.Errorf("after %s, exists: %t", age, !stays)
 		}
 	}

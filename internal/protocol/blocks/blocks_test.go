@@ -2,7 +2,7 @@ package blocks
 
 import (
 	"bytes"
-	"crypto/rand"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"testing"
@@ -22,7 +22,7 @@ func TestUpdate(t *testing.T) {
 			defer part.Close()
 			file, end, sent := make([]byte, c.file*blockSize+32), min(c.part, c.file)*blockSize, 0
 			for i := range c.changed {
-				_, _ = rand.Read(file[end-(2*i+1)*blockSize:][:blockSize])
+				_, _ = rand.NewChaCha8([32]byte{byte(i)}).Read(file[end-(2*i+1)*blockSize:][:blockSize])
 			}
 			kit.Must(t, Update(part, int64(len(file)), func(s Sums) (Changes, error) {
 				changes, err := Compare(bytes.NewReader(file), s)

@@ -34,5 +34,5 @@ func (a *Access) RemoveDownloads() {
 // RemoveLeftovers removes the temporary files of killed commands, and downloads that have expired.
 func RemoveLeftovers() {
 	scratch.Sweep("")
-	scratch.Expire(cacheDir())
+	scratch.Expire(cacheDir(), nil)
 }

@@ -35,9 +35,7 @@ an unfinished run needs. Nothing is removed while a workstation is connected.
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
 			case hold:
-				if o.refuseInUse() == nil { // the command that has left them cannot remove them any more
-					scratch.Expire(o.uploads())
-				}
+				scratch.Expire(o.uploads(), o.refuseInUse)
 				sweep.Hold(cmd.Context(), o.StateDir, o.Streams.In)
 				return nil
 			case check:

@@ -3,6 +3,7 @@ package olddata
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet/fleettest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 const downgradeID = "20261126T120000Z-4f2a"
@@ -105,5 +107,28 @@ func TestErrorsOfNodes(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// TestOldDataStaysOnNode checks that no snapshot is downloaded, and that only the chosen one is left for the caller.
+func TestOldDataStaysOnNode(t *testing.T) {
+	t.Parallel()
+	var nodes []transport.Node
+	var dropped []string
+	for _, name := range []string{"cp1", "cp2", "cp3"} {
+		answer := afterDowngrade(t, name, string(journal.Complete), true).(*fleettest.Node).Answer
+		nodes = append(nodes, &fleettest.Node{Host: name, Answer: func(args []string) (any, error) {
+			if args[1] == "drop" {
+				dropped = append(dropped, name)
+				return "", nil
+			}
+			return answer(args)
+		}})
+	}
+	plan, err := NewPlan(t.Context(), fleettest.New(nodes...), downgradeID, nil)
+	kit.Must(t, err)
+	loan, err := plan.Run(t.Context())
+	if err != nil || len(dropped) != 2 || slices.Contains(dropped, loan.Node.Name()) {
+		t.Errorf("dropped on %v: %v", dropped, err)
 	}
 }
