@@ -128,7 +128,9 @@ func (d *driver) upload(ctx context.Context, p *Plan) error {
 	var reading sync.WaitGroup
 	defer reading.Wait()
 	reading.Go(func() { d.release = p.leaseRelease(ctx, &d.Options) })
-	paths, err := spread.To(ctx, d.receivers(p), snapshot, spread.Options{Progress: d.Progress})
+	paths, err := spread.To(ctx, d.receivers(p), snapshot, spread.Options{
+		Address: func(n transport.Node) string { return d.address(p, n) }, Progress: d.Progress, Warn: d.Progress.Warn,
+	})
 	if err != nil {
 		return err
 	}

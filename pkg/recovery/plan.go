@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/spread"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/typedjson"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
@@ -54,6 +55,8 @@ type Estimates struct {
 	UploadBytes     int64            `json:"uploadBytes"`     // to all nodes with an etcd together, before compression
 	SpaceBytes      int64            `json:"spaceBytes"`      // on each node
 	FreeBytes       map[string]int64 `json:"freeBytes"`       // in the file system of etcd's data, for the nodes on which it is known
+
+	Transfer *spread.Estimate `json:"transfer,omitempty"` // of the snapshot, before the downtime; only the command plan sets it
 }
 
 // Encode returns the plan as JSON, for a file.

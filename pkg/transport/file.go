@@ -50,6 +50,13 @@ type Arrived struct {
 	// Broken is the reason if the input ended early. The node keeps the received part for the
 	// next attempt.
 	Broken string `json:"broken,omitempty"`
+	// PeerFailed means that no data has arrived from the other node. Broken is the reason.
+	PeerFailed bool `json:"peerFailed,omitempty"`
+
+	// Dense means that the node also reads the format of node send --dense. Only the first line has it.
+	Dense bool `json:"dense,omitempty"`
+	// Fingerprint identifies the key with which the node connects to another one. Only the first line has it.
+	Fingerprint string `json:"fingerprint,omitempty"`
 }
 
 // OpenFile reads a whole file for its SHA-256.

@@ -1,7 +1,9 @@
 package transport
 
 import (
+	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -11,11 +13,15 @@ import (
 	"hash"
 	"io"
 	"os"
+	"slices"
 	"strconv"
 	"sync"
+	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
+	"github.com/etcd-restore/etcd-restore/pkg/transport/internal/dense"
+	"github.com/etcd-restore/etcd-restore/pkg/transport/internal/peer"
 )
 
 // Send copies a file to a node and returns its path there. If the node already has the file,
@@ -32,15 +38,22 @@ func Send(ctx context.Context, n Node, f File, p Progress) (string, error) {
 }
 
 // compress writes the file from an offset, for node receive. It only returns the errors of the file.
-func (f File) compress(_ context.Context, first Arrived, w io.Writer) error {
+func (f File) compress(ctx context.Context, first Arrived, w io.Writer) error {
 	file, err := os.Open(f.Path)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	part := &errorKeeper{r: io.NewSectionReader(file, first.Have, f.Size-first.Have)}
-	if _ = Compress(w, part); part.err != nil {
-		return fmt.Errorf("read %s: %w", f.Path, part.err)
+	source := &dense.File{ReaderAt: file}
+	if first.Dense {
+		_ = dense.Compress(ctx, w, source, first.Have, f.Size)
+	} else {
+		_ = Compress(w, io.NewSectionReader(source, first.Have, f.Size-first.Have))
+	}
+	if errors.Is(source.Err, io.EOF) {
+		return unchanged(ctx, f)
+	} else if source.Err != nil {
+		return fmt.Errorf("read %s: %w", f.Path, source.Err)
 	}
 	return nil
 }
@@ -50,6 +63,7 @@ type delivery struct {
 	to       Node
 	file     File
 	progress Progress // may be nil
+	flags    []string // more flags of the command
 
 	// feed writes the input of the command, after its first report.
 	feed func(ctx context.Context, first Arrived, w io.Writer) error
@@ -96,6 +110,8 @@ func (d delivery) all(ctx context.Context) (a Arrived, err error) {
 			return nil
 		case err != nil || a.Complete:
 			return err
+		case a.PeerFailed:
+			return fmt.Errorf("%s (nodes use the TCP ports %d to %d for this)", clean(a.Broken), peer.FirstPort, peer.LastPort)
 		}
 		return fmt.Errorf("%s: %w: it received %d of %d bytes: %s", d.to.Name(), ErrConnection, a.Have, d.file.Size, clean(a.Broken))
 	})
@@ -119,27 +135,34 @@ func (d delivery) attempt(ctx context.Context) (Arrived, error) {
 			d.progress.Sent(d.to.Name(), have, d.file.Size)
 		}
 	}}
-	receiving, end := context.WithCancel(ctx)
+	attempt, end := context.WithCancel(ctx)
 	var feeding sync.WaitGroup
 	var feedErr error
 	feeding.Go(func() {
 		defer w.Close()
+		defer end()
 		select {
 		case first := <-answers.first:
 			if first.Have >= d.file.Size {
 				return
 			}
-			if err := d.feed(receiving, first, w); receiving.Err() == nil {
+			if err := d.feed(attempt, first, w); attempt.Err() == nil {
 				feedErr = err
 			}
-		case <-receiving.Done(): // the command ended before its first report
+		case <-attempt.Done(): // the command ended before its first report
 		}
 	})
 	err := d.to.Run(ctx, Command{
-		Args:   []string{"node", "receive", "--size", strconv.FormatInt(d.file.Size, 10), "--sha256", d.file.SHA256},
+		Args:   append([]string{"node", "receive", "--size", strconv.FormatInt(d.file.Size, 10), "--sha256", d.file.SHA256}, d.flags...),
 		Stdin:  r,
 		Stdout: answers,
 	})
+	if answers.latest().PeerFailed {
+		select {
+		case <-attempt.Done():
+		case <-time.After(senderGrace):
+		}
+	}
 	end()
 	r.Close() // ends feed, which may still be writing
 	feeding.Wait()
@@ -150,20 +173,9 @@ func (d delivery) attempt(ctx context.Context) (Arrived, error) {
 	return last, err
 }
 
-// errorKeeper stores the errors of a reader, so that they can be distinguished from those of the writer to
-// which its data is copied.
-type errorKeeper struct {
-	r   io.Reader
-	err error
-}
-
-func (m *errorKeeper) Read(p []byte) (int, error) {
-	n, err := m.r.Read(p)
-	if err != nil && err != io.EOF {
-		m.err = err
-	}
-	return n, err
-}
+// senderGrace is how long the error of a sending node is awaited after the receiving node has failed to connect to it. If
+// the link to the sender has dropped, the network between the nodes is not the cause.
+const senderGrace = time.Second
 
 // answers parses the reports of node receive.
 type answers struct {
@@ -226,6 +238,9 @@ func Fetch(ctx context.Context, n Node, path string, size int64, sha256hex strin
 		}
 	}}
 	s.have, _ = io.Copy(s.hash, UnlessDone(ctx, io.NewSectionReader(w, 0, size))) // what cannot be read is fetched again
+	if _, err := w.ReadAt(make([]byte, 1), 0); err == nil || err == io.EOF { // w may be open only for writing
+		s.flags = []string{denseFlag}
+	}
 	for first := true; ; first = false {
 		err := outage.Bridge(ctx, n.Name(), func(advanced func()) error {
 			before := s.have
@@ -254,18 +269,22 @@ func Fetch(ctx context.Context, n Node, path string, size int64, sha256hex strin
 // fetch is one attempt. It returns nil if all bytes have arrived.
 func fetch(ctx context.Context, n Node, path string, s *sink) error {
 	r, w := io.Pipe()
-	written := make(chan struct{})
+	command, written := sendCommand(path, s.have, w, s.flags...), make(chan struct{})
 	go func() {
 		defer close(written)
 		// The error is ignored, because the size shows whether the stream was complete.
-		r.CloseWithError(Decompress(s, r))
+		r.CloseWithError(s.decompress(bufio.NewReader(r)))
 	}()
-	err := n.Run(ctx, sendCommand(path, s.have, w))
+	err := n.Run(ctx, command)
 	w.Close()
 	<-written
+	var exit *ExitError
 	switch {
 	case s.err != nil:
 		return s.err
+	case s.flags != nil && errors.As(err, &exit) && exit.Code == 2: // an earlier version does not know the flag
+		s.flags = nil
+		return fetch(ctx, n, path, s)
 	case s.have == s.size && errors.Is(err, ErrConnection):
 		return nil
 	case s.have < s.size && err == nil:
@@ -274,9 +293,12 @@ func fetch(ctx context.Context, n Node, path string, s *sink) error {
 	return err
 }
 
+// denseFlag lets node send compress for a slow link.
+const denseFlag = "--dense"
+
 // sendCommand returns the command that writes a file of a node to w, from an offset.
-func sendCommand(path string, offset int64, w io.Writer) Command {
-	return Command{Args: []string{"node", "send", "--offset", strconv.FormatInt(offset, 10), "--", path}, Stdout: w}
+func sendCommand(path string, offset int64, w io.Writer, flags ...string) Command {
+	return Command{Args: slices.Concat([]string{"node", "send", "--offset", strconv.FormatInt(offset, 10)}, flags, []string{"--", path}), Stdout: w}
 }
 
 // sink writes and hashes a file that arrives in pieces.
@@ -284,8 +306,19 @@ type sink struct {
 	w          *os.File
 	hash       hash.Hash
 	have, size int64
-	err        error // of writing to w
+	err        error    // of w
+	flags      []string // of node send
 	report     func(have int64)
+}
+
+func (s *sink) decompress(r *bufio.Reader) error {
+	if !dense.Begins(r) {
+		return Decompress(s, r)
+	}
+	file := &dense.File{ReaderAt: s.w}
+	err := dense.Decompress(s, r, file, s.have)
+	s.err = cmp.Or(s.err, file.Err)
+	return err
 }
 
 func (s *sink) Write(p []byte) (int, error) {

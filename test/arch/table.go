@@ -122,6 +122,8 @@ func Table() []Row {
 		store        = "pkg/transport/store"
 		sweep        = "pkg/transport/sweep"
 		helperpod    = "pkg/transport/pod"
+		dense        = "pkg/transport/internal/dense"
+		peer         = "pkg/transport/internal/peer"
 		procattr     = "pkg/transport/internal/procattr"
 		encrypted    = "internal/protocol/encrypted"
 		askpass      = "internal/protocol/askpass"
@@ -289,7 +291,9 @@ func Table() []Row {
 		// A whole control plane.
 		{nodeprogram, nil, live()},
 		{once, nil, live()},
-		{transport, []string{once, nodeprogram, ctxio, durable}, live()},
+		{dense, nil, live()},
+		{peer, nil, live()},
+		{transport, []string{dense, peer, once, nodeprogram, ctxio, durable}, live()},
 		{delivery, []string{nodeprogram, transport}, live()},
 		{podexec, []string{transport}, live()},
 		{procattr, nil, live()},
@@ -297,7 +301,7 @@ func Table() []Row {
 		{askpass, nil, live()},
 		{encrypted, nil, live()},
 		{ssh, []string{askpass, encrypted, shellword, delivery, nodeprogram, newfile, transport, procattr}, live()},
-		{store, []string{lowpriority, durable, newfile, transport}, live()},
+		{store, []string{dense, peer, lowpriority, durable, newfile, transport}, live()},
 		{detached, []string{durable, transport, procattr}, live()},
 		{sweep, []string{delivery, nodeprogram, durable, transport}, live()},
 		{helperpod, []string{once, delivery, nodeprogram, podexec, kubeadm, layout, apiserver, transport}, live()},
@@ -313,7 +317,7 @@ func Table() []Row {
 			sweep, nodevolume,
 		}, silent()},
 		{follow, []string{nodeapi, runstate, transport}, silent()},
-		{spread, []string{transport}, silent()},
+		{spread, []string{english, newfile, transport}, silent()},
 		{recovery, []string{
 			spread, follow, nodeapi, runstate, runsettings, ctxio, typedjson, components, downgrade, machines, noderun, journal, membership, noderest, preflight,
 			restore, revision, schema, snapshot, topology, transport, workflow,
@@ -327,14 +331,14 @@ func Table() []Row {
 			topology, transport, helperpod, sweep, workflow, statefulset,
 		}, silent()},
 		{procedures + "/save", []string{nodepath, fleet, nodeapi, salvage, snapshot, topology, transport}, silent()},
-		{procedures + "/restore", []string{nodepath, nodeapi, transport, fleet, journal, preflight, recovery, restore, snapshot, topology}, silent()},
+		{procedures + "/restore", []string{spread, nodepath, nodeapi, transport, fleet, journal, preflight, recovery, restore, snapshot, topology}, silent()},
 		{procedures + "/olddata", []string{
 			fleet, nodeapi, runstate, journal, noderest, recovery, salvage, shellword, transport,
 		}, silent()},
 		{procedures + "/rejoin", []string{fleet, nodeapi, runstate, noderejoin, proof, shellword, topology, transport}, silent()},
 		{procedures + "/rebuild", []string{fleet, nodeapi, runstate, journal, rebuild, transport}, silent()},
 		{procedures + "/stateful", []string{
-			procedures + "/olddata", procedures + "/restore", fleet, nodeapi, runstate, statefulset, journal, nodeprune, noderejoin, noderest, nodevolume, preflight, recovery, salvage, schema,
+			spread, procedures + "/olddata", procedures + "/restore", fleet, nodeapi, runstate, statefulset, journal, nodeprune, noderejoin, noderest, nodevolume, preflight, recovery, salvage, schema,
 			snapshot, topology, transport, workflow,
 		}, silent()},
 		{archivers, []string{statefulset, archivejobs, fleet, nodeapi, archive, archpods, archstatus, bucket, topology, transport}, silent()},
@@ -351,7 +355,7 @@ func Table() []Row {
 
 		// The procedure that uses the checks of all others.
 		{procedures + "/ready", []string{
-			nodepath,
+			spread, nodepath,
 			archivejobs, archivers, disk, english, fleet, procedures + "/restore", archive, bucket, encryption, enccheck, rebuild, noderest, preflight,
 			recovery, shellword, snapshot, topology, helperpod,
 		}, silent()},
@@ -451,6 +455,7 @@ func Table() []Row {
 		{"test/support/kit", []string{need}, nil},
 		{"test/support/kubetest", []string{need, etcdtest}, nil},
 		{"test/undo", nil, nil},
+		{"test/bench/laptop", []string{etcdtest, "test/support/kubetest"}, nil},
 		{"test/bench/undo", []string{etcdtest, "test/support/kubetest"}, nil},
 		{"test/support/kubelettest", []string{cri, control}, nil},
 		{"test/lab/age", nil, nil},

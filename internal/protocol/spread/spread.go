@@ -1,13 +1,17 @@
-// Package spread brings one file into the store of uploads of several nodes.
+// Package spread brings one file into the store of uploads of several nodes. The file crosses the workstation's link at
+// most once if the nodes can connect to each other, and otherwise once for each node.
 package spread
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
 
+	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
@@ -17,25 +21,122 @@ type Source struct {
 	Node transport.Node // nil for the workstation; it need not be one of the receivers
 }
 
-// Options configure To.
+// Options configure To. Each field may be nil.
 type Options struct {
-	Progress transport.Progress // receives the names by which To knows the nodes; may be nil
+	// Address returns the host name or IP address under which the other nodes reach a node, or "" if it is not known.
+	Address  func(transport.Node) string
+	Progress transport.Progress // receives the names by which To knows the nodes
+	Warn     func(error)        // receives the reason why a node needs the workstation's link; one call at a time
 }
 
 // To brings the file to the nodes, and returns its path on each of them.
 func To(ctx context.Context, nodes map[string]transport.Node, s Source, o Options) (map[string]string, error) {
-	names := slices.Sorted(maps.Keys(nodes))
-	paths, errs := make([]string, len(names)), make([]error, len(names))
-	var all sync.WaitGroup
-	for i, name := range names {
-		all.Go(func() { paths[i], errs[i] = s.Send(ctx, nodes[name], named{name, o.Progress}) })
+	var all []*receiver
+	for _, name := range slices.Sorted(maps.Keys(nodes)) {
+		all = append(all, &receiver{node: nodes[name], named: named{name, o.Progress}})
 	}
-	all.Wait()
-	byName := map[string]string{}
-	for i, name := range names {
-		byName[name] = paths[i]
+	if err := (&spreading{Options: o, source: s}).run(ctx, all); err != nil {
+		return nil, err
 	}
-	return byName, errors.Join(errs...)
+	paths := map[string]string{}
+	for _, r := range all {
+		paths[r.name] = r.path
+	}
+	return paths, nil
+}
+
+// receiver is a node that needs the file.
+type receiver struct {
+	named
+	node transport.Node
+	have int64  // bytes that it had at the start
+	path string // "" until it has the complete file
+}
+
+// eachLacking calls do concurrently for the receivers that lack the file.
+func eachLacking(all []*receiver, do func(*receiver) error) error {
+	errs := make([]error, len(all))
+	var running sync.WaitGroup
+	for i, r := range all {
+		if r.path == "" {
+			running.Go(func() { errs[i] = do(r) })
+		}
+	}
+	running.Wait()
+	return errors.Join(errs...)
+}
+
+// spreading is one call of To.
+type spreading struct {
+	Options
+	source  Source
+	warning sync.Mutex
+}
+
+func (s *spreading) run(ctx context.Context, all []*receiver) error {
+	if s.source.Node != nil {
+		if host := s.address(s.source.Node); host != "" {
+			return s.pass(ctx, s.source, host, all)
+		}
+	}
+	hosts := map[*receiver]string{}
+	candidates := slices.DeleteFunc(slices.Clone(all), func(r *receiver) bool {
+		hosts[r] = s.address(r.node)
+		return hosts[r] == ""
+	})
+	if len(all) == 1 || len(candidates) == 0 {
+		return eachLacking(all, func(r *receiver) error { return s.upload(ctx, r) })
+	}
+	if err := eachLacking(all, func(r *receiver) error { return s.inspect(ctx, r) }); err != nil {
+		return err
+	}
+	first := slices.MaxFunc(candidates, func(a, b *receiver) int { return cmp.Compare(a.have, b.have) })
+	if first.path == "" {
+		if err := s.upload(ctx, first); err != nil {
+			return err
+		}
+	}
+	holder := Source{File: s.source.File, Node: first.node}
+	holder.File.Path = first.path
+	return s.pass(ctx, holder, hosts[first], all)
+}
+
+func (s *spreading) address(n transport.Node) string {
+	if s.Address == nil {
+		return ""
+	}
+	return s.Address(n)
+}
+
+// inspect finds out how much of the file a node has.
+func (s *spreading) inspect(ctx context.Context, r *receiver) error {
+	a, err := transport.Stored(ctx, r.node, s.source.File)
+	if r.have = a.Have; a.Complete {
+		r.path = a.Path
+		r.Sent(r.name, a.Have, s.source.File.Size)
+	}
+	return err
+}
+
+func (s *spreading) upload(ctx context.Context, r *receiver) (err error) {
+	r.path, err = s.source.Send(ctx, r.node, r)
+	return err
+}
+
+// pass lets the nodes get the file from the holder, whose address is host. If a node cannot, pass uploads the rest.
+func (s *spreading) pass(ctx context.Context, holder Source, host string, all []*receiver) error {
+	return eachLacking(all, func(r *receiver) (err error) {
+		r.path, err = transport.Pass(ctx, holder.Node, host, r.node, holder.File, r)
+		if err == nil || ctx.Err() != nil || errors.Is(err, transport.ErrConnection) || errors.Is(err, newfile.ErrNoSpace) {
+			return err
+		}
+		if s.Warn != nil {
+			s.warning.Lock()
+			s.Warn(fmt.Errorf("%s cannot get the snapshot from %s, so this machine sends it: %w", r.name, holder.Node.Name(), err))
+			s.warning.Unlock()
+		}
+		return s.upload(ctx, r)
+	})
 }
 
 // Send copies the file to one node over the workstation's link, and returns its path there. p may be nil.

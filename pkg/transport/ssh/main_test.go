@@ -95,9 +95,9 @@ func verb(ctx context.Context, args []string, stdin io.Reader, out io.Writer) er
 		size, _ := strconv.ParseInt(args[3], 10, 64)
 		answers := json.NewEncoder(out)
 		return files.Receive(ctx, transport.File{Size: size, SHA256: args[5]}, stdin, func(a transport.Arrived) error { return answers.Encode(a) })
-	case "send": // --offset N -- FILE
+	case "send": // --offset N --dense -- FILE
 		offset, _ := strconv.ParseInt(args[3], 10, 64)
-		return files.Send(ctx, args[5], offset, out)
+		return files.SendDense(ctx, args[6], offset, out)
 	case "leave": // --name NAME -- ARGS
 		program, err := os.Executable()
 		if err != nil {

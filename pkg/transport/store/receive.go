@@ -18,6 +18,7 @@ import (
 const (
 	syncEvery   = 16 << 20 // bytes; a larger sync would delay the writes of an etcd on the same disk
 	reportEvery = 1 << 20  // bytes
+	maxReports  = 500      // for a file, because they cross the workstation's link
 )
 
 // Receive reads the missing part of a file from in, compressed. It first reports the part of

@@ -11,6 +11,8 @@
 package store
 
 import (
+	"bufio"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -26,6 +28,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/pkg/transport/internal/dense"
 )
 
 var (
@@ -94,7 +97,9 @@ func (u *upload) begin() error {
 	if free < u.size-u.have {
 		return noSpace(filepath.Dir(u.path), fmt.Errorf("%d bytes are needed, and %d are free", u.size-u.have, free))
 	}
-	return u.report(u.arrived())
+	first := u.arrived()
+	first.Dense = true
+	return u.report(first)
 }
 
 func (u *upload) arrived() transport.Arrived { return transport.Arrived{Path: u.path, Have: u.have} }
@@ -114,7 +119,7 @@ func (u *upload) receive(ctx context.Context, in io.Reader) error {
 		_, err := io.Copy(struct{ io.Writer }{w}, input)
 		w.CloseWithError(err)
 	}()
-	err := transport.Decompress(u, r)
+	err := u.decompress(bufio.NewReader(r))
 	if u.err != nil {
 		return newfileError(filepath.Dir(u.path), u.err)
 	}
@@ -127,6 +132,16 @@ func (u *upload) receive(ctx context.Context, in io.Reader) error {
 	last := u.arrived()
 	last.Broken = err.Error()
 	return errors.Join(u.Sync(), u.report(last))
+}
+
+func (u *upload) decompress(r *bufio.Reader) error {
+	if !dense.Begins(r) {
+		return transport.Decompress(u, r)
+	}
+	file := &dense.File{ReaderAt: u.File}
+	err := dense.Decompress(u, r, file, u.have)
+	u.err = cmp.Or(u.err, file.Err)
+	return err
 }
 
 // Write implements io.Writer.
@@ -142,7 +157,7 @@ func (u *upload) Write(p []byte) (int, error) {
 	if err == nil && u.have-u.synced >= syncEvery {
 		u.synced, err = u.have, u.Sync()
 	}
-	if err == nil && u.have-u.reported >= reportEvery {
+	if err == nil && u.have-u.reported >= max(reportEvery, u.size/maxReports) {
 		u.reported, err = u.have, u.report(u.arrived())
 	}
 	u.err = err
@@ -160,25 +175,46 @@ func (u *upload) digest(ctx context.Context) (string, error) {
 
 // Send writes a file of the store to w, compressed, starting at an offset.
 func (s *Store) Send(ctx context.Context, path string, offset int64, w io.Writer) error {
+	file, size, err := s.openToSend(path, offset)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	return transport.Compress(w, transport.UnlessDone(ctx, io.NewSectionReader(file, offset, size-offset)))
+}
+
+// SendDense is like Send, with a stronger compression that only Receive and transport.Fetch can read.
+func (s *Store) SendDense(ctx context.Context, path string, offset int64, w io.Writer) error {
+	file, size, err := s.openToSend(path, offset)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	return dense.Compress(ctx, w, file, offset, size)
+}
+
+// openToSend opens a file of the store that has at least offset bytes, and returns its size.
+func (s *Store) openToSend(path string, offset int64) (*os.File, int64, error) {
 	name := filepath.Base(path)
 	if filepath.Clean(path) != s.Path(name) {
-		return hint.New(fmt.Errorf("%w: %q", ErrName, path), "only files in %s can be fetched", hint.Path(s.path))
+		return nil, 0, hint.New(fmt.Errorf("%w: %q", ErrName, path), "only files in %s can be fetched", hint.Path(s.path))
 	}
 	file, err := s.root.OpenFile(name, os.O_RDONLY|durable.NoFollow|durable.NoWait, 0)
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrName, err)
+		return nil, 0, fmt.Errorf("%w: %w", ErrName, err)
 	}
-	defer file.Close()
 	info, err := file.Stat()
 	switch {
 	case err != nil:
-		return err
 	case !info.Mode().IsRegular():
-		return fmt.Errorf("%w: %s is not a regular file", ErrName, path)
+		err = fmt.Errorf("%w: %s is not a regular file", ErrName, path)
 	case offset < 0 || offset > info.Size():
-		return fmt.Errorf("%w: %s has %d bytes, so it cannot be sent from byte %d", ErrName, path, info.Size(), offset)
+		err = fmt.Errorf("%w: %s has %d bytes, so it cannot be sent from byte %d", ErrName, path, info.Size(), offset)
+	default:
+		return file, info.Size(), nil
 	}
-	return transport.Compress(w, transport.UnlessDone(ctx, io.NewSectionReader(file, offset, info.Size()-offset)))
+	file.Close()
+	return nil, 0, err
 }
 
 // lent is the prefix of files that this node creates for a workstation.

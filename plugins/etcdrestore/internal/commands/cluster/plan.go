@@ -82,7 +82,8 @@ type PlanOptions struct {
 	IgnorePreflight []string
 	Downgrade       bool
 
-	given func(flag string) bool
+	given    func(flag string) bool
+	estimate bool // set by plan, but not by run
 }
 
 func newPlanOptions(streams cli.Streams, opts *cli.Options) *PlanOptions {
@@ -124,6 +125,7 @@ func (o *PlanOptions) Validate() error {
 
 // Run prints the plan, even if the checks fail.
 func (o *PlanOptions) Run(ctx context.Context) error {
+	o.estimate = true
 	return o.prepare(ctx, func(r restoration) error {
 		err := r.check(ctx, o.Format == cli.Text)
 		if nothingPlanned(ctx, r, err) || err != nil && o.Format != cli.Text {
@@ -144,7 +146,7 @@ func (o *PlanOptions) Run(ctx context.Context) error {
 func (o *PlanOptions) prepare(ctx context.Context, use func(restoration) error) (err error) {
 	r := restore.Request{
 		Snapshot: o.Source, Choice: o.Choice(), Destroyed: o.Destroyed, SkipHashCheck: o.SkipHashCheck, Downgrade: o.Downgrade,
-		Mode: o.Mode, Ignore: o.IgnorePreflight,
+		Mode: o.Mode, Ignore: o.IgnorePreflight, Estimate: o.estimate,
 	}
 	if r.Text, err = o.planText(); err != nil {
 		return err

@@ -74,6 +74,9 @@ func (r clusterPlanReport) Words() string {
 	p.Section("Estimates")
 	e := plan.Estimates
 	p.Fact("upload", "%s to all nodes, compressed in transit", output.Size(e.UploadBytes))
+	if e.Transfer != nil {
+		p.Fact("upload time", "%s", e.Transfer.Words())
+	}
 	p.Fact("space", "%s on each node; free: %s", output.Size(e.SpaceBytes), r.free())
 	r.checked(&p)
 	if len(plan.Notes) > 0 {

@@ -39,6 +39,9 @@ func (r readiness) Words() string {
 		first := "  " + d.Title + strings.Repeat(" ", titleWidth-len(d.Title))
 		p.Fold(first, strings.Repeat(" ", len(first)), answerWord(d.Answer)+": "+outcome(d))
 	}
+	if r.Transfer != nil {
+		p.Fold("  ", "  ", "The times of restores include the upload: "+r.Transfer.Words()+".")
+	}
 	if next := r.next(); len(next) > 0 {
 		p.Line("next:")
 		for _, c := range next {
@@ -106,6 +109,9 @@ func (r readiness) markdown() string {
 		drilled = r.LastDrill.UTC().Format(readyTime)
 	}
 	m.line("- Last restore test: %s", drilled)
+	if r.Transfer != nil {
+		m.line("- Upload of the backup: %s", escape(r.Transfer.Words()))
+	}
 	m.section("Could we recover today?")
 	m.table("disaster", "answer", "result")
 	for _, d := range r.Disasters {

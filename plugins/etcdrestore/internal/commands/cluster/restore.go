@@ -63,6 +63,13 @@ func withPlan(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, file *
 	if planned := &r.report().plan.Decision.Snapshot; request.Stored == nil {
 		planned.Path = o.Archives.Name(planned.Path)
 	}
+	if request.Estimate {
+		over := o.Waiting("the measurement of the link")
+		err := restore.EstimateTransfer(ctx, f, r.report().plan, file)
+		if over(); err != nil {
+			return err
+		}
+	}
 	return use(r)
 }
 

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 
@@ -69,6 +70,9 @@ file already exists, and then reads the rest from standard input, compressed wit
 zstd. It prints its progress, and at the end whether the file is complete.`,
 		Args: command.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if o.discard {
+				return o.count()
+			}
 			if err := o.File.Check(); err != nil {
 				return command.UsageError(cmd, err)
 			}
@@ -77,6 +81,8 @@ zstd. It prints its progress, and at the end whether the file is complete.`,
 	}
 	cmd.Flags().Int64Var(&o.File.Size, "size", -1, "size of the file, in `BYTES`")
 	cmd.Flags().StringVar(&o.File.SHA256, "sha256", "", "`SHA256` of the file, in hexadecimal")
+	cmd.Flags().StringVar(&o.from, "from", "", "get the data from node send --listen on `HOST`, whose output is the input")
+	cmd.Flags().BoolVar(&o.discard, "discard", false, "only count the input, to measure the link")
 	return cmd
 }
 
@@ -84,6 +90,24 @@ zstd. It prints its progress, and at the end whether the file is complete.`,
 type NodeReceiveOptions struct {
 	*NodeOptions
 	File transport.File
+
+	from    string
+	discard bool
+}
+
+// count prints the total size of the input after each read.
+func (o *NodeReceiveOptions) count() error {
+	var total transport.Arrived
+	for buffer := make([]byte, 64<<10); ; {
+		n, err := o.Streams.In.Read(buffer)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		total.Have += int64(n)
+		if err := errors.Join(err, output.WriteJSON(o.Streams.Out, total)); err != nil {
+			return err
+		}
+	}
 }
 
 // Run receives the file.
@@ -94,6 +118,9 @@ func (o *NodeReceiveOptions) Run(ctx context.Context) error {
 	}
 	defer files.Close()
 	answer := func(a transport.Arrived) error { return output.WriteJSON(o.Streams.Out, a) }
+	if o.from != "" {
+		return files.Pull(ctx, o.File, o.from, o.Streams.In, answer)
+	}
 	return files.Receive(ctx, o.File, o.Streams.In, answer)
 }
 
@@ -115,10 +142,16 @@ func NewCmdNodeSend(n *NodeOptions) *cobra.Command {
 			if o.Offset < 0 {
 				return command.UsageError(cmd, errors.New("--offset must not be negative"))
 			}
+			if (o.listen == "") != (o.admit == "") {
+				return command.UsageError(cmd, errors.New("--listen and --admit need each other"))
+			}
 			return o.Run(cmd.Context())
 		},
 	}
 	cmd.Flags().Int64Var(&o.Offset, "offset", 0, "skip the first `N` bytes")
+	cmd.Flags().BoolVar(&o.dense, "dense", false, "compress for a slow link, in a format of this program")
+	cmd.Flags().StringVar(&o.listen, "listen", "", "send the file to another node, which connects to `HOST`")
+	cmd.Flags().StringVar(&o.admit, "admit", "", "`FINGERPRINT` that node receive --from has printed on that node")
 	return cmd
 }
 
@@ -127,6 +160,9 @@ type NodeSendOptions struct {
 	*NodeOptions
 	File   string
 	Offset int64
+
+	dense         bool
+	listen, admit string
 }
 
 // Run sends the file.
@@ -136,5 +172,11 @@ func (o *NodeSendOptions) Run(ctx context.Context) error {
 		return err
 	}
 	defer files.Close()
+	switch {
+	case o.listen != "":
+		return files.Offer(ctx, o.File, o.Offset, o.listen, o.admit, o.Streams.Out)
+	case o.dense:
+		return files.SendDense(ctx, o.File, o.Offset, o.Streams.Out)
+	}
 	return files.Send(ctx, o.File, o.Offset, o.Streams.Out)
 }

@@ -19,7 +19,7 @@ type disaster struct {
 // Upgrade is the name of the disaster whose loss also depends on when the user notices it.
 const Upgrade = "upgrade"
 
-// Estimates of durations with a small database. The time for reading the backup is added.
+// Estimates of durations with a small database. The times for reading and for uploading the backup are added.
 const (
 	undoTime    = 10 * time.Second
 	rejoinTime  = time.Minute
@@ -32,8 +32,12 @@ func (f *Facts) disasters() []disaster {
 	data := []string{backup, origin, recent}
 	restore := slices.Concat([]string{ssh, workPods, checks}, data)
 	age, read, restoreTime := f.age(f.Backup.Until), f.Backup.Took, f.Backup.Took
+	var upload time.Duration
 	if f.Plan != nil {
-		restoreTime += time.Duration(f.Plan.Estimates.DowntimeSeconds * float64(time.Second))
+		if t := f.Plan.Estimates.Transfer; t != nil {
+			upload = time.Duration(t.Seconds) * time.Second
+		}
+		restoreTime += upload + time.Duration(f.Plan.Estimates.DowntimeSeconds*float64(time.Second))
 	}
 	member := disaster{"member", "a lost member", true, []string{members}, 0, rejoinTime + read, f.rejoinSteps}
 	quorum := disaster{"quorum", "a lost quorum", true, restore, age, restoreTime, f.salvageSteps}
@@ -50,7 +54,7 @@ func (f *Facts) disasters() []disaster {
 		quorum,
 		{"data", "all data lost", true, restore, age, restoreTime, f.restoreSteps},
 		{Upgrade, "a bad upgrade", true, slices.Concat(restore, []string{downgrade}), age, restoreTime, f.downgradeSteps},
-		{"machines", "all machines lost", true, machines, age, time.Duration(len(f.Plane.Nodes))*rebuildTime + read, f.rebuildSteps},
+		{"machines", "all machines lost", true, machines, age, time.Duration(len(f.Plane.Nodes))*rebuildTime + read + upload, f.rebuildSteps},
 		{"store", "the store lost", true, []string{backup, origin, secondCopy}, f.age(f.Copy.Until), installTime + f.Copy.Took, f.storeSteps},
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/disk"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/spread"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
@@ -260,5 +261,22 @@ func TestErrIsASentence(t *testing.T) {
 	r := Report{Disasters: []Disaster{{Name: "object", Answer: No}, {Name: "store", Answer: No}}}
 	if got := r.Err().Error(); got != `the cluster is not prepared for the disasters "object" and "store"` {
 		t.Error(got)
+	}
+}
+
+// The disasters that need the backup on a node take longer by the time of the upload.
+func TestUploadTime(t *testing.T) {
+	t.Parallel()
+	f := prepared(t, 3, func(*topology.Input) {})
+	without := Judge(f)
+	f.Plan.Estimates.Transfer = &spread.Estimate{Seconds: 600}
+	var longer []string
+	for i, d := range Judge(f).Disasters {
+		if d.Seconds == without.Disasters[i].Seconds+600 {
+			longer = append(longer, d.Name)
+		}
+	}
+	if got := fmt.Sprint(longer); got != "[quorum data upgrade machines]" {
+		t.Errorf("the upload counts for %s", got)
 	}
 }

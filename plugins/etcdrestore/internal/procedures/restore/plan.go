@@ -35,6 +35,7 @@ type Request struct {
 	ManifestsOf   string   // ID of an earlier restore; the manifests that it has replaced return
 	Mode          string   // --data-dir-mode; "" is the default
 	Ignore        []string // preflight checks whose errors become warnings
+	Estimate      bool     // the plan gets the time for the transfers, which a run does not wait for
 }
 
 // Advisor returns commands for hints.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/spread"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/workflow"
@@ -68,11 +69,16 @@ func (r *restoring) phases() []workflow.Phase {
 func (r *restoring) upload(ctx context.Context) error {
 	progress, over := r.ShowCopy("to the work pods", r.snapshot.Size*int64(len(r.Set.Members)))
 	defer over()
-	sum := &total{to: progress, sent: map[string]int64{}}
-	return errors.Join(r.Set.Each(ctx, func(ctx context.Context, w *statefulset.WorkPod) error {
-		_, err := transport.Send(ctx, w, *r.snapshot, sum)
-		return err
-	})...)
+	pods := map[string]transport.Node{}
+	for _, w := range r.Set.Members {
+		pods[w.Name()] = w
+	}
+	_, err := spread.To(ctx, pods, spread.Source{File: *r.snapshot}, spread.Options{
+		Address:  func(n transport.Node) string { return n.(*statefulset.WorkPod).Address(ctx) },
+		Progress: &total{to: progress, sent: map[string]int64{}},
+		Warn:     func(err error) { r.Say("warning: %v", err) },
+	})
+	return err
 }
 
 // total adds up the progress of several copies.

@@ -1,0 +1,76 @@
+package spread
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
+)
+
+// Assumed rates, in bytes per second.
+const (
+	linkRate = 20e6 / 8 // of a workstation's link that was not measured
+	fileRate = 50e6     // before compression, where processors and disks are the limit, as between nodes
+)
+
+// A measurement of the link sends a share of the compressed file, within limits in bytes.
+const (
+	probeShare = 16
+	minProbe   = 64 << 10 // below it, the link is not measured
+	maxProbe   = 4 << 20
+
+	probeTimeout = 15 * time.Second
+)
+
+// Estimate is the expected cost of bringing a snapshot to the nodes.
+type Estimate struct {
+	Seconds        float64 `json:"seconds"`            // if the nodes can connect to each other
+	BlockedSeconds float64 `json:"blockedSeconds"`     // if they cannot
+	LinkBytes      int64   `json:"linkBytes"`          // of one compressed copy; 0 if the snapshot is on a node
+	LinkRate       float64 `json:"linkBytesPerSecond"` // from the workstation to a node
+	Measured       bool    `json:"measured"`           // otherwise that rate is assumed
+}
+
+// EstimateUpload returns the cost of To for a file on the workstation and a number of receivers. It measures the link to n.
+// The file needs no SHA-256.
+func EstimateUpload(ctx context.Context, f transport.File, receivers int, n transport.Node) (*Estimate, error) {
+	compressed, err := transport.CompressedSize(ctx, f)
+	if err != nil {
+		return nil, err
+	}
+	e := &Estimate{LinkBytes: compressed, LinkRate: linkRate}
+	if budget := min(compressed/probeShare, maxProbe); budget >= minProbe {
+		limited, cancel := context.WithTimeout(ctx, probeTimeout)
+		defer cancel()
+		if rate, err := transport.MeasureRate(limited, n, budget); err == nil {
+			e.LinkRate, e.Measured = math.Ceil(rate), true
+		}
+	}
+	pass := float64(f.Size) / fileRate
+	upload := max(pass, float64(compressed)/e.LinkRate)
+	e.Seconds, e.BlockedSeconds = math.Ceil(upload+float64(receivers-1)*pass), math.Ceil(float64(receivers)*upload)
+	return e, ctx.Err()
+}
+
+// EstimatePass returns the cost of To for a file on one of the receivers. It assumes that the file cannot be compressed.
+func EstimatePass(size int64, receivers int) *Estimate {
+	bytes := float64(size) * float64(receivers-1)
+	return &Estimate{Seconds: math.Ceil(bytes / fileRate), BlockedSeconds: math.Ceil(bytes / linkRate), LinkRate: linkRate}
+}
+
+// Words returns the estimate and its assumptions as text for the user.
+func (e *Estimate) Words() string {
+	period := func(seconds float64) string { return english.Period(time.Duration(seconds) * time.Second) }
+	origin := "assumed"
+	if e.Measured {
+		origin = "measured"
+	}
+	text := "about " + period(e.Seconds)
+	if blocked := period(e.BlockedSeconds); blocked != period(e.Seconds) {
+		text += ", or " + blocked + " without an open port between the nodes"
+	}
+	return fmt.Sprintf("%s; %.1f Mbit/s from here (%s)", text, e.LinkRate*8/1e6, origin)
+}

@@ -1,0 +1,126 @@
+package transport
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/outage"
+	"github.com/etcd-restore/etcd-restore/pkg/transport/internal/dense"
+)
+
+// CompressedSize estimates how many bytes Send needs for a local file, from samples.
+func CompressedSize(ctx context.Context, f File) (int64, error) {
+	const samples, sampleSize = 8, 2 << 20
+	file, err := os.Open(f.Path)
+	if err != nil {
+		return 0, err
+	}
+	defer file.Close()
+	var total float64
+	for at, step := int64(0), max(sampleSize, f.Size/samples+1); at < f.Size; at += step {
+		part := min(step, f.Size-at)
+		length := min(sampleSize, part)
+		begin := at + (part-length)/2
+		var written counter
+		if err := dense.Compress(ctx, &written, file, begin, begin+length); err != nil {
+			return 0, fmt.Errorf("read %s: %w", f.Path, err)
+		}
+		total += float64(written) * float64(part) / float64(length)
+	}
+	return int64(total), nil
+}
+
+// counter counts the bytes that are written to it.
+type counter int64
+
+func (c *counter) Write(p []byte) (int, error) {
+	*c += counter(len(p))
+	return len(p), nil
+}
+
+// MeasureRate returns the bytes per second with which data reaches a node. It sends at most budget random bytes, which
+// the node does not store, and ends early on a slow link.
+func MeasureRate(ctx context.Context, n Node, budget int64) (rate float64, err error) {
+	err = outage.Bridge(ctx, n.Name(), func(func()) error {
+		running, end := context.WithCancel(ctx)
+		r, w := io.Pipe()
+		p, measured := &probe{w: w, arrived: make(chan int64), ended: running.Done()}, make(chan float64)
+		go func() {
+			rate := p.rate(budget)
+			end()
+			w.Close()
+			measured <- rate
+		}()
+		err := n.Run(ctx, Command{
+			Args: []string{"node", "receive", "--discard"}, Stdin: r,
+			Stdout: &answers{first: make(chan Arrived, 1), report: p.report},
+		})
+		end()
+		r.Close()
+		if rate = <-measured; rate == 0 && err == nil {
+			err = fmt.Errorf("%s: %w: it has not confirmed the data", n.Name(), ErrProgram)
+		}
+		return err
+	})
+	return rate, err
+}
+
+// probe sends bursts of data to node receive --discard.
+type probe struct {
+	w       io.Writer
+	sent    int64
+	arrived chan int64      // the totals that the node reports
+	ended   <-chan struct{} // closed when the command or the measurement has ended
+}
+
+func (p *probe) report(total int64) {
+	select {
+	case p.arrived <- total:
+	case <-p.ended:
+	}
+}
+
+// rate doubles the size of its bursts, as TCP does with its window, and returns the rate of the last one. It returns 0 if
+// the command ends early.
+func (p *probe) rate(budget int64) (rate float64) {
+	p.burst(1) // waits for the start of the command
+	latency, _ := p.burst(1)
+	size := budget / 2
+	for size > 32<<10 {
+		size /= 2
+	}
+	for size = max(size, 1); p.sent+size <= budget; size *= 2 {
+		took, ok := p.burst(size)
+		if !ok {
+			return 0
+		}
+		took = max(took-latency, took/10, time.Microsecond)
+		if rate = float64(size) / took.Seconds(); took > time.Second {
+			break
+		}
+	}
+	return rate
+}
+
+// burst returns the time until the node has confirmed a number of bytes.
+func (p *probe) burst(size int64) (took time.Duration, ok bool) {
+	data := make([]byte, size)
+	rand.Read(data)
+	p.sent += size
+	began := time.Now()
+	go func() { _, _ = p.w.Write(data) }() // only fails after the command has ended
+	for {
+		select {
+		case total := <-p.arrived:
+			if total >= p.sent {
+				return time.Since(began), true
+			}
+		case <-p.ended:
+			return 0, false
+		}
+	}
+}

@@ -1,0 +1,28 @@
+package restore
+
+import (
+	"context"
+	"os"
+
+	"github.com/etcd-restore/etcd-restore/internal/protocol/spread"
+	"github.com/etcd-restore/etcd-restore/pkg/recovery"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+)
+
+// EstimateTransfer adds the time for the transfers to a plan. file is nil if the snapshot is on a node.
+func EstimateTransfer(ctx context.Context, f *fleet.Fleet, p *recovery.Plan, file *snapshot.File) (err error) {
+	size := max(1, p.Decision.Snapshot.Size)
+	receivers := max(1, int(p.Estimates.UploadBytes/size))
+	if file == nil {
+		p.Estimates.Transfer = spread.EstimatePass(size, receivers)
+		return nil
+	}
+	info, err := os.Stat(file.Name())
+	if err != nil {
+		return err
+	}
+	p.Estimates.Transfer, err = spread.EstimateUpload(ctx, transport.File{Path: file.Name(), Size: info.Size()}, receivers, f.All[0])
+	return err
+}

@@ -1,0 +1,234 @@
+package etcdrestore
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/etcd-restore/etcd-restore/internal/protocol/spread"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
+)
+
+// site is a group of nodes behind a link that counts bytes.
+type site struct {
+	nodes    map[string]transport.Node
+	host     string // on which the nodes listen
+	firewall string // address at which their connections arrive instead; "" if there is none
+	bytes    atomic.Int64
+
+	dropAt  string // the link drops once, when a node prints this text; "" means never
+	dropped atomic.Bool
+	perByte time.Duration // delay of the link
+}
+
+type siteNode struct {
+	transport.Node
+	site      *site
+	name, dir string
+}
+
+// someLoopback returns an address that no other test is likely to use.
+func someLoopback(t *testing.T) string {
+	t.Helper()
+	sum := sha256.Sum256([]byte(t.TempDir()))
+	return net.IPv4(127, 1+sum[0]%250, sum[1], sum[2]).String()
+}
+
+func newSite(t *testing.T) *site {
+	t.Helper()
+	s := &site{nodes: map[string]transport.Node{}, host: someLoopback(t)}
+	for _, name := range []string{"cp1", "cp2", "cp3"} {
+		s.nodes[name] = &siteNode{thisNode(t), s, name, filepath.Join(t.TempDir(), "state")}
+	}
+	return s
+}
+
+func (n *siteNode) Name() string { return n.name }
+
+func (n *siteNode) Run(ctx context.Context, c transport.Command) error {
+	s := n.site
+	ctx, cut := context.WithCancel(ctx)
+	defer cut()
+	c.Args = append([]string{c.Args[0], "--state-dir", n.dir}, c.Args[1:]...)
+	if i := slices.Index(c.Args, "--from="+s.host); i >= 0 && s.firewall != "" {
+		c.Args[i] = "--from=" + s.firewall
+	}
+	link := siteLink{s, cut}
+	if c.Stdin != nil {
+		c.Stdin = io.TeeReader(c.Stdin, link)
+	}
+	c.Stdout = io.MultiWriter(link, c.Stdout)
+	if err := n.Node.Run(ctx, c); ctx.Err() == nil {
+		return err
+	}
+	return fmt.Errorf("%w: cut", transport.ErrConnection)
+}
+
+type siteLink struct {
+	*site
+	cut func()
+}
+
+func (l siteLink) Write(p []byte) (int, error) {
+	l.bytes.Add(int64(len(p)))
+	time.Sleep(time.Duration(len(p)) * l.perByte)
+	if l.dropAt != "" && bytes.Contains(p, []byte(l.dropAt)) && !l.dropped.Swap(true) {
+		l.cut()
+		return 0, io.ErrClosedPipe
+	}
+	return len(p), nil
+}
+
+// put writes a file into the uploads of a node, and returns its path.
+func (s *site) put(t *testing.T, node, name string, content []byte) string {
+	t.Helper()
+	path := filepath.Join(s.nodes[node].(*siteNode).dir, "uploads", name)
+	kit.Must(t, os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, content, 0o600))
+	return path
+}
+
+// silentHost returns an address at which the first ports for transfers do not answer, because their queues are full.
+func silentHost(t *testing.T) string {
+	t.Helper()
+	host := someLoopback(t)
+	for _, port := range []string{"2390", "2391"} {
+		l, err := net.Listen("tcp", net.JoinHostPort(host, port))
+		kit.Must(t, err)
+		t.Cleanup(func() { l.Close() })
+		raw, err := l.(*net.TCPListener).SyscallConn()
+		kit.Must(t, err)
+		kit.Must(t, raw.Control(func(fd uintptr) { kit.Must(t, unix.Listen(int(fd), 0)) }))
+		conn, err := net.Dial("tcp", l.Addr().String())
+		kit.Must(t, err)
+		t.Cleanup(func() { conn.Close() })
+	}
+	return host
+}
+
+// repetitiveFile creates a file whose halves are equal, and returns its size after zstd with a long window.
+func repetitiveFile(t *testing.T) (f transport.File, content []byte, compressed float64) {
+	t.Helper()
+	need.Program(t, "zstd")
+	f, content = someFile(t, 5<<20)
+	content = bytes.Repeat(content, 2)
+	kit.Must(t, os.WriteFile(f.Path, content, 0o600))
+	f, err := transport.OpenFile(t.Context(), f.Path)
+	kit.Must(t, err)
+	out, err := exec.Command("zstd", "-3", "--long=25", "-c", f.Path).Output()
+	kit.Must(t, err)
+	return f, content, float64(len(out))
+}
+
+// TestSpread checks how often a snapshot crosses the workstation's link on its way to three nodes.
+func TestSpread(t *testing.T) {
+	t.Parallel()
+	f, content, oneCopy := repetitiveFile(t)
+	for name, tc := range map[string]struct {
+		onCP2          []byte
+		part           bool // onCP2 is from an interrupted upload
+		source, apart  bool // cp2 is the source; it is not a receiver
+		refused, quiet bool // the ports are blocked
+		dropAt         string
+		copies         float64
+	}{
+		"from the workstation":     {copies: 1},
+		"a node has it":            {onCP2: content},
+		"a node has half of it":    {onCP2: content[:len(content)/2], part: true},
+		"a node has a damaged one": {onCP2: make([]byte, len(content)), copies: 1},
+		"from a node":              {onCP2: content, source: true},
+		"from another node":        {onCP2: content, source: true, apart: true},
+		"refused":                  {refused: true, copies: 3},
+		"silently dropped":         {quiet: true, copies: 3},
+		"from a node, refused":     {onCP2: content, source: true, refused: true, copies: 4},
+		"drop of a receiver":       {onCP2: content, dropAt: `"fingerprint"`},
+		"drop of the sender":       {onCP2: content, dropAt: `"port"`},
+		"drop in the middle":       {onCP2: content, dropAt: `"have":3`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s, source := newSite(t), spread.Source{File: f}
+			switch s.dropAt = tc.dropAt; {
+			case tc.part:
+				s.put(t, "cp2", f.SHA256+".db.part", tc.onCP2)
+			case tc.source:
+				source.Node, source.File.Path = s.nodes["cp2"], s.put(t, "cp2", f.SHA256+".db", tc.onCP2)
+			case tc.onCP2 != nil:
+				s.put(t, "cp2", f.SHA256+".db", tc.onCP2)
+			}
+			switch {
+			case tc.apart:
+				delete(s.nodes, "cp2")
+			case tc.refused:
+				s.firewall = someLoopback(t)
+			case tc.quiet:
+				s.firewall = silentHost(t)
+			}
+			var warnings string
+			var progress highest
+			paths, err := spread.To(t.Context(), s.nodes, source, spread.Options{
+				Address: func(transport.Node) string { return s.host }, Progress: &progress, Warn: func(err error) { warnings += err.Error() + "\n" },
+			})
+			kit.Must(t, err)
+			for name := range s.nodes {
+				requireThere(t, paths[name], content)
+			}
+			if got := float64(s.bytes.Load()); got > 1.2*tc.copies*oneCopy+20e3 || progress.done != f.Size {
+				t.Errorf("%.0f bytes have crossed the link, and one copy has %.0f; progress: %d", got, oneCopy, progress.done)
+			}
+			if blocked := s.firewall != ""; blocked && strings.Count(warnings, "ports 2390 to 2399") != 2 || !blocked && warnings != "" {
+				t.Errorf("warnings: %s", warnings)
+			}
+			if tc.dropAt != "" && !s.dropped.Load() {
+				t.Error("the link has not dropped")
+			}
+		})
+	}
+}
+
+// TestFetchBytes checks the compression of a download. It is weaker if the target cannot be read.
+func TestFetchBytes(t *testing.T) {
+	t.Parallel()
+	f, content, oneCopy := repetitiveFile(t)
+	for mode, copies := range map[int]float64{os.O_RDWR: 1.2, os.O_WRONLY: 2.4} {
+		s := newSite(t)
+		into, err := os.OpenFile(filepath.Join(t.TempDir(), "back"), mode|os.O_CREATE, 0o600)
+		kit.Must(t, err)
+		kit.Must(t, transport.Fetch(t.Context(), s.nodes["cp1"], s.put(t, "cp1", "one.db", content), f.Size, f.SHA256, into, nil), into.Close())
+		if got := float64(s.bytes.Load()); got > copies*oneCopy {
+			t.Errorf("%.0f bytes have crossed the link, and one copy has %.0f", got, oneCopy)
+		}
+	}
+}
+
+// TestEstimateUpload checks that a slow link is measured with a small share of the file, unless the file is small.
+func TestEstimateUpload(t *testing.T) {
+	t.Parallel()
+	for size, measured := range map[int]bool{1 << 20: false, 4 << 20: true} {
+		f, _ := someFile(t, size)
+		s := newSite(t)
+		s.perByte = 20 * time.Microsecond
+		e, err := spread.EstimateUpload(t.Context(), f, 3, s.nodes["cp1"])
+		kit.Must(t, err)
+		if e.Measured != measured || e.LinkBytes < f.Size/2 || e.LinkBytes > f.Size*6/10 || s.bytes.Load() > e.LinkBytes/15 {
+			t.Errorf("%d bytes: %+v, after sending %d", size, e, s.bytes.Load())
+		}
+		if want := s.perByte.Seconds() * float64(size/2); measured && (e.Seconds < want/4 || e.Seconds > 4*want || e.BlockedSeconds < 2*e.Seconds) {
+			t.Errorf("%+v, and the upload takes %.0f s", e, want)
+		}
+	}
+}
