@@ -1,0 +1,135 @@
+// Command laptop measures the bytes that the plugin sends over a slow link to three hosts of etcd, and fails if a command
+// needs more than its limit. It needs root, systemd, sshd, openssl, zstd, and the programs of test/lab/lab build.
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+)
+
+func main() {
+	b := &bench{link: new(link)}
+	apps := flag.Int("apps", 400, "number of applications in the database")
+	snapshot := flag.String("snapshot", "", "use this `FILE` instead of the applications")
+	flag.StringVar(&b.plugin, "plugin", "bin/kubectl-etcd_restore", "the plugin")
+	flag.DurationVar(&b.link.roundTrip, "latency", 80*time.Millisecond, "round-trip time of the link")
+	flag.Float64Var(&b.link.megabits, "rate", 20, "Mbit/s of the link, in each direction")
+	flag.BoolVar(&b.verbose, "v", false, "show the output of the plugin")
+	flag.Parse()
+
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	note := func(format string, args ...any) { fmt.Fprintf(os.Stderr, format+"\n", args...) }
+	err := etcdtest.Run(ctx, note, func(t etcdtest.T) {
+		b.t, b.home = t, t.TempDir()
+		if *snapshot == "" {
+			*snapshot = filepath.Join(b.home, "objects.db")
+			must(t, etcdtest.Run(ctx, note, func(t etcdtest.T) { must(t, os.Rename(database(t, *apps), *snapshot)) }))
+		}
+		b.machines = startMachines(t, *snapshot, b.home, b.link)
+		b.table()
+	})
+	stop()
+	if err != nil {
+		note("%v", err)
+		os.Exit(1)
+	}
+}
+
+type bench struct {
+	t            etcdtest.T
+	plugin, home string
+	verbose      bool
+	link         *link
+	machines     []*machine
+	exceeded     []string // titles of rows
+}
+
+// cost is what a command has needed.
+type cost struct{ megabytes, seconds float64 }
+
+func (b *bench) table() {
+	fmt.Print("| over the laptop's link | MB | limit | seconds |\n|---|---|---|---|\n")
+	first := b.run("status")
+	first.megabytes /= float64(len(b.machines))
+	b.row("first `status`, for each node", first, 21)
+
+	file := filepath.Join(b.home, "etcd.db")
+	save := b.run("save", file)
+	compressed := float64(len(output(b.t, exec.Command("zstd", "-3", "--long=25", "-c", file)))) / 1e6
+	b.row("`save`", save, 1.2*compressed)
+	b.row("`plan`", b.run("plan", file), 5)
+	b.row("`run` of a file on the laptop", b.restore(file), 1.2*compressed)
+	b.row("`status` after `run`", b.run("status"), 0.2)
+	b.row("`check` after `run`", b.run("check"), 0.2)
+
+	cp1 := b.machines[0]
+	output(b.t, cp1.command("etcdctl", "--endpoints", cp1.clientURL(), "snapshot", "save", "/root/etcd.db"))
+	b.row("`run` of a file on a node", b.restore("cp1:/root/etcd.db"), 2)
+
+	info, err := os.Stat(file)
+	must(b.t, err)
+	fmt.Printf("\nThe snapshot has %.1f MB, and %.1f MB after `zstd -3 --long=25`.\n", float64(info.Size())/1e6, compressed)
+	if len(b.exceeded) > 0 {
+		b.t.Fatalf("above the limit: %q", b.exceeded)
+	}
+}
+
+func (b *bench) row(title string, c cost, limit float64) {
+	fmt.Printf("| %s | %.2f | %.1f | %.0f |\n", title, c.megabytes, limit, c.seconds)
+	if c.megabytes > limit {
+		b.exceeded = append(b.exceeded, title)
+	}
+}
+
+// restore restores a snapshot of which no node has an upload, and checks that a later key is gone.
+func (b *bench) restore(snapshot string) cost {
+	for _, m := range b.machines {
+		must(b.t, os.RemoveAll(filepath.Join(m.disk, "var/lib/etcd-restore/uploads")))
+		output(b.t, m.command("etcdctl", "--endpoints", m.clientURL(), "put", "later", "x"))
+	}
+	c := b.run("run", snapshot, "--yes")
+	for _, m := range b.machines {
+		if len(output(b.t, m.command("etcdctl", "--endpoints", m.clientURL(), "get", "later"))) > 0 {
+			b.t.Fatalf("%s still has its old data", m.name)
+		}
+	}
+	return c
+}
+
+// run runs the plugin, and counts both directions of the link.
+func (b *bench) run(args ...string) cost {
+	args = append(args, "--ssh-config", filepath.Join(b.home, sshConfig))
+	for _, m := range b.machines {
+		args = append(args, "--ssh", m.name)
+	}
+	cmd := exec.CommandContext(b.t.Context(), b.plugin, args...)
+	cmd.Env = []string{"HOME=" + b.home, "PATH=" + os.Getenv("PATH"), "AWS_EC2_METADATA_DISABLED=true"}
+	before, began := b.link.bytes.Load(), time.Now()
+	if out := output(b.t, cmd); b.verbose {
+		b.t.Logf("%s", out)
+	}
+	return cost{float64(b.link.bytes.Load()-before) / 1e6, time.Since(began).Seconds()}
+}
+
+// output runs a program that must succeed.
+func output(t etcdtest.T, cmd *exec.Cmd) []byte {
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", cmd, err, out)
+	}
+	return out
+}
+
+func must(t etcdtest.T, err error) {
+	if err != nil {
+		t.Fatalf("%v", err)
+	}
+}
