@@ -279,6 +279,7 @@ func (a *Archive) withTempFile(name string, use func(*os.File) error) error {
 	if err != nil {
 		return hint.New(fmt.Errorf("create a temporary file for %s: %w", name, err), "set TMPDIR to a directory that you may write to")
 	}
+	defer os.Remove(tmp.Name()) // also works if no directory can be opened any more
 	defer tmp.Close()
 	return ioerr.NoRoom(use(tmp))
 }

@@ -50,7 +50,7 @@ func mayRunTwice() []string {
 		// They change nothing.
 		"CheckSweep", "Facts", "Follow", "Hold", "Journal", "ListenAsPeer", "Machine", "PKI", "Plan", "PlanJoin", "PlanRebuild", "PlanRejoin",
 		"ReachPeer", "ReportRejoin", "Role", "Runs", "Status", "Volume",
-		"Compare", "Decide", "Describe", "Keys",
+		"Compare", "Decide", "Describe", "Has", "Keys",
 		// They have the same effect each time.
 		"Export", "Import",
 		"Drop", "Sweep", "SweepAgents", "Tell",

@@ -84,6 +84,7 @@ type Salvage struct {
 	Term     uint64 `json:"lastTerm"`        // of the last entry of the log
 	Index    uint64 `json:"lastIndex"`
 	V2Keys   bool   `json:"v2Keys,omitempty"` // the directory has or may have keys of etcd's v2 API, which a snapshot cannot contain
+	Named    bool   `json:"named,omitempty"`  // the user has named the directory, so it may be an old copy
 
 	Notes []string `json:"notes"`
 

@@ -16,6 +16,7 @@ const (
 	SnapshotDescribe = "describe"
 	SnapshotDecide   = "decide"
 	SnapshotKeys     = "keys"
+	SnapshotHas      = "has"
 	SnapshotImport   = "import"
 	SnapshotExport   = "export"
 	SnapshotCompare  = "compare"
@@ -93,6 +94,11 @@ func (c Client) Decide(ctx context.Context, b noderestore.Basis) (Decided, error
 // Keys returns the kubediff.Keys of a snapshot on the node, packed.
 func (c Client) Keys(ctx context.Context, path string) ([]byte, error) {
 	return askSnapshot[[]byte](ctx, c, SnapshotKeys, path)
+}
+
+// Has reports whether the node's uploads have a file with this SHA-256. It does not read the file.
+func (c Client) Has(ctx context.Context, sum string) (bool, error) {
+	return askSnapshot[bool](ctx, c, SnapshotHas, sum)
 }
 
 // Import copies a file of the node into its store of uploads, and returns the copy.

@@ -176,7 +176,7 @@ func (o *SaveOptions) save(ctx context.Context, f *fleet.Fleet) error {
 		next:  append(o.startKubelets(plane), targetOf(&o.ClusterOptions).afterSave(plane, o.File)),
 	}
 	report.Saved.File = nil
-	report.Kept, report.named = saved.Kept, plan.Request.Path != ""
+	report.Kept = saved.Kept
 	return o.PrintDone(o.Streams, "saved "+o.File, report)
 }
 
@@ -248,8 +248,7 @@ type clusterSavedReport struct {
 	Saved      results.SavedReport `json:"snapshot"`       // report of the node
 	Kept       bool                `json:"kept,omitempty"` // the node keeps a copy until run or cleanup
 
-	next  []string
-	named bool // the user has named the path of the source
+	next []string
 }
 
 func (r clusterSavedReport) Words() string {
@@ -260,8 +259,8 @@ func (r clusterSavedReport) Words() string {
 	switch {
 	case s.From == nodeapi.FromFile:
 		from = "the file " + s.Path
-	case s.Salvage != nil && r.named:
-		from = "the data directory " + s.Salvage.Dir + ", which may be older than the cluster"
+	case s.Salvage != nil && s.Salvage.Named:
+		from = "the data directory " + s.Salvage.Dir
 	case s.Salvage != nil:
 		from = "the data directory " + s.Salvage.Dir + " of a member that does not answer"
 	}

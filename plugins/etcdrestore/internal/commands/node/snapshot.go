@@ -35,6 +35,7 @@ func newCmdNodeSnapshot(n *NodeOptions) *cobra.Command {
 		nodeapi.SnapshotDescribe: answering(n, o.describe),
 		nodeapi.SnapshotDecide:   answering(n, o.decide),
 		nodeapi.SnapshotKeys:     answering(n, o.keys),
+		nodeapi.SnapshotHas:      answering(n, o.has),
 		nodeapi.SnapshotImport:   answering(n, o.importFile),
 		nodeapi.SnapshotExport:   answering(n, o.export),
 		nodeapi.SnapshotCompare:  answering(n, o.compare),
@@ -107,6 +108,14 @@ func (o snapshotOptions) keys(ctx context.Context, path string) ([]byte, error) 
 		return nil, err
 	}
 	return new(kubediff.Keys).Pack(index)
+}
+
+func (o snapshotOptions) has(_ context.Context, sum string) (bool, error) {
+	if err := (transport.File{SHA256: sum}).Check(); err != nil {
+		return false, err
+	}
+	_, err := os.Lstat(filepath.Join(o.uploads(), sum+".db"))
+	return err == nil, nil
 }
 
 func (o snapshotOptions) importFile(ctx context.Context, f transport.File) (transport.File, error) {

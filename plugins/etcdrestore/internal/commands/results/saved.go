@@ -74,6 +74,8 @@ func PrintSalvage(p *page.Page, s *nodeapi.Salvage) {
 		for _, line := range s.Loss.Details() {
 			p.Fact("lost", "%s", line)
 		}
+	case s.Named:
+		p.Fact("complete", "NOT PROVEN: the cluster may have continued without this directory")
 	case s.Voters == 1 && s.Lost != "":
 		p.Fact("complete", "NOT PROVEN: the end of the log is damaged")
 	case s.V2Keys && s.Given >= rules.Majority(s.Voters):

@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/spread"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
@@ -42,7 +43,7 @@ func (l *Loan) Keep(ctx context.Context) (spread.Source, error) {
 }
 
 // CopyTo returns the path of the snapshot on a node. Another node gets it as an upload, which stays after Drop.
-func (l *Loan) CopyTo(ctx context.Context, to transport.Node) (string, error) {
+func (l *Loan) CopyTo(ctx context.Context, plane *topology.ControlPlane, to transport.Node) (string, error) {
 	if to == l.Node {
 		return l.File.Path, nil
 	}
@@ -52,7 +53,11 @@ func (l *Loan) CopyTo(ctx context.Context, to transport.Node) (string, error) {
 	}
 	progress, over := l.fleet.ShowCopy("to "+to.Name(), l.File.Size)
 	defer over()
-	paths, err := spread.To(ctx, map[string]transport.Node{to.Name(): to}, source, spread.Options{Progress: progress})
+	paths, err := spread.To(ctx, map[string]transport.Node{to.Name(): to}, source, spread.Options{
+		Progress: progress,
+		Address:  func(n transport.Node) string { return plane.AddressOf(n.Name()) },
+		Warn:     func(err error) { l.fleet.Say("warning: %v", err) },
+	})
 	return paths[to.Name()], err
 }
 

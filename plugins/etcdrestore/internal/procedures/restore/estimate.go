@@ -3,7 +3,9 @@ package restore
 import (
 	"context"
 	"os"
+	"slices"
 
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/spread"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
@@ -15,7 +17,7 @@ import (
 func EstimateTransfer(ctx context.Context, f *fleet.Fleet, p *recovery.Plan, file *snapshot.File) (err error) {
 	size := max(1, p.Decision.Snapshot.Size)
 	receivers := max(1, int(p.Estimates.UploadBytes/size))
-	if file == nil {
+	if file == nil || isKept(ctx, f, file.FileSHA256()) {
 		p.Estimates.Transfer = spread.EstimatePass(size, receivers)
 		return nil
 	}
@@ -25,4 +27,15 @@ func EstimateTransfer(ctx context.Context, f *fleet.Fleet, p *recovery.Plan, fil
 	}
 	p.Estimates.Transfer, err = spread.EstimateUpload(ctx, transport.File{Path: file.Name(), Size: info.Size()}, receivers, f.All[0])
 	return err
+}
+
+// isKept reports whether a node is known to have the file among its uploads, as after a save without a quorum.
+func isKept(ctx context.Context, f *fleet.Fleet, sum string) bool {
+	if sum == "" || f.Set != nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, fleet.Timeout)
+	defer cancel()
+	has, _ := nodeapi.All(ctx, f.All, func(c nodeapi.Client, ctx context.Context) (bool, error) { return c.Has(ctx, sum) })
+	return slices.Contains(has, true)
 }

@@ -45,7 +45,8 @@ func (p *Plan) Run(ctx context.Context, f *fleet.Fleet, path string) (*Result, e
 	defer loan.Drop(ctx)
 	r.Saved = loan.Saved
 	if onNode {
-		return r, r.export(ctx, loan, to, at.File)
+		r.Hash, err = p.export(ctx, loan, to, at.File)
+		return r, err
 	}
 	err = loan.Fetch(ctx, p.Node.Name, path, func(part string) error {
 		status, err := ReadStatus(ctx, part)
@@ -90,19 +91,22 @@ func (p *Plan) Make(ctx context.Context, f *fleet.Fleet) (_ *fleet.Loan, err err
 	}
 	if s := loan.Salvage; s != nil { // the node has only seen its own log
 		s.Complete = s.Complete || p.complete && !s.V2Keys && s.Loss == nil && s.Lost == ""
-		loan.Complete = s.Complete && p.Request.Path == "" // the cluster may have continued without that directory
+		if s.Named = p.Request.Path != ""; s.Named {
+			s.Complete = false
+		}
+		loan.Complete = s.Complete
 	}
 	return loan, nil
 }
 
-// export writes the snapshot into a new file on a node, and sets Hash.
-func (r *Result) export(ctx context.Context, loan *fleet.Loan, to transport.Node, path string) (err error) {
+// export writes the snapshot into a new file on a node, and returns its hash.
+func (p *Plan) export(ctx context.Context, loan *fleet.Loan, to transport.Node, path string) (hash uint32, err error) {
 	request := nodeapi.ExportRequest{File: *loan.File, To: path}
-	if request.File.Path, err = loan.CopyTo(ctx, to); err != nil {
-		return err
+	if request.File.Path, err = loan.CopyTo(ctx, p.plane, to); err != nil {
+		return 0, err
 	}
-	r.Hash, err = nodeapi.On(to).Export(ctx, request)
-	return fleet.HintOnNode(err)
+	hash, err = nodeapi.On(to).Export(ctx, request)
+	return hash, fleet.HintOnNode(err)
 }
 
 // sendBase copies the base to a node, and returns its path there, or "" if there is no base.
@@ -114,7 +118,7 @@ func (p *Plan) sendBase(ctx context.Context, f *fleet.Fleet, to transport.Node) 
 			return "", err
 		}
 		defer loan.Drop(ctx)
-		return loan.CopyTo(ctx, to)
+		return loan.CopyTo(ctx, p.plane, to)
 	}
 	if p.base == "" {
 		return "", nil

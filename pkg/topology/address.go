@@ -1,0 +1,24 @@
+package topology
+
+import "net/url"
+
+// AddressOf returns the most reliable address under which the other nodes reach a host, or "" if it has sent no report.
+func (c *ControlPlane) AddressOf(host string) string {
+	n := c.Node(host)
+	if n == nil || n.Report == nil {
+		return ""
+	}
+	for _, peer := range n.Report.Etcd.PeerURLs {
+		if u, err := url.Parse(peer); err == nil && u.Hostname() != "" {
+			return u.Hostname()
+		}
+	}
+	if c.Kubernetes != nil {
+		for _, k := range c.Kubernetes.Nodes {
+			if (k.Name == n.Name || k.Name == n.Report.Hostname) && len(k.Addresses) > 0 {
+				return k.Addresses[0]
+			}
+		}
+	}
+	return n.Report.Hostname
+}
