@@ -48,7 +48,7 @@ func (c *ControlPlane) endpointDown() string {
 		return ""
 	}
 	return fmt.Sprintf(" The API server is ready on %s, but the endpoint in your kubeconfig does not answer:"+
-		" check that address, its load balancer, and the network to it.", english.List(names(ready)))
+		" check that address, its load balancer, and the network to it. If only ssh reaches the cluster, nothing may be wrong.", english.List(names(ready)))
 }
 
 // silentAPIServer returns a node on which the container of the API server is running, if no API server has

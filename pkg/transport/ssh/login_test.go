@@ -85,3 +85,14 @@ func TestOwnTimeouts(t *testing.T) {
 		}
 	}
 }
+
+// A master ends with its input, and so with a killed workstation.
+func TestTether(t *testing.T) {
+	t.Parallel()
+	p, err := start(command(t.Context(), "/bin/sh", "-c", tether, "sh", "sleep", "60"))
+	kit.Must(t, err)
+	kit.Must(t, p.stdin.Close())
+	if <-p.ended; p.err == nil {
+		t.Error("it ran to its end")
+	}
+}
