@@ -18,7 +18,7 @@ func exceptions() map[string][]string {
 		"a transport passes the ID of a repeated request to the node": {"pkg/transport.Command.Once: new"},
 		"the plugins ask the driver of a store for its variables":     {"pkg/bucket.NamesFor: new"},
 		"the hosts of the released ssh.Dial share questions to the user, and a jump host": {
-			"pkg/transport/ssh.Group: new", "pkg/transport/ssh.Config.Group: new",
+			"pkg/transport/ssh.Group: new",
 		},
 		"the released facts and verdicts describe a damaged database": {
 			"pkg/node.Remains: new", "pkg/topology.DoStop: new", "pkg/topology.Remains: new",

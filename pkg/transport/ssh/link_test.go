@@ -20,6 +20,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/ssh"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // user answers questions.
@@ -223,6 +224,7 @@ func TestOwnMaster(t *testing.T) {
 	h := startHost(t, options{})
 	way := drop(t, h.port)
 	h.configure(t, way.port, "root", "ControlMaster auto", "ControlPath "+h.dir+"/%r")
+	need.Program(t, "ssh")
 	own := exec.CommandContext(t.Context(), "ssh", "-F", h.dir+"/config", "cp1", "echo; exec sleep 600")
 	out, err := own.StdoutPipe()
 	kit.Must(t, err)
