@@ -188,7 +188,11 @@ func TestRepair(t *testing.T) {
 
 func (r *recording) testOlderSnapshot(t *testing.T) {
 	cfg := r.damaged(t, func(l layout) { l.wipe(r.oldKey()) })
-	_, without := r.partial(t, cfg)
+	first, without := r.partial(t, cfg)
+	cfg.Base = first.Path
+	if again, err := Examine(t.Context(), cfg); err == nil && again.Complete || err != nil && !strings.Contains(err.Error(), "partial result") {
+		t.Errorf("with its own result as the base: %v, %+v", err, again)
+	}
 	cfg.Base = tempFile(t, r.backup)
 	if _, with := r.partial(t, cfg); !slices.Contains(without, r.oldKey()) || slices.Contains(with, r.oldKey()) {
 		t.Errorf("wrong without it: %q, with it: %q", without, with)

@@ -99,6 +99,10 @@ func prepare(ctx context.Context, cfg Config) (*election, error) {
 	if err == nil && e.needsRepair() {
 		err = e.repair(ctx, cfg)
 	}
+	if mismatch := errors.Is(err, ErrConflict) || isDamage(err); mismatch && e.base != nil && e.base.facts.Loss != nil {
+		err = hint.New(fmt.Errorf("the base is the partial result of an earlier salvage, and may not match for that reason: %w", err),
+			"give a snapshot from before the damage as --base, or none")
+	}
 	return e, err
 }
 

@@ -299,6 +299,9 @@ func verdict(r *salvage.Report) string {
 func voterLines(r *salvage.Report) (lines []string) {
 	for i, c := range r.Configurations {
 		line := fmt.Sprintf("%d of the %d voters %s", c.Given, len(c.Voters), strings.Join(c.Voters, ", "))
+		if c.Given == 0 {
+			line = "no directory counts for the voters " + strings.Join(c.Voters, ", ")
+		}
 		if i > 0 {
 			line = fmt.Sprintf("from entry %d on %s", c.From, line)
 		}
