@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/machinetest"
 )
 
 func main() {
@@ -33,7 +34,7 @@ func main() {
 			*snapshot = filepath.Join(b.home, "objects.db")
 			must(t, etcdtest.Run(ctx, note, func(t etcdtest.T) { must(t, os.Rename(database(t, *apps), *snapshot)) }))
 		}
-		b.machines = startMachines(t, *snapshot, b.home, b.link)
+		b.machines = machinetest.Start(t, *snapshot, b.home, func(sshd func() *exec.Cmd) int { return b.link.serve(t, sshd) })
 		b.table()
 	})
 	stop()
@@ -48,7 +49,7 @@ type bench struct {
 	plugin, home string
 	verbose      bool
 	link         *link
-	machines     []*machine
+	machines     []*machinetest.Machine
 	exceeded     []string // titles of rows
 }
 
@@ -63,7 +64,7 @@ func (b *bench) table() {
 
 	file := filepath.Join(b.home, "etcd.db")
 	save := b.run("save", file)
-	compressed := float64(len(output(b.t, exec.Command("zstd", "-3", "--long=25", "-c", file)))) / 1e6
+	compressed := float64(len(machinetest.Output(b.t, exec.Command("zstd", "-3", "--long=25", "-c", file)))) / 1e6
 	b.row("`save`", save, 1.2*compressed)
 	b.row("`plan`", b.run("plan", file), 5)
 	b.row("`run` of a file on the laptop", b.restore(file), 1.2*compressed)
@@ -71,7 +72,7 @@ func (b *bench) table() {
 	b.row("`check` after `run`", b.run("check"), 0.2)
 
 	cp1 := b.machines[0]
-	output(b.t, cp1.command("etcdctl", "--endpoints", cp1.clientURL(), "snapshot", "save", "/root/etcd.db"))
+	machinetest.Output(b.t, cp1.Etcdctl("snapshot", "save", "/root/etcd.db"))
 	b.row("`run` of a file on a node", b.restore("cp1:/root/etcd.db"), 2)
 
 	info, err := os.Stat(file)
@@ -92,13 +93,13 @@ func (b *bench) row(title string, c cost, limit float64) {
 // restore restores a snapshot of which no node has an upload, and checks that a later key is gone.
 func (b *bench) restore(snapshot string) cost {
 	for _, m := range b.machines {
-		must(b.t, os.RemoveAll(filepath.Join(m.disk, "var/lib/etcd-restore/uploads")))
-		output(b.t, m.command("etcdctl", "--endpoints", m.clientURL(), "put", "later", "x"))
+		must(b.t, os.RemoveAll(filepath.Join(m.Disk, "var/lib/etcd-restore/uploads")))
+		machinetest.Output(b.t, m.Etcdctl("put", "later", "x"))
 	}
 	c := b.run("run", snapshot, "--yes")
 	for _, m := range b.machines {
-		if len(output(b.t, m.command("etcdctl", "--endpoints", m.clientURL(), "get", "later"))) > 0 {
-			b.t.Fatalf("%s still has its old data", m.name)
+		if len(machinetest.Output(b.t, m.Etcdctl("get", "later"))) > 0 {
+			b.t.Fatalf("%s still has its old data", m.Name)
 		}
 	}
 	return c
@@ -106,26 +107,17 @@ func (b *bench) restore(snapshot string) cost {
 
 // run runs the plugin, and counts both directions of the link.
 func (b *bench) run(args ...string) cost {
-	args = append(args, "--ssh-config", filepath.Join(b.home, sshConfig))
+	args = append(args, "--ssh-config", filepath.Join(b.home, machinetest.SSHConfig))
 	for _, m := range b.machines {
-		args = append(args, "--ssh", m.name)
+		args = append(args, "--ssh", m.Name)
 	}
 	cmd := exec.CommandContext(b.t.Context(), b.plugin, args...)
 	cmd.Env = []string{"HOME=" + b.home, "PATH=" + os.Getenv("PATH"), "AWS_EC2_METADATA_DISABLED=true"}
 	before, began := b.link.bytes.Load(), time.Now()
-	if out := output(b.t, cmd); b.verbose {
+	if out := machinetest.Output(b.t, cmd); b.verbose {
 		b.t.Logf("%s", out)
 	}
 	return cost{float64(b.link.bytes.Load()-before) / 1e6, time.Since(began).Seconds()}
-}
-
-// output runs a program that must succeed.
-func output(t etcdtest.T, cmd *exec.Cmd) []byte {
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("%s: %v\n%s", cmd, err, out)
-	}
-	return out
 }
 
 func must(t etcdtest.T, err error) {

@@ -12,7 +12,7 @@ type cost struct {
 	fixed float64 // the minutes that do not depend on the cases, such as a cluster's start; assumed, not measured
 }
 
-// times returns the costs by the names of the parts. The minutes were measured on the commits 9b28078f to 3f6362ad, on
+// times returns the costs by the names of the parts. The minutes were measured on the commits 9b28078f to 3f6362ad or later, on
 // two cores that two or three parts shared. To update them, copy the column TIME of "TEST_FULL=1 make test-all".
 func times() map[string]cost {
 	return map[string]cost{
@@ -59,6 +59,7 @@ func times() map[string]cost {
 		"e2e-DamagedInUnits":   {minutes: 5, turn: 2},
 		"e2e-AdviceOnMachines": {minutes: 6, turn: 2},
 
+		"link":                  {minutes: 4, turn: 3},
 		"e2e-places":            {minutes: 11, turn: 3, regrouped: true},
 		"e2e-Cluster-cut":       {minutes: 12, turn: 3},
 		"e2e-NewMachine":        {minutes: 8, turn: 3},
