@@ -238,7 +238,7 @@ func Fetch(ctx context.Context, n Node, path string, size int64, sha256hex strin
 		}
 	}}
 	s.have, _ = io.Copy(s.hash, UnlessDone(ctx, io.NewSectionReader(w, 0, size))) // what cannot be read is fetched again
-	if _, err := w.ReadAt(make([]byte, 1), 0); err == nil || err == io.EOF { // w may be open only for writing
+	if _, err := w.ReadAt(make([]byte, 1), 0); err == nil || err == io.EOF {      // w may be open only for writing
 		s.flags = []string{denseFlag}
 	}
 	for first := true; ; first = false {

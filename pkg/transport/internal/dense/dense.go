@@ -39,7 +39,7 @@ func Compress(ctx context.Context, w io.Writer, file io.ReaderAt, offset, end in
 		return err
 	}
 	z, err := zstd.NewWriter(w, zstd.WithEncoderConcurrency(2), zstd.WithWindowSize(window), zstd.WithEncoderCRC(false),
-zstd.WithAllLitEntropyCompression(true)) // for base64, as in the Secrets of Helm
+		zstd.WithAllLitEntropyCompression(true)) // for base64, as in the Secrets of Helm
 	if err != nil {
 		return err
 	}
