@@ -25,7 +25,7 @@ type Rooted struct {
 	Root, state string
 	Before      func(args []string) // called before each command; may be nil
 
-	Bytes atomic.Int64 // of all requests and answers
+	Bytes *atomic.Int64 // of all requests and answers
 }
 
 // Run implements transport.Node.
@@ -36,10 +36,10 @@ func (r *Rooted) Run(ctx context.Context, c transport.Command) error {
 	c.Args = slices.Insert(slices.Clone(c.Args), 2, "--rootfs", r.Root, "--state-dir", r.state)
 	r.Bytes.Add(int64(len(strings.Join(c.Args, " "))))
 	if c.Stdin != nil {
-		c.Stdin = io.TeeReader(c.Stdin, counter{&r.Bytes})
+		c.Stdin = io.TeeReader(c.Stdin, counter{r.Bytes})
 	}
 	if c.Stdout != nil {
-		c.Stdout = io.MultiWriter(c.Stdout, counter{&r.Bytes})
+		c.Stdout = io.MultiWriter(c.Stdout, counter{r.Bytes})
 	}
 	return r.Node.Run(ctx, c)
 }
@@ -82,7 +82,7 @@ func NewPlane(t *testing.T) *Plane {
 			}
 		}
 		n.Host(t, p.Cluster, m)
-		p.Nodes = append(p.Nodes, &Rooted{Node: local.New("host"+fmt.Sprint(i+1), program), Root: n.Root, state: filepath.Join(t.TempDir(), "state")})
+		p.Nodes = append(p.Nodes, &Rooted{Bytes: new(atomic.Int64), Node: local.New("host"+fmt.Sprint(i+1), program), Root: n.Root, state: filepath.Join(t.TempDir(), "state")})
 	}
 	p.Cluster.Start(t)
 	return p
