@@ -35,7 +35,22 @@ func (s *subject) etcdCertificates(context.Context) (found []Finding) {
 			found = append(found, s.certificate(name)...)
 		}
 	}
-	return append(found, s.elsewhere()...)
+	return slices.Concat(found, s.elsewhere(), s.peerTLS())
+}
+
+// peerTLS checks that a member can authenticate itself to the other nodes of a restore, see package rendezvous.
+func (s *subject) peerTLS() []Finding {
+	e := s.Facts.Etcd
+	if !s.role().Etcd || e.Err != nil || e.FlagsErr != nil || s.Cluster == nil || len(s.Cluster.Members) < 2 {
+		return nil
+	}
+	for _, flag := range []string{"peer-cert-file", "peer-key-file", "peer-trusted-ca-file"} {
+		if value, err := e.Flags.Get(flag); err == nil && value.Value == "" {
+			return bad(hint.New(fmt.Errorf("%w: etcd has no --%s, and the nodes of a restore authenticate each other with their peer certificates", ErrNode, flag),
+				"restore each member with etcdctl-snapshot-x, as in docs/runbooks/members-lost.md"))
+		}
+	}
+	return nil
 }
 
 // kubeletClientCertificate checks the certificate that the kubelet uses for the API server. Without it,

@@ -48,6 +48,13 @@ func TestEtcdCertificates(t *testing.T) {
 			},
 			want: fails("server.crt", "peer.crt", "healthcheck-client.crt", "apiserver-etcd-client.crt"),
 		},
+		"no TLS between members": {
+			change: func(t *testing.T, w *world) {
+				w.request.Cluster = cluster(t, "cp1="+peer("127.0.0.11")+",cp2="+peer("127.0.0.12"))
+				w.manifest(t, "--peer-cert-file=/etc/kubernetes/pki/etcd/peer.crt", "--peer-cert-file=")
+			},
+			want: fails("no --peer-cert-file"),
+		},
 		"etcd uses other files": {
 			change: func(t *testing.T, w *world) {
 				w.manifest(t, "--peer-cert-file=/etc/kubernetes/pki/etcd/peer.crt", "--peer-cert-file=/etc/kubernetes/pki/etcd/own.crt")
