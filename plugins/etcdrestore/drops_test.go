@@ -52,8 +52,7 @@ func mayRunTwice() []string {
 		"ReachPeer", "ReportRejoin", "Role", "Runs", "Status", "Volume",
 		"Compare", "Decide", "Describe", "Has", "Keys",
 		// They have the same effect each time.
-		"Export", "Import",
-		"Drop", "Sweep", "SweepAgents", "Tell",
+		"Drop", "Export", "Import", "Sweep", "SweepAgents", "SweepExceptProgram", "Tell",
 		// Its answer is a secret, and the first token expires.
 		"Invite",
 	}

@@ -455,7 +455,7 @@ func Table() []Row {
 		{"test/cmd/kubeadm", []string{kubeadm}, nil},
 		{"test/support/kit", []string{need}, nil},
 		{"test/support/kubetest", []string{need, etcdtest}, nil},
-		{"test/support/machinetest", []string{etcdtest, "test/support/kubetest"}, nil},
+		{"test/support/machinetest", []string{need, etcdtest, "test/support/kubetest"}, nil},
 		{"test/undo", nil, nil},
 		{"test/bench/laptop", []string{"test/support/machinetest", etcdtest, "test/support/kubetest"}, nil},
 		{"test/bench/undo", []string{etcdtest, "test/support/kubetest"}, nil},

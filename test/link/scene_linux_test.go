@@ -38,7 +38,7 @@ type scene struct {
 func newScene(t *testing.T) *scene {
 	need.Long(t)
 	linux.NeedMounts(t)
-	need.Program(t, "ssh", "ssh-keygen", "/usr/sbin/sshd", "/lib/systemd/systemd", "systemctl", "unshare", "nsenter", "ip", "pgrep", "openssl")
+	need.Program(t, "ssh")
 	home, s := t.TempDir(), &scene{link: &link{t: t}}
 	s.hosts = machinetest.Start(t, "", home, s.serveSSH)
 	s.flags = " --ssh cp1 --ssh cp2 --ssh cp3 --ssh-config " + machinetest.SSHConfig

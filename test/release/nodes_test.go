@@ -3,8 +3,8 @@
 package release
 
 import (
-	"crypto/rand"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -62,7 +62,7 @@ func restoreFromOtherProcessor(t *testing.T, dist string) {
 	c.Start(t)
 	value := make([]byte, 1e6)
 	for i := range 10 { // the limits of the benchmark are relative to the data
-		_, _ = rand.Read(value)
+		_, _ = rand.NewChaCha8([32]byte{byte(i)}).Read(value)
 		_, err := c.Client(t).Put(t.Context(), fmt.Sprint(i), string(value))
 		kit.Must(t, err)
 	}

@@ -14,9 +14,8 @@ func exceptions() map[string][]string {
 		"transfers between nodes, and their estimates, share their code with the released Send": {
 			"pkg/transport.Relay: new", "pkg/transport.Pass: new", "pkg/transport.Stored: new", "pkg/transport.CompressedSize: new", "pkg/transport.MeasureRate: new",
 		},
-		"a new program on a node replaces the unused ones":            {"pkg/transport/sweep.OtherPrograms: new"},
-		"a transport passes the ID of a repeated request to the node": {"pkg/transport.Command.Once: new"},
-		"the plugins ask the driver of a store for its variables":     {"pkg/bucket.NamesFor: new"},
+		"a new program on a node replaces the unused ones":        {"pkg/transport/sweep.OtherPrograms: new"},
+		"the plugins ask the driver of a store for its variables": {"pkg/bucket.NamesFor: new"},
 		"the hosts of the released ssh.Dial share questions to the user, and a jump host": {
 			"pkg/transport/ssh.Group: new",
 		},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kubetest"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // SSHConfig is the name of ssh's configuration in the laptop's home directory.
@@ -28,6 +29,8 @@ type Machine struct {
 // Start starts three members with the data of a snapshot, and writes a key and SSHConfig to home. Without a snapshot,
 // they start empty. serve connects a port to the standard streams of new sshd processes.
 func Start(t etcdtest.T, snapshot, home string, serve func(sshd func() *exec.Cmd) (port int)) (all []*Machine) {
+	need.Root(t)
+	need.Program(t, "openssl", "/usr/sbin/sshd", "/lib/systemd/systemd", "systemctl", "unshare", "nsenter", "findmnt", "ip", "pgrep")
 	var members []string
 	for n := 1; n <= 3; n++ {
 		m := &Machine{t: t, Name: fmt.Sprint("cp", n), address: fmt.Sprint("127.0.0.1", n), Disk: t.TempDir()}
@@ -54,6 +57,7 @@ func Start(t etcdtest.T, snapshot, home string, serve func(sshd func() *exec.Cmd
 }
 
 func newKey(t etcdtest.T, path string) {
+	need.Program(t, "ssh-keygen")
 	Output(t, exec.Command("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", path))
 }
 

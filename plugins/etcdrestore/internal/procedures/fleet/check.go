@@ -62,8 +62,14 @@ func (n *Nodes) factsWith(ctx context.Context, run string, hashed []proof.Facts)
 	return facts, nil
 }
 
-// Facts returns the facts of the nodes in All, in their order. It returns an error if the link is lost.
-func (n *Nodes) Facts(ctx context.Context, run string) ([]proof.Facts, error) {
+// Facts returns the facts of the nodes in All, in their order.
+func (n *Nodes) Facts(ctx context.Context, run string) []proof.Facts {
+	facts, _ := n.facts(ctx, run) // they contain the texts of the errors
+	return facts
+}
+
+// FactsForPlan is like Facts, but returns an error if the link is lost.
+func (n *Nodes) FactsForPlan(ctx context.Context, run string) ([]proof.Facts, error) {
 	facts, errs := n.facts(ctx, run)
 	return facts, cmp.Or(ctx.Err(), linkLost(errs))
 }

@@ -43,7 +43,7 @@ type Plan struct {
 
 // NewPlan checks that the node can join the cluster of the other nodes.
 func NewPlan(ctx context.Context, f *fleet.Fleet, r Request) (*Plan, error) {
-	facts, err := f.Facts(ctx, "")
+	facts, err := f.FactsForPlan(ctx, "")
 	if err != nil {
 		return nil, err
 	}
