@@ -79,7 +79,7 @@ func (d delivery) run(ctx context.Context) (string, error) {
 		case ctx.Err() != nil:
 			return "", ctx.Err()
 		case errors.Is(err, ErrConnection):
-			return "", hint.New(fmt.Errorf("send %s: %w", d.file.Path, err), "run it again: it continues where it stopped")
+			return "", hint.New(fmt.Errorf("send %s: %w", d.file.Path, err), "to continue where it stopped, %s", hint.Again())
 		case err != nil:
 			return "", err
 		case a.Complete:

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
 
 	"github.com/etcd-restore/etcd-restore/internal/protocol/askpass"
 )
@@ -18,11 +19,16 @@ const noExec = "etcd-restore-cannot-exec"
 
 // password is the user's password for sudo, for all hosts of a group.
 type password struct {
-	turn     turn // held while a host gets the password for the first time; guards the other fields
+	wanted atomic.Bool // by the sudo of any host
+
+	turn     turn // held while a host gets the password for the first time; guards the following fields
 	text     string
 	known    bool
 	unusable error // why no further host gets it
 }
+
+// SudoAsks reports whether the sudo of a host has asked for a password. g may be nil.
+func (g *Group) SudoAsks() bool { return g != nil && g.password.wanted.Load() }
 
 // sudoState contains what is known about the sudo of one host.
 type sudoState struct {
@@ -82,6 +88,7 @@ func (n *Node) beginAsRoot(ctx context.Context, c call) (session, error) {
 			return s, err
 		}
 		n.sudoAsks.Store(true)
+		n.link.group.password.wanted.Store(true)
 	}
 	if err := n.sudo.turn.take(ctx); err != nil {
 		return session{}, err

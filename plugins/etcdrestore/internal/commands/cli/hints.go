@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
@@ -32,7 +33,7 @@ func (o *Options) Kubectl(args string) string { return hint.Kubectl("%s", args)(
 func OnWorkstation(ctx context.Context, opts *Options, args []string) context.Context {
 	ctx = outage.Shared(ctx, func(err error) {
 		if opts.connected != nil {
-			opts.connected.Note(output.Clean(err.Error()) + "; trying again")
+			opts.connected.Note(strings.TrimSuffix(output.Clean(err.Error()), ".") + "; trying again")
 		}
 	})
 	return hint.WithTarget(ctx, func() hint.Target {

@@ -49,3 +49,6 @@ func (o *ClusterOptions) newSSHGroup(ctx context.Context) *ssh.Group {
 	}
 	return group
 }
+
+// SudoAsks reports whether sudo needs a terminal for its password, so that a command for the user needs ssh -t.
+func (o *ClusterOptions) SudoAsks() bool { return o.group.SudoAsks() }

@@ -206,6 +206,9 @@ func (o advice) on(n *topology.Node, command string) string {
 			continue
 		}
 		login := "ssh "
+		if o.SudoAsks() {
+			login += "-t "
+		}
 		if o.SSHConfig != "" {
 			login += "-F " + output.Quote(o.SSHConfig) + " "
 		}
@@ -231,7 +234,7 @@ func asRoot(command string) string {
 // fetchDirectory returns a command that copies a directory of a node into the current directory.
 func (o advice) fetchDirectory(n *topology.Node, dir string) string {
 	command := "tar -cC " + output.Quote(path.Dir(dir)) + " " + output.Quote(path.Base(dir))
-	if over := o.on(n, command); strings.HasPrefix(over, "ssh ") {
+	if over := o.on(n, command); strings.HasPrefix(over, "ssh ") && !o.SudoAsks() { // a terminal would change the bytes
 		return over + " | tar -x"
 	}
 	return fmt.Sprintf("# copy %s of %s into this directory:", dir, n.Name)

@@ -73,7 +73,11 @@ func (r clusterPlanReport) Words() string {
 	r.replaced(&p)
 	p.Section("Estimates")
 	e := plan.Estimates
-	p.Fact("upload", "%s to all nodes, compressed in transit", output.Size(e.UploadBytes))
+	if e.Transfer != nil && e.Transfer.LinkBytes == 0 {
+		p.Fact("upload", "none from this machine, if the nodes reach each other")
+	} else {
+		p.Fact("upload", "%s to all nodes, compressed in transit", output.Size(e.UploadBytes))
+	}
 	if e.Transfer != nil {
 		p.Fact("upload time", "%s", e.Transfer.Words())
 	}

@@ -163,6 +163,9 @@ func (o *SaveOptions) save(ctx context.Context, f *fleet.Fleet) error {
 			return err
 		}
 	}
+	if node, _, found := strings.Cut(o.File, ":"); found && !nodepath.Is(o.File) && plane.Node(node) != nil {
+		o.Say("warning: %s is a file on this machine; one on a node needs its absolute path, as in %s:/root/snapshot.db", o.File, node)
+	}
 	saved, err := plan.Run(ctx, f, o.File)
 	if reason.Has(err, reason.DataLoss) {
 		return output.WithHint(err, "a snapshot as --base may fill the holes; or accept the loss: %s", o.Command(o.words()+" --allow-data-loss"))
