@@ -17,6 +17,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
 // layout finds the pages of an intact database.
@@ -172,6 +173,7 @@ func TestRepair(t *testing.T) {
 	t.Run("damaged snapshot", r.testDamagedSnapshot)
 	t.Run("any page at the top", r.testAnyTop)
 	t.Run("old leaf at the top, after a compaction", r.testTopAfterCompaction)
+	t.Run("leaf with deleted keys at the top", r.testDeletedAtTop)
 	t.Run("stale root", r.testStaleRoot)
 	t.Run("wrong old value", r.testWrongOldValue)
 	t.Run("torn old value", r.testTornOldValue)
@@ -260,6 +262,25 @@ func (r *recording) testAnyTop(t *testing.T) {
 		report, path := salvaged(t, cfg)
 		if values, got := readResult(t, path); report.Complete && got != want {
 			t.Errorf("page %d: complete, and wrong: %q", number(top), r.differing(values))
+		}
+	}
+}
+
+// testDeletedAtTop replaces the top page of the last commit by leaves from before the compaction.
+func (r *recording) testDeletedAtTop(t *testing.T) {
+	n := len(r.states) - 1
+	for number(layout(r.states[n]).top()) == number(layout(r.states[n-1]).top()) || txID(newestMeta(r.states[n])) != txID(newestMeta(r.states[n-1]))+1 {
+		n-- // one commit has to write the top page
+	}
+	for _, leaf := range sample.Of(t, 10, sample.Numbers(0, 59)) {
+		cfg, db := r.damaged(t, func(layout) {}), layout(bytes.Clone(r.states[n]))
+		cfg.AllowDataLoss = true
+		copy(db.top()[8:], layout(r.states[0]).leaf(leaf)[8:])
+		db.top()[os.Getpagesize()/4] ^= 1 // and it is torn
+		overwrite(t, datadir.DBPath(cfg.Sources[0].Dir), db)
+		report, path := salvaged(t, cfg)
+		if values, _ := readResult(t, path); len(r.differing(values)) > 0 || report.Loss != nil && report.Loss.Stale.Count > 0 {
+			t.Errorf("leaf %d: %q are wrong: %+v", leaf, r.differing(values), report.Loss)
 		}
 	}
 }

@@ -118,6 +118,8 @@ func (p *Plan) setLease(leases bucket, at *root, id int64, used bool) {
 		state, certain = l.events[n-1], p.accepted(l.events[n-1])
 	}
 	switch {
+	case n == 0 && !used && state.grants && l.upTo(at.index) == 0: // a client may revoke a lease that is already gone
+		return
 	case !certain && n == l.upTo(at.index): // the root knows better
 		return
 	case !certain:

@@ -50,6 +50,7 @@ func (r *Remains) Try(ctx context.Context, to uint64, doubt string, replay func(
 	return r.guard(func() error {
 		r.findMalformed()
 		roots := r.roots()
+		r.dropStaleTops(roots)
 		r.compareCommits(roots)
 		r.compareCopies(roots)
 		if r.doubtfulIndex() != 0 {

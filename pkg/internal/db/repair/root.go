@@ -20,9 +20,10 @@ type root struct {
 	index, term         uint64 // of the last applied entry; term is 0 before etcd 3.5
 	compacted, finished int64  // revisions of the last scheduled and the last finished compaction
 
-	top  *node // of the key bucket; nil: it is empty or lost
-	none bool  // the key bucket is empty
-	tree *tree // nil: not followed yet
+	top      *node // of the key bucket; nil: it is empty or lost
+	none     bool  // the key bucket is empty
+	staleTop bool  // the top page has the content from before its write
+	tree     *tree // nil: not followed yet
 }
 
 // bucket is the content of a small bucket.

@@ -97,7 +97,7 @@ func (r *Remains) follow(at *root) tree {
 		at.top = at.file.node(page)
 	}
 	var leaves []leaf
-	if all := everything(); at.top != nil && at.top.intact {
+	if all := everything(); at.top != nil && at.top.intact && !at.staleTop {
 		if at.file.hasLeftSibling(at.top, r.supersededUpTo(at.finished)) {
 			all.from = at.top.first()
 		}
@@ -120,6 +120,26 @@ func (r *Remains) follow(at *root) tree {
 	t.holes = union(known.rest(), garbled, gaps(t.records, at.compacted))
 	at.tree = &t
 	return t
+}
+
+// dropStaleTops empties each tree that ends below its compaction, and before a whole tree with the same compaction does.
+// No commit removes such records. So its top page is a free one of any age, whose keys may have been deleted since.
+func (r *Remains) dropStaleTops(roots []*root) {
+	for _, at := range roots {
+		own := r.follow(at)
+		if own.cutShort || len(own.records) == 0 || at.finished != at.compacted {
+			continue
+		}
+		missing := span{own.records[len(own.records)-1].next(), position{main: at.compacted}}
+		at.staleTop = missing.from.before(missing.to) && slices.ContainsFunc(roots, func(other *root) bool {
+			t := r.follow(other)
+			whole := !t.cutShort && !t.stale && len(t.holes) == 1 && t.holes[0].from.main > at.compacted
+			return whole && other.finished == at.finished && other.compacted == at.compacted && len(within(t.records, missing)) > 0
+		})
+		if at.staleTop {
+			at.tree = nil
+		}
+	}
 }
 
 // leaves appends the leaves below n that fit their parents.
