@@ -20,7 +20,7 @@ func (a *Archive) cachePath(f *Folder, name string) string {
 	if a.Cache == "" || !a.Key.Encrypts() {
 		return ""
 	}
-	return filepath.Join(a.Cache, hex.EncodeToString(sum([]byte(f.path(name))))) // timelines have random names
+	return filepath.Join(a.Cache, hex.EncodeToString(sum([]byte(a.Bucket.URL()+"/"+f.path(name))))) // a copy of the archive may differ
 }
 
 // readSegment calls check with a segment, from the cache or else from the store. check reads and authenticates all of it,

@@ -55,7 +55,12 @@ func (m *master) log() string {
 
 // tether is a script that runs a command until its input is closed, so that a master cannot outlive this process. A command
 // on the host could do the same, but would take one of the server's MaxSessions. The script has its own process group.
-const tether = `exec 3<&0; { read -r _ <&3; kill -TERM -$$; } >/dev/null 2>&1 & exec "$@" </dev/null 3<&-`
+const tether = `exec 3<&0
+{
+	read -r _ <&3
+	kill -TERM -$$
+} >/dev/null 2>&1 &
+exec "$@" </dev/null 3<&-`
 
 // cannotShare matches the messages of an ssh that cannot create the socket of a master.
 var cannotShare = regexp.MustCompile(`unix_listener|muxserver_listen|link mux listener|ControlPath`)
