@@ -1,3 +1,5 @@
+//go:build e2e
+
 package link
 
 import (
@@ -66,8 +68,8 @@ func (s *scene) commands() []command {
 	}
 }
 
-// TestCommands drops the link before, during and after the requests of each command.
-func TestCommands(t *testing.T) {
+// TestLink drops the link before, during and after the requests of each command.
+func TestLink(t *testing.T) {
 	s := newScene(t)
 	for _, c := range s.commands() {
 		t.Run(c.line, func(t *testing.T) {

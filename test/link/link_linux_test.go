@@ -1,3 +1,5 @@
+//go:build e2e
+
 package link
 
 import (
@@ -33,7 +35,7 @@ type link struct {
 func (l *link) listen(serve func(*net.TCPConn)) *net.TCPAddr {
 	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	kit.Must(l.t, err)
-	l.t.Cleanup(func() { listener.Close() })
+	l.t.Cleanup(func() { _ = listener.Close() })
 	go func() {
 		for conn, err := listener.AcceptTCP(); err == nil; conn, err = listener.AcceptTCP() {
 			go func() {

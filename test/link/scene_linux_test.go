@@ -1,3 +1,5 @@
+//go:build e2e
+
 package link
 
 import (
@@ -36,7 +38,6 @@ type scene struct {
 }
 
 func newScene(t *testing.T) *scene {
-	need.Long(t)
 	linux.NeedMounts(t)
 	need.Program(t, "ssh")
 	home, s := t.TempDir(), &scene{link: &link{t: t}}

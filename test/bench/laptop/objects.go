@@ -72,7 +72,7 @@ func deploy(ctx context.Context, c *kubetest.Cluster, app, release int) error {
 		var packed bytes.Buffer
 		z := gzip.NewWriter(&packed)
 		fmt.Fprint(z, settings(random, 800))
-		z.Close()
+		_ = z.Close()
 		objects = append(objects, object{"", "Secret", fmt.Sprint(name, ".v", n), fmt.Sprintf("stringData: {release: %q}", base64.StdEncoding.EncodeToString(packed.Bytes()))})
 	}
 	for _, o := range objects {

@@ -59,7 +59,6 @@ func packageParts() []part {
 		{name: "archiver", packages: []string{"./pkg/archiver"}},
 		{name: "noderestore", packages: []string{"./pkg/noderestore"}},
 		{name: "plugins", packages: []string{"./plugins/..."}},
-		{name: "link", packages: []string{"./test/link"}},
 		{name: "integration", packages: []string{"./test/..."}},
 		{name: "packages"},
 	}
@@ -69,9 +68,6 @@ func packageParts() []part {
 		p.flags = []string{"-p", fmt.Sprint(2 * runtime.NumCPU())} // tests wait for their servers more than they compute
 		if strings.HasPrefix(p.name, "faults") || p.name == "noderestore" {
 			p.flags = append(p.flags, "-parallel", fmt.Sprint(2*runtime.NumCPU())) // many of their cases wait for a timeout
-		}
-		if p.name == "link" { // all its long outages take longer than a part may
-			p.env = environment()
 		}
 		p.before = "make servers"
 		if p.name == "integration" {

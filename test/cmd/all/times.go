@@ -59,7 +59,7 @@ func times() map[string]cost {
 		"e2e-DamagedInUnits":   {minutes: 5, turn: 2},
 		"e2e-AdviceOnMachines": {minutes: 6, turn: 2},
 
-		"link":                  {minutes: 4, turn: 3},
+		"e2e-Link":              {minutes: 4, turn: 3},
 		"e2e-places":            {minutes: 11, turn: 3, regrouped: true},
 		"e2e-Cluster-cut":       {minutes: 12, turn: 3},
 		"e2e-NewMachine":        {minutes: 8, turn: 3},

@@ -123,7 +123,7 @@ func admit(ctx context.Context, l net.Listener, config *tls.Config) (io.WriteClo
 			case <-ctx.Done():
 			}
 		}
-		conn.Close()
+		_ = conn.Close()
 	}
 	go func() {
 		for {
