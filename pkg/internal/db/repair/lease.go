@@ -86,6 +86,11 @@ func (p *Plan) setLeases() {
 			at, leases, whole = other, more, true
 		}
 	}
+	for _, other := range p.roots {
+		if more, ok := p.leasesOf(other); ok && p.log.continues(other) {
+			p.addUnrevoked(leases, more)
+		}
+	}
 	used := map[int64]bool{}
 	for _, rec := range p.latest() {
 		if rec.isPut() && rec.lease != 0 {
@@ -106,6 +111,18 @@ func (p *Plan) setLeases() {
 	}
 	if p.buckets[schema.LeaseBucket] = leases; !whole {
 		p.doubt("leases are lost: those that keys use now have an hour, unless the log has their time")
+	}
+}
+
+// addUnrevoked adds the leases of another root that no entry grants or revokes. All roots must have them. A torn page
+// can lack one and still be valid, because its entries have the same size.
+func (p *Plan) addUnrevoked(leases, other bucket) {
+	for key, value := range other {
+		lease, _ := schema.ParseLease([]byte(key), value) // a bucket only has valid entries
+		if l := p.log.leases[lease.ID]; leases[key] == nil && (l == nil || len(l.events) == 0) {
+			leases[key] = value
+			p.doubt("the pages disagree about a lease that is older than the log")
+		}
 	}
 }
 
