@@ -38,6 +38,21 @@ func TestJournalNotices(t *testing.T) {
 			t.Errorf("%s: not noticed", name)
 		}
 	}
+	transactions := 0
+	for rev, events := range e.events {
+		if len(events) < 2 || rev <= etcdtest.AgedRevision { // the journal begins after it
+			continue
+		}
+		transactions++
+		altered := e.clone()
+		altered.events[rev] = events[1:]
+		if len(s.journal.check(altered)) == 0 {
+			t.Errorf("one event of revision %d is missing: not noticed", rev)
+		}
+	}
+	if transactions == 0 {
+		t.Error("no revision has several events")
+	}
 }
 
 // lastAck returns the acknowledged change with the highest revision.
@@ -57,25 +72,17 @@ func alterations(last ack) map[string]func(*evidence) {
 	return map[string]func(*evidence){
 		"the last acknowledged revision is missing": func(e *evidence) { e.rev = last.rev - 1; delete(e.events, last.rev) },
 		"its events are missing":                    func(e *evidence) { delete(e.events, last.rev) },
-		"one event of a transaction is missing": func(e *evidence) {
-			for rev, events := range e.events {
-				if len(events) > 1 {
-					e.events[rev] = events[1:]
-					return
-				}
-			}
-		},
-		"it was executed twice":    func(e *evidence) { e.events[e.rev+1] = e.events[last.rev] },
-		"a key is missing":         func(e *evidence) { e.keys = e.keys[1:] },
-		"a key without a writer":   func(e *evidence) { e.keys = append(e.keys, &mvccpb.KeyValue{Key: []byte("x/0000/00")}) },
-		"an additional key":        func(e *evidence) { e.keys = append(e.keys, newKey(e.keys[0])) },
-		"another value":            func(e *evidence) { e.change(func(kv *mvccpb.KeyValue) { kv.Value = []byte("y") }) },
-		"another version":          func(e *evidence) { e.change(func(kv *mvccpb.KeyValue) { kv.Version++ }) },
-		"a lower create revision":  func(e *evidence) { e.change(func(kv *mvccpb.KeyValue) { kv.CreateRevision-- }) },
-		"a higher mod revision":    func(e *evidence) { e.change(func(kv *mvccpb.KeyValue) { kv.ModRevision++ }) },
-		"a key with another lease": func(e *evidence) { e.change(func(kv *mvccpb.KeyValue) { kv.Lease ^= 1 }) },
-		"a lease without a writer": func(e *evidence) { e.leases[1] = []string{} },
-		"a lease is missing":       func(e *evidence) { delete(e.leases, clientv3.LeaseID(e.keys[0].Lease)) },
+		"it was executed twice":                     func(e *evidence) { e.events[e.rev+1] = e.events[last.rev] },
+		"a key is missing":                          func(e *evidence) { e.keys = e.keys[1:] },
+		"a key without a writer":                    func(e *evidence) { e.keys = append(e.keys, &mvccpb.KeyValue{Key: []byte("x/0000/00")}) },
+		"an additional key":                         func(e *evidence) { e.keys = append(e.keys, newKey(e.keys[0])) },
+		"another value":                             func(e *evidence) { e.change(func(kv *mvccpb.KeyValue) { kv.Value = []byte("y") }) },
+		"another version":                           func(e *evidence) { e.change(func(kv *mvccpb.KeyValue) { kv.Version++ }) },
+		"a lower create revision":                   func(e *evidence) { e.change(func(kv *mvccpb.KeyValue) { kv.CreateRevision-- }) },
+		"a higher mod revision":                     func(e *evidence) { e.change(func(kv *mvccpb.KeyValue) { kv.ModRevision++ }) },
+		"a key with another lease":                  func(e *evidence) { e.change(func(kv *mvccpb.KeyValue) { kv.Lease ^= 1 }) },
+		"a lease without a writer":                  func(e *evidence) { e.leases[1] = []string{} },
+		"a lease is missing":                        func(e *evidence) { delete(e.leases, clientv3.LeaseID(e.keys[0].Lease)) },
 		"a lease without one of its keys": func(e *evidence) {
 			for id, keys := range e.leases {
 				if len(keys) > 0 {
