@@ -182,6 +182,18 @@ func TestLostChanges(t *testing.T) {
 	}
 }
 
+// TestLostSwitch leaves out the entry that turns authentication on or off. A torn root can lose just that byte.
+func TestLostSwitch(t *testing.T) {
+	t.Parallel()
+	root := &pb.RequestHeader{Username: "root"}
+	on, off := &pb.InternalRaftRequest{AuthEnable: &pb.AuthEnableRequest{}}, &pb.InternalRaftRequest{Header: root, AuthDisable: &pb.AuthDisableRequest{}}
+	for name, fill := range map[string]func(*store) requests{"on": having(append(users(), off), requests{off, on}), "off": having(users(), requests{off})} {
+		if err := repair.CheckDir(t.Context(), aged(t, 1, fill), ""); !errors.Is(err, snapshot.ErrCorrupt) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
 // TestWitnesses has a log of only conditional writes, the last of which differs from the db. That is only damage if
 // enough earlier ones fit.
 func TestWitnesses(t *testing.T) {

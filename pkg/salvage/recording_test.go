@@ -25,6 +25,7 @@ import (
 // recording is the life of a real, single etcd: its database after each of the last commits, and the end of its log.
 type recording struct {
 	cluster *etcdtest.Cluster
+	version etcdtest.Version
 	dir     string   // a data directory with the log, into which a test writes a database
 	states  [][]byte // of the database
 	// The compaction is in the states from compacts on, up to compacted.
@@ -102,10 +103,16 @@ func (a *application) addUser() {
 	kit.Must(a.t, err)
 }
 
-// fill creates so many keys that their tree has three levels, and so many leases and users that they have own pages.
+func (a *application) permit(key string) {
+	_, err := a.client.RoleGrantPermission(a.t.Context(), "app", key, "", clientv3.PermissionType(clientv3.PermRead))
+	kit.Must(a.t, err)
+}
+
+// fill creates so many keys that their tree has three levels, and so many leases, users and permissions that they have own pages.
 func (a *application) fill() {
-	for range 50 {
+	for i := range 50 {
 		a.grant()
+		a.permit(objectKey(i/2, i%2))
 	}
 	for range 15 {
 		a.addUser()
@@ -147,7 +154,7 @@ func (a *application) step() {
 	case kind < 84:
 		_, _ = a.client.UserDelete(ctx, user)
 	case kind < 85:
-		_, _ = a.client.RoleGrantPermission(ctx, "app", string(key), "", clientv3.PermissionType(clientv3.PermRead))
+		a.permit(string(key))
 	default:
 		send(a.t, a.client, a.mixed())
 	}
@@ -176,10 +183,16 @@ func (a *application) save() []byte {
 // record runs an etcd that only commits when it has to.
 func record(t *testing.T, version etcdtest.Version, random *rand.Rand, auth bool) *recording {
 	t.Helper()
+	return recordSteps(t, version, random, auth, (*application).step)
+}
+
+// recordSteps is like record. step sends the requests of the recorded commits.
+func recordSteps(t *testing.T, version etcdtest.Version, random *rand.Rand, auth bool, step func(*application)) *recording {
+	t.Helper()
 	c := etcdtest.New(t, etcdtest.Config{Version: version, Args: []string{"--backend-batch-interval=1h", "--bcrypt-cost=4", "--unsafe-no-fsync"}})
 	c.Start(t)
 	a := newApplication(t, c, random, auth)
-	m, r := c.Members[0], &recording{cluster: c, dir: t.TempDir()}
+	m, r := c.Members[0], &recording{cluster: c, version: version, dir: t.TempDir()}
 	a.fill()
 	a.churn(100)
 	r.backup = a.save()
@@ -199,7 +212,7 @@ func record(t *testing.T, version etcdtest.Version, random *rand.Rand, auth bool
 			r.addState(t)
 			r.compacted = len(r.states)
 		}
-		a.step()
+		step(a)
 		if r.addState(t); a.IntN(3) == 0 {
 			a.save()
 			r.addState(t)

@@ -35,9 +35,12 @@ func elements(page []byte) (all [][]byte) {
 }
 
 // top returns the top page of the keys.
-func (l layout) top() []byte {
+func (l layout) top() []byte { return l.bucket(schema.KeyBucket) }
+
+// bucket returns the top page of a bucket, or page 0 if it is inline.
+func (l layout) bucket(name string) []byte {
 	for _, e := range elements(l.root()) {
-		if at, size := binary.LittleEndian.Uint32(e[4:]), binary.LittleEndian.Uint32(e[8:]); string(e[at:at+size]) == schema.KeyBucket {
+		if at, size := binary.LittleEndian.Uint32(e[4:]), binary.LittleEndian.Uint32(e[8:]); string(e[at:at+size]) == name {
 			return l.page(number(e[at+size:]))
 		}
 	}

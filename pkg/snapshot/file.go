@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"syscall"
 
@@ -281,6 +282,9 @@ func (s *File) explain(err error) error {
 		return hint.New(fmt.Errorf("%w: %s: %w", ErrNotSnapshot, s.name, err),
 			"give a file that `etcdctl snapshot save` wrote, or a copy of member/snap/db")
 	case errors.As(err, &damage), errors.Is(err, schema.ErrMalformed):
+		if strings.HasSuffix(filepath.ToSlash(s.name), "/member/snap/db") {
+			return hint.New(fmt.Errorf("%.0wthe database is corrupt: %s: %w", ErrCorrupt, s.name, err), another)
+		}
 		return hint.New(fmt.Errorf("%w: %s: %w", ErrCorrupt, s.name, err), another)
 	case errors.Is(err, keyspace.ErrCompacted), errors.Is(err, keyspace.ErrFuture):
 		return hint.New(fmt.Errorf("%s: %w", s.name, err),

@@ -10,6 +10,8 @@ import (
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
 
 var errOtherName = errors.New("it is not the user or role with that name")
@@ -54,6 +56,8 @@ type property struct {
 func user(name string) property { return property{account: account{"user", name}} }
 func role(name string) property { return property{account: account{"role", name}} }
 
+func authentication() property { return property{account: account{"setting", schema.AuthEnabledKey}} }
+
 func membership(name, role string) property { return property{account: user(name).account, role: role} }
 
 // checkAuth returns an error if the last entry about a property, up to the entry applied, would still change it.
@@ -66,7 +70,9 @@ func (c *comparison) checkAuth(applied uint64) error {
 		enabled = enabled || e.request.AuthDisable != nil
 		about, lacks := c.refusals.lacks(e.request)
 		last := !later[about] && !later[property{account: about.account}] && !later[role(about.role)]
-		later[about] = true
+		if later[about] = true; e.request.AuthEnable != nil { // it fails without the user root
+			last = last && !later[membership("root", "root")]
+		}
 		by := e.request.Header.GetUsername()
 		isAdmin := by == "root" || slices.Contains(c.refusals.users[by].GetRoles(), "root") && !later[membership(by, "root")]
 		if lacks && last && about.name != "" && e.certain && e.index <= applied && (!enabled || isAdmin) {
@@ -80,6 +86,10 @@ func (c *comparison) checkAuth(applied uint64) error {
 // the user root and its role.
 func (r *refusals) lacks(req *pb.InternalRaftRequest) (about property, lacks bool) {
 	switch {
+	case req.AuthEnable != nil:
+		return authentication(), !r.auth.Enabled && slices.Contains(r.users["root"].GetRoles(), "root")
+	case req.AuthDisable != nil:
+		return authentication(), r.auth.Enabled
 	case req.AuthUserAdd != nil:
 		add := req.AuthUserAdd
 		_, err := base64.StdEncoding.DecodeString(add.HashedPassword)

@@ -57,12 +57,17 @@ func readState(db Database) (*state, error) {
 	s := &state{
 		keys: map[string]*key{}, leases: map[int64]*lease{},
 		compacted: db.Compacted, finished: db.Finished, refusals: newRefusals(db.Facts), seed: maphash.MakeSeed(),
-		ahead: db.Facts.Term == 0 || strings.HasPrefix(db.Facts.ClusterVersion, "3.4."),
+		ahead: MayBeAhead(db.Facts.Term, db.Facts.ClusterVersion),
 	}
 	if err := db.Entries(s.addEntry); err != nil {
 		return nil, err
 	}
 	return s, db.Records(s.addRecord)
+}
+
+// MayBeAhead reports whether a database can contain the effects of entries after its consistent index, as those of etcd 3.4 can.
+func MayBeAhead(term uint64, clusterVersion string) bool {
+	return term == 0 || strings.HasPrefix(clusterVersion, "3.4.")
 }
 
 // addEntry adds an entry of any bucket other than that of the keys.

@@ -77,6 +77,9 @@ func (p *Plan) readBuckets() {
 		if p.buckets[name] = b; !whole {
 			p.damaged = append(p.damaged, name)
 		}
+		if slices.Contains(witnessed(), name) {
+			p.doubtDisputed(p.root, name, b)
+		}
 	}
 }
 

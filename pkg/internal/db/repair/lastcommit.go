@@ -1,7 +1,11 @@
 package repair
 
 import (
+	"bytes"
+	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
@@ -81,6 +85,33 @@ func CheckLastCommit(path string) error {
 		}
 		return ""
 	})
+}
+
+// checkWitnessed returns an error that wraps [snapshot.ErrCorrupt] if the last commit has changed a lease, a user or a role in a
+// way that the log does not explain.
+func checkWitnessed(ctx context.Context, path string, log *Log) error {
+	var unread error
+	err := checkCommit(path, func(c lastCommit) string {
+		for _, name := range witnessed() {
+			if bytes.Equal(c.now.headers[name], c.before.headers[name]) {
+				continue
+			}
+			if c.log.Log == nil {
+				if unread = c.ReadLog(ctx, log); unread != nil {
+					return ""
+				}
+			}
+			own, _ := c.now.bucket(name)
+			if text := c.log.dispute(c.now, name, own, []*root{c.before}); text != "" {
+				return "has a torn page: " + text
+			}
+		}
+		return ""
+	})
+	if errors.As(unread, new(*fs.PathError)) { // an invalid entry only matters to a replay
+		return unread
+	}
+	return err
 }
 
 // topPage returns the top page of the keys, or 0 if they are in the root.

@@ -15,6 +15,7 @@ import (
 type leaseLog struct {
 	events     []leaseEvent
 	usedBefore uint64 // last entry before the first event that attaches a key to the lease; 0: none
+	putBefore  uint64 // the same, for a put outside of a transaction
 }
 
 // leaseEvent is an entry that grants or revokes a lease.
@@ -86,11 +87,7 @@ func (p *Plan) setLeases() {
 			at, leases, whole = other, more, true
 		}
 	}
-	for _, other := range p.roots {
-		if more, ok := p.leasesOf(other); ok && p.log.continues(other) {
-			p.addUnrevoked(leases, more)
-		}
-	}
+	p.doubtDisputed(at, schema.LeaseBucket, leases)
 	used := map[int64]bool{}
 	for _, rec := range p.latest() {
 		if rec.isPut() && rec.lease != 0 {
@@ -111,18 +108,6 @@ func (p *Plan) setLeases() {
 	}
 	if p.buckets[schema.LeaseBucket] = leases; !whole {
 		p.doubt("leases are lost: those that keys use now have an hour, unless the log has their time")
-	}
-}
-
-// addUnrevoked adds the leases of another root that no entry grants or revokes. All roots must have them. A torn page
-// can lack one and still be valid, because its entries have the same size.
-func (p *Plan) addUnrevoked(leases, other bucket) {
-	for key, value := range other {
-		lease, _ := schema.ParseLease([]byte(key), value) // a bucket only has valid entries
-		if l := p.log.leases[lease.ID]; leases[key] == nil && (l == nil || len(l.events) == 0) {
-			leases[key] = value
-			p.doubt("the pages disagree about a lease that is older than the log")
-		}
 	}
 }
 

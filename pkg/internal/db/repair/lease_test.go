@@ -22,17 +22,3 @@ func TestLaterRevocation(t *testing.T) {
 		}
 	}
 }
-
-// TestUnrevoked checks that a lease may only differ between two roots if the log explains it.
-func TestUnrevoked(t *testing.T) {
-	t.Parallel()
-	const revoked, lost = 1, 2
-	for id, want := range map[int64]int{revoked: 0, lost: 1} {
-		p, leases := &Plan{Remains: New()}, bucket{}
-		p.log.leases = map[int64]*leaseLog{revoked: {events: []leaseEvent{{index: 30}}}}
-		p.addUnrevoked(leases, bucket{leaseKey(id): schema.Lease{ID: id, TTL: 60}.Value()})
-		if len(leases) != want || len(p.doubts) != want {
-			t.Errorf("lease %d: %d were added, with the doubts %q", id, len(leases), p.doubts)
-		}
-	}
-}

@@ -27,11 +27,12 @@ type summary struct {
 	*Log               // nil: there is none
 	first, last uint64 // entries
 
-	anchors []anchor // in order
-	changes []uint64 // entries that can change keys or leases, in order
-	rules   []rule   // in order
-	leases  map[int64]*leaseLog
-	puts    puts
+	anchors  []anchor // in order
+	changes  []uint64 // entries that can change keys or leases, in order
+	rules    []rule   // in order
+	leases   map[int64]*leaseLog
+	puts     puts
+	settings map[property][]setting
 
 	alarms, switchesAuth bool  // an entry raises or ends an alarm; turns authentication on or off
 	compacted            int64 // revision of the last compaction that was requested
@@ -66,9 +67,11 @@ type puts struct {
 // ReadLog reads the log, and compares the records with it. Call it after all databases were added.
 func (r *Remains) ReadLog(ctx context.Context, log *Log) error {
 	r.log = summary{Log: log, first: log.Info.FirstIndex, last: log.Info.LastIndex, leases: map[int64]*leaseLog{}}
+	r.log.settings = map[property][]setting{}
 	all := puts{map[write]uint64{}, map[keyID]bool{}}
 	err := log.Each(ctx, func(index uint64, req *pb.InternalRaftRequest) {
 		r.log.add(index, req)
+		r.log.addSetting(index, req)
 		logentry.EachOperation(logentry.Operations(req), nil, func(op *pb.RequestOp, conditions []*pb.Compare) {
 			if put := op.GetRequestPut(); put != nil {
 				r.addPut(all, index, put, logentry.ExpectedRevision(conditions, put.Key), req.Txn)
@@ -112,7 +115,9 @@ func changesKeys(r *pb.InternalRaftRequest) bool {
 func (r *Remains) addPut(all puts, index uint64, put *pb.PutRequest, expected int64, txn *pb.TxnRequest) {
 	w := write{r.id(put.Key), maphash.Bytes(r.seed, put.Value)}
 	if l := r.log.lease(put.Lease); len(l.events) == 0 {
-		l.usedBefore = index
+		if l.usedBefore = index; txn == nil {
+			l.putBefore = index
+		}
 	}
 	if expected < maxRevision {
 		r.log.expected = max(r.log.expected, expected)

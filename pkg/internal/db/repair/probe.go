@@ -83,6 +83,9 @@ func (l *Log) readAll(ctx context.Context, visit func(uint64, *pb.InternalRaftRe
 // [snapshot.ErrCorrupt] if they show more than an unfinished commit can leave. Otherwise it returns a revision that a replay
 // of the committed entries must reach, or 0.
 func CheckEnd(ctx context.Context, path string, log *Log, applied uint64, lastKey, compacted int64) (reached int64, err error) {
+	if err := checkWitnessed(ctx, path, log); err != nil {
+		return 0, err
+	}
 	err = probe(path, func(r *Remains, f *file) error {
 		if applied <= log.Info.LastIndex && !r.hasLaterPage(ctx, f, applied, lastKey) {
 			return ctx.Err()
