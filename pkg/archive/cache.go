@@ -17,7 +17,7 @@ import (
 
 // cachePath returns the file for an object, or "" if it is not cached.
 func (a *Archive) cachePath(f *Folder, name string) string {
-	if a.Cache == "" || !a.Key.Encrypts() {
+	if a.Cache == "" {
 		return ""
 	}
 	return filepath.Join(a.Cache, hex.EncodeToString(sum([]byte(a.Bucket.URL()+"/"+f.path(name))))) // a copy of the archive may differ

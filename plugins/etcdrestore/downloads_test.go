@@ -67,9 +67,10 @@ func TestArchiveIsDownloadedOnce(t *testing.T) {
 	}
 	cache, err := os.UserCacheDir()
 	kit.Must(t, err)
+	var out bytes.Buffer
 	try := func(downloads int64, cached int, args ...string) []string {
 		t.Helper()
-		var out bytes.Buffer
+		out.Reset()
 		served.Store(0)
 		etcdrestore.Run(t.Context(), etcdrestore.Streams{Out: &out, ErrOut: &out}, append(args, "--kubeconfig", home+"/none"))
 		files, _ := filepath.Glob(filepath.Join(cache, "etcd-restore", "downloads", "*"))
@@ -107,6 +108,26 @@ func TestArchiveIsDownloadedOnce(t *testing.T) {
 	c = archivetest.New(t, archive.Key{}, c.Now)
 	write(c.Base)
 	try(0, 0, "plan", c.Dir)
+
+	const plain = "s3://bucket/plain"
+	c = archivetest.New(t, archive.Key{}, c.Now)
+	c.Archive.Bucket, err = bucket.Open(t.Context(), plain, bucket.S3Options{Getenv: os.Getenv})
+	kit.Must(t, err)
+	write(c.Base)
+	write(c.Cut)
+	try(2, 2, "plan", plain)
+	for _, file := range try(0, 2, "run", plain) {
+		info, err := os.Stat(file)
+		if kit.Must(t, err); info.Mode().Perm() != 0o600 || !strings.Contains(out.String(), "stays in "+filepath.Dir(file)) {
+			t.Errorf("%s has the mode %v\n%s", file, info.Mode(), &out)
+		}
+		text, err := os.ReadFile(file)
+		kit.Must(t, err)
+		text[size/2]++
+		kit.Must(t, os.WriteFile(file, text, 0o600))
+	}
+	try(2, 2, "run", plain)
+	try(0, 0, "cleanup")
 }
 
 // TestCommandsWithSnapshots checks which commands use cached downloads, and how the others answer to a snapshot on a node.

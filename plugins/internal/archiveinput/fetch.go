@@ -54,7 +54,8 @@ type Fetcher struct {
 	progress func() archive.Progress
 	cache    string // directory for downloads; "" unless the command is Cached
 
-	logged sync.Once // the user was informed which key is used
+	logged     sync.Once // the user was informed which key is used
+	notedCache sync.Once // the user was informed about unencrypted downloads
 
 	mu    sync.Mutex // a command can print and fetch at the same time
 	dir   *scratch.Dir
@@ -298,7 +299,8 @@ func (f *Fetcher) recall(ctx context.Context, access *Access, url, text string, 
 	if err != nil {
 		return "", err
 	}
-	a.Sure, a.Cache = text != "", f.cache
+	a.Sure = text != ""
+	f.useCache(a, url)
 	recall := a.Recall
 	if history {
 		recall = a.RecallHistory
@@ -317,6 +319,7 @@ func (f *Fetcher) recall(ctx context.Context, access *Access, url, text string, 
 	}
 	fmt.Fprintf(f.streams.ErrOut, "%s: %s\n", output.Clean(url), past.State)
 	Warn(f.streams.ErrOut, past, moment)
+	f.notePlainCache(a)
 	exact := fmt.Sprintf("%s@%s", url, archive.Moment{Revision: past.State.Revision})
 	if output.Quote(exact) == exact { // otherwise the name would not work in every command and document
 		f.mu.Lock()
