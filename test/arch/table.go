@@ -381,7 +381,7 @@ func Table() []Row {
 		{cli, []string{
 			nodepath,
 			archivejobs, fleet, nodeapi, runstate, kubediff, kubeobject, newfile, rebuild, noderest, proof, salvage, snapshot, topology, transport, local,
-			nodeprogram, helperpod, ssh, askpass, display, page, archiveinput, command, exitcode, iostreams, output, progress, prompt, buildinfo, statefulset, runsettings,
+			nodeprogram, delivery, helperpod, ssh, askpass, display, page, archiveinput, command, exitcode, iostreams, output, progress, prompt, buildinfo, statefulset, runsettings,
 		}, printing()},
 		{results, []string{
 			archivers, english, nodeapi, bucket, journal, kubeadm, rebuild, noderejoin, noderest, proof, topology, sweep, cli, page, output,

@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -22,6 +23,9 @@ const (
 	NoWrite   Cause = "write"  // with the directory
 	noInstall Cause = "install"
 )
+
+// ErrNotRoot is returned if the script does not run as root on a host.
+var ErrNotRoot = errors.New("the user there is not root")
 
 // Failure describes why a script has failed.
 type Failure struct {
@@ -50,7 +54,7 @@ func (f Failure) Err() error {
 	var printed struct{ Message, Hint string }
 	switch f.Cause {
 	case NotRoot:
-		text = "the user there is not root"
+		return fmt.Errorf("%w: %w", transport.ErrProgram, ErrNotRoot)
 	case NoTool:
 		text = f.Subject + " is not installed"
 	case NotOwned:

@@ -124,6 +124,9 @@ func (n *Node) beginWith(ctx context.Context, m *master, c call, sudo *sudoCall)
 	switch {
 	case errors.As(err, new(lateError)) && m != nil && m.process == nil: // the user's master may never notice a drop
 		m.abandon()
+		if sudo.sent() { // the caller decides whether the password is sent again
+			return s, unfinished(err)
+		}
 		return s, errOtherMaster
 	case err != nil:
 		err = unfinished(err)

@@ -21,10 +21,11 @@ const noExec = "etcd-restore-cannot-exec"
 type password struct {
 	wanted atomic.Bool // by the sudo of any host
 
-	turn     turn // held while a host gets the password for the first time; guards the following fields
-	text     string
-	known    bool
-	unusable error // why no further host gets it
+	turn       turn // held while a host gets the password for the first time; guards the following fields
+	text       string
+	known      bool
+	unanswered string // the last host that has received the password without giving a verdict; "" if none
+	unusable   error  // why no further host gets it
 }
 
 // SudoAsks reports whether the sudo of a host has asked for a password. g may be nil.
@@ -44,6 +45,9 @@ type sudoCall struct {
 	password    string
 	prompts     int // how often sudo has asked
 }
+
+// sent reports whether the password was sent. s may be nil.
+func (s *sudoCall) sent() bool { return s != nil && s.prompts > 0 }
 
 // launcher returns the start of a command line. It becomes root unless s is nil, prints the mark, and runs its arguments.
 func (s *sudoCall) launcher() string {
@@ -84,11 +88,15 @@ func (n *Node) beginAsRoot(ctx context.Context, c call) (session, error) {
 	}
 	if !n.sudoAsks.Load() {
 		s, err := n.begin(ctx, c, &sudoCall{})
-		if causeOf(err) != needsPassword || n.link.group.Ask == nil {
+		if causeOf(err) != needsPassword {
+			return s, err
+		}
+		n.reached.Store(true)
+		n.link.group.password.wanted.Store(true)
+		if n.link.group.Ask == nil {
 			return s, err
 		}
 		n.sudoAsks.Store(true)
-		n.link.group.password.wanted.Store(true)
 	}
 	if err := n.sudo.turn.take(ctx); err != nil {
 		return session{}, err
@@ -98,7 +106,7 @@ func (n *Node) beginAsRoot(ctx context.Context, c call) (session, error) {
 	case n.sudo.rejected != nil:
 		return session{}, n.sudo.rejected
 	case n.sudo.accepted:
-		return n.beginWithPassword(ctx, c)
+		return n.beginWithPassword(ctx, c, &sudoCall{hasPassword: true, password: n.sudo.password})
 	}
 	return n.tryPassword(ctx, c)
 }
@@ -125,8 +133,12 @@ func (n *Node) tryPassword(ctx context.Context, c call) (session, error) {
 		return session{}, p.unusable
 	}
 	n.sudo.password = p.text
-	s, err := n.beginWithPassword(ctx, c)
-	if causeOf(err) == wrongPassword {
+	sudo := &sudoCall{hasPassword: true, password: p.text}
+	s, err := n.beginWithPassword(ctx, c, sudo)
+	switch {
+	case err != nil && sudo.sent() && !causeOf(err).lasts(): // a rejection may have been lost, so only the user may repeat it
+		p.known, p.unanswered = false, n.Name()
+	case causeOf(err) == wrongPassword:
 		p.unusable = &failure{cause: rejected, text: "the password for sudo was not tried, because " + n.Name() + " has rejected it", next: retypePassword}
 	}
 	return s, err
@@ -138,21 +150,24 @@ func (n *Node) askPassword(ctx context.Context) (string, error) {
 		return "", err
 	}
 	defer g.terminal.release()
-	return g.Ask(ctx, askpass.Question{Text: "[sudo] password for " + n.user() + " on the nodes: "})
+	text := "[sudo] password for " + n.user() + " on the nodes: "
+	if host := g.password.unanswered; host != "" {
+		text = "The connection to " + host + " ended before sudo accepted or rejected the password.\n" + text
+	}
+	return g.Ask(ctx, askpass.Question{Text: text})
 }
 
 const retypePassword = "run it again; all nodes need the same password, and no second factor for sudo"
 
-func (n *Node) beginWithPassword(ctx context.Context, c call) (session, error) {
-	sudo := &sudoCall{hasPassword: true, password: n.sudo.password}
+func (n *Node) beginWithPassword(ctx context.Context, c call, sudo *sudoCall) (session, error) {
 	s, err := n.begin(ctx, c, sudo)
 	switch {
 	case err == nil:
-		n.sudo.accepted = n.sudo.accepted || sudo.prompts > 0
+		n.sudo.accepted = n.sudo.accepted || sudo.sent()
 	case sudo.prompts > 1, causeOf(err) == wrongPassword:
 		err = &failure{cause: wrongPassword, text: "sudo has not accepted the password", next: retypePassword}
 		n.sudo.rejected = err
-	case sudo.prompts > 0 && causeOf(err).lasts():
+	case sudo.sent() && causeOf(err).lasts():
 		n.sudo.rejected = err
 	}
 	return s, err

@@ -2,16 +2,21 @@ package ssh_test
 
 import (
 	"bytes"
+	"context"
+	"encoding/json"
 	"errors"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/askpass"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/ssh"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -138,6 +143,63 @@ func TestSudoOnSeveralHosts(t *testing.T) {
 				t.Errorf("%d passwords were checked: %s", got, h.logs(t))
 			}
 		})
+	}
+}
+
+// If the link drops while sudo checks a wrong password, the user is asked again, and the wrong one is not repeated.
+func TestDropBeforeVerdict(t *testing.T) {
+	t.Parallel()
+	h, c := sudoHost(t, "Defaults passwd_tries=1\n"+withPassword, "")
+	h.write(t, "etc/pam.d/sudo", "auth required pam_unix.so nodelay\n"+
+		"auth optional pam_exec.so seteuid /bin/sh -c [echo >>/var/log/checked; until test -e /var/log/cut; do sleep 0.05; done]\n"+
+		"account required pam_permit.so\nsession required pam_permit.so\n")
+	link := drop(t, h.port)
+	h.configure(t, link.port, "nobody")
+	var questions []string
+	c.Group = &ssh.Group{Ask: func(_ context.Context, q askpass.Question) (string, error) {
+		if questions = append(questions, q.Text); len(questions) == 1 {
+			return "wrong", nil
+		}
+		return password, nil
+	}}
+	ended := make(chan error, 1)
+	go func() {
+		n, err := ssh.Dial(t.Context(), c)
+		if err == nil {
+			err = n.Close()
+		}
+		ended <- err
+	}()
+	for h.checkedPasswords() == 0 && len(ended) == 0 {
+		time.Sleep(10 * time.Millisecond)
+	}
+	link.cut(0)
+	h.write(t, "log/cut", "")
+	kit.Must(t, <-ended)
+	if len(questions) != 2 || !strings.Contains(questions[1], "cp1 ended before sudo") || h.checkedPasswords() != 2 {
+		t.Errorf("%d passwords were checked after %q", h.checkedPasswords(), questions)
+	}
+}
+
+// The advice of status leads an ordinary user to --ssh-sudo, and gives sudo a terminal for its password.
+func TestAdviceForOrdinaryUser(t *testing.T) {
+	t.Parallel()
+	_, c := sudoHost(t, withPassword, "")
+	home := t.TempDir()
+	run(t, "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", home, "../../../cmd/kubectl-etcd_restore")
+	status := "status --ssh cp1 --ssh-config " + c.ConfigFile
+	for args, want := range map[string]string{
+		status:                 status + " --ssh-sudo",
+		status + " --ssh-sudo": "ssh -t -F " + c.ConfigFile + " cp1 sudo true",
+	} {
+		cmd := exec.CommandContext(t.Context(), filepath.Join(home, "kubectl-etcd_restore"), strings.Fields(args+" -o json")...)
+		cmd.Env, cmd.Stderr = []string{"HOME=" + home, "PATH=" + os.Getenv("PATH")}, t.Output()
+		out, err := cmd.Output()
+		var printed struct{ Next []string }
+		kit.Must(t, err, json.Unmarshal(out, &printed))
+		if len(printed.Next) == 0 || !strings.HasSuffix(printed.Next[0], want) {
+			t.Errorf("%s suggests %q, want %s", args, printed.Next, want)
+		}
 	}
 }
 

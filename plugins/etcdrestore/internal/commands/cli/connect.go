@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/delivery"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/local"
 	helperpod "github.com/etcd-restore/etcd-restore/pkg/transport/pod"
@@ -43,6 +44,7 @@ type ClusterOptions struct {
 
 	group   *ssh.Group // nil before the first connection
 	inPods  []string   // nodes with helper pods
+	notRoot []string   // hosts on which the user of ssh is not root
 	aliases []string   // hosts that were reported as a second name of a machine
 
 	builds transport.Program // the result of ProgramFor
@@ -124,7 +126,11 @@ func (o *ClusterOptions) connectHosts(ctx context.Context, program transport.Pro
 	}
 	all.Wait()
 	nodes := &fleet.Nodes{All: here}
+	o.notRoot = nil
 	for i, node := range dialled {
+		if errors.Is(errs[i], delivery.ErrNotRoot) {
+			o.notRoot = append(o.notRoot, ssh.NameOf(o.SSH[i]))
+		}
 		if errs[i] != nil {
 			nodes.Failed = append(nodes.Failed, fleet.Unreached{Name: ssh.NameOf(o.SSH[i]), Err: errs[i]})
 			continue

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/protocol/askpass"
@@ -51,4 +52,9 @@ func (o *ClusterOptions) newSSHGroup(ctx context.Context) *ssh.Group {
 }
 
 // SudoAsks reports whether sudo needs a terminal for its password, so that a command for the user needs ssh -t.
-func (o *ClusterOptions) SudoAsks() bool { return o.group.SudoAsks() }
+func SudoAsks(o *ClusterOptions) bool { return o.group.SudoAsks() }
+
+// NeedsSudo reports whether a host was not asked because --ssh-sudo is missing.
+func NeedsSudo(o *ClusterOptions, host string) bool {
+	return !o.SSHSudo && slices.Contains(o.notRoot, host)
+}

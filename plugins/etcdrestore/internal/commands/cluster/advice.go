@@ -40,10 +40,10 @@ func (onHosts) commands(o advice, plane *topology.ControlPlane) (all []string) {
 		}
 		for i := range plane.Nodes { // ssh prints more details, and asks about unknown host keys
 			if n := &plane.Nodes[i]; n.State == topology.Unreached || n.State == topology.NoReport {
-				all = append(all, o.on(n, "true"))
+				all = append(all, o.login(n))
 			}
 		}
-		return append(all, o.Program+" status"+o.Way())
+		return append(slices.DeleteFunc(all, func(c string) bool { return c == "" }), o.status(plane))
 	}
 	return o.steps(plane, o.command)
 }
@@ -67,7 +67,9 @@ func (o advice) command(plane *topology.ControlPlane, s topology.Step, saved str
 	switch s.Do {
 	case topology.DoWatch:
 		return ours("status", "--watch")
-	case topology.DoStatus, topology.DoCheck:
+	case topology.DoStatus:
+		return o.status(plane)
+	case topology.DoCheck:
 		return ours(string(s.Do))
 	case topology.DoResume, topology.DoRollback:
 		return ours(string(s.Do), output.Quote(s.Arg))
@@ -102,7 +104,7 @@ func (o advice) command(plane *topology.ControlPlane, s topology.Step, saved str
 		if len(o.SSH) == 0 {
 			return o.Program + " status" + overSSH(plane)
 		}
-		return o.on(plane.Node(s.Node), "true")
+		return o.login(plane.Node(s.Node))
 	case topology.DoRejoin:
 		return o.Rejoin(plane, s.Node)
 	case topology.DoOn:
@@ -125,13 +127,27 @@ func (o advice) command(plane *topology.ControlPlane, s topology.Step, saved str
 		for i := range hosts {
 			hosts[i] = userOf(o.ClusterOptions) + hosts[i]
 		}
-		return o.Program + " status" + o.Way(hosts...)
+		return o.status(plane, hosts...)
 	case topology.DoRemove:
 		return o.etcdctl(plane, "", "member remove "+output.Quote(s.Arg))
 	case topology.DoEtcdctl:
 		return o.etcdctl(plane, s.Node, s.Arg)
 	}
 	return s.Arg
+}
+
+// login returns the command that shows why a node cannot be asked, or "" if only --ssh-sudo is missing.
+func (o advice) login(n *topology.Node) string {
+	if n != nil && cli.NeedsSudo(o.ClusterOptions, n.Host) {
+		return ""
+	}
+	return o.on(n, "true")
+}
+
+// status returns the command that asks the nodes again, with --ssh-sudo if one of them needs it.
+func (o advice) status(plane *topology.ControlPlane, moreHosts ...string) string {
+	needsSudo := func(n topology.Node) bool { return !n.Excluded && cli.NeedsSudo(o.ClusterOptions, n.Host) }
+	return o.Program + " status" + o.Way(moreHosts...) + flagIf(slices.ContainsFunc(plane.Nodes, needsSudo), "ssh-sudo")
 }
 
 // anyAnswered reports whether any node has answered.
@@ -206,7 +222,7 @@ func (o advice) on(n *topology.Node, command string) string {
 			continue
 		}
 		login := "ssh "
-		if o.SudoAsks() {
+		if cli.SudoAsks(o.ClusterOptions) {
 			login += "-t "
 		}
 		if o.SSHConfig != "" {
@@ -234,7 +250,7 @@ func asRoot(command string) string {
 // fetchDirectory returns a command that copies a directory of a node into the current directory.
 func (o advice) fetchDirectory(n *topology.Node, dir string) string {
 	command := "tar -cC " + output.Quote(path.Dir(dir)) + " " + output.Quote(path.Base(dir))
-	if over := o.on(n, command); strings.HasPrefix(over, "ssh ") && !o.SudoAsks() { // a terminal would change the bytes
+	if over := o.on(n, command); strings.HasPrefix(over, "ssh ") && !cli.SudoAsks(o.ClusterOptions) { // a terminal would change the bytes
 		return over + " | tar -x"
 	}
 	return fmt.Sprintf("# copy %s of %s into this directory:", dir, n.Name)
