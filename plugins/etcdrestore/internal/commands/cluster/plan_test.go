@@ -67,6 +67,7 @@ func TestPlanOfNodesThatAreAlike(t *testing.T) {
 	t.Parallel()
 	part := noderestore.Part{Member: "m", OldData: "/var/lib/etcd", NewData: "/var/lib/new"}
 	checks := &preflight.Report{Results: []preflight.Result{{Severity: preflight.OK}, {Severity: preflight.OK}, {Check: "Quota", Severity: preflight.Skipped}}}
+	checks.Results = append(checks.Results, checks.Results[2]) // a second reason does not count as another check
 	plan := &recovery.Plan{
 		Decision:  noderestore.Decision{Proof: revision.Proof{Snapshot: 411, Highest: 414}},
 		Nodes:     map[string]noderestore.Part{"cp1": part, "cp2": part, "cp3": part},

@@ -262,21 +262,22 @@ func (r clusterPlanReport) tally(name string) string {
 	case report == nil:
 		return "not run"
 	}
-	passed, skips, skipped := 0, 0, []string{}
+	passed, repeats, skipped := 0, 0, []string{}
 	for _, c := range report.Results {
 		switch c.Severity {
 		case preflight.OK:
 			passed++
 		case preflight.Skipped:
-			skips++
-			if !slices.Contains(skipped, c.Check) { // a check can be skipped for several reasons
+			if slices.Contains(skipped, c.Check) { // a check can be skipped for several reasons
+				repeats++
+			} else {
 				skipped = append(skipped, c.Check)
 			}
 		}
 	}
-	text := fmt.Sprintf("%d of %d passed", passed, len(report.Results))
-	if skips > 0 {
-		text += fmt.Sprintf(", %d skipped: %s", skips, english.List(skipped))
+	text := fmt.Sprintf("%d of %d passed", passed, len(report.Results)-repeats)
+	if len(skipped) > 0 {
+		text += fmt.Sprintf(", %d skipped: %s", len(skipped), english.List(skipped))
 	}
 	return text
 }
