@@ -233,36 +233,64 @@ type Sample struct {
 	Value    []byte `json:"value"`
 }
 
-// maxSamples limits the total size of all samples, in bytes. Half of it is reserved for the first sample of each
-// group, so that large values with one key do not hide that older values need another key.
-const maxSamples = 500_000
+// Limits for the total size of all samples, in bytes. They cross the workstation's link once for each node. Above
+// usualSamples, only a group without a sample gets one, so that large values with one key do not hide that older values
+// need another key. That sample is the smallest value of the group.
+const (
+	usualSamples = 150_000
+	maxSamples   = 500_000
+)
+
+func (s Sample) size() int { return len(s.Key) + len(s.Value) }
 
 // Take returns samples of a database.
 func Take(ctx context.Context, view *keyspace.View) (*Samples, error) {
-	s, size, seen, sampled := &Samples{}, 0, map[groupKey]int{}, map[groupKey]bool{}
-	prefix, _, err := walk(ctx, view, Options{}, func(resource string, key, value []byte) {
-		stored, encrypted := encryption.Parse(value)
-		group := groupKey{resource, stored}
-		if n := seen[group] + 1; n > 1 || len(seen) < maxGroups {
-			seen[group] = n
-		}
-		if !encrypted {
-			value = value[:min(len(value), 16)]
-		}
-		n := seen[group]
-		isDue, limit := n > 0, maxSamples
-		if sampled[group] {
-			isDue, limit = encrypted && bits.OnesCount(uint(n)) == 1, maxSamples/2
-		}
-		if !isDue || size+len(key)+len(value) > limit {
+	s := sampler{groups: map[groupKey]*sampledGroup{}}
+	prefix, _, err := walk(ctx, view, Options{}, s.add)
+	return &Samples{Prefix: prefix, Values: s.values}, err
+}
+
+// sampler chooses the samples.
+type sampler struct {
+	values []Sample
+	size   int // of values, in bytes
+	groups map[groupKey]*sampledGroup
+}
+
+type sampledGroup struct {
+	seen    int // number of values
+	sampled bool
+	first   int  // index of its first sample
+	shrinks bool // that sample has exceeded usualSamples, so each smaller value replaces it
+}
+
+func (s *sampler) add(resource string, key, value []byte) {
+	stored, encrypted := encryption.Parse(value)
+	g := s.groups[groupKey{resource, stored}]
+	if g == nil {
+		if len(s.groups) >= maxGroups {
 			return
 		}
-		sampled[group] = true
-		size += len(key) + len(value)
-		s.Values = append(s.Values, Sample{resource, bytes.Clone(key), bytes.Clone(value)})
-	})
-	s.Prefix = prefix
-	return s, err
+		g = &sampledGroup{}
+		s.groups[groupKey{resource, stored}] = g
+	}
+	if g.seen++; !encrypted {
+		value = value[:min(len(value), 16)]
+	}
+	size, at := len(key)+len(value), len(s.values)
+	switch {
+	case g.shrinks && size < s.values[g.first].size():
+		at = g.first
+	case !g.sampled && s.size+size <= maxSamples:
+		g.sampled, g.first, g.shrinks = true, at, s.size+size > usualSamples
+	case !encrypted || bits.OnesCount(uint(g.seen)) != 1 || s.size+size > usualSamples:
+		return
+	}
+	if at == len(s.values) {
+		s.values = append(s.values, Sample{})
+	}
+	s.size += size - s.values[at].size()
+	s.values[at] = Sample{resource, bytes.Clone(key), bytes.Clone(value)}
 }
 
 // Try checks samples as Check checks a database.

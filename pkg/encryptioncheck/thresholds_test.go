@@ -12,12 +12,16 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
-// TestSamplesOfLargeValues checks that large values do not hide a key that only older values need.
+// TestSamplesOfLargeValues checks that large values do not hide a key that only older values need, and that
+// the samples only exceed their usual size by the smallest values.
 func TestSamplesOfLargeValues(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct{ older, newer []int }{ // sizes of the values
 		"small values":                    {[]int{100}, []int{100, 100}},
 		"the newer key fills the samples": {[]int{30_000}, slices.Repeat([]int{maxSamples/4 - 1000}, 8)},
+		"large first values":              {[]int{200_000, 100, 240_000}, []int{100, 200_000, 240_000}},
+		"only a large value":              {[]int{400_000}, []int{100}},
+		"many medium values":              {[]int{100}, slices.Repeat([]int{60_000}, 8)},
 		"the first samples do not fit":    {[]int{100, maxSamples, maxSamples}, []int{100}},
 	} {
 		var values []fixture.Value
@@ -42,7 +46,7 @@ func TestSamplesOfLargeValues(t *testing.T) {
 			all = slices.Concat(all, s.Key, s.Value)
 		}
 		older, newer := bytes.Contains(all, []byte(":key0:")), bytes.Contains(all, []byte(":key1:"))
-		if !older || !newer || len(all) > maxSamples {
+		if !older || !newer || len(all) > min(maxSamples, usualSamples+slices.Min(tc.older)+slices.Min(tc.newer)) {
 			t.Errorf("%s: %d bytes, with the older key: %t, with the newer key: %t", name, len(all), older, newer)
 		}
 	}

@@ -22,8 +22,9 @@ import (
 
 // Limits in bytes.
 const (
-	oneCopy = 20_800_000 // leaves 200 kB of 21 MB for ssh and the requests
-	noCopy  = 1000
+	oneCopy  = 20_800_000 // leaves 200 kB of 21 MB for ssh and the requests
+	gzipCopy = 20_945_000 // leaves 55 kB
+	noCopy   = 1000
 )
 
 const (
@@ -31,6 +32,12 @@ const (
 	busyBox = `for tool in sh cat chmod rm wc gzip; do ln -sf "$(command -v busybox)" /run/image/$tool; done;
 	mount -n --bind /dev/null "$(command -v zstd)";`
 	noTools = `for tool in zstd gzip mkdir; do mount -n --bind /dev/null "$(command -v $tool)"; done;`
+	// ownRoot is a container whose first process is its own. It has the node's libraries, but no /usr/bin.
+	ownRoot = `r=/run/root; mkdir -p $r; mount -n -t tmpfs tmpfs $r;
+	for d in /lib /lib64 /usr/lib /usr/lib64 /dev /proc /var/lib /run/tmp; do [ ! -d $d ] || { mkdir -p $r$d; mount -n --rbind $d $r$d; }; done;
+	cp -rL /run/image $r/run; mkdir $r/bin; cp /usr/bin/env /bin/sh $r/bin;
+	usr=$r` + delivery.NodeTools + `/usr; mkdir -p $usr; mount -n --rbind -o ro /usr $usr;
+	set -- "$(command -v chroot)" $r "$@"; PATH=/bin;`
 )
 
 // TestDelivery sends the real plugin.
@@ -38,7 +45,7 @@ func TestDelivery(t *testing.T) {
 	t.Parallel()
 	need.Long(t)
 	linux.NeedMounts(t)
-	need.Program(t, "unshare", "mount", "zstd", "gzip", "busybox")
+	need.Program(t, "unshare", "mount", "zstd", "gzip", "busybox", "chroot")
 	file := filepath.Join(t.TempDir(), nodeprogram.Name)
 	if out, err := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", file, "../../../cmd/"+nodeprogram.Name).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
@@ -51,6 +58,7 @@ func TestDelivery(t *testing.T) {
 	}{
 		"drops on a host":         {kind{}, testDrops},
 		"drops in a pod":          {kind{pod: true}, testDrops},
+		"drops without hostPID":   {kind{true, ownRoot}, testDrops},
 		"drops with BusyBox":      {kind{true, busyBox}, testDrops},
 		"drops without gzip":      {kind{true, noTools}, testDrops},
 		"damage on a host":        {kind{}, testDamage},
@@ -74,7 +82,7 @@ func (m *machine) once() int64 {
 		return m.build.Size + noCopy
 	}
 	if m.mounts == busyBox { // it has only gzip
-		return m.build.Size * 36 / 100
+		return gzipCopy
 	}
 	return oneCopy
 }

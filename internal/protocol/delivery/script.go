@@ -14,6 +14,9 @@ const linePrefix = "etcd-restore: "
 // PartSuffix ends the name of a stream that is still arriving.
 const PartSuffix = ".part"
 
+// NodeTools is the directory in which a pod without the node's processes may have the node's /usr, as usr.
+const NodeTools = "/.node"
+
 // SparePlaces returns the directories that replace transport.Programs on a host where no program can run there, the
 // best one first.
 func SparePlaces() []string {
@@ -104,17 +107,18 @@ done;
 fail noexec`
 
 // inPod needs only cat and chmod. The image of kube-proxy has no tool that hashes a file, so the program checks and
-// installs itself. It has no gzip and no mkdir either. If the pod sees the processes of the node, it uses the node's
-// tools, with the node's libraries. Without mkdir, the part is in the pod's directory $1, and ends with the pod.
+// installs itself. It has no gzip and no mkdir either. If the pod sees the processes of the node or has NodeTools, it uses
+// the node's tools, with the node's libraries. Without mkdir, the part is in the pod's directory $1, and ends with the pod.
 //
 // A program that crashes counts as damaged, unless the checksum of a compressed stream was correct.
 const inPod = `for tool in cat chmod; do command -v $tool >/dev/null || fail tool $tool; done;
 tool() {
   if command -v $1 >/dev/null; then echo $1; return; fi;
-  for loader in @HOST/usr/lib/*/ld-linux*.so.? @HOST/usr/lib64/ld-linux*.so.? @HOST/usr/lib/ld-linux*.so.?; do for bin in usr/bin bin; do
-    line="$loader --library-path ${loader%/*}:@HOST/usr/lib64 @HOST/$bin/$1";
+  for host in /proc/1/root @TOOLS; do
+  for loader in $host/usr/lib/*/ld-linux*.so.? $host/usr/lib64/ld-linux*.so.? $host/usr/lib/ld-linux*.so.?; do for bin in usr/bin bin; do
+    line="$loader --library-path ${loader%/*}:$host/usr/lib64 $host/$bin/$1";
     if $line --version >/dev/null 2>&1 </dev/null; then echo "$line"; return; fi;
-  done; done;
+  done; done; done;
 };
 say machine "$(uname -m 2>/dev/null || cat /proc/sys/kernel/arch 2>/dev/null)"; read -r digest;
 dir=@PROGRAMS/$digest; file=$dir/@NAME; new=$1/@NAME.$$;
@@ -147,6 +151,6 @@ func PodScript(tmp string) []string { return []string{"sh", "-c", expand(inPod),
 func expand(script string) string {
 	return strings.NewReplacer(
 		"@DIR", transport.Dir, "@PROGRAMS", transport.Programs, "@SPARE", strings.Join(SparePlaces(), " "), "@NAME", nodeprogram.Name,
-		"@PART", PartSuffix, "@HOST", "/proc/1/root", "@DAMAGED", string(reason.TransferDamaged),
+		"@PART", PartSuffix, "@TOOLS", NodeTools, "@DAMAGED", string(reason.TransferDamaged),
 	).Replace(strings.Join(strings.Fields(functions+script), " "))
 }

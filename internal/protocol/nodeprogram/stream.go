@@ -2,13 +2,13 @@ package nodeprogram
 
 import (
 	"bytes"
-	"compress/gzip"
 	"crypto/sha256"
 	"fmt"
 	"os"
 	"slices"
 	"sync"
 
+	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
@@ -40,28 +40,53 @@ func (b *Build) Stream(e Encoding) ([]byte, error) {
 	if fmt.Sprintf("%x", sha256.Sum256(stream)) != b.SHA256 {
 		return nil, hint.New(fmt.Errorf("%w: %s has changed during this command", ErrUnusable, b.File), "run it again")
 	}
-	if e != "" {
-		frames := slices.Collect(slices.Chunk(stream, 16<<20)) // both tools read a series of frames as one file
-		var all sync.WaitGroup
-		for i, frame := range frames {
-			all.Go(func() { frames[i] = e.compress(frame) })
-		}
-		all.Wait()
-		stream = slices.Concat(frames...)
+	switch e {
+	case Zstd:
+		stream = inFrames(stream, zstdFrame)
+	case Gzip:
+		stream = gzipWithin(stream, gzipBudget)
 	}
 	b.streams[e] = stream
 	return stream, nil
 }
 
-// compress cannot fail, because its options are valid, and it writes to memory.
-func (e Encoding) compress(data []byte) []byte {
-	if e == Zstd {
-		w, _ := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1))
-		return w.EncodeAll(data, nil)
+// inFrames compresses parts of the data simultaneously. Both tools read a series of frames as one file. Compression cannot
+// fail, because its options are valid, and it writes to memory.
+func inFrames(data []byte, compress func([]byte) []byte) []byte {
+	frames := slices.Collect(slices.Chunk(data, 16<<20))
+	var all sync.WaitGroup
+	for i, frame := range frames {
+		all.Go(func() { frames[i] = compress(frame) })
 	}
-	var out bytes.Buffer
-	w, _ := gzip.NewWriterLevel(&out, 7) // higher levels are much slower, and save little
-	_, _ = w.Write(data)
-	_ = w.Close()
-	return out.Bytes()
+	all.Wait()
+	return slices.Concat(frames...)
+}
+
+func zstdFrame(data []byte) []byte {
+	w, _ := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1))
+	return w.EncodeAll(data, nil)
+}
+
+// gzipBudget is the size in bytes that keeps a first status below 21 MB, with ssh and the requests.
+const gzipBudget = 20_940_000
+
+// gzipWithin only uses the highest level to meet the budget, because it takes four times as long, and saves 0.4 %.
+func gzipWithin(data []byte, budget int) []byte {
+	if stream := inFrames(data, gzipFrame(8)); len(stream) <= budget {
+		return stream
+	}
+	return inFrames(data, gzipFrame(gzip.BestCompression))
+}
+
+func gzipFrame(level int) func([]byte) []byte {
+	return func(data []byte) []byte {
+		var out bytes.Buffer
+		w, _ := gzip.NewWriterLevel(&out, level)
+		for block := range slices.Chunk(data, 48<<10) { // short blocks get Huffman codes that fit their part of the program
+			_, _ = w.Write(block)
+			_ = w.Flush()
+		}
+		_ = w.Close()
+		return out.Bytes()
+	}
 }

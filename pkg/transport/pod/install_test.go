@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/internal/protocol/delivery"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
@@ -22,5 +23,20 @@ func TestDynamicallyLinked(t *testing.T) {
 	_, err = buildFor(transport.Program{File: dynamic}, Target{Name: "cp1"})
 	if !errors.Is(err, transport.ErrProgram) || !strings.Contains(err.Error(), "dynamically linked") {
 		t.Errorf("%v", err)
+	}
+}
+
+// Only a pod that does not see the processes of its node mounts the node's tools.
+func TestToolsOfNode(t *testing.T) {
+	t.Parallel()
+	c := &Cluster{name: random}
+	for _, hostPID := range []bool{false, true} {
+		mounted := false
+		for _, m := range c.helper(Target{}, Options{HostPID: hostPID}).Spec.Containers[0].VolumeMounts {
+			mounted = mounted || m.MountPath == delivery.NodeTools+"/usr" && m.ReadOnly
+		}
+		if mounted == hostPID {
+			t.Errorf("hostPID: %t, mounted: %t", hostPID, mounted)
+		}
 	}
 }

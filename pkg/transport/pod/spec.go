@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/delivery"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
@@ -45,6 +46,12 @@ func (c *Cluster) helper(t Target, o Options) *corev1.Pod {
 	container := &p.Spec.Containers[0]
 	container.Command = []string{"cat"}
 	container.Stdin, container.TTY = true, true
+	if !p.Spec.HostPID { // the image may have no tool that unpacks the program
+		const volume = "tools"
+		usr := &corev1.HostPathVolumeSource{Path: "/usr", Type: new(corev1.HostPathDirectory)}
+		p.Spec.Volumes = append(p.Spec.Volumes, corev1.Volume{Name: volume, VolumeSource: corev1.VolumeSource{HostPath: usr}})
+		container.VolumeMounts = append(container.VolumeMounts, corev1.VolumeMount{Name: volume, MountPath: delivery.NodeTools + usr.Path, ReadOnly: true})
+	}
 	return p
 }
 
