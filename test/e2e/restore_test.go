@@ -70,6 +70,7 @@ func TestRestore(t *testing.T) {
 		s.eventually(t, func(ctx context.Context) error { return s.informer.Check(ctx, after()) })
 		s.requireAlive(t)
 	})
+	t.Run("behind a bastion", s.restoreBehindBastion)
 }
 
 // requireMoved checks that etcd uses another data directory than before, that the old data has made way for a
