@@ -20,7 +20,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
-	"github.com/etcd-restore/etcd-restore/pkg/transport/internal/dense"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/dense"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/internal/peer"
 )
 

@@ -69,6 +69,7 @@ func Table() []Row {
 		archivers    = "plugins/etcdrestore/internal/procedures/archivers"
 		english      = "internal/base/english"
 		nodepath     = "internal/base/nodepath"
+		symlinks     = "internal/base/symlinks"
 		scratch      = "internal/base/scratch"
 		blocks       = "internal/protocol/blocks"
 		growth       = "internal/base/growth"
@@ -122,7 +123,7 @@ func Table() []Row {
 		store        = "pkg/transport/store"
 		sweep        = "pkg/transport/sweep"
 		helperpod    = "pkg/transport/pod"
-		dense        = "pkg/transport/internal/dense"
+		dense        = "internal/protocol/dense"
 		peer         = "pkg/transport/internal/peer"
 		procattr     = "pkg/transport/internal/procattr"
 		encrypted    = "internal/protocol/encrypted"
@@ -196,6 +197,7 @@ func Table() []Row {
 		{"internal/base/rules", nil, ground()},
 		{runsettings, nil, ground()},
 		{nodepath, nil, ground()},
+		{symlinks, nil, ground()},
 		{scratch, nil, ground()},
 		{growth, nil, ground()},
 		{disk, nil, ground()},
@@ -209,7 +211,7 @@ func Table() []Row {
 		{revision, nil, append(ground(), Ban{"*.*/...", "revision is arithmetic: pass it plain numbers"})},
 		{keyspace, []string{boltfile, keyset, schema}, ground()},
 		{snapshot, []string{ctxio, ioerr, durable, boltfile, keyset, schema, datalock, membership, keyspace}, ground()},
-		{mounts, []string{mounttable}, ground()},
+		{mounts, []string{symlinks, mounttable}, ground()},
 		{datadir, []string{mounttable, durable, boltfile, schema, membership, snapshot}, ground()},
 		{logentry, []string{datadir}, ground()},
 		{logcheck, []string{boltfile, schema, snapshot, datadir, logentry}, ground()},
@@ -317,7 +319,7 @@ func Table() []Row {
 			sweep, nodevolume,
 		}, silent()},
 		{follow, []string{nodeapi, runstate, transport}, silent()},
-		{spread, []string{english, newfile, transport}, silent()},
+		{spread, []string{dense, nodeapi, topology, english, newfile, transport}, silent()},
 		{recovery, []string{
 			spread, follow, nodeapi, runstate, runsettings, ctxio, typedjson, components, downgrade, machines, noderun, journal, membership, noderest, preflight,
 			restore, revision, schema, snapshot, topology, transport, workflow,
@@ -398,7 +400,7 @@ func Table() []Row {
 			exitcode, iostreams, output, procedures + "/stateful", statefulset,
 		}, printing()},
 		{"plugins/etcdrestore/internal/commands/node", []string{
-			scratch, blocks, kubediff, kubeobject, procedures + "/restore",
+			symlinks, scratch, blocks, kubediff, kubeobject, procedures + "/restore",
 			english, procedures + "/save", nodeapi, runstate, runsettings, agentpod, archstatus, datadir, etcdclient, journal, jsonfield, kubeadm, newfile, node,
 			nodeprune, rebuild, noderejoin, noderest, preflight, proof, salvage, snapshot, staticpod, topology, transport, detached, store, sweep,
 			workflow, cli, display, page, results, command, exitcode, output, podmember, nodevolume,

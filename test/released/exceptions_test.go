@@ -11,8 +11,8 @@ func exceptions() map[string][]string {
 			"pkg/schema.Loss: new", "pkg/schema.LossBucket: new", "pkg/schema.LossKey: new", "pkg/schema.LostKeys: new",
 			"pkg/schema.LostRevisions: new", "pkg/schema.ParseLoss: new", "pkg/salvage.NeedDataLoss: new", "pkg/salvage.Repair: new",
 		},
-		"transfers between nodes, and their estimates, share their code with the released Send": {
-			"pkg/transport.Relay: new", "pkg/transport.Pass: new", "pkg/transport.Stored: new", "pkg/transport.CompressedSize: new", "pkg/transport.MeasureRate: new",
+		"transfers between nodes share their code with the released Send": {
+			"pkg/transport.Relay: new", "pkg/transport.Pass: new", "pkg/transport.Stored: new",
 		},
 		"a new program on a node replaces the unused ones":        {"pkg/transport/sweep.OtherPrograms: new"},
 		"the plugins ask the driver of a store for its variables": {"pkg/bucket.NamesFor: new"},

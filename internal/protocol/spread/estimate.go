@@ -4,9 +4,12 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"os"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/dense"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
@@ -37,7 +40,7 @@ type Estimate struct {
 // EstimateUpload returns the cost of To for a file on the workstation and a number of receivers. It measures the link to n.
 // The file needs no SHA-256.
 func EstimateUpload(ctx context.Context, f transport.File, receivers int, n transport.Node) (*Estimate, error) {
-	compressed, err := transport.CompressedSize(ctx, f)
+	compressed, err := compressedSize(ctx, f)
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +48,7 @@ func EstimateUpload(ctx context.Context, f transport.File, receivers int, n tran
 	if budget := min(compressed/probeShare, maxProbe); budget >= minProbe {
 		limited, cancel := context.WithTimeout(ctx, probeTimeout)
 		defer cancel()
-		if rate, err := transport.MeasureRate(limited, n, budget); err == nil {
+		if rate, err := nodeapi.MeasureRate(limited, n, budget); err == nil {
 			e.LinkRate, e.Measured = math.Ceil(rate), true
 		}
 	}
@@ -73,4 +76,34 @@ func (e *Estimate) Words() string {
 		text += ", or " + blocked + " without an open port between the nodes"
 	}
 	return fmt.Sprintf("%s; %.1f Mbit/s from here (%s)", text, e.LinkRate*8/1e6, origin)
+}
+
+// compressedSize estimates how many bytes transport.Send needs for a local file, from samples.
+func compressedSize(ctx context.Context, f transport.File) (int64, error) {
+	const samples, sampleSize = 8, 2 << 20
+	file, err := os.Open(f.Path)
+	if err != nil {
+		return 0, err
+	}
+	defer file.Close()
+	var total float64
+	for at, step := int64(0), max(sampleSize, f.Size/samples+1); at < f.Size; at += step {
+		part := min(step, f.Size-at)
+		length := min(sampleSize, part)
+		begin := at + (part-length)/2
+		var written counter
+		if err := dense.Compress(ctx, &written, file, begin, begin+length); err != nil {
+			return 0, fmt.Errorf("read %s: %w", f.Path, err)
+		}
+		total += float64(written) * float64(part) / float64(length)
+	}
+	return int64(total), nil
+}
+
+// counter counts the bytes that are written to it.
+type counter int64
+
+func (c *counter) Write(p []byte) (int, error) {
+	*c += counter(len(p))
+	return len(p), nil
 }

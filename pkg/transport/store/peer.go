@@ -6,9 +6,9 @@ import (
 	"io"
 	"sync/atomic"
 
+	"github.com/etcd-restore/etcd-restore/internal/protocol/dense"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/lowpriority"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
-	"github.com/etcd-restore/etcd-restore/pkg/transport/internal/dense"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/internal/peer"
 )
 

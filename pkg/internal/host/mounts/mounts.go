@@ -21,6 +21,7 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/symlinks"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/mounttable"
 )
 
@@ -174,38 +175,7 @@ func (h host) missing(configured []Mount, p string, seen []string) (all []Mount)
 	return all
 }
 
-// resolve returns a path in several forms: unchanged, and then after each symbolic link in it was replaced.
-// The targets of the links need not exist.
-func (h host) resolve(p string) []string {
-	const maxLinks = 16
-	forms := []string{path.Clean(p)}
-	for range maxLinks {
-		next, target := h.follow(last(forms))
-		if target == "" {
-			break
-		}
-		forms = append(forms, next)
-	}
-	return forms
-}
-
-// follow replaces the first symbolic link in a path. target is the link's target, or "" if the path
-// contains no link.
-func (h host) follow(p string) (next, target string) {
-	done := "/"
-	rest := strings.Split(strings.Trim(p, "/"), "/")
-	for i, name := range rest {
-		target, err := os.Readlink(h.local(path.Join(done, name)))
-		if err == nil {
-			if !path.IsAbs(target) {
-				target = path.Join(done, target)
-			}
-			return path.Join(append([]string{target}, rest[i+1:]...)...), path.Clean(target)
-		}
-		done = path.Join(done, name)
-	}
-	return p, ""
-}
+func (h host) resolve(p string) []string { return symlinks.Resolve(h.root, p) }
 
 // dangling returns the target of the last symbolic link in a path if it does not exist, or else "".
 func (h host) dangling(p string) string {
@@ -213,7 +183,7 @@ func (h host) dangling(p string) string {
 	if len(forms) == 1 {
 		return ""
 	}
-	_, target := h.follow(forms[len(forms)-2])
+	_, target := symlinks.Follow(h.root, forms[len(forms)-2])
 	if _, err := os.Lstat(h.local(target)); errors.Is(err, fs.ErrNotExist) {
 		return target
 	}

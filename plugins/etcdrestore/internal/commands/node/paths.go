@@ -6,15 +6,16 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/symlinks"
 )
 
 // locate returns where this program finds a path that a workstation has named. A helper pod has mounted the uploads, and
 // reaches all other files below --rootfs.
 func (o *NodeOptions) locate(path string) string {
-	if filepath.Dir(path) == o.uploads() {
+	if o.RootFS == "" || filepath.Dir(path) == o.uploads() {
 		return path
 	}
-	return o.Config().Locate(path)
+	return symlinks.Locate(o.RootFS, path)
 }
 
 // withoutRoot returns a text with paths as they are on the node.

@@ -55,7 +55,7 @@ func (l *Loan) CopyTo(ctx context.Context, plane *topology.ControlPlane, to tran
 	defer over()
 	paths, err := spread.To(ctx, map[string]transport.Node{to.Name(): to}, source, spread.Options{
 		Progress: progress,
-		Address:  func(n transport.Node) string { return plane.AddressOf(n.Name()) },
+		Address:  func(n transport.Node) string { return spread.AddressOf(plane, n.Name()) },
 		Warn:     func(err error) { l.fleet.Say("warning: %v", err) },
 	})
 	return paths[to.Name()], err

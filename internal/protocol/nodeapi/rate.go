@@ -1,50 +1,21 @@
-package transport
+package nodeapi
 
 import (
+	"bufio"
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"fmt"
 	"io"
-	"os"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
-	"github.com/etcd-restore/etcd-restore/pkg/transport/internal/dense"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
-
-// CompressedSize estimates how many bytes Send needs for a local file, from samples.
-func CompressedSize(ctx context.Context, f File) (int64, error) {
-	const samples, sampleSize = 8, 2 << 20
-	file, err := os.Open(f.Path)
-	if err != nil {
-		return 0, err
-	}
-	defer file.Close()
-	var total float64
-	for at, step := int64(0), max(sampleSize, f.Size/samples+1); at < f.Size; at += step {
-		part := min(step, f.Size-at)
-		length := min(sampleSize, part)
-		begin := at + (part-length)/2
-		var written counter
-		if err := dense.Compress(ctx, &written, file, begin, begin+length); err != nil {
-			return 0, fmt.Errorf("read %s: %w", f.Path, err)
-		}
-		total += float64(written) * float64(part) / float64(length)
-	}
-	return int64(total), nil
-}
-
-// counter counts the bytes that are written to it.
-type counter int64
-
-func (c *counter) Write(p []byte) (int, error) {
-	*c += counter(len(p))
-	return len(p), nil
-}
 
 // MeasureRate returns the bytes per second with which data reaches a node. It sends at most budget random bytes, which
 // the node does not store, and ends early on a slow link.
-func MeasureRate(ctx context.Context, n Node, budget int64) (rate float64, err error) {
+func MeasureRate(ctx context.Context, n transport.Node, budget int64) (rate float64, err error) {
 	err = outage.Bridge(ctx, n.Name(), func(func()) error {
 		running, end := context.WithCancel(ctx)
 		r, w := io.Pipe()
@@ -55,14 +26,18 @@ func MeasureRate(ctx context.Context, n Node, budget int64) (rate float64, err e
 			w.Close()
 			measured <- rate
 		}()
-		err := n.Run(ctx, Command{
-			Args: []string{"node", "receive", "--discard"}, Stdin: r,
-			Stdout: &answers{first: make(chan Arrived, 1), report: p.report},
-		})
+		reports, stdout := io.Pipe()
+		defer stdout.Close()
+		go func() {
+			p.follow(reports)
+			end()
+			_, _ = io.Copy(io.Discard, reports)
+		}()
+		err := n.Run(ctx, transport.Command{Args: []string{"node", "receive", "--discard"}, Stdin: r, Stdout: stdout})
 		end()
 		r.Close()
 		if rate = <-measured; rate == 0 && err == nil {
-			err = fmt.Errorf("%s: %w: it has not confirmed the data", n.Name(), ErrProgram)
+			err = fmt.Errorf("%s: %w: it has not confirmed the data", n.Name(), transport.ErrProgram)
 		}
 		return err
 	})
@@ -77,10 +52,14 @@ type probe struct {
 	ended   <-chan struct{} // closed when the command or the measurement has ended
 }
 
-func (p *probe) report(total int64) {
-	select {
-	case p.arrived <- total:
-	case <-p.ended:
+// follow passes on the totals in the reports of the node, up to the first invalid report.
+func (p *probe) follow(reports io.Reader) {
+	var a transport.Arrived
+	for lines := bufio.NewScanner(reports); lines.Scan() && json.Unmarshal(lines.Bytes(), &a) == nil; {
+		select {
+		case p.arrived <- a.Have:
+		case <-p.ended:
+		}
 	}
 }
 

@@ -1,9 +1,13 @@
-package topology
+package spread
 
-import "net/url"
+import (
+	"net/url"
+
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+)
 
 // AddressOf returns the most reliable address under which the other nodes reach a host, or "" if it has sent no report.
-func (c *ControlPlane) AddressOf(host string) string {
+func AddressOf(c *topology.ControlPlane, host string) string {
 	n := c.Node(host)
 	if n == nil || n.Report == nil {
 		return ""

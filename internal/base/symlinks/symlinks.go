@@ -1,0 +1,48 @@
+// Package symlinks follows symbolic links as a host would, for a program that sees the host's files below another root.
+package symlinks
+
+import (
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+)
+
+// Locate returns where this program finds a path of the host whose root directory is root.
+func Locate(root, p string) string {
+	forms := Resolve(root, p)
+	return filepath.Join(root, "/", forms[len(forms)-1])
+}
+
+// Resolve returns a path in several forms: unchanged, and then after each symbolic link in it was replaced.
+// The targets of the links need not exist.
+func Resolve(root, p string) []string {
+	const maxLinks = 16
+	forms := []string{path.Clean(p)}
+	for range maxLinks {
+		next, target := Follow(root, forms[len(forms)-1])
+		if target == "" {
+			break
+		}
+		forms = append(forms, next)
+	}
+	return forms
+}
+
+// Follow replaces the first symbolic link in a path. target is the link's target, or "" if the path
+// contains no link.
+func Follow(root, p string) (next, target string) {
+	done := "/"
+	rest := strings.Split(strings.Trim(p, "/"), "/")
+	for i, name := range rest {
+		target, err := os.Readlink(filepath.Join(root, path.Join(done, name)))
+		if err == nil {
+			if !path.IsAbs(target) {
+				target = path.Join(done, target)
+			}
+			return path.Join(append([]string{target}, rest[i+1:]...)...), path.Clean(target)
+		}
+		done = path.Join(done, name)
+	}
+	return p, ""
+}
