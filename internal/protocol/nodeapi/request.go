@@ -12,6 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
 	"github.com/etcd-restore/etcd-restore/internal/base/typing"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeprogram"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/once"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
@@ -35,6 +36,9 @@ const (
 	replayOrRestart
 	// replay is for a command that has to run to its end, once. It has no input.
 	replay
+	// untilRemoved is runAgain for a command that removes the program. It ends if the program is missing, because the next
+	// attempt would copy it again.
+	untilRemoved
 )
 
 // replayIf returns the repetition of a command that may be a dry run.
@@ -49,7 +53,7 @@ func replayIf(changes bool) repetition {
 func (c Client) send(ctx context.Context, r request) (out []byte, err error) {
 	command := transport.Command{Args: commandLine(r.args), Stderr: r.stderr, Hints: hint.TargetOf(ctx)}
 	command.Hints.Node = c.node.Name()
-	if r.repeat != runAgain {
+	if r.repeat == replay || r.repeat == replayOrRestart {
 		command.Once = once.New()
 		command.Once.Outlives = r.repeat == replay
 	}
@@ -61,6 +65,9 @@ func (c Client) send(ctx context.Context, r request) (out []byte, err error) {
 			out, err = answerOfOutliving(ctx, c.node, command)
 		} else {
 			out, err = answerOf(ctx, c.node, command)
+		}
+		if r.repeat == untilRemoved && errors.As(err, new(nodeprogram.RemovedError)) {
+			return outage.Lasting(err)
 		}
 		return err
 	})

@@ -2,17 +2,23 @@ package nodeapi
 
 import (
 	"context"
+	"errors"
 	"io"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeprogram"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/sweep"
 )
 
 // Sweep removes the uploads and programs that are not in use. It refuses while a run is unfinished, or during a Hold.
 func (c Client) Sweep(ctx context.Context) (sweep.Swept, error) {
-	return ask[sweep.Swept](ctx, c, request{args: command("sweep").json(), timeout: checkTimeout})
+	swept, err := ask[sweep.Swept](ctx, c, request{args: command("sweep").json(), timeout: checkTimeout, repeat: untilRemoved})
+	if program, is := errors.AsType[nodeprogram.RemovedError](err); is { // an answer was lost; a node removes the programs last
+		return sweep.Swept{Removed: []string{program.Path}}, nil
+	}
+	return swept, err
 }
 
 // CheckSweep returns the error with which Sweep would refuse.

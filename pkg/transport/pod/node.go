@@ -108,7 +108,7 @@ func (n *Node) Run(ctx context.Context, c transport.Command) error {
 		n.mu.Lock()
 		n.bare = true
 		n.mu.Unlock()
-		return hint.New(fmt.Errorf("%s: %w: it was removed from the node by a cleanup from another workstation", n.Name(), transport.ErrConnection), "run it again")
+		return hint.New(fmt.Errorf("%s: %w: %w", n.Name(), transport.ErrConnection, nodeprogram.RemovedError{Path: program}), "run it again")
 	case err != nil:
 		return fmt.Errorf("%s: %w", n.Name(), err)
 	}

@@ -91,11 +91,15 @@ func (n *Node) explainScript(code int, stderr string) error {
 
 // cannotRun returns the error if the agent does not start any more, for example after a cleanup. The command has not
 // begun, so it counts as a dropped link: the next attempt installs the program again, or finds out why it cannot.
-func (n *Node) cannotRun(stderr string) error {
+func (n *Node) cannotRun(code int, agent, stderr string) error {
 	n.program.mu.Lock()
 	defer n.program.mu.Unlock()
 	n.program.path = ""
-	return hint.New(fmt.Errorf("%s: %w: the program was removed, or does not start any more: %s", n.Name(), transport.ErrConnection, clean(lastLine(stderr))), "run it again")
+	cause := fmt.Errorf("the program does not start any more: %s", clean(lastLine(stderr)))
+	if path, _, _ := strings.Cut(agent, " "); code == notFound {
+		cause = nodeprogram.RemovedError{Path: path}
+	}
+	return hint.New(fmt.Errorf("%s: %w: %w", n.Name(), transport.ErrConnection, cause), "run it again")
 }
 
 // notBegun returns the error if the login shell has ended without starting the command.

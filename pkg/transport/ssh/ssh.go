@@ -134,7 +134,7 @@ func (n *Node) agentCall(agent string, in io.Reader, c transport.Command) call {
 		remote: agent, in: in, stdout: c.Stdout, stderr: out, log: log,
 		failed: func(code int) error {
 			if code == cannotExec || code == notFound {
-				return n.cannotRun(log.String())
+				return n.cannotRun(code, agent, log.String())
 			}
 			return out.Err(code)
 		},
