@@ -240,14 +240,15 @@ func (c *Cluster) Remove(ctx context.Context) (removed []string, err error) {
 	if c.isDeployment() {
 		kind, remove = "deployment/", c.kube.AppsV1().Deployments(c.namespace()).Delete
 	}
-	if err = remove(ctx, c.name(), metav1.DeleteOptions{}); err == nil {
+	existed, _ := c.Installed(ctx) // a deletion that is repeated after a lost answer finds nothing
+	if err = remove(ctx, c.name(), metav1.DeleteOptions{}); err == nil || existed && apierrors.IsNotFound(err) {
 		removed = append(removed, kind+c.name())
 	} else if !apierrors.IsNotFound(err) {
 		return nil, err
 	}
 	secret, err := c.kube.CoreV1().Secrets(c.namespace()).Get(ctx, c.name(), metav1.GetOptions{})
 	if err == nil && secret.Labels["app.kubernetes.io/managed-by"] == manager { // keep a Secret that the user has created
-		if err = c.kube.CoreV1().Secrets(c.namespace()).Delete(ctx, c.name(), metav1.DeleteOptions{}); err == nil {
+		if err = c.kube.CoreV1().Secrets(c.namespace()).Delete(ctx, c.name(), metav1.DeleteOptions{}); err == nil || apierrors.IsNotFound(err) {
 			removed = append(removed, "secret/"+c.name())
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
 	"net/http"
 	"time"
 
@@ -20,6 +19,7 @@ import (
 	"k8s.io/streaming/pkg/httpstream"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/apilink"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
@@ -73,8 +73,7 @@ func (in Container) Agent(ctx context.Context, program string, c transport.Comma
 func Start(ctx context.Context, node string, start func() error) error {
 	return outage.Bridge(ctx, node, func(func()) error {
 		err := start()
-		ofNetwork := errors.As(err, new(*net.OpError)) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
-		if outage.IsDrop(err) && !ofNetwork {
+		if outage.IsDrop(err) && !apilink.IsDrop(err) {
 			return outage.Lasting(err)
 		}
 		return err

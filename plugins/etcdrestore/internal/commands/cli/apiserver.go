@@ -52,6 +52,7 @@ func (o *ClusterOptions) RESTConfig() (*rest.Config, error) {
 	if inPod := config.BearerTokenFile != ""; err == nil && !chosen && !inPod && *o.APIServer == "" {
 		return nil, noKubeconfig()
 	}
+	config = o.link.Bridged(config)
 	if node := o.detour.node(); node != nil {
 		return through(config, node), nil
 	}

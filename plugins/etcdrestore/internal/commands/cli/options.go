@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 
+	"github.com/etcd-restore/etcd-restore/internal/protocol/apilink"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
@@ -39,6 +40,7 @@ type Options struct {
 	remembered map[string]string // flags that the user did not type, and their sources, see Recall
 	connected  *ClusterOptions   // with which the command has connected to nodes; nil if it has not
 	detour     *detour           // nil if the command always connects directly
+	link       *apilink.Link     // to the API server; nil if no request is repeated
 
 	Execute func(ctx context.Context, streams Streams, args []string) int // runs another command line
 }
@@ -48,6 +50,7 @@ func NewOptions() *Options {
 	return &Options{
 		ConfigFlags: genericclioptions.NewConfigFlags(true),
 		detour:      &detour{},
+		link:        &apilink.Link{},
 		Progress:    progress.Auto,
 		Program:     ProgramName(),
 	}

@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/client-go/rest"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/outage"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
@@ -267,7 +268,8 @@ func (o *UndoOptions) undo(ctx context.Context, config *rest.Config, s undo.Snap
 		report.setPlan(plan)
 		return cmp.Or(o.Print(o.streams.Out, report), report.failure(nil))
 	}
-	err = explainRequest(config.Host, plan.Apply(ctx, o.progressOf("restored")))
+	// A repeated write would take its first attempt for the change of another user.
+	err = explainRequest(config.Host, plan.Apply(outage.WithLimit(ctx, 0), o.progressOf("restored")))
 	report.setPlan(plan)
 	if err != nil {
 		report.Error = err.Error()

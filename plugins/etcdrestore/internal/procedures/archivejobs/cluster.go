@@ -142,8 +142,10 @@ func (c Cluster) applyObject(ctx context.Context, o *unstructured.Unstructured, 
 
 // Remove deletes a job, which also ends its running pods. It returns the deleted objects as kind/name.
 func (c Cluster) Remove(ctx context.Context, kind Kind) (removed []string, err error) {
+	// A deletion that is repeated after a lost answer finds nothing.
+	_, getErr := c.Kube.BatchV1().CronJobs(namespace).Get(ctx, kind.Name(), metav1.GetOptions{})
 	err = c.Kube.BatchV1().CronJobs(namespace).Delete(ctx, kind.Name(), metav1.DeleteOptions{PropagationPolicy: new(metav1.DeletePropagationBackground)})
-	if err == nil {
+	if err == nil || getErr == nil && apierrors.IsNotFound(err) {
 		removed = append(removed, "cronjob/"+kind.Name())
 	} else if !apierrors.IsNotFound(err) {
 		return nil, err
@@ -157,8 +159,8 @@ func (c Cluster) removeSecret(ctx context.Context, kind Kind) (removed []string,
 	if data, err := c.createdSecret(ctx, kind); data == nil {
 		return nil, err
 	}
-	if err := c.Kube.CoreV1().Secrets(namespace).Delete(ctx, kind.Name(), metav1.DeleteOptions{}); err != nil {
-		return nil, unlessNotFound(err)
+	if err := c.Kube.CoreV1().Secrets(namespace).Delete(ctx, kind.Name(), metav1.DeleteOptions{}); unlessNotFound(err) != nil {
+		return nil, err
 	}
 	return []string{"secret/" + kind.Name()}, nil
 }

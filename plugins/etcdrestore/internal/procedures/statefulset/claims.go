@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/podexec"
 )
 
 // claims returns the claims of the member, and the names of the volumes whose claims do not exist.
@@ -45,6 +46,10 @@ func (w *WorkPod) usable(claim *corev1.PersistentVolumeClaim) error {
 
 // CreateClaims creates the claims that the member lacks, as the controller of the StatefulSet would for its next pod.
 func (w *WorkPod) CreateClaims(ctx context.Context) error {
+	return podexec.Start(ctx, w.pod, func() error { return w.createClaims(ctx) })
+}
+
+func (w *WorkPod) createClaims(ctx context.Context) error {
 	s := w.set
 	_, missing, err := w.claims(ctx)
 	if err != nil {

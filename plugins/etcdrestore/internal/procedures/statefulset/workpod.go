@@ -12,9 +12,11 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/rand"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/apilink"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/podexec"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
@@ -90,8 +92,13 @@ func (w *WorkPod) create(ctx context.Context) error {
 		return hint.New(fmt.Errorf("%w: the conditions of its pod suggest that the kubelet of %s does not report", outage.Lasting(transport.ErrConnection), beside.Spec.NodeName),
 			"check that node, and bring it back; only if it is lost permanently, see docs/runbooks/statefulset.md")
 	}
+	manifest := w.manifest(beside, missing)
+	manifest.Name = fmt.Sprintf("%.58s%s", manifest.GenerateName, rand.String(5)) // as the API server would name it
 	// The request is not canceled, so that Close knows the pod.
-	p, err := s.kube.CoreV1().Pods(s.Namespace).Create(context.WithoutCancel(ctx), w.manifest(beside, missing), metav1.CreateOptions{})
+	p, err := s.kube.CoreV1().Pods(s.Namespace).Create(context.WithoutCancel(ctx), manifest, metav1.CreateOptions{})
+	if apilink.IsDrop(err) { // the pod may exist, so the caller has to delete it
+		w.name = manifest.Name
+	}
 	if err != nil {
 		return s.explain("create pods", err)
 	}

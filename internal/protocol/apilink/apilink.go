@@ -1,0 +1,113 @@
+// Package apilink repeats the requests of a workstation to an API server during a short outage of the link.
+package apilink
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/rest"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/outage"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
+)
+
+// limit is how long a request is repeated. It is shorter than the timeouts of the clients for pods, so that they get the
+// cause.
+const limit = 10 * time.Second
+
+// Link is the link of one command. It only waits for an API server that has answered since the last long outage, because
+// one that is down must not delay a recovery.
+type Link struct{ up atomic.Bool }
+
+// Bridged returns a configuration whose clients use the link. They cannot watch, because they read each answer to its end.
+// l may be nil.
+func (l *Link) Bridged(config *rest.Config) *rest.Config {
+	if l == nil {
+		return config
+	}
+	config = rest.CopyConfig(config)
+	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return bridge{l, next} })
+	return config
+}
+
+// IsDrop reports whether a request has failed because of the network.
+func IsDrop(err error) bool {
+	if op, is := errors.AsType[*net.OpError](err); is {
+		return op.Op != "remote error" // an alert of TLS is an answer
+	}
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, new(dropped))
+}
+
+// dropped is the error of a request to an API server that has answered earlier ones. Many errors of a broken connection
+// have no exported type in net/http.
+type dropped struct{ error }
+
+func (d dropped) Unwrap() error { return d.error }
+
+type bridge struct {
+	link *Link
+	next http.RoundTripper
+}
+
+// WrappedRoundTripper lets client-go find the settings of TLS.
+func (b bridge) WrappedRoundTripper() http.RoundTripper { return b.next }
+
+func (b bridge) RoundTrip(r *http.Request) (answer *http.Response, err error) {
+	if strings.HasSuffix(r.URL.Path, "/exec") { // nodeapi repeats the commands in pods
+		return b.next.RoundTrip(r)
+	}
+	quiet := outage.Shared(r.Context(), func(error) {}) // a restore stops the API server on purpose
+	ctx, cancel := context.WithTimeout(quiet, limit)
+	defer cancel()
+	lasts := outage.Bridge(ctx, r.URL.Host, func(func()) error {
+		answer, err = b.attempt(r)
+		if err == nil || r.Context().Err() != nil || !b.link.up.Load() || errors.As(err, new(*tls.CertificateVerificationError)) {
+			return nil
+		}
+		if err = (dropped{err}); IsDrop(err) && mayRepeat(r) {
+			return transport.ErrConnection
+		}
+		return nil
+	})
+	if err == nil || errors.Is(lasts, transport.ErrConnection) {
+		b.link.up.Store(err == nil)
+	}
+	return answer, err
+}
+
+// attempt sends a request, and reads the whole answer, because the link may drop in the middle of it.
+func (b bridge) attempt(r *http.Request) (_ *http.Response, err error) {
+	if r.GetBody != nil {
+		r = r.Clone(r.Context())
+		if r.Body, err = r.GetBody(); err != nil {
+			return nil, err
+		}
+	}
+	answer, err := b.next.RoundTrip(r)
+	if err != nil {
+		return nil, err
+	}
+	defer answer.Body.Close()
+	body, err := io.ReadAll(answer.Body)
+	if err != nil {
+		return nil, err
+	}
+	answer.Body = io.NopCloser(bytes.NewReader(body))
+	return answer, nil
+}
+
+// mayRepeat reports whether a request has the same effect if it arrives twice. The callers of other requests have to find out
+// what the first attempt has done.
+func mayRepeat(r *http.Request) bool {
+	applies := r.Header.Get("Content-Type") == string(types.ApplyPatchType)
+	return (r.Body == nil || r.GetBody != nil) && (r.Method == http.MethodGet || r.Method == http.MethodDelete || applies)
+}
