@@ -164,7 +164,16 @@ func (d *driver) rejoinPhases(p *Rejoin) ([]workflow.Phase, error) {
 	replacePod := func(ctx context.Context) error {
 		aside := make(chan error, 1)
 		go func() { aside <- do(nodeapi.SetAside, d.Set.StopTime())(ctx) }()
-		return errors.Join(d.Set.Replace(ctx, p.Pod), <-aside)
+		for {
+			if err := d.Set.Replace(ctx, p.Pod); err != nil {
+				return errors.Join(err, <-aside)
+			}
+			select {
+			case err := <-aside:
+				return err
+			case <-time.After(asideTime): // the next pod may have taken the data while the link was down
+			}
+		}
 	}
 	wake := func(ctx context.Context) error { return d.wake(ctx, w) }
 	serves := func(ctx context.Context) error { return d.awaitServing(ctx, p.ClusterID, p.Pod) }
@@ -174,6 +183,9 @@ func (d *driver) rejoinPhases(p *Rejoin) ([]workflow.Phase, error) {
 		{Name: "verify", Steps: []workflow.Step{{Name: "ready", Do: serves}}},
 	}, nil
 }
+
+// asideTime is how long a work pod may take to set the data aside after the end of the old pod.
+const asideTime = 15 * time.Second
 
 // scriptTime is how long a pod may take to start etcd with its new data.
 const scriptTime = 45 * time.Second
