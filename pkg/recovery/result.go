@@ -142,6 +142,9 @@ func newRefusal(failed map[string]error) error {
 	if len(failed) == 0 {
 		return nil
 	}
+	if errs := inOrder(failed); !slices.ContainsFunc(errs, func(err error) bool { return !errors.Is(err, transport.ErrConnection) }) {
+		return hint.New(&refusal{failed}, "%s", hint.AdviceOf(errs[0]).Or(hint.Advise("check the connection, and %s", hint.Again())))
+	}
 	return &refusal{failed}
 }
 

@@ -3,6 +3,7 @@ package save
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/nodepath"
@@ -106,6 +107,11 @@ func (p *Plan) export(ctx context.Context, loan *fleet.Loan, to transport.Node, 
 		return 0, err
 	}
 	hash, err = nodeapi.On(to).Export(ctx, request)
+	if reason.Has(err, reason.NoConnection) { // the same command would refuse a file that the node has written
+		other := strings.TrimSuffix(path, ".db") + "-again.db"
+		again := hint.Command(func(t hint.Target) string { return strings.Replace(hint.Again()(t), ":"+path, ":"+other, 1) })
+		return 0, hint.New(err, "%s may have written %s; when the connection works, choose another name and %s", to.Name(), hint.Path(path), again)
+	}
 	return hash, fleet.HintOnNode(err)
 }
 
