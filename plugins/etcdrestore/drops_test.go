@@ -14,6 +14,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
+	"github.com/etcd-restore/etcd-restore/test/support/linktest"
 )
 
 // dropping is a node whose link is down until a time. Its first request still gets a part of the answer.
@@ -86,5 +88,44 @@ func testDrop(t *testing.T, method reflect.Method, part int) {
 	got := request(t.Context(), &dropping{part: part, until: time.Now().Add(2 * outage.Limit)}, method)
 	if got != good && !strings.Contains(got, transport.ErrConnection.Error()) {
 		t.Errorf("a long outage after %d bytes gives %s", part, got)
+	}
+}
+
+// neverDropped returns the requests and commands at which no end-to-end test drops the link, with the reasons.
+func neverDropped() map[string]string {
+	return map[string]string{
+		"Abandon": "it needs a restore that is stuck after its commit point; the node replays its answer like that of Prune",
+		"Invite":  "it needs a second machine with Kubernetes; a repetition only creates another token",
+		"undo":    "it only reaches nodes by running save",
+		"hosts":   "it stores the flags, and sends no request",
+	}
+}
+
+// TestAllAreDropped checks that an end-to-end test drops the link at each request, and in each command that can reach nodes.
+func TestAllAreDropped(t *testing.T) {
+	t.Parallel()
+	dropped := map[string]bool{}
+	for _, cases := range []linktest.Cases{linktest.OnHosts(), linktest.InKubernetes()} {
+		for _, c := range cases {
+			dropped[c.Command] = true
+			for method := range c.Requests {
+				dropped[method] = true
+			}
+		}
+	}
+	var all []string
+	for method := range reflect.TypeFor[nodeapi.Client]().Methods() {
+		all = append(all, method.Name)
+	}
+	root := etcdrestore.NewRoot(etcdrestore.Streams{Out: io.Discard, ErrOut: io.Discard})
+	for todo := root.Commands(); len(todo) > 0; todo = slices.Concat(todo[1:], todo[0].Commands()) {
+		if c := todo[0]; !c.HasSubCommands() && c.Flags().Lookup("ssh") != nil {
+			all = append(all, strings.TrimPrefix(c.CommandPath(), root.CommandPath()+" "))
+		}
+	}
+	for _, name := range all {
+		if dropped[name] == (neverDropped()[name] != "") {
+			t.Errorf("%s needs either a case in test/support/linktest, or a reason in neverDropped", name)
+		}
 	}
 }

@@ -166,6 +166,7 @@ func Table() []Row {
 		kubelog      = "pkg/kubelog"
 		undo         = "pkg/undo"
 		podmember    = "internal/protocol/podmember"
+		apilink      = "internal/protocol/apilink"
 		podexec      = "internal/protocol/podexec"
 		nodevolume   = "pkg/nodevolume"
 		statefulset  = "plugins/etcdrestore/internal/procedures/statefulset"
@@ -297,7 +298,8 @@ func Table() []Row {
 		{peer, nil, live()},
 		{transport, []string{dense, peer, once, nodeprogram, ctxio, durable}, live()},
 		{delivery, []string{nodeprogram, transport}, live()},
-		{podexec, []string{transport}, live()},
+		{apilink, []string{transport}, live()},
+		{podexec, []string{apilink, transport}, live()},
 		{procattr, nil, live()},
 		{local, []string{transport, procattr}, live()},
 		{askpass, nil, live()},
@@ -314,7 +316,7 @@ func Table() []Row {
 		{runstate, []string{jsonfield, journal, topology, noderest, noderejoin, rebuild, transport}, silent()},
 		{blocks, []string{transport}, silent()},
 		{nodeapi, []string{
-			blocks,
+			blocks, nodeprogram,
 			once, runstate, runsettings, journal, jsonfield, nodeprune, rebuild, noderejoin, noderest, preflight, proof, salvage, schema, topology, transport,
 			sweep, nodevolume,
 		}, silent()},
@@ -324,7 +326,7 @@ func Table() []Row {
 			spread, follow, nodeapi, runstate, runsettings, ctxio, typedjson, components, downgrade, machines, noderun, journal, membership, noderest, preflight,
 			restore, revision, schema, snapshot, topology, transport, workflow,
 		}, silent()},
-		{statefulset, []string{delivery, shellword, archpods, archstatus, etcdclient, logerror, podexec, podmember, runstate, journal, preflight, revision, topology, transport}, silent()},
+		{statefulset, []string{apilink, delivery, shellword, archpods, archstatus, etcdclient, logerror, podexec, podmember, runstate, journal, preflight, revision, topology, transport}, silent()},
 
 		// The procedures of a workstation.
 		{fleet, []string{
@@ -381,7 +383,7 @@ func Table() []Row {
 		{page, []string{output}, printing()},
 		{display, []string{runstate, journal, page, iostreams, output, progress}, printing()},
 		{cli, []string{
-			nodepath,
+			apilink, nodepath,
 			archivejobs, fleet, nodeapi, runstate, kubediff, kubeobject, newfile, rebuild, noderest, proof, salvage, snapshot, topology, transport, local,
 			nodeprogram, delivery, helperpod, ssh, askpass, display, page, archiveinput, command, exitcode, iostreams, output, progress, prompt, buildinfo, statefulset, runsettings,
 		}, printing()},
@@ -443,6 +445,7 @@ func Table() []Row {
 		{"test/support/certtest", nil, nil},
 		{"test/connection", nil, nil},
 		{"test/link", nil, nil},
+		{"test/support/linktest", []string{need, "test/support/kit"}, nil},
 		{"test/cmd/demo", []string{etcdtest}, nil},
 		{"test/support/encryptiontest", nil, nil},
 		{"test/e2e", nil, nil},

@@ -37,12 +37,19 @@ type archived struct {
 // install creates the archive as described in docs/archive.md.
 func install(t *testing.T, s *scene, flags ...string) *archived {
 	t.Helper()
+	a := prepareArchive(t, s)
+	a.must(t, plugin, append([]string{"archive", "install", archiveURL}, flags...)...)
+	return a
+}
+
+// prepareArchive starts an empty store, and creates a workstation.
+func prepareArchive(t *testing.T, s *scene) *archived {
+	t.Helper()
 	a := &archived{scene: s, store: etcdtest.StartS3At(t, s.Address(t, 1), nil)}
 	kit.Must(t, os.Mkdir(filepath.Join(a.store.Dir, "backups"), 0o700))
 	tools := programs()
 	tools["etcd"] = etcdtest.Binary(t, etcdtest.V37, "etcd")
 	a.work = s.Workstation(t, tools)
-	a.must(t, plugin, append([]string{"archive", "install", archiveURL}, flags...)...)
 	return a
 }
 

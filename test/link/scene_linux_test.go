@@ -9,16 +9,14 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
-	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/kubetest"
+	"github.com/etcd-restore/etcd-restore/test/support/linktest"
 	"github.com/etcd-restore/etcd-restore/test/support/linux"
 	"github.com/etcd-restore/etcd-restore/test/support/machinetest"
-	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // TestMain also runs as the program on the hosts.
@@ -31,23 +29,24 @@ func TestMain(m *testing.M) {
 
 // scene is a workstation with a link to three hosts of etcd.
 type scene struct {
-	*link
+	linktest.Link
 	hosts []*machinetest.Machine
 	flags string // that reach the hosts
 	run   string // ID of the last restore
+
+	value    string // of the key
+	replaced string // the value before the last restore
+	changes  int
 }
 
 func newScene(t *testing.T) *scene {
 	linux.NeedMounts(t)
-	need.Program(t, "ssh")
-	home, s := t.TempDir(), &scene{link: &link{t: t}}
-	s.hosts = machinetest.Start(t, "", home, s.serveSSH)
+	home, s := t.TempDir(), &scene{}
+	s.hosts = machinetest.Start(t, "", home, func(sshd func() *exec.Cmd) int { return s.Serve(t, sshd) })
 	s.flags = " --ssh cp1 --ssh cp2 --ssh cp3 --ssh-config " + machinetest.SSHConfig
-	ssh, sshErr := exec.LookPath("ssh")
-	scripts, err := filepath.Abs("testdata")
-	kit.Must(t, sshErr, err)
+	s.InstallSSH(t, home)
 	for name, value := range map[string]string{
-		"LINK_SSH": ssh, "LINK_PORT": strconv.Itoa(s.listen(s.servePoint).Port), "PATH": scripts + ":" + os.Getenv("PATH"),
+		"PATH": home + ":" + os.Getenv("PATH"),
 		"HOME": home, "XDG_CONFIG_HOME": home, "XDG_CACHE_HOME": home, "KUBECONFIG": os.DevNull, "KUBERNETES_SERVICE_HOST": "",
 	} {
 		t.Setenv(name, value)
@@ -68,8 +67,8 @@ func (s *scene) enter(ctx context.Context, line string) (int, string) {
 	code := etcdrestore.Run(ctx, etcdrestore.Streams{In: strings.NewReader(""), Out: &out, ErrOut: &errOut}, args)
 	text := out.String() + errOut.String()
 	for _, id := range runID.FindAllStringSubmatch(text, -1) {
-		if strings.Contains(text, "Restored: ") {
-			s.run = max(s.run, id[1]) // an ID starts with its time
+		if strings.Contains(text, "Restored: ") && id[1] > s.run { // an ID starts with its time
+			s.run, s.replaced = id[1], s.value
 		}
 	}
 	return code, text
@@ -87,10 +86,11 @@ func (s *scene) must(t *testing.T, line string) string {
 func (s *scene) put(t *testing.T, value string) {
 	t.Helper()
 	kubetest.Await(t, func() error { return s.hosts[0].Etcdctl("put", "key", value).Run() })
+	s.value = value
 }
 
-// serves returns a check that all members serve a value.
-func (s *scene) serves(value string) func(*testing.T) {
+// serves returns a check that all members serve the value that a variable has by then.
+func (s *scene) serves(value *string) func(*testing.T) {
 	return func(t *testing.T) {
 		for _, h := range s.hosts {
 			var got []byte
@@ -98,8 +98,8 @@ func (s *scene) serves(value string) func(*testing.T) {
 				got, err = h.Etcdctl("get", "key", "--print-value-only").Output()
 				return err
 			})
-			if string(got) != value+"\n" {
-				t.Errorf("%s has %q, want %q", h.Name, got, value)
+			if string(got) != *value+"\n" {
+				t.Errorf("%s has %q, want %q", h.Name, got, *value)
 			}
 		}
 	}

@@ -40,6 +40,7 @@ func times() map[string]cost {
 		"e2e-Cluster-killed":  {minutes: 38, fixed: 3, share: 2. / 10},
 		"e2e-Faults":          {minutes: 15, fixed: 3, share: 1. / turns},
 		"e2e-Killed":          {minutes: 38, fixed: 3, share: 1. / turns},
+		"e2e-Link":            {minutes: 8, fixed: 0.5, share: 1. / turns}, // without its sample of long outages
 		"e2e-RandomDisasters": {minutes: 20, fixed: 3, share: 2. / 6},
 		"e2e-StatefulSets":    {minutes: 27, fixed: 3, share: 8. / 27},
 		"faults-syscalls":     {minutes: 12, fixed: 1, share: 1. / turns},
@@ -59,7 +60,6 @@ func times() map[string]cost {
 		"e2e-DamagedInUnits":   {minutes: 5, turn: 2},
 		"e2e-AdviceOnMachines": {minutes: 6, turn: 2},
 
-		"e2e-Link":              {minutes: 4, turn: 3},
 		"e2e-places":            {minutes: 11, turn: 3, regrouped: true},
 		"e2e-Cluster-cut":       {minutes: 12, turn: 3},
 		"e2e-NewMachine":        {minutes: 8, turn: 3},

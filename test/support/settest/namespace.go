@@ -21,6 +21,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/klog/v2"
 	"k8s.io/streaming/pkg/httpstream/wsstream"
@@ -44,8 +45,9 @@ type Namespace struct {
 	Etcd  *etcdtest.Cluster
 	Flags []string // select the StatefulSet
 
-	t    *testing.T
-	down map[string]bool // pods whose etcd does not start until they are deleted
+	t       *testing.T
+	down    map[string]bool // pods whose etcd does not start until they are deleted
+	deleted int             // number of running pods that were deleted; it is the UID of the current ones
 }
 
 // InWorkPod reports whether this process is a command in a work pod. Then TestMain has to run the plugin.
@@ -151,12 +153,16 @@ func (n *Namespace) answer(r *http.Request) any {
 	case "POST pods":
 		p := new(corev1.Pod)
 		n.decode(r, p)
-		p.Name, p.Status = p.GenerateName+"work", running(p.Spec.Containers[0].Name)
+		p.Status = running(p.Spec.Containers[0].Name)
 		n.WorkPods[p.Name] = p
 		return p
 	case "DELETE pods":
 		delete(n.WorkPods, name)
 		delete(n.down, name)
+		if m := n.member(name); m != nil && m.Running() {
+			m.Kill(n.t)
+			n.deleted++
+		}
 	case "GET pods":
 		if name != "" {
 			return n.WorkPods[name]
@@ -196,7 +202,7 @@ func (n *Namespace) pods() (list corev1.PodList) {
 		}
 		if m.Running() {
 			list.Items = append(list.Items, corev1.Pod{
-				ObjectMeta: metav1.ObjectMeta{Name: m.Name},
+				ObjectMeta: metav1.ObjectMeta{Name: m.Name, UID: types.UID(fmt.Sprint(n.deleted))},
 				Spec:       corev1.PodSpec{NodeName: "node"},
 				Status:     running("etcd"),
 			})
