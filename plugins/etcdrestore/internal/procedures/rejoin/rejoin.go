@@ -56,7 +56,9 @@ func NewPlan(ctx context.Context, f *fleet.Fleet, r Request) (*Plan, error) {
 	}
 	p := &Plan{Node: f.All[at], fleet: f, request: r}
 	if len(facts[at].Open) > 0 {
-		return p, p.findUnfinished(ctx)
+		if err := p.findUnfinished(ctx); err != nil || p.Unfinished != nil {
+			return p, err
+		}
 	}
 	plane, err := surveyBooted(ctx, f, p.Node)
 	if err != nil {
@@ -123,8 +125,8 @@ func (p *Plan) findUnfinished(ctx context.Context) error {
 	}
 	r := runstate.Find(runs.Items, "")
 	switch {
-	case r == nil || r.Finished():
-		return fmt.Errorf("%w: a run of %s has disappeared", noderejoin.ErrNode, p.request.Node)
+	case r == nil || r.Finished(): // it has ended since the node reported its facts
+		return nil
 	case !r.IsA(noderejoin.Kind):
 		return hint.New(fmt.Errorf("%w: a restore of %s is not finished: run %s", noderejoin.ErrNode, p.request.Node, r.Name),
 			"finish it first, which may solve the problem: %s", p.fleet.Command("resume"))
