@@ -91,7 +91,7 @@ func (r *Report) stopRestarts(node string) []Step {
 }
 
 const (
-	stopKubelet  = "systemctl stop kubelet"
+	stopKubelet  = runner.StopKubelet
 	restartsHarm = "stop etcd's restarts first, because they overwrite what a repair needs"
 )
 

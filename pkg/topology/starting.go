@@ -14,7 +14,7 @@ var endPods = "pkill -f '^(" + strings.Join(Components(), "|") + ") '"
 
 const (
 	kubeletLog     = "journalctl -u kubelet -n 50"
-	startKubelet   = "systemctl start kubelet"
+	startKubelet   = runner.StartKubelet
 	restartKubelet = "systemctl restart kubelet"
 )
 

@@ -35,6 +35,11 @@ type Verdict struct {
 	Snapshots []Loss   `json:"snapshots"`
 	Steps     []Step   `json:"-"`
 
+	// If the steps have a restore: the other sources that the nodes know.
+	Archive string `json:"-"` // URL, with the moment before an empty cluster began
+	Older   *Found `json:"-"` // the newest data in another directory
+	OlderOn string `json:"-"` // its node
+
 	OnlyChecked bool `json:"-"` // only check finds this: status does not compare data of this size
 }
 

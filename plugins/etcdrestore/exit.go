@@ -35,6 +35,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/object"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/archivers"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/ready"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/remedy"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/save"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/statefulset"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
@@ -54,6 +55,9 @@ func exitTable() exitcode.Table {
 		{Is: workflow.ErrRolledBack, Code: exitcode.RolledBack},
 		{Is: workflow.ErrCommitted, Code: exitcode.Refused},
 
+		{Is: remedy.ErrManual, Code: exitcode.NeedsPerson},
+		{Is: remedy.ErrNotAccepted, Code: exitcode.Refused},
+		{Is: remedy.ErrOutdated, Code: exitcode.Refused},
 		{Is: proof.ErrFailed, Code: exitcode.NeedsPerson},
 		{Is: proof.ErrUnknown, Code: exitcode.Failed},
 		{Is: ready.ErrNo, Code: exitcode.NeedsPerson},

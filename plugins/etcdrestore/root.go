@@ -127,28 +127,18 @@ commands below "node" run as root on a node, and work on this node only. Without
 a command, the program shows where you are and what to run next.
 
 ` + exitcode.Help(exitcode.All()...),
-		Example: `  # Show the state of the control plane and the next steps
-  kubectl etcd-restore status
-  kubectl etcd-restore status --ssh root@cp1,root@cp2,root@cp3
+		Example: `  # Something is broken: see what a repair would lose, and confirm it
+  kubectl etcd-restore recover
 
-  # The same if etcd runs on its own hosts
-  kubectl etcd-restore status \
-    --ssh root@cp1,root@cp2,root@etcd1,root@etcd2,root@etcd3
+  # With the API server down: name all control-plane nodes and hosts of etcd
+  kubectl etcd-restore recover --ssh root@cp1,root@cp2,root@cp3
 
-  # Take a snapshot from the best member
+  # On the only node, with a backup in case its data is gone
+  sudo kubectl etcd-restore recover snapshot.db --local
+
+  # Take a snapshot, and go back to it
   kubectl etcd-restore save snapshot.db
-
-  # Show what a restore would lose, run it, and check the result
-  kubectl etcd-restore plan snapshot.db
-  kubectl etcd-restore run snapshot.db
-  kubectl etcd-restore check
-
-  # Show the objects in a snapshot
-  kubectl etcd-restore ls snapshot.db
-  kubectl etcd-restore get snapshot.db deploy/web -n shop
-
-  # On the only control-plane node, without ssh and kubectl
-  sudo kubectl etcd-restore node status`,
+  kubectl etcd-restore run snapshot.db`,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
 			if err := opts.Recall(cmd.Flags()); err != nil {
 				return err
@@ -162,6 +152,7 @@ a command, the program shows where you are and what to run next.
 	}
 	command.Prepare(root)
 	command.Group(root)
+	command.ExamplesFirst(root)
 	showPlace(root, streams, opts)
 	root.SetIn(streams.In)
 	root.SetOut(streams.Out) // help has no secrets, and shells read the completions
@@ -169,9 +160,15 @@ a command, the program shows where you are and what to run next.
 	opts.AddFlags(root.PersistentFlags())
 	command.Must(opts.RegisterCompletion(root))
 	cli.ShowConnectionFlagsOnlyWhereUsed(root)
-	addGroup(root, "The whole control plane:", clusterVerbs(streams, opts)...)
+	addGroup(root, "In an outage:", cluster.NewCmdRecover(streams, opts), cluster.NewCmdStatus(streams, opts), NewCmdUndo(streams, opts))
+	addGroup(root, "In an outage, step by step:",
+		cluster.NewCmdPlan(streams, opts), cluster.NewCmdRun(streams, opts), cluster.NewCmdResume(streams, opts), cluster.NewCmdRollback(streams, opts),
+		cluster.NewCmdRejoin(streams, opts), cluster.NewCmdRebuild(streams, opts), cluster.NewCmdFixPaths(streams, opts), NewCmdNode(streams, opts))
+	addGroup(root, "Afterwards:",
+		cluster.NewCmdCheck(streams, opts), cluster.NewCmdReport(streams, opts), cluster.NewCmdPrune(streams, opts), cluster.NewCmdCleanup(streams, opts))
+	addGroup(root, "To prepare:",
+		cluster.NewCmdSave(streams, opts), archivecmd.NewCmdArchive(streams, opts), cluster.NewCmdReady(streams, opts), cluster.NewCmdHosts(streams, opts))
 	addGroup(root, "Objects in a snapshot:", objectVerbs(streams, opts)...)
-	addGroup(root, "This node:", NewCmdNode(streams, opts))
 	root.AddCommand(NewCmdVersion(streams, opts))
 	addCompletion(root, streams)
 	nameProgram(root, opts.Program)
@@ -223,30 +220,7 @@ func objectVerbs(streams cli.Streams, opts *cli.Options) []*cobra.Command {
 		object.NewCmdGet(streams, opts),
 		object.NewCmdDiff(streams, opts),
 		object.NewCmdLog(streams, opts),
-		NewCmdUndo(streams, opts),
 		object.NewCmdCheckEncryption(streams, opts),
-	}
-}
-
-// clusterVerbs returns the commands for a whole control plane, in the order in which they are used.
-func clusterVerbs(streams cli.Streams, opts *cli.Options) []*cobra.Command {
-	return []*cobra.Command{
-		cluster.NewCmdStatus(streams, opts),
-		cluster.NewCmdReady(streams, opts),
-		cluster.NewCmdSave(streams, opts),
-		cluster.NewCmdPlan(streams, opts),
-		cluster.NewCmdRun(streams, opts),
-		cluster.NewCmdResume(streams, opts),
-		cluster.NewCmdRollback(streams, opts),
-		cluster.NewCmdCheck(streams, opts),
-		cluster.NewCmdReport(streams, opts),
-		cluster.NewCmdRejoin(streams, opts),
-		cluster.NewCmdRebuild(streams, opts),
-		cluster.NewCmdFixPaths(streams, opts),
-		cluster.NewCmdPrune(streams, opts),
-		cluster.NewCmdCleanup(streams, opts),
-		cluster.NewCmdHosts(streams, opts),
-		archivecmd.NewCmdArchive(streams, opts),
 	}
 }
 

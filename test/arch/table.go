@@ -336,6 +336,7 @@ func Table() []Row {
 		}, silent()},
 		{procedures + "/save", []string{nodepath, fleet, nodeapi, salvage, snapshot, topology, transport}, silent()},
 		{procedures + "/restore", []string{spread, nodepath, nodeapi, transport, fleet, journal, preflight, recovery, restore, snapshot, topology}, silent()},
+		{procedures + "/remedy", []string{nodepath, nodeapi, fleet, procedures + "/restore", procedures + "/save", datadir, salvage, snapshot, topology, transport}, silent()},
 		{procedures + "/olddata", []string{
 			fleet, nodeapi, runstate, journal, noderest, recovery, salvage, shellword, transport,
 		}, silent()},
@@ -399,10 +400,10 @@ func Table() []Row {
 			archivejobs, archivers, english, fleet, procedures + "/olddata", procedures + "/ready", procedures + "/rebuild", procedures + "/rejoin", procedures + "/restore", procedures + "/save", nodeapi,
 			runstate, runsettings, archive, archpods, journal, jsonfield, kubeadm, kubediff, kubeobject, newfile, node, rebuild, noderejoin,
 			noderest, preflight, proof, recovery, snapshot, topology, transport, helperpod, ssh, cli, display, page, results, archiveinput, command,
-			exitcode, iostreams, output, procedures + "/stateful", statefulset,
+			exitcode, iostreams, output, procedures + "/stateful", statefulset, procedures + "/remedy", prompt, scratch, workflow,
 		}, printing()},
 		{"plugins/etcdrestore/internal/commands/node", []string{
-			symlinks, scratch, blocks, kubediff, kubeobject, procedures + "/restore",
+			cri, evidence, kubelet, symlinks, scratch, blocks, kubediff, kubeobject, procedures + "/restore",
 			english, procedures + "/save", nodeapi, runstate, runsettings, agentpod, archstatus, datadir, etcdclient, journal, jsonfield, kubeadm, newfile, node,
 			nodeprune, rebuild, noderejoin, noderest, preflight, proof, salvage, snapshot, staticpod, topology, transport, detached, store, sweep,
 			workflow, cli, display, page, results, command, exitcode, output, podmember, nodevolume,
@@ -412,7 +413,7 @@ func Table() []Row {
 			display, page, archiveinput, command, exitcode, iostreams, output, progress,
 		}, printing()},
 		{etcdrest, []string{
-			once, archivers, fleet, procedures + "/ready", procedures + "/save", nodeapi, runstate, archive, drill, encryption, enccheck, journal, kubeadm, kubeobject, membership,
+			once, archivers, fleet, procedures + "/remedy", procedures + "/ready", procedures + "/save", nodeapi, runstate, archive, drill, encryption, enccheck, journal, kubeadm, kubeobject, membership,
 			node, nodeprune, rebuild, noderejoin, noderest, preflight, proof, recovery, staticpod, topology, transport, detached, helperpod, ssh, askpass, encrypted,
 			store, sweep, workflow, "plugins/etcdrestore/internal/commands/archive", cli, "plugins/etcdrestore/internal/commands/cluster",
 			"plugins/etcdrestore/internal/commands/node", "plugins/etcdrestore/internal/commands/object", page, results, archiveinput, buildinfo, command, exitcode,

@@ -27,6 +27,7 @@ func TestDamagedDatabase(t *testing.T) {
 // TestDamagedInUnits is like TestDamagedDatabase, but systemd runs etcd on three nodes.
 func TestDamagedInUnits(t *testing.T) {
 	r := newOldCluster(t, lab.Options{Nodes: 3, Units: true})
+	r.stepwise = true
 	hosts := r.Nodes()
 	r.PowerOff(t, hosts[2]) // its intact database lacks the next write
 	r.eventually(t, func(ctx context.Context) error { return r.objects.Set(ctx, "kept", lastValue) })
@@ -127,6 +128,9 @@ func (r *reader) testPartialRepair(t *testing.T) {
 			clear(rest[60:][:512])
 		}
 	}, r.node)
+	screen := r.node.Must(t, plugin, "recover", "--local", "--dry-run")
+	t.Log(screen)
+	requireText(t, screen, "DATA that cannot be repaired", "the owner Secret owner is missing")
 	r.node.Must(t, "systemctl", "stop", "kubelet")
 	refused := r.work.Run(t, "bash", "-c", "kubectl etcd-restore save partial.db"+r.sshFlags)
 	requireEqual(t, "the exit code without consent", 5, refused.Code)
@@ -156,5 +160,7 @@ func (s *setScene) testDamagedDatabases(t *testing.T) {
 	stop := "scale statefulset " + etcdset.Name + " --replicas 0"
 	requireText(t, advice, stop)
 	s.kubectl(t, stop)
-	s.follow(t, advice)
+	s.paste(t, advice, " recover ", " --yes --accept repair")
+	s.requireRestored(t, s.latest)
+	s.requireAfterwards(t)
 }

@@ -57,6 +57,9 @@ func beforeRestore() []row {
 	rebuild := func(line string) row {
 		return enter(line, ends(overSSH|hostsMixed, 6, "it already has"), ends(anyWorkstation, 2, "--ssh HOST is missing"))
 	}
+	healthy := func(line string) row {
+		return enter(line, works(reaching, "Nothing to recover"), ends(anyWorkstation, 4, "the next step is yours"))
+	}
 	const alone = "none of the other nodes has a serving etcd"
 	return []row{
 		enter("version", works(anyWorkstation, "kubectl etcd-restore ")),
@@ -69,6 +72,8 @@ func beforeRestore() []row {
 		enter("status", works(reaching, "HEALTHY: 1 of 1 members healthy"), works(hostsPods, "EXTERNAL: "), works(plainPods, "UNKNOWN: ")),
 		enter("", works(inCluster, "HEALTHY: "), works(plain, "no API server is known")),
 		onEtcd("check --wait 2m", 0, "checks passed"),
+		healthy("recover --dry-run"),
+		healthy("recover --yes"),
 		onEtcd("report", 2, "no node knows of a restore"),
 		onEtcd("resume", 2, "no such run"),
 		onEtcd("rollback", 2, "no such run"),
@@ -170,6 +175,7 @@ func onHosts() []row {
 		enter("node join", taken),
 		enter("node invite", noAPI, works(anyHost, `"--token"`)),
 		enter("node pki", noAPI, works(anyHost, `"files"`)),
+		enter("node switch stop-etcd", ends(anyHost, 6, "etcd serves")),
 		enter("node fix-paths", works(anyHost, "nothing to fix")),
 		enter("node prune RUN", works(withEtcd, "removable data"), works(apiHost, "No old data")),
 		enter("node archiver --needs /etc/hosts", works(anyHost, "etcdctl-snapshot-x")),

@@ -51,9 +51,10 @@ type DescribeRequest struct {
 // Description describes an intact snapshot on a node.
 type Description struct {
 	noderestore.Outline
-	File    transport.File `json:"file"`
-	SHA256  string         `json:"sha256"`            // of the database
-	Missing bool           `json:"missing,omitempty"` // with an error: the file does not exist
+	File     transport.File `json:"file"`
+	SHA256   string         `json:"sha256"`            // of the database
+	Revision int64          `json:"revision"`          // of its last change
+	Missing  bool           `json:"missing,omitempty"` // with an error: the file does not exist
 }
 
 // Describe verifies a snapshot on the node. The error is fs.ErrNotExist if there is no such file.

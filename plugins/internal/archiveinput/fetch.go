@@ -2,6 +2,7 @@ package archiveinput
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -199,6 +201,19 @@ func (a *Access) File(ctx context.Context, arg string) (string, error) {
 		return "", err
 	}
 	return path, a.Write(ctx, path)
+}
+
+// Highest returns the last revision in an archive, whose URL may have a moment. It only lists objects.
+func (a *Access) Highest(ctx context.Context, arg string) (int64, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	url, _, _ := Named(arg)
+	place, err := a.Open(ctx, cmp.Or(url, arg))
+	if err != nil {
+		return 0, err
+	}
+	lines, err := place.LinesAt(ctx, archive.Moment{})
+	return archive.Highest(lines), err
 }
 
 // Past returns the state for the snapshot at path, or nil if path is not a moment of an archive.

@@ -14,13 +14,14 @@ import (
 	"os/signal"
 	"path/filepath"
 	"regexp"
+	"slices"
 
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 )
 
 func main() {
 	nodes := flag.Int("nodes", 1, "1 or 3 control-plane nodes")
-	rounds := flag.Int("rounds", 3, "how often each row is measured")
+	rounds := flag.Int("rounds", 5, "how often each row is measured")
 	size := flag.Int64("bytes", 2<<30, "bytes that are written for the large database")
 	plugin := flag.String("plugin", "bin/kubectl-etcd_restore", "the plugin")
 	logs := flag.String("logs", "", "`DIR` for the output of each command, with times, and the report of each restore")
@@ -42,11 +43,8 @@ func main() {
 		}
 		c := setUp(t, *nodes, map[string]string{pluginName: file})
 		c.logs, c.largeBytes = *logs, *size
-		for _, r := range rows(*nodes) {
-			if !only.MatchString(r.name()) {
-				continue
-			}
-			for range *rounds {
+		for _, group := range byState(rows(*nodes), only) {
+			for _, r := range slices.Repeat(group, *rounds) {
 				all.add(r.name(), c.measure(r))
 			}
 		}

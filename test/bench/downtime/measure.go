@@ -63,7 +63,7 @@ func (c *cluster) measure(r row) (m measurement) {
 	}
 	c.t.Logf("%-18s %5.1f s (%s); API servers: %.1f s none, %.1f s not all, %.1f s ready before the end; load before: %s",
 		c.row, m.whole.Seconds(), describe(m.parts), m.none.Seconds(), m.some.Seconds(), m.tail.Seconds(), load)
-	if len(c.nodes) > 1 && slices.ContainsFunc(m.parts, func(p part) bool { return p.name == "run" }) {
+	if len(c.nodes) > 1 && slices.ContainsFunc(m.parts, func(p part) bool { return p.name == "run" || p.name == "recover" && !r.rejoins }) {
 		c.logReport()
 	}
 	return m
@@ -82,7 +82,6 @@ func loadAverage() string {
 // prepare brings the healthy cluster into a state.
 func (c *cluster) prepare(s state) {
 	c.clean()
-	_ = os.Remove(c.work.Path("saved.db")) // save reports a file that remains
 	if s.large && c.largeBytes > 0 {
 		c.fill(c.largeBytes)
 		c.largeBytes = 0

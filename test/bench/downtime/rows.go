@@ -1,6 +1,10 @@
 package main
 
-import "github.com/etcd-restore/etcd-restore/test/e2e/lab"
+import (
+	"regexp"
+
+	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
+)
 
 // row is a state of the cluster, and a way out of it.
 type row struct {
@@ -17,6 +21,7 @@ type state struct {
 	cause   func(c *cluster) // nil: the cluster is healthy
 	end     func(c *cluster) // makes the cluster healthy after the measurement; nil: the repair does that
 	large   bool             // the database is large
+	rejoins bool             // the repair is no restore
 	noPod   bool             // the measurement ends with the commands, which change nothing
 	restore bool             // the repair needs a snapshot from before
 }
@@ -30,7 +35,7 @@ func rows(nodes int) []row {
 	}
 	quorum := state{name: "quorum", cause: func(c *cluster) { c.loseData(c.nodes[1:]...) }}
 	data := state{name: "data", restore: true, cause: func(c *cluster) { c.loseData(c.nodes...) }}
-	member := state{name: "member", cause: func(c *cluster) { c.loseData(c.nodes[2]) }}
+	member := state{name: "member", rejoins: true, cause: func(c *cluster) { c.loseData(c.nodes[2]) }}
 	status := state{name: "status", noPod: true}
 	hangs := state{name: "status-hangs", noPod: true, cause: signalEtcd("-STOP"), end: signalEtcd("-CONT")}
 	afterRun := state{name: "status-after-run", noPod: true, restore: true, cause: func(c *cluster) { c.work.Must(c.t, pluginName, "run", "snap.db", "--yes") }}
@@ -42,7 +47,7 @@ func rows(nodes int) []row {
 	// Helper pods need a quorum. They do not start on a node that has lost its member, either, because the kubelet of
 	// kubeadm uses the API server of its own node.
 	return []row{
-		{quorum, "ssh", overSSH("status", "save saved.db --tail include", "run saved.db --yes")},
+		{quorum, "ssh", overSSH("recover --yes --accept unproven")},
 		{quorum, "hand", salvageByHand},
 		{status, "ssh", overSSH("status", "status")}, // the first command copies the program
 		{status, "pods", throughPods("status", "status")},
@@ -54,9 +59,9 @@ func rows(nodes int) []row {
 		{healthy, "ssh", overSSH("status", "run snap.db --yes")},
 		{healthy, "pods", throughPods("status", "run snap.db --yes")},
 		{afterRun, "pods", throughPods("status")},
-		{member, "ssh", overSSH("status", "rejoin cp3 --yes")},
+		{member, "ssh", overSSH("recover --yes")},
 		{member, "hand", replaceByHand},
-		{data, "ssh", overSSH("status", "run snap.db --yes")},
+		{data, "ssh", overSSH("recover snap.db --yes --accept backup")},
 		{data, "hand", restoreByHand},
 		{healthy, "hand", restoreByHand},
 		{large, "ssh", overSSH("status", "run snap.db --yes")},
@@ -79,4 +84,18 @@ func (c *cluster) loseData(nodes ...*lab.Node) {
 // signalEtcd sends a signal to the etcd of the third node.
 func signalEtcd(signal string) func(*cluster) {
 	return func(c *cluster) { c.nodes[2].Must(c.t, "pkill", signal, "-x", "etcd") }
+}
+
+// byState returns the selected rows in groups with the same state. The rows of a group are measured in turn.
+func byState(all []row, only *regexp.Regexp) (groups [][]row) {
+	for _, r := range all {
+		switch n := len(groups); {
+		case !only.MatchString(r.name()):
+		case n > 0 && groups[n-1][0].state.name == r.state.name:
+			groups[n-1] = append(groups[n-1], r)
+		default:
+			groups = append(groups, []row{r})
+		}
+	}
+	return groups
 }

@@ -26,7 +26,10 @@ import (
 type advice struct {
 	*cli.ClusterOptions
 	members string // value of --members
+	again   string // command that asks the nodes again; "" is status
 }
+
+func (o advice) look() string { return o.Program + " " + cmp.Or(o.again, "status") }
 
 // Commands converts the steps of the verdict to commands that the user can paste.
 func (o advice) Commands(plane *topology.ControlPlane) []string {
@@ -36,7 +39,7 @@ func (o advice) Commands(plane *topology.ControlPlane) []string {
 func (onHosts) commands(o advice, plane *topology.ControlPlane) (all []string) {
 	if plane.Verdict.State == topology.StateUnknown && !anyAnswered(plane) {
 		if len(o.SSH) == 0 {
-			return append(all, o.Program+" status"+overSSH(plane))
+			return append(all, o.look()+overSSH(plane))
 		}
 		for i := range plane.Nodes { // ssh prints more details, and asks about unknown host keys
 			if n := &plane.Nodes[i]; n.State == topology.Unreached || n.State == topology.NoReport {
@@ -102,7 +105,7 @@ func (o advice) command(plane *topology.ControlPlane, s topology.Step, saved str
 		return o.Program + " plan --help"
 	case topology.DoLogin:
 		if len(o.SSH) == 0 {
-			return o.Program + " status" + overSSH(plane)
+			return o.look() + overSSH(plane)
 		}
 		return o.login(plane.Node(s.Node))
 	case topology.DoRejoin:
@@ -122,7 +125,7 @@ func (o advice) command(plane *topology.ControlPlane, s topology.Step, saved str
 			if plane.Kubernetes != nil && len(plane.External()) > 0 { // helper pods reach the control-plane nodes
 				plane = &topology.ControlPlane{}
 			}
-			return o.Program + " status" + overSSH(plane, hosts...)
+			return o.look() + overSSH(plane, hosts...)
 		}
 		for i := range hosts {
 			hosts[i] = userOf(o.ClusterOptions) + hosts[i]
@@ -147,7 +150,7 @@ func (o advice) login(n *topology.Node) string {
 // status returns the command that asks the nodes again, with --ssh-sudo if one of them needs it.
 func (o advice) status(plane *topology.ControlPlane, moreHosts ...string) string {
 	needsSudo := func(n topology.Node) bool { return !n.Excluded && cli.NeedsSudo(o.ClusterOptions, n.Host) }
-	return o.Program + " status" + o.Way(moreHosts...) + flagIf(slices.ContainsFunc(plane.Nodes, needsSudo), "ssh-sudo")
+	return o.look() + o.Way(moreHosts...) + flagIf(slices.ContainsFunc(plane.Nodes, needsSudo), "ssh-sudo")
 }
 
 // anyAnswered reports whether any node has answered.
@@ -395,8 +398,8 @@ func flagIf(set bool, flag string) string {
 	return " --" + flag
 }
 
-// remedy returns the steps in the hint of an error if an API server denies access to the nodes.
-func remedy(why error, hints hint.Target) (steps []string) {
+// deniedSteps returns the steps in the hint of an error if an API server denies access to the nodes.
+func deniedSteps(why error, hints hint.Target) (steps []string) {
 	denials := []error{helperpod.ErrCredentials, helperpod.ErrFull, helperpod.ErrForbidden, helperpod.ErrAdmission}
 	if !slices.ContainsFunc(denials, func(known error) bool { return errors.Is(why, known) }) {
 		return nil

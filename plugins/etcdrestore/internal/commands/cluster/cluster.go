@@ -22,6 +22,7 @@ func Results() map[string]any {
 		"Hosts":              hostsReport{},
 		"Prune":              results.PruneReport{},
 		"Readiness":          readiness{},
+		"Recovery":           recoveryReport{},
 		"RestoreReport":      restoreReport{},
 		stateful.KindRestore: stateful.Plan{},
 		stateful.KindRejoin:  stateful.Rejoin{},

@@ -93,33 +93,54 @@ func (o *RejoinOptions) Run(ctx context.Context, name string) error {
 		return err
 	}
 	defer nodes.Close()
-	return targetOf(o.ClusterOptions).rejoin(ctx, o, cli.Fleet(o.ClusterOptions, nodes), name)
+	return o.rejoin(ctx, cli.Fleet(o.ClusterOptions, nodes), name)
 }
 
-func (onHosts) rejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet, name string) error {
-	plan, err := rejoin.NewPlan(ctx, f, rejoin.Request{Node: name, ClusterID: o.ClusterID, Mode: o.Mode, Reconnect: o.Sync, Settings: o})
-	if err != nil {
-		return err
-	}
+// plannedRejoin is a rejoin of a host or a pod.
+type plannedRejoin struct {
+	id       string
+	report   cli.Object // nil if the run is resumed
+	question string
+	run      func() error // also reports the result
+}
+
+func (o *RejoinOptions) rejoin(ctx context.Context, f *fleet.Fleet, name string) error {
+	plan, err := targetOf(o.ClusterOptions).planRejoin(ctx, o, f, name)
 	switch {
-	case plan.Unfinished != nil && o.DryRun:
-		return output.WithHint(fmt.Errorf("%w: %s is a rejoin of %s, and no other one can be planned", journal.ErrUnfinished, plan.Unfinished.Name, name),
+	case err != nil:
+		return err
+	case plan.report == nil && o.DryRun:
+		return output.WithHint(fmt.Errorf("%w: %s is a rejoin of %s, and no other one can be planned", journal.ErrUnfinished, plan.id, name),
 			"finish it: %s", o.Command("rejoin "+output.Quote(name)))
-	case plan.Unfinished != nil:
-		fmt.Fprintf(o.Streams.ErrOut, "Resuming run %s of %s.\n", plan.Unfinished.Name, name)
+	case plan.report == nil:
+		fmt.Fprintf(o.Streams.ErrOut, "Resuming run %s of %s.\n", plan.id, name)
 	case o.DryRun:
-		return o.Print(o.Streams.Out, results.RejoinPlan{Plan: plan.New})
+		return o.Print(o.Streams.Out, plan.report)
 	default:
-		cli.Show(o.Streams, results.RejoinPlan{Plan: plan.New})
-		if err := cli.Confirm(ctx, o.Streams, o.Yes, "Stop the control plane of "+name+" and rejoin?"); err != nil {
+		cli.Show(o.Streams, plan.report)
+		if err := cli.Confirm(ctx, o.Streams, o.Yes, plan.question); err != nil {
 			return err
 		}
 	}
-	end, err := plan.Run(ctx)
+	return plan.run()
+}
+
+func (onHosts) planRejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet, name string) (*plannedRejoin, error) {
+	plan, err := rejoin.NewPlan(ctx, f, rejoin.Request{Node: name, ClusterID: o.ClusterID, Mode: o.Mode, Reconnect: o.Sync, Settings: o})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return printRejoin(o.ClusterOptions, plan.Node, end, false)
+	run := func() error {
+		end, err := plan.Run(ctx)
+		if err != nil {
+			return err
+		}
+		return printRejoin(o.ClusterOptions, plan.Node, end, false)
+	}
+	if plan.Unfinished != nil {
+		return &plannedRejoin{id: plan.Unfinished.Name, run: run}, nil
+	}
+	return &plannedRejoin{plan.New.ID, results.RejoinPlan{Plan: plan.New}, "Stop the control plane of " + name + " and rejoin?", run}, nil
 }
 
 // printRejoin reports the result of a rejoin. back means that the user has requested a rollback.

@@ -65,7 +65,7 @@ func TestRejoinDryRun(t *testing.T) {
 		return nodeapi.RunList{Items: []runstate.Run{run}}, nil
 	}}
 	o := &RejoinOptions{ClusterOptions: &cli.ClusterOptions{Options: cli.NewOptions(), Streams: cli.Streams{ErrOut: io.Discard}}, DryRun: true}
-	if err := (onHosts{}).rejoin(t.Context(), o, fleettest.New(n), "cp3"); !errors.Is(err, journal.ErrUnfinished) || len(n.Jobs) > 0 {
+	if err := o.rejoin(t.Context(), fleettest.New(n), "cp3"); !errors.Is(err, journal.ErrUnfinished) || len(n.Jobs) > 0 {
 		t.Errorf("got the error %v and the jobs %v, want ErrUnfinished and no job", err, n.Jobs)
 	}
 }

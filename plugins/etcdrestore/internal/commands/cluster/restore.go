@@ -31,10 +31,7 @@ type plannedRestore struct {
 func withRestore(ctx context.Context, o *cli.ClusterOptions, request restore.Request, use func(restoration) error) (err error) {
 	var file *snapshot.File
 	if !request.OnNode() {
-		reporter := o.Reporter(o.Streams)
-		file, err = restore.OpenSnapshot(ctx, request, reporter)
-		reporter.Finish()
-		if err != nil {
+		if file, err = openSnapshot(ctx, o, request); err != nil {
 			return err
 		}
 		defer file.Close()
@@ -47,6 +44,12 @@ func withRestore(ctx context.Context, o *cli.ClusterOptions, request restore.Req
 	}
 	defer o.Disconnect(f.Nodes)
 	return withPlan(ctx, o, f, file, request, use)
+}
+
+func openSnapshot(ctx context.Context, o *cli.ClusterOptions, request restore.Request) (*snapshot.File, error) {
+	reporter := o.Reporter(o.Streams)
+	defer reporter.Finish()
+	return restore.OpenSnapshot(ctx, request, reporter)
 }
 
 // withPlan makes the plan, and calls use. file is nil if the snapshot is on a node.

@@ -107,6 +107,10 @@ func (onHosts) proceed(ctx context.Context, o *ResumeOptions, run string, d dire
 	return o.workOn(ctx, f, run, d)
 }
 
+func (onHosts) workOn(ctx context.Context, o *ResumeOptions, f *fleet.Fleet, run string, d direction) error {
+	return o.workOn(ctx, f, run, d)
+}
+
 // workOn finds the run on the nodes, and continues or undoes it.
 func (o *ResumeOptions) workOn(ctx context.Context, f *fleet.Fleet, run string, d direction) error {
 	over := o.Waiting("the nodes to list their runs")

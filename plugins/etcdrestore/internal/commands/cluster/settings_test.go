@@ -169,7 +169,7 @@ func TestSettingsArrive(t *testing.T) {
 			return rebuilt.workOn(ctx, fleettest.New(w), "", resuming())
 		}},
 		"rejoin": {settings.Rejoin, rejoined, encoded(rejoin), false, func(ctx context.Context, w *realNode) error {
-			return onHosts{}.rejoin(ctx, rejoined, fleettest.New(w), "cp1")
+			return rejoined.rejoin(ctx, fleettest.New(w), "cp1")
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {

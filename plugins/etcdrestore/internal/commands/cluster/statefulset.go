@@ -77,13 +77,17 @@ func finishSet(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, resul
 }
 
 // proceed starts no work pod. The steps start those that they need.
-func (inSet) proceed(ctx context.Context, o *ResumeOptions, run string, d direction) error {
+func (t inSet) proceed(ctx context.Context, o *ResumeOptions, run string, d direction) error {
 	set, err := o.OpenStatefulSet(ctx)
 	if err != nil {
 		return err
 	}
 	f := cli.Fleet(&o.ClusterOptions, fleet.Unstarted(set))
 	defer o.Disconnect(f.Nodes)
+	return t.workOn(ctx, o, f, run, d)
+}
+
+func (inSet) workOn(ctx context.Context, o *ResumeOptions, f *fleet.Fleet, run string, d direction) error {
 	result, err := stateful.Proceed(ctx, f, run, setOptions(o), d.back)
 	return finishSet(ctx, &o.ClusterOptions, f, result, err)
 }
@@ -109,19 +113,14 @@ func (o inSet) journals(_ context.Context, nodes *fleet.Nodes, run string) (rest
 	return r, err
 }
 
-func (inSet) rejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet, pod string) error {
-	over := o.Waiting("the members to report their state")
+func (inSet) planRejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet, pod string) (*plannedRejoin, error) {
+	defer o.Waiting("the members to report their state")()
 	plan, err := stateful.NewRejoin(ctx, f, stateful.RejoinRequest{Pod: pod, ClusterID: o.ClusterID, Ignore: o.IgnorePreflight})
-	if over(); err != nil {
-		return err
+	if err != nil {
+		return nil, err
 	}
-	if o.DryRun {
-		return o.Print(o.Streams.Out, setRejoinPlan{plan})
-	}
-	cli.Show(o.Streams, setRejoinPlan{plan})
-	if err := cli.Confirm(ctx, o.Streams, o.Yes, "Delete the pod "+pod+" and let it rejoin?"); err != nil {
-		return err
-	}
-	result, err := plan.Run(ctx, f, setOptions(o))
-	return finishSet(ctx, o.ClusterOptions, f, result, err)
+	return &plannedRejoin{plan.ID, setRejoinPlan{plan}, "Delete the pod " + pod + " and let it rejoin?", func() error {
+		result, err := plan.Run(ctx, f, setOptions(o))
+		return finishSet(ctx, o.ClusterOptions, f, result, err)
+	}}, nil
 }

@@ -1,8 +1,10 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -12,8 +14,10 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/remedy"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // NewCmdStatus returns the command "status".
@@ -125,7 +129,7 @@ func (o *StatusOptions) diagnose(ctx context.Context, f *fleet.Fleet) (clusterSt
 		status.onlyEtcd, status.StatefulSet = true, f.Set.String()
 	}
 	if f.Why != nil {
-		status.Next = append(remedy(f.Why, o.Hints()), status.Next...)
+		status.Next = append(deniedSteps(f.Why, o.Hints()), status.Next...)
 	}
 	return status, nil
 }
@@ -134,7 +138,8 @@ func (o *StatusOptions) diagnose(ctx context.Context, f *fleet.Fleet) (clusterSt
 type clusterStatus struct {
 	cli.TypeMeta
 	*topology.ControlPlane
-	Next []string `json:"next"` // commands to run next, in this order
+	Next    []string `json:"next"`              // commands to run next, in this order
+	Recover string   `json:"recover,omitempty"` // one command that does the first of these steps, or all
 
 	StatefulSet string `json:"statefulSet,omitempty"` // NAMESPACE/NAME, with --statefulset
 
@@ -143,10 +148,25 @@ type clusterStatus struct {
 }
 
 func (o *StatusOptions) newClusterStatus(plane *topology.ControlPlane) clusterStatus {
-	return clusterStatus{TypeMeta: cli.Kind("ControlPlaneStatus"), ControlPlane: plane, Next: o.Commands(plane), here: o.Local && len(o.SSH) == 0}
+	return clusterStatus{TypeMeta: cli.Kind("ControlPlaneStatus"), ControlPlane: plane, Next: o.Commands(plane), Recover: o.recoverCommand(plane), here: o.Local && len(o.SSH) == 0}
 }
 
 // Commands converts the steps of the verdict to commands that the user can paste.
 func (o *StatusOptions) Commands(plane *topology.ControlPlane) []string {
-	return advice{&o.ClusterOptions, o.Members}.Commands(plane)
+	return advice{ClusterOptions: &o.ClusterOptions, members: o.Members}.Commands(plane)
+}
+
+// recoverCommand returns the command recover, or "" if it would only print the same steps.
+func (o *StatusOptions) recoverCommand(plane *topology.ControlPlane) string {
+	v, chosen := plane.Verdict, remedy.Choose(plane, len(o.Snapshots) > 0)
+	switch {
+	case !chosen.Kind.Acts(), o.Members != "", len(o.ExcludeNode) > 0:
+		return ""
+	case chosen.Kind == remedy.Restore && len(v.Snapshots) > 0:
+		newest := slices.MaxFunc(v.Snapshots, func(a, b topology.Loss) int { return cmp.Compare(a.Revision, b.Revision) })
+		return o.Command("recover " + output.Quote(newest.Path))
+	case chosen.Kind == remedy.Restore && v.Salvage == nil && v.Archive == "" && v.Older == nil:
+		return o.Command("recover SNAPSHOT")
+	}
+	return o.Command("recover")
 }

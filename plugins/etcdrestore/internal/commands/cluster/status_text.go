@@ -25,7 +25,10 @@ func (s clusterStatus) Words() string {
 	p.Section("")
 	p.Fold("", "  ", strings.ToUpper(s.Verdict.State)+": "+s.Verdict.Message)
 	if len(s.Next) > 0 {
-		p.Line("next:")
+		if p.Line("next:"); s.Recover != "" {
+			p.Command(s.Recover)
+			p.Command("# or step by step:")
+		}
 		for _, c := range s.Next {
 			p.Command(c)
 		}

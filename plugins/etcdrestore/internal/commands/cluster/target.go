@@ -20,9 +20,11 @@ type target interface {
 	plan(context.Context, *fleet.Fleet, *snapshot.File, restore.Request) (restoration, error)
 	// proceed continues or undoes a run. "" is the unfinished one.
 	proceed(ctx context.Context, o *ResumeOptions, run string, d direction) error
+	// workOn is proceed with existing connections.
+	workOn(ctx context.Context, o *ResumeOptions, f *fleet.Fleet, run string, d direction) error
 	// oldData saves the data that a run has replaced, and returns the request that restores it.
 	oldData(ctx context.Context, o *RollbackOptions, f *fleet.Fleet, run string) (restore.Request, error)
-	rejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet, name string) error
+	planRejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet, name string) (*plannedRejoin, error)
 	prune(context.Context, *fleet.Fleet, nodeapi.PruneRequest) (*nodeapi.Pruned, error)
 	// journals returns the report of a run, without the checks. "" is the last restore.
 	journals(ctx context.Context, nodes *fleet.Nodes, run string) (restoreReport, error)

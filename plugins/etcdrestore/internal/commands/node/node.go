@@ -70,6 +70,7 @@ as root.`,
 
 		// For workstations, through a transport:
 		NewCmdNodeRole(o),
+		NewCmdNodeSwitch(o),
 		NewCmdNodePeerPort(o),
 		NewCmdNodeReceive(o),
 		NewCmdNodeSend(o),

@@ -192,7 +192,7 @@ func (o *NodeSaveOptions) Run(ctx context.Context) error {
 
 // refuseRunning explains how to save the data of a running etcd.
 func (o *NodeSaveOptions) refuseRunning(f *node.Facts) error {
-	err := fmt.Errorf("%w: %s", ErrNeedsLive, f.Data.Dir.Path)
+	err := fmt.Errorf("%w: %s%.0w", ErrNeedsLive, f.Data.Dir.Path, datadir.ErrInUse)
 	if f.Live.Err == nil {
 		return output.WithHint(err, "it answers: use --source live, or stop it first")
 	}

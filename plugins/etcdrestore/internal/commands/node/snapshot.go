@@ -14,6 +14,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/protocol/blocks"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/kubediff"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
@@ -80,7 +81,11 @@ func (o snapshotOptions) describe(ctx context.Context, r nodeapi.DescribeRequest
 	if d.File, err = transport.OpenFile(ctx, file.Name()); err != nil {
 		return d, err
 	}
-	d.File.Path = r.Path
+	source, err := evidence.FromSnapshot(file.Name())
+	if err != nil {
+		return d, err
+	}
+	d.File.Path, d.Revision = r.Path, source.Changed()
 	if err := d.Read(ctx, file, r.Downgrade); err != nil {
 		return d, err
 	}

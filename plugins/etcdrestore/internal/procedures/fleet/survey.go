@@ -80,7 +80,7 @@ func (f *Fleet) survey(ctx context.Context, requests *HeadStart, r SurveyRequest
 // collect returns the answers of the nodes and the API server.
 func (f *Fleet) collect(ctx context.Context, requests *HeadStart, r SurveyRequest) (topology.Input, error) {
 	in := topology.Input{Time: time.Now().UTC().Truncate(time.Second), Hashes: r.Hashes, Err: f.Why, ThroughKubernetes: f.ThroughKubernetes(), Hints: f.Hints()}
-	snapshots := inBackground(func() []topology.Snapshot { return readSnapshots(r.Snapshots) })
+	snapshots := inBackground(func() []topology.Snapshot { return ReadSnapshots(r.Snapshots...) })
 	archiver := inBackground(func() *statefulset.ArchiverState { return f.archiverOfSet(ctx) })
 	in.Answers = requests.answers(f.All)
 	var errs []error
@@ -217,8 +217,8 @@ func (f *Fleet) hashes(ctx context.Context, members []*topology.Node, revision i
 	return all
 }
 
-// readSnapshots reads the revision and the members of the snapshots. It does not check their hashes.
-func readSnapshots(paths []string) (all []topology.Snapshot) {
+// ReadSnapshots reads the revision and the members of the snapshots. It does not check their hashes.
+func ReadSnapshots(paths ...string) (all []topology.Snapshot) {
 	for _, path := range paths {
 		s := topology.Snapshot{Path: path}
 		info, err := os.Stat(path)

@@ -29,7 +29,8 @@ type Request struct {
 	Text          []byte         // of that file, as JSON
 	Abandon       bool           // in a StatefulSet: a committed run that is not finished may be given up
 	Choice        topology.Choice
-	Destroyed     []string // old members that will never run with their data again
+	Plane         *topology.ControlPlane // a survey with that choice; nil: the nodes are asked
+	Destroyed     []string               // old members that will never run with their data again
 	SkipHashCheck bool
 	Downgrade     bool
 	ManifestsOf   string   // ID of an earlier restore; the manifests that it has replaced return
@@ -65,7 +66,7 @@ func NewPlan(ctx context.Context, f *fleet.Fleet, file *snapshot.File, r Request
 	if r.Stored != nil {
 		r.Choice.Exclude = r.Stored.Excluded
 	}
-	if p.Plane, err = f.Survey(ctx, fleet.SurveyRequest{Choice: r.Choice}); err != nil {
+	if p.Plane, err = r.Survey(ctx, f); err != nil {
 		return nil, err
 	}
 	if err := cmp.Or(p.Plane.Check(), refuseUnfinished(p.Plane, advisor)); err != nil {
@@ -87,6 +88,14 @@ func NewPlan(ctx context.Context, f *fleet.Fleet, file *snapshot.File, r Request
 		err = hint.New(err, "make a new plan: %s", advisor.PlanAgain(r.Snapshot, r.Stored))
 	}
 	return p, err
+}
+
+// Survey returns the state of the nodes for the plan.
+func (r *Request) Survey(ctx context.Context, f *fleet.Fleet) (*topology.ControlPlane, error) {
+	if r.Plane != nil {
+		return r.Plane, nil
+	}
+	return f.Survey(ctx, fleet.SurveyRequest{Choice: r.Choice})
 }
 
 // refuseUnfinished returns an error while another run is unfinished. Each node checks that, too, but can only suggest

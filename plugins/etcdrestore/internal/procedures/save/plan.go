@@ -58,9 +58,7 @@ func (c chooser) choose() (*Plan, error) {
 		return nil, hint.New(err, "list the names: %s", c.status)
 	}
 	if isPath {
-		p := c.stopped(plane.Node(at.Node), at.File+" was chosen with --node", c.Tail)
-		p.Request.Path = at.File
-		return p, nil
+		return c.atPath(at), nil
 	}
 	if n := c.client(); n != nil {
 		return live(n, "its API server uses etcd on other hosts, which serves"), nil
@@ -91,6 +89,13 @@ func (c chooser) stopped(n *topology.Node, why, tail string) *Plan {
 	return &Plan{Node: n, Why: why, base: c.Base, Request: nodeapi.SaveRequest{
 		From: nodeapi.FromDataDir, Tail: tail, AllowPartial: c.AllowPartial, AllowDataLoss: c.AllowDataLoss,
 	}}
+}
+
+// atPath returns the plan for a data directory or a snapshot on a node.
+func (c chooser) atPath(at nodepath.Path) *Plan {
+	p := c.stopped(c.plane.Node(at.Node), at.File+" was chosen with --node", c.Tail)
+	p.Request.Path = at.File
+	return p
 }
 
 // client returns a node whose API server uses an etcd that serves, if no host of etcd has shown that it serves.

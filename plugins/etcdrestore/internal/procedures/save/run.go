@@ -35,10 +35,11 @@ func (p *Plan) Run(ctx context.Context, f *fleet.Fleet, path string) (*Result, e
 	}
 	r := &Result{}
 	defer func() {
-		if uploaded := p.base != "" || p.baseFrom != nil || onNode && to != f.Named(p.Node.Host); uploaded && !r.Kept {
+		if uploaded := p.SendsBase() || onNode && to != f.Named(p.Node.Host); uploaded && !r.Kept {
 			f.Sweep(context.WithoutCancel(ctx))
 		}
 	}()
+	f.Say("source: %s; %s", p.Node.Name, p.Why)
 	loan, err := p.Make(ctx, f)
 	if err != nil {
 		return nil, err
@@ -66,6 +67,9 @@ func (p *Plan) Run(ctx context.Context, f *fleet.Fleet, path string) (*Result, e
 	return r, err
 }
 
+// SendsBase reports whether Make leaves an upload on the node.
+func (p *Plan) SendsBase() bool { return p.base != "" || p.baseFrom != nil }
+
 // precedesRestore reports whether the cluster has no quorum, and this program can restore it.
 func (p *Plan) precedesRestore() bool {
 	v, r := p.plane.Verdict, p.Node.Report
@@ -78,7 +82,6 @@ func (p *Plan) Make(ctx context.Context, f *fleet.Fleet) (_ *fleet.Loan, err err
 	if n == nil {
 		return nil, hint.New(fmt.Errorf("%w: %s", fleet.ErrNotConnected, p.Node.Name), "check the status: %s", f.Command("status"))
 	}
-	f.Say("source: %s; %s", p.Node.Name, p.Why)
 	if p.Request.Base, err = p.sendBase(ctx, f, n); err != nil {
 		return nil, err
 	}
@@ -128,6 +131,18 @@ func (p *Plan) sendBase(ctx context.Context, f *fleet.Fleet, to transport.Node) 
 	}
 	if p.base == "" {
 		return "", nil
+	}
+	if at, onNode := nodepath.Parse(p.base); onNode {
+		loan, err := chooser{plane: p.plane}.atPath(at).Make(ctx, f)
+		if err != nil {
+			return "", err
+		}
+		defer loan.Drop(ctx)
+		if loan.Node != to {
+			return loan.CopyTo(ctx, p.plane, to)
+		}
+		kept, err := loan.Keep(ctx)
+		return kept.File.Path, err
 	}
 	file, err := transport.OpenFile(ctx, p.base)
 	if err != nil {

@@ -87,7 +87,7 @@ func NewRestore(ctx context.Context, f *fleet.Fleet, file *snapshot.File, r rest
 	if err := unknownCommand(ctx, f); err != nil {
 		return nil, err
 	}
-	plane, err := f.Survey(ctx, fleet.SurveyRequest{})
+	plane, err := r.Survey(ctx, f)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,250 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/nodepath"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/remedy"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/prompt"
+)
+
+// NewCmdRecover returns the command "recover".
+func NewCmdRecover(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	o := &RecoverOptions{ClusterOptions: cli.ClusterOptions{Options: opts, Streams: streams}}
+	cmd := &cobra.Command{
+		Use:         "recover [SNAPSHOT|ARCHIVE]",
+		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.OnNodes: "", archiveinput.Cached: ""},
+		Short:       "Find what is broken, and repair it with the least loss",
+		Long: `Find what is broken, and repair it with the least loss. The command resumes an
+unfinished run, fixes a path, rejoins members, or restores. It shows what it
+will do and what is lost, and asks first. After an interruption, run it again.
+
+A restore uses the newest data of the members, their disks, the installed
+archive, kubeadm's copy, and the argument. To go back in time, use run instead.
+
+It never leaves out a node, and does not restore if starting a machine could
+bring the quorum back. It prints such steps, and exits with 4.
+
+--yes is enough if nothing can be lost. Otherwise answer at the terminal, or add
+--accept with the risks that the command names:
+
+  unproven      writes that only the lost members had may be missing
+  repair        the data is rebuilt from a damaged database
+  loss          a part of the database or of the log is lost
+  backup        the writes after a backup are lost
+  divergent     a member that rejoins has other data than the cluster
+  other-run     the unfinished run was not started by your recover
+  other-source  newer data is used instead of the argument
+
+` + exitcode.Help(exitcode.All()...),
+		Example: `  # With the API server down: over ssh, or on the only node
+  kubectl etcd-restore recover --ssh root@cp1,root@cp2,root@cp3
+  sudo kubectl etcd-restore recover --local
+
+  # With a backup, in case no member has newer data
+  kubectl etcd-restore recover snapshot.db --ssh root@cp1
+
+  # etcd in a StatefulSet; only show what would be done
+  kubectl etcd-restore recover --statefulset milvus/etcd --dry-run`,
+		Args: command.Between(0, 1, "one SNAPSHOT or ARCHIVE"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			o.Backup = strings.Join(args, "")
+			return command.Run(cmd, o)
+		},
+	}
+	o.AddFlags(cmd.Flags())
+	command.Must(cmd.RegisterFlagCompletionFunc("accept", cobra.FixedCompletions(riskNames(remedy.Risks()), cobra.ShellCompDirectiveNoFileComp)))
+	return cmd
+}
+
+// RecoverOptions contains the flags of recover.
+type RecoverOptions struct {
+	cli.ClusterOptions
+	Backup          string // a local path, NODE:PATH, or ""
+	Yes, DryRun     bool
+	Accept          []string
+	IgnorePreflight []string
+}
+
+// AddFlags adds the flags to fs.
+func (o *RecoverOptions) AddFlags(fs *pflag.FlagSet) {
+	o.ClusterOptions.AddFlags(fs)
+	o.StatefulSet.AddFlags(fs)
+	fs.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation, unless there is a risk that --accept does not name")
+	fs.StringSliceVar(&o.Accept, "accept", nil, "with --yes: `RISKS` that you accept")
+	fs.BoolVar(&o.DryRun, "dry-run", false, "only show what would be done")
+	fs.StringSliceVar(&o.IgnorePreflight, "ignore-preflight-errors", nil, "`CHECKS` whose errors are only warnings, or all")
+}
+
+// Validate reports invalid and conflicting flags.
+func (o *RecoverOptions) Validate() error {
+	for _, name := range o.Accept {
+		if all := riskNames(remedy.Risks()); !slices.Contains(all, name) {
+			return fmt.Errorf("--accept takes %s, not %q", strings.Join(all, ", "), name)
+		}
+	}
+	return o.ClusterOptions.Validate()
+}
+
+func riskNames(risks []remedy.Risk) (names []string) {
+	for _, r := range risks {
+		names = append(names, string(r))
+	}
+	return names
+}
+
+// Run recovers the control plane.
+func (o *RecoverOptions) Run(ctx context.Context) error {
+	if err := o.StatefulSet.RefuseNodePaths(o.Backup); err != nil {
+		return err
+	}
+	if o.Backup != "" && !nodepath.Is(o.Backup) {
+		if err := fleet.ReadSnapshots(o.Backup)[0].Err; err != nil {
+			return err
+		}
+	}
+	o.Pods.Patience, o.SurveyTimeout = fleet.Timeout, fleet.Timeout
+	over := o.Waiting("the nodes to answer")
+	f, err := cli.OpenAny(ctx, &o.ClusterOptions)
+	if over(); err != nil {
+		return err
+	}
+	defer o.Disconnect(f.Nodes)
+	return o.recover(ctx, f)
+}
+
+// recovering is one call of recover.
+type recovering struct {
+	*RecoverOptions
+	fleet  *fleet.Fleet
+	report recoveryReport
+}
+
+func (o *RecoverOptions) recover(ctx context.Context, f *fleet.Fleet) error {
+	r := &recovering{o, f, recoveryReport{TypeMeta: cli.Kind("Recovery"), Remedies: []*screen{}, Next: []string{}}}
+	cli.Collect(o.Options, r.collect)
+	err := r.applyAll(ctx)
+	if cli.Collect(o.Options, nil); r.report.Outcome == "" {
+		return err
+	}
+	return errors.Join(err, o.PrintDone(o.Streams, "recover has ended", r.report))
+}
+
+// startTime is how long a kubelet may take to start etcd and the API server.
+const startTime = 150 * time.Second
+
+// applyAll applies one remedy after the other. Only an unfinished run or a wrong path can hide a second one.
+func (r *recovering) applyAll(ctx context.Context) error {
+	var done []*remedy.Remedy
+	isNew := func(next *remedy.Remedy) bool { return next.Kind.Acts() && !slices.ContainsFunc(done, next.Same) }
+	for {
+		settling := len(done) > 0 && !done[len(done)-1].Rest
+		next, err := r.await(ctx, startTime, func(next *remedy.Remedy) bool {
+			return isNew(next) || next.Kind == remedy.Nothing || r.DryRun || !settling && next.Kind != remedy.Wait
+		})
+		if err != nil {
+			return err
+		}
+		if !isNew(next) {
+			return r.end(ctx, next)
+		}
+		if err := r.apply(ctx, next); err != nil || r.report.Outcome != "" {
+			return err
+		}
+		done = append(done, next)
+	}
+}
+
+// await surveys the nodes until their remedy fits, or the time is up. It returns the last remedy.
+func (r *recovering) await(ctx context.Context, limit time.Duration, fits func(*remedy.Remedy) bool) (*remedy.Remedy, error) {
+	defer r.Waiting("the nodes to report a stable state")()
+	request := fleet.SurveyRequest{Compare: true}
+	for begun := time.Now(); ; time.Sleep(500 * time.Millisecond) {
+		plane, err := r.fleet.Survey(ctx, request)
+		if err != nil {
+			return nil, err
+		}
+		if next := remedy.Choose(plane, r.Backup != ""); fits(next) || time.Since(begun) > limit {
+			return next, nil
+		}
+		request.Hashes = plane.Hashes
+	}
+}
+
+// end reports a control plane for which this command has nothing more to do.
+func (r *recovering) end(ctx context.Context, last *remedy.Remedy) (err error) {
+	v := last.Plane.Verdict
+	r.report.State, r.report.Message = v.State, v.Message
+	switch {
+	case last.Kind != remedy.Nothing:
+		r.report.Outcome, r.report.Next = outcomeManual, r.manualSteps(last.Plane)
+		return output.WithHint(remedy.ErrManual, "follow the printed steps, and then run recover again")
+	case len(r.report.Remedies) > 0:
+		if r.report.Check, err = prove(ctx, &r.ClusterOptions, r.fleet, "", nil); err != nil {
+			return output.WithHint(fmt.Errorf("the work is done, but not verified: %w", err), "check again: %s", r.Command("check"))
+		}
+		r.report.Outcome = outcomeRecovered
+	default:
+		if r.report.Outcome = outcomeNothing; r.Backup != "" {
+			r.report.Next = []string{"# only to go back in time:", r.Command("run " + output.Quote(r.Backup))}
+		}
+	}
+	return nil
+}
+
+// manualSteps returns the advice of status. Where that asks the nodes again, it has this command instead.
+func (r *recovering) manualSteps(plane *topology.ControlPlane) []string {
+	again := "recover"
+	if r.Backup != "" {
+		again += " " + output.Quote(r.Backup)
+	}
+	return append(deniedSteps(r.fleet.Why, r.Hints()), advice{ClusterOptions: &r.ClusterOptions, again: again}.Commands(plane)...)
+}
+
+// errDryRun ends a remedy at its question.
+var errDryRun = errors.New("dry run")
+
+// confirm shows a remedy, and asks the user. Afterwards it checks that the facts still hold.
+func (r *recovering) confirm(ctx context.Context, s *screen, chosen *remedy.Remedy) error {
+	r.report.Remedies = append(r.report.Remedies, s)
+	r.report.State, r.report.Message = chosen.Plane.Verdict.State, chosen.Plane.Verdict.Message
+	if r.DryRun {
+		r.report.Outcome = outcomePlanned
+		return errDryRun
+	}
+	if err := r.ask(ctx, s); err != nil || chosen.Run != "" { // resume and rollback read the journals again
+		return err
+	}
+	now, err := r.await(ctx, 5*time.Second, chosen.Same) // an etcd that crashes runs for a moment
+	if err == nil && !chosen.Same(now) {
+		return output.WithHint(fmt.Errorf("%w: %s", remedy.ErrOutdated, now.Plane.Verdict.Message), "nothing was changed; %s", hint.Again())
+	}
+	return err
+}
+
+func (r *recovering) ask(ctx context.Context, s *screen) error {
+	cli.Show(r.Streams, s)
+	open := slices.DeleteFunc(riskNames(s.Risks), func(name string) bool { return slices.Contains(r.Accept, name) })
+	err := cli.Confirm(ctx, r.Streams, r.Yes && len(open) == 0, "Do this?")
+	if len(open) == 0 || !errors.Is(err, prompt.ErrNoTerminal) {
+		return err
+	}
+	return output.WithHint(fmt.Errorf("%w: %s", remedy.ErrNotAccepted, strings.Join(open, ", ")),
+		"answer at a terminal, or %s%s --accept %s", hint.Again(), flagIf(!r.Yes, "yes"), strings.Join(open, ","))
+}

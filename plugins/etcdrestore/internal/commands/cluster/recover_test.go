@@ -1,0 +1,153 @@
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet/fleettest"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/remedy"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
+)
+
+// archived is an archive whose newest state is a snapshot file. Without a file, it cannot be read.
+type archived string
+
+func (a archived) File(context.Context, string) (string, error) { return string(a), nil }
+
+func (a archived) Highest(context.Context, string) (int64, error) {
+	s := fleet.ReadSnapshots(string(a))[0]
+	return s.Revision, s.Err
+}
+
+// TestBestSource lets a real cluster decay, and offers each combination of an old and a new backup.
+func TestBestSource(t *testing.T) {
+	t.Parallel()
+	p := fleettest.NewPlane(t)
+	backup := func() string {
+		saved, err := saveFrom(t, p, "")
+		kit.Must(t, err)
+		return saved.Path
+	}
+	p.Put(t, 10)
+	old := backup()
+	p.Put(t, 10)
+	members := p.Cluster.Members
+	_, err := members[0].Client(t).Get(t.Context(), "any") // it has applied all writes
+	kit.Must(t, err)
+	members[0].Stop(t) // it lacks the next writes
+	_, err = members[1].Client(t).Put(t.Context(), "last", "value")
+	kit.Must(t, err)
+	recent := backup()
+	members[1].Kill(t)
+	members[2].Kill(t)
+	names := strings.NewReplacer(old, "old", recent, "recent")
+	best := func(argument, archive, want string) {
+		t.Helper()
+		o, _ := saver(t, "")
+		plane := p.Survey(t)
+		if archive != "" {
+			plane.Verdict.Archive = "archive"
+		}
+		s := &remedy.Search{Remedy: &remedy.Remedy{Plane: plane}, Fleet: cli.Fleet(&o.ClusterOptions, p.All()), Archives: archived(archive), Argument: argument}
+		from, err := s.Best(t.Context())
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = names.Replace(fmt.Sprint(from.Name, "+", from.Base, s.RisksOf(from)))
+		}
+		if !strings.Contains(got, want) {
+			t.Errorf("argument %q, archive %q: got %s, want %s; %q", names.Replace(argument), names.Replace(archive), got, want, s.Passed)
+		}
+		s.Close(t.Context())
+		p.CheckClean(t)
+	}
+	best("", "", "+[]")
+	best(recent, "", "+[other-source]")
+
+	p.Destroy(t, 1)
+	p.Destroy(t, 2)
+	best("", "unreadable", "m1+[unproven]")
+	best(old, old, "m1+[unproven other-source]")
+	best(recent, "", "recent+[backup]")
+	best(old, recent, "archive+[backup other-source]")
+
+	kit.Must(t, os.WriteFile(datadir.DBPath(members[0].DataDir), make([]byte, 1<<20), 0o600))
+	best(old, "", "m1+old[repair unproven other-source]")
+	best("", recent, "archive+[backup]")
+
+	p.Destroy(t, 0)
+	best(recent, old, "recent+[backup]")
+	best(old, "unreadable", "old+[backup]")
+	best("", "unreadable", "no such file")
+	best("", "", "no backup is known")
+}
+
+// TestConsent checks that no node is changed without the consent for each risk, or after the facts have changed.
+func TestConsent(t *testing.T) {
+	t.Parallel()
+	errAsked := errors.New("the work has begun")
+	for _, c := range []struct {
+		first, then string
+		accept      []string
+		want        error
+	}{
+		{"all well", "", nil, nil},
+		{"cp2 cp3 off, cp1 leaderless", "", riskNames(remedy.Risks()), remedy.ErrManual},
+		{"cp2 differs", "", []string{"backup"}, remedy.ErrNotAccepted},
+		{"cp1 hangs, cp2 cp3 damaged", "", nil, remedy.ErrNotAccepted},
+		{"cp1 hangs, cp2 cp3 damaged", "", []string{"unproven"}, errAsked},
+		{"cp1 hangs, cp2 cp3 damaged", "all well", []string{"unproven"}, remedy.ErrOutdated},
+		{"cp3 empty", "cp3 stopped", nil, remedy.ErrOutdated},
+	} {
+		t.Run(c.first+" "+c.then, func(t *testing.T) {
+			t.Parallel()
+			nodes := &fleet.Nodes{}
+			for i, answer := range topologytest.Situation(t, 3, c.first).Answers {
+				nodes.All = append(nodes.All, &fleettest.Node{Host: answer.Host, Answer: func(args []string) (any, error) {
+					now := answer
+					if c.then != "" {
+						answer = topologytest.Situation(t, 3, c.then).Answers[i]
+					}
+					if !slices.Contains(args, "status") || now.Err != nil {
+						return nil, errors.Join(now.Err, errAsked)
+					}
+					return nodeapi.Status{Report: *now.Report}, nil
+				}})
+			}
+			s, _ := saver(t, "")
+			o := &RecoverOptions{ClusterOptions: s.ClusterOptions, Yes: true, Accept: c.accept}
+			if err := o.recover(t.Context(), cli.Fleet(&o.ClusterOptions, nodes)); !errors.Is(err, c.want) {
+				t.Errorf("got %v, want %v", err, c.want)
+			}
+		})
+	}
+}
+
+// TestOneScreen gives the screen far more text than fits.
+func TestOneScreen(t *testing.T) {
+	t.Parallel()
+	long := strings.Repeat("a word\x1b[2J ", 200)
+	s := &screen{Broken: long, Takes: long, WayBack: long, state: topology.StateDown, back: "kubectl etcd-restore rollback"}
+	loss := &schema.Loss{AuthLost: true, Doubts: []string{long}}
+	s.setSource(&remedy.Source{Name: long, Salvage: &nodeapi.Salvage{Loss: loss}}, &remedy.Search{Remedy: &remedy.Remedy{}, Passed: []string{long, long}})
+	var out bytes.Buffer
+	cli.Show(cli.Streams{ErrOut: &out}, s)
+	kit.Fits(t, out.String())
+	for _, want := range []string{"AUTHENTICATION IS OFF", "rollback", "loss", "shortened"} {
+		if text := out.String(); !strings.Contains(text, want) || strings.Count(text, "\n") > 23 {
+			t.Errorf("no %q within 23 lines:\n%s", want, text)
+		}
+	}
+}

@@ -1,0 +1,255 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/pkg/preflight"
+	"github.com/etcd-restore/etcd-restore/pkg/proof"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/remedy"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// screen describes a remedy before the question.
+type screen struct {
+	Remedy  remedy.Kind   `json:"remedy"` // resume, rollback, fix-paths, rejoin or restore
+	Broken  string        `json:"broken"`
+	Does    string        `json:"does"`
+	Loses   string        `json:"loses"`
+	Takes   string        `json:"takes"`
+	WayBack string        `json:"wayBack"`
+	Risks   []remedy.Risk `json:"risks"` // that --accept has to name
+	Notes   []string      `json:"notes"`
+
+	Members []string       `json:"members,omitempty"` // that rejoin
+	Source  *remedy.Source `json:"source,omitempty"`  // of a restore; absent while a running member locks its data
+	Runs    []string       `json:"runs,omitempty"`    // that were started or continued
+
+	state  string
+	before string // the steps before a restore
+	back   string // command for the way back
+}
+
+func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
+	v, members := chosen.Plane.Verdict, english.List(chosen.Members)
+	s := &screen{
+		Remedy: chosen.Kind, Broken: v.Message, Loses: "nothing", Members: chosen.Members,
+		Risks: append([]remedy.Risk{}, chosen.Risks...), Notes: []string{}, state: v.State,
+	}
+	if len(chosen.Stop) > 0 {
+		s.before = "stop etcd on " + english.List(chosen.Stop) + ", then "
+	}
+	if len(chosen.Start) > 0 {
+		s.before += "start the kubelet on " + english.List(chosen.Start) + ", then "
+	}
+	switch chosen.Kind {
+	case remedy.Resume:
+		s.Does, s.Loses, s.Takes = "finish run "+chosen.Run, "what the plan of that run has named", "the rest of the run"
+		s.WayBack, s.back = "the old data is kept; this command undoes the run, or says how to:", r.Command("rollback "+output.Quote(chosen.Run))
+	case remedy.Rollback:
+		s.Does, s.Takes, s.WayBack = "roll back run "+chosen.Run+", then look at the nodes again", "usually less than a minute", "start the run again"
+	case remedy.FixPaths:
+		s.Does, s.Takes = "point etcd at its current data, and block its earlier paths", "up to three minutes, if a kubelet has to start etcd"
+		s.WayBack = "no data is removed; files at earlier paths move aside"
+	case remedy.Rejoin:
+		s.Does, s.Takes = s.before+"give "+members+" the data of the other members", "about a minute for each member, while the others serve"
+		s.WayBack = "none for the old member, which is removed; its files are kept"
+		if slices.Contains(s.Risks, remedy.Divergent) {
+			s.Loses = "all that differs in the data of " + members
+		} else {
+			s.Broken = brokenMembers(chosen.Plane)
+		}
+	default:
+		s.Broken, s.Does = brokenMembers(chosen.Plane), s.before+"restore all members from the newest data"
+		s.Loses = "not known while etcd locks its data: perhaps the last writes. If it is more, you are asked again"
+		s.Takes, s.WayBack = "not known yet; usually a minute or two", "the old data is kept"
+	}
+	if r.Backup != "" && chosen.Kind != remedy.Restore {
+		s.Notes = append(s.Notes, "this step does not use "+r.Backup)
+	}
+	return s
+}
+
+// brokenMembers names the nodes that do not serve, by their state.
+func brokenMembers(plane *topology.ControlPlane) string {
+	v, names := plane.Verdict, map[topology.State][]string{}
+	for _, n := range plane.Nodes {
+		if n.State != topology.Serving && (n.Report == nil || n.Report.Role.HasEtcd()) {
+			names[n.State] = append(names[n.State], n.Name)
+		}
+	}
+	text := fmt.Sprintf("%d of %d members serve the cluster's data", v.Serving, v.Voters)
+	for _, state := range slices.Sorted(maps.Keys(names)) {
+		text += fmt.Sprintf("; %s: %s", english.List(names[state]), state)
+	}
+	return text + "."
+}
+
+func (s *screen) setSource(from *remedy.Source, search *remedy.Search) {
+	s.Source, s.Risks = from, append([]remedy.Risk{}, search.RisksOf(from)...)
+	what := "the data of " + from.Name
+	switch {
+	case from.Backup:
+		what = from.Name
+	case from.Base != "":
+		what = from.Base + " and the log of " + from.Name
+	case slices.Contains(s.Risks, remedy.Repair):
+		what = "the repaired data of " + from.Name
+	}
+	s.Does = fmt.Sprintf("%srestore all members from %s, at revision %d", s.before, what, from.Revision)
+	var lost []string
+	if from.Backup {
+		lost = append(lost, "all writes after "+from.Time.UTC().Format(time.DateTime)+"Z")
+	}
+	if slices.Contains(s.Risks, remedy.Unproven) {
+		lost = append(lost, "perhaps the last writes before the outage: no majority of the logs shows that "+from.Name+" has them")
+	}
+	if salvage := from.Salvage; from.Partial() {
+		if lost = append(lost, "DATA that cannot be repaired", salvage.Lost); salvage.Loss != nil {
+			lost = append(lost, salvage.Loss.Details()...)
+		}
+	}
+	if from.Salvage != nil && from.Salvage.V2Keys {
+		lost = append(lost, "the keys of etcd's v2 API")
+	}
+	if len(lost) == 0 && slices.Contains(s.Risks, remedy.Repair) {
+		lost = append(lost, "no acknowledged write; values that are older than the log cannot be checked")
+	}
+	s.Loses = cmp.Or(page.Joined("; ", lost...), "nothing: a majority of the logs proves it")
+	for _, text := range search.Passed {
+		s.Notes = append(s.Notes, "not used: "+text)
+	}
+}
+
+func (s *screen) setPlan(r clusterPlanReport, command func(string) string) {
+	plan := r.plan
+	if s.Takes = r.downtime(); plan.Estimates.Transfer != nil {
+		s.Takes += "; transfers: " + plan.Estimates.Transfer.Words()
+	}
+	if n, known := plan.Decision.Lost(); s.Source.Backup && (known && n > 0 || plan.Decision.Snapshot.Partial) {
+		s.Loses = r.lost()
+	}
+	s.WayBack, s.back = "the old data is kept; as far as it can be read, this returns to it:", command("rollback "+plan.ID()+" --to-old-data")
+	notes := []string{page.Prefixed("Kubernetes ", r.version())}
+	if s.Source.Backup || s.Source.Partial() {
+		notes = append(notes, plan.Notes...)
+	}
+	for _, name := range plan.Names() {
+		for _, c := range cmp.Or(plan.Checks[name], &preflight.Report{}).Results {
+			if c.Severity == preflight.Warning {
+				notes = append(notes, c.What)
+			}
+		}
+	}
+	for _, note := range notes {
+		if note != "" && !slices.Contains(s.Notes, note) {
+			s.Notes = append(s.Notes, note)
+		}
+	}
+}
+
+// screenLines leaves two of 24 lines for the question.
+const screenLines = 22
+
+func (s *screen) Words() string {
+	var lines []string
+	cut := false
+	add := func(limit int, write func(*page.Page)) {
+		var p page.Page
+		write(&p)
+		all := slices.Collect(strings.Lines(p.String()))
+		if limit = min(limit, screenLines-1-len(lines)); len(all) > limit {
+			all, cut = all[:limit], true
+		}
+		lines = append(lines, all...)
+	}
+	fact := func(limit int, name, text string) { add(limit, func(p *page.Page) { p.Fact(name, "%s", text) }) }
+	add(4, func(p *page.Page) { p.Fold("", "  ", strings.ToUpper(s.state)+": "+s.Broken) })
+	fact(3, "will do", s.Does)
+	fact(6, "loses", s.Loses)
+	fact(2, "takes", s.Takes)
+	if fact(2, "way back", s.WayBack); s.back != "" {
+		add(1, func(p *page.Page) { p.Command("  " + s.back) })
+	}
+	fact(1, "risks", strings.Join(riskNames(s.Risks), ", "))
+	for _, note := range s.Notes {
+		fact(3, "note", note)
+	}
+	if cut {
+		lines = append(lines, "This is shortened; --dry-run -o yaml shows everything.\n")
+	}
+	return strings.Join(lines, "")
+}
+
+// The outcomes of recover.
+const (
+	outcomeNothing    = "nothing"
+	outcomePlanned    = "planned"
+	outcomeRecovered  = "recovered"
+	outcomeUnverified = "unverified"
+	outcomeManual     = "manual"
+)
+
+// recoveryReport is the output of recover -o json.
+type recoveryReport struct {
+	cli.TypeMeta
+	Outcome  string    `json:"outcome"`           // nothing, planned (--dry-run), recovered, unverified, or manual (see next)
+	State    string    `json:"state,omitempty"`   // of the last survey, as in status; absent after a verified restore
+	Message  string    `json:"message,omitempty"` // of that survey
+	Remedies []*screen `json:"remedies"`          // in their order
+	Next     []string  `json:"next"`              // commands to run next, in this order
+
+	Restore *clusterResult `json:"restore,omitempty"` // as run prints it
+	Check   *proof.Report  `json:"check,omitempty"`
+}
+
+func (r recoveryReport) Words() string {
+	var p page.Page
+	switch r.Outcome {
+	case outcomePlanned:
+		return r.Remedies[0].Words()
+	case outcomeNothing:
+		p.Line("Nothing to recover: %s", r.Message)
+	case outcomeManual:
+		p.Fold("", "  ", strings.ToUpper(r.State)+": "+r.Message)
+	case outcomeUnverified:
+		p.Line("Restored, but not verified: run %s", r.Restore.Run)
+	default:
+		last := r.Remedies[len(r.Remedies)-1]
+		p.Line("Recovered: all %d checks have passed.", len(r.Check.Results))
+		p.Fact("done", "%s", page.Shorten(last.Does, 100))
+	}
+	if len(r.Next) > 0 {
+		p.Line("next:")
+	}
+	for _, c := range r.Next {
+		p.Command(c)
+	}
+	return p.String()
+}
+
+// afterwards returns the steps after a restore, in short.
+func (r clusterResult) afterwards() (steps []string) {
+	var others page.Page
+	if r.restartOthers(&others); others.String() != "" {
+		steps = append(steps, "# restart the clients of etcd on other hosts, which may cache the old data")
+	}
+	if len(r.paused) > 0 {
+		steps = append(steps, "# if you have paused Argo CD or Flux, resume it")
+	}
+	if len(r.Excluded) > 0 {
+		steps = append(steps, r.command("status")+"  # for the nodes that the run has left out")
+	}
+	if r.Unarchived != "" {
+		steps = append(steps, r.command("archive install "+output.Quote(r.Unarchived)))
+	}
+	return append(steps, "# when everything works, remove the old data:", r.command("prune "+r.Run))
+}

@@ -1,0 +1,233 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/recovery"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/workflow"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/olddata"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/remedy"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// apply shows a remedy, and carries it out.
+func (r *recovering) apply(ctx context.Context, chosen *remedy.Remedy) (err error) {
+	s := r.newScreen(chosen)
+	switch chosen.Kind {
+	case remedy.FixPaths:
+		if err = r.confirm(ctx, s, chosen); err == nil {
+			defer r.Waiting("the kubelets to start etcd")()
+			_, err = olddata.FixPaths(ctx, r.fleet, true)
+		}
+	case remedy.Rejoin:
+		err = r.rejoin(ctx, s, chosen)
+	case remedy.Restore:
+		err = r.restore(ctx, s, chosen)
+	default:
+		err = r.proceed(ctx, s, chosen)
+	}
+	if errors.Is(err, errDryRun) {
+		return nil
+	}
+	return err
+}
+
+// withDefaults returns the options of another command, as they are without flags.
+func withDefaults[Options interface{ AddFlags(*pflag.FlagSet) }](o Options) Options {
+	o.AddFlags(pflag.NewFlagSet("", pflag.ContinueOnError))
+	return o
+}
+
+// own carries out a run that the next recover may continue without a question.
+func (s *screen) own(run string, do func() error) error {
+	s.Runs = append(s.Runs, run)
+	remedy.Remember(run)
+	err := do()
+	if err == nil {
+		remedy.Forget(run)
+	}
+	return err
+}
+
+func (r *recovering) proceed(ctx context.Context, s *screen, chosen *remedy.Remedy) error {
+	if err := r.confirm(ctx, s, chosen); err != nil {
+		return err
+	}
+	o, d := &ResumeOptions{r.ClusterOptions, *withDefaults(&WorkOptions{})}, resuming()
+	if chosen.Kind == remedy.Rollback {
+		d, chosen.Rest = rollingBack(), true
+	}
+	err := s.own(chosen.Run, func() error { return targetOf(&r.ClusterOptions).workOn(ctx, o, r.fleet, chosen.Run, d) })
+	if undone := errors.Is(err, recovery.ErrNothingStopped) || errors.Is(err, workflow.ErrRolledBack); undone && ctx.Err() == nil {
+		r.Say("%v", err)
+		chosen.Rest = true // the first problem is back
+		return nil
+	}
+	return err
+}
+
+func (r *recovering) rejoin(ctx context.Context, s *screen, chosen *remedy.Remedy) error {
+	if err := r.confirm(ctx, s, chosen); err != nil {
+		return err
+	}
+	if err := chosen.StartKubelets(ctx, r.fleet); err != nil {
+		return err
+	}
+	o := withDefaults(&RejoinOptions{ClusterOptions: &cli.ClusterOptions{Options: r.Options}})
+	o.ClusterOptions, o.IgnorePreflight = &r.ClusterOptions, r.IgnorePreflight
+	for _, name := range chosen.Members {
+		plan, err := targetOf(&r.ClusterOptions).planRejoin(ctx, o, r.fleet, name)
+		if err == nil {
+			err = s.own(plan.id, plan.run)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// restore does all that changes nothing before the question, so that the screen has the real loss.
+func (r *recovering) restore(ctx context.Context, s *screen, chosen *remedy.Remedy) (err error) {
+	confirmed := len(chosen.Stop) > 0
+	if confirmed {
+		if chosen, err = r.unlock(ctx, s, chosen); err != nil {
+			return err
+		}
+	}
+	defer func() {
+		if len(s.Runs) == 0 {
+			err = r.notBegun(chosen, confirmed, err)
+		}
+	}()
+	search := &remedy.Search{Remedy: chosen, Fleet: r.fleet, Archives: &r.Archives, Argument: r.Backup}
+	defer search.Close(ctx)
+	source, err := search.Best(ctx)
+	if err != nil {
+		return err
+	}
+	accepted := s.Risks
+	s.setSource(source, search)
+	request := restore.Request{Snapshot: source.Path, Loan: source.Loan, Plane: chosen.Plane, Ignore: r.IgnorePreflight}
+	if len(chosen.Start) > 0 { // the checks need the kubelets
+		if !confirmed {
+			if err := r.confirm(ctx, s, chosen); err != nil {
+				return err
+			}
+			confirmed, accepted = true, s.Risks
+		}
+		if err := chosen.StartKubelets(ctx, r.fleet); err != nil {
+			return err
+		}
+		request.Plane = nil
+	}
+	return r.withChecked(ctx, request, func(plan restoration) (err error) {
+		s.setPlan(plan.report(), r.Command)
+		worse := source.Partial() || slices.ContainsFunc(s.Risks, func(risk remedy.Risk) bool { return !slices.Contains(accepted, risk) })
+		switch {
+		case !confirmed:
+			err = r.confirm(ctx, s, chosen)
+		case plan.report().serves:
+			err = output.WithHint(fmt.Errorf("%w: it has a quorum", remedy.ErrOutdated), "%s", hint.Again())
+		case worse:
+			err = r.ask(ctx, s)
+		}
+		if err != nil {
+			return err
+		}
+		search.Uploaded = false
+		return s.own(plan.report().plan.ID(), func() error { return plan.run(ctx, withDefaults(newRunOptions(r.Streams, r.Options)), nil) })
+	})
+}
+
+// unlock asks the user, and stops the members that lock their data. It returns the remedy for the stopped members.
+func (r *recovering) unlock(ctx context.Context, s *screen, chosen *remedy.Remedy) (*remedy.Remedy, error) {
+	if err := r.confirm(ctx, s, chosen); err != nil {
+		return nil, err
+	}
+	if err := chosen.StopMembers(ctx, r.fleet); err != nil {
+		return nil, r.notBegun(chosen, true, err)
+	}
+	unlocked := func(next *remedy.Remedy) bool { return next.Kind == remedy.Restore && len(next.Stop) == 0 }
+	next, err := r.await(ctx, 15*time.Second, unlocked)
+	if err == nil && !unlocked(next) {
+		err = fmt.Errorf("%w: %s", remedy.ErrOutdated, next.Plane.Verdict.Message)
+	}
+	if err != nil {
+		return nil, r.notBegun(chosen, true, err)
+	}
+	return next, nil
+}
+
+// notBegun returns the error for a restore that has not begun, and tells the user how to protect a damaged database until it
+// does. switched is true if an etcd or a kubelet may have been stopped or started.
+func (r *recovering) notBegun(chosen *remedy.Remedy, switched bool, err error) error {
+	if plane := *chosen.Plane; len(chosen.Protect) > 0 {
+		plane.Verdict.Steps = chosen.Protect
+		r.Say("Each start of etcd can overwrite what a repair needs. If you do not continue now:")
+		for _, command := range (advice{ClusterOptions: &r.ClusterOptions}).Commands(&plane) {
+			fmt.Fprintln(r.Streams.ErrOut, "  "+output.Clean(command))
+		}
+	}
+	if !switched {
+		return err
+	}
+	return hint.Default(fmt.Errorf("%w: no data was changed, but etcd or a kubelet was stopped or started: %w", nodeapi.ErrPartlyDone, err), "%s", hint.Again())
+}
+
+// withChecked plans and checks a restore, and calls use.
+func (r *recovering) withChecked(ctx context.Context, request restore.Request, use func(restoration) error) (err error) {
+	if loan := request.Loan; loan != nil && r.fleet.Set != nil { // a work pod that is replaced needs the snapshot again
+		dir, err := scratch.New("")
+		if err != nil {
+			return err
+		}
+		defer dir.Discard()
+		request.Snapshot, request.Loan = filepath.Join(dir.Path, "salvaged.db"), nil
+		if err := loan.Fetch(ctx, loan.Node.Name(), request.Snapshot, func(string) error { return nil }); err != nil {
+			return err
+		}
+		loan.Drop(ctx)
+	}
+	var file *snapshot.File
+	if !request.OnNode() {
+		if file, err = openSnapshot(ctx, &r.ClusterOptions, request); err != nil {
+			return err
+		}
+		defer file.Close()
+	}
+	request.Estimate = !r.Yes
+	return withPlan(ctx, &r.ClusterOptions, r.fleet, file, request, func(plan restoration) error {
+		if err := plan.check(ctx, false); err != nil {
+			return err
+		}
+		return use(plan)
+	})
+}
+
+// collect takes the result of a procedure. A restore has checked the control plane, so nothing follows it.
+func (r *recovering) collect(result cli.Object) {
+	restored, is := result.(clusterResult)
+	if !is || restored.Outcome != string(journal.Complete) {
+		return
+	}
+	r.report.Restore, r.report.Check, r.report.Outcome = &restored, restored.Check, outcomeUnverified
+	if restored.Check != nil && restored.Check.Err() == nil {
+		r.report.Outcome, r.report.State, r.report.Message = outcomeRecovered, "", ""
+	}
+	r.report.Next = restored.afterwards()
+}

@@ -1,0 +1,195 @@
+// Package remedy finds the part of the advice of status that this program can carry out by itself, and the data for it.
+package remedy
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/runner"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+)
+
+var (
+	// ErrManual is returned if the next step is one for the user.
+	ErrManual = errors.New("the next step is yours")
+	// ErrNotAccepted is returned if the user has not accepted a risk.
+	ErrNotAccepted = errors.New("this needs your decision")
+	// ErrOutdated is returned if the cluster needs another remedy than the one that the user has accepted.
+	ErrOutdated = errors.New("the cluster has changed since it was surveyed")
+)
+
+// Kind is the procedure of a remedy.
+type Kind string
+
+// The kinds.
+const (
+	Nothing  Kind = "nothing"
+	Wait     Kind = "wait"   // the cluster is starting
+	Manual   Kind = "manual" // the first step is one for the user
+	Resume   Kind = "resume"
+	Rollback Kind = "rollback"
+	FixPaths Kind = "fix-paths"
+	Rejoin   Kind = "rejoin"
+	Restore  Kind = "restore"
+)
+
+// Acts reports whether a remedy of this kind changes the cluster.
+func (k Kind) Acts() bool { return k != Nothing && k != Wait && k != Manual }
+
+// Risk is a reason why --yes is not enough.
+type Risk string
+
+// The risks.
+const (
+	Unproven    Risk = "unproven"     // no majority of the logs shows that the data has every write
+	Repair      Risk = "repair"       // the data is rebuilt from a damaged database
+	Loss        Risk = "loss"         // a part of the database or the log is lost
+	Backup      Risk = "backup"       // the writes after a backup are lost
+	Divergent   Risk = "divergent"    // a member that rejoins has usable data of its own
+	OtherRun    Risk = "other-run"    // recover has not started the run from this account
+	OtherSource Risk = "other-source" // the data is not from the argument
+)
+
+// Risks returns all risks.
+func Risks() []Risk { return []Risk{Unproven, Repair, Loss, Backup, Divergent, OtherRun, OtherSource} }
+
+// Remedy is the beginning of the advice for a control plane.
+type Remedy struct {
+	Kind  Kind
+	Plane *topology.ControlPlane
+	Risks []Risk // for a restore, those that the survey shows; see Search.RisksOf
+	Rest  bool   // steps for the user follow
+
+	Run     string          // to resume or roll back
+	Members []string        // to rejoin, in this order
+	Stop    []string        // members that lock the data for a restore
+	Start   []string        // nodes whose kubelet has to start
+	Protect []topology.Step // keep etcd from overwriting a damaged database; a salvage at once replaces them
+}
+
+// Choose returns the remedy. argument is true if the user has named a backup.
+func Choose(plane *topology.ControlPlane, argument bool) *Remedy {
+	r, v := &Remedy{Kind: Manual, Plane: plane}, plane.Verdict
+	only := func(kinds ...topology.Do) bool {
+		return !slices.ContainsFunc(v.Steps, func(s topology.Step) bool { return !slices.Contains(kinds, s.Do) })
+	}
+	switch {
+	case v.State == topology.StateHealthy && only(topology.DoSave, topology.DoCheck):
+		r.Kind = Nothing
+	case len(v.Steps) == 0:
+	case v.State == topology.StateUnfinished:
+		r.chooseDirection()
+	case v.State != topology.StateDegraded && v.State != topology.StateDown && v.State != topology.StateLost:
+	case only(topology.DoStatus, topology.DoWatch):
+		r.Kind = Wait
+	case v.Steps[0].Do == topology.DoFixPaths:
+		r.Kind, r.Rest = FixPaths, !only(topology.DoFixPaths, topology.DoStatus)
+	case v.State == topology.StateDegraded:
+		r.chooseMembers()
+	default:
+		r.chooseRestore(argument)
+	}
+	r.risk(OtherSource, argument && (r.Kind == Rejoin || r.Kind == FixPaths || r.Kind == Restore && v.Salvage != nil))
+	return r
+}
+
+func (r *Remedy) risk(risk Risk, applies bool) {
+	if applies && !slices.Contains(r.Risks, risk) {
+		r.Risks = append(r.Risks, risk)
+	}
+}
+
+func (r *Remedy) chooseDirection() {
+	switch first := r.Plane.Verdict.Steps[0]; first.Do {
+	case topology.DoResume:
+		r.Kind, r.Run = Resume, first.Arg
+	case topology.DoRollback:
+		r.Kind, r.Run = Rollback, first.Arg
+	case topology.DoWatch: // resume follows the nodes that are working
+		r.Kind, r.Run = Resume, slices.MaxFunc(r.Plane.Runs, func(a, b topology.Run) int { return strings.Compare(a.Name, b.Name) }).ID()
+	default:
+		return
+	}
+	r.risk(OtherRun, !isOwn(r.Run))
+}
+
+// chooseMembers takes the rejoins up to the first other step.
+func (r *Remedy) chooseMembers() {
+	steps := r.Plane.Verdict.Steps
+	for i, s := range steps {
+		n := r.Plane.Node(s.Node)
+		switch {
+		case startsKubelet(s) && i+1 < len(steps) && steps[i+1] == topology.Step{Do: topology.DoRejoin, Node: s.Node}:
+			r.Start = append(r.Start, n.Name)
+		case s.Do == topology.DoRejoin && n != nil && n.Report != nil:
+			r.Kind, r.Members = Rejoin, append(r.Members, n.Name)
+			r.risk(Divergent, n.State != topology.NoData && n.State != topology.Damaged && n.Report.Revision() > 1)
+		default:
+			r.Rest = true
+			return
+		}
+	}
+}
+
+// chooseRestore takes a restore of all nodes, unless the advice has a step for the user before it. The advice for machines that
+// are off, or that may bring the quorum back, always has one.
+func (r *Remedy) chooseRestore(argument bool) {
+	if excluded, _ := r.Plane.ToLeaveOut(); len(excluded) > 0 {
+		return
+	}
+	v := r.Plane.Verdict
+	for i, s := range v.Steps {
+		switch n := r.Plane.Node(s.Node); {
+		case s.Do == topology.DoSave && (s.Node == "" || argument): // with a node: a client has deleted the keys, see Deleted
+		case s.Do == topology.DoSalvage, s.Do == topology.DoFetch, i > 0 && v.Steps[i-1].Do == topology.DoFetch: // of Verdict.Older
+		case s.Do == topology.DoStop, stops(s, n) && n.State == topology.Damaged:
+			r.Protect = append(r.Protect, s)
+		case stops(s, n):
+			r.Stop = append(r.Stop, n.Name)
+		case startsKubelet(s):
+			if !n.Report.Kubelet.Running {
+				r.Start = append(r.Start, n.Name)
+			}
+		case s.Do == topology.DoPlan && s.Node == "":
+			r.Kind = Restore
+			r.risk(Backup, v.Salvage == nil)
+			r.risk(Unproven, v.Salvage != nil && !v.Salvage.Majority)
+			r.risk(Repair, len(r.Protect) > 0 || v.Salvage != nil && v.Salvage.Repair)
+			return
+		default:
+			return
+		}
+	}
+}
+
+func startsKubelet(s topology.Step) bool {
+	return s.Do == topology.DoOn && s.Arg == runner.StartKubelet
+}
+
+// stops reports whether a step stops the etcd of its node n, or its restarts.
+func stops(s topology.Step, n *topology.Node) bool {
+	return s.Do == topology.DoOn && s.Arg != "" && n != nil && n.Report != nil &&
+		slices.Contains([]string{runner.StopKubelet, runner.StopStaticEtcd, n.Report.Etcd.Runner().Command(runner.Stop)}, s.Arg)
+}
+
+// Deleted reports whether a client has deleted the keys. An archive then has that deletion, too, so only the user can name
+// the right moment.
+func (r *Remedy) Deleted() bool {
+	return slices.ContainsFunc(r.Plane.Verdict.Steps, func(s topology.Step) bool { return s.Do == topology.DoSave && s.Node != "" })
+}
+
+// Same reports whether two remedies do the same, for the same facts.
+func (r *Remedy) Same(other *Remedy) bool { return r.facts() == other.facts() }
+
+func (r *Remedy) facts() string {
+	text := fmt.Sprintln(r.Kind, r.Run, r.Members, r.Stop, r.Start, r.Risks)
+	if s := r.Plane.Verdict.Salvage; r.Kind == Restore && s != nil {
+		text += fmt.Sprintln(s.From, s.Nodes, s.Revision)
+		if log := r.Plane.Node(s.From).Report.Data.Log; log != nil {
+			text += fmt.Sprint(log.LastIndex)
+		}
+	}
+	return text
+}
