@@ -37,4 +37,8 @@ jobs:
         with:
           cache: release
       - name: make test-release
-        run: make test-release
+        run: | # one test restores hosts from a workstation with another processor
+          sudo apt-get update && sudo apt-get install -y openssh-server qemu-user zstd
+          git config --global --add safe.directory '*'
+          sudo --preserve-env=HOME env "PATH=$PATH" make test-release
+          sudo chown -R "$USER" ~/.cache ~/go
