@@ -94,10 +94,11 @@ func testDrop(t *testing.T, method reflect.Method, part int) {
 // neverDropped returns the requests and commands at which no end-to-end test drops the link, with the reasons.
 func neverDropped() map[string]string {
 	return map[string]string{
-		"Abandon": "it needs a restore that is stuck after its commit point; the node replays its answer like that of Prune",
-		"Invite":  "it needs a second machine with Kubernetes; a repetition only creates another token",
-		"undo":    "it only reaches nodes by running save",
-		"hosts":   "it stores the flags, and sends no request",
+		"Abandon":      "it needs a restore that is stuck after its commit point; the node replays its answer like that of Prune",
+		"Invite":       "it needs a second machine with Kubernetes; a repetition only creates another token",
+		"StartKubelet": "it needs a kubelet; the node replays its answer like that of StopEtcd",
+		"undo":         "it only reaches nodes by running save",
+		"hosts":        "it stores the flags, and sends no request",
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/kubetest"
 	"github.com/etcd-restore/etcd-restore/test/support/linktest"
 	"github.com/etcd-restore/etcd-restore/test/support/machinetest"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
@@ -46,6 +47,18 @@ func (s *scene) restored(t *testing.T) {
 		s.put(t, "replaced")
 		s.must(t, "run etcd.db --yes")
 	}
+}
+
+// loseQuorum leaves one member, which locks its data and waits for the others.
+func (s *scene) loseQuorum(t *testing.T) {
+	s.change(t)
+	for _, h := range s.hosts[1:] {
+		machinetest.Output(t, h.Command("sh", "-ec", "systemctl kill --signal KILL etcd; systemctl stop etcd; rm -r /var/lib/etcd/member"))
+	}
+	machinetest.Output(t, s.hosts[0].Command("sh", "-ec", "systemctl kill --signal KILL etcd; systemctl restart etcd"))
+	kubetest.Await(t, func() error {
+		return s.hosts[0].Command("sh", "-c", "! flock -n /var/lib/etcd/member/snap/db true").Run()
+	})
 }
 
 func (s *scene) commands() []command {
@@ -85,6 +98,7 @@ func (s *scene) commands() []command {
 		{"resume", "resume RUN", "Restored: ", s.restored, nil},
 		{"rollback", "rollback RUN --to-old-data --yes", "Restored: ", beforeRollback, s.serves(&oldData)},
 		{"rejoin", "rejoin cp3 --yes", "cp3", lose, s.serves(&s.value)},
+		{"recover", "recover --yes --accept unproven", "Recovered: ", s.loseQuorum, s.serves(&s.value)},
 		{"fix-paths", "fix-paths --yes", "nothing to fix", nil, nil},
 		{"prune", "prune RUN --yes", "removed   cp3: data", s.restored, pruned},
 		{"cleanup", "cleanup", "cp3: removed", nil, s.lacks("var/lib/etcd-restore/bin")},

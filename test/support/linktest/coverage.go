@@ -31,6 +31,7 @@ func OnHosts() Cases {
 		"resume":          {"resume", nil},
 		"rollback":        {"rollback", nil},
 		"rejoin":          {"rejoin", r{"PlanRejoin": "rejoin .*", "ListenAsPeer": "peer-port", "ReachPeer": "peer-port --"}},
+		"recover":         {"recover", r{"StopEtcd": "switch.*"}},
 		"fix-paths":       {"fix-paths", r{"FixPaths": "fix-paths.*"}},
 		"prune":           {"prune", r{"Prune": "prune --yes.*"}},
 		"cleanup":         {"cleanup", r{"CheckSweep": "sweep --check", "SweepAgents": "agent-pod sweep", "Sweep": "sweep"}},
