@@ -138,7 +138,7 @@ func (p *Plan) apiServer() string {
 func (p *Plan) port() int { return cmp.Or(p.Port, 6443) }
 
 // read returns the data of ConfigMaps, which are named NAMESPACE/NAME, and the key of an object that the API server has
-// encrypted, "" if there is none. It also sets the URL of the cluster's archive in the plan.
+// encrypted, "" if there is none. It also sets Archive and Tainted in the plan.
 func (p *Plan) read(ctx context.Context, f *snapshot.File, names ...string) (maps map[string]map[string]string, encrypted string, err error) {
 	view, err := f.Keyspace()
 	if err != nil {
@@ -155,6 +155,7 @@ func (p *Plan) read(ctx context.Context, f *snapshot.File, names ...string) (map
 		if bytes.HasSuffix(c.Key, []byte("/daemonsets/kube-system/etcd-archive")) {
 			p.Archive = cmp.Or(archiveOf(c), p.Archive)
 		}
+		p.recordTaint(c)
 		for _, name := range names {
 			if !bytes.HasSuffix(c.Key, []byte("/configmaps/"+name)) { // any --etcd-prefix
 				continue

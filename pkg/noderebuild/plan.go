@@ -64,6 +64,9 @@ type Plan struct {
 	Join       []string `json:"join,omitempty"`                  // arguments of "kubeadm join"; empty with a snapshot
 	IgnoreErrs []string `json:"ignorePreflightErrors,omitempty"` // names of kubeadm's checks
 
+	// Tainted contains for each old control-plane Node whether it had the taint with which kubeadm keeps ordinary pods away.
+	Tainted map[string]bool `json:"tainted,omitempty"`
+
 	root string             // CA certificates that the pods of the cluster trust; "" if the snapshot has none
 	old  []machines.Machine // the control-plane machines in the snapshot
 }

@@ -62,6 +62,7 @@ spec: {hostNetwork: true, containers: [{name: vip, image: "`+s.node.Image(t, "pa
 	}, work.SSH()...)...)
 	t.Log(r.Stderr, r.Stdout)
 	s.connect(t)
+	s.requireUntainted(t)
 	s.eventually(t, func(ctx context.Context) error { return client().readable(ctx, "secretbox") })
 	s.eventually(t, hasEdits)
 	s.kubectl(t, "wait", "-n", "kube-system", "pod/vip-second", "--for=condition=Ready", "--timeout=60s")

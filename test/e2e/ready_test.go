@@ -96,7 +96,7 @@ func (s *scene) testReady(t *testing.T) {
 	other.must(t, "cp "+a.key()+" .; : >.kube/config")
 	a.node.InstallAnew(t)
 	other.paste(t, page, "All machines lost")
-	a.kubectl(t, "taint", "nodes", "--all", "node-role.kubernetes.io/control-plane-") // the lab has no workers
+	a.requireUntainted(t)
 	a.wait(t, 2*time.Minute)
 	a.eventually(t, func(ctx context.Context) error { return a.informer.Check(ctx, after()) })
 	a.kubectl(t, "-n", "shop", "get", "secret", "aesgcm")

@@ -47,11 +47,20 @@ spec: {hostNetwork: true, containers: [{name: vip, image: "`+s.node.Image(t, "pa
 	for _, n := range s.Nodes()[1:] {
 		n.Shell(t, made.JoinCommand+anyMachine)
 	}
-	s.kubectl(t, "taint", "nodes", "--all", "node-role.kubernetes.io/control-plane-") // the lab has no workers
+	s.kubectl(t, "taint", "nodes", "cp2", "cp3", "node-role.kubernetes.io/control-plane-") // they have joined by hand
+	s.requireUntainted(t)
 	s.wait(t, 2*time.Minute)
 	s.requireRestored(t)
 	s.requireOneCluster(t)
 	requireNoKeys(t, s.node)
+}
+
+// requireUntainted checks that the control-plane nodes accept ordinary pods, as they did before the rebuild.
+func (s *scene) requireUntainted(t *testing.T) {
+	t.Helper()
+	if taints := s.kubectl(t, "get", "nodes", "-o", "jsonpath={.items[*].spec.taints[*].key}"); strings.Contains(taints, "control-plane") {
+		t.Errorf("the nodes have the taints %s", taints)
+	}
 }
 
 // requireNoKeys checks that the directories of finished runs contain no private keys.

@@ -109,7 +109,7 @@ func TestNewMachine(t *testing.T) {
 		r := work.Shell(t, "export ETCD_RESTORE_SSH_CONFIG="+work.Path("ssh_config")+"\n"+script)
 		return r.Stdout + r.Stderr
 	}, "control-plane-lost.md", 1, 99, setup...)
-	a.kubectl(t, "taint", "nodes", "--all", "node-role.kubernetes.io/control-plane-") // the lab has no workers
+	a.requireUntainted(t)
 	a.wait(t, 2*time.Minute)
 	a.eventually(t, func(ctx context.Context) error { return a.informer.Check(ctx, after()) })
 	a.eventually(t, func(ctx context.Context) error { return a.objects.Reconciled(ctx, "late", 1) })

@@ -41,6 +41,8 @@ func (c Client) PlanRebuild(ctx context.Context, r Rebuild, pki []byte) (nodereb
 type Invitation struct {
 	Join  []string `json:"join"`  // arguments of kubeadm join
 	Files []byte   `json:"files"` // tar archive
+
+	Tainted map[string]bool `json:"tainted,omitempty"` // from the plan of the first machine
 }
 
 // Invite creates a token, and returns an encoded [Invitation]. It waits for an API server at the endpoint of the cluster.

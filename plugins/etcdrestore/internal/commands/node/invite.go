@@ -32,6 +32,11 @@ func NewCmdNodeInvite(o *NodeOptions) *cobra.Command {
 			if i.Join, err = noderebuild.Invite(cmd.Context()); err != nil {
 				return err
 			}
+			for _, run := range facts.Runs.Runs { // the last rebuild counts
+				if plan, err := noderebuild.Decode(run.Plan); err == nil {
+					i.Tainted = plan.Tainted
+				}
+			}
 			return json.NewEncoder(o.Streams.Out).Encode(i)
 		},
 	}

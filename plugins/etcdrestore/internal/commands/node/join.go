@@ -88,6 +88,7 @@ func (o *NodeJoinOptions) Run(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
+	plan.Tainted = invitation.Tainted
 	return o.begin(ctx, o.Work, func(folder *journal.Folder, work noderestore.Options) (*journal.Run, error) {
 		return noderebuild.Run(ctx, folder, plan, rebuildOptions(work))
 	})
