@@ -40,9 +40,10 @@ type Certificate struct {
 	roots         *x509.CertPool
 	intermediates *x509.CertPool
 
-	caNotAfter time.Time // zero if the CA certificate cannot be parsed
-	note       string    // what the user has to do for its renewal besides the command
-	noteReason reason.Code
+	caNotBefore time.Time // zero if the CA certificate cannot be parsed
+	caNotAfter  time.Time // zero if the CA certificate cannot be parsed
+	note        string    // what the user has to do for its renewal besides the command
+	noteReason  reason.Code
 }
 
 // ReadCertificate reads a certificate and its CA certificate, and checks that its key matches.
@@ -69,7 +70,7 @@ func (n Node) ReadCertificate(f Files) (*Certificate, error) {
 		return nil, fmt.Errorf("%w: %s contains no certificate", ErrCertificate, f.CA)
 	}
 	if authority, err := n.Authority(f.CA); err == nil {
-		c.caNotAfter = authority.NotAfter
+		c.caNotBefore, c.caNotAfter = authority.NotBefore, authority.NotAfter
 	}
 	for _, der := range pair.Certificate[1:] {
 		intermediate, err := x509.ParseCertificate(der)
@@ -89,7 +90,11 @@ func (c *Certificate) Check(at time.Time) error {
 	case at.After(c.Leaf.NotAfter):
 		return c.withRenewal(fmt.Errorf("%w: %s expired on %s", ErrCertificate, c.Cert, c.Leaf.NotAfter.UTC().Format(day)), at)
 	case at.Before(c.Leaf.NotBefore):
-		return hint.New(fmt.Errorf("%w: %s is not valid before %s", ErrCertificate, c.Cert, c.Leaf.NotBefore.UTC().Format(day)), "correct the clock of the node")
+		err := hint.New(fmt.Errorf("%w: %s is not valid before %s", ErrCertificate, c.Cert, c.Leaf.NotBefore.UTC().Format(day)), "correct the clock of the node")
+		if at.Before(c.caNotBefore) { // a new certificate would be invalid, too
+			return err
+		}
+		return &renewable{err, c}
 	}
 	_, err := c.Leaf.Verify(x509.VerifyOptions{Roots: c.roots, Intermediates: c.intermediates, CurrentTime: at, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
 	if err != nil {

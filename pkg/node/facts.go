@@ -37,6 +37,7 @@ type Facts struct {
 	Etcd         Etcd
 	Data         Data
 	Live         Live
+	Load         load // only with Config.CheckData
 	Readiness    readiness
 	Kubelet      Kubelet
 	Runtime      Runtime
@@ -159,6 +160,9 @@ type Kubelet struct {
 
 	State kubelet.State
 	Err   error // why State is missing, such as kubelet.ErrNotRunning
+
+	// FormerHostname is the Node in the kubelet's certificate if the host now has another name, and the kubelet uses that.
+	FormerHostname string
 }
 
 // Runtime is the container runtime of the node.

@@ -41,7 +41,7 @@ type Config struct {
 	Timeout time.Duration // for each request to a running program; default: DefaultTimeout
 	Now     time.Time     // default: the current time
 
-	CheckData bool // read the complete database of a stopped member, and compare it with its log
+	CheckData bool // read the complete database of a stopped member, and compare it with its log; read the metrics of a running one
 
 	Member *podmember.Member // in a work pod: the member of a StatefulSet, which is inspected instead of a node
 }
@@ -83,7 +83,7 @@ func newInspector(cfg Config) *inspector {
 	if l.cfg.Timeout == 0 {
 		l.cfg.Timeout = DefaultTimeout
 	}
-	l.facts.Hostname, _ = os.Hostname() // only used in a heading, so it may be ""
+	l.facts.Hostname, _ = os.Hostname() // "" means that it is not known
 	return l
 }
 
@@ -120,6 +120,7 @@ func (l *inspector) inspect(ctx context.Context) {
 	var parts sync.WaitGroup
 	parts.Go(func() { f.Data = l.data(ctx) })
 	parts.Go(func() { f.Live = l.live(ctx) })
+	parts.Go(func() { f.Load = l.load(ctx) })
 	parts.Go(func() { f.Kubelet.State, f.Kubelet.Err = l.kubelet(ctx) })
 	parts.Go(func() { f.Runtime = l.runtime(ctx) })
 	parts.Go(func() { f.Certificates = l.certificates(l.files()) })
@@ -136,6 +137,7 @@ func (l *inspector) inspect(ctx context.Context) {
 	}
 	f.addDiskRisk(disk.Sysfs)
 	f.Unmounted = l.unmounted(ctx)
+	f.Kubelet.FormerHostname = l.formerHostname()
 	f.Reset = l.reset()
 	f.System, f.Authorities = f.Live.system, l.authorities()
 	f.Layout = l.layout()

@@ -21,6 +21,9 @@ type readiness struct {
 	// NoEtcd means that the API server cannot be ready: it only uses the node's own etcd, and that etcd refuses
 	// connections, or has no leader. It is false if etcd is slow.
 	NoEtcd bool
+
+	Stale    string // how the cache of a ready API server differs from etcd; "" if no difference was found
+	StaleErr error  // why they could not be compared
 }
 
 const apiServer = "kube-apiserver"
@@ -39,7 +42,11 @@ func (l *inspector) readiness(ctx context.Context) readiness {
 	if err != nil {
 		return readiness{Err: err}
 	}
-	return l.askReady(ctx, server)
+	r := l.askReady(ctx, server)
+	if r.Err == nil {
+		r.Stale, r.StaleErr = l.staleCache(ctx, server)
+	}
+	return r
 }
 
 // lacksEtcd returns the value of readiness.NoEtcd.

@@ -30,6 +30,7 @@ func (l *inspector) inspectMember(ctx context.Context, m *podmember.Member) {
 	var parts sync.WaitGroup
 	parts.Go(func() { f.Data = l.data(ctx) })
 	parts.Go(func() { f.Live = l.live(ctx) })
+	parts.Go(func() { f.Load = l.load(ctx) })
 	parts.Go(func() { f.Certificates = l.certificates(f.Etcd.Files) })
 	parts.Go(func() { f.Runs = restoresOn(m.Data) })
 	parts.Wait()

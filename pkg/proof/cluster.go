@@ -14,6 +14,11 @@ import (
 
 func (e *evaluation) servers(f *finding) {
 	for _, n := range e.apis {
+		if n.API.Stale != "" {
+			f.fail("%s: %s", n.Node, n.API.Stale)
+			f.next = e.next()
+			continue
+		}
 		if n.API.Error == "" {
 			f.see("%s ready", n.Node)
 			continue
@@ -123,6 +128,10 @@ func (e *evaluation) unregistered(known []apiserver.Node) (missing []string) {
 // witness returns a node whose API server answered. All API servers return the same objects.
 func (e *evaluation) witness(f *finding, errorOf func(API) string) (Facts, bool) {
 	last := "no API server answers"
+	if slices.ContainsFunc(e.apis, func(n Facts) bool { return n.API.Stale != "" }) { // the controllers and kubelets may use that one
+		f.doubt("the cache of an API server differs from etcd")
+		return Facts{}, false
+	}
 	for _, n := range e.serving() {
 		text := errorOf(n.API)
 		if text == "" {

@@ -66,6 +66,12 @@ func TestEvaluate(t *testing.T) {
 		says    string
 	}{
 		"whole": {change: func([]Facts) {}},
+		"a stale cache is not the fault of a kubelet": {
+			change: func(f []Facts) {
+				f[0].API.Stale, f[0].API.Kubelets[0].Renewed = "its cache is ahead", noon.Add(-time.Hour)
+			},
+			failed: "APIServers", unknown: "Controllers Nodes DataDir", says: "cp1: its cache is ahead",
+		},
 		"a node is not reached": {
 			change:  func(f []Facts) { f[2] = Facts{Node: "cp3", Error: "no route"} },
 			unknown: "Reached Leader HashKV", says: "cp3: no route",

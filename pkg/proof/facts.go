@@ -70,6 +70,8 @@ type API struct {
 	Reason reason.Code `json:"reason,omitempty"` // of Error
 	Next   string      `json:"next,omitempty"`   // remedy for Error, if it is known
 
+	Stale string `json:"stale,omitempty"` // how its cache differs from etcd
+
 	Revision    int64             `json:"revision"` // of etcd, according to the API server
 	Expired     bool              `json:"expired"`  // a watch from before the restore was refused as expired
 	Controllers []apiserver.Lease `json:"controllers"`

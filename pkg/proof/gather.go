@@ -167,6 +167,7 @@ func gatherAPI(ctx context.Context, r Request, run *Run) API {
 		return a
 	}
 	defer client.Close()
+	a.Stale = r.Facts.Readiness.Stale
 	a.Revision, err = client.Revision(ctx)
 	a.RevisionError = jsonfield.Error(err)
 	if run != nil && run.Highest > 0 {

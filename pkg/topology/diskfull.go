@@ -1,6 +1,9 @@
 package topology
 
 import (
+	"slices"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 )
@@ -30,7 +33,7 @@ func (r *Report) diskFull() []problem {
 	if dir == nil {
 		return nil
 	}
-	return onNode(dir.Shortage(), largest(dir))
+	return []problem{{message: dir.Shortage(), remedy: "Free disk space", steps: commands(largest(dir))}}
 }
 
 // largest returns the command that shows the largest directories on the disk with dir.
@@ -40,4 +43,18 @@ func largest(dir *node.Directory) string {
 		return "du -x --inodes --max-depth=3 " + disk + " | sort -n | tail"
 	}
 	return "du -xh --max-depth=3 " + disk + " | sort -h | tail"
+}
+
+// startClause returns what the user has to do so that these stopped members start.
+func startClause(stopped []*Node) string {
+	others := slices.Clone(stopped)
+	full := take(&others, func(n *Node) bool { return n.Report.fullDisk() != nil })
+	var clauses []string
+	if len(full) > 0 {
+		clauses = append(clauses, "free disk space on "+english.List(names(full)))
+	}
+	if len(others) > 0 {
+		clauses = append(clauses, "start "+english.List(names(others)))
+	}
+	return english.List(clauses)
 }

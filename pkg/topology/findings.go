@@ -53,7 +53,8 @@ type Finding struct {
 	Command string `json:"command,omitempty"` // to run on the node: it fixes the problem, or shows the cause
 	Blocks  bool   `json:"blocks"`            // no restore can begin before it is resolved
 
-	steps []Step // after Command
+	steps  []Step // after Command
+	remedy string // see problem.remedy
 }
 
 func (c *ControlPlane) add(k Kind, n *Node, blocks bool, resolve, format string, args ...any) {

@@ -3,6 +3,7 @@ package topology
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -24,6 +25,7 @@ func (c *ControlPlane) hasQuorum() bool {
 	nonMembers := c.nonMembers()
 	switch full := c.full(); {
 	case c.differing(healthy):
+		c.Divergent = true
 	case full != nil:
 		v.Message = healthy + ": no restore needed, but the database is full, and etcd refuses all writes" + full.usage() + ". Compact it, defragment it, and disarm the alarm."
 		c.freeSpace(full)
@@ -37,10 +39,13 @@ func (c *ControlPlane) hasQuorum() bool {
 			v.Message += c.joinWithKubeadm(n)
 		}
 		v.Message += c.warnOfOldData()
+	case len(c.staleServers()) > 0:
+		v.Message = healthy + ": no restore needed." + c.restartStale()
 	case c.hasProblems():
 		v.Message = healthy + ": no restore needed." + c.versionSentences() + " " + c.suggestCommands()
 	default:
 		v.State, v.Message = StateHealthy, healthy+"."+c.knownFromKubernetes()+c.uncompared()+c.versionSentences()+c.readinessUnknown()
+		v.Message += c.cacheUnknown() + c.unreadyWorkers()
 		if c.served() == firstRevision {
 			v.Message += " But etcd has never stored a key. If it had data, all members have lost it."
 		}
@@ -118,10 +123,11 @@ func (c *ControlPlane) outdated() bool {
 	}
 	first := nodes[0].Report.old()[0]
 	v.Message = fmt.Sprintf("Certificates have expired on %s (%s on %s), and clients no longer trust the servers there. The data is unharmed: renew the certificates, no restore is needed.",
-		english.List(names(nodes)), first.Name, first.Expires.UTC().Format("2006-01-02 15:04 MST"))
+		english.List(names(nodes)), first.Name, formatMinute(*first.Expires))
 	if old := nodes[0].Report.old(); caExpired(old) {
 		v.Message = fmt.Sprintf("The certificates on %s are no longer valid: %s. The data is unharmed, no restore is needed.", english.List(names(nodes)), expiredClause(old))
 	}
+	v.Message += nodes[0].Report.clockCaveat()
 	c.renew(nodes)
 	return true
 }
@@ -219,7 +225,35 @@ func (c *ControlPlane) suggestCommands() string {
 			}
 		}
 	}
-	return "Fix the remaining problems."
+	return c.remedies()
+}
+
+// remedies returns the remedies of the findings as sentences.
+func (c *ControlPlane) remedies() string {
+	nodes := map[string][]string{}
+	for _, f := range c.Findings {
+		nodes[f.remedy] = append(nodes[f.remedy], f.Node)
+	}
+	var sentences []string
+	for _, remedy := range slices.Sorted(maps.Keys(nodes)) {
+		if remedy != "" {
+			sentences = append(sentences, remedy+" on "+english.List(nodes[remedy])+".")
+		}
+	}
+	if len(nodes[""]) > 0 {
+		sentences = append(sentences, "Fix the remaining problems.")
+	}
+	return strings.Join(sentences, " ")
+}
+
+// unreadyWorkers returns a sentence about the workers that are not ready, or "". They do not affect the state of the control
+// plane, but the command check includes them.
+func (c *ControlPlane) unreadyWorkers() string {
+	k := c.Kubernetes
+	if k == nil || k.Unproven || k.unreadyWorkers == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" But %d %s not ready: the command check has the details.", k.unreadyWorkers, plural(k.unreadyWorkers, "worker is", "workers are"))
 }
 
 // addressOf returns the address of a node in Kubernetes, or "".
@@ -303,9 +337,7 @@ func (c *ControlPlane) knownFromKubernetes() string {
 
 // readinessUnknown returns a sentence about the running API servers that could not be asked whether they are ready, or "".
 func (c *ControlPlane) readinessUnknown() string {
-	nodes := slices.DeleteFunc(c.withClients(), func(n *Node) bool {
-		return n.Report == nil || n.Excluded || n.Report.APIServer.Ready != nil || n.Report.APIServer.ReadyError == ""
-	})
+	nodes := c.reporting(func(r *Report) bool { return r.APIServer.Ready == nil && r.APIServer.ReadyError != "" })
 	if len(nodes) == 0 {
 		return ""
 	}

@@ -101,7 +101,8 @@ type Kubernetes struct {
 	Authorities []string `json:"authorities,omitempty"` // SHA-256 of the public keys of its CAs
 	Unproven    bool     `json:"unproven,omitempty"`    // nothing shows that this API server belongs to the nodes that were asked
 
-	kubelets map[string]string // versions by the names of all nodes; nil if they are not known
+	kubelets       map[string]string // versions by the names of all nodes; nil if they are not known
+	unreadyWorkers int
 
 	emptied bool // it has no nodes and no configuration of kubeadm
 	outside bool // it has nodes, but no control-plane nodes and no configuration of kubeadm

@@ -17,7 +17,7 @@ func (c *ControlPlane) repair() string {
 	stopped := slices.DeleteFunc(c.votersIn(Stopped), cleared)
 	lost := slices.DeleteFunc(c.votersIn(NoData, Damaged, Foreign, NoEtcd), cleared)
 	lost = append(lost, take(&stopped, func(n *Node) bool { return rejected.MatchString(n.Report.crashes()) })...)
-	crashing := take(&stopped, func(n *Node) bool { return n.Report.crashes() != "" })
+	crashing := take(&stopped, func(n *Node) bool { return n.Report.crashes() != "" && n.Report.fullDisk() == nil })
 
 	text := c.replaceLost(lost) + c.startAgain(stopped) + c.correct(crashing) + "."
 	if odd := c.votersIn(NoLeader); len(odd) > 0 {
@@ -85,7 +85,7 @@ func (c *ControlPlane) startAgain(stopped []*Node) string {
 		c.step(DoStatus, "", "")
 	}
 	data, _ := dataClause(stopped)
-	return fmt.Sprintf("; start %s: %s", english.List(names(stopped)), data)
+	return fmt.Sprintf("; %s: %s", startClause(stopped), data)
 }
 
 // correct adds the steps for members that end for a reason other than their data. They would end with

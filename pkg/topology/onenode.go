@@ -34,6 +34,14 @@ func commands(texts ...string) (steps []Step) {
 
 // Judge returns the advice for the first condition that applies.
 func (r *Report) Judge(runs []Run) Advice {
+	a := r.firstAdvice(runs)
+	if slow := slowAdvice(a.State, r.Health.slowness("this node")); slow != "" {
+		a.Message = strings.TrimSuffix(a.Message, ".") + "." + slow
+	}
+	return a
+}
+
+func (r *Report) firstAdvice(runs []Run) Advice {
 	for _, k := range catalogue() {
 		if k.alone == nil || !k.appliesTo(r) {
 			continue
@@ -191,7 +199,7 @@ func (j nodeJudge) expired() (Advice, bool) {
 	if caExpired(old) {
 		remedy = ""
 	}
-	return advise(state, fmt.Sprintf("%s not trusted: %s. The data is unharmed: %sno restore is needed.", is, expiredClause(old), remedy), j.renewal()...)
+	return advise(state, fmt.Sprintf("%s not trusted: %s. The data is unharmed: %sno restore is needed.", is, expiredClause(old), remedy)+j.clockCaveat(), j.renewal()...)
 }
 
 func (j nodeJudge) etcdDown() (Advice, bool) {
@@ -226,7 +234,7 @@ func (j nodeJudge) etcdDown() (Advice, bool) {
 	case d.DatabaseError != "":
 		return down("etcd is down, and its data is damaged: "+d.DatabaseError, salvageHere(" --allow-partial"))
 	case j.fullDisk() != nil:
-		return down(fmt.Sprintf("etcd is down: the disk with %s is full. Its data can be read, at revision %d.", j.fullDisk().Path, d.Revision), commands(largest(j.fullDisk()))...)
+		return down(fmt.Sprintf("etcd is down: the disk with %s is full. Its data can be read, at revision %d. Free disk space.", j.fullDisk().Path, d.Revision), commands(largest(j.fullDisk()))...)
 	case !j.Kubelet.Running && j.Etcd.Runner().ByKubelet():
 		return down(fmt.Sprintf("etcd is down, and so is the kubelet that would start it. Its data can be read, at revision %d.", d.Revision), commands(j.startKubelet()...)...)
 	}

@@ -140,6 +140,9 @@ type APIServer struct {
 
 	Ready      *bool  `json:"ready,omitempty"`      // according to /readyz; absent if it was not asked, or if that is not known
 	ReadyError string `json:"readyError,omitempty"` // why it is not ready, or why that is not known
+
+	Stale      string `json:"stale,omitempty"`      // how its cache differs from etcd; absent if no difference was found
+	StaleError string `json:"staleError,omitempty"` // why they could not be compared
 }
 
 // Data describes the data directory and its database.
@@ -228,6 +231,10 @@ type Health struct {
 	Term     uint64      `json:"term"`
 	Alarms   []string    `json:"alarms"`
 
+	SyncSeconds   float64 `json:"syncSeconds,omitempty"`   // mean duration of a sync of its log, according to its metrics
+	WaitingWrites int64   `json:"waitingWrites,omitempty"` // not applied yet; the lower of two readings
+	Stalled       bool    `json:"stalled,omitempty"`       // it has a leader, and has applied none of them between the readings
+
 	OtherCA bool `json:"otherCA,omitempty"` // the certificates on the disk are valid, and the running etcd does not accept them
 
 	Emptied bool       `json:"emptied,omitempty"` // it serves, and the data of kubeadm's cluster was deleted from it
@@ -243,6 +250,8 @@ type Kubelet struct {
 	Error       string      `json:"error,omitempty"`
 	Reason      reason.Code `json:"reason,omitempty"` // of Error
 	ConfigError string      `json:"configError,omitempty"`
+
+	FormerHostname string `json:"formerHostname,omitempty"` // name of its Node, if the host name has changed, and no flag overrides it
 }
 
 // Runtime is the container runtime of the node.
@@ -266,6 +275,8 @@ type Certificate struct {
 	RenewNote   string      `json:"renewNote,omitempty"`
 	RenewReason reason.Code `json:"renewReason,omitempty"` // why there is a RenewNote
 
+	ValidFrom *time.Time `json:"validFrom,omitempty"` // only if it is not valid yet, by the clock of the node
+
 	AuthorityExpired bool `json:"authorityExpired,omitempty"` // the CA certificate has expired, so renewing this certificate does not help
 }
 
@@ -283,6 +294,7 @@ func NewReport(f *node.Facts, evidence []revision.Evidence) Report {
 			Running: f.Kubelet.Err == nil, Healthy: f.Kubelet.Err == nil && f.Kubelet.State.Healthy == nil,
 			PID: f.Kubelet.State.PID, Started: jsonfield.Time(f.Kubelet.State.Started),
 			Error: jsonfield.Error(kubeletErr), Reason: reason.Of(kubeletErr), ConfigError: jsonfield.Error(f.Kubelet.ConfigErr),
+			FormerHostname: f.Kubelet.FormerHostname,
 		},
 		Runtime:      Runtime{f.Runtime.Endpoint, f.Runtime.Name, f.Runtime.Version, jsonfield.Error(f.Runtime.Err)},
 		Certificates: []Certificate{},
@@ -365,6 +377,7 @@ func apiServerOf(f *node.Facts) APIServer {
 	urls, err := f.Manifests.EtcdServers()
 	s := APIServer{EtcdServers: jsonfield.List(urls), Error: jsonfield.Error(err), ReadyError: jsonfield.Error(f.Readiness.Err)}
 	s.Version = serverVersion(f)
+	s.Stale, s.StaleError = f.Readiness.Stale, jsonfield.Error(f.Readiness.StaleErr)
 	if f.Readiness.Known {
 		s.Ready = new(f.Readiness.Err == nil)
 	}
@@ -395,6 +408,7 @@ func healthOf(f *node.Facts) Health {
 		Version: l.Status.Version, Revision: l.Status.Revision, DBInUse: l.Status.DBSizeInUse,
 		Leader: jsonfield.ID(l.Status.Leader), IsLeader: l.Err == nil && l.Status.IsLeader(),
 		Learner: l.Status.Learner, Term: l.Status.Term, Alarms: jsonfield.List(l.Status.Alarms), Emptied: l.Emptied, OtherCA: l.OtherCA,
+		SyncSeconds: f.Load.Sync.Seconds(), WaitingWrites: f.Load.Waiting, Stalled: f.Load.Stalled,
 	}
 	if l.Anew {
 		h.Began = jsonfield.Time(f.Data.Began)
@@ -409,6 +423,9 @@ func certificateOf(c node.Certificate, now time.Time) Certificate {
 	if c.Certificate != nil {
 		s.Expires = jsonfield.Time(c.Certificate.Leaf.NotAfter)
 		s.AuthorityExpired = c.Certificate.Outlived(now)
+		if from := c.Certificate.Leaf.NotBefore; now.Before(from) {
+			s.ValidFrom = jsonfield.Time(from)
+		}
 	}
 	switch {
 	case errors.Is(c.Err, kubeadm.ErrCertificate), c.Bad != nil:

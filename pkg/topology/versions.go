@@ -38,7 +38,11 @@ func (k *Kubernetes) askKubelets(ctx context.Context, client kubernetes.Interfac
 	}
 	k.kubelets = map[string]string{}
 	for i := range nodes.Items {
-		k.kubelets[nodes.Items[i].Name] = nodes.Items[i].Status.NodeInfo.KubeletVersion
+		n := &nodes.Items[i]
+		k.kubelets[n.Name] = n.Status.NodeInfo.KubeletVersion
+		if _, controlPlane := n.Labels[controlPlaneLabel]; !controlPlane && !kubeNode(n).Ready {
+			k.unreadyWorkers++
+		}
 	}
 }
 

@@ -108,7 +108,7 @@ func e2eParts() []part {
 			"TestRebuildByHand", "TestAddressChanged",
 		}},
 		{name: "e2e-status", names: []string{
-			"TestNodeStatus", "TestCertificates", "TestAdviceWhenFull", "TestAdviceWithoutRoom", "TestAdviceWithArchive",
+			"TestNodeStatus", "TestCertificates", "TestAdviceWhenFull", "TestAdviceWithoutRoom", "TestAdviceWithArchive", "TestAdviceOnOneNode",
 			"TestUnits", "TestEtcdHosts",
 		}},
 		{name: "e2e-variants", names: []string{

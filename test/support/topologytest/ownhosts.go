@@ -38,6 +38,9 @@ func OnOwnHosts(in *topology.Input, size int, units bool) {
 		if r.APIServer.ReadyError != "" {
 			client.APIServer.Ready, client.APIServer.ReadyError = r.APIServer.Ready, r.APIServer.ReadyError
 		}
+		if r.APIServer.Stale != "" {
+			client.APIServer.Stale = r.APIServer.Stale
+		}
 		etcdOnly(r, units)
 	}
 	const host = "10.0.0.50"
@@ -69,5 +72,6 @@ func etcdOnly(r *topology.Report, unit bool) {
 	r.Certificates = slices.Clone(r.Certificates)
 	for i := range r.Certificates {
 		r.Certificates[i].File = "/etc/ssl/etcd/ssl/" + r.Certificates[i].Name + ".pem"
+		r.Certificates[i].Renew = ""
 	}
 }

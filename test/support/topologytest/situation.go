@@ -89,6 +89,12 @@ func crash(r *topology.Report, why string) {
 	r.Manifests.Components[0].Container = &topology.Container{ID: "e7", State: "exited", ExitCode: 1, Restarts: 4, LastWords: why}
 }
 
+// premature gives etcd a certificate that is not valid yet. renew is the command that replaces it, or "".
+func premature(r *topology.Report, from time.Time, renew string) {
+	r.Certificates = []topology.Certificate{{Name: "etcd-server", State: "bad", Error: "not valid yet", ValidFrom: &from, Renew: renew}}
+	r.Health, r.System = topology.Health{Error: "certificate: not valid yet"}, ""
+}
+
 // unready sets the state that Kubernetes reports for a node whose kubelet does not answer.
 func unready(in *topology.Input, i int) {
 	if in.Kubernetes == nil {
@@ -326,6 +332,25 @@ func toOne() map[string]func(*topology.Input, int) {
 			r.Health = topology.Health{Error: "tls: expired certificate"}
 			r.Manifests.Components[1].Container.State = "exited"
 		}),
+		"two years ahead": func(in *topology.Input, i int) {
+			toOne()["expired"](in, i)
+			r := in.Answers[i].Report
+			r.Time = Noon.AddDate(2, 0, 0)
+			for j := range r.Certificates {
+				r.Certificates[j].Expires = new(Noon.AddDate(0, 6, 0))
+			}
+		},
+		"two years behind":          report(func(r *topology.Report) { r.Time = Noon.AddDate(-2, 0, 0); premature(r, Noon.AddDate(0, -6, 0), "") }),
+		"nine minutes ahead":        report(func(r *topology.Report) { r.Time = Noon.Add(9 * time.Minute) }),
+		"not valid yet":             report(func(r *topology.Report) { premature(r, Noon.Add(8*time.Hour), "kubeadm certs renew etcd-server") }),
+		"with a future CA":          report(func(r *topology.Report) { premature(r, Noon.Add(8*time.Hour), "") }),
+		"renamed under its kubelet": report(func(r *topology.Report) { r.Kubelet.FormerHostname, r.Hostname = r.Hostname, "renamed" }),
+		"with a stale cache":        report(func(r *topology.Report) { r.APIServer.Stale = "its cache is at revision 50000, but etcd only at 48211" }),
+		"with an unread cache":      report(func(r *topology.Report) { r.APIServer.StaleError = "deadline exceeded" }),
+		"busy":                      report(func(r *topology.Report) { r.Health.SyncSeconds, r.Health.WaitingWrites = 0.099, 99 }),
+		"slow disk":                 report(func(r *topology.Report) { r.Health.SyncSeconds = 0.1 }),
+		"overloaded":                report(func(r *topology.Report) { r.Health.WaitingWrites = 100 }),
+		"stalled":                   report(func(r *topology.Report) { r.Health.WaitingWrites, r.Health.Stalled = 3, true }),
 		"overlooked": report(func(r *topology.Report) { // the kubelet did not start it
 			began := Noon.Add(-time.Hour)
 			Stopped(r, 4, 900)

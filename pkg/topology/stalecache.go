@@ -1,0 +1,86 @@
+package topology
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/internal/base/runner"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
+)
+
+// If etcd gets older data while an API server keeps running, that server keeps the newer objects in its cache, and so do its
+// clients. Only a restart removes them.
+
+const otherClientsNote = "restart the kubelets of all other nodes, and the pods that watch the API, then"
+
+func (r *Report) staleCache() []problem {
+	if r.APIServer.Stale == "" {
+		return nil
+	}
+	steps := slices.Concat(commands(r.kill(components.APIServer)), r.restartClients(), []Step{{Do: DoNote, Arg: otherClientsNote}, {Do: DoStatus}})
+	return []problem{{message: "the API server serves outdated objects: " + r.APIServer.Stale, steps: steps}}
+}
+
+// kill returns the command that restarts a component immediately. After SIGTERM, an API server would serve its open watches
+// for another minute.
+func (r *Report) kill(component string) string {
+	return cmp.Or(r.runner(component).Command(runner.RestartNoWait), "pkill -KILL -f '^([^ ]*/)?"+component+" ' || true") // it may have ended already
+}
+
+// restartClients returns the steps that restart the controllers and the kubelet of the node.
+func (r *Report) restartClients() (steps []Step) {
+	for _, name := range components.Controllers() {
+		if r.mayRun(name) {
+			steps = append(steps, commands(r.kill(name))...)
+		}
+	}
+	if r.Bare() {
+		return steps
+	}
+	return append(steps, commands(restartKubelet)...)
+}
+
+// reporting returns the nodes and clients that are not left out, and whose report matches.
+func (c *ControlPlane) reporting(matches func(*Report) bool) []*Node {
+	return slices.DeleteFunc(c.withClients(), func(n *Node) bool { return n.Report == nil || n.Excluded || !matches(n.Report) })
+}
+
+// stepsOn adds steps, with their commands for this node.
+func (c *ControlPlane) stepsOn(n *Node, steps []Step) {
+	for _, s := range steps {
+		if s.Do == DoOn {
+			s.Node = n.Name
+		}
+		c.Verdict.Steps = append(c.Verdict.Steps, s)
+	}
+}
+
+func (c *ControlPlane) staleServers() []*Node {
+	return c.reporting(func(r *Report) bool { return r.APIServer.Stale != "" })
+}
+
+// restartStale adds the steps that empty the caches, and returns a description. The API servers come first, because a client
+// could fill its cache from any of them.
+func (c *ControlPlane) restartStale() string {
+	stale := c.staleServers()
+	for _, n := range stale {
+		c.step(DoOn, n.Name, n.Report.kill(components.APIServer))
+	}
+	for _, n := range c.reporting(func(r *Report) bool { return r.Role.HasAPIServer() }) {
+		c.stepsOn(n, n.Report.restartClients())
+	}
+	c.step(DoNote, "", otherClientsNote)
+	c.step(DoStatus, "", "")
+	return fmt.Sprintf(" The API server on %s has a cache of data that etcd no longer has, as after a restore by hand: restart it and its clients.", english.List(names(stale)))
+}
+
+// cacheUnknown returns a sentence about the API servers whose cache could not be compared with etcd, or "".
+func (c *ControlPlane) cacheUnknown() string {
+	nodes := c.reporting(func(r *Report) bool { return r.APIServer.StaleError != "" })
+	if len(nodes) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" It is not known whether the cache of the API server on %s matches etcd: %s.", english.List(names(nodes)), nodes[0].Report.APIServer.StaleError)
+}
