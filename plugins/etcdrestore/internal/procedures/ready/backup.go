@@ -21,11 +21,16 @@ import (
 // age returns the time from t to the survey.
 func (f *Facts) age(t time.Time) time.Duration { return max(0, f.Plane.Time.Sub(t)) }
 
+// newSnapshot returns p with the command that saves a snapshot.
+func (f *Facts) newSnapshot(p Preparation) Preparation {
+	return p.hint("save a snapshot, and give it to this command").next(f.Commands.Here("save"))
+}
+
 // newBackup returns p with the command that makes a backup of this cluster.
 func (f *Facts) newBackup(p Preparation) Preparation {
 	switch {
 	case f.Backup.State == nil && f.Backup.Name != "", !f.isKubeadm() && (!f.InSet || f.Backup.Name == ""):
-		return p.hint("save a snapshot, and give it to this command").next(f.Commands.Here("save"))
+		return f.newSnapshot(p)
 	case f.installedURL() != "" && !f.isInstalled():
 		return p.next(f.Commands.Here("ready", f.installedURL()))
 	case f.Backup.Name == "":
@@ -43,7 +48,7 @@ func (f *Facts) backup() Preparation {
 	case b.Name == "":
 		return f.newBackup(no("no archiver runs, and no snapshot or archive is given"))
 	case b.Err != nil:
-		return unreadable(b.Err)
+		return unreadable(b.Err).orElse(f.newSnapshot(Preparation{}))
 	case b.State == nil:
 		return yes("%s is intact", b.Name)
 	default:
@@ -138,10 +143,10 @@ func (f *Facts) readCopy() Preparation {
 	case c.Err != nil:
 		return unreadable(c.Err).next(again)
 	case c.State == nil:
-		return no("%s is not an archive", c.Name)
+		return f.newCopy(no("%s is not an archive", c.Name))
 	case ours != "" && ours == theirs && maps.Equal(f.Backup.Settings, c.Settings):
 		if f.InSet {
-			return no("%s is in the same bucket as the archive", c.Name)
+			return f.newCopy(no("%s is in the same bucket as the archive", c.Name))
 		}
 		return no("%s is in the same bucket as the archive", c.Name).next(f.Commands.Here("archive install", f.Backup.Name, "--copy-to", "URL"))
 	case f.age(c.Until) > f.Request.MaxAge:
@@ -152,6 +157,11 @@ func (f *Facts) readCopy() Preparation {
 		return unknown("%s is intact, but it is not known whether the two directories are on different disks", c.Name)
 	}
 	return yes("this machine has read and checked %s, which ends %s ago", c.Name, english.Period(f.age(c.Until)))
+}
+
+// newCopy returns p with the command that copies the archive.
+func (f *Facts) newCopy(p Preparation) Preparation {
+	return p.hint("copy the archive to another store, and add --copy URL to this command").next(f.Commands.Plain("archive copy", f.Backup.Name, "URL"))
 }
 
 // emptyCopy returns the answer if there is no archive at the URL of the copy.
@@ -178,7 +188,8 @@ func (f *Facts) secondKey() Preparation {
 	case len(f.Holders) == 0:
 		return unknown("the key of the archivers is not in the Secret that archive install creates")
 	case len(f.Holders) == 1:
-		return no("only one key can read the archive").hint("on the machine of a second person: " + f.Commands.Plain("archive keygen", "--own"))
+		return no("only one key can read the archive").hint("create a key on the machine of a second person, and follow the steps that this prints").
+			next(f.Commands.Plain("archive keygen", "--own"))
 	}
 	return yes("the archivers encrypt for %d keys; only the one on this machine was tried", len(f.Holders))
 }

@@ -106,7 +106,7 @@ type Facts struct {
 
 // Gather tries all preparations. A failed attempt is a fact, and not an error.
 func Gather(ctx context.Context, nodes *fleet.Fleet, sources Sources, r Request) (*Facts, error) {
-	plane, err := nodes.Survey(ctx, fleet.SurveyRequest{})
+	plane, err := nodes.Survey(ctx, fleet.SurveyRequest{Compare: true})
 	if err != nil {
 		return nil, err
 	}

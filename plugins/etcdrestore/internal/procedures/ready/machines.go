@@ -1,6 +1,7 @@
 package ready
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 
@@ -21,6 +22,12 @@ func (f *Facts) keepPKI(p Preparation) Preparation {
 		next(f.Commands.Here("archive keep-pki", "--to", file))
 }
 
+// storeAgain returns the remedy for stored files that a rebuild cannot use.
+func (f *Facts) storeAgain() Preparation {
+	p := f.keepPKI(Preparation{})
+	return p.hint(cmp.Or(p.Hint, "store the current files"))
+}
+
 // pkiIsAhead reports whether keep-pki has stored the current files after the last archived change. A rebuild uses them as
 // soon as the archive has a later change.
 func (f *Facts) pkiIsAhead() bool {
@@ -37,7 +44,7 @@ func pkiAhead() Preparation {
 func (f *Facts) authorities() Preparation {
 	switch {
 	case f.PKIErr != nil:
-		return unreadable(f.PKIErr)
+		return unreadable(f.PKIErr).orElse(f.storeAgain())
 	case !f.isKubeadm():
 		return unknown("only the certificate authorities of kubeadm can be stored, and no such node has answered")
 	case f.PKI.Dir == "":
@@ -94,7 +101,7 @@ func (f *Facts) rebuild() Preparation {
 		const limits = "keep-pki stores files of up to 1 MB, and needs --ssh for those that helper pods cannot read"
 		return f.keepPKI(no("%v; %s", f.RebuildErr, limits))
 	case f.RebuildErr != nil:
-		return failed(f.RebuildErr, noderebuild.ErrMachine)
+		return failed(f.RebuildErr, noderebuild.ErrMachine).orElse(f.storeAgain())
 	}
 	return yes("the backup has kubeadm's configuration for %s and the files that the manifests name, "+
 		"and its pods trust the stored authority", f.Needs.Version)

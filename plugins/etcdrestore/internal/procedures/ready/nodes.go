@@ -16,14 +16,26 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 )
 
+// broken returns the answer for a preparation that fails because of the verdict of status.
+func (f *Facts) broken() Preparation { return no("%s", f.Plane.Verdict.Message).next(f.repair()) }
+
+// repair returns the command that follows the advice of status, or prints the steps that only the user can take.
+func (f *Facts) repair() string { return f.Commands.Here("recover") }
+
 func (f *Facts) apiServer() Preparation {
 	switch k := f.Plane.Kubernetes; {
 	case f.NoKubeconfig:
 		return unknown("no kubeconfig is given").hint("give the kubeconfig of this cluster: --kubeconfig FILE")
+	case f.Plane.Verdict.State == topology.StateLost, f.Plane.Verdict.State == topology.StateSplit:
+		return f.broken()
 	case k == nil:
 		return unknown("this machine gets no answer from an API server: %s", f.Plane.KubernetesErr).next(f.Commands.Here("status"))
 	case k.Unproven:
 		return unknown("nothing shows that %s belongs to these nodes", k.Server).hint("give the kubeconfig of this cluster: --kubeconfig FILE")
+	case f.Plane.Verdict.State == topology.StateDown, f.anyNode(func(r *topology.Report) bool { return r.APIServer.Stale != "" }):
+		return f.broken()
+	case f.anyNode(func(r *topology.Report) bool { return r.Health.Serves && len(r.Health.Alarms) > 0 }): // etcd refuses writes
+		return f.broken()
 	case k.Through != "":
 		return yes("%s answers through %s", k.Server, k.Through)
 	default:
@@ -57,10 +69,10 @@ func (f *Facts) ssh() Preparation {
 	for _, n := range f.Plane.Nodes {
 		if n.Report == nil {
 			why := strings.TrimPrefix(n.Error, n.Name+": ")
-			return no("%s: %s", n.Name, why).hint(f.Commands.Hint(f.ConnectErr)).next(f.Commands.Here("status"))
+			return no("%s: %s", n.Name, why).hint(f.Commands.Hint(f.ConnectErr)).next(f.repair())
 		}
 		if !n.Report.Root {
-			return no("the login on %s is not root", n.Name).hint("log in as root, or add --ssh-sudo")
+			return no("the login on %s is not root", n.Name).hint("log in as root, or add --ssh-sudo").next(f.Commands.Hosts(nil) + " --ssh-sudo")
 		}
 		names = append(names, n.Name)
 	}
@@ -68,7 +80,8 @@ func (f *Facts) ssh() Preparation {
 		return unknown("%s", f.Plane.Verdict.Message).next(f.Commands.Here("status"))
 	}
 	if !f.anyNode(func(r *topology.Report) bool { return r.Role.HasAPIServer() }) && f.hasKubernetes() {
-		return no("only hosts of etcd are given, and a restore also has to stop the API servers").hint("add the control-plane nodes to --ssh")
+		return no("only hosts of etcd are given, and a restore also has to stop the API servers").hint("add the control-plane nodes to --ssh").
+			next(f.Commands.Hosts([]string{"NODE"}))
 	}
 	return yes("this program has run as root on %s, without an API server", english.List(names))
 }
@@ -76,7 +89,7 @@ func (f *Facts) ssh() Preparation {
 func (f *Facts) workPods() Preparation {
 	for _, n := range f.Plane.Nodes {
 		if n.Report == nil {
-			return no("%s: %s", n.Name, cmp.Or(n.Error, "it has no pod")).next(f.Commands.Here("status"))
+			return no("%s: %s", n.Name, cmp.Or(n.Error, "it has no pod")).next(f.repair())
 		}
 	}
 	return yes("this program has run on the claims of all pods")
@@ -97,14 +110,14 @@ func (f *Facts) members() Preparation {
 		return failed(f.Plane.Check())
 	case v.State == topology.StateUnknown || v.State == topology.StateExternal:
 		return unknown("%s", v.Message).next(status)
-	case v.State != topology.StateHealthy && v.State != topology.StateDegraded:
-		return no("%s", v.Message).next(status)
+	case v.State != topology.StateHealthy && v.State != topology.StateDegraded, f.Plane.Divergent:
+		return f.broken()
 	case v.Serving > v.Quorum:
 		return yes("%d of %d members serve, and %d are a quorum", v.Serving, v.Voters, v.Quorum)
 	case slices.ContainsFunc(f.Plane.Nodes, func(n topology.Node) bool { return n.Voter() && n.Report == nil }):
 		return unknown("only %d of %d members are known to serve", v.Serving, v.Voters).next(status)
 	}
-	return no("only %d of %d members serve, so the next failure ends the quorum", v.Serving, v.Voters).next(status)
+	return no("only %d of %d members serve, so the next failure ends the quorum", v.Serving, v.Voters).next(f.repair())
 }
 
 // results returns the results of the preflight checks that match, with the name of the node in front of What.
@@ -127,16 +140,21 @@ func (f *Facts) preflight() Preparation {
 	if !f.nodeAnswered() {
 		return unknown("no node has answered, see the preparation %q", ssh)
 	}
-	plan := f.Commands.Here("plan", f.Backup.Name)
+	next := []string{f.Commands.Here("plan", f.Backup.Name)}
+	if f.Plane.Verdict.State != topology.StateHealthy {
+		next = slices.Insert(next, 0, f.repair())
+	} else if hosts := f.withoutSSH(); len(hosts) > 0 && errors.Is(f.PlanErr, topology.ErrDisagree) {
+		next = slices.Insert(next, 0, f.Commands.Hosts(hosts))
+	}
 	if errs := f.results(func(r preflight.Result) bool { return r.Severity == preflight.Error }); len(errs) > 0 {
-		return no("%s", errs[0].What).hint(errs[0].Hint).next(plan)
+		return no("%s", errs[0].What).hint(errs[0].Hint).next(next...)
 	}
 	if f.PlanErr != nil {
 		p := failed(f.PlanErr, topology.ErrDisagree, topology.ErrExternal, recovery.ErrNodes, preflight.ErrPreflight, preflight.ErrTwoQuorums)
 		if reason.Has(f.PlanErr, reason.RunUnfinished) {
 			p.Answer = No
 		}
-		return p.next(plan)
+		return p.next(next...)
 	}
 	var warned []string
 	for _, r := range f.results(func(r preflight.Result) bool { return r.Severity == preflight.Warning }) {

@@ -85,6 +85,17 @@ func (p Preparation) next(commands ...string) Preparation {
 	return p
 }
 
+// orElse adds the commands of remedy to a No. They are the alternative to its hint.
+func (p Preparation) orElse(remedy Preparation) Preparation {
+	if p.Answer != No {
+		return p
+	}
+	if p.Hint != "" {
+		p.Hint += "; or else "
+	}
+	return p.hint(p.Hint + remedy.Hint).next(remedy.Next...)
+}
+
 // hint returns p with a hint.
 func (p Preparation) hint(text string) Preparation {
 	p.Hint = text

@@ -123,7 +123,7 @@ func TestAnswers(t *testing.T) {
 		"prepared":         {want: ">"},
 		"a single node":    {size: 1, want: ">"},
 		"one node, no ssh": {size: 1, facts: func(f *Facts) { f.InPods = []string{"10.0.0.1"} }, want: "ssh! > member! " + restores, next: "k hosts --ssh root@cp1"},
-		"a member is down": {nodes: func(in *topology.Input) { topologytest.Stopped(in.Answers[2].Report, 4, 880) }, want: "members! > member!", next: "k status"},
+		"a member is down": {nodes: func(in *topology.Input) { topologytest.Stopped(in.Answers[2].Report, 4, 880) }, want: "members! > member!", next: "k recover"},
 		"no API server":    {nodes: func(in *topology.Input) { in.Kubernetes, in.KubernetesErr = nil, errors.New("no kubeconfig") }, want: "api-server? > object?"},
 		"a node joined later": {
 			nodes: func(in *topology.Input) { in.Answers = in.Answers[:2] }, facts: func(f *Facts) { f.Commands.SSH = []string{"cp1", "cp2"} },
@@ -214,6 +214,7 @@ func TestAnswers(t *testing.T) {
 				tc.facts(f)
 			}
 			r := Judge(f)
+			requireCommands(t, r)
 			if got := summary(r); got != tc.want {
 				t.Errorf("got %q, want %q: %+v", got, tc.want, r.Preparations)
 			}
