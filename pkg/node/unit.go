@@ -130,9 +130,9 @@ func (l *inspector) etcdUnits(ctx context.Context) []etcdUnit {
 	return append(known, unknown...)
 }
 
-// onlyInstalled reports whether a unit was only installed with a package and is not used: it has no data,
-// other members cannot reach it, and this node has no API server. If the data may be on a disk that is not
-// mounted, the unit counts as used.
+// onlyInstalled reports whether a unit was only installed with a package and is not used: it has no data, systemd has
+// not started it since the boot, other members cannot reach it, and this node has no API server. If the data may be on a
+// disk that is not mounted, the unit counts as used.
 func (l *inspector) onlyInstalled(ctx context.Context, e *Etcd) bool {
 	if e.Err != nil || e.FlagsErr != nil || e.StorageErr != nil || l.hasServer() {
 		return false
@@ -142,7 +142,7 @@ func (l *inspector) onlyInstalled(ctx context.Context, e *Etcd) bool {
 	return errors.Is(err, fs.ErrNotExist) && len(mounts.Missing(ctx, l.node.Root, dir)) == 0 && !slices.ContainsFunc(e.PeerURLs, func(raw string) bool {
 		u, err := url.Parse(raw)
 		return err != nil || !isLoopback(u.Hostname())
-	})
+	}) && l.state(ctx, e.File.Name).Since.IsZero()
 }
 
 // uses reports whether the node's API server uses this etcd. Without a manifest of an API server, it

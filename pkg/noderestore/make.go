@@ -152,7 +152,7 @@ func Decide(ctx context.Context, b Basis) (d Decision, notes []string, err error
 		return d, notes, err
 	}
 	loss, err := d.Snapshot.describeLoss(ctx, b.File)
-	return d, append(notes, loss...), err
+	return d, append(loss, notes...), err
 }
 
 // chooseVersions sets the versions of a downgrade. TargetVersion is provisional until the nodes have found their manifests.

@@ -98,6 +98,7 @@ func (r *reader) testCompleteRepair(t *testing.T) {
 	r.node.Must(t, lab.Etcdctl("snapshot", "save", "/tmp/unused.db")...) // etcd commits for it
 	r.damage(t, wipe(lastValue), r.node)
 	awaitStatus(t, r.work, r.work.SSH(), "systemctl stop kubelet")
+	r.node.Must(t, "systemctl", "stop", "kubelet") // recover starts it again
 	r.follow(t, 1)
 	r.requireValue(t, lastValue)
 }
@@ -128,10 +129,10 @@ func (r *reader) testPartialRepair(t *testing.T) {
 			clear(rest[60:][:512])
 		}
 	}, r.node)
+	r.node.Must(t, "systemctl", "stop", "kubelet")
 	screen := r.node.Must(t, plugin, "recover", "--local", "--dry-run")
 	t.Log(screen)
 	requireText(t, screen, "DATA that cannot be repaired", "the owner Secret owner is missing")
-	r.node.Must(t, "systemctl", "stop", "kubelet")
 	refused := r.work.Run(t, "bash", "-c", "kubectl etcd-restore save partial.db"+r.sshFlags)
 	requireEqual(t, "the exit code without consent", 5, refused.Code)
 	requireText(t, refused.Stderr, garbled)

@@ -81,9 +81,7 @@ func (s *setScene) testOneLost(t *testing.T) {
 // Two members have lost their volumes. The third has all writes, but no quorum.
 func (s *setScene) testTwoLost(t *testing.T) {
 	s.RequireWrites(t) // the survivor has received all writes
-	s.paste(t, s.adviceWithoutData(t, "down", 0, 2), " recover ", " --yes --accept unproven")
-	s.requireRestored(t, s.latest)
-	s.requireAfterwards(t)
+	s.follow(t, s.adviceWithoutData(t, "down", 0, 2))
 	requireEqual(t, "the volumes with old data", true, s.oldDatabases(t) >= 1)
 }
 

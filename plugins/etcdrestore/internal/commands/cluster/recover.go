@@ -201,6 +201,9 @@ func (r *recovering) end(ctx context.Context, last *remedy.Remedy) (err error) {
 		}
 		r.report.Outcome = outcomeRecovered
 	default:
+		if n := last.Plane.Nodes[0]; n.Report != nil && n.Report.Restored != nil { // the nodes finish an interrupted restore by themselves
+			r.report.Message += " The last restore, " + n.Report.Restored.Decision + ", is complete."
+		}
 		if r.report.Outcome = outcomeNothing; r.Backup != "" {
 			r.report.Next = []string{"# only to go back in time:", r.Command("run " + output.Quote(r.Backup))}
 		}
@@ -222,7 +225,6 @@ var errDryRun = errors.New("dry run")
 
 // confirm shows a remedy, and asks the user. Afterwards it checks that the facts still hold.
 func (r *recovering) confirm(ctx context.Context, s *screen, chosen *remedy.Remedy) error {
-	r.report.Remedies = append(r.report.Remedies, s)
 	r.report.State, r.report.Message = chosen.Plane.Verdict.State, chosen.Plane.Verdict.Message
 	if r.DryRun {
 		r.report.Outcome = outcomePlanned
@@ -233,7 +235,7 @@ func (r *recovering) confirm(ctx context.Context, s *screen, chosen *remedy.Reme
 	}
 	now, err := r.await(ctx, 5*time.Second, chosen.Same) // an etcd that crashes runs for a moment
 	if err == nil && !chosen.Same(now) {
-		return output.WithHint(fmt.Errorf("%w: %s", remedy.ErrOutdated, now.Plane.Verdict.Message), "nothing was changed; %s", hint.Again())
+		return output.WithHint(fmt.Errorf("%w: %s", remedy.ErrOutdated, now.Plane.Verdict.Message), "%s", hint.Again())
 	}
 	return err
 }

@@ -139,7 +139,7 @@ func TestConsent(t *testing.T) {
 func TestOneScreen(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("a word\x1b[2J ", 200)
-	s := &screen{Broken: long, Takes: long, WayBack: long, state: topology.StateDown, back: "kubectl etcd-restore rollback"}
+	s := &screen{Broken: long, Takes: long, WayBack: long, state: topology.StateDown, Back: "kubectl etcd-restore rollback"}
 	loss := &schema.Loss{AuthLost: true, Doubts: []string{long}}
 	s.setSource(&remedy.Source{Name: long, Salvage: &nodeapi.Salvage{Loss: loss}}, &remedy.Search{Remedy: &remedy.Remedy{}, Passed: []string{long, long}})
 	var out bytes.Buffer

@@ -26,6 +26,7 @@ type screen struct {
 	Loses   string        `json:"loses"`
 	Takes   string        `json:"takes"`
 	WayBack string        `json:"wayBack"`
+	Back    string        `json:"wayBackCommand,omitempty"`
 	Risks   []remedy.Risk `json:"risks"` // that --accept has to name
 	Notes   []string      `json:"notes"`
 
@@ -35,7 +36,6 @@ type screen struct {
 
 	state  string
 	before string // the steps before a restore
-	back   string // command for the way back
 }
 
 func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
@@ -53,7 +53,7 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 	switch chosen.Kind {
 	case remedy.Resume:
 		s.Does, s.Loses, s.Takes = "finish run "+chosen.Run, "what the plan of that run has named", "the rest of the run"
-		s.WayBack, s.back = "the old data is kept; this command undoes the run, or says how to:", r.Command("rollback "+output.Quote(chosen.Run))
+		s.WayBack, s.Back = "the old data is kept; this undoes the run, or says how to:", r.Command("rollback "+output.Quote(chosen.Run))
 	case remedy.Rollback:
 		s.Does, s.Takes, s.WayBack = "roll back run "+chosen.Run+", then look at the nodes again", "usually less than a minute", "start the run again"
 	case remedy.FixPaths:
@@ -85,6 +85,9 @@ func brokenMembers(plane *topology.ControlPlane) string {
 		if n.State != topology.Serving && (n.Report == nil || n.Report.Role.HasEtcd()) {
 			names[n.State] = append(names[n.State], n.Name)
 		}
+	}
+	if len(names) == 0 {
+		return v.Message
 	}
 	text := fmt.Sprintf("%d of %d members serve the cluster's data", v.Serving, v.Voters)
 	for _, state := range slices.Sorted(maps.Keys(names)) {
@@ -131,17 +134,18 @@ func (s *screen) setSource(from *remedy.Source, search *remedy.Search) {
 
 func (s *screen) setPlan(r clusterPlanReport, command func(string) string) {
 	plan := r.plan
-	if s.Takes = r.downtime(); plan.Estimates.Transfer != nil {
+	if s.Takes = r.downtime(); plan.Estimates.Transfer != nil && plan.Estimates.Transfer.Seconds > 1 {
 		s.Takes += "; transfers: " + plan.Estimates.Transfer.Words()
 	}
 	if n, known := plan.Decision.Lost(); s.Source.Backup && (known && n > 0 || plan.Decision.Snapshot.Partial) {
 		s.Loses = r.lost()
 	}
-	s.WayBack, s.back = "the old data is kept; as far as it can be read, this returns to it:", command("rollback "+plan.ID()+" --to-old-data")
+	s.WayBack, s.Back = "the old data is kept; if it can be read, return to it with:", command("rollback "+plan.ID()+" --to-old-data")
 	notes := []string{page.Prefixed("Kubernetes ", r.version())}
 	if s.Source.Backup || s.Source.Partial() {
 		notes = append(notes, plan.Notes...)
 	}
+	notes = append(notes, s.Notes...)
 	for _, name := range plan.Names() {
 		for _, c := range cmp.Or(plan.Checks[name], &preflight.Report{}).Results {
 			if c.Severity == preflight.Warning {
@@ -149,8 +153,9 @@ func (s *screen) setPlan(r clusterPlanReport, command func(string) string) {
 			}
 		}
 	}
+	s.Notes = []string{}
 	for _, note := range notes {
-		if note != "" && !slices.Contains(s.Notes, note) {
+		if !strings.Contains(s.Loses, note) && !slices.Contains(s.Notes, note) {
 			s.Notes = append(s.Notes, note)
 		}
 	}
@@ -176,10 +181,10 @@ func (s *screen) Words() string {
 	fact(3, "will do", s.Does)
 	fact(6, "loses", s.Loses)
 	fact(2, "takes", s.Takes)
-	if fact(2, "way back", s.WayBack); s.back != "" {
-		add(1, func(p *page.Page) { p.Command("  " + s.back) })
+	if fact(2, "way back", s.WayBack); s.Back != "" {
+		add(1, func(p *page.Page) { p.Command("  " + s.Back) })
 	}
-	fact(1, "risks", strings.Join(riskNames(s.Risks), ", "))
+	fact(1, "you accept", strings.Join(riskNames(s.Risks), ", "))
 	for _, note := range s.Notes {
 		fact(3, "note", note)
 	}
@@ -215,7 +220,7 @@ func (r recoveryReport) Words() string {
 	var p page.Page
 	switch r.Outcome {
 	case outcomePlanned:
-		return r.Remedies[0].Words()
+		return r.Remedies[0].Words() + "This was a dry run: nothing was changed.\n"
 	case outcomeNothing:
 		p.Line("Nothing to recover: %s", r.Message)
 	case outcomeManual:
@@ -225,7 +230,7 @@ func (r recoveryReport) Words() string {
 	default:
 		last := r.Remedies[len(r.Remedies)-1]
 		p.Line("Recovered: all %d checks have passed.", len(r.Check.Results))
-		p.Fact("done", "%s", page.Shorten(last.Does, 100))
+		p.Fact("done", "%s", page.Shorten(strings.TrimPrefix(last.Does, last.before), 100))
 	}
 	if len(r.Next) > 0 {
 		p.Line("next:")

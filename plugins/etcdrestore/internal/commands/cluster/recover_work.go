@@ -27,6 +27,7 @@ import (
 // apply shows a remedy, and carries it out.
 func (r *recovering) apply(ctx context.Context, chosen *remedy.Remedy) (err error) {
 	s := r.newScreen(chosen)
+	r.report.Remedies = append(r.report.Remedies, s)
 	switch chosen.Kind {
 	case remedy.FixPaths:
 		if err = r.confirm(ctx, s, chosen); err == nil {
@@ -103,15 +104,15 @@ func (r *recovering) rejoin(ctx context.Context, s *screen, chosen *remedy.Remed
 
 // restore does all that changes nothing before the question, so that the screen has the real loss.
 func (r *recovering) restore(ctx context.Context, s *screen, chosen *remedy.Remedy) (err error) {
-	confirmed := len(chosen.Stop) > 0
-	if confirmed {
+	switched := len(chosen.Stop) > 0
+	if switched {
 		if chosen, err = r.unlock(ctx, s, chosen); err != nil {
 			return err
 		}
 	}
 	defer func() {
 		if len(s.Runs) == 0 {
-			err = r.notBegun(chosen, confirmed, err)
+			err = r.notBegun(chosen, switched, err)
 		}
 	}()
 	search := &remedy.Search{Remedy: chosen, Fleet: r.fleet, Archives: &r.Archives, Argument: r.Backup}
@@ -123,31 +124,26 @@ func (r *recovering) restore(ctx context.Context, s *screen, chosen *remedy.Reme
 	accepted := s.Risks
 	s.setSource(source, search)
 	request := restore.Request{Snapshot: source.Path, Loan: source.Loan, Plane: chosen.Plane, Ignore: r.IgnorePreflight}
-	if len(chosen.Start) > 0 { // the checks need the kubelets
-		if !confirmed {
+	worse := slices.ContainsFunc(s.Risks, func(risk remedy.Risk) bool { return !slices.Contains(accepted, risk) })
+	return r.withPlan(ctx, request, func(plan restoration) error {
+		if len(chosen.Start) == 0 { // the checks need the kubelets
+			if err := plan.check(ctx, false); err != nil {
+				return err
+			}
+		}
+		if s.setPlan(plan.report(), r.Command); !switched || worse {
 			if err := r.confirm(ctx, s, chosen); err != nil {
 				return err
 			}
-			confirmed, accepted = true, s.Risks
 		}
-		if err := chosen.StartKubelets(ctx, r.fleet); err != nil {
-			return err
-		}
-		request.Plane = nil
-	}
-	return r.withChecked(ctx, request, func(plan restoration) (err error) {
-		s.setPlan(plan.report(), r.Command)
-		worse := source.Partial() || slices.ContainsFunc(s.Risks, func(risk remedy.Risk) bool { return !slices.Contains(accepted, risk) })
-		switch {
-		case !confirmed:
-			err = r.confirm(ctx, s, chosen)
-		case plan.report().serves:
-			err = output.WithHint(fmt.Errorf("%w: it has a quorum", remedy.ErrOutdated), "%s", hint.Again())
-		case worse:
-			err = r.ask(ctx, s)
-		}
-		if err != nil {
-			return err
+		if len(chosen.Start) > 0 {
+			switched = true
+			if err := chosen.StartKubelets(ctx, r.fleet); err != nil {
+				return err
+			}
+			if err := plan.check(ctx, false); err != nil {
+				return err
+			}
 		}
 		search.Uploaded = false
 		return s.own(plan.report().plan.ID(), func() error { return plan.run(ctx, withDefaults(newRunOptions(r.Streams, r.Options)), nil) })
@@ -189,8 +185,8 @@ func (r *recovering) notBegun(chosen *remedy.Remedy, switched bool, err error) e
 	return hint.Default(fmt.Errorf("%w: no data was changed, but etcd or a kubelet was stopped or started: %w", nodeapi.ErrPartlyDone, err), "%s", hint.Again())
 }
 
-// withChecked plans and checks a restore, and calls use.
-func (r *recovering) withChecked(ctx context.Context, request restore.Request, use func(restoration) error) (err error) {
+// withPlan plans a restore, and calls use.
+func (r *recovering) withPlan(ctx context.Context, request restore.Request, use func(restoration) error) (err error) {
 	if loan := request.Loan; loan != nil && r.fleet.Set != nil { // a work pod that is replaced needs the snapshot again
 		dir, err := scratch.New("")
 		if err != nil {
@@ -211,12 +207,7 @@ func (r *recovering) withChecked(ctx context.Context, request restore.Request, u
 		defer file.Close()
 	}
 	request.Estimate = !r.Yes
-	return withPlan(ctx, &r.ClusterOptions, r.fleet, file, request, func(plan restoration) error {
-		if err := plan.check(ctx, false); err != nil {
-			return err
-		}
-		return use(plan)
-	})
+	return withPlan(ctx, &r.ClusterOptions, r.fleet, file, request, use)
 }
 
 // collect takes the result of a procedure. A restore has checked the control plane, so nothing follows it.

@@ -15,7 +15,7 @@ var (
 	// ErrManual is returned if the next step is one for the user.
 	ErrManual = errors.New("the next step is yours")
 	// ErrNotAccepted is returned if the user has not accepted a risk.
-	ErrNotAccepted = errors.New("this needs your decision")
+	ErrNotAccepted = errors.New("--yes alone does not accept this")
 	// ErrOutdated is returned if the cluster needs another remedy than the one that the user has accepted.
 	ErrOutdated = errors.New("the cluster has changed since it was surveyed")
 )
@@ -76,6 +76,8 @@ func Choose(plane *topology.ControlPlane, argument bool) *Remedy {
 		return !slices.ContainsFunc(v.Steps, func(s topology.Step) bool { return !slices.Contains(kinds, s.Do) })
 	}
 	switch {
+	case v.State == topology.StateHealthy && argument && neverWritten(plane):
+		r.Kind, r.Risks = Restore, []Risk{Backup}
 	case v.State == topology.StateHealthy && only(topology.DoSave, topology.DoCheck):
 		r.Kind = Nothing
 	case len(v.Steps) == 0:
@@ -93,6 +95,11 @@ func Choose(plane *topology.ControlPlane, argument bool) *Remedy {
 	}
 	r.risk(OtherSource, argument && (r.Kind == Rejoin || r.Kind == FixPaths || r.Kind == Restore && v.Salvage != nil))
 	return r
+}
+
+// neverWritten reports whether no member has ever stored a key. Without Kubernetes, only the user's backup shows that this is a loss.
+func neverWritten(plane *topology.ControlPlane) bool {
+	return !slices.ContainsFunc(plane.Nodes, func(n topology.Node) bool { return n.Report == nil || n.Report.Revision() != 1 })
 }
 
 func (r *Remedy) risk(risk Risk, applies bool) {
@@ -184,7 +191,7 @@ func (r *Remedy) Deleted() bool {
 func (r *Remedy) Same(other *Remedy) bool { return r.facts() == other.facts() }
 
 func (r *Remedy) facts() string {
-	text := fmt.Sprintln(r.Kind, r.Run, r.Members, r.Stop, r.Start, r.Risks)
+	text := fmt.Sprintln(r.Kind, r.Run, r.Members, r.Stop, r.Risks) // a kubelet may start by itself
 	if s := r.Plane.Verdict.Salvage; r.Kind == Restore && s != nil {
 		text += fmt.Sprintln(s.From, s.Nodes, s.Revision)
 		if log := r.Plane.Node(s.From).Report.Data.Log; log != nil {

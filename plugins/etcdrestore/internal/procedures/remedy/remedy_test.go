@@ -98,3 +98,10 @@ func TestOwnRun(t *testing.T) {
 		}
 	}
 }
+
+func TestNeverWritten(t *testing.T) {
+	t.Parallel()
+	if r := choose(t, topologytest.Situation(t, 1, "cp1 without a key, snapshot")); r.Kind != Restore || !slices.Contains(r.Risks, Backup) {
+		t.Errorf("%+v", r)
+	}
+}
