@@ -7,6 +7,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logentry"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
@@ -62,16 +63,29 @@ func (p *Plan) accepted(e leaseEvent) bool {
 
 func leaseKey(id int64) string { return string(schema.Lease{ID: id}.Key()) }
 
-// leasesOf returns the leases of a root, and whether they are complete and agree with the log.
+// leasesOf returns the leases of a root, and whether they are complete and agree with the log. If a later root has the same
+// page, they must also agree for that one, because its write may have torn the page.
 func (p *Plan) leasesOf(at *root) (bucket, bool) {
 	leases, whole := at.bucket(schema.LeaseBucket)
-	for id, l := range p.log.leases {
-		// The database of etcd 3.4 can be ahead of its index, and a later commit can have reused the page.
-		if n := l.upTo(at.index); n > 0 && n == len(l.events) && p.accepted(l.events[n-1]) {
-			whole = whole && l.events[n-1].grants == (leases[leaseKey(id)] != nil)
+	page, _ := boltfile.BucketIn(at.headers[schema.LeaseBucket])
+	for _, later := range p.roots {
+		if same, _ := boltfile.BucketIn(later.headers[schema.LeaseBucket]); page != 0 && same == page && later.file == at.file && later.index > at.index {
+			whole = whole && p.agree(leases, later.index)
 		}
 	}
-	return leases, whole
+	return leases, whole && p.agree(leases, at.index)
+}
+
+// agree reports whether the leases can be those after an entry.
+func (p *Plan) agree(leases bucket, index uint64) bool {
+	for id, l := range p.log.leases {
+		// The database of etcd 3.4 can be ahead of its index, and a later commit can have reused the page.
+		explains := func(e leaseEvent) bool { return e.grants == (leases[leaseKey(id)] != nil) }
+		if n := l.upTo(index); n > 0 && p.accepted(l.events[n-1]) && !slices.ContainsFunc(l.events[n-1:], explains) {
+			return false
+		}
+	}
+	return true
 }
 
 // setLeases sets the leases that existed after the entry keysAt. A root has those that the log does not mention.

@@ -22,3 +22,15 @@ func TestLaterRevocation(t *testing.T) {
 		}
 	}
 }
+
+// TestRepeatedRevocation checks that a second revocation does not hide that a page lacks the first one.
+func TestRepeatedRevocation(t *testing.T) {
+	t.Parallel()
+	for _, grantedAgain := range []bool{false, true} {
+		p := &Plan{Remains: New()}
+		p.log.leases = map[int64]*leaseLog{7: {events: []leaseEvent{{index: 10}, {index: 30, grants: grantedAgain}}}}
+		if got := p.agree(bucket{leaseKey(7): schema.Lease{ID: 7}.Value()}, 20); got != grantedAgain {
+			t.Errorf("granted again: %t; the page agrees: %t", grantedAgain, got)
+		}
+	}
+}
