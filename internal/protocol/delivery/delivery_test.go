@@ -23,7 +23,7 @@ import (
 // Limits in bytes.
 const (
 	oneCopy  = 20_800_000 // leaves 200 kB of 21 MB for ssh and the requests
-	gzipCopy = 20_945_000 // leaves 55 kB
+	gzipCopy = 21_300_000 // gzip does not reach 21 MB at any level
 	noCopy   = 1000
 )
 

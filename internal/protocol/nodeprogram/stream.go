@@ -44,7 +44,7 @@ func (b *Build) Stream(e Encoding) ([]byte, error) {
 	case Zstd:
 		stream = inFrames(stream, zstdFrame)
 	case Gzip:
-		stream = gzipWithin(stream, gzipBudget)
+		stream = inFrames(stream, gzipFrame)
 	}
 	b.streams[e] = stream
 	return stream, nil
@@ -67,26 +67,13 @@ func zstdFrame(data []byte) []byte {
 	return w.EncodeAll(data, nil)
 }
 
-// gzipBudget is the size in bytes that keeps a first status below 21 MB, with ssh and the requests.
-const gzipBudget = 20_940_000
-
-// gzipWithin only uses the highest level to meet the budget, because it takes four times as long, and saves 0.4 %.
-func gzipWithin(data []byte, budget int) []byte {
-	if stream := inFrames(data, gzipFrame(8)); len(stream) <= budget {
-		return stream
+func gzipFrame(data []byte) []byte {
+	var out bytes.Buffer
+	w, _ := gzip.NewWriterLevel(&out, 8)            // the highest level takes four times as long, and saves 0.4 %
+	for block := range slices.Chunk(data, 48<<10) { // short blocks get Huffman codes that fit their part of the program
+		_, _ = w.Write(block)
+		_ = w.Flush()
 	}
-	return inFrames(data, gzipFrame(gzip.BestCompression))
-}
-
-func gzipFrame(level int) func([]byte) []byte {
-	return func(data []byte) []byte {
-		var out bytes.Buffer
-		w, _ := gzip.NewWriterLevel(&out, level)
-		for block := range slices.Chunk(data, 48<<10) { // short blocks get Huffman codes that fit their part of the program
-			_, _ = w.Write(block)
-			_ = w.Flush()
-		}
-		_ = w.Close()
-		return out.Bytes()
-	}
+	_ = w.Close()
+	return out.Bytes()
 }
