@@ -77,14 +77,14 @@ func finishSet(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, resul
 }
 
 // proceed starts no work pod. The steps start those that they need.
-func (t inSet) proceed(ctx context.Context, o *ResumeOptions, run string, d direction) error {
+func (inSet) proceed(ctx context.Context, o *ResumeOptions, run string, d direction) error {
 	set, err := o.OpenStatefulSet(ctx)
 	if err != nil {
 		return err
 	}
 	f := cli.Fleet(&o.ClusterOptions, fleet.Unstarted(set))
 	defer o.Disconnect(f.Nodes)
-	return t.workOn(ctx, o, f, run, d)
+	return inSet{}.workOn(ctx, o, f, run, d)
 }
 
 func (inSet) workOn(ctx context.Context, o *ResumeOptions, f *fleet.Fleet, run string, d direction) error {
