@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"testing"
 
@@ -39,6 +40,10 @@ func TestFlippedBytes(t *testing.T) {
 	for _, f := range sample.Of(t, 5, flips(random, len(db))) {
 		overwrite(t, datadir.DBPath(dir), f.of(db))
 		requireIntact(t, dir, revision, want, fmt.Sprintf("db, byte %d ^ %#x", f.at, f.bit))
+	}
+	for _, name := range regexp.MustCompile(`aged/[234]`).FindAllIndex(db, -1) { // older than the log, which deletes them
+		overwrite(t, datadir.DBPath(dir), flip{name[0], 0x20}.of(db))
+		requireIntact(t, dir, revision, want, fmt.Sprintf("db, the name at byte %d", name[0]))
 	}
 }
 

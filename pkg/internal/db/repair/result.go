@@ -139,7 +139,7 @@ func (p *Plan) readReplayed(ctx context.Context, path string) (replayed, error) 
 	}))
 }
 
-// confirm returns ErrRefuted unless the replay has created each later put that any page has. It does not compare values,
+// confirm returns ErrRefuted unless the replay has created each later change that any page has. It does not compare values,
 // because a torn page can have a wrong one.
 func (p *Plan) confirm(done replayed) error {
 	if seen := p.highestSeen(); seen > done.revision && p.to >= p.log.last {
@@ -152,6 +152,9 @@ func (p *Plan) confirm(done replayed) error {
 			return fmt.Errorf("%w: it lacks a part of revision %d", ErrRefuted, rec.main)
 		}
 		got, found := done.records[rec.position]
+		if rec.deletion && !found && !p.guessed && rec.main > max(from, done.compacted) && rec.main <= done.revision {
+			return fmt.Errorf("%w: it lacks a deletion at revision %d", ErrRefuted, rec.main) // the name of an old key is damaged
+		}
 		if !rec.isPut() || rec.main <= from || rec.main > done.revision || !found && rec.main <= done.compacted {
 			continue
 		}
