@@ -17,7 +17,7 @@ func otherTools() command.Instead {
 		},
 		"save":     {"backup", "backup create", "create", "dump", "export", "snapshot", "snapshot save", "snapshot create"},
 		"plan":     {"dry-run", "preview", "simulate"},
-		"run":      {"restore", "restore create", "recover", "apply", "snapshot restore"},
+		"run":      {"restore", "restore create", "apply", "snapshot restore"},
 		"resume":   {"continue", "retry"},
 		"rollback": {"abort", "cancel", "revert"},
 		"report":   {"history", "runs"},

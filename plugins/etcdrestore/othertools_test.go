@@ -19,7 +19,6 @@ func TestFirstAttempts(t *testing.T) {
 		"restore x.db --data-dir /new": "run --help", // this flag does not exist
 		"restore x.db --token secret":  "run --help", // the token is not repeated
 		"--ssh cp1 restore x.db --yes": "run --ssh cp1 x.db --yes",
-		"recover x.db":                 "run x.db",
 		"backup":                       "save",
 		"backup 'x y.db'":              "save 'x y.db'",
 		"snapshot":                     "save",

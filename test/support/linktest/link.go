@@ -16,9 +16,6 @@ import (
 // Short is the length of an outage that ends before the next attempt of a request.
 const Short = 100 * time.Millisecond
 
-// Moments returns the moments of a request.
-func Moments() []string { return []string{"before", "during", "after"} }
-
 // Link carries all connections of a workstation. The zero value never drops.
 type Link struct {
 	requests sync.Map     // names, by the IDs of their ssh processes

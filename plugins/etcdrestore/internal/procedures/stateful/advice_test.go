@@ -64,7 +64,11 @@ func TestAdvice(t *testing.T) {
 				t.Parallel()
 				s := begin(t)
 				disaster(t, s)
-				s.paste(t, s.expect(t, 0, "status"))
+				one, steps, both := strings.Cut(s.expect(t, 0, "status"), "# or step by step:")
+				if both && protection != "TLS" { // each way runs with one protection
+					one = "next:" + steps
+				}
+				s.paste(t, one)
 				s.requireKeys(t, "early ")
 				s.expect(t, 0, "check", "--wait", "2m")
 			})
@@ -95,6 +99,9 @@ func (s *scene) paste(t *testing.T, output string) {
 		args := words[slices.IndexFunc(words, func(w string) bool { return strings.HasSuffix(w, "restore") })+1:]
 		if args[0] == "run" || args[0] == "rejoin" {
 			args = append(args, "--yes")
+		}
+		if args[0] == "recover" {
+			args = append(args, "--yes", "--accept", "unproven")
 		}
 		if code, out := s.plugin(t, args...); code != 0 {
 			t.Fatalf("%s: exit code %d\n%s", line, code, out)
