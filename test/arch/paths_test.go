@@ -25,6 +25,7 @@ func localPaths() []string {
 		"internal/base/scratch", "pkg/archive.Archive.cachePath", "pkg/transport/ssh.link",
 		cli + "ClusterOptions.wrongKubeconfig", cli + "Options.OpenHosts", cli + "hostsFile", cli + "noKubeconfig",
 		"plugins/etcdrestore/internal/commands/cluster.HostsOptions.Run",
+		"plugins/etcdrestore/internal/commands/cluster.recovering.withPlan", procedures + "remedy.Remember", procedures + "remedy.recordOf",
 		procedures + "fleet.SendSecret", procedures + "fleet.Loan.Fetch", procedures + "fleet.Loan.takeOver",
 	}
 }
