@@ -277,7 +277,7 @@ func Table() []Row {
 		}, silent()},
 		{replace, []string{ctxio, durable, jsonfield, schema, etcdclient, consistency, node, noderun}, silent()},
 		{noderejoin, []string{
-			replace, jsonfield, foreign, process, rendezvous, runsettings, topology, ctxio, typedjson, durable, datadir, evidence, etcdclient, consistency, journal, workflow, control, cri, kubeadm, node, noderun,
+			replace, apiserver, jsonfield, foreign, process, rendezvous, runsettings, topology, ctxio, typedjson, durable, datadir, evidence, etcdclient, consistency, journal, workflow, control, cri, kubeadm, node, noderun,
 		}, silent()},
 		{rebuild, []string{
 			scratch,
@@ -431,7 +431,8 @@ func Table() []Row {
 		{"test/bench", []string{linux, "test/bench/fixture", etcdtest}, nil},
 		{"test/bench/age", []string{etcdtest, "test/bench/age/internal/virtual"}, nil},
 		{"test/bench/age/internal/virtual", []string{schema, snapshot, archive, "test/support/s3test"}, nil},
-		{"test/bench/downtime", []string{etcdtest, "test/e2e/lab", "test/e2e/probe"}, nil},
+		{"test/bench/slowlink", []string{etcdtest}, nil},
+		{"test/bench/downtime", []string{"test/bench/slowlink", etcdtest, "test/e2e/lab", "test/e2e/probe"}, nil},
 		{"test/bench/fixture", []string{schema}, nil},
 		{"test/bench/gen", []string{snapshot, bucket, archive, "test/bench/fixture"}, nil},
 		{"test/bench/statefulset", []string{etcdtest, "test/e2e/etcdset", "test/e2e/lab"}, nil},
@@ -463,7 +464,7 @@ func Table() []Row {
 		{"test/support/kubetest", []string{need, etcdtest}, nil},
 		{"test/support/machinetest", []string{need, etcdtest, "test/support/kubetest"}, nil},
 		{"test/undo", nil, nil},
-		{"test/bench/laptop", []string{"test/support/machinetest", etcdtest, "test/support/kubetest"}, nil},
+		{"test/bench/laptop", []string{"test/bench/slowlink", "test/support/machinetest", etcdtest, "test/support/kubetest"}, nil},
 		{"test/bench/undo", []string{etcdtest, "test/support/kubetest"}, nil},
 		{"test/support/kubelettest", []string{cri, control}, nil},
 		{"test/lab/age", nil, nil},

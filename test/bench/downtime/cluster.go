@@ -18,15 +18,16 @@ const (
 
 // cluster is the cluster for all rounds.
 type cluster struct {
-	t          etcdtest.T
-	nodes      []*lab.Node
-	node       *lab.Node          // the first node
-	ready      []*probe.Readiness // of the API server of each node
-	work       *lab.Workstation
-	objects    *probe.Objects // through the load balancer
-	image      string         // for pods that do nothing
-	logs       string         // directory; "" for no logs
-	largeBytes int64          // still to be written for the large database
+	t        etcdtest.T
+	nodes    []*lab.Node
+	node     *lab.Node          // the first node
+	ready    []*probe.Readiness // of the API server of each node
+	work     *lab.Workstation
+	objects  *probe.Objects // through the load balancer
+	image    string         // for pods that do nothing
+	logs     string         // directory; "" for no logs
+	balancer string         // its address
+	filled   int64          // bytes that fill has written
 
 	row   string // name of the current row
 	parts []part // of the current round
@@ -34,7 +35,7 @@ type cluster struct {
 
 func setUp(t etcdtest.T, nodes int, programs map[string]string) *cluster {
 	l := lab.Up(t, lab.Options{Nodes: nodes, Quota: 8 << 30, Programs: programs})
-	c := &cluster{t: t, nodes: l.Nodes(), node: l.Node(1), work: l.Workstation(t, programs)}
+	c := &cluster{t: t, nodes: l.Nodes(), node: l.Node(1), balancer: l.Address(t, 1), work: l.Workstation(t, programs)}
 	for _, n := range c.nodes {
 		config, err := probe.Config(l.Kubeconfig(), n.Address(t))
 		var ready *probe.Readiness
@@ -49,7 +50,7 @@ func setUp(t etcdtest.T, nodes int, programs map[string]string) *cluster {
 		n.Write(t, "/opt/bin/"+runbookName, []byte(runbook), 0o755)
 	}
 	c.settle()
-	config, err := probe.Config(l.Kubeconfig(), l.Address(t, 1))
+	config, err := probe.Config(l.Kubeconfig(), c.balancer)
 	if err == nil {
 		c.objects, err = probe.NewObjects(t.Context(), config, "downtime")
 	}
@@ -57,6 +58,7 @@ func setUp(t etcdtest.T, nodes int, programs map[string]string) *cluster {
 		t.Fatalf("%v", err)
 	}
 	c.image = c.node.Image(t, "pause")
+	c.work.Must(t, append([]string{pluginName, "status"}, c.work.SSH()...)...) // the program stays on the nodes
 	return c
 }
 

@@ -35,7 +35,7 @@ func (c *cluster) fill(bytes int64) {
 				var ops []clientv3.Op
 				for i := at; i < min(at+perTxn, keys); i++ {
 					_, _ = random.Read(value) // never fails
-					ops = append(ops, clientv3.OpPut(fmt.Sprintf("/bulk/%08d", i), string(value)))
+					ops = append(ops, clientv3.OpPut(fmt.Sprintf("/bulk/%d/%08d", c.filled, i), string(value)))
 				}
 				if _, err := client.Txn(ctx).Then(ops...).Commit(); err != nil {
 					return err

@@ -42,8 +42,8 @@ func main() {
 			t.Fatalf("%v", err)
 		}
 		c := setUp(t, *nodes, map[string]string{pluginName: file})
-		c.logs, c.largeBytes = *logs, *size
-		for _, group := range byState(rows(*nodes), only) {
+		c.logs = *logs
+		for _, group := range byState(rows(*nodes, *size), only) {
 			for _, r := range slices.Repeat(group, *rounds) {
 				all.add(r.name(), c.measure(r))
 			}

@@ -82,9 +82,9 @@ func loadAverage() string {
 // prepare brings the healthy cluster into a state.
 func (c *cluster) prepare(s state) {
 	c.clean()
-	if s.large && c.largeBytes > 0 {
-		c.fill(c.largeBytes)
-		c.largeBytes = 0
+	if s.bytes > c.filled {
+		c.fill(s.bytes - c.filled)
+		c.filled = s.bytes
 		c.settle()
 	}
 	if !s.noPod || s.restore {

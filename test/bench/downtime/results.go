@@ -70,6 +70,7 @@ func goals(nodes int) []goal {
 		{"until the pod runs", "quorum/ssh", "quorum/hand", whole, 0.6},
 		{"until the pod runs", "data/ssh", "data/hand", whole, 0.7},
 		{"until the pod runs", "member/ssh", "member/hand", whole, 1.2},
+		{"until the pod runs", "quorum-500/link", "quorum-500/ssh", whole, 1.2},
 		{"status", "status-hangs/pods", "status-hangs/ssh", lastPart, 2},
 		{"run continues after all API servers are ready", "quorum/ssh", "", tail, 5},
 		{"run continues after all API servers are ready", "healthy/ssh", "", tail, 5},

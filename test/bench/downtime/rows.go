@@ -20,20 +20,22 @@ type state struct {
 	name    string
 	cause   func(c *cluster) // nil: the cluster is healthy
 	end     func(c *cluster) // makes the cluster healthy after the measurement; nil: the repair does that
-	large   bool             // the database is large
+	bytes   int64            // are written to the database before
 	rejoins bool             // the repair is no restore
 	noPod   bool             // the measurement ends with the commands, which change nothing
 	restore bool             // the repair needs a snapshot from before
 }
 
 // rows returns all measurements in their order. Those with the large database are last, because it does not shrink.
-func rows(nodes int) []row {
+func rows(nodes int, largeBytes int64) []row {
 	healthy := state{name: "healthy", restore: true}
-	large := state{name: "large", restore: true, large: true}
+	large := state{name: "large", restore: true, bytes: largeBytes}
 	if nodes == 1 {
 		return []row{{healthy, "node", restoreOnNode}, {healthy, "hand", restoreByHand}, {large, "node", restoreOnNode}, {large, "hand", restoreByHand}}
 	}
 	quorum := state{name: "quorum", cause: func(c *cluster) { c.loseData(c.nodes[1:]...) }}
+	quorum500 := state{name: "quorum-500", cause: quorum.cause, bytes: 400e6} // the file has a quarter more
+	fresh := state{name: "status-first", noPod: true, cause: func(c *cluster) { c.work.Must(c.t, append([]string{pluginName, "cleanup"}, c.work.SSH()...)...) }}
 	data := state{name: "data", restore: true, cause: func(c *cluster) { c.loseData(c.nodes...) }}
 	member := state{name: "member", rejoins: true, cause: func(c *cluster) { c.loseData(c.nodes[2]) }}
 	status := state{name: "status", noPod: true}
@@ -49,8 +51,9 @@ func rows(nodes int) []row {
 	return []row{
 		{quorum, "ssh", overSSH("recover --yes --accept unproven")},
 		{quorum, "hand", salvageByHand},
-		{status, "ssh", overSSH("status", "status")}, // the first command copies the program
-		{status, "pods", throughPods("status", "status")},
+		{fresh, "ssh", overSSH("status")}, // copies the program
+		{status, "ssh", overSSH("status")},
+		{status, "pods", throughPods("status")},
 		{hangs, "ssh", overSSH("status")},
 		{hangs, "pods", throughPods("status")},
 		{off, "ssh", overSSH("status")},
@@ -64,6 +67,8 @@ func rows(nodes int) []row {
 		{data, "ssh", overSSH("recover snap.db --yes --accept backup")},
 		{data, "hand", restoreByHand},
 		{healthy, "hand", restoreByHand},
+		{quorum500, "ssh", overSSH("recover --yes --accept unproven")},
+		{quorum500, "link", overLink("recover --yes --accept unproven")},
 		{large, "ssh", overSSH("status", "run snap.db --yes")},
 		{large, "hand", restoreByHand},
 		{large, "pods", throughPods("status", "run snap.db --yes")},

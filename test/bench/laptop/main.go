@@ -12,17 +12,18 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/test/bench/slowlink"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/machinetest"
 )
 
 func main() {
-	b := &bench{link: new(link)}
+	b := &bench{link: new(slowlink.Link)}
 	apps := flag.Int("apps", 400, "number of applications in the database")
 	snapshot := flag.String("snapshot", "", "use this `FILE` instead of the applications")
 	flag.StringVar(&b.plugin, "plugin", "bin/kubectl-etcd_restore", "the plugin")
-	flag.DurationVar(&b.link.roundTrip, "latency", 80*time.Millisecond, "round-trip time of the link")
-	flag.Float64Var(&b.link.megabits, "rate", 20, "Mbit/s of the link, in each direction")
+	flag.DurationVar(&b.link.RoundTrip, "latency", 80*time.Millisecond, "round-trip time of the link")
+	flag.Float64Var(&b.link.Megabits, "rate", 20, "Mbit/s of the link, in each direction")
 	flag.BoolVar(&b.verbose, "v", false, "show the output of the plugin")
 	flag.Parse()
 
@@ -34,7 +35,7 @@ func main() {
 			*snapshot = filepath.Join(b.home, "objects.db")
 			must(t, etcdtest.Run(ctx, note, func(t etcdtest.T) { must(t, os.Rename(database(t, *apps), *snapshot)) }))
 		}
-		b.machines = machinetest.Start(t, *snapshot, b.home, func(sshd func() *exec.Cmd) int { return b.link.serve(t, sshd) })
+		b.machines = machinetest.Start(t, *snapshot, b.home, func(sshd func() *exec.Cmd) int { return b.link.Serve(t, sshd) })
 		b.table()
 	})
 	stop()
@@ -48,7 +49,7 @@ type bench struct {
 	t            etcdtest.T
 	plugin, home string
 	verbose      bool
-	link         *link
+	link         *slowlink.Link
 	machines     []*machinetest.Machine
 	exceeded     []string // titles of rows
 }
@@ -113,11 +114,11 @@ func (b *bench) run(args ...string) cost {
 	}
 	cmd := exec.CommandContext(b.t.Context(), b.plugin, args...)
 	cmd.Env = []string{"HOME=" + b.home, "PATH=" + os.Getenv("PATH"), "AWS_EC2_METADATA_DISABLED=true"}
-	before, began := b.link.bytes.Load(), time.Now()
+	before, began := b.link.Bytes.Load(), time.Now()
 	if out := machinetest.Output(b.t, cmd); b.verbose {
 		b.t.Logf("%s", out)
 	}
-	return cost{float64(b.link.bytes.Load()-before) / 1e6, time.Since(began).Seconds()}
+	return cost{float64(b.link.Bytes.Load()-before) / 1e6, time.Since(began).Seconds()}
 }
 
 func must(t etcdtest.T, err error) {

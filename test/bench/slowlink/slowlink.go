@@ -1,4 +1,5 @@
-package main
+// Package slowlink imitates the link of a laptop.
+package slowlink
 
 import (
 	"io"
@@ -11,12 +12,12 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 )
 
-// link is the laptop's link. All connections share its rate.
-type link struct {
-	roundTrip time.Duration
-	megabits  float64 // per second
+// Link is the laptop's link. All connections share its rate.
+type Link struct {
+	RoundTrip time.Duration
+	Megabits  float64 // per second
 	up, down  direction
-	bytes     atomic.Int64 // in both directions, without the headers of TCP and IP
+	Bytes     atomic.Int64 // in both directions, without the headers of TCP and IP
 }
 
 type direction struct {
@@ -35,10 +36,27 @@ func (d *direction) reserve(duration time.Duration) time.Time {
 	return d.free
 }
 
-// serve returns a port. Each connection to it leads over the link to the streams of a new server process.
-func (l *link) serve(t etcdtest.T, server func() *exec.Cmd) int {
+// Serve returns a port. Each connection to it leads over the link to the streams of a new server process.
+func (l *Link) Serve(t etcdtest.T, server func() *exec.Cmd) int {
+	return listen(t, func(conn net.Conn) { l.connect(conn, server()) })
+}
+
+// Forward returns a port that leads over the link to an address.
+func (l *Link) Forward(t etcdtest.T, address string) int {
+	return listen(t, func(conn net.Conn) {
+		defer conn.Close() // the client reports all failures
+		if server, err := net.Dial("tcp", address); err == nil {
+			go l.carry(&l.up, server, conn)
+			l.carry(&l.down, conn, server)
+		}
+	})
+}
+
+func listen(t etcdtest.T, handle func(net.Conn)) int {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	if err != nil {
+		t.Fatalf("%v", err)
+	}
 	t.Cleanup(func() { listener.Close() })
 	go func() {
 		for {
@@ -46,13 +64,13 @@ func (l *link) serve(t etcdtest.T, server func() *exec.Cmd) int {
 			if err != nil {
 				return
 			}
-			go l.connect(conn, server())
+			go handle(conn)
 		}
 	}()
 	return listener.Addr().(*net.TCPAddr).Port
 }
 
-func (l *link) connect(conn net.Conn, server *exec.Cmd) {
+func (l *Link) connect(conn net.Conn, server *exec.Cmd) {
 	defer conn.Close() // the client reports all failures
 	in, inErr := server.StdinPipe()
 	out, outErr := server.StdoutPipe()
@@ -64,7 +82,7 @@ func (l *link) connect(conn net.Conn, server *exec.Cmd) {
 	_ = server.Wait()
 }
 
-func (l *link) carry(d *direction, to io.WriteCloser, from io.Reader) {
+func (l *Link) carry(d *direction, to io.WriteCloser, from io.Reader) {
 	defer to.Close()
 	type packet struct {
 		data    []byte
@@ -79,9 +97,9 @@ func (l *link) carry(d *direction, to io.WriteCloser, from io.Reader) {
 			if err != nil {
 				return
 			}
-			l.bytes.Add(int64(n))
-			sent := d.reserve(time.Duration(float64(8*n) / l.megabits * float64(time.Microsecond)))
-			packets <- packet{data[:n], sent.Add(l.roundTrip / 2)}
+			l.Bytes.Add(int64(n))
+			sent := d.reserve(time.Duration(float64(8*n) / l.Megabits * float64(time.Microsecond)))
+			packets <- packet{data[:n], sent.Add(l.RoundTrip / 2)}
 		}
 	}()
 	for p := range packets {
