@@ -14,6 +14,7 @@ rules:
   - {apiGroups: [""], resources: [configmaps], resourceNames: [kubeadm-config, kube-root-ca.crt], verbs: [get]}
   # Optional: why a pod does not start.
   - {apiGroups: [""], resources: [events], verbs: [list]}
+  - {apiGroups: [""], resources: [pods/proxy], verbs: [get]}
   # Only for the commands below "archive".
   - {apiGroups: [apps], resources: [daemonsets], verbs: [get, create, patch, delete]}
   - {apiGroups: [batch], resources: [cronjobs], verbs: [get, create, patch, delete]}

@@ -1,4 +1,5 @@
-// Package apilink repeats the requests of a workstation to an API server during a short outage of the link.
+// Package apilink repeats the requests of a workstation to an API server during a short outage of the link, or if a load
+// balancer has chosen an API server that hangs.
 package apilink
 
 import (
@@ -10,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -26,7 +28,11 @@ const limit = 10 * time.Second
 
 // Link is the link of one command. It only waits for an API server that has answered since the last long outage, because
 // one that is down must not delay a recovery.
-type Link struct{ up atomic.Bool }
+type Link struct {
+	up        atomic.Bool
+	first     sync.Once    // the first request chooses the connection for all others
+	handshake atomic.Int64 // duration of the last one for a command in a pod
+}
 
 // Bridged returns a configuration whose clients use the link. They cannot watch, because they read each answer to its end.
 // l may be nil.
@@ -63,13 +69,13 @@ func (b bridge) WrappedRoundTripper() http.RoundTripper { return b.next }
 
 func (b bridge) RoundTrip(r *http.Request) (answer *http.Response, err error) {
 	if strings.HasSuffix(r.URL.Path, "/exec") { // nodeapi repeats the commands in pods
-		return b.next.RoundTrip(r)
+		return b.upgrade(r)
 	}
 	quiet := outage.Shared(r.Context(), func(error) {}) // a restore stops the API server on purpose
 	ctx, cancel := context.WithTimeout(quiet, limit)
 	defer cancel()
 	lasts := outage.Bridge(ctx, r.URL.Host, func(func()) error {
-		answer, err = b.attempt(r)
+		answer, err = b.send(r)
 		if err == nil || r.Context().Err() != nil || !b.link.up.Load() || errors.As(err, new(*tls.CertificateVerificationError)) {
 			return nil
 		}

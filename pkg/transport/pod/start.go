@@ -38,7 +38,7 @@ func (c *Cluster) startOne(ctx context.Context, t Target, o Options) (*corev1.Po
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", t.Name, err)
 	}
-	if err := c.await(ctx, p, o); err != nil {
+	if err := c.await(ctx, t, p, o); err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w", t.Name, err), c.delete(p.Name, p.UID))
 	}
 	return p, nil
@@ -66,9 +66,16 @@ func (c *Cluster) create(ctx context.Context, t Target, o Options) (*corev1.Pod,
 const relistTime = 90 * time.Second
 
 // await waits until a pod runs. It returns an error as soon as the pod cannot start any more.
-func (c *Cluster) await(ctx context.Context, p *corev1.Pod, o Options) error {
+func (c *Cluster) await(ctx context.Context, t Target, p *corev1.Pod, o Options) error {
 	waited := o.startTimeout()
-	pending, err := c.poll(ctx, p, waited)
+	pending, err := c.poll(ctx, p, min(waited, reactionTime))
+	if pending && o.StartTimeout != 0 && c.isCutOff(ctx, t, p) {
+		return hint.New(fmt.Errorf("%w: the API server of its node gets no answer from etcd", ErrNotStarted),
+			"connect to the nodes over ssh: --ssh root@HOST")
+	}
+	if pending && waited > reactionTime {
+		pending, err = c.poll(ctx, p, waited-reactionTime)
+	}
 	if pending && o.StartTimeout == 0 && c.isReady(ctx, p.Spec.NodeName) {
 		waited += relistTime
 		pending, err = c.poll(ctx, p, relistTime)

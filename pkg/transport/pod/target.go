@@ -28,6 +28,7 @@ type Target struct {
 	secrets []corev1.LocalObjectReference // secrets with which Image was pulled
 	others  []borrowed                    // images to try if Image is not suitable
 	static  string                        // image of a static pod that runs on the node
+	server  string                        // see serverOf
 	podless bool                          // etcd has no pod, so that its files can be anywhere on the node
 }
 
@@ -108,7 +109,7 @@ func (c *Cluster) target(ctx context.Context, name string, node *corev1.Node, po
 	if t.Err = checkKubeletReports(node); t.Err != nil {
 		return t
 	}
-	t.static = staticImage(pods)
+	t.static, t.server = staticImage(pods), serverOf(pods)
 	t.podless = !slices.ContainsFunc(pods, func(p *corev1.Pod) bool { return isComponent(p, "etcd") })
 	if t.Image = o.Image; t.Image == "" {
 		if t.others = c.images(ctx, name, pods); !t.next() {

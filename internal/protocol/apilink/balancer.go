@@ -1,0 +1,87 @@
+package apilink
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// An API server whose etcd hangs still accepts connections, so a load balancer may keep using it. The only way to another one
+// is a new connection.
+const (
+	patience = time.Second // for an answer, before another connection is tried
+	detours  = 3           // further connections
+)
+
+// send is attempt. The first request of a link also looks for an API server that answers, and the others wait for that.
+func (b bridge) send(r *http.Request) (*http.Response, error) {
+	var answers <-chan result
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	b.link.first.Do(func() {
+		if r.Method == http.MethodGet {
+			answers = b.hedge(r.WithContext(ctx))
+		}
+	})
+	if answers == nil {
+		return b.attempt(r)
+	}
+	first := <-answers
+	return first.answer, first.err
+}
+
+type result struct {
+	answer *http.Response
+	err    error
+}
+
+// hedge sends a request on further connections until one has a result, and returns the channel for the results. It cancels no
+// attempt, because the API server may only be slow.
+func (b bridge) hedge(r *http.Request) <-chan result {
+	results, arrived := make(chan result, detours+1), make(chan struct{}, detours+1)
+	for n := 0; ; n++ {
+		go func() {
+			answer, err := b.attempt(r)
+			results <- result{answer, err}
+			arrived <- struct{}{}
+		}()
+		if n == detours {
+			return results
+		}
+		select {
+		case <-arrived:
+			return results
+		case <-time.After(patience):
+			b.retire(r)
+		}
+	}
+}
+
+// retire keeps new requests away from the connection that HTTP/2 shares. net/http does that after a request with Close.
+func (b bridge) retire(like *http.Request) {
+	ctx, cancel := context.WithTimeout(like.Context(), patience/10)
+	defer cancel()
+	r := like.Clone(ctx)
+	r.URL, r.Close = &url.URL{Scheme: r.URL.Scheme, Host: r.URL.Host, Path: "/version"}, true
+	if answer, err := b.next.RoundTrip(r); err == nil {
+		answer.Body.Close()
+	}
+}
+
+// upgrade opens the connection for a command in a pod. It repeats a WebSocket handshake that takes much longer than the last
+// one. The command has got no input by then.
+func (b bridge) upgrade(r *http.Request) (*http.Response, error) {
+	for n := 0; n < 2*detours && r.Method == http.MethodGet; n++ {
+		begun, limit := time.Now(), max(patience, 3*time.Duration(b.link.handshake.Load()))<<(n/2)
+		ctx, cancel := context.WithTimeout(r.Context(), limit)
+		answer, err := b.next.RoundTrip(r.Clone(ctx))
+		if cancel(); err == nil {
+			b.link.handshake.Store(int64(time.Since(begun)))
+		}
+		if err == nil || time.Since(begun) < limit {
+			return answer, err
+		}
+	}
+	return b.next.RoundTrip(r)
+}
