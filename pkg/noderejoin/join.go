@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/replace"
@@ -179,4 +180,25 @@ func (m *machine) promote(ctx context.Context) error {
 func (m *machine) promoted(ctx context.Context) (bool, error) {
 	v, err := m.listed(ctx)
 	return v.Own != nil && !v.Own.Learner, err
+}
+
+// serve waits for the node's API server, and lets the kubelet use it.
+func (m *machine) serve(ctx context.Context) error {
+	if err := m.WaitReady(ctx); err != nil {
+		return err
+	}
+	if m.Server == "" || !m.hasNode(ctx) { // a kubelet that starts would create the Node without its labels and taints
+		return nil
+	}
+	return m.WakeKubelet(ctx)
+}
+
+// hasNode reports whether the Node with the name of the member is known to exist.
+func (m *machine) hasNode(ctx context.Context) (exists bool) {
+	_ = m.AskAPI(ctx, func(client *apiserver.Client, ctx context.Context) error {
+		nodes, err := client.Nodes(ctx)
+		exists = slices.ContainsFunc(nodes, func(n apiserver.Node) bool { return n.Name == m.Part.Member })
+		return err
+	})
+	return exists
 }

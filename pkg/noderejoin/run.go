@@ -112,7 +112,7 @@ func (m *machine) phases() []workflow.Phase {
 			{Name: "control-plane", Do: m.StartClients},
 		}},
 		{Name: "verify", Steps: []workflow.Step{
-			{Name: "ready", Do: m.WaitReady},
+			{Name: "ready", Do: m.serve},
 		}},
 		{Name: "post-rejoin", Steps: []workflow.Step{
 			{Name: "barrier", Do: m.PutBarriers},

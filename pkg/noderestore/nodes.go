@@ -28,6 +28,14 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
+// reviveNodes lets the kubelets work again. The order matters: a kubelet that starts creates a missing Node without its labels.
+func (m *machine) reviveNodes(ctx context.Context) error {
+	if err := m.registerNodes(ctx); err != nil {
+		return err
+	}
+	return m.WakeKubelet(ctx)
+}
+
 // registerNodes recreates the Nodes of machines that have joined the cluster after the snapshot was taken.
 // These machines are still running, but their Nodes are not in the snapshot. A kubelet creates its Node
 // only when it starts. Without a Node, it would keep running unnoticed until it is restarted. If its Node

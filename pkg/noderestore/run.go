@@ -116,7 +116,7 @@ func (m *machine) checks() []workflow.Phase {
 			{Name: "old-watches", Do: m.checkWatches},
 		}},
 		{Name: "post-restore", Steps: append(m.barrier(), []workflow.Step{
-			{Name: "nodes", Do: m.registerNodes},
+			{Name: "nodes", Do: m.reviveNodes},
 			{Name: "kubeadm-config", Do: m.updateConfig},
 			{Name: "endpoints", Do: m.cleanEndpoints},
 			{Name: "helper-pods", Do: m.removeHelpers},

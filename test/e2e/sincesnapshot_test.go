@@ -57,6 +57,7 @@ func TestJoinedSince(t *testing.T) {
 			return err
 		})
 	})
+	s.node.Must(t, "touch", "/var/lib/kubelet/config.yaml") // then the kubelet keeps running, like that of a worker
 	kubelet := s.node.KubeletPID(t)
 	requireCode(t, done, s.run(t, restore()...))
 	s.eventually(t, ready)

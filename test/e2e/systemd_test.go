@@ -36,6 +36,7 @@ func TestSystemd(t *testing.T) {
 		work.Copy(t, s.node, snapshot, fromCP1)
 		s.node.LoseData(t, 1)
 		s.node.RestartKubelet(t)
+		s.node.Must(t, "touch", "/var/lib/kubelet/config.yaml") // only a necessary restart remains
 		before := s.invocation(t)
 		requireCode(t, done, work.Run(t, run...))
 		if s.invocation(t) == before {
