@@ -13,7 +13,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
-// TestAdviceOnOneNode follows status after a restore by hand that only restarts etcd, and after a change of the host name.
+// TestAdviceOnOneNode follows status after a restore by hand that only restarts etcd, and after a change of the host name. Then
+// it delays each sync of etcd.
 func TestAdviceOnOneNode(t *testing.T) {
 	s := setUp(t, lab.Options{Systemd: true})
 	s.informer.Close() // the revision is about to go back
@@ -48,4 +49,9 @@ func TestAdviceOnOneNode(t *testing.T) {
 	s.node.Shell(t, "hostname renamed; systemctl restart kubelet")
 	await("status", "from cp1 to renamed")
 	r.follow(t, 1)
+
+	s.node.Shell(t, `systemd-run --unit slow strace -f -o /dev/null -e trace=fdatasync -e inject=fdatasync:delay_exit=500ms -p "$(pgrep -x etcd)"`)
+	defer s.node.Must(t, "systemctl", "stop", "slow")
+	requireText(t, await("status", "The disk of cp1 is slow"), "no reason for a restore")
+	requireText(t, await("recover", `"outcome"`), `"remedies": []`)
 }

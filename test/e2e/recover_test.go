@@ -28,8 +28,22 @@ func TestRecover(t *testing.T) {
 	disaster("member", "member", func(t *testing.T) {
 		r.work.Must(t, append([]string{plugin, "save", "cp2:/root/night.db"}, r.work.SSH()...)...)
 		cp3.SpoilData(t)
+		kubelet := cp3.KubeletPID(t)
 		requireRecovered(t, r.work.Shell(t, command+" --yes"))
+		requireEqual(t, "the kubelet was restarted", true, cp3.KubeletPID(t) != kubelet)
 	})
+	disaster("hanging", "hanging", func(t *testing.T) {
+		cp3.Must(t, "pkill", "-STOP", "-x", "etcd")
+		defer cp3.Must(t, "pkill", "-CONT", "-x", "etcd")
+		requireText(t, r.work.Must(t, plugin, "status", "-o", "json").Stdout, "gets no answer from etcd", "2 of 3 members healthy")
+	})
+	disaster("helper pods", "helper pods", func(t *testing.T) {
+		cp2.Must(t, "sed", "-i", "/initial-corrupt-check\\|InitialCorruptCheck/d", lab.ManifestDir+"/etcd.yaml")
+		cp2.ChangeData(t)
+		awaitStatus(t, r.work, nil, "the data of cp2 differ")
+		requireRecovered(t, r.recover(t, "kubectl etcd-restore recover"))
+	})
+	firstManifest := cp2.Manifests(t)["etcd.yaml"]
 	disaster("interrupted", "interrupted", func(t *testing.T) {
 		cp2.SpoilData(t)
 		cp3.SpoilData(t)
@@ -43,6 +57,11 @@ func TestRecover(t *testing.T) {
 		requireText(t, other.Stderr, "--accept other-run")
 		requireRecovered(t, r.work.Shell(t, accepted))
 	})
+	disaster("path", "path", func(t *testing.T) {
+		cp2.EditManifest(t, "etcd.yaml", func(string) string { return firstManifest })
+		requireBlocked(t, cp2)
+		requireRecovered(t, r.work.Shell(t, command+" --yes"))
+	})
 	disaster("rebooted", "rebooted", func(t *testing.T) { // the survivor locks its data, and does not answer
 		r.powerOff(t, s.node)
 		cp2.SpoilData(t)
@@ -52,10 +71,19 @@ func TestRecover(t *testing.T) {
 		awaitStatus(t, r.work, r.work.SSH(), "crictl stop")
 		requireRecovered(t, r.recover(t, command))
 	})
+	disaster("kubeadm", "kubeadm", func(t *testing.T) {
+		const copied = "/etc/kubernetes/tmp/kubeadm-backup-etcd-2026-01-01-10-00-00"
+		s.node.Shell(t, `pkill -STOP -x etcd; mkdir -p "$1"; cp -a "$2" "$1"/etcd; pkill -CONT -x etcd`, copied, hostPath(t, s.node.Manifests(t)["etcd.yaml"]))
+		defer s.node.Must(t, "rm", "-r", copied)
+		for _, n := range s.Nodes() {
+			n.SpoilData(t)
+		}
+		requireRecovered(t, r.recover(t, command))
+	})
 	disaster("backup", "member", func(t *testing.T) {
 		for _, n := range s.Nodes() {
 			n.SpoilData(t)
-			n.Shell(t, "rm -rf /var/lib/etcd*-old-*")
+			n.Shell(t, "rm -rf /var/lib/etcd*-old-* /var/lib/etcd*-replaced-*")
 		}
 		requireText(t, r.recover(t, command).Stderr, "recover SNAPSHOT")
 		requireRecovered(t, r.recover(t, command+" cp2:/root/night.db"))

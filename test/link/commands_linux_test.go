@@ -198,8 +198,10 @@ func (s *scene) longOutage(t *testing.T, c command, at string) {
 			t.Fatalf("exit code %d, and no command\n%s", code, text)
 		}
 		t.Logf("exit code %d, then: %s", code, next[1])
-		// A node finishes a rejoin by itself, and then refuses another one.
-		if code, more := s.enter(t.Context(), next[1]); code != 0 && !strings.Contains(more, "already a serving member") {
+		if strings.HasPrefix(next[1], "recover ") { // it asks
+			next[1] += " --yes"
+		}
+		if code, more := s.enter(t.Context(), next[1]); code != 0 {
 			t.Fatalf("%s\nThe printed command ends with %d:\n%s", text, code, more)
 		}
 	}

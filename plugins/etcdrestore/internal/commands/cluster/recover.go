@@ -134,10 +134,11 @@ type recovering struct {
 	*RecoverOptions
 	fleet  *fleet.Fleet
 	report recoveryReport
+	latest *topology.ControlPlane // survey
 }
 
 func (o *RecoverOptions) recover(ctx context.Context, f *fleet.Fleet) error {
-	r := &recovering{o, f, recoveryReport{TypeMeta: cli.Kind("Recovery"), Remedies: []*screen{}, Next: []string{}}}
+	r := &recovering{RecoverOptions: o, fleet: f, report: recoveryReport{TypeMeta: cli.Kind("Recovery"), Remedies: []*screen{}, Next: []string{}}}
 	cli.Collect(o.Options, r.collect)
 	err := r.applyAll(ctx)
 	if cli.Collect(o.Options, nil); r.report.Outcome == "" {
@@ -155,7 +156,8 @@ func (r *recovering) applyAll(ctx context.Context) error {
 	isNew := func(next *remedy.Remedy) bool { return next.Kind.Acts() && !slices.ContainsFunc(done, next.Same) }
 	for {
 		settling := len(done) > 0 && !done[len(done)-1].Rest
-		next, err := r.await(ctx, startTime, func(next *remedy.Remedy) bool {
+		rejoined := settling && done[len(done)-1].Kind == remedy.Rejoin // the last check compares the data
+		next, err := r.await(ctx, fleet.SurveyRequest{Compare: !rejoined}, startTime, func(next *remedy.Remedy) bool {
 			return isNew(next) || next.Kind == remedy.Nothing || r.DryRun || !settling && next.Kind != remedy.Wait
 		})
 		if err != nil {
@@ -172,14 +174,14 @@ func (r *recovering) applyAll(ctx context.Context) error {
 }
 
 // await surveys the nodes until their remedy fits, or the time is up. It returns the last remedy.
-func (r *recovering) await(ctx context.Context, limit time.Duration, fits func(*remedy.Remedy) bool) (*remedy.Remedy, error) {
+func (r *recovering) await(ctx context.Context, request fleet.SurveyRequest, limit time.Duration, fits func(*remedy.Remedy) bool) (*remedy.Remedy, error) {
 	defer r.Waiting("the nodes to report a stable state")()
-	request := fleet.SurveyRequest{Compare: true}
 	for begun := time.Now(); ; time.Sleep(500 * time.Millisecond) {
 		plane, err := r.fleet.Survey(ctx, request)
 		if err != nil {
 			return nil, err
 		}
+		r.latest = plane
 		if next := remedy.Choose(plane, r.Backup != ""); fits(next) || time.Since(begun) > limit {
 			return next, nil
 		}
@@ -233,7 +235,7 @@ func (r *recovering) confirm(ctx context.Context, s *screen, chosen *remedy.Reme
 	if err := r.ask(ctx, s); err != nil || chosen.Run != "" { // resume and rollback read the journals again
 		return err
 	}
-	now, err := r.await(ctx, 5*time.Second, chosen.Same) // an etcd that crashes runs for a moment
+	now, err := r.await(ctx, fleet.SurveyRequest{Compare: true, Hashes: chosen.Plane.Hashes}, 5*time.Second, chosen.Same) // an etcd that crashes runs for a moment
 	if err == nil && !chosen.Same(now) {
 		return output.WithHint(fmt.Errorf("%w: %s", remedy.ErrOutdated, now.Plane.Verdict.Message), "%s", hint.Again())
 	}

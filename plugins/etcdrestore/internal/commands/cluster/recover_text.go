@@ -132,7 +132,7 @@ func (s *screen) setSource(from *remedy.Source, search *remedy.Search) {
 	}
 }
 
-func (s *screen) setPlan(r clusterPlanReport, command func(string) string) {
+func (s *screen) setPlan(r clusterPlanReport, plane *topology.ControlPlane, command func(string) string) {
 	plan := r.plan
 	if s.Takes = r.downtime(); plan.Estimates.Transfer != nil && plan.Estimates.Transfer.Seconds > 1 {
 		s.Takes += "; transfers: " + plan.Estimates.Transfer.Words()
@@ -141,6 +141,9 @@ func (s *screen) setPlan(r clusterPlanReport, command func(string) string) {
 		s.Loses = r.lost()
 	}
 	s.WayBack, s.Back = "the old data is kept; if it can be read, return to it with:", command("rollback "+plan.ID()+" --to-old-data")
+	if !slices.ContainsFunc(plane.Nodes, func(n topology.Node) bool { return n.Report != nil && n.Report.Revision() > 0 }) && s.Source.Backup {
+		s.WayBack, s.Back = "none, because no member's data could be read; the remaining files are kept", ""
+	}
 	notes := []string{page.Prefixed("Kubernetes ", r.version())}
 	if s.Source.Backup || s.Source.Partial() {
 		notes = append(notes, plan.Notes...)
@@ -230,7 +233,7 @@ func (r recoveryReport) Words() string {
 	default:
 		last := r.Remedies[len(r.Remedies)-1]
 		p.Line("Recovered: all %d checks have passed.", len(r.Check.Results))
-		p.Fact("done", "%s", page.Shorten(strings.TrimPrefix(last.Does, last.before), 100))
+		p.Fact("done", "%s", page.Shorten(strings.TrimPrefix(last.Does, last.before), 135))
 	}
 	if len(r.Next) > 0 {
 		p.Line("next:")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
@@ -89,10 +90,10 @@ func (r *recovering) rejoin(ctx context.Context, s *screen, chosen *remedy.Remed
 		return err
 	}
 	o := withDefaults(&RejoinOptions{ClusterOptions: &cli.ClusterOptions{Options: r.Options}})
-	o.ClusterOptions, o.IgnorePreflight = &r.ClusterOptions, r.IgnorePreflight
+	o.ClusterOptions, o.IgnorePreflight, o.plane = &r.ClusterOptions, r.IgnorePreflight, r.latest
 	for _, name := range chosen.Members {
 		plan, err := targetOf(&r.ClusterOptions).planRejoin(ctx, o, r.fleet, name)
-		if err == nil {
+		if o.plane = nil; err == nil {
 			err = s.own(plan.id, plan.run)
 		}
 		if err != nil {
@@ -131,7 +132,7 @@ func (r *recovering) restore(ctx context.Context, s *screen, chosen *remedy.Reme
 				return err
 			}
 		}
-		if s.setPlan(plan.report(), r.Command); !switched || worse {
+		if s.setPlan(plan.report(), chosen.Plane, r.Command); !switched || worse {
 			if err := r.confirm(ctx, s, chosen); err != nil {
 				return err
 			}
@@ -159,7 +160,7 @@ func (r *recovering) unlock(ctx context.Context, s *screen, chosen *remedy.Remed
 		return nil, r.notBegun(chosen, true, err)
 	}
 	unlocked := func(next *remedy.Remedy) bool { return next.Kind == remedy.Restore && len(next.Stop) == 0 }
-	next, err := r.await(ctx, 15*time.Second, unlocked)
+	next, err := r.await(ctx, fleet.SurveyRequest{Compare: true}, 15*time.Second, unlocked)
 	if err == nil && !unlocked(next) {
 		err = fmt.Errorf("%w: %s", remedy.ErrOutdated, next.Plane.Verdict.Message)
 	}

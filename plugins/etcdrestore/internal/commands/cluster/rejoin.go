@@ -13,6 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/protocol/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
@@ -71,6 +72,8 @@ type RejoinOptions struct {
 	Yes       bool
 
 	IgnorePreflight []string
+
+	plane *topology.ControlPlane // if the caller has just surveyed the nodes
 }
 
 // AddFlags adds the flags to fs.
@@ -126,7 +129,7 @@ func (o *RejoinOptions) rejoin(ctx context.Context, f *fleet.Fleet, name string)
 }
 
 func (onHosts) planRejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet, name string) (*plannedRejoin, error) {
-	plan, err := rejoin.NewPlan(ctx, f, rejoin.Request{Node: name, ClusterID: o.ClusterID, Mode: o.Mode, Reconnect: o.Sync, Settings: o})
+	plan, err := rejoin.NewPlan(ctx, f, rejoin.Request{Node: name, ClusterID: o.ClusterID, Mode: o.Mode, Reconnect: o.Sync, Settings: o, Plane: o.plane})
 	if err != nil {
 		return nil, err
 	}

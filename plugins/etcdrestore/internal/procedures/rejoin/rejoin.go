@@ -28,6 +28,8 @@ type Request struct {
 	Mode      string        // --data-dir-mode; "" is the default
 	Reconnect time.Duration // time limit for a lost connection to the node
 	Settings  any           // a struct with settings for the node
+
+	Plane *topology.ControlPlane // a survey of this moment; nil makes one
 }
 
 // Plan is a new rejoin, or an unfinished one.
@@ -60,7 +62,7 @@ func NewPlan(ctx context.Context, f *fleet.Fleet, r Request) (*Plan, error) {
 			return p, err
 		}
 	}
-	plane, err := surveyBooted(ctx, f, p.Node)
+	plane, err := surveyBooted(ctx, f, p.Node, r.Plane)
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +93,10 @@ func (p *Plan) Run(ctx context.Context) (*runstate.Run, error) {
 		return s.Continue(ctx, r, nodeapi.Resume{Run: r.Name, Settings: p.request.Settings}.Job(s.JobName()))
 	}
 	s.ID = p.New.ID
-	if err := nodeapi.On(p.Node).Start(ctx, p.job.Job(s.JobName())); err != nil {
+	if err := nodeapi.On(p.Node).Start(ctx, p.job.Job(s.JobName())); errors.Is(err, transport.ErrConnection) {
+		// The node may not know the run, or may finish it. Only recover accepts both.
+		return nil, hint.New(err, "the node may have begun; when the connection works: %s", p.fleet.Command("recover"))
+	} else if err != nil {
 		return nil, err
 	}
 	return s.Follow(ctx)
@@ -138,12 +143,13 @@ func (p *Plan) findUnfinished(ctx context.Context) error {
 // bootTime is the maximum time from the first answer of a machine until its kubelet runs.
 const bootTime = 30 * time.Second
 
-// surveyBooted surveys the nodes. If the kubelet of a node is still to start, it waits for that up to bootTime, and
+// surveyBooted surveys the nodes, unless plane is set. If the kubelet of a node is still to start, it waits for that up to bootTime, and
 // repeats the survey.
-func surveyBooted(ctx context.Context, f *fleet.Fleet, n transport.Node) (*topology.ControlPlane, error) {
-	plane, err := f.Survey(ctx, fleet.SurveyRequest{})
-	if err != nil {
-		return nil, err
+func surveyBooted(ctx context.Context, f *fleet.Fleet, n transport.Node, plane *topology.ControlPlane) (_ *topology.ControlPlane, err error) {
+	if plane == nil {
+		if plane, err = f.Survey(ctx, fleet.SurveyRequest{}); err != nil {
+			return nil, err
+		}
 	}
 	if own := plane.Node(n.Name()); own == nil || !lacksKubelet(own.Report) {
 		return plane, nil
