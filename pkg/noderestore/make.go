@@ -124,6 +124,8 @@ type Basis struct {
 	Downgrade      bool                // the manifests return to the version of the snapshot
 	ManifestsOf    string              // ID of an earlier restore: the manifests that it has replaced return
 	Now            time.Time
+
+	ReadElsewhere bool `json:"-"` // the user reads the notes on a machine that does not have the snapshot
 }
 
 // Decide returns the decision that all members share. It reads the whole snapshot once to compute its hash.
@@ -187,9 +189,12 @@ func (d *Decision) chooseRevision(b Basis) (notes []string, err error) {
 	}
 	d.Proof, d.Revision, d.Compacted = r.Revision.Proof, r.Revision.Restored, r.Revision.Compacted
 	if len(d.Proof.Missing) > 0 && d.Revision < revision.ShortEnd {
+		how := "etcdctl-snapshot-x save safe.db --from " + hint.Path(d.Snapshot.Path) + " --bump-revision=auto"
+		if b.ReadElsewhere {
+			how = "see docs/revisions.md"
+		}
 		r.Notes = append(r.Notes, "the data is not that of Kubernetes, so the new revision is kept at 14 digits or fewer, for clients in Lua. "+
-			"If this cluster ever had a revision of 16 digits, restore a copy with such a revision instead: "+
-			"etcdctl-snapshot-x save safe.db --from "+hint.Path(d.Snapshot.Path)+" --bump-revision=auto")
+			"If this cluster ever had a revision of 16 digits, restore a copy with such a revision instead: "+how)
 	}
 	return r.Notes, d.Snapshot.compare(b)
 }

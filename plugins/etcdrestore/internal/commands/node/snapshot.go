@@ -93,7 +93,7 @@ func (o snapshotOptions) describe(ctx context.Context, r nodeapi.DescribeRequest
 }
 
 func (o snapshotOptions) decide(ctx context.Context, b noderestore.Basis) (d nodeapi.Decided, err error) {
-	b.Snapshot, b.File = o.locate(b.Snapshot), nil
+	b.Snapshot, b.File, b.ReadElsewhere = o.locate(b.Snapshot), nil, true
 	d.Decision, d.Notes, err = noderestore.Decide(ctx, b)
 	d.NoDowngrade = errors.Is(err, noderestore.ErrDowngrade)
 	for i, note := range d.Notes {
