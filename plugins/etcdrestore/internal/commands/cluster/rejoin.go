@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/rejoin"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/remedy"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
@@ -135,6 +137,9 @@ func (onHosts) planRejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet,
 	}
 	run := func() error {
 		end, err := plan.Run(ctx)
+		if errors.Is(err, transport.ErrConnection) && plan.New != nil {
+			remedy.Remember(plan.New.ID) // the hint may name recover
+		}
 		if err != nil {
 			return err
 		}

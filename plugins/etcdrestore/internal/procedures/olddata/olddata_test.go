@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/outage"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
@@ -98,7 +99,7 @@ func TestErrorsOfNodes(t *testing.T) {
 			f := fleettest.New(&fleettest.Node{Host: "cp1", Answer: func([]string) (any, error) { return nil, cause }})
 			f.Failed = []fleet.Unreached{{Name: "cp2", Err: errors.New("cp2: no route")}}
 			_, fixing := FixPaths(t.Context(), f, yes)
-			_, pruning := Prune(t.Context(), f, nodeapi.PruneRequest{Runs: []string{"x"}, Yes: yes})
+			_, pruning := Prune(t.Context(), f, nodeapi.PruneRequest{Yes: yes})
 			for _, err := range []error{fixing, pruning} {
 				once := strings.Count(err.Error(), "cp1") == 1 && strings.Count(err.Error(), "cp2") == 1
 				partly := errors.Is(err, nodeapi.ErrPartlyDone) && hint.Of(err) != ""
@@ -107,6 +108,21 @@ func TestErrorsOfNodes(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// TestPruneNeedsAnAnswer drops the link only while prune asks whether the run is finished.
+func TestPruneNeedsAnAnswer(t *testing.T) {
+	t.Parallel()
+	f := fleettest.New(&fleettest.Node{Host: "cp1", Answer: func(args []string) (any, error) {
+		if slices.Contains(args, "prune") {
+			t.Error("the node was asked to delete")
+		}
+		return nil, transport.ErrConnection
+	}})
+	ctx := outage.WithLimit(t.Context(), 0)
+	if _, err := Prune(ctx, f, nodeapi.PruneRequest{Runs: []string{"x"}, Yes: true}); !errors.Is(err, transport.ErrConnection) {
+		t.Error(err)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 )
 
@@ -58,7 +59,10 @@ func unreached(nodes *fleet.Nodes) (errs []error) {
 // refuseUnfinished returns an error if one of the runs is not finished on all nodes. The other nodes would remove their
 // old data, although a return to it needs a majority of them. It ignores nodes that do not answer, which may be lost.
 func refuseUnfinished(ctx context.Context, f *fleet.Fleet, names []string) error {
-	lists, _ := nodeapi.All(ctx, f.All, nodeapi.Client.Runs)
+	lists, errs := nodeapi.All(ctx, f.All, nodeapi.Client.Runs)
+	if !slices.ContainsFunc(errs, func(err error) bool { return !errors.Is(err, transport.ErrConnection) }) {
+		return errors.Join(errs...) // the link is down, and may be back for the deletion
+	}
 	var ids []string
 	for _, list := range lists {
 		for _, name := range names {

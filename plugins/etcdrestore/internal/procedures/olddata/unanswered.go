@@ -23,5 +23,8 @@ func (c change) failure(f *fleet.Fleet, node string, yes bool, err error) error 
 		return fleet.OnNode(node, err)
 	}
 	err = fmt.Errorf("%w: %s may already have %s: %w", nodeapi.ErrPartlyDone, node, c.effect, err)
+	if errors.Is(err, transport.ErrConnection) {
+		return hint.New(err, "when the connection works, %s", hint.Again())
+	}
 	return hint.New(err, "show what is left to do: %s", f.Command(c.command))
 }

@@ -69,7 +69,7 @@ func TestRejoinAwaitsTheKubelet(t *testing.T) {
 				r.Manifests.Components = tc.components
 				return nodeapi.Status{Report: r}, nil
 			}}
-			_, err := surveyBooted(t.Context(), fleettest.New(n), n)
+			_, err := surveyBooted(t.Context(), fleettest.New(n), n, nil)
 			if took := time.Since(begun); err != nil || took != tc.want || requests != tc.requests {
 				t.Errorf("%s: %d requests in %s: %v", name, requests, took, err)
 			}
