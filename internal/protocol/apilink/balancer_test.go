@@ -59,7 +59,7 @@ func TestCommandLeavesHangingServer(t *testing.T) {
 	ctx, config := balanced(t, func(w http.ResponseWriter, r *http.Request) {
 		conn := wsstream.NewConn(wsstream.NewDefaultChannelProtocols(nil))
 		if _, _, err := conn.Open(w, r); err == nil {
-			conn.Close()
+			_ = conn.Close()
 		}
 	})
 	next, holder, err := websocket.RoundTripperFor(config)
@@ -68,5 +68,5 @@ func TestCommandLeavesHangingServer(t *testing.T) {
 	kit.Must(t, err)
 	conn, err := websocket.Negotiate(next, holder, request, wsstream.ChannelWebSocketProtocol)
 	kit.Must(t, err)
-	conn.Close()
+	_ = conn.Close()
 }
