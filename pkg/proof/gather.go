@@ -83,7 +83,16 @@ func Gather(ctx context.Context, r Request) (Facts, error) {
 	if f.Rejoin != nil && f.Rejoin.ClusterID == f.Etcd.ClusterID {
 		f.Rejoin.MemberID = f.Etcd.MemberID
 	}
+	if r.Run == "" && f.restoredSince() {
+		f.Run = nil
+	}
 	return f, ctx.Err()
+}
+
+// restoredSince reports whether another restore has followed the node's last one, for example by hand. Neither the old
+// data nor an empty cluster can have such a revision (I5).
+func (f *Facts) restoredSince() bool {
+	return f.Run != nil && f.Run.State == string(journal.Complete) && f.Etcd.ClusterID != f.Run.ClusterID && f.Etcd.Revision > f.Run.Revision
 }
 
 func gatherEtcd(ctx context.Context, r Request, run *Run) (Etcd, []Hash) {
