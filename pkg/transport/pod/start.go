@@ -68,13 +68,14 @@ const relistTime = 90 * time.Second
 // await waits until a pod runs. It returns an error as soon as the pod cannot start any more.
 func (c *Cluster) await(ctx context.Context, t Target, p *corev1.Pod, o Options) error {
 	waited := o.startTimeout()
+	end := time.Now().Add(waited)
 	pending, err := c.poll(ctx, p, min(waited, reactionTime))
-	if pending && o.StartTimeout != 0 && c.isCutOff(ctx, t, p) {
-		return hint.New(fmt.Errorf("%w: the API server of its node gets no answer from etcd", ErrNotStarted),
-			"connect to the nodes over ssh: --ssh root@HOST")
-	}
-	if pending && waited > reactionTime {
-		pending, err = c.poll(ctx, p, waited-reactionTime)
+	for pending && time.Now().Before(end) { // an API server may repeat an earlier result for etcd
+		if o.StartTimeout != 0 && c.isCutOff(ctx, t, p) {
+			return hint.New(fmt.Errorf("%w: the API server of its node gets no answer from etcd", ErrNotStarted),
+				"connect to the nodes over ssh: --ssh root@HOST")
+		}
+		pending, err = c.poll(ctx, p, min(time.Until(end), reactionTime))
 	}
 	if pending && o.StartTimeout == 0 && c.isReady(ctx, p.Spec.NodeName) {
 		waited += relistTime
@@ -93,7 +94,7 @@ func (c *Cluster) poll(ctx context.Context, p *corev1.Pod, timeout time.Duration
 	tick := time.NewTicker(200 * time.Millisecond)
 	defer tick.Stop()
 	for {
-		now, err := c.get(limited, p.Name, p.UID)
+		now, err := c.get(ctx, p.Name, p.UID) // its answer may take longer than the timeout
 		if err == nil {
 			if isRunning(now) {
 				return false, nil
