@@ -96,3 +96,9 @@ func (c *cluster) members() string {
 	}
 	return strings.Join(all, ",")
 }
+
+// noteDataDir corrects kubeadm's configuration after a restore by hand. Otherwise the next recover would end with that step.
+func (c *cluster) noteDataDir() {
+	c.node.Shell(c.t, `k="kubectl --kubeconfig /etc/kubernetes/admin.conf -n kube-system"
+		$k get configmap kubeadm-config -o yaml | sed "s,dataDir: .*,dataDir: $1," | $k replace -f -`, c.dataDir(c.node))
+}

@@ -82,6 +82,7 @@ func loadAverage() string {
 // prepare brings the healthy cluster into a state.
 func (c *cluster) prepare(s state) {
 	c.clean()
+	c.noteDataDir()
 	if s.bytes > c.filled {
 		c.fill(s.bytes - c.filled)
 		c.filled = s.bytes
