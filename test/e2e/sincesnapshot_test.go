@@ -57,7 +57,7 @@ func TestJoinedSince(t *testing.T) {
 			return err
 		})
 	})
-	s.node.Must(t, "touch", "/var/lib/kubelet/config.yaml") // then the kubelet keeps running, like that of a worker
+	s.node.Must(t, "touch", "/var/lib/kubelet/config.yaml") // a changed configuration prevents the restart of the kubelet
 	kubelet := s.node.KubeletPID(t)
 	requireCode(t, done, s.run(t, restore()...))
 	s.eventually(t, ready)

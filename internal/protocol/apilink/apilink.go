@@ -30,7 +30,7 @@ const limit = 10 * time.Second
 // one that is down must not delay a recovery.
 type Link struct {
 	up        atomic.Bool
-	first     sync.Once    // the first request chooses the connection for all others
+	first     sync.Once    // later requests use the connection of the first one
 	handshake atomic.Int64 // duration of the last one for a command in a pod
 }
 

@@ -14,7 +14,7 @@ const (
 	detours  = 3           // further connections
 )
 
-// send is attempt. The first request of a link also looks for an API server that answers, and the others wait for that.
+// send sends a request. The first request of a link looks for an API server that answers. Later requests wait for that search.
 func (b bridge) send(r *http.Request) (*http.Response, error) {
 	var answers <-chan result
 	ctx, cancel := context.WithCancel(r.Context())
