@@ -20,7 +20,7 @@ func mayReadText() map[string][]string {
 			"pkg/apiserver.PassWebhook", "pkg/transport/pod.reason", "pkg/transport/pod.notRun", "pkg/transport/pod.trouble", "pkg/undo.dropAddress", "pkg/undo.try",
 		},
 		"kubeadm, S3 servers and the YAML parser only give a text": {
-			"pkg/noderebuild.failed", "pkg/bucket/internal/s3.explain", "pkg/encryption.parseYAML",
+			"pkg/noderebuild.failed", "pkg/bucket/internal/s3.explainFor", "pkg/encryption.parseYAML",
 		},
 		"they search for a value, such as a file name, and for no wording": {
 			"pkg/archive.withName", "pkg/archiver.at", "plugins/internal/command.Execute",

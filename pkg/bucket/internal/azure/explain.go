@@ -73,9 +73,11 @@ func (b *bucket) explain(ctx context.Context, name string, err error) error {
 	case bloberror.BlobArchived, bloberror.BlobBeingRehydrated:
 		return hint.New(fmt.Errorf("%s: %w: %s", at, errArchived, a.text), "change its tier to Hot, and wait until Azure has moved it, which takes hours: %s", b.rehydrate(name))
 	case bloberror.BlobImmutableDueToPolicy:
-		return hint.New(denied, "an immutability policy protects this object: for archive prune, give a --keep that is longer than the period of the policy")
+		return hint.New(denied, "an immutability policy protects this object for a period that counts from its upload, also in a new copy of old data: wait until it ends, or give a longer --keep")
+	case "BlobImmutableDueToLegalHold":
+		return hint.New(denied, "a legal hold protects this object: it cannot be deleted until the hold is cleared")
 	case bloberror.AuthorizationPermissionMismatch, bloberror.InsufficientAccountPermissions:
-		return hint.New(denied, "these credentials need the role %s for the container, or a SAS token with the permissions rcwl", role)
+		return hint.New(denied, "these credentials need the role %s for the container, or a SAS token with the permissions rcwl, and d to delete", role)
 	case bloberror.AuthorizationFailure:
 		if strings.Contains(a.text, "failed to authenticate") { // Azurite's response to a wrong key
 			break

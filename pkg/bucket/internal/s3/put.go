@@ -245,7 +245,7 @@ func (b *bucket) Unfinished(ctx context.Context) iter.Seq2[store.Unfinished, err
 				return
 			}
 			if err != nil {
-				yield(store.Unfinished{}, b.explain(ctx, "", err))
+				yield(store.Unfinished{}, b.explainFor(ctx, "s3:ListBucketMultipartUploads", "", err))
 				return
 			}
 			for _, u := range page.Uploads {
@@ -264,5 +264,5 @@ func (b *bucket) Discard(ctx context.Context, u store.Unfinished) error {
 	if minio.ToErrorResponse(err).Code == minio.NoSuchUpload {
 		return nil
 	}
-	return b.explain(ctx, u.Name, err)
+	return b.explainFor(ctx, "s3:AbortMultipartUpload", u.Name, err)
 }

@@ -35,7 +35,7 @@ type bucket struct {
 func (b *bucket) URL() string { return b.url }
 
 func (b *bucket) Delete(ctx context.Context, name string) error {
-	return b.explain(ctx, name, b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{}))
+	return b.explainFor(ctx, "s3:DeleteObject", name, b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{}))
 }
 
 const checkKeys = "check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE"
@@ -47,6 +47,11 @@ func (b *bucket) objectURL(name string) string {
 
 // explain adds the URL, the sentinel and a hint to an error of the store.
 func (b *bucket) explain(ctx context.Context, name string, err error) error {
+	return b.explainFor(ctx, "s3:ListBucket, s3:GetObject and s3:PutObject", name, err)
+}
+
+// explainFor is explain for a request that needs other permissions than an archiver usually does.
+func (b *bucket) explainFor(ctx context.Context, permissions, name string, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -83,7 +88,7 @@ func (b *bucket) explain(ctx context.Context, name string, err error) error {
 		return hint.New(fmt.Errorf("%s: %w", b.url, refused.Err), "check the network, and AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL")
 	}
 	if answer.StatusCode == http.StatusForbidden {
-		return hint.New(fmt.Errorf("%s: %w: %w", at, store.ErrDenied, err), "these credentials need s3:ListBucket, s3:GetObject and s3:PutObject there")
+		return hint.New(fmt.Errorf("%s: %w: %w", at, store.ErrDenied, err), "these credentials need %s there", permissions)
 	}
 	if answer.Code != "" && answer.Code != err.Error() {
 		return fmt.Errorf("%s: %s: %w", at, answer.Code, err)
