@@ -2,6 +2,8 @@ package snapshotx_test
 
 import (
 	"os"
+	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -30,6 +32,31 @@ func TestTimerCommands(t *testing.T) {
 		var output strings.Builder
 		if code := snapshotx.Run(t.Context(), snapshotx.Streams{In: strings.NewReader(""), Out: &output, ErrOut: &output}, strings.Fields(command)); code != 0 {
 			t.Errorf("%s: exit code %d\n%s", command, code, &output)
+		}
+	}
+}
+
+// TestTimerConditions checks that a service is only skipped while its file is not filled in.
+func TestTimerConditions(t *testing.T) {
+	t.Parallel()
+	const runs, skipped, fails = 0, 1, 255
+	for name, policy := range map[string]string{"etcd-archive-prune": "ARCHIVE_POLICY", "etcd-archive-copy": "COPY_POLICY"} {
+		service, err := os.ReadFile("../../cmd/etcdctl-snapshot-x/" + name + ".service")
+		kit.Must(t, err)
+		for line, want := range map[string]int{
+			"ARCHIVE_URL=": skipped, "# export A=b": skipped, "ARCHIVE_URL=/a": runs, policy + "=x": runs, "export ARCHIVE_URL=/a": fails, " export\tA=b": fails,
+		} {
+			dir, code := t.TempDir(), runs
+			kit.Must(t, os.WriteFile(filepath.Join(dir, name), []byte(line+"\n"), 0o600))
+			for _, m := range regexp.MustCompile(`(?m)^ExecCondition=/bin/sh -c '(.*)'$`).FindAllStringSubmatch(string(service), -1) {
+				cmd := exec.CommandContext(t.Context(), "sh", "-c", strings.NewReplacer("$$", "$", "/etc/default", dir).Replace(m[1]))
+				if cmd.Env = append(os.Environ(), line); code == runs && cmd.Run() != nil {
+					code = cmd.ProcessState.ExitCode()
+				}
+			}
+			if code != want {
+				t.Errorf("%s, %q: exit code %d", name, line, code)
+			}
 		}
 	}
 }
