@@ -111,3 +111,28 @@ tests:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 3h
         exp_samples: []
+  - name: prune is suspended, and copy was deleted
+    interval: 1m
+    input_series:
+      - {series: 'etcd_archive_last_success_timestamp_seconds{job="a"}', values: '0+60x180'}
+      - {series: 'kube_cronjob_spec_suspend{namespace="kube-system", cronjob="prune-etcd-archive"}', values: '1+0x180'}
+      - {series: 'kube_cronjob_spec_suspend{namespace="kube-system", cronjob="copy-etcd-archive"}', values: '0+0x10 stale'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3h
+        exp_samples:
+          - {labels: 'ALERTS{alertname="EtcdArchiveJobFails", alertstate="firing", cronjob="prune-etcd-archive", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="EtcdArchiveJobFails", alertstate="firing", cronjob="copy-etcd-archive", severity="warning"}', value: 1}
+  - name: prune was resumed and is not due, and copy does not start
+    interval: 1m
+    input_series:
+      - {series: 'etcd_archive_last_success_timestamp_seconds{job="a"}', values: '0+60x180'}
+      - {series: 'kube_cronjob_spec_suspend{namespace="kube-system", cronjob="prune-etcd-archive"}', values: '1+0x150 0+0x30'}
+      - {series: 'kube_cronjob_next_schedule_time{namespace="kube-system", cronjob="prune-etcd-archive"}', values: '86400+0x180'}
+      - {series: 'kube_cronjob_spec_suspend{namespace="kube-system", cronjob="copy-etcd-archive"}', values: '0+0x180'}
+      - {series: 'kube_cronjob_next_schedule_time{namespace="kube-system", cronjob="copy-etcd-archive"}', values: '600+0x180'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3h
+        exp_samples:
+          - {labels: 'ALERTS{alertname="EtcdArchiveJobFails", alertstate="firing", cronjob="copy-etcd-archive", severity="warning"}', value: 1}
