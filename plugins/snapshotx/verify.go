@@ -214,7 +214,7 @@ func (o *VerifyOptions) verifyArchive(ctx context.Context, url string) error {
 
 func (r verifiedArchive) result() output.Result {
 	t := &factSheet{}
-	bad, snapshots := 0, 0
+	bad, snapshots, unread := 0, 0, 0
 	for _, b := range r.Bases {
 		if b.Base != "" {
 			snapshots++
@@ -226,6 +226,7 @@ func (r verifiedArchive) result() output.Result {
 			bad++
 			t.add("BAD", output.Wrap(fmt.Sprintf("revisions %d to %d: %s", b.From, b.To, b.Error), 68)...)
 		case baseOtherKey:
+			unread++
 			t.add("not read", output.Wrap(fmt.Sprintf("from revision %d: %s", b.From, b.Error), 68)...)
 		case baseUnchecked:
 			t.add("unchecked", output.Wrap(fmt.Sprintf("from revision %d: %s", b.From, b.Error), 68)...)
@@ -237,6 +238,8 @@ func (r verifiedArchive) result() output.Result {
 		verdict = "NOT OK"
 	case !r.OK:
 		verdict = "NOT ALL CHECKED"
+	case unread > 0:
+		verdict = fmt.Sprintf("NOT ALL READ (another key is needed for %d)", unread)
 	}
 	fmt.Fprintf(&t.text, "%s: %s, snapshots with their changes: %d", r.URL, verdict, snapshots)
 	return output.Result{

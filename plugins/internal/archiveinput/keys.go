@@ -88,7 +88,8 @@ const KeygenHelp = `Give a second person a key: if the only reading key is lost,
 Each person creates a key with --own, or with age-keygen, and shares only the
 public key. Add it to archive-write.key with --add, and give the changed file to
 the archivers. From their next snapshot on, each person can restore alone.
-A key that you remove can still read everything that was archived before.`
+A key that you remove can still read everything that was archived before, and
+may be the only one that can read the old snapshots which the archive keeps.`
 
 // AddFlags adds the flags to fs.
 func (k *Keygen) AddFlags(fs *pflag.FlagSet) {
@@ -102,6 +103,8 @@ type Keys struct {
 	Read    string   `json:"read"`    // file with the reading key
 	Write   string   `json:"write"`   // file with the writing key
 	Holders []string `json:"holders"` // public keys of all key holders, as NAME=KEY if they have a name
+
+	removed bool // a key holder was removed
 }
 
 // Run creates keys, or changes the key holders of a writing key.
@@ -112,13 +115,13 @@ func (k *Keygen) Run() (Keys, error) {
 		return Keys{}, exitcode.Usage(errors.New("--own creates a key, but --add and --remove change " + WriteKeyFile + ": use them separately"))
 	case changes:
 		key, err := k.change()
-		return Keys{"", WriteKeyFile, key.Holders()}, err
+		return Keys{Write: WriteKeyFile, Holders: key.Holders(), removed: len(k.Remove) > 0}, err
 	case k.Own:
 		key, err := makeReadKey()
-		return Keys{ReadKeyFile, "", key.Holders()}, err
+		return Keys{Read: ReadKeyFile, Holders: key.Holders()}, err
 	}
 	key, err := MakeKeys()
-	return Keys{ReadKeyFile, WriteKeyFile, key.Holders()}, err
+	return Keys{Read: ReadKeyFile, Write: WriteKeyFile, Holders: key.Holders()}, err
 }
 
 // fromCluster is a command that gets the key which "archive install" has stored in a cluster.
@@ -163,7 +166,13 @@ It cannot read the archive yet. Next, in the directory with %s:
     --add %s
 `, k.Read, WriteKeyFile, program, k.Holders[0])
 	}
-	return fmt.Sprintf(`%s now encrypts for
+	var warning string
+	if k.removed {
+		warning = `warning: older snapshots, such as the kept monthly ones, may be readable only
+with the removed key. Keep that key until another one can read them all:
+  etcdctl-snapshot-x verify URL --archive-key ` + ReadKeyFile + "\n"
+	}
+	return warning + fmt.Sprintf(`%s now encrypts for
   %s
 Next, give it to all archivers:
   %s
