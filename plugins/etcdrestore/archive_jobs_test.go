@@ -57,7 +57,10 @@ func (p *pods) secret(t *testing.T, name string) map[string][]byte {
 }
 
 // runJob runs the command of a CronJob with the variables and files that a kubelet would give it, and no others.
-func (p *pods) runJob(t *testing.T, name string) {
+func (p *pods) runJob(t *testing.T, name string) { p.expectJob(t, name, 0, "") }
+
+// expectJob is runJob for a command with an exit code and a text in its output. Without a text, it must not warn.
+func (p *pods) expectJob(t *testing.T, name string, want int, text string) {
 	t.Run(name, func(t *testing.T) {
 		var cron batchv1.CronJob
 		p.get(t, ofCronJobs+name, &cron)
@@ -84,7 +87,8 @@ func (p *pods) runJob(t *testing.T, name string) {
 		t.Chdir(root)
 		var output strings.Builder
 		args := strings.Fields(below.Replace(strings.Join(pod.Containers[0].Args, " ")))
-		if code := snapshotx.Run(t.Context(), snapshotx.Streams{In: strings.NewReader(""), Out: &output, ErrOut: &output}, args); code != 0 || strings.Contains(output.String(), "warning") {
+		code := snapshotx.Run(t.Context(), snapshotx.Streams{In: strings.NewReader(""), Out: &output, ErrOut: &output}, args)
+		if code != want || !strings.Contains(output.String(), text) || text == "" && strings.Contains(output.String(), "warning") {
 			t.Errorf("%q: exit code %d\n%s", args, code, &output)
 		}
 	})
@@ -217,6 +221,48 @@ func TestJobsRun(t *testing.T) {
 	p.runJob(t, copyJob)
 	if from, to := store.requests(), second.requests(); from != "KEY GET" || strings.Contains(to, "KEY") || second.Encryption()["prod/next"] != "AES256" {
 		t.Errorf("archive copy: %s; %s; %v", from, to, second.Encryption())
+	}
+}
+
+// TestJobsRestored brings earlier CronJobs back, as a restore does, before the later ones have run.
+func TestJobsRestored(t *testing.T) {
+	old, err := filepath.Abs("../../pkg/archive/testdata/v2")
+	kit.Must(t, err)
+	p, install := installing(t)
+	store := watchStore(t, "AWS_ENDPOINT_URL_S3")
+	store.fill(t, filepath.Join(old, "archive"))
+	watchStore(t, "TO_AWS_ENDPOINT_URL")
+	setCredentials(t, "PRUNE_", "PRUNER")
+	setCredentials(t, "TO_", "COPIER")
+	must := func(flags, text string) {
+		t.Helper()
+		if got := install(append(strings.Fields(flags), "--copy-to=s3://backups/prod", "--archive-key", filepath.Join(old, "archive-read.key"))...); got.code != 0 || !says(got, text) {
+			t.Fatalf("%s: %+v", flags, got)
+		}
+	}
+	const short = "--keep 3d --copy-keep 3d"
+	must(short+" --copy-schedule @weekly", "can delete changes before they are copied")
+	setCredentials(t, "PRUNE_", "")
+	setCredentials(t, "TO_", "")
+	for _, later := range []string{"--keep 30d --copy-keep 30d", "--no-prune"} {
+		snapshot := maps.Clone(p.objects)
+		must(later, "")
+		p.objects = snapshot
+		p.expectJob(t, pruneJob, 6, "superseded")
+		p.expectJob(t, copyJob, 6, "superseded")
+		must(short, "keeps less")
+		p.runJob(t, pruneJob)
+		p.runJob(t, copyJob)
+	}
+	store.refuse(func(_ string, r *http.Request) bool {
+		return r.Method == http.MethodPut && strings.Contains(r.URL.Path, "/policies/")
+	})
+	must("--keep 30d", "the first run of the CronJob prune-etcd-archive records its policy")
+	p.expectJob(t, pruneJob, 0, "the policy was not recorded")
+	store.refuse(func(_ string, r *http.Request) bool { return r.Method == http.MethodDelete })
+	setCredentials(t, "PRUNE_", "PRUNER")
+	if got := install("--keep", "30d"); !says(got, "need s3:DeleteObject") {
+		t.Errorf("%+v", got)
 	}
 }
 

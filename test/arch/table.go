@@ -74,6 +74,7 @@ func Table() []Row {
 		blocks       = "internal/protocol/blocks"
 		growth       = "internal/base/growth"
 		disk         = "internal/base/disk"
+		jobid        = "internal/base/jobid"
 		podspec      = "internal/base/podspec"
 		archivejobs  = "plugins/etcdrestore/internal/procedures/archivejobs"
 		runsettings  = "internal/protocol/settings"
@@ -179,6 +180,7 @@ func Table() []Row {
 		{"internal/base/outage", nil, ground()},
 		{shellword, nil, ground()},
 		{"internal/base/hint", []string{shellword}, ground()},
+		{jobid, nil, ground()},
 		{english, nil, ground()},
 		{"internal/base/runner", nil, ground()},
 		{textencoding, nil, ground()},
@@ -312,7 +314,7 @@ func Table() []Row {
 		{agentpod, []string{durable, staticpod, transport, detached}, live()},
 		{podspec, nil, live()},
 		{archpods, []string{bucket, podspec}, live()},
-		{archivejobs, []string{bucket, podspec, archpods}, live()},
+		{archivejobs, []string{jobid, bucket, podspec, archpods}, live()},
 		{runstate, []string{jsonfield, journal, topology, noderest, noderejoin, rebuild, transport}, silent()},
 		{blocks, []string{transport}, silent()},
 		{nodeapi, []string{
@@ -375,7 +377,7 @@ func Table() []Row {
 		{prompt, []string{iostreams}, tree()},
 		{command, []string{exitcode, output, secret}, tree()},
 		{buildinfo, nil, tree()},
-		{archiveinput, []string{nodepath, scratch, bucket, archive, archstatus, newfile, iostreams, exitcode, output}, tree()},
+		{archiveinput, []string{jobid, nodepath, scratch, bucket, archive, archstatus, newfile, iostreams, exitcode, output}, tree()},
 		{snapshotx, []string{
 			disk, growth, bucket, archive, archiver, archstatus, archiveinput, jsonfield, durable, schema, membership, newfile, revision, keyspace, snapshot, datadir, evidence, restore, salvage, etcdclient,
 			iostreams, exitcode, output, progress, command, buildinfo, secret,
@@ -392,7 +394,7 @@ func Table() []Row {
 			archivers, english, nodeapi, bucket, journal, kubeadm, rebuild, noderejoin, noderest, proof, topology, sweep, cli, page, output,
 		}, printing()},
 		{"plugins/etcdrestore/internal/commands/archive", []string{
-			statefulset, archivejobs, archivers, disk, english, fleet, growth, archive, archpods, archstatus, bucket, drill, enccheck, jsonfield, kubeobject, newfile, rebuild, snapshot, topology,
+			statefulset, archivejobs, archivers, disk, english, fleet, growth, jobid, archive, archpods, archstatus, bucket, drill, enccheck, jsonfield, kubeobject, newfile, rebuild, snapshot, topology,
 			transport, helperpod, cli, page, results, archiveinput, command, exitcode, output,
 		}, printing()},
 		{"plugins/etcdrestore/internal/commands/cluster", []string{

@@ -11,6 +11,7 @@ func exceptions() map[string][]string {
 			"pkg/schema.Loss: new", "pkg/schema.LossBucket: new", "pkg/schema.LossKey: new", "pkg/schema.LostKeys: new",
 			"pkg/schema.LostRevisions: new", "pkg/schema.ParseLoss: new", "pkg/salvage.NeedDataLoss: new", "pkg/salvage.Repair: new",
 		},
+		"an archive remembers its policy": {"pkg/archive.PolicyRecord: new"},
 		"transfers between nodes share their code with the released Send": {
 			"pkg/transport.Relay: new", "pkg/transport.Pass: new", "pkg/transport.Stored: new",
 		},

@@ -11,9 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/pflag"
 
@@ -235,22 +233,6 @@ func (a *Access) warn(format string, args ...any) {
 	}
 }
 
-// longest is the longest age in hours. A Duration ends after 292 years.
-const longest = 200 * 366 * 24
-
-// Age parses a duration, which can be in days, weeks or years: 90m, 12h, 7d, 8w, 2y.
-func Age(text string) (time.Duration, bool) {
-	for unit, hours := range map[string]int{"d": 24, "w": 7 * 24, "y": 366 * 24} {
-		if number, ok := strings.CutSuffix(text, unit); ok {
-			if n, err := strconv.ParseUint(number, 10, 16); err == nil {
-				return time.Duration(min(int(n)*hours, longest)) * time.Hour, true
-			}
-		}
-	}
-	age, err := time.ParseDuration(text)
-	return age, err == nil && age >= 0
-}
-
 // Codes returns the exit codes for errors of archives.
 func Codes() exitcode.Table {
 	return exitcode.Table{
@@ -261,6 +243,7 @@ func Codes() exitcode.Table {
 		{Is: archive.ErrForged, Code: exitcode.Integrity},
 		{Is: archive.ErrGap, Code: exitcode.Integrity},
 		{Is: archive.ErrAmbiguous, Code: exitcode.Refused},
+		{Is: errSuperseded, Code: exitcode.Refused},
 		{Is: archive.ErrOtherArchive, Code: exitcode.Refused},
 	}
 }

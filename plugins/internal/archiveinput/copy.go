@@ -111,6 +111,13 @@ func (c *Copy) Run(ctx context.Context, access *Access) (Copied, error) {
 	if err != nil {
 		return Copied{}, err
 	}
+	to.Key = from.Key
+	guard := c.guard(destination, to)
+	if _, err := guard.check(ctx); errors.Is(err, errSuperseded) {
+		return Copied{}, err
+	} else if err != nil {
+		return Copied{}, aboutDestination(c.To, err)
+	}
 	options := archive.CopyOptions{All: c.All, Progress: access.progress()}
 	if !c.IsZero() {
 		options.Policy = c.at(time.Now())
@@ -124,10 +131,9 @@ func (c *Copy) Run(ctx context.Context, access *Access) (Copied, error) {
 		access.warn("warning: without a key, only digests and names were checked, so forged objects would be copied. Give the writing key: --archive-key FILE")
 	}
 	if c.IsZero() || done.Revision == 0 {
-		return copied, nil
+		return copied, guard.adopt(ctx)
 	}
-	to.Key = from.Key
-	pruned, listErr, err := (&Prune{Policy: c.Policy, Yes: true}).run(ctx, destination, to)
+	pruned, listErr, err := (&Prune{Policy: c.Policy, Yes: true}).run(ctx, guard)
 	if err != nil {
 		return copied, fmt.Errorf("everything was copied, but %s was not pruned: %w", c.To, err)
 	}

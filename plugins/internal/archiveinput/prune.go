@@ -30,7 +30,8 @@ Uploads that were never finished are deleted, too.
 
 With --keep-daily, --keep-weekly or --keep-monthly, the first snapshot of each
 such period (in UTC) stays longer, without its changes. Give these flags every
-time: without them, prune deletes those snapshots.
+time: without them, prune deletes those snapshots. The archive remembers its last
+policy, and prune warns if it keeps less than that.
 
 Give a key of the archive; the writing key is enough. It seals the records which
 show that the deleted objects are not lost. Use credentials that allow deleting
@@ -45,7 +46,7 @@ func (p *Prune) AddFlags(fs *pflag.FlagSet) {
 
 // Validate reports invalid and missing flags. --keep alone may be in minutes, as in the first release.
 func (p *Prune) Validate() error {
-	if p.Policy == (Policy{Keep: p.Keep}) {
+	if p.Daily+p.Weekly+p.Monthly == "" {
 		return p.validateTimes()
 	}
 	return p.Policy.Validate()
@@ -81,20 +82,29 @@ func (p *Prune) Run(ctx context.Context, access *Access, url string) (pruned Pru
 	if err := access.useKeyHere(ctx, a, WriteKeyFile, ReadKeyFile); err != nil {
 		return pruned, nil, err
 	}
-	return p.run(ctx, access, a)
+	return p.run(ctx, p.guard(access, a))
 }
 
-// run is Run for an archive that is open for writing.
-func (p *Prune) run(ctx context.Context, access *Access, a *archive.Archive) (pruned Pruned, listErr, err error) {
+// run is Run for the archive of a guard, which is open for writing.
+func (p *Prune) run(ctx context.Context, guard *policyGuard) (pruned Pruned, listErr, err error) {
+	access, a := guard.access, guard.archive
 	now, progress := time.Now(), access.progress()
 	policy := p.at(now)
 	a.Admit(ctx) // the records of what is deleted need the secret of the archive
+	err = a.CheckKey(ctx)
+	keyless := errors.Is(err, archive.ErrKey) && !a.Key.Encrypts()
+	if err != nil && !keyless {
+		return pruned, nil, fmt.Errorf("nothing was deleted from %s: %w", a.Bucket.URL(), err)
+	}
 	plan, err := a.PlanPrune(ctx, policy, progress)
 	if errors.Is(err, archive.ErrEmpty) {
 		err = whyEmpty(ctx, *a, err)
 	}
-	if err == nil && !p.Yes {
+	if err == nil {
 		err = a.CheckRecords(ctx, plan)
+	}
+	if err == nil {
+		err = p.comparePolicy(ctx, guard, keyless)
 	}
 	if err == nil && p.Yes {
 		plan, err = a.Prune(ctx, plan, progress)
@@ -120,6 +130,17 @@ func (p *Prune) run(ctx context.Context, access *Access, a *archive.Archive) (pr
 	}
 	pruned.Unfinished, listErr = bucket.Sweep(ctx, a.Bucket, now.Add(-max(now.Sub(policy.Since), unfinishedFor)), p.Yes)
 	return pruned, listErr, ctx.Err()
+}
+
+// comparePolicy compares the policy with the last one. It records the policy if the run applies it to the whole archive.
+func (p *Prune) comparePolicy(ctx context.Context, guard *policyGuard, keyless bool) error {
+	if keyless {
+		guard.warn("without a key, prune cannot check that this is the right archive, and cannot record its policy or what it deletes. Give the writing key: --archive-key FILE")
+	} else if p.Yes && guard.archive.Line == "" {
+		return guard.adopt(ctx)
+	}
+	_, err := guard.check(ctx)
+	return err
 }
 
 // whyEmpty returns an error with the way back if the store has earlier versions of an archive, and else empty.

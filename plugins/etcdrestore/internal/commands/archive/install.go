@@ -62,7 +62,8 @@ With --keep, a CronJob runs "archive prune" once a day. It needs credentials of
 its own, in variables such as PRUNE_AWS_ACCESS_KEY_ID, or in --prune-secret.
 With --copy-to, a CronJob runs "archive copy" once an hour, with variables such
 as TO_AWS_ACCESS_KEY_ID. If you install again without these flags, the CronJobs
-keep their settings. --no-prune and --no-copy remove them.
+keep their settings. --no-prune and --no-copy remove them. The archive records
+each new policy, so a CronJob that a restore brings back refuses an older one.
 
 With --statefulset, one archiver runs in the Deployment NAME-etcd-archive, in
 the namespace of the StatefulSet, with the variables and Secrets of etcd's pods.
@@ -252,7 +253,7 @@ func (o *ArchiveInstallOptions) install(ctx context.Context, in *installation, f
 		TypeMeta: cli.Kind("ArchiveInstalled"), URL: o.URL, Nodes: ready.Nodes, Ready: ready.Ready,
 		program: o.Program, flags: o.Way(), encrypted: !o.Unencrypted,
 	}
-	if report.Jobs, err = o.applyJobs(ctx, in.jobs, in.plans, in.Config); err != nil {
+	if report.Jobs, err = o.applyJobs(ctx, in); err != nil {
 		return err
 	}
 	report.set, report.JobsUnknown = in.set, in.noJobs

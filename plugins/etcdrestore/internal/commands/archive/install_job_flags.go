@@ -64,15 +64,26 @@ func (f *jobFlags) prefix() string {
 func (f *jobFlags) requested() bool { return f.to != "" || !f.policy.IsZero() }
 
 // given reports whether the user has given any flag for the job.
-func (f *jobFlags) given() bool { return *f != jobFlags{kind: f.kind} }
+func (f *jobFlags) given() bool { return f.remove || f.configures() }
+
+// configures reports whether the user has given a setting of the job.
+func (f *jobFlags) configures() bool { return f.requested() || f.schedule != "" || f.secret != "" }
+
+// withOwnFlags returns a text about a policy with the names that its flags have for this job.
+func (f *jobFlags) withOwnFlags(text string) string {
+	if f.kind == archivejobs.Copy {
+		return strings.ReplaceAll(text, "--keep", "--copy-keep")
+	}
+	return text
+}
 
 // validate reports invalid and conflicting flags for the archive at url.
 func (f *jobFlags) validate(url string) error {
-	switch {
-	case f.remove && *f != jobFlags{kind: f.kind, remove: true}:
+	switch scheduleErr := archivejobs.CheckSchedule(f.schedule); {
+	case f.remove && f.configures():
 		return fmt.Errorf("--no-%s contradicts the other flags for archive %[1]s", f.kind)
-	case f.schedule != "" && !archivejobs.IsSchedule(f.schedule):
-		return fmt.Errorf("--%s must have the five fields of cron, such as %q, not %q", f.flag("schedule"), f.kind.DefaultSchedule(), f.schedule)
+	case f.schedule != "" && scheduleErr != nil:
+		return fmt.Errorf("--%s must have the five fields of cron, such as %q, not %q: %w", f.flag("schedule"), f.kind.DefaultSchedule(), f.schedule, scheduleErr)
 	case f.kind == archivejobs.Copy && f.requested():
 		return f.validateCopy(url)
 	case f.requested():
@@ -96,7 +107,7 @@ func (f *jobFlags) validateCopy(url string) error {
 		return nil
 	}
 	if err := f.policy.Validate(); err != nil {
-		return errors.New(strings.ReplaceAll(err.Error(), "--keep", "--copy-keep"))
+		return errors.New(f.withOwnFlags(err.Error()))
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/jobid"
 	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/archivejobs"
@@ -55,6 +56,7 @@ func (o *ArchiveInstallOptions) planJobs(ctx context.Context, cluster *archivejo
 			plans = append(plans, p)
 		}
 	}
+	o.warnOfPolicies(plans)
 	return plans, nil
 }
 
@@ -65,14 +67,14 @@ func (p *jobPlan) describe(url string) error {
 	case f.remove, p.before == nil && !f.given():
 		return nil
 	case f.requested():
-		job.To, job.Policy = f.to, f.policy.Args()
+		job.To, job.Policy, job.ID = f.to, f.policy.Args(), jobid.Manifest // recordPolicy replaces the ID
 	case p.before == nil:
 		return fmt.Errorf("%s is missing: --%s and --%s only configure its CronJob", f.request(), f.flag("schedule"), f.flag("secret"))
 	case archivejobs.NormalURL(p.before.URL) != archivejobs.NormalURL(url): // its policy was not meant for this archive
 		return output.WithHint(fmt.Errorf("nothing was changed: a CronJob runs archive %s for the previous archive, %s", f.kind, p.before.URL),
 			"add %s to run it for %s instead, or --no-%s to remove it", f.request(), url, f.kind)
 	default:
-		job.To, job.Policy = p.before.To, p.before.Policy
+		job.To, job.Policy, job.ID = p.before.To, p.before.Policy, cmp.Or(p.before.ID, jobid.Inherited)
 	}
 	if p.before != nil {
 		job.Schedule = p.before.Schedule
@@ -120,10 +122,12 @@ func checkJobs(ctx context.Context, cluster archivejobs.Cluster, plans []*jobPla
 }
 
 // applyJobs installs and removes the jobs, and returns the states that the cluster reports afterwards.
-func (o *ArchiveInstallOptions) applyJobs(ctx context.Context, cluster archivejobs.Cluster, plans []*jobPlan, cfg archivepods.Config) (states []archivejobs.State, err error) {
+func (o *ArchiveInstallOptions) applyJobs(ctx context.Context, in *installation) (states []archivejobs.State, err error) {
+	cluster, plans := in.jobs, in.plans
 	for _, p := range plans {
+		o.recordPolicy(ctx, in, p)
 		if p.job != nil {
-			err = cluster.Apply(ctx, *p.job, cfg)
+			err = cluster.Apply(ctx, *p.job, in.Config)
 		} else {
 			_, err = cluster.Remove(ctx, p.flags.kind)
 		}

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/jobid"
 	"github.com/etcd-restore/etcd-restore/internal/base/podspec"
 	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
 )
@@ -67,6 +68,9 @@ func settingsOf(kind Kind, cron *batchv1.CronJob) Job {
 	j, pod := Job{Kind: kind, Schedule: cron.Spec.Schedule, Settings: map[string]string{}}, &cron.Spec.JobTemplate.Spec.Template.Spec
 	j.readArguments(pod.Containers[0].Args)
 	for _, v := range pod.Containers[0].Env {
+		if v.Name == jobid.Variable {
+			j.ID = jobid.ID(podspec.Unescape(v.Value))
+		}
 		name, own := strings.CutPrefix(v.Name, kind.prefix())
 		isFile := strings.HasPrefix(v.Value, archiversDir) || strings.HasPrefix(v.Value, credentialsDir)
 		literal := v.ValueFrom == nil && !isFile

@@ -10,6 +10,8 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 2
+      podFailurePolicy: # another attempt does not change wrong usage, damage or a refusal
+        rules: [{action: FailJob, onExitCodes: {operator: In, values: [2, 5, 6]}}]
       activeDeadlineSeconds: 43200 # a run that hangs would prevent all later ones; the next run continues the work
       template:
         spec:

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strings"
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -16,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/yaml"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/jobid"
 	"github.com/etcd-restore/etcd-restore/internal/base/podspec"
 	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
@@ -55,6 +57,7 @@ type Job struct {
 	To       string   // URL of the copy; "" for Prune
 	Policy   []string // the --keep flags, each as --NAME=VALUE
 	Schedule string   // in the format of cron
+	ID       jobid.ID // "": an earlier release has installed the job
 
 	// The following fields are for the store that Target names. They are empty for a directory.
 	Settings map[string]string // environment variables that are not secret
@@ -64,6 +67,16 @@ type Job struct {
 
 // Target returns the URL of the archive that the job changes.
 func (j Job) Target() string { return cmp.Or(j.To, j.URL) }
+
+// Keep returns the value of --keep, or "".
+func (j Job) Keep() string {
+	for _, arg := range slices.Backward(j.Policy) {
+		if value, is := strings.CutPrefix(arg, "--keep="); is {
+			return value
+		}
+	}
+	return ""
+}
 
 // Deletes reports whether the job deletes objects of Target.
 func (j Job) Deletes() bool { return len(j.Policy) > 0 }
@@ -123,6 +136,7 @@ func (j Job) complete(pod *corev1.PodSpec, archivers archivepods.Config) error {
 	}
 	c := &pod.Containers[0]
 	c.Image, c.Args = archivers.Image, j.arguments(archivers.Encrypted)
+	c.Env = append(c.Env, corev1.EnvVar{Name: jobid.Variable, Value: string(j.ID)})
 	if j.Kind == Copy {
 		readAsArchivers(pod, archivers)
 	} else {

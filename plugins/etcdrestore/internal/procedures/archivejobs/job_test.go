@@ -33,6 +33,7 @@ func TestManifests(t *testing.T) {
 		"copy-directory":  {archivejobs.Job{Kind: archivejobs.Copy, To: "s3://second/prod", Secret: "mine", Settings: map[string]string{"AWS_REGION": "auto"}}, onNodes},
 	} {
 		tc.job.URL, tc.job.Policy, tc.job.Schedule = tc.archivers.URL, []string{"--keep=14d"}, tc.job.Kind.DefaultSchedule()
+		tc.job.ID = "manifest"
 		objects, err := tc.job.Objects(tc.archivers)
 		kit.Must(t, err)
 		text, err := yaml.Marshal(objects)
@@ -56,7 +57,7 @@ func TestInstalled(t *testing.T) {
 	archivers := archivepods.Config{Encrypted: true, Settings: map[string]string{"AWS_REGION": "first"}, Arguments: []string{"--sse", "AES256"}}
 	for kind, to := range map[archivejobs.Kind]string{archivejobs.Prune: "", archivejobs.Copy: "s3://second/$$"} {
 		want := archivejobs.Job{
-			Kind: kind, URL: "s3://backups/$(HOME)", To: to, Policy: []string{"--keep=1d", "--keep-daily=9d"}, Schedule: "@daily",
+			Kind: kind, URL: "s3://backups/$(HOME)", To: to, Policy: []string{"--keep=1d", "--keep-daily=9d"}, Schedule: "@daily", ID: "ID",
 			Settings: map[string]string{"AWS_ENDPOINT_URL_S3": "https://$(HOME)"}, Secret: "mine",
 		}
 		got, err := archivejobs.Cluster{Kube: fake.NewClientset(cronJob(t, want, archivers))}.Installed(t.Context(), kind)

@@ -1,9 +1,11 @@
 package archivejobs
 
 import (
-	"regexp"
+	"errors"
 	"strings"
 	"time"
+
+	"github.com/robfig/cron/v3"
 )
 
 // DefaultSchedule returns when a job runs unless the user gives a schedule: prune once a day, copy once an hour.
@@ -14,28 +16,51 @@ func (k Kind) DefaultSchedule() string {
 	return "47 * * * *"
 }
 
-// schedulePattern matches the form of a schedule. The API server checks the values.
-var schedulePattern = regexp.MustCompile(`^(@(hourly|daily|weekly|monthly)|[\w*?/,-]+( +[\w*?/,-]+){4})$`)
-
-// IsSchedule reports whether text has the form of a schedule for a CronJob.
-func IsSchedule(text string) bool { return schedulePattern.MatchString(text) }
-
 const day = 24 * time.Hour
 
-// longestPause returns an upper limit for the time between two runs. It depends on the largest unit that the
-// schedule restricts.
-func longestPause(schedule string) time.Duration {
-	fields := strings.Fields(schedule)
-	restricts := func(i int) bool { return len(fields) == 5 && fields[i] != "*" && fields[i] != "?" }
-	switch {
-	case restricts(3), schedule == "@yearly", schedule == "@annually":
-		return 366 * day
-	case restricts(2), schedule == "@monthly":
-		return 31 * day
-	case restricts(4), schedule == "@weekly":
-		return 7 * day
-	case restricts(1), len(fields) != 5 && schedule != "@hourly":
+// CheckSchedule returns why a CronJob cannot have a schedule, or would never run with it.
+func CheckSchedule(text string) error {
+	_, err := longestPause(text)
+	return err
+}
+
+// LongestPause returns the longest time between two runs, or a day if the schedule is invalid.
+func (j Job) LongestPause() time.Duration {
+	pause, err := longestPause(j.Schedule)
+	if err != nil {
 		return day
 	}
-	return time.Hour
+	return pause
+}
+
+// longestPause returns the longest time between two runs, apart from changes of the clocks. It uses the same parser as
+// Kubernetes.
+func longestPause(text string) (pause time.Duration, err error) {
+	if strings.Contains(text, "TZ") {
+		return 0, errors.New("a CronJob takes no time zone there")
+	}
+	schedule, err := cron.ParseStandard(text)
+	if err != nil {
+		return 0, err
+	}
+	if every, is := schedule.(cron.ConstantDelaySchedule); is {
+		if every.Delay < time.Minute {
+			return 0, errors.New("the interval is shorter than a minute")
+		}
+		return every.Delay, nil
+	}
+	first := schedule.Next(time.Date(2000, 1, 1, 0, 0, -1, 0, time.UTC))
+	if first.IsZero() {
+		return 0, errors.New("no year has this date")
+	}
+	last, midnight := first, first.Truncate(day).Add(day)
+	for next := schedule.Next(last); next.Before(midnight); last, next = next, schedule.Next(next) {
+		pause = max(pause, next.Sub(last))
+	}
+	// All days with runs have them at the same times, and the calendar repeats after 28 years.
+	for span, end := last.Sub(first), first.AddDate(28, 0, 0); last.Before(end); {
+		next := schedule.Next(last)
+		pause, last = max(pause, next.Sub(last)), next.Add(span)
+	}
+	return pause, nil
 }

@@ -81,7 +81,7 @@ func (c Cluster) state(ctx context.Context, kind Kind, cron *batchv1.CronJob, no
 	if s.Succeeded != nil {
 		since = *s.Succeeded
 	}
-	s.Late = now.Sub(since) > 2*longestPause(s.Schedule)+time.Hour
+	s.Late = now.Sub(since) > 2*j.LongestPause()+time.Hour
 	return s, nil
 }
 

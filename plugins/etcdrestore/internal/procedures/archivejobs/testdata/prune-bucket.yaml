@@ -27,6 +27,15 @@
       spec:
         activeDeadlineSeconds: 43200
         backoffLimit: 2
+        podFailurePolicy:
+          rules:
+          - action: FailJob
+            onExitCodes:
+              operator: In
+              values:
+              - 2
+              - 5
+              - 6
         template:
           metadata:
             labels:
@@ -55,6 +64,8 @@
               env:
               - name: TMPDIR
                 value: /tmp
+              - name: ETCDCTL_ARCHIVE_JOB
+                value: manifest
               - name: AWS_CA_BUNDLE
                 value: /etc/etcd-archive/ca.crt
               - name: ETCDCTL_SSE_C_KEY

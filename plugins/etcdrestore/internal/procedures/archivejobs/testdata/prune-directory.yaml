@@ -17,6 +17,15 @@
       spec:
         activeDeadlineSeconds: 43200
         backoffLimit: 2
+        podFailurePolicy:
+          rules:
+          - action: FailJob
+            onExitCodes:
+              operator: In
+              values:
+              - 2
+              - 5
+              - 6
         template:
           metadata:
             labels:
@@ -43,6 +52,8 @@
               env:
               - name: TMPDIR
                 value: /tmp
+              - name: ETCDCTL_ARCHIVE_JOB
+                value: manifest
               image: kube-apiserver
               name: job
               resources:

@@ -1,0 +1,97 @@
+package archiveinput
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// The tiers of a policy, in the order of its flags.
+const (
+	everyMoment = iota
+	daily
+	weekly
+	monthly
+	tiers
+)
+
+// retention is the meaning of a policy: for how many seconds each tier keeps its data.
+type retention [tiers]int64
+
+// endless is the age for data that is never deleted. It is the largest number that all readers of JSON keep exact.
+const endless = 1<<53 - 1
+
+func seconds(d time.Duration) int64 { return int64(d / time.Second) }
+
+func retentionOf(r archive.PolicyRecord) retention {
+	return retention{r.Keep, r.Daily, r.Weekly, r.Monthly}
+}
+
+// deletes reports whether the policy ever deletes anything.
+func (r retention) deletes() bool { return r[everyMoment] != endless }
+
+// keepsLess reports whether r deletes anything that other keeps.
+func (r retention) keepsLess(other retention) bool {
+	for tier, age := range other {
+		if r[tier] < age && !r.finerKeeps(tier, age) {
+			return true
+		}
+	}
+	return false
+}
+
+// finerKeeps reports whether the finer tiers keep all that a tier would keep with an age. That age counts from the end
+// of a period. Weeks do not replace months, because they begin on other days.
+func (r retention) finerKeeps(tier int, age int64) bool {
+	finer := r[everyMoment]
+	if tier > daily {
+		finer = max(finer, r[daily])
+	}
+	return finer >= min(endless, age+seconds([tiers]time.Duration{0, day, week, month}[tier]))
+}
+
+// String returns what the policy keeps, in words.
+func (r retention) String() string {
+	var parts []string
+	for tier, what := range [tiers]string{"every moment", "daily snapshots", "weekly snapshots", "monthly snapshots"} {
+		if tier == everyMoment || r[tier] > 0 {
+			parts = append(parts, what+" "+howLong(r[tier]))
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+// howLong returns an age in seconds as words, in the largest unit that is exact.
+func howLong(age int64) string {
+	if age == endless {
+		return forever
+	}
+	for _, unit := range []struct {
+		name   string
+		length time.Duration
+	}{{"year", year}, {"day", day}, {"hour", time.Hour}, {"minute", time.Minute}} {
+		if n := seconds(unit.length); age > 0 && age%n == 0 {
+			return "for " + output.Count(int(age/n), unit.name)
+		}
+	}
+	return "for " + output.Count(int(age), "second")
+}
+
+// flags returns the flags for the policy, each after a space.
+func (r retention) flags() (text string) {
+	for tier, f := range new(Policy).flags() {
+		switch age := r[tier]; {
+		case !r.deletes(), age == 0 && tier != everyMoment:
+		case age == endless:
+			text += fmt.Sprintf(" --%s %s", f.name, forever)
+		case age%seconds(day) == 0:
+			text += fmt.Sprintf(" --%s %dd", f.name, age/seconds(day))
+		default:
+			text += fmt.Sprintf(" --%s %s", f.name, time.Duration(age)*time.Second)
+		}
+	}
+	return text
+}

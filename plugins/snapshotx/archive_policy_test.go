@@ -1,0 +1,124 @@
+package snapshotx_test
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/jobid"
+	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/test/support/archivetest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+)
+
+// threeDays returns an archive with snapshots that are 10, 9 and 8 days old.
+func threeDays(t *testing.T, key archive.Key) string {
+	t.Helper()
+	c := archivetest.New(t, key, time.Now().AddDate(0, 0, -10))
+	for range 3 {
+		c.Put("key", []byte("value"))
+		c.Put("other", []byte("value"))
+		c.Base()
+		c.Now = c.Now.AddDate(0, 0, 1)
+	}
+	return c.Dir
+}
+
+func objectsIn(t *testing.T, dir, pattern string) []string {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(dir, pattern))
+	kit.Must(t, err)
+	return files
+}
+
+// TestPolicyHistory changes the policy of an archive and of a copy, by hand and with jobs.
+//
+// Not parallel: it changes the environment.
+func TestPolicyHistory(t *testing.T) {
+	dir, second := threeDays(t, archive.Key{}), t.TempDir()
+	for target, command := range map[string][]string{dir: {"archive", "prune", dir, "--yes"}, second: {"archive", "copy", dir, second}} {
+		for i, step := range []struct {
+			job, keep     string
+			code, records int
+			says          string // "": no warning
+			damage        bool   // of the last record, before the run
+		}{
+			{keep: "21d --keep-monthly forever", records: 1},
+			{keep: "3w --keep-monthly Forever", records: 1},
+			{keep: "20d", records: 2, says: "Before: every moment for 21 days, monthly snapshots forever. Now: every moment for 20 days."},
+			{job: "a", keep: "20d", records: 3},
+			{job: "a", keep: "20d", records: 3},
+			{job: "b", keep: "30d", records: 4},
+			{job: "a", keep: "20d", code: 6, records: 4, says: "now keeps every moment for 30 days"},
+			{job: "inherited", keep: "1d", code: 6, records: 4, says: "superseded"},
+			{job: "c", keep: "20d", records: 5, says: "--all --keep 30d"},
+			{job: "b", keep: "30d", code: 6, records: 5, says: "superseded"},
+			{keep: "15d", records: 6, says: "keeps less"},
+			{job: "c", keep: "20d", records: 7},
+			{keep: "40d", records: 8},
+			{job: "c", keep: "20d", code: 6, records: 8, says: "superseded"},
+			{job: "c", keep: "20d", code: 6, records: 8, says: "is damaged", damage: true},
+			{keep: "20d", records: 9, says: "is damaged"},
+			{job: "c", keep: "20d", records: 9},
+		} {
+			if all := objectsIn(t, target, "policies/*"); step.damage { // an authentic record under another name
+				kit.Must(t, os.Remove(all[len(all)-1]), os.Link(all[0], all[len(all)-1]))
+			}
+			t.Setenv(jobid.Variable, step.job)
+			got := runWith(t.Context(), nil, slices.Concat(command, strings.Fields("--keep "+step.keep))...)
+			if got.code != step.code || !strings.Contains(got.err, step.says) || step.says == "" && strings.Contains(got.err, "warning") {
+				t.Errorf("%s, step %d: %+v", command[1], i, got)
+			}
+			if records := objectsIn(t, target, "policies/*"); len(records) != step.records || len(objectsIn(t, target, "*/*/snapshot")) != 3 {
+				t.Fatalf("%s, step %d: %d records: %+v", command[1], i, len(records), got)
+			}
+		}
+	}
+}
+
+// TestPruneMistakes checks what prune prints, deletes and records after each mistake, in an archive with a policy.
+func TestPruneMistakes(t *testing.T) {
+	t.Parallel()
+	newKey := func() (archive.Key, string) {
+		key, err := archive.NewKey()
+		file := filepath.Join(t.TempDir(), "key")
+		kit.Must(t, err, os.WriteFile(file, []byte(key.WritingText()), 0o600))
+		return key, file
+	}
+	key, right := newKey()
+	_, wrong := newKey()
+	prune := func(dir, key, flags string) transcript {
+		return runWith(t.Context(), nil, append([]string{"archive", "prune", dir, "--yes", "--archive-key=" + key}, strings.Fields(flags)...)...)
+	}
+	original := threeDays(t, key)
+	succeeded(t, prune(original, right, "--keep 30d"))
+	for _, tc := range []struct {
+		key, flags, says         string
+		code, snapshots, records int
+	}{
+		{wrong, "--keep 1d", "is the wrong one", 2, 3, 1},
+		{"", "--keep 1d", "warning: without a key", 0, 1, 1},
+		{"", "--keep 1d", "keeps less", 0, 1, 1},
+		{right, "--keep 1d --yes=false", "keeps less", 0, 3, 1},
+		{right, "--keep 0d", "does not mean unlimited", 0, 1, 2},
+		{right, "--keep 6m", "write 6min or 6mo", 0, 1, 2},
+		{right, "--keep 1.5m", "minutes, not months", 0, 1, 2},
+		{right, "--keep 30d --keep-monthly=", "--keep-monthly is empty", 0, 3, 1},
+		{right, "--keep 1y --keep 30d", "was given 2 times", 0, 3, 1},
+		{right, "--keep 30d --keep-daily 1y --keep-weekly 8w", "has no effect", 0, 3, 2},
+	} {
+		dir := t.TempDir()
+		kit.Must(t, os.CopyFS(dir, os.DirFS(original)))
+		got := prune(dir, tc.key, tc.flags)
+		snapshots, records := len(objectsIn(t, dir, "*/*/snapshot")), len(objectsIn(t, dir, "policies/*"))
+		if got.code != tc.code || !strings.Contains(got.err, tc.says) || snapshots != tc.snapshots || records != tc.records {
+			t.Errorf("%+v: %d snapshots, %d records: %+v", tc, snapshots, records, got)
+		}
+	}
+	if got := prune(threeDays(t, archive.Key{}), right, "--keep 1d"); got.code != 2 || !strings.Contains(got.err, "is not encrypted") {
+		t.Errorf("%+v", got)
+	}
+}
