@@ -68,8 +68,21 @@ func (d *database) read() error {
 		return err
 	}
 	d.revision, d.compacted, d.lastKey = view.Revision(), view.Compacted(), view.LastKey()
-	d.facts, err = f.Facts()
-	return err
+	if d.facts, err = f.Facts(); err != nil {
+		return err
+	}
+	return d.checkCompaction(view.Scheduled(), view.Finished())
+}
+
+// checkCompaction returns an error if etcd cannot have written the two marks of a compaction. A mark that is too high
+// would give wrong revisions to all replayed entries.
+func (d *database) checkCompaction(scheduled, finished int64) error {
+	unexplained := scheduled - max(d.lastKey, finished) // deletes that the compaction has removed; each needs an entry
+	if scheduled > 0 && finished > max(scheduled, d.lastKey) || finished > 0 && d.applied() > 0 && unexplained > int64(d.applied()) {
+		err := fmt.Errorf("%.0wthe database has impossible marks of a compaction: scheduled at revision %d, and finished at %d", snapshot.ErrCorrupt, scheduled, finished)
+		return hint.New(err, "add the data directory of another member, or give an older snapshot as --base")
+	}
+	return nil
 }
 
 // checkVersions returns an error if the db was written by a later etcd than the version of the packages here.

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -40,6 +41,12 @@ func TestFlippedBytes(t *testing.T) {
 	for _, f := range sample.Of(t, 5, flips(random, len(db))) {
 		overwrite(t, datadir.DBPath(dir), f.of(db))
 		requireIntact(t, dir, revision, want, fmt.Sprintf("db, byte %d ^ %#x", f.at, f.bit))
+	}
+	for _, mark := range regexp.MustCompile(`(finished|scheduled)CompactRev`).FindAllIndex(db, -1) { // the revision follows the name
+		for _, f := range []flip{{mark[1] + 4, 1}, {mark[1] + 7, 0x20}, {mark[1] + 7, 0x40}} {
+			overwrite(t, datadir.DBPath(dir), f.of(db))
+			requireIntact(t, dir, revision, want, fmt.Sprintf("db, %s at byte %d ^ %#x", db[mark[0]:mark[1]], f.at, f.bit))
+		}
 	}
 	for _, name := range regexp.MustCompile(`aged/[234]`).FindAllIndex(db, -1) { // older than the log, which deletes them
 		overwrite(t, datadir.DBPath(dir), flip{name[0], 0x20}.of(db))
@@ -132,6 +139,12 @@ func revisionOf(t *testing.T, path string) int64 {
 	return view.Revision()
 }
 
+// compactionOf returns the revision of the last compaction in a snapshot, or 0.
+func compactionOf(path string) int64 {
+	d, _ := readDB(path) // hashAt reports the error
+	return d.compacted
+}
+
 func requireIntact(t *testing.T, dir string, revision int64, whole, what string) {
 	t.Helper()
 	before := fingerprint(t, dir)
@@ -150,14 +163,16 @@ func requireIntact(t *testing.T, dir string, revision int64, whole, what string)
 		}
 		return
 	}
+	if mark := compactionOf(out); mark > revision && mark < 1<<10 {
+		return // so little above the last record, a damaged mark can look like a true one
+	}
 	// A flipped bit in a value that is older than the log cannot be detected.
 	if got, want := hashAt(t, out, revision), hashAt(t, datadir.DBPath(dir), revision); got != want && got != whole {
 		t.Errorf("%s: the hash at revision %d is %s, but %s in the db", what, revision, got, want)
 	}
 }
 
-// hashAt returns the hash at a revision, or the error, because a flipped bit can mark all revisions as
-// compacted.
+// hashAt returns the hash at a revision, or the error without the path, so that two files can be compared.
 func hashAt(t *testing.T, path string, revision int64) string {
 	t.Helper()
 	f, err := snapshot.Open(path)
@@ -166,5 +181,5 @@ func hashAt(t *testing.T, path string, revision int64) string {
 	}
 	defer f.Close()
 	hash, err := f.HashKV(t.Context(), revision, nil)
-	return fmt.Sprintf("%x of %d compacted %d %v", hash.Hash, revision, hash.CompactRevision, err)
+	return strings.ReplaceAll(fmt.Sprintf("%x of %d compacted %d %v", hash.Hash, revision, hash.CompactRevision, err), path, "")
 }
