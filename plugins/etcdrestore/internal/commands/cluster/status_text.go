@@ -59,6 +59,9 @@ func (s clusterStatus) headWords(p *page.Page) {
 	case s.KubernetesErr != "":
 		p.Fact("API server", "%s", clip(s.KubernetesErr, 2*(page.Columns-page.LabelWidth)))
 	}
+	if s.Kubernetes == nil && !s.onlyEtcd && s.Verdict.State == topology.StateHealthy {
+		p.Fact("not checked", "workers and kubeadm's configuration: see the command check")
+	}
 	if s.ClusterID != "" {
 		p.Fact("etcd", "cluster %s", s.ClusterID)
 	}
