@@ -19,16 +19,20 @@ type lineEnd struct {
 	until    time.Time
 }
 
-// endOf finds the end of a timeline among the bases of l, which it does not change.
-func (a *Archive) endOf(ctx context.Context, l *Line) (lineEnd, error) {
-	listed := &Line{Name: l.Name}
+// unlistedBases returns a timeline with the bases of l, as they were before they were listed.
+func (l *Line) unlistedBases() *Line {
+	other := &Line{Name: l.Name, late: l.late}
 	for _, f := range l.Bases {
-		unlisted, _ := parseFolder(l.Name, f.Name)
-		unlisted.thinned = f.thinned
-		listed.Bases = append(listed.Bases, unlisted)
+		other.Bases = append(other.Bases, l.unlisted(f.Name))
 	}
-	slices.SortFunc(listed.Bases, byName)
-	if err := a.listEnds(ctx, []*Line{listed}); err != nil || len(listed.Bases) == 0 {
+	slices.SortFunc(other.Bases, byName)
+	return other
+}
+
+// endOf finds the end of a timeline among the bases of l, which it does not change.
+func (s lister) endOf(ctx context.Context, l *Line) (lineEnd, error) {
+	listed := l.unlistedBases()
+	if err := s.ends(ctx, []*Line{listed}); err != nil || len(listed.Bases) == 0 {
 		return lineEnd{}, err
 	}
 	f := listed.base(Moment{})
@@ -36,11 +40,8 @@ func (a *Archive) endOf(ctx context.Context, l *Line) (lineEnd, error) {
 	return lineEnd{f.Name, revision, until}, nil
 }
 
-// isOpen reports whether readers can take the timeline for the newest one.
-func (l *Line) isOpen() bool { return !l.continued && len(l.Bases) > 0 }
-
 // readEnds finds the end of the newest timeline of the source. If all are continued, that is the last one with a base.
-func (c *copier) readEnds(ctx context.Context) error {
+func (c *copyPlan) readEnds(ctx context.Context) error {
 	newest := slices.DeleteFunc(slices.Clone(c.lines), func(l *linePair) bool { return !l.from.isOpen() })
 	for _, l := range slices.Backward(c.lines) {
 		if len(newest) == 0 && len(l.from.Bases) > 0 {
@@ -49,13 +50,13 @@ func (c *copier) readEnds(ctx context.Context) error {
 	}
 	c.newest = newest
 	return each(ctx, newest, func(ctx context.Context, l *linePair) (err error) {
-		l.end, err = c.from.endOf(ctx, l.from)
+		l.end, err = c.from.lister().endOf(ctx, l.from)
 		return err
 	})
 }
 
 // ownNewest returns an open timeline that only the destination has, or nil.
-func (c *copier) ownNewest() *Line {
+func (c *copyPlan) ownNewest() *Line {
 	if i := slices.IndexFunc(c.existing, func(l *Line) bool { return l.isOpen() && c.line(l.Name) == nil }); i >= 0 {
 		return c.existing[i]
 	}
@@ -63,7 +64,7 @@ func (c *copier) ownNewest() *Line {
 }
 
 // checkSameNewest returns ErrOtherArchive if a timeline of the destination would hide the newest state of the source.
-func (c *copier) checkSameNewest(ctx context.Context) error {
+func (c *copyPlan) checkSameNewest(ctx context.Context) error {
 	own := c.ownNewest()
 	for _, l := range c.newest {
 		switch {
@@ -80,7 +81,7 @@ func (c *copier) checkSameNewest(ctx context.Context) error {
 
 // checkAhead checks the last timeline of the source if the destination continues it. That is valid if the source has
 // ended before, as an offline copy has from which the user fills a hole in the archive.
-func (c *copier) checkAhead(ctx context.Context, l *linePair) error {
+func (c *copyPlan) checkAhead(ctx context.Context, l *linePair) error {
 	origin := &Origin{Line: l.from.Name}
 	next, err := c.to.readNext(ctx, origin)
 	if isDamage(err) {
@@ -104,7 +105,7 @@ func (c *copier) checkAhead(ctx context.Context, l *linePair) error {
 }
 
 // errDiverged returns ErrOtherArchive for a destination to which an archiver has written.
-func (c *copier) errDiverged(format string, args ...any) error {
+func (c *copyPlan) errDiverged(format string, args ...any) error {
 	err := fmt.Errorf("%s has become %w: %s", c.to.Bucket.URL(), ErrOtherArchive, fmt.Sprintf(format, args...))
 	return hint.New(err, "archivers have written to both: copy into an empty place")
 }
@@ -120,24 +121,33 @@ func (c *copier) compareEnds(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if end.revision < l.end.revision && len(c.result.Damaged) == 0 {
-			c.recordUnusable(l.to.Name, fmt.Errorf("%w: it ends at revision %d in the copy, and at revision %d in the source",
+		if end.revision < l.end.revision && !c.defects.explain(l.to.Name+"/"+l.end.folder) {
+			c.defects.addGap(l.to.Name, end.revision, fmt.Errorf("%w: it ends at revision %d in the copy, and at revision %d in the source",
 				ErrGap, end.revision, l.end.revision))
 		}
 		if err := c.checkSuccessor(ctx, l.from); err != nil {
 			return err
 		}
 	}
+	c.checkOneNewest()
 	if own := c.ownNewest(); own != nil {
 		_, err := c.noteEnd(ctx, own)
 		return err
+	}
+	for _, l := range slices.Backward(c.lines) { // if the destination lacks the newest timeline
+		if c.result.Revision > 0 {
+			break
+		}
+		if _, err := c.noteEnd(ctx, l.to); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
 // noteEnd returns the end of a timeline of the destination, and stores it in the result.
 func (c *copier) noteEnd(ctx context.Context, l *Line) (lineEnd, error) {
-	end, err := c.to.endOf(ctx, l)
+	end, err := c.to.lister().endOf(ctx, l)
 	if end.revision > 0 {
 		c.result.Revision, c.result.Until = end.revision, end.until
 	}
@@ -154,7 +164,17 @@ func (c *copier) checkSuccessor(ctx context.Context, l *Line) error {
 	next := c.links[i].line
 	names, err := listNames(ctx, c.from.Bucket, next+"/")
 	if err == nil && len(names) == 0 {
-		c.recordUnusable(next, fmt.Errorf("%w: the timeline %s, which follows %s, is missing", ErrGap, next, l.Name))
+		c.defects.add(next, fmt.Errorf("%w: the timeline %s, which follows %s, is missing", ErrGap, next, l.Name))
 	}
 	return err
+}
+
+// checkOneNewest reports if readers of the destination cannot know which timeline is the newest one.
+func (c *copier) checkOneNewest() {
+	open := where(c.lines, func(l *linePair) bool { return l.to.isOpen() && !l.linked })
+	for _, l := range open {
+		if len(open) > 1 && l != c.newest[len(c.newest)-1] {
+			c.defects.add(l.to.Name+"/"+nextName, errNoLink(l.to))
+		}
+	}
 }

@@ -57,7 +57,7 @@ func arrangements(at int64) map[string]func(*side) {
 		"changes":           func(s *side) { s.grow(at) },
 		"a base":            bases(1),
 		"several bases":     bases(archive.Rivals + 2),
-		"many bases":        bases(archive.ShortRivals + 2),
+		"many bases":        bases(archive.UnmarkedRivals + 2),
 		"a base, and prune": func(s *side) { s.rebase(at); prune(s.t, s.archive, s.at(at+2)) },
 		"a timeline":        func(s *side) { s.fork(at) },
 		"two timelines":     func(s *side) { s.fork(at); s.fork(at + 2) },

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,9 +27,22 @@ type folderPair struct {
 func (c *copier) copyFolder(ctx context.Context, l *linePair, f *Folder, next int64) error {
 	p := &folderPair{copier: c, line: l, source: f, copy: l.to.folder(f.Name), next: next}
 	if p.copy == nil {
-		p.copy = &Folder{Line: f.Line, Name: f.Name, Revision: f.Revision, Taken: f.Taken, thinned: l.to.prunings[f.Name].thinned}
+		p.copy = l.to.unlisted(f.Name)
+		p.copy.contents = contents{}
 	}
-	defer p.finish()
+	_, pruned := l.to.prunings[f.Name]
+	defer p.finish(pruned)
+	if err := p.markLate(ctx); err != nil {
+		return err
+	}
+	switch {
+	case p.wantsBack():
+		return p.bringBack(ctx)
+	case (l.from.isLate(f) || c.All) && l.from.deleted(f) && l.from.folder(f.Name) != nil:
+		if err := p.copyOrphans(ctx); err != nil {
+			return err
+		}
+	}
 	if l.to.deleted(f) {
 		return p.completeRecords(ctx)
 	}
@@ -37,19 +51,44 @@ func (c *copier) copyFolder(ctx context.Context, l *linePair, f *Folder, next in
 			return err
 		}
 	}
+	c.compared[f] = !p.copy.thinned || f.thinned || c.bringsBack(l, f)
 	if p.copy.complete {
 		return p.extend(ctx)
 	}
 	return p.create(ctx)
 }
 
-// finish notes how far the destination reaches, and frees the memory for the lists.
-func (p *folderPair) finish() {
+// markLate copies the mark of a folder. It also marks the last one if bases that only the destination has could hide it.
+func (p *folderPair) markLate(ctx context.Context) error {
+	l, f := p.line, p.source
+	hides := func(b *Folder) bool {
+		return b.Name > f.Name && b.Revision < l.end.revision && l.from.folder(b.Name) == nil
+	}
+	if late := l.from.isLate(f) || f.Name == l.end.folder && slices.ContainsFunc(l.to.Bases, hides); !late || l.to.isLate(f) {
+		return nil
+	}
+	l.to.late = append(l.to.late, f.Name)
+	return p.storeBytes(ctx, f.Line+"/"+f.Name+lateSuffix, nil)
+}
+
+// copyOrphans copies the segments that an archiver has uploaded after the source had pruned their base. They can
+// continue a later base.
+func (p *folderPair) copyOrphans(ctx context.Context) error {
+	if err := cmp.Or(p.to.listWhole(ctx, p.copy), p.from.listWhole(ctx, p.source)); err != nil || p.source.complete {
+		return err
+	}
+	_, err := p.copyInOrder(ctx, where(p.missing(), func(s Piece) bool { return s.Until.After(p.Policy.Since) }), p.copy.complete)
+	return err
+}
+
+// finish notes how far the destination reaches, and frees the memory for the lists. wasPruned says whether the
+// destination had a record of the folder before.
+func (p *folderPair) finish(wasPruned bool) {
+	if _, pruned := p.line.to.prunings[p.source.Name]; pruned && !wasPruned && len(p.sourceRecords()) > 0 {
+		p.missed = append(p.missed, p.source)
+	}
 	if p.copy.complete && p.copy.listed != onlyName {
-		reach, until := p.copy.Reach()
-		if until.After(p.result.Until) {
-			p.result.Revision, p.result.Until = reach, until
-		}
+		reach, _ := p.copy.Reach()
 		p.line.at = max(p.line.at, reach)
 		for _, segment := range p.copy.Changes {
 			p.line.at = max(p.line.at, segment.To)
@@ -61,6 +100,9 @@ func (p *folderPair) finish() {
 
 // extend adds segments to a folder that readers of the destination already use, so it stores them in order.
 func (p *folderPair) extend(ctx context.Context) error {
+	if err := p.checkSnapshot(ctx); err != nil {
+		return err
+	}
 	if p.copy.thinned {
 		return p.completeRecords(ctx)
 	}
@@ -79,8 +121,23 @@ func (p *folderPair) extend(ctx context.Context) error {
 		}
 	}
 	err = p.recordLacking(ctx)
-	if p.All && !news && !p.copy.thinned {
+	if !news && !p.copy.thinned {
 		p.report(nil)
+	}
+	return err
+}
+
+// checkSnapshot copies the snapshot again if the destination has lost it, and reports if it has another size there.
+func (p *folderPair) checkSnapshot(ctx context.Context) error {
+	b, err := p.to.readComplete(ctx, p.copy)
+	if isDamage(err) && blamed(b) == snapshotName && p.copy.snapshot == 0 {
+		if _, failed := p.copySnapshot(ctx, p.source, p.copy); !isCopyDamage(failed) {
+			return failed
+		}
+	}
+	if isDamage(err) {
+		p.defects.addInCopy(p.copy.path(blamed(b)), err)
+		return nil
 	}
 	return err
 }
@@ -96,6 +153,9 @@ func (p *folderPair) addSegments(ctx context.Context) error {
 	// A gap only becomes part of the copy when it is certain that prune is not making it.
 	pruned, err := p.prunedMeanwhile(ctx, len(damaged) > 0 || len(p.missing()) > 0)
 	if err == nil && !pruned {
+		if len(p.missing()) > 0 {
+			p.defects.suspect(p.source.path(""))
+		}
 		damaged, err = p.copyInOrder(ctx, p.missing(), false)
 		p.report(damaged)
 	}
@@ -108,14 +168,17 @@ func (p *folderPair) listNews(ctx context.Context) (bool, error) {
 	if p.line.from.folder(p.source.Name) == nil {
 		return false, nil
 	}
-	if p.copy.Partial() && len(p.copy.Changes) > 0 && !p.All {
+	thorough := p.listsAll() || p.source.Name == p.line.end.folder || p.line.from.isLate(p.source)
+	if p.copy.Partial() && len(p.copy.Changes) > 0 && !thorough {
 		reach, until := p.copy.Reach()
 		end := &Folder{Line: p.source.Line, Name: p.source.Name}
 		after := changesFrom(p.copy.Changes[0].From-(reach-p.copy.Revision)/256, p.copy.Taken) // a segment can begin before reach, and end after it
 		if _, err := p.from.changes(ctx, end, end.path(after)); err != nil {
 			return false, err
 		}
-		if !slices.ContainsFunc(end.Changes, func(s Piece) bool { return s.To > reach || s.Until.After(until) }) {
+		tail := where(end.Changes, func(s Piece) bool { return s.Name >= p.copy.Changes[0].Name })
+		if len(tail) <= len(p.copy.Changes) && !slices.ContainsFunc(end.Changes, func(s Piece) bool { return s.To > reach || s.Until.After(until) }) {
+			p.compared[p.source] = false
 			return false, nil
 		}
 	}
@@ -209,7 +272,7 @@ func (p *folderPair) fill(ctx context.Context, complete, thin bool) error {
 		return err
 	}
 	if p.baseErr != nil && !p.sourceRecords().deleted() && !errors.Is(p.baseErr, errDeleting) {
-		p.recordUnusable(p.source.path(""), p.baseErr)
+		p.defects.add(p.source.path(""), p.baseErr)
 		p.outdated = nil // the policy needs another snapshot instead of this one
 	}
 	if !pruned && complete {
@@ -225,7 +288,7 @@ func (p *folderPair) fill(ctx context.Context, complete, thin bool) error {
 // prunedMeanwhile reads the records of the source again, and reports whether prune has begun to delete objects of
 // the folder. With suspect, it also checks whether the description was deleted, which prune may do without a record.
 func (p *folderPair) prunedMeanwhile(ctx context.Context, suspect bool) (bool, error) {
-	all, err := p.from.records(ctx, p.source.Line, p.source.Name)
+	all, err := listRecords(ctx, p.from.Bucket, p.from.Key, p.source.Line, p.source.Name)
 	if err != nil {
 		return false, err
 	}
@@ -249,36 +312,34 @@ const namedSegments = 100
 func (p *folderPair) report(damaged map[string]error) {
 	names := slices.Sorted(maps.Keys(damaged))
 	for _, name := range names[:min(len(names), namedSegments)] {
-		p.recordUnusable(p.source.path(name), damaged[name])
+		p.defects.add(p.source.path(name), damaged[name])
 	}
 	if more := len(names) - namedSegments; more > 0 {
-		p.recordUnusable(p.source.path(""), fmt.Errorf("%w: %d more segments", ErrForged, more))
+		p.defects.addGap(p.source.path(""), -int64(more), fmt.Errorf("%w: %d more segments", ErrForged, more))
 	}
-	if len(damaged) > 0 {
-		return
-	}
-	for _, gap := range p.copy.Gaps() {
-		p.recordUnusable(p.source.path(""), fmt.Errorf("%w: revisions %d to %d are missing", ErrGap, gap.From, gap.To))
+	if len(damaged) == 0 {
+		p.defects.addGaps(p.copy)
 	}
 }
 
 // completeBase stores the description of a new base, and reports if changes before it are missing.
 func (p *folderPair) completeBase(ctx context.Context) error {
 	l := p.line
+	if p.copy.Name > l.last && !p.listsAll() { // otherwise audit does that
+		p.defects.addHole(l.to, l.at, p.copy)
+	}
 	if err := p.storeLinks(ctx, l.to.Name); err != nil {
 		return err
 	}
 	if err := p.storeBytes(ctx, p.copy.path(baseName), p.description); errors.Is(err, bucket.ErrDiffers) {
-		p.recordUnusable(p.copy.path(baseName), err)
+		p.defects.add(p.copy.path(baseName), err)
 	} else if err != nil {
 		return err
 	}
 	p.copy.complete = true
-	if l.at > 0 && p.copy.Name > l.last && l.to.lostBefore(l.at, p.copy) {
-		p.recordUnusable(l.to.Name, fmt.Errorf("%w: revisions %d to %d, before %s, are missing, and prune has no record of them", ErrGap, l.at+1, p.copy.Revision, p.copy.path("")))
-	}
 	if !slices.Contains(l.to.Bases, p.copy) {
 		l.to.Bases = append(l.to.Bases, p.copy)
+		slices.SortFunc(l.to.Bases, byName)
 	}
 	return nil
 }

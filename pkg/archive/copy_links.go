@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
@@ -25,7 +26,7 @@ func (l link) origin() *Origin {
 
 // readLinks reads the links that the destination lacks. An archiver stores a link before the description of the
 // base, so this finds those of all bases that selectFolders has found.
-func (c *copier) readLinks(ctx context.Context) error {
+func (c *copyPlan) readLinks(ctx context.Context) error {
 	var wanted []link
 	if _, err := c.to.readNext(ctx, nil); errors.Is(err, bucket.ErrNotFound) {
 		wanted = append(wanted, link{})
@@ -37,6 +38,7 @@ func (c *copier) readLinks(ctx context.Context) error {
 			wanted = append(wanted, link{after: l.from.Name})
 		}
 	}
+	var mu sync.Mutex
 	return each(ctx, wanted, func(ctx context.Context, l link) error {
 		object, reader, err := c.fetchDescription(ctx, nextAfter(l.origin()))
 		var b Base
@@ -45,12 +47,12 @@ func (c *copier) readLinks(ctx context.Context) error {
 		}
 		switch {
 		case err == nil:
-			c.mu.Lock()
-			defer c.mu.Unlock()
+			mu.Lock()
+			defer mu.Unlock()
 			c.links = append(c.links, link{l.after, b.Line, object})
 		case errors.Is(err, bucket.ErrNotFound):
 		case isDamage(err):
-			c.recordUnusable(nextAfter(l.origin()), err)
+			c.defects.add(nextAfter(l.origin()), err)
 		default:
 			return err
 		}
@@ -59,7 +61,7 @@ func (c *copier) readLinks(ctx context.Context) error {
 }
 
 // linkTo returns the index of a link that names a timeline, or -1.
-func (c *copier) linkTo(line string) int {
+func (c *copyPlan) linkTo(line string) int {
 	return slices.IndexFunc(c.links, func(l link) bool { return l.line == line })
 }
 
@@ -72,6 +74,9 @@ func (c *copier) storeLinks(ctx context.Context, line string) error {
 		if err := c.storeBytes(ctx, nextAfter(l.origin()), l.object); err != nil {
 			return withName(nextAfter(l.origin()), err)
 		}
+		if before := c.line(l.after); before != nil {
+			before.linked = true
+		}
 		if err := c.storeLinks(ctx, l.after); err != nil {
 			return err
 		}
@@ -80,7 +85,7 @@ func (c *copier) storeLinks(ctx context.Context, line string) error {
 }
 
 // checkSameArchive returns ErrOtherArchive unless the destination is empty, or was copied from this archive.
-func (c *copier) checkSameArchive(ctx context.Context) error {
+func (c *copyPlan) checkSameArchive(ctx context.Context) error {
 	own := slices.DeleteFunc(slices.Clone(c.existing), func(l *Line) bool { return c.line(l.Name) != nil })
 	from, to := c.from.Bucket.URL(), c.to.Bucket.URL()
 	switch {

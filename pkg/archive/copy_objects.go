@@ -37,6 +37,9 @@ func isCopyDamage(err error) bool { return isDamage(err) && !errors.As(err, new(
 
 // store stores an object that was checked, and counts it.
 func (c *copier) store(ctx context.Context, name string, body io.ReaderAt, size int64) error {
+	if err := c.defects.raise(ctx); err != nil {
+		return err
+	}
 	switch err := c.to.Bucket.Put(ctx, name, body, size); {
 	case errors.Is(err, bucket.ErrDiffers):
 		return errDiffers
@@ -72,7 +75,7 @@ func (f fetched) Get(context.Context, string) (io.ReadCloser, error) {
 }
 
 // fetchDescription reads the description of a base, and an archive with which exactly these bytes can be checked.
-func (c *copier) fetchDescription(ctx context.Context, name string) ([]byte, *Archive, error) {
+func (c *copyPlan) fetchDescription(ctx context.Context, name string) ([]byte, *Archive, error) {
 	object, err := c.from.Bucket.Get(ctx, name)
 	if err != nil {
 		return nil, nil, err
@@ -102,7 +105,7 @@ func (c *copier) copySnapshot(ctx context.Context, from, to *Folder) ([]byte, er
 	if err != nil {
 		return nil, err
 	}
-	to.compacted, to.follows = b.Compacted, b.Follows
+	to.lineage = b.lineage()
 	name := from.path(snapshotName)
 	switch {
 	case c.intact[name]:
@@ -123,7 +126,7 @@ func (c *copier) copySnapshot(ctx context.Context, from, to *Folder) ([]byte, er
 
 // transferSnapshot fetches a snapshot, checks it, and stores it.
 func (c *copier) transferSnapshot(ctx context.Context, f *Folder, b Base) error {
-	return c.from.withTempFile(f.path(snapshotName), func(file *os.File) error {
+	return withTempFile(f.path(snapshotName), func(file *os.File) error {
 		if err := c.from.checkDigest(ctx, f, b, file); errors.Is(err, bucket.ErrNotFound) && !errors.Is(err, ErrForged) {
 			return errDeleting
 		} else if err != nil {
@@ -148,7 +151,7 @@ func (c *copier) copySegment(ctx context.Context, f *Folder, s Piece, ready func
 		return c.store(ctx, f.path(s.Name), body, size)
 	}
 	if s.Size > largeSegment {
-		return c.from.withTempFile(f.path(s.Name), func(file *os.File) error {
+		return withTempFile(f.path(s.Name), func(file *os.File) error {
 			size, err := c.fetchSegment(ctx, f, s, file)
 			return store(file, size, err)
 		})
@@ -282,8 +285,12 @@ func (c *copier) copyPKIs(ctx context.Context) error {
 		if !ok {
 			continue
 		}
-		if err := c.copyPKI(ctx, v); isCopyDamage(err) {
-			c.recordUnusable(name, err)
+		object, err := fetchPKI(ctx, c.from, v)
+		if err == nil {
+			err = c.storeBytes(ctx, name, object)
+		}
+		if isCopyDamage(err) {
+			c.defects.add(name, err)
 		} else if err != nil {
 			return err
 		}
@@ -291,27 +298,28 @@ func (c *copier) copyPKIs(ctx context.Context) error {
 	return nil
 }
 
-func (c *copier) copyPKI(ctx context.Context, v PKI) error {
-	in, err := c.from.Bucket.Get(ctx, pkiFolder+v.name())
+// fetchPKI returns an object with certificate authorities, after it has checked it as far as the key allows.
+func fetchPKI(ctx context.Context, a *Archive, v PKI) ([]byte, error) {
+	in, err := a.Bucket.Get(ctx, pkiFolder+v.name())
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer in.Close()
 	const limit = pkiLimit + 1<<20 // encryption adds some bytes
 	object, err := io.ReadAll(io.LimitReader(in, limit+1))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if len(object) > limit || !bytes.HasPrefix(object, []byte(ageHeader)) {
-		return fmt.Errorf("%w: it is not an encrypted file with certificate authorities", ErrForged)
+		return nil, fmt.Errorf("%w: it is not an encrypted file with certificate authorities", ErrForged)
 	}
-	if c.from.Key.Reads() {
-		reader := &Archive{Bucket: fetched{c.from.Bucket, object}, Key: c.from.Key}
+	if a.Key.Reads() {
+		reader := &Archive{Bucket: fetched{a.Bucket, object}, Key: a.Key}
 		if _, err := reader.GetPKI(ctx, v); err != nil && !errors.Is(err, errNotRecipient) {
-			return err
+			return nil, err
 		}
 	}
-	return c.storeBytes(ctx, pkiFolder+v.name(), object)
+	return object, nil
 }
 
 // copyDrills copies the records of restore tests, which have no content.

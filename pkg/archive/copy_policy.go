@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -12,9 +13,9 @@ type given struct {
 	to   int64  // the last revision of the hole
 }
 
-// planPolicy finds the new folders that the policy would delete or thin out right after they were copied. Their
-// records are final, so it first stores the snapshots that replace them.
-func (c *copier) planPolicy(ctx context.Context) error {
+// applyPolicy finds the new folders that the policy would delete or thin out right after they were copied. Before
+// they get their records, it stores the snapshots that replace them.
+func (c *copier) applyPolicy(ctx context.Context) error {
 	fresh, old := map[string]bool{}, false
 	for _, f := range c.newFolders() {
 		fresh[f.path("")] = true
@@ -23,14 +24,13 @@ func (c *copier) planPolicy(ctx context.Context) error {
 	if !old {
 		return nil
 	}
-	surveyed := *c.from
-	lines, err := surveyed.listShortened(ctx, c.Policy.Since, c.Progress)
-	if err != nil {
+	p := &planner{Archive: *c.from, policy: c.Policy, progress: c.Progress}
+	if err := p.read(ctx); err != nil {
 		return err
 	}
 	isNew := func(f *Folder) bool { return fresh[f.path("")] }
 	provide := func(ctx context.Context, f *Folder) error { return c.provideSnapshot(ctx, f, isNew(f)) }
-	plan, err := surveyed.planChecked(ctx, lines, c.Policy, c.Progress, isNew, provide)
+	plan, err := p.planChecked(ctx, isNew, provide)
 	if err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (c *copier) planPolicy(ctx context.Context) error {
 // folder, and reads any other one in the destination.
 func (c *copier) provideSnapshot(ctx context.Context, f *Folder, isNew bool) error {
 	lacking := fmt.Errorf("%w: the copy lacks %s", ErrForged, f.path(snapshotName))
-	if l := c.line(f.Line); l == nil || l.to.deleted(f) {
+	if l := c.line(f.Line); l == nil || l.to.deleted(f) && !isNew {
 		return lacking
 	}
 	there, _ := parseFolder(f.Line, f.Name)
@@ -65,4 +65,56 @@ func (c *copier) provideSnapshot(ctx context.Context, f *Folder, isNew bool) err
 	}
 	defer c.Progress.Add(there.snapshot)
 	return c.to.checkSnapshot(ctx, there)
+}
+
+// bringBack copies what the policy keeps of a folder that the destination has pruned, and takes the records back.
+func (p *folderPair) bringBack(ctx context.Context) error {
+	kind := p.outdated[p.source.path("")].kind
+	thin := kind == prunedChanges
+	if p.compared[p.source] = true; kind == prunedAll {
+		return nil
+	}
+	p.copy.thinned = false // so that the list has all segments
+	err := cmp.Or(p.to.voidEmptied(ctx), p.to.listFolder(ctx, p.copy, ""), p.from.listFolder(ctx, p.source, ""))
+	if p.begun++; err == nil {
+		err = p.fill(ctx, true, thin)
+	}
+	if err != nil || p.description == nil {
+		return err
+	}
+	if !p.copy.complete {
+		if err := p.completeBase(ctx); err != nil {
+			return err
+		}
+	}
+	reach, _ := p.copy.Reach()
+	end := p.line.to.holeEnd(p.copy)
+	switch partial := p.source.Name == p.line.end.folder && reach < end; { // the source is an earlier copy
+	case p.whole && !partial:
+		return p.sealRecord(ctx, given{kind: broughtBack})
+	case p.line.to.deleted(p.source):
+		return p.sealRecord(ctx, given{prunedChanges, end})
+	}
+	return nil
+}
+
+// wantsBack reports whether the source has objects of the folder that the destination has pruned, and should get again.
+func (p *folderPair) wantsBack() bool {
+	wantsChanges := p.copy.thinned && p.outdated[p.source.path("")].kind == ""
+	return p.bringsBack(p.line, p.source) && p.source.complete && (p.line.to.deleted(p.source) || wantsChanges)
+}
+
+// countMissed returns the value for [Copied]. Before the first copy, nothing was promised.
+func (c *copier) countMissed() int {
+	if len(basesOf(c.existing)) == 0 {
+		return 0
+	}
+	all := slices.Clone(c.missed)
+	for _, l := range c.lines {
+		all = append(all, l.to.Bases...)
+	}
+	tiers := c.Policy.keepers(all)
+	return len(where(c.missed, func(f *Folder) bool {
+		return f.Taken.After(c.Policy.Since) || tiers.keeps(f) && c.line(f.Line).to.deleted(f)
+	}))
 }

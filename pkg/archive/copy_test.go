@@ -224,6 +224,8 @@ func (s *source) requireStates(to, want *memory, revisions ...int64) {
 
 func requireSameObjects(t *testing.T, got, want *memory) {
 	t.Helper()
+	got = got.clone()
+	got.drop(got.below("defects/")...)
 	if !slices.Equal(got.names(), want.names()) {
 		t.Fatalf("the copy has:\n%s\nwant:\n%s", strings.Join(got.names(), "\n"), strings.Join(want.names(), "\n"))
 	}
@@ -524,6 +526,52 @@ func TestCopyRemembersHoles(t *testing.T) {
 	for _, o := range []archive.CopyOptions{{}, {All: true}} {
 		if got, err := s.try(to, o, &requests{}); err != nil || len(got.Damaged) != 1 || !errors.Is(got.Damaged[0], archive.ErrGap) {
 			t.Errorf("%+v: %v, %v", o, got.Damaged, err)
+		}
+	}
+}
+
+// TestCopyRemembersDefects interrupts a copy with a gap at each object. Each later run must report the gap, until it is
+// accepted. A second gap in the same day is a new defect.
+func TestCopyRemembersDefects(t *testing.T) {
+	t.Parallel()
+	s, first := newSource(t).days(1), newMemory()
+	s.copy(first, archive.CopyOptions{})
+	s.segments(4)
+	lost := s.days(4).store.day(0)
+	s.store.drop(lost[4])
+	for n, err := 1, errInterrupted; err != nil; n++ {
+		to := first.clone()
+		to.changes = n
+		if _, err = s.try(to, archive.CopyOptions{}, &requests{}); !errors.Is(err, errInterrupted) {
+			kit.Must(t, err)
+		}
+		to.changes = 0
+		require := func(o archive.CopyOptions, want int) {
+			if got, err := s.try(to, o, &requests{}); err != nil || len(got.Damaged) != want {
+				t.Fatalf("interrupted at object %d, %+v: %v, %v", n, o, got.Damaged, err)
+			}
+		}
+		require(archive.CopyOptions{}, 1)
+		require(archive.CopyOptions{}, 1)
+		require(archive.CopyOptions{Accept: true}, 0)
+		require(archive.CopyOptions{All: true}, 0)
+		to.rot(lost[2])
+		require(archive.CopyOptions{All: true}, 1)
+		require(archive.CopyOptions{}, 1)
+		to.drop(lost[2])
+		require(archive.CopyOptions{}, 0)
+	}
+}
+
+// TestCopyTooSeldom prunes days before they are copied. The result counts those that the copy would have kept.
+func TestCopyTooSeldom(t *testing.T) {
+	t.Parallel()
+	s, first := newSource(t).days(1), newMemory()
+	s.copy(first, archive.CopyOptions{})
+	s.days(3).prune(s.store, archive.Policy{Since: s.Now})
+	for policy, want := range map[archive.Policy]bool{{}: true, {Since: s.Now}: false, {Since: s.Now, Daily: copyDay(0)}: true, {Since: s.Now, Monthly: copyDay(0)}: false} {
+		if got, err := s.try(first.clone(), archive.CopyOptions{Policy: policy}, &requests{}); err != nil || got.Missed > 0 != want {
+			t.Errorf("%+v: %d are missed, %v", policy, got.Missed, err)
 		}
 	}
 }

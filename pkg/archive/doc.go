@@ -10,4 +10,12 @@
 //
 // With a [Key], the archive is encrypted, and only that key can create the HMACs. Without one, they only
 // detect accidental changes.
+//
+// Where to look:
+//
+//   - A lister lists timelines (catalog.go), and the folders that a task needs (listing.go, rivals.go).
+//   - A finder chooses the base for a moment (find.go). A recaller reads the state (recall.go, rebuild.go).
+//   - A planner applies a policy (prune_plan.go). [Archive.Prune] carries out its plan, and stores records (pruned.go).
+//   - A copyPlan says what to compare (copy_plan.go). A copier carries it out (copy.go, copy_folder.go).
+//   - survey.go, verify.go and holes.go find damage. versions.go and repair.go undo it.
 package archive

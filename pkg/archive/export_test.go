@@ -8,7 +8,7 @@ func (a *Archive) RecallFromAll(ctx context.Context, m Moment) (*Past, error) {
 	if err != nil {
 		return nil, err
 	}
-	return a.recallOnce(ctx, lines, m, nil, false)
+	return recaller{finder: finder{a.listerAt(m), lines}}.once(ctx)
 }
 
 // TreatAsOld makes Overview list only the ends of all but the newest folders.
@@ -27,10 +27,10 @@ const (
 	SampleUses        = sampleUses
 	NamedSegments     = namedSegments
 	LastLines         = lastLines
-	LongestFolder     = longestFolder
 	Rivals            = rivals
-	ShortRivals       = shortRivals
-	ShortRivalsWithin = shortRivalsWithin
+	UnmarkedRivals    = unmarkedRivals
+	ClockSkew         = clockSkew
+	AgreeWithin       = agreeWithin
 	ManySegments      = manySegments
 	ManyFolders       = manyFolders
 	UnfinishedTimeout = unfinishedTimeout

@@ -31,15 +31,14 @@ func noteFailed(failed map[string]error, err error) bool {
 	return true
 }
 
-// recallIntact finds the state at a moment without the damaged objects, after recallOnce has failed with cause. A
+// withoutDamaged finds the state at the moment without the damaged objects, after once has failed with cause. A
 // survey of a large archive reads few objects, so it is repeated with each one that turns out to be damaged.
-func (a *Archive) recallIntact(
-	ctx context.Context, lines []*Line, m Moment, p Progress, history bool, cause error,
-) (*Past, error) {
+func (r recaller) withoutDamaged(ctx context.Context, cause error) (*Past, error) {
+	lines, m := r.listed, r.moment
 	failed := map[string]error{}
 	noteFailed(failed, cause)
 	for {
-		surveyed := *a
+		surveyed := *r.Archive
 		surveyed.damaged, surveyed.failed = nil, failed
 		intact, err := surveyed.surveyAt(ctx, m)
 		if err != nil || m != (Moment{}) && !slices.ContainsFunc(intact, func(l *Line) bool { return l.offers(m) }) {
@@ -49,7 +48,8 @@ func (a *Archive) recallIntact(
 		_, _, _, to := newest.Ends()
 		_, _, _, end := left.Ends()
 		if m != (Moment{}) || left.Name == newest.Name && end >= to {
-			if past, err := surveyed.recallOnce(ctx, intact, m, p, history); !noteFailed(failed, err) {
+			again := recaller{finder{surveyed.listerAt(m), intact}, r.progress, r.history}
+			if past, err := again.once(ctx); !noteFailed(failed, err) {
 				return past, err
 			}
 			continue
@@ -58,10 +58,10 @@ func (a *Archive) recallIntact(
 			return nil, cause
 		}
 		last := Moment{Revision: end}
-		past, err := surveyed.recallOnce(ctx, []*Line{left}, last, p, false)
+		past, err := recaller{finder{surveyed.listerAt(last), []*Line{left}}, r.progress, false}.once(ctx)
 		if err == nil {
 			past.Close()
-			return nil, hint.New(cause, "the last state that is intact is %s", hint.Path(a.momentURL(left.Name, last)))
+			return nil, hint.New(cause, "the last state that is intact is %s", hint.Path(r.momentURL(left.Name, last)))
 		}
 		if !noteFailed(failed, err) {
 			return nil, cause

@@ -11,6 +11,12 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 )
 
+// finder chooses the base for the moment of its lister.
+type finder struct {
+	lister
+	listed []*Line // the result of LinesAt
+}
+
 // Find returns the base from which to rebuild the state at a moment. If two timelines cover the moment, it
 // returns ErrAmbiguous with the URLs of both.
 func (a *Archive) Find(ctx context.Context, m Moment) (*Folder, error) {
@@ -18,71 +24,135 @@ func (a *Archive) Find(ctx context.Context, m Moment) (*Folder, error) {
 	if err != nil {
 		return nil, err
 	}
-	return a.find(ctx, lines, m)
+	return finder{a.listerAt(m), lines}.find(ctx, func(*Line) {})
 }
 
-// find is Find in the result of LinesAt. That has only the ends of the timelines that were over before the moment.
-func (a *Archive) find(ctx context.Context, lines []*Line, m Moment) (*Folder, error) {
-	f, err := a.choose(ctx, lines, m)
-	if err != nil || !f.Partial() || !f.precedes(m) {
+// find returns the base. Of a timeline that was over before the moment, only the end is listed. So find may list more
+// of it. It calls prepare for each timeline before it chooses.
+func (s finder) find(ctx context.Context, prepare func(*Line)) (*Folder, error) {
+	for _, l := range s.listed {
+		prepare(l)
+	}
+	f, err := s.choose(ctx)
+	if err != nil || !f.precedes(s.moment) || !f.Partial() && !lineOf(s.listed, f).continued {
 		return f, err
 	}
-	l := lineOf(lines, f)
-	if err := a.listAt(ctx, l, m); err != nil {
+	l := lineOf(s.listed, f)
+	if err := s.at(ctx, l); err != nil {
 		return nil, err
 	}
-	if l.bridged {
-		l.bridged = false
-		l.bridge()
+	if len(l.Bases) == 0 {
+		return nil, s.errPruned() // just now
 	}
-	return a.choose(ctx, lines, m)
+	prepare(l)
+	return s.choose(ctx)
 }
 
-func lineOf(lines []*Line, f *Folder) *Line {
-	return lines[slices.IndexFunc(lines, func(l *Line) bool { return l.Name == f.Line })]
+// choose selects the base by what was listed.
+func (s finder) choose(ctx context.Context) (*Folder, error) {
+	switch {
+	case s.moment.Revision > 0:
+		return s.byRevision(ctx)
+	case !s.moment.Time.IsZero():
+		return s.byTime(ctx)
+	}
+	l, err := s.newest()
+	if err != nil {
+		return nil, err
+	}
+	return l.base(s.moment), nil
 }
 
-// choose selects the base for a moment by what was listed.
-func (a *Archive) choose(ctx context.Context, lines []*Line, m Moment) (*Folder, error) {
-	if m.Revision > 0 {
-		return a.findRevision(ctx, lines, m)
-	}
-	matches := slices.DeleteFunc(slices.Clone(lines), func(l *Line) bool { return m == Moment{} || !l.covers(m.Time) })
-	if len(matches) == 0 {
-		before := lastBefore(lines, m.Time)
-		if m != (Moment{}) && before == nil { // all timelines began later
-			return nil, a.notCovered(lines, m)
+// byTime chooses the part of a timeline in which an archiver was watching at the time. If there is none, it chooses the
+// one that was written last before it. With a wrong clock, several parts seem to cover a time.
+func (s finder) byTime(ctx context.Context) (*Folder, error) {
+	var covering []*Line
+	var nearest *Line
+	var heard time.Time
+	for _, l := range s.listed {
+		for _, part := range l.clocks() {
+			if last := part.lastHeard(s.moment.Time); !last.IsZero() && !last.Before(heard) {
+				nearest, heard = part, last
+			}
+			if part.covers(s.moment.Time) {
+				covering = append(covering, part)
+			}
 		}
-		newest, err := a.newest(lines, m)
+	}
+	var err error
+	switch {
+	case nearest == nil: // all timelines began later
+		err = s.notCovered()
+	case len(covering) == 0:
+		_, err = s.newest() // a missing timeline may have had the time
+	case len(covering) > 1 || covering[0] != nearest:
+		var watching *Line
+		watching, err = s.watching(ctx, covering)
+		nearest = cmp.Or(watching, nearest)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return nearest.base(s.moment), nil
+}
+
+// watching returns the part in which an archiver was watching at the time, or nil. For several, it returns ErrAmbiguous.
+func (s finder) watching(ctx context.Context, parts []*Line) (*Line, error) {
+	var found []*Line
+	var urls []string
+	for _, part := range parts {
+		p, err := s.segmentAt(ctx, part)
 		if err != nil {
 			return nil, err
+		} else if p != nil {
+			found, urls = append(found, part), append(urls, hint.Path(s.momentURL(part.Name, Moment{Revision: p.From})))
 		}
-		if _, last, _, _ := newest.Ends(); m == (Moment{}) || m.Time.After(last) {
-			return newest.base(m), nil
-		}
-		return before.base(m), nil
 	}
-	if len(matches) > 1 {
-		return nil, a.ambiguous(matches, m)
+	switch {
+	case len(found) <= 1:
+		return cmp.Or(found...), nil
+	case len(linesByName(found)) == len(found):
+		return nil, s.ambiguous(found)
 	}
-	return matches[0].base(m), nil
+	return nil, hint.New(fmt.Errorf("%w: %s in %s, because the clock of an archiver was wrong", ErrAmbiguous, s.moment, s.Bucket.URL()),
+		"choose one: %s", strings.Join(urls, ", or "))
 }
 
-// findRevision searches each timeline for a base from which the changes lead to the revision. If there is
+// segmentAt returns a segment whose archiver was watching at the time, or may have been. It is nil if there is none.
+func (s finder) segmentAt(ctx context.Context, l *Line) (*Piece, error) {
+	t := s.moment.Time
+	for _, f := range slices.Backward(l.Bases) {
+		i := slices.IndexFunc(f.Changes, func(p Piece) bool { return !p.Until.Before(t) })
+		if i < 0 || !f.precedes(s.moment) {
+			continue
+		}
+		step := f.step(&f.Changes[i])
+		switch c, err := s.readHeader(ctx, step.Folder, step.Name); {
+		case err != nil && !isDamage(err):
+			return nil, err
+		case !c.Since.After(t):
+			return step.Piece, nil
+		}
+	}
+	return nil, nil
+}
+
+// byRevision searches each timeline for a base from which the changes lead to the revision. If there is
 // none, the history in the snapshot of the next base may still contain it.
-func (a *Archive) findRevision(ctx context.Context, lines []*Line, m Moment) (*Folder, error) {
+func (s finder) byRevision(ctx context.Context) (*Folder, error) {
+	m := s.moment
 	var found []*Folder
 	var matches []*Line
-	for _, l := range lines {
+	for _, l := range s.listed {
 		f := l.base(m)
 		if reach, _ := f.Reach(); f.Revision > m.Revision || reach < m.Revision {
 			var err error
-			if f, err = a.baseAfter(ctx, l, m); err != nil {
+			if f, err = s.baseAfter(ctx, l, ""); err != nil {
 				return nil, err
 			} else if f == nil {
 				continue
 			}
-			b, err := a.ReadBase(ctx, f)
+			b, err := s.ReadBase(ctx, f)
 			if err != nil {
 				return nil, err
 			}
@@ -94,40 +164,30 @@ func (a *Archive) findRevision(ctx context.Context, lines []*Line, m Moment) (*F
 	}
 	switch len(found) {
 	case 0:
-		return nil, cmp.Or(a.holeError(ctx, lines, m), a.notCovered(lines, m))
+		return nil, cmp.Or(s.holeError(ctx), s.notCovered())
 	case 1:
 		return found[0], nil
 	}
-	return nil, a.ambiguous(matches, m)
+	return nil, s.ambiguous(matches)
 }
 
 // newest returns the timeline that no other one continues. It does not compare times, because clocks can be
 // wrong.
-func (a *Archive) newest(lines []*Line, m Moment) (*Line, error) {
-	open := slices.DeleteFunc(slices.Clone(lines), func(l *Line) bool { return l.continued && !l.stillNewest && a.Line == "" })
+func (s finder) newest() (*Line, error) {
+	lines, m := s.listed, s.moment
+	open := where(lines, func(l *Line) bool { return l.isNewest() || s.Line != "" })
 	switch len(open) {
 	case 0:
 		last := lines[len(lines)-1]
 		if last.nextErr != nil {
 			return nil, last.nextErr
 		}
-		return nil, hint.New(fmt.Errorf("%w: the timeline after %s is missing from %s", ErrForged, last.Name, a.Bucket.URL()),
-			"the last state before it is %s", hint.Path(a.momentURL(last.Name, m)))
+		return nil, hint.New(fmt.Errorf("%w: the timeline after %s is missing from %s", ErrForged, last.Name, s.Bucket.URL()),
+			"the last state before it is %s", hint.Path(s.momentURL(last.Name, m)))
 	case 1:
 		return open[0], nil
 	}
-	return nil, a.ambiguous(open, m)
-}
-
-// lastBefore returns the last timeline that ended before t, or nil.
-func lastBefore(lines []*Line, t time.Time) (before *Line) {
-	var ended time.Time
-	for _, l := range lines {
-		if _, last, _, _ := l.Ends(); last.Before(t) && last.After(ended) {
-			before, ended = l, last
-		}
-	}
-	return before
+	return nil, s.ambiguous(open)
 }
 
 // firstAfter returns when the first timeline after t began, or zero if there is none.
@@ -191,7 +251,8 @@ func (a *Archive) momentURL(line string, m Moment) string {
 	return url
 }
 
-func (a *Archive) notCovered(lines []*Line, m Moment) error {
+func (s finder) notCovered() error {
+	lines, m := s.listed, s.moment
 	first, last, from, to := lines[0].Ends()
 	for _, l := range lines[1:] {
 		begun, ended, lowest, highest := l.Ends()
@@ -206,16 +267,17 @@ func (a *Archive) notCovered(lines []*Line, m Moment) error {
 	if first = first.Add(time.Second - 1); last.Before(first) { // formatTime rounds down, and the hint must only name covered times
 		last = first
 	}
-	return hint.New(fmt.Errorf("%w: %s in %s, which has revisions %d to %d", ErrNotCovered, m, a.Bucket.URL(), from, to),
-		"it covers %s to %s; see: etcdctl-snapshot-x status %s", formatTime(first), formatTime(last), hint.Path(a.Bucket.URL()))
+	return hint.New(fmt.Errorf("%w: %s in %s, which has revisions %d to %d", ErrNotCovered, m, s.Bucket.URL(), from, to),
+		"it covers %s to %s; see: etcdctl-snapshot-x status %s", formatTime(first), formatTime(last), hint.Path(s.Bucket.URL()))
 }
 
-func (a *Archive) ambiguous(lines []*Line, m Moment) error {
+func (s finder) ambiguous(lines []*Line) error {
+	m := s.moment
 	var urls []string
 	for _, l := range lines {
 		_, last, _, to := l.Ends()
-		urls = append(urls, fmt.Sprintf("%s (up to %s, revision %d)", hint.Path(a.momentURL(l.Name, m)), formatTime(last), to))
+		urls = append(urls, fmt.Sprintf("%s (up to %s, revision %d)", hint.Path(s.momentURL(l.Name, m)), formatTime(last), to))
 	}
-	return hint.New(fmt.Errorf("%w: %s in %s", ErrAmbiguous, cmp.Or(m.String(), "the newest state"), a.Bucket.URL()),
+	return hint.New(fmt.Errorf("%w: %s in %s", ErrAmbiguous, cmp.Or(m.String(), "the newest state"), s.Bucket.URL()),
 		"choose one: %s", strings.Join(urls, ", or "))
 }

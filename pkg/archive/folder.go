@@ -4,25 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
-	"strings"
 	"time"
 )
-
-// Line is a timeline: one history of a cluster, without a restore in between. It is read from the names of
-// its objects, which are not authenticated. Their content is checked when it is read.
-type Line struct {
-	Name       string
-	Began      time.Time
-	Bases      []*Folder // complete bases, sorted by revision
-	Unfinished []*Folder // bases that an archiver is writing, or did not complete before it was killed
-
-	continued   bool  // another timeline follows this one
-	stillNewest bool  // the timeline that follows has no base yet
-	bridged     bool  // bridge was called
-	nextErr     error // why the object that names the following timeline could not be read
-
-	prunings map[string]pruning // by the name of the folder; nil if they were not read
-}
 
 // Folder is a base snapshot and the changes that follow it.
 type Folder struct {
@@ -33,14 +16,23 @@ type Folder struct {
 	Changes  []Piece // sorted by revision
 	Size     int64   // size of all objects in bytes
 
-	thinned   bool   // prune has given up its changes, and keeps its snapshot
-	compacted int64  // first revision in the history that the snapshot contains; 0 if Survey has not read it
-	follows   string // Base.Follows, if Survey has read it
+	thinned bool    // prune has given up its changes, and keeps its snapshot
+	records records // of prune
 
 	contents
+	findings
+	lineage
 }
 
-// contents is what the last list of a folder has shown, and what Survey has found in these objects.
+// lineage is what the description of a base says about the time before it. It is zero until that is read.
+type lineage struct {
+	compacted int64  // first revision in the history that the snapshot contains
+	follows   string // Base.Follows
+}
+
+func (b *Base) lineage() lineage { return lineage{b.Compacted, b.Follows} }
+
+// contents is what the last list of a folder has shown.
 type contents struct {
 	listed   extent
 	complete bool // it has a snapshot and the description, which is written last; assumed until it is listed
@@ -48,7 +40,10 @@ type contents struct {
 
 	snapshot, description        int64     // their sizes in bytes; 0 if they are missing
 	snapshotWritten, baseWritten time.Time // when they were stored, by the clock of the store
+}
 
+// findings is what Survey has found in the objects of that list.
+type findings struct {
 	snapshotIntact bool // the snapshot was read, and has the digest in its description
 
 	examined  bool
@@ -101,22 +96,6 @@ func (f *Folder) step(p *Piece) Step { return Step{cmp.Or(p.folder, f), p} }
 
 func (f *Folder) path(name string) string { return f.Line + "/" + f.Name + "/" + name }
 
-// separate moves the bases that are not complete to Unfinished.
-func (l *Line) separate() { l.separateIf(func(f *Folder) bool { return !f.complete }) }
-
-func (l *Line) separateIf(unfinished func(*Folder) bool) {
-	all := l.Bases
-	l.Bases = nil
-	for _, f := range all {
-		if !unfinished(f) {
-			l.Bases = append(l.Bases, f)
-		} else {
-			l.Unfinished = append(l.Unfinished, f)
-		}
-	}
-	slices.SortFunc(l.Unfinished, func(a, b *Folder) int { return strings.Compare(a.Name, b.Name) })
-}
-
 // Reach returns the last revision that can be restored without a gap in the changes, and the time until
 // which the cluster made no other changes.
 func (f *Folder) Reach() (revision int64, until time.Time) { return f.reachUntil(time.Time{}) }
@@ -148,25 +127,31 @@ func (f *Folder) reachAt(t time.Time) int64 {
 
 // steps returns the segments to read after revision at, in order, up to the first gap. Where several
 // overlap, steps takes the one with the latest revision.
-func (f *Folder) steps(at int64) (steps []Step) {
-	var best *Piece
-	for i := range f.Changes {
-		p := &f.Changes[i]
-		if p.From > at && best != nil {
-			steps = append(steps, f.step(best))
-			at, best = best.To, nil
+func (f *Folder) steps(at int64) []Step {
+	return f.stepsBy(at, func(a, b *Piece) int { return cmp.Compare(b.To, a.To) })
+}
+
+// stepsTo is steps for a moment. For a time, it takes the segment that ends first: an archiver that takes over gives a
+// later time to changes which another one has received before.
+func (f *Folder) stepsTo(m Moment, at int64) []Step {
+	if m.Time.IsZero() {
+		return f.steps(at)
+	}
+	return f.stepsBy(at, func(a, b *Piece) int { return cmp.Or(a.Until.Compare(b.Until), cmp.Compare(b.To, a.To)) })
+}
+
+func (f *Folder) stepsBy(at int64, order func(a, b *Piece) int) (steps []Step) {
+	var open []*Piece // those that contain the revision after at
+	for i := 0; ; {
+		for ; i < len(f.Changes) && f.Changes[i].From <= at; i++ {
+			open = append(open, &f.Changes[i])
 		}
-		if p.From > at {
+		if open = slices.DeleteFunc(open, func(p *Piece) bool { return p.To <= at }); len(open) == 0 {
 			return steps
 		}
-		if p.To > at && (best == nil || p.To > best.To) {
-			best = p
-		}
+		best := slices.MinFunc(open, order)
+		steps, at = append(steps, f.step(best)), best.To
 	}
-	if best != nil {
-		steps = append(steps, f.step(best))
-	}
-	return steps
 }
 
 // beyond returns the first segment that begins after revision at, or nil.
@@ -209,23 +194,4 @@ func later(a, b time.Time) time.Time {
 		return b
 	}
 	return a
-}
-
-// Ends returns when and at which revision the timeline begins and ends.
-func (l *Line) Ends() (first, last time.Time, from, to int64) {
-	first, from = l.Bases[0].Taken, l.Bases[0].Revision
-	for _, f := range l.Bases {
-		rev, until := f.Reach()
-		to, last = max(to, rev), later(last, until)
-	}
-	return first, last, from, to
-}
-
-// Highest returns the highest revision in all timelines.
-func Highest(lines []*Line) (highest int64) {
-	for _, l := range lines {
-		_, _, _, to := l.Ends()
-		highest = max(highest, to)
-	}
-	return highest
 }

@@ -2,12 +2,9 @@ package archive
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 )
 
 // Within a timeline, each base continues the changes before it. If it does not, there are three reasons: prune has
@@ -44,7 +41,7 @@ func (l *Line) lostBefore(at int64, f *Folder) bool {
 // followsLost reports whether the folder immediately before the base f is missing. An older folder proves no loss
 // there: f can name it because its archiver did not know the bases that other archivers had added since.
 func (l *Line) followsLost(f *Folder) bool {
-	if _, pruned := l.prunings[f.follows]; pruned || f.follows == "" {
+	if _, pruned := l.prunings[f.follows]; pruned || f.follows == "" || f.follows > f.Name { // the last one with a wrong clock
 		return false
 	}
 	return !slices.ContainsFunc(l.Bases, func(b *Folder) bool {
@@ -149,99 +146,6 @@ func errKept(f *Folder) error {
 	return fmt.Errorf("%w: %s is missing, although prune has kept this snapshot", ErrForged, f.path(baseName))
 }
 
-// checkHole examines a time after the end of the changes that lead to past. It returns an error if the changes of
-// that time were pruned or are lost. Otherwise it returns when an archiver was running again, or zero.
-func (a *Archive) checkHole(ctx context.Context, lines []*Line, past *Past) (heard time.Time, err error) {
-	m, l := past.moment, lineOf(lines, past.folder)
-	next, err := a.baseAfter(ctx, l, m)
-	if err != nil {
-		return heard, err
-	}
-	if next != nil {
-		b, err := a.ReadBase(ctx, next)
-		if err != nil && !isDamage(err) {
-			return heard, err
-		}
-		next.compacted, next.follows = b.Compacted, b.Follows
-		if err == nil && l.lostBefore(past.State.Revision, next) && !prunedAt(lines, past.folder, m, true) {
-			err := fmt.Errorf("%w: the changes from %s to %s are missing", ErrGap, formatTime(past.State.Until), formatTime(next.Taken))
-			return heard, a.hintNearest(ctx, err, lines, past.State, m)
-		}
-	}
-	switch {
-	case prunedAt(lines, past.folder, m, false):
-		return heard, a.hintNearest(ctx, a.errPruned(m), lines, past.State, m)
-	case next != nil:
-		return next.Taken, nil
-	}
-	return firstAfter(lines, m.Time), nil
-}
-
-// prunedAt reports whether prune has deleted changes between the base f and a moment. With surely, the moment must
-// be before the last base that it has pruned, so that it cannot be in a loss that follows.
-func prunedAt(lines []*Line, f *Folder, m Moment, surely bool) bool {
-	before, after := f.thinned, false
-	for _, l := range lines {
-		for _, r := range l.recorded() {
-			before = before || r.Taken.After(f.Taken) && r.precedes(m) && !l.resumes(r, m)
-			after = after || r.Line == f.Line && !r.precedes(m)
-		}
-	}
-	return before && (after || !surely)
-}
-
-// resumes reports whether a whole folder began between a pruned one and a moment. The hole ends there, even if the
-// changes of an earlier folder reach further: several archivers can write at the same time.
-func (l *Line) resumes(pruned *Folder, m Moment) bool {
-	return slices.ContainsFunc(l.Bases, func(f *Folder) bool {
-		_, recorded := l.prunings[f.Name]
-		whole := f.complete && !recorded
-		return whole && f.Name > pruned.Name && f.precedes(m)
-	})
-}
-
-// prunedError is an [ErrNotCovered] for a moment that was archived.
-type prunedError struct{ error }
-
-func (prunedError) Is(target error) bool { return target == ErrNotCovered }
-
-func (a *Archive) errPruned(m Moment) error {
-	return prunedError{fmt.Errorf("%s is no longer in %s: archive prune has deleted the changes of that time", m, a.Bucket.URL())}
-}
-
-// holeError returns an error if a revision that no base leads to is between two bases of a timeline, and else nil.
-func (a *Archive) holeError(ctx context.Context, lines []*Line, m Moment) error {
-	for _, l := range lines {
-		if _, _, from, to := l.Ends(); m.Revision <= from || m.Revision >= to {
-			continue
-		}
-		f := l.base(m)
-		reach, until := f.Reach()
-		err := a.errPruned(m)
-		if !prunedAt([]*Line{l}, f, m, false) {
-			err = fmt.Errorf("%w: %s is missing from %s", ErrGap, m, a.Bucket.URL())
-		}
-		return a.hintNearest(ctx, err, lines, State{Line: l.Name, Revision: reach, Until: until}, m)
-	}
-	return nil
-}
-
-// hintNearest adds to err the state before a moment, and the first one after it.
-func (a *Archive) hintNearest(ctx context.Context, err error, lines []*Line, before State, m Moment) error {
-	name := func(line string, revision int64, at time.Time) string {
-		url := a.momentURL(line, Moment{Revision: revision})
-		if len(lines) == 1 && a.Line == "" {
-			url = fmt.Sprintf("%s@%s", a.Bucket.URL(), Moment{Revision: revision})
-		}
-		return fmt.Sprintf("%s (%s)", hint.Path(url), formatTime(at))
-	}
-	for _, l := range lines {
-		if l.Name < before.Line {
-			continue
-		}
-		if next, failed := a.baseAfter(ctx, l, m); failed == nil && next != nil {
-			return hint.New(err, "the nearest moments are %s and %s", name(before.Line, before.Revision, before.Until), name(l.Name, next.Revision, next.Taken))
-		}
-	}
-	return hint.New(err, "the nearest moment is %s", name(before.Line, before.Revision, before.Until))
+func errNoLink(l *Line) error {
+	return fmt.Errorf("%w: %s/%s is missing, so it is unknown which timeline is the newest one", ErrGap, l.Name, nextName)
 }

@@ -187,3 +187,20 @@ func TestVerifyBesidePrune(t *testing.T) {
 		}
 	}))
 }
+
+// TestVerifyDescriptionAndLink damages the HMAC of a description, and deletes a link. No other key would help.
+func TestVerifyDescriptionAndLink(t *testing.T) {
+	t.Parallel()
+	for _, key := range []archive.Key{{}, newKey(t)} {
+		d := newDays(t, key, noon())
+		d.add(1, 2, true)
+		d.Restored(archive.Forgotten)
+		d.add(1, 2, true)
+		d.store.rot(d.store.named("base")[0])
+		delete(d.store.objects, d.store.named("next")[0])
+		found := errors.Join(findings(t, d.open(t, d.store))...)
+		if !errors.Is(found, archive.ErrForged) || !errors.Is(found, archive.ErrGap) || errors.Is(found, archive.ErrKey) {
+			t.Errorf("verify finds %v", found)
+		}
+	}
+}

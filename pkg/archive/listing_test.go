@@ -117,7 +117,7 @@ func (d *days) open(t *testing.T, store *memory) *archive.Archive {
 // TestCostOfAge compares what the same tasks ask of the store in a young and in an old archive.
 func TestCostOfAge(t *testing.T) {
 	t.Parallel()
-	const segments, young, old = 80, 4, 12
+	const segments, young, old = 50, archive.UnmarkedRivals + 2, archive.UnmarkedRivals + 10
 	d := newDays(t, newKey(t), time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
 	d.add(young, segments, true)
 	stores := map[int]*memory{young: d.store.clone()}

@@ -31,11 +31,11 @@ func (b *Base) countKeys(ctx context.Context, s *snapshot.File) error {
 }
 
 // ensureCounted sets Keys and Leased of a base if they are missing. Earlier archivers did not count keys.
-func (a *Archive) ensureCounted(ctx context.Context, f *Folder, b *Base) error {
+func (r recaller) ensureCounted(ctx context.Context, f *Folder, b *Base) error {
 	if b.Keys != nil {
 		return nil
 	}
-	s, err := a.OpenBase(ctx, f, nil)
+	s, err := r.OpenBase(ctx, f, nil)
 	if err != nil {
 		return err
 	}
@@ -155,15 +155,15 @@ const (
 
 // checkLoss returns an [ErrAmbiguous] if the newest state has lost nearly all keys: after a disaster, the
 // user probably wants an earlier state.
-func (a *Archive) checkLoss(ctx context.Context, lines []*Line, newest *Past) error {
+func (r recaller) checkLoss(ctx context.Context, newest *Past) error {
 	if base := newest.base; base.Keys == nil {
 		if newest.changes.permanent >= plenty {
 			return nil // these are enough keys
 		}
-		if err := a.ensureCounted(ctx, newest.folder, &base); err != nil {
+		if err := r.ensureCounted(ctx, newest.folder, &base); err != nil {
 			return err
 		}
-		counted, err := a.recall(ctx, newest.folder, base, Moment{}, nil, false, func(Link) {})
+		counted, err := r.recall(ctx, newest.folder, base, Moment{}, nil, false, func(Link) {})
 		if err != nil {
 			return err
 		}
@@ -173,14 +173,14 @@ func (a *Archive) checkLoss(ctx context.Context, lines []*Line, newest *Past) er
 	now := newest.tally.now
 	if newest.tally.lost(now.keys) {
 		before, _ := newest.tally.before()
-		return a.newLossError(ctx, newest.State.Line, before, now)
+		return r.newLossError(ctx, newest.State.Line, before, now)
 	}
-	for i, f := range foldersBefore(lines, newest.folder) {
+	for i, f := range foldersBefore(r.listed, newest.folder) {
 		if i == lookBack || i > 0 && f.Taken.Before(newest.State.Until.Add(-unnoticed)) {
 			break
 		}
 		recount := i == 0 && now.keys < plenty // after that base, the number of keys may have grown a lot
-		then, err := a.earlier(ctx, f, recount, now.keys)
+		then, err := r.earlier(ctx, f, recount, now.keys)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -196,7 +196,7 @@ func (a *Archive) checkLoss(ctx context.Context, lines []*Line, newest *Past) er
 			}
 		}
 		if lostNearlyAll(before.keys, now.keys, part) {
-			return a.newLossError(ctx, f.Line, before, now)
+			return r.newLossError(ctx, f.Line, before, now)
 		}
 	}
 	return nil
@@ -204,25 +204,25 @@ func (a *Archive) checkLoss(ctx context.Context, lines []*Line, newest *Past) er
 
 // earlier rebuilds the number of keys after an earlier base. It returns nil if the stored count shows that
 // this is not necessary.
-func (a *Archive) earlier(ctx context.Context, f *Folder, recount bool, now int64) (*Past, error) {
-	base, err := a.ReadBase(ctx, f)
+func (r recaller) earlier(ctx context.Context, f *Folder, recount bool, now int64) (*Past, error) {
+	base, err := r.ReadBase(ctx, f)
 	if err != nil || base.Keys == nil && !recount {
 		return nil, err
 	}
-	if err := a.ensureCounted(ctx, f, &base); err != nil || !recount && !lostNearlyAll(*base.Keys, now, half) {
+	if err := r.ensureCounted(ctx, f, &base); err != nil || !recount && !lostNearlyAll(*base.Keys, now, half) {
 		return nil, err
 	}
-	if err := a.listWhole(ctx, f); err != nil {
+	if err := r.listWhole(ctx, f); err != nil {
 		return nil, err
 	}
-	return a.recall(ctx, f, base, Moment{}, nil, false, func(Link) {})
+	return r.recall(ctx, f, base, Moment{}, nil, false, func(Link) {})
 }
 
-// foldersBefore returns the bases before than, latest first.
+// foldersBefore returns the bases before than, which is in the newest timeline, latest first.
 func foldersBefore(lines []*Line, than *Folder) (all []*Folder) {
 	for _, l := range lines {
 		for _, f := range l.Bases {
-			if f.Line < than.Line || f.Line == than.Line && f.Revision < than.Revision {
+			if f.Line != than.Line || f.Revision < than.Revision {
 				all = append(all, f)
 			}
 		}
@@ -242,17 +242,17 @@ func (e *lossError) Is(target error) bool { return target == ErrAmbiguous }
 // Before returns the URL of the last state before the loss.
 func (e *lossError) Before() string { return e.before }
 
-func (a *Archive) newLossError(ctx context.Context, line string, before, now keyCount) error {
+func (r recaller) newLossError(ctx context.Context, line string, before, now keyCount) error {
 	m := Moment{Revision: before.revision}
-	url := a.momentURL(line, m)
-	if f, err := a.Find(ctx, m); err == nil && f.Line == line && a.Line == "" {
-		url = fmt.Sprintf("%s@%s", a.Bucket.URL(), m)
+	url := r.momentURL(line, m)
+	if f, err := r.Find(ctx, m); err == nil && f.Line == line && r.Line == "" {
+		url = fmt.Sprintf("%s@%s", r.Bucket.URL(), m)
 	}
 	err := fmt.Errorf("nearly all keys are missing from the newest state in %s: %d at revision %d, of %s; there were %d at revision %d, of %s",
-		a.Bucket.URL(), max(0, now.keys), now.revision, formatTime(now.time), before.keys, before.revision, formatTime(before.time))
-	newest := a.Bucket.URL()
-	if a.Line != "" {
-		newest = a.momentURL(a.Line, Moment{})
+		r.Bucket.URL(), max(0, now.keys), now.revision, formatTime(now.time), before.keys, before.revision, formatTime(before.time))
+	newest := r.Bucket.URL()
+	if r.Line != "" {
+		newest = r.momentURL(r.Line, Moment{})
 	}
 	return hint.New(&lossError{err, url}, "if the newest state is what you want, give %s", hint.Path(newest+"@"+newestState))
 }

@@ -11,6 +11,8 @@ type Policy struct {
 	Since time.Time // every moment
 
 	Daily, Weekly, Monthly time.Time // zero: no such snapshots
+
+	Now time.Time // from which these times were computed; zero: the present
 }
 
 // thins reports whether the policy keeps any snapshots before Since.

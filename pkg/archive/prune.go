@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,20 +14,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 )
 
-// Size returns how many bytes the plan frees.
-func (p *Plan) Size() (size int64) {
-	for _, f := range p.Delete {
-		size += f.Size
-	}
-	for _, f := range p.Thin {
-		size += f.ChangesSize()
-	}
-	return size
-}
-
-// ChangesSize returns the size of the segments in bytes.
-func (f *Folder) ChangesSize() int64 { return f.Size - f.snapshot - f.description }
-
 // Prune carries out a plan, the oldest folder first, and returns it. After an interruption, the next plan lists the
 // remaining objects.
 func (a *Archive) Prune(ctx context.Context, plan *Plan, p Progress) (*Plan, error) {
@@ -37,7 +24,9 @@ func (a *Archive) Prune(ctx context.Context, plan *Plan, p Progress) (*Plan, err
 	}
 	p.Start("deleting", plan.Size())
 	folders := slices.Concat(plan.Delete, plan.Thin)
-	slices.SortFunc(folders, func(a, b *Folder) int { return strings.Compare(a.path(""), b.path("")) })
+	slices.SortFunc(folders, func(a, b *Folder) int { // a base within the changes of another goes first, or a hole would follow it
+		return cmp.Or(strings.Compare(a.Line, b.Line), cmp.Compare(plan.ends[a], plan.ends[b]), a.segments-b.segments, byName(a, b))
+	})
 	for _, f := range folders {
 		thin, kind := slices.Contains(plan.Thin, f), ""
 		if thin {
@@ -52,7 +41,23 @@ func (a *Archive) Prune(ctx context.Context, plan *Plan, p Progress) (*Plan, err
 			return nil, err
 		}
 	}
+	if err := plan.updateIndex(ctx, a); err != nil && !errors.Is(err, bucket.ErrDenied) { // the index is optional
+		return nil, err
+	}
 	return plan, nil
+}
+
+// updateIndex names the emptied timelines in the index of the archive, after the plan was carried out.
+func (p *Plan) updateIndex(ctx context.Context, a *Archive) error {
+	if a.Line != "" || !slices.ContainsFunc(p.lines, func(l *Line) bool { return p.emptied[l] && !l.emptied }) {
+		return nil
+	}
+	x, err := a.readEmptied(ctx)
+	if err != nil {
+		return err
+	}
+	lines := slices.SortedFunc(slices.Values(p.lines), func(a, b *Line) int { return strings.Compare(a.Name, b.Name) })
+	return x.replace(ctx, lines, func(l *Line) bool { return p.emptied[l] })
 }
 
 // CheckRecords returns an error if a plan needs records, and the key cannot seal them.
@@ -107,7 +112,7 @@ func (a *Archive) remove(ctx context.Context, f *Folder, thin bool, p Progress) 
 		if err != nil {
 			return err
 		}
-		if _, _, segment := ParsePiece(path.Base(e.Name)); segment || !thin {
+		if _, _, segment := ParsePiece(path.Base(e.Name)); !e.Folder() && (segment || !thin) {
 			objects = append(objects, e)
 		}
 	}
@@ -133,7 +138,7 @@ func (a *Archive) RecordOutdated(ctx context.Context, p Policy) error {
 	}
 	reader := &Archive{Bucket: store, Key: a.Key, Line: a.Line}
 	reader.UseVersions()
-	lines, err := reader.list(ctx, reader.listLast)
+	lines, err := reader.lister().list(ctx, lister.last)
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -276,5 +278,55 @@ func TestRepairInterrupted(t *testing.T) {
 		if rest, err := d.open(t, store).Repair(t.Context(), false); err != nil || len(rest) != len(all)-n || !slices.Equal(store.names(), all) {
 			t.Errorf("after %d of %d objects, it brings back %d: %v", n, len(all), len(rest), err)
 		}
+	}
+}
+
+// TestKeptSnapshotByTime restores a kept snapshot at the time that status prints, which is rounded up to a second.
+func TestKeptSnapshotByTime(t *testing.T) {
+	t.Parallel()
+	s := newSource(t).days(2)
+	s.prune(s.store, archive.Policy{Since: s.Now, Daily: copyDay(0)})
+	for after, want := range map[time.Duration]error{time.Second: nil, 2 * time.Second: archive.ErrNotCovered} {
+		if _, _, err := rebuild(t, s.reader(s.store), archive.Moment{Time: copyDay(0).Add(after)}); !errors.Is(err, want) {
+			t.Errorf("after %s: %v", after, err)
+		}
+	}
+}
+
+// TestForeignFolder prunes a day in which a NAS has created a folder.
+func TestForeignFolder(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	h := newHistory(t, dir, archive.Key{}, noon(), "")
+	folder, _ := h.base(2)
+	h.base(3)
+	kit.Must(t, os.MkdirAll(filepath.Join(dir, h.line, folder, "@eaDir", "snapshot"), 0o700))
+	for _, want := range []int{1, 0} {
+		if plan := pruneBy(t, h.archive, archive.Policy{Since: h.at(9)}); len(plan.Delete) != want {
+			t.Errorf("it deletes %d folders, want %d", len(plan.Delete), want)
+		}
+	}
+}
+
+// TestListBesidePrune prunes before each request of a reader. The deleted objects must not count as lost.
+func TestListBesidePrune(t *testing.T) {
+	t.Parallel()
+	s := newSource(t).days(3)
+	pruned := s.store.clone()
+	s.prune(pruned, archive.Policy{Since: s.Now})
+	for at, reached := 0, true; reached; at++ {
+		store := s.store.clone()
+		r := &requests{before: func(n int) error {
+			if n == at {
+				store.become(pruned)
+			}
+			return nil
+		}}
+		a := &archive.Archive{Bucket: observed{store, "from", true, r}, Key: s.Archive.Key}
+		a.UseVersions()
+		if _, err := a.LinesAt(t.Context(), archive.Moment{}); err != nil || len(a.Lost()) > 0 {
+			t.Errorf("before request %d: lost %q, %v", at, a.Lost(), err)
+		}
+		reached = at < len(r.all)
 	}
 }

@@ -1,11 +1,13 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,13 +21,18 @@ import (
 //	LINE/BASE.HMAC             prune has deleted objects of this base: all, unless there is a record of the next kind
 //	LINE/BASE.changes-TO.HMAC  it has deleted the changes up to revision TO, and keeps the snapshot
 //	LINE/BASE.all-TO.HMAC      it has deleted them, and the snapshot
+//	LINE/BASE.back-0.HMAC      the objects were brought back
 //
-// Released programs only know the first kind. They take the objects that are left for all that there should be.
+// The first releases only know the first kind. They take the objects that are left for all that there should be.
+//
+// Records are never deleted. To take them back, a new round begins, whose records have _ROUND after BASE. Only the
+// last round of a base counts.
 const prunedFolder = "pruned/"
 
 const (
 	prunedChanges = "changes"
 	prunedAll     = "all"
+	broughtBack   = "back"
 )
 
 // pruning summarizes the records of a base.
@@ -48,72 +55,131 @@ func (k Key) prunedName(record string) string {
 	return fmt.Sprintf("%s.%x", record, k.mac("pruned", []byte(record))[:16])
 }
 
-// recordNames returns the name of the record of the first kind for a base. Unless kind is "", the name of one of that
-// kind comes before it.
-func (k Key) recordNames(f *Folder, kind string, to int64) (names []string) {
-	record := f.Line + "/" + f.Name
-	if kind != "" {
-		names = append(names, prunedFolder+k.prunedName(fmt.Sprintf("%s.%s-%d", record, kind, to)))
-	}
-	return append(names, prunedFolder+k.prunedName(record))
+// hasSeal reports whether prunedName has returned a name. Without the key of the archive, it accepts every name.
+func (k Key) hasSeal(name string) bool {
+	return !k.Encrypts() || k.notRecipient || name == k.prunedName(strings.TrimSuffix(name, path.Ext(name)))
 }
 
-// note stores the records of recordNames.
+// record is an object in prunedFolder.
+type record struct {
+	name  string
+	round int
+	kind  string // "" for the first kind
+	to    int64
+}
+
+// records are the records of one folder, in the order in which they must be stored. The one without a kind is the last
+// of its round, because alone it would mean that the snapshot is deleted.
+type records []record
+
+// round returns the number of the last round.
+func (all records) round() (last int) {
+	for _, r := range all {
+		last = max(last, r.round)
+	}
+	return last
+}
+
+// inForce returns the records of deletions that were not taken back.
+func (all records) inForce() records {
+	return where(all, func(r record) bool { return r.round == all.round() && r.kind != broughtBack })
+}
+
+func (all records) merged() (p pruning) {
+	for _, r := range all.inForce() {
+		p = pruning{thinned: p.thinned || r.kind == prunedChanges, all: p.all || r.kind == prunedAll, to: max(p.to, r.to)}
+	}
+	return p
+}
+
+// deleted reports whether prune has given up the snapshot.
+func (all records) deleted() bool { return len(all.inForce()) > 0 && all.merged().deleted() }
+
+// sealRecord returns r with its name for a folder.
+func (k Key) sealRecord(f *Folder, r record) record {
+	name := f.Line + "/" + f.Name
+	if r.round > 0 {
+		name += fmt.Sprint("_", r.round)
+	}
+	if r.kind != "" {
+		name += fmt.Sprintf(".%s-%d", r.kind, r.to)
+	}
+	r.name = prunedFolder + k.prunedName(name)
+	return r
+}
+
+// newRecords returns the records to store for a folder, so that it has one of a kind.
+func (k Key) newRecords(f *Folder, kind string, to int64) (all records) {
+	round := f.records.round()
+	if kind == broughtBack || kind == prunedChanges && f.records.deleted() {
+		round++
+	}
+	if kind != "" {
+		all = append(all, k.sealRecord(f, record{round: round, kind: kind, to: to}))
+	}
+	if kind != broughtBack {
+		all = append(all, k.sealRecord(f, record{round: round}))
+	}
+	return all
+}
+
+// note stores the records of newRecords.
 func (a *Archive) note(ctx context.Context, f *Folder, kind string, to int64) error {
-	for _, name := range a.Key.recordNames(f, kind, to) {
-		err := a.Bucket.Put(ctx, name, strings.NewReader(""), 0)
-		if err != nil && !errors.Is(err, bucket.ErrExists) {
+	for _, r := range a.Key.newRecords(f, kind, to) {
+		if err := putEmpty(ctx, a.Bucket, r.name); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// parsePrunings summarizes the authentic records of a timeline, by the name of the folder.
-func (k Key) parsePrunings(line string, names []string) map[string]pruning {
-	all := map[string]pruning{}
+var recordPattern = regexp.MustCompile(`^(.{49})(?:_(\d{1,9}))?(?:\.(changes|all|back)-(\d+))?\.\w+$`)
+
+// listRecords returns the authentic records of a timeline by folder, from the folder with the name first on.
+func listRecords(ctx context.Context, store bucket.Bucket, k Key, line, first string) (map[string]records, error) {
+	folder, after := prunedFolder+line+"/", ""
+	if first != "" {
+		after = folder + first
+	}
+	names, err := namesEverStored(ctx, store, folder, after)
+	if err != nil {
+		return nil, err
+	}
+	all := map[string]records{}
 	for _, name := range names {
-		name = strings.TrimPrefix(name, prunedFolder)
-		record := strings.TrimSuffix(name, path.Ext(name))
-		if k.Encrypts() && !k.notRecipient && name != k.prunedName(record) {
+		parts := recordPattern.FindStringSubmatch(strings.TrimPrefix(name, folder))
+		if parts == nil || !k.hasSeal(strings.TrimPrefix(name, prunedFolder)) {
 			continue
 		}
-		folder := strings.TrimPrefix(record, line+"/")
-		kind, number, _ := strings.Cut(strings.TrimPrefix(path.Ext(folder), "."), "-")
-		var to int64
-		if kind == prunedChanges || kind == prunedAll {
-			to, _ = strconv.ParseInt(number, 10, 64)
-			folder = strings.TrimSuffix(folder, path.Ext(folder))
-		}
-		if _, ok := parseFolder(line, folder); ok {
-			p := all[folder]
-			all[folder] = pruning{p.thinned || kind == prunedChanges, p.all || kind == prunedAll, max(p.to, to)}
+		if _, ok := parseFolder(line, parts[1]); ok {
+			r := record{name: name, kind: parts[3]}
+			r.round, _ = strconv.Atoi(parts[2]) // 0 if it is missing
+			r.to, _ = strconv.ParseInt(parts[4], 10, 64)
+			all[parts[1]] = append(all[parts[1]], r)
 		}
 	}
-	return all
+	order := []string{broughtBack, prunedAll, prunedChanges, ""}
+	for _, some := range all {
+		slices.SortFunc(some, func(a, b record) int {
+			return cmp.Or(a.round-b.round, slices.Index(order, a.kind)-slices.Index(order, b.kind))
+		})
+	}
+	return all, nil
 }
 
-// readPrunings reads the records of a timeline. With again, it lists them again.
-func (a *Archive) readPrunings(ctx context.Context, l *Line, again bool) (err error) {
-	store, err := a.Bucket, bucket.ErrNoVersions
+// namesEverStored returns the names in a folder that follow after. If versions are used, it includes deleted objects: a
+// record counts even if it was deleted itself.
+func namesEverStored(ctx context.Context, store bucket.Bucket, folder, after string) (names []string, err error) {
 	if v, is := store.(*versions); is {
-		store = v.Versioned
-		l.prunings, err = v.pruned(ctx, l.Name, again)
+		all, err := v.list(ctx, folder, after)
+		for _, version := range all {
+			names = append(names, version.Name)
+		}
+		if store = v.Versioned; !errors.Is(err, bucket.ErrNoVersions) {
+			return slices.Compact(names), err
+		}
 	}
-	if errors.Is(err, bucket.ErrNoVersions) {
-		var names []string
-		names, err = listNames(ctx, store, prunedFolder+l.Name+"/")
-		l.prunings = a.Key.parsePrunings(l.Name, names)
-	}
-	for _, f := range slices.Concat(l.Bases, l.Unfinished) {
-		f.thinned = l.prunings[f.Name].thinned
-	}
-	return err
-}
-
-// listNames returns the names of the objects and folders in a folder.
-func listNames(ctx context.Context, store bucket.Bucket, folder string) (names []string, err error) {
-	for e, err := range store.List(ctx, folder, "") {
+	for e, err := range store.List(ctx, folder, after) {
 		if err != nil {
 			return nil, err
 		}
@@ -122,79 +188,53 @@ func listNames(ctx context.Context, store bucket.Bucket, folder string) (names [
 	return names, nil
 }
 
+// readRecords reads the records of a timeline. With again, it lists them again.
+func (a *Archive) readRecords(ctx context.Context, l *Line, again bool) (err error) {
+	var all map[string]records
+	if v, is := a.Bucket.(*versions); is {
+		v.lock()
+		again = again || v.none != nil || v.withPruned // otherwise the list of the timeline has just read them
+		v.mu.Unlock()
+		all, err = v.recordsOf(ctx, l.Name, again)
+	} else {
+		all, err = listRecords(ctx, a.Bucket, a.Key, l.Name, "")
+	}
+	l.records, l.prunings = nil, nil
+	for name, some := range all {
+		l.setRecords(name, some)
+	}
+	for _, f := range l.folders() {
+		l.applyRecords(f)
+	}
+	return err
+}
+
+// setRecords replaces the records of the folder with a name.
+func (l *Line) setRecords(name string, all records) {
+	if l.records == nil {
+		l.records, l.prunings = map[string]records{}, map[string]pruning{}
+	}
+	l.records[name], l.prunings[name] = all, all.merged()
+	if len(all.inForce()) == 0 {
+		delete(l.prunings, name)
+	}
+}
+
+func (l *Line) applyRecords(f *Folder) {
+	f.records, f.thinned = l.records[f.Name], l.prunings[f.Name].thinned
+}
+
+// unlisted returns the folder with a valid name, with its records. It may not exist.
+func (l *Line) unlisted(name string) *Folder {
+	f, _ := parseFolder(l.Name, name)
+	l.applyRecords(f)
+	return f
+}
+
 // recorded returns the folders that have a record, oldest first. They are not listed, and may not exist.
 func (l *Line) recorded() (all []*Folder) {
 	for _, name := range slices.Sorted(maps.Keys(l.prunings)) {
-		f, _ := parseFolder(l.Name, name)
-		f.thinned = l.prunings[name].thinned
-		all = append(all, f)
+		all = append(all, l.unlisted(name))
 	}
 	return all
-}
-
-// pruned returns the records of a timeline. A record counts even if it was deleted itself.
-func (v *versions) pruned(ctx context.Context, line string, again bool) (map[string]pruning, error) {
-	v.lock()
-	all, known := v.prunings[line]
-	v.mu.Unlock()
-	if known && !again {
-		return all, nil
-	}
-	records, err := v.list(ctx, prunedFolder+line+"/", "")
-	if err != nil {
-		return nil, err
-	}
-	names := make([]string, len(records))
-	for i, r := range records {
-		names[i] = r.Name
-	}
-	all = v.archive.Key.parsePrunings(line, names)
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.prunings[line] = all
-	return all, nil
-}
-
-// withoutPruned is list without the versions that prune has deleted. A record does not hide objects that still
-// exist: the store may have refused to delete them.
-func (v *versions) withoutPruned(ctx context.Context, folder, after string) ([]bucket.Version, error) {
-	line, base, _ := strings.Cut(strings.TrimSuffix(folder, "/"), "/")
-	if _, _, ok := parseName(line, linePattern); !ok {
-		return v.list(ctx, folder, after)
-	}
-	prunings, err := v.pruned(ctx, line, base == "")
-	if err != nil {
-		return nil, err
-	}
-	if p, is := prunings[base]; is {
-		return v.remainder(ctx, folder, after, p)
-	}
-	all, err := v.list(ctx, folder, after)
-	if err != nil || base != "" || len(prunings) == 0 {
-		return all, err
-	}
-	current, err := listNames(ctx, v.Versioned, folder)
-	return slices.DeleteFunc(all, func(e bucket.Version) bool {
-		p, is := prunings[path.Base(e.Name)]
-		_, exists := slices.BinarySearch(current, e.Name)
-		return is && p.deleted() && !exists
-	}), err
-}
-
-// remainder lists the objects that prune has left in a folder, and the versions of a snapshot that it keeps. It does
-// not list the versions of the segments, which stores keep for months.
-func (v *versions) remainder(ctx context.Context, folder, after string, p pruning) (all []bucket.Version, err error) {
-	for e, err := range v.Versioned.List(ctx, folder, after) {
-		if err != nil {
-			return nil, err
-		}
-		if p.deleted() || e.Name < folder+afterChanges {
-			all = append(all, bucket.Version{Entry: e})
-		}
-	}
-	if p.deleted() {
-		return all, nil
-	}
-	kept, err := v.list(ctx, folder, folder+afterChanges)
-	return append(all, kept...), err
 }

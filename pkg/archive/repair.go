@@ -23,6 +23,25 @@ func (a *Archive) Repair(ctx context.Context, dry bool) (names []string, err err
 
 // RepairWith is Repair with progress. After an interruption, another call brings back the remaining objects.
 func (a *Archive) RepairWith(ctx context.Context, dry bool, p Progress) (names []string, err error) {
+	return (&repair{Archive: a, progress: orSilent(p)}).run(ctx, dry)
+}
+
+// repair works on a few folders at a time, because the versions of all objects may not fit into memory.
+type repair struct {
+	*Archive
+	store    *versions
+	progress Progress
+	pruned   bool // it also brings back what prune has deleted
+
+	mu        sync.Mutex
+	names     []string // of lost objects
+	harmed    []string // folders with these objects
+	size      int64    // of these objects in bytes; 0: unknown
+	undeleted bool
+}
+
+func (r *repair) run(ctx context.Context, dry bool) (names []string, err error) {
+	a := r.Archive
 	if _, is := a.Bucket.(*versions); !is {
 		a.UseVersions()
 	}
@@ -33,8 +52,7 @@ func (a *Archive) RepairWith(ctx context.Context, dry bool, p Progress) (names [
 	if _, err := v.Versions(ctx, ""); err != nil {
 		return nil, err
 	}
-	v.strict = true
-	r := &repair{Archive: a, store: v, progress: orSilent(p)}
+	r.store, v.strict, v.withPruned = v, true, r.pruned
 	folders, err := r.begin(ctx)
 	if err != nil {
 		return nil, err
@@ -51,24 +69,16 @@ func (a *Archive) RepairWith(ctx context.Context, dry bool, p Progress) (names [
 			return names, err
 		}
 	}
+	if r.pruned {
+		if err := a.voidEmptied(ctx); err != nil {
+			return nil, err
+		}
+	}
 	if err := r.bringBack(ctx); err != nil {
 		return nil, err
 	}
 	a.Bucket = v.Versioned // the objects are there again
-	return names, a.join(ctx)
-}
-
-// repair works on a few folders at a time, because the versions of all objects may not fit into memory.
-type repair struct {
-	*Archive
-	store    *versions
-	progress Progress
-
-	mu        sync.Mutex
-	names     []string // of lost objects
-	harmed    []string // folders with these objects
-	size      int64    // of these objects in bytes; 0: unknown
-	undeleted bool
+	return names, r.join(ctx)
 }
 
 // begin returns all folders of the archive. It returns an error if the key cannot authenticate their objects.
@@ -76,7 +86,7 @@ func (r *repair) begin(ctx context.Context) ([]string, error) {
 	r.store.forget()
 	r.Key.notRecipient = false
 	r.Admit(ctx) // again after Undelete, because a key that was added needs a snapshot
-	lines, err := r.list(ctx, r.listLast)
+	lines, err := r.lister().withEmptied().list(ctx, lister.last)
 	if err != nil {
 		return nil, err
 	}
@@ -87,7 +97,7 @@ func (r *repair) begin(ctx context.Context) ([]string, error) {
 	if !sealed && len(r.SoftDeleted()) == 0 { // otherwise, there may be nothing yet to compare the key with
 		return nil, r.Key.sealError()
 	}
-	folders := []string{"", pkiFolder, drillFolder}
+	folders := []string{"", pkiFolder, drillFolder, policiesFolder}
 	for _, l := range lines {
 		folders = append(folders, l.Name+"/", prunedFolder+l.Name+"/")
 	}
@@ -192,31 +202,34 @@ func inOrder(names []string) []string {
 	return names
 }
 
+// joined is the reason in the links that join stores.
+const joined = "its objects were gone from the store"
+
 // join records which timeline follows a repaired one. While the objects were gone, archivers have begun new timelines
 // that do not name it, and two newest timelines would stop them.
-func (a *Archive) join(ctx context.Context) error {
-	lines, err := a.list(ctx, a.listLast)
+func (r *repair) join(ctx context.Context) error {
+	lines, err := r.lister().list(ctx, lister.last)
 	if err != nil {
 		return err
 	}
 	open := slices.DeleteFunc(lines, func(l *Line) bool { return l.continued || len(l.Bases) == 0 })
 	for i, l := range open[:max(0, len(open)-1)] {
-		if err := a.listAt(ctx, l, Moment{}); err != nil {
+		if err := r.lister().at(ctx, l); err != nil {
 			return err
 		}
-		first, err := a.baseAfter(ctx, open[i+1], beginning())
+		first, err := r.listerAt(beginning()).baseAfter(ctx, open[i+1], "")
 		if err != nil {
 			return err
 		}
-		next, err := a.ReadBase(ctx, first)
+		next, err := r.ReadBase(ctx, first)
 		if err != nil {
 			return err
 		}
 		_, _, _, end := l.Ends()
-		next.Continues = &Origin{Line: l.Name, Revision: end, Why: "its objects were gone from the store"}
-		object, err := a.Key.seal(next)
+		next.Continues = &Origin{Line: l.Name, Revision: end, Why: joined}
+		object, err := r.Key.seal(next)
 		if err == nil {
-			err = a.Bucket.Put(ctx, nextAfter(next.Continues), bytes.NewReader(object), int64(len(object)))
+			err = r.Bucket.Put(ctx, nextAfter(next.Continues), bytes.NewReader(object), int64(len(object)))
 		}
 		if err != nil {
 			return err

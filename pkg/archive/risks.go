@@ -15,10 +15,7 @@ const risksTimeout = 15 * time.Second
 func (a *Archive) Risks(ctx context.Context, credentials bool) []bucket.Risk {
 	ctx, cancel := context.WithTimeout(ctx, risksTimeout)
 	defer cancel()
-	place := a.Bucket
-	if v, is := place.(*versions); is {
-		place = v.Versioned
-	}
+	place := a.current()
 	names := []string{nextName, pkiFolder, time.Now().UTC().Format("2006")} // the next timeline begins with the year
 	for e, err := range place.List(ctx, "", "") {
 		if err != nil {

@@ -146,26 +146,25 @@ func TestOverviewOfManyObjects(t *testing.T) {
 func TestHowFarBack(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		bases          int64
-		apart          time.Duration
-		changes, found bool
+		bases                  int64
+		changes, marked, found bool
 	}{
-		{archive.ShortRivals, time.Hour, true, true},
-		{archive.ShortRivals + 1, time.Hour, true, false},
-		{archive.Rivals, 2 * archive.ShortRivalsWithin, true, true},
-		{archive.Rivals + 1, archive.ShortRivalsWithin / archive.Rivals, true, true},
-		{archive.Rivals + 1, archive.ShortRivalsWithin/archive.Rivals + time.Second, true, false},
-		{2, archive.LongestFolder, false, true},
-		{2, archive.LongestFolder + time.Second, false, false},
+		{archive.UnmarkedRivals, true, false, true},
+		{archive.UnmarkedRivals + 1, true, false, false},
+		{archive.UnmarkedRivals + 1, true, true, true},
+		{archive.UnmarkedRivals + 9, false, false, true},
 	} {
 		h, _ := inMemory(t)
-		h.step = c.apart
+		h.step = 30 * 24 * time.Hour
 		folder, at := h.base(2)
 		h.changes(folder, at, 30)
 		for i := range c.bases {
 			if folder, at := h.base(3 + i); c.changes {
 				h.oneByOne(folder, at, 1)
 			}
+		}
+		if c.marked {
+			kit.Must(t, h.archive.MarkLate(t.Context(), h.line+"/"+folder))
 		}
 		if revision, err := rebuilt(t, h.archive); err != nil || revision == 30 != c.found {
 			t.Errorf("%+v: revision %d, %v", c, revision, err)

@@ -46,7 +46,7 @@ func (a *Archive) Verify(ctx context.Context, p Progress, report func(Verdict)) 
 // VerifyRest is Verify after an interruption. done has earlier results without an error, by their Content. It reports
 // them again for the folders that have not changed.
 func (a *Archive) VerifyRest(ctx context.Context, done map[string]Verdict, p Progress, report func(Verdict)) error {
-	lines, err := a.lines(ctx, a.listRecent)
+	lines, err := a.lister().withEmptied().lines(ctx, lister.recent)
 	if err != nil {
 		return err
 	}
@@ -122,7 +122,7 @@ func (v *verifier) line(ctx context.Context, l *Line) error {
 // again repeats the result for a folder, unless prune has deleted something since it was listed.
 func (v *verifier) again(ctx context.Context, l *Line, at int64, f, next *Folder, found []Verdict) ([]Verdict, error) {
 	before := l.prunings
-	err := v.readPrunings(ctx, l, true)
+	err := v.readRecords(ctx, l, true)
 	if _, pruned := l.prunings[f.Name]; err != nil || !pruned && maps.Equal(before, l.prunings) {
 		return found, nil
 	}
@@ -137,7 +137,7 @@ func (v *verifier) folder(ctx context.Context, l *Line, at int64, f, next *Folde
 		return nil, err
 	}
 	if b, err := v.ReadBase(ctx, f); err == nil { // otherwise verify reports why
-		f.compacted, f.follows, f.described = b.Compacted, b.Follows, &b
+		f.lineage, f.described = b.lineage(), &b
 		last := f.begin() - 1
 		if last <= at { // only the times of the changes are lost
 			last = f.Revision
@@ -155,6 +155,9 @@ func (v *verifier) folder(ctx context.Context, l *Line, at int64, f, next *Folde
 		v.progress.Add(f.Size)
 	} else {
 		verdict = v.verify(ctx, f, next, v.progress)
+	}
+	if errors.Is(verdict.Err, ErrKey) && !v.Key.Encrypts() { // the newest description has shown that no key is needed
+		verdict.Err = fmt.Errorf("%w: the HMAC of one of its objects, or of the next description, is wrong", ErrForged)
 	}
 	verdict.Content = content
 	return append(verdicts, verdict), nil
@@ -180,10 +183,15 @@ func (f *Folder) content(next *Folder) string {
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-// timelines reports the timelines that another one names, and of which no object is left.
+// timelines reports the timelines that another one names, and of which no object is left. It also reports missing links.
 func (v *verifier) timelines(ctx context.Context, lines []*Line) error {
 	if v.Line != "" {
 		return nil
+	}
+	open := where(lines, (*Line).isOpen)
+	for _, l := range open[:max(0, len(open)-1)] {
+		_, _, _, end := l.Ends()
+		v.report(Verdict{Line: l.Name, From: end, To: end, Err: errNoLink(l)})
 	}
 	names, err := listNames(ctx, v.Bucket, "")
 	if err != nil {
@@ -205,7 +213,7 @@ func (v *verifier) timelines(ctx context.Context, lines []*Line) error {
 
 func (a *Archive) verify(ctx context.Context, f, next *Folder, p Progress) Verdict {
 	v := Verdict{Line: f.Line, Base: f.Name, From: f.Revision}
-	v.Err = a.withTempFile(f.Name, func(file *os.File) error {
+	v.Err = withTempFile(f.Name, func(file *os.File) error {
 		var reached Link // chain value of the changes at the revision of the next base
 		base, err := a.ReadBase(ctx, f)
 		if err != nil {
@@ -269,7 +277,7 @@ func hashAt(ctx context.Context, file string, b Base) (uint32, error) {
 }
 
 // withTempFile calls use with a temporary file. name describes its content in errors.
-func (a *Archive) withTempFile(name string, use func(*os.File) error) error {
+func withTempFile(name string, use func(*os.File) error) error {
 	var tmp *os.File
 	dir, err := scratch.New("")
 	if err == nil {

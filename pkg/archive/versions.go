@@ -23,7 +23,7 @@ import (
 // It is for readers. Archivers must see the same objects as all others.
 func (a *Archive) UseVersions() {
 	if b, is := a.Bucket.(bucket.Versioned); is {
-		a.Bucket = &versions{Versioned: b, archive: a, folders: map[string]*folderVersions{}, prunings: map[string]map[string]pruning{}}
+		a.Bucket = &versions{Versioned: b, archive: a, folders: map[string]*folderVersions{}, records: map[string]map[string]records{}}
 	}
 }
 
@@ -83,11 +83,14 @@ type versions struct {
 	archive *Archive // has the key that authenticates the objects
 	strict  bool     // a version with a seal that cannot be checked is never taken for authentic
 
-	mu       sync.Mutex
-	none     error                         // why the store returns no versions; nil: it does
-	key      Key                           // with which the following fields were determined
-	folders  map[string]*folderVersions    // by path
-	prunings map[string]map[string]pruning // by timeline and folder
+	withPruned bool        // the versions that prune has deleted count as lost
+	harmed     atomic.Bool // a deletion without a record was found
+
+	mu      sync.Mutex
+	none    error                         // why the store returns no versions; nil: it does
+	key     Key                           // with which the following fields were determined
+	folders map[string]*folderVersions    // by path
+	records map[string]map[string]records // of prune, by timeline and folder
 }
 
 // folderVersions contains the listed versions of the objects in a folder.
@@ -127,7 +130,7 @@ func folderOf(name string) string { return name[:strings.LastIndexByte(name, '/'
 // forget discards what is known about the objects.
 func (v *versions) forget() {
 	clear(v.folders)
-	clear(v.prunings)
+	clear(v.records)
 }
 
 // lock locks v. If the archive has another key now, other versions may be authentic.
@@ -432,8 +435,8 @@ func (a *Archive) authenticate(ctx context.Context, version *onlyVersion) error 
 
 // endLost marks timelines as continued if all of their snapshots were deleted in the store, and another timeline is
 // still there, or was begun in the emptied store: its archiver has begun it because of the loss.
-func (a *Archive) endLost(ctx context.Context, lines []*Line) {
-	v, is := a.Bucket.(*versions)
+func (s lister) endLost(ctx context.Context, lines []*Line) {
+	v, is := s.Bucket.(*versions)
 	if !is {
 		return
 	}
@@ -455,7 +458,7 @@ func (a *Archive) endLost(ctx context.Context, lines []*Line) {
 	if len(open) < 2 {
 		return
 	}
-	if first, err := a.readNext(ctx, nil); err == nil && first.Line <= open[len(open)-1].Name { // after an error, the user has to choose
+	if first, err := s.readNext(ctx, nil); err == nil && first.Line <= open[len(open)-1].Name { // after an error, the user has to choose
 		for _, l := range open {
 			l.continued = l.Name < first.Line
 		}

@@ -90,6 +90,7 @@ func newArchiver(cfg Config, name string, m statemachine.Machine) *archiver {
 	m.Me, m.Interval, m.BaseEvery, m.Continue = name, cfg.Interval, cfg.BaseEvery, cfg.Continue
 	a := &archiver{Config: cfg, machine: m, clock: newClock(), events: make(chan event), result: make(chan error, 1), chainer: cfg.Archive.Key.Chainer(), background: func(work func()) { go work() }, sleep: ctxio.Wait}
 	a.spool = &spool{dir: filepath.Join(cfg.Spool, "archive"), disk: cfg.disk, spare: durable.Spare, bucket: cfg.Archive.Bucket, listener: cfg.Listener, wake: make(chan struct{}, 1)}
+	a.spool.markLate = cfg.Archive.MarkLate
 	return a
 }
 

@@ -35,6 +35,9 @@ type spool struct {
 	wake     chan struct{}
 	moving   sync.Mutex // held during uploads
 
+	markLate func(ctx context.Context, folder string) error // is called before objects are uploaded that have waited; may be nil
+	keptUp   bool                                           // the last flush has succeeded; guarded by moving
+
 	mu       sync.Mutex
 	complete map[string]bool   // folders whose base is in the archive
 	waiting  map[string]int64  // sizes in bytes of the objects that are not archived yet
@@ -202,8 +205,17 @@ func (s *spool) run(ctx context.Context) {
 func (s *spool) flush(ctx context.Context) error {
 	s.moving.Lock()
 	defer s.moving.Unlock()
-	for _, name := range s.files() {
-		err := s.move(ctx, name)
+	names := s.files()
+	waited := !s.keptUp || len(names) > 2 // while a new base is uploaded, each interval adds two objects
+	s.keptUp = false
+	for i, name := range names {
+		var err error
+		if folder := path.Dir(name); waited && s.markLate != nil && (i == 0 || folder != path.Dir(names[i-1])) {
+			err = s.markLate(ctx, folder)
+		}
+		if err == nil {
+			err = s.move(ctx, name)
+		}
 		if errors.Is(err, bucket.ErrGone) { // another directory is mounted now: the objects belong to the archive in the last one
 			s.mu.Lock()
 			s.lost, s.waiting, s.inMemory = true, nil, nil
@@ -214,6 +226,7 @@ func (s *spool) flush(ctx context.Context) error {
 			return err
 		}
 	}
+	s.keptUp = true
 	return nil
 }
 

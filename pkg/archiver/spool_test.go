@@ -115,3 +115,23 @@ func TestSpoolIsDeleted(t *testing.T) {
 		t.Error("the deletion was noticed twice")
 	}
 }
+
+// TestSpoolMarksLateUploads checks that a folder is marked before objects are uploaded that have waited, and only then.
+func TestSpoolMarksLateUploads(t *testing.T) {
+	t.Parallel()
+	marks := 0
+	s := &spool{dir: t.TempDir(), spare: durable.Spare, listener: ignoreSpooled{}, markLate: func(context.Context, string) error {
+		marks++
+		return nil
+	}}
+	for i, step := range []struct {
+		store bucket.Bucket
+		marks int
+	}{{acceptingStore{}, 1}, {acceptingStore{}, 1}, {refusingStore{}, 1}, {acceptingStore{}, 2}, {acceptingStore{}, 2}} {
+		s.bucket = step.store
+		kit.Must(t, s.add(fmt.Sprint("line/folder/", i), nil))
+		if err := s.flush(t.Context()); marks != step.marks {
+			t.Errorf("step %d: %d marks, want %d; %v", i, marks, step.marks, err)
+		}
+	}
+}

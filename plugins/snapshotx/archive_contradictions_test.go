@@ -95,7 +95,7 @@ func TestRepairWithoutVersions(t *testing.T) {
 // Not parallel: it changes the environment.
 func TestPruneWithEmptyFolders(t *testing.T) {
 	const url = "s3://backups/prod"
-	c := archivetest.New(t, archive.Key{}, time.Now().AddDate(0, 0, -10))
+	c := archivetest.New(t, archive.Key{}, time.Now().Add(-50*time.Hour))
 	for range 3 {
 		c.Put("key", []byte("value"))
 		c.Put("other", []byte("value"))
@@ -105,7 +105,7 @@ func TestPruneWithEmptyFolders(t *testing.T) {
 	uploadArchive(t, c.Dir, url, s3test.Habits{Versions: true, Contradictions: s3test.Contradictions{EmptyFolders: true}})
 	t.Setenv("ETCDCTL_ARCHIVE_KEY", "")
 	for _, want := range []string{"Deleted 2 snapshots", "Nothing is outdated"} {
-		if got := runWith(t.Context(), nil, "archive", "prune", url, "--keep", "1d", "--yes"); got.code != 0 || got.err != "" || !strings.Contains(got.out, want) {
+		if got := runWith(t.Context(), nil, "archive", "prune", url, "--keep", "1h", "--yes"); got.code != 0 || got.err != "" || !strings.Contains(got.out, want) {
 			t.Errorf("want %q: %+v", want, got)
 		}
 	}

@@ -128,5 +128,8 @@ func TestCopyMistakes(t *testing.T) {
 	requireRun(t, 1, "there is no archive", "archive", "copy", to, dir)
 	kit.Must(t, os.WriteFile(snapshots[0], []byte("gone"), 0o600))
 	requireRun(t, 5, filepath.Base(filepath.Dir(snapshots[0]))+"/snapshot", "archive", "copy", dir, to, "--archive-key", writeKey)
+	requireRun(t, 5, "--accept-damage", "archive", "copy", dir, to, "--archive-key", writeKey)
+	requireRun(t, 0, "Accepted: ", "archive", "copy", dir, to, "--archive-key", writeKey, "--accept-damage")
+	requireRun(t, 0, "Not compared: ", "archive", "copy", dir, to, "--archive-key", writeKey)
 	requireRun(t, 0, "", "status", to, "--archive-key", writeKey)
 }

@@ -64,3 +64,15 @@ func TestThinOut(t *testing.T) {
 	require(5, "although prune has kept", "verify", c.Dir)
 	require(0, "DAMAGED", "status", c.Dir)
 }
+
+// TestPruneOfEndedArchive warns if the whole archive is older than --keep, as it is with a clock that is ahead.
+func TestPruneOfEndedArchive(t *testing.T) {
+	t.Parallel()
+	c := archivetest.New(t, archive.Key{}, time.Now().AddDate(0, 0, -10))
+	for range 2 {
+		c.Put("key", nil)
+		c.Put("other", nil)
+		c.Base()
+	}
+	requireRun(t, 0, "the clock of this machine", "archive", "prune", c.Dir, "--keep", "7d")
+}

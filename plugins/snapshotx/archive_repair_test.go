@@ -18,16 +18,8 @@ import (
 // TestBucketEmptied deletes all objects of an archive. The bucket keeps their versions: commands read them, and print
 // the command that brings them back.
 func TestBucketEmptied(t *testing.T) {
-	server := etcdtest.StartS3(t)
-	for name, value := range map[string]string{
-		"AWS_ENDPOINT_URL_S3": server.URL, "AWS_REGION": "us-east-1", "AWS_EC2_METADATA_DISABLED": "true", "HOME": t.TempDir(),
-		"AWS_ACCESS_KEY_ID": etcdtest.S3AccessKey, "AWS_SECRET_ACCESS_KEY": etcdtest.S3SecretKey, "ETCDCTL_ARCHIVE_KEY": archiveKey,
-	} {
-		t.Setenv(name, value)
-	}
-	ctx := t.Context()
-	client, err := minio.New(strings.TrimPrefix(server.URL, "http://"), &minio.Options{Creds: credentials.NewEnvAWS(), Region: "us-east-1"})
-	kit.Must(t, err, client.MakeBucket(ctx, "backups", minio.MakeBucketOptions{}), client.EnableVersioning(ctx, "backups"))
+	ctx, server := t.Context(), etcdtest.StartS3(t)
+	client := useVersionedBucket(t, server)
 	each := func(do func(file, object string) error) {
 		kit.Must(t, filepath.WalkDir(archived, func(file string, d fs.DirEntry, err error) error {
 			if err != nil || d.IsDir() {
@@ -108,5 +100,37 @@ func TestStatusWithWritingKey(t *testing.T) {
 		if got := run(t, "status", archived, "--archive-key", file); got.code != 0 || strings.Contains(got.out, "can only write: a restore needs archive-read.key") != (file == writing) {
 			t.Errorf("%s: %+v", file, got)
 		}
+	}
+}
+
+// useVersionedBucket creates the bucket "backups", and sets the environment for it.
+func useVersionedBucket(t *testing.T, server *etcdtest.S3) *minio.Client {
+	t.Helper()
+	for name, value := range map[string]string{
+		"AWS_ENDPOINT_URL_S3": server.URL, "AWS_REGION": "us-east-1", "AWS_EC2_METADATA_DISABLED": "true", "HOME": t.TempDir(),
+		"AWS_ACCESS_KEY_ID": etcdtest.S3AccessKey, "AWS_SECRET_ACCESS_KEY": etcdtest.S3SecretKey, "ETCDCTL_ARCHIVE_KEY": archiveKey,
+	} {
+		t.Setenv(name, value)
+	}
+	ctx := t.Context()
+	client, err := minio.New(strings.TrimPrefix(server.URL, "http://"), &minio.Options{Creds: credentials.NewEnvAWS(), Region: "us-east-1"})
+	kit.Must(t, err, client.MakeBucket(ctx, "backups", minio.MakeBucketOptions{}), client.EnableVersioning(ctx, "backups"))
+	return client
+}
+
+// TestPruneUndone undoes a wrong policy with each of the two commands that its warning names.
+func TestPruneUndone(t *testing.T) {
+	useVersionedBucket(t, etcdtest.StartS3(t))
+	dir, readKey, _ := toCopy(t, 4)
+	t.Setenv("ETCDCTL_ARCHIVE_KEY", readKey)
+	const url = "s3://backups/prod"
+	requireRun(t, 0, "", "archive", "copy", dir, url, "--keep=7days")
+	for _, undo := range [][]string{{"repair", url, "--undo-prune", "--yes"}, {"copy", dir, url, "--all", "--keep=7d"}} {
+		requireRun(t, 0, "keeps less", "archive", "prune", url, "--keep=6m", "--yes")
+		requireRun(t, 1, "not archived", "hashkv", url+"@-60h")
+		requireRun(t, 0, "", append([]string{"archive"}, undo...)...)
+		requireRun(t, 0, "Nothing is outdated", "archive", "prune", url, "--keep=7d", "--yes")
+		requireRun(t, 0, "revision 4,", "hashkv", url+"@-60h")
+		requireRun(t, 0, "", "verify", url)
 	}
 }

@@ -76,6 +76,7 @@ func testedElsewhere() map[string]string {
 		"etcdctl-snapshot-x salvage DATA-DIR -o salvaged.db":       "TestLoginWithoutQuorum",
 		"etcdctl-snapshot-x save snapshot.db --user root:PASSWORD": "TestLogin",
 		"etcdctl-snapshot-x archive repair ":                       "TestBucketEmptied",
+		"etcdctl-snapshot-x archive copy COPY ":                    "TestPruneUndone",
 		"aws s3 mb s3://":                                          "needs the program of AWS",
 		"chronyc makestep":                                         "sets the clock of the machine",
 	}

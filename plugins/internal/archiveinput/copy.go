@@ -17,8 +17,8 @@ import (
 // Copy contains the arguments and flags of "archive copy".
 type Copy struct {
 	Policy
-	From, To string
-	All      bool
+	From, To    string
+	All, Accept bool
 }
 
 // CopyHelp returns the description of the command.
@@ -29,10 +29,12 @@ to move an archive. If it is interrupted, the copy is valid: run it again.
 
 Each object is checked before it is stored. Damaged objects are left out and
 named, and what is deleted in FROM stays in TO. Give the writing key: without
-a key, copy finds accidental damage, but not forged objects.
+a key, copy finds accidental damage, but not forged objects. Damage fails each
+run until it is fixed, or accepted with --accept-damage.
 
-With --keep, copy then deletes from TO what archive prune would delete, and
-never fetches it again. Without --keep, it deletes nothing.
+With --keep, copy then deletes from TO what archive prune would delete. Without
+--keep, it deletes nothing. With --keep and --all, it also brings back what was
+pruned in TO, as far as this policy keeps it.
 
 For settings of TO alone, put TO_ before the name of an environment variable,
 such as TO_AWS_ENDPOINT_URL and TO_AWS_ACCESS_KEY_ID. TO then gets none of the
@@ -55,7 +57,8 @@ func CopyExample(program string) string {
 // AddFlags adds the flags to fs.
 func (c *Copy) AddFlags(fs *pflag.FlagSet) {
 	c.Policy.AddFlags(fs)
-	fs.BoolVar(&c.All, "all", false, "also compare the older days, and copy what TO lacks of them")
+	fs.BoolVar(&c.All, "all", false, "compare all days, and read all objects of TO")
+	fs.BoolVar(&c.Accept, "accept-damage", false, "accept what is damaged or missing now, so that later runs succeed")
 }
 
 // SetArgs checks and stores the arguments of the command.
@@ -91,8 +94,13 @@ type Copied struct {
 	Until    time.Time `json:"until,omitzero"` // the copy has the changes that were made until then
 
 	Authenticated bool     `json:"authenticated"`    // false: the key was missing, so only digests and names were checked
-	Damaged       []string `json:"damaged"`          // the objects that were left out, each with the reason
+	Damaged       []string `json:"damaged"`          // the objects that were left out or are damaged in the copy, each with the reason
 	Pruned        *Pruned  `json:"pruned,omitempty"` // what was deleted from the copy; missing without --keep
+
+	Accepted   []string `json:"accepted,omitempty"` // the defects that this run has accepted
+	All        bool     `json:"all"`                // false: the objects that the copy had before were not read
+	Uncompared int      `json:"uncompared"`         // number of snapshots of the source whose objects were not compared
+	Missed     int      `json:"missed,omitempty"`   // number of snapshots that the source had pruned before they were copied, although the policy keeps them
 }
 
 // Run copies the archive, and prunes the copy if there is a policy. Damage is no error: see [Copy.Failure].
@@ -118,7 +126,7 @@ func (c *Copy) Run(ctx context.Context, access *Access) (Copied, error) {
 	} else if err != nil {
 		return Copied{}, aboutDestination(c.To, err)
 	}
-	options := archive.CopyOptions{All: c.All, Progress: access.progress()}
+	options := archive.CopyOptions{All: c.All, Accept: c.Accept, Progress: access.progress()}
 	if !c.IsZero() {
 		options.Policy = c.at(time.Now())
 	}
@@ -127,6 +135,11 @@ func (c *Copy) Run(ctx context.Context, access *Access) (Copied, error) {
 		return Copied{}, c.explain(err)
 	}
 	copied := resultOf(done)
+	copied.All = c.All
+	if done.Missed > 0 {
+		access.warn("warning: %s has pruned %s or their changes before they were copied, although the copy should keep them: copy more often, or keep more in the source",
+			c.From, output.Count(done.Missed, "snapshot"))
+	}
 	if !done.Sealed {
 		access.warn("warning: without a key, only digests and names were checked, so forged objects would be copied. Give the writing key: --archive-key FILE")
 	}
@@ -156,6 +169,10 @@ func resultOf(done archive.Copied) Copied {
 	copied := Copied{
 		Snapshots: done.Snapshots, Segments: done.Segments, Objects: done.Snapshots + done.Segments + done.Others, Size: done.Size,
 		Revision: done.Revision, Until: done.Until, Authenticated: done.Sealed, Damaged: []string{},
+		Uncompared: len(done.Uncompared), Missed: done.Missed,
+	}
+	for _, err := range done.Accepted {
+		copied.Accepted = append(copied.Accepted, err.Error())
 	}
 	for _, err := range done.Damaged {
 		copied.Damaged = append(copied.Damaged, err.Error())
@@ -170,7 +187,7 @@ func (c *Copy) Failure(copied Copied) error {
 	}
 	// ErrForged only sets the exit code.
 	return output.WithHint(fmt.Errorf("%.0wthe copy is incomplete, because of %s with damaged or missing objects", archive.ErrForged, output.Count(len(copied.Damaged), "place")),
-		"if you can bring them back, copy again with --all. To check the source: etcdctl-snapshot-x status %s", output.Quote(c.From))
+		"bring them back in the source, delete those that are damaged in the copy, and copy again. If they are lost, repeat this command with --accept-damage. To check the source: etcdctl-snapshot-x status %s", output.Quote(c.From))
 }
 
 // shownDamage is how many damaged objects the text names.
@@ -179,13 +196,19 @@ const shownDamage = 20
 // Words returns the result as text for the user.
 func (c Copied) Words() string {
 	var text strings.Builder
-	for _, why := range c.Damaged[:min(len(c.Damaged), shownDamage)] {
-		fmt.Fprintf(&text, "Not copied: %s\n", output.Clean(why))
+	list := func(label string, all []string) {
+		for _, why := range all[:min(len(all), shownDamage)] {
+			fmt.Fprintf(&text, "%s: %s\n", label, output.Clean(why))
+		}
+		if more := len(all) - shownDamage; more > 0 {
+			fmt.Fprintf(&text, "%s: %d more, which the output in JSON names\n", label, more)
+		}
 	}
-	if more := len(c.Damaged) - shownDamage; more > 0 {
-		fmt.Fprintf(&text, "Not copied: %d more, which the output in JSON names\n", more)
-	}
-	if c.Objects > 0 {
+	list("Not copied", c.Damaged)
+	list("Accepted", c.Accepted)
+	if c.Objects > 0 && c.Snapshots+c.Segments == 0 {
+		fmt.Fprintf(&text, "Copied %s, such as descriptions and records\n", output.Count(c.Objects, "small object"))
+	} else if c.Objects > 0 {
 		fmt.Fprintf(&text, "Copied %s and %s of changes, %s\n", output.Count(c.Snapshots, "snapshot"), output.Count(c.Segments, "segment"), output.Size(c.Size))
 	} else if len(c.Damaged) == 0 {
 		text.WriteString("Nothing is new\n")
@@ -195,6 +218,14 @@ func (c Copied) Words() string {
 	}
 	if c.Revision > 0 {
 		fmt.Fprintf(&text, "The copy ends at revision %d, %s\n", c.Revision, c.Until.Local().Format("2006-01-02 15:04:05 -07:00"))
+	}
+	switch n := output.Count(c.Uncompared, "older snapshot"); {
+	case c.All && c.Uncompared > 0:
+		fmt.Fprintf(&text, "Not compared: %s, pruned in the copy. To fetch pruned objects again, add a policy that keeps them\n", n)
+	case c.Uncompared > 0:
+		fmt.Fprintf(&text, "Not compared: %s with changes, and the content of what was copied before; --all does that\n", n)
+	case !c.All:
+		text.WriteString("Not compared: the content of what was copied before; --all does that\n")
 	}
 	return text.String()
 }

@@ -351,7 +351,13 @@ func Warn(w io.Writer, past *archive.Past, moment archive.Moment) {
 		fmt.Fprintf(w, "warning: the last snapshot before this state is missing or damaged, so the one of %s was used: all keys are complete, but users, roles and members are those of that time\n", past.Older.Local().Format(layout))
 	}
 	switch s, until := past.State, past.State.Until.Local().Format(layout); {
+	case past.Misdated:
+		fmt.Fprintln(w, "warning: an earlier snapshot has a later time, so the clock of an archiver was wrong: this state may be of another time than the requested one")
+	case past.Newer != "":
+		fmt.Fprintf(w, "warning: this state, of %s, may not be the last one of the cluster: %s has later objects, but lacks a snapshot or is not the newest timeline\n", until, past.Newer)
 	case !moment.Time.After(s.Until):
+	case past.Thinned:
+		fmt.Fprintf(w, "warning: archive prune has only kept this snapshot: changes after %s may be missing\n", until)
 	case !s.Heard.IsZero():
 		fmt.Fprintf(w, "warning: nothing was archived from %s to %s: changes from this period are missing here, and have a later date in the archive\n", until, s.Heard.Local().Format(layout))
 	case past.Last:

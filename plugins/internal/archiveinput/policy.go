@@ -74,7 +74,7 @@ func (p *Policy) Args() (args []string) {
 func (p *Policy) Validate() error {
 	for _, f := range p.flags() {
 		if n, err := strconv.Atoi(strings.TrimSuffix(*f.value, "m")); err == nil && n > 0 && strings.HasSuffix(*f.value, "m") {
-			return fmt.Errorf("--%s %s could mean months or minutes: give %dd or %ds", f.name, *f.value, 31*n, 60*n)
+			return fmt.Errorf("--%s %s could mean months or minutes: give %dd for months, or %dmin", f.name, *f.value, 31*n, n)
 		}
 	}
 	return p.validateTimes()
@@ -112,7 +112,7 @@ func (p *Policy) at(now time.Time) archive.Policy {
 		}
 		return now.Add(-age)
 	}
-	return archive.Policy{Since: since(p.Keep), Daily: since(p.Daily), Weekly: since(p.Weekly), Monthly: since(p.Monthly)}
+	return archive.Policy{Since: since(p.Keep), Daily: since(p.Daily), Weekly: since(p.Weekly), Monthly: since(p.Monthly), Now: now}
 }
 
 // retention returns the meaning of the flags. They must be valid.

@@ -106,6 +106,10 @@ func (p *Prune) run(ctx context.Context, guard *policyGuard) (pruned Pruned, lis
 	if err == nil {
 		err = p.comparePolicy(ctx, guard, keyless)
 	}
+	if err == nil && !plan.Ended.IsZero() && now.Sub(plan.Ended) > 24*time.Hour && plan.Size() > 0 {
+		access.warn("warning: the archive ends at %s, before the period of --keep: check the archivers, and the clock of this machine",
+			plan.Ended.Local().Format("2006-01-02 15:04:05 -07:00"))
+	}
 	if err == nil && p.Yes {
 		plan, err = a.Prune(ctx, plan, progress)
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // Repair contains the flags of "archive repair".
-type Repair struct{ Yes bool }
+type Repair struct{ Yes, UndoPrune bool }
 
 // RepairHelp describes the command.
 const RepairHelp = `Bring back the objects of an archive that were overwritten or deleted in a store
@@ -26,15 +26,23 @@ soft-deleted objects need the repair first. Archivers do not read them: after a
 loss, they take a new snapshot and begin a new timeline, which the repair
 connects with the old ones. It adds a new version of each object, and deletes
 none. Give the key of the archive: it shows which version is authentic.
-If repair is interrupted, run it again: it brings back the remaining objects.`
+If repair is interrupted, run it again: it brings back the remaining objects.
+
+With --undo-prune, it also brings back all that archive prune has deleted, as
+far as the store still has it. Correct the policy before prune runs again.`
 
 // AddFlags adds the flags to fs.
-func (r *Repair) AddFlags(fs *pflag.FlagSet) { fs.BoolVar(&r.Yes, "yes", false, "bring them back") }
+func (r *Repair) AddFlags(fs *pflag.FlagSet) {
+	fs.BoolVar(&r.Yes, "yes", false, "bring them back")
+	fs.BoolVar(&r.UndoPrune, "undo-prune", false, "also bring back what archive prune has deleted")
+}
 
 // Repaired is the result of Repair.
 type Repaired struct {
 	Repaired bool     `json:"repaired"` // false: nothing was changed, because --yes is missing
 	Objects  []string `json:"objects"`  // names of the objects that were overwritten or deleted
+
+	except string // what was not searched
 }
 
 // Run finds the objects, and makes their authentic versions the newest ones if Yes is set.
@@ -44,15 +52,22 @@ func (r *Repair) Run(ctx context.Context, access *Access, url string) (Repaired,
 		return Repaired{}, err
 	}
 	done := Repaired{Repaired: r.Yes, Objects: []string{}}
-	names, err := a.RepairWith(ctx, !r.Yes, access.progress())
+	repair := (*archive.Archive).UndoPrune
+	if !r.UndoPrune {
+		repair, done.except = (*archive.Archive).RepairWith, ". To include what archive prune has deleted, add --undo-prune"
+	}
+	names, err := repair(a, ctx, !r.Yes, access.progress())
 	if errors.Is(err, archive.ErrKey) && len(names) > 0 && !a.Key.Encrypts() {
 		// Only the undeleted objects show that a key is needed. It may be in the current directory.
 		if a, err = access.open(ctx, url); err == nil {
-			_, err = a.RepairWith(ctx, false, access.progress())
+			_, err = repair(a, ctx, false, access.progress())
 		}
 	}
 	if errors.Is(err, bucket.ErrNoVersions) && errors.Is(err, bucket.ErrDenied) {
 		return done, err // its hint names the permissions
+	}
+	if errors.Is(err, bucket.ErrNoVersions) && r.UndoPrune {
+		return done, output.WithHint(err, "if a copy has the days, copy them back with --all and the right policy: see docs/retention.md")
 	}
 	if errors.Is(err, bucket.ErrNoVersions) {
 		return done, output.WithHint(err, "if the store keeps deleted objects, bring them back with its own tools. Otherwise enable versioning for the next time: see docs/stores.md")
@@ -99,7 +114,7 @@ func stillDamaged(ctx context.Context, a *archive.Archive, url string) error {
 func (r Repaired) Words() string {
 	switch n := len(r.Objects); {
 	case n == 0:
-		return "No object was overwritten or deleted"
+		return "No object was overwritten or deleted" + r.except
 	case r.Repaired:
 		return fmt.Sprintf("Brought back %s", output.Count(n, "object"))
 	default:

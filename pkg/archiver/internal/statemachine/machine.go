@@ -361,6 +361,9 @@ func (m *Machine) sameCluster() {
 	m.enter(Recording)
 	m.last, m.until, m.live, m.watching = m.end.At.Revision, m.end.Until, !m.pending(), true
 	m.do(Record{*m.end})
+	if m.end.Until.Sub(m.now) > m.BaseEvery { // a clock was ahead, and the times in a folder never go back
+		m.end.Taken = time.Time{} // so a new base is due
+	}
 }
 
 func (m *Machine) standBy() {

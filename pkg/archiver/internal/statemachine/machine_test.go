@@ -64,6 +64,13 @@ var ahead = func() *archive.Head {
 	return h
 }()
 
+// endsAhead is an end whose last segment is from the future.
+var endsAhead = func() *archive.Head {
+	h := end("me")
+	h.Until = start.Add(2 * time.Hour)
+	return h
+}()
+
 // big is a base that is large in the store.
 var big = func() archive.Base {
 	b := base(20)
@@ -594,6 +601,12 @@ func TestMachine(t *testing.T) {
 			{sameCluster, "comparing: Watch 10"},
 			{Received{at(20)}, "recording: Remember, Record 20"},
 			{wait(2), "recording: Cut 12:00:00, TakeBase 20"},
+		}},
+		"the clock of the last segment was ahead": {Machine{}, []step{
+			{Found{End: endsAhead}, "comparing: Connect"},
+			{sameCluster, "comparing: Watch 10"},
+			{Received{at(20)}, "recording: Remember, Record 20"},
+			{wait(2), "recording: Cut 14:00:00, TakeBase 20"},
 		}},
 		"a busy machine, and then a suspended one": {Machine{}, recording(
 			step{sleep(5 * time.Second), "recording: Ask"},

@@ -83,7 +83,7 @@ func (f *jobFlags) validate(url string) error {
 	case f.remove && f.configures():
 		return fmt.Errorf("--no-%s contradicts the other flags for archive %[1]s", f.kind)
 	case f.schedule != "" && scheduleErr != nil:
-		return fmt.Errorf("--%s must have the five fields of cron, such as %q, not %q: %w", f.flag("schedule"), f.kind.DefaultSchedule(), f.schedule, scheduleErr)
+		return fmt.Errorf("--%s must be a valid schedule with the five fields of cron, such as %q, not %q: %w", f.flag("schedule"), f.kind.DefaultSchedule(), f.schedule, scheduleErr)
 	case f.kind == archivejobs.Copy && f.requested():
 		return f.validateCopy(url)
 	case f.requested():

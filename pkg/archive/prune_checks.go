@@ -5,15 +5,12 @@ import (
 	"slices"
 )
 
-// planChecked applies a policy to the result of listBefore. It calls check for each snapshot that takes the place of
-// a folder for which matters returns true, and plans again without the damaged ones (A5).
-func (a *Archive) planChecked(
-	ctx context.Context, lines []*Line, policy Policy, p Progress,
-	matters func(*Folder) bool, check func(context.Context, *Folder) error,
-) (*Plan, error) {
+// planChecked is plan, but calls check for each snapshot that takes the place of a folder for which matters returns
+// true. It plans again without the damaged ones (A5).
+func (p *planner) planChecked(ctx context.Context, matters func(*Folder) bool, check func(context.Context, *Folder) error) (*Plan, error) {
 	checked := map[*Folder]bool{}
 	for {
-		plan := a.plan(ctx, lines, policy)
+		plan := p.plan()
 		fresh := slices.DeleteFunc(plan.replacements(matters), func(f *Folder) bool { return checked[f] })
 		if len(fresh) == 0 {
 			return plan, nil
@@ -22,14 +19,14 @@ func (a *Archive) planChecked(
 		for _, f := range fresh {
 			checked[f], size = true, size+f.snapshot
 		}
-		p.Finish()
-		p.Start("checking the snapshots to keep", size)
+		p.progress.Finish()
+		p.progress.Start("checking the snapshots to keep", size)
 		for _, f := range fresh {
 			err := check(ctx, f)
 			if isCopyDamage(err) {
 				f.complete, err = false, nil
 			} else if err == nil && !slices.Contains(plan.Thin, f) {
-				err = a.checkOverlap(ctx, lines, f, policy)
+				err = p.checkOverlap(ctx, plan, f)
 			}
 			if err != nil {
 				return nil, err
@@ -63,27 +60,27 @@ func (p *Plan) replacements(matters func(*Folder) bool) (all []*Folder) {
 
 // checkOverlap reads the segments of f whose changes an earlier folder also has, because two archivers can write
 // after different bases. It removes the damaged ones from f, so that they replace nothing.
-func (a *Archive) checkOverlap(ctx context.Context, lines []*Line, f *Folder, policy Policy) error {
+func (p *planner) checkOverlap(ctx context.Context, plan *Plan, f *Folder) error {
 	end := f.Revision
-	for _, earlier := range lineOf(lines, f).Bases {
-		if reach, _ := earlier.Reach(); earlier.Name < f.Name {
+	for earlier, by := range plan.reliesOn {
+		if reach, _ := earlier.Reach(); by[0] == f || earlier.Line == f.Line && earlier.Name < f.Name {
 			end = max(end, reach)
 		}
 	}
 	if end == f.Revision || f.unread == 0 {
 		return nil
 	}
-	reader, err := a.digestReader(ctx, lines)
+	reader, err := p.examiner(ctx, p.lines)
 	if err != nil {
 		return err
 	}
 	listed := *f // the Changes of f may be shortened
-	if err := a.listFolder(ctx, &listed, ""); err != nil {
+	if err := p.listFolder(ctx, &listed, ""); err != nil {
 		return err
 	}
 	selected := make([]bool, len(listed.Changes))
-	for i, p := range listed.Changes {
-		selected[i] = p.From < end
+	for i, s := range listed.Changes {
+		selected[i] = s.From < end
 	}
 	bad, err := reader.unreadable(ctx, &listed, selected)
 	if err != nil {
@@ -91,19 +88,19 @@ func (a *Archive) checkOverlap(ctx context.Context, lines []*Line, f *Folder, po
 	}
 	f.Changes = listed.Changes
 	f.dropDamaged(bad)
-	f.shorten(policy.Since)
+	f.shorten(p.since)
 	return nil
 }
 
 // planDeletion is planChecked for the deletion of objects in this archive.
-func (a *Archive) planDeletion(ctx context.Context, lines []*Line, policy Policy, p Progress) (*Plan, error) {
-	reader, err := a.digestReader(ctx, lines)
+func (p *planner) planDeletion(ctx context.Context) (*Plan, error) {
+	reader, err := p.examiner(ctx, p.lines)
 	if err != nil {
 		return nil, err
 	}
 	every := func(*Folder) bool { return true }
-	return a.planChecked(ctx, lines, policy, p, every, func(ctx context.Context, f *Folder) error {
-		defer p.Add(f.snapshot)
+	return p.planChecked(ctx, every, func(ctx context.Context, f *Folder) error {
+		defer p.progress.Add(f.snapshot)
 		if f.snapshotIntact {
 			return nil
 		}

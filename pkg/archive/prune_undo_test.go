@@ -1,0 +1,74 @@
+package archive_test
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+)
+
+// TestUndoPrune undoes a wrong policy twice in each way. The right policy must then keep what it would have kept.
+func TestUndoPrune(t *testing.T) {
+	t.Parallel()
+	d := newDays(t, newKey(t), time.Date(2026, 1, 29, 0, 0, 0, 0, time.UTC))
+	d.add(11, 2, true)
+	want := d.store.clone()
+	kit.Must(t, d.prune(t, want, d.policy()))
+	repair := func(store *memory) error {
+		_, err := d.open(t, store).UndoPrune(t.Context(), false, nil)
+		return err
+	}
+	for name, undo := range map[string]func(*memory) error{
+		"versions": repair, "soft delete": repair,
+		"a copy": func(store *memory) error {
+			copied, err := d.open(t, d.store).Copy(t.Context(), &archive.Archive{Bucket: store}, archive.CopyOptions{All: true, Policy: d.policy()})
+			return errors.Join(append(copied.Damaged, err)...)
+		},
+		"the tools of the store": func(store *memory) error {
+			maps.Copy(store.objects, d.store.clone().objects)
+			return nil
+		},
+	} {
+		store := d.store.clone()
+		store.soft = name == "soft delete"
+		for range 2 {
+			kit.Must(t, d.prune(t, store, archive.Policy{Since: d.Now}), undo(store), d.prune(t, store, d.policy()))
+			if got := snapshots(store); !slices.Equal(got, snapshots(want)) {
+				t.Errorf("%s: it keeps %v, want %v", name, got, snapshots(want))
+			}
+		}
+		d.checkKept(t, store, d.policy().Since)
+	}
+}
+
+// TestUndoWithExpiredVersions brings back a day whose changes the store no longer has. That is no loss.
+func TestUndoWithExpiredVersions(t *testing.T) {
+	t.Parallel()
+	d := newDays(t, archive.Key{}, time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
+	d.add(4, 3, true)
+	kit.Must(t, d.prune(t, d.store, archive.Policy{Since: d.Now}))
+	maps.DeleteFunc(d.store.objects, func(name string, _ []memoryVersion) bool { return d.inDay(1)(name) && path.Base(name) < "a" })
+	_, err := d.open(t, d.store).UndoPrune(t.Context(), false, nil)
+	if got := fmt.Sprint(snapshots(d.store)); err != nil || got != "[0101 0102! 0103 0104]" {
+		t.Error(got, err)
+	}
+	d.checkKept(t, d.store, d.Now.Add(-2*day))
+}
+
+// TestUndoFromEarlierCopy copies back from a copy that ends in the middle of a day. The rest of that day stays pruned.
+func TestUndoFromEarlierCopy(t *testing.T) {
+	t.Parallel()
+	s := newSource(t).days(2)
+	earlier, end := s.store.clone(), s.ends[1]
+	s.segments(2)
+	s.days(1).prune(s.store, archive.Policy{Since: s.Now})
+	s.with(t, earlier).copy(s.store, archive.CopyOptions{All: true, Policy: archive.Policy{Since: copyDay(-1)}})
+	s.requireValid(s.store)
+	s.requireStates(s.store, earlier, s.ends[0], end)
+}

@@ -1,0 +1,186 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+)
+
+// Recall finds the state at a moment. The result is as if etcd had been compacted at this revision. Recall
+// reads all changes since the snapshot, and also the snapshot if the archive has others.
+func (a *Archive) Recall(ctx context.Context, m Moment, p Progress) (*Past, error) {
+	past, err := a.recallMoment(ctx, m, p, false)
+	return past, a.hintReadable(ctx, err)
+}
+
+// RecallHistory is Recall with all revisions since the snapshot. At each of them, the database has the same
+// hash as the cluster had.
+func (a *Archive) RecallHistory(ctx context.Context, m Moment, p Progress) (*Past, error) {
+	past, err := a.recallMoment(ctx, m, p, true)
+	return past, a.hintReadable(ctx, err)
+}
+
+// Rebuild writes the state at a moment as a snapshot to out, which must be empty.
+func (a *Archive) Rebuild(ctx context.Context, m Moment, out *os.File, p Progress) (State, error) {
+	past, err := a.Recall(ctx, m, p)
+	if err != nil {
+		return State{}, err
+	}
+	defer past.Close()
+	return past.State, past.Write(ctx, out)
+}
+
+// recaller finds the state at a moment in the folders that were listed.
+type recaller struct {
+	finder
+	progress Progress
+	history  bool // as for RecallHistory
+}
+
+// recallMoment finds the state at a moment. If an object is damaged, others may lead to the same state.
+func (a *Archive) recallMoment(ctx context.Context, m Moment, p Progress, history bool) (*Past, error) {
+	lines, err := a.LinesAt(ctx, m)
+	if err != nil {
+		return nil, err
+	}
+	r := recaller{finder{a.listerAt(m), lines}, p, history}
+	past, err := r.once(ctx)
+	if !isDamage(err) {
+		return past, err
+	}
+	if sealed, _ := a.checksSeals(ctx, basesOf(lines)); !sealed || a.Key.Encrypts() && errors.Is(err, ErrKey) {
+		return nil, err
+	}
+	return r.withoutDamaged(ctx, err)
+}
+
+// once fails at the first damaged object.
+func (r recaller) once(ctx context.Context) (*Past, error) {
+	folder, err := r.find(ctx, (*Line).bridge)
+	if err != nil {
+		return nil, err
+	}
+	past, err := r.from(ctx, folder)
+	if err != nil {
+		return nil, err
+	}
+	line := lineOf(r.listed, folder)
+	if !r.moment.Time.IsZero() {
+		if past, err = r.findLater(ctx, line.clockOf(folder), past); err != nil {
+			return nil, err
+		}
+		past.Misdated = line.contradicts(past.base, r.moment.Time)
+	}
+	if slices.ContainsFunc(line.Unfinished, func(f *Folder) bool {
+		return r.damaged[f.path(snapshotName)] && f.Revision > past.folder.Revision && f.Revision <= past.State.Revision
+	}) {
+		past.Older = past.base.Taken
+	}
+	past.State.Highest = Highest(r.listed)
+	if err := r.check(ctx, past); err != nil {
+		past.Close()
+		return nil, err
+	}
+	return past, nil
+}
+
+// check returns an error if a state cannot stand for the moment, and notes in it what it may lack.
+func (r recaller) check(ctx context.Context, past *Past) (err error) {
+	m := r.moment
+	switch {
+	case m == Moment{}:
+		past.Newer, err = r.newer(ctx, past)
+	case !past.Last || !m.Time.After(past.State.Until):
+	case past.folder.thinned && m.Time.Sub(past.folder.Taken) <= time.Second: // status rounds the time of a snapshot up
+		past.Thinned = true
+	default:
+		past.State.Heard, err = r.checkHole(ctx, past)
+	}
+	if err == nil && (len(basesOf(r.listed)) > 1 || r.failed != nil) { // a single snapshot has no alternative
+		err = past.checkSnapshot(ctx)
+	}
+	if err == nil && m == (Moment{}) && !r.Sure {
+		err = r.checkLoss(ctx, past)
+	}
+	return err
+}
+
+// newer returns the place with objects that are later than the newest state, or "". It returns ErrGap if they follow a
+// gap in a complete folder.
+func (r recaller) newer(ctx context.Context, past *Past) (string, error) {
+	l, at := lineOf(r.listed, past.folder), past.State.Revision
+	place := l.unfinishedNext
+	for _, f := range l.folders() {
+		switch later := slices.ContainsFunc(f.Changes, func(p Piece) bool { return p.To > at }); {
+		case later && f.complete:
+			return "", past.hintLastState(fmt.Errorf("%w: in %s, which has later changes than revision %d", ErrGap, f.path(""), at))
+		case later, f.Revision > at && f.Size > 0:
+			place = f.Line + "/" + f.Name
+		}
+	}
+	for _, other := range r.listed { // an archiver can continue a timeline without knowing that another one has ended it
+		if _, last, _, to := other.Ends(); to <= at || len(other.late) == 0 && last.Before(past.State.Until) {
+			continue
+		}
+		if restored, err := r.restoredBetween(ctx, other.Name, l.Name); !restored || err != nil {
+			return other.Name, err
+		}
+	}
+	return place, nil
+}
+
+// restoredBetween reports whether the links from one timeline to another show that they may have different histories.
+func (r recaller) restoredBetween(ctx context.Context, from, to string) (bool, error) {
+	for seen := map[string]bool{to: true}; !seen[from]; {
+		next, err := r.readNext(ctx, &Origin{Line: from})
+		if isDamage(err) {
+			break
+		} else if err != nil || next.Continues.Why != Forgotten && next.Continues.Why != joined {
+			return err == nil, err
+		}
+		seen[from], from = true, next.Line
+	}
+	return false, nil
+}
+
+// findLater returns a later state than found, if another base leads to one that was also known at that
+// moment. This can happen while no archiver was watching: another archiver may have taken a snapshot. If
+// there is none, it returns found.
+func (r recaller) findLater(ctx context.Context, line *Line, found *Past) (*Past, error) {
+	tried := []*Folder{found.folder}
+	for found.Last || found.unwatched {
+		folder := line.beyond(r.moment, found.State.Revision, tried)
+		// If segments cover the time, only a later base can show that their clock was ahead.
+		if covered := !r.moment.Time.After(found.State.Until); folder == nil || covered && folder.Name < found.folder.Name {
+			break
+		}
+		tried = append(tried, folder)
+		other, err := r.from(ctx, folder)
+		if err != nil {
+			found.Close()
+			return nil, err
+		}
+		if other.State.Revision > found.State.Revision {
+			found, other = other, found
+		}
+		other.Close()
+	}
+	return found, nil
+}
+
+// from returns the state to which a base leads.
+func (r recaller) from(ctx context.Context, folder *Folder) (*Past, error) {
+	if folder.precedes(r.moment) {
+		if err := r.listWhole(ctx, folder); err != nil {
+			return nil, err
+		}
+	}
+	base, err := r.readComplete(ctx, folder)
+	if err != nil {
+		return nil, err
+	}
+	return r.recall(ctx, folder, base, r.moment, r.progress, r.history, func(Link) {})
+}
