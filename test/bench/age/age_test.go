@@ -39,6 +39,8 @@ func TestCostDoesNotDependOnAge(t *testing.T) {
 		}{
 			{"archiver", long, virtual.Intact, findEnd},
 			{"newest", short, virtual.Intact, restoreNewest},
+			{"newest, pruned timelines", short, virtual.Pruned, restoreNewest},
+			{"archiver, pruned timelines", long, virtual.Pruned, findEnd},
 			{"old", short, virtual.Intact, restoreOld},
 			{"old, deleted", short, virtual.Deleted, restoreOld},
 			{"old, repaired", short, virtual.Repaired, restoreOld},

@@ -49,7 +49,7 @@ func (r *trial) status() []sample {
 // ageRows returns the rows that compare an old archive with one of a day. The rows that write come last, because all
 // rows use the same directory.
 func ageRows() (all []row) {
-	for state, suffix := range []string{virtual.Intact: "", virtual.Deleted: ", all deleted", virtual.Repaired: ", repaired"} {
+	for state, suffix := range []string{virtual.Intact: "", virtual.Deleted: ", all deleted", virtual.Repaired: ", repaired", virtual.Pruned: ", pruned timelines"} {
 		all = append(all,
 			row{"restore, newest" + suffix, virtual.State(state), func(r *trial) []sample { return r.restore(r.url) }},
 			row{"restore, middle of a day" + suffix, virtual.State(state), func(r *trial) []sample { return r.restore(r.at(12 * time.Hour)) }},
@@ -63,6 +63,7 @@ func ageRows() (all []row) {
 			return r.command(plugin, "archive", "drill", r.at(12*time.Hour), "--etcd", etcdtest.Binary(r.t, etcdtest.V37, "etcd"))
 		}},
 		row{name: "archiver", measure: (*trial).archiver},
+		row{"archiver, pruned timelines", virtual.Pruned, (*trial).archiver},
 		row{name: "archiver, new snapshot", measure: func(r *trial) []sample {
 			return r.command(snapshotX, r.archiveArgs("--once", "--continue", r.archive.Line)...)
 		}},

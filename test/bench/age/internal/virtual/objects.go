@@ -2,10 +2,13 @@ package virtual
 
 import (
 	"crypto/md5"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/archive"
 )
 
 // State is what has happened to all objects of an archive, in a store that keeps versions.
@@ -16,6 +19,7 @@ const (
 	Intact   State = iota
 	Deleted        // each object has a delete marker
 	Repaired       // after the deletion, the first version of each object was stored again
+	Pruned         // intact, and before it there is a timeline for each 360 segments (a real hour), which prune has emptied
 )
 
 // version is a version of an object, or a delete marker.
@@ -197,4 +201,21 @@ func (o *objects) first(from string, n int, computed bool) string {
 		name = min(name, o.names[i])
 	}
 	return name
+}
+
+// addEmptied adds what prune leaves of n hourly timelines: their links, their records, and the entry in the index. The
+// links have no content, because a restore of a later time does not read them.
+func (o *objects) addEmptied(n int) {
+	record := func(name string) {
+		seal := mac(mac(o.archive.secret, []byte("pruned")), []byte(name))
+		o.add(version{name: fmt.Sprintf("pruned/%s.%x", name, seal[:16]), number: uploaded})
+	}
+	var lines []string
+	for i := range n {
+		began := o.archive.Begin(0).Add(time.Duration(i-n) * time.Hour)
+		lines = append(lines, archive.NewLine(began))
+		o.add(version{name: lines[i] + "/next", number: uploaded})
+		record(lines[i] + "/" + archive.NewBase(1, began))
+	}
+	record(fmt.Sprintf("timelines/%s_%s_%d", lines[0], lines[n-1], n))
 }

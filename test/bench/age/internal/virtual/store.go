@@ -52,6 +52,10 @@ const (
 // Start starts a store. The caller must close it.
 func (a *Archive) Start(o Options) *Store {
 	s := &Store{objects: objects{archive: a, state: o.State, added: map[string][]version{}}, options: o}
+	if o.State == Pruned {
+		s.objects.state = Intact
+		s.objects.addEmptied(max(1, 24*a.days*a.segments/RealSegments))
+	}
 	s.server = httptest.NewServer(http.HandlerFunc(s.serve))
 	return s
 }
