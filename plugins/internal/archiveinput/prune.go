@@ -30,8 +30,8 @@ Uploads that were never finished are deleted, too.
 
 With --keep-daily, --keep-weekly or --keep-monthly, the first snapshot of each
 such period (in UTC) stays longer, without its changes. Give these flags every
-time: without them, prune deletes those snapshots. The archive remembers its last
-policy, and prune warns if it keeps less than that.
+time: without them, prune deletes those snapshots. The archive remembers its
+last policy, and prune warns if it keeps less than that.
 
 Give a key of the archive; the writing key is enough. It seals the records which
 show that the deleted objects are not lost. Use credentials that allow deleting
