@@ -77,7 +77,10 @@ func (p *folderPair) copyOrphans(ctx context.Context) error {
 	if err := cmp.Or(p.to.listWhole(ctx, p.copy), p.from.listWhole(ctx, p.source)); err != nil || p.source.complete {
 		return err
 	}
-	_, err := p.copyInOrder(ctx, where(p.missing(), func(s Piece) bool { return s.Until.After(p.Policy.Since) }), p.copy.complete)
+	if !slices.ContainsFunc(p.source.Changes, func(s Piece) bool { return s.Until.After(p.Policy.Since) }) {
+		return nil
+	}
+	_, err := p.copyInOrder(ctx, p.missing(), p.copy.complete)
 	return err
 }
 
@@ -168,7 +171,7 @@ func (p *folderPair) listNews(ctx context.Context) (bool, error) {
 	if p.line.from.folder(p.source.Name) == nil {
 		return false, nil
 	}
-	thorough := p.listsAll() || p.source.Name == p.line.end.folder || p.line.from.isLate(p.source)
+	thorough := p.listsAll() || p.source.Name == p.line.last || p.source.Name == p.line.end.folder || p.line.from.isLate(p.source)
 	if p.copy.Partial() && len(p.copy.Changes) > 0 && !thorough {
 		reach, until := p.copy.Reach()
 		end := &Folder{Line: p.source.Line, Name: p.source.Name}
@@ -275,7 +278,7 @@ func (p *folderPair) fill(ctx context.Context, complete, thin bool) error {
 		p.defects.add(p.source.path(""), p.baseErr)
 		p.outdated = nil // the policy needs another snapshot instead of this one
 	}
-	if !pruned && complete {
+	if !pruned && complete && !thin {
 		p.report(damaged)
 	}
 	p.whole = !thin && p.source.complete && len(damaged) == 0 && !p.sourceRecords().merged().thinned

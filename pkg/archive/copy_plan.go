@@ -67,7 +67,7 @@ type linePair struct {
 	from, to *Line
 	folders  []*Folder // of the source that are compared, oldest first; some only have a record
 	last     string    // name of the folder in which the destination or its changes ended at the beginning; "": none
-	at       int64     // the last revision of the folders that were compared, in the destination
+	at       int64     // the last revision in the destination, so far
 	end      lineEnd   // in the source, at the beginning; zero unless this is the newest timeline
 	regrown  []string  // names of the folders that the destination has pruned, and that lead beyond its end in the source
 	linked   bool      // this call has stored its link
@@ -142,7 +142,7 @@ func (c *copyPlan) selectIn(ctx context.Context, l *linePair) (err error) {
 		}
 	}
 	if len(l.to.Bases) > 0 {
-		l.last = l.to.base(Moment{}).Name
+		l.last, l.at = l.to.base(Moment{}).Name, Highest([]*Line{l.to})
 	}
 	if written := where(l.to.Bases, func(f *Folder) bool { return len(f.Changes) > 0 }); len(written) > 0 {
 		l.last = min(l.last, written[len(written)-1].Name)

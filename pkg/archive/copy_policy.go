@@ -93,7 +93,7 @@ func (p *folderPair) bringBack(ctx context.Context) error {
 	case p.whole && !partial:
 		return p.sealRecord(ctx, given{kind: broughtBack})
 	case p.line.to.deleted(p.source):
-		return p.sealRecord(ctx, given{prunedChanges, end})
+		return p.sealRecord(ctx, given{prunedChanges, max(end, p.line.from.holeEnd(p.source))})
 	}
 	return nil
 }

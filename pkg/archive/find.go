@@ -208,8 +208,8 @@ func (l *Line) covers(t time.Time) bool {
 
 // offers reports whether a moment lies between the beginning and the end of the timeline, and not in a lost period.
 func (l *Line) offers(m Moment) bool {
-	_, _, from, to := l.Ends()
-	hasRevision := m.Revision >= from && m.Revision <= to
+	_, _, _, to := l.Ends()
+	hasRevision := m.Revision >= l.Bases[0].begin() && m.Revision <= to
 	coversTime := !m.Time.IsZero() && l.covers(m.Time)
 	return hasRevision || coversTime &&
 		!slices.ContainsFunc(l.LostPeriods(), func(p [2]time.Time) bool { return m.Time.After(p[0]) && m.Time.Before(p[1]) })

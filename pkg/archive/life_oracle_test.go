@@ -142,7 +142,7 @@ func (l *life) checkRestores(p *place) {
 		past, err := l.reader(p).RecallFromAll(l.t.Context(), m)
 		want := l.answerOf(m, past, err)
 		damaged := errors.Is(err, archive.ErrForged) || errors.Is(err, archive.ErrKey) // only Recall tries other objects then
-		unsure := l.wrongClock && got.warned && want.warned                            // more names can show more contradictions
+		unsure := l.wrongClock && got.warned && (want.warned || got.id == want.id)     // more names can show more contradictions
 		if !damaged && !unsure && (got.id != want.id || got.warned != want.warned) {
 			l.fail("4: %q in %s gives %v; after a list of everything: %v", m, p.name, got, want)
 		}

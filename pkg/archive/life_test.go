@@ -78,7 +78,8 @@ func lifeSteps() []lifeStep {
 
 // lifeSeeds have found a fault, or find an old one if it returns.
 var lifeSeeds = []uint64{
-	1, 2, 9, 20, 26, 35, 41, 48, 54, 60, 71, 80, 85, 88, 90, 123, 137, 151, 161, 207, 220, 257, 307, 361, 364, 366, 398, 408, 437, 551, 654, 798, 933, 1222, 1246, 1337, 1360, 1519, 2496,
+	1, 2, 9, 20, 26, 35, 41, 48, 54, 60, 71, 80, 85, 88, 90, 123, 137, 151, 161, 207, 220, 257, 307, 361, 364, 366, 398, 408, 437, 551, 654, 798, 933, 1222, 1246, 1337, 1360, 1519, 2496, 4156,
+	5067, 5071, 5315, 5624, 5649, 5984, 6039,
 }
 
 // TestLife checks an archive and its copy after each of many random steps (A2, A5). LIFE=FIRST-LAST selects seeds.

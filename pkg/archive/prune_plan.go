@@ -202,6 +202,10 @@ func (p *planner) outdated(l *Line, bases []*Folder) map[*Folder]*Folder {
 	if !l.continued && len(basesOf(p.lines)) > 0 && !slices.ContainsFunc(p.lines, (*Line).isOpen) {
 		return nil // the last link may name its unfinished base, which the next archiver completes
 	}
+	needsBase := func(f *Folder) bool { return !f.complete && len(f.Changes) > 0 && p.replacement(f, bases) == nil }
+	if slices.ContainsFunc(l.folders(), needsBase) { // only a base of the same timeline leads to its changes
+		bases = l.Bases
+	}
 	out := map[*Folder]*Folder{}
 	for i, f := range l.Bases {
 		if by := p.replacement(f, bases[i+1:]); by != nil {

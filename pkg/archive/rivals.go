@@ -33,8 +33,14 @@ func (a *Archive) MarkLate(ctx context.Context, folder string) error {
 			later++
 		}
 	}
-	if later <= rivals && !continued {
+	switch f := (&Folder{Line: path.Dir(folder), Name: path.Base(folder)}); {
+	case later > rivals || continued:
+	case later == 0:
 		return nil
+	default: // a copy skips a folder that prune has deleted
+		if err := a.listFolder(ctx, f, afterChanges); err != nil || f.complete {
+			return err
+		}
 	}
 	return putEmpty(ctx, a.Bucket, folder+lateSuffix)
 }
