@@ -37,7 +37,7 @@ func readChronicle(ctx context.Context, a *Archive) (chronicle, error) {
 	return c, err
 }
 
-// order puts each timeline after the one that links to it, and the chain with the newest timeline last. Where links
+// order sorts timelines by their links. The chain with the newest timeline comes last. Where links
 // were not read, the names decide.
 func (c chronicle) order(lines []*Line) (ordered []*Line) {
 	linked, placed := map[string]bool{}, map[*Line]bool{}
