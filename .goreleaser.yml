@@ -1,4 +1,4 @@
-# How a release is made: docs/releasing.md. make test-release does all of it but to publish.
+# How a release is made: docs/dev/releasing.md. make test-release does all of it but to publish.
 version: 2
 project_name: etcd-restore
 

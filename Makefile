@@ -127,7 +127,7 @@ bench-e2e: needs-lab build ## Downtime of a restore against the runbook by hand,
 .PHONY: needs-lab
 needs-lab:
 	@test "$$(uname -s) $$(id -u)" = 'Linux 0' || { \
-		echo 'This runs a kubeadm cluster on this machine, for which it needs Linux and root: see docs/lab.md.'; exit 1; } >&2
+		echo 'This runs a kubeadm cluster on this machine, for which it needs Linux and root: see docs/dev/lab.md.'; exit 1; } >&2
 	test/lab/lab build --inhabited
 
 SALVAGE_ROUNDS ?= 20

@@ -1,4 +1,4 @@
-# Makes a draft of a release of each tag: docs/releasing.md.
+# Makes a draft of a release of each tag: docs/dev/releasing.md.
 name: release
 on:
   push:

@@ -74,7 +74,7 @@ func TestPKI(t *testing.T) {
 	kit.Must(t, h.archive.Verify(t.Context(), nil, func(archive.Verdict) {}))
 }
 
-// TestPKIByHand reads a version without this program, as described in docs/archive-format.md.
+// TestPKIByHand reads a version without this program, as described in docs/dev/archive-format.md.
 func TestPKIByHand(t *testing.T) {
 	t.Parallel()
 	need.Program(t, "zstd")

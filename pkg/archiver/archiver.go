@@ -5,7 +5,7 @@
 // snapshot of another member. If its records do not match the recorded changes, a new timeline begins,
 // because data of two histories must never be combined.
 //
-// Package internal/statemachine decides what to do next, by the rules in docs/archiver.md. This package does
+// Package internal/statemachine decides what to do next, by the rules in docs/dev/archiver.md. This package does
 // it.
 //
 // Archiving must not disturb the cluster. So the archiver writes nothing to etcd. It reads the watch without

@@ -100,10 +100,10 @@ func anchors(t *testing.T, path string) (all []string) {
 	return all
 }
 
-// TestMap checks that the map in docs/development.md has every public package.
+// TestMap checks that the map in docs/dev/development.md has every public package.
 func TestMap(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../../docs/development.md")
+	text, err := os.ReadFile("../../docs/dev/development.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,7 +113,7 @@ func TestMap(t *testing.T) {
 	}
 	for _, p := range packages {
 		if p.Name() != "internal" && !strings.Contains(string(text), "`"+p.Name()+"`") {
-			t.Errorf("add pkg/%s to the section Packages of docs/development.md", p.Name())
+			t.Errorf("add pkg/%s to the section Packages of docs/dev/development.md", p.Name())
 		}
 	}
 }

@@ -47,10 +47,10 @@ func comparedSizes(code string) (names []string) {
 	return names
 }
 
-// TestThresholds compares docs/thresholds.md with the source.
+// TestThresholds compares docs/dev/thresholds.md with the source.
 func TestThresholds(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/thresholds.md")
+	page, err := os.ReadFile("../../docs/dev/thresholds.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,23 +62,23 @@ func TestThresholds(t *testing.T) {
 			listed[name], dir = true, name[0]
 			declared := `(?m)^\s*(const )?` + name[1] + `(,? +[\w.]+)? += |^func (\(.*?\) )?` + name[1] + `\(`
 			if !regexp.MustCompile(declared).MatchString(code[dir]) {
-				t.Errorf("docs/thresholds.md lists %s, which the directory %q does not declare", name[1], dir)
+				t.Errorf("docs/dev/thresholds.md lists %s, which the directory %q does not declare", name[1], dir)
 			}
 		}
 		named := namesIn(cells[len(cells)-1], dir)
 		if len(named) == 0 {
-			t.Errorf("docs/thresholds.md has no test for %s", cells[0])
+			t.Errorf("docs/dev/thresholds.md has no test for %s", cells[0])
 		}
 		for _, name := range named {
 			if !strings.Contains(tests[name[0]], "\nfunc "+name[1]+"(") {
-				t.Errorf("docs/thresholds.md names %s, which is not a test in %q", name[1], name[0])
+				t.Errorf("docs/dev/thresholds.md names %s, which is not a test in %q", name[1], name[0])
 			}
 		}
 	}
 	for dir, text := range code {
 		for _, name := range comparedSizes(text) {
 			if !listed[[2]string{dir, name}] && !strings.HasPrefix(dir, "test/") {
-				t.Errorf("test both sides of %s.%s, and add it to docs/thresholds.md", dir, name)
+				t.Errorf("test both sides of %s.%s, and add it to docs/dev/thresholds.md", dir, name)
 			}
 		}
 	}

@@ -5,7 +5,7 @@
 //	make e2e-full    # also the tests in full.txt, and interruptions at every line of the journal
 //	make test-all    # these and all other tests, in parts that are remembered; long ones rotate by the seed
 //
-// The tests need root, Linux, and the programs in docs/lab.md. Each test creates its own cluster, and
+// The tests need root, Linux, and the programs in docs/dev/lab.md. Each test creates its own cluster, and
 // several tests run in parallel. E2E_PLUGIN is the path of a built plugin to test instead of this source.
 // Package lab describes LAB_NUMBER, ETCD and E2E_KEEP=1, and where the logs of a failed test are stored.
 package e2e

@@ -62,7 +62,7 @@ func TestStatefulSets(t *testing.T) {
 	for _, row := range append(always, sample.InTurn(t, series)...) {
 		all.run(row.name+" in "+string(row.layout), func(t *testing.T) { row.test(newSetScene(t, c.Install(t, row.layout, row.values)), t) })
 	}
-	// Without the plugin, the scripts of the layouts are as dangerous as docs/lab.md describes.
+	// Without the plugin, the scripts of the layouts are as dangerous as docs/dev/lab.md describes.
 	all.run("scripts replace a member of another cluster", func(t *testing.T) { testScriptsDelete(t, c) })
 	all.run("old scripts remove a member that stops", func(t *testing.T) { testOldScriptsRemove(t, c) })
 }

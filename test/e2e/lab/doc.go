@@ -12,6 +12,6 @@
 // printed. Each cluster has its own number: the first free one, beginning with LAB_NUMBER. ETCD has the
 // same meaning as for test/lab/lab.
 //
-// The package needs root, Linux, and the programs in docs/lab.md. All waits have a timeout, and wait for a
+// The package needs root, Linux, and the programs in docs/dev/lab.md. All waits have a timeout, and wait for a
 // condition instead of a fixed time.
 package lab

@@ -29,7 +29,7 @@ type Options struct {
 	Docker    bool              // like Units, but the service starts etcd in a container of Docker
 	Events    bool              // a second etcd on each host of etcd stores the events; needs EtcdHosts or Units
 	AllUnits  bool              // all components are systemd services, like in "Kubernetes The Hard Way"
-	Inhabited bool              // DNS, volumes, an application, admission and a manager of the nodes, see docs/lab.md
+	Inhabited bool              // DNS, volumes, an application, admission and a manager of the nodes, see docs/dev/lab.md
 	Release   string            // minor version of Kubernetes, such as "1.36"; default: $KUBERNETES, or the newest one
 	Programs  map[string]string // programs to install on the PATH of every node: their files on this machine, by name
 }
@@ -50,7 +50,7 @@ type Lab struct {
 func Up(t etcdtest.T, o Options) *Lab {
 	t.Helper()
 	if os.Geteuid() != 0 {
-		t.Fatalf("the lab needs root and Linux: run it as root, see docs/lab.md")
+		t.Fatalf("the lab needs root and Linux: run it as root, see docs/dev/lab.md")
 	}
 	number := reserve(t)
 	l := &Lab{options: o, script: script(t), dir: "/var/tmp/etcd-restore-lab-" + number}

@@ -1,5 +1,5 @@
 // Package statemachine decides the next steps of an archiver. It only receives events and returns actions, so
-// a simulation can test it with any sequence of events. docs/archiver.md explains the rules.
+// a simulation can test it with any sequence of events. docs/dev/archiver.md explains the rules.
 package statemachine
 
 import (

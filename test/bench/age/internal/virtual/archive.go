@@ -1,7 +1,7 @@
 // Package virtual computes the objects of an archive of many days instead of storing them, and serves them as an S3
 // store and as an Azure container, which count their requests.
 //
-// It writes the objects as docs/archive-format.md describes them, and not with the archiver's code. So they keep the
+// It writes the objects as docs/dev/archive-format.md describes them, and not with the archiver's code. So they keep the
 // released format when that code changes.
 package virtual
 
