@@ -9,13 +9,20 @@ import (
 	"testing"
 )
 
-// TestDocsListVariables compares docs/variables.md with the environment variables in the product's source.
+// TestDocsListVariables compares docs/variables.md, and the internal variables in docs/dev/connections.md, with the
+// environment variables in the product's source.
 func TestDocsListVariables(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "variables.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
+	connections, err := os.ReadFile(filepath.Join("..", "..", "docs", "dev", "connections.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, internal, _ := strings.Cut(string(connections), "## Internal variables")
+	page = append(page, internal...)
 	listed := map[string]bool{}
 	for _, m := range regexp.MustCompile("`([A-Z][A-Z_]+)\\*?`").FindAllSubmatch(page, -1) {
 		listed[string(m[1])] = true
@@ -43,7 +50,7 @@ func TestDocsListVariables(t *testing.T) {
 	namedAfterFlags := []string{"ETCDCTL_ENDPOINTS", "ETCD_RESTORE_SSH"}
 	for name := range listed {
 		if !strings.Contains(source.String(), `"`+name) && !slices.Contains(readByLibraries, name) && !slices.Contains(namedAfterFlags, name) {
-			t.Errorf("docs/variables.md lists %s, which no program uses", name)
+			t.Errorf("the manual lists %s, which no program uses", name)
 		}
 	}
 }

@@ -31,12 +31,13 @@ func TestRunbookNewMachines(t *testing.T) {
 	for i, m := range moved.Members {
 		m.Name = []string{"n1", "n2", "n3"}[i]
 	}
-	r := openRunbook(t, "new-machines.md", map[string]string{
-		"SNAPSHOT": snapshot, "SEEN": "--seen-data-dir " + c.Members[1].DataDir,
+	r := openRunbook(t, "members-lost.md", map[string]string{
+		"SNAPSHOT": snapshot, "OLD": "", "VERSION": "",
 		"NEW": filepath.Join(t.TempDir(), "new"), "CLUSTER": moved.InitialCluster(),
 		"ETCDCTL_ENDPOINTS": moved.Endpoints()[2], "ETCDCTL_CACERT": certs.CA(),
 		"ETCDCTL_CERT": certs.Cert("client"), "ETCDCTL_KEY": certs.Key("client"),
 	})
+	r.skip("salvage $OLD") // no disk is left
 	requireSays(t, r.follow(), snapshot+": OK", "Restored "+snapshot, "n3")
 
 	r.moveTo(moved)

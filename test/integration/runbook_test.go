@@ -91,6 +91,11 @@ func (r *runbook) follow() string {
 	return r.paste(r.steps)
 }
 
+// skip leaves out the steps that contain the text, as the page allows.
+func (r *runbook) skip(text string) {
+	r.steps = slices.DeleteFunc(r.steps, func(step string) bool { return strings.Contains(step, text) })
+}
+
 // followAll runs the steps and the checks in the order of the page, in one shell. The shell ends the servers that the page
 // starts.
 func (r *runbook) followAll() string {
@@ -158,7 +163,7 @@ func TestRunbookQuorumLost(t *testing.T) {
 	c.Kill(t)
 	r := openRunbook(t, "members-lost.md", map[string]string{
 		"OLD": c.Members[0].DataDir, "NEW": filepath.Join(t.TempDir(), "new"), "CLUSTER": c.InitialCluster(),
-		"ETCDCTL_ENDPOINTS": c.Endpoints()[0],
+		"ETCDCTL_ENDPOINTS": c.Endpoints()[0], "SNAPSHOT": "salvaged.db", "VERSION": "",
 	})
 	requireSays(t, r.follow(), "1 of the 3 voters", "Salvaged into salvaged.db", "Restored salvaged.db")
 
@@ -177,7 +182,7 @@ func TestRunbookAllMembersDead(t *testing.T) {
 	r := openRunbook(t, "members-lost.md", map[string]string{
 		"OLD": strings.Join([]string{c.Members[0].DataDir, c.Members[1].DataDir, c.Members[2].DataDir}, " "),
 		"NEW": filepath.Join(t.TempDir(), "new"), "CLUSTER": c.InitialCluster(),
-		"ETCDCTL_ENDPOINTS": c.Endpoints()[0],
+		"ETCDCTL_ENDPOINTS": c.Endpoints()[0], "SNAPSHOT": "salvaged.db", "VERSION": "",
 	})
 	requireSays(t, r.follow(), "Every acknowledged write is included: 3 of the 3 voters", "Salvaged into salvaged.db", "Restored salvaged.db")
 
@@ -193,7 +198,7 @@ func TestRunbookNothingBackedUp(t *testing.T) {
 	one := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37})
 	r := openRunbook(t, "members-lost.md", map[string]string{
 		"OLD": c.Members[1].DataDir, "NEW": filepath.Join(t.TempDir(), "new"), "CLUSTER": one.InitialCluster(),
-		"ETCDCTL_ENDPOINTS": one.Endpoints()[0],
+		"ETCDCTL_ENDPOINTS": one.Endpoints()[0], "SNAPSHOT": "salvaged.db", "VERSION": "",
 	})
 	requireSays(t, r.follow(), "1 of the 3 voters", "Salvaged into salvaged.db", "Restored salvaged.db")
 

@@ -75,12 +75,13 @@ func (u *upgraded) salvage(t *testing.T) (file string) {
 func (u *upgraded) goBack(t *testing.T, version etcdtest.Version, snapshot string, want []*mvccpb.KeyValue) {
 	t.Helper()
 	c := successor(t, u.old, version)
-	r := openRunbook(t, "bad-etcd-upgrade.md", map[string]string{
+	r := openRunbook(t, "members-lost.md", map[string]string{
 		"SNAPSHOT": snapshot, "OLD": strings.Join(u.dataDirs(), " "), "VERSION": string(version),
 		"NEW": filepath.Join(t.TempDir(), "new"), "CLUSTER": c.InitialCluster(),
 		"ETCDCTL_ENDPOINTS": c.Endpoints()[0],
 	})
-	requireSays(t, r.follow(), snapshot+": OK", "Restored "+snapshot)
+	r.skip("salvage $OLD -o") // the snapshot exists
+	requireSays(t, r.follow(), snapshot+": OK", "highest: ", "Restored "+snapshot)
 
 	r.moveTo(c)
 	r.requireBack(c, want, u.revision)

@@ -51,13 +51,21 @@ func files(root string) (map[string][]byte, error) {
 		}
 		all[name+".json"] = text.Bytes()
 	}
+	plugin, standalone := map[string]*schema{}, map[string]*schema{}
 	for kind, result := range etcdrestore.Results() {
 		s := newSchema(kind, result, docs)
 		s.Properties["apiVersion"].Const, s.Properties["kind"].Const = "etcd-restore/v1", kind
 		add(kind, s)
+		plugin[kind] = s
 	}
 	for verb, result := range snapshotx.Results() {
-		add("snapshot-x-"+verb, newSchema("etcdctl-snapshot-x "+verb+" -w json", result, docs))
+		s := newSchema("etcdctl-snapshot-x "+verb+" -w json", result, docs)
+		add("snapshot-x-"+verb, s)
+		standalone["snapshot-x-"+verb] = s
 	}
+	if err != nil {
+		return nil, err
+	}
+	all["README.md"], err = index(plugin, standalone)
 	return all, err
 }

@@ -41,26 +41,26 @@ func TestFresh(t *testing.T) {
 // internalKinds returns the kinds that only the program itself uses, between nodes and workstations.
 func internalKinds() []string { return []string{"AgentSweep", "NodeFacts", "NodeSweep", "NodeTold"} }
 
-// TestComplete checks that each kind in the source has a schema, and a row in docs/json.md.
+// TestComplete checks that each kind in the source has a schema.
 func TestComplete(t *testing.T) {
 	t.Parallel()
-	sources, err := filepath.Glob(filepath.Join(root, "plugins", "etcdrestore", "*.go"))
-	if err != nil || len(sources) == 0 {
-		t.Fatalf("no sources: %v", err)
+	sources, err := filepath.Glob(filepath.Join(root, "plugins", "etcdrestore", "internal", "commands", "*", "*.go"))
+	if err != nil {
+		t.Fatal(err)
 	}
-	page := read(t, filepath.Join(root, "docs", "json.md"))
-	kinds := []string{"ClusterPlan", "NodePlan", "RejoinPlan"} // defined in pkg/
-	printed := regexp.MustCompile(`TypeMeta\{apiVersion, "(\w+)"\}`)
+	var kinds []string
+	printed := regexp.MustCompile(`cli\.Kind\("(\w+)"\)`)
 	for _, source := range sources {
 		for _, m := range printed.FindAllStringSubmatch(read(t, source), -1) {
 			kinds = append(kinds, m[1])
 		}
 	}
-	for _, kind := range kinds {
+	if len(kinds) == 0 {
+		t.Fatal("the sources print no kind")
+	}
+	for _, kind := range append(kinds, "ClusterPlan", "NodePlan", "RejoinPlan") { // these three are defined in pkg/
 		if _, ok := etcdrestore.Results()[kind]; !ok && !slices.Contains(internalKinds(), kind) {
 			t.Errorf("%s is printed, but not in Results", kind)
-		} else if ok && !regexp.MustCompile(`\| \[`+kind+`\]\(schemas/`+kind+`\.json\)`).MatchString(page) {
-			t.Errorf("docs/json.md does not mention %s", kind)
 		}
 	}
 }
