@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/derived"
 	"github.com/etcd-restore/etcd-restore/pkg/kubediff"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 )
@@ -38,8 +39,14 @@ func (l *Log) compare(was *version, now version) (c Change, selected bool) {
 		c.Err = err
 		return c, true
 	}
-	if c.Made = kubeobject.IsMade(kubeobject.Stub(m)); c.Made && !l.All && !l.Made {
-		return c, false
+	stub := kubeobject.Stub(m)
+	c.Made = kubeobject.IsMade(stub)
+	c.Generated = c.Made && !derived.Is(stub)
+	if c.Made && !l.All && !l.Made {
+		if c.Generated && c.Op == Changed && was != nil && m.DeletionTimestamp != nil {
+			c, _ = l.compareFields(c, *was, now, m)
+		}
+		return c, c.Generated && (c.Op == Deleting || c.Op == Deleted)
 	}
 	if m.Kind == "Event" {
 		c.Message = l.message(newest)

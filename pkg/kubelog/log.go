@@ -27,14 +27,15 @@ const (
 type Change struct {
 	Op
 	kubeobject.Path
-	Made     bool   // a controller or the cluster itself has created the object
-	Line     string // the timeline to which Revision belongs
-	Revision int64
-	Time     time.Time        // when the archiver received the change
-	Manager  string           // the field manager that made the change; "" if it is not known
-	Fields   []kubediff.Field // for Changed: Was is the value before the change, Will the value after it
-	Message  string           // the text of an event
-	Err      error            // why the other fields are incomplete
+	Made      bool   // a controller or the cluster itself has created the object
+	Generated bool   // it is Made, but may come back with other content, like the Secret of an operator
+	Line      string // the timeline to which Revision belongs
+	Revision  int64
+	Time      time.Time        // when the archiver received the change
+	Manager   string           // the field manager that made the change; "" if it is not known
+	Fields    []kubediff.Field // for Changed: Was is the value before the change, Will the value after it
+	Message   string           // the text of an event
+	Err       error            // why the other fields are incomplete
 }
 
 // Gap is a period that the archive does not cover.
@@ -60,7 +61,7 @@ type Options struct {
 	Watch bool           // wait for new changes in the archive
 
 	Wanted func(kubeobject.Path) bool // nil: all
-	Made   bool                       // include objects that controllers create
+	Made   bool                       // include objects that controllers create, and not only the deletions of Generated ones
 	Status bool                       // include changes of fields that users do not write
 	All    bool                       // include objects that change all the time
 

@@ -343,3 +343,28 @@ func writeOnly(t *testing.T, k archive.Key) archive.Key {
 	kit.Must(t, err)
 	return k
 }
+
+// TestGeneratedObjects checks that the deletion of an operator's Secret is not hidden, unlike that of a pod.
+func TestGeneratedObjects(t *testing.T) {
+	t.Parallel()
+	c := archivetest.New(t, archive.Key{}, day())
+	put := func(kind, more string) {
+		c.Put("/registry/"+strings.ToLower(kind)+"s/shop/db", []byte(`{"apiVersion":"v1","kind":"`+kind+`","metadata":{"name":"db",`+more+
+			`"ownerReferences":[{"apiVersion":"example.com/v1","kind":"Database","name":"db","uid":"u","controller":true}]}}`))
+	}
+	put("Secret", "")
+	c.Base()
+	c.Now = c.Now.Add(time.Minute)
+	c.Delete("/registry/secrets/shop/db")
+	for _, kind := range []string{"Secret", "Pod"} {
+		put(kind, "")
+		put(kind, `"labels":{"a":"b"},`)
+		put(kind, `"deletionTimestamp":"2026-01-02T00:00:00Z",`)
+		c.Delete("/registry/" + strings.ToLower(kind) + "s/shop/db")
+	}
+	c.Cut()
+	want := []string{"00:01:00 deleted secrets/db", "00:01:00 deleting secrets/db", "00:01:00 deleted secrets/db"}
+	if got, _ := read(t, c.Archive, kubelog.Options{Last: 30 * time.Second}); !slices.Equal(want, got) {
+		t.Error(cmp.Diff(want, got))
+	}
+}

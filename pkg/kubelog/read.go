@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/derived"
 	"github.com/etcd-restore/etcd-restore/pkg/kubediff"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
@@ -220,14 +221,14 @@ func (r *reader) wants(key string, noise func()) bool {
 	return true
 }
 
-// isMade reports whether a controller has created an object, and such objects were not requested. Most
+// isMade reports whether the cluster derives an object from others, and such objects were not requested. Most
 // changes are of this kind. They need neither a previous version nor space in the spool.
 func (r *reader) isMade(kv schema.KeyValue) bool {
 	if r.All || r.Made || len(kv.Value) == 0 {
 		return false
 	}
 	m, err := r.decoder.Metadata(string(kv.Key), kv.Value)
-	return err == nil && kubeobject.IsMade(kubeobject.Stub(m))
+	return err == nil && derived.Is(kubeobject.Stub(m))
 }
 
 // seek searches for the missing previous versions. A watch will need those of other keys later, so it reads

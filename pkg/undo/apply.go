@@ -35,7 +35,10 @@ func (p *Plan) Apply(ctx context.Context, tell func(done, total int)) error {
 			return err
 		}
 	}
-	return p.readBack(ctx)
+	if err := p.readBack(ctx); err != nil {
+		return err
+	}
+	return p.explainFailures(ctx)
 }
 
 // inspectEnding fails the items whose deletion has still not ended, so that nothing that depends on them is changed.
@@ -97,6 +100,9 @@ func (p *Plan) put(ctx context.Context, i *Item) error {
 	if err == nil && i.completable() {
 		err = p.cluster.complete(ctx, i)
 	}
+	if i.packed != nil { // it may wait for its owner
+		i.written = outline(i.written)
+	}
 	if err := i.refuse(err); err != nil {
 		return fmt.Errorf("%s %s: %w", i.Resource, i.Name, err)
 	}
@@ -123,7 +129,7 @@ func (p *Plan) overtaken(ctx context.Context, i *Item) error {
 	case i.Action == Replace:
 		return p.cluster.send(ctx, i, false)
 	case i.Action == Conflict:
-		i.fail("it differs in " + strings.Join(i.Fields, ", "))
+		i.fail("it differs in " + strings.Join(i.Fields, ", ") + "; --force replaces it")
 	case i.Action == Create:
 		i.fail("it no longer exists")
 	case i.Action == Same:

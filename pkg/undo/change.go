@@ -38,17 +38,13 @@ type Change struct {
 // Changes returns the changes that users made to the selected objects, the last one first. It can only find
 // changes in the history of the snapshot.
 func (s Snapshot) Changes(ctx context.Context, want Selection) (changes []Change, err error) {
-	type state struct {
-		kubeobject.Entry
-		object *unstructured.Unstructured
-	}
-	next := map[string]state{}    // the next newer version, by key
-	var leases []kubeobject.Entry // renewals, the last one first
+	next := map[string]kubeobject.Entry{} // the next newer version, by key
+	var leases []kubeobject.Entry         // renewals, the last one first
 	err = s.Index.History(ctx, func(e kubeobject.Entry, deleted bool) error {
 		if e.Resource.Resource == "leases" && strings.HasPrefix(e.Namespace, "kube-") && !deleted {
 			leases = append(leases, e)
 		}
-		if e.Mod > s.Index.Revision || e.Foreign || !want.Wanted(e.Path) || isFleeting(e.Resource) {
+		if e.Mod > s.Index.Revision || e.Foreign || !want.Wanted(e.Path) || isFleeting(e.Resource) || isRecord(e.Path) { // an earlier record may be pending
 			return nil
 		}
 		after, known := next[e.Key]
@@ -56,21 +52,19 @@ func (s Snapshot) Changes(ctx context.Context, want Selection) (changes []Change
 		if deleted || known && after.Mod <= s.Index.Compacted { // versions between them may have been compacted
 			return nil
 		}
-		o, err := s.Index.Object(e)
-		switch {
-		case kubeobject.IsOfValue(err):
-			return nil
-		case err != nil:
-			return err
-		case want.Labels != nil && !want.Labels.Matches(labels.Set(o.GetLabels())):
+		if next[e.Key] = e; !known {
 			return nil
 		}
-		next[e.Key] = state{e, o}
-		if !known {
-			return nil
+		var states [2]*unstructured.Unstructured
+		for n, at := range []kubeobject.Entry{e, after} {
+			o, err := s.Index.Object(at)
+			if err != nil || want.byLabels() && !want.Labels.Matches(labels.Set(o.GetLabels())) {
+				return ofDatabase(err)
+			}
+			states[n] = o
 		}
-		c := Change{Path: e.Path, Revision: after.Mod, Time: managedAt(o, after.object), was: e, is: after.Entry}
-		c.Values = kubediff.Fields(kubeobject.Written(after.object), kubeobject.Written(o), false)
+		c := Change{Path: e.Path, Revision: after.Mod, Time: managedAt(states[0], states[1]), was: e, is: after}
+		c.Values = kubediff.Fields(kubeobject.Written(states[1]), kubeobject.Written(states[0]), false)
 		for _, f := range c.Values {
 			c.Fields = append(c.Fields, f.Path)
 		}
@@ -130,6 +124,7 @@ func (c *Cluster) PlanChange(ctx context.Context, s Snapshot, change Change, for
 	if err != nil {
 		return nil, err
 	}
+	i.object, i.packed = i.whole(), nil
 	i.Action, i.Reason, i.owners = Create, "", nil
 	i.change = &reversal{was: was, is: is, force: force}
 	return c.plan(ctx, s, []*Item{i}, force, nil)

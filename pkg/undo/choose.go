@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/derived"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 )
 
@@ -58,6 +59,11 @@ func (s Snapshot) choose(ctx context.Context, want Selection) (items []*Item, er
 			i.selector, i.Reason = want.Labels, "it is unknown whether it has the labels: "+i.Reason
 		}
 		items = append(items, i)
+	}
+	if !slices.ContainsFunc(items, (*Item).active) { // a deletion that has waited for long leaves no earlier state
+		for _, i := range only(items, func(i *Item) bool { return i.going && i.step != workloads && !derived.Is(i.object) }) {
+			i.revive()
+		}
 	}
 	return items, nil
 }
@@ -107,13 +113,10 @@ func (s Snapshot) item(ctx context.Context, e kubeobject.Entry) (*Item, error) {
 	if volume := text(o, "spec", "volumeName"); volume != "" && i.isA(claimResource) {
 		i.claim = &claim{volume: volume, wasBound: isBound(o)}
 	}
-	if _, found, _ := unstructured.NestedSlice(o.Object, "spec", "ephemeralContainers"); found && i.isA("pods") {
-		i.anew = append(i.anew, "its ephemeral containers are not restored")
-	}
-	if restarts(o) {
-		i.anew = append(i.anew, "it had not finished, and starts again")
-	}
-	// The status is not restored. The subresource "scale" is, because its manager owns the replicas.
+	i.anew, i.issued = append(i.anew, lossesOf(o)...), issuedTo(o)
+	// The snapshot controller derives the status of its objects from the driver.
+	i.status.had, i.status.generation = i.crd.Name != "" && e.Resource.Group != snapshotGroup && len(statusIn(o)) > 0, o.GetGeneration()
+	// The managers of the status are not restored. That of the subresource "scale" is, because it owns the replicas.
 	i.managed = slices.DeleteFunc(o.GetManagedFields(), func(m metav1.ManagedFieldsEntry) bool { return m.Subresource == "status" })
 	status, found := o.Object["status"]
 	asNew(o)
@@ -121,11 +124,13 @@ func (s Snapshot) item(ctx context.Context, e kubeobject.Entry) (*Item, error) {
 		o.Object["status"] = status
 	}
 	i.object = o
+	i.pack()
 	return i, nil
 }
 
-// revive plans to restore an object that was being deleted, because other objects need it.
+// revive plans to restore an object that was being deleted, because it is wanted or needed.
 func (i *Item) revive() {
+	defer i.unpack()()
 	i.Action, i.Reason, i.going = Create, "", false
 	i.anew = append(i.anew, "it was already being deleted")
 	ofDeletion := []string{metav1.FinalizerDeleteDependents, metav1.FinalizerOrphanDependents, "customresourcecleanup.apiextensions.k8s.io"}

@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,8 @@ import (
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/restmapper"
+
+	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 )
 
 const (
@@ -27,13 +30,24 @@ const (
 
 // Cluster is the cluster in which objects are restored.
 type Cluster struct {
+	// RestoreStatus lets plans restore the status of custom resources.
+	RestoreStatus bool
+	// KubectlFlags and HelmFlags select this cluster in the commands in notes and warnings. They begin with a space.
+	KubectlFlags, HelmFlags string
+
 	discovery discovery.DiscoveryInterface
 	dynamic   dynamic.Interface
-	mapper    meta.RESTMapper // the resources that the API server serves
-	down      map[string]bool // groups whose API servers do not answer
+	mapper    meta.RESTMapper   // the resources that the API server serves
+	down      map[string]bool   // groups whose API servers do not answer
+	resources []resource        // those whose objects can be listed and deleted, sorted
+	names     *kubeobject.Names // the kinds in the snapshot
+	answers   sync.Map          // the results of once
+}
 
-	mu    sync.Mutex
-	lists map[schema.GroupVersionResource][]unstructured.Unstructured // the results of all
+// resource is a resource that the API server serves.
+type resource struct {
+	schema.GroupResource
+	namespaced bool
 }
 
 // NewCluster returns the cluster to which both clients are connected.
@@ -44,7 +58,8 @@ func NewCluster(d discovery.DiscoveryInterface, client dynamic.Interface) *Clust
 // learn asks the API server which resources it serves.
 func (c *Cluster) learn() error {
 	groups, lists, err := c.discovery.ServerGroupsAndResources()
-	c.down, c.lists = map[string]bool{}, map[schema.GroupVersionResource][]unstructured.Unstructured{}
+	c.down, c.resources = map[string]bool{}, nil
+	c.answers.Clear()
 	if failed := (*discovery.ErrGroupDiscoveryFailed)(nil); errors.As(err, &failed) {
 		for gv := range failed.Groups {
 			c.down[gv.Group] = true
@@ -61,9 +76,16 @@ func (c *Cluster) learn() error {
 		resources := map[string][]metav1.APIResource{}
 		for _, v := range g.Versions {
 			resources[v.Version] = byVersion[v.GroupVersion]
+			for _, r := range resources[v.Version] {
+				if slices.Contains(r.Verbs, "list") && slices.Contains(r.Verbs, "delete") {
+					c.resources = append(c.resources, resource{schema.GroupResource{Group: g.Name, Resource: r.Name}, r.Namespaced})
+				}
+			}
 		}
 		served = append(served, &restmapper.APIGroupResources{Group: *g, VersionedResources: resources})
 	}
+	slices.SortFunc(c.resources, func(a, b resource) int { return cmp.Compare(a.String(), b.String()) })
+	c.resources = slices.Compact(c.resources)
 	c.mapper = restmapper.NewDiscoveryRESTMapper(served)
 	return nil
 }
@@ -114,46 +136,33 @@ func (c *Cluster) undefined(ctx context.Context, gvk schema.GroupVersionKind) bo
 	if scheme.Scheme.IsGroupRegistered(gvk.Group) || c.down[gvk.Group] {
 		return false
 	}
-	crds, err := c.crds(ctx)
-	return err == nil && !slices.ContainsFunc(crds, func(crd unstructured.Unstructured) bool {
-		return text(&crd, "spec", "group") == gvk.Group && text(&crd, "spec", "names", "kind") == gvk.Kind
-	})
+	crd, err := c.lookUp(ctx, c.definitionOf(gvk))
+	return err == nil && crd == nil
 }
 
-func (c *Cluster) crds(ctx context.Context) ([]unstructured.Unstructured, error) {
-	return c.all(ctx, schema.ParseGroupResource(crdResource).WithVersion("v1"))
-}
-
-// all returns all objects of a resource without namespaces. It asks the API server only once after each learn.
-func (c *Cluster) all(ctx context.Context, resource schema.GroupVersionResource) ([]unstructured.Unstructured, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if objects, known := c.lists[resource]; known {
-		return objects, nil
+// definitionOf returns the path of the CRD for a kind.
+func (c *Cluster) definitionOf(gvk schema.GroupVersionKind) kubeobject.Path {
+	if at, known := c.names.Definition(gvk.GroupKind()); known {
+		return at
 	}
-	list, err := c.dynamic.Resource(resource).List(ctx, metav1.ListOptions{})
-	if apierrors.IsNotFound(err) {
-		return nil, nil
-	} else if err != nil {
-		return nil, err
+	resource, _ := meta.UnsafeGuessKindToResource(gvk)
+	if mapping, err := c.mapper.RESTMapping(gvk.GroupKind()); err == nil {
+		resource = mapping.Resource
 	}
-	c.lists[resource] = list.Items
-	return list.Items, nil
+	return pathOf(crdResource, "", resource.GroupResource().String())
 }
 
 const (
-	establishWait = 30 * time.Second
+	establishWait = 30 * time.Second // for each CRD
 	establishPoll = 200 * time.Millisecond
 )
 
 // established waits until the API server serves the kinds that the CRDs define.
 func (c *Cluster) established(ctx context.Context, crds []*Item) error {
-	waiting, cancel := context.WithTimeout(ctx, establishWait)
-	defer cancel()
 	ticks := time.NewTicker(establishPoll)
 	defer ticks.Stop()
 	for _, i := range crds {
-		for i.Done {
+		for limit := time.After(establishWait); i.Done; {
 			ok, err := c.serves(ctx, i)
 			if err != nil && !isAnswer(err) {
 				return fmt.Errorf("%s: %w", i.Name, err)
@@ -162,11 +171,10 @@ func (c *Cluster) established(ctx context.Context, crds []*Item) error {
 				break
 			}
 			select {
-			case <-waiting.Done():
-				if err := ctx.Err(); err != nil {
-					return err
-				}
-				i.fail(fmt.Sprintf("it was created, but is not served after %s", establishWait))
+			case <-ctx.Done():
+				return ctx.Err()
+			case <-limit:
+				i.fail(fmt.Sprintf("it was created, but is not served after %s. To see why: %s", establishWait, kubectl("describe", i.Path)+c.KubectlFlags))
 			case <-ticks.C:
 			}
 		}
@@ -180,15 +188,14 @@ func (c *Cluster) serves(ctx context.Context, crd *Item) (bool, error) {
 	if err != nil || live == nil || !has(live, "Established") {
 		return false, err
 	}
-	if err := c.learn(); err != nil {
-		return false, err
+	unknown := func(gvk schema.GroupVersionKind) bool {
+		_, err := c.client(gvk, "")
+		return err != nil
 	}
-	for _, gvk := range defined(live) {
-		if _, err := c.client(gvk, ""); err != nil {
-			return false, err
-		}
+	if slices.ContainsFunc(defined(live), unknown) {
+		err = c.learn()
 	}
-	return true, nil
+	return !slices.ContainsFunc(defined(live), unknown), err
 }
 
 // defined returns the kinds that a CRD defines, one for each served version.

@@ -16,9 +16,11 @@ import (
 
 // inspect compares items with the objects in the cluster, and sets their actions.
 func (c *Cluster) inspect(ctx context.Context, items []*Item, force bool, tell func(done, total int)) error {
+	items = only(items, func(i *Item) bool { return i.Action != Leave || !i.isA("events") })
 	return c.read(ctx, items, tell, func(i *Item, live *unstructured.Unstructured, err error) error {
+		defer i.trimLive()
 		if i.live, i.is = live, ""; live != nil {
-			i.is = live.GetUID()
+			i.is, i.kubelet, i.Recreated = live.GetUID(), kubeletOf(live), i.was != "" && i.deleted()
 		}
 		skipped := i.object == nil || i.Action == Leave
 		changed := func() bool { return !i.Needed && !i.untouched() }
@@ -35,9 +37,13 @@ func (c *Cluster) inspect(ctx context.Context, items []*Item, force bool, tell f
 		case err != nil:
 			return i.refuse(err)
 		case live == nil && i.change != nil:
-			i.fail("it no longer exists: restore it first")
+			i.fail("it no longer exists: to restore it, run undo without --change")
 		case live != nil:
+			if !i.untouched() {
+				defer i.unpack()()
+			}
 			i.compare(force)
+			i.compareStatus(c.RestoreStatus, force)
 		}
 		return ofConnection(err)
 	})
@@ -62,8 +68,13 @@ func (i *Item) compare(force bool) {
 		if finalizers := i.live.GetFinalizers(); len(finalizers) > 0 {
 			i.Reason += ". Its finalizers are " + strings.Join(finalizers, ", ")
 		}
+		if i.change != nil {
+			i.Ending = false // waiting does not help
+			i.Reason += ". To restore it, run undo without --change"
+		}
 		return
 	}
+	i.acceptBinding(i.live)
 	i.Fields = i.differs()
 	patches := true
 	uninstalled := isRecord(i.Path) && !i.deleted() && isUninstalled(i.live) && !isUninstalled(i.object)
@@ -80,8 +91,11 @@ func (i *Item) compare(force bool) {
 	default:
 		i.Action = Conflict
 	}
-	i.patches, i.want = patches && i.Action == Replace, kubeobject.Written(i.live)
-	if !i.Needed && i.change == nil {
+	if i.patches = patches && i.Action == Replace; i.packed == nil {
+		i.want = kubeobject.Written(i.live)
+	}
+	if !i.Needed && i.change == nil && !i.untouched() {
+		i.noteIssued()
 		i.noteAssigned(i.live)
 	}
 }

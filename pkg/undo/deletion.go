@@ -1,48 +1,48 @@
 package undo
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
-	"github.com/etcd-restore/etcd-restore/pkg/shellword"
 )
 
 // deletion is an object in the cluster that is being deleted.
 type deletion struct {
 	kubeobject.Path
-	live *unstructured.Unstructured
+	live      *unstructured.Unstructured // its outline, unless it is a volume
+	node      string                     // the result of kubeletOf
+	versioned bool                       // it may only be readable in the version of live
+}
+
+func deletionOf(r schema.GroupResource, o *unstructured.Unstructured) deletion {
+	d := deletion{Path: kubeobject.Path{Resource: r, Namespace: o.GetNamespace(), Name: o.GetName()}, live: o, node: kubeletOf(o)}
+	if r.String() != volumeResource {
+		d.live = outline(o)
+	}
+	return d
+}
+
+// target returns the path under which kubectl can change the object.
+func (d deletion) target() kubeobject.Path {
+	if d.versioned {
+		d.Resource.Resource += "." + d.live.GroupVersionKind().Version
+	}
+	return d.Path
 }
 
 func (d deletion) String() string {
 	return strings.ReplaceAll(d.Resource.String()+"/"+d.Namespace+"/"+d.Name, "//", "/")
-}
-
-// kubectl returns a command for an object.
-func kubectl(verb string, path kubeobject.Path, flags ...string) string {
-	words := []string{"kubectl", verb, path.Resource.String() + "/" + path.Name}
-	if path.Namespace != "" {
-		words = append(words, "-n", path.Namespace)
-	}
-	words = append(words, flags...)
-	for n, word := range words {
-		words[n] = shellword.Quote(word)
-	}
-	return strings.Join(words, " ")
-}
-
-// unblock adds a command to Unblock, unless it is already there.
-func (p *Plan) unblock(command string) {
-	if !slices.Contains(p.Unblock, command) {
-		p.Unblock = append(p.Unblock, command)
-	}
 }
 
 // checkDeletions fails the items that wait for a deletion which may never end, and the items that would complete such a
@@ -53,19 +53,24 @@ func (g *gatherer) checkDeletions(ctx context.Context) error {
 		return err
 	}
 	for _, i := range g.endingItems() {
-		deletions = append(deletions, deletion{i.Path, i.ending})
+		deletions = append(deletions, deletionOf(i.Resource, i.ending))
 		switch {
 		case i.isA(volumeResource):
 			g.checkEndingVolume(i)
-		case i.isA(claimResource) && i.Action == Create && !g.isEnding(i.Namespace):
+		case i.isA(claimResource) && i.Ending && !g.isEnding(i.Namespace):
 			err = g.checkEndingClaim(ctx, i)
-		case i.isA("namespaces") && has(i.ending, string(corev1.NamespaceDeletionDiscoveryFailure)):
-			i.note("its deletion cannot end while an aggregated API server is down. " +
-				"Repair or delete the APIService that is not available: kubectl get apiservices")
-		case i.isA("namespaces") && i.active() && has(i.ending, string(corev1.NamespaceFinalizersRemaining)):
-			i.note("its deletion waits for finalizers. If it does not end, list them: " + kubectl("describe", i.Path))
+		case i.Ending && (i.isA("namespaces") || i.isA(crdResource)):
+			err = g.checkEndingHome(ctx, i)
+		}
+		if finalizers := i.ending.GetFinalizers(); i.Action == Create && len(finalizers) > 0 {
+			i.note("it is still being deleted, until the control plane removes the finalizer " + strings.Join(finalizers, ", "))
 		}
 		if err != nil {
+			return err
+		}
+	}
+	for _, i := range only(g.Items, func(i *Item) bool { return i.claim != nil && i.claim.swaps }) {
+		if err := g.adviseSwap(ctx, i); err != nil {
 			return err
 		}
 	}
@@ -123,7 +128,7 @@ func (p *Plan) checkEndingVolume(i *Item) {
 		p.Volumes = append(p.Volumes, i.Path)
 	}
 	i.fail(waits + ". Its data is retained: remove the finalizers, and restore it. No new pod can use it in between")
-	p.unblock(kubectl("patch", i.Path, "--type=merge", "-p", `{"metadata":{"finalizers":null}}`))
+	p.unblock(kubectl("patch", i.Path, "--type=merge", "-p", noFinalizers))
 }
 
 // dropsRetain reports whether an item gives a retained volume its earlier reclaim policy.
@@ -155,75 +160,77 @@ func (p *Plan) keepRetain(ctx context.Context, i *Item) error {
 	return unstructured.SetNestedField(i.object.Object, "Retain", "spec", "persistentVolumeReclaimPolicy")
 }
 
-// checkEndingClaim fails a claim whose deletion waits for pods that nothing stops.
-func (p *Plan) checkEndingClaim(ctx context.Context, i *Item) error {
-	// With whenScaled: Delete, the StatefulSet would delete its other claims.
-	const stop = `{"spec":{"replicas":0,"persistentVolumeClaimRetentionPolicy":{"whenScaled":"Retain"}}}`
-	var users []string
-	pods := shelf{corev1.SchemeGroupVersion.WithKind("Pod"), i.Namespace}
-	err := p.cluster.visit(ctx, pods, func(pod *unstructured.Unstructured) {
-		used := namesAt(pod.Object, []string{"spec", "volumes", "persistentVolumeClaim", "claimName"})
-		if !slices.Contains(used, i.Name) || text(pod, "spec", "nodeName") == "" || pod.GetDeletionTimestamp() != nil {
-			return
-		}
-		users = append(users, pod.GetName())
-		owner := metav1.GetControllerOf(pod)
-		if owner != nil && owner.APIVersion == "apps/v1" && owner.Kind == "StatefulSet" {
-			p.unblock(kubectl("patch", pathOf("statefulsets.apps", i.Namespace, owner.Name), "-p", stop))
-			i.note("the StatefulSet " + owner.Name + " would create an empty claim, so it has to be scaled to zero. " +
-				"Set its replicas and whenScaled again afterwards")
-			return
-		}
-		if owner == nil {
-			i.note("no controller creates the pod " + pod.GetName() + " again")
-		}
-		p.unblock(kubectl("delete", pathOf("pods", i.Namespace, pod.GetName())))
-	})
-	if len(users) > 0 {
-		i.fail("it is being deleted, which only ends after these pods have stopped: " +
-			cut(strings.Join(users, ", "), 200))
-	} else if err != nil {
-		i.note("it is unknown whether pods use it, and so block its deletion: " + reason(err))
+// findDoomed sets Doomed, which includes the volumes of claims that are not selected.
+func (g *gatherer) findDoomed(ctx context.Context, deletions []deletion) error {
+	for _, i := range only(g.Items, func(i *Item) bool { return i.Doomed != "" }) {
+		g.Doomed = append(g.Doomed, i.Doomed)
 	}
-	return ofConnection(err)
-}
-
-// findDoomed sets Doomed, which includes the volumes of claims that are not selected. It clears Unblock unless all
-// volumes are known to be safe.
-func (p *Plan) findDoomed(ctx context.Context, deletions []deletion) (err error) {
 	ending := map[kubeobject.Path]bool{}
 	for _, d := range deletions {
-		if slices.Contains([]string{"namespaces", claimResource, volumeResource}, d.Resource.String()) {
-			ending[d.Path] = true
-		}
+		ending[d.Path] = true
 	}
-	for _, i := range only(p.Items, func(i *Item) bool { return i.Doomed != "" }) {
-		p.Doomed = append(p.Doomed, i.Doomed)
+	volumes, err := g.volumesOf(ctx, ending)
+	if err == nil {
+		err = g.cluster.read(ctx, volumes, nil, func(v *Item, live *unstructured.Unstructured, err error) error {
+			claim := claimOf(live)
+			if affected := ending[v.Path] || ending[claim] || ending[namespaceOf(claim.Namespace)]; live != nil && affected && !isRetained(live) {
+				v.Reason = fmt.Sprintf("the volume %s of the claim %s/%s", v.Name, claim.Namespace, claim.Name)
+			}
+			return err
+		})
 	}
-	var volumes []unstructured.Unstructured
-	if len(ending) > 0 {
-		volumes, err = p.cluster.all(ctx, corev1.SchemeGroupVersion.WithResource(volumeResource))
+	var doomed []string
+	for _, v := range only(volumes, func(v *Item) bool { return v.Reason != "" }) {
+		g.Doomed, doomed = append(g.Doomed, v.Name), append(doomed, v.Reason)
 	}
-	for _, v := range volumes {
-		claim := claimOf(&v)
-		affected := ending[claim] || ending[namespaceOf(claim.Namespace)] ||
-			ending[pathOf(volumeResource, "", v.GetName())]
-		if affected && !isRetained(&v) && !slices.Contains(p.Doomed, v.GetName()) {
-			p.Doomed = append(p.Doomed, v.GetName())
-			p.warn("a deletion in progress destroys the data in the volume %s of the claim %s/%s, "+
-				"unless its reclaim policy is set to Retain first", v.GetName(), claim.Namespace, claim.Name)
-		}
+	if len(doomed) > 0 {
+		g.warn("a deletion in progress destroys the data in %s, unless the reclaim policy is set to Retain first", cut(strings.Join(doomed, ", "), 300))
 	}
-	if err != nil {
-		p.warn("it is unknown whether a deletion in progress destroys the data in volumes. "+
-			"Check that their reclaim policy is Retain before it ends: %s", reason(err))
+	if g.unchecked = err != nil; g.unchecked {
+		g.warn("it is unknown whether a deletion in progress destroys the data in volumes, so no command ends it. "+
+			"Repeat this command as an administrator: %s", reason(err))
 	}
-	if p.Doomed = slices.Compact(slices.Sorted(slices.Values(p.Doomed))); err != nil || len(p.Doomed) > 0 {
-		p.Unblock, p.Volumes = nil, nil
-	}
+	g.Doomed = slices.Compact(slices.Sorted(slices.Values(g.Doomed)))
 	return ofConnection(err)
 }
 
-func (p *Plan) warn(format string, args ...any) {
-	p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
+// volumesOf returns items for the volumes among some objects, and for those of the claims and namespaces among them. It
+// reads the claims in the cluster and in the snapshot, because no selector finds the volumes of a namespace.
+func (g *gatherer) volumesOf(ctx context.Context, objects map[kubeobject.Path]bool) (volumes []*Item, err error) {
+	names, namespaces := map[string]bool{}, map[string]bool{}
+	for path := range objects {
+		switch path.Resource.String() {
+		case volumeResource:
+			names[path.Name] = true
+		case claimResource, "namespaces":
+			namespaces[cmp.Or(path.Namespace, path.Name)] = true
+		}
+	}
+	add := func(claim *unstructured.Unstructured) bool {
+		at := pathOf(claimResource, claim.GetNamespace(), claim.GetName())
+		if volumeOf(claim) != "" && (objects[at] || objects[namespaceOf(at.Namespace)]) {
+			names[volumeOf(claim)] = true
+		}
+		return true
+	}
+	for namespace := range namespaces {
+		err := g.cluster.visit(ctx, shelf{corev1.SchemeGroupVersion.WithKind("PersistentVolumeClaim"), namespace}, add)
+		if err != nil && !apierrors.IsNotFound(err) {
+			return nil, err
+		}
+	}
+	for e := range g.from.Index.Of(schema.GroupResource{Resource: claimResource}) {
+		if !namespaces[e.Namespace] {
+			continue
+		}
+		if claim, err := g.from.Index.Object(e); err == nil {
+			add(claim)
+		} else if ofDatabase(err) != nil {
+			return nil, err
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		volumes = append(volumes, &Item{Path: pathOf(volumeResource, "", name)})
+	}
+	return volumes, nil
 }

@@ -10,5 +10,7 @@
 // or custom resource that owns it, and gets the reference to its owner afterwards. Objects that a controller
 // recreates without a loss are not restored.
 //
+// If a finalizer, a webhook or a quota is in the way, the plan has the commands with which the user can remove it.
+//
 // At the end, all objects are read again. Each difference from the snapshot is in the item of its object.
 package undo

@@ -3,16 +3,14 @@ package undo
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 )
@@ -23,13 +21,20 @@ func isOfCollector(finalizer string) bool {
 }
 
 // isOfOperator reports whether the controller of a finalizer is not part of the control plane, so that it can have been
-// deleted, too.
+// deleted, too. This includes the controller of load balancers.
 func isOfOperator(finalizer string) bool {
-	domain, _, _ := strings.Cut(finalizer, "/")
 	return !isOfCollector(finalizer) && !slices.Contains([]string{
-		"kubernetes.io", "batch.kubernetes.io", "service.kubernetes.io", "resource.kubernetes.io", "networking.k8s.io",
+		"kubernetes.io/pvc-protection", "kubernetes.io/pv-protection", "kubernetes.io/vac-protection", "kubernetes.io/pv-controller",
+		"batch.kubernetes.io/job-tracking", "resource.kubernetes.io/delete-protection", "networking.k8s.io/service-cidr-finalizer",
 		"customresourcecleanup.apiextensions.k8s.io",
-	}, domain)
+	}, finalizer)
+}
+
+func (d deletion) waitsForOperator() bool { return d.finalizers() != "" }
+
+// ofOperators returns the deletions that wait for an operator.
+func ofOperators(all []deletion) []deletion {
+	return slices.DeleteFunc(slices.Clone(all), func(d deletion) bool { return !d.waitsForOperator() })
 }
 
 // finalizers returns the finalizers of operators for which the deletion waits, as text, or "". Those of a retained
@@ -42,17 +47,12 @@ func (d deletion) finalizers() string {
 	return strings.Join(names, ", ")
 }
 
-// scope is the objects of a resource in a namespace, or in all namespaces if that is "".
-type scope struct {
-	resource  schema.GroupResource
-	namespace string
-}
-
 // finalizerSearch finds the deletions that wait for an operator.
 type finalizerSearch struct {
 	*gatherer
-	resources []schema.GroupResource // the resources to search; nil until they are needed
-	found     map[scope][]deletion
+	finalized map[schema.GroupResource]bool  // the resources of the items that wait for an operator
+	granted   map[kubeobject.Path][]deletion // the results of completedWith, by binding
+	found     map[scope]*listing
 	unknown   []string // the scopes that cannot be listed, with the reason
 }
 
@@ -63,9 +63,14 @@ func (g *gatherer) checkFinalizers(ctx context.Context) ([]deletion, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &finalizerSearch{gatherer: g, found: map[scope][]deletion{}}
+	s := &finalizerSearch{gatherer: g, found: map[scope]*listing{}, granted: map[kubeobject.Path][]deletion{}, finalized: map[schema.GroupResource]bool{}}
+	for _, i := range g.Items {
+		if i.ending != nil && deletionOf(i.Resource, i.ending).waitsForOperator() {
+			s.finalized[i.Resource] = true
+		}
+	}
 	blocking := map[kubeobject.Path]deletion{}
-	for _, i := range only(g.Items, (*Item).puts) {
+	for _, i := range only(g.Items, func(i *Item) bool { return i.puts() || i.Ending && i.Action == Fail }) {
 		deletions, err := s.check(ctx, i, grants)
 		if err != nil {
 			return nil, err
@@ -89,8 +94,11 @@ func (s *finalizerSearch) check(ctx context.Context, i *Item, grants []grant) ([
 	if err != nil {
 		return nil, err
 	}
-	if len(awaited) > 0 {
-		i.fail(fmt.Sprintf("it is being deleted, which waits for the finalizer %s of %s",
+	if err := s.checkStalled(ctx, i, awaited); err != nil {
+		return nil, err
+	}
+	if awaited = ofOperators(awaited); len(awaited) > 0 {
+		i.block(fmt.Sprintf("it is being deleted, which waits for the finalizer %s of %s",
 			awaited[0].finalizers(), awaited[0]))
 	}
 	for _, owned := range i.owned {
@@ -103,7 +111,7 @@ func (s *finalizerSearch) check(ctx context.Context, i *Item, grants []grant) ([
 		if !g.enabledBy(i, account) {
 			continue
 		}
-		found, err := s.search(ctx, g.binding.Namespace, g.allows)
+		found, err := s.completedWith(ctx, g)
 		if err != nil {
 			return nil, err
 		}
@@ -116,101 +124,28 @@ func (s *finalizerSearch) check(ctx context.Context, i *Item, grants []grant) ([
 	return append(awaited, i.completes...), nil
 }
 
-// awaitedBy returns the deletions that have to end before an item can be created: its own, and those of its content.
-func (s *finalizerSearch) awaitedBy(ctx context.Context, i *Item) (awaited []deletion, err error) {
-	switch {
-	case i.ending == nil:
-		return nil, nil
-	case i.isA("namespaces"):
-		awaited, err = s.search(ctx, i.Name, func(schema.GroupResource) bool { return true })
-	case i.isA(crdResource):
-		awaited, err = s.search(ctx, "", func(r schema.GroupResource) bool { return r.String() == i.Name })
-	}
-	if own := (deletion{i.Path, i.ending}); own.finalizers() != "" {
-		awaited = append(awaited, own)
-	}
-	return awaited, err
-}
-
-// search returns the waiting deletions of some resources in a namespace, or in all namespaces if that is "".
-func (s *finalizerSearch) search(ctx context.Context, namespace string, wanted func(schema.GroupResource) bool,
-) (all []deletion, err error) {
-	if err := s.findResources(ctx); err != nil {
-		return nil, err
-	}
-	for _, r := range s.resources {
-		if !wanted(r) {
-			continue
-		}
-		at := scope{r, namespace}
-		if _, known := s.found[at]; !known {
-			if s.found[at], err = s.list(ctx, at); err != nil {
-				return nil, err
-			}
-		}
-		all = append(all, s.found[at]...)
-	}
-	return all, nil
-}
-
-// findResources sets the resources to search, because listing everything would take too long: those with finalizers of
-// operators in the snapshot or in the plan, custom resources that are in use, and those whose CRD is being deleted.
-func (s *finalizerSearch) findResources(ctx context.Context) error {
-	if s.resources != nil {
-		return nil
+// completedWith returns the deletions that a controller with a grant may complete. Listing everything would take too
+// long, so it searches custom resources, and built-in ones with finalizers of operators in the snapshot or in the plan.
+func (s *finalizerSearch) completedWith(ctx context.Context, g grant) ([]deletion, error) {
+	if found, known := s.granted[g.binding]; known {
+		return found, nil
 	}
 	if err := s.readKin(ctx); err != nil {
-		return err
+		return nil, err
 	}
-	wanted := maps.Clone(s.kin.finalized)
-	for _, i := range only(s.Items, func(i *Item) bool { return i.ending != nil }) {
-		if (deletion{i.Path, i.ending}).finalizers() != "" {
-			wanted[i.Resource] = true
-		}
-	}
-	for _, u := range s.from.Index.Usage {
-		if _, isCustom := s.from.find(pathOf(crdResource, "", u.Resource.String())); isCustom {
-			wanted[u.Resource] = true
-		}
-	}
-	crds, err := s.cluster.crds(ctx) // a user who may not list them still gets the resources of the snapshot
-	for _, crd := range crds {
-		if crd.GetDeletionTimestamp() != nil {
-			wanted[schema.ParseGroupResource(crd.GetName())] = true
-		}
-	}
-	s.resources = slices.AppendSeq([]schema.GroupResource{}, maps.Keys(wanted))
-	slices.SortFunc(s.resources, func(a, b schema.GroupResource) int { return cmp.Compare(a.String(), b.String()) })
-	return ofConnection(err)
-}
-
-// list returns the waiting deletions in a scope. If it cannot be listed, they are only those of the plan's items.
-func (s *finalizerSearch) list(ctx context.Context, at scope) (found []deletion, err error) {
-	add := func(o *unstructured.Unstructured) {
-		d := deletion{kubeobject.Path{Resource: at.resource, Namespace: o.GetNamespace(), Name: o.GetName()}, o}
-		inScope := at.namespace == "" || at.namespace == d.Namespace
-		if inScope && o.GetDeletionTimestamp() != nil && d.finalizers() != "" {
-			found = append(found, d)
-		}
-	}
-	kind := s.cluster.kindOf(&Item{Path: kubeobject.Path{Resource: at.resource}})
-	err = s.cluster.visit(ctx, shelf{kind, at.namespace}, add)
-	if isAnswer(err) && !errors.Is(err, errNotServed) && !apierrors.IsNotFound(err) {
-		s.unknown = append(s.unknown, at.resource.String()+": "+reason(err))
-		for _, i := range only(s.Items, func(i *Item) bool { return i.ending != nil && i.Resource == at.resource }) {
-			add(i.ending)
-		}
-	}
-	return found, ofConnection(err)
+	found, err := s.search(ctx, g.binding.Namespace, func(r schema.GroupResource) bool {
+		allPods := r.String() == "pods" && g.binding.Namespace == ""
+		builtIn := scheme.Scheme.IsGroupRegistered(r.Group) || r.String() == crdResource || r.String() == apiServiceResource
+		return g.allows(r) && !allPods && (s.kin.finalized[r] || s.finalized[r] || !builtIn)
+	})
+	s.granted[g.binding] = ofOperators(found)
+	return s.granted[g.binding], err
 }
 
 // adviseRemoval adds the commands that end deletions without their operators, and warns of the consequences.
 func (g *gatherer) adviseRemoval(ctx context.Context, deletions []deletion) error {
 	if len(deletions) == 0 {
 		return nil
-	}
-	if err := g.readKin(ctx); err != nil {
-		return err
 	}
 	g.warn("objects wait for a finalizer (%d), such as %s for %s. Its controller may delete all that they manage: "+
 		"do not start it, and stop it if it runs. Removing the finalizer ends the deletion without that cleanup",
@@ -222,11 +157,17 @@ func (g *gatherer) adviseRemoval(ctx context.Context, deletions []deletion) erro
 			others = append(others, d.String())
 		}
 		finalizers := d.live.GetFinalizers()
+		if err := cmp.Or(g.readPods(ctx, d.Path), g.probe(ctx, d, removalPatch(finalizers))); err != nil {
+			return err
+		}
 		if g.mayOwn(d) && !g.isEnding(d.Namespace) {
-			g.unblock(kubectl("delete", d.Path, "--cascade=orphan", "--wait=false"))
+			if err := g.probe(ctx, d, ""); err != nil {
+				return err
+			}
+			g.unblock(kubectl("delete", d.target(), "--cascade=orphan", "--wait=false"))
 			finalizers = slices.DeleteFunc(finalizers, isOfCollector) // that command moves them to the end
 		}
-		g.unblock(kubectl("patch", d.Path, "--type=json", "-p", removalPatch(finalizers)))
+		g.unblock(kubectl("patch", d.target(), "--type=json", "-p", removalPatch(finalizers)))
 	}
 	if len(others) > 0 {
 		g.warn("objects that this command does not restore (%d) disappear with their finalizers. "+

@@ -98,22 +98,29 @@ func hasEnded(o *unstructured.Unstructured) bool {
 // outcome returns the outcome of a custom resource. One that is ready, or owns a workload that does not end, is a service
 // whatever its status says: the Operator Lifecycle Manager gives a running operator the phase Succeeded.
 func (g *gatherer) outcome(ctx context.Context, i *Item) (outcome, error) {
-	if i.crd.Name == "" || outcomeOf(i.object) == continues {
+	if i.crd.Name == "" || i.holdsSnapshot() {
+		return continues, nil
+	}
+	o := i.whole()
+	if outcomeOf(o) == continues {
 		return continues, nil
 	}
 	if err := g.readKin(ctx); err != nil {
 		return continues, err
 	}
-	if has(i.object, "Ready", "Available") && !hasEnded(i.object) || slices.ContainsFunc(g.kin.owned[i.was], func(p kubeobject.Path) bool { return p.Resource.Group == "apps" }) {
+	if has(o, "Ready", "Available") && !hasEnded(o) || slices.ContainsFunc(g.kin.owned[i.was], func(p kubeobject.Path) bool { return p.Resource.Group == "apps" }) {
 		return perhaps, nil
 	}
-	return outcomeOf(i.object), nil
+	return outcomeOf(o), nil
 }
 
 // checkFinished leaves out a custom resource that has finished, unless it comes back with its status.
 func (g *gatherer) checkFinished(ctx context.Context, i *Item) error {
 	if i.Action != Create {
 		return nil
+	}
+	if i.holdsSnapshot() {
+		return g.planSnapshot(ctx, i)
 	}
 	result, err := g.outcome(ctx, i)
 	switch crd := g.byPath[i.crd]; {
@@ -122,7 +129,7 @@ func (g *gatherer) checkFinished(ctx context.Context, i *Item) error {
 		i.skip(runsAgain)
 		i.Missed = true
 	default:
-		i.anew = append(i.anew, "its status suggests that it had finished: it comes back without that status, and may run again")
+		i.anew = append(i.anew, "its status suggests that it had finished: it is created without that status, and may run again")
 	}
 	return err
 }

@@ -10,11 +10,10 @@ import (
 // gatherer adds the items to a plan: the selected objects, those that belong to them, and those that they need.
 type gatherer struct {
 	*Plan
-	from     Snapshot
-	fresh    []*Item         // items that are not yet compared with the cluster
-	unseen   []*Item         // related objects that the cluster does not show to this user
-	kin      *kin            // nil until it is needed
-	versions map[release]int // the results of installed
+	from   Snapshot
+	fresh  []*Item // items that are not yet compared with the cluster
+	unseen []*Item // related objects that the cluster does not show to this user
+	kin    *kin    // nil until it is needed
 }
 
 // gather adds the selected items and their relatives, and compares all with the cluster.
@@ -48,7 +47,9 @@ func (g *gatherer) gather(ctx context.Context, selected []*Item, tell func(done,
 		}
 	}
 	g.Items = slices.DeleteFunc(g.Items, func(i *Item) bool { return i.selector != nil && i.Action == Leave })
-	return g.checkReleases(ctx)
+	warnings, err := g.checkReleases(ctx)
+	g.Warnings = append(g.Warnings, warnings...)
+	return err
 }
 
 // follow adds the relatives of an item that has been compared with the cluster.
@@ -62,6 +63,7 @@ func (g *gatherer) follow(ctx context.Context, i *Item) error {
 	if err := g.checkFinished(ctx, i); err != nil || !i.active() {
 		return err
 	}
+	g.planStatus(i)
 	if i.change == nil && !i.Needed && i.deleted() && i.Action != Conflict {
 		if err := g.addDependents(ctx, i); err != nil {
 			return err
@@ -73,12 +75,12 @@ func (g *gatherer) follow(ctx context.Context, i *Item) error {
 	if !i.wantsNeeds() {
 		return nil
 	}
-	o := i.object
+	o := i.whole()
 	if i.change != nil {
 		o = i.change.apply(i.live)
 	}
 	paths := g.from.needs(i.Path, o)
-	if i.crd.Name != "" && i.Action == Create {
+	if i.crd.Name != "" && i.Action == Create && !i.Needed && !i.holdsSnapshot() {
 		paths = append(paths, g.namedClaims(i)...) // addDependents has read the kin
 	}
 	if i.Action == Conflict { // the object that has replaced it may have other settings, but not other data

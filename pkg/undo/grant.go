@@ -110,12 +110,16 @@ func (i *Item) account() kubeobject.Path {
 	if i.isA("serviceaccounts") {
 		return i.Path
 	}
-	if replicas, found, _ := unstructured.NestedInt64(i.object.Object, "spec", "replicas"); found && replicas == 0 {
+	if i.object == nil || stepOf(i.Resource, false) != workloads {
 		return kubeobject.Path{}
 	}
-	for _, r := range referencesOf(i.object) {
+	o := i.whole()
+	if replicas, found, _ := unstructured.NestedInt64(o.Object, "spec", "replicas"); found && replicas == 0 {
+		return kubeobject.Path{}
+	}
+	for _, r := range referencesOf(o) {
 		if r.resource == "serviceaccounts" {
-			return pathOf(r.resource, i.Namespace, cmp.Or(text(i.object, strings.Split(r.field, ".")...), "default"))
+			return pathOf(r.resource, i.Namespace, cmp.Or(text(o, strings.Split(r.field, ".")...), "default"))
 		}
 	}
 	return kubeobject.Path{}

@@ -3,20 +3,18 @@ package undo
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strconv"
 	"strings"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
-	"github.com/etcd-restore/etcd-restore/pkg/shellword"
 )
 
 // release is a Helm release. Helm stores a record of each of its versions, in a Secret or a ConfigMap.
 type release struct{ namespace, name string }
+
+func (r release) String() string { return r.namespace + "/" + r.name }
 
 // path returns a path that stands for the release, and for no object.
 func (r release) path() kubeobject.Path {
@@ -39,6 +37,23 @@ func recordOf(path kubeobject.Path) (r release, version int, is bool) {
 	}
 	version, err := strconv.Atoi(name[at+len(".v"):])
 	return release{path.Namespace, name[:at]}, version, err == nil
+}
+
+// releaseAt returns the release of a record or of another object, or zero. o is nil if it cannot be read.
+func releaseAt(path kubeobject.Path, o *unstructured.Unstructured) release {
+	r, _, is := recordOf(path)
+	if !is && o != nil {
+		r, is = releaseOf(o.GetAnnotations())
+	}
+	if !is {
+		return release{}
+	}
+	return r
+}
+
+func versionOf(record kubeobject.Path) int {
+	_, version, _ := recordOf(record)
+	return version
 }
 
 func isRecord(path kubeobject.Path) bool {
@@ -76,112 +91,5 @@ func (s Snapshot) beforeUninstall(ctx context.Context, i *Item, e kubeobject.Ent
 			return nil, err
 		}
 	}
-	if status := statusOf(record); status == "uninstalling" || strings.HasPrefix(status, "pending-") {
-		r, version, _ := recordOf(e.Path)
-		i.anew = append(i.anew, "Helm cannot upgrade a release with the status "+status+"; afterwards, run: "+r.rollback(version))
-	}
 	return record, nil
-}
-
-// needRecords adds the records of the release to which an item belongs, if the release has been uninstalled.
-func (g *gatherer) needRecords(ctx context.Context, i *Item) error {
-	r, is := releaseOf(i.object.GetAnnotations())
-	if !is || len(i.owners) > 0 || len(g.kin.records[r]) == 0 {
-		return nil
-	}
-	if version, err := g.installed(ctx, r); err != nil || version != notInstalled {
-		return err
-	}
-	for _, path := range g.kin.records[r] {
-		record, err := g.add(ctx, path, true)
-		if err != nil {
-			return err
-		}
-		i.records = append(i.records, record)
-	}
-	return nil
-}
-
-// The results of installed that are not versions.
-const (
-	notInstalled   = 0
-	unknownVersion = -1
-)
-
-// installed returns the current version in the cluster of a release that the snapshot has records of.
-func (g *gatherer) installed(ctx context.Context, r release) (current int, err error) {
-	if version, known := g.versions[r]; known {
-		return version, nil
-	}
-	resource := g.kin.records[r][0].Resource
-	list, err := g.cluster.dynamic.Resource(resource.WithVersion("v1")).Namespace(r.namespace).
-		List(ctx, metav1.ListOptions{LabelSelector: labels.Set{"owner": "helm", "name": r.name}.String()})
-	if err != nil {
-		g.versions[r] = unknownVersion
-		return unknownVersion, ofConnection(err)
-	}
-	for _, o := range list.Items {
-		_, version, _ := recordOf(kubeobject.Path{Resource: resource, Name: o.GetName()})
-		if statusOf(&o) != "superseded" && !isUninstalled(&o) && o.GetDeletionTimestamp() == nil {
-			current = max(current, version)
-		}
-	}
-	g.versions[r] = current
-	return current, nil
-}
-
-// checkReleases leaves out the records of releases that Helm has upgraded or installed since the snapshot. They would
-// give a release two current versions.
-func (g *gatherer) checkReleases(ctx context.Context) error {
-	warned := map[release]bool{}
-	for _, i := range only(g.Items, func(i *Item) bool { return i.puts() || i.Action == Conflict }) {
-		r, _, is := recordOf(i.Path)
-		if !is {
-			r, is = releaseOf(i.object.GetAnnotations())
-		}
-		if !is || i.change != nil {
-			continue
-		}
-		if err := g.readKin(ctx); err != nil {
-			return err
-		}
-		was := 0
-		for _, path := range g.kin.records[r] {
-			_, version, _ := recordOf(path)
-			was = max(was, version)
-		}
-		if was == 0 {
-			continue
-		}
-		now, err := g.installed(ctx, r)
-		if err != nil {
-			return err
-		}
-		home := g.byPath[namespaceOf(r.namespace)]
-		namespaceEnds := home != nil && home.Ending
-		if now <= notInstalled || now == was || namespaceEnds {
-			continue
-		}
-		if isRecord(i.Path) {
-			i.skip("Helm has a newer record of its release")
-		}
-		if !warned[r] {
-			warned[r] = true
-			g.Warnings = append(g.Warnings, r.newer(was, now))
-		}
-	}
-	return nil
-}
-
-// newer returns the warning for a release that has another version now.
-func (r release) newer(was, now int) string {
-	text := fmt.Sprintf("the Helm release %s had the version %d, and has %d now; undo leaves its records unchanged", r.name, was, now)
-	if now > was {
-		text += ". To take them back, too, run: " + r.rollback(was)
-	}
-	return text
-}
-
-func (r release) rollback(version int) string {
-	return fmt.Sprintf("helm rollback %s %d --namespace %s", shellword.Quote(r.name), version, shellword.Quote(r.namespace))
 }

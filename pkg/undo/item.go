@@ -47,12 +47,19 @@ type Item struct {
 	Done    bool // it has been restored
 	Ending  bool // it is being deleted, and can be created again after that
 
+	Recreated bool // it was deleted, and an object with another UID has its name now
+	Explained bool // for Fail: Reason or the plan has the way around Cause
+
 	// Doomed is the name of a volume that will be deleted with the old claim, unless its reclaim policy is
 	// set to Retain first.
 	Doomed string
 
 	// From the snapshot.
-	object   *unstructured.Unstructured  // as it will be created; nil: it cannot be read
+	object   *unstructured.Unstructured  // as it will be created, or its outline if it is packed; nil: it cannot be read
+	packed   []byte                      // the object as JSON; nil: it is not packed
+	issued   string                      // the result of issuedTo
+	status   status                      // only for custom resources
+	content  string                      // the content to which a VolumeSnapshot is bound again; "": none
 	change   *reversal                   // the change to revert; nil: the whole object is restored
 	selector labels.Selector             // it is only selected if it has these labels, which cannot be read
 	anew     []string                    // notes that only apply if the object is created
@@ -68,6 +75,8 @@ type Item struct {
 	live    *unstructured.Unstructured // before the plan is carried out; nil: it did not exist
 	is      types.UID                  // its current UID; "": it does not exist
 	ending  *unstructured.Unstructured // the live object, if it was being deleted when the plan was made
+	trimmed bool                       // live is only an outline
+	kubelet string                     // the node that has to confirm the deletion of the live pod; "": none
 	unseen  error                      // why it is unknown whether an object that was not selected exists
 	taken   []string                   // the notes about its addresses and ports
 	patches bool                       // Replace changes more than its owners and the reservation of its volume
@@ -118,6 +127,15 @@ func (i *Item) deleted() bool { return i.live == nil || i.live.GetUID() != i.was
 
 func (i *Item) fail(reason string) { i.Action, i.Reason, i.Done = Fail, reason, false }
 
+// block fails an item because of an obstacle. If it has failed already, the obstacle becomes a note.
+func (i *Item) block(obstacle string) {
+	if i.Action != Fail {
+		i.fail(obstacle)
+	} else if i.Reason != obstacle {
+		i.note(obstacle)
+	}
+}
+
 // refuse marks the item as failed if err concerns its object. It returns all other errors.
 func (i *Item) refuse(err error) error {
 	if err == nil || !isAnswer(err) {
@@ -139,6 +157,7 @@ func (i *Item) skip(reason string) { i.Action, i.Reason = Leave, reason }
 
 // again plans to create an item although the object still exists, because it is being deleted.
 func (i *Item) again() {
+	i.Recreated = false
 	i.Action, i.Reason, i.Fields, i.live, i.is, i.Ending = Create, "", nil, nil, "", true
 }
 

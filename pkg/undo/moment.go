@@ -32,6 +32,9 @@ type Moment struct {
 	Before  int64
 	// Recreated is true if the objects were deleted, and other objects have all their names now.
 	Recreated bool
+	// Release is NAMESPACE/NAME of the Helm release whose operation was in progress at the deletion or change, or "".
+	// Revision is then the last one before that operation.
+	Release string
 }
 
 // Has reports whether the snapshot contains a selected object that was not being deleted, and that a user would miss.
@@ -85,9 +88,10 @@ func (s Snapshot) Whole(want Selection) (bool, error) {
 // Before returns the last moment at which the selected objects were complete, before the revision of the
 // index. A deletion begins when it is requested, not when the object disappears. If an object was deleted
 // with its namespace, its CRD, its owner or its Helm release, its deletion began with theirs. If no object is missing
-// or was created again with other content, Before returns the moment before the last change.
+// or was created again with other content, Before returns the moment before the last change. A moment inside an
+// operation of Helm becomes the one before that operation.
 func (s Snapshot) Before(ctx context.Context, want Selection) (Moment, error) {
-	events, err := s.events(ctx, want)
+	events, ops, err := s.events(ctx, want)
 	if err != nil {
 		return Moment{}, err
 	}
@@ -97,7 +101,7 @@ func (s Snapshot) Before(ctx context.Context, want Selection) (Moment, error) {
 		byRank[r] = append(byRank[r], p)
 	}
 	first := slices.IndexFunc(byRank[:], func(ends []*past) bool { return len(ends) > 0 })
-	m, err := s.momentOf(want, byRank[max(0, first)])
+	m, err := s.momentOf(want, ops, byRank[max(0, first)])
 	if err != nil {
 		return Moment{}, err
 	}
@@ -109,7 +113,7 @@ func (s Snapshot) Before(ctx context.Context, want Selection) (Moment, error) {
 	}
 	earlier := slices.DeleteFunc(missing, func(p *past) bool { return !p.whole || p.until > m.Revision })
 	if p := last(earlier); p != nil && m.Deleted {
-		m.Earlier, m.Before = len(earlier), p.until-1
+		m.Earlier, m.Before = len(earlier), ops.before(Moment{Revision: p.until - 1}, earlier, s.Index.Compacted).Revision
 	}
 	return m, nil
 }
@@ -136,27 +140,27 @@ func (s Snapshot) BeforeReplacement(ctx context.Context, want Selection) (Moment
 		_, found := replaced[path]
 		return found
 	}
-	events, err := s.events(ctx, want)
+	events, ops, err := s.events(ctx, want)
 	if err != nil {
 		return Moment{}, err
 	}
-	return s.momentOf(want, slices.DeleteFunc(events, func(p *past) bool {
+	return s.momentOf(want, ops, slices.DeleteFunc(events, func(p *past) bool {
 		hidden := replaced[p.Path] || p.made && p.whole
-		return !p.deleted || p.disposable || !hidden
+		return !p.deleted || p.disposable || p.incidental || !hidden
 	}))
 }
 
-// events returns the last deletion and the last change of each selected object.
-func (s Snapshot) events(ctx context.Context, want Selection) (events []*past, err error) {
+// events returns the last deletion and the last change of each selected object, and the operations of their releases.
+func (s Snapshot) events(ctx context.Context, want Selection) (events []*past, ops operations, err error) {
 	pasts, err := s.pasts(ctx, want)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	selected := func(p *past) bool {
 		mayBeSelected := p.unread && p.deleted // its labels cannot be read
 		return !want.byLabels() || want.Labels.Matches(p.labels) || mayBeSelected
 	}
-	known := false
+	known, releases := false, map[release]bool{}
 	for path, p := range pasts {
 		if !p.wanted || path != p.Path {
 			continue
@@ -167,7 +171,9 @@ func (s Snapshot) events(ctx context.Context, want Selection) (events []*past, e
 		} else if !selected(p) {
 			continue
 		}
-		known = true
+		if known = true; p.release != (release{}) {
+			releases[p.release] = true
+		}
 		s.blame(pasts, p)
 		if n := pasts[namespaceOf(p.Namespace)]; n != nil && (p.went(n) || n.missing && !p.missing) {
 			p.within, p.until, p.deleted, p.missing = n, n.until, true, p.missing || n.missing
@@ -177,9 +183,10 @@ func (s Snapshot) events(ctx context.Context, want Selection) (events []*past, e
 		}
 	}
 	if !known {
-		return nil, kubeobject.ErrNotFound
+		return nil, nil, kubeobject.ErrNotFound
 	}
-	return events, nil
+	ops, err = s.operations(ctx, releases)
+	return ops.withoutBookkeeping(events), ops, err
 }
 
 // rank orders deletions and changes. The user most likely wants to undo those with the lowest rank.
@@ -190,6 +197,7 @@ const (
 	rankReplaced         // it was created again with other content
 	rankChanged          // a user has changed it
 	rankRecreated        // it was created again with the same content, or its old content is forgotten
+	rankIncidental       // Helm has deleted or changed it as part of its procedure
 	rankMadeDeleted      // an object of a controller was deleted
 	rankMadeChanged      // an object of a controller was changed
 	ranks
@@ -197,6 +205,8 @@ const (
 
 func (s Snapshot) rankOf(p *past) rank {
 	switch {
+	case p.incidental && p.within == nil:
+		return rankIncidental
 	case p.missing && !p.made:
 		return rankMissing
 	case p.replaced && p.until > s.Index.Compacted:
@@ -212,7 +222,7 @@ func (s Snapshot) rankOf(p *past) rank {
 }
 
 // momentOf returns the last moment before some deletions, or before some changes.
-func (s Snapshot) momentOf(want Selection, ends []*past) (Moment, error) {
+func (s Snapshot) momentOf(want Selection, ops operations, ends []*past) (Moment, error) {
 	if len(ends) == 0 {
 		return Moment{}, ErrUntouched
 	}
@@ -220,15 +230,18 @@ func (s Snapshot) momentOf(want Selection, ends []*past) (Moment, error) {
 		e, exists := s.find(p.Path)
 		return p.missing || !exists || e.Create < p.until || !s.selects(want, e)
 	})
-	if whole := namespacesOf(ends); len(whole) > 0 {
-		ends = whole
-	}
 	first := last(ends)
+	if whole := namespacesOf(ends); len(whole) > 0 {
+		first = last(whole)
+	} else if p := ops.lastChange(ends); p != nil {
+		first, ends = p, []*past{p}
+	}
 	if first == nil || first.until <= s.Index.Compacted {
 		return Moment{}, ErrForgotten
 	}
 	path := cmp.Or(first.origin, first.Path)
-	return Moment{Revision: first.until - 1, Path: path, Deleted: first.deleted, Recreated: recreated}, nil
+	m := Moment{Revision: first.until - 1, Path: path, Deleted: first.deleted, Recreated: recreated}
+	return ops.before(m, ends, s.Index.Compacted), nil
 }
 
 // namespacesOf returns the deleted namespaces in ends, and the namespaces with which other objects in ends

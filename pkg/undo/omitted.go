@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
@@ -83,7 +84,7 @@ func (g *gatherer) checkCandidates(ctx context.Context, c *candidates) error {
 	for _, i := range missing {
 		g.addOwners(c, i)
 		generated := func() bool {
-			return !kubeobject.IsWritten(i.object) || slices.ContainsFunc(i.owners, func(o owner) bool { return o.controls })
+			return !kubeobject.IsWritten(i.whole()) || slices.ContainsFunc(i.owners, func(o owner) bool { return o.controls })
 		}
 		if i.object != nil && generated() && i.claim == nil {
 			continue
@@ -108,6 +109,11 @@ func (g *gatherer) missing(ctx context.Context, paths []kubeobject.Path) ([]*Ite
 		alreadyPlanned := planned != nil && (!planned.Needed || planned.Action != Leave)
 		if !found || alreadyPlanned {
 			continue
+		}
+		if path.Resource.String() == "pods" { // the pods of controllers are many, and are never listed as missing
+			if m, err := g.from.Index.Metadata(e); err == nil && metav1.GetControllerOf(m) != nil {
+				continue
+			}
 		}
 		i, err := g.from.item(ctx, e)
 		if err != nil {

@@ -18,6 +18,7 @@ type owner struct {
 	controls bool      // it is the controller of the object
 	item     *Item     // the owner, if the plan contains it
 	uid      types.UID // UID of the owner in the cluster; "": it does not exist
+	withheld bool      // the reference is not restored
 	awaited  bool      // the plan has yet to create it
 }
 
@@ -45,7 +46,7 @@ func (p *Plan) link(ctx context.Context) error {
 			o := &i.owners[n]
 			if o.item = chosen[o.UID]; o.item != nil {
 				o.item.owned = append(o.item.owned, i)
-				o.refresh()
+				i.refresh(o)
 			} else if err := p.cluster.findOwner(ctx, i, o, living); err != nil {
 				return err
 			}
@@ -108,11 +109,13 @@ func (i *Item) planAdoption(force bool) {
 	}
 }
 
-func (o *owner) refresh() {
+// refresh copies the state of an owner's item into the reference.
+func (i *Item) refresh(o *owner) {
 	o.uid, o.awaited = o.item.is, o.item.is == "" && o.item.Action == Create
 	if o.item.Ending && !o.item.Done { // the garbage collector would delete what it owns
 		o.uid = ""
 	}
+	i.awaitStatus(o)
 }
 
 // checkOwners sets the actions of items that depend on the actions of their owners.
@@ -127,7 +130,7 @@ func checkOwners(items []*Item) {
 		for n := range i.owners {
 			if o := &i.owners[n]; o.item != nil {
 				check(o.item)
-				o.refresh()
+				i.refresh(o)
 			}
 		}
 		if i.puts() || i.Action == Conflict {
@@ -180,7 +183,7 @@ func (i *Item) withOwners(refs []metav1.OwnerReference) []metav1.OwnerReference 
 	for _, o := range i.owners {
 		ref := o.OwnerReference
 		switch ref.UID = o.uid; {
-		case o.uid == "":
+		case o.uid == "" || o.withheld:
 		case slices.ContainsFunc(refs, o.names):
 			refs[slices.IndexFunc(refs, o.names)].UID = o.uid
 		case !o.controls || !slices.ContainsFunc(refs, isController):
@@ -193,7 +196,7 @@ func (i *Item) withOwners(refs []metav1.OwnerReference) []metav1.OwnerReference 
 func isController(ref metav1.OwnerReference) bool { return ref.Controller != nil && *ref.Controller }
 
 func (i *Item) awaitsOwner() bool {
-	return slices.ContainsFunc(i.owners, func(o owner) bool { return o.awaited })
+	return slices.ContainsFunc(i.owners, func(o owner) bool { return o.awaited && !o.withheld })
 }
 
 // lacksOwner reports whether a live object lacks the reference to an owner that exists or will be created.
@@ -221,6 +224,7 @@ func (c *Cluster) complete(ctx context.Context, i *Item) error {
 	case isGone(err): // readBack reports what has become of it
 	case isAnswer(err):
 		i.fail("it exists, but its owner cannot be set: " + reason(err))
+		i.Cause = err
 	case err == nil:
 		if err = restoreManagers(ctx, client, o, i.managers()); isAnswer(err) && !isGone(err) {
 			i.note("its managed fields could not be restored: " + reason(err))

@@ -3,12 +3,13 @@ package undo
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"maps"
-	"reflect"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/derived"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 )
 
@@ -29,12 +30,17 @@ type past struct {
 	marked int64             // revision at which helm uninstall has marked this record; 0: it has not
 	unread bool              // a state cannot be read
 	labels labels.Set
-	now    map[string]any // the content of the oldest state that was read of the existing object
+	now    digest // the content of the oldest state that was read of the existing object
 	done   bool
 
 	change     *past // the last change of the existing object; nil: it has none
 	disposable bool  // nothing is lost if its controller recreates it
 	replaced   bool  // it was deleted, and the object that was created with its name may have other content
+
+	release          release // zero: none
+	created, written int64   // the revisions at which the state before until was created and last written
+	hook             bool    // it is a hook of Helm
+	incidental       bool    // it was deleted or changed as a side effect of Helm's procedure
 }
 
 // went reports whether an object was deleted with the namespace n, or will be.
@@ -134,12 +140,13 @@ func (s Snapshot) trace(ctx context.Context, pasts map[kubeobject.Path]*past, tr
 
 // follow adds an older state of the object. o is nil if it cannot be read.
 func (p *past) follow(e kubeobject.Entry, o *unstructured.Unstructured) {
-	var written map[string]any
+	var written digest
 	if p.unread = o == nil; o != nil {
-		written, p.labels = kubeobject.Written(o).Object, o.GetLabels()
+		written, p.labels, p.hook = sha256.Sum256([]byte(asJSON(kubeobject.Written(o).Object))), o.GetLabels(), isHook(o)
 		p.made, p.disposable = !isWorthRestoring(o), isDisposable(o)
 	}
-	same := written != nil && reflect.DeepEqual(written, p.now)
+	p.release, p.created, p.written = cmp.Or(p.release, releaseAt(e.Path, o)), e.Create, e.Mod
+	same := o != nil && written == p.now
 	switch {
 	case o != nil && o.GetDeletionTimestamp() != nil:
 		p.missing = p.missing || p.until == 0
@@ -148,7 +155,7 @@ func (p *past) follow(e kubeobject.Entry, o *unstructured.Unstructured) {
 		p.until, p.deleted, p.marked = e.Mod, true, e.Mod
 	case p.deleted:
 		p.whole, p.from, p.done = true, e.Create, true
-		hasContent := p.Path == namespaceOf(p.Name) || p.Resource.String() == claimResource // outside of the object
+		hasContent := p.Path == namespaceOf(p.Name) || p.Resource.String() == claimResource || p.Resource.String() == crdResource // outside of the object
 		p.replaced = !p.missing && !p.disposable && (hasContent || !same)
 	case p.change != nil:
 		p.now = written
@@ -156,14 +163,20 @@ func (p *past) follow(e kubeobject.Entry, o *unstructured.Unstructured) {
 		p.until, p.now = e.Mod, written
 	default:
 		p.now = written
-		p.change = &past{Path: p.Path, made: p.made, whole: true, from: e.Mod, until: p.until, labels: p.labels}
+		p.change = &past{
+			Path: p.Path, made: p.made, whole: true, from: e.Mod, until: p.until, labels: p.labels,
+			release: p.release, created: e.Create, written: e.Mod,
+		}
 	}
 }
 
-// isDisposable reports whether the cluster derives all of an object from other objects. That is not true of everything
-// that has a controller: an operator generates a Secret again, but with another password.
+// digest identifies the content of an object. It is zero if that is unknown.
+type digest [sha256.Size]byte
+
+// isDisposable reports whether nothing is lost with an object.
 func isDisposable(o *unstructured.Unstructured) bool {
-	kind := groupKind(o)
-	derived := isHistory(o) || kind == "Pod" || kind == "Job.batch" || kind == "EndpointSlice.discovery.k8s.io"
-	return finishedJob(o) || kubeobject.MadeBy(o) != "" || derived && kubeobject.IsMade(o)
+	return finishedJob(o) || derived.Is(o) || isHook(o) && (groupKind(o) == "Pod" || groupKind(o) == "Job.batch")
 }
+
+// isHook reports whether Helm creates an object for one operation, and may delete it afterwards.
+func isHook(o *unstructured.Unstructured) bool { return o.GetAnnotations()["helm.sh/hook"] != "" }

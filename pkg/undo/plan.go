@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/util/version"
 
@@ -21,14 +22,25 @@ type Plan struct {
 
 	// Doomed contains the volumes whose data a deletion in progress destroys, unless they are retained first.
 	Doomed []string
-	// Unblock contains kubectl commands that end the deletions which block items. It is empty while a volume is doomed.
+	// Rescue contains kubectl commands that keep the data of VolumeSnapshots, which a deletion in progress destroys.
+	Rescue []string
+	// Unblock contains kubectl commands that remove the obstacles of items. It is empty while data is in danger.
 	Unblock []string
+	// Afterwards contains kubectl commands that revert the temporary changes of Unblock.
+	Afterwards []string
+	// Stuck is true if a deletion has an obstacle that Unblock does not remove, so that waiting is of no use.
+	Stuck bool
 	// Volumes contains volumes that are being deleted, and that have to be selected to be restored after that.
 	Volumes []kubeobject.Path
 
 	cluster *Cluster
 	force   bool
 	byPath  map[kubeobject.Path]*Item
+
+	advised   map[string]bool // the commands, warnings and probes so far
+	bypasses  int             // number of commands at the beginning of Unblock that the others depend on
+	dangers   int             // number of warnings at the beginning of Warnings that concern obstacles
+	unchecked bool            // it is unknown whether a deletion in progress destroys a volume
 }
 
 // Count returns the number of items with an action.
@@ -57,8 +69,9 @@ func (c *Cluster) plan(ctx context.Context, s Snapshot, selected []*Item, force 
 	if err := c.learn(); err != nil {
 		return nil, err
 	}
-	p := &Plan{cluster: c, force: force, byPath: map[kubeobject.Path]*Item{}}
-	g := &gatherer{Plan: p, from: s, versions: map[release]int{}}
+	p := &Plan{cluster: c, force: force, byPath: map[kubeobject.Path]*Item{}, advised: map[string]bool{}}
+	c.names = s.Names
+	g := &gatherer{Plan: p, from: s}
 	if err := g.gather(ctx, selected, tell); err != nil {
 		return nil, err
 	}
@@ -77,6 +90,9 @@ func (c *Cluster) plan(ctx context.Context, s Snapshot, selected []*Item, force 
 		return nil, err
 	}
 	if err := p.rehearse(ctx, tell); err != nil {
+		return nil, err
+	}
+	if err := p.explainFailures(ctx); err != nil {
 		return nil, err
 	}
 	if err := g.findOmitted(ctx); err != nil {
@@ -100,6 +116,9 @@ func (p *Plan) prepare(ctx context.Context, i *Item) error {
 		return p.cluster.findRange(ctx, i)
 	case i.Action == Create && i.isA("pods"):
 		return p.findNode(ctx, i)
+	case i.patches && (i.isA("secrets") || i.isA("configmaps")) && !isRecord(i.Path) &&
+		slices.ContainsFunc(i.Fields, func(f string) bool { return !strings.HasPrefix(f, "metadata") }):
+		i.note("restart the pods that have read its other content")
 	}
 	return nil
 }
@@ -146,6 +165,9 @@ func (p *Plan) propagate() {
 		crdFails := d != nil && d.Action == Fail && (d.live == nil || d.Ending)
 		if i.pending() && crdFails {
 			i.fail("its CRD: " + d.Reason)
+		}
+		if c := p.byPath[pathOf(contentResource, "", i.content)]; i.pending() && c != nil && c.Action == Fail {
+			i.fail("its content: " + c.Reason)
 		}
 		p.checkData(i)
 	}

@@ -1,24 +1,34 @@
 package undo
 
 import (
+	"cmp"
 	"context"
+	"iter"
+	"maps"
+	"slices"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/dynamic"
+
+	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 )
 
 const (
-	workers  = 16  // requests at the same time
-	listFrom = 100 // from this number of objects of one kind and namespace on, a list is cheaper than a request for each
-	pageSize = 500
+	workers   = 16  // requests at the same time
+	listFrom  = 100 // from this number of objects of one kind and namespace on, a list is cheaper than a request for each
+	pageSize  = 500
+	listShare = 5 // a list ends after this many objects for each wanted one
 )
 
 // each calls do for several items at a time, until it returns an error. do may only change its own item. tell may be
 // nil.
-func each(ctx context.Context, items []*Item, tell func(done, total int), do func(context.Context, *Item) error) error {
+func each[T any](ctx context.Context, items []T, tell func(done, total int), do func(context.Context, T) error) error {
 	group, working := errgroup.WithContext(ctx)
 	group.SetLimit(workers)
 	var mu sync.Mutex
@@ -52,28 +62,34 @@ type shelf struct {
 // read calls visit with the live object of each item, as each does. live is nil if the object does not exist. err is
 // the API server's answer if that is unknown.
 func (c *Cluster) read(ctx context.Context, items []*Item, tell func(done, total int), visit func(i *Item, live *unstructured.Unstructured, err error) error) error {
-	shelves, at := map[shelf]map[string]*unstructured.Unstructured{}, map[*Item]shelf{}
+	shelves := map[shelf]map[string]*Item{}
 	for _, i := range items {
 		s := shelf{c.kindOf(i), i.Namespace}
-		if at[i] = s; shelves[s] == nil {
-			shelves[s] = map[string]*unstructured.Unstructured{}
+		if shelves[s] == nil {
+			shelves[s] = map[string]*Item{}
 		}
-		shelves[s][i.Name] = nil
+		shelves[s][i.Name] = i
 	}
-	for s, objects := range shelves {
-		if len(objects) < listFrom {
-			delete(shelves, s)
-		} else if err := c.list(ctx, s, objects); isAnswer(err) { // the user may only be allowed to get them
-			delete(shelves, s)
-		} else if err != nil {
-			return err
-		}
+	if tell == nil {
+		tell = func(int, int) {}
 	}
-	return each(ctx, items, tell, func(ctx context.Context, i *Item) error {
-		if objects, listed := shelves[at[i]]; listed {
-			return visit(i, objects[i.Name], nil)
+	var rest []*Item
+	listed := 0
+	for s, wanted := range shelves {
+		if len(wanted) >= listFrom {
+			err := c.list(ctx, s, wanted, func(i *Item, live *unstructured.Unstructured) error {
+				listed++
+				tell(listed, len(items))
+				return visit(i, live, nil)
+			})
+			if err != nil {
+				return err
+			}
 		}
-		live, err := c.get(ctx, at[i].kind, i.Namespace, i.Name)
+		rest = slices.AppendSeq(rest, maps.Values(wanted))
+	}
+	return each(ctx, rest, func(done, _ int) { tell(listed+done, len(items)) }, func(ctx context.Context, i *Item) error {
+		live, err := c.get(ctx, c.kindOf(i), i.Namespace, i.Name)
 		if err := ofConnection(err); err != nil {
 			return err
 		}
@@ -81,31 +97,82 @@ func (c *Cluster) read(ctx context.Context, items []*Item, tell func(done, total
 	})
 }
 
-// list fills in the objects whose names are keys of objects.
-func (c *Cluster) list(ctx context.Context, s shelf, objects map[string]*unstructured.Unstructured) error {
-	return c.visit(ctx, s, func(o *unstructured.Unstructured) {
-		if _, wanted := objects[o.GetName()]; wanted {
-			objects[o.GetName()] = o
+// list calls visit for the wanted items, and removes them from wanted. Items remain if the list is refused or expires,
+// or if most of its objects are not wanted.
+func (c *Cluster) list(ctx context.Context, s shelf, wanted map[string]*Item, visit func(*Item, *unstructured.Unstructured) error) (failed error) {
+	budget := listShare * len(wanted)
+	err := c.visit(ctx, s, func(o *unstructured.Unstructured) bool {
+		if i := wanted[o.GetName()]; i != nil {
+			delete(wanted, i.Name)
+			failed = visit(i, o)
 		}
+		budget--
+		return failed == nil && budget > 0 && len(wanted) > 0
 	})
+	if err != nil || failed != nil || budget == 0 {
+		return cmp.Or(failed, ofConnection(err))
+	}
+	for _, i := range wanted {
+		if err := visit(i, nil); err != nil {
+			return err
+		}
+	}
+	clear(wanted)
+	return nil
 }
 
-// visit calls do for each object on a shelf.
-func (c *Cluster) visit(ctx context.Context, s shelf, do func(*unstructured.Unstructured)) error {
+// visit calls do for each object on a shelf, until it returns false.
+func (c *Cluster) visit(ctx context.Context, s shelf, do func(*unstructured.Unstructured) bool) error {
 	client, err := c.client(s.kind, s.namespace)
 	if err != nil {
 		return err
 	}
-	for options := (metav1.ListOptions{Limit: pageSize}); ; {
-		page, err := client.List(ctx, options)
-		if err != nil {
+	for o, err := range pages(ctx, client, metav1.ListOptions{}) {
+		if err != nil || !do(o) {
 			return err
 		}
-		for _, o := range page.Items {
-			do(&o)
-		}
-		if options.Continue = page.GetContinue(); options.Continue == "" {
-			return nil
+	}
+	return nil
+}
+
+// pages returns the objects of a list, and keeps only one page in memory. An error ends the sequence.
+func pages(ctx context.Context, client dynamic.ResourceInterface, options metav1.ListOptions) iter.Seq2[*unstructured.Unstructured, error] {
+	return func(yield func(*unstructured.Unstructured, error) bool) {
+		for options.Limit = cmp.Or(options.Limit, pageSize); ; {
+			page, err := client.List(ctx, options)
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			for _, o := range page.Items {
+				if !yield(&o, nil) {
+					return
+				}
+			}
+			if options.Continue = page.GetContinue(); options.Continue == "" {
+				return
+			}
 		}
 	}
+}
+
+// once returns the result of ask, which it calls only once for a key after each learn.
+func once[T any](c *Cluster, key any, ask func() (T, error)) (T, error) {
+	stored, _ := c.answers.LoadOrStore(key, sync.OnceValues(ask))
+	answer, _ := stored.(func() (T, error))
+	return answer()
+}
+
+// lookUp returns a built-in object that many items may refer to, or nil if it does not exist. It must not be changed.
+func (c *Cluster) lookUp(ctx context.Context, at kubeobject.Path) (*unstructured.Unstructured, error) {
+	if at.Name == "" || len(content.IsPathSegmentName(at.Name))+len(content.IsPathSegmentName(at.Namespace)) > 0 {
+		return nil, nil
+	}
+	return once(c, at, func() (*unstructured.Unstructured, error) {
+		o, err := c.dynamic.Resource(at.Resource.WithVersion("v1")).Namespace(at.Namespace).Get(ctx, at.Name, metav1.GetOptions{})
+		if apierrors.IsNotFound(err) {
+			return nil, nil
+		}
+		return o, err
+	})
 }

@@ -2,6 +2,7 @@ package undo
 
 import (
 	"context"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
@@ -17,7 +18,7 @@ func (i *Item) noteAltered(actual *unstructured.Unstructured) {
 // readBack compares the objects that should be as they were with the cluster. Admission and the schemas of CRDs change
 // what is written, and other clients act on it.
 func (p *Plan) readBack(ctx context.Context) error {
-	items := only(p.Items, func(i *Item) bool { return i.Done || i.Action == Same && i.want != nil })
+	items := only(p.Items, func(i *Item) bool { return i.Done || i.Action == Same && i.object != nil })
 	if err := p.cluster.awaitVolumes(ctx, items); err != nil {
 		return err
 	}
@@ -32,7 +33,25 @@ func (p *Plan) readBack(ctx context.Context) error {
 			if i.Done && live.GetUID() != i.is {
 				i.note(string(errRecreated))
 			}
-			i.noteAltered(live)
+			if i.packed != nil && !i.Done && live.GetResourceVersion() == i.mod {
+				return nil
+			}
+			defer i.unpack()()
+			if i.Done && i.Action == Create && i.isA(contentResource) { // the snapshot controller binds it
+				i.acceptBinding(live)
+				i.want = nil
+			}
+			if i.want == nil && !i.untouched() { // an untouched object may be stored without newer defaults
+				i.want = kubeobject.Written(i.object)
+			}
+			if i.want != nil {
+				i.noteAltered(live)
+			}
+			if i.status.restores {
+				if fields := statusDiffers(i.object, live); len(fields) > 0 {
+					i.note("its controller or its schema has changed " + cut(strings.Join(fields, ", "), 100))
+				}
+			}
 			if i.change == nil {
 				i.noteAssigned(live)
 				i.checkBound(live)

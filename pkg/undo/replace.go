@@ -61,7 +61,28 @@ func merge(a, b, c *unstructured.Unstructured, of func(a, b, c any) any) map[str
 
 // replace changes the live object to its state in the snapshot, or reverts the change.
 func (i *Item) replace(ctx context.Context, client dynamic.ResourceInterface, dry []string) (*unstructured.Unstructured, error) {
-	return update(ctx, client, i.live, dry, i.restore)
+	live, err := i.wholeLive(ctx, client)
+	if err != nil {
+		return nil, err
+	}
+	i.forgetAddress()
+	var refusals []error // of ports that another Service has now
+	for {
+		var will *unstructured.Unstructured
+		written, err := update(ctx, client, live, dry, func(o *unstructured.Unstructured) error {
+			err := i.restore(o)
+			for _, refused := range refusals {
+				dropAddress(o, refused)
+			}
+			will = o
+			return err
+		})
+		taken := dropAddress(will, err)
+		if len(taken) == 0 {
+			return written, err
+		}
+		refusals, i.taken, i.Notes = append(refusals, err), append(i.taken, taken...), append(i.Notes, taken...)
+	}
 }
 
 // restore restores the fields of a live object that are compared, and no others.

@@ -19,6 +19,7 @@ import (
 // send asks the API server to create or replace the object of an item. A dry run changes nothing in the
 // cluster (https://kubernetes.io/docs/reference/using-api/api-concepts/#dry-run).
 func (c *Cluster) send(ctx context.Context, i *Item, dry bool) error {
+	defer i.unpack()()
 	var modes []string
 	if dry {
 		modes = []string{metav1.DryRunAll}
@@ -35,6 +36,11 @@ func (c *Cluster) send(ctx context.Context, i *Item, dry bool) error {
 			return err
 		}
 	}
+	if i.content != "" {
+		if err := c.freeContent(ctx, i, modes); err != nil {
+			return err
+		}
+	}
 	actual := i.live
 	switch {
 	case i.Action == Create:
@@ -45,14 +51,22 @@ func (c *Cluster) send(ctx context.Context, i *Item, dry bool) error {
 	switch {
 	case err != nil:
 		return err
-	case dry:
+	case !dry:
+		i.is, i.written = actual.GetUID(), actual
+	case i.Action == Create || i.patches:
 		i.noteAltered(actual)
 		// The port of a dry run is not the one that the Service will get.
 		i.Altered = slices.DeleteFunc(i.Altered, func(f kubediff.Field) bool { return len(i.taken) > 0 && strings.HasSuffix(f.Path, ".nodePort") })
-	default:
-		i.is, i.written = actual.GetUID(), actual
 	}
-	return nil
+	if !i.status.restores || dry && i.Action == Create {
+		return nil
+	}
+	if actual, err = i.writeStatus(ctx, client, actual, modes); isAnswer(err) {
+		i.note("it exists, but without its old status")
+	} else if err == nil && !dry {
+		i.written, i.status.lost = actual, false
+	}
+	return err
 }
 
 // create creates an object with the owners that exist. It does not change the address in the item.

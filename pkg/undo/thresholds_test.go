@@ -55,12 +55,12 @@ func pagedConfigMaps(last int, mayList bool, lists *atomic.Int32) http.HandlerFu
 func TestReadManyObjects(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
-		objects int
-		mayList bool
-		lists   int32
-	}{{listFrom - 1, true, 0}, {listFrom, true, 1}, {listFrom, false, 1}, {pageSize + 2, true, 2}} {
+		objects, others int
+		mayList         bool
+		lists           int32
+	}{{listFrom - 1, 0, true, 0}, {listFrom, 0, true, 1}, {listFrom, 0, false, 1}, {pageSize + 2, 0, true, 2}, {listFrom, 9 * pageSize, true, 1}} {
 		var lists, correct atomic.Int32
-		server := httptest.NewServer(pagedConfigMaps(tc.objects-1, tc.mayList, &lists))
+		server := httptest.NewServer(pagedConfigMaps(tc.objects+tc.others-1, tc.mayList, &lists))
 		t.Cleanup(server.Close)
 		client, err := dynamic.NewForConfig(&rest.Config{Host: server.URL, QPS: -1})
 		kit.Must(t, err)

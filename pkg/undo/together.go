@@ -1,7 +1,9 @@
 package undo
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -21,10 +23,11 @@ type kin struct {
 	records  map[release][]kubeobject.Path // Helm's records of each release
 	unread   map[string][]kubeobject.Path  // objects whose owners cannot be read, by namespace
 
-	finalized map[schema.GroupResource]bool // resources with an object that has the finalizer of an operator
+	finalized  map[schema.GroupResource]bool // resources with an object that has the finalizer of an operator
+	unreadPods map[string]bool               // namespaces whose pods readPods has yet to add
 }
 
-// readKin reads the metadata of all objects, once.
+// readKin reads the metadata of all objects except pods, once.
 func (g *gatherer) readKin(ctx context.Context) error {
 	if g.kin != nil {
 		return nil
@@ -32,7 +35,7 @@ func (g *gatherer) readKin(ctx context.Context) error {
 	k := &kin{
 		owned: map[types.UID][]kubeobject.Path{}, within: map[string][]kubeobject.Path{}, claims: map[string][]kubeobject.Path{}, unread: map[string][]kubeobject.Path{},
 		released: map[release][]kubeobject.Path{}, records: map[release][]kubeobject.Path{},
-		finalized: map[schema.GroupResource]bool{},
+		finalized: map[schema.GroupResource]bool{}, unreadPods: map[string]bool{},
 	}
 	for e := range g.from.Index.All() {
 		if err := ctx.Err(); err != nil {
@@ -48,29 +51,73 @@ func (g *gatherer) readKin(ctx context.Context) error {
 		if r, _, is := recordOf(e.Path); is {
 			k.records[r] = append(k.records[r], e.Path)
 		}
-		m, err := g.from.Index.Metadata(e)
-		if err := ofDatabase(err); err != nil {
+		if e.Resource.String() == "pods" {
+			k.unreadPods[e.Namespace] = true
+		} else if err := k.add(g.from, e); err != nil {
 			return err
-		}
-		if err != nil {
-			k.unread[e.Namespace] = append(k.unread[e.Namespace], e.Path)
-			continue
-		}
-		if slices.ContainsFunc(m.Finalizers, isOfOperator) {
-			k.finalized[e.Resource] = true
-		}
-		for _, ref := range m.OwnerReferences {
-			k.owned[ref.UID] = append(k.owned[ref.UID], e.Path)
-		}
-		if account := types.UID(m.Annotations[corev1.ServiceAccountUIDKey]); account != "" { // the token controller deletes it with its account
-			k.owned[account] = append(k.owned[account], e.Path)
-		}
-		if r, is := releaseOf(m.Annotations); is && len(m.OwnerReferences) == 0 { // a ReplicaSet copies the annotations
-			k.released[r] = append(k.released[r], e.Path)
 		}
 	}
 	g.kin = k
 	return nil
+}
+
+// add reads the metadata of an object.
+func (k *kin) add(s Snapshot, e kubeobject.Entry) error {
+	m, err := s.Index.Metadata(e)
+	if err := ofDatabase(err); err != nil {
+		return err
+	}
+	if err != nil {
+		k.unread[e.Namespace] = append(k.unread[e.Namespace], e.Path)
+		return nil
+	}
+	if slices.ContainsFunc(m.Finalizers, isOfOperator) {
+		k.finalized[e.Resource] = true
+	}
+	for _, ref := range m.OwnerReferences {
+		k.owned[ref.UID] = append(k.owned[ref.UID], e.Path)
+	}
+	if account := types.UID(m.Annotations[corev1.ServiceAccountUIDKey]); account != "" { // the token controller deletes it with its account
+		k.owned[account] = append(k.owned[account], e.Path)
+	}
+	if r, is := releaseOf(m.Annotations); is && len(m.OwnerReferences) == 0 { // a ReplicaSet copies the annotations
+		k.released[r] = append(k.released[r], e.Path)
+	}
+	return nil
+}
+
+// readPods adds the pods that an object may own to the kin.
+func (g *gatherer) readPods(ctx context.Context, owner kubeobject.Path) error {
+	if err := g.readKin(ctx); err != nil {
+		return err
+	}
+	namespaces := []string{owner.Namespace}
+	if owner.Namespace == "" && g.from.isCustom(owner.Resource) {
+		namespaces = slices.Sorted(maps.Keys(g.kin.unreadPods))
+	}
+	for _, namespace := range namespaces {
+		if !g.kin.unreadPods[namespace] {
+			continue
+		}
+		delete(g.kin.unreadPods, namespace)
+		for _, path := range g.kin.within[namespace] {
+			if path.Resource.String() != "pods" {
+				continue
+			}
+			if e, found := g.from.find(path); found {
+				if err := cmp.Or(ctx.Err(), g.kin.add(g.from, e)); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// isCustom reports whether the snapshot has a CRD for a resource.
+func (s Snapshot) isCustom(r schema.GroupResource) bool {
+	_, found := s.find(pathOf(crdResource, "", r.String()))
+	return found
 }
 
 // isFleeting reports whether no object of a resource is ever restored.
@@ -81,7 +128,7 @@ func isFleeting(r schema.GroupResource) bool {
 // addDependents adds the objects that Kubernetes deletes with an item: those that it owns, the objects of a CRD,
 // and the Endpoints of a Service.
 func (g *gatherer) addDependents(ctx context.Context, i *Item) error {
-	if err := g.readKin(ctx); err != nil {
+	if err := g.readPods(ctx, i.Path); err != nil {
 		return err
 	}
 	paths := g.kin.owned[i.was]

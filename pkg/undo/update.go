@@ -40,18 +40,24 @@ func update(ctx context.Context, client dynamic.ResourceInterface, o *unstructur
 		if err == nil {
 			o = written
 		} else if apierrors.IsConflict(err) {
-			live, unread := client.Get(ctx, o.GetName(), metav1.GetOptions{})
-			switch {
-			case unread != nil:
+			live, unread := reread(ctx, client, o)
+			if unread != nil {
 				return unread
-			case live.GetUID() != o.GetUID():
-				return errRecreated
 			}
 			o = live
 		}
 		return err
 	})
 	return o, err
+}
+
+// reread returns the current state of an object.
+func reread(ctx context.Context, client dynamic.ResourceInterface, o *unstructured.Unstructured) (*unstructured.Unstructured, error) {
+	live, err := client.Get(ctx, o.GetName(), metav1.GetOptions{})
+	if err == nil && live.GetUID() != o.GetUID() {
+		return nil, errRecreated
+	}
+	return live, err
 }
 
 // write changes an object from live to will, unless it has changed since it was read.

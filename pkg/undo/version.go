@@ -35,16 +35,25 @@ func (c *Cluster) kindOf(i *Item) (gvk schema.GroupVersionKind) {
 			return gvk
 		}
 	}
-	kinds, _ := c.mapper.KindsFor(i.Resource.WithVersion("")) // none if the resource is not served
-	for _, served := range kinds {
-		if served.Group == i.Resource.Group {
-			return served
-		}
+	if kinds := c.kindsOf(i.Resource); len(kinds) > 0 {
+		return kinds[0]
 	}
 	if i.object == nil {
 		return i.Resource.WithVersion("").GroupVersion().WithKind(i.Resource.Resource)
 	}
 	return gvk
+}
+
+// kindsOf returns the served versions of a resource, the preferred one first.
+func (c *Cluster) kindsOf(r schema.GroupResource) []schema.GroupVersionKind {
+	kinds, _ := c.mapper.KindsFor(r.WithVersion("")) // none if the resource is not served
+	kinds = slices.DeleteFunc(kinds, func(k schema.GroupVersionKind) bool { return k.Group != r.Group })
+	if preferred, err := c.mapper.KindFor(r.WithVersion("")); err == nil {
+		if n := slices.Index(kinds, preferred); n > 0 {
+			kinds[0], kinds[n] = kinds[n], kinds[0]
+		}
+	}
+	return kinds
 }
 
 // serve converts an item to a version that is served. Objects are stored in the version in which they were
@@ -58,6 +67,7 @@ func (c *Cluster) serve(ctx context.Context, i *Item) error {
 	if served == stored {
 		return nil
 	}
+	defer i.unpack()()
 	if i.crd.Name != "" {
 		if err := c.checkConversion(ctx, i); err != nil {
 			return err
@@ -87,12 +97,9 @@ var ErrOldVersion error = refusal("its version is no longer served")
 
 // checkConversion returns an error if the versions of a custom resource differ in more than their names.
 func (c *Cluster) checkConversion(ctx context.Context, i *Item) error {
-	crds, err := c.crds(ctx)
-	for _, crd := range crds {
-		if crd.GetName() == i.crd.Name && text(&crd, "spec", "conversion", "strategy") == "Webhook" {
-			return fmt.Errorf("%w: it is stored as %s, which only the webhook of its CRD can convert; if the CRD still lists this version, set served to true there",
-				ErrOldVersion, i.object.GetAPIVersion())
-		}
+	crd, err := c.lookUp(ctx, i.crd)
+	if text(crd, "spec", "conversion", "strategy") == "Webhook" {
+		return fmt.Errorf("%w: it is stored as %s, which only the webhook of its CRD can convert", ErrOldVersion, i.object.GetAPIVersion())
 	}
 	return err
 }

@@ -11,11 +11,10 @@ import (
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/restmapper"
 
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
 // TestServe converts objects that are stored in a version which is no longer served.
@@ -26,7 +25,7 @@ func TestServe(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		crd := object("apiextensions.k8s.io/v1", "CustomResourceDefinition", m{"name": "widgets.example.com"}, m{"spec": m{"conversion": m{"strategy": strategy}}})
 		w.Header().Set("Content-Type", "application/json")
-		if err := json.NewEncoder(w).Encode(m{"apiVersion": "v1", "kind": "List", "items": []any{crd}}); err != nil {
+		if err := json.NewEncoder(w).Encode(crd); err != nil {
 			t.Error(err)
 		}
 	}))
@@ -56,7 +55,8 @@ func TestServe(t *testing.T) {
 		"with a webhook":    {"example.com/v1alpha1", "Widget", "Webhook", m{"spec": m{"size": int64(7)}}, ""},
 		"a removed kind":    {"example.org/v1", "Gizmo", "", m{}, "example.org/v1"}, // the API server refuses it later
 	} {
-		strategy, c.lists = tc.strategy, map[schema.GroupVersionResource][]unstructured.Unstructured{}
+		strategy = tc.strategy
+		c.answers.Clear()
 		i := &Item{object: object(tc.version, tc.kind, m{"name": "x"}, tc.more), managed: []metav1.ManagedFieldsEntry{{Manager: "git", APIVersion: tc.version}}}
 		i.Resource = schema.GroupResource{Group: strings.Replace(path.Dir(tc.version), "extensions", "networking.k8s.io", 1), Resource: "things"}
 		if tc.strategy != "" {

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
@@ -18,6 +17,7 @@ type claim struct {
 	wasBound  bool
 	reserves  bool // the volume must be reserved for the claim before it is written
 	elsewhere bool // the claim exists, but not on this volume
+	swaps     bool // it can get this volume back after it has been deleted
 	waits     bool // the claim has been written, and the controller has yet to bind it
 }
 
@@ -61,7 +61,13 @@ func (p *Plan) findVolume(ctx context.Context, i *Item) error {
 	case !exists:
 		return p.cluster.findNewVolume(ctx, i, old)
 	case has != "" && has != name:
-		i.failOnOtherVolume(has)
+		if i.claim.elsewhere = true; live != nil { // deleting the claim does not help if the old volume is taken
+			i.checkVolume(live, old)
+		}
+		if i.Action != Fail || i.Doomed != "" {
+			i.failOnOtherVolume(has)
+			i.claim.swaps = true
+		}
 	case err != nil:
 		i.note("its volume " + name + " could not be checked: " + reason(err))
 	case live == nil:
@@ -91,8 +97,8 @@ func (i *Item) noteLostVolume(has string) {
 
 func (i *Item) failOnOtherVolume(has string) {
 	i.Fields, i.claim.elsewhere = append(i.Fields, "spec.volumeName"), true
-	i.fail(fmt.Sprintf("it has the volume %s, and had %s. To get %[2]s back, save what you need from %[1]s, stop the pods that use the claim, "+
-		"delete the claim, and run undo again", has, i.claim.volume))
+	i.fail(fmt.Sprintf("it has the volume %s, and had %s. To get %[2]s back, stop the pods that use the claim and any tool that applies it, "+
+		"delete the claim, and run undo again. The data that was written since then stays in %[1]s, if that is retained", has, i.claim.volume))
 }
 
 // planBinding sets the action of a claim whose volume is free for it.
@@ -164,14 +170,11 @@ func (i *Item) obstacle(volume *unstructured.Unstructured) (why string, doomed b
 func (c *Cluster) findNewVolume(ctx context.Context, i *Item, old *Item) error {
 	lost := "its volume " + i.claim.volume + " no longer exists"
 	className := text(i.object, "spec", "storageClassName")
-	var class *unstructured.Unstructured
 	var free []string
-	var err error
-	if className != "" {
-		class, err = c.get(ctx, storagev1.SchemeGroupVersion.WithKind("StorageClass"), "", className)
-	}
+	var all bool
+	class, err := c.lookUp(ctx, pathOf("storageclasses.storage.k8s.io", "", className))
 	if err == nil {
-		free, err = c.freeVolumes(ctx, className)
+		free, all, err = c.freeVolumes(ctx, className)
 	}
 	provisioner := text(class, "provisioner")
 	provisions := provisioner != "" && provisioner != "kubernetes.io/no-provisioner"
@@ -181,8 +184,15 @@ func (c *Cluster) findNewVolume(ctx context.Context, i *Item, old *Item) error {
 		i.note(lost + ": it gets another one, and it is unknown which: " + reason(err))
 	case len(free) > 0 && getsOtherVolume():
 		i.note(lost + ": it may get one of the free volumes of its class, with the data that is on it: " + cut(strings.Join(free, ", "), 200))
-	case provisions || old != nil && storageDeleted(old.object):
-		i.note(lost + ": it gets a new, empty one")
+	case getsOtherVolume():
+		note := lost + ": it gets a new, empty one"
+		if source := text(i.object, "spec", "dataSource", "name"); source != "" {
+			note = lost + ": it gets a new one, with the data of its source " + source
+		}
+		if !all {
+			note += ", unless its class has a free volume"
+		}
+		i.note(note)
 	default:
 		i.fail(lost + ", and its class has no provisioner, so the claim would take any free volume: create a volume with that name, and run undo again")
 	}
@@ -191,15 +201,25 @@ func (c *Cluster) findNewVolume(ctx context.Context, i *Item, old *Item) error {
 	return ofConnection(err)
 }
 
-// freeVolumes returns the names of the volumes of a class that are not reserved for a claim.
-func (c *Cluster) freeVolumes(ctx context.Context, class string) (names []string, err error) {
-	volumes, err := c.all(ctx, corev1.SchemeGroupVersion.WithResource(volumeResource))
-	for _, v := range volumes {
-		if text(&v, "spec", "claimRef", "name") == "" && text(&v, "spec", "storageClassName") == class {
-			names = append(names, v.GetName())
-		}
+// freeVolumes returns the names of the volumes of a class that are not reserved for a claim. No selector finds them,
+// so it reads only one page. all is false if the cluster may have more volumes.
+func (c *Cluster) freeVolumes(ctx context.Context, class string) (names []string, all bool, err error) {
+	type sample struct {
+		free map[string][]string // by class
+		read int
 	}
-	return names, err
+	volumes := shelf{kind: volumeKind()}
+	s, err := once(c, volumes, func() (*sample, error) {
+		s := &sample{free: map[string][]string{}}
+		return s, c.visit(ctx, volumes, func(v *unstructured.Unstructured) bool {
+			if class := text(v, "spec", "storageClassName"); claimOf(v).Name == "" {
+				s.free[class] = append(s.free[class], v.GetName())
+			}
+			s.read++
+			return s.read < pageSize
+		})
+	})
+	return s.free[class], s.read < pageSize, err
 }
 
 // checkData holds back an item that would start without its data, because a claim that it needs is not restored. Its

@@ -164,6 +164,7 @@ func Table() []Row {
 		encryption   = "pkg/encryption"
 		enccheck     = "pkg/encryptioncheck"
 		kubediff     = "pkg/kubediff"
+		derived      = "pkg/internal/kube/derived"
 		kubelog      = "pkg/kubelog"
 		undo         = "pkg/undo"
 		podmember    = "internal/protocol/podmember"
@@ -357,8 +358,9 @@ func Table() []Row {
 		{machines, []string{schema, keyspace, snapshot, kubeobject}, live()},
 		{downgrade, []string{components, yamledit, keyspace, snapshot, staticpod, kubeadm, kubeadmcmd, manualedits, kubeobject}, live()},
 		{kubediff, []string{secretcopy, encryption, kubeobject}, live()},
-		{kubelog, []string{durable, ioerr, schema, keyspace, snapshot, archive, kubeobject, kubediff}, live()},
-		{undo, []string{shellword, kubeobject, kubediff}, live()},
+		{derived, []string{kubeobject}, live()},
+		{kubelog, []string{derived, durable, ioerr, schema, keyspace, snapshot, archive, kubeobject, kubediff}, live()},
+		{undo, []string{derived, shellword, kubeobject, kubediff}, live()},
 
 		// The procedure that uses the checks of all others.
 		{procedures + "/ready", []string{

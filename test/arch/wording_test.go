@@ -18,6 +18,7 @@ func mayReadText() map[string][]string {
 		"Kubernetes and container runtimes only give a text": {
 			"internal/base/logerror.End",
 			"pkg/apiserver.PassWebhook", "pkg/transport/pod.reason", "pkg/transport/pod.notRun", "pkg/transport/pod.trouble", "pkg/undo.dropAddress", "pkg/undo.try",
+			"pkg/undo.explain",
 		},
 		"kubeadm, S3 servers and the YAML parser only give a text": {
 			"pkg/noderebuild.failed", "pkg/bucket/internal/s3.explainFor", "pkg/encryption.parseYAML",

@@ -19,10 +19,14 @@ import (
 // disaster is a mistake in the namespace of a round, and what the user then selects.
 type disaster struct {
 	name     string
-	commands []string // of kubectl or helm; NS is the namespace
+	commands []string // of kubectl or helm; NS is the namespace, and "!" precedes one that fails
 	selects  string
 	changes  bool // it changes objects or replaces them, so that only a snapshot from before has their old state
 	code     int
+
+	neighbors []neighbor
+	stuck     bool     // a deletion does not end by itself
+	differs   []string // texts in the differences that remain in the end
 }
 
 func disasters() []disaster {
@@ -50,7 +54,7 @@ func disasters() []disaster {
 			commands: []string{"kubectl set image deployment/web web=lab.test/web:2 -n NS", "kubectl delete configmap/settings -n NS"},
 		},
 		{
-			name: "workload applied again", selects: "statefulset/db -n NS", changes: true, code: incomplete,
+			name: "workload applied again", selects: "statefulset/db -n NS", changes: true, code: incomplete, differs: []string{"is new"}, // the empty volumes are retained
 			commands: []string{"kubectl delete statefulset/db -n NS", "kubectl apply -f testdata/shop.yaml -n NS"},
 		},
 	}
@@ -69,16 +73,22 @@ func disasters() []disaster {
 // TestUndoAnything deletes or changes objects, waits for the controllers, and runs undo with a latency of 50 ms. The
 // source is a snapshot from before or after that, and half of the first attempts are cut off. The test then compares the
 // whole cluster with its earlier state. The output must name each difference, and its commands must remove them.
+// The rounds with neighbors use undo live, and do nothing but what its output advises.
 func TestUndoAnything(t *testing.T) {
 	w := newWorld(t)
-	chosen := disasters()
+	chosen, crowded := disasters(), neighborDisasters()
 	if os.Getenv("E2E_FULL") != "1" {
-		chosen = append(chosen[:1:1], sample.Of(t, 5, chosen[1:])...)
+		chosen = append(chosen[:1:1], sample.Of(t, 10, chosen[1:])...)
+		crowded = append(crowded[:alwaysPlayed:alwaysPlayed], sample.Of(t, 7, crowded[alwaysPlayed:])...)
 	}
-	for n, d := range chosen {
+	for n, d := range slices.Concat(chosen, crowded) {
 		t.Run(strings.ReplaceAll(d.name, "/", " "), func(t *testing.T) {
 			r := &round{world: w, disaster: d, namespace: fmt.Sprint("shop-", n), random: sample.Rand(t)}
-			r.play(t)
+			if n < len(chosen) {
+				r.play(t)
+			} else {
+				r.playWithNeighbors(t)
+			}
 		})
 	}
 }
@@ -100,13 +110,21 @@ func (r *round) words(line string) []string {
 func (r *round) do(t *testing.T, line string) {
 	t.Helper()
 	words := r.words(line)
-	r.Must(t, "", words[0], words[1:]...)
+	if words[0] != "!" {
+		r.Must(t, "", words[0], words[1:]...)
+	} else if result := r.Run(t, "", words[1], words[2:]...); result.Code == 0 {
+		t.Fatalf("%s: %s", line, result)
+	}
 }
 
-func (r *round) play(t *testing.T) {
+func (r *round) install(t *testing.T) {
 	r.do(t, "kubectl apply -f testdata/definitions.yaml") // an earlier round may have failed
 	r.do(t, "helm install records "+chart+" --create-namespace -n NS")
 	r.do(t, "kubectl apply -f testdata/shop.yaml -n NS")
+}
+
+func (r *round) play(t *testing.T) {
+	r.install(t)
 	r.before = r.settled(t)
 	source := r.Snapshot(t)
 	for _, command := range r.commands {
@@ -135,16 +153,12 @@ func (r *round) play(t *testing.T) {
 	}
 
 	if result.OmittedCommand != "" {
-		if again := r.follow(t, result.OmittedCommand+" --yes"); again.Code != done {
+		if again := r.paste(t, ".", result.OmittedCommand+" --yes"); again.Code != done {
 			t.Fatalf("%s: %s", result.OmittedCommand, again)
 		}
 	}
-	if result.Code == incomplete { // as the reason says
-		r.do(t, "kubectl scale statefulset/db --replicas=0 -n NS")
-		r.do(t, "kubectl delete pvc -l app=db -n NS")
-		if again := r.undo(t, append(args, "--force", "--yes")...); again.Code != done {
-			t.Fatal(again)
-		}
+	if result.Code == incomplete {
+		r.followAdvice(t, t.TempDir(), r.text(t, args...))
 	}
 	r.requireWhole(t)
 }
@@ -165,7 +179,7 @@ func (r *round) interrupt(t *testing.T, args []string) {
 // requireWhole checks that the application has its data and its passwords, and that Helm can upgrade it.
 func (r *round) requireWhole(t *testing.T) {
 	for _, d := range differences(r.before, r.settled(t)) {
-		if !isHistory(d) && (d.text != "is new" || r.code != incomplete) { // the empty volumes are retained
+		if !isHistory(d) && !slices.ContainsFunc(r.differs, func(text string) bool { return strings.Contains(fmt.Sprint(d), text) }) {
 			t.Errorf("in the end: %v", d)
 		}
 	}

@@ -32,8 +32,7 @@ func TestUndoCases(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w.kubectl(t, "create", "namespace", name)
-			test(&scene{world: w, t: t, namespace: name})
+			test(w.scene(t, name))
 		})
 	}
 }
@@ -44,6 +43,11 @@ type scene struct {
 	t         *testing.T
 	namespace string
 	source    string // the snapshot
+}
+
+func (w *world) scene(t *testing.T, namespace string) *scene {
+	w.kubectl(t, "create", "namespace", namespace)
+	return &scene{world: w, t: t, namespace: namespace}
 }
 
 func (s *scene) expand(text string) string { return strings.ReplaceAll(text, "NS", s.namespace) }
@@ -319,7 +323,7 @@ func (s *scene) finished() {
 	s.k("delete tasks.NS.test,plains.NS.test --all")
 	r := s.require(done, "tasks.NS.test plains.NS.test --yes", "- tasks.NS.test/NS/workflow it has finished, and would run again", "/failing its status suggests that it had finished")
 	s.equal("get tasks.NS.test,deployments -o jsonpath={.items[*].metadata.name}", "failing operator running operator")
-	printed := s.follow(s.t, regexp.MustCompile(`kubectl etcd-restore get .*`).FindString(r.Stdout))
+	printed := s.paste(s.t, ".", regexp.MustCompile(`kubectl etcd-restore get .*`).FindString(r.Stdout))
 	s.Must(s.t, printed.Stdout, "kubectl", "create", "--validate=false", "-f", "-")
 	s.equal("get plains.NS.test/p -o jsonpath={.status.phase}", "Succeeded")
 }
@@ -451,7 +455,10 @@ func (s *scene) takenPort() {
 	s.k("create service nodeport other --tcp=80 --node-port=30001")
 	s.require(done, "service/web --yes", "its nodePort 30001 is taken now", "spec.ports[a].nodePort: 30001 ->")
 	s.equal("get service/web -o jsonpath={.spec.ports[1].nodePort}", "30002")
-	s.require(incomplete, "service/web --force", "or a port that is in use")
+	s.require(done, "service/web --force --yes", "its nodePort 30001 is taken now")
+	s.k("delete service/other")
+	s.require(done, "service/web --force --yes")
+	s.equal("get service/web -o jsonpath={.spec.ports[*].nodePort}", "30001 30002")
 }
 
 // The records of a release that Helm has upgraded since are left to Helm.

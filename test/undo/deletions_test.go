@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
-
-	"github.com/etcd-restore/etcd-restore/test/support/kubetest"
 )
 
 const application = `{apiVersion: NS.test/v1, kind: App, metadata: {name: shop, finalizers: [lab.test/delete-all]}}`
@@ -20,11 +18,7 @@ func (s *scene) obey(args string, want int) {
 		s.t.Fatalf("want %d commands: %s", want, r)
 	}
 	for _, command := range r.Commands {
-		if strings.HasPrefix(command, "kubectl etcd-restore ") {
-			s.check(s.follow(s.t, command), done)
-		} else {
-			s.Must(s.t, "", "/bin/sh", "-c", kubetest.Program(s.t, "kubectl")+strings.TrimPrefix(command, "kubectl"))
-		}
+		s.check(s.paste(s.t, ".", command), done)
 	}
 }
 
@@ -52,7 +46,7 @@ func (s *scene) cameBack() {
 	s.require(done, "secret/notice-sale", "namespaces/NS was deleted after revision")
 	r := s.require(done, "namespaces/NS", "namespaces/NS was deleted after revision")
 	command := regexp.MustCompile(`kubectl etcd-restore undo .*`).FindString(r.Stdout)
-	s.check(s.follow(s.t, command+" --force --yes"), done)
+	s.check(s.paste(s.t, ".", command+" --force --yes"), done)
 	s.equal(show, old)
 }
 
@@ -136,7 +130,7 @@ func (s *scene) stuckClaim() {
 	s.k("delete pvc/files --wait=false")
 	s.obey("pvc/files", 1)
 	s.require(incomplete, "pvc/files", "after these pods have stopped: db-0, lone")
-	s.obey("pvc/files", 3)
+	s.obey("pvc/files", 4)
 	s.require(done, "pvc/files pv/NS-own --force --yes", "its reclaim policy stays Retain")
 	s.equal("get pv/NS-own -o jsonpath={.spec.persistentVolumeReclaimPolicy},{.status.phase}", "Retain,Bound")
 }

@@ -80,6 +80,7 @@ func (s state) unfinished() error {
 			slices.Contains([]string{"Deployment", "ReplicaSet", "StatefulSet"}, kind) && observed != o.GetGeneration(),
 			kind == "PersistentVolumeClaim" && phase == "Pending",
 			kind == "PersistentVolume" && (phase == "Pending" || phase == "Bound" && s[claim] == nil),
+			kind == "PersistentVolumeClaim" && phase == "Lost",
 			kind == "ResourceQuota" && field(o, "status", "used", "secrets") == "",
 			kind == "Notice" && s[key("secrets", o.GetNamespace(), "notice-"+o.GetName())] == nil:
 			return fmt.Errorf("%s: %v", name, o.Object)
@@ -88,9 +89,9 @@ func (s state) unfinished() error {
 	return nil
 }
 
-// isSkipped reports whether docs/undo.md leaves an object to the cluster.
+// isSkipped reports whether docs/undo.md leaves an object to the cluster. Nodes change because they have no kubelets.
 func isSkipped(o *unstructured.Unstructured) bool {
-	return slices.Contains([]string{"Pod", "Endpoints", "EndpointSlice", "IPAddress"}, o.GetKind()) || o.GetName() == "kube-root-ca.crt"
+	return slices.Contains([]string{"Node", "Pod", "Endpoints", "EndpointSlice", "IPAddress"}, o.GetKind()) || o.GetName() == "kube-root-ca.crt"
 }
 
 // fields returns the values in an object that must come back, by their paths.

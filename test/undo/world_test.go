@@ -125,12 +125,12 @@ func (w *world) kubectl(t *testing.T, args ...string) string {
 
 // report is the result of undo -o json.
 type report struct {
-	kubetest.Result `json:"-"`
-	Objects         []entry
-	Warnings        []string
-	Omitted         []string
-	OmittedCommand  string
-	Commands        []string
+	kubetest.Result      `json:"-"`
+	Objects              []entry
+	Warnings             []string
+	Omitted              []string
+	OmittedCommand       string
+	Commands, Afterwards []string
 }
 
 type entry struct {
@@ -149,16 +149,6 @@ func (w *world) text(t *testing.T, args ...string) kubetest.Result {
 func (w *world) undo(t *testing.T, args ...string) report {
 	t.Helper()
 	return parse(t, w.text(t, append(args, "-o", "json")...))
-}
-
-// follow runs a command line that undo has printed, with more arguments.
-func (w *world) follow(t *testing.T, command string) kubetest.Result {
-	t.Helper()
-	args, found := strings.CutPrefix(command, "kubectl etcd-restore ")
-	if !found {
-		args = strings.TrimPrefix(command, filepath.Base(w.plugin)+" ")
-	}
-	return w.Run(t, "", "/bin/sh", "-c", w.plugin+" "+args)
 }
 
 func parse(t *testing.T, result kubetest.Result) report {

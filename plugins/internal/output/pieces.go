@@ -15,6 +15,7 @@ var commandStart = regexp.MustCompile(`^\(?(?:sudo )?(?:` + strings.Join([]strin
 	`aws (?:configure|s3|s3api|sso)\b`,
 	`az storage\b`,
 	`etcdctl (?:alarm|auth|del|endpoint|get|member|put|snapshot|user)\b`,
+	`(?:HELM_DRIVER=\w+ )?helm rollback\b`,
 	`kubeadm (?:certs|config|init|join|kubeconfig|reset|token|upgrade)\b`,
 	`kubectl (?:api-resources|apply|auth|config|create|delete|describe|edit|etcd-restore|exec|get|label|logs|patch|wait)\b`,
 	`ssh [^ ]+@`,

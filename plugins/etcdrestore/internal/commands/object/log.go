@@ -39,7 +39,8 @@ cluster does not have to be running. Without --since, the log covers the last
 hour.
 
 Without RESOURCE, the log shows only changes that users make. It hides automatic
-changes: status, events, leases, endpoints, and the pods of a Deployment. With
+changes: status, events, leases, endpoints, and the pods of a Deployment. Of the
+objects that an operator generates, such as Secrets, it shows deletions. With
 RESOURCE, such as pods, it shows all objects of this type, but hides changes
 that affect only the status. With RESOURCE/NAME, it also shows these. With
 --all, it shows all changes.

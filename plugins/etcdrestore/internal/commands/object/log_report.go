@@ -63,9 +63,9 @@ type logReport struct {
 	by        int
 	day       string
 	changes   int
-	encrypted int                                // number of changes of encrypted objects
-	lost      map[kubeobject.Path]kubelog.Change // deleted objects that the user may want to restore
-	last      *kubelog.Change                    // last change by a user, if only one object was requested
+	encrypted int                      // number of changes of encrypted objects
+	lost      map[kubeobject.Path]loss // deleted objects that the user may want to restore
+	last      *kubelog.Change          // last change by a user, if only one object was requested
 }
 
 // logRow is a change, divided into columns.
@@ -79,7 +79,7 @@ type logRow struct {
 func newLogReport(o *LogOptions, url string, log *kubelog.Log) *logReport {
 	r := &logReport{
 		LogOptions: o, url: url, log: log, out: bufio.NewWriter(o.streams.Out), paint: painter(o.streams.Out),
-		names: kubeobject.BuiltinNames(), short: map[string]string{}, lost: map[kubeobject.Path]kubelog.Change{},
+		names: kubeobject.BuiltinNames(), short: map[string]string{}, lost: map[kubeobject.Path]loss{},
 	}
 	if iostreams.IsTerminal(o.streams.Out) {
 		r.width = max(page.Columns, iostreams.Width(o.streams.Out, 0))
@@ -109,8 +109,26 @@ func (r *logReport) Change(c kubelog.Change) error {
 	return r.add(logRow{at: c.Time, sign: cmp.Or(sign, "-"), object: r.nameOf(c.Path), by: c.Manager, change: &c})
 }
 
-// trackLoss stores deletions that the user may want to undo. A deleted namespace no longer counts once a
-// user creates an object in it.
+// loss is a deletion that the user may want to undo.
+type loss struct {
+	kubelog.Change
+	back  bool // the object was created again, or its controller does that, perhaps with other content
+	ended bool // the deletion is complete
+}
+
+// weight is highest for the losses that the user most likely wants to undo.
+func (l loss) weight() (n int) {
+	if !l.back {
+		n = 2
+	}
+	if isNamespace(l.Resource) {
+		n++
+	}
+	return n
+}
+
+// trackLoss stores deletions that the user may want to undo. A deleted namespace is back once a user creates an
+// object in it.
 func (r *logReport) trackLoss(c kubelog.Change) {
 	gone := c.Op == kubelog.Deleting || c.Op == kubelog.Deleted
 	edited := c.Op == kubelog.Changed && !c.Made && len(c.Fields) > 0
@@ -118,29 +136,34 @@ func (r *logReport) trackLoss(c kubelog.Change) {
 	if edited && oneObject() && rank(c.Fields[0]) == 0 {
 		r.last = &kubelog.Change{Path: c.Path, Revision: c.Revision, Line: c.Line}
 	}
-	switch _, known := r.lost[c.Path]; {
-	case gone && !c.Made && !known:
-		r.lost[c.Path] = kubelog.Change{Path: c.Path, Revision: c.Revision, Line: c.Line, Time: c.Time}
+	isBack := func(path kubeobject.Path) {
+		if l, known := r.lost[path]; known {
+			l.back = true
+			r.lost[path] = l
+		}
+	}
+	switch l, known := r.lost[c.Path]; {
+	case gone && (!c.Made || c.Generated):
+		if !known || l.ended && l.back {
+			l = loss{Change: kubelog.Change{Path: c.Path, Revision: c.Revision, Line: c.Line, Time: c.Time}, back: c.Made}
+		}
+		l.ended = c.Op == kubelog.Deleted
+		r.lost[c.Path] = l
 	case c.Op == kubelog.Created && !isNamespace(c.Resource):
-		delete(r.lost, c.Path)
-		if !c.Made {
-			delete(r.lost, kubeobject.Path{Resource: kubeschema.GroupResource{Resource: "namespaces"}, Name: c.Namespace})
+		if isBack(c.Path); !c.Made {
+			isBack(kubeobject.Path{Resource: kubeschema.GroupResource{Resource: "namespaces"}, Name: c.Namespace})
 		}
 	}
 }
 
-// mostImportantLoss returns the deletion that the user probably wants to undo: the last deleted namespace,
-// or else the last deleted object. It returns nil if there is none.
-func (r *logReport) mostImportantLoss() (loss *kubelog.Change) {
+// mostImportantLoss returns the last deletion among those with the highest weight, or nil if there is none.
+func (r *logReport) mostImportantLoss() (most *loss) {
 	for _, l := range r.lost {
-		is := isNamespace(l.Resource)
-		weightier := func() bool { return is && !isNamespace(loss.Resource) }
-		later := func() bool { return is == isNamespace(loss.Resource) && l.Time.After(loss.Time) }
-		if loss == nil || weightier() || later() {
-			loss = &l
+		if most == nil || cmp.Or(l.weight()-most.weight(), l.Time.Compare(most.Time), cmp.Compare(l.Revision, most.Revision)) > 0 {
+			most = &l
 		}
 	}
-	return loss
+	return most
 }
 
 // Gap implements kubelog.Visitor.
@@ -377,10 +400,16 @@ func (r *logReport) end() error {
 	if end := r.log.Until.Time; !r.Watch && r.log.Ends.Add(2*time.Minute).Before(cmp.Or(end, time.Now())) {
 		note("note: the archive ends at %s, %s ago", r.log.Ends.Local().Format(full), english.Period(time.Since(r.log.Ends)))
 	}
-	if lost := r.mostImportantLoss(); lost != nil && r.Format == cli.Text {
-		note("to bring %s back:", r.nameOf(lost.Path))
-		fmt.Fprintln(r.streams.ErrOut, "  "+r.undo(*lost, lost.Revision-1))
-	} else if r.last != nil && r.Format == cli.Text {
+	lost := r.mostImportantLoss()
+	if lost != nil && r.Format == cli.Text {
+		if lost.back {
+			note("to compare %s with its state before the deletion:", r.nameOf(lost.Path))
+		} else {
+			note("to bring %s back:", r.nameOf(lost.Path))
+		}
+		fmt.Fprintln(r.streams.ErrOut, "  "+r.undo(lost.Change, lost.Revision-1))
+	}
+	if r.last != nil && r.Format == cli.Text && (lost == nil || lost.back) {
 		note("to revert only the last change, or another one (-o diff shows its revision):")
 		fmt.Fprintln(r.streams.ErrOut, "  "+r.undo(*r.last, r.last.Revision, fmt.Sprint("--change ", r.last.Revision)))
 	}

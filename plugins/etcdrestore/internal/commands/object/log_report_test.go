@@ -94,7 +94,8 @@ func TestMostImportantLoss(t *testing.T) {
 	}{
 		{[]kubelog.Change{change(kubelog.Deleted, "configmaps", "a", false), change(kubelog.Deleted, "configmaps", "b", false)}, "b"},
 		{[]kubelog.Change{change(kubelog.Deleting, "namespaces", "shop", false), change(kubelog.Deleted, "configmaps", "b", false)}, "shop"},
-		{[]kubelog.Change{change(kubelog.Deleted, "configmaps", "a", false), change(kubelog.Created, "configmaps", "a", false)}, ""},
+		{[]kubelog.Change{change(kubelog.Deleted, "configmaps", "a", false), change(kubelog.Created, "configmaps", "a", false)}, "a"},
+		{[]kubelog.Change{{Op: kubelog.Deleted, Path: kubeobject.Path{Name: "pw"}, Made: true, Generated: true}}, "pw"},
 		{[]kubelog.Change{change(kubelog.Deleted, "pods", "a", true)}, ""},
 		{[]kubelog.Change{change(kubelog.Deleted, "namespaces", "shop", false), change(kubelog.Created, "namespaces", "shop", false)}, "shop"},
 		{[]kubelog.Change{
@@ -102,7 +103,7 @@ func TestMostImportantLoss(t *testing.T) {
 			change(kubelog.Deleted, "secrets", "pw", false), change(kubelog.Deleted, "secrets", "key", false), change(kubelog.Created, "secrets", "key", false),
 		}, "pw"},
 	} {
-		r := &logReport{lost: map[kubeobject.Path]kubelog.Change{}}
+		r := &logReport{lost: map[kubeobject.Path]loss{}}
 		for i, c := range tc.changes {
 			c.Time = time.Unix(int64(i), 0)
 			r.trackLoss(c)

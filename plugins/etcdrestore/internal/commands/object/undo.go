@@ -72,7 +72,9 @@ Without --yes, undo only prints a plan, after a dry run on the API server. With
 workload starts, and reads everything back. Existing objects that differ are not
 changed unless you give --force. Objects that a controller creates, such as the
 pods of a Deployment, are left to that controller, and finished jobs are
-skipped. The status is not restored.
+skipped. The status is only restored for custom resources, with
+--restore-status. If a finalizer, a webhook or a quota is in the way, the output
+names the danger, and ends with the commands that remove the obstacle.
 
 Exit code 0 means that the selected objects are as they were, except for the
 differences in the output. It is 4, also in a dry run, if an object cannot be
@@ -128,6 +130,7 @@ type UndoOptions struct {
 	Selector string
 	Change   int64 // revision of the only change to revert; 0: restore whole objects
 	Force    bool
+	Status   bool // restore the status of custom resources
 	Yes      bool
 	Nodes    cli.ClusterOptions // how to connect to etcd to save its history
 
@@ -147,6 +150,7 @@ func (o *UndoOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVarP(&o.Selector, "selector", "l", "", "only objects with these `LABELS`, as in kubectl")
 	fs.Int64Var(&o.Change, "change", 0, "revert only the change at `REVISION`, and keep later changes")
 	fs.BoolVar(&o.Force, "force", false, "replace existing objects that differ")
+	fs.BoolVar(&o.Status, "restore-status", false, "also restore the status of custom resources")
 	fs.BoolVarP(&o.Yes, "yes", "y", false, "restore the objects instead of only showing them")
 }
 
@@ -161,6 +165,9 @@ func (o *UndoOptions) Validate() (err error) {
 	}
 	if o.Change < 0 || o.Change > 0 && o.Revision > 0 {
 		return errors.New("--change must be the revision of a change, and cannot be combined with --revision")
+	}
+	if o.Change > 0 && o.Status {
+		return errors.New("--change reverts no status, and cannot be combined with --restore-status")
 	}
 	return cmp.Or(o.Nodes.Validate(), o.ObjectsOptions.Validate())
 }
@@ -253,7 +260,9 @@ func (o *UndoOptions) undo(ctx context.Context, config *rest.Config, s undo.Snap
 	if err != nil {
 		return err
 	}
-	plan, err := find(ctx, undo.NewCluster(clients.Discovery, clients.Dynamic))
+	cluster := undo.NewCluster(clients.Discovery, clients.Dynamic)
+	cluster.RestoreStatus, cluster.KubectlFlags, cluster.HelmFlags = o.Status, o.Connection(), o.helmFlags()
+	plan, err := find(ctx, cluster)
 	if err != nil {
 		return explainRequest(config.Host, err)
 	}
@@ -275,6 +284,33 @@ func (o *UndoOptions) undo(ctx context.Context, config *rest.Config, s undo.Snap
 		report.Error = err.Error()
 	}
 	return cmp.Or(o.PrintDone(o.streams, "objects were restored", report), report.failure(err))
+}
+
+// helmFlags returns the flags with which helm connects to the same cluster.
+func (o *UndoOptions) helmFlags() (flags string) {
+	all := [][2]string{
+		{"kubeconfig", *o.KubeConfig},
+		{"kube-context", *o.Context},
+		{"kube-apiserver", *o.APIServer},
+		{"kube-tls-server-name", *o.TLSServerName},
+		{"kube-ca-file", *o.CAFile},
+		{"kube-as-user", *o.Impersonate},
+	}
+	for _, group := range *o.ImpersonateGroup {
+		all = append(all, [2]string{"kube-as-group", group})
+	}
+	for _, f := range all {
+		if f[1] != "" {
+			flags += " --" + f[0] + " " + output.Quote(f[1])
+		}
+	}
+	if *o.Insecure {
+		flags += " --kube-insecure-skip-tls-verify"
+	}
+	if *o.BearerToken != "" {
+		flags += ` --kube-token "$TOKEN"`
+	}
+	return flags
 }
 
 // explainRequest adds the server and the reason to errors of requests that got no answer. It leaves other

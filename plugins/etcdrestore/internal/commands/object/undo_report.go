@@ -36,8 +36,10 @@ type undoReport struct {
 	Omitted        []string     `json:"omitted,omitempty"`        // objects that were deleted together with these, and are not restored, as RESOURCE/NAMESPACE/NAME
 	OmittedCommand string       `json:"omittedCommand,omitempty"` // the command that restores them
 	Changes        []changeFact `json:"changes,omitempty"`        // the last changes of the objects, if none is missing
-	// Commands have to run in this order before undo is repeated: they keep the data of volumes, or let deletions end.
+	// Commands have to run in this order before undo is repeated: they keep the data of volumes, or remove obstacles.
 	Commands []string `json:"commands,omitempty"`
+	// Afterwards contains the commands that revert the temporary changes of commands, after undo has succeeded.
+	Afterwards []string `json:"afterwards,omitempty"`
 
 	command       string // the same command, without --yes
 	connection    string // flags for the connection to the same cluster
@@ -47,6 +49,7 @@ type undoReport struct {
 	advice        []string // how to deal with the causes of failures
 	missedCommand string   // prints an object that is left out
 	editable      bool     // advice explains how to edit an object
+	forbidden     bool     // advice explains how to check permissions
 	doomed        bool     // Commands keep the data of volumes
 }
 
@@ -59,6 +62,7 @@ type undoFact struct {
 	Name      string      `json:"name"`
 	Needed    bool        `json:"needed,omitempty"`    // not selected, but needed by selected objects
 	Dependent bool        `json:"dependent,omitempty"` // not selected, but Kubernetes deletes it with a selected object
+	Recreated bool        `json:"recreated,omitempty"` // it was deleted, and an object with another UID has its name now
 	Reason    string      `json:"reason,omitempty"`
 	Fields    []string    `json:"fields,omitempty"` // fields that differ
 	Notes     []string    `json:"notes,omitempty"`
@@ -144,9 +148,7 @@ func (o *UndoOptions) commandIn(namespace string, revision int64) string {
 			words = append(words, f[0], output.Quote(f[1]))
 		}
 	}
-	if _, err := os.Stat(o.Archives.KeyFile); err == nil { // the flag can also contain the key itself
-		words = append(words, "--archive-key", output.Quote(o.Archives.KeyFile))
-	}
+	words = append(words, o.keyFlag()...)
 	if revision > 0 {
 		words = append(words, fmt.Sprintf("--revision %d", revision))
 	}
@@ -156,7 +158,18 @@ func (o *UndoOptions) commandIn(namespace string, revision int64) string {
 	if o.Force {
 		words = append(words, "--force")
 	}
+	if o.Status {
+		words = append(words, "--restore-status")
+	}
 	return strings.Join(words, " ") + o.Connection()
+}
+
+// keyFlag returns --archive-key if it names a file. The flag can also contain the key itself.
+func (o *UndoOptions) keyFlag() []string {
+	if _, err := os.Stat(o.Archives.KeyFile); err != nil {
+		return nil
+	}
+	return []string{"--archive-key", output.Quote(o.Archives.KeyFile)}
 }
 
 func newUndoReport(o *UndoOptions, server string, state *kubeobject.Index) (*undoReport, error) {
@@ -186,6 +199,7 @@ func (r *undoReport) setPlan(p *undo.Plan) {
 		r.Objects = append(r.Objects, undoFact{
 			Action: i.Action, Done: i.Done, Resource: i.Resource.String(), Namespace: i.Namespace, Name: i.Name, Needed: i.Needed, Dependent: i.Dependent,
 			Reason: i.Reason, Fields: i.Fields, Notes: i.Notes, Untried: i.Untried, Altered: fieldFacts(i.Altered), missed: i.Missed,
+			Recreated: i.Recreated,
 		})
 		r.advise(i)
 	}
@@ -202,15 +216,20 @@ func (r *undoReport) advise(i *undo.Item) {
 	if i.Action != undo.Fail {
 		return
 	}
-	const immutable = "an existing object cannot get another value in an immutable field, or a port that is in use: " +
-		"if it is not a claim, delete it, and run undo again"
-	if apierrors.IsInvalid(i.Cause) && i.Fields != nil && !slices.Contains(r.advice, immutable) {
-		r.advice = append(r.advice, immutable)
+	forbidden := apierrors.IsForbidden(i.Cause) && !i.Explained
+	if forbidden && !r.forbidden {
+		r.forbidden = true
+		command := "kubectl auth can-i --list"
+		if i.Namespace != "" {
+			command += " -n " + output.Quote(i.Namespace)
+		}
+		r.advice = append(r.advice, "if a permission is missing, repeat the command as an administrator; to list your permissions: "+command+r.connection)
 	}
 	if advice := r.options.howToDecrypt(i.Cause); advice != "" && !slices.Contains(r.advice, advice) {
 		r.advice = append(r.advice, advice)
 	}
-	needsEdit := apierrors.IsInvalid(i.Cause) && i.Fields == nil || errors.Is(i.Cause, undo.ErrOldVersion)
+	refused := apierrors.IsInvalid(i.Cause) || apierrors.IsBadRequest(i.Cause) || forbidden
+	needsEdit := refused && i.Fields == nil || errors.Is(i.Cause, undo.ErrOldVersion)
 	if !r.editable && needsEdit {
 		r.editable = true
 		r.advice = append(r.advice, "to correct an object by hand, print it, edit it and pass it to kubectl create: "+r.options.getCommand(i.Path, r.Revision))
@@ -225,6 +244,7 @@ func (o *UndoOptions) getCommand(p kubeobject.Path, revision int64) string {
 			words = append(words, f[0], output.Quote(f[1]))
 		}
 	}
+	words = append(words, o.keyFlag()...)
 	if o.Revision > 0 {
 		words = append(words, fmt.Sprintf("--revision %d", revision))
 	}
@@ -265,13 +285,21 @@ func (r *undoReport) setCommands(p *undo.Plan) {
 	for _, name := range p.Doomed {
 		r.Commands = append(r.Commands, "kubectl patch persistentvolumes "+output.Quote(name)+retain+r.connection)
 	}
-	if r.doomed = len(p.Doomed) > 0; r.doomed {
+	for _, command := range p.Rescue {
+		r.Commands = append(r.Commands, command+r.connection)
+	}
+	if r.doomed = len(r.Commands) > 0; r.doomed {
 		return
+	}
+	for _, command := range p.Afterwards {
+		r.Afterwards = append(r.Afterwards, command+r.connection)
 	}
 	for _, command := range p.Unblock {
 		r.Commands = append(r.Commands, command+r.connection)
 	}
-	r.Commands = append(r.Commands, waitCommands(p, r.connection)...)
+	if !p.Stuck {
+		r.Commands = append(r.Commands, waitCommands(p, r.connection)...)
+	}
 	if len(p.Volumes) > 0 {
 		r.Commands = append(r.Commands, r.commandFor(p.Volumes)+" --yes")
 	}
@@ -314,7 +342,7 @@ func (r *undoReport) failure(err error) error {
 		what, next = "would fail", "fix the problems marked with x above, or select only the other objects"
 	}
 	if len(r.Commands) > 0 {
-		next = "a deletion is in progress: read the reasons and warnings above, then run the commands in their order"
+		next = "read the reasons and warnings above, then run the commands in their order"
 	}
 	return output.WithHint(fmt.Errorf("%w: %s %s", ErrUndone, page.Count(n, "object"), what), "%s", strings.Join(append([]string{next}, r.advice...), "\n"))
 }
@@ -338,181 +366,4 @@ func (r *undoReport) done() (n int) {
 		}
 	}
 	return n
-}
-
-func (r *undoReport) Words() string {
-	var p page.Page
-	verb := "Objects from"
-	if !r.DryRun {
-		verb = "Restored from"
-	}
-	if r.Change > 0 {
-		done := "reverted"
-		if r.DryRun {
-			done = "to be reverted"
-		}
-		p.Fold("", "", fmt.Sprintf("The change at revision %d in %s, %s at %s", r.Change, r.Snapshot, done, r.Server))
-	} else {
-		p.Fold("", "", fmt.Sprintf("%s %s, as of revision %d, into %s", verb, r.Snapshot, r.Revision, r.Server))
-	}
-	if r.moment != nil {
-		p.Fold("", "", momentWords(r.moment, r.Time))
-	}
-	if len(r.Changes) > 0 {
-		p.Section("The last changes. To revert only one of them, add --change REVISION:")
-		for _, line := range changeLines(r.Changes) {
-			text := strings.TrimLeft(line, " ")
-			indent := "  " + line[:len(line)-len(text)]
-			p.Fold(indent, indent+"  ", text)
-		}
-	}
-	if slices.ContainsFunc(r.Objects, func(f undoFact) bool { return f.sign() != "" }) {
-		p.Section("")
-	}
-	for _, f := range r.Objects {
-		f.print(&p, r)
-	}
-	r.printTotals(&p)
-	for _, w := range r.Warnings {
-		p.Fold("warning: ", "         ", w)
-	}
-	if r.missedCommand != "" {
-		p.Section("To create an object marked with - anyway, print it for kubectl create:")
-		p.Command(r.missedCommand)
-	}
-	if len(r.Omitted) > 0 {
-		p.Section("Also missing, but not selected:")
-		p.Fold("  ", "  ", few(r.Omitted))
-		p.Line("To see and restore them:")
-		p.Command(r.OmittedCommand)
-	}
-	r.printNext(&p)
-	return p.String()
-}
-
-// printNext prints the commands that the user runs next.
-func (r *undoReport) printNext(p *page.Page) {
-	var title, flags string
-	switch {
-	case r.doomed:
-		title = "Run this now to keep the data in the volumes, and to see the next steps:"
-	case len(r.Commands) > 0 && r.count(undo.Fail) > 0:
-		title, flags = "To let the deletions end, and to restore the objects after that:", " --yes"
-	case r.DryRun && r.count(undo.Create, undo.Replace) > 0:
-		title, flags = "Nothing was changed. To do it:", " --yes"
-	case r.DryRun && r.moment != nil && r.count(undo.Conflict) > 0:
-		title, flags = "Nothing was changed. To replace the objects that differ:", " --force --yes"
-	default:
-		return
-	}
-	p.Section("%s", title)
-	for _, command := range r.Commands {
-		p.Command(command)
-	}
-	p.Command(r.command + flags)
-}
-
-// sign returns the sign of the object's line. It returns "" for an object that is only counted.
-func (f undoFact) sign() string {
-	if f.missed {
-		return "-"
-	}
-	if f.Action == undo.Same && len(f.Notes)+len(f.Altered) > 0 {
-		return "="
-	}
-	return map[undo.Action]string{undo.Create: "+", undo.Replace: "~", undo.Conflict: "!", undo.Fail: "x"}[f.Action]
-}
-
-// print writes a line for an object and below it the details.
-func (f undoFact) print(p *page.Page, r *undoReport) {
-	sign := f.sign()
-	if sign == "" {
-		return
-	}
-	p.Raw(output.Clean(sign + " " + f.Resource + "/" + page.Joined("/", f.Namespace, f.Name)))
-	below := func(text string) { p.Fold("    ", "    ", text) }
-	switch {
-	case f.Action == undo.Conflict && r.Change > 0:
-		below("changed again since then: " + few(f.Fields) + "; --force reverts that as well")
-	case f.Action == undo.Conflict && f.Dependent:
-		below("it belongs to a selected object, and differs in " + few(f.Fields) + "; to replace it, select it and give --force")
-	case f.Action == undo.Conflict:
-		below("it exists and differs in " + few(f.Fields) + "; --force replaces it")
-	case f.Action == undo.Replace:
-		below("differs in " + few(f.Fields))
-	case f.Action == undo.Fail, f.missed:
-		below(f.Reason)
-	}
-	writes := f.Action == undo.Create || f.Action == undo.Replace
-	if !r.DryRun && !f.Done && writes {
-		below("not done: undo stopped earlier")
-	}
-	if f.Needed {
-		below("needed by selected objects")
-	}
-	for _, n := range f.Notes {
-		below(n)
-	}
-	for _, field := range f.Altered {
-		verb := "changes "
-		if field.Is == "" {
-			verb = "drops "
-		}
-		below("the cluster " + verb + field.String())
-	}
-}
-
-// few joins the first words of a list.
-func few(words []string) string {
-	const some = 5
-	if len(words) > some {
-		return strings.Join(words[:some], ", ") + fmt.Sprintf(" and %d more", len(words)-some)
-	}
-	return strings.Join(words, ", ")
-}
-
-// printTotals prints the numbers of objects, and the reasons for those without a line.
-func (r *undoReport) printTotals(p *page.Page) {
-	left, untried := counter{}, counter{}
-	for _, f := range r.Objects {
-		if f.Action == undo.Leave && !f.missed {
-			left.add(f.Resource + ", " + f.Reason)
-		}
-		writes := f.Action == undo.Create || f.Action == undo.Replace
-		if r.DryRun && f.Untried != "" && writes {
-			untried.add(f.Untried)
-		}
-	}
-	p.Section("")
-	changes, verb := r.count(undo.Create, undo.Replace), "to restore"
-	if !r.DryRun {
-		changes, verb = r.done(), "restored"
-	}
-	p.Line("%s %s, %d unchanged, %d differ, %d cannot be restored",
-		page.Count(changes, "object"), verb, r.count(undo.Same), r.count(undo.Conflict), r.count(undo.Fail))
-	left.each(func(what string, n int) { p.Fold("left out: ", "          ", fmt.Sprintf("%s (%d)", what, n)) })
-	untried.each(func(why string, n int) {
-		p.Fold("note: ", "      ", fmt.Sprintf("%s not tried in a dry run: %s", page.Count(n, "object"), why))
-	})
-}
-
-// counter counts words, and keeps them in the order in which they were added.
-type counter struct {
-	words []string
-	times map[string]int
-}
-
-func (c *counter) add(word string) {
-	if c.times == nil {
-		c.times = map[string]int{}
-	}
-	if c.times[word]++; c.times[word] == 1 {
-		c.words = append(c.words, word)
-	}
-}
-
-func (c *counter) each(visit func(word string, n int)) {
-	for _, w := range c.words {
-		visit(w, c.times[w])
-	}
 }

@@ -84,6 +84,8 @@ func (o *UndoOptions) findState(ctx context.Context, f *snapshot.File, opts kube
 			s.Index.Revision, pathWords(m.Path), m.Revision)
 	case missing && !o.live && !errors.Is(lost, undo.ErrForgotten):
 		return s, want, err
+	case !missing && errors.Is(lost, undo.ErrForgotten) && strings.Contains(strings.Join(o.Chosen, ""), "/") && !s.Has(want):
+		o.warn("the deletion began before the history, and has not ended; for objects that are already gone, use an older snapshot, or an archive (URL@MOMENT)")
 	case missing || o.live && !chosen:
 		return s, want, o.errForgotten(ctx, f, opts, s, lost)
 	case errors.Is(lost, undo.ErrForgotten):
@@ -168,8 +170,12 @@ func momentWords(m *undo.Moment, at *time.Time) string {
 	if m.Recreated {
 		when += ". Objects with the same names were created since"
 	}
-	if m.Deleted {
-		return "The last moment before " + pathWords(m.Path) + " was deleted" + when
+	what := pathWords(m.Path)
+	if m.Release != "" {
+		what = "Helm's operation on the release " + m.Release + ", during which " + what
 	}
-	return "The last moment before " + pathWords(m.Path) + " was changed" + when
+	if m.Deleted {
+		return "The last moment before " + what + " was deleted" + when
+	}
+	return "The last moment before " + what + " was changed" + when
 }

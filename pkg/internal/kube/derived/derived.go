@@ -1,0 +1,22 @@
+// Package derived recognizes the objects that a cluster creates again without a loss.
+package derived
+
+import (
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
+)
+
+// Is reports whether the cluster derives all of an object from other objects. That is not true of everything that
+// has a controller: an operator generates a Secret again, but with another password. It needs only the kind and the metadata.
+func Is(o *unstructured.Unstructured) bool {
+	switch o.GroupVersionKind().GroupKind().String() {
+	case "Pod", "ReplicaSet.apps", "ControllerRevision.apps", "Job.batch", "EndpointSlice.discovery.k8s.io":
+		return kubeobject.IsMade(o)
+	}
+	ofPod := slices.ContainsFunc(o.GetOwnerReferences(), func(r metav1.OwnerReference) bool { return r.Kind == "Pod" })
+	return kubeobject.MadeBy(o) != "" || ofPod && kubeobject.IsMade(o) && !kubeobject.IsSecret(o) && o.GetKind() != "PersistentVolumeClaim"
+}

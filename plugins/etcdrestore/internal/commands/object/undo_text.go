@@ -1,0 +1,303 @@
+package object
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/pkg/undo"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// These limits let the text fit a screen. JSON has everything.
+const (
+	mostObjects  = 30 // with more objects, or twice as many lines, similar ones share a line
+	mostDetails  = 8  // number of different explanations that are printed then
+	mostRemarks  = 6  // warnings, and reasons for objects that are left out
+	mostCommands = 12
+)
+
+func (r *undoReport) Words() string {
+	var p page.Page
+	verb := "Objects from"
+	if !r.DryRun {
+		verb = "Restored from"
+	}
+	if r.Change > 0 {
+		done := "reverted"
+		if r.DryRun {
+			done = "to be reverted"
+		}
+		p.Fold("", "", fmt.Sprintf("The change at revision %d in %s, %s at %s", r.Change, r.Snapshot, done, r.Server))
+	} else {
+		p.Fold("", "", fmt.Sprintf("%s %s, as of revision %d, into %s", verb, r.Snapshot, r.Revision, r.Server))
+	}
+	if r.moment != nil {
+		p.Fold("", "", momentWords(r.moment, r.Time))
+	}
+	if len(r.Changes) > 0 {
+		p.Section("The last changes. To revert only one of them, add --change REVISION:")
+		for _, line := range changeLines(r.Changes) {
+			text := strings.TrimLeft(line, " ")
+			indent := "  " + line[:len(line)-len(text)]
+			p.Fold(indent, indent+"  ", text)
+		}
+	}
+	r.printObjects(&p)
+	r.printTotals(&p)
+	warnings := r.Warnings
+	if len(r.Commands) == 0 { // otherwise they name the dangers of the commands
+		warnings = warnings[:min(len(warnings), mostRemarks)]
+	}
+	warnings = warnings[:min(len(warnings), mostRemarks+mostCommands)]
+	for _, w := range warnings {
+		p.Fold("warning: ", "         ", w)
+	}
+	if more := len(r.Warnings) - len(warnings); more > 0 {
+		p.Line("warning: %d more are in the output of -o json", more)
+	}
+	if r.missedCommand != "" {
+		p.Section("To create an object marked with - anyway, print it for kubectl create:")
+		p.Command(r.missedCommand)
+	}
+	if len(r.Omitted) > 0 {
+		p.Section("Also missing, but not selected:")
+		p.Fold("  ", "  ", few(r.Omitted))
+		p.Line("To see and restore them:")
+		p.Command(r.OmittedCommand)
+	}
+	r.printNext(&p)
+	return p.String()
+}
+
+// printNext prints the commands that the user runs next.
+func (r *undoReport) printNext(p *page.Page) {
+	var title, flags string
+	switch {
+	case r.doomed:
+		title = "Run this now to keep the data in the volumes, and to see the next steps:"
+	case len(r.Commands) > 0 && r.count(undo.Fail) > 0:
+		title, flags = "To remove the obstacles, and to restore the objects after that:", " --yes"
+	case r.DryRun && r.count(undo.Create, undo.Replace) > 0:
+		title, flags = "Nothing was changed. To do it:", " --yes"
+	case r.DryRun && !r.force && r.moment != nil && r.count(undo.Conflict) > 0:
+		title, flags = "Nothing was changed. To replace the objects that differ:", " --force --yes"
+	default:
+		return
+	}
+	p.Section("%s", title)
+	if len(r.Commands) > mostCommands {
+		p.Line("There are %d commands. Save them before you run the first one:", len(r.Commands))
+		p.Command(r.command + " -o json > undo-plan.json")
+		p.Command("jq -r '.commands[]' undo-plan.json")
+		p.Line("After you have run them:")
+	} else {
+		for _, command := range r.Commands {
+			p.Command(command)
+		}
+	}
+	p.Command(r.command + flags)
+	if len(r.Afterwards) == 0 {
+		return
+	}
+	p.Section("When undo has succeeded, revert the temporary changes:")
+	if len(r.Afterwards) > mostCommands {
+		p.Command("jq -r '.afterwards[]' undo-plan.json")
+		return
+	}
+	for _, command := range r.Afterwards {
+		p.Command(command)
+	}
+}
+
+// printObjects prints the objects that have a sign, each with its details.
+func (r *undoReport) printObjects(p *page.Page) {
+	shown := slices.DeleteFunc(slices.Clone(r.Objects), func(f undoFact) bool { return f.sign() == "" })
+	if len(shown) > 0 {
+		p.Section("")
+	}
+	var full page.Page
+	for _, f := range shown[:min(len(shown), mostObjects)] {
+		f.print(&full, r, "")
+	}
+	if len(shown) > mostObjects || strings.Count(full.String(), "\n") > 2*mostObjects {
+		r.printSummary(p, shown)
+		return
+	}
+	for _, f := range shown {
+		f.print(p, r, "")
+	}
+}
+
+// printSummary prints the numbers of many objects, and examples of their details. It prefers failures, and one example
+// for each resource to a second one for any.
+func (r *undoReport) printSummary(p *page.Page, objects []undoFact) {
+	type example struct {
+		undoFact
+		others int // number of other objects of its resource with the same sign and details
+		turn   int // number of earlier examples of its resource and sign
+	}
+	var examples []*example
+	for sign := range strings.FieldsSeq("x ! - + ~ =") {
+		var resources counter
+		known, turns := map[string]*example{}, map[string]int{}
+		for _, f := range objects {
+			if f.sign() != sign {
+				continue
+			}
+			resources.add(f.Resource)
+			details := strings.Join(f.details(r), "\n")
+			if e := known[f.Resource+details]; e != nil {
+				e.others++
+			} else if details != "" {
+				e = &example{undoFact: f, turn: turns[f.Resource]}
+				known[f.Resource+details], examples = e, append(examples, e)
+				turns[f.Resource]++
+			}
+		}
+		var numbers []string
+		resources.each(func(resource string, n int) { numbers = append(numbers, fmt.Sprintf("%s (%d)", resource, n)) })
+		p.Fold(sign+" ", "  ", page.Shorten(strings.Join(numbers, ", "), 4*page.Columns))
+	}
+	slices.SortStableFunc(examples, func(a, b *example) int { return a.turn - b.turn })
+	p.Section("")
+	hidden := 0
+	for n, e := range examples {
+		switch {
+		case n >= mostDetails, e.turn > 0 && strings.Count(p.String(), "\n") > mostObjects:
+			hidden += 1 + e.others
+		case e.others > 0:
+			e.print(p, r, fmt.Sprintf(" and %d more", e.others))
+		default:
+			e.print(p, r, "")
+		}
+	}
+	if hidden > 0 {
+		p.Line("The reasons or differences of %s are not shown.", page.Count(hidden, "more object"))
+	}
+	p.Line("-o json lists each object.")
+}
+
+// sign returns the sign of the object's line. It returns "" for an object that is only counted.
+func (f undoFact) sign() string {
+	if f.missed {
+		return "-"
+	}
+	if f.Action == undo.Same && len(f.Notes)+len(f.Altered) > 0 {
+		return "="
+	}
+	return map[undo.Action]string{undo.Create: "+", undo.Replace: "~", undo.Conflict: "!", undo.Fail: "x"}[f.Action]
+}
+
+// print writes a line for an object, which ends with suffix, and below it the details.
+func (f undoFact) print(p *page.Page, r *undoReport, suffix string) {
+	p.Raw(output.Clean(f.sign() + " " + f.Resource + "/" + page.Joined("/", f.Namespace, f.Name) + suffix))
+	for _, text := range f.details(r) {
+		p.Fold("    ", "    ", text)
+	}
+}
+
+// details returns the reasons and the differences of an object.
+func (f undoFact) details(r *undoReport) (all []string) {
+	below := func(text string) { all = append(all, text) }
+	switch {
+	case f.Action == undo.Conflict && r.Change > 0:
+		below("changed again since then: " + few(f.Fields) + "; --force reverts that as well")
+	case f.Action == undo.Conflict && f.Dependent:
+		below("it belongs to a selected object, and differs in " + few(f.Fields) + "; to replace it, select it and give --force")
+	case f.Action == undo.Conflict && f.Recreated:
+		below("it was deleted and created again, and differs in " + few(f.Fields) + "; --force replaces it")
+	case f.Action == undo.Conflict:
+		below("it exists and differs in " + few(f.Fields) + "; --force replaces it")
+	case f.Action == undo.Replace:
+		below("differs in " + few(f.Fields))
+	case f.Action == undo.Fail, f.missed:
+		below(f.Reason)
+	}
+	writes := f.Action == undo.Create || f.Action == undo.Replace
+	if !r.DryRun && !f.Done && writes {
+		below("not done: undo stopped earlier")
+	}
+	if f.Needed {
+		below("needed by selected objects")
+	}
+	for _, n := range f.Notes {
+		below(n)
+	}
+	for _, field := range f.Altered {
+		verb := "changes "
+		if field.Is == "" {
+			verb = "drops "
+		}
+		below("the cluster " + verb + field.String())
+	}
+	return all
+}
+
+// few joins the first words of a list.
+func few(words []string) string {
+	const some = 5
+	if len(words) > some {
+		return strings.Join(words[:some], ", ") + fmt.Sprintf(" and %d more", len(words)-some)
+	}
+	return strings.Join(words, ", ")
+}
+
+// printTotals prints the numbers of objects, and the reasons for those without a line.
+func (r *undoReport) printTotals(p *page.Page) {
+	left, untried := counter{}, counter{}
+	var recreated []string
+	for _, f := range r.Objects {
+		if f.Recreated && f.Action == undo.Same {
+			recreated = append(recreated, f.Resource+"/"+f.Name)
+		}
+		if f.Action == undo.Leave && !f.missed {
+			left.add(f.Resource + ", " + f.Reason)
+		}
+		writes := f.Action == undo.Create || f.Action == undo.Replace
+		if r.DryRun && f.Untried != "" && writes {
+			untried.add(f.Untried)
+		}
+	}
+	p.Section("")
+	changes, verb := r.count(undo.Create, undo.Replace), "to restore"
+	if !r.DryRun {
+		changes, verb = r.done(), "restored"
+	}
+	p.Line("%s %s, %d unchanged, %d differ, %d cannot be restored",
+		page.Count(changes, "object"), verb, r.count(undo.Same), r.count(undo.Conflict), r.count(undo.Fail))
+	if len(recreated) > 0 {
+		p.Fold("note: ", "      ", "deleted and created again, with the same content but another UID: "+few(recreated))
+	}
+	more := len(left.words) - 2*mostRemarks
+	left.words = left.words[:min(len(left.words), 2*mostRemarks)]
+	left.each(func(what string, n int) { p.Fold("left out: ", "          ", fmt.Sprintf("%s (%d)", what, n)) })
+	if more > 0 {
+		p.Line("left out: other objects, for %s", page.Count(more, "more reason"))
+	}
+	untried.each(func(why string, n int) {
+		p.Fold("note: ", "      ", fmt.Sprintf("%s not tried in a dry run: %s", page.Count(n, "object"), why))
+	})
+}
+
+// counter counts words, and keeps them in the order in which they were added.
+type counter struct {
+	words []string
+	times map[string]int
+}
+
+func (c *counter) add(word string) {
+	if c.times == nil {
+		c.times = map[string]int{}
+	}
+	if c.times[word]++; c.times[word] == 1 {
+		c.words = append(c.words, word)
+	}
+}
+
+func (c *counter) each(visit func(word string, n int)) {
+	for _, w := range c.words {
+		visit(w, c.times[w])
+	}
+}
