@@ -117,7 +117,9 @@ func (s Snapshot) item(ctx context.Context, e kubeobject.Entry) (*Item, error) {
 	// The snapshot controller derives the status of its objects from the driver.
 	i.status.had, i.status.generation = i.crd.Name != "" && e.Resource.Group != snapshotGroup && len(statusIn(o)) > 0, o.GetGeneration()
 	// The managers of the status are not restored. That of the subresource "scale" is, because it owns the replicas.
-	i.managed = slices.DeleteFunc(o.GetManagedFields(), func(m metav1.ManagedFieldsEntry) bool { return m.Subresource == "status" })
+	if !i.isControlledPod() {
+		i.managed = slices.DeleteFunc(o.GetManagedFields(), func(m metav1.ManagedFieldsEntry) bool { return m.Subresource == "status" })
+	}
 	status, found := o.Object["status"]
 	asNew(o)
 	if found && i.crd.Name != "" { // the API server keeps it if the CRD has no subresource for it

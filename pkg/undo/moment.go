@@ -43,7 +43,7 @@ func (s Snapshot) Has(want Selection) bool {
 		if isFleeting(e.Resource) || !s.selects(want, e) {
 			continue
 		}
-		o, err := s.Index.Object(e)
+		o, err := s.stateOf(e)
 		maybeSelected := err != nil && !want.byLabels()
 		if maybeSelected || err == nil && isWorthRestoring(o) {
 			return true

@@ -32,6 +32,20 @@ func outline(o *unstructured.Unstructured) *unstructured.Unstructured {
 	return &unstructured.Unstructured{Object: map[string]any{"apiVersion": o.GetAPIVersion(), "kind": o.GetKind(), "metadata": metadata}}
 }
 
+// isControlledPod reports whether an item is the pod of a controller. There can be very many, and no tool applies them.
+func (i *Item) isControlledPod() bool {
+	return i.isA("pods") && slices.ContainsFunc(i.owners, func(o owner) bool { return o.controls })
+}
+
+// outline returns the outline of a version of the item's object, which is even shorter for the pod of a controller.
+func (i *Item) outline(o *unstructured.Unstructured) *unstructured.Unstructured {
+	if o = outline(o); o != nil && i.isControlledPod() {
+		o.SetLabels(nil)
+		o.SetAnnotations(nil)
+	}
+	return o
+}
+
 // staysDecoded reports whether the plans of other objects depend on the content of the objects of a resource.
 func staysDecoded(r schema.GroupResource) bool {
 	return r.Group == snapshotGroup || slices.Contains([]string{crdResource, "namespaces", claimResource, volumeResource}, r.String())
@@ -43,7 +57,7 @@ func (i *Item) pack() {
 		return
 	}
 	if packed, err := json.Marshal(i.object.Object); err == nil { // otherwise it stays decoded, and sending it fails
-		i.packed, i.object, i.want = packed, outline(i.object), nil
+		i.packed, i.object, i.want = packed, i.outline(i.object), nil
 	}
 }
 
@@ -70,8 +84,8 @@ func (i *Item) unpack() (pack func()) {
 // left to their controllers.
 func (i *Item) trimLive() {
 	differs := i.Action == Replace || i.Action == Conflict
-	if i.trimmed = i.packed != nil && (!differs || i.isA("pods") && len(i.owners) > 0); i.trimmed {
-		i.live = outline(i.live)
+	if i.trimmed = i.packed != nil && (!differs || i.isControlledPod()); i.trimmed {
+		i.live = i.outline(i.live)
 	}
 }
 

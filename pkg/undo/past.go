@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"maps"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 
@@ -124,7 +125,7 @@ func (s Snapshot) trace(ctx context.Context, pasts map[kubeobject.Path]*past, tr
 		case !p.deleted && (p.disposable || p.change != nil && e.Mod != e.Create): // search on for a deletion
 			return nil
 		}
-		o, err := s.Index.Object(e)
+		o, err := s.stateOf(e)
 		if p.follow(e, o); p.whole && p.deleted && o != nil {
 			p.causes = append(p.causes, pathOf(crdResource, "", e.Resource.String()))
 			for _, ref := range o.GetOwnerReferences() {
@@ -136,6 +137,18 @@ func (s Snapshot) trace(ctx context.Context, pasts map[kubeobject.Path]*past, tr
 		}
 		return ofDatabase(err)
 	})
+}
+
+// stateOf decodes an object for its history. For the pods of controllers, which are many, the metadata is enough.
+func (s Snapshot) stateOf(e kubeobject.Entry) (*unstructured.Unstructured, error) {
+	if e.Resource.String() == "pods" {
+		if m, err := s.Index.Metadata(e); err == nil && metav1.GetControllerOf(m) != nil {
+			o := kubeobject.Stub(m)
+			o.SetDeletionTimestamp(m.DeletionTimestamp)
+			return o, nil
+		}
+	}
+	return s.Index.Object(e)
 }
 
 // follow adds an older state of the object. o is nil if it cannot be read.

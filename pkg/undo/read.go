@@ -22,7 +22,7 @@ import (
 const (
 	workers   = 16  // requests at the same time
 	listFrom  = 100 // from this number of objects of one kind and namespace on, a list is cheaper than a request for each
-	pageSize  = 500
+	pageSize  = 250
 	listShare = 5 // a list ends after this many objects for each wanted one
 )
 

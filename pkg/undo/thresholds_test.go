@@ -58,7 +58,7 @@ func TestReadManyObjects(t *testing.T) {
 		objects, others int
 		mayList         bool
 		lists           int32
-	}{{listFrom - 1, 0, true, 0}, {listFrom, 0, true, 1}, {listFrom, 0, false, 1}, {pageSize + 2, 0, true, 2}, {listFrom, 9 * pageSize, true, 1}} {
+	}{{listFrom - 1, 0, true, 0}, {listFrom, 0, true, 1}, {listFrom, 0, false, 1}, {pageSize + 2, 0, true, 2}, {listFrom, 9 * pageSize, true, 2}} {
 		var lists, correct atomic.Int32
 		server := httptest.NewServer(pagedConfigMaps(tc.objects+tc.others-1, tc.mayList, &lists))
 		t.Cleanup(server.Close)
