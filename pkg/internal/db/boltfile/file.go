@@ -213,10 +213,18 @@ var errShrunk = errors.New("the file became shorter while it was being read")
 // only removes page table entries: the data remains in the page cache.
 const window = 32 << 20
 
+// Reading one byte can make a whole region of 2 MiB resident, and the pages of an old database are in random order. So each
+// region that is read also counts as a part of the window.
+const (
+	regionBits = 21
+	maxRegions = 64
+)
+
 // mapping provides the bytes of a file, with bounds checks.
 type mapping struct {
 	data    []byte
-	touched atomic.Int64 // bytes returned since the memory was last released
+	touched atomic.Int64                 // bytes returned since the memory was last released
+	regions [4 * maxRegions]atomic.Int64 // 1 + the numbers of the regions that were read since then, by their remainders
 	unmap   func() error
 	forget  func()
 }
@@ -226,8 +234,15 @@ func (m *mapping) bytes(off, n int64) ([]byte, error) {
 	if off < 0 || n < 0 || off > int64(len(m.data))-n {
 		return nil, io.ErrUnexpectedEOF
 	}
-	if m.touched.Add(n) > window {
+	cost, region := n, off>>regionBits+1
+	if m.regions[region%int64(len(m.regions))].Swap(region) != region {
+		cost += window / maxRegions
+	}
+	if m.touched.Add(cost) > window {
 		m.touched.Store(0)
+		for i := range m.regions {
+			m.regions[i].Store(0)
+		}
 		m.forget()
 	}
 	return m.data[off : off+n : off+n], nil

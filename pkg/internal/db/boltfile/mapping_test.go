@@ -142,6 +142,24 @@ func TestResidentWindow(t *testing.T) {
 	}
 }
 
+// TestScatteredReads checks that small reads release the mapping if they are far apart, and only then.
+func TestScatteredReads(t *testing.T) {
+	t.Parallel()
+	data := make([]byte, 2*maxRegions<<regionBits) // it is never touched
+	for distance, want := range map[int64]int{4096: 0, 1 << regionBits: 2} {
+		releases := 0
+		m := &mapping{data: data, forget: func() { releases++ }}
+		for i := range int64(2 * maxRegions) {
+			if _, err := m.bytes(i*distance, 4096); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if releases != want {
+			t.Errorf("reads that are %d bytes apart: %d releases", distance, releases)
+		}
+	}
+}
+
 // residentOf returns how many bytes of the file at path are mapped and in memory.
 func residentOf(t *testing.T, path string) int {
 	t.Helper()
