@@ -91,6 +91,7 @@ func open(run *journal.Run, o Options, work noderun.Options) (*machine, error) {
 	if err != nil {
 		return nil, err
 	}
+	shared.Timeout = shared.TimeoutFor(plan.Decision.Snapshot.Size)
 	shared.Committed = "the new data is being served"
 	shared.WayBack = wayBack(plan, run.Name)
 	m := &machine{

@@ -1,0 +1,23 @@
+package settings
+
+import (
+	"testing"
+	"time"
+)
+
+func TestTimeoutFor(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		given time.Duration
+		size  int64
+		want  time.Duration
+	}{
+		{serveTimeout, 100 << 20, serveTimeout},
+		{serveTimeout, 2 << 30, 11 * time.Minute},
+		{time.Second, 2 << 30, time.Second},
+	} {
+		if got := (Settings{Timeout: tc.given}).TimeoutFor(tc.size); got != tc.want {
+			t.Errorf("%+v: %s", tc, got)
+		}
+	}
+}
