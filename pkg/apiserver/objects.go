@@ -3,6 +3,7 @@ package apiserver
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
@@ -10,8 +11,10 @@ import (
 	storagev1 "k8s.io/api/storage/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/etcd-restore/etcd-restore/internal/protocol/kubelist"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
 )
 
@@ -57,16 +60,16 @@ func (c *Client) ReplaceControllers(ctx context.Context, since time.Time) error 
 }
 
 // NodeLeases returns the leases of the kubelets, which have the names of their nodes.
-func (c *Client) NodeLeases(ctx context.Context) ([]Lease, error) {
-	request, cancel := c.short(ctx)
-	defer cancel()
-	list, err := c.kube.CoordinationV1().Leases(corev1.NamespaceNodeLease).List(request, metav1.ListOptions{})
+func (c *Client) NodeLeases(ctx context.Context) (leases []Lease, err error) {
+	list := c.kube.CoordinationV1().Leases(corev1.NamespaceNodeLease).List
+	err = kubelist.Pages(ctx, c.opts.RequestTimeout, metav1.ListOptions{}, list, func(page *coordinationv1.LeaseList) error {
+		for i := range page.Items {
+			leases = append(leases, leaseOf(&page.Items[i]))
+		}
+		return nil
+	})
 	if err != nil {
 		return nil, c.explain(ctx, "leases of the kubelets", err)
-	}
-	var leases []Lease
-	for i := range list.Items {
-		leases = append(leases, leaseOf(&list.Items[i]))
 	}
 	return leases, nil
 }
@@ -89,33 +92,59 @@ type Node struct {
 	Ready        bool   `json:"ready"`
 	Message      string `json:"message,omitempty"` // why the node is not ready
 
+	Since time.Time `json:"since,omitzero"` // since when the node is not ready, if that is known
+
 	PodCIDRs []string  `json:"-"` // address ranges of its pods
 	Created  time.Time `json:"-"`
 }
 
+const controlPlaneLabel = "node-role.kubernetes.io/control-plane"
+
 // Nodes returns all nodes of the cluster.
 func (c *Client) Nodes(ctx context.Context) ([]Node, error) {
-	request, cancel := c.short(ctx)
-	defer cancel()
-	list, err := c.kube.CoreV1().Nodes().List(request, metav1.ListOptions{})
+	return c.nodes(ctx, metav1.ListOptions{})
+}
+
+// ControlPlaneNodes returns the nodes with the label of the control plane.
+func (c *Client) ControlPlaneNodes(ctx context.Context) ([]Node, error) {
+	return c.nodes(ctx, metav1.ListOptions{LabelSelector: controlPlaneLabel})
+}
+
+// Node returns the node with a name, or nil if there is none.
+func (c *Client) Node(ctx context.Context, name string) (*Node, error) {
+	nodes, err := c.nodes(ctx, metav1.ListOptions{FieldSelector: fields.OneTermEqualSelector("metadata.name", name).String()})
+	if at := slices.IndexFunc(nodes, func(n Node) bool { return n.Name == name }); at >= 0 {
+		return &nodes[at], nil
+	}
+	return nil, err
+}
+
+func (c *Client) nodes(ctx context.Context, selected metav1.ListOptions) (nodes []Node, err error) {
+	err = kubelist.Pages(ctx, c.opts.RequestTimeout, selected, c.kube.CoreV1().Nodes().List, func(page *corev1.NodeList) error {
+		for i := range page.Items {
+			nodes = append(nodes, nodeOf(&page.Items[i]))
+		}
+		return nil
+	})
 	if err != nil {
 		return nil, c.explain(ctx, "nodes", err)
 	}
-	var nodes []Node
-	for _, n := range list.Items {
-		_, controlPlane := n.Labels["node-role.kubernetes.io/control-plane"]
-		node := Node{Name: n.Name, ControlPlane: controlPlane, Message: "it has no condition Ready", PodCIDRs: n.Spec.PodCIDRs, Created: n.CreationTimestamp.Time}
-		for _, condition := range n.Status.Conditions {
-			if condition.Type == corev1.NodeReady {
-				node.Ready, node.Message = condition.Status == corev1.ConditionTrue, condition.Message
-			}
-		}
-		if node.Ready {
-			node.Message = ""
-		}
-		nodes = append(nodes, node)
-	}
 	return nodes, nil
+}
+
+func nodeOf(n *corev1.Node) Node {
+	_, controlPlane := n.Labels[controlPlaneLabel]
+	node := Node{Name: n.Name, ControlPlane: controlPlane, Ready: kubelist.IsReady(n), PodCIDRs: n.Spec.PodCIDRs, Created: n.CreationTimestamp.Time}
+	if node.Ready {
+		return node
+	}
+	node.Message = "it has no condition Ready"
+	for _, condition := range n.Status.Conditions {
+		if condition.Type == corev1.NodeReady {
+			node.Message, node.Since = condition.Message, condition.LastTransitionTime.UTC()
+		}
+	}
+	return node
 }
 
 // CreateNode creates a node, unless it already exists.
@@ -190,17 +219,25 @@ func (p Pod) Ended() bool {
 	return p.Phase == string(corev1.PodSucceeded) || p.Phase == string(corev1.PodFailed)
 }
 
-// Labelled returns the pods in all namespaces that match a label selector.
+// Labelled returns the pods in all namespaces that match a label selector. The API server reads all pods for that.
 func (c *Client) Labelled(ctx context.Context, selector string) ([]Pod, error) {
-	request, cancel := c.short(ctx)
-	defer cancel()
-	list, err := c.kube.CoreV1().Pods(metav1.NamespaceAll).List(request, metav1.ListOptions{LabelSelector: selector})
+	return c.pods(ctx, metav1.NamespaceAll, selector)
+}
+
+// SystemPods returns the pods in kube-system that match a label selector.
+func (c *Client) SystemPods(ctx context.Context, selector string) ([]Pod, error) {
+	return c.pods(ctx, metav1.NamespaceSystem, selector)
+}
+
+func (c *Client) pods(ctx context.Context, namespace, selector string) (pods []Pod, err error) {
+	err = kubelist.Pages(ctx, c.opts.RequestTimeout, metav1.ListOptions{LabelSelector: selector}, c.kube.CoreV1().Pods(namespace).List, func(page *corev1.PodList) error {
+		for _, p := range page.Items {
+			pods = append(pods, Pod{p.Namespace, p.Name, p.Spec.NodeName, string(p.Status.Phase), p.CreationTimestamp.UTC()})
+		}
+		return nil
+	})
 	if err != nil {
 		return nil, c.explain(ctx, "pods", err)
-	}
-	var pods []Pod
-	for _, p := range list.Items {
-		pods = append(pods, Pod{p.Namespace, p.Name, p.Spec.NodeName, string(p.Status.Phase), p.CreationTimestamp.UTC()})
 	}
 	return pods, nil
 }
@@ -215,7 +252,7 @@ func (c *Client) RemoveHelpers(ctx context.Context, before time.Time) error {
 
 // RemoveOtherHelpers is like RemoveHelpers, but keeps the pods whose names are in inUse.
 func (c *Client) RemoveOtherHelpers(ctx context.Context, before time.Time, inUse map[string]bool) error {
-	pods, err := c.Labelled(ctx, Helpers)
+	pods, err := c.SystemPods(ctx, Helpers)
 	if err != nil {
 		return err
 	}

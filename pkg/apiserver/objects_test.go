@@ -32,7 +32,7 @@ func TestRemoveHelpers(t *testing.T) {
 		defer mu.Unlock()
 		name, isPod := strings.CutPrefix(r.URL.Path, "/api/v1/namespaces/kube-system/pods/")
 		switch {
-		case r.Method == http.MethodGet && r.URL.Path == "/api/v1/pods" && r.URL.Query().Get("labelSelector") == apiserver.Helpers:
+		case r.Method == http.MethodGet && r.URL.Path == "/api/v1/namespaces/kube-system/pods" && r.URL.Query().Get("labelSelector") == apiserver.Helpers:
 			answer(w, 200, corev1.PodList{
 				TypeMeta: metav1.TypeMeta{Kind: "PodList", APIVersion: "v1"},
 				Items:    []corev1.Pod{pod("old", time.Hour), pod("used", time.Hour), pod("gone", time.Minute), pod("young", -time.Minute)},

@@ -46,13 +46,38 @@ type Options struct {
 	Made   bool                       // with Spec: do not mark objects as noise because a controller has created them
 
 	Foreign bool // also compare the keys of other programs
+
+	// Unlike Wanted, these fields also limit what is read from a running cluster.
+	Resources []schema.GroupResource // empty: all
+	Namespace string                 // "": all; otherwise, objects without a namespace are only compared if Resources names them
 }
 
 func (o Options) wants(p kubeobject.Path) bool {
 	if p.Foreign {
 		return o.Foreign
 	}
-	return o.Wanted == nil || o.Wanted(p)
+	return o.selects(p) && (o.Wanted == nil || o.Wanted(p))
+}
+
+// selects reports whether Resources and Namespace select an object.
+func (o Options) selects(p kubeobject.Path) bool {
+	inNamespace := o.Namespace == "" || p.Namespace == o.Namespace
+	if len(o.Resources) == 0 {
+		return inNamespace
+	}
+	return slices.Contains(o.Resources, p.Resource) && (inNamespace || p.Namespace == "")
+}
+
+// NextKey returns the next key that Resources and Namespace may select, if they do not select this entry. Otherwise it returns "".
+func (o Options) NextKey(e kubeobject.Entry) string {
+	if e.Foreign || o.selects(e.Path) {
+		return ""
+	}
+	dir, end := e.Dir()
+	if first := dir + o.Namespace + "/"; e.Namespace != "" && e.Key < first && o.selects(kubeobject.Path{Resource: e.Resource, Namespace: o.Namespace}) {
+		return first
+	}
+	return end
 }
 
 // Tally counts changes by resource.

@@ -108,7 +108,7 @@ func (c comparison) both(a, b kubeobject.Entry) (*Change, error) {
 	change := &Change{Op: Alter, Path: a.Path, Key: a.Key, Noise: IsNoise(a.Path)}
 	hiddenNoise := change.Noise && !c.Noise
 	wantsFields := c.Fields || c.Spec
-	needsContent := encrypted || contentMatters(a.Resource)
+	needsContent := encrypted || ContentMatters(a.Resource)
 	if a.Foreign || hiddenNoise || !wantsFields && !needsContent {
 		return change, nil
 	}
@@ -130,8 +130,8 @@ func (c comparison) both(a, b kubeobject.Entry) (*Change, error) {
 	return change, nil
 }
 
-// contentMatters reports whether the values of a resource decide about noise or warnings.
-func contentMatters(r schema.GroupResource) bool {
+// ContentMatters reports whether the values of a resource decide about noise or warnings. Those of Secrets do not.
+func ContentMatters(r schema.GroupResource) bool {
 	return hasNoisyFields(r) || r == services() || r == claims()
 }
 

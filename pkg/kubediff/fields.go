@@ -214,11 +214,12 @@ func noisyFields(r schema.GroupResource) [][2]string {
 
 // onlyNoise reports whether all fields are such fields.
 func onlyNoise(r schema.GroupResource, fields []Field) bool {
-	return !slices.ContainsFunc(fields, func(f Field) bool {
-		return !slices.ContainsFunc(noisyFields(r), func(ends [2]string) bool {
-			return strings.HasPrefix(f.Path, ends[0]) && strings.HasSuffix(f.Path, ends[1])
-		})
-	})
+	return !slices.ContainsFunc(fields, func(f Field) bool { return !matches(noisyFields(r), f.Path) })
+}
+
+// matches reports whether a path is in a result of noisyFields.
+func matches(noise [][2]string, path string) bool {
+	return slices.ContainsFunc(noise, func(ends [2]string) bool { return strings.HasPrefix(path, ends[0]) && strings.HasSuffix(path, ends[1]) })
 }
 
 func services() schema.GroupResource { return schema.GroupResource{Resource: "services"} }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -199,19 +200,57 @@ func TestLive(t *testing.T) {
 	if diff := cmp.Diff([]string{"deleted", "kept", "later", "t", "w"}, got); diff != "" || err != nil {
 		t.Errorf("with Options.Spec: %v\n%s", err, diff)
 	}
-	packed, err := new(Keys).Pack(index)
-	var keys Keys
-	kit.Must(t, err, keys.Unpack(packed))
-	got = nil
-	unlisted, err := Live{d, client}.CompareKeys(t.Context(), &keys, func(c Change) error {
-		got = append(got, fmt.Sprint(c.Op, " ", c.Name))
-		return nil
-	})
-	want = []string{"restore deleted", "change kept", "remove kube-root-ca.crt", "remove later", "change touched", "restore t", "change w"}
-	if diff := cmp.Diff(want, got); diff != "" || err != nil || len(unlisted) != len(skipped) || len(keys.Values) > 0 {
-		t.Errorf("by keys, with %d values: %v, skipped %v\n%s", len(keys.Values), err, unlisted, diff)
-	}
 	if len(skipped) != 4+len(aggregated) { // the CRDs, the Secrets, the gadgets, and the group whose server is down
 		t.Errorf("%v", skipped)
+	}
+}
+
+// TestLiveReadsLittle checks that the content of a few objects is read one by one, and that of large ones in small pages.
+func TestLiveReadsLittle(t *testing.T) {
+	t.Parallel()
+	var values []fixture.Value
+	for i := range 40 {
+		text, err := json.Marshal(live(fmt.Sprint(i), 0, strings.Repeat("x", 250_000*(i/39))))
+		kit.Must(t, err)
+		values = append(values, fixture.Value{Key: fmt.Sprint("/registry/configmaps/shop/", i), Value: text})
+	}
+	path := filepath.Join(t.TempDir(), "snapshot.db")
+	kit.Must(t, fixture.Write(path, fixture.Options{Bytes: 10_000, Also: values}))
+	f, err := snapshot.Open(path)
+	kit.Must(t, err)
+	defer f.Close()
+	view, err := f.Keyspace()
+	kit.Must(t, err)
+	index, err := kubeobject.Open(t.Context(), view, kubeobject.Options{})
+	kit.Must(t, err)
+	const list = "/api/v1/namespaces/shop/configmaps"
+	for changed, want := range map[int]string{0: "500", 8: "500", 9: "500 33"} {
+		a := &api{t: t, answers: m{
+			"/api": m{"kind": "APIVersions", "versions": []string{"v1"}}, "/apis": m{"kind": "APIGroupList", "apiVersion": "v1"},
+			"/api/v1": resources("v1", "configmaps"), "/apis/apiregistration.k8s.io/v1/apiservices": objects(""),
+		}}
+		var items []m
+		for i := range values {
+			o := live(fmt.Sprint(i), 2+i, "")
+			if i < changed {
+				o = live(fmt.Sprint(i), 99, "new")
+			}
+			items, a.answers[fmt.Sprint(list, "/", i)] = append(items, o), o
+		}
+		a.answers[list] = objects("", items...)
+		var limits []string
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == list {
+				limits = append(limits, r.URL.Query().Get("limit"))
+			}
+			a.ServeHTTP(w, r)
+		}))
+		config := &rest.Config{Host: server.URL, QPS: -1}
+		var tally Tally
+		_, err := Live{discovery.NewDiscoveryClientForConfigOrDie(config), dynamic.NewForConfigOrDie(config)}.
+			Compare(t.Context(), index, kubeobject.BuiltinNames(), Options{Namespace: "shop"}, func(c Change) error { tally.Add(c); return nil })
+		if server.Close(); err != nil || tally.Total() != (Counts{Alter: changed}) || strings.Join(limits, " ") != want {
+			t.Errorf("%d changes: %+v, lists with the limits %v: %v", changed, tally.Total(), limits, err)
+		}
 	}
 }

@@ -39,6 +39,16 @@ type Entry struct {
 	at etcdschema.Revision
 }
 
+// Dir returns the beginning that the keys of the entry's resource share, and the first key after them. The entry must not be
+// foreign.
+func (e Entry) Dir() (dir, end string) {
+	dir = strings.TrimSuffix(e.Key, e.Name)
+	if e.Namespace != "" {
+		dir = strings.TrimSuffix(dir, e.Namespace+"/")
+	}
+	return dir, strings.TrimSuffix(dir, "/") + "0" // the character after the slash
+}
+
 // entry is an Entry that takes less memory.
 type entry struct {
 	key       string

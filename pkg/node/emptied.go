@@ -52,11 +52,11 @@ func (l *inspector) emptied(ctx context.Context, client *etcdclient.Client, endp
 		return l.facts.Manifests.Emptied(ctx, client, endpoint)
 	}
 	for _, below := range []string{"/namespaces/", "/masterleases/"} { // an etcd for events has neither
-		k, err := client.Oldest(ctx, endpoint, standardPrefix+below)
+		has, err := client.Has(ctx, endpoint, standardPrefix+below)
 		if err != nil {
 			return false, false, err
 		}
-		if k != nil {
+		if has {
 			return emptiedBelow(ctx, client, endpoint, standardPrefix)
 		}
 	}
@@ -66,7 +66,7 @@ func (l *inspector) emptied(ctx context.Context, client *etcdclient.Client, endp
 // emptiedBelow returns the results of [Manifests.Emptied] for API servers whose keys have this prefix.
 func emptiedBelow(ctx context.Context, client *etcdclient.Client, endpoint, prefix string) (emptied, anew bool, err error) {
 	for _, below := range userKeys() {
-		if k, err := client.Oldest(ctx, endpoint, prefix+below); err != nil || k != nil {
+		if has, err := client.Has(ctx, endpoint, prefix+below); err != nil || has {
 			return false, false, err
 		}
 	}

@@ -196,8 +196,8 @@ func (m *machine) serve(ctx context.Context) error {
 // hasNode reports whether the Node with the name of the member is known to exist.
 func (m *machine) hasNode(ctx context.Context) (exists bool) {
 	_ = m.AskAPI(ctx, func(client *apiserver.Client, ctx context.Context) error {
-		nodes, err := client.Nodes(ctx)
-		exists = slices.ContainsFunc(nodes, func(n apiserver.Node) bool { return n.Name == m.Part.Member })
+		node, err := client.Node(ctx, m.Part.Member)
+		exists = node != nil
 		return err
 	})
 	return exists

@@ -41,52 +41,85 @@ func (m *machine) reviveNodes(ctx context.Context) error {
 // only when it starts. Without a Node, it would keep running unnoticed until it is restarted. If its Node
 // exists again, it continues to report its status.
 func (m *machine) registerNodes(ctx context.Context) error {
-	var known []apiserver.Node
-	list := func(client *apiserver.Client, ctx context.Context) (err error) {
-		known, err = client.Nodes(ctx)
+	known, err := m.listNodes(ctx)
+	if err != nil {
 		return err
 	}
-	exists := func(name string) bool {
-		return slices.ContainsFunc(known, func(k apiserver.Node) bool { return k.Name == name })
+	missing := slices.DeleteFunc(m.joined(ctx, known.has), func(j *joined) bool { return known.has(j.node.Name) })
+	if len(missing) == 0 {
+		return nil
 	}
-	if err := m.AskAPI(ctx, list); err != nil {
+	if known, err = m.listNodes(ctx); err != nil { // again, because reading the old data may have taken long
 		return err
 	}
-	joined := m.joined(ctx, exists)
-	return m.AskAPI(ctx, func(client *apiserver.Client, ctx context.Context) error {
-		if err := list(client, ctx); err != nil { // again, because reading the old data may have taken long
+	for _, j := range missing {
+		if known.has(j.node.Name) {
+			continue
+		}
+		if known.overlaps(j.node.Spec.PodCIDRs) {
+			j.node.Spec.PodCIDR, j.node.Spec.PodCIDRs = "", nil // the controller manager assigns another range
+		}
+		create := func(client *apiserver.Client, ctx context.Context) error { return j.create(ctx, client) }
+		if err := m.AskAPI(ctx, create); err != nil { // each Node has its own time limit
 			return err
 		}
-		for _, j := range joined {
-			n := j.node
-			if exists(n.Name) {
-				continue
-			}
-			if slices.ContainsFunc(known, func(k apiserver.Node) bool { return overlap(k.PodCIDRs, n.Spec.PodCIDRs) }) {
-				n.Spec.PodCIDR, n.Spec.PodCIDRs = "", nil // the controller manager assigns another range
-			}
-			if err := client.CreateNode(ctx, n); err != nil {
-				return err
-			}
-			if j.drivers == nil {
-				continue
-			}
-			if err := client.CreateCSINode(ctx, j.drivers); err != nil {
-				return err
-			}
+	}
+	return nil
+}
+
+// registered describes the existing Nodes.
+type registered struct {
+	names  map[string]bool
+	ranges []netip.Prefix // of the addresses of their pods
+}
+
+func (m *machine) listNodes(ctx context.Context) (registered, error) {
+	r := registered{names: map[string]bool{}}
+	err := m.AskAPI(ctx, func(client *apiserver.Client, _ context.Context) error {
+		nodes, err := client.Nodes(ctx) // each page has its own time limit
+		for _, n := range nodes {
+			r.names[n.Name], r.ranges = true, append(r.ranges, parseRanges(n.PodCIDRs)...)
 		}
-		return nil
+		return err
 	})
+	return r, err
+}
+
+func (r registered) has(name string) bool { return r.names[name] }
+
+// overlaps reports whether an existing Node has an address of these ranges.
+func (r registered) overlaps(ranges []string) bool {
+	return slices.ContainsFunc(parseRanges(ranges), func(p netip.Prefix) bool { return slices.ContainsFunc(r.ranges, p.Overlaps) })
+}
+
+// parseRanges omits invalid ranges.
+func parseRanges(texts []string) (ranges []netip.Prefix) {
+	for _, text := range texts {
+		if p, err := netip.ParsePrefix(text); err == nil {
+			ranges = append(ranges, p)
+		}
+	}
+	return ranges
 }
 
 // maxLag is the maximum number of revisions that a database can be behind its log, because etcd commits at
 // the latest after that many requests.
 const maxLag = 10_000
 
+// isOutdated reports whether old data with this revision lacks changes that other members had.
+func (p *Plan) isOutdated(revision int64) bool { return revision+maxLag < p.Decision.Proof.Highest }
+
 // joined contains the objects that the API server had stored for a machine.
 type joined struct {
 	node    *corev1.Node
 	drivers *storagev1.CSINode // its volume drivers; a kubelet writes this object only when it or a driver starts
+}
+
+func (j *joined) create(ctx context.Context, client *apiserver.Client) error {
+	if err := client.CreateNode(ctx, j.node); err != nil || j.drivers == nil {
+		return err
+	}
+	return client.CreateCSINode(ctx, j.drivers)
 }
 
 // joined returns the objects of this machine. If the revision of its old data is close to the highest known
@@ -115,8 +148,8 @@ func (m *machine) joined(ctx context.Context, exists func(name string) bool) []*
 			}
 			resource, name := path.Split(strings.TrimPrefix(string(c.Key), below))
 			aboutNode := resource == "/minions/" || resource == "/csinodes/"
-			outdated := name != own && newest+maxLag < m.plan.Decision.Proof.Highest
-			if !aboutNode || !c.Live || outdated {
+			outdated := name != own && m.plan.isOutdated(newest)
+			if !aboutNode || !c.Live || outdated || exists(name) {
 				return nil
 			}
 			if found[name] == nil {
@@ -193,17 +226,6 @@ func readKeyspace(ctx context.Context, file string, read func(*keyspace.View) er
 		return err
 	}
 	return read(view)
-}
-
-// overlap reports whether two lists of address ranges have an address in common.
-func overlap(a, others []string) bool {
-	return slices.ContainsFunc(a, func(a string) bool {
-		return slices.ContainsFunc(others, func(b string) bool {
-			one, errOne := netip.ParsePrefix(a)
-			other, errOther := netip.ParsePrefix(b)
-			return errOne == nil && errOther == nil && one.Overlaps(other)
-		})
-	})
 }
 
 // recreated returns a Node with its previous settings: its pods keep running with their addresses, and

@@ -9,7 +9,6 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
-	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
 )
 
 func (e *evaluation) servers(f *finding) {
@@ -63,66 +62,6 @@ func (e *evaluation) controllers(f *finding) {
 		}
 		f.next = look
 	}
-}
-
-// nodes checks that every kubelet reports to the cluster.
-func (e *evaluation) nodes(f *finding) {
-	n, ok := e.witness(f, func(a API) string { return a.NodesError })
-	if !ok {
-		return
-	}
-	for _, name := range e.unregistered(n.API.Nodes) {
-		f.fail("%s is not registered as a node: its kubelet registers it when it starts", name)
-		f.next = "restart it there: systemctl restart kubelet; then, there too: kubectl --kubeconfig /etc/kubernetes/admin.conf label node " + name + " node-role.kubernetes.io/control-plane="
-	}
-	e.clocks(f, n)
-	ready := 0
-	for _, node := range n.API.Nodes {
-		i := slices.IndexFunc(n.API.Kubelets, func(l apiserver.Lease) bool { return l.Name == node.Name })
-		var renewed time.Time
-		if i >= 0 {
-			renewed = e.by(n, moment{n.API.Kubelets[i].Renewed, node.Name})
-		}
-		switch {
-		case slices.Contains(e.scope.Excluded, node.Name):
-			f.see("%s is excluded", node.Name)
-			continue
-		case !node.Ready:
-			f.fail("%s: %s", node.Name, cmp.Or(node.Message, "not ready"))
-		case i < 0:
-			f.fail("%s has no lease", node.Name)
-		case n.Time.Sub(renewed) > patience && !e.asked(node.Name): // the API server reports it as ready, so it renews the lease
-			f.doubt("%s is ready, but its lease is from %s ago: its clock may be behind", node.Name, round(n.Time.Sub(renewed)))
-			f.next = cmp.Or(f.next, compareClocks)
-			continue
-		case n.Time.Sub(renewed) > patience:
-			f.fail("%s last renewed its lease %s ago", node.Name, round(n.Time.Sub(renewed)))
-		case e.run != nil && renewed.Before(e.by(n, e.served)):
-			f.fail("%s has not renewed its lease since the restore", node.Name)
-		default:
-			ready++
-			continue
-		}
-		f.next = cmp.Or(f.next, "check its kubelet's log: journalctl -u kubelet")
-	}
-	if ready > 0 {
-		f.see("%d of %d ready, their leases renewed", ready, len(n.API.Nodes))
-	}
-}
-
-// unregistered returns nodes that answer and that the API server does not know, because they joined
-// after the snapshot was taken. If members have other names than their nodes, this cannot be
-// determined, and the result is empty.
-func (e *evaluation) unregistered(known []apiserver.Node) (missing []string) {
-	for _, n := range e.apis {
-		if !slices.ContainsFunc(known, func(k apiserver.Node) bool { return k.Name == n.Node }) {
-			missing = append(missing, n.Node)
-		}
-	}
-	if len(missing) == len(e.apis) {
-		return nil
-	}
-	return missing
 }
 
 // witness returns a node whose API server answered. All API servers return the same objects.

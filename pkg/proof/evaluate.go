@@ -8,12 +8,15 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/absence"
 )
 
 // Scope contains the user's settings.
 type Scope struct {
 	Excluded []string    // nodes that do not belong to the cluster
 	Hints    hint.Target // for the commands in the results
+
+	Before *absence.Evidence // workers that it shows as absent do not fail a check; nil: all workers have to report
 }
 
 // Evaluate judges the facts of all nodes. Checks that need a restore are omitted if there was none.
@@ -78,6 +81,7 @@ func Evaluate(facts []Facts, scope Scope) *Report {
 			report.Nodes = append(report.Nodes, node.Name)
 		}
 	}
+	report.NodeProblems = e.problems
 	return report
 }
 
@@ -89,6 +93,7 @@ type evaluation struct {
 	served moment
 
 	excluded []string // excluded nodes that answered
+	problems []NodeProblem
 
 	// A node may only run a part of a control plane.
 	etcds                []Facts // the part of facts with the answers of all members
@@ -285,6 +290,8 @@ type Report struct {
 	Run     string   `json:"run,omitempty"` // decision ID of the restore that was checked
 	Results []Result `json:"results"`
 
+	NodeProblems []NodeProblem `json:"nodeProblems,omitempty"` // all of them; the evidence of the check Nodes names only a few workers
+
 	Nodes []string `json:"-"` // names of the Nodes in Kubernetes; empty if no API server has listed them
 }
 
@@ -324,6 +331,7 @@ func (r *Report) names(s State) []string {
 // finding collects the evidence of one check.
 type finding struct {
 	failed, unknown, good []string
+	notes                 []string // evidence that is shown in every state
 	next                  string
 }
 
@@ -339,6 +347,10 @@ func (f *finding) see(format string, args ...any) {
 	f.good = append(f.good, fmt.Sprintf(format, args...))
 }
 
+func (f *finding) note(format string, args ...any) {
+	f.notes = append(f.notes, fmt.Sprintf(format, args...))
+}
+
 // result returns the worst state, with its evidence only.
 func (f *finding) result(check string) Result {
 	r := Result{Check: check, State: OK, Evidence: strings.Join(f.good, "; "), Next: f.next}
@@ -347,10 +359,11 @@ func (f *finding) result(check string) Result {
 		r.State, r.Evidence = Failed, strings.Join(append(f.failed, f.unknown...), "; ")
 	case len(f.unknown) > 0:
 		r.State, r.Evidence = Unknown, strings.Join(f.unknown, "; ")
-	case len(f.good) == 0:
+	case len(f.good)+len(f.notes) == 0:
 		r.State, r.Evidence = Unknown, "no node was asked"
 	default:
 		r.Next = ""
 	}
+	r.Evidence = strings.TrimPrefix(strings.Join(append([]string{r.Evidence}, f.notes...), "; "), "; ")
 	return r
 }

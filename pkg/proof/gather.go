@@ -38,6 +38,10 @@ type Request struct {
 	HashRevision int64
 	// Alone means that this node hashes all members, at a revision that all have.
 	Alone bool
+	// Memory has the hashes of earlier rounds with Alone. It may be nil.
+	Memory *HashMemory
+	// SkipNodes omits the Nodes and their leases, because another node lists them.
+	SkipNodes bool
 }
 
 // Selector finds the pods of this program.
@@ -160,7 +164,7 @@ func hashAll(ctx context.Context, r Request, e Etcd) []Hash {
 		return []Hash{{Member: e.MemberID, Error: err.Error()}}
 	}
 	defer client.Close()
-	return consistency.OfAll(ctx, client, ids)
+	return r.Memory.Hashes(ids, func() []Hash { return consistency.OfAll(ctx, client, ids) })
 }
 
 // emptyAPI returns an API without answers.
@@ -185,12 +189,14 @@ func gatherAPI(ctx context.Context, r Request, run *Run) API {
 	}
 	a.Controllers, err = client.Controllers(ctx)
 	a.ControllersError = jsonfield.Error(err)
-	a.Nodes, err = client.Nodes(ctx)
-	if err == nil {
-		a.Kubelets, err = client.NodeLeases(ctx)
+	if a.NodesError = "it was not asked for the Nodes"; !r.SkipNodes {
+		a.Nodes, err = client.Nodes(ctx)
+		if err == nil {
+			a.Kubelets, err = client.NodeLeases(ctx)
+		}
+		a.NodesError = jsonfield.Error(err)
 	}
-	a.NodesError = jsonfield.Error(err)
-	a.Helpers, err = client.Labelled(ctx, Selector)
+	a.Helpers, err = client.SystemPods(ctx, Selector)
 	a.HelpersError = jsonfield.Error(err)
 	a.DataDir, err = client.DataDir(ctx)
 	if a.NoConfig = errors.Is(err, apiserver.ErrNoConfig) || errors.Is(err, kubeadm.ErrExternal); !a.NoConfig {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/keydiff"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/spread"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/typedjson"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
@@ -47,6 +48,8 @@ type Loss struct {
 	SnapshotTime     time.Time `json:"snapshotTime"`
 	NewestTime       time.Time `json:"newestTime,omitzero"`     // last known time at which the old cluster served
 	WindowSeconds    float64   `json:"windowSeconds,omitempty"` // time between SnapshotTime and NewestTime; 0 if unknown
+
+	Objects *keydiff.Summary `json:"objects,omitempty"` // only for a control plane
 }
 
 // Estimates are the expected costs of a restore. Sizes are in bytes.

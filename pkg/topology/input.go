@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/kubelist"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/consistency"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
@@ -138,9 +139,18 @@ const (
 	podSelector       = "component in (etcd,kube-apiserver),tier=control-plane"
 )
 
-// Ask asks an API server about the control plane. It returns an error only if the nodes cannot be
-// listed. Other errors are stored in Errors.
+// Ask calls AskControlPlane and AskKubelets.
 func Ask(ctx context.Context, server string, client kubernetes.Interface) (*Kubernetes, error) {
+	k, err := AskControlPlane(ctx, server, client)
+	if err == nil {
+		k.AskKubelets(ctx, client)
+	}
+	return k, err
+}
+
+// AskControlPlane asks an API server about the control plane. It returns an error only if the nodes cannot be
+// listed. Other errors are stored in Errors.
+func AskControlPlane(ctx context.Context, server string, client kubernetes.Interface) (*Kubernetes, error) {
 	k := &Kubernetes{Server: server, Nodes: []KubeNode{}, Pods: []EtcdPod{}}
 	nodes, err := client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: controlPlaneLabel})
 	if err != nil {
@@ -150,7 +160,11 @@ func Ask(ctx context.Context, server string, client kubernetes.Interface) (*Kube
 		k.Nodes = append(k.Nodes, kubeNode(&nodes.Items[i]))
 	}
 	k.askIdentity(ctx, client)
-	pods, err := client.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{LabelSelector: podSelector})
+	selection := metav1.ListOptions{LabelSelector: podSelector}
+	if len(k.Nodes) > 0 { // otherwise etcd may have lost its data, which the cache would hide
+		selection.ResourceVersion = "0" // from the cache, because etcd would have to send several pods for each worker
+	}
+	pods, err := client.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, selection)
 	if err != nil {
 		k.Errors = append(k.Errors, fmt.Sprintf("list the etcd pods: %v", err))
 	} else {
@@ -168,18 +182,14 @@ func Ask(ctx context.Context, server string, client kubernetes.Interface) (*Kube
 	if err != nil && (len(k.Pods) > 0 || !apierrors.IsNotFound(err)) { // else kubeadm did not create this cluster
 		k.Errors = append(k.Errors, fmt.Sprintf("read kubeadm's configuration: %v", err))
 	}
-	k.askKubelets(ctx, client)
 	return k, nil
 }
 
 func kubeNode(n *corev1.Node) KubeNode {
-	k := KubeNode{Name: n.Name, Addresses: []string{}}
+	k := KubeNode{Name: n.Name, Ready: kubelist.IsReady(n), Addresses: []string{}}
 	for _, a := range n.Status.Addresses {
 		k.Addresses = append(k.Addresses, a.Address)
 	}
-	k.Ready = slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
-		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
-	})
 	return k
 }
 

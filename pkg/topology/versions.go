@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/version"
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/kubelist"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 )
@@ -23,24 +23,21 @@ const (
 	patchesDiffer  Kind = "patch-versions-differ" // Kubernetes supports this, so the control plane stays healthy
 )
 
-// askKubelets reads the versions of all kubelets. The list of a large cluster is slow, so it only gets half of the
-// remaining time, and cannot delay the other answers beyond their deadline.
-func (k *Kubernetes) askKubelets(ctx context.Context, client kubernetes.Interface) {
-	if deadline, ok := ctx.Deadline(); ok {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
-		defer cancel()
-	}
-	nodes, err := client.CoreV1().Nodes().List(ctx, metav1.ListOptions{ResourceVersion: "0"}) // from the API server's cache
+// kubeletsTimeout is the time limit for one page of kubelets.
+const kubeletsTimeout = 3 * time.Second
+
+// AskKubelets adds the versions of all kubelets, and the number of workers that are not ready. Its cost grows with the
+// cluster. It stores its error in Errors.
+func (k *Kubernetes) AskKubelets(ctx context.Context, client kubernetes.Interface) {
+	all, err := kubelist.Kubelets(ctx, client, kubeletsTimeout)
 	if err != nil {
 		k.Errors = append(k.Errors, fmt.Sprintf("list the versions of the kubelets: %v", err))
 		return
 	}
-	k.kubelets = map[string]string{}
-	for i := range nodes.Items {
-		n := &nodes.Items[i]
-		k.kubelets[n.Name] = n.Status.NodeInfo.KubeletVersion
-		if _, controlPlane := n.Labels[controlPlaneLabel]; !controlPlane && !kubeNode(n).Ready {
+	k.kubelets, k.unreadyWorkers = map[string]string{}, 0
+	for _, kubelet := range all {
+		k.kubelets[kubelet.Node] = kubelet.Version
+		if !kubelet.Ready && !slices.ContainsFunc(k.Nodes, func(n KubeNode) bool { return n.Name == kubelet.Node }) {
 			k.unreadyWorkers++
 		}
 	}

@@ -52,7 +52,7 @@ func mayRunTwice() []string {
 		// They change nothing.
 		"CheckSweep", "Facts", "Follow", "Hold", "Journal", "ListenAsPeer", "Machine", "PKI", "Plan", "PlanJoin", "PlanRebuild", "PlanRejoin",
 		"ReachPeer", "ReportRejoin", "Role", "Runs", "Status", "Volume",
-		"Compare", "Decide", "Describe", "Has", "Keys",
+		"Compare", "Decide", "Describe", "Has", "Keys", "NodesBefore", "Objects",
 		// They have the same effect each time.
 		"Drop", "Export", "Import", "Sweep", "SweepAgents", "SweepExceptProgram", "Tell",
 		// Its answer is a secret, and the first token expires.
@@ -96,6 +96,8 @@ func neverDropped() map[string]string {
 	return map[string]string{
 		"Abandon":      "it needs a restore that is stuck after its commit point; the node replays its answer like that of Prune",
 		"Invite":       "it needs a second machine with Kubernetes; a repetition only creates another token",
+		"Keys":         "it needs Kubernetes; it only reads, and is repeated like Objects",
+		"NodesBefore":  "it needs a worker; it only reads, and is repeated like Objects",
 		"StartKubelet": "it needs a kubelet; the node replays its answer like that of StopEtcd",
 		"undo":         "it only reaches nodes by running save",
 		"hosts":        "it stores the flags, and sends no request",

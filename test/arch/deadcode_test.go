@@ -31,7 +31,7 @@ func TestDeadCode(t *testing.T) {
 	if err := yaml.Unmarshal(text, &release); err != nil || len(release.Builds) != 2 {
 		t.Fatalf("%d programs, %v", len(release.Builds), err)
 	}
-	maxSize := map[string]int64{"kubectl-etcd_restore": 60e6, "etcdctl-snapshot-x": 27e6} // bytes
+	maxSize := map[string]int64{"kubectl-etcd_restore": 62e6, "etcdctl-snapshot-x": 27e6} // bytes
 	for _, b := range release.Builds {
 		dir, name := t.TempDir(), filepath.Base(b.Main)
 		link := exec.CommandContext(t.Context(), "go", slices.Concat([]string{"build"}, b.Flags, []string{

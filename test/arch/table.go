@@ -169,6 +169,9 @@ func Table() []Row {
 		undo         = "pkg/undo"
 		podmember    = "internal/protocol/podmember"
 		apilink      = "internal/protocol/apilink"
+		kubelist     = "internal/protocol/kubelist"
+		keydiff      = "internal/protocol/keydiff"
+		absence      = "internal/protocol/absence"
 		podexec      = "internal/protocol/podexec"
 		nodevolume   = "pkg/nodevolume"
 		statefulset  = "plugins/etcdrestore/internal/procedures/statefulset"
@@ -254,7 +257,8 @@ func Table() []Row {
 		{layout, []string{process, kubeadm}, live()},
 		{cri, []string{logerror}, live()},
 		{kubelet, []string{process}, live()},
-		{apiserver, []string{components, staticpod, kubeadm}, live()},
+		{kubelist, nil, live()},
+		{apiserver, []string{kubelist, components, staticpod, kubeadm}, live()},
 		{localapi, []string{apiserver}, live()},
 		{rendezvous, nil, silent()},
 		{drill, []string{scratch, keyspace, membership, restore, snapshot, etcdclient}, library()},
@@ -266,14 +270,14 @@ func Table() []Row {
 		{foreign, []string{durable}, silent()},
 		{barrier, []string{foreign, durable, mounts, datadir, journal}, silent()},
 		{node, []string{podmember, disk, bucket, barrier, components, archstatus, schema, snapshot, datadir, logcheck, repair, evidence, etcdclient, staticpod, kubeadm, nodebackup, unitfile, systemd, process, layout, mounts, identity, journal, cri, kubelet, apiserver, localapi}, live()},
-		{topology, []string{nodepath, schema, english, barrier, components, fact, archstatus, jsonfield, etcdclient, consistency, revision, snapshot, datadir, evidence, staticpod, kubeadm, systemd, layout, mounts, identity, cri, node}, live()},
+		{topology, []string{kubelist, nodepath, schema, english, barrier, components, fact, archstatus, jsonfield, etcdclient, consistency, revision, snapshot, datadir, evidence, staticpod, kubeadm, systemd, layout, mounts, identity, cri, node}, live()},
 		{preflight, []string{etcdca, components, topology, machines, durable, schema, membership, snapshot, datadir, restore, encryption, enccheck, staticpod, kubeadm, unitfile, layout, cri, journal, apiserver, rendezvous, node}, silent()},
 		{noderun, []string{
 			english, logerror,
 			barrier, components, runsettings, ctxio, durable, datadir, evidence, etcdclient, staticpod, kubeadm, unitfile, systemd, process, mounts, journal, workflow, cri, kubelet, control, apiserver, localapi, node,
 		}, silent()},
 		{noderest, []string{
-			machines,
+			absence, machines,
 			jsonfield, foreign, barrier, topology, components, runsettings, ctxio, archstatus, typedjson, staticpod, downgrade, dangling,
 			lowpriority, durable, schema, datalock, membership, revision, keyspace, snapshot, datadir, evidence, restore, salvage, etcdclient,
 			kubeadm, journal, workflow, cri, kubelet, control, apiserver, rendezvous, node, preflight, kubeobject, noderun,
@@ -292,7 +296,7 @@ func Table() []Row {
 		{nodevolume, []string{
 			disk, podmember, durable, lowpriority, datadir, etcdclient, evidence, jsonfield, node, noderest, replace, restore,
 		}, silent()},
-		{proof, []string{fact, jsonfield, revision, datadir, etcdclient, consistency, layout, kubeadm, journal, apiserver, node, noderest, noderejoin}, silent()},
+		{proof, []string{absence, english, fact, jsonfield, revision, datadir, etcdclient, consistency, layout, kubeadm, journal, apiserver, node, noderest, noderejoin}, silent()},
 
 		// A whole control plane.
 		{nodeprogram, nil, live()},
@@ -319,21 +323,21 @@ func Table() []Row {
 		{runstate, []string{jsonfield, journal, topology, noderest, noderejoin, rebuild, transport}, silent()},
 		{blocks, []string{transport}, silent()},
 		{nodeapi, []string{
-			blocks, nodeprogram,
+			absence, keydiff, blocks, nodeprogram,
 			once, runstate, runsettings, journal, jsonfield, nodeprune, rebuild, noderejoin, noderest, preflight, proof, salvage, schema, topology, transport,
 			sweep, nodevolume,
 		}, silent()},
 		{follow, []string{nodeapi, runstate, transport}, silent()},
 		{spread, []string{dense, nodeapi, topology, english, newfile, transport}, silent()},
 		{recovery, []string{
-			spread, follow, nodeapi, runstate, runsettings, ctxio, typedjson, components, downgrade, machines, noderun, journal, membership, noderest, preflight,
+			keydiff, spread, follow, nodeapi, runstate, runsettings, ctxio, typedjson, components, downgrade, machines, noderun, journal, membership, noderest, preflight,
 			restore, revision, schema, snapshot, topology, transport, workflow,
 		}, silent()},
 		{statefulset, []string{apilink, delivery, shellword, archpods, archstatus, etcdclient, logerror, podexec, podmember, runstate, journal, preflight, revision, topology, transport}, silent()},
 
 		// The procedures of a workstation.
 		{fleet, []string{
-			nodepath, scratch, blocks, "internal/protocol/spread",
+			absence, nodepath, scratch, blocks, "internal/protocol/spread",
 			english, follow, nodeapi, runstate, evidence, journal, jsonfield, newfile, node, rebuild, noderejoin, noderest, proof, recovery,
 			topology, transport, helperpod, sweep, workflow, statefulset,
 		}, silent()},
@@ -357,10 +361,12 @@ func Table() []Row {
 		{dangling, []string{keyspace, kubeobject}, live()},
 		{machines, []string{schema, keyspace, snapshot, kubeobject}, live()},
 		{downgrade, []string{components, yamledit, keyspace, snapshot, staticpod, kubeadm, kubeadmcmd, manualedits, kubeobject}, live()},
-		{kubediff, []string{secretcopy, encryption, kubeobject}, live()},
+		{kubediff, []string{kubelist, secretcopy, encryption, kubeobject}, live()},
 		{derived, []string{kubeobject}, live()},
 		{kubelog, []string{derived, durable, ioerr, schema, keyspace, snapshot, archive, kubeobject, kubediff}, live()},
-		{undo, []string{derived, shellword, kubeobject, kubediff}, live()},
+		{undo, []string{kubelist, derived, shellword, kubeobject, kubediff}, live()},
+		{keydiff, []string{english, etcdclient, kubeobject, kubediff}, live()},
+		{absence, []string{kubelist, keyspace, kubeobject}, live()},
 
 		// The procedure that uses the checks of all others.
 		{procedures + "/ready", []string{
@@ -400,14 +406,14 @@ func Table() []Row {
 			transport, helperpod, cli, page, results, archiveinput, command, exitcode, output,
 		}, printing()},
 		{"plugins/etcdrestore/internal/commands/cluster", []string{
-			nodepath,
+			absence, keydiff, kubelist, nodepath,
 			archivejobs, archivers, english, fleet, procedures + "/olddata", procedures + "/ready", procedures + "/rebuild", procedures + "/rejoin", procedures + "/restore", procedures + "/save", nodeapi,
 			runstate, runsettings, archive, archpods, journal, jsonfield, kubeadm, kubediff, kubeobject, newfile, node, rebuild, noderejoin,
 			noderest, preflight, proof, recovery, snapshot, topology, transport, helperpod, ssh, cli, display, page, results, archiveinput, command,
 			exitcode, iostreams, output, procedures + "/stateful", statefulset, procedures + "/remedy", prompt, scratch, workflow,
 		}, printing()},
 		{"plugins/etcdrestore/internal/commands/node", []string{
-			cri, evidence, kubelet, symlinks, scratch, blocks, kubediff, kubeobject, procedures + "/restore",
+			absence, keydiff, cri, evidence, kubelet, symlinks, scratch, blocks, kubeobject, procedures + "/restore",
 			english, procedures + "/save", nodeapi, runstate, runsettings, agentpod, archstatus, datadir, etcdclient, journal, jsonfield, kubeadm, newfile, node,
 			nodeprune, rebuild, noderejoin, noderest, preflight, proof, salvage, snapshot, staticpod, topology, transport, detached, store, sweep,
 			workflow, cli, display, page, results, command, exitcode, output, podmember, nodevolume,
@@ -456,6 +462,8 @@ func Table() []Row {
 		{"test/support/encryptiontest", nil, nil},
 		{"test/e2e", nil, nil},
 		{"test/e2e/lab", []string{linux, etcdtest}, nil},
+		{"test/e2e/large", []string{need, etcdtest, "test/bench/slowlink", "test/e2e/lab", "test/e2e/probe"}, nil},
+		{"test/bench/size", []string{etcdtest, "test/e2e/large"}, nil},
 		{"test/e2e/probe", nil, nil},
 		{"test/e2e/etcdset", []string{etcdtest, "test/e2e/lab"}, nil},
 		{"test/e2e/stopat", []string{"test/support/syscalls"}, nil},

@@ -5,11 +5,14 @@ package main
 func exceptions() map[string][]string {
 	return map[string][]string{
 		"a snapshot can stay on its node, and an interrupted download continues": {
-			"pkg/kubediff.Keys: new", "pkg/newfile.Continue: new", "pkg/noderestore.Outline: new", "pkg/topology.DoSalvage: new",
+			"pkg/newfile.Continue: new", "pkg/noderestore.Outline: new", "pkg/topology.DoSalvage: new",
 		},
 		"the released reports of salvage and of snapshots describe a repair and its loss": {
 			"pkg/schema.Loss: new", "pkg/schema.LossBucket: new", "pkg/schema.LossKey: new", "pkg/schema.LostKeys: new",
 			"pkg/schema.LostRevisions: new", "pkg/schema.ParseLoss: new", "pkg/salvage.NeedDataLoss: new", "pkg/salvage.Repair: new",
+		},
+		"the released comparison, checks and survey work in large clusters": {
+			"pkg/kubediff.ContentMatters: new", "pkg/kubediff.Essence: new", "pkg/proof.HashMemory: new", "pkg/proof.NodeProblem: new", "pkg/topology.AskControlPlane: new",
 		},
 		"an archive remembers its policy": {"pkg/archive.PolicyRecord: new"},
 		"transfers between nodes share their code with the released Send": {

@@ -13,13 +13,15 @@ import (
 
 // Actions of the command "node snapshot". Each reads its request from standard input, as JSON, and can be repeated.
 const (
-	SnapshotDescribe = "describe"
-	SnapshotDecide   = "decide"
-	SnapshotKeys     = "keys"
-	SnapshotHas      = "has"
-	SnapshotImport   = "import"
-	SnapshotExport   = "export"
-	SnapshotCompare  = "compare"
+	SnapshotDescribe    = "describe"
+	SnapshotDecide      = "decide"
+	SnapshotKeys        = "keys"
+	SnapshotObjects     = "objects"
+	SnapshotNodesBefore = "nodes-before"
+	SnapshotHas         = "has"
+	SnapshotImport      = "import"
+	SnapshotExport      = "export"
+	SnapshotCompare     = "compare"
 )
 
 // FromFile is the source of a snapshot that is the copy of a file on a node.
@@ -90,11 +92,6 @@ func (c Client) Decide(ctx context.Context, b noderestore.Basis) (Decided, error
 		err = fmt.Errorf("%w%.0w", err, noderestore.ErrDowngrade)
 	}
 	return d, err
-}
-
-// Keys returns the kubediff.Keys of a snapshot on the node, packed.
-func (c Client) Keys(ctx context.Context, path string) ([]byte, error) {
-	return askSnapshot[[]byte](ctx, c, SnapshotKeys, path)
 }
 
 // Has reports whether the node's uploads have a file with this SHA-256. It does not read the file.

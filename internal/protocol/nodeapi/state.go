@@ -45,6 +45,7 @@ func (c Client) Machine(ctx context.Context) (string, error) {
 type FactsRequest struct {
 	Run          string // ID of the restore; "" is the last one
 	HashRevision int64  // revision at which the member hashes its data; 0: it computes no hash
+	SkipNodes    bool   // the node does not list the Nodes and their leases
 }
 
 // Facts returns the facts for the checks of a control plane.
@@ -52,6 +53,9 @@ func (c Client) Facts(ctx context.Context, r FactsRequest) (proof.Facts, error) 
 	args := command("check", "--facts").json()
 	if r.HashRevision > 0 {
 		args = args.flag("hash-revision", strconv.FormatInt(r.HashRevision, 10))
+	}
+	if r.SkipNodes {
+		args = append(args, "--skip-nodes")
 	}
 	if r.Run != "" {
 		args = args.positional(r.Run)

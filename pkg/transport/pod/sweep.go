@@ -32,15 +32,15 @@ func (c *Cluster) Sweep(ctx context.Context) ([]Swept, error) {
 // SweepLater is Sweep in two steps: it lists the pods, and returns a function that deletes them. In between, the caller
 // can make sure that they are not in use. Pods that are created meanwhile are kept.
 func (c *Cluster) SweepLater(ctx context.Context) (remove func() ([]Swept, error), err error) {
-	request, cancel := short(ctx)
-	defer cancel()
-	list, err := c.kube.CoreV1().Pods(namespace).List(request, metav1.ListOptions{
-		LabelSelector: labels.Set{labelName: ourName, labelComponent: helper}.String(),
-	})
+	pods, err := c.helpers(ctx)
 	if err != nil {
-		return nil, c.explain(ctx, "list pods", err)
+		return nil, err
 	}
-	return func() ([]Swept, error) { return c.sweep(list.Items) }, nil
+	return func() ([]Swept, error) { return c.sweep(pods) }, nil
+}
+
+func (c *Cluster) helpers(ctx context.Context) ([]corev1.Pod, error) {
+	return c.pods(ctx, metav1.ListOptions{LabelSelector: labels.Set{labelName: ourName, labelComponent: helper}.String()})
 }
 
 func (c *Cluster) sweep(pods []corev1.Pod) ([]Swept, error) {
@@ -69,7 +69,8 @@ func (c *Cluster) isLeft(p *corev1.Pod) bool {
 
 // sweepDead deletes helper pods that have ended. A restore can recreate them, if they existed
 // when the snapshot was taken. Errors are ignored, because such pods do no harm.
-func (c *Cluster) sweepDead(pods []corev1.Pod) {
+func (c *Cluster) sweepDead(ctx context.Context) {
+	pods, _ := c.helpers(ctx)
 	var dead []corev1.Pod
 	for _, p := range pods {
 		if p.Status.Phase == corev1.PodFailed || p.Status.Phase == corev1.PodSucceeded {

@@ -12,6 +12,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
@@ -41,7 +42,9 @@ func (c *Cluster) Targets(ctx context.Context, o Options) ([]Target, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.sweepDead(pods)
+	var sweeping sync.WaitGroup
+	defer sweeping.Wait()
+	sweeping.Go(func() { c.sweepDead(ctx) })
 	if o.Replaces {
 		if err := managed(nodes); err != nil {
 			return nil, err
@@ -59,7 +62,7 @@ func (c *Cluster) Targets(ctx context.Context, o Options) ([]Target, error) {
 	}
 	stacked := false
 	for i := range pods {
-		if isComponent(&pods[i], "etcd") || usesOwnEtcd(&pods[i]) {
+		if showsEtcd(&pods[i]) {
 			names[pods[i].Spec.NodeName], stacked = true, true
 		}
 	}
@@ -71,35 +74,13 @@ func (c *Cluster) Targets(ctx context.Context, o Options) ([]Target, error) {
 	targets := make([]Target, len(names))
 	var asking sync.WaitGroup // each kubelet may be slow
 	for i, name := range slices.Sorted(maps.Keys(names)) {
-		asking.Go(func() { targets[i] = c.target(ctx, name, byName[name], on(pods, name), o) })
+		asking.Go(func() { targets[i] = c.target(ctx, name, byName[name], o) })
 	}
 	asking.Wait()
 	return targets, nil
 }
 
-// firstNodes lists the nodes. It is the first request to the API server: see Within.
-func (c *Cluster) firstNodes(ctx context.Context) (*corev1.NodeList, error) {
-	return Within(ctx, func() (*corev1.NodeList, error) {
-		return c.kube.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
-	})
-}
-
-// list returns the nodes, and the pods in kube-system.
-func (c *Cluster) list(ctx context.Context) ([]corev1.Node, []corev1.Pod, error) {
-	request, cancel := short(ctx)
-	defer cancel()
-	nodes, err := c.firstNodes(request)
-	if err != nil {
-		return nil, nil, c.explain(ctx, "list nodes", err)
-	}
-	pods, err := c.kube.CoreV1().Pods(namespace).List(request, metav1.ListOptions{})
-	if err != nil {
-		return nil, nil, c.explain(ctx, "list pods", err)
-	}
-	return nodes.Items, pods.Items, nil
-}
-
-func (c *Cluster) target(ctx context.Context, name string, node *corev1.Node, pods []*corev1.Pod, o Options) Target {
+func (c *Cluster) target(ctx context.Context, name string, node *corev1.Node, o Options) Target {
 	t := Target{Name: name}
 	if node == nil {
 		t.Err = fmt.Errorf("%w: %s runs an etcd, but is not a node of the cluster", ErrNotStarted, name)
@@ -109,6 +90,11 @@ func (c *Cluster) target(ctx context.Context, name string, node *corev1.Node, po
 	if t.Err = checkKubeletReports(node); t.Err != nil {
 		return t
 	}
+	listed, err := c.pods(ctx, metav1.ListOptions{FieldSelector: fields.OneTermEqualSelector("spec.nodeName", name).String()})
+	if t.Err = err; err != nil {
+		return t
+	}
+	pods := on(listed, name)
 	t.static, t.server = staticImage(pods), serverOf(pods)
 	t.podless = !slices.ContainsFunc(pods, func(p *corev1.Pod) bool { return isComponent(p, "etcd") })
 	if t.Image = o.Image; t.Image == "" {
@@ -181,6 +167,9 @@ func on(pods []corev1.Pod, node string) (found []*corev1.Pod) {
 func isComponent(p *corev1.Pod, name string) bool {
 	return p.Labels["tier"] == "control-plane" && p.Labels["component"] == name
 }
+
+// showsEtcd reports whether a pod shows that etcd runs on its node.
+func showsEtcd(p *corev1.Pod) bool { return isComponent(p, "etcd") || usesOwnEtcd(p) }
 
 // usesOwnEtcd reports whether a pod is an API server with an etcd on its node. That etcd may have no pod in
 // the API server: systemd may run it, or a webhook may refuse the pod that the kubelet creates.

@@ -17,7 +17,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
-// firstNodes returns when its context ends, even if the program for credentials hangs.
+// The first request returns when its context ends, even if the program for credentials hangs.
 func TestDoesNotWaitForCredentials(t *testing.T) {
 	t.Parallel()
 	c, kube := cluster(node("cp1"))
@@ -29,7 +29,7 @@ func TestDoesNotWaitForCredentials(t *testing.T) {
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
-	if _, err := c.firstNodes(ctx); !errors.Is(err, context.DeadlineExceeded) {
+	if _, _, err := c.list(ctx); !errors.Is(err, context.DeadlineExceeded) {
 		t.Error(err)
 	}
 }

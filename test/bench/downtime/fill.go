@@ -1,16 +1,13 @@
 package main
 
 import (
-	"crypto/tls"
 	"fmt"
 	"math/rand/v2"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 	"golang.org/x/sync/errgroup"
 
-	"go.etcd.io/etcd/client/pkg/v3/transport"
 )
 
 const (
@@ -22,7 +19,7 @@ const (
 // fill writes this number of bytes below /bulk/, which API servers do not read. It uses more than ten thousand
 // transactions, after which etcd deletes older parts of its log, as in any cluster that has run for a day.
 func (c *cluster) fill(bytes int64) {
-	client := c.client()
+	client := c.node.EtcdClient(c.t)
 	defer client.Close()
 	began := time.Now()
 	work, ctx := errgroup.WithContext(c.t.Context())
@@ -50,29 +47,3 @@ func (c *cluster) fill(bytes int64) {
 	c.t.Logf("wrote %d keys in %v", keys, time.Since(began).Round(time.Second))
 }
 
-// client returns a client of the first node's member, with the node's certificates.
-func (c *cluster) client() *clientv3.Client {
-	const pki = "/etc/kubernetes/pki/etcd/"
-	info := transport.TLSInfo{
-		TrustedCAFile: c.node.Disk(pki + "ca.crt"),
-		CertFile:      c.node.Disk(pki + "healthcheck-client.crt"),
-		KeyFile:       c.node.Disk(pki + "healthcheck-client.key"),
-	}
-	config, err := info.ClientConfig()
-	if err == nil {
-		config.MinVersion = tls.VersionTLS12
-	}
-	var client *clientv3.Client
-	if err == nil {
-		client, err = clientv3.New(clientv3.Config{
-			Endpoints:   []string{"https://" + c.node.Address(c.t) + ":2379"},
-			TLS:         config,
-			DialTimeout: 10 * time.Second,
-			Logger:      zap.NewNop(),
-		})
-	}
-	if err != nil {
-		c.t.Fatalf("%v", err)
-	}
-	return client
-}

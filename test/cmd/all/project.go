@@ -105,7 +105,7 @@ func e2eParts() []part {
 		}},
 		{name: "e2e-objects", names: []string{
 			"TestArchive", "TestPreparations", "TestObjects", "TestEncryption", "TestJoinedSince",
-			"TestRebuildByHand", "TestAddressChanged",
+			"TestRebuildByHand", "TestAddressChanged", "TestSize",
 		}},
 		{name: "e2e-status", names: []string{
 			"TestNodeStatus", "TestCertificates", "TestAdviceWhenFull", "TestAdviceWithoutRoom", "TestAdviceWithArchive", "TestAdviceOnOneNode",

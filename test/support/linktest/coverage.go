@@ -44,7 +44,7 @@ func InKubernetes() Cases {
 	return Cases{
 		"run in a StatefulSet":    {"run", r{"Volume": "volume describe", "ChangeVolume": "volume place"}},
 		"rejoin in a StatefulSet": {"rejoin", r{"ReportRejoin": "volume report"}},
-		"run":                     {"run", r{"Start": "agent-pod leave .*", "Keys": "snapshot keys.*"}},
+		"run":                     {"run", r{"Start": "agent-pod leave .*", "Objects": "snapshot objects.*"}},
 		"cleanup":                 {"cleanup", r{"Sweep": "sweep"}},
 		"archive install":         {"archive install", r{"InstallArchiver": "archiver.*"}},
 		"archive keep-pki":        {"archive keep-pki", r{"PKI": "pki"}},

@@ -1,6 +1,7 @@
 package machines
 
 import (
+	"bytes"
 	"net/netip"
 	"strings"
 
@@ -13,7 +14,7 @@ import (
 // encrypted, it only uses the key.
 func (l *List) AddObject(key string, value []byte) {
 	dir, name := splitKey(key)
-	if dir == "" {
+	if dir == "" || isOfWorker(dir, name, value) {
 		return
 	}
 	o, err := kubeobject.Decoder{}.Content(key, value, 0)
@@ -43,6 +44,20 @@ func (l *List) AddObject(key string, value []byte) {
 		}
 	}
 }
+
+// isOfWorker recognizes most objects of workers without decoding them, which would take seconds in a large cluster.
+func isOfWorker(dir, name string, value []byte) bool {
+	if dir == pods {
+		return !strings.HasPrefix(name, "etcd-") && !strings.HasPrefix(name, apiServer)
+	}
+	return dir == nodes && !bytes.Contains(value, []byte(controlPlaneRole)) && !bytes.Contains(value, []byte(masterRole))
+}
+
+const (
+	controlPlaneRole = "node-role.kubernetes.io/control-plane"
+	masterRole       = "node-role.kubernetes.io/master"
+	apiServer        = "kube-apiserver-" // begins the name of its static pod
+)
 
 // The parts of keys between the API server's --etcd-prefix and the name of the object.
 const (
@@ -82,13 +97,12 @@ func isControlPlane(node *unstructured.Unstructured) bool {
 	for key := range node.GetLabels() {
 		keys = append(keys, key)
 	}
-	return hasFold(keys, "node-role.kubernetes.io/control-plane") || hasFold(keys, "node-role.kubernetes.io/master")
+	return hasFold(keys, controlPlaneRole) || hasFold(keys, masterRole)
 }
 
 // addPod adds the machine of a static pod of etcd or of an API server. A machine that is joining has such a
 // pod before its Node has a label.
 func (l *List) addPod(name string, pod *unstructured.Unstructured) {
-	const apiServer = "kube-apiserver-"
 	node, _, _ := unstructured.NestedString(pod.Object, "spec", "nodeName")
 	if pod.Object == nil { // encrypted: take the node from the pod's name, but only for API servers, because other pods also begin with "etcd-"
 		node, _ = strings.CutPrefix(name, apiServer)

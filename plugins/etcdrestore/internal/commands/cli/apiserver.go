@@ -106,24 +106,30 @@ func (o *ClusterOptions) AskKubernetes(ctx context.Context) (*topology.Kubernete
 	if err != nil {
 		return nil, err
 	}
-	return askKubernetes(ctx, config, o.detour.node())
+	return o.askKubernetes(ctx, config, o.detour.node())
 }
 
 // askKubernetes asks the API server of config. node is nil if config connects directly.
-func askKubernetes(ctx context.Context, config *rest.Config, node forwarder) (*topology.Kubernetes, error) {
+func (o *ClusterOptions) askKubernetes(ctx context.Context, config *rest.Config, node forwarder) (*topology.Kubernetes, error) {
 	config = rest.CopyConfig(config)
 	config.WarningHandler = rest.NoWarnings{}
 	client, err := kubernetes.NewForConfig(config)
 	if err != nil {
 		return nil, err
 	}
-	return AskServer(ctx, config.Host, func(ctx context.Context) (*topology.Kubernetes, error) {
-		answer, err := topology.Ask(ctx, config.Host, client)
-		if answer != nil && node != nil {
-			answer.Through = node.Name()
-		}
-		return answer, err
+	answer, err := AskServer(ctx, config.Host, func(ctx context.Context) (*topology.Kubernetes, error) {
+		return topology.AskControlPlane(ctx, config.Host, client)
 	})
+	if err != nil {
+		return nil, err
+	}
+	if node != nil {
+		answer.Through = node.Name()
+	}
+	if o.Workers {
+		answer.AskKubelets(ctx, client)
+	}
+	return answer, nil
 }
 
 // AskServer calls ask with the time limit for the answer of an API server. Its error is a PlainError.
@@ -182,6 +188,8 @@ func ForManyRequests(config *rest.Config) *rest.Config {
 
 // NewLive returns a reader for the objects of an API server.
 func NewLive(config *rest.Config) (kubediff.Live, error) {
+	config = rest.CopyConfig(config)
+	config.QPS = -1 // no limit: diff and undo send few requests at a time, and the API server has its own flow control
 	d, err := discovery.NewDiscoveryClientForConfig(config)
 	if err != nil {
 		return kubediff.Live{}, err

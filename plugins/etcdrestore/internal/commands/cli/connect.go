@@ -41,6 +41,8 @@ type ClusterOptions struct {
 	// SurveyTimeout is set by a command that begins with a survey. Then Connect asks each node as soon as it is reached,
 	// with this time limit.
 	SurveyTimeout time.Duration
+	// Workers is set by a command that prints a diagnosis. Then surveys also ask the API server about all kubelets.
+	Workers bool
 
 	group   *ssh.Group // nil before the first connection
 	inPods  []string   // nodes with helper pods

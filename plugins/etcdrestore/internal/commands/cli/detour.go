@@ -58,7 +58,7 @@ func (o *ClusterOptions) askThrough(ctx context.Context, nodes []transport.Node,
 		if node, can := n.(forwarder); can {
 			asked++
 			go func() {
-				answer, err := askKubernetes(ctx, through(config, node), node)
+				answer, err := o.askKubernetes(ctx, through(config, node), node)
 				results <- result{node, answer, err}
 			}()
 		}

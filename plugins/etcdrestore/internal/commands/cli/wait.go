@@ -21,8 +21,14 @@ func (o *WaitOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.DurationVar(&o.Wait, "wait", 0, "keep checking for this long, until all checks pass")
 }
 
-// checkInterval is the time between two rounds of checks.
-const checkInterval = 500 * time.Millisecond
+// pause returns the time between two rounds of checks. It grows with the cluster, because each round lists all Nodes.
+func pause(last *proof.Report) time.Duration {
+	const least, perNode = 500 * time.Millisecond, 2 * time.Millisecond
+	if last == nil {
+		return least
+	}
+	return max(least, time.Duration(len(last.Nodes))*perNode)
+}
 
 // Until repeats the checks until all pass or the time is up.
 func (o *WaitOptions) Until(ctx context.Context, ask func(context.Context) (*proof.Report, error)) (*proof.Report, error) {
@@ -35,7 +41,7 @@ func (o *WaitOptions) Until(ctx context.Context, ask func(context.Context) (*pro
 		select {
 		case <-ctx.Done():
 			return nil, ctx.Err()
-		case <-time.After(checkInterval):
+		case <-time.After(min(pause(report), o.Wait-time.Since(begun))):
 		}
 	}
 }

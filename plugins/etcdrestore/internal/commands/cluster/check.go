@@ -82,14 +82,16 @@ func (o *CheckOptions) Validate() error {
 
 // Run checks the control plane.
 func (o *CheckOptions) Run(ctx context.Context, run string) error {
+	o.Workers = true
 	nodes, err := cli.Open(ctx, o.ClusterOptions)
 	if err != nil {
 		return err
 	}
 	defer nodes.Close()
+	rounds := nodes.Rounds(run)
 	answered := o.Waiting("the nodes to answer")
 	report, err := o.Until(ctx, func(ctx context.Context) (*proof.Report, error) {
-		facts, err := nodes.FactsWithHashes(ctx, run)
+		facts, err := rounds.Facts(ctx, o.ExcludeNode)
 		if err != nil {
 			return nil, err
 		}
@@ -97,7 +99,7 @@ func (o *CheckOptions) Run(ctx context.Context, run string) error {
 		if err != nil {
 			return nil, err
 		}
-		report := proof.Evaluate(facts, proof.Scope{Excluded: withHosts(plane, o.ExcludeNode), Hints: o.Hints()})
+		report := rounds.Evaluate(ctx, facts, proof.Scope{Excluded: withHosts(plane, o.ExcludeNode), Hints: o.Hints()})
 		report.Results = slices.Insert(report.Results, 0, status)
 		return report, nil
 	})

@@ -6,16 +6,14 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/version"
 	"k8s.io/client-go/kubernetes"
-	"k8s.io/klog/v2"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/kubelist"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
-	helperpod "github.com/etcd-restore/etcd-restore/pkg/transport/pod"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 )
@@ -23,20 +21,23 @@ import (
 // A downgrade does not change the kubelets. Kubernetes does not support one with a newer minor version than the API
 // server, so the user gets the commands that take them back.
 
+// shownKubelets is the number of kubelets that a text names.
+const shownKubelets = 10
+
 // findKubelets asks the API server for the kubelets that are newer than a version. unavailable is the reason why the API
 // server has not answered before, or "".
 func findKubelets(ctx context.Context, o *cli.ClusterOptions, than, unavailable string) *recovery.Kubelets {
 	if unavailable != "" {
 		return &recovery.Kubelets{Newer: []recovery.Kubelet{}, Unknown: unavailable}
 	}
-	nodes, err := listNodes(ctx, o)
+	nodes, err := listKubelets(ctx, o)
 	if err != nil {
 		return &recovery.Kubelets{Newer: []recovery.Kubelet{}, Unknown: err.Error()}
 	}
 	return newerKubelets(nodes, than)
 }
 
-func listNodes(ctx context.Context, o *cli.ClusterOptions) ([]corev1.Node, error) {
+func listKubelets(ctx context.Context, o *cli.ClusterOptions) ([]kubelist.Kubelet, error) {
 	config, err := o.RESTConfig()
 	if err != nil {
 		return nil, err
@@ -45,17 +46,14 @@ func listNodes(ctx context.Context, o *cli.ClusterOptions) ([]corev1.Node, error
 	if err != nil {
 		return nil, err
 	}
-	// Without this logger, client-go would print the errors that it returns.
-	ctx, cancel := context.WithTimeout(klog.NewContext(ctx, klog.Logger{}), lossTimeout)
-	defer cancel()
-	list, err := helperpod.Within(ctx, func() (*corev1.NodeList, error) { return client.CoreV1().Nodes().List(ctx, metav1.ListOptions{}) })
-	if err != nil {
-		return nil, cli.PlainError(config.Host, err)
+	if err := cli.AwaitServer(ctx, config); err != nil {
+		return nil, err
 	}
-	return list.Items, nil
+	all, err := kubelist.Kubelets(ctx, client, 10*time.Second)
+	return all, cli.PlainError(config.Host, err)
 }
 
-func newerKubelets(nodes []corev1.Node, than string) *recovery.Kubelets {
+func newerKubelets(nodes []kubelist.Kubelet, than string) *recovery.Kubelets {
 	k := &recovery.Kubelets{Newer: []recovery.Kubelet{}}
 	server, err := version.ParseMajorMinor(than)
 	if err != nil {
@@ -64,15 +62,14 @@ func newerKubelets(nodes []corev1.Node, than string) *recovery.Kubelets {
 	}
 	var unreported []string
 	for _, n := range nodes {
-		info := n.Status.NodeInfo
-		if v, err := version.ParseMajorMinor(info.KubeletVersion); err != nil {
-			unreported = append(unreported, n.Name)
+		if v, err := version.ParseMajorMinor(n.Version); err != nil {
+			unreported = append(unreported, n.Node)
 		} else if server.LessThan(v) {
-			k.Newer = append(k.Newer, recovery.Kubelet{Node: n.Name, Version: info.KubeletVersion, OS: info.OSImage})
+			k.Newer = append(k.Newer, recovery.Kubelet{Node: n.Node, Version: n.Version, OS: n.OS})
 		}
 	}
 	if len(unreported) > 0 {
-		k.Unknown = "no version is reported by " + english.List(unreported)
+		k.Unknown = "no version is reported by " + english.Some(unreported, shownKubelets)
 	}
 	return k
 }
@@ -124,14 +121,19 @@ func printKubelets(p *page.Page, k *recovery.Kubelets, to string) {
 	p.Section("Kubelets that are newer than Kubernetes %s are not supported", to)
 	managers := packageManagers()
 	needed := map[string]bool{}
-	for _, kubelet := range k.Newer {
+	for i, kubelet := range k.Newer {
 		with := "its package manager is not known"
 		if at := slices.IndexFunc(managers, func(m packageManager) bool { return m.systems.MatchString(kubelet.OS) }); at >= 0 {
 			with, needed[managers[at].name] = "use "+managers[at].name, true
 		} else {
 			needed[""] = true
 		}
-		p.Fact(kubelet.Node, "%s: %s", strings.TrimSpace(kubelet.Version+page.Prefixed(" on ", kubelet.OS)), with)
+		if i < shownKubelets {
+			p.Fact(kubelet.Node, "%s: %s", strings.TrimSpace(kubelet.Version+page.Prefixed(" on ", kubelet.OS)), with)
+		}
+	}
+	if more := len(k.Newer) - shownKubelets; more > 0 {
+		p.Fact(fmt.Sprint(more, " more"), "to list all versions: kubectl get nodes -o wide")
 	}
 	if k.Unknown != "" {
 		p.Fact("unknown", "%s. A minute after the restore, this command shows all versions: kubectl get nodes", k.Unknown)

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/version"
 
+	"github.com/etcd-restore/etcd-restore/internal/protocol/kubelist"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
@@ -27,10 +27,8 @@ func TestNewerKubelets(t *testing.T) {
 		{"v1.100.0", "Flatcar\x1b[2J", "its package manager is not known", "\x1b"},
 		{"", "", "no version is reported by w1", "No kubelet"},
 	} {
-		var n corev1.Node
-		n.Name, n.Status.NodeInfo = "w1", corev1.NodeSystemInfo{KubeletVersion: tc.version, OSImage: tc.system}
 		var p page.Page
-		printKubelets(&p, newerKubelets([]corev1.Node{n}, "v1.36.3"), "v1.36.3")
+		printKubelets(&p, newerKubelets([]kubelist.Kubelet{{Node: "w1", Version: tc.version, OS: tc.system}}, "v1.36.3"), "v1.36.3")
 		if got := strings.Join(strings.Fields(p.String()), " "); !strings.Contains(got, tc.want) || strings.Contains(got, tc.not) {
 			t.Errorf("%+v:\n%s", tc, p.String())
 		}

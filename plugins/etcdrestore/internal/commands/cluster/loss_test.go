@@ -1,66 +1,50 @@
 package cluster
 
 import (
-	"io"
-	"net"
-	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/internal/protocol/keydiff"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet/fleettest"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
-// TestSilentServer checks that plan and run only ask an API server for all objects if it can answer. Without a quorum of
-// etcd, it accepts the requests and answers none of them.
-func TestSilentServer(t *testing.T) {
+// TestObjectLoss checks that a plan only asks a member that serves, and claims no more than that member has compared.
+func TestObjectLoss(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "snapshot.db")
 	kit.Must(t, fixture.Write(file, fixture.Options{Keys: 60, Bytes: 100_000, UID: "1"}))
+	partial := keydiff.Answer{Compared: 1, Stopped: "too slow", Differ: map[int][]keydiff.Key{0: {{Key: "/registry/namespaces/payroll"}}}}
 	for name, tc := range map[string]struct {
-		serving int
-		silent  string
-		asked   bool
+		state  topology.State
+		answer keydiff.Answer
+		want   string
 	}{
-		"no quorum, no answer":    {1, "the API server did not answer within 5s", false},
-		"no quorum, but it knows": {1, "", true},
-		"a quorum, no answer":     {2, "the API server did not answer within 5s", true},
+		"no quorum":  {topology.NoLeader, partial, "^Objects unknown .*no member of etcd serves$"},
+		"no answer":  {topology.Serving, keydiff.Answer{Stopped: "refused"}, "^Objects unknown .*refused$"},
+		"incomplete": {topology.Serving, partial, "etcd on cp1 incomplete too slow; not completely compared: .*removes at least 1 namespaces the whole namespace payroll changes unknown"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			server, err := net.Listen("tcp", "127.0.0.1:0")
-			kit.Must(t, err)
-			defer server.Close()
-			connected := make(chan bool, 1)
-			go func() {
-				conn, err := server.Accept()
-				connected <- err == nil
-				if err == nil {
-					conn.Close()
-				}
-				server.Close() // refuses all other requests
-			}()
-			f, err := snapshot.Open(file)
-			kit.Must(t, err)
-			defer f.Close()
-			o := &PlanOptions{ClusterOptions: cli.ClusterOptions{Options: cli.NewOptions(), Streams: cli.Streams{Out: io.Discard, ErrOut: io.Discard}}}
-			kubeconfig := filepath.Join(t.TempDir(), "config")
-			kit.Must(t, os.WriteFile(kubeconfig, []byte("{apiVersion: v1, kind: Config, current-context: x, contexts: [{name: x, context: {cluster: x}}], clusters: [{name: x, cluster: {server: \"http://"+
-				server.Addr().String()+"\"}}]}"), 0o600))
-			o.KubeConfig = &kubeconfig
-			w := &plannedRestore{Plan: &restore.Plan{Plane: &topology.ControlPlane{KubernetesErr: tc.silent}, Plan: &recovery.Plan{}, File: f}, cluster: &o.ClusterOptions}
-			w.Plane.Verdict.Serving, w.Plane.Verdict.Quorum = tc.serving, 2
-			kit.Must(t, w.check(t.Context(), true))
-			server.Close()
-			if asked := <-connected; asked != tc.asked || !tc.asked && !strings.Contains(w.loss.unknown, tc.silent) {
-				t.Errorf("asked: %t; objects: %q", asked, w.loss.unknown)
-			}
-		})
+		f, err := snapshot.Open(file)
+		kit.Must(t, err)
+		t.Cleanup(func() { f.Close() })
+		plane := &topology.ControlPlane{Nodes: []topology.Node{{Name: "cp1", Host: "cp1", State: tc.state, Member: &topology.Member{}, Report: &topology.Report{System: "1"}}}}
+		r := &plannedRestore{
+			Plan: &restore.Plan{Plane: plane, Plan: &recovery.Plan{}, File: f}, cluster: &cli.ClusterOptions{Options: cli.NewOptions()},
+			fleet: fleettest.New(&fleettest.Node{Host: "cp1", Answer: func([]string) (any, error) { return tc.answer.Pack() }}),
+		}
+		var p page.Page
+		r.compareObjects(t.Context()).print(&p)
+		if !regexp.MustCompile(tc.want).MatchString(strings.Join(strings.Fields(p.String()), " ")) {
+			t.Errorf("%s:\n%s", name, p.String())
+		}
 	}
 }

@@ -127,7 +127,7 @@ func (o *PlanOptions) Validate() error {
 func (o *PlanOptions) Run(ctx context.Context) error {
 	o.estimate = true
 	return o.prepare(ctx, func(r restoration) error {
-		err := r.check(ctx, o.Format == cli.Text)
+		err := r.check(ctx, true)
 		if nothingPlanned(ctx, r, err) || err != nil && o.Format != cli.Text {
 			return err
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/etcd-restore/etcd-restore/internal/protocol/keydiff"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
@@ -91,7 +92,7 @@ func TestPlanOfNodesThatAreAlike(t *testing.T) {
 	if got, want := r.stakes(), "The restore loses 3 revisions after the snapshot. It takes about 20 s without\nany API server.\n"; got != want {
 		t.Errorf("the text before the confirmation:\n%s", got)
 	}
-	r.loss = &objectLoss{spaces: []string{"shop", "web"}}
+	r.loss = &objectLoss{Summary: keydiff.Summary{With: "etcd on cp1", Namespaces: []string{"shop", "web"}}}
 	if got := strings.Join(strings.Fields(r.Words()+r.stakes()), " "); strings.Count(got, "the whole namespaces shop and web") != 2 {
 		t.Errorf("namespaces that are lost are not named twice:\n%s", got)
 	}

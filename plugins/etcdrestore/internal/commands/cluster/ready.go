@@ -141,6 +141,7 @@ func (o *ReadyOptions) Run(ctx context.Context) error {
 		return err
 	}
 	answered := o.Waiting("the nodes to answer")
+	o.Workers = true
 	nodes, err := cli.OpenAny(ctx, o.ClusterOptions)
 	answered()
 	if err != nil {

@@ -119,6 +119,7 @@ func (o *RecoverOptions) Run(ctx context.Context) error {
 			return err
 		}
 	}
+	o.Workers = true
 	o.Pods.Patience, o.SurveyTimeout = fleet.Timeout, fleet.Timeout
 	over := o.Waiting("the nodes to answer")
 	f, err := cli.OpenAny(ctx, &o.ClusterOptions)
@@ -135,10 +136,11 @@ type recovering struct {
 	fleet  *fleet.Fleet
 	report recoveryReport
 	latest *topology.ControlPlane // survey
+	begun  time.Time
 }
 
 func (o *RecoverOptions) recover(ctx context.Context, f *fleet.Fleet) error {
-	r := &recovering{RecoverOptions: o, fleet: f, report: recoveryReport{TypeMeta: cli.Kind("Recovery"), Remedies: []*screen{}, Next: []string{}}}
+	r := &recovering{RecoverOptions: o, fleet: f, begun: time.Now(), report: recoveryReport{TypeMeta: cli.Kind("Recovery"), Remedies: []*screen{}, Next: []string{}}}
 	cli.Collect(o.Options, r.collect)
 	err := r.applyAll(ctx)
 	if cli.Collect(o.Options, nil); r.report.Outcome == "" {
@@ -198,7 +200,7 @@ func (r *recovering) end(ctx context.Context, last *remedy.Remedy) (err error) {
 		r.report.Outcome, r.report.Next = outcomeManual, r.manualSteps(last.Plane)
 		return output.WithHint(remedy.ErrManual, "follow the printed steps, and then run recover again")
 	case len(r.report.Remedies) > 0:
-		if r.report.Check, err = prove(ctx, &r.ClusterOptions, r.fleet, "", nil); err != nil {
+		if r.report.Check, err = prove(ctx, &r.ClusterOptions, r.fleet, "", nil, r.begun); err != nil {
 			return output.WithHint(fmt.Errorf("the work is done, but not verified: %w", err), "check again: %s", r.Command("check"))
 		}
 		r.report.Outcome = outcomeRecovered

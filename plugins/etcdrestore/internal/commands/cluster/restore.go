@@ -12,7 +12,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
-	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
@@ -88,20 +87,15 @@ func (r *plannedRestore) question() string {
 }
 
 func (r *plannedRestore) report() clusterPlanReport {
-	loss := r.loss
-	if loss != nil && loss.unknown != "" && r.Plan.Decision.Snapshot.Kubernetes == "" && withoutKubernetes(r.Plane) {
-		loss = nil // nothing shows that there are objects to compare
-	}
 	return clusterPlanReport{
-		plan: r.Plan.Plan, now: r.Plane.Time, loss: loss, asked: r.checked, upgraded: r.KeepsUpgrade(),
+		plan: r.Plan.Plan, now: r.Plane.Time, loss: r.loss, asked: r.checked, upgraded: r.KeepsUpgrade(),
 		serves: r.Plane.Verdict.Serving >= max(r.Plane.Verdict.Quorum, 1), onlyEtcd: !hasAPIServer(r.Plane),
 	}
 }
 
 func (r *plannedRestore) check(ctx context.Context, compare bool) error {
-	defer r.cluster.Waiting("the nodes to check the plan, and the API server to list its objects")()
+	defer r.cluster.Waiting("the nodes to check the plan, and to compare the objects")()
 	var comparing sync.WaitGroup
-	defer comparing.Wait()
 	if compare {
 		comparing.Go(func() { r.loss = r.compareObjects(ctx) })
 	}
@@ -109,17 +103,11 @@ func (r *plannedRestore) check(ctx context.Context, compare bool) error {
 		r.Kubelets = findKubelets(ctx, r.cluster, to, r.Plane.KubernetesErr)
 	}
 	r.checked = true
-	return r.Check(ctx)
-}
-
-func (r *plannedRestore) compareObjects(ctx context.Context) *objectLoss {
-	switch v := &r.Plane.Verdict; {
-	case v.State == topology.StateLost:
-		return &objectLoss{unknown: "they are missing in etcd, and the API server may answer from its cache"}
-	case v.Serving < v.Quorum: // an API server then accepts requests for objects, but does not answer them
-		return findObjectLoss(ctx, r.cluster, r.Plan, r.Plane.KubernetesErr)
+	err := r.Check(ctx)
+	if comparing.Wait(); r.loss != nil {
+		r.Loss.Objects = &r.loss.Summary
 	}
-	return findObjectLoss(ctx, r.cluster, r.Plan, "")
+	return err
 }
 
 // nothingPlanned reports whether check has ended without a plan that is worth showing.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/absence"
 	"github.com/etcd-restore/etcd-restore/pkg/proof"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
@@ -15,23 +16,28 @@ import (
 const (
 	// proofTimeout is how long the checks may fail after a restore.
 	proofTimeout = 2 * time.Minute
+	// proofPerNode extends proofTimeout, because the controllers first read all objects.
+	proofPerNode = 100 * time.Millisecond
 	// settlingTime is how long it is normal after a restore that leases are not renewed yet.
 	settlingTime = 45 * time.Second
 )
 
-// prove checks the restored control plane until all checks pass or the time is up.
-func prove(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, run string, excluded []string) (*proof.Report, error) {
+// prove checks the restored control plane until all checks pass or the time is up. Workers that were absent before the
+// work has begun do not count.
+func prove(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, run string, excluded []string, workBegun time.Time) (*proof.Report, error) {
 	fmt.Fprintln(o.Streams.ErrOut, "Checking the result ...")
 	answered := o.Waiting("the nodes to answer, and the members to compare their data")
 	defer answered()
-	check, begun, printed := f.Checker(run, proof.Scope{Excluded: excluded, Hints: o.Hints()}), time.Now(), ""
+	scope := proof.Scope{Excluded: excluded, Hints: o.Hints(), Before: &absence.Evidence{Begun: workBegun}}
+	rounds, begun, printed := f.Rounds(run), time.Now(), ""
 	wait := cli.WaitOptions{Wait: proofTimeout}
 	report, err := wait.Until(ctx, func(ctx context.Context) (*proof.Report, error) {
-		report, err := check(ctx)
+		report, err := rounds.Check(ctx, scope)
 		answered()
 		if err != nil || report.Err() == nil {
 			return report, err
 		}
+		wait.Wait = max(wait.Wait, proofLimit(report))
 		if text := whyNotYet(report, time.Since(begun)); text != printed {
 			printed = text
 			o.Note(text)
@@ -42,6 +48,11 @@ func prove(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, run strin
 		return nil, err
 	}
 	return report, report.Err()
+}
+
+// proofLimit returns how long the checks may fail in a cluster of this size.
+func proofLimit(report *proof.Report) time.Duration {
+	return proofTimeout + (time.Duration(len(report.Nodes)) * proofPerNode).Truncate(10*time.Second)
 }
 
 // whyNotYet returns why the checks are repeated. waited is the time since the first round.
@@ -56,7 +67,7 @@ func whyNotYet(report *proof.Report, waited time.Duration) string {
 		switch {
 		case r.State == proof.OK:
 		case normal[r.Check] == "" || waited > settlingTime:
-			return report.Err().Error() + "; repeating the checks for up to " + page.Seconds(proofTimeout)
+			return report.Err().Error() + "; repeating the checks for up to " + page.Seconds(proofLimit(report))
 		default:
 			awaited = append(awaited, normal[r.Check])
 		}

@@ -49,7 +49,7 @@ func finish(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, result *
 			excluded = f.LeftOut(ctx, result.Run)
 			r.Excluded = jsonfield.List(excluded)
 		}
-		r.Check, err = prove(ctx, o, f, result.Run, withHosts(plane, excluded))
+		r.Check, err = prove(ctx, o, f, result.Run, withHosts(plane, excluded), result.Stopped)
 		if err != nil {
 			again := "check " + result.Run
 			for _, name := range excluded {

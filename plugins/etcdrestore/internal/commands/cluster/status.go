@@ -91,6 +91,7 @@ func (o *StatusOptions) Validate() error {
 
 // Run shows the status.
 func (o *StatusOptions) Run(ctx context.Context) error {
+	o.Workers = true
 	o.Pods.Patience, o.SurveyTimeout = o.Timeout, o.Timeout
 	if o.Watch {
 		return o.watch(ctx)

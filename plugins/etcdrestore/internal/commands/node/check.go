@@ -51,6 +51,9 @@ type NodeCheckOptions struct {
 	cli.WaitOptions
 	Facts        bool
 	HashRevision int64
+
+	skipNodes bool
+	memory    *proof.HashMemory
 }
 
 // AddFlags adds the flags to fs.
@@ -58,7 +61,8 @@ func (o *NodeCheckOptions) AddFlags(fs *pflag.FlagSet) {
 	o.WaitOptions.AddFlags(fs)
 	fs.BoolVar(&o.Facts, "facts", false, "print the facts about this node, for checks of all nodes")
 	fs.Int64Var(&o.HashRevision, "hash-revision", 0, "with --facts: hash this member at a `REVISION`")
-	for _, name := range []string{"facts", "hash-revision"} {
+	fs.BoolVar(&o.skipNodes, "skip-nodes", false, "with --facts: do not list the Nodes")
+	for _, name := range []string{"facts", "hash-revision", "skip-nodes"} {
 		fs.Lookup(name).Hidden = true
 	}
 }
@@ -85,6 +89,7 @@ func (o *NodeCheckOptions) Run(ctx context.Context, run string) error {
 		}
 		return o.Print(o.Streams.Out, results.NodeFacts{TypeMeta: cli.Kind("NodeFacts"), Facts: facts})
 	}
+	o.memory = &proof.HashMemory{}
 	report, err := o.Until(ctx, func(ctx context.Context) (*proof.Report, error) {
 		facts, status, err := o.gather(ctx, run)
 		if err != nil {
@@ -115,7 +120,7 @@ func (o *NodeCheckOptions) gather(ctx context.Context, run string) (proof.Facts,
 	}
 	facts, err := proof.Gather(ctx, proof.Request{
 		Facts: seen, Node: o.Node(), Run: run, Kubeconfigs: o.kubeconfigs(),
-		HashRevision: o.HashRevision, Alone: !o.Facts,
+		HashRevision: o.HashRevision, Alone: !o.Facts, Memory: o.memory, SkipNodes: o.skipNodes,
 	})
 	return facts, results.StatusResult(v.State, v.Message, next), err
 }

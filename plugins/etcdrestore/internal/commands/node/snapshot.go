@@ -15,14 +15,11 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/protocol/blocks"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
-	"github.com/etcd-restore/etcd-restore/pkg/kubediff"
-	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/store"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/save"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
@@ -33,13 +30,15 @@ import (
 func newCmdNodeSnapshot(n *NodeOptions) *cobra.Command {
 	o := snapshotOptions{n}
 	actions := map[string]func(context.Context) error{
-		nodeapi.SnapshotDescribe: answering(n, o.describe),
-		nodeapi.SnapshotDecide:   answering(n, o.decide),
-		nodeapi.SnapshotKeys:     answering(n, o.keys),
-		nodeapi.SnapshotHas:      answering(n, o.has),
-		nodeapi.SnapshotImport:   answering(n, o.importFile),
-		nodeapi.SnapshotExport:   answering(n, o.export),
-		nodeapi.SnapshotCompare:  answering(n, o.compare),
+		nodeapi.SnapshotDescribe:    answering(n, o.describe),
+		nodeapi.SnapshotDecide:      answering(n, o.decide),
+		nodeapi.SnapshotKeys:        answering(n, o.keys),
+		nodeapi.SnapshotObjects:     answering(n, o.objects),
+		nodeapi.SnapshotNodesBefore: answering(n, o.nodesBefore),
+		nodeapi.SnapshotHas:         answering(n, o.has),
+		nodeapi.SnapshotImport:      answering(n, o.importFile),
+		nodeapi.SnapshotExport:      answering(n, o.export),
+		nodeapi.SnapshotCompare:     answering(n, o.compare),
 	}
 	return &cobra.Command{
 		Use:    "snapshot ACTION",
@@ -78,7 +77,7 @@ func (o snapshotOptions) describe(ctx context.Context, r nodeapi.DescribeRequest
 	if d.SHA256, _, err = file.Digest(ctx); err != nil {
 		return d, err
 	}
-	if d.File, err = transport.OpenFile(ctx, file.Name()); err != nil {
+	if d.File, err = asFile(ctx, file); err != nil {
 		return d, err
 	}
 	source, err := evidence.FromSnapshot(file.Name())
@@ -92,6 +91,15 @@ func (o snapshotOptions) describe(ctx context.Context, r nodeapi.DescribeRequest
 	return d, file.Unchanged()
 }
 
+// asFile returns the size and the SHA-256 of a verified snapshot. It only reads a compressed one again.
+func asFile(ctx context.Context, f *snapshot.File) (transport.File, error) {
+	info, err := os.Stat(f.Name())
+	if sum := f.FileSHA256(); err == nil && sum != "" && info.Mode().IsRegular() {
+		return transport.File{Path: f.Name(), Size: info.Size(), SHA256: sum}, nil
+	}
+	return transport.OpenFile(ctx, f.Name())
+}
+
 func (o snapshotOptions) decide(ctx context.Context, b noderestore.Basis) (d nodeapi.Decided, err error) {
 	b.Snapshot, b.File, b.ReadElsewhere = o.locate(b.Snapshot), nil, true
 	d.Decision, d.Notes, err = noderestore.Decide(ctx, b)
@@ -100,19 +108,6 @@ func (o snapshotOptions) decide(ctx context.Context, b noderestore.Basis) (d nod
 		d.Notes[i] = o.withoutRoot(note)
 	}
 	return d, err
-}
-
-func (o snapshotOptions) keys(ctx context.Context, path string) ([]byte, error) {
-	file, err := snapshot.OpenContext(ctx, o.locate(path))
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	index, _, err := cli.IndexOf(ctx, file, kubeobject.Options{})
-	if err != nil {
-		return nil, err
-	}
-	return new(kubediff.Keys).Pack(index)
 }
 
 func (o snapshotOptions) has(_ context.Context, sum string) (bool, error) {

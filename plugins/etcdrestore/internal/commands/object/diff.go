@@ -34,9 +34,10 @@ func NewCmdDiff(streams cli.Streams, opts *cli.Options) *cobra.Command {
 		Long: `Show which objects of a cluster a restore of a snapshot would bring back (+),
 remove (-) and change (~). The snapshot is compared with another snapshot, with
 the live API server (--live), or with a live etcd (--endpoints). The output
-starts with the numbers for each resource, followed by the names. With -o diff,
-it also shows the fields that differ: - is the current value, + is the value
-after a restore.
+starts with the numbers for each resource, followed by the names. Of more than
+40 objects, it names a few of each resource; -o name lists all. With -o diff, it
+shows all objects with the fields that differ: - is the current value, + is the
+value after a restore.
 
 Events, leases, node heartbeats and times in endpoints change all the time: they
 are only counted, unless you give --all. Without --all, --live does not even
@@ -230,21 +231,21 @@ func (o *DiffOptions) compareOther(ctx context.Context, snapshot *indexed, d *di
 	return cmp.Or(snapshot.file.Explain(err), other.file.Unchanged())
 }
 
-func (o *DiffOptions) options(want func(kubeobject.Path) bool) kubediff.Options {
-	return kubediff.Options{Wanted: want, Fields: o.Form == formDiff, Noise: o.All, Secret: o.ShowSecrets, Spec: o.Spec}
+func (o *DiffOptions) options(want []kubeschema.GroupResource) kubediff.Options {
+	return kubediff.Options{Resources: want, Namespace: *o.Namespace, Fields: o.Form == formDiff, Noise: o.All, Secret: o.ShowSecrets, Spec: o.Spec}
 }
 
 // etcdOptions returns the options for comparing with an etcd or a snapshot, which can also contain keys of
 // other programs.
-func (o *DiffOptions) etcdOptions(want func(kubeobject.Path) bool) kubediff.Options {
+func (o *DiffOptions) etcdOptions(want []kubeschema.GroupResource) kubediff.Options {
 	options := o.options(want)
 	options.Foreign = len(o.Resources) == 0 && *o.Namespace == ""
 	return options
 }
 
-// wanted returns a function that reports whether -n and the arguments select an object. It accepts names of
+// wanted returns the resources in the arguments. It accepts names of
 // custom resources that exist on either side.
-func (o *DiffOptions) wanted(names ...*kubeobject.Names) (func(kubeobject.Path) bool, error) {
+func (o *DiffOptions) wanted(names ...*kubeobject.Names) ([]kubeschema.GroupResource, error) {
 	var chosen []kubeschema.GroupResource
 	for _, arg := range o.Resources {
 		for name := range strings.SplitSeq(arg, ",") {
@@ -264,14 +265,7 @@ func (o *DiffOptions) wanted(names ...*kubeobject.Names) (func(kubeobject.Path) 
 			chosen = append(chosen, r)
 		}
 	}
-	namespace := *o.Namespace
-	return func(p kubeobject.Path) bool {
-		if len(chosen) == 0 {
-			return namespace == "" || p.Namespace == namespace
-		}
-		inNamespace := namespace == "" || p.Namespace == "" || p.Namespace == namespace
-		return slices.Contains(chosen, p.Resource) && inNamespace
-	}, nil
+	return chosen, nil
 }
 
 // indexed is a snapshot with an index of its objects.
@@ -375,6 +369,22 @@ func (o *EtcdOptions) config(endpoints []string) etcdclient.Config {
 	return c
 }
 
+// listKeys adds the keys that the options may select to a state, and returns their revision.
+func listKeys(ctx context.Context, client *etcdclient.Client, endpoint string, o kubediff.Options, state *kubediff.Listed) (int64, error) {
+	if err := client.Answers(ctx, endpoint); err != nil {
+		return 0, err
+	}
+	from, end := state.Layout.Prefix()+"/", state.Layout.Prefix()+"0"
+	if o.Foreign {
+		from, end = "\x00", "\x00" // all keys
+	}
+	return client.KeysBetween(ctx, endpoint, from, end, func(k etcdclient.Key) (string, error) {
+		key := string(k.Key)
+		state.Add(key, k.Create, k.Mod)
+		return o.NextKey(kubeobject.Entry{Path: state.Layout.Path(key), Key: key}), nil
+	})
+}
+
 // compareEtcd compares the snapshot with the keys of a live etcd.
 func (o *DiffOptions) compareEtcd(ctx context.Context, s *indexed, d *diffReport) error {
 	want, err := o.wanted(s.names)
@@ -393,10 +403,7 @@ func (o *DiffOptions) compareEtcd(ctx context.Context, s *indexed, d *diffReport
 	var errs []error
 	for _, endpoint := range endpoints {
 		other := &kubediff.Listed{Layout: kubeobject.NewLayout(s.index.Prefix), Decoder: s.index.Decoder}
-		revision, err := client.Keys(ctx, endpoint, "", func(k etcdclient.Key) error {
-			other.Add(string(k.Key), k.Create, k.Mod)
-			return nil
-		})
+		revision, err := listKeys(ctx, client, endpoint, o.etcdOptions(want), other)
 		if err != nil {
 			errs = append(errs, err)
 			continue

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -29,6 +30,7 @@ type diffReport struct {
 	tally     kubediff.Tally
 	all       bool // noise is listed, too
 	spec      bool // noise includes all changes that no user can have made
+	brief     bool // the text has to fit a screen
 	fields    int  // number of objects whose fields are stored
 }
 
@@ -54,7 +56,7 @@ type diffChange struct {
 
 func newDiffReport(o *DiffOptions) *diffReport {
 	return &diffReport{
-		TypeMeta: cli.Kind("Diff"), Snapshot: o.Snapshot, Other: o.Other, all: o.All, spec: o.Spec,
+		TypeMeta: cli.Kind("Diff"), Snapshot: o.Snapshot, Other: o.Other, all: o.All, spec: o.Spec, brief: o.Form == "" && !o.All,
 		Resources: []diffCounts{}, Changes: []diffChange{}, Warnings: []string{}, Skipped: []string{},
 	}
 }
@@ -107,7 +109,7 @@ func (d *diffReport) print(o *DiffOptions) error {
 		for _, s := range d.Skipped {
 			fmt.Fprintf(o.streams.ErrOut, "not compared: %s\n", output.Clean(s))
 		}
-		_, err := io.WriteString(o.streams.Out, d.list(plainPaint))
+		_, err := io.WriteString(o.streams.Out, listChanges(d.Changes, plainPaint))
 		return err
 	}
 	if o.Format != cli.Text {
@@ -156,9 +158,13 @@ func (d *diffReport) text(paint paint) string {
 		p.Section("")
 		p.Table(rows)
 	}
-	if names := d.list(paint); names != "" {
+	shown := d.shown()
+	if names := listChanges(shown, paint); names != "" {
 		p.Section("")
 		p.Raw(strings.TrimSuffix(names, "\n"))
+	}
+	if more := len(d.Changes) - len(shown); more > 0 {
+		p.Line("and %d more: -o name lists all", more)
 	}
 	if (d.Noise > 0 && !d.all) || len(d.Warnings)+len(d.Skipped)+d.OtherKeys > 0 {
 		p.Section("")
@@ -171,19 +177,35 @@ func (d *diffReport) text(paint paint) string {
 	} else if d.Noise > 0 && !d.all {
 		p.Line("note: %s left out, --all shows them", page.Count(d.Noise, "routine change"))
 	}
-	for _, w := range d.Warnings {
+	for _, w := range page.First(d.Warnings) {
 		p.Fold("warning: ", "         ", w)
 	}
-	for _, s := range d.Skipped {
+	for _, s := range page.First(d.Skipped) {
 		p.Fold("not compared: ", "              ", s)
 	}
 	return p.String()
 }
 
-// list returns a line for each object, followed by the lines for its fields.
-func (d *diffReport) list(paint paint) string {
+// maxNames is the number of objects that a brief text names.
+const maxNames = 40
+
+// shown returns the changes that the text names. If they are too many, it takes the first ones of each resource and operation.
+func (d *diffReport) shown() []diffChange {
+	shown := d.Changes
+	for each := maxNames; d.brief && len(shown) > maxNames && each > 0; each-- {
+		counts := map[string]int{}
+		shown = slices.DeleteFunc(slices.Clone(shown), func(c diffChange) bool {
+			counts[string(c.Op)+c.Resource]++
+			return counts[string(c.Op)+c.Resource] > each
+		})
+	}
+	return shown
+}
+
+// listChanges returns a line for each object, followed by the lines for its fields.
+func listChanges(changes []diffChange, paint paint) string {
 	var b strings.Builder
-	for _, c := range d.Changes {
+	for _, c := range changes {
 		sign := map[kubediff.Op]string{kubediff.Restore: "+", kubediff.Remove: "-", kubediff.Alter: "~"}[c.Op]
 		line := sign + " " + output.Clean(c.Resource+"/"+page.Joined("/", c.Namespace, c.Name))
 		if c.Error != "" {

@@ -250,9 +250,7 @@ func (o *UndoOptions) config() (*rest.Config, error) {
 	if err != nil {
 		return nil, output.WithHint(fmt.Errorf("undo needs an API server: %w", err), "give --kubeconfig")
 	}
-	config = cli.ForManyRequests(config)
-	config.QPS = -1 // no limit: undo sends few requests at a time, and the API server has its own flow control
-	return config, nil
+	return cli.ForManyRequests(config), nil
 }
 
 func (o *UndoOptions) undo(ctx context.Context, config *rest.Config, s undo.Snapshot, find planner) error {

@@ -118,3 +118,28 @@ func TestCheckerHashesOnce(t *testing.T) {
 		}
 	}
 }
+
+// One node lists the Nodes in each round, and a member that is down does not make the other one hash again.
+func TestCheckerWithNodeDown(t *testing.T) {
+	t.Parallel()
+	hashed, listed := 0, 0
+	down := &fleettest.Node{Host: "cp1", Answer: func([]string) (any, error) { return nil, errors.New("down") }}
+	up := &fleettest.Node{Host: "cp2", Answer: func(args []string) (any, error) {
+		f := fleettest.Facts("cp2", "a2")
+		switch {
+		case slices.Contains(args, "--hash-revision=100"):
+			hashed, f.Hashes = hashed+1, []proof.Hash{{Member: "a2", Revision: 100}}
+		case slices.Contains(args, "--skip-nodes"):
+			f.API.Nodes, f.API.NodesError = nil, "not asked"
+		default:
+			listed++
+		}
+		return f, nil
+	}}
+	rounds := fleettest.New(down, up).Rounds("")
+	for round := 1; round < 5; round++ {
+		if report, err := rounds.Check(t.Context(), proof.Scope{}); err != nil || hashed != 1 || listed != round || len(report.Nodes) != 2 {
+			t.Fatalf("round %d: %d hashes, %d lists: %v, %+v", round, hashed, listed, err, report)
+		}
+	}
+}

@@ -208,11 +208,7 @@ func Ask(ctx context.Context, n transport.Node, timeout time.Duration) topology.
 // applies no writes while it computes its hash.
 func (f *Fleet) hashes(ctx context.Context, members []*topology.Node, revision int64) (all []proof.Hash) {
 	for _, m := range members {
-		facts := factsOf(ctx, f.Named(m.Host), nodeapi.FactsRequest{HashRevision: revision})
-		if len(facts.Hashes) == 0 {
-			facts.Hashes = []proof.Hash{{Member: m.Member.ID, Error: cmp.Or(facts.Error, facts.Etcd.Error)}}
-		}
-		all = append(all, facts.Hashes...)
+		all = append(all, hashOf(ctx, f.Named(m.Host), m.Member.ID, revision)...)
 	}
 	return all
 }

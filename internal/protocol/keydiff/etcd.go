@@ -1,0 +1,93 @@
+package keydiff
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
+	"github.com/etcd-restore/etcd-restore/pkg/kubediff"
+	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
+)
+
+const (
+	// simultaneous is the number of ranges that are read at the same time.
+	simultaneous = 8
+	// maxAnswer limits the total length of the keys in an answer, in bytes. That is about 400,000 keys.
+	maxAnswer = 24 << 20
+)
+
+// Etcd is a member that serves.
+type Etcd struct {
+	Client   *etcdclient.Client
+	Endpoint string
+}
+
+// Answer compares the ranges in their order. If a request fails or ctx ends, it returns what it has found until then.
+func (e Etcd) Answer(ctx context.Context, q Question) Answer {
+	a, r := Answer{Differ: map[int][]Key{}}, reader{Etcd: e, layout: kubeobject.NewLayout(q.Prefix), since: q.Revision}
+	for ranges := range slices.Chunk(q.Ranges, simultaneous) {
+		keys, errs := make([][]Key, len(ranges)), make([]error, len(ranges))
+		var all sync.WaitGroup
+		for i := range ranges {
+			all.Go(func() { keys[i], errs[i] = r.differing(ctx, ranges[i]) })
+		}
+		all.Wait()
+		for i := range ranges {
+			if errs[i] != nil {
+				a.Stopped = cmp.Or(context.Cause(ctx), errs[i]).Error()
+				return a
+			}
+			if keys[i] != nil {
+				a.Differ[a.Compared] = keys[i]
+			}
+			a.Compared++
+		}
+	}
+	return a
+}
+
+type reader struct {
+	Etcd
+	layout *kubeobject.Layout
+	since  int64        // only objects with a later change get an essence
+	size   atomic.Int64 // of the keys in the answer
+}
+
+var errTooMany = errors.New("too many objects differ")
+
+// differing returns the keys in a range, or nil if they have its checksum.
+func (r *reader) differing(ctx context.Context, in Range) ([]Key, error) {
+	keys, total, size := []Key{}, uint64(0), int64(0)
+	revision, err := r.Client.KeysBetween(ctx, r.Endpoint, in.From, in.End, func(k etcdclient.Key) (string, error) {
+		key := string(k.Key)
+		if p := r.layout.Path(key); isObject(key, p) && !kubediff.IsNoise(p) {
+			keys, total, size = append(keys, Key{Key: key, Mod: k.Mod}), total+sum(key, k.Mod), size+int64(len(key))
+		}
+		if r.size.Load()+size > maxAnswer {
+			return "", errTooMany
+		}
+		return "", nil
+	})
+	if err != nil || total == in.Sum {
+		return nil, err
+	}
+	r.size.Add(size)
+	return keys, r.addEssences(ctx, keys, revision)
+}
+
+func (r *reader) addEssences(ctx context.Context, keys []Key, revision int64) error {
+	var names []string
+	var changed []*Key
+	for i, k := range keys {
+		if k.Mod > r.since && kubediff.ContentMatters(r.layout.Path(k.Key).Resource) {
+			names, changed = append(names, k.Key), append(changed, &keys[i])
+		}
+	}
+	return r.Client.Values(ctx, r.Endpoint, names, revision, func(i int, value []byte) {
+		changed[i].Essence = kubediff.Essence(r.layout.Path(names[i]).Resource, value)
+	})
+}

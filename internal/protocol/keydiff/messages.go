@@ -1,0 +1,80 @@
+// Package keydiff compares a snapshot with an etcd on another machine, without sending their objects.
+//
+// The side with the snapshot divides its keys into ranges, and sends a checksum of the keys and revisions in each range. The side
+// with etcd answers with the keys and revisions of the ranges that differ. Where the content of a changed object decides about noise or
+// warnings, it adds a kubediff.Essence. Any other object counts as changed if it has another revision.
+package keydiff
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"unicode/utf8"
+
+	"github.com/klauspost/compress/gzip"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
+)
+
+// Question describes a snapshot.
+type Question struct {
+	Prefix   string  // --etcd-prefix
+	Revision int64   // of the last change of an object
+	Ranges   []Range // the most important ones first
+}
+
+// Range is a range of keys.
+type Range struct {
+	From, End string
+	Sum       uint64
+}
+
+// Answer describes how etcd differs from the snapshot of a Question.
+type Answer struct {
+	Compared int           // number of ranges
+	Stopped  string        // why the other ranges were not compared
+	Differ   map[int][]Key // all keys of the ranges that differ, by their indexes
+}
+
+// Key is the key of an object, with the revision of its last change.
+type Key struct {
+	Key     string                     `json:"k"`
+	Mod     int64                      `json:"m"`
+	Essence *unstructured.Unstructured `json:"e,omitempty"`
+}
+
+// sum returns the share of a key in the checksum of its range.
+func sum(key string, mod int64) uint64 {
+	hash := sha256.Sum256(binary.BigEndian.AppendUint64([]byte(key), uint64(mod)))
+	return binary.BigEndian.Uint64(hash[:])
+}
+
+// isObject reports whether a key is one that API servers serve.
+func isObject(key string, p kubeobject.Path) bool {
+	return !p.Foreign && !kubeobject.Unserved(p.Resource) && utf8.ValidString(key)
+}
+
+// Pack returns the answer compressed.
+func (a *Answer) Pack() ([]byte, error) {
+	var packed bytes.Buffer
+	z := gzip.NewWriter(&packed)
+	err := errors.Join(json.NewEncoder(z).Encode(a), z.Close())
+	return packed.Bytes(), err
+}
+
+// Unpack reads the result of Pack.
+func Unpack(packed []byte) (a Answer, err error) {
+	z, err := gzip.NewReader(bytes.NewReader(packed))
+	if err == nil {
+		err = json.NewDecoder(io.LimitReader(z, 4*maxAnswer)).Decode(&a)
+	}
+	if err != nil {
+		return a, fmt.Errorf("read the keys that differ: %w", err)
+	}
+	return a, nil
+}

@@ -1,0 +1,138 @@
+package keydiff
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/pkg/kubediff"
+	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
+)
+
+// rangeSize is the largest number of a snapshot's keys in a range.
+const rangeSize = 128
+
+// Compare compares a snapshot with the etcd that ask reaches.
+func Compare(ctx context.Context, index *kubeobject.Index, ask func(context.Context, Question) (Answer, error)) (*Summary, error) {
+	parts, q := divide(index), Question{Prefix: index.Prefix}
+	for _, p := range parts {
+		q.Ranges = append(q.Ranges, p.Range)
+		for _, e := range p.entries {
+			q.Revision = max(q.Revision, e.Mod)
+		}
+	}
+	a, err := ask(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	if a.Compared <= 0 || a.Compared > len(parts) {
+		return nil, errors.New(cmp.Or(a.Stopped, "the answer does not fit the snapshot"))
+	}
+	j := judge{index: index, layout: kubeobject.NewLayout(index.Prefix)}
+	for i, p := range parts[:a.Compared] {
+		if live, differs := a.Differ[i]; differs {
+			if err := cmp.Or(ctx.Err(), j.compare(p.entries, live)); err != nil {
+				return nil, err
+			}
+		}
+	}
+	summary := j.Summary()
+	if a.Compared < len(parts) {
+		summary.Unknown = a.Stopped + "; not completely compared: " + english.Some(resourcesIn(parts[a.Compared:]), 5)
+	}
+	return summary, nil
+}
+
+// part is a range with the objects of the snapshot in it, which belong to one resource.
+type part struct {
+	Range
+	entries []kubeobject.Entry
+}
+
+// divide returns ranges that cover all keys below the prefix, except for the resources of the snapshot that are only noise.
+// The namespaces come first, because they show the largest losses.
+func divide(index *kubeobject.Index) []part {
+	var namespaces, others []part
+	current := part{Range: Range{From: index.Prefix + "/"}}
+	cut := func(end, next string) {
+		if current.End = end; len(current.entries) > 0 && isNamespace(current.entries[0].Path) {
+			namespaces = append(namespaces, current)
+		} else if current.From < end {
+			others = append(others, current)
+		}
+		current = part{Range: Range{From: next}}
+	}
+	for e := range index.All() {
+		if e.Key < current.From || !isObject(e.Key, e.Path) {
+			continue
+		}
+		switch dir, end := e.Dir(); {
+		case kubediff.IsNoise(kubeobject.Path{Resource: e.Resource}):
+			cut(dir, end)
+		case dir > current.From:
+			cut(dir, dir)
+		case len(current.entries) == rangeSize:
+			cut(e.Key, e.Key)
+		}
+		if !kubediff.IsNoise(e.Path) {
+			current.entries, current.Sum = append(current.entries, e), current.Sum+sum(e.Key, e.Mod)
+		}
+	}
+	cut(index.Prefix+"0", "") // the character after the slash
+	return append(namespaces, others...)
+}
+
+func resourcesIn(parts []part) (names []string) {
+	for _, p := range parts {
+		if len(p.entries) > 0 {
+			names = append(names, p.entries[0].Resource.String())
+		}
+	}
+	return append(slices.Compact(names), "new resources")
+}
+
+// judge counts the changes in the ranges that differ.
+type judge struct {
+	Counter
+	index  *kubeobject.Index
+	layout *kubeobject.Layout
+}
+
+// compare merges the sorted keys of both sides of a range.
+func (j *judge) compare(stored []kubeobject.Entry, live []Key) (err error) {
+	for len(stored)+len(live) > 0 && err == nil {
+		switch {
+		case len(live) == 0 || len(stored) > 0 && stored[0].Key < live[0].Key:
+			err, stored = j.add(kubediff.Restore, stored[0], nil), stored[1:]
+		case len(stored) == 0 || live[0].Key < stored[0].Key:
+			j.Add(kubediff.Judge(j.layout.Path(live[0].Key), nil, cmp.Or(live[0].Essence, &unstructured.Unstructured{}), kubediff.Options{}))
+			live = live[1:]
+		default:
+			if stored[0].Mod != live[0].Mod {
+				err = j.add(kubediff.Alter, stored[0], live[0].Essence)
+			}
+			stored, live = stored[1:], live[1:]
+		}
+	}
+	return err
+}
+
+// add counts the change of an object of the snapshot. was is the essence of the live object, or nil.
+func (j *judge) add(op kubediff.Op, e kubeobject.Entry, was *unstructured.Unstructured) error {
+	change := kubediff.Change{Op: op, Path: e.Path}
+	if !kubediff.ContentMatters(e.Resource) || op == kubediff.Alter && was == nil {
+		j.Add(change)
+		return nil
+	}
+	return j.index.Value(e, func(value []byte) error {
+		if will := kubediff.Essence(e.Resource, value); will != nil {
+			change = kubediff.Judge(e.Path, will, was, kubediff.Options{})
+		}
+		j.Add(change)
+		return nil
+	})
+}

@@ -1,0 +1,33 @@
+package proof
+
+import "slices"
+
+// HashMemory keeps hashes between the rounds of a check, because a member applies no writes while it hashes its data.
+type HashMemory struct {
+	members     []string
+	hashes      []Hash
+	pause, left int // rounds between two attempts, and until the next one
+}
+
+// maxPause is the largest number of rounds between two attempts.
+const maxPause = 60
+
+// Hashes returns the result of compute, or that of an earlier call with the same members. It keeps equal hashes. Otherwise
+// it tries again in the next round, because a compaction may have interfered, and then less and less often. m may be nil.
+func (m *HashMemory) Hashes(members []string, compute func() []Hash) []Hash {
+	if m == nil {
+		return compute()
+	}
+	differs := func(h Hash) bool { return !h.Comparable(m.hashes[0]) || h.Hash != m.hashes[0].Hash }
+	switch {
+	case len(m.hashes) == 0 || !slices.Equal(members, m.members):
+		*m = HashMemory{members: members, hashes: compute()}
+	case !slices.ContainsFunc(m.hashes, differs):
+	case m.left > 0:
+		m.left--
+	default:
+		m.pause = min(4*m.pause+3, maxPause)
+		m.hashes, m.left = compute(), m.pause
+	}
+	return m.hashes
+}

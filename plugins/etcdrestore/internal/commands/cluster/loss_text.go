@@ -1,0 +1,64 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/keydiff"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+)
+
+// print adds the section about objects.
+func (l *objectLoss) print(p *page.Page) {
+	if l == nil {
+		return
+	}
+	if l.With == "" {
+		p.Section("Objects")
+		p.Fact("unknown", "cannot be compared with the live ones: %s", l.Unknown)
+		return
+	}
+	p.Section("Objects, compared with %s", l.With)
+	p.Fact("incomplete", "%s", l.Unknown)
+	p.Fact("brings back", "%s", l.most(func(c keydiff.Counts) int { return c.Restore }))
+	p.Fact("removes", "%s", l.most(func(c keydiff.Counts) int { return c.Remove }))
+	p.Fact("", "%s", l.namespaces())
+	p.Fact("changes", "%s", l.most(func(c keydiff.Counts) int { return c.Change }))
+	for _, w := range page.First(l.Warnings) {
+		p.Fact("warning", "%s", w)
+	}
+	p.Fact("by name", "%s", l.more)
+}
+
+// namespaces returns the namespaces that would be removed, or "".
+func (l *objectLoss) namespaces() string {
+	switch {
+	case l == nil || len(l.Namespaces) == 0:
+		return ""
+	case len(l.Namespaces) == 1:
+		return "the whole namespace " + l.Namespaces[0]
+	}
+	return "the whole namespaces " + english.Some(l.Namespaces, 10)
+}
+
+// most returns the resources with the highest counts.
+func (l *objectLoss) most(of func(keydiff.Counts) int) string {
+	const some = 5
+	resources := slices.DeleteFunc(slices.Clone(l.Resources), func(c keydiff.Counts) bool { return of(c) == 0 })
+	slices.SortStableFunc(resources, func(a, b keydiff.Counts) int { return cmp.Compare(of(b), of(a)) })
+	var words []string
+	for i, c := range resources {
+		if i == some {
+			words = append(words, fmt.Sprintf("%d more resources", len(resources)-some))
+			break
+		}
+		words = append(words, fmt.Sprintf("%d %s", of(c), c.Resource))
+	}
+	if l.Unknown != "" {
+		return cmp.Or(page.Prefixed("at least ", strings.Join(words, ", ")), "unknown")
+	}
+	return cmp.Or(strings.Join(words, ", "), "none")
+}
