@@ -42,7 +42,7 @@ func (c *Cluster) inspect(ctx context.Context, items []*Item, force bool, tell f
 			if !i.untouched() {
 				defer i.unpack()()
 			}
-			i.compare(force)
+			i.compare(force, c.KubectlFlags)
 			i.compareStatus(c.RestoreStatus, force)
 		}
 		return ofConnection(err)
@@ -62,7 +62,7 @@ func (i *Item) compareUnread() {
 }
 
 // compare sets the action of an item whose object exists.
-func (i *Item) compare(force bool) {
+func (i *Item) compare(force bool, kubectlFlags string) {
 	if i.Ending = i.live.GetDeletionTimestamp() != nil; i.Ending {
 		i.fail("it is being deleted, and can only be created again after that")
 		if finalizers := i.live.GetFinalizers(); len(finalizers) > 0 {
@@ -96,7 +96,7 @@ func (i *Item) compare(force bool) {
 	}
 	if !i.Needed && i.change == nil && !i.untouched() {
 		i.noteIssued()
-		i.noteAssigned(i.live)
+		i.noteAssigned(i.live, kubectlFlags)
 	}
 }
 
@@ -128,7 +128,7 @@ func paths(a, b *unstructured.Unstructured) (fields []string) {
 }
 
 // noteAssigned adds notes about values that the cluster assigns, and that undo does not change in an existing object.
-func (i *Item) noteAssigned(live *unstructured.Unstructured) {
+func (i *Item) noteAssigned(live *unstructured.Unstructured, kubectlFlags string) {
 	differs := func(what string, field ...string) {
 		if was, is := text(i.object, field...), text(live, field...); was != is && was != "" && is != "" {
 			i.note(fmt.Sprintf("its %s is %s now, and was %s", what, is, was))
@@ -138,7 +138,8 @@ func (i *Item) noteAssigned(live *unstructured.Unstructured) {
 	case "Service":
 		differs("clusterIP", "spec", "clusterIP")
 		if (text(i.object, "spec", "clusterIP") == "None") != (text(live, "spec", "clusterIP") == "None") {
-			i.note("only one of them is headless, which cannot be changed: delete the Service, and run undo again")
+			i.note("only one of them is headless, which cannot be changed. Its name does not resolve from this command until the next undo: " +
+				kubectl("delete", i.Path) + kubectlFlags)
 		}
 	case "Node":
 		differs("podCIDR", "spec", "podCIDR")

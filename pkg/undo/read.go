@@ -3,10 +3,12 @@ package undo
 import (
 	"cmp"
 	"context"
+	"errors"
 	"iter"
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -16,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic"
 
+	"github.com/etcd-restore/etcd-restore/internal/protocol/kubelist"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 )
 
@@ -138,23 +141,22 @@ func (c *Cluster) visit(ctx context.Context, s shelf, do func(*unstructured.Unst
 // pages returns the objects of a list, and keeps only one page in memory. An error ends the sequence.
 func pages(ctx context.Context, client dynamic.ResourceInterface, options metav1.ListOptions) iter.Seq2[*unstructured.Unstructured, error] {
 	return func(yield func(*unstructured.Unstructured, error) bool) {
-		for options.Limit = cmp.Or(options.Limit, pageSize); ; {
-			page, err := client.List(ctx, options)
-			if err != nil {
-				yield(nil, err)
-				return
-			}
+		options.Limit = cmp.Or(options.Limit, pageSize)
+		err := kubelist.Pages(ctx, time.Minute, options, client.List, func(page *unstructured.UnstructuredList) error {
 			for _, o := range page.Items {
 				if !yield(&o, nil) {
-					return
+					return errEnoughListed
 				}
 			}
-			if options.Continue = page.GetContinue(); options.Continue == "" {
-				return
-			}
+			return nil
+		})
+		if err != nil && !errors.Is(err, errEnoughListed) {
+			yield(nil, err)
 		}
 	}
 }
+
+var errEnoughListed = errors.New("the caller needs no more objects")
 
 // once returns the result of ask, which it calls only once for a key after each learn.
 func once[T any](c *Cluster, key any, ask func() (T, error)) (T, error) {

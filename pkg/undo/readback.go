@@ -53,7 +53,7 @@ func (p *Plan) readBack(ctx context.Context) error {
 				}
 			}
 			if i.change == nil {
-				i.noteAssigned(live)
+				i.noteAssigned(live, p.cluster.KubectlFlags)
 				i.checkBound(live)
 			}
 			if i.Done && i.lacksOwner(live) {

@@ -62,7 +62,7 @@ func (p *Plan) findVolume(ctx context.Context, i *Item) error {
 		return p.cluster.findNewVolume(ctx, i, old)
 	case has != "" && has != name:
 		if i.claim.elsewhere = true; live != nil { // deleting the claim does not help if the old volume is taken
-			i.checkVolume(live, old)
+			i.checkVolume(live, old, p.cluster.KubectlFlags)
 		}
 		if i.Action != Fail || i.Doomed != "" {
 			i.failOnOtherVolume(has)
@@ -76,7 +76,7 @@ func (p *Plan) findVolume(ctx context.Context, i *Item) error {
 		}
 		i.planBinding(p.force)
 	default:
-		i.checkVolume(live, old)
+		i.checkVolume(live, old, p.cluster.KubectlFlags)
 		if i.Action != Fail {
 			i.claim.reserves = true
 			i.planBinding(p.force)
@@ -120,10 +120,12 @@ func (i *Item) planBinding(force bool) {
 }
 
 // checkVolume fails a claim that cannot be bound to the live volume. old is the volume in the snapshot, or nil.
-func (i *Item) checkVolume(live *unstructured.Unstructured, old *Item) {
+func (i *Item) checkVolume(live *unstructured.Unstructured, old *Item, kubectlFlags string) {
 	replaced := old != nil && old.object != nil && old.was != live.GetUID()
 	why, doomed := i.obstacle(live)
-	switch {
+	switch other := claimOf(live); {
+	case why != "" && !doomed && isBound(live) && other != i.Path:
+		i.fail(why + ". The pods of the other claim may have changed the data, and would lose it. To see them: " + kubectl("describe", other) + kubectlFlags)
 	case why != "":
 		if i.fail(why); doomed {
 			i.Doomed = live.GetName()

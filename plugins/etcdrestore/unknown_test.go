@@ -43,7 +43,7 @@ func TestUnknownNames(t *testing.T) {
 			errorOf(save.NewPlan(f, plane, save.Request{From: "nosuch"})),
 		},
 		reason.NoSuchRun: {
-			errorOf(f.Checker("nosuch").Facts(ctx, nil)),
+			errorOf(f.FactsWithHashes(ctx, "nosuch")),
 			errorOf(f.LastRestore(ctx)),
 			errorOf(olddata.NewPlan(ctx, f, "nosuch", nil)),
 		},

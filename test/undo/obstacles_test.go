@@ -17,6 +17,7 @@ func TestUndoAdvice(t *testing.T) {
 		t.Run(name, func(t *testing.T) { test(w.scene(t, name)) })
 	}
 	for name, test := range map[string]func(*scene){
+		"headless": (*scene).headless, "taken-volume": (*scene).takenVolume,
 		"quota": (*scene).quota, "policy": (*scene).deniedByPolicy, "immutable": (*scene).immutable, "disabled-version": (*scene).disabledVersion,
 		"spec-finalizer": (*scene).specFinalizer, "foreground": (*scene).foreground, "overdue": (*scene).overdue,
 		"identity": (*scene).identity, "status": (*scene).status, "volume-snapshots": (*scene).volumeSnapshots, "helm": (*scene).helmOperations,
@@ -104,6 +105,31 @@ func (s *scene) immutable() {
 	s.apply(strings.Replace(volume("own", "NS", ""), "volumeHandle: own", "volumeHandle: other", 1))
 	s.require(incomplete, "pv/NS-own --force", "Do not delete it")
 	s.obey("pv/NS-own --force", 0)
+}
+
+func (s *scene) headless() {
+	const advice = "kubectl delete services/db -n NS"
+	s.k("create service clusterip db --tcp=80 --clusterip=None")
+	s.save()
+	s.k("delete service/db")
+	s.k("create service clusterip db --tcp=80")
+	s.require(done, "service/db --force", advice)
+	s.check(s.paste(s.t, ".", s.expand(advice)), done)
+	s.require(done, "service/db --yes")
+	s.equal("get service/db -o jsonpath={.spec.clusterIP}", "None")
+}
+
+func (s *scene) takenVolume() {
+	const advice = "kubectl describe persistentvolumeclaims/other -n NS"
+	s.apply(volume("own", "NS", ""), claim("NS", "NS-own"))
+	s.await("get pvc", "Bound")
+	s.save()
+	s.k("delete pvc/files")
+	s.k(`patch pv/NS-own -p {"spec":{"claimRef":null}}`)
+	s.apply(strings.Replace(claim("NS", "NS-own"), "files", "other", 1))
+	s.await("get pvc", "Bound")
+	s.require(incomplete, "pvc/files", advice)
+	s.check(s.paste(s.t, ".", s.expand(advice)), done, "Used By")
 }
 
 func (s *scene) disabledVersion() {

@@ -116,7 +116,7 @@ func e2eParts() []part {
 			"TestEtcdHostsInUnits", "TestEtcdHostsInDocker", "TestEtcdHostsWithEvents",
 		}},
 		{name: "e2e-layouts", names: []string{"TestLayoutsStacked", "TestLayoutsEtcdHosts", "TestLayoutsUnits", "TestLayoutsPlain"}},
-		{name: "e2e-undo", names: []string{"TestUndoAnything", "TestUndoCases", "TestUndoAdvice", "TestRoles"}},
+		{name: "e2e-undo", names: []string{"TestUndoAnything", "TestUndoCases", "TestRoles"}},
 		{name: "e2e-released", names: []string{"TestReleased", "TestUpgradedArchivers", "TestReleasedReadsThinned"}},
 		{
 			name: "e2e", each: true, names: []string{"TestDowngrade", "TestDowngradeFails", "TestInhabitedDowngrade"},

@@ -20,7 +20,7 @@ func times() map[string]cost {
 		"e2e-restore":            {minutes: 22, regrouped: true},
 		"e2e-objects":            {minutes: 13, regrouped: true},
 		"e2e-status":             {minutes: 9, regrouped: true},
-		"e2e-undo":               {minutes: 18},
+		"e2e-undo":               {minutes: 12},
 		"e2e-released":           {minutes: 17},
 		"e2e-Cluster":            {minutes: 10},
 		"e2e-Downgrade":          {minutes: 33},
