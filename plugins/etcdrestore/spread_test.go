@@ -222,7 +222,7 @@ func TestEstimateUpload(t *testing.T) {
 		f, _ := someFile(t, size)
 		s := newSite(t)
 		s.perByte = 20 * time.Microsecond
-		e, err := spread.EstimateUpload(t.Context(), f, 3, s.nodes["cp1"])
+		e, err := spread.EstimateUpload(t.Context(), spread.Sample(t.Context(), f.Path), 3, s.nodes["cp1"])
 		kit.Must(t, err)
 		if e.Measured != measured || e.LinkBytes < f.Size/2 || e.LinkBytes > f.Size*6/10 || s.bytes.Load() > e.LinkBytes/15 {
 			t.Errorf("%d bytes: %+v, after sending %d", size, e, s.bytes.Load())

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
@@ -37,23 +38,39 @@ type Estimate struct {
 	Measured       bool    `json:"measured"`           // otherwise that rate is assumed
 }
 
+// Sizes are the sizes of a local file, in bytes.
+type Sizes struct{ Plain, Compressed int64 }
+
+// Sample begins to estimate the sizes of a local file, which takes seconds for a large one. The function waits for the result.
+func Sample(ctx context.Context, path string) func() (Sizes, error) {
+	result := sync.OnceValues(func() (Sizes, error) {
+		info, err := os.Stat(path)
+		if err != nil || !info.Mode().IsRegular() { // a pipe can only be read once
+			return Sizes{}, err
+		}
+		compressed, err := compressedSize(ctx, transport.File{Path: path, Size: info.Size()})
+		return Sizes{info.Size(), compressed}, err
+	})
+	go func() { _, _ = result() }()
+	return result
+}
+
 // EstimateUpload returns the cost of To for a file on the workstation and a number of receivers. It measures the link to n.
-// The file needs no SHA-256.
-func EstimateUpload(ctx context.Context, f transport.File, receivers int, n transport.Node) (*Estimate, error) {
-	compressed, err := compressedSize(ctx, f)
+func EstimateUpload(ctx context.Context, sample func() (Sizes, error), receivers int, n transport.Node) (*Estimate, error) {
+	size, err := sample()
 	if err != nil {
 		return nil, err
 	}
-	e := &Estimate{LinkBytes: compressed, LinkRate: linkRate}
-	if budget := min(compressed/probeShare, maxProbe); budget >= minProbe {
+	e := &Estimate{LinkBytes: size.Compressed, LinkRate: linkRate}
+	if budget := min(size.Compressed/probeShare, maxProbe); budget >= minProbe {
 		limited, cancel := context.WithTimeout(ctx, probeTimeout)
 		defer cancel()
 		if rate, err := nodeapi.MeasureRate(limited, n, budget); err == nil {
 			e.LinkRate, e.Measured = math.Ceil(rate), true
 		}
 	}
-	pass := float64(f.Size) / fileRate
-	upload := max(pass, float64(compressed)/e.LinkRate)
+	pass := float64(size.Plain) / fileRate
+	upload := max(pass, float64(size.Compressed)/e.LinkRate)
 	e.Seconds, e.BlockedSeconds = math.Ceil(upload+float64(receivers-1)*pass), math.Ceil(float64(receivers)*upload)
 	return e, ctx.Err()
 }

@@ -251,7 +251,7 @@ func TestDataCrossesOnce(t *testing.T) {
 	file := download(func() {})
 	plan, err := planOn(t, p, restore.Request{Snapshot: file})
 	kit.Must(t, err)
-	kit.Must(t, restore.EstimateTransfer(t.Context(), fleettest.New(p.All().All...), plan.Plan, plan.File))
+	kit.Must(t, restore.EstimateTransfer(t.Context(), fleettest.New(p.All().All...), plan.Plan, plan.File, plan.Request))
 	if got := plan.Estimates.Transfer; *got != *spread.EstimatePass(plan.File.Size(), 3) {
 		t.Errorf("the estimate has an upload: %+v", got)
 	}

@@ -30,6 +30,7 @@ type plannedRestore struct {
 func withRestore(ctx context.Context, o *cli.ClusterOptions, request restore.Request, use func(restoration) error) (err error) {
 	var file *snapshot.File
 	if !request.OnNode() {
+		request.BeginEstimate(ctx)
 		if file, err = openSnapshot(ctx, o, request); err != nil {
 			return err
 		}
@@ -67,7 +68,7 @@ func withPlan(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, file *
 	}
 	if request.Estimate {
 		over := o.Waiting("the measurement of the link")
-		err := restore.EstimateTransfer(ctx, f, r.report().plan, file)
+		err := restore.EstimateTransfer(ctx, f, r.report().plan, file, request)
 		if over(); err != nil {
 			return err
 		}

@@ -2,30 +2,34 @@ package restore
 
 import (
 	"context"
-	"os"
 	"slices"
 
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/spread"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
-	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 )
 
+// BeginEstimate starts the slow part of EstimateTransfer, so that it overlaps with the hash of a local snapshot.
+func (r *Request) BeginEstimate(ctx context.Context) {
+	if r.Estimate {
+		r.sample = spread.Sample(ctx, r.Snapshot)
+	}
+}
+
 // EstimateTransfer adds the time for the transfers to a plan. file is nil if the snapshot is on a node.
-func EstimateTransfer(ctx context.Context, f *fleet.Fleet, p *recovery.Plan, file *snapshot.File) (err error) {
+func EstimateTransfer(ctx context.Context, f *fleet.Fleet, p *recovery.Plan, file *snapshot.File, r Request) (err error) {
 	size := max(1, p.Decision.Snapshot.Size)
 	receivers := max(1, int(p.Estimates.UploadBytes/size))
 	if file == nil || isKept(ctx, f, file.FileSHA256()) {
 		p.Estimates.Transfer = spread.EstimatePass(size, receivers)
 		return nil
 	}
-	info, err := os.Stat(file.Name())
-	if err != nil {
-		return err
+	if r.sample == nil {
+		r.sample = spread.Sample(ctx, file.Name())
 	}
-	p.Estimates.Transfer, err = spread.EstimateUpload(ctx, transport.File{Path: file.Name(), Size: info.Size()}, receivers, f.All[0])
+	p.Estimates.Transfer, err = spread.EstimateUpload(ctx, r.sample, receivers, f.All[0])
 	return err
 }
 

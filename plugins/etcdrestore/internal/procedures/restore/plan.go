@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/spread"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
@@ -37,6 +38,8 @@ type Request struct {
 	Mode          string   // --data-dir-mode; "" is the default
 	Ignore        []string // preflight checks whose errors become warnings
 	Estimate      bool     // the plan gets the time for the transfers, which a run does not wait for
+
+	sample func() (spread.Sizes, error) // nil before BeginEstimate
 }
 
 // Advisor returns commands for hints.
