@@ -43,7 +43,8 @@ func (l Live) Compare(ctx context.Context, snapshot *kubeobject.Index, names *ku
 	resources := slices.SortedFunc(maps.Keys(all), func(a, b schema.GroupResource) int { return cmp.Compare(a.String(), b.String()) })
 	for _, r := range resources {
 		c := liveComparison{Live: l, index: snapshot, resource: r, versions: all[r], Options: o}
-		if isNoisy(r) && !o.Noise || !o.selects(kubeobject.Path{Resource: r, Namespace: c.namespace()}) {
+		unwanted := isNoisy(r) && !o.Noise && len(o.Resources) == 0
+		if unwanted || !o.selects(kubeobject.Path{Resource: r, Namespace: c.namespace()}) {
 			continue
 		}
 		changes, err := c.compare(ctx)
@@ -145,4 +146,22 @@ func (l Live) aggregated(ctx context.Context) (map[schema.GroupVersion]bool, err
 		return nil, fmt.Errorf("list APIServices: %w", err)
 	}
 	return found, nil
+}
+
+// CRDs returns the names of the cluster's CustomResourceDefinitions.
+func (l Live) CRDs(ctx context.Context) (names []string, err error) {
+	list := func(ctx context.Context, o metav1.ListOptions) (*metav1.PartialObjectMetadataList, error) {
+		return kubelist.Metadata(ctx, l.Discovery.RESTClient(), crds(), "", o)
+	}
+	err = kubelist.Pages(ctx, pageTimeout, metav1.ListOptions{}, list, func(page *metav1.PartialObjectMetadataList) error {
+		for _, o := range page.Items {
+			names = append(names, o.Name)
+		}
+		return nil
+	})
+	return names, err
+}
+
+func crds() schema.GroupVersionResource {
+	return schema.GroupVersionResource{Group: "apiextensions.k8s.io", Version: "v1", Resource: "customresourcedefinitions"}
 }

@@ -201,12 +201,11 @@ var errNotServed = errors.New("the API server itself does not serve it, so it is
 // If an API or the versions of a CRD are only disabled, the objects remain in etcd. So do those of an aggregated API
 // server, which never had a CRD.
 func (c *liveComparison) requireDeleted(ctx context.Context) error {
-	crds := schema.GroupVersionResource{Group: "apiextensions.k8s.io", Version: "v1", Resource: "customresourcedefinitions"}
 	defines := func(e kubeobject.Entry) bool { return e.Name == c.resource.String() }
-	if !slices.ContainsFunc(slices.Collect(c.index.Of(crds.GroupResource())), defines) {
+	if !slices.ContainsFunc(slices.Collect(c.index.Of(crds().GroupResource())), defines) {
 		return errNotServed
 	}
-	_, err := c.Dynamic.Resource(crds).Get(ctx, c.resource.String(), metav1.GetOptions{})
+	_, err := c.Dynamic.Resource(crds()).Get(ctx, c.resource.String(), metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
 		return nil
 	}

@@ -7,7 +7,6 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
-
 )
 
 const (
@@ -46,4 +45,3 @@ func (c *cluster) fill(bytes int64) {
 	}
 	c.t.Logf("wrote %d keys in %v", keys, time.Since(began).Round(time.Second))
 }
-

@@ -98,4 +98,3 @@ func (c *Cluster) hashes() (count int) {
 	}
 	return count
 }
-

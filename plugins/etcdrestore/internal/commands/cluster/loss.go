@@ -96,7 +96,7 @@ func (r *plannedRestore) compareLocal(ctx context.Context, member *topology.Node
 			return nodeapi.On(r.fleet.Named(member.Host)).Keys(ctx, nodeapi.KeysRequest{Question: q, Limit: limit})
 		})
 		if err == nil {
-			l = &objectLoss{*summary, diffCommand(r.cluster, r.File.Name())}
+			l = &objectLoss{*summary, r.diffCommand(r.File.Name())}
 		}
 		return err
 	})
@@ -111,7 +111,7 @@ func (r *plannedRestore) compareRemote(ctx context.Context, member *topology.Nod
 	}
 	if at, named := nodepath.Parse(r.Request.Snapshot); named {
 		words, file := cli.Download(at)
-		l.more = r.cluster.Command(words) + " && " + diffCommand(r.cluster, file)
+		l.more = r.cluster.Command(words) + " && " + r.diffCommand(file)
 	}
 	l.Summary, err = nodeapi.On(r.Remote.Node).Objects(ctx, request)
 	return l, err
@@ -161,6 +161,13 @@ func withIndex(ctx context.Context, open func() (*snapshot.File, error), use fun
 	return use(index)
 }
 
-func diffCommand(o *cli.ClusterOptions, file string) string {
-	return o.Program + " diff " + output.Quote(file) + " --live" + o.Connection()
+// diffCommand returns the commands that name the objects. Without a direct way to the API server, they need a second snapshot.
+func (r *plannedRestore) diffCommand(file string) string {
+	o := r.cluster
+	diff := o.Program + " diff " + output.Quote(file)
+	if k := r.Plane.Kubernetes; k != nil && k.Through == "" {
+		return diff + " --live" + o.Connection()
+	}
+	now := "before-" + r.ID() + ".db"
+	return o.Command("save "+now) + " && " + diff + " " + now
 }

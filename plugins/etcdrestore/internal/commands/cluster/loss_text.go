@@ -52,7 +52,7 @@ func (l *objectLoss) most(of func(keydiff.Counts) int) string {
 	var words []string
 	for i, c := range resources {
 		if i == some {
-			words = append(words, fmt.Sprintf("%d more resources", len(resources)-some))
+			words = append(words, "and objects of "+page.Count(len(resources)-some, "other kind"))
 			break
 		}
 		words = append(words, fmt.Sprintf("%d %s", of(c), c.Resource))

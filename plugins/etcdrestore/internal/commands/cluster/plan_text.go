@@ -26,6 +26,7 @@ type clusterPlanReport struct {
 	next string // command to run next, or ""
 	back string // command that plans a downgrade instead; "" unless the snapshot is from before an upgrade
 
+	stored   bool // the plan is from a file
 	asked    bool // the nodes have checked the plan
 	serves   bool // etcd is serving with a quorum
 	onlyEtcd bool // no node has an API server
@@ -46,6 +47,9 @@ func (r clusterPlanReport) Words() string {
 	plan, d := r.plan, &r.plan.Decision
 	p.Section("Restore of %s on %s", d.Snapshot.Path, english.List(plan.Names()))
 	p.Fact("loses", "%s", r.lost())
+	if r.stored {
+		p.Fact("", "and all writes since this plan was made")
+	}
 	p.Fact("downtime", "%s", r.downtime())
 	p.Fact("Kubernetes", "%s", r.version())
 	r.loss.print(&p)

@@ -5,16 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	kubeschema "k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/rest"
 
-	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
-	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/kubediff"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
@@ -40,8 +38,8 @@ shows all objects with the fields that differ: - is the current value, + is the
 value after a restore.
 
 Events, leases, node heartbeats and times in endpoints change all the time: they
-are only counted, unless you give --all. Without --all, --live does not even
-fetch events and leases. The data of Secrets is masked unless you give
+are only counted, unless you give --all. Without --all, --live only fetches
+events and leases that you name. The data of Secrets is masked unless you give
 --show-secrets. Encrypted values are compared as they are stored, or decrypted
 if you give --encryption-provider-config.
 
@@ -169,6 +167,9 @@ func (o *DiffOptions) Validate() error {
 	if err := checkNamespaces(o.AllNamespaces, *o.Namespace); err != nil {
 		return err
 	}
+	if why := rest.IsValidPathSegmentName(*o.Namespace); len(why) > 0 {
+		return fmt.Errorf("--namespace %q %s", *o.Namespace, why[0])
+	}
 	if o.Spec && o.All {
 		return errors.New("--spec and --all exclude each other")
 	}
@@ -223,7 +224,7 @@ func (o *DiffOptions) compareOther(ctx context.Context, snapshot *indexed, d *di
 		return err
 	}
 	defer other.close()
-	want, err := o.wanted(snapshot.names, other.names)
+	want, err := o.wanted(nil, snapshot.names, other.names)
 	if err != nil {
 		return err
 	}
@@ -244,8 +245,8 @@ func (o *DiffOptions) etcdOptions(want []kubeschema.GroupResource) kubediff.Opti
 }
 
 // wanted returns the resources in the arguments. It accepts names of
-// custom resources that exist on either side.
-func (o *DiffOptions) wanted(names ...*kubeobject.Names) ([]kubeschema.GroupResource, error) {
+// custom resources that exist on either side. If that is a cluster, crds returns the names of its CRDs.
+func (o *DiffOptions) wanted(crds func() []string, names ...*kubeobject.Names) ([]kubeschema.GroupResource, error) {
 	var chosen []kubeschema.GroupResource
 	for _, arg := range o.Resources {
 		for name := range strings.SplitSeq(arg, ",") {
@@ -259,13 +260,30 @@ func (o *DiffOptions) wanted(names ...*kubeobject.Names) ([]kubeschema.GroupReso
 					break
 				}
 			}
+			found := []kubeschema.GroupResource{r}
 			if err != nil {
+				found = definedLater(crds, name)
+			}
+			if len(found) != 1 {
 				return nil, exitcode.Usage(err)
 			}
-			chosen = append(chosen, r)
+			chosen = append(chosen, found[0])
 		}
 	}
 	return chosen, nil
+}
+
+// definedLater returns the resources of the live CRDs that have this plural, with or without a group. crds may be nil.
+func definedLater(crds func() []string, name string) (found []kubeschema.GroupResource) {
+	if crds == nil {
+		return nil
+	}
+	for _, crd := range crds() {
+		if strings.HasPrefix(crd+".", name+".") {
+			found = append(found, kubeschema.ParseGroupResource(crd))
+		}
+	}
+	return found
 }
 
 // indexed is a snapshot with an index of its objects.
@@ -306,121 +324,4 @@ func (o *DiffOptions) open(ctx context.Context, path string) (_ *indexed, err er
 	defer reporter.Finish()
 	index, names, err := cli.IndexOf(ctx, f, kubeobject.Options{Prefix: o.Prefix, Decrypter: o.keys, Progress: reporter})
 	return &indexed{f, index, names}, err
-}
-
-// compareLive compares the snapshot with the objects on the API server.
-func (o *DiffOptions) compareLive(ctx context.Context, s *indexed, d *diffReport) error {
-	want, err := o.wanted(s.names)
-	if err != nil {
-		return err
-	}
-	cluster := &cli.ClusterOptions{Options: o.Options, Streams: o.streams}
-	config, err := cluster.RESTConfig()
-	if err != nil {
-		return output.WithHint(fmt.Errorf("--live needs an API server: %w", err), "give --kubeconfig, or save a snapshot to compare with: %s save now.db --ssh root@HOST,root@HOST,root@HOST", o.Program)
-	}
-	if err := cli.AwaitServer(ctx, config); err != nil {
-		return err
-	}
-	config = cli.ForManyRequests(config)
-	d.Other = config.Host
-	live, err := cli.NewLive(config)
-	if err != nil {
-		return err
-	}
-	d.Skipped, err = skippedWords(live.Compare(ctx, s.index, s.names, o.options(want), d.add))
-	return s.file.Explain(cli.PlainError(config.Host, err))
-}
-
-func skippedWords(skipped []error, err error) ([]string, error) {
-	words := []string{}
-	for _, s := range skipped {
-		words = append(words, s.Error())
-	}
-	return words, err
-}
-
-// EtcdOptions are the flags for connecting to an etcd directly.
-type EtcdOptions struct {
-	Endpoints         []string
-	CACert, Cert, Key string
-}
-
-// AddFlags adds the flags to fs, with the names of etcdctl.
-func (o *EtcdOptions) AddFlags(fs *pflag.FlagSet) {
-	command.EndpointsVar(fs, &o.Endpoints, "endpoints", nil, "compare with the etcd at these client `URLS`; the first that answers is used")
-	fs.StringVar(&o.CACert, "cacert", "", "CA certificate `FILE` for that etcd (default: kubeadm's, on a control-plane node)")
-	fs.StringVar(&o.Cert, "cert", "", "client certificate `FILE` for that etcd (same default)")
-	fs.StringVar(&o.Key, "key", "", "`FILE` with the key of the client certificate (same default)")
-}
-
-// config returns the configuration for a client. Without the certificate flags, it uses kubeadm's
-// certificates.
-func (o *EtcdOptions) config(endpoints []string) etcdclient.Config {
-	c := etcdclient.Config{Endpoints: endpoints, CAFile: o.CACert, CertFile: o.Cert, KeyFile: o.Key}
-	if o.CACert+o.Cert+o.Key != "" {
-		return c
-	}
-	node := kubeadm.Node{}
-	ca, cert, key := node.PKI("etcd/ca.crt"), node.PKI("etcd/healthcheck-client.crt"), node.PKI("etcd/healthcheck-client.key")
-	if _, err := os.Stat(key); err == nil {
-		c.CAFile, c.CertFile, c.KeyFile = ca, cert, key
-	}
-	return c
-}
-
-// listKeys adds the keys that the options may select to a state, and returns their revision.
-func listKeys(ctx context.Context, client *etcdclient.Client, endpoint string, o kubediff.Options, state *kubediff.Listed) (int64, error) {
-	if err := client.Answers(ctx, endpoint); err != nil {
-		return 0, err
-	}
-	from, end := state.Layout.Prefix()+"/", state.Layout.Prefix()+"0"
-	if o.Foreign {
-		from, end = "\x00", "\x00" // all keys
-	}
-	return client.KeysBetween(ctx, endpoint, from, end, func(k etcdclient.Key) (string, error) {
-		key := string(k.Key)
-		state.Add(key, k.Create, k.Mod)
-		return o.NextKey(kubeobject.Entry{Path: state.Layout.Path(key), Key: key}), nil
-	})
-}
-
-// compareEtcd compares the snapshot with the keys of a live etcd.
-func (o *DiffOptions) compareEtcd(ctx context.Context, s *indexed, d *diffReport) error {
-	want, err := o.wanted(s.names)
-	if err != nil {
-		return err
-	}
-	endpoints, err := etcdclient.ParseEndpoints(o.Endpoints)
-	if err != nil {
-		return exitcode.Usage(err)
-	}
-	client, err := etcdclient.Dial(ctx, o.config(endpoints))
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	var errs []error
-	for _, endpoint := range endpoints {
-		other := &kubediff.Listed{Layout: kubeobject.NewLayout(s.index.Prefix), Decoder: s.index.Decoder}
-		revision, err := listKeys(ctx, client, endpoint, o.etcdOptions(want), other)
-		if err != nil {
-			errs = append(errs, err)
-			continue
-		}
-		other.Get = func(key string) ([]byte, error) { return client.Value(ctx, endpoint, key, revision) }
-		d.Other = endpoint
-		return s.file.Explain(kubediff.Compare(ctx, s.index, other, o.etcdOptions(want), d.add))
-	}
-	err = errors.Join(errs...)
-	if errors.Is(err, etcdclient.ErrDenied) { // this command has no flag for a user name
-		command := "etcdctl-snapshot-x save now.db --endpoints " + output.Quote(strings.Join(endpoints, ","))
-		for _, flag := range [][2]string{{"cacert", o.CACert}, {"cert", o.Cert}, {"key", o.Key}} {
-			if flag[1] != "" {
-				command += " --" + flag[0] + " " + output.Quote(flag[1])
-			}
-		}
-		return output.WithHint(err, "save a snapshot as a user with the role root, and compare with that: %s --user root:PASSWORD", command)
-	}
-	return err
 }

@@ -152,7 +152,7 @@ func (d *diffReport) text(paint paint) string {
 			rows = append(rows, []string{r.Resource, number(r.Restore), number(r.Remove), number(r.Change)})
 		}
 	}
-	if len(rows) == 1 && d.OtherKeys == 0 {
+	if len(d.Changes)+d.OtherKeys == 0 {
 		p.Line("No difference.")
 	} else if len(rows) > 1 {
 		p.Section("")

@@ -1,0 +1,149 @@
+package object
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
+	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
+	"github.com/etcd-restore/etcd-restore/pkg/kubediff"
+	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// compareLive compares the snapshot with the objects on the API server.
+func (o *DiffOptions) compareLive(ctx context.Context, s *indexed, d *diffReport) error {
+	cluster := &cli.ClusterOptions{Options: o.Options, Streams: o.streams}
+	config, err := cluster.RESTConfig()
+	if err != nil {
+		return output.WithHint(fmt.Errorf("--live needs an API server: %w", err), "give --kubeconfig, or save a snapshot to compare with: %s save now.db --ssh root@HOST,root@HOST,root@HOST", o.Program)
+	}
+	if err := cli.AwaitServer(ctx, config); err != nil {
+		return err
+	}
+	config = cli.ForManyRequests(config)
+	d.Other = config.Host
+	live, err := cli.NewLive(config)
+	if err != nil {
+		return err
+	}
+	crds := func() []string {
+		names, _ := live.CRDs(ctx) // without them, the snapshot decides
+		return names
+	}
+	want, err := o.wanted(crds, s.names)
+	if err != nil {
+		return err
+	}
+	d.Skipped, err = skippedWords(live.Compare(ctx, s.index, s.names, o.options(want), d.add))
+	return s.file.Explain(cli.PlainError(config.Host, err))
+}
+
+func skippedWords(skipped []error, err error) ([]string, error) {
+	words := []string{}
+	for _, s := range skipped {
+		words = append(words, s.Error())
+	}
+	return words, err
+}
+
+// EtcdOptions are the flags for connecting to an etcd directly.
+type EtcdOptions struct {
+	Endpoints         []string
+	CACert, Cert, Key string
+}
+
+// AddFlags adds the flags to fs, with the names of etcdctl.
+func (o *EtcdOptions) AddFlags(fs *pflag.FlagSet) {
+	command.EndpointsVar(fs, &o.Endpoints, "endpoints", nil, "compare with the etcd at these client `URLS`; the first that answers is used")
+	fs.StringVar(&o.CACert, "cacert", "", "CA certificate `FILE` for that etcd (default: kubeadm's, on a control-plane node)")
+	fs.StringVar(&o.Cert, "cert", "", "client certificate `FILE` for that etcd (same default)")
+	fs.StringVar(&o.Key, "key", "", "`FILE` with the key of the client certificate (same default)")
+}
+
+// config returns the configuration for a client. Without the certificate flags, it uses kubeadm's
+// certificates.
+func (o *EtcdOptions) config(endpoints []string) etcdclient.Config {
+	c := etcdclient.Config{Endpoints: endpoints, CAFile: o.CACert, CertFile: o.Cert, KeyFile: o.Key}
+	if o.CACert+o.Cert+o.Key != "" {
+		return c
+	}
+	node := kubeadm.Node{}
+	ca, cert, key := node.PKI("etcd/ca.crt"), node.PKI("etcd/healthcheck-client.crt"), node.PKI("etcd/healthcheck-client.key")
+	if _, err := os.Stat(key); err == nil {
+		c.CAFile, c.CertFile, c.KeyFile = ca, cert, key
+	}
+	return c
+}
+
+// listKeys adds the keys that the options may select to a state, and returns their revision.
+func listKeys(ctx context.Context, client *etcdclient.Client, endpoint string, o kubediff.Options, state *kubediff.Listed) (int64, error) {
+	if err := client.Answers(ctx, endpoint); err != nil {
+		return 0, err
+	}
+	from, end := state.Layout.Prefix()+"/", state.Layout.Prefix()+"0"
+	if o.Foreign {
+		from, end = "\x00", "\x00" // all keys
+	}
+	return client.KeysBetween(ctx, endpoint, from, end, func(k etcdclient.Key) (string, error) {
+		key := string(k.Key)
+		state.Add(key, k.Create, k.Mod)
+		return o.NextKey(kubeobject.Entry{Path: state.Layout.Path(key), Key: key}), nil
+	})
+}
+
+// compareEtcd compares the snapshot with the keys of a live etcd.
+func (o *DiffOptions) compareEtcd(ctx context.Context, s *indexed, d *diffReport) error {
+	endpoints, err := etcdclient.ParseEndpoints(o.Endpoints)
+	if err != nil {
+		return exitcode.Usage(err)
+	}
+	client, err := etcdclient.Dial(ctx, o.config(endpoints))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	crds := func() (names []string) {
+		dir := s.index.Prefix + "/apiextensions.k8s.io/customresourcedefinitions/"
+		_, _ = client.Keys(ctx, endpoints[0], dir, func(k etcdclient.Key) error { // without them, the snapshot decides
+			names = append(names, strings.TrimPrefix(string(k.Key), dir))
+			return nil
+		})
+		return names
+	}
+	want, err := o.wanted(crds, s.names)
+	if err != nil {
+		return err
+	}
+	var errs []error
+	for _, endpoint := range endpoints {
+		other := &kubediff.Listed{Layout: kubeobject.NewLayout(s.index.Prefix), Decoder: s.index.Decoder}
+		revision, err := listKeys(ctx, client, endpoint, o.etcdOptions(want), other)
+		if err != nil {
+			errs = append(errs, err)
+			continue
+		}
+		other.Get = func(key string) ([]byte, error) { return client.Value(ctx, endpoint, key, revision) }
+		d.Other = endpoint
+		return s.file.Explain(kubediff.Compare(ctx, s.index, other, o.etcdOptions(want), d.add))
+	}
+	err = errors.Join(errs...)
+	if errors.Is(err, etcdclient.ErrDenied) { // this command has no flag for a user name
+		command := "etcdctl-snapshot-x save now.db --endpoints " + output.Quote(strings.Join(endpoints, ","))
+		for _, flag := range [][2]string{{"cacert", o.CACert}, {"cert", o.Cert}, {"key", o.Key}} {
+			if flag[1] != "" {
+				command += " --" + flag[0] + " " + output.Quote(flag[1])
+			}
+		}
+		return output.WithHint(err, "save a snapshot as a user with the role root, and compare with that: %s --user root:PASSWORD", command)
+	}
+	return err
+}
