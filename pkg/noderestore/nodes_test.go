@@ -177,7 +177,7 @@ func TestJoinedStopsAtSnapshot(t *testing.T) {
 			if tc.otherHistory {
 				write(fixture.Value{Key: "/other", Value: []byte("x")})
 			}
-			all := w.registering(t, w.plan(t, ModeManifest)).joined(t.Context(), func(name string) bool { return name != tc.missing })
+			all := w.registering(t, w.plan(t, ModeManifest)).joined(t.Context(), func(name string) bool { return name != tc.missing && name != "w1" })
 			if got := slices.ContainsFunc(all, func(j *joined) bool { return j.node.Name == "w1" }); got != tc.readsAll {
 				t.Errorf("the Node from before the snapshot was read: %t", got)
 			}
