@@ -246,7 +246,7 @@ func (o *DiffOptions) etcdOptions(want []kubeschema.GroupResource) kubediff.Opti
 
 // wanted returns the resources in the arguments. It accepts names of
 // custom resources that exist on either side. If that is a cluster, crds returns the names of its CRDs.
-func (o *DiffOptions) wanted(crds func() []string, names ...*kubeobject.Names) ([]kubeschema.GroupResource, error) {
+func (o *DiffOptions) wanted(crds func() ([]string, error), names ...*kubeobject.Names) ([]kubeschema.GroupResource, error) {
 	var chosen []kubeschema.GroupResource
 	for _, arg := range o.Resources {
 		for name := range strings.SplitSeq(arg, ",") {
@@ -260,30 +260,32 @@ func (o *DiffOptions) wanted(crds func() []string, names ...*kubeobject.Names) (
 					break
 				}
 			}
-			found := []kubeschema.GroupResource{r}
-			if err != nil {
-				found = definedLater(crds, name)
+			if err != nil && crds != nil {
+				r, err = definedLater(crds, name, err)
 			}
-			if len(found) != 1 {
+			if err != nil {
 				return nil, exitcode.Usage(err)
 			}
-			chosen = append(chosen, found[0])
+			chosen = append(chosen, r)
 		}
 	}
 	return chosen, nil
 }
 
-// definedLater returns the resources of the live CRDs that have this plural, with or without a group. crds may be nil.
-func definedLater(crds func() []string, name string) (found []kubeschema.GroupResource) {
-	if crds == nil {
-		return nil
+// definedLater returns the resource of the only live CRD that has this plural, with or without a group. missing is the error
+// of the snapshot.
+func definedLater(crds func() ([]string, error), name string, missing error) (kubeschema.GroupResource, error) {
+	names, err := crds()
+	if err != nil {
+		return kubeschema.GroupResource{}, fmt.Errorf("%w in the snapshot; it is unknown whether the cluster has it: %s", missing, err.Error())
 	}
-	for _, crd := range crds() {
-		if strings.HasPrefix(crd+".", name+".") {
-			found = append(found, kubeschema.ParseGroupResource(crd))
-		}
+	switch names = slices.DeleteFunc(names, func(crd string) bool { return !strings.HasPrefix(crd+".", name+".") }); len(names) {
+	case 0:
+		return kubeschema.GroupResource{}, missing
+	case 1:
+		return kubeschema.ParseGroupResource(names[0]), nil
 	}
-	return found
+	return kubeschema.GroupResource{}, fmt.Errorf("%w: %q is one of %s", kubeobject.ErrResource, name, strings.Join(names, ", "))
 }
 
 // indexed is a snapshot with an index of its objects.

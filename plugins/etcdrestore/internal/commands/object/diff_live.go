@@ -35,11 +35,7 @@ func (o *DiffOptions) compareLive(ctx context.Context, s *indexed, d *diffReport
 	if err != nil {
 		return err
 	}
-	crds := func() []string {
-		names, _ := live.CRDs(ctx) // without them, the snapshot decides
-		return names
-	}
-	want, err := o.wanted(crds, s.names)
+	want, err := o.wanted(func() ([]string, error) { return live.CRDs(ctx) }, s.names)
 	if err != nil {
 		return err
 	}
@@ -111,13 +107,13 @@ func (o *DiffOptions) compareEtcd(ctx context.Context, s *indexed, d *diffReport
 		return err
 	}
 	defer client.Close()
-	crds := func() (names []string) {
+	crds := func() (names []string, err error) {
 		dir := s.index.Prefix + "/apiextensions.k8s.io/customresourcedefinitions/"
-		_, _ = client.Keys(ctx, endpoints[0], dir, func(k etcdclient.Key) error { // without them, the snapshot decides
+		_, err = client.Keys(ctx, endpoints[0], dir, func(k etcdclient.Key) error {
 			names = append(names, strings.TrimPrefix(string(k.Key), dir))
 			return nil
 		})
-		return names
+		return names, err
 	}
 	want, err := o.wanted(crds, s.names)
 	if err != nil {
