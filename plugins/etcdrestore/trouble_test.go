@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -233,8 +234,12 @@ func TestTroubleIsNoDamage(t *testing.T) {
 				linux.Mount(t, "tmpfs", tmp, "tmpfs", 0, fmt.Sprintf("size=%d", pages*os.Getpagesize()))
 				intact := r.try(t)
 				t.Setenv("TMPDIR", tmp)
+				percent := debug.SetGCPercent(-1) // a collection would close a forgotten file
 				got := r.try(t)
-				kit.Must(t, os.Unsetenv("TMPDIR"), unix.Unmount(tmp, 0))
+				err := errors.Join(os.Unsetenv("TMPDIR"), unix.Unmount(tmp, 0))
+				if debug.SetGCPercent(percent); err != nil {
+					t.Fatalf("%s with %d pages of room left a file open: %v\n%+v", r, pages, errors.Join(err, unix.Unmount(tmp, linux.Detach)), got)
+				}
 				if got.code == int(exitcode.Integrity) || got.code != intact.code && !strings.Contains(got.err, "set TMPDIR to a directory") {
 					t.Errorf("%s with %d pages of room: %+v\nelse: %+v", r, pages, got, intact)
 				}

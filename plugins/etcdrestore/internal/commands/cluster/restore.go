@@ -30,7 +30,7 @@ type plannedRestore struct {
 func withRestore(ctx context.Context, o *cli.ClusterOptions, request restore.Request, use func(restoration) error) (err error) {
 	var file *snapshot.File
 	if !request.OnNode() {
-		request.BeginEstimate(ctx)
+		defer request.BeginEstimate(ctx)()
 		if file, err = openSnapshot(ctx, o, request); err != nil {
 			return err
 		}

@@ -11,10 +11,17 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 )
 
-// BeginEstimate starts the slow part of EstimateTransfer, so that it overlaps with the hash of a local snapshot.
-func (r *Request) BeginEstimate(ctx context.Context) {
-	if r.Estimate {
-		r.sample = spread.Sample(ctx, r.Snapshot)
+// BeginEstimate starts the slow part of EstimateTransfer, so that it overlaps with the hash of a local snapshot. The caller has
+// to call stop, which returns when the file is closed.
+func (r *Request) BeginEstimate(ctx context.Context) (stop func()) {
+	if !r.Estimate {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	r.sample = spread.Sample(ctx, r.Snapshot)
+	return func() {
+		cancel()
+		_, _ = r.sample()
 	}
 }
 
