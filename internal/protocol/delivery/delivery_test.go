@@ -22,9 +22,8 @@ import (
 
 // Limits in bytes.
 const (
-	oneCopy  = 20_800_000 // leaves 200 kB of 21 MB for ssh and the requests
-	gzipCopy = 21_300_000 // gzip does not reach 21 MB at any level
-	noCopy   = 1000
+	oneCopy = 20_800_000 // leaves 200 kB of 21 MB for ssh and the requests
+	noCopy  = 1000
 )
 
 const (
@@ -81,8 +80,8 @@ func (m *machine) once() int64 {
 	if m.mounts == noTools {
 		return m.build.Size + noCopy
 	}
-	if m.mounts == busyBox { // it has only gzip
-		return gzipCopy
+	if m.mounts == busyBox { // it has only gzip, which does not reach 21 MB at any level
+		return m.build.Size * 36 / 100
 	}
 	return oneCopy
 }
