@@ -11,6 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcd-restore/etcd-restore/test/support/encryptiontest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // later returns another snapshot of the shop, after some changes.
@@ -238,4 +239,29 @@ func TestDiff(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A CRD that is newer than the snapshot can be named, at whichever endpoint answers.
+func TestDiffOfNewerCRD(t *testing.T) {
+	t.Parallel()
+	before, client := shop(t)
+	for _, group := range []string{"a.example", "b.example"} {
+		_, err := client.Put(t.Context(), "/registry/apiextensions.k8s.io/customresourcedefinitions/gears."+group, "{}")
+		kit.Must(t, err)
+		_, err = client.Put(t.Context(), "/registry/"+group+"/gears/shop/new", `{"kind":"Gear","metadata":{"name":"new"}}`)
+		kit.Must(t, err)
+	}
+	up, down := client.Endpoints()[0], "http://127.0.0.1:1"
+	for _, c := range []struct{ resource, endpoints, out, err string }{
+		{"gears.a.example", up, "- gears.a.example/shop/new\n", ""},
+		{"gears.b", down + "," + up, "- gears.b.example/shop/new\n", ""},
+		{"gears", up, "", "one of gears.a.example, gears.b.example"},
+		{"gear", up, "", `"gear"`},
+		{"gears.a", down, "", "it is unknown whether the cluster has it"},
+	} {
+		got := run(t, "diff", before, c.resource, "--endpoints", c.endpoints, "-o", "name")
+		if got.out != c.out || !strings.Contains(got.err, c.err) || (got.code == 0) != (c.err == "") {
+			t.Errorf("%+v: %+v", c, got)
+		}
+	}
 }

@@ -23,7 +23,7 @@ func TestUndoCases(t *testing.T) {
 		"altered": (*scene).altered, "overtaken": (*scene).overtaken, "deleted-again": (*scene).deletedAgain, "refused-claim": (*scene).refusedClaim,
 		"foreign-volume": (*scene).foreignVolume, "new-volume": (*scene).newVolume, "lost-claim": (*scene).lostClaim, "one-change": (*scene).oneChange,
 		"finished": (*scene).finished, "managed": (*scene).managed, "marked-release": (*scene).markedRelease, "unreadable": (*scene).unreadable,
-		"unserved": (*scene).unserved, "old-versions": (*scene).oldVersions, "old-crds": (*scene).oldCRDs,
+		"unserved": (*scene).unserved, "old-versions": (*scene).oldVersions, "old-crds": (*scene).oldCRDs, "named-in-diff": (*scene).namedInDiff,
 		"nulls": (*scene).nulls, "taken-port": (*scene).takenPort, "upgraded-release": (*scene).upgradedRelease, "survivors": (*scene).survivors,
 		"without-owners": (*scene).withoutOwners, "new-password": (*scene).newPassword, "few-rights": (*scene).fewRights,
 		"late-collector": (*scene).lateCollector, "came-back": (*scene).cameBack, "stuck-crd": (*scene).stuckCRD,
@@ -385,6 +385,15 @@ func (s *scene) unserved() {
 		return nil
 	})
 	s.require(incomplete, "widgets.NS.test", "not served by the API server")
+}
+
+// diff compares the resources that the user names, even if they are noise, or newer than the snapshot.
+func (s *scene) namedInDiff() {
+	s.save()
+	s.apply(crd("Widget", "served: true, "+anySchema), `{apiVersion: NS.test/v1, kind: Widget, metadata: {name: w}}`,
+		`{apiVersion: coordination.k8s.io/v1, kind: Lease, metadata: {name: leader}}`)
+	diff := []string{"diff", s.source, "--live", "-n", s.namespace, "leases,widgets." + s.namespace}
+	s.check(s.Run(s.t, "", s.plugin, diff...), done, "widgets.NS.test - 1 -", "1 routine change left out")
 }
 
 // Objects in removed versions come back as the API server had shown them.

@@ -96,6 +96,24 @@ func listKeys(ctx context.Context, client *etcdclient.Client, endpoint string, o
 	})
 }
 
+// storedCRDs returns the names of the CRDs at the first endpoint that answers.
+func storedCRDs(ctx context.Context, client *etcdclient.Client, endpoints []string, prefix string) ([]string, error) {
+	dir := prefix + "/apiextensions.k8s.io/customresourcedefinitions/"
+	var errs []error
+	for _, endpoint := range endpoints {
+		var names []string
+		_, err := client.Keys(ctx, endpoint, dir, func(k etcdclient.Key) error {
+			names = append(names, strings.TrimPrefix(string(k.Key), dir))
+			return nil
+		})
+		if err == nil {
+			return names, nil
+		}
+		errs = append(errs, err)
+	}
+	return nil, errors.Join(errs...)
+}
+
 // compareEtcd compares the snapshot with the keys of a live etcd.
 func (o *DiffOptions) compareEtcd(ctx context.Context, s *indexed, d *diffReport) error {
 	endpoints, err := etcdclient.ParseEndpoints(o.Endpoints)
@@ -107,15 +125,7 @@ func (o *DiffOptions) compareEtcd(ctx context.Context, s *indexed, d *diffReport
 		return err
 	}
 	defer client.Close()
-	crds := func() (names []string, err error) {
-		dir := s.index.Prefix + "/apiextensions.k8s.io/customresourcedefinitions/"
-		_, err = client.Keys(ctx, endpoints[0], dir, func(k etcdclient.Key) error {
-			names = append(names, strings.TrimPrefix(string(k.Key), dir))
-			return nil
-		})
-		return names, err
-	}
-	want, err := o.wanted(crds, s.names)
+	want, err := o.wanted(func() ([]string, error) { return storedCRDs(ctx, client, endpoints, s.index.Prefix) }, s.names)
 	if err != nil {
 		return err
 	}
