@@ -141,7 +141,20 @@ func (m *machine) startEtcd(ctx context.Context) error {
 	if err := m.NewEtcd().Start(ctx); err != nil {
 		return err
 	}
+	m.allowForData(ctx)
 	return m.WaitEtcd(ctx, m.Timeout, m.serves)
+}
+
+// allowForData raises the time limit once, because etcd and the API server load all data of the cluster before they serve. The
+// limit stays as it is while no member tells its size.
+func (m *machine) allowForData(ctx context.Context) {
+	if m.sized {
+		return
+	}
+	_ = m.plan.cluster(m.Etcd).Ask(ctx, func(_ context.Context, v replace.View) error {
+		m.Timeout, m.sized = m.TimeoutFor(v.Via.DBSize), true
+		return nil
+	})
 }
 
 // serves checks that this node's etcd is in the cluster and has a leader.
@@ -184,6 +197,7 @@ func (m *machine) promoted(ctx context.Context) (bool, error) {
 
 // serve waits for the node's API server, and lets the kubelet use it.
 func (m *machine) serve(ctx context.Context) error {
+	m.allowForData(ctx) // a resumed run may begin here
 	if err := m.WaitReady(ctx); err != nil {
 		return err
 	}

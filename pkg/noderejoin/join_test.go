@@ -252,3 +252,22 @@ func TestJoinRefuses(t *testing.T) {
 		t.Errorf("without endpoints: %v", err)
 	}
 }
+
+// The time limit grows with the data of the cluster, but only once.
+func TestLargeDatabaseGetsMoreTime(t *testing.T) {
+	t.Parallel()
+	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37, Args: []string{"--unsafe-no-fsync", "--backend-batch-limit=8"}})
+	c.Start(t)
+	client, value := c.Client(t), strings.Repeat("x", 1<<20)
+	for range 272 {
+		_, err := client.Put(t.Context(), "large", value)
+		kit.Must(t, err)
+	}
+	m := &machine{Machine: new(noderun.Machine), plan: &Plan{Endpoints: client.Endpoints()}}
+	m.Timeout, m.Etcd.RequestTimeout = 3*time.Minute, time.Minute
+	for range 2 {
+		if m.allowForData(t.Context()); m.Timeout != 4*time.Minute {
+			t.Errorf("the limit is %s", m.Timeout)
+		}
+	}
+}

@@ -64,7 +64,8 @@ func Rollback(ctx context.Context, run *journal.Run, o Options) error {
 // machine carries out a plan on this node.
 type machine struct {
 	*noderun.Machine
-	plan *Plan
+	plan  *Plan
+	sized bool // Timeout allows for the size of the data
 }
 
 // prepare returns the machine for a run. noderun calls it when a run begins, is resumed or is rolled back.

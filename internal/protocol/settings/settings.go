@@ -27,10 +27,10 @@ type Settings struct {
 // Hold is the default of the flag --hold of run.
 const Hold = 15 * time.Minute
 
-// serveTimeout is the default of the flag --serve-timeout of a restore.
+// serveTimeout is the default of the flag --serve-timeout of a restore or a rejoin.
 const serveTimeout = 3 * time.Minute
 
-// TimeoutFor returns Timeout for a snapshot of that many bytes, because etcd and the API server read all data before they serve.
+// TimeoutFor returns Timeout for a database of that many bytes, because etcd and the API server read all data before they serve.
 // A limit below the default stays as it is.
 func (s Settings) TimeoutFor(size int64) time.Duration {
 	if s.Timeout < serveTimeout {
@@ -69,7 +69,7 @@ type Flag struct {
 func Flags(c Command) (flags []Flag) {
 	const ns, s, m = time.Nanosecond, time.Second, time.Minute
 	const nodeWork = NodeRun | NodeResume | NodeRollback
-	const grows = "; from 3m on, a restore adds 1m for each 256 MiB"
+	const grows = "; from 3m on, each 256 MiB of data add 1m"
 	for _, f := range []Flag{
 		{Run | Resume, "watch", "watch-timeout", 30 * m, "how long to watch the nodes, which continue by themselves", ns},
 
@@ -77,8 +77,7 @@ func Flags(c Command) (flags []Flag) {
 		{nodeWork, "grace-period", "grace-period", s, "time from SIGTERM to SIGKILL, for each container or service", 0},
 
 		{Run | Resume, "timeout", "serve-timeout", serveTimeout, "how long to wait until etcd and an API server are ready" + grows, ns},
-		{nodeWork, "timeout", "serve-timeout", serveTimeout, "how long to wait until etcd and the API server are ready" + grows, ns},
-		{NodeRejoin, "timeout", "serve-timeout", 3 * m, "how long to wait until etcd has started, and until the API server is ready", ns},
+		{nodeWork | NodeRejoin, "timeout", "serve-timeout", serveTimeout, "how long to wait until etcd and the API server are ready" + grows, ns},
 		{NodeRebuild | NodeJoin, "timeout", "serve-timeout", 4 * m, "how long to wait until the API server is ready", ns}, // machines may be slow
 
 		{Run | Resume, "meet-timeout", "meet-timeout", 2 * m, "how long the nodes wait for each other while everything is stopped", ns},

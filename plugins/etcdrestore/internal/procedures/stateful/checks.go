@@ -43,7 +43,7 @@ func (p *Restore) Check(ctx context.Context) error {
 		space = append(space, p.lacksSpace(f.All[i].Name(), v))
 	}
 	reports, _ := reportsOf(f, p.Plane) // the plan was made from them
-	nearQuota, overQuota := rules.FitsQuota(p.Decision.Snapshot.Size, reports[0].Etcd.Quota, settings)
+	nearQuota, overQuota := rules.FitsQuota(p.Decision.Snapshot.Size, reports[0].Etcd.Quota, flagPlace)
 	quota := statefulset.Check("Quota", false, overQuota)
 	if nearQuota != nil {
 		quota = statefulset.Warning("Quota", nearQuota)
@@ -111,8 +111,8 @@ func unfinished(f *fleet.Fleet, abandon bool) error {
 	return hint.New(err, "finish it: %s; or roll it back: %s", f.Command("resume"), f.Command("rollback"))
 }
 
-// settings is where the user changes the flags and the image of etcd.
-const settings = "the StatefulSet"
+// flagPlace is where the user changes the flags and the image of etcd.
+const flagPlace = "the StatefulSet"
 
 func makeRoom(f *fleet.Fleet) string {
 	return "expand the claim, or remove the old data of earlier runs: " + f.Command("prune")
@@ -134,7 +134,7 @@ func (p *Restore) versionCheck(reports []*topology.Report) preflight.Check {
 		version = cmp.Or(version, r.Health.Version)
 	}
 	if v, err := semver.NewVersion(version); err == nil {
-		return statefulset.Check("EtcdVersion", false, rules.KeepsRevision(v, settings))
+		return statefulset.Check("EtcdVersion", false, rules.KeepsRevision(v, flagPlace))
 	}
 	return statefulset.Warning("EtcdVersion", errors.New("no member answers, and the image does not show whether etcd is at least 3.4.32 or 3.5.14"))
 }

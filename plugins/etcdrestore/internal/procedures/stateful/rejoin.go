@@ -105,7 +105,7 @@ func (p *Rejoin) report(ctx context.Context, f *fleet.Fleet, other *topology.Rep
 		r, err = nodeapi.On(f.Set.Member(p.Pod)).ReportRejoin(ctx, p.request(nodeapi.Report, 2*nodeapi.Timeout))
 		return err
 	})
-	r.Settings, r.MakeRoom = settings, makeRoom(f)
+	r.Settings, r.MakeRoom = flagPlace, makeRoom(f)
 	r.Etcdctl = func(args string) string { return f.Set.Etcdctl(other, args)(f.Hints()) }
 	return r, err
 }

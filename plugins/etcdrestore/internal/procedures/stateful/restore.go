@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/settings"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/spread"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
@@ -29,7 +30,7 @@ func (p *Restore) Run(ctx context.Context, o Options) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &restoring{driver: &driver{Fleet: f, Options: o, record: f.Set.Record}, plan: p.Plan, snapshot: &file}
+	r := newRestoring(&driver{Fleet: f, Options: o, record: f.Set.Record}, p.Plan, &file)
 	if err := r.upload(ctx); err != nil {
 		return nil, err
 	}
@@ -42,6 +43,11 @@ type restoring struct {
 	plan     *Plan
 	snapshot *transport.File // nil in a resumed run
 	stopped  bool            // this process has scaled to zero
+}
+
+func newRestoring(d *driver, plan *Plan, snapshot *transport.File) *restoring {
+	d.Serve = settings.Settings{Timeout: d.Serve}.TimeoutFor(plan.Decision.Snapshot.Size)
+	return &restoring{driver: d, plan: plan, snapshot: snapshot}
 }
 
 // phases returns all steps in order. The journal identifies them by their names, which must not change.

@@ -185,7 +185,7 @@ func (d *driver) storedPhases() ([]workflow.Phase, error) {
 	if err != nil {
 		return nil, err
 	}
-	return (&restoring{driver: d, plan: plan}).phases(), nil
+	return newRestoring(d, plan, nil).phases(), nil
 }
 
 // commit returns the commit point. The journal alone decides it, after a last check.
