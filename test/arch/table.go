@@ -351,7 +351,7 @@ func Table() []Row {
 		{procedures + "/rebuild", []string{fleet, nodeapi, runstate, journal, rebuild, transport}, silent()},
 		{procedures + "/stateful", []string{
 			spread, procedures + "/olddata", procedures + "/restore", fleet, nodeapi, runstate, statefulset, journal, nodeprune, noderejoin, noderest, nodevolume, preflight, recovery, salvage, schema,
-			snapshot, topology, transport, workflow,
+			runsettings, snapshot, topology, transport, workflow,
 		}, silent()},
 		{archivers, []string{statefulset, archivejobs, fleet, nodeapi, archive, archpods, archstatus, bucket, topology, transport}, silent()},
 
