@@ -111,7 +111,7 @@ func unfinished(f *fleet.Fleet, abandon bool) error {
 	return hint.New(err, "finish it: %s; or roll it back: %s", f.Command("resume"), f.Command("rollback"))
 }
 
-// flagPlace is where the user changes the flags and the image of etcd.
+// flagPlace names the object that contains the flags and the image of etcd, for hints.
 const flagPlace = "the StatefulSet"
 
 func makeRoom(f *fleet.Fleet) string {
