@@ -45,7 +45,10 @@ type testNode struct {
 func newTestCluster(t *testing.T, size int) *testCluster {
 	t.Helper()
 	certs := etcdtest.NewTLS(t)
-	p := &testCluster{cluster: etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37, Size: size, Token: "the new one", TLS: certs})}
+	p := &testCluster{cluster: etcdtest.New(t, etcdtest.Config{
+		Version: etcdtest.V37, Size: size, Token: "the new one", TLS: certs,
+		Args: []string{"--bcrypt-cost=4"}, // as in a real lock; with etcd's default, each login computes 64 times as long
+	})}
 	p.cluster.Start(t)
 	p.lock(t)
 	d := Decision{ID: id, Token: "the new one", InitialCluster: p.cluster.InitialCluster()}
