@@ -29,9 +29,13 @@ func projectParts(ctx context.Context, root string) ([]part, error) {
 	if err != nil {
 		return nil, err
 	}
-	race := racePart(strings.Fields(racing))
-	race.tests = slices.DeleteFunc(tests, func(t test) bool { return !race.selects(t) })
-	parts = append(parts, race)
+	race := racePart("race", strings.Fields(racing)...)
+	tests = slices.DeleteFunc(tests, func(t test) bool { return !race.selects(t) })
+	raceParts, err := divide([]part{racePart("race-transport", "./pkg/transport/..."), race}, tests)
+	if err != nil {
+		return nil, err
+	}
+	parts = append(parts, raceParts...)
 	stored := times()
 	for i := range parts {
 		parts[i].cost = stored[parts[i].name]
@@ -80,9 +84,9 @@ func packageParts() []part {
 	return parts
 }
 
-// racePart returns the part for the race detector. It takes samples, because the detector makes tests much slower.
-func racePart(packages []string) part {
-	return part{name: "race", packages: packages, race: true, limit: limit, env: environment("CGO_ENABLED=1"), before: "make servers"}
+// racePart returns a part for the race detector. It takes samples, because the detector makes tests much slower.
+func racePart(name string, packages ...string) part {
+	return part{name: name, packages: packages, race: true, limit: limit, env: environment("CGO_ENABLED=1"), before: "make servers"}
 }
 
 // storesPart returns the part for real S3 servers of other makers, which its tests install.
