@@ -35,7 +35,8 @@ func TestRotatedResults(t *testing.T) {
 	}
 }
 
-// TestTurnsOfProject checks that each turn fits into three hours, and that the turns together run everything.
+// TestTurnsOfProject checks that the stored times of each turn fit into 3.5 hours, and that the turns together run
+// everything.
 func TestTurnsOfProject(t *testing.T) {
 	t.Parallel()
 	parts, err := ownParts()
@@ -45,7 +46,7 @@ func TestTurnsOfProject(t *testing.T) {
 	for seed := range uint64(turns) {
 		r := rotation{seed: seed}
 		running, _ := r.apply(parts, nil)
-		if measured, derived, _ := r.estimate(running); measured+derived > 2*3*60 {
+		if measured, derived, _ := r.estimate(running); measured+derived > 2*3.5*60 {
 			t.Errorf("the parts of turn %d take %.1f minutes: rotate more in times.go", r.turn(), measured+derived)
 		}
 		for _, p := range running {

@@ -3,7 +3,7 @@ package main
 // cost is the time of a part, and the way in which it rotates. A part has a turn or a share, but not both: it would run
 // the same cases in each of its turns.
 type cost struct {
-	minutes   float64 // with all cases
+	minutes   float64 // with all cases; 0 if that has not been measured
 	regrouped bool    // tests have moved since the measurement, each with an equal share of its part's time
 
 	turn int // the only turn in which the part runs; 0 is every turn
@@ -28,12 +28,15 @@ func times() map[string]cost {
 		"e2e-Inhabited":          {minutes: 13},
 		"e2e-InhabitedCluster":   {minutes: 10},
 		"e2e-InhabitedDowngrade": {minutes: 11},
+		"e2e-Outages":            {minutes: 14},
+		"e2e-Recover":            {minutes: 12},
+		"e2e-UndoAdvice":         {minutes: 2},
 		"stores":                 {minutes: 6},
 		"salvage":                {minutes: 7},
 		"plugins":                {minutes: 12},
 		"integration":            {minutes: 4},
 		"packages":               {minutes: 9},
-		"race":                   {minutes: 12},
+		"race":                   {minutes: 12}, // measured together with race-transport
 
 		// These parts run some of their cases in every turn.
 		"e2e-Advice":          {minutes: 37, fixed: 3, share: 2. / 10},
