@@ -123,7 +123,7 @@ func lockSpool(dir string) (writer string, release func(), err error) {
 		name = []byte(rand.Text()[:8])
 		_, err = f.Write(name)
 	}
-	return string(name), func() { durable.Unlock(f); f.Close() }, err
+	return string(name), func() { durable.Release(f) }, err
 }
 
 // removeLeftovers removes the files that a killed archiver has left in the spool, except for changes that are

@@ -52,7 +52,7 @@ func InUse(dir string) error {
 	if member, err := findMember(dir); err == nil {
 		switch f, err := lockShared(filepath.Join(member, "snap", "db")); {
 		case err == nil:
-			f.Close()
+			durable.Release(f)
 		case errors.Is(err, ErrInUse):
 			return err
 		}
@@ -66,7 +66,7 @@ func (d *Dir) Close() error {
 	if d.lock == nil { // there is no db
 		return nil
 	}
-	return d.lock.Close()
+	return durable.Release(d.lock)
 }
 
 // DBFor returns the path of the db that etcd would use when it starts. Usually, that is d.DB. But a member

@@ -119,7 +119,7 @@ func openSafe(path string) (*os.File, error) {
 }
 
 // Close releases the lock.
-func (f *Folder) Close() { _ = f.lock.Close() }
+func (f *Folder) Close() { durable.Release(f.lock) }
 
 // partial is the prefix of a run that is not complete yet.
 const partial = ".new-"

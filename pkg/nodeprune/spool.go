@@ -73,7 +73,7 @@ func lockSpool(ctx context.Context, spool string) (end func(), err error) {
 	for {
 		err := durable.Lock(writer)
 		if err == nil {
-			return func() { writer.Close() }, nil
+			return func() { durable.Release(writer) }, nil
 		}
 		if !errors.Is(err, durable.ErrLocked) {
 			writer.Close()

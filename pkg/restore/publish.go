@@ -61,7 +61,7 @@ func (p *part) create() error {
 			p.lock = dir
 			return p.fs.Give(p.path)
 		}
-		dir.Close()
+		durable.Release(dir)
 		if err != nil {
 			return err
 		}
@@ -121,7 +121,7 @@ func (r *run) cleanUp() {
 			_ = p.fs.RemoveAll(p.path)
 		}
 		if p.lock != nil {
-			_ = p.lock.Close()
+			durable.Release(p.lock)
 		}
 	}
 }

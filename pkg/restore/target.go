@@ -139,7 +139,7 @@ func sweep(fs durable.FS, fresh string) error {
 				err = fs.RemoveAll(path)
 			}
 		}
-		part.Close()
+		durable.Release(part)
 		if err != nil {
 			return fmt.Errorf("remove files of an interrupted restore: %w", err)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
 	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
@@ -67,7 +68,7 @@ func OpenContext(ctx context.Context, path string) (*File, error) {
 		return nil, err
 	}
 	if packed, err := isPacked(f); err != nil || packed {
-		defer f.Close()
+		defer durable.Release(f)
 		if err != nil {
 			return nil, fmt.Errorf("read %s: %w", path, err)
 		}
@@ -158,7 +159,7 @@ func openRegular(path string) (*os.File, error) {
 func open(name string, f *os.File) (_ *File, err error) {
 	defer func() {
 		if err != nil {
-			f.Close()
+			durable.Release(f)
 		}
 	}()
 	info, err := f.Stat()
@@ -216,7 +217,7 @@ func (s *File) Close() error {
 	if s.users.Add(-1) > 0 {
 		return err
 	}
-	return errors.Join(err, s.f.Close())
+	return errors.Join(err, durable.Release(s.f))
 }
 
 // Name returns the path that the snapshot was opened with.

@@ -206,21 +206,21 @@ func OpenStream(path string) (Stream, error) {
 	}
 	info, err := f.Stat()
 	if err != nil {
-		f.Close()
+		durable.Release(f)
 		return Stream{}, fmt.Errorf("open snapshot: %w", err)
 	}
 	packed, err := isPacked(f)
 	if err != nil {
-		f.Close()
+		durable.Release(f)
 		return Stream{}, fmt.Errorf("read %s: %w", path, err)
 	}
 	if !packed {
-		return Stream{f, info.Size(), func() { f.Close() }}, nil
+		return Stream{f, info.Size(), func() { durable.Release(f) }}, nil
 	}
 	in, err := decompress(path, f)
 	if err != nil {
-		f.Close()
+		durable.Release(f)
 		return Stream{}, err
 	}
-	return Stream{in, -1, func() { in.Close(); f.Close() }}, nil
+	return Stream{in, -1, func() { in.Close(); durable.Release(f) }}, nil
 }

@@ -196,7 +196,7 @@ func Running(folder, name string) (bool, error) {
 	lock, err := os.OpenFile(p.lock(), os.O_RDWR|durable.NoFollow|durable.NoWait, 0)
 	if err == nil {
 		err = durable.Lock(lock)
-		lock.Close()
+		durable.Release(lock)
 	}
 	switch {
 	case errors.Is(err, durable.ErrLocked):

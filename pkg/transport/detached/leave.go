@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/internal/procattr"
 )
@@ -50,7 +51,7 @@ func (h Host) Leave(ctx context.Context, j transport.Job) (Left, error) {
 	} else if err != nil {
 		return Left{}, err
 	}
-	lock.Close()
+	durable.Release(lock)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), startTimeout) // a dropped link must not leave it half started
 	defer cancel()
 	args := append([]string{Verb, h.Folder, j.Name}, j.Args...)
@@ -65,7 +66,7 @@ func (h Host) Leave(ctx context.Context, j transport.Job) (Left, error) {
 func (p place) runs() bool {
 	lock, err := p.take()
 	if err == nil {
-		lock.Close()
+		durable.Release(lock)
 	}
 	return errors.Is(err, ErrRuns)
 }

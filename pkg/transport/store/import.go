@@ -23,7 +23,7 @@ func (s *Store) Import(ctx context.Context, f transport.File) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	defer part.Close() // releases the lock
+	defer durable.Release(part)
 	defer func() {
 		if s.is(part, name+".part") { // a local copy is not worth continuing
 			_ = s.root.Remove(name + ".part")

@@ -45,7 +45,7 @@ func (s *Store) openPart(ctx context.Context, name string) (*os.File, error) {
 			size = info.Size()
 			busy.Reset(busyTimeout)
 		}
-		file.Close()
+		durable.Release(file)
 		if err != nil && !errors.Is(err, durable.ErrLocked) {
 			return nil, fmt.Errorf("lock %s: %w", s.Path(name), err)
 		}

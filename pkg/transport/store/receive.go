@@ -33,7 +33,7 @@ func (s *Store) Receive(ctx context.Context, f transport.File, in io.Reader, rep
 	if err != nil {
 		return err
 	}
-	defer part.Close() // releases the lock
+	defer durable.Release(part)
 	complete, err := s.have(ctx, name, f)
 	if err != nil {
 		return err

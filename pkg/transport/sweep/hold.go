@@ -37,7 +37,7 @@ func hold(ctx context.Context, dir string, beats io.Reader, silence time.Duratio
 		}
 	}()
 	var locks []*os.File
-	defer func() { closeAll(locks) }()
+	defer func() { releaseAll(locks) }()
 	for {
 		select {
 		case <-ctx.Done():
@@ -45,9 +45,9 @@ func hold(ctx context.Context, dir string, beats io.Reader, silence time.Duratio
 		case <-beat: // lock again, because a directory may have been created since
 			previous := locks
 			locks = lockShared(dir)
-			closeAll(previous)
+			releaseAll(previous)
 		case <-time.After(silence):
-			closeAll(locks)
+			releaseAll(locks)
 			locks = nil
 		}
 	}
@@ -67,8 +67,8 @@ func lockShared(dir string) (locks []*os.File) {
 	return locks
 }
 
-func closeAll(files []*os.File) {
+func releaseAll(files []*os.File) {
 	for _, f := range files {
-		f.Close()
+		durable.Release(f)
 	}
 }

@@ -43,7 +43,7 @@ func sweep(dir string, folders []string, keepProgram bool) (Swept, error) {
 	}
 	defer root.Close()
 	locks, err := lockAll(root)
-	defer closeAll(locks)
+	defer releaseAll(locks)
 	if err != nil {
 		return swept, err
 	}
@@ -71,7 +71,7 @@ func Check(dir string) error {
 	}
 	defer root.Close()
 	locks, err := lockAll(root)
-	closeAll(locks)
+	releaseAll(locks)
 	return err
 }
 

@@ -14,6 +14,20 @@ func CheckUnlocked(f *os.File) error {
 	if err := LockShared(f); err != nil {
 		return err
 	}
-	Unlock(f)
+	unlock(f)
 	return nil
+}
+
+// Release unlocks f and closes it. Close alone does not end the lock while any goroutine starts a program, because
+// the child has a copy of f until its exec.
+func Release(f *os.File) error {
+	unlock(f)
+	return f.Close()
+}
+
+// unlock does nothing if f is closed, or has no lock.
+func unlock(f *os.File) {
+	if raw, err := f.SyscallConn(); err == nil {
+		_ = raw.Control(unlockFD)
+	}
 }

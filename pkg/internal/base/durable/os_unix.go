@@ -79,7 +79,7 @@ func OnlyMine(dir *os.File) (why string, err error) {
 }
 
 // Lock locks an open directory or file exclusively. It returns [ErrLocked] immediately if another process has
-// locked it. The lock ends when f is closed, also if the process is killed.
+// locked it. The lock ends with [Release], or with the process.
 func Lock(f *os.File) error { return flock(f, unix.LOCK_EX|unix.LOCK_NB) }
 
 // LockShared is like Lock, but does not exclude other callers of LockShared.
@@ -96,8 +96,7 @@ func flock(f *os.File, how int) error {
 	return err
 }
 
-// Unlock releases the lock of f. Closing f is not enough while a process that is being started has a copy of it.
-func Unlock(f *os.File) { _ = unix.Flock(int(f.Fd()), unix.LOCK_UN) }
+func unlockFD(fd uintptr) { _ = unix.Flock(int(fd), unix.LOCK_UN) }
 
 func create(path string) (*os.File, error) {
 	return os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)

@@ -141,8 +141,7 @@ func lock(f *os.File, flags uint32) error {
 	return err
 }
 
-// Unlock releases the lock of f. Closing f is not enough while a process that is being started has a copy of it.
-func Unlock(f *os.File) { _ = windows.UnlockFileEx(windows.Handle(f.Fd()), 0, 1, 0, lockedByte()) }
+func unlockFD(fd uintptr) { _ = windows.UnlockFileEx(windows.Handle(fd), 0, 1, 0, lockedByte()) }
 
 // lockedByte returns the range to lock: the last byte that a file could have, because other processes cannot
 // read locked bytes. It is the byte that bbolt locks, so that these locks also exclude etcd.

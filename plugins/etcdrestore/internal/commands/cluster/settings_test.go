@@ -191,7 +191,9 @@ func TestSettingsArrive(t *testing.T) {
 				kit.Must(t, fs.Set(f.Name, value))
 			}
 			w := newRealNode(t, tc.plan, tc.committed)
-			err := tc.do(t.Context(), w)
+			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute) // without a job, the node never reports an end
+			defer cancel()
+			err := tc.do(ctx, w)
 			t.Logf("%v: %q", err, w.args)
 			if name == "run" && !slices.Contains(w.args, "--hold="+run.Hold.String()) {
 				t.Errorf("--hold is not %s", run.Hold)
