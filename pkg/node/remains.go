@@ -15,7 +15,8 @@ import (
 
 // Remains is what a repair can use of a stopped member whose database is damaged, outdated or missing.
 type Remains struct {
-	NoKeys bool // no page of the database has a key
+	NoKeys bool  // no page of the database has a key
+	Damage error // of the database, if Data.SourceErr only reports another fault, such as a missing log
 
 	Log        *datadir.Info // nil: it cannot be read completely
 	SinceEmpty bool          // the log has all entries since the cluster was created
@@ -33,11 +34,15 @@ func (l *inspector) remains(ctx context.Context) *Remains {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	db := datadir.DBPath(d.Dir.Local)
-	damaged := isDamage(err) || d.SourceErr != nil && isDamage(checkStructure(ctx, db))
+	r, damaged := &Remains{}, isDamage(err)
+	if !damaged && d.SourceErr != nil {
+		if err := checkStructure(ctx, db); isDamage(err) {
+			r.Damage, damaged = err, true
+		}
+	}
 	if !damaged && d.SourceErr == nil {
 		return nil
 	}
-	r := &Remains{}
 	r.readLog(ctx, d)
 	outdated := errors.Is(err, datadir.ErrIncomplete) || errors.Is(err, datadir.ErrNotDataDir)
 	if !damaged && (r.Log == nil || !outdated) {

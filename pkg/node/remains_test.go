@@ -48,6 +48,8 @@ func TestRemains(t *testing.T) {
 		kit.Must(t, step.damage())
 		if r := inspect(); r == nil || r.NoKeys == step.keys || r.SinceEmpty || (r.Log != nil && r.Voters == 1) != step.log {
 			t.Errorf("%s: %+v", step.name, r)
+		} else if isDamage(r.Damage) == step.log { // with a log, Data.SourceErr has the fault of the database
+			t.Errorf("%s: the damage is %v", step.name, r.Damage)
 		}
 	}
 }

@@ -24,6 +24,9 @@ func (d *Data) addRemains(left *node.Remains) {
 		return
 	}
 	d.Remains = &Remains{NoKeys: left.NoKeys, SinceEmpty: left.SinceEmpty, Voters: left.Voters}
+	if left.Damage != nil {
+		d.DatabaseError = jsonfield.Error(left.Damage) + "; also, " + d.DatabaseError
+	}
 	if log := left.Log; log != nil {
 		d.Log, d.Remains.FirstIndex = &Log{log.LastTerm, log.LastIndex, log.Commit}, log.FirstIndex
 		d.MemberID, d.ClusterID = jsonfield.ID(log.MemberID), jsonfield.ID(log.ClusterID)

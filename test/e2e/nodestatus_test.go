@@ -144,7 +144,8 @@ func TestNodeStatus(t *testing.T) {
 	// server is not ready starts stopped pods again.
 	t.Run("data lost", func(t *testing.T) {
 		n.SpoilData(t)
-		if s := until(t, "down", "cannot be read"); s.Health.Serves {
+		s := until(t, "down", "its database is damaged")
+		if why := s.Verdict.Message; s.Health.Serves || !strings.Contains(why, "member/snap/db") || !strings.Contains(why, "member/wal") {
 			t.Errorf("%+v", s)
 		}
 		if r := n.Run(t, plugin, "node", "save", "/root/lost.db"); r.Code != 5 && r.Code != 6 && r.Code != 1 {
