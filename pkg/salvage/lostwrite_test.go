@@ -276,6 +276,49 @@ func TestRootFromBeforeRestore(t *testing.T) {
 	}
 }
 
+// TestRootBehindItsKeys gives the last root each earlier index, as a lost write does if the stale root points to a
+// page that is the top of the keys again. Only one later root is left, as after an unfinished commit.
+func TestRootBehindItsKeys(t *testing.T) {
+	t.Parallel()
+	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37, Args: []string{"--backend-batch-interval=1h"}})
+	c.Start(t)
+	send(t, c.Client(t), set("before", "1"))
+	base := (&application{t: t, client: c.Client(t)}).save()
+	c.Kill(t)
+	restoreAs(t, c, "restored, compacted", base[:len(base)-snapshot.TrailerSize])
+	c.Start(t)
+	client := c.Client(t)
+	var requests []*pb.InternalRaftRequest
+	for _, key := range names(6) {
+		requests = append(requests, set(key, key))
+	}
+	idle := &pb.InternalRaftRequest{DeleteRange: &pb.DeleteRangeRequest{Key: []byte("missing")}} // so both roots have the same keys
+	for _, request := range append(requests, idle) {
+		send(t, client, request)
+		_, err := pb.NewMaintenanceClient(client.ActiveConnection()).Hash(t.Context(), &pb.HashRequest{}) // it commits
+		kit.Must(t, err)
+	}
+	dir, revision := c.Members[0].DataDir, c.Members[0].Revision(t)
+	c.Kill(t)
+	db, err := os.ReadFile(datadir.DBPath(dir))
+	kit.Must(t, err)
+	previous := indexIn(layout(db).root()) - 1
+	for page := range slices.Chunk(db, os.Getpagesize()) {
+		if index := indexIn(page); index > 0 && index < previous {
+			clear(page)
+		}
+	}
+	_, stored, _ := bytes.Cut(layout(db).root(), []byte(schema.ConsistentIndexKey))
+	for index := uint64(1); index < previous; index++ {
+		binary.BigEndian.PutUint64(stored, index)
+		overwrite(t, datadir.DBPath(dir), db)
+		r, err := Run(t.Context(), Config{Sources: sources(dir), Output: filepath.Join(t.TempDir(), "s.db")})
+		if kit.Must(t, err); !r.Complete || r.Revision != revision {
+			t.Errorf("index %d: revision %d instead of %d, complete: %t", index, r.Revision, revision, r.Complete)
+		}
+	}
+}
+
 // TestBaseFromBeforeRestore has only the log of a restored member, and its snapshot, whose index belongs to another log.
 func TestBaseFromBeforeRestore(t *testing.T) {
 	t.Parallel()

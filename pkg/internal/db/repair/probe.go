@@ -111,6 +111,12 @@ func CheckEnd(ctx context.Context, path string, log *Log, applied uint64, lastKe
 		if len(later) > 1 || len(later) == 1 && r.endsBefore(later[0], lastKey) {
 			return fmt.Errorf("%.0w%s has a stale root page, and %d later ones", snapshot.ErrCorrupt, path, len(later))
 		}
+		// A single later root may be an unfinished commit. Then its writes are not in the tree.
+		if len(later) == 1 {
+			if a, _ := r.log.anchorBefore(lastKey+1, later[0].index); a.index > applied && a.revision > compacted {
+				return fmt.Errorf("%.0w%s has a stale root page: it is at entry %d, but has a write of entry %d", snapshot.ErrCorrupt, path, applied, a.index)
+			}
+		}
 		last, _ := r.log.anchorBefore(maxRevision, log.Info.Commit)
 		reached = last.revision
 		return ctx.Err()
