@@ -11,7 +11,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
-// retained is a directory with encrypted archives that version 3f6362ad has written:
+// retained is a directory with encrypted archives. In retention.tar.zst, version 3f6362ad has written these:
 //
 //	source         twelve days, each with a snapshot and changes
 //	thinned        the same after "archive prune" with the policy

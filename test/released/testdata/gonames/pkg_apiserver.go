@@ -26,8 +26,11 @@ func _(Client apiserver.Client) {
 	_ = apiserver.Client{}
 }
 
+var _ func(*apiserver.Client, context.Context) (int64, error) = (*apiserver.Client).CacheRevision
+var _ func(*apiserver.Client, context.Context, string, int) (int64, map[string]string, error) = (*apiserver.Client).Cached
 var _ func(*apiserver.Client, context.Context, int64) error = (*apiserver.Client).Canary
 var _ func(*apiserver.Client) = (*apiserver.Client).Close
+var _ func(*apiserver.Client, context.Context) ([]apiserver.Node, error) = (*apiserver.Client).ControlPlaneNodes
 var _ func(*apiserver.Client, context.Context) ([]apiserver.Lease, error) = (*apiserver.Client).Controllers
 var _ func(*apiserver.Client, context.Context, *v1.CSINode) error = (*apiserver.Client).CreateCSINode
 var _ func(*apiserver.Client, context.Context, *v1x.Node) error = (*apiserver.Client).CreateNode
@@ -35,6 +38,7 @@ var _ func(*apiserver.Client, context.Context) (string, error) = (*apiserver.Cli
 var _ func(*apiserver.Client, context.Context) ([]netip.AddrPort, error) = (*apiserver.Client).Endpoints
 var _ func(*apiserver.Client, context.Context, string) ([]apiserver.Pod, error) = (*apiserver.Client).Labelled
 var _ func(*apiserver.Client, context.Context, string) error = (*apiserver.Client).LeadProxies
+var _ func(*apiserver.Client, context.Context, string) (*apiserver.Node, error) = (*apiserver.Client).Node
 var _ func(*apiserver.Client, context.Context) ([]apiserver.Lease, error) = (*apiserver.Client).NodeLeases
 var _ func(*apiserver.Client, context.Context) ([]apiserver.Node, error) = (*apiserver.Client).Nodes
 var _ func(*apiserver.Client, context.Context, []netip.AddrPort) []apiserver.Endpoint = (*apiserver.Client).Probe
@@ -44,10 +48,12 @@ var _ func(*apiserver.Client, context.Context, time.Time) error = (*apiserver.Cl
 var _ func(*apiserver.Client, context.Context, string) error = (*apiserver.Client).RemoveNode
 var _ func(*apiserver.Client, context.Context, apiserver.Etcd, string) ([]netip.Addr, error) = (*apiserver.Client).RemoveOrphans
 var _ func(*apiserver.Client, context.Context, time.Time, map[string]bool) error = (*apiserver.Client).RemoveOtherHelpers
+var _ func(*apiserver.Client, context.Context, string, v1x.Taint) error = (*apiserver.Client).RemoveTaint
 var _ func(*apiserver.Client, context.Context, time.Time) error = (*apiserver.Client).ReplaceControllers
 var _ func(*apiserver.Client, context.Context) (int64, error) = (*apiserver.Client).Revision
 var _ func(*apiserver.Client) string = (*apiserver.Client).Server
 var _ func(*apiserver.Client, context.Context, string) (bool, error) = (*apiserver.Client).SetDataDir
+var _ func(*apiserver.Client, context.Context, string) ([]apiserver.Pod, error) = (*apiserver.Client).SystemPods
 var _ func(*apiserver.Client, context.Context) error = (*apiserver.Client).WaitEndpoints
 var _ func(*apiserver.Client, context.Context) error = (*apiserver.Client).WaitReady
 
@@ -92,6 +98,7 @@ func _(Node apiserver.Node) {
 		ControlPlane: is[bool](&Node.ControlPlane),
 		Ready:        is[bool](&Node.Ready),
 		Message:      is[string](&Node.Message),
+		Since:        is[time.Time](&Node.Since),
 		PodCIDRs:     is[[]string](&Node.PodCIDRs),
 		Created:      is[time.Time](&Node.Created),
 	}

@@ -8,6 +8,7 @@ import (
 	bucket "github.com/etcd-restore/etcd-restore/pkg/bucket"
 	snapshot "github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	io "io"
+	iter "iter"
 	os "os"
 	time "time"
 )
@@ -32,11 +33,13 @@ func _(Archive archive.Archive) {
 		Key:    is[archive.Key](&Archive.Key),
 		Line:   is[string](&Archive.Line),
 		Sure:   is[bool](&Archive.Sure),
+		Cache:  is[string](&Archive.Cache),
 	}
 }
 
 var _ func(*archive.Archive, context.Context) = (*archive.Archive).Admit
 var _ func(*archive.Archive, context.Context, *archive.Head, string) ([]archive.Piece, error) = (*archive.Archive).After
+var _ func(*archive.Archive, context.Context) error = (*archive.Archive).CheckKey
 var _ func(*archive.Archive, context.Context, *archive.Plan) error = (*archive.Archive).CheckRecords
 var _ func(*archive.Archive, context.Context, *archive.Archive, archive.CopyOptions) (archive.Copied, error) = (*archive.Archive).Copy
 var _ func(*archive.Archive, context.Context, *archive.Folder) error = (*archive.Archive).Delete
@@ -48,6 +51,7 @@ var _ func(*archive.Archive, context.Context) ([]*archive.Line, error) = (*archi
 var _ func(*archive.Archive, context.Context, archive.Moment) ([]*archive.Line, error) = (*archive.Archive).LinesAt
 var _ func(*archive.Archive, context.Context, []*archive.Line, time.Time, time.Time) error = (*archive.Archive).ListPeriod
 var _ func(*archive.Archive) []string = (*archive.Archive).Lost
+var _ func(*archive.Archive, context.Context, string) error = (*archive.Archive).MarkLate
 var _ func(*archive.Archive, context.Context) bool = (*archive.Archive).NeedsKey
 var _ func(*archive.Archive, context.Context, time.Time) error = (*archive.Archive).NoteDrill
 var _ func(*archive.Archive, context.Context, *archive.Folder, archive.Progress) (*snapshot.File, error) = (*archive.Archive).OpenBase
@@ -55,6 +59,7 @@ var _ func(*archive.Archive, context.Context, time.Time) ([]*archive.Folder, err
 var _ func(*archive.Archive, context.Context) ([]*archive.Line, []error, error) = (*archive.Archive).Overview
 var _ func(*archive.Archive, context.Context) ([]archive.PKI, error) = (*archive.Archive).PKIs
 var _ func(*archive.Archive, context.Context, archive.Policy, archive.Progress) (*archive.Plan, error) = (*archive.Archive).PlanPrune
+var _ func(*archive.Archive, context.Context) iter.Seq2[archive.PolicyRecord, error] = (*archive.Archive).Policies
 var _ func(*archive.Archive, context.Context, *archive.Plan, archive.Progress) (*archive.Plan, error) = (*archive.Archive).Prune
 var _ func(*archive.Archive, context.Context, archive.Base, *os.File) error = (*archive.Archive).PutBase
 var _ func(*archive.Archive, context.Context, archive.PKI, []byte) error = (*archive.Archive).PutPKI
@@ -64,6 +69,7 @@ var _ func(*archive.Archive, context.Context, archive.Moment, *os.File, archive.
 var _ func(*archive.Archive, context.Context, archive.Moment, archive.Progress) (*archive.Past, error) = (*archive.Archive).Recall
 var _ func(*archive.Archive, context.Context, archive.Moment, archive.Progress) (*archive.Past, error) = (*archive.Archive).RecallHistory
 var _ func(*archive.Archive, context.Context, archive.Policy) error = (*archive.Archive).RecordOutdated
+var _ func(*archive.Archive, context.Context, archive.PolicyRecord) error = (*archive.Archive).RecordPolicy
 var _ func(*archive.Archive, context.Context, time.Time) error = (*archive.Archive).RecordPruned
 var _ func(*archive.Archive, context.Context, bool) ([]string, error) = (*archive.Archive).Repair
 var _ func(*archive.Archive, context.Context, bool, archive.Progress) ([]string, error) = (*archive.Archive).RepairWith
@@ -71,6 +77,7 @@ var _ func(*archive.Archive, context.Context, bool) []bucket.Risk = (*archive.Ar
 var _ func(*archive.Archive, context.Context, *archive.Head, string) (archive.Since, error) = (*archive.Archive).Since
 var _ func(*archive.Archive) []string = (*archive.Archive).SoftDeleted
 var _ func(*archive.Archive, context.Context) ([]*archive.Line, []error, error) = (*archive.Archive).Survey
+var _ func(*archive.Archive, context.Context, bool, archive.Progress) ([]string, error) = (*archive.Archive).UndoPrune
 var _ func(*archive.Archive) = (*archive.Archive).UseVersions
 var _ func(*archive.Archive, context.Context, archive.Progress, func(archive.Verdict)) error = (*archive.Archive).Verify
 var _ func(*archive.Archive, context.Context, map[string]archive.Verdict, archive.Progress, func(archive.Verdict)) error = (*archive.Archive).VerifyRest
@@ -130,20 +137,24 @@ func _(Changes archive.Changes) {
 }
 func _(Copied archive.Copied) {
 	_ = archive.Copied{
-		Snapshots: is[int](&Copied.Snapshots),
-		Segments:  is[int](&Copied.Segments),
-		Others:    is[int](&Copied.Others),
-		Size:      is[int64](&Copied.Size),
-		Sealed:    is[bool](&Copied.Sealed),
-		Revision:  is[int64](&Copied.Revision),
-		Until:     is[time.Time](&Copied.Until),
-		Damaged:   is[[]error](&Copied.Damaged),
+		Snapshots:  is[int](&Copied.Snapshots),
+		Segments:   is[int](&Copied.Segments),
+		Others:     is[int](&Copied.Others),
+		Size:       is[int64](&Copied.Size),
+		Sealed:     is[bool](&Copied.Sealed),
+		Revision:   is[int64](&Copied.Revision),
+		Until:      is[time.Time](&Copied.Until),
+		Damaged:    is[[]error](&Copied.Damaged),
+		Accepted:   is[[]error](&Copied.Accepted),
+		Uncompared: is[[]string](&Copied.Uncompared),
+		Missed:     is[int](&Copied.Missed),
 	}
 }
 func _(CopyOptions archive.CopyOptions) {
 	_ = archive.CopyOptions{
 		Policy:   is[archive.Policy](&CopyOptions.Policy),
 		All:      is[bool](&CopyOptions.All),
+		Accept:   is[bool](&CopyOptions.Accept),
 		Progress: is[archive.Progress](&CopyOptions.Progress),
 	}
 }
@@ -278,9 +289,12 @@ func _(PKI archive.PKI) {
 }
 func _(Past archive.Past) {
 	_ = archive.Past{
-		State: is[archive.State](&Past.State),
-		Last:  is[bool](&Past.Last),
-		Older: is[time.Time](&Past.Older),
+		State:    is[archive.State](&Past.State),
+		Last:     is[bool](&Past.Last),
+		Older:    is[time.Time](&Past.Older),
+		Newer:    is[string](&Past.Newer),
+		Thinned:  is[bool](&Past.Thinned),
+		Misdated: is[bool](&Past.Misdated),
 	}
 }
 
@@ -299,8 +313,10 @@ func _(Piece archive.Piece) {
 }
 func _(Plan archive.Plan) {
 	_ = archive.Plan{
-		Delete: is[[]*archive.Folder](&Plan.Delete),
-		Thin:   is[[]*archive.Folder](&Plan.Thin),
+		Delete:  is[[]*archive.Folder](&Plan.Delete),
+		Thin:    is[[]*archive.Folder](&Plan.Thin),
+		Damaged: is[[]*archive.Folder](&Plan.Damaged),
+		Ended:   is[time.Time](&Plan.Ended),
 	}
 }
 
@@ -312,6 +328,18 @@ func _(Policy archive.Policy) {
 		Daily:   is[time.Time](&Policy.Daily),
 		Weekly:  is[time.Time](&Policy.Weekly),
 		Monthly: is[time.Time](&Policy.Monthly),
+		Now:     is[time.Time](&Policy.Now),
+	}
+}
+func _(PolicyRecord archive.PolicyRecord) {
+	_ = archive.PolicyRecord{
+		Number:  is[int64](&PolicyRecord.Number),
+		Keep:    is[int64](&PolicyRecord.Keep),
+		Daily:   is[int64](&PolicyRecord.Daily),
+		Weekly:  is[int64](&PolicyRecord.Weekly),
+		Monthly: is[int64](&PolicyRecord.Monthly),
+		Job:     is[string](&PolicyRecord.Job),
+		Damaged: is[bool](&PolicyRecord.Damaged),
 	}
 }
 func _(old interface {

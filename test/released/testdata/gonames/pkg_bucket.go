@@ -20,6 +20,7 @@ var _ = bucket.IdentityFor
 var _ func(string) bool = bucket.IsMisspelled
 var _ func(string) bool = bucket.IsURL
 var _ func() (string, string, string, error) = bucket.Keys
+var _ = bucket.NamesFor
 var _ func(context.Context, string, bucket.S3Options) (bucket.Bucket, error) = bucket.Open
 var _ func([]byte) ([]byte, error) = bucket.ParseCustomerKey
 var _ func(context.Context, bucket.Bucket, bool) error = bucket.Probe

@@ -35,6 +35,7 @@ func _(Client etcdclient.Client) {
 }
 
 var _ func(*etcdclient.Client, context.Context, string, []string) (uint64, error) = (*etcdclient.Client).AddLearner
+var _ func(*etcdclient.Client, context.Context, string) error = (*etcdclient.Client).Answers
 var _ func(*etcdclient.Client, context.Context, etcdclient.MemberStatus) etcdclient.Assurance = (*etcdclient.Client).Assure
 var _ func(*etcdclient.Client, context.Context, string, string, string) (etcdclient.Claim, error) = (*etcdclient.Client).Claim
 var _ func(*etcdclient.Client, context.Context, string, string) (etcdclient.Claim, error) = (*etcdclient.Client).Claimed
@@ -44,10 +45,13 @@ var _ func(*etcdclient.Client, context.Context, string, int64) (bool, error) = (
 var _ func(*etcdclient.Client, context.Context, string, string, string) error = (*etcdclient.Client).DisableAuth
 var _ func(*etcdclient.Client, context.Context, string, error) error = (*etcdclient.Client).Explain
 var _ func(*etcdclient.Client, context.Context, string) error = (*etcdclient.Client).ForgetGone
+var _ func(*etcdclient.Client, context.Context, string, string) (bool, error) = (*etcdclient.Client).Has
 var _ func(*etcdclient.Client, context.Context, string, int64) (etcdclient.KVHash, error) = (*etcdclient.Client).HashKV
 var _ func(*etcdclient.Client, context.Context, string, string, func(etcdclient.Key) error) (int64, error) = (*etcdclient.Client).Keys
+var _ func(*etcdclient.Client, context.Context, string, string, string, func(etcdclient.Key) (next string, err error)) (int64, error) = (*etcdclient.Client).KeysBetween
 var _ func(*etcdclient.Client, context.Context, string) ([]etcdclient.Member, error) = (*etcdclient.Client).MemberList
 var _ func(*etcdclient.Client, context.Context) []etcdclient.MemberStatus = (*etcdclient.Client).Members
+var _ func(*etcdclient.Client, context.Context, string) (map[string]float64, error) = (*etcdclient.Client).Metrics
 var _ func(*etcdclient.Client, context.Context, string, string) (*etcdclient.Key, error) = (*etcdclient.Client).Oldest
 var _ func(*etcdclient.Client, context.Context, string, uint64) error = (*etcdclient.Client).Promote
 var _ func(*etcdclient.Client, string) (*clientv3.Client, error) = (*etcdclient.Client).Raw
@@ -56,6 +60,7 @@ var _ func(*etcdclient.Client, context.Context, string, string, etcdclient.SaveO
 var _ func(*etcdclient.Client, context.Context, string, etcdclient.Sink, etcdclient.StreamOptions) (etcdclient.Received, error) = (*etcdclient.Client).Snapshot
 var _ func(*etcdclient.Client, context.Context, string) etcdclient.MemberStatus = (*etcdclient.Client).Status
 var _ func(*etcdclient.Client, context.Context, string, string, int64) ([]byte, error) = (*etcdclient.Client).Value
+var _ func(*etcdclient.Client, context.Context, string, []string, int64, func(i int, value []byte)) error = (*etcdclient.Client).Values
 
 func _(Config etcdclient.Config) {
 	_ = etcdclient.Config{

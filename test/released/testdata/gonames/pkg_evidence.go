@@ -51,6 +51,7 @@ func _(Source evidence.Source) {
 		V2Keys:          is[string](&Source.V2Keys),
 		Alarms:          is[[]snapshot.Alarm](&Source.Alarms),
 		Forgotten:       is[bool](&Source.Forgotten),
+		Loss:            is[*schema.Loss](&Source.Loss),
 		LastTerm:        is[uint64](&Source.LastTerm),
 		LastIndex:       is[uint64](&Source.LastIndex),
 		Commit:          is[uint64](&Source.Commit),

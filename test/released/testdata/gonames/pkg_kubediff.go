@@ -18,6 +18,8 @@ const _ kubediff.Op = kubediff.Remove
 const _ kubediff.Op = kubediff.Restore
 
 var _ func(context.Context, kubediff.State, kubediff.State, kubediff.Options, func(kubediff.Change) error) error = kubediff.Compare
+var _ func(schema.GroupResource) bool = kubediff.ContentMatters
+var _ func(schema.GroupResource, []byte) *unstructured.Unstructured = kubediff.Essence
 var _ func(*unstructured.Unstructured, *unstructured.Unstructured, bool) []kubediff.Field = kubediff.Fields
 var _ func(kubeobject.Path) bool = kubediff.IsNoise
 var _ func(kubeobject.Path, *unstructured.Unstructured, *unstructured.Unstructured, kubediff.Options) kubediff.Change = kubediff.Judge
@@ -74,20 +76,26 @@ func _(Live kubediff.Live) {
 	}
 }
 
+var _ func(kubediff.Live, context.Context) ([]string, error) = kubediff.Live.CRDs
 var _ func(kubediff.Live, context.Context, *kubeobject.Index, *kubeobject.Names, kubediff.Options, func(kubediff.Change) error) ([]error, error) = kubediff.Live.Compare
 var _ = (*string)(new(kubediff.Op))
 
 func _(Options kubediff.Options) {
 	_ = kubediff.Options{
-		Wanted:  is[func(kubeobject.Path) bool](&Options.Wanted),
-		Fields:  is[bool](&Options.Fields),
-		Noise:   is[bool](&Options.Noise),
-		Secret:  is[bool](&Options.Secret),
-		Spec:    is[bool](&Options.Spec),
-		Made:    is[bool](&Options.Made),
-		Foreign: is[bool](&Options.Foreign),
+		Wanted:    is[func(kubeobject.Path) bool](&Options.Wanted),
+		Fields:    is[bool](&Options.Fields),
+		Noise:     is[bool](&Options.Noise),
+		Secret:    is[bool](&Options.Secret),
+		Spec:      is[bool](&Options.Spec),
+		Made:      is[bool](&Options.Made),
+		Foreign:   is[bool](&Options.Foreign),
+		Resources: is[[]schema.GroupResource](&Options.Resources),
+		Namespace: is[string](&Options.Namespace),
 	}
 }
+
+var _ func(kubediff.Options, kubeobject.Entry) string = kubediff.Options.NextKey
+
 func _(old interface {
 	All() iter.Seq[kubeobject.Entry]
 	Object(e kubeobject.Entry) (*unstructured.Unstructured, error)

@@ -21,16 +21,17 @@ var _ func(context.Context, *archive.Archive, kubelog.Options) (*kubelog.Log, er
 
 func _(Change kubelog.Change) {
 	_ = kubelog.Change{
-		Op:       is[kubelog.Op](&Change.Op),
-		Path:     is[kubeobject.Path](&Change.Path),
-		Made:     is[bool](&Change.Made),
-		Line:     is[string](&Change.Line),
-		Revision: is[int64](&Change.Revision),
-		Time:     is[time.Time](&Change.Time),
-		Manager:  is[string](&Change.Manager),
-		Fields:   is[[]kubediff.Field](&Change.Fields),
-		Message:  is[string](&Change.Message),
-		Err:      is[error](&Change.Err),
+		Op:        is[kubelog.Op](&Change.Op),
+		Path:      is[kubeobject.Path](&Change.Path),
+		Made:      is[bool](&Change.Made),
+		Generated: is[bool](&Change.Generated),
+		Line:      is[string](&Change.Line),
+		Revision:  is[int64](&Change.Revision),
+		Time:      is[time.Time](&Change.Time),
+		Manager:   is[string](&Change.Manager),
+		Fields:    is[[]kubediff.Field](&Change.Fields),
+		Message:   is[string](&Change.Message),
+		Err:       is[error](&Change.Err),
 	}
 	_ = is[schema.GroupResource](&Change.Resource)
 	_ = is[string](&Change.Namespace)

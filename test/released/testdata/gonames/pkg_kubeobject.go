@@ -83,6 +83,9 @@ func _(Entry kubeobject.Entry) {
 	_ = is[string](&Entry.Name)
 	_ = is[bool](&Entry.Foreign)
 }
+
+var _ func(kubeobject.Entry) (string, string) = kubeobject.Entry.Dir
+
 func _(Index kubeobject.Index) {
 	_ = kubeobject.Index{
 		Summary: is[kubeobject.Summary](&Index.Summary),

@@ -8,6 +8,7 @@ import (
 )
 
 var _ func(string, bool) error = newfile.Check
+var _ func(string, string) (*newfile.File, int64, error) = newfile.Continue
 var _ func(string) (*newfile.File, error) = newfile.Create
 
 func _(File newfile.File) {

@@ -7,6 +7,7 @@ import (
 	semver "github.com/coreos/go-semver/semver"
 	archiverstatus "github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
 	cri "github.com/etcd-restore/etcd-restore/pkg/cri"
+	datadir "github.com/etcd-restore/etcd-restore/pkg/datadir"
 	etcdclient "github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	evidence "github.com/etcd-restore/etcd-restore/pkg/evidence"
 	journal "github.com/etcd-restore/etcd-restore/pkg/journal"
@@ -34,6 +35,7 @@ func _(Archiver node.Archiver) {
 }
 func _(Backups node.Backups) {
 	_ = node.Backups{
+		Found: is[[]node.Found](&Backups.Found),
 		Paths: is[[]string](&Backups.Paths),
 		Err:   is[error](&Backups.Err),
 	}
@@ -52,11 +54,12 @@ func _(Certificate node.Certificate) {
 }
 func _(Config node.Config) {
 	_ = node.Config{
-		Root:    is[kubeadm.Node](&Config.Root),
-		Runs:    is[string](&Config.Runs),
-		Timeout: is[time.Duration](&Config.Timeout),
-		Now:     is[time.Time](&Config.Now),
-		Member:  Config.Member,
+		Root:      is[kubeadm.Node](&Config.Root),
+		Runs:      is[string](&Config.Runs),
+		Timeout:   is[time.Duration](&Config.Timeout),
+		Now:       is[time.Time](&Config.Now),
+		CheckData: is[bool](&Config.CheckData),
+		Member:    Config.Member,
 	}
 }
 func _(Data node.Data) {
@@ -71,6 +74,8 @@ func _(Data node.Data) {
 		Began:     is[time.Time](&Data.Began),
 		Source:    is[evidence.Source](&Data.Source),
 		SourceErr: is[error](&Data.SourceErr),
+		CheckErr:  is[error](&Data.CheckErr),
+		Remains:   is[*node.Remains](&Data.Remains),
 	}
 }
 func _(Directory node.Directory) {
@@ -102,6 +107,7 @@ func _(Etcd node.Etcd) {
 		Unit:             is[string](&Etcd.Unit),
 		Ended:            is[string](&Etcd.Ended),
 		Files:            is[[]kubeadm.Files](&Etcd.Files),
+		Etcdctl:          is[map[string]string](&Etcd.Etcdctl),
 		Version:          is[*semver.Version](&Etcd.Version),
 		VersionErr:       is[error](&Etcd.VersionErr),
 		Flags:            is[staticpod.Flags](&Etcd.Flags),
@@ -132,6 +138,7 @@ func _(Facts node.Facts) {
 		Etcd:         is[node.Etcd](&Facts.Etcd),
 		Data:         is[node.Data](&Facts.Data),
 		Live:         is[node.Live](&Facts.Live),
+		Load:         Facts.Load,
 		Readiness:    Facts.Readiness,
 		Kubelet:      is[node.Kubelet](&Facts.Kubelet),
 		Runtime:      is[node.Runtime](&Facts.Runtime),
@@ -168,10 +175,11 @@ func _(Found node.Found) {
 }
 func _(Kubelet node.Kubelet) {
 	_ = node.Kubelet{
-		Config:    is[kubeadm.Kubelet](&Kubelet.Config),
-		ConfigErr: is[error](&Kubelet.ConfigErr),
-		State:     is[kubelet.State](&Kubelet.State),
-		Err:       is[error](&Kubelet.Err),
+		Config:         is[kubeadm.Kubelet](&Kubelet.Config),
+		ConfigErr:      is[error](&Kubelet.ConfigErr),
+		State:          is[kubelet.State](&Kubelet.State),
+		Err:            is[error](&Kubelet.Err),
+		FormerHostname: is[string](&Kubelet.FormerHostname),
 	}
 }
 func _(Live node.Live) {
@@ -197,6 +205,16 @@ func _(Manifests node.Manifests) {
 var _ func(*node.Manifests, context.Context, *etcdclient.Client, string) (bool, bool, error) = (*node.Manifests).Emptied
 var _ func(*node.Manifests) ([]string, error) = (*node.Manifests).EtcdServers
 
+func _(Remains node.Remains) {
+	_ = node.Remains{
+		NoKeys:     is[bool](&Remains.NoKeys),
+		Damage:     is[error](&Remains.Damage),
+		Log:        is[*datadir.Info](&Remains.Log),
+		SinceEmpty: is[bool](&Remains.SinceEmpty),
+		Voters:     is[int](&Remains.Voters),
+		Forgotten:  is[bool](&Remains.Forgotten),
+	}
+}
 func _(Runs node.Runs) {
 	_ = node.Runs{
 		Path: is[string](&Runs.Path),

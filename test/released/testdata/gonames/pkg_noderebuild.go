@@ -91,6 +91,7 @@ func _(Plan noderebuild.Plan) {
 		Config:     is[string](&Plan.Config),
 		Join:       is[[]string](&Plan.Join),
 		IgnoreErrs: is[[]string](&Plan.IgnoreErrs),
+		Tainted:    is[map[string]bool](&Plan.Tainted),
 	}
 }
 

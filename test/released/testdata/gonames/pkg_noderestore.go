@@ -13,6 +13,7 @@ import (
 	restore "github.com/etcd-restore/etcd-restore/pkg/restore"
 	revision "github.com/etcd-restore/etcd-restore/pkg/revision"
 	salvage "github.com/etcd-restore/etcd-restore/pkg/salvage"
+	schema "github.com/etcd-restore/etcd-restore/pkg/schema"
 	snapshot "github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	staticpod "github.com/etcd-restore/etcd-restore/pkg/staticpod"
 	workflow "github.com/etcd-restore/etcd-restore/pkg/workflow"
@@ -60,6 +61,7 @@ func _(Basis noderestore.Basis) {
 		Downgrade:      is[bool](&Basis.Downgrade),
 		ManifestsOf:    is[string](&Basis.ManifestsOf),
 		Now:            is[time.Time](&Basis.Now),
+		ReadElsewhere:  is[bool](&Basis.ReadElsewhere),
 	}
 }
 func _(Decision noderestore.Decision) {
@@ -133,6 +135,18 @@ func _(Options noderestore.Options) {
 		FS:          Options.FS,
 	}
 }
+func _(Outline noderestore.Outline) {
+	_ = noderestore.Outline{
+		Taken:    is[time.Time](&Outline.Taken),
+		Members:  is[[]schema.Member](&Outline.Members),
+		Machines: Outline.Machines,
+		Excerpt:  is[*preflight.Excerpt](&Outline.Excerpt),
+		Past:     Outline.Past,
+	}
+}
+
+var _ func(*noderestore.Outline, context.Context, *snapshot.File, bool) error = (*noderestore.Outline).Read
+
 func _(Part noderestore.Part) {
 	_ = noderestore.Part{
 		Member:       is[string](&Part.Member),
@@ -148,12 +162,14 @@ func _(Part noderestore.Part) {
 		Edits:        is[[]staticpod.Edit](&Part.Edits),
 		Served:       is[noderestore.Served](&Part.Served),
 		Replacements: Part.Replacements,
+		Foreign:      Part.Foreign,
 	}
 }
 
 var _ func(*noderestore.Part) []controlplane.Pod = (*noderestore.Part).Clients
 var _ func(*noderestore.Part, *noderestore.Part) []string = (*noderestore.Part).Differences
 var _ func(*noderestore.Part) bool = (*noderestore.Part).Empty
+var _ func(*noderestore.Part, *node.Facts, string) = (*noderestore.Part).FindForeign
 var _ func(*noderestore.Part, *journal.Run) error = (*noderestore.Part).Keep
 var _ func(*noderestore.Part, *journal.Run, string) (staticpod.File, error) = (*noderestore.Part).Manifest
 var _ func(*noderestore.Part) string = (*noderestore.Part).NextEtcd
@@ -171,6 +187,7 @@ func _(PathFix noderestore.PathFix) {
 	_ = noderestore.PathFix{
 		Path: is[string](&PathFix.Path),
 		Data: is[string](&PathFix.Data),
+		To:   is[string](&PathFix.To),
 	}
 }
 func _(Plan noderestore.Plan) {
@@ -189,6 +206,7 @@ func _(Plan noderestore.Plan) {
 
 var _ func(*noderestore.Plan, context.Context, *node.Facts) error = (*noderestore.Plan).Adopt
 var _ func(*noderestore.Plan) ([]byte, error) = (*noderestore.Plan).Encode
+var _ = (*noderestore.Plan).NodesBefore
 var _ func(*noderestore.Plan) string = (*noderestore.Plan).OldDataDir
 
 func _(old interface {
@@ -234,6 +252,7 @@ func _(Snapshot noderestore.Snapshot) {
 		Later:         is[int64](&Snapshot.Later),
 		Ahead:         is[bool](&Snapshot.Ahead),
 		SkipHashCheck: is[bool](&Snapshot.SkipHashCheck),
+		Partial:       is[bool](&Snapshot.Partial),
 	}
 }
 func _(Voter noderestore.Voter) {

@@ -25,6 +25,7 @@ func _(Description nodevolume.Description) {
 		NotOnClaim:    is[[]string](&Description.NotOnClaim),
 		Free:          is[*int64](&Description.Free),
 		StableAddress: is[bool](&Description.StableAddress),
+		Unknown:       is[bool](&Description.Unknown),
 		Recovers:      is[string](&Description.Recovers),
 		HasPassword:   is[bool](&Description.HasPassword),
 		PasswordFits:  is[bool](&Description.PasswordFits),
@@ -49,6 +50,7 @@ func _(Run nodevolume.Run) {
 	}
 }
 
+var _ func(*nodevolume.Run, *noderestore.Plan) error = (*nodevolume.Run).CheckPlan
 var _ func(*nodevolume.Run, context.Context, nodevolume.Cluster) error = (*nodevolume.Run).Join
 var _ func(*nodevolume.Run, context.Context, nodevolume.Cluster) error = (*nodevolume.Run).MayJoin
 var _ func(*nodevolume.Run) (string, string) = (*nodevolume.Run).OldData
@@ -57,6 +59,7 @@ var _ func(*nodevolume.Run, context.Context, nodevolume.Cluster) error = (*nodev
 var _ func(*nodevolume.Run, context.Context) error = (*nodevolume.Run).Prove
 var _ func(*nodevolume.Run) error = (*nodevolume.Run).Prune
 var _ func(*nodevolume.Run) error = (*nodevolume.Run).PutBack
+var _ = (*nodevolume.Run).Report
 var _ func(*nodevolume.Run, context.Context) error = (*nodevolume.Run).SetAside
 var _ func(*nodevolume.Run, context.Context, *noderestore.Plan, string) error = (*nodevolume.Run).Stage
 var _ func(*nodevolume.Run) error = (*nodevolume.Run).Unstage

@@ -27,6 +27,7 @@ func _(API proof.API) {
 		Error:            is[string](&API.Error),
 		Reason:           API.Reason,
 		Next:             is[string](&API.Next),
+		Stale:            is[string](&API.Stale),
 		Revision:         is[int64](&API.Revision),
 		Expired:          is[bool](&API.Expired),
 		Controllers:      is[[]apiserver.Lease](&API.Controllers),
@@ -102,6 +103,12 @@ func _(Hash proof.Hash) {
 
 var _ func(proof.Hash, proof.Hash) bool = proof.Hash.Comparable
 
+func _(HashMemory proof.HashMemory) {
+	_ = proof.HashMemory{}
+}
+
+var _ func(*proof.HashMemory, []string, func() []proof.Hash) []proof.Hash = (*proof.HashMemory).Hashes
+
 func _(Member proof.Member) {
 	_ = proof.Member{
 		ID:      is[string](&Member.ID),
@@ -109,6 +116,15 @@ func _(Member proof.Member) {
 		Peers:   is[[]string](&Member.Peers),
 		Clients: is[[]string](&Member.Clients),
 		Learner: is[bool](&Member.Learner),
+	}
+}
+func _(NodeProblem proof.NodeProblem) {
+	_ = proof.NodeProblem{
+		Name:    is[string](&NodeProblem.Name),
+		Worker:  is[bool](&NodeProblem.Worker),
+		State:   is[proof.State](&NodeProblem.State),
+		Message: is[string](&NodeProblem.Message),
+		Before:  NodeProblem.Before,
 	}
 }
 func _(Rejoin proof.Rejoin) {
@@ -120,9 +136,10 @@ func _(Rejoin proof.Rejoin) {
 }
 func _(Report proof.Report) {
 	_ = proof.Report{
-		Run:     is[string](&Report.Run),
-		Results: is[[]proof.Result](&Report.Results),
-		Nodes:   is[[]string](&Report.Nodes),
+		Run:          is[string](&Report.Run),
+		Results:      is[[]proof.Result](&Report.Results),
+		NodeProblems: is[[]proof.NodeProblem](&Report.NodeProblems),
+		Nodes:        is[[]string](&Report.Nodes),
 	}
 }
 
@@ -136,6 +153,8 @@ func _(Request proof.Request) {
 		Kubeconfigs:  is[[]string](&Request.Kubeconfigs),
 		HashRevision: is[int64](&Request.HashRevision),
 		Alone:        is[bool](&Request.Alone),
+		Memory:       is[*proof.HashMemory](&Request.Memory),
+		SkipNodes:    is[bool](&Request.SkipNodes),
 	}
 }
 func _(Result proof.Result) {
@@ -161,6 +180,8 @@ func _(Run proof.Run) {
 func _(Scope proof.Scope) {
 	_ = proof.Scope{
 		Excluded: is[[]string](&Scope.Excluded),
+		Hints:    Scope.Hints,
+		Before:   Scope.Before,
 	}
 }
 

@@ -30,6 +30,7 @@ func _(AskOptions recovery.AskOptions) {
 		Ignore:  is[[]string](&AskOptions.Ignore),
 		Excerpt: is[*preflight.Excerpt](&AskOptions.Excerpt),
 		File:    is[*snapshot.File](&AskOptions.File),
+		Remote:  AskOptions.Remote,
 	}
 }
 func _(Estimates recovery.Estimates) {
@@ -38,6 +39,7 @@ func _(Estimates recovery.Estimates) {
 		UploadBytes:     is[int64](&Estimates.UploadBytes),
 		SpaceBytes:      is[int64](&Estimates.SpaceBytes),
 		FreeBytes:       is[map[string]int64](&Estimates.FreeBytes),
+		Transfer:        Estimates.Transfer,
 	}
 }
 func _(Found recovery.Found) {
@@ -80,6 +82,7 @@ func _(Loss recovery.Loss) {
 		SnapshotTime:     is[time.Time](&Loss.SnapshotTime),
 		NewestTime:       is[time.Time](&Loss.NewestTime),
 		WindowSeconds:    is[float64](&Loss.WindowSeconds),
+		Objects:          Loss.Objects,
 	}
 }
 func _(NodeRun recovery.NodeRun) {
@@ -112,6 +115,7 @@ func _(Options recovery.Options) {
 		Snapshot:   is[string](&Options.Snapshot),
 		SHA256:     is[string](&Options.SHA256),
 		Ignore:     is[[]string](&Options.Ignore),
+		Source:     Options.Source,
 		Grace:      is[time.Duration](&Options.Grace),
 		Serve:      is[time.Duration](&Options.Serve),
 		Meet:       is[time.Duration](&Options.Meet),
@@ -123,6 +127,7 @@ func _(Options recovery.Options) {
 		Straggle:   is[time.Duration](&Options.Straggle),
 		Plane:      is[*topology.ControlPlane](&Options.Plane),
 		File:       is[*snapshot.File](&Options.File),
+		Remote:     Options.Remote,
 		Progress:   is[recovery.Progress](&Options.Progress),
 		Hooks:      is[recovery.Hooks](&Options.Hooks),
 		Command:    is[func(words string) string](&Options.Command),
@@ -169,6 +174,7 @@ func _(Request recovery.Request) {
 	_ = recovery.Request{
 		Snapshot:      is[string](&Request.Snapshot),
 		File:          is[*snapshot.File](&Request.File),
+		Remote:        Request.Remote,
 		SkipHashCheck: is[bool](&Request.SkipHashCheck),
 		Nodes:         is[map[string]topology.Report](&Request.Nodes),
 		Others:        is[[]topology.Report](&Request.Others),

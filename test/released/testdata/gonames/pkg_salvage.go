@@ -5,9 +5,11 @@ package released
 import (
 	context "context"
 	salvage "github.com/etcd-restore/etcd-restore/pkg/salvage"
+	schema "github.com/etcd-restore/etcd-restore/pkg/schema"
 )
 
 const _ salvage.Need = salvage.NeedBase
+const _ salvage.Need = salvage.NeedDataLoss
 const _ salvage.Need = salvage.NeedPartial
 const _ salvage.Need = salvage.NeedTail
 const _ salvage.Tail = salvage.TailCommitted
@@ -27,13 +29,14 @@ func _(Base salvage.Base) {
 }
 func _(Config salvage.Config) {
 	_ = salvage.Config{
-		Sources:      is[[]salvage.Source](&Config.Sources),
-		Output:       is[string](&Config.Output),
-		Base:         is[string](&Config.Base),
-		Tail:         is[salvage.Tail](&Config.Tail),
-		AllowPartial: is[bool](&Config.AllowPartial),
-		KeepAlarms:   is[bool](&Config.KeepAlarms),
-		Progress:     is[salvage.Progress](&Config.Progress),
+		Sources:       is[[]salvage.Source](&Config.Sources),
+		Output:        is[string](&Config.Output),
+		Base:          is[string](&Config.Base),
+		Tail:          is[salvage.Tail](&Config.Tail),
+		AllowPartial:  is[bool](&Config.AllowPartial),
+		KeepAlarms:    is[bool](&Config.KeepAlarms),
+		Progress:      is[salvage.Progress](&Config.Progress),
+		AllowDataLoss: is[bool](&Config.AllowDataLoss),
 	}
 }
 func _(Configuration salvage.Configuration) {
@@ -92,6 +95,12 @@ var _ func(salvage.Progress, int64) = salvage.Progress.Add
 var _ func(salvage.Progress) = salvage.Progress.Finish
 var _ func(salvage.Progress, string, int64) = salvage.Progress.Start
 
+func _(Repair salvage.Repair) {
+	_ = salvage.Repair{
+		Damage: is[string](&Repair.Damage),
+		Keys:   is[int](&Repair.Keys),
+	}
+}
 func _(Report salvage.Report) {
 	_ = salvage.Report{
 		Path:           is[string](&Report.Path),
@@ -110,12 +119,17 @@ func _(Report salvage.Report) {
 		AppliedIndex:   is[uint64](&Report.AppliedIndex),
 		Replayed:       is[uint64](&Report.Replayed),
 		Base:           is[salvage.Base](&Report.Base),
+		ComparedFrom:   is[int64](&Report.ComparedFrom),
+		EqualDBs:       is[int](&Report.EqualDBs),
+		Keys:           is[int](&Report.Keys),
 		Revision:       is[int64](&Report.Revision),
 		Compacted:      is[int64](&Report.Compacted),
 		Members:        is[[]salvage.Member](&Report.Members),
 		Lost:           is[*salvage.Lost](&Report.Lost),
 		Needs:          is[[]salvage.Need](&Report.Needs),
 		Notes:          is[[]string](&Report.Notes),
+		Repair:         is[*salvage.Repair](&Report.Repair),
+		Loss:           is[*schema.Loss](&Report.Loss),
 	}
 }
 func _(Source salvage.Source) {

@@ -4,6 +4,7 @@ package released
 
 import (
 	schema "github.com/etcd-restore/etcd-restore/pkg/schema"
+	time "time"
 )
 
 const _ text = schema.AlarmBucket
@@ -21,6 +22,8 @@ const _ text = schema.FinishedCompactKey
 const _ text = schema.KeyBucket
 const _ text = schema.KubernetesPrefix
 const _ text = schema.LeaseBucket
+const _ text = schema.LossBucket
+const _ text = schema.LossKey
 const _ text = schema.MembersBucket
 const _ text = schema.MembersRemovedBucket
 const _ text = schema.MetaBucket
@@ -39,6 +42,7 @@ var _ func([]byte) (bool, error) = schema.ParseDowngrade
 var _ func(string, []byte) (uint64, error) = schema.ParseIndex
 var _ func([]byte) (schema.KeyValue, error) = schema.ParseKeyValue
 var _ func([]byte, []byte) (schema.Lease, error) = schema.ParseLease
+var _ func([]byte) (*schema.Loss, error) = schema.ParseLoss
 var _ func([]byte, []byte) (schema.Member, error) = schema.ParseMember
 var _ func([]byte) (uint64, error) = schema.ParseMemberKey
 var _ func([]byte) (schema.Revision, error) = schema.ParseRevision
@@ -90,6 +94,36 @@ func _(Lease schema.Lease) {
 var _ func(schema.Lease) []byte = schema.Lease.Key
 var _ func(schema.Lease) []byte = schema.Lease.Value
 
+func _(Loss schema.Loss) {
+	_ = schema.Loss{
+		Time:        is[time.Time](&Loss.Time),
+		Revision:    is[int64](&Loss.Revision),
+		Revisions:   is[[]schema.LostRevisions](&Loss.Revisions),
+		Missing:     is[schema.LostKeys](&Loss.Missing),
+		Stale:       is[schema.LostKeys](&Loss.Stale),
+		Revived:     is[schema.LostKeys](&Loss.Revived),
+		Doubts:      is[[]string](&Loss.Doubts),
+		StaleBefore: is[int64](&Loss.StaleBefore),
+		AuthLost:    is[bool](&Loss.AuthLost),
+	}
+}
+
+var _ func(*schema.Loss) []string = (*schema.Loss).Details
+var _ func(*schema.Loss) *schema.Loss = (*schema.Loss).Short
+var _ func(*schema.Loss) string = (*schema.Loss).Warning
+
+func _(LostKeys schema.LostKeys) {
+	_ = schema.LostKeys{
+		Count: is[int](&LostKeys.Count),
+		Names: is[[]string](&LostKeys.Names),
+	}
+}
+func _(LostRevisions schema.LostRevisions) {
+	_ = schema.LostRevisions{
+		From: is[int64](&LostRevisions.From),
+		To:   is[int64](&LostRevisions.To),
+	}
+}
 func _(Member schema.Member) {
 	_ = schema.Member{
 		ID:         is[uint64](&Member.ID),
@@ -112,4 +146,5 @@ func _(Revision schema.Revision) {
 }
 
 var _ func(schema.Revision) []byte = schema.Revision.Key
+var _ func(schema.Revision, []byte) (schema.KeyValue, error) = schema.Revision.Record
 var _ error = schema.ErrMalformed

@@ -56,6 +56,7 @@ func _(Facts snapshot.Facts) {
 		StorageVersion:  is[string](&Facts.StorageVersion),
 		ClusterVersion:  is[string](&Facts.ClusterVersion),
 		Downgrading:     is[bool](&Facts.Downgrading),
+		Loss:            is[*schema.Loss](&Facts.Loss),
 	}
 }
 func _(File snapshot.File) {
@@ -82,6 +83,7 @@ var _ func(*snapshot.File, context.Context, int64, snapshot.Progress, func(k []b
 var _ func(*snapshot.File) bool = (*snapshot.File).LostTrailer
 var _ func(*snapshot.File) string = (*snapshot.File).Name
 var _ func(*snapshot.File, context.Context, snapshot.StatusOptions) (*snapshot.Status, error) = (*snapshot.File).ReadStatus
+var _ func(*snapshot.File, context.Context, func(schema.Revision, []byte) error) error = (*snapshot.File).Records
 var _ func(*snapshot.File) (string, error) = (*snapshot.File).RootPassword
 var _ func(*snapshot.File) int64 = (*snapshot.File).Size
 var _ func(*snapshot.File, string, snapshot.Trailer) error = (*snapshot.File).TrailerError
@@ -147,6 +149,7 @@ func _(Status snapshot.Status) {
 	_ = is[string](&Status.StorageVersion)
 	_ = is[string](&Status.ClusterVersion)
 	_ = is[bool](&Status.Downgrading)
+	_ = is[*schema.Loss](&Status.Loss)
 }
 func _(StatusOptions snapshot.StatusOptions) {
 	_ = snapshot.StatusOptions{

@@ -36,8 +36,10 @@ const _ topology.Do = topology.DoResume
 const _ topology.Do = topology.DoRollback
 const _ topology.Do = topology.DoRun
 const _ topology.Do = topology.DoRuns
+const _ topology.Do = topology.DoSalvage
 const _ topology.Do = topology.DoSave
 const _ topology.Do = topology.DoStatus
+const _ topology.Do = topology.DoStop
 const _ topology.Do = topology.DoWatch
 const _ topology.State = topology.Emptied
 const _ topology.Kind = topology.EtcdExternal
@@ -84,6 +86,7 @@ const _ topology.State = topology.Unread
 const _ topology.State = topology.Unseen
 
 var _ func(context.Context, string, kubernetes.Interface) (*topology.Kubernetes, error) = topology.Ask
+var _ func(context.Context, string, kubernetes.Interface) (*topology.Kubernetes, error) = topology.AskControlPlane
 var _ func(...string) []topology.Step = topology.BringBack
 var _ func() []string = topology.Components
 var _ func([]cri.Pod, string) *topology.Container = topology.ContainerOf
@@ -98,6 +101,8 @@ func _(APIServer topology.APIServer) {
 		Error:       is[string](&APIServer.Error),
 		Ready:       is[*bool](&APIServer.Ready),
 		ReadyError:  is[string](&APIServer.ReadyError),
+		Stale:       is[string](&APIServer.Stale),
+		StaleError:  is[string](&APIServer.StaleError),
 	}
 }
 
@@ -128,6 +133,7 @@ func _(Certificate topology.Certificate) {
 		Renew:            is[string](&Certificate.Renew),
 		RenewNote:        is[string](&Certificate.RenewNote),
 		RenewReason:      Certificate.RenewReason,
+		ValidFrom:        is[*time.Time](&Certificate.ValidFrom),
 		AuthorityExpired: is[bool](&Certificate.AuthorityExpired),
 	}
 }
@@ -183,6 +189,7 @@ func _(ControlPlane topology.ControlPlane) {
 		Findings:      is[[]topology.Finding](&ControlPlane.Findings),
 		Verdict:       is[topology.Verdict](&ControlPlane.Verdict),
 		Hashes:        is[[]proof.Hash](&ControlPlane.Hashes),
+		Divergent:     is[bool](&ControlPlane.Divergent),
 	}
 }
 
@@ -220,6 +227,7 @@ func _(Data topology.Data) {
 		WALFreeUnknown:  is[bool](&Data.WALFreeUnknown),
 		DatabaseError:   is[string](&Data.DatabaseError),
 		Unread:          is[bool](&Data.Unread),
+		Unchecked:       is[string](&Data.Unchecked),
 		Revision:        is[int64](&Data.Revision),
 		HighestRevision: is[int64](&Data.HighestRevision),
 		ConsistentIndex: is[uint64](&Data.ConsistentIndex),
@@ -227,11 +235,13 @@ func _(Data topology.Data) {
 		ClusterID:       is[string](&Data.ClusterID),
 		Members:         is[[]topology.Member](&Data.Members),
 		Log:             is[*topology.Log](&Data.Log),
+		Remains:         is[*topology.Remains](&Data.Remains),
 		Began:           is[*time.Time](&Data.Began),
 		Forgotten:       is[bool](&Data.Forgotten),
 		Barrier:         is[string](&Data.Barrier),
 		MovedTo:         is[string](&Data.MovedTo),
 		NoBarrier:       is[[]string](&Data.NoBarrier),
+		StaleFiles:      is[[]string](&Data.StaleFiles),
 	}
 }
 
@@ -290,21 +300,24 @@ func _(Found topology.Found) {
 }
 func _(Health topology.Health) {
 	_ = topology.Health{
-		Endpoint: is[string](&Health.Endpoint),
-		Error:    is[string](&Health.Error),
-		Reason:   Health.Reason,
-		Serves:   is[bool](&Health.Serves),
-		Version:  is[string](&Health.Version),
-		Revision: is[int64](&Health.Revision),
-		DBInUse:  is[int64](&Health.DBInUse),
-		Leader:   is[string](&Health.Leader),
-		IsLeader: is[bool](&Health.IsLeader),
-		Learner:  is[bool](&Health.Learner),
-		Term:     is[uint64](&Health.Term),
-		Alarms:   is[[]string](&Health.Alarms),
-		OtherCA:  is[bool](&Health.OtherCA),
-		Emptied:  is[bool](&Health.Emptied),
-		Began:    is[*time.Time](&Health.Began),
+		Endpoint:      is[string](&Health.Endpoint),
+		Error:         is[string](&Health.Error),
+		Reason:        Health.Reason,
+		Serves:        is[bool](&Health.Serves),
+		Version:       is[string](&Health.Version),
+		Revision:      is[int64](&Health.Revision),
+		DBInUse:       is[int64](&Health.DBInUse),
+		Leader:        is[string](&Health.Leader),
+		IsLeader:      is[bool](&Health.IsLeader),
+		Learner:       is[bool](&Health.Learner),
+		Term:          is[uint64](&Health.Term),
+		Alarms:        is[[]string](&Health.Alarms),
+		SyncSeconds:   is[float64](&Health.SyncSeconds),
+		WaitingWrites: is[int64](&Health.WaitingWrites),
+		Stalled:       is[bool](&Health.Stalled),
+		OtherCA:       is[bool](&Health.OtherCA),
+		Emptied:       is[bool](&Health.Emptied),
+		Began:         is[*time.Time](&Health.Began),
 	}
 }
 func _(Input topology.Input) {
@@ -317,6 +330,7 @@ func _(Input topology.Input) {
 		ThroughKubernetes: is[bool](&Input.ThroughKubernetes),
 		Snapshots:         is[[]topology.Snapshot](&Input.Snapshots),
 		Hashes:            is[[]proof.Hash](&Input.Hashes),
+		Hints:             Input.Hints,
 	}
 }
 
@@ -331,18 +345,20 @@ func _(KubeNode topology.KubeNode) {
 }
 func _(Kubelet topology.Kubelet) {
 	_ = topology.Kubelet{
-		Running:     is[bool](&Kubelet.Running),
-		Healthy:     is[bool](&Kubelet.Healthy),
-		PID:         is[int](&Kubelet.PID),
-		Started:     is[*time.Time](&Kubelet.Started),
-		Error:       is[string](&Kubelet.Error),
-		Reason:      Kubelet.Reason,
-		ConfigError: is[string](&Kubelet.ConfigError),
+		Running:        is[bool](&Kubelet.Running),
+		Healthy:        is[bool](&Kubelet.Healthy),
+		PID:            is[int](&Kubelet.PID),
+		Started:        is[*time.Time](&Kubelet.Started),
+		Error:          is[string](&Kubelet.Error),
+		Reason:         Kubelet.Reason,
+		ConfigError:    is[string](&Kubelet.ConfigError),
+		FormerHostname: is[string](&Kubelet.FormerHostname),
 	}
 }
 func _(Kubernetes topology.Kubernetes) {
 	_ = topology.Kubernetes{
 		Server:      is[string](&Kubernetes.Server),
+		Through:     is[string](&Kubernetes.Through),
 		Cluster:     is[string](&Kubernetes.Cluster),
 		Version:     is[string](&Kubernetes.Version),
 		Nodes:       is[[]topology.KubeNode](&Kubernetes.Nodes),
@@ -355,6 +371,9 @@ func _(Kubernetes topology.Kubernetes) {
 		Unproven:    is[bool](&Kubernetes.Unproven),
 	}
 }
+
+var _ func(*topology.Kubernetes, context.Context, kubernetes.Interface) = (*topology.Kubernetes).AskKubelets
+
 func _(Log topology.Log) {
 	_ = topology.Log{
 		LastTerm:  is[uint64](&Log.LastTerm),
@@ -374,6 +393,8 @@ func _(Loss topology.Loss) {
 	_ = is[int64](&Loss.RaisedTo)
 	_ = is[[]string](&Loss.Members)
 	_ = is[error](&Loss.Err)
+	_ = is[uint64](&Loss.Index)
+	_ = is[string](&Loss.Partial)
 }
 func _(Manifests topology.Manifests) {
 	_ = topology.Manifests{
@@ -416,6 +437,14 @@ func _(Obstacle topology.Obstacle) {
 	_ = is[string](&Obstacle.Message)
 	_ = is[[]topology.Step](&Obstacle.Steps)
 }
+func _(Remains topology.Remains) {
+	_ = topology.Remains{
+		NoKeys:     is[bool](&Remains.NoKeys),
+		FirstIndex: is[uint64](&Remains.FirstIndex),
+		SinceEmpty: is[bool](&Remains.SinceEmpty),
+		Voters:     is[int](&Remains.Voters),
+	}
+}
 func _(Report topology.Report) {
 	_ = topology.Report{
 		Time:         is[time.Time](&Report.Time),
@@ -433,6 +462,7 @@ func _(Report topology.Report) {
 		Certificates: is[[]topology.Certificate](&Report.Certificates),
 		PKIDigest:    is[string](&Report.PKIDigest),
 		Backups:      is[[]string](&Report.Backups),
+		BackupData:   is[[]topology.Found](&Report.BackupData),
 		Restored:     is[*topology.Restored](&Report.Restored),
 		RunsError:    is[string](&Report.RunsError),
 		Archiver:     is[*archiverstatus.Status](&Report.Archiver),
@@ -487,10 +517,14 @@ func _(Salvage topology.Salvage) {
 	_ = topology.Salvage{
 		From:     is[string](&Salvage.From),
 		Nodes:    is[[]string](&Salvage.Nodes),
+		Majority: is[bool](&Salvage.Majority),
 		Complete: is[bool](&Salvage.Complete),
 		Running:  is[bool](&Salvage.Running),
 		Damaged:  is[bool](&Salvage.Damaged),
 		Revision: is[int64](&Salvage.Revision),
+		Repair:   is[bool](&Salvage.Repair),
+		BaseNode: is[string](&Salvage.BaseNode),
+		Base:     is[string](&Salvage.Base),
 	}
 }
 func _(Snapshot topology.Snapshot) {
@@ -501,6 +535,8 @@ func _(Snapshot topology.Snapshot) {
 		RaisedTo: is[int64](&Snapshot.RaisedTo),
 		Members:  is[[]string](&Snapshot.Members),
 		Err:      is[error](&Snapshot.Err),
+		Index:    is[uint64](&Snapshot.Index),
+		Partial:  is[string](&Snapshot.Partial),
 	}
 }
 
@@ -545,6 +581,9 @@ func _(Verdict topology.Verdict) {
 		Salvage:     is[*topology.Salvage](&Verdict.Salvage),
 		Snapshots:   is[[]topology.Loss](&Verdict.Snapshots),
 		Steps:       is[[]topology.Step](&Verdict.Steps),
+		Archive:     is[string](&Verdict.Archive),
+		Older:       is[*topology.Found](&Verdict.Older),
+		OlderOn:     is[string](&Verdict.OlderOn),
 		OnlyChecked: is[bool](&Verdict.OnlyChecked),
 	}
 }

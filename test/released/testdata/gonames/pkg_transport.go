@@ -30,16 +30,22 @@ var _ func(transport.Command) transport.Input = transport.NewInput
 var _ func(string, io.Writer) *transport.Outcome = transport.NewOutcome
 var _ func(context.Context, string) (transport.File, error) = transport.OpenFile
 var _ func(string) (transport.Program, error) = transport.OpenProgram
+var _ func(context.Context, transport.Node, string, transport.Node, transport.File, transport.Progress) (string, error) = transport.Pass
+var _ func(context.Context, transport.Node, transport.Node, transport.File, transport.Progress) (string, error) = transport.Relay
 var _ func(context.Context, transport.Node, transport.File, transport.Progress) (string, error) = transport.Send
+var _ func(context.Context, transport.Node, transport.File) (transport.Arrived, error) = transport.Stored
 var _ func(context.Context, io.Reader) io.Reader = transport.UnlessDone
 
 func _(Arrived transport.Arrived) {
 	_ = transport.Arrived{
-		Path:     is[string](&Arrived.Path),
-		Have:     is[int64](&Arrived.Have),
-		Complete: is[bool](&Arrived.Complete),
-		Wrong:    is[bool](&Arrived.Wrong),
-		Broken:   is[string](&Arrived.Broken),
+		Path:        is[string](&Arrived.Path),
+		Have:        is[int64](&Arrived.Have),
+		Complete:    is[bool](&Arrived.Complete),
+		Wrong:       is[bool](&Arrived.Wrong),
+		Broken:      is[string](&Arrived.Broken),
+		PeerFailed:  is[bool](&Arrived.PeerFailed),
+		Dense:       is[bool](&Arrived.Dense),
+		Fingerprint: is[string](&Arrived.Fingerprint),
 	}
 }
 func _(Command transport.Command) {
@@ -48,6 +54,8 @@ func _(Command transport.Command) {
 		Stdin:  is[io.Reader](&Command.Stdin),
 		Stdout: is[io.Writer](&Command.Stdout),
 		Stderr: is[io.Writer](&Command.Stderr),
+		Hints:  Command.Hints,
+		Once:   Command.Once,
 	}
 }
 func _(ExitError transport.ExitError) {
@@ -112,14 +120,17 @@ var _ func(*transport.Outcome, []byte) (int, error) = (*transport.Outcome).Write
 
 func _(Program transport.Program) {
 	_ = transport.Program{
-		File:    is[string](&Program.File),
-		Size:    is[int64](&Program.Size),
-		SHA256:  is[string](&Program.SHA256),
-		Machine: is[string](&Program.Machine),
+		File:     is[string](&Program.File),
+		Size:     is[int64](&Program.Size),
+		SHA256:   is[string](&Program.SHA256),
+		Machine:  is[string](&Program.Machine),
+		Builds:   Program.Builds,
+		Progress: is[transport.Progress](&Program.Progress),
 	}
 }
 
 var _ func(transport.Program) string = transport.Program.Path
+var _ = transport.Program.Set
 
 func _(old interface {
 	Sent(node string, done int64, size int64)

@@ -30,6 +30,7 @@ func _(Node pod.Node) {
 var _ func(*pod.Node) error = (*pod.Node).Close
 var _ func(*pod.Node, context.Context, transport.Job) error = (*pod.Node).Leave
 var _ func(*pod.Node) string = (*pod.Node).Name
+var _ func(*pod.Node) string = (*pod.Node).Root
 var _ func(*pod.Node, context.Context, transport.Command) error = (*pod.Node).Run
 var _ func(*pod.Node) = (*pod.Node).ThroughServer
 

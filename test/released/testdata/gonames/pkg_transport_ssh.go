@@ -6,6 +6,7 @@ import (
 	context "context"
 	transport "github.com/etcd-restore/etcd-restore/pkg/transport"
 	ssh "github.com/etcd-restore/etcd-restore/pkg/transport/ssh"
+	net "net"
 )
 
 var _ func(context.Context, ssh.Config, string) ([]byte, error) = ssh.Cat
@@ -19,13 +20,26 @@ func _(Config ssh.Config) {
 		ConfigFile: is[string](&Config.ConfigFile),
 		Sudo:       is[bool](&Config.Sudo),
 		Program:    is[transport.Program](&Config.Program),
+		Group:      is[*ssh.Group](&Config.Group),
 	}
 }
+func _(Group ssh.Group) {
+	_ = ssh.Group{
+		Ask:        Group.Ask,
+		OwnAskpass: is[bool](&Group.OwnAskpass),
+		Warn:       is[func(text string)](&Group.Warn),
+	}
+}
+
+var _ func(*ssh.Group) func() = (*ssh.Group).KeepLogins
+var _ func(*ssh.Group) bool = (*ssh.Group).SudoAsks
+
 func _(Node ssh.Node) {
 	_ = ssh.Node{}
 }
 
 var _ func(*ssh.Node) error = (*ssh.Node).Close
+var _ func(*ssh.Node, context.Context, string) (net.Conn, error) = (*ssh.Node).Forward
 var _ func(*ssh.Node, context.Context, transport.Job) error = (*ssh.Node).Leave
 var _ func(*ssh.Node) string = (*ssh.Node).Name
 var _ func(*ssh.Node, context.Context, transport.Command) error = (*ssh.Node).Run

@@ -17,9 +17,13 @@ func _(Store store.Store) {
 
 var _ func(*store.Store) = (*store.Store).Close
 var _ func(*store.Store, string) error = (*store.Store).Drop
+var _ func(*store.Store, context.Context, transport.File) (string, error) = (*store.Store).Import
 var _ func(*store.Store, string) (string, error) = (*store.Store).Lend
+var _ func(*store.Store, context.Context, string, int64, string, string, io.Writer) error = (*store.Store).Offer
 var _ func(*store.Store, string) string = (*store.Store).Path
+var _ func(*store.Store, context.Context, transport.File, string, io.Reader, func(transport.Arrived) error) error = (*store.Store).Pull
 var _ func(*store.Store, context.Context, transport.File, io.Reader, func(transport.Arrived) error) error = (*store.Store).Receive
 var _ func(*store.Store, context.Context, string, int64, io.Writer) error = (*store.Store).Send
+var _ func(*store.Store, context.Context, string, int64, io.Writer) error = (*store.Store).SendDense
 var _ error = store.ErrBusy
 var _ error = store.ErrName

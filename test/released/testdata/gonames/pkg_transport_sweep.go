@@ -10,6 +10,7 @@ import (
 
 var _ func(string) error = sweep.Check
 var _ func(context.Context, string, io.Reader) = sweep.Hold
+var _ func(string) error = sweep.OtherPrograms
 var _ func(string, bool) (sweep.Swept, error) = sweep.Sweep
 
 func _(Swept sweep.Swept) {

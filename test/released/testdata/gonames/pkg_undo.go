@@ -38,7 +38,11 @@ func _(Change undo.Change) {
 	_ = is[bool](&Change.Foreign)
 }
 func _(Cluster undo.Cluster) {
-	_ = undo.Cluster{}
+	_ = undo.Cluster{
+		RestoreStatus: is[bool](&Cluster.RestoreStatus),
+		KubectlFlags:  is[string](&Cluster.KubectlFlags),
+		HelmFlags:     is[string](&Cluster.HelmFlags),
+	}
 }
 
 var _ func(*undo.Cluster, context.Context, undo.Snapshot, undo.Selection, bool, func(done int, total int)) (*undo.Plan, error) = (*undo.Cluster).Plan
@@ -59,6 +63,8 @@ func _(Item undo.Item) {
 		Missed:    is[bool](&Item.Missed),
 		Done:      is[bool](&Item.Done),
 		Ending:    is[bool](&Item.Ending),
+		Recreated: is[bool](&Item.Recreated),
+		Explained: is[bool](&Item.Explained),
 		Doomed:    is[string](&Item.Doomed),
 	}
 	_ = is[schema.GroupResource](&Item.Resource)
@@ -68,12 +74,14 @@ func _(Item undo.Item) {
 }
 func _(Moment undo.Moment) {
 	_ = undo.Moment{
-		Revision: is[int64](&Moment.Revision),
-		Path:     is[kubeobject.Path](&Moment.Path),
-		Deleted:  is[bool](&Moment.Deleted),
-		Missing:  is[int](&Moment.Missing),
-		Earlier:  is[int](&Moment.Earlier),
-		Before:   is[int64](&Moment.Before),
+		Revision:  is[int64](&Moment.Revision),
+		Path:      is[kubeobject.Path](&Moment.Path),
+		Deleted:   is[bool](&Moment.Deleted),
+		Missing:   is[int](&Moment.Missing),
+		Earlier:   is[int](&Moment.Earlier),
+		Before:    is[int64](&Moment.Before),
+		Recreated: is[bool](&Moment.Recreated),
+		Release:   is[string](&Moment.Release),
 	}
 	_ = is[schema.GroupResource](&Moment.Resource)
 	_ = is[string](&Moment.Namespace)
@@ -82,10 +90,16 @@ func _(Moment undo.Moment) {
 }
 func _(Plan undo.Plan) {
 	_ = undo.Plan{
-		Items:    is[[]*undo.Item](&Plan.Items),
-		Warnings: is[[]string](&Plan.Warnings),
-		Omitted:  is[[]kubeobject.Path](&Plan.Omitted),
-		Origins:  is[[]kubeobject.Path](&Plan.Origins),
+		Items:      is[[]*undo.Item](&Plan.Items),
+		Warnings:   is[[]string](&Plan.Warnings),
+		Omitted:    is[[]kubeobject.Path](&Plan.Omitted),
+		Origins:    is[[]kubeobject.Path](&Plan.Origins),
+		Doomed:     is[[]string](&Plan.Doomed),
+		Rescue:     is[[]string](&Plan.Rescue),
+		Unblock:    is[[]string](&Plan.Unblock),
+		Afterwards: is[[]string](&Plan.Afterwards),
+		Stuck:      is[bool](&Plan.Stuck),
+		Volumes:    is[[]kubeobject.Path](&Plan.Volumes),
 	}
 }
 
@@ -106,6 +120,7 @@ func _(Snapshot undo.Snapshot) {
 }
 
 var _ func(undo.Snapshot, context.Context, undo.Selection) (undo.Moment, error) = undo.Snapshot.Before
+var _ func(undo.Snapshot, context.Context, undo.Selection) (undo.Moment, error) = undo.Snapshot.BeforeReplacement
 var _ func(undo.Snapshot, context.Context, undo.Selection) ([]undo.Change, error) = undo.Snapshot.Changes
 var _ func(undo.Snapshot, undo.Selection) bool = undo.Snapshot.Has
 var _ func(undo.Snapshot, undo.Selection) (bool, error) = undo.Snapshot.Whole

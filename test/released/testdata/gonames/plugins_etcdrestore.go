@@ -55,6 +55,8 @@ var _ func(etcdrestore.CheckEncryptionOptions, error) error = etcdrestore.CheckE
 var _ func(etcdrestore.CheckEncryptionOptions, string) string = etcdrestore.CheckEncryptionOptions.Aimed
 var _ = etcdrestore.CheckEncryptionOptions.ClusterID
 var _ func(etcdrestore.CheckEncryptionOptions) string = etcdrestore.CheckEncryptionOptions.Connection
+var _ = etcdrestore.CheckEncryptionOptions.Hints
+var _ func(etcdrestore.CheckEncryptionOptions, string) string = etcdrestore.CheckEncryptionOptions.Kubectl
 var _ = etcdrestore.CheckEncryptionOptions.NewNodeProgress
 var _ = etcdrestore.CheckEncryptionOptions.OpenHosts
 var _ = etcdrestore.CheckEncryptionOptions.Print
@@ -82,6 +84,7 @@ func _(CheckOptions etcdrestore.CheckOptions) {
 	_ = CheckOptions.Streams
 	_ = CheckOptions.Pods
 	_ = is[time.Duration](&CheckOptions.SurveyTimeout)
+	_ = is[bool](&CheckOptions.Workers)
 	_ = is[time.Duration](&CheckOptions.Wait)
 }
 
@@ -91,9 +94,12 @@ var _ func(etcdrestore.CheckOptions) (*pod.Cluster, error) = etcdrestore.CheckOp
 var _ func(etcdrestore.CheckOptions, string) string = etcdrestore.CheckOptions.Command
 var _ func(etcdrestore.CheckOptions, context.Context) (*etcdrestore.Nodes, error) = etcdrestore.CheckOptions.Connect
 var _ func(etcdrestore.CheckOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = etcdrestore.CheckOptions.ConnectPods
+var _ func(etcdrestore.CheckOptions, *etcdrestore.Nodes) = etcdrestore.CheckOptions.Disconnect
 var _ func(etcdrestore.CheckOptions) bool = etcdrestore.CheckOptions.HasKubeconfig
+var _ = etcdrestore.CheckOptions.Hints
 var _ = etcdrestore.CheckOptions.JobStates
 var _ func(etcdrestore.CheckOptions, *etcdrestore.Nodes) = etcdrestore.CheckOptions.Leave
+var _ func(etcdrestore.CheckOptions, string, ...string) error = etcdrestore.CheckOptions.NeedsLocal
 var _ = etcdrestore.CheckOptions.NewRunProgress
 var _ = etcdrestore.CheckOptions.NodeFlags
 var _ func(etcdrestore.CheckOptions, string) = etcdrestore.CheckOptions.Note
@@ -133,6 +139,7 @@ func _(CleanupOptions etcdrestore.CleanupOptions) {
 	_ = CleanupOptions.Streams
 	_ = CleanupOptions.Pods
 	_ = is[time.Duration](&CleanupOptions.SurveyTimeout)
+	_ = is[bool](&CleanupOptions.Workers)
 }
 
 var _ func(etcdrestore.CleanupOptions, *pflag.FlagSet) = etcdrestore.CleanupOptions.AddFlags
@@ -141,9 +148,12 @@ var _ func(etcdrestore.CleanupOptions) (*pod.Cluster, error) = etcdrestore.Clean
 var _ func(etcdrestore.CleanupOptions, string) string = etcdrestore.CleanupOptions.Command
 var _ func(etcdrestore.CleanupOptions, context.Context) (*etcdrestore.Nodes, error) = etcdrestore.CleanupOptions.Connect
 var _ func(etcdrestore.CleanupOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = etcdrestore.CleanupOptions.ConnectPods
+var _ func(etcdrestore.CleanupOptions, *etcdrestore.Nodes) = etcdrestore.CleanupOptions.Disconnect
 var _ func(etcdrestore.CleanupOptions) bool = etcdrestore.CleanupOptions.HasKubeconfig
+var _ = etcdrestore.CleanupOptions.Hints
 var _ = etcdrestore.CleanupOptions.JobStates
 var _ func(etcdrestore.CleanupOptions, *etcdrestore.Nodes) = etcdrestore.CleanupOptions.Leave
+var _ func(etcdrestore.CleanupOptions, string, ...string) error = etcdrestore.CleanupOptions.NeedsLocal
 var _ = etcdrestore.CleanupOptions.NewRunProgress
 var _ = etcdrestore.CleanupOptions.NodeFlags
 var _ func(etcdrestore.CleanupOptions, string) = etcdrestore.CleanupOptions.Note
@@ -170,6 +180,7 @@ func _(ClusterOptions etcdrestore.ClusterOptions) {
 		Streams:       ClusterOptions.Streams,
 		Pods:          ClusterOptions.Pods,
 		SurveyTimeout: is[time.Duration](&ClusterOptions.SurveyTimeout),
+		Workers:       is[bool](&ClusterOptions.Workers),
 	}
 	_ = is[*genericclioptions.ConfigFlags](&ClusterOptions.ConfigFlags)
 	_ = is[etcdrestore.Format](&ClusterOptions.Format)
@@ -189,9 +200,13 @@ var _ func(*etcdrestore.ClusterOptions, string) string = (*etcdrestore.ClusterOp
 var _ func(*etcdrestore.ClusterOptions, context.Context) (*etcdrestore.Nodes, error) = (*etcdrestore.ClusterOptions).Connect
 var _ func(*etcdrestore.ClusterOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = (*etcdrestore.ClusterOptions).ConnectPods
 var _ func(etcdrestore.ClusterOptions) string = etcdrestore.ClusterOptions.Connection
+var _ func(*etcdrestore.ClusterOptions, *etcdrestore.Nodes) = (*etcdrestore.ClusterOptions).Disconnect
 var _ func(*etcdrestore.ClusterOptions) bool = (*etcdrestore.ClusterOptions).HasKubeconfig
+var _ = (*etcdrestore.ClusterOptions).Hints
 var _ = (*etcdrestore.ClusterOptions).JobStates
+var _ func(etcdrestore.ClusterOptions, string) string = etcdrestore.ClusterOptions.Kubectl
 var _ func(*etcdrestore.ClusterOptions, *etcdrestore.Nodes) = (*etcdrestore.ClusterOptions).Leave
+var _ func(*etcdrestore.ClusterOptions, string, ...string) error = (*etcdrestore.ClusterOptions).NeedsLocal
 var _ = etcdrestore.ClusterOptions.NewNodeProgress
 var _ = (*etcdrestore.ClusterOptions).NewRunProgress
 var _ = (*etcdrestore.ClusterOptions).NodeFlags
@@ -245,6 +260,8 @@ var _ func(etcdrestore.DiffOptions, error) error = etcdrestore.DiffOptions.AimHi
 var _ func(etcdrestore.DiffOptions, string) string = etcdrestore.DiffOptions.Aimed
 var _ = etcdrestore.DiffOptions.ClusterID
 var _ func(etcdrestore.DiffOptions) string = etcdrestore.DiffOptions.Connection
+var _ = etcdrestore.DiffOptions.Hints
+var _ func(etcdrestore.DiffOptions, string) string = etcdrestore.DiffOptions.Kubectl
 var _ = etcdrestore.DiffOptions.NewNodeProgress
 var _ = etcdrestore.DiffOptions.OpenHosts
 var _ = etcdrestore.DiffOptions.Print
@@ -390,6 +407,8 @@ var _ func(etcdrestore.NodeOptions, string) string = etcdrestore.NodeOptions.Aim
 var _ = etcdrestore.NodeOptions.ClusterID
 var _ func(*etcdrestore.NodeOptions) node.Config = (*etcdrestore.NodeOptions).Config
 var _ func(etcdrestore.NodeOptions) string = etcdrestore.NodeOptions.Connection
+var _ = etcdrestore.NodeOptions.Hints
+var _ func(etcdrestore.NodeOptions, string) string = etcdrestore.NodeOptions.Kubectl
 var _ = etcdrestore.NodeOptions.NewNodeProgress
 var _ func(*etcdrestore.NodeOptions) kubeadm.Node = (*etcdrestore.NodeOptions).Node
 var _ = etcdrestore.NodeOptions.OpenHosts
@@ -533,14 +552,16 @@ var _ func(*etcdrestore.NodeRunOptions) error = (*etcdrestore.NodeRunOptions).Va
 
 func _(NodeSaveOptions etcdrestore.NodeSaveOptions) {
 	_ = etcdrestore.NodeSaveOptions{
-		NodeOptions:  is[*etcdrestore.NodeOptions](&NodeSaveOptions.NodeOptions),
-		File:         is[string](&NodeSaveOptions.File),
-		Force:        is[bool](&NodeSaveOptions.Force),
-		From:         is[string](&NodeSaveOptions.From),
-		Tail:         is[string](&NodeSaveOptions.Tail),
-		AllowPartial: is[bool](&NodeSaveOptions.AllowPartial),
-		Lend:         is[string](&NodeSaveOptions.Lend),
-		OldDataOf:    is[string](&NodeSaveOptions.OldDataOf),
+		NodeOptions:   is[*etcdrestore.NodeOptions](&NodeSaveOptions.NodeOptions),
+		File:          is[string](&NodeSaveOptions.File),
+		Force:         is[bool](&NodeSaveOptions.Force),
+		From:          is[string](&NodeSaveOptions.From),
+		Tail:          is[string](&NodeSaveOptions.Tail),
+		Base:          is[string](&NodeSaveOptions.Base),
+		AllowPartial:  is[bool](&NodeSaveOptions.AllowPartial),
+		AllowDataLoss: is[bool](&NodeSaveOptions.AllowDataLoss),
+		Lend:          is[string](&NodeSaveOptions.Lend),
+		OldDataOf:     is[string](&NodeSaveOptions.OldDataOf),
 	}
 	_ = is[*etcdrestore.Options](&NodeSaveOptions.Options)
 	_ = is[string](&NodeSaveOptions.RootFS)
@@ -627,14 +648,17 @@ var _ func(*etcdrestore.Nodes, string, proof.Scope) func(context.Context) (*proo
 var _ = (*etcdrestore.Nodes).Clean
 var _ func(*etcdrestore.Nodes) error = (*etcdrestore.Nodes).Close
 var _ func(*etcdrestore.Nodes, context.Context, string) []proof.Facts = (*etcdrestore.Nodes).Facts
+var _ func(*etcdrestore.Nodes, context.Context, string) ([]proof.Facts, error) = (*etcdrestore.Nodes).FactsForPlan
 var _ func(*etcdrestore.Nodes, context.Context, string) ([]proof.Facts, error) = (*etcdrestore.Nodes).FactsWithHashes
 var _ = (*etcdrestore.Nodes).FindSolo
 var _ func(*etcdrestore.Nodes, context.Context) *etcdrestore.Nodes = (*etcdrestore.Nodes).Hold
 var _ func(*etcdrestore.Nodes, context.Context) (string, error) = (*etcdrestore.Nodes).LastRestore
 var _ func(*etcdrestore.Nodes, context.Context, string) []string = (*etcdrestore.Nodes).LeftOut
 var _ func(*etcdrestore.Nodes, string) transport.Node = (*etcdrestore.Nodes).Named
+var _ func(*etcdrestore.Nodes, error, ...error) error = (*etcdrestore.Nodes).NoRun
 var _ func(*etcdrestore.Nodes, context.Context) bool = (*etcdrestore.Nodes).OnlyEtcd
 var _ func(*etcdrestore.Nodes) = (*etcdrestore.Nodes).Release
+var _ = (*etcdrestore.Nodes).Rounds
 
 func _(ObjectsOptions etcdrestore.ObjectsOptions) {
 	_ = etcdrestore.ObjectsOptions{
@@ -658,6 +682,8 @@ var _ func(etcdrestore.ObjectsOptions, error) error = etcdrestore.ObjectsOptions
 var _ func(etcdrestore.ObjectsOptions, string) string = etcdrestore.ObjectsOptions.Aimed
 var _ = etcdrestore.ObjectsOptions.ClusterID
 var _ func(etcdrestore.ObjectsOptions) string = etcdrestore.ObjectsOptions.Connection
+var _ = etcdrestore.ObjectsOptions.Hints
+var _ func(etcdrestore.ObjectsOptions, string) string = etcdrestore.ObjectsOptions.Kubectl
 var _ = etcdrestore.ObjectsOptions.NewNodeProgress
 var _ = etcdrestore.ObjectsOptions.OpenHosts
 var _ = etcdrestore.ObjectsOptions.Print
@@ -707,6 +733,8 @@ var _ func(*etcdrestore.Options, error) error = (*etcdrestore.Options).AimHint
 var _ func(*etcdrestore.Options, string) string = (*etcdrestore.Options).Aimed
 var _ = (*etcdrestore.Options).ClusterID
 var _ func(*etcdrestore.Options) string = (*etcdrestore.Options).Connection
+var _ = (*etcdrestore.Options).Hints
+var _ func(*etcdrestore.Options, string) string = (*etcdrestore.Options).Kubectl
 var _ = (*etcdrestore.Options).NewNodeProgress
 var _ = (*etcdrestore.Options).OpenHosts
 var _ = (*etcdrestore.Options).Print
@@ -748,6 +776,7 @@ func _(PlanOptions etcdrestore.PlanOptions) {
 	_ = PlanOptions.Streams
 	_ = PlanOptions.Pods
 	_ = is[time.Duration](&PlanOptions.SurveyTimeout)
+	_ = is[bool](&PlanOptions.Workers)
 	_ = is[[]string](&PlanOptions.ExcludeNode)
 	_ = is[string](&PlanOptions.Members)
 }
@@ -759,9 +788,12 @@ var _ func(*etcdrestore.PlanOptions) (*pod.Cluster, error) = (*etcdrestore.PlanO
 var _ func(*etcdrestore.PlanOptions, string) string = (*etcdrestore.PlanOptions).Command
 var _ func(*etcdrestore.PlanOptions, context.Context) (*etcdrestore.Nodes, error) = (*etcdrestore.PlanOptions).Connect
 var _ func(*etcdrestore.PlanOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = (*etcdrestore.PlanOptions).ConnectPods
+var _ func(*etcdrestore.PlanOptions, *etcdrestore.Nodes) = (*etcdrestore.PlanOptions).Disconnect
 var _ func(*etcdrestore.PlanOptions) bool = (*etcdrestore.PlanOptions).HasKubeconfig
+var _ = (*etcdrestore.PlanOptions).Hints
 var _ = (*etcdrestore.PlanOptions).JobStates
 var _ func(*etcdrestore.PlanOptions, *etcdrestore.Nodes) = (*etcdrestore.PlanOptions).Leave
+var _ func(*etcdrestore.PlanOptions, string, ...string) error = (*etcdrestore.PlanOptions).NeedsLocal
 var _ = (*etcdrestore.PlanOptions).NewRunProgress
 var _ = (*etcdrestore.PlanOptions).NodeFlags
 var _ func(*etcdrestore.PlanOptions, string) = (*etcdrestore.PlanOptions).Note
@@ -800,6 +832,7 @@ func _(PruneOptions etcdrestore.PruneOptions) {
 	_ = PruneOptions.Streams
 	_ = PruneOptions.Pods
 	_ = is[time.Duration](&PruneOptions.SurveyTimeout)
+	_ = is[bool](&PruneOptions.Workers)
 	_ = is[bool](&PruneOptions.All)
 	_ = is[bool](&PruneOptions.Yes)
 }
@@ -810,9 +843,12 @@ var _ func(etcdrestore.PruneOptions) (*pod.Cluster, error) = etcdrestore.PruneOp
 var _ func(etcdrestore.PruneOptions, string) string = etcdrestore.PruneOptions.Command
 var _ func(etcdrestore.PruneOptions, context.Context) (*etcdrestore.Nodes, error) = etcdrestore.PruneOptions.Connect
 var _ func(etcdrestore.PruneOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = etcdrestore.PruneOptions.ConnectPods
+var _ func(etcdrestore.PruneOptions, *etcdrestore.Nodes) = etcdrestore.PruneOptions.Disconnect
 var _ func(etcdrestore.PruneOptions) bool = etcdrestore.PruneOptions.HasKubeconfig
+var _ = etcdrestore.PruneOptions.Hints
 var _ = etcdrestore.PruneOptions.JobStates
 var _ func(etcdrestore.PruneOptions, *etcdrestore.Nodes) = etcdrestore.PruneOptions.Leave
+var _ func(etcdrestore.PruneOptions, string, ...string) error = etcdrestore.PruneOptions.NeedsLocal
 var _ = etcdrestore.PruneOptions.NewRunProgress
 var _ = etcdrestore.PruneOptions.NodeFlags
 var _ func(etcdrestore.PruneOptions, string) = etcdrestore.PruneOptions.Note
@@ -848,6 +884,7 @@ func _(RejoinOptions etcdrestore.RejoinOptions) {
 	_ = RejoinOptions.Streams
 	_ = RejoinOptions.Pods
 	_ = is[time.Duration](&RejoinOptions.SurveyTimeout)
+	_ = is[bool](&RejoinOptions.Workers)
 }
 
 var _ func(*etcdrestore.RejoinOptions, *pflag.FlagSet) = (*etcdrestore.RejoinOptions).AddFlags
@@ -856,9 +893,12 @@ var _ func(etcdrestore.RejoinOptions) (*pod.Cluster, error) = etcdrestore.Rejoin
 var _ func(etcdrestore.RejoinOptions, string) string = etcdrestore.RejoinOptions.Command
 var _ func(etcdrestore.RejoinOptions, context.Context) (*etcdrestore.Nodes, error) = etcdrestore.RejoinOptions.Connect
 var _ func(etcdrestore.RejoinOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = etcdrestore.RejoinOptions.ConnectPods
+var _ func(etcdrestore.RejoinOptions, *etcdrestore.Nodes) = etcdrestore.RejoinOptions.Disconnect
 var _ func(etcdrestore.RejoinOptions) bool = etcdrestore.RejoinOptions.HasKubeconfig
+var _ = etcdrestore.RejoinOptions.Hints
 var _ = etcdrestore.RejoinOptions.JobStates
 var _ func(etcdrestore.RejoinOptions, *etcdrestore.Nodes) = etcdrestore.RejoinOptions.Leave
+var _ func(etcdrestore.RejoinOptions, string, ...string) error = etcdrestore.RejoinOptions.NeedsLocal
 var _ = etcdrestore.RejoinOptions.NewRunProgress
 var _ = etcdrestore.RejoinOptions.NodeFlags
 var _ func(etcdrestore.RejoinOptions, string) = etcdrestore.RejoinOptions.Note
@@ -888,6 +928,7 @@ func _(ReportOptions etcdrestore.ReportOptions) {
 	_ = ReportOptions.Streams
 	_ = ReportOptions.Pods
 	_ = is[time.Duration](&ReportOptions.SurveyTimeout)
+	_ = is[bool](&ReportOptions.Workers)
 }
 
 var _ func(*etcdrestore.ReportOptions, *pflag.FlagSet) = (*etcdrestore.ReportOptions).AddFlags
@@ -896,9 +937,12 @@ var _ func(etcdrestore.ReportOptions) (*pod.Cluster, error) = etcdrestore.Report
 var _ func(etcdrestore.ReportOptions, string) string = etcdrestore.ReportOptions.Command
 var _ func(etcdrestore.ReportOptions, context.Context) (*etcdrestore.Nodes, error) = etcdrestore.ReportOptions.Connect
 var _ func(etcdrestore.ReportOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = etcdrestore.ReportOptions.ConnectPods
+var _ func(etcdrestore.ReportOptions, *etcdrestore.Nodes) = etcdrestore.ReportOptions.Disconnect
 var _ func(etcdrestore.ReportOptions) bool = etcdrestore.ReportOptions.HasKubeconfig
+var _ = etcdrestore.ReportOptions.Hints
 var _ = etcdrestore.ReportOptions.JobStates
 var _ func(etcdrestore.ReportOptions, *etcdrestore.Nodes) = etcdrestore.ReportOptions.Leave
+var _ func(etcdrestore.ReportOptions, string, ...string) error = etcdrestore.ReportOptions.NeedsLocal
 var _ = etcdrestore.ReportOptions.NewRunProgress
 var _ = etcdrestore.ReportOptions.NodeFlags
 var _ func(etcdrestore.ReportOptions, string) = etcdrestore.ReportOptions.Note
@@ -928,6 +972,7 @@ func _(ResumeOptions etcdrestore.ResumeOptions) {
 	_ = ResumeOptions.Streams
 	_ = ResumeOptions.Pods
 	_ = is[time.Duration](&ResumeOptions.SurveyTimeout)
+	_ = is[bool](&ResumeOptions.Workers)
 	_ = is[time.Duration](&ResumeOptions.Timeout)
 	_ = is[time.Duration](&ResumeOptions.Serve)
 	_ = is[time.Duration](&ResumeOptions.Grace)
@@ -942,9 +987,12 @@ var _ func(*etcdrestore.ResumeOptions) (*pod.Cluster, error) = (*etcdrestore.Res
 var _ func(*etcdrestore.ResumeOptions, string) string = (*etcdrestore.ResumeOptions).Command
 var _ func(*etcdrestore.ResumeOptions, context.Context) (*etcdrestore.Nodes, error) = (*etcdrestore.ResumeOptions).Connect
 var _ func(*etcdrestore.ResumeOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = (*etcdrestore.ResumeOptions).ConnectPods
+var _ func(*etcdrestore.ResumeOptions, *etcdrestore.Nodes) = (*etcdrestore.ResumeOptions).Disconnect
 var _ func(*etcdrestore.ResumeOptions) bool = (*etcdrestore.ResumeOptions).HasKubeconfig
+var _ = (*etcdrestore.ResumeOptions).Hints
 var _ = (*etcdrestore.ResumeOptions).JobStates
 var _ func(*etcdrestore.ResumeOptions, *etcdrestore.Nodes) = (*etcdrestore.ResumeOptions).Leave
+var _ func(*etcdrestore.ResumeOptions, string, ...string) error = (*etcdrestore.ResumeOptions).NeedsLocal
 var _ = (*etcdrestore.ResumeOptions).NewRunProgress
 var _ = (*etcdrestore.ResumeOptions).NodeFlags
 var _ func(*etcdrestore.ResumeOptions, string) = (*etcdrestore.ResumeOptions).Note
@@ -1030,7 +1078,9 @@ func _(SaveOptions etcdrestore.SaveOptions) {
 		File:           is[string](&SaveOptions.File),
 		From:           is[string](&SaveOptions.From),
 		Tail:           is[string](&SaveOptions.Tail),
+		Base:           is[string](&SaveOptions.Base),
 		AllowPartial:   is[bool](&SaveOptions.AllowPartial),
+		AllowDataLoss:  is[bool](&SaveOptions.AllowDataLoss),
 		Timeout:        is[time.Duration](&SaveOptions.Timeout),
 	}
 	_ = is[*etcdrestore.Options](&SaveOptions.Options)
@@ -1044,6 +1094,7 @@ func _(SaveOptions etcdrestore.SaveOptions) {
 	_ = SaveOptions.Streams
 	_ = SaveOptions.Pods
 	_ = is[time.Duration](&SaveOptions.SurveyTimeout)
+	_ = is[bool](&SaveOptions.Workers)
 }
 
 var _ func(*etcdrestore.SaveOptions, *pflag.FlagSet) = (*etcdrestore.SaveOptions).AddFlags
@@ -1052,9 +1103,12 @@ var _ func(*etcdrestore.SaveOptions) (*pod.Cluster, error) = (*etcdrestore.SaveO
 var _ func(*etcdrestore.SaveOptions, string) string = (*etcdrestore.SaveOptions).Command
 var _ func(*etcdrestore.SaveOptions, context.Context) (*etcdrestore.Nodes, error) = (*etcdrestore.SaveOptions).Connect
 var _ func(*etcdrestore.SaveOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = (*etcdrestore.SaveOptions).ConnectPods
+var _ func(*etcdrestore.SaveOptions, *etcdrestore.Nodes) = (*etcdrestore.SaveOptions).Disconnect
 var _ func(*etcdrestore.SaveOptions) bool = (*etcdrestore.SaveOptions).HasKubeconfig
+var _ = (*etcdrestore.SaveOptions).Hints
 var _ = (*etcdrestore.SaveOptions).JobStates
 var _ func(*etcdrestore.SaveOptions, *etcdrestore.Nodes) = (*etcdrestore.SaveOptions).Leave
+var _ func(*etcdrestore.SaveOptions, string, ...string) error = (*etcdrestore.SaveOptions).NeedsLocal
 var _ = (*etcdrestore.SaveOptions).NewRunProgress
 var _ = (*etcdrestore.SaveOptions).NodeFlags
 var _ func(*etcdrestore.SaveOptions, string) = (*etcdrestore.SaveOptions).Note
@@ -1087,6 +1141,7 @@ func _(StatusOptions etcdrestore.StatusOptions) {
 	_ = StatusOptions.Streams
 	_ = StatusOptions.Pods
 	_ = is[time.Duration](&StatusOptions.SurveyTimeout)
+	_ = is[bool](&StatusOptions.Workers)
 	_ = is[[]string](&StatusOptions.ExcludeNode)
 	_ = is[string](&StatusOptions.Members)
 }
@@ -1099,9 +1154,12 @@ var _ func(*etcdrestore.StatusOptions, string) string = (*etcdrestore.StatusOpti
 var _ func(*etcdrestore.StatusOptions, *topology.ControlPlane) []string = (*etcdrestore.StatusOptions).Commands
 var _ func(*etcdrestore.StatusOptions, context.Context) (*etcdrestore.Nodes, error) = (*etcdrestore.StatusOptions).Connect
 var _ func(*etcdrestore.StatusOptions, context.Context, transport.Program, []string) (*etcdrestore.Nodes, error) = (*etcdrestore.StatusOptions).ConnectPods
+var _ func(*etcdrestore.StatusOptions, *etcdrestore.Nodes) = (*etcdrestore.StatusOptions).Disconnect
 var _ func(*etcdrestore.StatusOptions) bool = (*etcdrestore.StatusOptions).HasKubeconfig
+var _ = (*etcdrestore.StatusOptions).Hints
 var _ = (*etcdrestore.StatusOptions).JobStates
 var _ func(*etcdrestore.StatusOptions, *etcdrestore.Nodes) = (*etcdrestore.StatusOptions).Leave
+var _ func(*etcdrestore.StatusOptions, string, ...string) error = (*etcdrestore.StatusOptions).NeedsLocal
 var _ = (*etcdrestore.StatusOptions).NewRunProgress
 var _ = (*etcdrestore.StatusOptions).NodeFlags
 var _ func(*etcdrestore.StatusOptions, string) = (*etcdrestore.StatusOptions).Note
@@ -1135,6 +1193,7 @@ func _(UndoOptions etcdrestore.UndoOptions) {
 		Selector:       is[string](&UndoOptions.Selector),
 		Change:         is[int64](&UndoOptions.Change),
 		Force:          is[bool](&UndoOptions.Force),
+		Status:         is[bool](&UndoOptions.Status),
 		Yes:            is[bool](&UndoOptions.Yes),
 		Nodes:          is[etcdrestore.ClusterOptions](&UndoOptions.Nodes),
 	}

@@ -237,15 +237,16 @@ var _ func(*snapshotx.RevisionOptions) error = (*snapshotx.RevisionOptions).Vali
 
 func _(SalvageOptions snapshotx.SalvageOptions) {
 	_ = snapshotx.SalvageOptions{
-		Options:      is[*snapshotx.Options](&SalvageOptions.Options),
-		Dirs:         is[[]string](&SalvageOptions.Dirs),
-		Output:       is[string](&SalvageOptions.Output),
-		Base:         is[string](&SalvageOptions.Base),
-		WALDirs:      is[[]string](&SalvageOptions.WALDirs),
-		Tail:         is[string](&SalvageOptions.Tail),
-		AllowPartial: is[bool](&SalvageOptions.AllowPartial),
-		KeepAlarms:   is[bool](&SalvageOptions.KeepAlarms),
-		DryRun:       is[bool](&SalvageOptions.DryRun),
+		Options:       is[*snapshotx.Options](&SalvageOptions.Options),
+		Dirs:          is[[]string](&SalvageOptions.Dirs),
+		Output:        is[string](&SalvageOptions.Output),
+		Base:          is[string](&SalvageOptions.Base),
+		WALDirs:       is[[]string](&SalvageOptions.WALDirs),
+		Tail:          is[string](&SalvageOptions.Tail),
+		AllowPartial:  is[bool](&SalvageOptions.AllowPartial),
+		KeepAlarms:    is[bool](&SalvageOptions.KeepAlarms),
+		DryRun:        is[bool](&SalvageOptions.DryRun),
+		AllowDataLoss: is[bool](&SalvageOptions.AllowDataLoss),
 	}
 	_ = SalvageOptions.Format
 	_ = SalvageOptions.Progress
