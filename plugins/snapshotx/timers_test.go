@@ -36,7 +36,7 @@ func TestTimerCommands(t *testing.T) {
 	}
 }
 
-// TestTimerConditions checks that a service is only skipped while its file is not filled in.
+// TestTimerConditions checks that a service is skipped without a URL, and fails if systemd has ignored its URL.
 func TestTimerConditions(t *testing.T) {
 	t.Parallel()
 	const runs, skipped, fails = 0, 1, 255
@@ -44,7 +44,8 @@ func TestTimerConditions(t *testing.T) {
 		service, err := os.ReadFile("../../cmd/etcdctl-snapshot-x/" + name + ".service")
 		kit.Must(t, err)
 		for line, want := range map[string]int{
-			"ARCHIVE_URL=": skipped, "# export A=b": skipped, "ARCHIVE_URL=/a": runs, policy + "=x": runs, "export ARCHIVE_URL=/a": fails, " export\tA=b": fails,
+			"ARCHIVE_URL=": skipped, "# export A=b": skipped, "ARCHIVE_URL=/a": runs, policy + "=x": skipped,
+			"export ARCHIVE_URL=/a": fails, " export\tARCHIVE_URL=/a": fails, "export ARCHIVE_URL=": skipped, "export A=b": skipped,
 		} {
 			dir, code := t.TempDir(), runs
 			kit.Must(t, os.WriteFile(filepath.Join(dir, name), []byte(line+"\n"), 0o600))
