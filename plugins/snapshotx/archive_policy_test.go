@@ -1,6 +1,8 @@
 package snapshotx_test
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,6 +14,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/test/support/archivetest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/s3test"
 )
 
 // threeDays returns an archive with snapshots that are 10, 9 and 8 days old.
@@ -118,7 +121,63 @@ func TestPruneMistakes(t *testing.T) {
 			t.Errorf("%+v: %d snapshots, %d records: %+v", tc, snapshots, records, got)
 		}
 	}
-	if got := prune(threeDays(t, archive.Key{}), right, "--keep 1d"); got.code != 2 || !strings.Contains(got.err, "is not encrypted") {
-		t.Errorf("%+v", got)
+}
+
+// TestPruneWithNeedlessKey prunes unencrypted archives on a machine that has the key of another archive. Only --keep
+// works, and only if the archive has no kept snapshots.
+func TestPruneWithNeedlessKey(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		before, flags   string
+		code, snapshots int
+	}{
+		{"--keep 30d", "--keep 1d --yes", 0, 1},
+		{"--keep 30d", "--keep 1d", 0, 3},
+		{"--keep 30d", "--keep 1d --keep-daily 2d --yes", 2, 3},
+		{"--keep 1d --keep-daily 30d", "--keep 1d --yes", 2, 3},
+	} {
+		dir := threeDays(t, archive.Key{})
+		prune := []string{"archive", "prune", dir}
+		requireRun(t, 0, "", slices.Concat(prune, strings.Fields(tc.before+" --yes"))...)
+		requireRun(t, tc.code, "is not encrypted", slices.Concat(prune, strings.Fields(tc.flags), []string{"--archive-key", archiveKey})...)
+		if n := len(objectsIn(t, dir, "*/*/snapshot")); n != tc.snapshots {
+			t.Errorf("%+v: %d snapshots", tc, n)
+		}
+		requireRun(t, 0, "", "verify", dir)
+		if got := runWith(t.Context(), nil, "archive", "prune", dir, "--keep=1y"); got.err != "" {
+			t.Errorf("%+v: the next run without a key: %+v", tc, got)
+		}
+	}
+}
+
+// TestPruneWithoutPolicies prunes with credentials that may only write to pruned/. That is no reason for a warning,
+// unless the archive keeps the record of an outdated policy.
+//
+// Not parallel: it changes the environment.
+func TestPruneWithoutPolicies(t *testing.T) {
+	const url = "s3://backups/prod"
+	for _, tc := range []struct {
+		job             jobid.ID
+		recorded, warns bool
+	}{{}, {job: jobid.Inherited}, {job: "new", warns: true}, {recorded: true, warns: true}} {
+		store, _, _ := uploadArchive(t, threeDays(t, archive.Key{}), url, s3test.Habits{})
+		t.Setenv("ETCDCTL_ARCHIVE_KEY", "")
+		t.Setenv(jobid.Variable, string(tc.job))
+		if tc.recorded {
+			requireRun(t, 0, "", "archive", "prune", url, "--keep=1h", "--yes")
+		}
+		limited := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodPut && !strings.Contains(r.URL.Path, "/pruned/") {
+				http.Error(w, "<Error><Code>AccessDenied</Code></Error>", http.StatusForbidden)
+				return
+			}
+			store.ServeHTTP(w, r)
+		}))
+		t.Cleanup(limited.Close)
+		t.Setenv("AWS_ENDPOINT_URL_S3", limited.URL)
+		got := runWith(t.Context(), nil, "archive", "prune", url, "--keep=204h", "--yes")
+		if got.code != 0 || (got.err != "") != tc.warns || !strings.Contains(got.out+got.err, "policy was not recorded") {
+			t.Errorf("%+v: %+v", tc, got)
+		}
 	}
 }

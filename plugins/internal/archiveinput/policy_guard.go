@@ -23,6 +23,8 @@ type policyGuard struct {
 	keeps   retention
 	job     jobid.ID // "": the run is not a job of archive install
 	warned  []string
+
+	unrecorded bool // the credentials do not allow the first record, and no job relies on it
 }
 
 // guard returns the guard for a run of this process, after it has warned of likely mistakes in the flags.
@@ -141,7 +143,7 @@ func (g *policyGuard) warnOfChange(h policyHistory) {
 	g.warn("this policy keeps less than the last one of %s. Before: %s. Now: %s. To bring deleted data back %s", url, h.last, g.keeps, back)
 }
 
-// adopt is check, and then records the policy. A record that cannot be stored only causes a warning, because prune
+// adopt is check, and then records the policy. A record that cannot be stored is no error, because prune
 // must work on a full disk, and without the permission to write.
 func (g *policyGuard) adopt(ctx context.Context) error {
 	for tried := int64(0); ; {
@@ -154,7 +156,10 @@ func (g *policyGuard) adopt(ctx context.Context) error {
 			tried = next
 			continue
 		}
-		if err != nil && ctx.Err() == nil {
+		// Credentials that may only write to pruned/ are a supported setup, so they cause no warning in each run.
+		optional := next == 1 && (g.job == "" || g.job == jobid.Inherited)
+		g.unrecorded = optional && errors.Is(err, bucket.ErrDenied)
+		if err != nil && ctx.Err() == nil && !g.unrecorded {
 			g.warn("the policy was not recorded in the folder policies, so a later run that keeps less gets no warning: %v", err)
 		}
 		return ctx.Err()

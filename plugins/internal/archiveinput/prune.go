@@ -61,6 +61,8 @@ type Pruned struct {
 
 	Unfinished int       `json:"unfinished"`     // number of uploads that were never finished
 	Since      time.Time `json:"since,omitzero"` // every moment from then on is kept
+
+	unrecorded bool // the credentials do not allow recording the policy
 }
 
 // PrunedBase is a snapshot with the changes after it.
@@ -91,17 +93,24 @@ func (p *Prune) run(ctx context.Context, guard *policyGuard) (pruned Pruned, lis
 	now, progress := time.Now(), access.progress()
 	policy := p.at(now)
 	a.Admit(ctx) // the records of what is deleted need the secret of the archive
-	err = a.CheckKey(ctx)
-	keyless := errors.Is(err, archive.ErrKey) && !a.Key.Encrypts()
-	if err != nil && !keyless {
-		return pruned, nil, fmt.Errorf("nothing was deleted from %s: %w", a.Bucket.URL(), err)
+	given, keyErr := *a, a.CheckKey(ctx)
+	keyless := errors.Is(keyErr, archive.ErrKey) && !a.Key.Encrypts()
+	needlessKey := errors.Is(keyErr, archive.ErrKey) && !keyless && isUnencrypted(ctx, a)
+	if needlessKey {
+		guard.warn("%s is not encrypted, but a key was given: check the URL. If it is right, leave out --archive-key, and unset %s", a.Bucket.URL(), keyVariable)
+		a.Key = archive.Key{}
+	} else if keyErr != nil && !keyless {
+		return pruned, nil, fmt.Errorf("nothing was deleted from %s: %w", a.Bucket.URL(), keyErr)
 	}
 	plan, err := a.PlanPrune(ctx, policy, progress)
 	if errors.Is(err, archive.ErrEmpty) {
 		err = whyEmpty(ctx, *a, err)
 	}
 	if err == nil {
-		err = a.CheckRecords(ctx, plan)
+		err = given.CheckRecords(ctx, plan) // a needless key must not thin out an archive, because the URL may be wrong
+	}
+	if needlessKey && errors.Is(err, archive.ErrKey) {
+		err = fmt.Errorf("nothing was deleted from %s: %w", a.Bucket.URL(), keyErr)
 	}
 	if err == nil {
 		err = p.comparePolicy(ctx, guard, keyless)
@@ -116,7 +125,7 @@ func (p *Prune) run(ctx context.Context, guard *policyGuard) (pruned Pruned, lis
 	if err != nil {
 		return pruned, nil, err
 	}
-	pruned = Pruned{Deleted: p.Yes, Bases: []PrunedBase{}, Size: plan.Size(), Since: policy.Since}
+	pruned = Pruned{Deleted: p.Yes, Bases: []PrunedBase{}, Size: plan.Size(), Since: policy.Since, unrecorded: guard.unrecorded}
 	for _, f := range plan.Delete {
 		pruned.Bases = append(pruned.Bases, PrunedBase{f.Line, f.Name, f.Revision, f.Taken, f.Size})
 	}
@@ -134,6 +143,12 @@ func (p *Prune) run(ctx context.Context, guard *policyGuard) (pruned Pruned, lis
 	}
 	pruned.Unfinished, listErr = bucket.Sweep(ctx, a.Bucket, now.Add(-max(now.Sub(policy.Since), unfinishedFor)), p.Yes)
 	return pruned, listErr, ctx.Err()
+}
+
+// isUnencrypted reports whether an archive is known to need no key.
+func isUnencrypted(ctx context.Context, a *archive.Archive) bool {
+	keyless := &archive.Archive{Bucket: a.Bucket}
+	return keyless.CheckKey(ctx) == nil
 }
 
 // comparePolicy compares the policy with the last one. It records the policy if the run applies it to the whole archive.
@@ -167,6 +182,9 @@ func (p Pruned) Words() string {
 	var text strings.Builder
 	if !p.Since.IsZero() {
 		fmt.Fprintf(&text, "Keeps every moment since %s\n", p.Since.Local().Format("2006-01-02 15:04:05 -07:00"))
+	}
+	if p.unrecorded {
+		text.WriteString("The policy was not recorded: these credentials may not write to policies/\n")
 	}
 	all := slices.Concat(p.Bases, p.Thinned)
 	slices.SortStableFunc(all, func(a, b PrunedBase) int { return a.Taken.Compare(b.Taken) })
