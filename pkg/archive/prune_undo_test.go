@@ -21,8 +21,10 @@ func TestUndoPrune(t *testing.T) {
 	want := d.store.clone()
 	kit.Must(t, d.prune(t, want, d.policy()))
 	repair := func(store *memory) error {
-		_, err := d.open(t, store).UndoPrune(t.Context(), false, nil)
-		return err
+		if dry, done := d.undoPrune(t, store, true), d.undoPrune(t, store, false); dry+done > 0 {
+			return fmt.Errorf("%d bases are still pruned, and %d in a dry run", done, dry)
+		}
+		return nil
 	}
 	for name, undo := range map[string]func(*memory) error{
 		"versions": repair, "soft delete": repair,
@@ -54,9 +56,9 @@ func TestUndoWithExpiredVersions(t *testing.T) {
 	d.add(4, 3, true)
 	kit.Must(t, d.prune(t, d.store, archive.Policy{Since: d.Now}))
 	maps.DeleteFunc(d.store.objects, func(name string, _ []memoryVersion) bool { return d.inDay(1)(name) && path.Base(name) < "a" })
-	_, err := d.open(t, d.store).UndoPrune(t.Context(), false, nil)
-	if got := fmt.Sprint(snapshots(d.store)); err != nil || got != "[0101 0102! 0103 0104]" {
-		t.Error(got, err)
+	pruned := d.undoPrune(t, d.store, false)
+	if got := fmt.Sprint(snapshots(d.store)); pruned != 1 || got != "[0101 0102! 0103 0104]" {
+		t.Error(got, pruned)
 	}
 	d.checkKept(t, d.store, d.Now.Add(-2*day))
 }
@@ -71,4 +73,18 @@ func TestUndoFromEarlierCopy(t *testing.T) {
 	s.with(t, earlier).copy(s.store, archive.CopyOptions{All: true, Policy: archive.Policy{Since: copyDay(-1)}})
 	s.requireValid(s.store)
 	s.requireStates(s.store, earlier, s.ends[0], end)
+}
+
+// undoPrune calls UndoPrune, and returns how many bases are still pruned.
+func (d *days) undoPrune(t *testing.T, store *memory, dry bool) int {
+	t.Helper()
+	a := d.open(t, store)
+	pending, err := a.UndoPrune(t.Context(), dry, nil)
+	kit.Must(t, err)
+	if !dry {
+		pending = nil
+	}
+	pruned, err := a.StillPruned(t.Context(), pending)
+	kit.Must(t, err)
+	return pruned
 }

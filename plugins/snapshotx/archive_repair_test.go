@@ -13,6 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/s3test"
 )
 
 // TestBucketEmptied deletes all objects of an archive. The bucket keeps their versions: commands read them, and print
@@ -132,5 +133,60 @@ func TestPruneUndone(t *testing.T) {
 		requireRun(t, 0, "Nothing is outdated", "archive", "prune", url, "--keep=7d", "--yes")
 		requireRun(t, 0, "revision 4,", "hashkv", url+"@-60h")
 		requireRun(t, 0, "", "verify", url)
+	}
+}
+
+// TestRepairClaims combines each setting of versioning with each kind of loss. repair may only say that nothing was
+// deleted if the store can know it, and must name what it has not brought back.
+//
+// Not parallel: it changes the environment.
+func TestRepairClaims(t *testing.T) {
+	const url, allClear, unknown = "s3://backups/prod", "No object was", "not known"
+	type answer struct {
+		code int
+		text string
+	}
+	always := func(code int, text string) [3]answer { return [3]answer{{code, text}, {code, text}, {code, text}} }
+	const enabled, disabled, unreadable = 0, 1, 2
+	dir, key, _ := toCopy(t, 4)
+	days := objectsIn(t, dir, "*/0*")
+	for name, tc := range map[string]struct {
+		prune, flags string
+		gone         []string  // patterns of the objects that have lost all versions
+		want         [3]answer // by the state of versioning
+	}{
+		"intact":              {want: [3]answer{{0, allClear}, {0, unknown}, {0, unknown}}},
+		"a day is lost":       {gone: []string{days[1] + "/*"}, want: always(5, "no earlier version of the changes")},
+		"no records":          {flags: "--undo-prune", gone: []string{days[0] + "/*"}, want: [3]answer{{0, allClear}, {1, "does not keep"}, {0, unknown}}},
+		"all versions exist":  {prune: "--keep=36h", flags: "--undo-prune", want: always(0, " back ")},
+		"some versions exist": {prune: "--keep=36h", flags: "--undo-prune", gone: []string{days[1] + "/*"}, want: always(0, "Still pruned: 1 snapshot")},
+		"no version exists":   {prune: "--keep=60h", flags: "--undo-prune", gone: []string{days[0] + "/*"}, want: always(1, "1 snapshot")},
+		"changes are gone":    {prune: "--keep=60h --keep-daily=1y", flags: "--undo-prune", gone: []string{days[0] + "/0*"}, want: always(1, "1 snapshot")},
+	} {
+		for status, state := range map[string]int{"Enabled": enabled, "": disabled, "Suspended": disabled, "denied": unreadable} {
+			t.Run(name+"/"+status, func(t *testing.T) {
+				store, _, _ := uploadArchive(t, dir, url, s3test.Habits{Versions: true})
+				t.Setenv("ETCDCTL_ARCHIVE_KEY", key)
+				if tc.prune != "" {
+					requireRun(t, 0, "Deleted", strings.Fields("archive prune --yes "+url+" "+tc.prune)...)
+				}
+				for _, pattern := range tc.gone {
+					for _, file := range objectsIn(t, "", pattern) {
+						store.Purge("prod" + filepath.ToSlash(strings.TrimPrefix(file, dir)))
+					}
+				}
+				store.Configure(map[string]string{"versioning": "<VersioningConfiguration><Status>" + status + "</Status></VersioningConfiguration>"})
+				if state == unreadable {
+					store.Configure(nil, "versioning")
+				}
+				for _, yes := range []string{" --yes=false ", " --yes "} {
+					got, want := runWith(t.Context(), nil, strings.Fields("archive repair "+url+yes+tc.flags)...), tc.want[state]
+					falseAlarm := tc.gone == nil && strings.Contains(got.out, "Still pruned")
+					if got.code != want.code || !strings.Contains(got.out+got.err, want.text) || falseAlarm {
+						t.Errorf("with%swant %v: %+v", yes, want, got)
+					}
+				}
+			})
+		}
 	}
 }

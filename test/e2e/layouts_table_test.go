@@ -117,7 +117,7 @@ func archiving() []row {
 		enter("ready ARCHIVE --accept store,machines,upgrade", works(overSSH, "yes: loses"), ends(anyWorkstation&^plainPods, 4, "no ssh connection is given"), ends(plainPods, 1, "UNKNOWN")),
 		enter("log ARCHIVE", works(anyWorkstation, "the archive begins here")),
 		enter("archive copy ARCHIVE second-copy", works(anyWorkstation, "The copy ends at revision")),
-		enter("archive repair ARCHIVE", works(anyWorkstation, "No object was overwritten or deleted")),
+		enter("archive repair ARCHIVE", works(anyWorkstation, "Found no earlier version to bring back")),
 		enter("archive prune ARCHIVE --keep 1h", works(anyWorkstation, "Nothing is outdated")),
 		enter("archive remove --yes", works(inCluster, "daemonset"), noPods),
 	}

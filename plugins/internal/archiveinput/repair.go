@@ -1,10 +1,10 @@
 package archiveinput
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/spf13/pflag"
 
@@ -42,8 +42,13 @@ type Repaired struct {
 	Repaired bool     `json:"repaired"` // false: nothing was changed, because --yes is missing
 	Objects  []string `json:"objects"`  // names of the objects that were overwritten or deleted
 
+	StillPruned int    `json:"stillPruned,omitempty"` // with --undo-prune: number of pruned snapshots that do not come back, or not with all changes; without --yes, a lower limit
+	Unknown     string `json:"unknown,omitempty"`     // why the store may not show all objects that were overwritten or deleted
+
 	except string // what was not searched
 }
+
+const copyBackHint = "if a copy has the days, copy them back with --all and the right policy: see docs/retention.md"
 
 // Run finds the objects, and makes their authentic versions the newest ones if Yes is set.
 func (r *Repair) Run(ctx context.Context, access *Access, url string) (Repaired, error) {
@@ -67,24 +72,64 @@ func (r *Repair) Run(ctx context.Context, access *Access, url string) (Repaired,
 		return done, err // its hint names the permissions
 	}
 	if errors.Is(err, bucket.ErrNoVersions) && r.UndoPrune {
-		return done, output.WithHint(err, "if a copy has the days, copy them back with --all and the right policy: see docs/retention.md")
+		return done, output.WithHint(err, copyBackHint)
 	}
 	if errors.Is(err, bucket.ErrNoVersions) {
 		return done, output.WithHint(err, "if the store keeps deleted objects, bring them back with its own tools. Otherwise enable versioning for the next time: see docs/stores.md")
 	}
 	done.Objects = append(done.Objects, names...)
 	if err == nil && (len(names) == 0 || r.Yes) {
-		if err = stillDamaged(ctx, a, url); err != nil && len(names) > 0 {
-			if isRepaired(ctx, a, url) {
-				return done, nil
-			}
-			err = fmt.Errorf("brought back %s, but: %w", output.Count(len(names), "object"), err)
-		}
+		err = checkRepaired(ctx, a, url, len(names))
 	}
-	if errors.Is(err, archive.ErrEmpty) && keepsNoVersions(ctx, a) {
+	if errors.Is(err, archive.ErrEmpty) && versioningRisk(ctx, a).Text != "" {
 		err = output.WithHint(fmt.Errorf("%w, and %w", err, bucket.ErrNoVersions), "check the name. Deleted objects cannot be brought back, because versioning is disabled: see docs/stores.md")
 	}
-	return done, err
+	if err != nil {
+		return done, err
+	}
+	return r.withLimits(ctx, a, done)
+}
+
+// withLimits adds to a result what the store cannot show or bring back. It returns an error if a prune cannot be undone
+// at all.
+func (r *Repair) withLimits(ctx context.Context, a *archive.Archive, done Repaired) (_ Repaired, err error) {
+	risk := versioningRisk(ctx, a)
+	done.Unknown = risk.Text
+	if risk.Unknown != "" {
+		done.Unknown = "the state of versioning is unknown: " + risk.Unknown
+	}
+	if !r.UndoPrune {
+		return done, ctx.Err()
+	}
+	var pending []string
+	if !r.Yes {
+		pending = done.Objects
+	}
+	done.StillPruned, err = a.StillPruned(ctx, pending)
+	switch url := a.Bucket.URL(); {
+	case err != nil:
+		return done, fmt.Errorf("check what is still pruned in %s: %w", url, err)
+	case len(done.Objects) == 0 && done.StillPruned > 0:
+		why := cmp.Or(done.Unknown, "they have expired, or versioning was enabled later")
+		err = fmt.Errorf("prune has deleted data of %s in %s, and %w: %s", output.Count(done.StillPruned, "snapshot"), url, bucket.ErrNoVersions, why)
+	case len(done.Objects) == 0 && risk.Text != "": // prune also works without records
+		err = fmt.Errorf("no prune can be undone in %s, because %w: %s", url, bucket.ErrNoVersions, risk.Text)
+	default:
+		return done, nil
+	}
+	return done, output.WithHint(err, copyBackHint)
+}
+
+// checkRepaired returns an error if an archive is damaged after a number of objects were brought back.
+func checkRepaired(ctx context.Context, a *archive.Archive, url string, objects int) error {
+	err := stillDamaged(ctx, a, url)
+	if err == nil || objects == 0 {
+		return err
+	}
+	if isRepaired(ctx, a, url) {
+		return nil
+	}
+	return fmt.Errorf("brought back %s, but: %w", output.Count(objects, "object"), err)
 }
 
 // isRepaired reports whether readers find the archive intact. They compare the lists of a store with its objects, and
@@ -95,26 +140,55 @@ func isRepaired(ctx context.Context, a *archive.Archive, url string) bool {
 	return stillDamaged(ctx, reader, url) == nil && len(reader.Lost()) == 0
 }
 
-// keepsNoVersions reports whether the settings of the store show that it does not keep deleted objects.
-func keepsNoVersions(ctx context.Context, a *archive.Archive) bool {
-	return slices.ContainsFunc(a.Risks(ctx, false), func(r bucket.Risk) bool { return r.Kind == "noVersions" && r.Text != "" })
+// versioningRisk returns the risk that the store does not keep deleted objects. It is zero if the store keeps them.
+func versioningRisk(ctx context.Context, a *archive.Archive) bucket.Risk {
+	for _, risk := range a.Risks(ctx, false) {
+		if risk.Kind == "noVersions" {
+			return risk
+		}
+	}
+	return bucket.Risk{}
 }
 
 // stillDamaged returns an error if objects of the archive are missing or damaged, and the store has no earlier versions.
 func stillDamaged(ctx context.Context, a *archive.Archive, url string) error {
-	_, damaged, err := a.Overview(ctx)
-	if err == nil && len(damaged) > 0 {
-		err = fmt.Errorf("%w: the store has no earlier version of %s, such as %w", archive.ErrForged, output.Count(len(damaged), "damaged object"), damaged[0])
-		err = output.WithHint(err, "see what can still be restored: etcdctl-snapshot-x status %s", output.Quote(url))
+	lines, damaged, err := a.Overview(ctx)
+	if err != nil {
+		return err
 	}
-	return err
+	lost := 0
+	for _, l := range lines {
+		lost += len(l.LostPeriods())
+	}
+	switch {
+	case len(damaged) > 0:
+		err = fmt.Errorf("%w: the store has no earlier version of %s, such as %w", archive.ErrForged, output.Count(len(damaged), "damaged object"), damaged[0])
+	case lost > 0:
+		err = fmt.Errorf("%w: the store has no earlier version of the changes in %s", archive.ErrGap, output.Count(lost, "period"))
+	default:
+		return nil
+	}
+	return output.WithHint(err, "see what can still be restored: etcdctl-snapshot-x status %s", output.Quote(url))
 }
 
 // Words returns the result as text for the user.
 func (r Repaired) Words() string {
+	text := r.summary()
+	if r.StillPruned > 0 {
+		text += fmt.Sprintf("\nStill pruned: %s, completely or in part, because the store lacks the versions", output.Count(r.StillPruned, "snapshot"))
+	}
+	if r.Unknown != "" {
+		text += "\nIt is not known whether the archive is complete: " + output.Clean(r.Unknown)
+	}
+	return text
+}
+
+func (r Repaired) summary() string {
 	switch n := len(r.Objects); {
+	case n == 0 && r.Unknown != "":
+		return "Found no earlier version to bring back" + r.except
 	case n == 0:
-		return "No object was overwritten or deleted" + r.except
+		return "No object was overwritten or deleted, as far as the versions in the store show" + r.except
 	case r.Repaired:
 		return fmt.Sprintf("Brought back %s", output.Count(n, "object"))
 	default:
