@@ -114,13 +114,7 @@ func (o *RestoreOptions) Run(ctx context.Context) error {
 		return err
 	}
 	if o.DryRun {
-		plan, err := restore.Prepare(ctx, cfg)
-		if err != nil {
-			return err
-		}
-		o.warnOfDigits(plan)
-		plan.Notes = append(plan.Notes, o.omittedMembers(ctx, cfg)...)
-		return planResult(plan, true, nil).Print(o.streams.Out, o.Format)
+		return o.dryRun(ctx, cfg)
 	}
 	if err := o.refuseSplit(ctx, cfg); err != nil {
 		return err
@@ -136,10 +130,29 @@ func (o *RestoreOptions) Run(ctx context.Context) error {
 	}
 	reporter.Finish()
 	o.warnOfDigits(plan)
-	plan.Notes = slices.Concat(plan.Notes, o.owners(plan), o.omittedMembers(ctx, cfg))
+	plan.Notes = slices.Concat(plan.Notes, o.owners(plan), o.omittedMembers(ctx, cfg), o.onlyOnce(cfg, plan))
 	others := o.otherHosts(cfg, plan)
 	o.warnOfOthers(others)
 	return printDone(o.Options, o.streams, "restored "+o.File, planResult(plan, false, others))
+}
+
+// dryRun prints the plan, and how to carry it out.
+func (o *RestoreOptions) dryRun(ctx context.Context, cfg restore.Config) error {
+	plan, err := restore.Prepare(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	o.warnOfDigits(plan)
+	plan.Notes = slices.Concat(plan.Notes, o.omittedMembers(ctx, cfg), o.onlyOnce(cfg, plan))
+	result := planResult(plan, true, nil)
+	if o.oneOfSeveral(cfg) && o.chosenHere(cfg, plan) {
+		commands, err := o.attempt(ctx, cfg, *plan)
+		if err != nil {
+			return err
+		}
+		result.Simple = attemptText(plan, commands)
+	}
+	return result.Print(o.streams.Out, o.Format)
 }
 
 // warnOfDigits prints a warning if the new revision may be too long for clients, or too low after an earlier restore.
@@ -406,7 +419,7 @@ func evidenceOf(sources []evidence.Source) []revision.Evidence {
 // refuseSplit returns errSplit if one member of a larger cluster would get a random token or a computed
 // revision: the other members would get different ones. The hint has the commands for all members.
 func (o *RestoreOptions) refuseSplit(ctx context.Context, cfg restore.Config) error {
-	if o.AllMembers || len(cfg.Cluster.Members) == 1 {
+	if !o.oneOfSeveral(cfg) {
 		return nil
 	}
 	decided := o.Token != "" && cfg.Bump.Mode == restore.BumpBy
@@ -421,15 +434,41 @@ func (o *RestoreOptions) refuseSplit(ctx context.Context, cfg restore.Config) er
 	if err != nil {
 		return err
 	}
-	if o.Token != "" && plan.Revision.Bump == 0 {
-		return nil // token and revision are the same for all members
+	if !o.chosenHere(cfg, plan) {
+		return nil
 	}
 	o.warnOfDigits(plan)
-	if plan.Snapshot.SHA256 == "" {
-		if plan.Snapshot.SHA256, err = sumOf(ctx, o.File); err != nil {
-			return err
-		}
+	commands, err := o.attempt(ctx, cfg, *plan)
+	if err != nil {
+		return err
 	}
 	return output.WithHint(fmt.Errorf("%w: %s is one of %d", errSplit, o.Name, len(cfg.Cluster.Members)),
-		"use --all-members and copy the directories, or run each of these commands on its host:\n%s", lines(o.commands(cfg.Cluster.Members, plan)))
+		"use --all-members once and copy the directories, or %s\n%s", useOneList, lines(commands))
+}
+
+func (o *RestoreOptions) oneOfSeveral(cfg restore.Config) bool {
+	return !o.AllMembers && len(cfg.Cluster.Members) > 1
+}
+
+// chosenHere reports whether the same command line can result in another token or revision on another host.
+func (o *RestoreOptions) chosenHere(cfg restore.Config, plan *restore.Plan) bool {
+	return o.Token == "" || cfg.Bump.Mode != restore.BumpBy && plan.Revision.Bump > 0
+}
+
+// attempt returns the commands for all members, with a token that no other attempt has. With only the user's token,
+// members from different attempts would form one cluster, although their revisions differ.
+func (o *RestoreOptions) attempt(ctx context.Context, cfg restore.Config, plan restore.Plan) (_ []string, err error) {
+	if o.Token != "" {
+		random, err := membership.NewToken()
+		if err != nil {
+			return nil, err
+		}
+		plan.Token += "-" + random
+	}
+	if plan.Snapshot.SHA256 == "" {
+		if plan.Snapshot.SHA256, err = sumOf(ctx, o.File); err != nil {
+			return nil, err
+		}
+	}
+	return o.commands(cfg.Cluster.Members, &plan), nil
 }

@@ -101,6 +101,44 @@ func TestOneMemberOfSeveral(t *testing.T) {
 	}
 }
 
+// TestAttemptsDoNotMix checks invariant I4 for a user who types the same command on each host, and follows each output.
+func TestAttemptsDoNotMix(t *testing.T) {
+	t.Parallel()
+	kubernetes, plain := kubernetesSnapshot(t), plainSnapshot(t, true)
+	const token = "--initial-cluster-token=mine"
+	for name, args := range map[string][]string{
+		"no token": {plain},
+		"only N":   {plain, "--bump-revision=1000", "--mark-compacted"},
+		"default":  {kubernetes, token},
+		"evidence": {kubernetes, token, "--seen-revision=5000"},
+		"auto":     {plain, token, "--bump-revision=auto"},
+		"short":    {plain, token, "--bump-revision=short"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			clusters := map[string]bool{}
+			for _, mode := range []string{"--dry-run=false", "--dry-run=false", "--dry-run", "--dry-run"} {
+				got := run(t, append([]string{"restore", mode, "--name", "m1", "--initial-cluster", initialCluster3}, args...)...)
+				_, commands, found := strings.Cut(got.out+got.err, "\n  etcdctl-snapshot-x restore ")
+				if !found {
+					t.Fatalf("%s prints no commands: %+v", mode, got)
+				}
+				first, _, _ := strings.Cut(commands, "\n")
+				plan := restored(t, append(strings.Fields(first), "--data-dir", filepath.Join(t.TempDir(), "m"))...)
+				if clusters[plan.ClusterID] {
+					t.Errorf("%s: an earlier attempt has the same cluster as %s", mode, first)
+				}
+				clusters[plan.ClusterID] = true
+			}
+		})
+	}
+	pasteAndCompare(t, run(t, "restore", kubernetes, token, "--dry-run", "--name", "m1", "--initial-cluster", initialCluster3).out)
+	all := restored(t, kubernetes, token, "--all-members", "--output-dir", t.TempDir(), "--initial-cluster", initialCluster3)
+	if all.InitialClusterToken != "mine" || !strings.Contains(strings.Join(all.Notes, "\n"), "restore only once") {
+		t.Errorf("all members: %+v", all)
+	}
+}
+
 // pasteAndCompare runs each printed command in its own directory, as on different hosts.
 func pasteAndCompare(t *testing.T, printed string) {
 	t.Helper()

@@ -56,10 +56,36 @@ func memberNames(p *restore.Plan) []string {
 // planText returns the plan as text for the user. Only long names, paths and commands make lines wider than
 // 80 columns.
 func planText(p *restore.Plan, dryRun bool) string {
-	t := &factSheet{}
-	verb, next := "Restored", "start each member with its previous flags, except for these; --initial-cluster has no effect any more"
+	t := planFacts(p, dryRun)
 	if dryRun {
-		verb, next = "Would restore", "nothing was changed: run it again without --dry-run. To get the same token, IDs and revision as shown here, also add these flags:"
+		t.add("next", output.Wrap("nothing was changed: run it again without --dry-run. To get the same token, IDs and revision as shown here, also add these flags:", 68)...)
+		t.add("", commandLines(reproduce(p), 66)...)
+	} else {
+		t.add("next", output.Wrap("start each member with its previous flags, except for these; --initial-cluster has no effect any more", 68)...)
+		for _, m := range p.Members {
+			t.add("", startCommand(m))
+		}
+	}
+	return strings.TrimSuffix(t.text.String(), "\n")
+}
+
+// useOneList introduces the commands of one attempt.
+const useOneList = "run each of these commands on its host. Take all of them from this list, " +
+	"because each attempt prints its own token, and members with different tokens cannot connect:"
+
+// attemptText returns the text of a dry run for one member of several, with the commands for all members.
+func attemptText(p *restore.Plan, commands []string) string {
+	t := planFacts(p, true)
+	t.add("next", output.Wrap("nothing was changed: "+useOneList, 68)...)
+	return t.text.String() + lines(commands)
+}
+
+// planFacts returns the text of a plan without the next step.
+func planFacts(p *restore.Plan, dryRun bool) *factSheet {
+	t := &factSheet{}
+	verb := "Restored"
+	if dryRun {
+		verb = "Would restore"
 	}
 	fmt.Fprintf(&t.text, "%s %s for cluster %s\n", verb, p.Snapshot.Path, p.ClusterID)
 	t.add("token", p.Token)
@@ -89,16 +115,7 @@ func planText(p *restore.Plan, dryRun bool) string {
 			t.add("", command)
 		}
 	}
-	t.add("next", output.Wrap(next, 68)...)
-	if dryRun {
-		t.add("", commandLines(reproduce(p), 66)...)
-	}
-	for _, m := range p.Members {
-		if !dryRun {
-			t.add("", startCommand(m))
-		}
-	}
-	return strings.TrimSuffix(t.text.String(), "\n")
+	return t
 }
 
 // reproduce returns the flags with which another restore creates the same cluster. Without them, the token
@@ -198,6 +215,15 @@ func (o *RestoreOptions) omittedMembers(ctx context.Context, cfg restore.Config)
 	slices.Sort(pairs)
 	return []string{fmt.Sprintf("the snapshot has %d members, but the new cluster has one. To restore all of them, with the same addresses, add:\n--initial-cluster %s%s",
 		len(facts.Members), output.Quote(strings.Join(pairs, ",")), strings.Join(learners, ""))}
+}
+
+// onlyOnce returns a note if another restore with --all-members would create the same cluster at another revision.
+func (o *RestoreOptions) onlyOnce(cfg restore.Config, plan *restore.Plan) []string {
+	if len(cfg.Targets) == 1 || o.Token == "" || !o.chosenHere(cfg, plan) {
+		return nil
+	}
+	return []string{"restore only once, and copy the directories to their hosts. Members from another restore " +
+		"with this token would join the cluster at another revision, and serve different data"}
 }
 
 // otherHosts returns the commands for the other members after one of several was restored without

@@ -63,7 +63,8 @@ func canonical() []string {
 		"on each control-plane node, find its name and its peer URL: grep -e ^--name= -e ^--initial-advertise-peer-urls= /var/snap/k8s/common/args/etcd",
 		"on each one, move the data away: mv " + data + ` "$(mktemp -d ` + data + `.old.XXXXXX)"`,
 		"on each one, restore with the same MEMBERS, as NAME=URL for each of these nodes, separated by commas: " +
-			"etcdutl snapshot restore safe.db --name NAME --initial-advertise-peer-urls URL --initial-cluster MEMBERS --data-dir " + data,
+			"etcdutl snapshot restore safe.db --name NAME --initial-advertise-peer-urls URL --initial-cluster MEMBERS --data-dir " + data +
+			` --initial-cluster-token "$(sha256sum <safe.db | cut -c-32)"`, // members from different copies must not connect
 		"only after the restore has succeeded on all of them, start all nodes: snap start k8s",
 	}
 }
