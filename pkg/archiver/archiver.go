@@ -33,7 +33,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/archiver/internal/statemachine"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/lowpriority"
 )
 
 // Config specifies the cluster, the archive, and how to write it.
@@ -81,7 +80,6 @@ func run(ctx context.Context, cfg Config, m statemachine.Machine) error {
 		return err
 	}
 	defer release()
-	defer lowpriority.Begin()() // etcd comes first
 	place := *cfg.Archive
 	place.Bucket = watchedBucket{withReserve(place.Bucket, cfg.Spool), cfg.Listener}
 	cfg.Archive = &place

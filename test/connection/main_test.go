@@ -10,7 +10,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
 	"github.com/etcd-restore/etcd-restore/plugins/snapshotx"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
-	"github.com/etcd-restore/etcd-restore/test/support/linux"
 )
 
 // TestMain runs a command if the test binary was started under the name of a program.
@@ -23,6 +22,5 @@ func TestMain(m *testing.M) {
 		os.Exit(etcdrestore.Run(context.Background(), streams, os.Args[2:]))
 	}
 	kit.OwnNetwork()
-	linux.KeepPriority() // other tests would starve an archiver, and it would miss its time limits
 	os.Exit(m.Run())
 }

@@ -37,9 +37,3 @@ func SetFileUser(uid int) error { return unix.Setfsuid(uid) }
 func EnterNetwork(namespace *os.File) error {
 	return unix.Setns(int(namespace.Fd()), unix.CLONE_NEWNET)
 }
-
-// KeepPriority lets this process and its children do background work at their normal priority. The product only lowers
-// its priority if it has the capability to raise it again. Without root, or with cgo, KeepPriority does nothing.
-func KeepPriority() {
-	_, _, _ = syscall.AllThreadsSyscall(unix.SYS_PRCTL, unix.PR_CAPBSET_DROP, unix.CAP_SYS_NICE, 0)
-}

@@ -33,6 +33,3 @@ func SetFileUser(int) error { return errors.ErrUnsupported }
 
 // EnterNetwork is not supported on this system.
 func EnterNetwork(*os.File) error { return errors.ErrUnsupported }
-
-// KeepPriority does nothing. On this system, the product never lowers its priority.
-func KeepPriority() {}
