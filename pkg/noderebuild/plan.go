@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io/fs"
 	"net"
 	"net/netip"
 	"os"
@@ -63,6 +64,9 @@ type Plan struct {
 	Config     string   `json:"kubeadmConfig,omitempty"`
 	Join       []string `json:"join,omitempty"`                  // arguments of "kubeadm join"; empty with a snapshot
 	IgnoreErrs []string `json:"ignorePreflightErrors,omitempty"` // names of kubeadm's checks
+
+	// Protected has the modes of the directories above Files and Before that were not open to all users, by path.
+	Protected map[string]fs.FileMode `json:"protected,omitempty"`
 
 	// Tainted contains for each old control-plane Node whether it had the taint with which kubeadm keeps ordinary pods away.
 	Tainted map[string]bool `json:"tainted,omitempty"`

@@ -22,7 +22,7 @@ func localPaths() []string {
 		"internal/protocol/nodeprogram", "pkg/bucket/internal/s3/awsconfig", "pkg/internal/base/durable",
 		"pkg/newfile", "pkg/snapshot", "plugins/internal/archiveinput",
 		"pkg/noderebuild.inCopy", "pkg/noderebuild.Plan.missingFor", "pkg/noderestore.identify", "pkg/staticpod.Read", "pkg/staticpod.File.isNamed",
-		"internal/base/scratch", "pkg/archive.Archive.cachePath", "pkg/transport/ssh.link",
+		"internal/base/filemode", "internal/base/scratch", "pkg/archive.Archive.cachePath", "pkg/transport/ssh.link",
 		cli + "ClusterOptions.wrongKubeconfig", cli + "Options.OpenHosts", cli + "hostsFile", cli + "noKubeconfig",
 		"plugins/etcdrestore/internal/commands/cluster.HostsOptions.Run",
 		"plugins/etcdrestore/internal/commands/cluster.recovering.withPlan", procedures + "remedy.Remember", procedures + "remedy.recordOf",

@@ -69,6 +69,7 @@ func Table() []Row {
 		archivers    = "plugins/etcdrestore/internal/procedures/archivers"
 		english      = "internal/base/english"
 		nodepath     = "internal/base/nodepath"
+		filemode     = "internal/base/filemode"
 		symlinks     = "internal/base/symlinks"
 		scratch      = "internal/base/scratch"
 		blocks       = "internal/protocol/blocks"
@@ -204,6 +205,7 @@ func Table() []Row {
 		{"internal/base/rules", nil, ground()},
 		{runsettings, nil, ground()},
 		{nodepath, nil, ground()},
+		{filemode, nil, ground()},
 		{symlinks, nil, ground()},
 		{scratch, nil, ground()},
 		{growth, nil, ground()},
@@ -239,7 +241,7 @@ func Table() []Row {
 		{archive, []string{scratch, ioerr, durable, textencoding, boltfile, zstdframes, schema, keyspace, snapshot, bucket}, library()},
 		{archstatus, []string{growth, bucket}, library()},
 		{statemachine, []string{bucket, archive}, library()},
-		{archiver, []string{ctxio, archstatus, lowpriority, durable, keyspace, snapshot, etcdclient, bucket, archive, statemachine}, library()},
+		{archiver, []string{ctxio, archstatus, durable, keyspace, snapshot, etcdclient, bucket, archive, statemachine}, library()},
 
 		// One service or part of a node each.
 		{etcdclient, []string{shellword, textencoding, newfile}, library()},
@@ -248,7 +250,7 @@ func Table() []Row {
 		{unitfile, []string{staticpod}, settings()},
 		{kubeadm, []string{etcdca, yamledit, unitfile}, settings()},
 		{podmember, []string{staticpod, etcdclient}, live()},
-		{nodebackup, []string{components, staticpod, kubeadm}, settings()},
+		{nodebackup, []string{filemode, components, staticpod, kubeadm}, settings()},
 		{manualedits, []string{components}, live()},
 		{kubeadmcmd, []string{components}, live()},
 		{identity, nil, ground()},
@@ -290,7 +292,7 @@ func Table() []Row {
 			scratch,
 			components, runsettings, machines, schema, encryption, enccheck, staticpod,
 			control, english, foreign,
-			typedjson, nodebackup, manualedits, kubeadmcmd, layout, cri, kubelet, ctxio, archstatus, durable, membership, keyspace, snapshot, datadir, restore, kubeadm, journal, workflow, apiserver, kubeobject, noderun,
+			filemode, typedjson, nodebackup, manualedits, kubeadmcmd, layout, cri, kubelet, ctxio, archstatus, durable, membership, keyspace, snapshot, datadir, restore, kubeadm, journal, workflow, apiserver, kubeobject, noderun,
 		}, silent()},
 		{nodeprune, []string{foreign, barrier, durable, datadir, journal, noderest, noderejoin, rebuild}, silent()},
 		{nodevolume, []string{
@@ -385,7 +387,7 @@ func Table() []Row {
 		{prompt, []string{iostreams}, tree()},
 		{command, []string{exitcode, output, secret}, tree()},
 		{buildinfo, nil, tree()},
-		{archiveinput, []string{jobid, nodepath, scratch, bucket, archive, archstatus, newfile, iostreams, exitcode, output}, tree()},
+		{archiveinput, []string{filemode, jobid, nodepath, scratch, bucket, archive, archstatus, newfile, iostreams, exitcode, output}, tree()},
 		{snapshotx, []string{
 			disk, growth, bucket, archive, archiver, archstatus, archiveinput, jsonfield, durable, schema, membership, newfile, revision, keyspace, snapshot, datadir, evidence, restore, salvage, etcdclient,
 			iostreams, exitcode, output, progress, command, buildinfo, secret,
@@ -396,7 +398,7 @@ func Table() []Row {
 		{cli, []string{
 			apilink, nodepath,
 			archivejobs, fleet, nodeapi, runstate, kubediff, kubeobject, newfile, rebuild, noderest, proof, salvage, snapshot, topology, transport, local,
-			nodeprogram, delivery, helperpod, ssh, askpass, display, page, archiveinput, command, exitcode, iostreams, output, progress, prompt, buildinfo, statefulset, runsettings,
+			filemode, nodeprogram, delivery, helperpod, ssh, askpass, display, page, archiveinput, command, exitcode, iostreams, output, progress, prompt, buildinfo, statefulset, runsettings,
 		}, printing()},
 		{results, []string{
 			archivers, english, nodeapi, bucket, journal, kubeadm, rebuild, noderejoin, noderest, proof, topology, sweep, cli, page, output,

@@ -11,14 +11,15 @@ import (
 	"path"
 	"path/filepath"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/filemode"
 	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // Extract writes the files of a tar into a new directory, all of them or none. Only the current user can
-// enter this directory. The files in it keep their permissions, because other users may have to read them at
-// their final location. Only private keys are readable for their owner alone.
+// enter this directory. The files and directories in it keep their permissions, because other users may have to read
+// them at their final location. Keys and the configuration of the control plane are readable for their owner alone.
 func Extract(files []byte, dir string) (names []string, err error) {
 	if _, err := os.Lstat(dir); err == nil {
 		return nil, output.WithHint(fmt.Errorf("%s: %w", dir, newfile.ErrExists), "give a new directory, because existing files are not replaced")
@@ -48,27 +49,52 @@ func Extract(files []byte, dir string) (names []string, err error) {
 		if err != nil {
 			return nil, err
 		}
-		mode := header.FileInfo().Mode().Perm() &^ 0o022
-		if bytes.Contains(text, []byte("PRIVATE KEY")) {
-			mode = 0o600
+		modes, err := filemode.InHeader(header)
+		if err != nil {
+			return nil, err
 		}
-		if err := writeNew(root, header.Name, text, mode); err != nil {
+		modes.File = filemode.ForFile(modes.File, limitFor(header), text)
+		if err := writeNew(root, header.Name, text, modes); err != nil {
 			return nil, err
 		}
 		names = append(names, header.Name)
 	}
 }
 
-func writeNew(root *os.Root, name string, text []byte, mode fs.FileMode) error {
-	const folder = 0o755
+// limitFor returns the most permissions that a file of keep-pki needs. Its comment names the container that reads it, and
+// those of the control plane run as root. Their files can contain credentials in any format, and the modes of the
+// directories are missing in older archives, and above the mounts of a helper pod.
+func limitFor(header *tar.Header) fs.FileMode {
+	switch header.PAXRecords["comment"] {
+	case "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler":
+		return filemode.Private
+	}
+	return filemode.Open
+}
+
+func writeNew(root *os.Root, name string, text []byte, modes filemode.Modes) error {
 	// MkdirAll also returns ErrExist if it cannot inspect an existing directory. OpenFile then reports the cause.
-	if err := root.MkdirAll(path.Dir(name), folder); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := root.MkdirAll(path.Dir(name), filemode.Open); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	file, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	file, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, modes.File)
 	if err != nil {
 		return err
 	}
 	_, err = file.Write(text)
-	return errors.Join(err, file.Sync(), file.Close())
+	return errors.Join(err, file.Sync(), file.Close(), protect(root, name, modes.Dirs))
+}
+
+// protect gives the directories above a file the modes with which they have protected it.
+func protect(root *os.Root, name string, dirs []fs.FileMode) error {
+	for _, mode := range dirs {
+		name = path.Dir(name)
+		if name == "." || mode == filemode.Open {
+			continue
+		}
+		if err := root.Chmod(name, filemode.ForDir(mode)); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -64,6 +64,7 @@ type Fetcher struct {
 	names []string                 // pairs: the path of a file, and its name for the user
 	pasts map[string]*archive.Past // by path
 	urls  map[string]string        // URLs of the archives, by path
+	tars  map[string][]byte        // the input of Unpack, by directory
 
 	opened map[*archive.Archive]string // URLs of the archives that were opened for reading
 }

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/filemode"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -156,7 +157,23 @@ func (a *Access) Unpack(files []byte, name string) (dir string, err error) {
 	dir = filepath.Join(f.dir.Path, fmt.Sprintf("pki-%d", len(f.names)))
 	_, err = Extract(files, dir)
 	f.names = append(f.names, dir, name)
+	if f.tars == nil {
+		f.tars = map[string][]byte{}
+	}
+	f.tars[dir] = files
 	return dir, err
+}
+
+// Tar returns the files in a directory of PKIFolder as a tar. If they come from a tar, it returns that one, because
+// the file system of a workstation may not have kept their modes.
+func (a *Access) Tar(dir string) ([]byte, error) {
+	a.fetcher.mu.Lock()
+	files, unpacked := a.fetcher.tars[dir]
+	a.fetcher.mu.Unlock()
+	if unpacked {
+		return files, nil
+	}
+	return Pack(dir)
 }
 
 // maxPKI is the maximum size in bytes of a directory for Pack. It is higher than for any real one.
@@ -181,7 +198,11 @@ func Pack(dir string) ([]byte, error) {
 		if err != nil {
 			return err
 		}
-		err = w.WriteHeader(&tar.Header{Name: path, Mode: int64(info.Mode().Perm()), Size: int64(len(text)), Typeflag: tar.TypeReg})
+		modes, err := filemode.Of(dir, path)
+		if err != nil {
+			return err
+		}
+		err = w.WriteHeader(modes.Header(path, len(text)))
 		_, writeErr := w.Write(text)
 		return cmp.Or(err, writeErr)
 	})

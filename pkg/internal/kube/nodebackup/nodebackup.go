@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/filemode"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
@@ -28,7 +29,8 @@ type Files struct {
 }
 
 type file struct {
-	mode     fs.FileMode
+	mode     fs.FileMode    // for the digest
+	stored   filemode.Modes // for the archive; helper pods do not see the modes of all directories
 	data     []byte
 	why      string // what needs the file; part of the digest, so another text would outdate all stored backups
 	hidden   bool   // from helper pods, which do not mount its directory
@@ -78,7 +80,9 @@ func Find(node kubeadm.Node, pods *staticpod.Folder) (*Files, error) {
 		switch {
 		case len(text) == 0: // a service of systemd has no manifest
 		case component != "":
-			f.taken[path.Join(OldManifests, component+".yaml")] = file{mode: 0o600, data: text, why: "its flags", compared: commonFlags(pod.Manifest)}
+			f.taken[path.Join(OldManifests, component+".yaml")] = file{
+				mode: 0o600, stored: filemode.Modes{File: 0o600}, data: text, why: "its flags", compared: commonFlags(pod.Manifest),
+			}
 		default:
 			if _, err := f.take(strings.TrimPrefix(pod.Path, node.Root), "static pod", false); err != nil {
 				return nil, err
@@ -88,7 +92,21 @@ func Find(node kubeadm.Node, pods *staticpod.Folder) (*Files, error) {
 			return nil, err
 		}
 	}
-	return f, nil
+	return f, f.readModes()
+}
+
+// readModes adds the modes for the archive to the files that were read from the node.
+func (f *Files) readModes() (err error) {
+	for name, one := range f.taken {
+		if one.compared != nil { // a manifest of kubeadm, which has another path on the node
+			continue
+		}
+		if one.stored, err = filemode.Of(f.locate("/"), name); err != nil {
+			return err
+		}
+		f.taken[name] = one
+	}
+	return nil
 }
 
 // componentOf returns the component of the control plane that a static pod runs, "" if it is another pod.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/filemode"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/nodebackup"
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -280,5 +281,30 @@ spec:
 				t.Errorf("stored: %q, left: %q", names(t, f), f.Left)
 			}
 		})
+	}
+}
+
+// The archive has the modes of directories. They do not change the digest, which has to match those of stored backups.
+func TestDirectoryModes(t *testing.T) {
+	t.Parallel()
+	n := newNode(t)
+	before, err := find(t, n).Digest()
+	kit.Must(t, err)
+	for _, mode := range []os.FileMode{0o700, 0o750} {
+		kit.Must(t, os.Chmod(n.PKI(""), mode))
+		f := find(t, n)
+		if digest, err := f.Digest(); err != nil || digest != before {
+			t.Errorf("digest %s, %v", digest, err)
+		}
+		text, err := f.Tar()
+		kit.Must(t, err)
+		r, h := tar.NewReader(bytes.NewReader(text)), new(tar.Header)
+		for h.Name != "etc/kubernetes/pki/ca.crt" {
+			h, err = r.Next()
+			kit.Must(t, err)
+		}
+		if modes, err := filemode.InHeader(h); err != nil || len(modes.Dirs) != 3 || modes.Dirs[0] != mode {
+			t.Errorf("%o: %o, %v", mode, modes.Dirs, err)
+		}
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/filemode"
 )
 
 // Tar returns a tar archive of all files. Equal files have equal archives. A comment at each file names
@@ -20,6 +22,7 @@ func (f *Files) Tar() ([]byte, error) { return tarOf(f.taken) }
 func (f *Files) Digest() (string, error) {
 	visible := map[string]file{}
 	for name, one := range f.taken {
+		one.stored = filemode.Modes{File: one.mode}
 		if one.compared != nil {
 			one.data = one.compared
 		}
@@ -40,11 +43,9 @@ func tarOf(files map[string]file) ([]byte, error) {
 	w := tar.NewWriter(&out)
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		one := files[name]
-		err := w.WriteHeader(&tar.Header{
-			Name: strings.TrimPrefix(name, "/"), Mode: int64(one.mode), Size: int64(len(one.data)),
-			Typeflag: tar.TypeReg, Format: tar.FormatPAX, PAXRecords: map[string]string{"comment": one.why},
-		})
-		if err != nil {
+		header := one.stored.Header(strings.TrimPrefix(name, "/"), len(one.data))
+		header.PAXRecords["comment"] = one.why
+		if err := w.WriteHeader(header); err != nil {
 			return nil, err
 		}
 		if _, err := w.Write(one.data); err != nil {

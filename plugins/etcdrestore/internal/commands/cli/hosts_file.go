@@ -9,12 +9,14 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/filemode"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/ssh"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
@@ -96,7 +98,7 @@ func (o *Options) OpenHosts() (*hostsFile, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return f, nil
 	}
-	if err == nil && info.Mode().IsRegular() && info.Mode().Perm()&0o022 != 0 { // the file specifies a program that runs as root on the nodes
+	if err == nil && othersMayWrite(info.Mode(), runtime.GOOS) { // the file specifies a program that runs as root on the nodes
 		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s: other users may write to it", f.Path), "chmod go-w %s", output.Quote(f.Path)))
 	}
 	var text []byte
@@ -111,6 +113,11 @@ func (o *Options) OpenHosts() (*hostsFile, error) {
 			"correct it, or do without it: export %s=/dev/null", hostsFileVariable))
 	}
 	return f, nil
+}
+
+// othersMayWrite reports whether the mode of a file shows that other users can change it.
+func othersMayWrite(mode fs.FileMode, goos string) bool {
+	return filemode.Reported(goos) && mode.IsRegular() && mode&0o022 != 0
 }
 
 func (f *hostsFile) parse(text []byte) error {

@@ -129,7 +129,7 @@ func (o *RebuildOptions) readInput(ctx context.Context) ([]byte, error) {
 	if err := noderebuild.CheckPKI(dir); err != nil { // before large files are copied
 		return nil, err
 	}
-	pki, err := archiveinput.Pack(dir)
+	pki, err := o.Archives.Tar(dir)
 	if err != nil {
 		return nil, err
 	}
