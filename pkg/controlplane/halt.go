@@ -2,7 +2,6 @@ package controlplane
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -53,10 +52,11 @@ func (n *Node) Stopped(ctx context.Context, pods ...Pod) error {
 	return err
 }
 
-// ProveStopped is like Stopped, but first halts pods that a slow kubelet has started again since Halt.
+// ProveStopped is like Stopped, but first halts pods that a slow kubelet has started again since Halt. It also halts
+// them if the runtime gives no answer, because Halt waits for the runtime.
 func (n *Node) ProveStopped(ctx context.Context, pods ...Pod) error {
 	err := n.Stopped(ctx, pods...)
-	if !errors.Is(err, ErrNotStopped) {
+	if err == nil || ctx.Err() != nil {
 		return err
 	}
 	if halted := n.Halt(ctx, pods...); halted != nil {

@@ -137,6 +137,10 @@ func TestProveStopped(t *testing.T) {
 		"started late":            {func(m *machine) { m.StartPod("late", controlplane.Etcd) }, nil},
 		"removal always refused":  {func(m *machine) { m.StartPod("late", controlplane.Etcd); m.Refusals[controlplane.Etcd] = 1 << 30 }, controlplane.ErrNotStopped},
 		"runtime does not answer": {func(m *machine) { m.RuntimeErr = errDown }, errDown},
+		"runtime answers later": {func(m *machine) {
+			m.RuntimeErr = errDown
+			time.AfterFunc(time.Second, func() { m.Set(func() { m.RuntimeErr = nil }) })
+		}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -79,19 +79,10 @@ func dial(ctx context.Context, cfg Config, endpoint string, tlsConfig *tls.Confi
 		m.err = fmt.Errorf("%w: %w", ErrUnreachable, err)
 		return m
 	}
-	client, err := clientv3.New(clientv3.Config{
-		Endpoints:            []string{m.target},
-		TLS:                  tlsConfig.Clone(),
-		Username:             cfg.Username,
-		Password:             cfg.Password,
-		Token:                cfg.Token,
-		DialTimeout:          cfg.callTimeout(), // it limits the login
-		DialKeepAliveTime:    cfg.KeepAliveTime,
-		DialKeepAliveTimeout: cfg.KeepAliveTimeout,
-		Context:              ctx,
-		Logger:               zap.NewNop(),
-		DialOptions:          m.dialOptions(),
-	})
+	client, err := m.connect(ctx, cfg.callTimeout())
+	if cfg.Username != "" && errors.Is(err, context.DeadlineExceeded) && m.hasLeader(ctx) {
+		client, err = m.connect(ctx, slowLogin*cfg.callTimeout())
+	}
 	if err != nil {
 		m.err = m.explain(ctx, err)
 		if cfg.Username != "" && !errors.Is(m.err, ErrDenied) && answers(ctx, cfg, endpoint) {
@@ -101,6 +92,43 @@ func dial(ctx context.Context, cfg Config, endpoint string, tlsConfig *tls.Confi
 	}
 	m.client, m.maintenance = client, pb.NewMaintenanceClient(client.ActiveConnection())
 	return m
+}
+
+// slowLogin multiplies the timeout for the second attempt to log in. A busy member needs much longer to check a password
+// than for other requests, and continues to check those of attempts that have timed out.
+const slowLogin = 5
+
+// connect returns etcd's client for the member. login limits the time to log in.
+func (m *member) connect(ctx context.Context, login time.Duration) (*clientv3.Client, error) {
+	return clientv3.New(clientv3.Config{
+		Endpoints:            []string{m.target},
+		TLS:                  m.tlsConfig.Clone(),
+		Username:             m.cfg.Username,
+		Password:             m.cfg.Password,
+		Token:                m.cfg.Token,
+		DialTimeout:          login,
+		DialKeepAliveTime:    m.cfg.KeepAliveTime,
+		DialKeepAliveTimeout: m.cfg.KeepAliveTimeout,
+		Context:              ctx,
+		Logger:               zap.NewNop(),
+		DialOptions:          m.dialOptions(),
+	})
+}
+
+// hasLeader reports whether the member answers and has a leader. It does not log in, because etcd checks for a leader
+// before it checks the user.
+func (m *member) hasLeader(ctx context.Context) bool {
+	cfg := m.cfg
+	cfg.Username, cfg.Password = "", ""
+	anonymous := dial(ctx, cfg, m.endpoint, m.tlsConfig)
+	if anonymous.err != nil {
+		return false
+	}
+	defer anonymous.client.Close()
+	ctx, cancel := context.WithTimeout(clientv3.WithRequireLeader(ctx), cfg.callTimeout())
+	defer cancel()
+	_, err := anonymous.maintenance.Status(ctx, &pb.StatusRequest{})
+	return err == nil || m.denied(messageOf(err)) != nil
 }
 
 func (m *member) dialOptions() []grpc.DialOption {

@@ -62,9 +62,9 @@ func (m *machine) awaitCommit(ctx context.Context) error {
 		if time.Now().Before(next) {
 			return false, nil
 		}
-		done, _ := m.committed(limited) // an error means that it is not known yet
+		m.sawCommit, _ = m.committed(limited) // an error means that it is not known yet
 		next = time.Now().Add(commitInterval)
-		return done, nil
+		return m.sawCommit, nil
 	})
 }
 

@@ -47,10 +47,14 @@ func TestHostWithoutEtcd(t *testing.T) {
 			if tc.want != nil {
 				return
 			}
-			if done, err := m.committed(t.Context()); !done || err != nil {
+			if done, err := clientOf(p).committed(t.Context()); !done || err != nil {
 				t.Errorf("resumed: %t, %v", done, err)
 			}
 			kit.Must(t, m.unlock(withTimeout(t)))
+			p.cluster.Kill(t)
+			if done, err := m.committed(t.Context()); !done || err != nil {
+				t.Errorf("without another answer: %t, %v", done, err)
+			}
 		})
 	}
 }

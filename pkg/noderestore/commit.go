@@ -50,17 +50,23 @@ func (m *machine) commitServed(ctx context.Context) error {
 	return m.commit(ctx)
 }
 
+// commit claims the key until etcd answers. An attempt whose answer was lost does no harm, because the first value stays.
 func (m *machine) commit(ctx context.Context) error {
-	value, err := m.claim(ctx, m.Etcd.Endpoints[0], committed)
-	if err == nil && value != committed {
-		err = fmt.Errorf("%w: the key %s contains %q", ErrAborted, m.key(), value)
-	}
-	return err
+	return m.WaitEtcd(ctx, m.Timeout, m.abortWithOthers(func(ctx context.Context) error {
+		value, err := m.claim(ctx, m.Etcd.Endpoints[0], committed)
+		if err == nil && value != committed {
+			err = fmt.Errorf("%w: the key %s contains %q", ErrAborted, m.key(), value)
+		}
+		return err
+	}))
 }
 
 // committed reports whether the restore is committed. If no etcd of the new cluster answers, it reads the
 // log. If the log does not prove that, it returns false, and preventCommit decides.
 func (m *machine) committed(ctx context.Context) (bool, error) {
+	if m.sawCommit {
+		return true, nil
+	}
 	for _, endpoint := range m.endpoints() {
 		value, err := m.claimed(ctx, endpoint)
 		if err == nil {
@@ -163,11 +169,7 @@ func (m *machine) tryUnlock() {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), unlockTimeout)
 	defer cancel()
-	for _, endpoint := range m.endpoints() {
-		if m.unlockAt(ctx, endpoint) == nil {
-			return
-		}
-	}
+	_ = m.unlock(ctx)
 }
 
 func (m *machine) unlockAt(ctx context.Context, endpoint string) error {

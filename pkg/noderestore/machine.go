@@ -67,6 +67,7 @@ type machine struct {
 
 	announceTimeout, voteTimeout, turnTimeout time.Duration   // the constants of the same names; shorter in tests
 	rollingBack                               map[string]bool // members that have reported that they roll back
+	sawCommit                                 bool            // awaitCommit has read the commit, which is permanent
 	announced                                 bool            // all reachable nodes know that this one rolls back
 	resumedRollback                           bool            // the run was already rolling back when this process began
 }

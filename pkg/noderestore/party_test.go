@@ -29,6 +29,7 @@ import (
 // kubelet runs while its manifest is enabled.
 type testCluster struct {
 	cluster *etcdtest.Cluster
+	certs   *etcdtest.TLS
 	nodes   []*testNode
 }
 
@@ -45,10 +46,7 @@ type testNode struct {
 func newTestCluster(t *testing.T, size int) *testCluster {
 	t.Helper()
 	certs := etcdtest.NewTLS(t)
-	p := &testCluster{cluster: etcdtest.New(t, etcdtest.Config{
-		Version: etcdtest.V37, Size: size, Token: "the new one", TLS: certs,
-		Args: []string{"--bcrypt-cost=4"}, // as in a real lock; with etcd's default, each login computes 64 times as long
-	})}
+	p := &testCluster{certs: certs, cluster: etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37, Size: size, Token: "the new one", TLS: certs})}
 	p.cluster.Start(t)
 	p.lock(t)
 	d := Decision{ID: id, Token: "the new one", InitialCluster: p.cluster.InitialCluster()}

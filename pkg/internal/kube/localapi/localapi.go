@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
 )
 
@@ -30,18 +32,31 @@ func (a Access) Ask(ctx context.Context, ask func(*apiserver.Client, context.Con
 
 // AskReady is like Ask, but waits until the API server is ready, and repeats ask if the API server has stopped being ready
 // meanwhile. That it was ready earlier proves nothing: the node may have rebooted since, and a starting API server refuses
-// even an administrator.
+// even an administrator. It also repeats ask after a request that was not answered in time.
 func (a Access) AskReady(ctx context.Context, ask func(*apiserver.Client, context.Context) error) error {
 	return a.Ask(ctx, func(c *apiserver.Client, ctx context.Context) error {
-		for {
+		for attempt := 1; ; attempt++ {
 			if err := c.WaitReady(ctx); err != nil {
 				return err
 			}
-			if err := ask(c, ctx); err == nil || c.Ready(ctx) == nil || ctx.Err() != nil {
+			err := ask(c, ctx)
+			if attempt < attempts && ctx.Err() == nil && isUnanswered(err) {
+				continue
+			}
+			if err == nil || c.Ready(ctx) == nil || ctx.Err() != nil {
 				return err
 			}
 		}
 	})
+}
+
+// attempts limits the calls of ask while the API server is ready.
+const attempts = 3
+
+// isUnanswered reports whether a request has lost its connection, or has timed out here or in the API server.
+func isUnanswered(err error) bool {
+	return errors.Is(err, apiserver.ErrUnreachable) || errors.Is(err, context.DeadlineExceeded) ||
+		apierrors.IsTimeout(err) || apierrors.IsServerTimeout(err)
 }
 
 // try calls use with one file of credentials after the other, while next returns true for the error. If all

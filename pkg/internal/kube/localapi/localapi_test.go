@@ -59,6 +59,36 @@ func TestAskReady(t *testing.T) {
 	}
 }
 
+// An API server that is ready can leave a request unanswered. If it always does, AskReady ends.
+func TestAskReadyUnanswered(t *testing.T) {
+	t.Parallel()
+	for name, fail := range map[string]func(http.ResponseWriter){
+		"timeout": func(w http.ResponseWriter) { w.WriteHeader(http.StatusGatewayTimeout) },
+		"cut off": func(w http.ResponseWriter) { w.Header().Set("Content-Length", "100") },
+	} {
+		for _, failures := range []int64{attempts - 1, attempts} {
+			var calls atomic.Int64
+			server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if r.URL.Path != "/readyz" && calls.Load() <= failures {
+					fail(w)
+					return
+				}
+				w.Header().Set("Content-Type", "application/json")
+				_, _ = io.WriteString(w, `{"kind": "NodeList", "apiVersion": "v1"}`)
+			}))
+			defer server.Close()
+			err := accessTo(t, server).AskReady(t.Context(), func(c *apiserver.Client, ctx context.Context) error {
+				calls.Add(1)
+				_, err := c.Nodes(ctx)
+				return err
+			})
+			if (err == nil) != (failures < attempts) {
+				t.Errorf("%s, %d times: %v", name, failures, err)
+			}
+		}
+	}
+}
+
 // A refusal by an API server that is ready is final.
 func TestAskReadyRefused(t *testing.T) {
 	t.Parallel()
