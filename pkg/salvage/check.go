@@ -11,7 +11,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logcheck"
@@ -63,11 +62,12 @@ func (m *member) checkDB(ctx context.Context) error {
 	}
 	err := m.own.checkStructure(ctx)
 	if err == nil {
-		m.reachedRevision = m.own.revision
+		m.reachedRevision = m.own.lastKey
 		err = cmp.Or(m.own.checkLog(ctx, m), repair.CheckLastCommit(m.own.db))
 	}
-	if d := m.own; err == nil && m.pieces[0].Damage == nil {
-		m.seenRevision, err = repair.CheckEnd(ctx, d.db, m.repairLog(), d.applied(), d.lastKey, d.compacted)
+	if d := m.own; err == nil {
+		first := member{dir: m.dir, walDirs: m.walDirs, log: m.pieces[0]} // the piece that continues the db
+		err = repair.CheckEnd(ctx, d.db, first.repairLog(), d.applied(), d.lastKey, d.compacted)
 	}
 	if errors.Is(err, snapshot.ErrCorrupt) {
 		return m.rejectDB(ctx, err)
@@ -190,22 +190,4 @@ func (d *database) sumAt(ctx context.Context, at int64, seed maphash.Seed) (uint
 		return nil
 	})
 	return sum.Sum64(), f.Explain(err)
-}
-
-// checkRevision returns an error if the result ends before a db that was rejected only for its content. Then the log
-// does not lead to that db. For example, etcd was started on a copied db without a log, and has begun a new one.
-// The result must also reach the unfinished commit of the winner.
-func (e *election) checkRevision(r *Report) error {
-	if w := e.winner; w.seenRevision > r.Revision {
-		return hint.New(fmt.Errorf("%.0wthe replay ends at revision %d, but a page of %s has %d", snapshot.ErrCorrupt, r.Revision, w.own.db, w.seenRevision),
-			"give a snapshot with --base; or salvage a copy of the database, without the log")
-	}
-	for _, m := range e.members {
-		if m.own.dbErr != nil && r.Base.Path == "" && m.reachedIndex <= r.AppliedIndex && m.reachedRevision > r.Revision {
-			return hint.New(fmt.Errorf("%w; the log alone only leads to revision %d, and the database has %d",
-				m.own.dbErr, r.Revision, m.reachedRevision),
-				"if etcd has served this database, restore it without the log: %s", restoreCommand(m.own.db))
-		}
-	}
-	return nil
 }

@@ -40,15 +40,11 @@ func (d *draft) discard() {
 	}
 }
 
-// publish makes the output of the draft, if check accepts its report.
-func (d *draft) publish(ctx context.Context, cfg Config, r *Report, check func(*Report) error) error {
+// publish makes the output of the draft.
+func (d *draft) publish(ctx context.Context, cfg Config, r *Report) error {
 	r.Notes, r.Keys = append(r.Notes, d.notes...), d.keys
 	if err := seal(ctx, d.out, r, cfg.Progress); err != nil {
 		return d.out.Explain(err)
-	}
-	if err := check(r); err != nil {
-		r.Complete = false
-		return err
 	}
 	if err := ctx.Err(); err != nil { // after this, an interrupted salvage would leave a file
 		return err

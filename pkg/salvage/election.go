@@ -27,6 +27,7 @@ type election struct {
 	equalDBs int    // number of dbs that have the same keys at a common revision; 0: none were compared
 	dispute  string // which dbs differ, if it is not known which one is right
 
+	draft    draft     // the replay on an intact database; without a file until it has begun
 	repaired *repaired // nil: an intact database fits the log, or nothing can be repaired
 }
 
@@ -73,6 +74,7 @@ func elect(ctx context.Context, cfg Config) (*election, error) {
 }
 
 func (e *election) close() {
+	e.draft.discard()
 	if e.repaired != nil {
 		e.repaired.discard()
 	}

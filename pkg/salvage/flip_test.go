@@ -139,12 +139,6 @@ func revisionOf(t *testing.T, path string) int64 {
 	return view.Revision()
 }
 
-// compactionOf returns the revision of the last compaction in a snapshot, or 0.
-func compactionOf(path string) int64 {
-	d, _ := readDB(path) // hashAt reports the error
-	return d.compacted
-}
-
 func requireIntact(t *testing.T, dir string, revision int64, whole, what string) {
 	t.Helper()
 	before := fingerprint(t, dir)
@@ -162,9 +156,6 @@ func requireIntact(t *testing.T, dir string, revision int64, whole, what string)
 			t.Errorf("%s: undocumented or without a hint: %v", what, err)
 		}
 		return
-	}
-	if mark := compactionOf(out); mark > revision && mark < 1<<10 {
-		return // so little above the last record, a damaged mark can look like a true one
 	}
 	// A flipped bit in a value that is older than the log cannot be detected.
 	if got, want := hashAt(t, out, revision), hashAt(t, datadir.DBPath(dir), revision); got != want && got != whole {

@@ -31,9 +31,9 @@ type member struct {
 	pieces []*datadir.Info // readable parts of its log; more than one if the log is damaged in the middle
 	own    database        // the database that etcd would use
 
-	reachedIndex    uint64 // consistent index of its db, if that was rejected
-	reachedRevision int64  // revision of its db, if the structure of that is intact
-	seenRevision    int64  // of a committed entry, on a page outside of the tree; 0: none
+	reachedIndex    uint64       // consistent index of its db, if that was rejected
+	reachedRevision int64        // revision of the last record in its db, if the structure of that is intact
+	reach           repair.Reach // according to all pages of its db
 
 	log      *datadir.Info // the last piece, extended with earlier entries from other pieces and members
 	walDirs  []string      // directories of the logs that contain these entries, in order
@@ -63,6 +63,9 @@ func examine(ctx context.Context, cfg Config, src Source) (*member, error) {
 		err = m.checkDB(ctx)
 	} else if len(cfg.Sources) == 1 {
 		err = hint.New(fmt.Errorf("%w%.0w", err, errOnlyDatabase), "if etcd has replaced a lost log, use only the database: %s", command(cfg, []Need{NeedDataLoss}))
+	}
+	if err == nil {
+		err = m.readReach(ctx)
 	}
 	if err != nil {
 		m.close()
@@ -119,7 +122,7 @@ func (m *member) reset() {
 
 // intact reports whether the member's own db has passed all checks, and its complete log can be read.
 func (m *member) intact() bool {
-	return m.own.dbErr == nil && m.pieces[0].Damage == nil && m.pieces[0].Continues(m.own.applied())
+	return m.own.dbErr == nil && m.pieces[0].Damage == nil && m.pieces[0].Continues(m.own.applied()) && m.reach.BeyondLog == ""
 }
 
 // hasFirstSegment reports whether etcd has not purged any part of the log yet.
@@ -208,7 +211,7 @@ func (m *member) whyNoVote() string {
 	case m.log.LastIndex < m.log.Commit:
 		return fmt.Sprintf("its log ends at entry %d, but records that entry %d is committed", m.log.LastIndex, m.log.Commit)
 	}
-	return ""
+	return m.reach.BeyondLog
 }
 
 // commit returns the last entry that this member knows to be committed. The log records commits later than

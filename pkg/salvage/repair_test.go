@@ -185,6 +185,8 @@ func TestRepair(t *testing.T) {
 	t.Run("torn index", r.testTornIndex)
 	t.Run("stale root with newer keys", r.testRootWithNewerKeys)
 	t.Run("end of the log lost", r.testLostEnd)
+	t.Run("hole in the log", r.testHoleInLog)
+	t.Run("new log", r.testNewLog)
 	t.Run("only the log", r.testOnlyLog)
 	t.Run("no log", r.testNoLog)
 	t.Run("lost users", r.testLostUsers)

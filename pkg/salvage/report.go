@@ -20,7 +20,7 @@ type Report struct {
 	Directories    []Directory     `json:"directories"`
 	Configurations []Configuration `json:"configurations"` // all configurations that need a majority
 	Majority       bool            `json:"majority"`       // every acknowledged write is in the winner's log
-	Complete       bool            `json:"complete"`       // every acknowledged write is in the snapshot
+	Complete       bool            `json:"complete"`       // every acknowledged write is in the snapshot, unless a disk has lost the end of a log without a trace
 	V2Keys         bool            `json:"v2Keys"`         // there are or may be keys of etcd's v2 API, which no snapshot can contain
 
 	CommittedIndex uint64 `json:"committedIndex"` // entries up to here are known to be committed
@@ -140,6 +140,7 @@ func (e *election) report(cfg Config) *Report {
 	} else if loss != nil {
 		r.Notes = append(r.Notes, loss.Warning())
 	}
+	r.Loss = cmp.Or(e.uncompared(), r.Loss)
 	r.setRepair(e.repaired)
 	r.AppliedIndex = e.target(cfg)
 	r.Replayed = r.AppliedIndex - e.winner.applied()

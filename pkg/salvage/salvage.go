@@ -16,11 +16,12 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 )
 
 // Examine returns the result of the election, and leaves no file. It checks the databases as [Run] does. If they need a
-// repair, it tries that in a temporary file.
+// repair, or if a page is ahead of the chosen one, it tries the replay in a temporary file.
 func Examine(ctx context.Context, cfg Config) (*Report, error) {
 	cfg.Progress, cfg.Output = noProgress{}, ""
 	if isFile(cfg) {
@@ -96,6 +97,9 @@ func prepare(ctx context.Context, cfg Config) (*election, error) {
 		return &election{}, fmt.Errorf("%w: the tail can be included or committed, not %q", ErrConfig, cfg.Tail)
 	}
 	e, err := elect(ctx, cfg)
+	if err == nil {
+		err = e.checkReach(ctx, cfg)
+	}
 	if err == nil && e.needsRepair() {
 		err = e.repair(ctx, cfg)
 	}
@@ -106,28 +110,43 @@ func prepare(ctx context.Context, cfg Config) (*election, error) {
 	return e, err
 }
 
-// write replays the log on a copy of the winner's database, and publishes the result.
+// write publishes the result. It replays the log, unless a check or a repair has done that.
 func (e *election) write(ctx context.Context, cfg Config, r *Report) error {
 	if e.repaired != nil {
-		return e.repaired.publish(ctx, cfg, r, e.checkRevision)
+		return e.repaired.publish(ctx, cfg, r)
 	}
+	if e.draft.out == nil {
+		if err := e.replay(ctx, cfg); err != nil {
+			return err
+		}
+	}
+	if e.uncompared() != nil {
+		if err := repair.StoreLoss(e.draft.out.Part(), r.Loss); err != nil {
+			return e.draft.out.Explain(err)
+		}
+	}
+	r.Notes = append(r.Notes, e.laterPages(e.draft.revision)...)
+	return e.draft.publish(ctx, cfg, r)
+}
+
+// replay replays the log on a copy of the winner's database, in e.draft.
+func (e *election) replay(ctx context.Context, cfg Config) error {
 	d, err := newDraft(cfg.Output)
 	if err != nil {
 		return err
 	}
-	defer d.discard()
-	out := d.out
-	if err := e.winner.copyTo(ctx, out, cfg.Progress); err != nil {
-		return out.Explain(err)
+	e.draft = d
+	if err := e.winner.copyTo(ctx, d.out, cfg.Progress); err != nil {
+		return d.out.Explain(err)
 	}
-	d.replayed, err = e.winner.replay(ctx, out.Part(), r.AppliedIndex, nil, cfg)
-	if err != nil {
-		if err = out.Explain(err); errors.Is(err, newfile.ErrNoSpace) {
-			return err
-		}
-		return explainReplay(err)
+	e.draft.replayed, err = e.winner.replay(ctx, d.out.Part(), e.target(cfg), nil, cfg)
+	if err == nil {
+		return nil
 	}
-	return d.publish(ctx, cfg, r, e.checkRevision)
+	if err = d.out.Explain(err); errors.Is(err, newfile.ErrNoSpace) {
+		return err
+	}
+	return explainReplay(err)
 }
 
 // explainReplay adds a hint to an error from replaying the log.

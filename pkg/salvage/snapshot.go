@@ -83,7 +83,7 @@ func salvageFile(ctx context.Context, cfg Config) (*Report, error) {
 	case len(r.Needs) > 0:
 		return r, done.needsConsent(command(cfg, r.Needs))
 	}
-	return r, done.publish(ctx, cfg, r, func(*Report) error { return nil })
+	return r, done.publish(ctx, cfg, r)
 }
 
 // checkFile returns an error unless the file at path is an intact snapshot with a hash.

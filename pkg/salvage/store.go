@@ -203,8 +203,9 @@ const (
 
 // replayed describes the database after a replay.
 type replayed struct {
-	keys  int
-	notes []string // for the user
+	keys     int
+	revision int64
+	notes    []string // for the user
 }
 
 // countKeys returns the number of keys that exist.
@@ -233,6 +234,7 @@ func (m *member) replay(ctx context.Context, path string, to uint64, plan *repai
 			err = s.awaitCompaction(ctx)
 		}
 		if err == nil {
+			done.revision = s.kv.Rev()
 			done.keys, err = s.countKeys(ctx)
 		}
 		if err == nil {

@@ -24,11 +24,11 @@ includes the entries of their logs that are not in their databases yet.
 
 The directory with the most recent log is used, by the rule of a Raft election.
 If you give the directories of a majority of the voters, the snapshot contains
-every acknowledged write. With fewer directories this cannot be proven, and you
-must choose what to keep: --tail=include keeps all entries, and is the default
-with a majority; --tail=committed omits entries that are not known to be
-committed. No snapshot can contain keys of etcd's v2 API: if there are any, the
-output shows how to save them.
+every acknowledged write, unless a disk has lost the end of its log. With fewer
+directories, you must choose what to keep: --tail=include keeps all entries, and
+is the default with a majority; --tail=committed omits entries that are not
+known to be committed. No snapshot can contain keys of etcd's v2 API: if there
+are any, the output shows how to save them.
 
 The directories complement each other: the log is replayed on the best intact
 database of any of them, and can be read from several logs. If no database is
@@ -49,7 +49,7 @@ The result is an ordinary snapshot for restore, verify and etcdutl. With
 --dry-run, the exit code is 0 even if the output lists flags that are needed.
 
 ` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
-		Example: `  # Two of three disks survived: no acknowledged write is lost
+		Example: `  # Two of three disks survived: they are a majority
   etcdctl-snapshot-x salvage /mnt/m1/etcd /mnt/m2/etcd -o salvaged.db
 
   # Which directory would be used, and why?

@@ -275,12 +275,16 @@ func verdict(r *salvage.Report) string {
 		return "The snapshot is intact, and needs no salvage"
 	}
 	claim := "It is not proven that every acknowledged write " + is + " included:"
+	every, limit := "Every acknowledged write ", "if each directory is as its member left it\n  and no disk has lost the end of its log"
+	if needsDamaged(r) {
+		every, limit = "Every write in the logs ", "a disk that has damaged a file may also have lost the last acknowledged writes"
+	}
 	switch {
 	case r.Complete:
-		claim = "Every acknowledged write " + is + " included:"
+		claim = every + is + " included:"
 	case r.V2Keys && r.AppliedIndex == r.LastIndex && r.Majority:
-		claim = "Every acknowledged write " + is + " included, except those of etcd's v2 API:"
-	case r.Majority && r.Tail == salvage.TailCommitted && r.Unproven > 0:
+		claim = every + is + " included, except those of etcd's v2 API:"
+	case r.Majority && !needsDamaged(r) && r.Tail == salvage.TailCommitted && r.Unproven > 0:
 		claim = "Every acknowledged write is in the directories, but some may be in the tail, which " + is + " left out:"
 	}
 	voters := output.Clean(strings.Join(voterLines(r), "; "))
@@ -290,9 +294,20 @@ func verdict(r *salvage.Report) string {
 		claim += "\n  " + strings.Join(output.Wrap(voters, 78), "\n  ")
 	}
 	if r.Majority {
-		claim += "\n  if each directory is as its member left it"
+		claim += "\n  " + limit
 	}
 	return claim
+}
+
+// needsDamaged reports whether the intact directories alone are not a majority.
+func needsDamaged(r *salvage.Report) bool {
+	damaged := 0
+	for _, d := range r.Directories {
+		if d.Vote && !d.Sound {
+			damaged++
+		}
+	}
+	return slices.ContainsFunc(r.Configurations, func(c salvage.Configuration) bool { return c.Given-damaged < c.Quorum })
 }
 
 // voterLines returns for each configuration how many directories of its voters were given.

@@ -24,6 +24,7 @@ func TestVerdict(t *testing.T) {
 		"majority":             {salvage.Report{Majority: true, Complete: true, Unproven: 3, Tail: salvage.TailInclude}, "Every acknowledged write is included: 2 of the 3 voters m1, m2, m3"},
 		"tail left out":        {salvage.Report{Majority: true, Unproven: 3, Tail: salvage.TailCommitted}, "but some may be in the tail, which is left out:\n  2 of the 3"},
 		"no tail to leave out": {salvage.Report{Majority: true, Complete: true, Tail: salvage.TailCommitted}, "Every acknowledged write is included: 2 of the 3"},
+		"damaged voter":        {salvage.Report{Majority: true, Complete: true, Directories: []salvage.Directory{{Vote: true}}}, "Every write in the logs is included: 2 of the 3 voters m1, m2, m3\n  a disk that"},
 		"minority":             {salvage.Report{Unproven: 3, Tail: salvage.TailInclude}, "It is not proven that every acknowledged write is included:\n  2 of the 3"},
 	} {
 		tc.report.Configurations, tc.report.Path = voters, "salvaged.db"

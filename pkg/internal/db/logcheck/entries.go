@@ -46,13 +46,14 @@ type comparison struct {
 	wouldDelete map[span]*demand // last entry that would delete a range in the final state
 	written     map[write]bool   // by any branch of any applied entry
 	shapes      map[shape]bool   // of these puts
+	requested   map[int64]bool   // revisions at which any entry asks for a compaction
 	authChanges []entry
 }
 
 func newComparison(final *state) *comparison {
 	return &comparison{
 		state: final, mayDelete: map[span]*demand{}, wouldDelete: map[span]*demand{}, written: map[write]bool{},
-		shapes: map[shape]bool{},
+		shapes: map[shape]bool{}, requested: map[int64]bool{},
 	}
 }
 
@@ -77,6 +78,7 @@ func (c *comparison) add(e entry) {
 		c.revoke(r.LeaseRevoke.ID, d)
 	case r.Compaction != nil && r.Compaction.Revision <= c.compacted:
 		c.compaction = c.now
+		c.requested[r.Compaction.Revision] = true
 	case r.AuthDisable != nil, r.Alarm.GetAction() == pb.AlarmRequest_DEACTIVATE:
 		c.reopened = c.now
 	}

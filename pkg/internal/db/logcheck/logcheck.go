@@ -11,7 +11,7 @@
 //
 // An entry that etcd may have refused is never certain (refusals.go). The first rule also applies to users and roles
 // (auth.go). The records of each key must fit each other, too (history.go). A free page can show that a put
-// has succeeded (vanished.go).
+// has succeeded (vanished.go). The marks of a compaction need a request (marks.go).
 package logcheck
 
 import (
@@ -34,6 +34,8 @@ import (
 // Compare returns an error that wraps [snapshot.ErrCorrupt] if db contradicts the log in walDir, of which log is the
 // summary. Otherwise it returns the revision from which on it has compared the values, or 0 if the log provably covers
 // none. It needs memory for each key and each record, but not for the values.
+//
+// If the log lacks the last entry that db has applied, Compare only checks that the records fit each other.
 func Compare(ctx context.Context, db *snapshot.File, walDir string, log *datadir.Info) (from int64, err error) {
 	facts, err := db.Facts()
 	if err != nil {
@@ -57,6 +59,7 @@ type Database struct {
 	Facts               snapshot.Facts
 	AuthIndex           uint64 // last entry that users and roles contain
 	Compacted, Finished int64  // revisions of the last scheduled and the last finished compaction
+	Guessed             bool   // a repair has estimated Compacted, or could not recover all records
 
 	Entries func(visit func(bucket string, k, v []byte) error) error // of all buckets except the key bucket
 	Records func(visit func(schema.Revision, []byte) error) error    // in order
@@ -65,12 +68,16 @@ type Database struct {
 
 // Compare is like the function [Compare].
 func (db Database) Compare(ctx context.Context, walDir string, log *datadir.Info) (from int64, err error) {
-	if _, _, covered := log.Entry(db.Facts.ConsistentIndex); !covered {
-		return 0, nil
-	}
 	final, err := readState(db)
 	if err != nil {
 		return 0, err
+	}
+	var broken error
+	if final.broken != nil {
+		broken = fmt.Errorf("%.0w%s contradicts itself: %w", snapshot.ErrCorrupt, db.Name, final.broken)
+	}
+	if _, _, covered := log.Entry(db.Facts.ConsistentIndex); !covered {
+		return 0, broken
 	}
 	c := newComparison(final)
 	if db.Facts.Auth.Enabled {
@@ -83,11 +90,11 @@ func (db Database) Compare(ctx context.Context, walDir string, log *datadir.Info
 	}
 	proven, missing := c.checkChanges()
 	from, different := c.checkValues(proven, SinceEmpty(log))
-	if err := cmp.Or(missing, different, c.checkAuth(db.AuthIndex)); err != nil {
+	if err := cmp.Or(missing, different, c.checkAuth(db.AuthIndex), c.checkMarks(db, from)); err != nil {
 		return 0, fmt.Errorf("%.0w%s contradicts the log: %w", snapshot.ErrCorrupt, db.Name, err)
 	}
-	if final.broken != nil {
-		return 0, fmt.Errorf("%.0w%s contradicts itself: %w", snapshot.ErrCorrupt, db.Name, final.broken)
+	if broken != nil {
+		return 0, broken
 	}
 	return from, c.checkVanished(db, from)
 }

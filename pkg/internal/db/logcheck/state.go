@@ -12,13 +12,14 @@ import (
 
 // state is the content of the database: the final state, after all applied entries.
 type state struct {
-	keys      map[string]*key  // also keys that only the log names
-	leases    map[int64]*lease // also leases that only the log names
-	compacted int64
-	finished  int64 // revision of the last compaction that has ended
-	refusals  refusals
-	ahead     bool // it may contain effects of entries after its consistent index
-	seed      maphash.Seed
+	keys       map[string]*key  // also keys that only the log names
+	leases     map[int64]*lease // also leases that only the log names
+	compacted  int64
+	finished   int64 // revision of the last compaction that has ended
+	lastRecord int64 // revision
+	refusals   refusals
+	ahead      bool // it may contain effects of entries after its consistent index
+	seed       maphash.Seed
 
 	previous schema.Revision // of the last record that was added
 	broken   error           // the first record that does not fit the history of its key
@@ -82,6 +83,7 @@ func (s *state) addEntry(bucket string, k, v []byte) error {
 
 func (s *state) addRecord(rev schema.Revision, stored []byte) error {
 	kv, err := schema.ParseKeyValue(stored)
+	s.lastRecord = rev.Main
 	if err != nil || len(kv.Key) == 0 { // a restore raises the revision with a record that has no key
 		return err
 	}

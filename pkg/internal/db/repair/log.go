@@ -193,7 +193,11 @@ func (r *Remains) findGarbled(all puts) {
 	for rec := range r.records() {
 		written[rec.key] = written[rec.key] || !rec.deletion
 	}
-	from, to := r.log.anchors[0].revision, r.log.highest() // the log may have lost its end
+	from, to := r.log.anchors[0].revision, r.log.highest()
+	ahead := slices.ContainsFunc(r.files, func(f *file) bool { return f.index > r.log.last })
+	if ahead || r.highestSeen() > to { // entries that the log has lost may have written the revisions after the last anchor
+		to = r.log.anchors[len(r.log.anchors)-1].revision
+	}
 	for rec := range r.records() {
 		if rec.main >= from && rec.main <= to {
 			rec.garbled = rec.isPut() && !rec.logged && !all.keepsValue[rec.key] || rec.deletion && !written[rec.key]

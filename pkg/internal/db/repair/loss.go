@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
 // mark makes a partial result of the database at path. It stores the report, raises the revision to the highest one that
@@ -19,10 +21,6 @@ import (
 func (p *Plan) mark(path string, done replayed) (result Result, err error) {
 	highest := max(done.revision, p.highestPossible())
 	result.Loss = p.describe(done, highest)
-	report, err := json.Marshal(result.Loss.Short())
-	if err != nil {
-		return result, err
-	}
 	err = edit(path, func(db *bbolt.DB) error {
 		return db.Update(func(tx *bbolt.Tx) (err error) {
 			keys, at := tx.Bucket([]byte(schema.KeyBucket)), schema.Revision{Main: highest}.Key()
@@ -35,11 +33,47 @@ func (p *Plan) mark(path string, done replayed) (result Result, err error) {
 			if highest > done.revision {
 				err = errors.Join(err, keys.Put(at, []byte{})) // as a restore does, for old versions of etcd
 			}
-			return errors.Join(err, put(tx, schema.MetaBucket, []byte(schema.ScheduledCompactKey), at),
-				put(tx, schema.LossBucket, []byte(schema.LossKey), report))
+			return errors.Join(err, put(tx, schema.MetaBucket, []byte(schema.ScheduledCompactKey), at), putLoss(tx, result.Loss))
 		})
 	})
 	return result, err
+}
+
+// newLoss returns an empty report for a result at a revision.
+func newLoss(revision int64) *schema.Loss {
+	return &schema.Loss{
+		Time: time.Now().UTC().Truncate(time.Second), Revision: revision, Revisions: []schema.LostRevisions{},
+		Missing: lostKeys(nil), Stale: lostKeys(nil), Revived: lostKeys(nil),
+	}
+}
+
+func putLoss(tx *bbolt.Tx, loss *schema.Loss) error {
+	report, err := json.Marshal(loss.Short())
+	if err != nil {
+		return err
+	}
+	return put(tx, schema.LossBucket, []byte(schema.LossKey), report)
+}
+
+// StoreLoss stores a report in the database at path, and changes nothing else.
+func StoreLoss(path string, loss *schema.Loss) error {
+	return edit(path, func(db *bbolt.DB) error {
+		return db.Update(func(tx *bbolt.Tx) error { return putLoss(tx, loss) })
+	})
+}
+
+// Uncompared returns the report for a database that shows no damage, but has applied entries after the end of its log.
+func Uncompared(db snapshot.Facts, revision int64, logEnd uint64) *schema.Loss {
+	loss := newLoss(revision)
+	loss.Doubts = []string{uncompared(logEnd, db.ConsistentIndex)}
+	if db.Loss != nil {
+		loss.Doubts = append(loss.Doubts, db.Loss.Warning())
+	}
+	return loss
+}
+
+func uncompared(logEnd, applied uint64) string {
+	return fmt.Sprintf("the log ends at entry %d, so it cannot confirm the database at entry %d", logEnd, applied)
 }
 
 // highestPossible returns a limit for the revision that the cluster has reached. An entry creates one revision at most.
@@ -64,7 +98,8 @@ func (p *Plan) highestPossible() int64 {
 
 // describe returns the loss.
 func (p *Plan) describe(done replayed, highest int64) *schema.Loss {
-	loss := &schema.Loss{Time: time.Now().UTC().Truncate(time.Second), Revision: highest, AuthLost: p.authLost, Revisions: []schema.LostRevisions{}}
+	loss := newLoss(highest)
+	loss.AuthLost = p.authLost
 	for _, hole := range p.holes {
 		in := schema.LostRevisions{From: max(1, hole.from.main), To: min(hole.to.main, highest)}
 		if hole.to == (position{main: in.To}) {

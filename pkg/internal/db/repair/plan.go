@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -53,6 +54,9 @@ func (r *Remains) Try(ctx context.Context, to uint64, doubt string, replay func(
 		r.dropStaleTops(roots)
 		r.compareCommits(roots)
 		r.compareCopies(roots)
+		if r.log.Log != nil && len(roots) > 0 && roots[0].index > r.log.last {
+			doubt = uncompared(r.log.last, roots[0].index)
+		}
 		if r.doubtfulIndex() != 0 {
 			doubt = indexDoubt
 		}
@@ -60,6 +64,9 @@ func (r *Remains) Try(ctx context.Context, to uint64, doubt string, replay func(
 			if err := r.tryProven(ctx, roots, to, replay); !errors.Is(err, ErrRefuted) {
 				return err
 			}
+		}
+		if r.correctMarks(roots) {
+			doubt = cmp.Or(doubt, "the revision of the last compaction is damaged")
 		}
 		try := func(final bool) error {
 			p, err := r.guess(ctx, roots, to, final)
@@ -207,7 +214,7 @@ func (p *Plan) compare(ctx context.Context) (err error) {
 	}
 	db := logcheck.Database{
 		Name: "the rest of the database", Facts: p.facts(), AuthIndex: p.root.index, Compacted: p.root.compacted,
-		Entries: p.entries,
+		Guessed: p.guessed, Entries: p.entries,
 		Records: func(visit func(schema.Revision, []byte) error) error {
 			return p.eachBatch(ctx, func(batch []*record) error {
 				for _, rec := range batch {

@@ -42,7 +42,8 @@ func HasKeys(ctx context.Context, path string) (found bool, err error) {
 }
 
 // CheckDir checks the data of a stopped member as a salvage does before it replays the log. An error wraps
-// [snapshot.ErrCorrupt] if the database is damaged. walDir is "" if the log is in dir.
+// [snapshot.ErrCorrupt] if the database is damaged. It returns another error if the log ends too early to confirm the
+// database. walDir is "" if the log is in dir.
 func CheckDir(ctx context.Context, dir, walDir string) error {
 	return logcheck.CheckDir(ctx, dir, walDir, func(db *snapshot.File, walDir string, info *datadir.Info) error {
 		facts, factsErr := db.Facts()
@@ -52,8 +53,10 @@ func CheckDir(ctx context.Context, dir, walDir string) error {
 		}
 		log := &Log{Dir: walDir, Info: info}
 		log.Each = log.readAll
-		_, err = CheckEnd(ctx, db.Name(), log, facts.ConsistentIndex, view.LastKey(), view.Compacted())
-		return err
+		if err := CheckEnd(ctx, db.Name(), log, facts.ConsistentIndex, view.LastKey(), view.Compacted()); err != nil {
+			return err
+		}
+		return checkReach(ctx, db.Name(), log, facts.ConsistentIndex, view.Revision())
 	})
 }
 
@@ -80,21 +83,16 @@ func (l *Log) readAll(ctx context.Context, visit func(uint64, *pb.InternalRaftRe
 }
 
 // CheckEnd compares the end of a database with the pages outside of its tree. It returns an error that wraps
-// [snapshot.ErrCorrupt] if they show more than an unfinished commit can leave. Otherwise it returns a revision that a replay
-// of the committed entries must reach, or 0.
-func CheckEnd(ctx context.Context, path string, log *Log, applied uint64, lastKey, compacted int64) (reached int64, err error) {
+// [snapshot.ErrCorrupt] if they show more than an unfinished commit can leave.
+func CheckEnd(ctx context.Context, path string, log *Log, applied uint64, lastKey, compacted int64) error {
 	if err := checkWitnessed(ctx, path, log); err != nil {
-		return 0, err
+		return err
 	}
-	err = probe(path, func(r *Remains, f *file) error {
+	return probe(path, func(r *Remains, f *file) error {
 		if applied <= log.Info.LastIndex && !r.hasLaterPage(ctx, f, applied, lastKey) {
 			return ctx.Err()
 		}
-		r.files, f.roots = []*file{f}, nil
-		for id := uint64(0); id < f.Count() && ctx.Err() == nil; id++ {
-			r.addPage(f, id)
-		}
-		if err := r.ReadLog(ctx, log); errors.As(err, new(*fs.PathError)) { // an invalid entry only matters to a replay
+		if err := r.load(ctx, f, log); err != nil {
 			return err
 		}
 		if r.doubtfulIndex() != 0 {
@@ -105,7 +103,7 @@ func CheckEnd(ctx context.Context, path string, log *Log, applied uint64, lastKe
 			return fmt.Errorf("%.0w%s lacks revision %d, which entry %d has written", snapshot.ErrCorrupt, path, a.revision, a.index)
 		}
 		// Later commits may have reused the pages of a stale root.
-		later := slices.DeleteFunc(f.roots, func(at *root) bool {
+		later := slices.DeleteFunc(slices.Clone(f.roots), func(at *root) bool {
 			return at.index <= applied || at.compacted < compacted || !r.log.continues(at)
 		})
 		if len(later) > 1 || len(later) == 1 && r.endsBefore(later[0], lastKey) {
@@ -117,17 +115,38 @@ func CheckEnd(ctx context.Context, path string, log *Log, applied uint64, lastKe
 				return fmt.Errorf("%.0w%s has a stale root page: it is at entry %d, but has a write of entry %d", snapshot.ErrCorrupt, path, applied, a.index)
 			}
 		}
-		last, _ := r.log.anchorBefore(maxRevision, log.Info.Commit)
-		reached = last.revision
+		if applied > log.Info.LastIndex && r.lacksRecords(f, lastKey, compacted) {
+			return fmt.Errorf("%.0w%s has lost records, as its other pages or the log show", snapshot.ErrCorrupt, path)
+		}
 		return ctx.Err()
 	})
-	return reached, err
+}
+
+// load scans all pages of a probed file, and reads the log.
+func (r *Remains) load(ctx context.Context, f *file, log *Log) error {
+	r.files, f.roots = []*file{f}, nil
+	for id := uint64(0); id < f.Count() && ctx.Err() == nil; id++ {
+		r.addPage(f, id)
+	}
+	if err := r.ReadLog(ctx, log); errors.As(err, new(*fs.PathError)) { // an invalid entry only matters to a replay
+		return err
+	}
+	return ctx.Err()
+}
+
+// lacksRecords reports whether the current tree has a hole, or ends before another page. It is for a database that is
+// ahead of its log, where no replay adds the records of such a page.
+func (r *Remains) lacksRecords(f *file, lastKey, compacted int64) bool {
+	if seen := r.highestSeen(); seen > lastKey && seen >= compacted {
+		return true
+	}
+	return slices.ContainsFunc(f.roots, func(at *root) bool { return at.current && !r.follow(at).whole() })
 }
 
 // endsBefore reports whether the tree of a root is whole, and lacks a revision above its compaction.
 func (r *Remains) endsBefore(at *root, revision int64) bool {
 	t := r.follow(at)
-	return !t.cutShort && len(t.holes) == 1 && max(t.holes[0].from.main, at.compacted) < revision
+	return t.whole() && max(t.holes[0].from.main, at.compacted) < revision
 }
 
 // hasLaterPage reports whether a leaf ends after a revision, or a root may be after an entry. Free pages can have the roots

@@ -61,9 +61,12 @@ func put(tx *bbolt.Tx, bucket string, k, v []byte) error {
 func (p *Plan) Write(ctx context.Context, path string, progress func(bytes int64)) error {
 	meta := p.buckets[schema.MetaBucket]
 	meta[schema.ConsistentIndexKey] = schema.Index(max(min(p.keysAt, p.root.index)+1, p.log.first) - 1)
+	if p.guessed {
+		delete(meta, schema.ScheduledCompactKey)
+		delete(meta, schema.FinishedCompactKey)
+	}
 	if p.guessed && p.root.compacted > 0 { // guessed records need another compaction
 		meta[schema.ScheduledCompactKey] = schema.Revision{Main: p.root.compacted}.Key()
-		delete(meta, schema.FinishedCompactKey)
 	}
 	return edit(path, func(db *bbolt.DB) error {
 		err := db.Update(func(tx *bbolt.Tx) error {

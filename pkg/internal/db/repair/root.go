@@ -18,7 +18,9 @@ type root struct {
 	current bool   // the newest valid meta page points to it
 
 	index, term         uint64 // of the last applied entry; term is 0 before etcd 3.5
+	indexSplit          bool   // a sector begins within the index, so a torn write can change it
 	compacted, finished int64  // revisions of the last scheduled and the last finished compaction
+	lowerMark           int64  // the lower one of the two stored marks of a compaction
 
 	top      *node // of the key bucket; nil: it is empty or lost
 	none     bool  // the key bucket is empty
@@ -47,8 +49,9 @@ func (r *Remains) addRoot(f *file, page uint64) {
 		return
 	}
 	meta, whole := at.bucket(schema.MetaBucket)
+	at.indexSplit = f.SplitsAfter(page, schema.ConsistentIndexKey, 8)
 	if at.current {
-		f.index, f.indexSplit = meta.number(schema.ConsistentIndexKey), f.SplitsAfter(page, schema.ConsistentIndexKey, 8)
+		f.index, f.indexSplit = meta.number(schema.ConsistentIndexKey), at.indexSplit
 	}
 	if !whole {
 		return
@@ -57,6 +60,7 @@ func (r *Remains) addRoot(f *file, page uint64) {
 	finished, _ := schema.ParseRevision(meta[schema.FinishedCompactKey])
 	at.index, at.term = meta.number(schema.ConsistentIndexKey), meta.number(schema.TermKey)
 	at.compacted, at.finished = max(scheduled.Main, finished.Main), finished.Main
+	at.lowerMark = min(scheduled.Main, finished.Main)
 	if i := slices.IndexFunc(f.Metas, func(m boltfile.Meta) bool { return m.Root == page }); i >= 0 {
 		at.txID = f.Metas[i].TxID
 	}
@@ -154,6 +158,21 @@ func (r *Remains) roots() (all []*root) {
 		taken[at.file]++
 		return taken[at.file] > maxRoots
 	})
+}
+
+// correctMarks replaces each mark of a compaction that is above all revisions that its root can have reached. It
+// reports whether there was one.
+func (r *Remains) correctMarks(roots []*root) (corrected bool) {
+	seen := r.highestSeen()
+	for _, at := range roots {
+		a, found := r.log.anchorBefore(maxRevision, at.index)
+		if found && r.log.continues(at) && at.compacted > max(seen, at.lowerMark, a.revision+r.log.changesIn(a.index, at.index)) {
+			at.compacted, at.finished = at.lowerMark, at.lowerMark
+			at.tree = nil
+			corrected = true
+		}
+	}
+	return corrected
 }
 
 // foreign reports whether [CheckOwner] rejects a root.

@@ -16,6 +16,9 @@ type tree struct {
 	stale bool
 }
 
+// whole reports whether the only hole is the one after the last record.
+func (t tree) whole() bool { return !t.cutShort && len(t.holes) == 1 }
+
 // span is a range of positions, without its end.
 type span struct{ from, to position }
 
@@ -133,7 +136,7 @@ func (r *Remains) dropStaleTops(roots []*root) {
 		missing := span{own.records[len(own.records)-1].next(), position{main: at.compacted}}
 		at.staleTop = missing.from.before(missing.to) && slices.ContainsFunc(roots, func(other *root) bool {
 			t := r.follow(other)
-			whole := !t.cutShort && !t.stale && len(t.holes) == 1 && t.holes[0].from.main > at.compacted
+			whole := t.whole() && !t.stale && t.holes[0].from.main > at.compacted
 			return whole && other.finished == at.finished && other.compacted == at.compacted && len(within(t.records, missing)) > 0
 		})
 		if at.staleTop {

@@ -68,7 +68,7 @@ func SafeCopy(file string) string {
 func PrintSalvage(p *page.Page, s *nodeapi.Salvage) {
 	switch {
 	case s.Complete:
-		p.Fact("complete", "yes: it has every acknowledged write, if the directory has not changed since the member stopped")
+		p.Fact("complete", "yes: it has every write in the log; acknowledged writes can be missing if the disk has lost the end of the log, or the directory was changed")
 	case s.Loss != nil:
 		p.Fact("complete", "NO: keys may be missing, outdated or back from deletion")
 		for _, line := range s.Loss.Details() {
