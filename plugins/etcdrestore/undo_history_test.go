@@ -60,3 +60,23 @@ func TestUndoNamesADeletionInAnArchive(t *testing.T) {
 		t.Errorf("%s: %+v", command, got)
 	}
 }
+
+// TestUndoNamesEarlierChanges overwrites an object before its deletion, and runs the command for the state before that.
+func TestUndoNamesEarlierChanges(t *testing.T) {
+	t.Parallel()
+	dir, keyFile, c := archivedShop(t)
+	const key = "/registry/configmaps/mall/login"
+	old := c.Put(key, c.By("flux", "v1 ConfigMap", "mall/login", `"data":{"a":"right"}`))
+	c.Put(key, c.By("flux", "v1 ConfigMap", "mall/login", `"data":{"a":"wrong"}`))
+	c.Delete(key)
+	c.Cut()
+	got := run(t, "undo", dir, "cm/login", "-n", "mall", "--archive-key", keyFile, "--server", empty(t))
+	command := regexp.MustCompile(`undo \S+ .*--force.*`).FindString(got.out)
+	if got.code != 0 || !strings.Contains(got.out, "configmaps/mall/login: data.a") {
+		t.Fatalf("the change is not named: %+v", got)
+	}
+	got = run(t, strings.Fields(command+" -o json")...)
+	if got.code != 0 || !strings.Contains(got.out, fmt.Sprintf(`"revision": %d,`, old)) || strings.Contains(got.out, "earlier") {
+		t.Errorf("%s: %+v", command, got)
+	}
+}

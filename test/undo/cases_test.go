@@ -28,7 +28,7 @@ func TestUndoCases(t *testing.T) {
 		"without-owners": (*scene).withoutOwners, "new-password": (*scene).newPassword, "few-rights": (*scene).fewRights,
 		"late-collector": (*scene).lateCollector, "came-back": (*scene).cameBack, "stuck-crd": (*scene).stuckCRD,
 		"stuck-namespace": (*scene).stuckNamespace, "stuck-volume": (*scene).stuckVolume,
-		"stuck-claim": (*scene).stuckClaim,
+		"stuck-claim": (*scene).stuckClaim, "overwritten": (*scene).overwritten,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -134,3 +134,31 @@ func (s *scene) stuckClaim() {
 	s.require(done, "pvc/files pv/NS-own --force --yes", "its reclaim policy stays Retain")
 	s.equal("get pv/NS-own -o jsonpath={.spec.persistentVolumeReclaimPolicy},{.status.phase}", "Retain,Bound")
 }
+
+// An object is overwritten before another mistake. However undo arrives at a state after that, it names the change.
+func (s *scene) overwritten() {
+	const (
+		show  = "get configmap/settings -o jsonpath={.data.color}"
+		named = "configmaps/NS/settings: data.color"
+	)
+	s.apply(settings)
+	s.k(`patch configmap/settings -p {"data":{"color":"blue"}}`) // intended
+	s.k("create configmap worker")
+	s.k(`patch configmap/settings -p {"data":{"color":"red"}}`)
+	s.save()
+	s.require(done, "configmap/settings --force", named, "0 unchanged", "1 object changed earlier")
+
+	s.k("delete configmap/worker")
+	s.save()
+	first := s.require(done, "configmaps --force", named)
+	revision := regexp.MustCompile(`add\s+--revision\s+(\d+)`).FindStringSubmatch(first.Stdout)[1]
+	s.require(done, "configmaps --force --yes --revision "+revision, named, "+ configmaps/NS/worker", "1 object changed earlier")
+
+	s.k("delete configmap/settings")
+	s.save()
+	s.require(done, "configmap/settings", named, "The last moment before")
+	r := s.undo(s.t, s.source, "-n", s.namespace, "configmap/settings", "--yes")
+	s.equal(show, "red")
+	s.check(s.paste(s.t, ".", r.EarlierCommand+" --yes"), done)
+	s.equal(show, "blue")
+}

@@ -129,6 +129,7 @@ type report struct {
 	Objects              []entry
 	Warnings             []string
 	Omitted              []string
+	EarlierCommand       string
 	OmittedCommand       string
 	Commands, Afterwards []string
 }

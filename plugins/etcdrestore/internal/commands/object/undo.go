@@ -139,6 +139,7 @@ type UndoOptions struct {
 	live     bool          // the snapshot was saved by this command
 	moment   *undo.Moment  // the state that was found; nil if the user chose the revision
 	changes  []undo.Change // the last changes, if no object is missing
+	earlier  []undo.Change // the changes that the state to restore from already contains
 	warnings []string
 }
 
@@ -206,10 +207,10 @@ func (o *UndoOptions) choose(ctx context.Context, f *snapshot.File, opts kubeobj
 		}
 		return s, func(ctx context.Context, c *undo.Cluster) (*undo.Plan, error) {
 			plan, err := c.Plan(ctx, s, want, o.Force, o.progressOf("checked on the API server"))
-			if err == nil && o.Revision == 0 && len(plan.Items) == plan.Count(undo.Same)+plan.Count(undo.Leave) {
-				err = o.warnOfDeletion(ctx, s, want)
+			if err != nil {
+				return nil, err
 			}
-			return plan, err
+			return plan, o.findEarlier(ctx, s, want, plan)
 		}, err
 	}
 	s, want, err := o.stateAt(ctx, f, opts, 0)

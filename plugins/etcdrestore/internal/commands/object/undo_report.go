@@ -36,6 +36,10 @@ type undoReport struct {
 	Omitted        []string     `json:"omitted,omitempty"`        // objects that were deleted together with these, and are not restored, as RESOURCE/NAMESPACE/NAME
 	OmittedCommand string       `json:"omittedCommand,omitempty"` // the command that restores them
 	Changes        []changeFact `json:"changes,omitempty"`        // the last changes of the objects, if none is missing
+	// EarlierChanges contains the last change of each object before the restored state, newest first. They are not reverted.
+	EarlierChanges []changeFact `json:"earlierChanges,omitempty"`
+	// EarlierCommand restores the state before these changes.
+	EarlierCommand string `json:"earlierCommand,omitempty"`
 	// Commands have to run in this order before undo is repeated: they keep the data of volumes, or remove obstacles.
 	Commands []string `json:"commands,omitempty"`
 	// Afterwards contains the commands that revert the temporary changes of commands, after undo has succeeded.
@@ -106,11 +110,15 @@ type changeFact struct {
 	Fields   []fieldFact `json:"fields"`
 }
 
+func newChangeFact(c undo.Change) changeFact {
+	return changeFact{c.Revision, jsonfield.Time(c.Time), pathWords(c.Path), fieldFacts(c.Values)}
+}
+
 // changeFacts describes the first changes in the list, which are the most recent ones.
 func changeFacts(changes []undo.Change) (facts []changeFact) {
 	const most = 5
 	for _, c := range changes[:min(most, len(changes))] {
-		facts = append(facts, changeFact{c.Revision, jsonfield.Time(c.Time), pathWords(c.Path), fieldFacts(c.Values)})
+		facts = append(facts, newChangeFact(c))
 	}
 	return facts
 }
@@ -177,6 +185,14 @@ func newUndoReport(o *UndoOptions, server string, state *kubeobject.Index) (*und
 		TypeMeta: cli.Kind("Undo"), Snapshot: o.Snapshot, Revision: state.Revision, Change: o.Change, Server: server, DryRun: !o.Yes,
 		Objects: []undoFact{}, Warnings: jsonfield.List(o.warnings), command: o.command(o.Revision), force: o.Force, moment: o.moment, Changes: changeFacts(o.changes),
 		connection: o.Connection(), options: o,
+	}
+	for _, c := range o.earlier {
+		r.EarlierChanges = append(r.EarlierChanges, newChangeFact(c))
+	}
+	if n := len(o.earlier); n > 0 {
+		forced := *o
+		forced.Force = true
+		r.EarlierCommand = forced.command(o.earlier[n-1].Revision - 1)
 	}
 	if o.moment == nil {
 		return r, nil

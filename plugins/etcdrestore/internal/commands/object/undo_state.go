@@ -94,6 +94,31 @@ func (o *UndoOptions) findState(ctx context.Context, f *snapshot.File, opts kube
 	return s, want, nil
 }
 
+// findEarlier finds the mistakes that the state to restore from may already contain: if it is a state in the history, or
+// if it equals the cluster. Otherwise the user has chosen a backup from before the mistake.
+func (o *UndoOptions) findEarlier(ctx context.Context, s undo.Snapshot, want undo.Selection, plan *undo.Plan) error {
+	if o.Revision == 0 && !o.live && len(plan.Items) > plan.Count(undo.Same)+plan.Count(undo.Leave) {
+		return nil
+	}
+	if o.Revision == 0 {
+		if err := o.warnOfDeletion(ctx, s, want); err != nil {
+			return err
+		}
+	}
+	restored := map[kubeobject.Path]bool{}
+	for _, i := range plan.Items {
+		restored[i.Path] = i.Action != undo.Leave && want.Wanted(i.Path)
+	}
+	changes, err := s.Changes(ctx, undo.Selection{Wanted: func(p kubeobject.Path) bool { return restored[p] }})
+	for _, c := range changes {
+		if restored[c.Path] {
+			o.earlier = append(o.earlier, c)
+			delete(restored, c.Path) // only the last change of each object
+		}
+	}
+	return err
+}
+
 // warnOfDeletion adds a warning if the snapshot was taken after some of the selected objects were deleted.
 func (o *UndoOptions) warnOfDeletion(ctx context.Context, s undo.Snapshot, want undo.Selection) error {
 	m, err := s.Before(ctx, want)

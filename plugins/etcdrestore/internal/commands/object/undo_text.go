@@ -67,8 +67,43 @@ func (r *undoReport) Words() string {
 		p.Line("To see and restore them:")
 		p.Command(r.OmittedCommand)
 	}
+	r.printEarlier(&p)
 	r.printNext(&p)
 	return p.String()
+}
+
+// printEarlier prints the changes that the restored state contains, and the command for the state before them.
+func (r *undoReport) printEarlier(p *page.Page) {
+	if len(r.EarlierChanges) == 0 {
+		return
+	}
+	p.Section("These earlier changes are not reverted:")
+	for _, c := range r.EarlierChanges[:min(len(r.EarlierChanges), mostRemarks)] {
+		var fields []string
+		for _, f := range c.Fields {
+			fields = append(fields, f.Path)
+		}
+		p.Fold("  ", "      ", fmt.Sprintf("%d  %s: %s", c.Revision, c.Object, few(fields)))
+	}
+	if more := len(r.EarlierChanges) - mostRemarks; more > 0 {
+		p.Line("  and %d more, which -o json lists", more)
+	}
+	p.Line("If they are mistakes, too, check and restore the state before them afterwards:")
+	p.Command(r.EarlierCommand)
+}
+
+// changedEarlier returns the number of objects that equal the restored state, but were changed before it.
+func (r *undoReport) changedEarlier() (n int) {
+	changed := map[string]bool{}
+	for _, c := range r.EarlierChanges {
+		changed[c.Object] = true
+	}
+	for _, f := range r.Objects {
+		if f.Action == undo.Same && changed[page.Joined("/", f.Resource, f.Namespace, f.Name)] {
+			n++
+		}
+	}
+	return n
 }
 
 // printNext prints the commands that the user runs next.
@@ -265,8 +300,12 @@ func (r *undoReport) printTotals(p *page.Page) {
 	if !r.DryRun {
 		changes, verb = r.done(), "restored"
 	}
+	earlier := r.changedEarlier()
 	p.Line("%s %s, %d unchanged, %d differ, %d cannot be restored",
-		page.Count(changes, "object"), verb, r.count(undo.Same), r.count(undo.Conflict), r.count(undo.Fail))
+		page.Count(changes, "object"), verb, r.count(undo.Same)-earlier, r.count(undo.Conflict), r.count(undo.Fail))
+	if earlier > 0 {
+		p.Line("%s changed earlier, and not reverted", page.Count(earlier, "object"))
+	}
 	if len(recreated) > 0 {
 		p.Fold("note: ", "      ", "deleted and created again, with the same content but another UID: "+few(recreated))
 	}
