@@ -332,7 +332,7 @@ func Table() []Row {
 		{follow, []string{nodeapi, runstate, transport}, silent()},
 		{spread, []string{dense, nodeapi, topology, english, newfile, transport}, silent()},
 		{recovery, []string{
-			keydiff, spread, follow, nodeapi, runstate, runsettings, ctxio, typedjson, components, downgrade, machines, noderun, journal, membership, noderest, preflight,
+			keydiff, evidence, spread, follow, nodeapi, runstate, runsettings, ctxio, typedjson, components, downgrade, machines, noderun, journal, membership, noderest, preflight,
 			restore, revision, schema, snapshot, topology, transport, workflow,
 		}, silent()},
 		{statefulset, []string{apilink, delivery, shellword, archpods, archstatus, etcdclient, logerror, podexec, podmember, runstate, journal, preflight, revision, topology, transport}, silent()},
@@ -470,7 +470,7 @@ func Table() []Row {
 		{"test/e2e/etcdset", []string{etcdtest, "test/e2e/lab"}, nil},
 		{"test/e2e/stopat", []string{"test/support/syscalls"}, nil},
 		{"test/errormessages", nil, nil},
-		{"plugins/etcdrestore/internal/procedures/fleet/fleettest", []string{fleet, runstate, apiserver, proof, topology, transport, local, etcdtest, "test/support/nodetest"}, nil},
+		{"plugins/etcdrestore/internal/procedures/fleet/fleettest", []string{fleet, nodeapi, runstate, apiserver, proof, topology, transport, local, etcdtest, "test/support/nodetest"}, nil},
 		{"test/faults", nil, nil},
 		{"test/integration", nil, nil},
 		{"test/cmd/kubeadm", []string{kubeadm}, nil},

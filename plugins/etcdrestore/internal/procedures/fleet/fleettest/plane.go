@@ -1,7 +1,10 @@
 package fleettest
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -11,6 +14,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/local"
@@ -24,6 +28,8 @@ type Rooted struct {
 	transport.Node
 	Root, state string
 	Before      func(args []string) // called before each command; may be nil
+
+	Unprivileged bool // the login on the node is not root
 
 	Bytes *atomic.Int64 // of all requests and answers
 }
@@ -41,7 +47,25 @@ func (r *Rooted) Run(ctx context.Context, c transport.Command) error {
 	if c.Stdout != nil {
 		c.Stdout = io.MultiWriter(c.Stdout, counter{r.Bytes})
 	}
+	if c.Args[1] == "status" {
+		return r.runStatus(ctx, c)
+	}
 	return r.Node.Run(ctx, c)
+}
+
+// runStatus runs "node status", and sets the privileges in its report, so that they do not depend on the user of the test.
+// That user owns all files of the node, and so sees what root sees on a real one.
+func (r *Rooted) runStatus(ctx context.Context, c transport.Command) error {
+	var answer bytes.Buffer
+	out := c.Stdout
+	c.Stdout = &answer
+	err := r.Node.Run(ctx, c)
+	var status nodeapi.Status
+	if json.Unmarshal(answer.Bytes(), &status) != nil {
+		return err
+	}
+	status.Root = !r.Unprivileged
+	return errors.Join(err, json.NewEncoder(out).Encode(status))
 }
 
 type counter struct{ *atomic.Int64 }
