@@ -42,5 +42,5 @@ func (s *subject) answering(ctx context.Context, old []schema.Member) []Finding 
 // isOld reports whether the answering cluster can be the one to restore.
 func (s *subject) isOld(id uint64) bool {
 	old := s.Facts.Data.Source.ClusterID
-	return id != 0 && (old == 0 || id == old)
+	return id != 0 && (old == 0 || id == old || s.report().StartedEmpty())
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
-	"github.com/etcd-restore/etcd-restore/pkg/topology"
 )
 
 // isPrivilegedUser checks that the user is root, who owns all files that a restore changes.
@@ -51,8 +50,7 @@ func (s *subject) noRunInProgress(context.Context) []Finding {
 // nodeStatus returns the conditions that prevent a restore according to node status and that no other
 // check reports.
 func (s *subject) nodeStatus(context.Context) (found []Finding) {
-	report := topology.NewReport(s.Facts, nil)
-	for _, o := range report.Obstacles(nil) {
+	for _, o := range s.report().Obstacles(nil) {
 		if o.Check == "" {
 			found = append(found, bad(hint.New(fmt.Errorf("%w: %s", ErrNode, strings.TrimSuffix(o.Message, ".")), "see what to do: %s", hint.OnNode("status")))...)
 		}

@@ -13,7 +13,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/unitfile"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
-	"github.com/etcd-restore/etcd-restore/pkg/topology"
 )
 
 // etcdManifest checks that one manifest runs etcd, and can be renamed.
@@ -199,7 +198,7 @@ func (s *subject) cutover() []Finding {
 // oldData checks the current data, which proves the highest revision and is needed for a rollback.
 func (s *subject) oldData() []Finding {
 	e, d := s.Facts.Etcd, s.Facts.Data
-	switch now := topology.NewReport(s.Facts, nil).Data; {
+	switch now := s.report().Data; {
 	case now.MovedTo != "":
 		return bad(hint.New(fmt.Errorf("%w: etcd is configured with %s, which has a barrier, but its data is in %s: a restore would not see the writes there", ErrNode, now.Barrier, now.MovedTo),
 			"you probably need no restore; correct the path first: %s", hint.Plugin("status")))

@@ -17,6 +17,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
 )
 
 // members checks that the plan names this member as its manifest does, and the other members as in the
@@ -37,8 +38,7 @@ func (s *subject) members(context.Context) []Finding {
 			"--name and --initial-advertise-peer-urls in the manifest decide: make the plan with --member %s=%s", e.Name, strings.Join(e.PeerURLs, ",")))
 	}
 	var found []Finding
-	old, _ := s.oldMembers(nil)
-	for _, was := range old {
+	for _, was := range s.Facts.Data.Source.Members {
 		m, ok := s.Cluster.Member(was.Name)
 		if ok && !slices.ContainsFunc(m.PeerURLs, func(u string) bool { return slices.Contains(was.PeerURLs, u) }) {
 			found = append(found, warn(hint.New(fmt.Errorf("%w: member %q was at %q, the plan has it at %q", ErrMembers, was.Name, was.PeerURLs, m.PeerURLs),
@@ -48,16 +48,30 @@ func (s *subject) members(context.Context) []Finding {
 	return found
 }
 
-// oldMembers returns the members of the old cluster and the source of the list: the old data, or the
-// snapshot if the old data is lost.
-func (s *subject) oldMembers(c *contents) ([]schema.Member, string) {
-	if m := s.Facts.Data.Source.Members; len(m) > 0 {
-		return m, s.Facts.Data.Source.String()
+// report returns the report of the node, as status sees it.
+func (s *subject) report() *topology.Report { return new(topology.NewReport(s.Facts, nil)) }
+
+// memberList is a membership that the old cluster may have had.
+type memberList struct {
+	members []schema.Member
+	source  string
+	own     bool // it is from the node's data, to which a rollback returns
+}
+
+// oldMembers returns the list in the old data, and the list in the snapshot if the old data is lost or older.
+func (s *subject) oldMembers(ctx context.Context) (lists []memberList) {
+	report, data := s.report(), s.Facts.Data.Source
+	if len(report.OldMembers()) > 0 {
+		lists = append(lists, memberList{members: data.Members, source: data.String(), own: true})
 	}
-	if c != nil {
-		return c.facts.Members, s.Snapshot.Path
+	c, err := s.usable(ctx)
+	if err != nil || len(c.facts.Members) == 0 {
+		return lists
 	}
-	return nil, ""
+	if len(lists) == 0 || report.MayLackMembers(c.facts.Members, c.revision) {
+		lists = append(lists, memberList{members: c.facts.Members, source: s.Snapshot.Path})
+	}
+	return lists
 }
 
 // oldQuorum checks that the old cluster cannot continue without the members in the plan and without the
@@ -71,22 +85,27 @@ func (s *subject) oldQuorum(ctx context.Context) []Finding {
 	if s.Cluster == nil { // Members can be ignored, this check cannot
 		return bad(hint.New(fmt.Errorf("%w: the plan has no members, so that nothing is known to be stopped", ErrTwoQuorums), "name them: --member NAME=URL"))
 	}
-	c, err := s.usable(ctx)
-	if err != nil {
-		c = nil
+	lists := s.oldMembers(ctx)
+	if len(lists) == 0 {
+		return warn(errors.New("the members of the old cluster are not known: any that is not in the plan must be off"))
 	}
-	old, source := s.oldMembers(c)
-	if alive := s.answering(ctx, old); len(alive) > 0 {
+	var found []Finding
+	for _, list := range lists {
+		found = append(found, s.quorumOf(ctx, list)...)
+	}
+	return found
+}
+
+// quorumOf is the check oldQuorum for one membership.
+func (s *subject) quorumOf(ctx context.Context, list memberList) []Finding {
+	if alive := s.answering(ctx, list.members); len(alive) > 0 {
 		return alive
 	}
-	voters, left := CountVoters(old, s.Cluster, s.Destroyed)
-	if voters.All == 0 {
-		return warn(fmt.Errorf("the members of the old cluster are not known: any that is not in the plan must be off"))
-	}
-	if len(s.Facts.Data.Source.Members) == 0 { // a node without data cannot be rolled back
+	voters, left := CountVoters(list.members, s.Cluster, s.Destroyed)
+	if !list.own {
 		voters.Planned = 0
 	}
-	voters.Source = source
+	voters.Source = list.source
 	for _, m := range left {
 		voters.Running = append(voters.Running, fmt.Sprintf("%q", m.Label())) // the name is in quotes because etcd accepts any text as a name
 	}
@@ -100,7 +119,7 @@ func (s *subject) oldQuorum(ctx context.Context) []Finding {
 		return bad(hint.New(err,
 			"make one plan for all, and run it on every node: kubectl etcd-restore node plan %s%s -o json > plan.json; for a machine that is gone permanently, add --assert-destroyed NAME", hint.Path(s.Snapshot.Path), flags(left)))
 	}
-	return warn(fmt.Errorf("%s of the old cluster, as %s has it, is not in the plan: it must not boot with its old data", strings.Join(voters.Running, ", "), source))
+	return warn(fmt.Errorf("%s of the old cluster, as %s has it, is not in the plan: it must not boot with its old data", strings.Join(voters.Running, ", "), list.source))
 }
 
 // flags returns the flags that add members of the old cluster to a plan. If the database has no name

@@ -118,6 +118,17 @@ func TestOldQuorum(t *testing.T) {
 			change: func(t *testing.T, w *world) { kit.Must(t, os.RemoveAll(w.node.Path("/var/lib/etcd"))) },
 			want:   fails(`"m0" of its 1 voters, according ` /* the snapshot's name */), also: []string{"EtcdStorage", "SameFilesystem", "SnapshotOrigin"},
 		},
+		"started empty, and has ended": {
+			change: fact(func(f *node.Facts) { f.Data.Source.Proven, f.Data.Source.Ahead = 1, 0 }),
+			want:   fails(`"m0" of its 1 voters, according `),
+		},
+		"started empty, and serves": {
+			change: fact(func(f *node.Facts) {
+				f.Live = node.Live{Emptied: true, Anew: true}
+				f.Live.Status.Leader = 1
+			}),
+			want: fails(`"m0" of its 1 voters, according `), also: []string{"SnapshotOrigin"},
+		},
 		"unknown members": {
 			change: func(t *testing.T, w *world) {
 				kit.Must(t, os.RemoveAll(w.node.Path("/var/lib/etcd")))

@@ -25,7 +25,8 @@ type contents struct {
 	whole bool // the file is an uncompressed copy of the database
 	facts snapshot.Facts
 
-	ownUsers bool // etcd has users, so the restore does not lock the data
+	revision int64 // of the last change
+	ownUsers bool  // etcd has users, so the restore does not lock the data
 
 	report *snapshot.Report
 	err    error
@@ -72,7 +73,12 @@ func (s *subject) read(ctx context.Context) error {
 	if c.ownUsers, err = f.HasOwnUsers(); err != nil {
 		return err
 	}
-	if c.facts, err = f.Facts(); err != nil || len(s.Facts.Data.Source.Members) > 0 {
+	view, err := f.Keyspace()
+	if err != nil {
+		return err
+	}
+	c.revision = cmp.Or(view.RaisedFrom(), view.Revision())
+	if c.facts, err = f.Facts(); err != nil || len(s.report().OldMembers()) > 0 {
 		return err
 	}
 	c.facts.Members, err = machines.Members(ctx, f) // no other data here contains the members

@@ -12,6 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/machines"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
@@ -175,7 +176,7 @@ func (req *Request) evidence() []revision.Evidence {
 func (req *Request) oldVoters() []noderestore.Voter {
 	voters := []noderestore.Voter{}
 	for _, r := range req.reports() {
-		for _, m := range r.Data.Members {
+		for _, m := range r.OldMembers() {
 			if !m.Learner && !isAmong(voters, m.ID) {
 				voters = append(voters, noderestore.Voter{ID: m.ID, Name: m.Name})
 			}
@@ -257,33 +258,47 @@ type configuration struct {
 	gone    bool // no member has old data that a rollback could restore
 }
 
-// inSnapshot returns the members in the snapshot, if no node has data with a list of members.
+// inSnapshot returns the members in the snapshot, unless a node has a list that is at least as recent.
 func (req *Request) inSnapshot(ctx context.Context) ([]schema.Member, error) {
-	if slices.ContainsFunc(req.reports(), func(r topology.Report) bool { return len(r.Data.Members) > 0 }) {
-		return nil, nil
-	}
-	if req.Remote != nil {
+	listing := req.withMembers()
+	switch {
+	case len(listing) == 0 && req.Remote != nil:
 		return req.Remote.Members, nil
+	case len(listing) == 0:
+		return machines.Members(ctx, req.File)
 	}
-	return machines.Members(ctx, req.File)
+	members, revision, err := req.snapshotList()
+	isRecent := func(r topology.Report) bool { return !r.MayLackMembers(members, revision) }
+	if err != nil || slices.ContainsFunc(listing, isRecent) {
+		return nil, err
+	}
+	return members, nil
 }
 
-// configurations returns all known memberships of the old cluster. If no node has data, that is
-// the membership in the snapshot.
-func (req *Request) configurations(inSnapshot []schema.Member) []configuration {
-	var all []configuration
-	for _, r := range req.reports() {
-		if len(r.Data.Members) > 0 {
-			all = append(all, configuration{source: r.Data.Path + " on " + r.Hostname, members: listed(r)})
-		}
+// snapshotList returns etcd's own member list in the snapshot, and the revision of its last change.
+func (req *Request) snapshotList() ([]schema.Member, int64, error) {
+	if r := req.Remote; r != nil {
+		unlisted := func(m schema.Member) bool { return m.ID == 0 }
+		return slices.DeleteFunc(slices.Clone(r.Members), unlisted), r.Revision, nil
 	}
-	if len(all) > 0 {
-		return all
+	s, err := evidence.Of(req.File)
+	return s.Members, s.Changed(), err
+}
+
+// withMembers returns the reports that list members of the old cluster.
+func (req *Request) withMembers() []topology.Report {
+	return slices.DeleteFunc(req.reports(), func(r topology.Report) bool { return len(r.OldMembers()) == 0 })
+}
+
+// configurations returns all known memberships of the old cluster.
+func (req *Request) configurations(inSnapshot []schema.Member) (all []configuration) {
+	for _, r := range req.withMembers() {
+		all = append(all, configuration{source: r.Data.Path + " on " + r.Hostname, members: listed(r)})
 	}
-	if len(inSnapshot) == 0 {
-		return nil
+	if len(inSnapshot) > 0 {
+		all = append(all, configuration{source: cmp.Or(req.Snapshot, "the snapshot"), members: inSnapshot, gone: true})
 	}
-	return []configuration{{source: req.Snapshot, members: inSnapshot, gone: true}}
+	return all
 }
 
 // listed returns the members in a node's database.
@@ -309,13 +324,14 @@ func (req *Request) oldQuorum(d *noderestore.Decision, inSnapshot []schema.Membe
 	}
 	var left []string
 	for _, c := range all {
-		voters := c.voters(cluster, d.Gone())
+		voters, hosts := c.voters(cluster, d.Gone())
+		how := ": add --ssh " + hint.Path(strings.Join(hosts, ","))
 		if req.reports()[0].Etcd.Runner().ByController() { // no pod of a StatefulSet is rolled back alone
-			voters.Planned = 0
+			voters.Planned, how = 0, ""
 		}
 		err := voters.Check()
 		if len(voters.Running) > 0 {
-			err = hint.New(err, "include these members in the restore; for members that you know to be permanently lost, read: kubectl etcd-restore plan --help")
+			err = hint.New(err, "include these members in the restore%s; for members that you know to be permanently lost, read: kubectl etcd-restore plan --help", how)
 		}
 		if err != nil {
 			return nil, err
@@ -349,8 +365,9 @@ func (req *Request) rejoin(name string) string {
 	return req.Rejoin(name)
 }
 
-// voters counts the members that could still vote in the old cluster while a plan is carried out.
-func (c configuration) voters(planned *membership.Cluster, destroyed []string) preflight.OldVoters {
+// voters counts the members that could still vote in the old cluster while a plan is carried out. hosts are
+// those of the members that may be running.
+func (c configuration) voters(planned *membership.Cluster, destroyed []string) (_ preflight.OldVoters, hosts []string) {
 	v, left := preflight.CountVoters(c.members, planned, destroyed)
 	v.Source = c.source
 	if c.gone {
@@ -358,6 +375,7 @@ func (c configuration) voters(planned *membership.Cluster, destroyed []string) p
 	}
 	for _, m := range left {
 		v.Running = append(v.Running, m.Label())
+		hosts = append(hosts, cmp.Or(firstHost(m.PeerURLs), m.Label()))
 	}
-	return v
+	return v, hosts
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/rules"
-	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
 
 // preparePlan sets the steps of the verdict. It replaces a DoPlan that would be refused by the steps that come first.
@@ -136,7 +135,7 @@ func (c *ControlPlane) mayContinue(gone []string) []string {
 		if n.Report == nil || slices.Contains(gone, n.Name) { // a step powers it off, so plan does not see its list
 			continue
 		}
-		if left := oldQuorum(n.Report.Data.Members, planned, gone); len(left) > 0 {
+		if left := oldQuorum(n.Report.OldMembers(), planned, gone); len(left) > 0 {
 			return slices.Sorted(slices.Values(left))
 		}
 	}
@@ -152,7 +151,7 @@ func oldQuorum(old, planned []Member, gone []string) (left []string) {
 		}
 		voters++
 		switch {
-		case slices.ContainsFunc(planned, func(p Member) bool { return p.name() == m.name() || schema.SharesURL(p.PeerURLs, m.PeerURLs) }):
+		case slices.ContainsFunc(planned, m.isAt):
 			restored++
 		case !slices.Contains(gone, m.name()):
 			left = append(left, m.name())

@@ -78,7 +78,8 @@ func (c *ControlPlane) listed() []Member {
 		return 0
 	}
 	holds := func(r *Report) int {
-		if r.emptied() || r.hidden() || r.blank() {
+		aloneWithoutKeys := len(r.Data.Members) == 1 && r.Revision() == firstRevision // it may serve
+		if r.emptied() || r.hidden() || r.blank() || aloneWithoutKeys {
 			return 0
 		}
 		return 1
@@ -94,7 +95,7 @@ func (c *ControlPlane) listed() []Member {
 	var best *Report
 	for _, n := range c.Nodes {
 		r := n.Report
-		if r == nil || len(r.Data.Members) == 0 {
+		if r == nil || len(r.OldMembers()) == 0 {
 			continue
 		}
 		if best == nil || cmp.Or(
@@ -113,9 +114,27 @@ func (c *ControlPlane) listed() []Member {
 	if best == nil {
 		return c.fromManifests()
 	}
+	if best.blank() { // its list is that of its flags, which lack the members that have joined later
+		return addMissing(c.fromManifests(), best.Data.Members)
+	}
 	c.ClusterID = best.Data.ClusterID
 	c.MembersFrom = "the member list of " + cmp.Or(best.Etcd.Name, best.Hostname)
 	return slices.Clone(best.Data.Members)
+}
+
+// addMissing returns list with those of the other members whose names and addresses it lacks.
+func addMissing(list, others []Member) []Member {
+	for _, m := range others {
+		if !slices.ContainsFunc(list, m.isAt) {
+			list = append(list, Member{Name: m.Name, PeerURLs: m.PeerURLs, Learner: m.Learner})
+		}
+	}
+	return list
+}
+
+// isAt reports whether a member has the name or an address of another one.
+func (m *Member) isAt(other Member) bool {
+	return m.name() == other.name() || schema.SharesURL(m.PeerURLs, other.PeerURLs)
 }
 
 // nameMembers adds names that are missing in the databases. etcd 3.5.1 to 3.5.19 does not store the

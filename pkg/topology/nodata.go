@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
 
 // firstRevision is the revision of an etcd that has never stored a key.
@@ -20,6 +21,26 @@ func (r *Report) blank() bool {
 	return !serves && inspected && intact && r.Revision() == firstRevision
 }
 
+// StartedEmpty reports whether etcd has found no data, and has created a database from its flags. Its IDs and its
+// member list then say nothing about the cluster that had the data.
+func (r *Report) StartedEmpty() bool { return r.blank() || r.anew() }
+
+// OldMembers returns the members that the node's data shows for the cluster. The flags of kubeadm's first member name no
+// other member, so it is not known to be alone if it has started empty.
+func (r *Report) OldMembers() []Member {
+	if r.StartedEmpty() && len(r.Data.Members) == 1 {
+		return nil
+	}
+	return r.Data.Members
+}
+
+// MayLackMembers reports whether the member list of a snapshot may be more recent than the node's own list: it includes this
+// node, whose etcd has not reached the snapshot's revision, or has started empty.
+func (r *Report) MayLackMembers(inSnapshot []schema.Member, revision int64) bool {
+	listed := slices.ContainsFunc(inSnapshot, func(m schema.Member) bool { return schema.SharesURL(m.PeerURLs, r.Etcd.PeerURLs) })
+	return listed && (r.StartedEmpty() || r.Revision() < revision)
+}
+
 // lostData reports whether a node is blank, and no member serves that could send it the data.
 func (c *ControlPlane) lostData(n *Node) bool {
 	return n.Report.blank() && !slices.ContainsFunc(c.Nodes, func(o Node) bool { return o.Report != nil && o.Report.Health.Serves && !o.Report.emptied() })
@@ -31,5 +52,9 @@ func (c *ControlPlane) blankClause() []string {
 	if len(blank) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("etcd on %s has started without its data, and contains no keys", english.List(names(blank)))}
+	clauses := []string{fmt.Sprintf("etcd on %s has started without its data, and contains no keys", english.List(names(blank)))}
+	if len(c.Nodes) == 1 && !c.inPods() {
+		clauses = append(clauses, "if there are other members, add their hosts with --ssh, because they may still serve")
+	}
+	return clauses
 }

@@ -294,6 +294,11 @@ func toOne() map[string]func(*topology.Input, int) {
 			r.Health, r.System = topology.Health{Error: "deadline exceeded"}, ""
 			r.Data.Revision, r.Data.HighestRevision, r.Data.ConsistentIndex = 1, 1, 3
 		}),
+		"blank alone": report(func(r *topology.Report) { // kubeadm's first member has found no data, and has ended
+			Anew(r)
+			Stopped(r, 1, 1)
+			r.Data.Revision, r.Data.HighestRevision, r.Data.ConsistentIndex = 1, 1, 1
+		}),
 		"unready": report(func(r *topology.Report) {
 			r.APIServer.Ready, r.APIServer.ReadyError = new(false), `API server not ready: "informer-sync"`
 		}),

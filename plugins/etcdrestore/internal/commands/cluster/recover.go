@@ -58,7 +58,7 @@ bring the quorum back. It prints such steps, and exits with 4.
   sudo kubectl etcd-restore recover --local
 
   # With a backup, in case no member has newer data
-  kubectl etcd-restore recover snapshot.db --ssh root@cp1
+  kubectl etcd-restore recover snapshot.db --ssh root@cp1,root@cp2,root@cp3
 
   # etcd in a StatefulSet; only show what would be done
   kubectl etcd-restore recover --statefulset milvus/etcd --dry-run`,

@@ -5,13 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
-	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
@@ -36,13 +34,8 @@ func (a archived) Highest(context.Context, string) (int64, error) {
 func TestBestSource(t *testing.T) {
 	t.Parallel()
 	p := fleettest.NewPlane(t)
-	backup := func() string {
-		saved, err := saveFrom(t, p, "")
-		kit.Must(t, err)
-		return saved.Path
-	}
 	p.Put(t, 10)
-	old := backup()
+	old := backupOf(t, p)
 	p.Put(t, 10)
 	members := p.Cluster.Members
 	_, err := members[0].Client(t).Get(t.Context(), "any") // it has applied all writes
@@ -50,7 +43,7 @@ func TestBestSource(t *testing.T) {
 	members[0].Stop(t) // it lacks the next writes
 	_, err = members[1].Client(t).Put(t.Context(), "last", "value")
 	kit.Must(t, err)
-	recent := backup()
+	recent := backupOf(t, p)
 	members[1].Kill(t)
 	members[2].Kill(t)
 	names := strings.NewReplacer(old, "old", recent, "recent")
@@ -83,7 +76,7 @@ func TestBestSource(t *testing.T) {
 	best(recent, "", "recent+[backup]")
 	best(old, recent, "archive+[backup other-source]")
 
-	kit.Must(t, os.WriteFile(datadir.DBPath(members[0].DataDir), make([]byte, 1<<20), 0o600))
+	eraseDatabase(t, members[0])
 	best(old, "", "m1+old[repair unproven other-source]")
 	best("", recent, "archive+[backup]")
 
