@@ -94,6 +94,7 @@ type Etcd struct {
 	ListenClientURLs []string
 	InitialCluster   string
 	Quota            int64 // in bytes; the default if the flag is not set
+	ForceNewCluster  bool  // each start removes all other members; false if that is not known
 	FlagsErr         error // why some of the fields from the flags are missing
 
 	Storage    staticpod.Storage

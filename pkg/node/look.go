@@ -302,6 +302,7 @@ func (e *Etcd) readFlags() {
 	e.PeerURLs, e.ListenPeerURLs = urls("initial-advertise-peer-urls"), urls("listen-peer-urls")
 	e.ClientURLs, e.ListenClientURLs = urls("advertise-client-urls"), urls("listen-client-urls")
 	e.InitialCluster = get("initial-cluster")
+	e.ForceNewCluster = e.Flags.IsTrue("force-new-cluster")
 	quota, err := parseQuota(get("quota-backend-bytes"))
 	e.Quota = quota
 	e.FlagsErr = errors.Join(append(errs, err)...)

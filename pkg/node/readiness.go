@@ -24,6 +24,8 @@ type readiness struct {
 
 	Stale    string // how the cache of a ready API server differs from etcd; "" if no difference was found
 	StaleErr error  // why they could not be compared
+
+	UpgradeData string // directory with older data that kubeadm upgrade may use; "" if none is known
 }
 
 const apiServer = "kube-apiserver"
@@ -45,6 +47,7 @@ func (l *inspector) readiness(ctx context.Context) readiness {
 	r := l.askReady(ctx, server)
 	if r.Err == nil {
 		r.Stale, r.StaleErr = l.staleCache(ctx, server)
+		r.UpgradeData = l.dataOfUpgrade(ctx, server)
 	}
 	return r
 }

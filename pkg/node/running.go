@@ -89,6 +89,7 @@ func (e *Etcd) complete(running *Etcd) {
 		return
 	}
 	e.Name, e.InitialCluster, e.Quota = running.Name, running.InitialCluster, running.Quota
+	e.ForceNewCluster = e.ForceNewCluster || running.ForceNewCluster
 	e.PeerURLs, e.ListenPeerURLs = running.PeerURLs, running.ListenPeerURLs
 	e.ClientURLs, e.ListenClientURLs = running.ClientURLs, running.ListenClientURLs
 	if len(e.Files) == 0 && !e.Runner().LikeKubeadm() {

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/unitfile"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
@@ -147,16 +148,23 @@ func (s *subject) manifestParking(context.Context) []Finding {
 	return nil
 }
 
-// etcdFlags checks that all flags of etcd are known.
+// etcdFlags checks that all flags of etcd are known, and that none would split the new cluster.
 func (s *subject) etcdFlags(context.Context) []Finding {
 	e := s.Facts.Etcd
 	if e.Err != nil {
 		return skip("there is no etcd to check, see EtcdManifest")
 	}
-	if e.FlagsErr == nil {
+	if e.FlagsErr != nil {
+		return bad(hint.Default(e.FlagsErr, "write each of etcd's flags as a plain value into %s", e.File.Path))
+	}
+	if !e.ForceNewCluster {
 		return nil
 	}
-	return bad(hint.Default(e.FlagsErr, "write each of etcd's flags as a plain value into %s", e.File.Path))
+	err := rules.Forced(e.Name, hint.Path(e.File.Path))
+	if s.Cluster == nil || len(s.Cluster.Members) == 1 {
+		return warn(err)
+	}
+	return bad(fmt.Errorf("%w: %w", ErrNode, err))
 }
 
 // etcdStorage checks that etcd's data directory on the node is known, and that etcd can be configured

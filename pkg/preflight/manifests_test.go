@@ -185,7 +185,21 @@ func TestEtcdFlags(t *testing.T) {
 			change: manifest("--name=cp1", "--name=$(NODE)\n    env: [{name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}]\n    args:\n    - --log-level=info"),
 			want:   fails("--name"), also: skipped,
 		},
-		"an invalid quota": {change: manifest("--name=cp1", "--name=cp1\n    - --quota-backend-bytes=8G"), want: fails("8G"), also: skipped},
+		"an invalid quota":  {change: manifest("--name=cp1", "--name=cp1\n    - --quota-backend-bytes=8G"), want: fails("8G"), also: skipped},
+		"forced, and alone": {change: manifest("--name=cp1", "--name=cp1\n    - --force-new-cluster"), want: warnings("--force-new-cluster")},
+		"forced by a variable": {
+			change: manifest("--name=cp1", "--name=cp1\n    env: [{name: ETCD_FORCE_NEW_CLUSTER, value: '1'}]\n    args:"),
+			want:   warnings("--force-new-cluster"),
+		},
+		"not forced": {change: manifest("--name=cp1", "--name=cp1\n    - --force-new-cluster=false")},
+		"forced, with other members": {
+			change: func(t *testing.T, w *world) {
+				w.old(t, three)
+				w.request.Cluster = cluster(t, three)
+				w.manifest(t, "--name=cp1", "--name=cp1\n    - -force-new-cluster=true")
+			},
+			want: fails("--force-new-cluster"),
+		},
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
 )
@@ -19,6 +20,7 @@ func (e *evaluation) next() string { return "see what to do: " + hint.Plugin("st
 // members checks that all members return the same list, without learners and members that were never
 // started. After a restore, no planned member may be missing.
 func (e *evaluation) members(f *finding) {
+	e.forced(f)
 	answering := e.answering(f)
 	if len(answering) == 0 {
 		return
@@ -51,6 +53,20 @@ func (e *evaluation) members(f *finding) {
 	}
 	e.planned(f, list)
 	f.see("%s of cluster %s", wordsOf(list.Members), list.ClusterID)
+}
+
+// forced checks that the members survive the next start of each etcd. The only node of a cluster has none to remove.
+func (e *evaluation) forced(f *finding) {
+	for _, n := range e.etcds {
+		switch {
+		case !n.ForceNewCluster:
+		case len(n.Etcd.Members) == 1 && len(e.etcds)+len(e.silent) == 1:
+			f.note("%s: %v", n.Node, rules.ErrForced)
+		default:
+			f.fail("%s: %v", n.Node, rules.ErrForced)
+			f.next = e.next()
+		}
+	}
 }
 
 // planned compares the members with those of the restore, which created the cluster with exactly these

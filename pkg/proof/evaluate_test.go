@@ -72,6 +72,10 @@ func TestEvaluate(t *testing.T) {
 			},
 			failed: "APIServers", unknown: "Controllers Nodes DataDir", says: "cp1: its cache is ahead",
 		},
+		"the next start removes the other members": {
+			change: func(f []Facts) { f[1].ForceNewCluster = true },
+			failed: "Members", says: "cp2: etcd has --force-new-cluster",
+		},
 		"a node is not reached": {
 			change:  func(f []Facts) { f[2] = Facts{Node: "cp3", Error: "no route"} },
 			unknown: "Reached Leader HashKV", says: "cp3: no route",

@@ -29,6 +29,8 @@ type Facts struct {
 	Run     *Run     `json:"run,omitempty"`    // the restore to check
 	Rejoin  *Rejoin  `json:"rejoin,omitempty"` // the last one
 	Open    []string `json:"open"`             // runs that are not finished
+
+	ForceNewCluster bool `json:"forceNewCluster,omitempty"` // the settings of etcd have --force-new-cluster
 }
 
 // Etcd contains the answers of the node's member, or of the etcd on another host that serves its API server. IDs are

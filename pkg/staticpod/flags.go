@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
@@ -140,6 +141,12 @@ func (f Flags) Get(name string) (Flag, error) {
 		return Flag{}, hint.New(fmt.Errorf("%w: --%s", ErrUnknown, name), "write the value into the manifest, without a variable that the kubelet sets")
 	}
 	return flag, nil
+}
+
+// IsTrue reports whether a boolean flag is known to be set.
+func (f Flags) IsTrue(name string) bool {
+	set, err := strconv.ParseBool(f.lookup(name).Value)
+	return err == nil && set
 }
 
 func (f Flags) lookup(name string) Flag {

@@ -43,6 +43,7 @@ func catalogue() []condition {
 		{name: "etcd is down", etcd: true, all: (*ControlPlane).noQuorum, alone: nodeJudge.etcdDown},
 		{name: "the etcds of other hosts do not serve", alone: nodeJudge.elsewhere},
 
+		{name: "etcd has --force-new-cluster", etcd: true, blocks: true, check: "EtcdFlags", minor: (*Report).forced},
 		{name: "the database is full", etcd: true, minor: (*Report).noQuotaLeft},
 		{name: "the data of an etcd cannot be read", etcd: true, minor: (*Report).dataUnread},
 		{name: "etcd runs without its manifest", etcd: true, minor: (*Report).noNextStart},
@@ -60,6 +61,7 @@ func catalogue() []condition {
 		{name: "the disk is full", etcd: true, minor: (*Report).diskFull},
 		{name: "an earlier path has no barrier", etcd: true, minor: (*Report).noBarrier},
 		{name: "an earlier path has stale files", etcd: true, minor: (*Report).staleFiles},
+		{name: "an upgrade may use older data", etcd: true, minor: (*Report).olderAtUpgrade},
 		{name: "a stray manifest", minor: (*Report).strayManifests},
 	}
 }

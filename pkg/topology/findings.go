@@ -330,10 +330,13 @@ func (c *ControlPlane) findNames(n *Node) {
 	k := c.Kubernetes
 	configured := k != nil && k.DataDir != ""
 	known := n.Report.Data.Path != "" && !n.Report.Data.Assumed
-	if configured && known && n.Report.Data.Path != k.DataDir {
+	reported := n.Report.Data.UpgradeData != "" // by olderAtUpgrade
+	if configured && known && !reported && n.Report.Data.Path != k.DataDir {
 		c.add(DataDirDiffers, n, false, "", "kubeadm's configuration has etcd's data in %s, but the manifest on %s has it in %s", k.DataDir, n.Name, n.Report.Data.Path)
 		if datadir.Origin(k.DataDir) == datadir.Origin(n.Report.Data.Path) { // Strays would follow the links of this machine
 			c.Findings[len(c.Findings)-1].steps = c.agree(n)
+		} else {
+			c.Findings[len(c.Findings)-1].Resolve = "correct etcd.local.dataDir in kubeadm-config, unless each kubeadm upgrade gets a patch with that directory"
 		}
 	}
 }
@@ -358,7 +361,7 @@ func (c *ControlPlane) agree(n *Node) []Step {
 	case !right || n.Report.Data.WALPath != "":
 		return []Step{
 			{Do: DoNote, Arg: "set etcd.local.dataDir to " + n.Report.Data.Path},
-			c.kubectlStep("-n kube-system edit configmap kubeadm-config"),
+			c.kubectlStep(editKubeadmConfig),
 		}
 	case others >= rules.Majority(voters):
 		return []Step{{Do: DoRejoin, Node: n.Name}}

@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -57,12 +58,11 @@ func (r *Report) beforeRestore() bool {
 	return otherPath && pathKnown && (d.Missing || olderData())
 }
 
-func (r *Report) openManifest() string {
-	file := r.component("etcd").File
-	if file == "" {
-		file = "etcd.yaml"
-	}
-	return "vi " + hint.Path(r.Manifests.Path+"/"+file)
+func (r *Report) openManifest() string { return "vi " + r.manifestPath() }
+
+// manifestPath returns the path of etcd's manifest, quoted for a shell.
+func (r *Report) manifestPath() string {
+	return hint.Path(r.Manifests.Path + "/" + cmp.Or(r.component("etcd").File, "etcd.yaml"))
 }
 
 // misplaced is the verdict if a manifest of etcd names the wrong directory.
@@ -96,3 +96,22 @@ func (c *ControlPlane) misplaced() bool {
 	c.step(DoStatus, "", "")
 	return true
 }
+
+// olderAtUpgrade returns a problem if kubeadm's configuration leads to other data than the manifest, as after a restore by hand.
+func (r *Report) olderAtUpgrade() []problem {
+	d := r.Data
+	if d.UpgradeData == "" {
+		return nil
+	}
+	return []problem{{
+		message: fmt.Sprintf("the next kubeadm upgrade may start etcd on the older data in %s, because kubeadm-config does not name %s", d.UpgradeData, d.Path),
+		remedy:  "Correct kubeadm-config, or the next kubeadm upgrade may use older data",
+		steps: []Step{
+			{Do: DoNote, Arg: fmt.Sprintf("if kubeadm's patches name %s, move %s away; otherwise set etcd.local.dataDir to %[1]s", d.Path, d.UpgradeData)},
+			{Do: DoOn, Arg: kubectlOnNode + editKubeadmConfig},
+		},
+	}}
+}
+
+// editKubeadmConfig contains the arguments of kubectl that open kubeadm's configuration.
+const editKubeadmConfig = "-n kube-system edit configmap kubeadm-config"

@@ -126,6 +126,8 @@ type Etcd struct {
 	FlagsError       string      `json:"flagsError,omitempty"`
 	StorageError     string      `json:"storageError,omitempty"` // why the data is not on the node, and is lost with the container
 
+	ForceNewCluster bool `json:"forceNewCluster,omitempty"` // --force-new-cluster is set, so each start removes all other members
+
 	Client map[string]string `json:"client,omitempty"` // for a systemd unit or a StatefulSet: the flags of etcdctl, such as cacert, cert and key; no passwords
 }
 
@@ -187,6 +189,8 @@ type Data struct {
 	Barrier   string   `json:"barrier,omitempty"`   // Path or WALPath, if a barrier keeps etcd from starting there
 	MovedTo   string   `json:"movedTo,omitempty"`   // if there is a barrier: the directory with the current data; "" if it is not known
 	NoBarrier []string `json:"noBarrier,omitempty"` // paths that etcd had before a run, and at which it could start
+
+	UpgradeData string `json:"upgradeData,omitempty"` // directory with older data that the next kubeadm upgrade may use; absent if none is known
 
 	// StaleFiles are old files of other programs at earlier paths, if the data directory has such files, too.
 	StaleFiles []string `json:"staleFiles,omitempty"`
@@ -360,6 +364,7 @@ func etcdOf(e node.Etcd) Etcd {
 		PeerURLs: jsonfield.List(e.PeerURLs), ClientURLs: jsonfield.List(e.ClientURLs),
 		ListenPeerURLs: jsonfield.List(e.ListenPeerURLs), ListenClientURLs: jsonfield.List(e.ListenClientURLs),
 		InitialCluster: e.InitialCluster, Quota: e.Quota, FlagsError: jsonfield.Error(e.FlagsErr), Client: e.Etcdctl,
+		ForceNewCluster: e.ForceNewCluster,
 	}
 	if e.Version != nil {
 		s.Version = e.Version.String()
@@ -536,7 +541,7 @@ func dataOf(f *node.Facts) Data {
 		Revision: d.Source.Proven, HighestRevision: d.Source.Highest(), ConsistentIndex: d.Source.ConsistentIndex,
 		MemberID:  jsonfield.ID(cmp.Or(d.Source.MemberID, f.Live.Status.MemberID)),
 		ClusterID: jsonfield.ID(cmp.Or(d.Source.ClusterID, f.Live.Status.ClusterID)), Members: []Member{},
-		Began: jsonfield.Time(d.Began), Forgotten: d.Source.Forgotten,
+		Began: jsonfield.Time(d.Began), Forgotten: d.Source.Forgotten, UpgradeData: f.Readiness.UpgradeData,
 	}
 	empty := errors.Is(d.SourceErr, datadir.ErrNotDataDir)
 	s.Missing = errors.Is(d.Err, fs.ErrNotExist) || empty && d.DBSize == 0

@@ -299,6 +299,10 @@ func toOne() map[string]func(*topology.Input, int) {
 			Stopped(r, 1, 1)
 			r.Data.Revision, r.Data.HighestRevision, r.Data.ConsistentIndex = 1, 1, 1
 		}),
+		"forced": report(func(r *topology.Report) { r.Etcd.ForceNewCluster = true }),
+		"moved by hand": report(func(r *topology.Report) { // kubeadm's configuration still names the old data
+			r.Data.Path, r.Data.UpgradeData = "/var/lib/etcd-from-backup", r.Data.Path
+		}),
 		"unready": report(func(r *topology.Report) {
 			r.APIServer.Ready, r.APIServer.ReadyError = new(false), `API server not ready: "informer-sync"`
 		}),

@@ -66,6 +66,9 @@ func NewPlan(ctx context.Context, f *fleet.Fleet, r Request) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := plane.CheckNotForced(); err != nil {
+		return nil, fmt.Errorf("%w: %w", noderejoin.ErrNode, err)
+	}
 	if r.ClusterID == "" {
 		if r.ClusterID, err = chooseCluster(f, plane, r.Node); err != nil {
 			return nil, err

@@ -2,18 +2,23 @@ package rejoin
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/proof"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet/fleettest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
 
 // TestRejoinArguments checks that endpoints, cluster and directory come from the serving nodes. If
@@ -74,5 +79,22 @@ func TestRejoinAwaitsTheKubelet(t *testing.T) {
 				t.Errorf("%s: %d requests in %s: %v", name, requests, took, err)
 			}
 		})
+	}
+}
+
+// No member joins while any node has --force-new-cluster, also if the user names the cluster.
+func TestForced(t *testing.T) {
+	t.Parallel()
+	var nodes []transport.Node
+	for i, name := range []string{"cp1", "cp2", "cp3"} {
+		nodes = append(nodes, &fleettest.Node{Host: name, Answer: func([]string) (any, error) { return fleettest.Facts(name, fmt.Sprint("a", i+1)), nil }})
+	}
+	for _, forced := range []string{"cp1", "cp3"} {
+		plane, err := topology.New(topologytest.Situation(t, 3, "cp3 empty, "+forced+" forced"), topology.Choice{})
+		kit.Must(t, err)
+		_, err = NewPlan(t.Context(), fleettest.New(nodes...), Request{Node: "cp3", ClusterID: "c1", Plane: plane})
+		if !errors.Is(err, rules.ErrForced) || !errors.Is(err, noderejoin.ErrNode) {
+			t.Errorf("%s: got %v", forced, err)
+		}
 	}
 }

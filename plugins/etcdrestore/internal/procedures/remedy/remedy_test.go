@@ -38,7 +38,7 @@ func TestSituations(t *testing.T) {
 // TestAllCombinations gives each of three nodes each state.
 func TestAllCombinations(t *testing.T) {
 	t.Parallel()
-	states := []string{"", "off", "without a login", "reinstalled", "stopped", "empty", "damaged", "bad page", "leaderless", "hangs", "anew", "not mounted", "crashes"}
+	states := []string{"", "off", "without a login", "reinstalled", "stopped", "empty", "damaged", "bad page", "leaderless", "hangs", "anew", "not mounted", "crashes", "forced"}
 	kinds := map[Kind]int{}
 	for n := range len(states) * len(states) * len(states) {
 		text := "no API"
@@ -73,12 +73,13 @@ func requireSafe(t *testing.T, name string, r *Remedy) {
 		return r.Plane.Node(member).Report.Health.Serves || r.Plane.Node(member).State == topology.Stopped
 	}
 	for fault, found := range map[string]bool{
-		"the diagnosis is unknown":         r.Kind.Acts() && v.State == topology.StateUnknown,
-		"it leaves out a node":             restores && count(topology.Unreached, topology.NoReport, topology.NotAsked, topology.Bare, topology.NotMounted) > 0,
-		"the quorum could come back":       restores && startable >= v.Quorum,
-		"--yes covers a possible loss":     restores && len(r.Risks) == 0 && (!v.Salvage.Majority || v.Salvage.Damaged),
-		"--yes replaces a member's data":   len(r.Risks) == 0 && slices.ContainsFunc(r.Members, hasData),
-		"a broken cluster needs no remedy": r.Kind == Nothing && v.State != topology.StateHealthy,
+		"the diagnosis is unknown":          r.Kind.Acts() && v.State == topology.StateUnknown,
+		"it leaves out a node":              restores && count(topology.Unreached, topology.NoReport, topology.NotAsked, topology.Bare, topology.NotMounted) > 0,
+		"the quorum could come back":        restores && startable >= v.Quorum,
+		"--yes covers a possible loss":      restores && len(r.Risks) == 0 && (!v.Salvage.Majority || v.Salvage.Damaged),
+		"--yes replaces a member's data":    len(r.Risks) == 0 && slices.ContainsFunc(r.Members, hasData),
+		"the next start splits the cluster": r.Kind.Acts() && len(r.Plane.Nodes) > 1 && strings.Contains(name, "forced"),
+		"a broken cluster needs no remedy":  r.Kind == Nothing && v.State != topology.StateHealthy,
 	} {
 		if found {
 			t.Errorf("%s: %s, and %s: %s", name, r.Kind, fault, v.Message)

@@ -54,6 +54,7 @@ func (p *Restore) Check(ctx context.Context) error {
 		statefulset.Check("Members", true, p.checkMembers(ctx, f.Set)),
 		statefulset.Check("DiskSpace", false, space...),
 		quota,
+		p.flagsCheck(),
 		p.versionCheck(reports),
 		statefulset.Check("EtcdCertificates", false, badCertificate(reports...)),
 		statefulset.Check("RootPassword", false, otherPassword(facts, volumes[0])),
@@ -125,6 +126,14 @@ func (p *Restore) lacksSpace(pod string, v nodeapi.Volume) error {
 	}
 	return hint.New(fmt.Errorf("the claim of %s has %d MiB free, and the new data needs %d MiB next to the old data", pod, *v.Free>>20, need>>20),
 		"%s", makeRoom(p.fleet))
+}
+
+// flagsCheck checks that no flag would split the new cluster.
+func (p *Restore) flagsCheck() preflight.Check {
+	if len(p.Nodes) == 1 {
+		return statefulset.Warning("EtcdFlags", p.Plane.CheckNotForced())
+	}
+	return statefulset.Check("EtcdFlags", false, p.Plane.CheckNotForced())
 }
 
 // versionCheck checks the etcd that will start. Members that run may have an earlier image.

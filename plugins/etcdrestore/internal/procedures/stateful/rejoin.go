@@ -89,6 +89,7 @@ func NewRejoin(ctx context.Context, f *fleet.Fleet, r RejoinRequest) (*Rejoin, e
 	}
 	checks := slices.Concat(f.Set.Checks(false), volumeChecks(f.Set, volume), []preflight.Check{
 		statefulset.Check("NoRunInProgress", true, unfinished(f, false)),
+		statefulset.Check("EtcdFlags", true, plane.CheckNotForced()),
 		statefulset.Check("Credentials", true, denied),
 		statefulset.Check("NewerData", false, p.newerData(f, target, others)),
 	})
