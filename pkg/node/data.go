@@ -66,6 +66,7 @@ func (l *inspector) assume(d *Data) {
 	path := defaultData
 	if len(d.Found) > 0 {
 		path = d.Found[0].Path
+		d.Guessed = slices.ContainsFunc(d.Found[1:], func(f Found) bool { return !f.Replaced })
 		if d.Found[0].WAL != "" {
 			wal := l.directory(d.Found[0].WAL)
 			d.WAL = &wal
@@ -80,7 +81,7 @@ func (d *Data) read(ctx context.Context) {
 	if info, err := os.Stat(datadir.DBPath(d.Dir.Local)); err == nil {
 		d.DBSize = info.Size()
 	}
-	d.Began = d.began()
+	d.Began = began(d.Dir.Local)
 	wal := d.walDir()
 	d.Source, d.SourceErr = evidence.FromDataDir(ctx, d.Dir.Local, wal)
 	d.Running = errors.Is(d.SourceErr, datadir.ErrInUse)
@@ -140,7 +141,11 @@ const defaultData = "/var/lib/etcd"
 type Found struct {
 	Path, WAL string    // paths on the node; WAL is "" if the log is in Path
 	Written   time.Time // when the database was last written
+	Began     time.Time // when etcd or a restore created its content
 	Source    evidence.Source
+
+	Replaced  bool // a restore or a rejoin has given the node other data since it was written
+	Unstarted bool // another program has restored it from a snapshot, and etcd has never written to it
 }
 
 // findDataDirs finds data directories of etcd without its manifest. The first one is the directory that etcd
@@ -183,12 +188,21 @@ func (l *inspector) findDataDirs(ctx context.Context) (all []Found) {
 }
 
 func (l *inspector) found(ctx context.Context, path, wal string, db fs.FileInfo) Found {
-	f := Found{Path: path, WAL: wal, Written: db.ModTime()}
+	f := Found{Path: path, WAL: wal, Written: db.ModTime(), Began: began(l.node.Path(path))}
 	log := ""
 	if wal != "" {
 		log = l.node.Path(wal)
 	}
 	f.Source, _ = evidence.FromRunning(ctx, l.node.Path(path), log) // a database that cannot be read is still listed
+	index := f.Source.ConsistentIndex
+	f.Unstarted = index > 0 && index <= uint64(len(f.Source.Members)) // a restore writes one entry for each member
+	for _, r := range l.runs().Runs {
+		if r.State.Outcome == journal.Complete || r.State.Committed {
+			isNew := partOf(r).NewDataDir == path
+			f.Replaced = !isNew && f.Began.Before(r.State.Begun) && f.Written.Before(r.State.Changed)
+			f.Unstarted = f.Unstarted && !isNew
+		}
+	}
 	return f
 }
 
@@ -196,6 +210,12 @@ func (l *inspector) found(ctx context.Context, path, wal string, db fs.FileInfo)
 // the same member, one of them may be a copy with a newer time. So the one with the higher raft index comes
 // first.
 func lastUsed(a, b Found) int {
+	switch {
+	case a.Unstarted && !b.Unstarted:
+		return 1
+	case b.Unstarted && !a.Unstarted:
+		return -1
+	}
 	if a.Source.MemberID != 0 && a.Source.MemberID == b.Source.MemberID && a.Source.ClusterID == b.Source.ClusterID {
 		if c := cmp.Compare(b.Source.ConsistentIndex, a.Source.ConsistentIndex); c != 0 {
 			return c

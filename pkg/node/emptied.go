@@ -105,8 +105,8 @@ func (m *Manifests) etcdPrefix() (prefix string, known bool) {
 
 // began returns when etcd created the data directory: the modification time of member, in which no entries
 // are added or removed later.
-func (d *Data) began() time.Time {
-	info, err := os.Stat(filepath.Dir(datadir.SnapDir(d.Dir.Local)))
+func began(dir string) time.Time {
+	info, err := os.Stat(filepath.Dir(datadir.SnapDir(dir)))
 	if err != nil {
 		return time.Time{}
 	}

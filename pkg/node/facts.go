@@ -108,6 +108,7 @@ func (e *Etcd) Runner() runner.Runner { return runner.New(e.RunBy, e.Unit) }
 type Data struct {
 	Err     error   // why the directory could not be inspected; only its paths are known then
 	Assumed bool    // no manifest specifies the directory: it is the first of Found, or kubeadm's default
+	Guessed bool    // it is assumed, and another of Found may have the current data instead
 	Found   []Found // data directories that were searched for, because no manifest specifies one or Dir contains no data
 	Dir     Directory
 	WAL     *Directory // nil if the log is in Dir

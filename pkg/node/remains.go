@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -89,7 +90,9 @@ func (r *Remains) readLog(ctx context.Context, d *Data) {
 // findOlderData searches for other data of etcd, if the member's own data is lost or damaged.
 func (l *inspector) findOlderData(ctx context.Context) {
 	f := l.facts
-	unusable := errors.Is(f.Data.SourceErr, datadir.ErrNotDataDir) || f.Data.Remains != nil
+	gone := errors.Is(f.Data.Err, fs.ErrNotExist) && !f.Data.Assumed
+	neverWritten := f.Data.Source.Proven == 1
+	unusable := gone || neverWritten || f.Data.SourceErr != nil || f.Data.Remains != nil
 	if f.Live.Emptied || unusable && len(f.Data.Found) == 0 {
 		f.Data.Found = l.findDataDirs(ctx) // the old data may have been moved to another directory
 	}

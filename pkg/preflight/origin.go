@@ -13,8 +13,11 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/history"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/encryptioncheck"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/identity"
+	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
@@ -46,17 +49,41 @@ func (s *subject) snapshotOrigin(ctx context.Context) []Finding {
 		return bad(hint.New(fmt.Errorf("%w: %s: %w", ErrOrigin, file, err), "inspect it: etcdctl-snapshot-x status %s -w table", hint.Path(file)))
 	}
 	if s.Facts.Live.Emptied {
-		return skip("the data of the cluster is gone from etcd, which has started an empty cluster")
+		return s.compareCAs(ctx, file, "the data of the cluster is gone from etcd, which has started an empty cluster")
 	}
 	ours, err := s.oldUID(ctx)
 	if err != nil {
-		return skip("the old data does not show which cluster it is from")
+		return s.compareCAs(ctx, file, "the old data does not show which cluster it is from")
 	}
 	if ours != theirs {
 		return bad(hint.New(fmt.Errorf("%w: in %s the UID of namespace kube-system is %s, in the old data %s", ErrOrigin, file, theirs, ours),
 			"use a snapshot of this cluster: nodes, certificates and tokens of another would not match"))
 	}
 	return nil
+}
+
+// compareCAs is the check for a node without old data; why says what is missing. A difference is only a warning, because the CA
+// may have been replaced since the snapshot.
+func (s *subject) compareCAs(ctx context.Context, file, why string) []Finding {
+	theirs := s.contents(ctx).authorities
+	if e := s.Snapshot.Excerpt; e != nil {
+		theirs = e.Authorities
+	}
+	switch {
+	case len(theirs) == 0 || len(s.Facts.Authorities) == 0:
+		return skip("%s", why)
+	case history.Disjoint(theirs, s.Facts.Authorities):
+		return warn(hint.New(fmt.Errorf("%w: %s has another CA than the node", ErrOrigin, file),
+			"use a snapshot of this cluster, unless you have replaced its CA since then"))
+	}
+	return nil
+}
+
+// authoritiesIn returns the digests of the CAs that Kubernetes has published in a database. It returns none if the ConfigMap is
+// missing or encrypted.
+func authoritiesIn(ctx context.Context, view *keyspace.View, prefix string) ([]string, error) {
+	value, _, err := view.First(ctx, []byte(path.Join("/", prefix, "configmaps/kube-system/kube-root-ca.crt")), allRecords)
+	return identity.Published(value), err
 }
 
 // oldUID returns the UID of the namespace kube-system in the old data. A running etcd may commit during each search of
@@ -158,6 +185,8 @@ type Excerpt struct {
 	Namespace []byte                   `json:"namespace,omitempty"` // value of the key of kube-system
 	Samples   *encryptioncheck.Samples `json:"samples"`
 	OwnUsers  bool                     `json:"ownUsers,omitempty"` // etcd has users, so the restore does not lock the data
+
+	Authorities []string `json:"authorities,omitempty"` // SHA-256 of the public keys of the cluster's CAs; empty if they are not known
 }
 
 // TakeExcerpt returns the excerpt of a snapshot file.
@@ -184,6 +213,9 @@ func ExcerptOf(ctx context.Context, f *snapshot.File) (*Excerpt, error) {
 		return nil, err
 	}
 	e.Namespace, _, err = view.First(ctx, systemKey(e.Samples.Prefix), allRecords)
+	if err == nil && len(e.Namespace) > 0 {
+		e.Authorities, err = authoritiesIn(ctx, view, e.Samples.Prefix)
+	}
 	return e, err
 }
 

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/etcd-restore/etcd-restore/pkg/node"
+	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -23,6 +24,14 @@ func TestSnapshotOrigin(t *testing.T) {
 			o.Keys, o.Bytes = 60, 100_000
 			kit.Must(t, os.Remove(w.snapshot))
 			kit.Must(t, fixture.Write(w.snapshot, o))
+		}
+	}
+	signedBy := func(authority string) func(*testing.T, *world) {
+		return func(t *testing.T, w *world) {
+			excerpt, err := preflight.TakeExcerpt(t.Context(), w.snapshot)
+			kit.Must(t, err)
+			excerpt.Authorities, w.request.Snapshot.Excerpt = []string{authority}, excerpt
+			w.facts = func(f *node.Facts) { f.Live.Emptied, f.Authorities = true, []string{"old", "new"} }
 		}
 	}
 	try(t, "SnapshotOrigin", map[string]wrong{
@@ -40,6 +49,8 @@ func TestSnapshotOrigin(t *testing.T) {
 			},
 			want: skips("has started an empty cluster"),
 		},
+		"no old data, and the same CA": {change: signedBy("old")},
+		"no old data, and another CA":  {change: signedBy("other"), want: warnings("has another CA")},
 		"another prefix": {
 			change: func(t *testing.T, w *world) { w.component(t, "kube-apiserver", "--etcd-prefix=/elsewhere") },
 			want:   fails("it has no namespace kube-system"),

@@ -25,8 +25,9 @@ type contents struct {
 	whole bool // the file is an uncompressed copy of the database
 	facts snapshot.Facts
 
-	revision int64 // of the last change
-	ownUsers bool  // etcd has users, so the restore does not lock the data
+	authorities []string // digests of the cluster's CAs; empty if they are not known
+	revision    int64    // of the last change
+	ownUsers    bool     // etcd has users, so the restore does not lock the data
 
 	report *snapshot.Report
 	err    error
@@ -78,6 +79,11 @@ func (s *subject) read(ctx context.Context) error {
 		return err
 	}
 	c.revision = cmp.Or(view.RaisedFrom(), view.Revision())
+	if len(s.Facts.Authorities) > 0 {
+		if c.authorities, err = authoritiesIn(ctx, view, s.prefix()); err != nil {
+			return err
+		}
+	}
 	if c.facts, err = f.Facts(); err != nil || len(s.report().OldMembers()) > 0 {
 		return err
 	}

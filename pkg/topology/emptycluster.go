@@ -92,7 +92,10 @@ func (c *ControlPlane) otherSources() (all []source) {
 		all = append(all, source{"the archive has it: " + url, []Step{{Do: DoPlan, Arg: url}}})
 	}
 	n, old := c.setAside()
-	if n == nil || slices.ContainsFunc(c.Verdict.Snapshots, func(l Loss) bool { return l.Err == nil && l.Revision > old.Revision }) {
+	isBetter := func(l Loss) bool {
+		return l.Err == nil && (l.Revision > old.Revision || !l.Copy().SameHistory(old.Copy()))
+	}
+	if n == nil || slices.ContainsFunc(c.Verdict.Snapshots, isBetter) {
 		return all
 	}
 	text := fmt.Sprintf("%s has older data of etcd in %s, at revision %d", n.Name, old.Path, old.Revision)
@@ -141,18 +144,4 @@ func (c *ControlPlane) archive() (url string) {
 		url += "@" + emptied[0].Report.Health.Began.UTC().Format(time.RFC3339)
 	}
 	return url
-}
-
-// setAside returns the newest data of etcd in another directory than the current one, or nil.
-func (c *ControlPlane) setAside() (at *Node, best Found) {
-	for i := range c.Nodes {
-		if n := &c.Nodes[i]; n.Report != nil {
-			for _, f := range slices.Concat(n.Report.Data.Others, n.Report.BackupData) {
-				if f.Revision > best.Revision {
-					at, best = n, f
-				}
-			}
-		}
-	}
-	return at, best
 }

@@ -206,7 +206,8 @@ func (c *ControlPlane) join(list []Member) {
 		case r != nil:
 			n.Name = cmp.Or(r.Etcd.Name, r.Hostname, n.Host)
 		}
-		if n.Member != nil && !apart {
+		unnamed := n.Member != nil && n.Member.Name == "default" && n.Report != nil && n.Report.Data.Assumed // by etcdutl, without --name
+		if n.Member != nil && !apart && !unnamed {
 			n.Name = n.Member.name()
 		}
 	}

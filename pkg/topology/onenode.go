@@ -173,7 +173,7 @@ func (r *Report) seekManifest() (command, then string) {
 	if r.Manifests.Error != "" {
 		return "ls -la " + hint.Path(r.Manifests.Path), then
 	}
-	if r.Data.ConsistentIndex > 0 { // an older copy may name another data directory, and etcd would start with that
+	if r.Data.ConsistentIndex > 0 && !r.Data.Guessed { // an older copy may name another data directory, and etcd would start with that
 		return "grep -rlsE --include='*etcd*.y*ml*' " + hint.Path(`path"?: "?`+regexp.QuoteMeta(r.Data.Path)+`"?,?$`) + " /etc/kubernetes /root /home /tmp /var/tmp", then
 	}
 	return "find /etc/kubernetes /root /home /tmp /var/tmp -name '*etcd*.y*ml*'", then

@@ -153,6 +153,7 @@ type Data struct {
 	Path       string  `json:"path,omitempty"`
 	WALPath    string  `json:"walPath,omitempty"` // "" if the log is in Path
 	Assumed    bool    `json:"assumed,omitempty"` // there is no manifest: Path is the directory where etcd wrote last, or kubeadm's default
+	Guessed    bool    `json:"guessed,omitempty"` // Path is assumed, and one of Others may have the current data instead
 	Others     []Found `json:"others,omitempty"`  // other directories with data of etcd, the highest revision first
 	MountPoint bool    `json:"mountPoint"`
 	Size       int64   `json:"sizeBytes"` // all files
@@ -196,13 +197,6 @@ type Data struct {
 	StaleFiles []string `json:"staleFiles,omitempty"`
 }
 
-// Found is a directory with data of etcd that no manifest names.
-type Found struct {
-	Path     string    `json:"path"`
-	Revision int64     `json:"revision"` // of the last change in its database, 0 if the database cannot be read
-	Written  time.Time `json:"written"`  // when it was last written
-}
-
 // Log describes the end of a member's log. Among stopped members, the member whose log reaches furthest
 // has every acknowledged write of the other ones.
 type Log struct {
@@ -234,6 +228,8 @@ type Health struct {
 	Learner  bool        `json:"learner"`
 	Term     uint64      `json:"term"`
 	Alarms   []string    `json:"alarms"`
+
+	RaftIndex uint64 `json:"raftIndex,omitempty"` // last committed entry
 
 	SyncSeconds   float64 `json:"syncSeconds,omitempty"`   // mean duration of a sync of its log, according to its metrics
 	WaitingWrites int64   `json:"waitingWrites,omitempty"` // not applied yet; the lower of two readings
@@ -413,7 +409,7 @@ func healthOf(f *node.Facts) Health {
 		Version: l.Status.Version, Revision: l.Status.Revision, DBInUse: l.Status.DBSizeInUse,
 		Leader: jsonfield.ID(l.Status.Leader), IsLeader: l.Err == nil && l.Status.IsLeader(),
 		Learner: l.Status.Learner, Term: l.Status.Term, Alarms: jsonfield.List(l.Status.Alarms), Emptied: l.Emptied, OtherCA: l.OtherCA,
-		SyncSeconds: f.Load.Sync.Seconds(), WaitingWrites: f.Load.Waiting, Stalled: f.Load.Stalled,
+		SyncSeconds: f.Load.Sync.Seconds(), WaitingWrites: f.Load.Waiting, Stalled: f.Load.Stalled, RaftIndex: l.Status.RaftIndex,
 	}
 	if l.Anew {
 		h.Began = jsonfield.Time(f.Data.Began)
@@ -536,7 +532,7 @@ func dataOf(f *node.Facts) Data {
 		return Data{ClusterID: jsonfield.ID(f.Live.Status.ClusterID), Members: []Member{}, Others: othersOf(d.Found, ""), FreeUnknown: true}
 	}
 	s := Data{
-		Error: jsonfield.Error(d.Err), Path: d.Dir.Path, Assumed: d.Assumed, MountPoint: d.Dir.MountPoint,
+		Error: jsonfield.Error(d.Err), Path: d.Dir.Path, Assumed: d.Assumed, Guessed: d.Guessed, MountPoint: d.Dir.MountPoint,
 		Size: d.Dir.Size, DBSize: d.DBSize, Free: d.Dir.Free, UID: d.Dir.UID, GID: d.Dir.GID, InUse: d.Running,
 		Revision: d.Source.Proven, HighestRevision: d.Source.Highest(), ConsistentIndex: d.Source.ConsistentIndex,
 		MemberID:  jsonfield.ID(cmp.Or(d.Source.MemberID, f.Live.Status.MemberID)),
@@ -577,17 +573,6 @@ func dataOf(f *node.Facts) Data {
 	}
 	s.addRemains(d.Remains)
 	return s
-}
-
-// othersOf returns the data directories that were found, without the one that etcd uses.
-func othersOf(found []node.Found, used string) (others []Found) {
-	for _, other := range found {
-		if other.Path != used {
-			others = append(others, Found{other.Path, other.Source.Changed(), other.Written.UTC().Truncate(time.Second)})
-		}
-	}
-	slices.SortStableFunc(others, func(a, b Found) int { return cmp.Compare(b.Revision, a.Revision) })
-	return others
 }
 
 // isSystemError reports whether an error comes from the operating system and not from the content of the

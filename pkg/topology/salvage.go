@@ -35,6 +35,24 @@ func (c *ControlPlane) Salvage() *Salvage {
 		running = nil
 	}
 	damaged = take(&damaged, func(n *Node) bool { return c.salvageable(n.Report) })
+	best := c.salvageByLogs(stopped, running, slices.Clone(damaged))
+	withoutLog := furthest(take(&damaged, func(n *Node) bool { return n.Report.Data.Remains == nil }), (*Report).byRevision)
+	if withoutLog != nil && withoutLog.Report.hasAppliedMore(c.Node(best.From).Report) {
+		return c.salvageOf(withoutLog, nil)
+	}
+	return best
+}
+
+// hasAppliedMore reports whether the database of a member is ahead of both the database and the log of another one.
+func (r *Report) hasAppliedMore(other *Report) bool {
+	if other.onlyDatabaseDamaged() {
+		return r.Data.ConsistentIndex > other.Data.Log.LastIndex
+	}
+	return r.Data.Revision > other.Revision()
+}
+
+// salvageByLogs returns the best of these members, and one with a damaged log only if there is no other.
+func (c *ControlPlane) salvageByLogs(stopped, running, damaged []*Node) *Salvage {
 	if len(running) > 0 {
 		return c.salvageOf(furthest(slices.Concat(stopped, running), (*Report).byRevision), slices.Concat(running, stopped))
 	}
@@ -67,7 +85,7 @@ func (c *ControlPlane) byElection(from *Node) *Salvage {
 		if n.State == Damaged && (!n.Report.onlyDatabaseDamaged() || d.ClusterID != own.ClusterID) || d.Log.compare(own.Log) > 0 {
 			continue
 		}
-		if compared = append(compared, n); !d.Forgotten {
+		if compared = append(compared, n); !d.Forgotten && !d.Guessed {
 			votes++
 		}
 	}
@@ -75,7 +93,7 @@ func (c *ControlPlane) byElection(from *Node) *Salvage {
 		needed = max(needed, rules.Majority(own.Remains.Voters))
 	}
 	s := c.salvageOf(from, compared)
-	s.Majority = votes >= needed && (own.Remains == nil || own.Remains.Voters > 0)
+	s.Majority = votes >= needed && !own.Guessed && (own.Remains == nil || own.Remains.Voters > 0)
 	s.Complete = s.Majority && !s.Damaged && own.Unchecked == ""
 	return s
 }
@@ -123,6 +141,9 @@ func (r *Report) byRevision(other *Report) int {
 // dataClause returns what is known about the data of stopped members. intact is true if all of it was checked.
 func dataClause(stopped []*Node) (text string, intact bool) {
 	for _, n := range stopped {
+		if n.Report.Data.Guessed {
+			return fmt.Sprintf("it is not known which directory of %s has the current data: %s", n.Name, n.Report.candidates()), false
+		}
 		if why := n.Report.Data.Unchecked; why != "" {
 			return fmt.Sprintf("the database of %s was not checked (%s)", n.Name, why), false
 		}
@@ -139,6 +160,8 @@ func (c *ControlPlane) salvageClause() string {
 	}
 	holds := fmt.Sprintf("%s has revision %d", s.From, s.Revision)
 	switch from := c.Node(s.From); {
+	case from.Report.Data.Guessed:
+		return fmt.Sprintf("%s in %s, which may not be its newest data", holds, from.Report.Data.Path)
 	case from.Report.Data.Remains != nil:
 		return c.repairClause()
 	case s.Damaged:

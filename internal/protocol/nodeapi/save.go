@@ -85,6 +85,7 @@ type Salvage struct {
 	Index    uint64 `json:"lastIndex"`
 	V2Keys   bool   `json:"v2Keys,omitempty"` // the directory has or may have keys of etcd's v2 API, which a snapshot cannot contain
 	Named    bool   `json:"named,omitempty"`  // the user has named the directory, so it may be an old copy
+	Doubt    string `json:"doubt,omitempty"`  // why the directory may not have the member's current data
 
 	Notes []string `json:"notes"`
 

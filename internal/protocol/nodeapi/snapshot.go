@@ -56,6 +56,7 @@ type Description struct {
 	File     transport.File `json:"file"`
 	SHA256   string         `json:"sha256"`            // of the database
 	Revision int64          `json:"revision"`          // of its last change
+	Index    uint64         `json:"index"`             // last raft entry that it contains
 	Missing  bool           `json:"missing,omitempty"` // with an error: the file does not exist
 }
 

@@ -204,17 +204,22 @@ func (a *Access) File(ctx context.Context, arg string) (string, error) {
 	return path, a.Write(ctx, path)
 }
 
-// Highest returns the last revision in an archive, whose URL may have a moment. It only lists objects.
-func (a *Access) Highest(ctx context.Context, arg string) (int64, error) {
+// End returns the highest revision and the last time in an archive, whose URL may have a moment. It only lists objects.
+func (a *Access) End(ctx context.Context, arg string) (revision int64, last time.Time, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	url, _, _ := Named(arg)
 	place, err := a.Open(ctx, cmp.Or(url, arg))
 	if err != nil {
-		return 0, err
+		return 0, last, err
 	}
 	lines, err := place.LinesAt(ctx, archive.Moment{})
-	return archive.Highest(lines), err
+	for _, l := range lines {
+		if _, end, _, _ := l.Ends(); end.After(last) {
+			last = end
+		}
+	}
+	return archive.Highest(lines), last, err
 }
 
 // Past returns the state for the snapshot at path, or nil if path is not a moment of an archive.

@@ -31,6 +31,18 @@ func Authorities(certificates []byte) (digests []string) {
 	}
 }
 
+// Published returns the Authorities in the ConfigMap kube-root-ca.crt, from the value that an API server has stored in etcd.
+// It returns none if the value is encrypted.
+func Published(value []byte) []string {
+	if stored, is := bytes.CutPrefix(value, []byte("k8s\x00")); is {
+		const raw, data, text = 2, 2, 2 // field numbers in runtime.Unknown, in ConfigMap, and in its only entry
+		return Authorities(field(field(field(stored, raw), data), text))
+	}
+	var config struct{ Data map[string]string }
+	_ = json.Unmarshal(value, &config) // if it is encrypted, Data stays empty
+	return Authorities([]byte(config.Data["ca.crt"]))
+}
+
 // UID returns the UID of an object from the value that an API server has stored in etcd. It returns "" if
 // the value is encrypted.
 func UID(value []byte) string {

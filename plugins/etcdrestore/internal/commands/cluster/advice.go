@@ -225,7 +225,7 @@ func (o advice) on(n *topology.Node, command string) string {
 			continue
 		}
 		login := "ssh "
-		if cli.SudoAsks(o.ClusterOptions) {
+		if cli.SudoAsks(o.ClusterOptions) || opensEditor(command) {
 			login += "-t "
 		}
 		if o.SSHConfig != "" {
@@ -417,4 +417,10 @@ func deniedSteps(why error, hints hint.Target) (steps []string) {
 		}
 	}
 	return steps
+}
+
+// opensEditor reports whether a command needs a terminal.
+func opensEditor(command string) bool {
+	args := strings.Fields(command)
+	return len(args) > 0 && (args[0] == "vi" || args[0] == "kubectl" && slices.Contains(args, "edit"))
 }

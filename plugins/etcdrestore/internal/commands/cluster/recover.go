@@ -46,11 +46,12 @@ bring the quorum back. It prints such steps, and exits with 4.
 
   unproven      writes that only the lost members had may be missing
   repair        the data is rebuilt from a damaged database
-  loss          a part of the database or of the log is lost
+  loss          a part of the data is lost, or newer data is set aside
   backup        the writes after a backup are lost
-  divergent     a member that rejoins has other data than the cluster
+  divergent     data of another history is set aside, or the backup is from
+                another cluster
   other-run     the unfinished run was not started by your recover
-  other-source  newer data is used instead of the argument
+  other-source  other data is used instead of the argument
 
 ` + exitcode.Help(exitcode.All()...),
 		Example: `  # With the API server down: over ssh, or on the only node

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"encoding/json"
 	"errors"
 	"os"
 	"strings"
@@ -20,18 +19,24 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
-// dryRun returns the screen of recover for the nodes of a plane.
-func dryRun(t *testing.T, p *fleettest.Plane, backup string) (*screen, error) {
+// dryRun runs recover --dry-run on the nodes of a plane.
+func dryRun(t *testing.T, p *fleettest.Plane, backup string) error {
 	t.Helper()
-	s, out := saver(t, "")
+	s, _ := saver(t, "")
 	o := &RecoverOptions{ClusterOptions: s.ClusterOptions, Backup: backup, DryRun: true, Yes: true}
-	if err := o.recover(t.Context(), cli.Fleet(&o.ClusterOptions, p.All())); err != nil {
-		t.Log(out)
-		return nil, err
+	return o.recover(t.Context(), cli.Fleet(&o.ClusterOptions, p.All()))
+}
+
+// withKubelets returns a plane whose nodes report a kubelet and a container runtime.
+func withKubelets(t *testing.T) *fleettest.Plane {
+	t.Helper()
+	p := fleettest.NewPlane(t)
+	for _, n := range p.Nodes {
+		n.Amend = func(r *topology.Report) {
+			r.Kubelet, r.Runtime.Error = topology.Kubelet{Running: true, Healthy: true}, ""
+		}
 	}
-	var report recoveryReport
-	kit.Must(t, json.Unmarshal(out.Bytes(), &report))
-	return report.Remedies[0], nil
+	return p
 }
 
 func backupOf(t *testing.T, p *fleettest.Plane) string {
@@ -57,7 +62,7 @@ func startAlone(t *testing.T, m *etcdtest.Member) {
 // TestEmptyFirstMember asks only a first member that has lost its data, in each state that it then passes through.
 func TestEmptyFirstMember(t *testing.T) {
 	t.Parallel()
-	p := fleettest.NewPlane(t)
+	p := withKubelets(t)
 	p.Put(t, 10)
 	backup, first := backupOf(t, p), p.Cluster.Members[0]
 	first.Kill(t)
@@ -65,7 +70,7 @@ func TestEmptyFirstMember(t *testing.T) {
 	p.Nodes = p.Nodes[:1]
 	requireRefused := func(state string) {
 		t.Helper()
-		_, err := dryRun(t, p, backup)
+		err := dryRun(t, p, backup)
 		if !errors.Is(err, preflight.ErrTwoQuorums) || !strings.Contains(hint.Of(err), "--ssh") {
 			t.Errorf("%s: got %v, with the hint %q", state, err, hint.Of(err))
 		}
@@ -89,15 +94,19 @@ func TestEmptyFirstMember(t *testing.T) {
 // Without root, a member's data may only look unusable. So recover must not replace it by a backup.
 func TestRecoverWithoutRoot(t *testing.T) {
 	t.Parallel()
-	p := fleettest.NewPlane(t)
+	p := withKubelets(t)
 	p.Put(t, 10)
 	backup := backupOf(t, p)
 	p.Cluster.Kill(t)
 	eraseDatabase(t, p.Cluster.Members[0])
 	p.Destroy(t, 1)
 	p.Destroy(t, 2)
-	p.Nodes[0].Unprivileged = true
-	if _, err := dryRun(t, p, backup); !errors.Is(err, remedy.ErrManual) {
+	amend := p.Nodes[0].Amend
+	p.Nodes[0].Amend = func(r *topology.Report) {
+		amend(r)
+		r.Root = false
+	}
+	if err := dryRun(t, p, backup); !errors.Is(err, remedy.ErrManual) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
@@ -25,9 +26,9 @@ type archived string
 
 func (a archived) File(context.Context, string) (string, error) { return string(a), nil }
 
-func (a archived) Highest(context.Context, string) (int64, error) {
+func (a archived) End(context.Context, string) (int64, time.Time, error) {
 	s := fleet.ReadSnapshots(string(a))[0]
-	return s.Revision, s.Err
+	return s.Revision, s.Time, s.Err
 }
 
 // TestBestSource lets a real cluster decay, and offers each combination of an old and a new backup.
@@ -134,7 +135,7 @@ func TestOneScreen(t *testing.T) {
 	long := strings.Repeat("a word\x1b[2J ", 200)
 	s := &screen{Broken: long, Takes: long, WayBack: long, state: topology.StateDown, Back: "kubectl etcd-restore rollback"}
 	loss := &schema.Loss{AuthLost: true, Doubts: []string{long}}
-	s.setSource(&remedy.Source{Name: long, Salvage: &nodeapi.Salvage{Loss: loss}}, &remedy.Search{Remedy: &remedy.Remedy{}, Passed: []string{long, long}})
+	s.setSource(&remedy.Source{Name: long, Salvage: &nodeapi.Salvage{Loss: loss}}, &remedy.Search{Remedy: &remedy.Remedy{Plane: &topology.ControlPlane{}}, Passed: []string{long, long}})
 	var out bytes.Buffer
 	cli.Show(cli.Streams{ErrOut: &out}, s)
 	kit.Fits(t, out.String())

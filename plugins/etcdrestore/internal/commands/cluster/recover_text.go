@@ -34,6 +34,8 @@ type screen struct {
 	Source  *remedy.Source `json:"source,omitempty"`  // of a restore; absent while a running member locks its data
 	Runs    []string       `json:"runs,omitempty"`    // that were started or continued
 
+	SetAside []remedy.SetAside `json:"setAside,omitempty"` // readable data that reaches further, or may have another history
+
 	state  string
 	before string // the steps before a restore
 }
@@ -62,8 +64,8 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 	case remedy.Rejoin:
 		s.Does, s.Takes = s.before+"give "+members+" the data of the other members", "about a minute for each member, while the others serve"
 		s.WayBack = "none for the old member, which is removed; its files are kept"
-		if slices.Contains(s.Risks, remedy.Divergent) {
-			s.Loses = "all that differs in the data of " + members
+		if s.SetAside = chosen.SetAside; s.asideText(remedy.Divergent, remedy.Loss) != "" {
+			s.Loses = fmt.Sprintf("all that differs in the data of %s; the cluster stays at its revision %d", members, chosen.Served)
 		} else {
 			s.Broken = brokenMembers(chosen.Plane)
 		}
@@ -98,6 +100,7 @@ func brokenMembers(plane *topology.ControlPlane) string {
 
 func (s *screen) setSource(from *remedy.Source, search *remedy.Search) {
 	s.Source, s.Risks = from, append([]remedy.Risk{}, search.RisksOf(from)...)
+	s.SetAside = search.SetAsideBy(from)
 	what := "the data of " + from.Name
 	switch {
 	case from.Backup:
@@ -110,7 +113,10 @@ func (s *screen) setSource(from *remedy.Source, search *remedy.Search) {
 	s.Does = fmt.Sprintf("%srestore all members from %s, at revision %d", s.before, what, from.Revision)
 	var lost []string
 	if from.Backup {
-		lost = append(lost, "all writes after "+from.Time.UTC().Format(time.DateTime)+"Z")
+		lost = append(lost, "all writes after "+dateOf(from.Time))
+	}
+	if s.asideText(remedy.Divergent, remedy.Loss) != "" {
+		lost = append(lost, "the writes that are only in the data that it sets aside")
 	}
 	if slices.Contains(s.Risks, remedy.Unproven) {
 		lost = append(lost, "perhaps the last writes before the outage: no majority of the logs shows that "+from.Name+" has them")
@@ -132,12 +138,43 @@ func (s *screen) setSource(from *remedy.Source, search *remedy.Search) {
 	}
 }
 
+func dateOf(t time.Time) string { return t.UTC().Format(time.DateTime) + "Z" }
+
+// asideText describes the data that is set aside with one of these risks, or returns "".
+func (s *screen) asideText(risks ...remedy.Risk) string {
+	labels := map[remedy.Risk]string{remedy.Loss: "NEWER data", remedy.Divergent: "what may be ANOTHER HISTORY", "": "not used, because it was given up earlier"}
+	var parts []string
+	for _, risk := range risks {
+		var texts []string
+		for _, a := range s.SetAside {
+			if a.Risk == risk {
+				texts = append(texts, describeAside(a))
+			}
+		}
+		parts = append(parts, page.Prefixed(labels[risk]+": ", strings.Join(texts, ", ")))
+	}
+	return page.Joined("; ", parts...)
+}
+
+func describeAside(a remedy.SetAside) string {
+	switch {
+	case !a.Time.IsZero():
+		return fmt.Sprintf("%s (revision %d, %s)", a.Name, a.Revision, dateOf(a.Time))
+	case a.Revision == 0:
+		return fmt.Sprintf("%s (WAL up to entry %d)", a.Name, a.Index)
+	case a.Index > 0:
+		return fmt.Sprintf("%s (revision %d, WAL up to entry %d)", a.Name, a.Revision, a.Index)
+	}
+	return fmt.Sprintf("%s (revision %d)", a.Name, a.Revision)
+}
+
 func (s *screen) setPlan(r clusterPlanReport, plane *topology.ControlPlane, command func(string) string) {
 	plan := r.plan
 	if s.Takes = r.downtime(); plan.Estimates.Transfer != nil && plan.Estimates.Transfer.Seconds > 1 {
 		s.Takes += "; transfers: " + plan.Estimates.Transfer.Words()
 	}
-	if n, known := plan.Decision.Lost(); s.Source.Backup && (known && n > 0 || plan.Decision.Snapshot.Partial) {
+	oneHistory := !slices.Contains(s.Risks, remedy.Divergent)
+	if n, known := plan.Decision.Lost(); s.Source.Backup && (oneHistory && known && n > 0 || plan.Decision.Snapshot.Partial) {
 		s.Loses = r.lost()
 	}
 	s.WayBack, s.Back = "the old data is kept; if it can be read, return to it with:", command("rollback "+plan.ID()+" --to-old-data")
@@ -164,6 +201,15 @@ func (s *screen) setPlan(r clusterPlanReport, plane *topology.ControlPlane, comm
 	}
 }
 
+// warning returns why the chosen data may be the wrong one, or "".
+func (s *screen) warning() string {
+	foreign := ""
+	if s.Source != nil && s.Source.OtherCA {
+		foreign = "this is the data of ANOTHER CLUSTER, unless you have replaced the CA since then"
+	}
+	return page.Joined("; ", foreign, page.Prefixed("it sets aside ", s.asideText(remedy.Loss, remedy.Divergent)))
+}
+
 // screenLines leaves two of 24 lines for the question.
 const screenLines = 22
 
@@ -180,14 +226,21 @@ func (s *screen) Words() string {
 		lines = append(lines, all...)
 	}
 	fact := func(limit int, name, text string) { add(limit, func(p *page.Page) { p.Fact(name, "%s", text) }) }
-	add(4, func(p *page.Page) { p.Fold("", "  ", strings.ToUpper(s.state)+": "+s.Broken) })
+	warning := s.warning()
+	broken, loses := 4, 6
+	if warning != "" { // the risks have to fit below it
+		broken, loses = 3, 4
+	}
+	add(broken, func(p *page.Page) { p.Fold("", "  ", strings.ToUpper(s.state)+": "+s.Broken) })
 	fact(3, "will do", s.Does)
-	fact(6, "loses", s.Loses)
+	fact(loses, "loses", s.Loses)
+	fact(5, "warning", warning)
 	fact(2, "takes", s.Takes)
 	if fact(2, "way back", s.WayBack); s.Back != "" {
 		add(1, func(p *page.Page) { p.Command("  " + s.Back) })
 	}
 	fact(1, "you accept", strings.Join(riskNames(s.Risks), ", "))
+	fact(3, "note", s.asideText(""))
 	for _, note := range s.Notes {
 		fact(3, "note", note)
 	}

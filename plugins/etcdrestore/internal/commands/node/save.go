@@ -26,6 +26,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/nodevolume"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
@@ -101,6 +102,7 @@ type NodeSaveOptions struct {
 
 	path    string // data directory or snapshot that is saved instead of the member's data
 	managed bool   // a distribution manages this node's etcd
+	doubt   string // see nodeapi.Salvage.Doubt
 }
 
 // AddFlags adds the flags to fs.
@@ -262,6 +264,7 @@ func (o *NodeOptions) printWarnings(warnings []string) {
 // salvage creates the snapshot from the member's data directory.
 func (o *NodeSaveOptions) salvage(ctx context.Context, f *node.Facts) error {
 	o.sayWhy(f)
+	o.doubt = doubtAbout(f)
 	if o.Force {
 		return output.WithHint(errors.New("--force is for a live member: a salvage replaces no file"), "give the name of a new file")
 	}
@@ -274,6 +277,17 @@ func (o *NodeSaveOptions) salvage(ctx context.Context, f *node.Facts) error {
 		return o.salvageCopy(ctx, f.Data.Dir.Path)
 	}
 	return err
+}
+
+// doubtAbout returns why the data directory of a node may not have the current data of its member, or "".
+func doubtAbout(f *node.Facts) string {
+	switch report := topology.NewReport(f, nil); {
+	case report.Data.Guessed:
+		return "no manifest names this directory, and another one may have newer data"
+	case report.StartedEmpty():
+		return "etcd has started without its data, and has never stored a key"
+	}
+	return ""
 }
 
 // salvageCopy creates the snapshot from a copy of the data of a StatefulSet's member, whose etcd cannot be stopped alone.
@@ -309,6 +323,9 @@ func (o *NodeSaveOptions) salvageFrom(ctx context.Context, src salvage.Source, p
 	if err != nil {
 		return err
 	}
+	result := nodeapi.NewSalvage(path, report)
+	result.Doubt = o.doubt
+	result.Complete = result.Complete && o.doubt == ""
 	var member salvage.Directory
 	if len(report.Directories) > 0 { // a database without its log has none
 		member = report.Directories[0]
@@ -316,9 +333,9 @@ func (o *NodeSaveOptions) salvageFrom(ctx context.Context, src salvage.Source, p
 	return o.PrintDone(o.Streams, "salvaged into "+o.File, results.SavedReport{TypeMeta: cli.Kind("NodeSnapshot"), Program: o.Program, Managed: o.managed, Saved: nodeapi.Saved{
 		File: file, Path: report.Path, From: nodeapi.FromDataDir,
 		Revision: report.Revision, TotalKey: status.TotalKey, Size: report.Size, SHA256: report.SHA256, Kubernetes: status.Kubernetes,
-		Complete: report.Complete, Warnings: []string{},
+		Complete: result.Complete, Warnings: []string{},
 		MemberID: member.MemberID, MemberName: member.Name, ClusterID: report.ClusterID,
-		Salvage: nodeapi.NewSalvage(path, report),
+		Salvage: result,
 	}})
 }
 

@@ -84,7 +84,7 @@ func (o snapshotOptions) describe(ctx context.Context, r nodeapi.DescribeRequest
 	if err != nil {
 		return d, err
 	}
-	d.File.Path, d.Revision = r.Path, source.Changed()
+	d.File.Path, d.Revision, d.Index = r.Path, source.Changed(), source.ConsistentIndex
 	if err := d.Read(ctx, file, r.Downgrade); err != nil {
 		return d, err
 	}

@@ -74,6 +74,8 @@ func PrintSalvage(p *page.Page, s *nodeapi.Salvage) {
 		for _, line := range s.Loss.Details() {
 			p.Fact("lost", "%s", line)
 		}
+	case s.Doubt != "":
+		p.Fact("complete", "NOT PROVEN: %s", s.Doubt)
 	case s.Named:
 		p.Fact("complete", "NOT PROVEN: the cluster may have continued without this directory")
 	case s.Voters == 1 && s.Lost != "":

@@ -45,9 +45,9 @@ type Risk string
 const (
 	Unproven    Risk = "unproven"     // no majority of the logs shows that the data has every write
 	Repair      Risk = "repair"       // the data is rebuilt from a damaged database
-	Loss        Risk = "loss"         // a part of the database or the log is lost
+	Loss        Risk = "loss"         // a part of the database or the log is lost, or newer data is set aside
 	Backup      Risk = "backup"       // the writes after a backup are lost
-	Divergent   Risk = "divergent"    // a member that rejoins has usable data of its own
+	Divergent   Risk = "divergent"    // data of another history is set aside, or the backup is from another cluster
 	OtherRun    Risk = "other-run"    // recover has not started the run from this account
 	OtherSource Risk = "other-source" // the data is not from the argument
 )
@@ -67,6 +67,9 @@ type Remedy struct {
 	Stop    []string        // members that lock the data for a restore
 	Start   []string        // nodes whose kubelet has to start
 	Protect []topology.Step // keep etcd from overwriting a damaged database; a salvage at once replaces them
+
+	SetAside []SetAside // by a rejoin; for a restore, see Search.SetAsideBy
+	Served   int64      // revision of the members that a rejoin copies
 }
 
 // Choose returns the remedy. argument is true if the user has named a backup.
@@ -90,6 +93,7 @@ func Choose(plane *topology.ControlPlane, argument bool) *Remedy {
 		r.Kind, r.Rest = FixPaths, !only(topology.DoFixPaths, topology.DoStatus)
 	case v.State == topology.StateDegraded:
 		r.chooseMembers()
+		r.compareRejoining()
 	default:
 		r.chooseRestore(argument)
 	}
@@ -132,7 +136,6 @@ func (r *Remedy) chooseMembers() {
 			r.Start = append(r.Start, n.Name)
 		case s.Do == topology.DoRejoin && n != nil && n.Report != nil:
 			r.Kind, r.Members = Rejoin, append(r.Members, n.Name)
-			r.risk(Divergent, n.State != topology.NoData && n.State != topology.Damaged && n.Report.Revision() > 1)
 		default:
 			r.Rest = true
 			return

@@ -16,7 +16,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/save"
 )
 
@@ -24,10 +23,11 @@ import (
 type Source struct {
 	Name     string    `json:"name"` // a member, a directory of a node, a file or an archive
 	Revision int64     `json:"revision"`
-	Time     time.Time `json:"time,omitzero"`  // of a backup
-	Backup   bool      `json:"backup"`         // false: the current data of a member
-	Base     string    `json:"base,omitempty"` // backup on which the member's log was replayed
-	Complete bool      `json:"complete"`       // it has every acknowledged write
+	Time     time.Time `json:"time,omitzero"`     // of a backup
+	Backup   bool      `json:"backup"`            // false: the current data of a member
+	Base     string    `json:"base,omitempty"`    // backup on which the member's log was replayed
+	Complete bool      `json:"complete"`          // it has every acknowledged write
+	OtherCA  bool      `json:"otherCA,omitempty"` // it has none of the nodes' CAs, so it is from another cluster, or from before they were replaced
 
 	Salvage *nodeapi.Salvage `json:"salvage,omitempty"` // if it was read from a data directory
 
@@ -35,7 +35,7 @@ type Source struct {
 	Loan *fleet.Loan `json:"-"` // instead of Path
 
 	argument bool
-	foreign  bool // it has none of the cluster's members, so its revision says nothing
+	data     data
 }
 
 // Partial reports whether a part of the database or the log is lost.
@@ -45,8 +45,8 @@ func (s *Source) Partial() bool {
 
 // Archives reads archives with the user's keys.
 type Archives interface {
-	// Highest returns the last revision in an archive, without downloading it.
-	Highest(ctx context.Context, url string) (int64, error)
+	// End returns the highest revision and the last time in an archive, without downloading it.
+	End(ctx context.Context, url string) (revision int64, last time.Time, err error)
 	// File returns the path of a snapshot for a moment of an archive.
 	File(ctx context.Context, moment string) (string, error)
 }
@@ -62,6 +62,7 @@ type Search struct {
 	Uploaded bool     // a node has received a base; a run removes it itself
 
 	loans []*fleet.Loan
+	read  []data // of the backups of this cluster
 }
 
 // Close removes the snapshots that the nodes have made.
@@ -82,9 +83,7 @@ func (s *Search) Best(ctx context.Context) (*Source, error) {
 	}
 	var own *Source
 	if s.Plane.Verdict.Salvage != nil {
-		if own, err = s.members(ctx, nil); isDamage(err) {
-			s.pass("the members' data", err)
-		} else if err != nil {
+		if own, err = s.readableMember(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -95,7 +94,7 @@ func (s *Search) Best(ctx context.Context) (*Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	if backup != nil && (own == nil || own.Partial()) && s.hasLog() {
+	if backup != nil && !backup.OtherCA && s.needsBase(own) {
 		replayed, err := s.members(ctx, backup)
 		switch {
 		case err != nil:
@@ -107,6 +106,7 @@ func (s *Search) Best(ctx context.Context) (*Source, error) {
 		case own != nil: // the backup has filled holes
 			own = replayed
 		}
+		backup.data.LastIndex = backup.data.Committed // no replay shows that the later entries of a log are not writes
 	}
 	if best := s.better(own, backup); best != nil {
 		return best, ctx.Err()
@@ -123,6 +123,8 @@ func (s *Search) RisksOf(from *Source) []Risk {
 	r.risk(Loss, from.Partial())
 	r.risk(Unproven, !from.Backup && !from.Complete && (!from.Partial() || slices.Contains(s.Risks, Unproven)))
 	r.risk(OtherSource, s.Argument != "" && !from.argument)
+	r.risk(Divergent, from.OtherCA)
+	r.addRisks(s.SetAsideBy(from))
 	return r.Risks
 }
 
@@ -139,15 +141,63 @@ func (s *Search) better(a, b *Source) *Source {
 	if a == nil || b == nil {
 		return cmp.Or(a, b)
 	}
-	if newer := b.Revision > a.Revision || b.Revision == a.Revision && a.Partial(); newer && (a.Backup || !b.foreign) {
+	if b.beats(a) {
 		a, b = b, a
 	}
-	s.Passed = append(s.Passed, fmt.Sprintf("%s has revision %d", b.Name, b.Revision))
+	text := fmt.Sprintf("%s has revision %d", b.Name, b.Revision)
+	if b.OtherCA {
+		text = b.Name + " has the CA of another cluster"
+	}
+	s.Passed = append(s.Passed, text)
 	return a
 }
 
-// hasLog reports whether a member without a usable database has a log.
-func (s *Search) hasLog() bool {
+// beats reports whether a backup is newer than the members' data, or than a backup that was read before it.
+func (s *Source) beats(first *Source) bool {
+	further := s.Revision > first.Revision
+	if first.Partial() { // its revision is the highest one that it may have had
+		further = s.Revision == first.Revision || s.data.Ahead(first.data.Copy)
+	}
+	switch {
+	case s.OtherCA != first.OtherCA:
+		return first.OtherCA
+	case s.data.SameHistory(first.data.Copy):
+		return further
+	case s.data.directory != nil: // the user may have abandoned it
+		return false
+	case s.data.SameIDs(first.data.Copy) && further: // only the time of a file differs, which a copy changes, too
+		return true
+	}
+	return first.Backup && (first.data.EndsBefore(s.data.Written) || first.data.precedes(s.data))
+}
+
+// readableMember returns the data of the best member, or else of the best intact one. It returns nil if both are damaged.
+func (s *Search) readableMember(ctx context.Context) (*Source, error) {
+	own, err := s.members(ctx, nil)
+	if !isDamage(err) {
+		return own, err
+	}
+	tried := s.Plane.Verdict.Salvage.From
+	s.pass("the data of "+tried, err)
+	intact := slices.DeleteFunc(slices.Clone(s.Plane.Nodes), func(n topology.Node) bool {
+		return n.Name == tried || n.State != topology.Stopped && n.State != topology.NoLeader
+	})
+	if len(intact) == 0 {
+		return nil, nil
+	}
+	next := slices.MaxFunc(intact, func(a, b topology.Node) int { return cmp.Compare(a.Report.Revision(), b.Report.Revision()) })
+	if own, err = s.saveMember(ctx, save.Request{From: next.Name}); isDamage(err) {
+		s.pass("the data of "+next.Name, err)
+		return nil, nil
+	}
+	return own, err
+}
+
+// needsBase reports whether a backup may improve on own, the members' data, because a log has no usable database. own may be nil.
+func (s *Search) needsBase(own *Source) bool {
+	if own != nil && (!own.Partial() || own.data.Database.Index > 0) { // an intact database may be ahead of its damaged log
+		return false
+	}
 	return slices.ContainsFunc(s.Plane.Nodes, func(n topology.Node) bool {
 		return n.State == topology.Damaged && n.Report.Data.Remains != nil && n.Report.Data.Log != nil
 	})
@@ -156,17 +206,32 @@ func (s *Search) hasLog() bool {
 // members returns the data of the best member. base is a backup for a damaged database, or nil.
 func (s *Search) members(ctx context.Context, base *Source) (*Source, error) {
 	if base == nil {
-		return s.save(ctx, save.Request{})
+		return s.saveMember(ctx, save.Request{})
 	}
 	path := base.Path
 	if l := base.Loan; l != nil {
 		path = nodepath.Path{Node: l.Node.Name(), File: l.File.Path}.String()
 	}
-	from, err := s.save(ctx, save.Request{Base: path})
+	from, err := s.saveMember(ctx, save.Request{Base: path})
 	if err == nil {
 		from.Base = base.Name
 	}
 	return from, err
+}
+
+// saveMember is like save for the current data of a member.
+func (s *Search) saveMember(ctx context.Context, r save.Request) (*Source, error) {
+	from, err := s.save(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	d := memberData(s.Plane.Node(from.Name))
+	d.Revision = max(from.Revision, d.Database.Revision) // a snapshot does not count a revision that a restore has raised
+	if from.Salvage != nil {
+		d.LastIndex = max(from.Salvage.Index, d.Database.Index)
+	}
+	from.data = d
+	return from, nil
 }
 
 // crashTime is how long an etcd that crashes at its start may lock its data.
@@ -191,79 +256,4 @@ func (s *Search) save(ctx context.Context, r save.Request) (*Source, error) {
 	}
 	s.loans = append(s.loans, loan)
 	return &Source{Name: cmp.Or(r.From, plan.Node.Name), Revision: loan.Revision, Complete: loan.Complete, Salvage: loan.Salvage, Loan: loan}, nil
-}
-
-// given returns the argument, or nil.
-func (s *Search) given(ctx context.Context) (*Source, error) {
-	if s.Argument == "" {
-		return nil, nil
-	}
-	found, err := s.describe(ctx, s.Argument)
-	if err != nil {
-		return nil, err
-	}
-	ours := slices.ContainsFunc(s.Plane.Nodes, func(n topology.Node) bool { return n.Member != nil && slices.Contains(found.Members, n.Member.ID) })
-	return &Source{Name: s.Argument, Path: s.Argument, Revision: found.Revision, Time: found.Time, Backup: true, argument: true, foreign: !ours}, nil
-}
-
-func (s *Search) describe(ctx context.Context, path string) (found topology.Snapshot, err error) {
-	if !nodepath.Is(path) {
-		found = fleet.ReadSnapshots(path)[0]
-		return found, found.Err
-	}
-	remote, err := restore.OpenRemote(ctx, s.Fleet, s.Plane, restore.Request{Snapshot: path})
-	if err != nil {
-		return found, err
-	}
-	found.Revision, found.Time = remote.Revision, remote.Taken
-	for _, m := range remote.Members {
-		found.Members = append(found.Members, fmt.Sprintf("%x", m.ID))
-	}
-	return found, nil
-}
-
-// newestBackup returns the newest of the argument, the installed archive and the older data on the nodes, or nil. It only reads
-// those that can improve on own, the members' data. given and own may be nil.
-func (s *Search) newestBackup(ctx context.Context, given, own *Source) (*Source, error) {
-	best := given
-	useful := func(revision int64) bool {
-		return (best == nil || revision > best.Revision) && (own == nil || own.Partial() || revision > own.Revision)
-	}
-	if url := s.Plane.Verdict.Archive; url != "" {
-		archived, err := s.archived(ctx, url, useful)
-		if err != nil && given == nil && own == nil { // all else may be months older
-			return nil, err
-		} else if err != nil {
-			s.pass("the archive may be newer, but", err)
-		}
-		best = s.better(best, archived)
-	}
-	if old := s.Plane.Verdict.Older; old != nil && useful(old.Revision) && s.Fleet.Set == nil {
-		dir := nodepath.Path{Node: s.Plane.Verdict.OlderOn, File: old.Path}.String()
-		copied, err := s.save(ctx, save.Request{From: dir})
-		if err != nil {
-			s.pass(dir, err)
-			return best, nil
-		}
-		copied.Backup, copied.Time, copied.foreign = true, old.Written, copied.Loan.ClusterID != s.Plane.ClusterID
-		best = s.better(best, copied)
-	}
-	return best, nil
-}
-
-// archived returns the state of an archive, or nil if its revision is not useful.
-func (s *Search) archived(ctx context.Context, url string, useful func(int64) bool) (*Source, error) {
-	highest, err := s.Archives.Highest(ctx, url)
-	if err != nil || !useful(highest) {
-		return nil, err
-	}
-	path, err := s.Archives.File(ctx, url)
-	if err != nil {
-		return nil, err
-	}
-	found, err := s.describe(ctx, path)
-	if err != nil {
-		return nil, err
-	}
-	return &Source{Name: url, Path: path, Revision: found.Revision, Time: found.Time, Backup: true}, nil
 }

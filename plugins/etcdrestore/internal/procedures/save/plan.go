@@ -11,6 +11,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/nodepath"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
@@ -159,6 +160,8 @@ func (c chooser) withoutQuorum() (*Plan, error) {
 		return nil, hint.New(fmt.Errorf("%w: %s", ErrNoSource, strings.TrimSuffix(v.Message, ".")), "check the status: %s", c.status)
 	case s == nil && len(c.voters(topology.Damaged)) == 1 && (c.Base != "" || c.AllowDataLoss):
 		return c.stopped(c.voters(topology.Damaged)[0], "no other member has a log", c.Tail), nil
+	case s == nil && c.Base != "" && c.longestLog() != nil:
+		return c.stopped(c.longestLog(), "its log reaches furthest of the remaining members", c.Tail), nil
 	case s == nil:
 		return nil, hint.New(ErrNoSource, "check the status: %s", c.status)
 	case s.Running:
@@ -167,6 +170,9 @@ func (c chooser) withoutQuorum() (*Plan, error) {
 		p := c.salvage(s, "its log reaches furthest of a majority", cmp.Or(c.Tail, string(salvage.TailInclude)))
 		p.complete = p.Request.Tail == string(salvage.TailInclude)
 		return p, nil
+	case c.Tail == "" && c.plane.Node(s.From).Report.Data.Guessed:
+		likely := nodepath.Path{Node: s.From, File: c.plane.Node(s.From).Report.Data.Path}
+		return nil, hint.New(fmt.Errorf("%w: %s", salvage.ErrNoMajority, v.Message), "name the directory, such as: --tail include --node %s", hint.Path(likely.String()))
 	case c.Tail == "":
 		return nil, hint.New(fmt.Errorf("%w: %s", salvage.ErrNoMajority, v.Message),
 			"bring more members back; without them, --tail include keeps everything in the log of %s", s.From)
@@ -174,6 +180,21 @@ func (c chooser) withoutQuorum() (*Plan, error) {
 		return nil, hint.New(fmt.Errorf("%w: the data on %s is damaged", ErrNoSource, s.From), "save the readable part: --allow-partial")
 	}
 	return c.salvage(s, "its log reaches furthest of the remaining members", c.Tail), nil
+}
+
+// longestLog returns the damaged voter whose log Raft would elect, or nil if no log can be read.
+func (c chooser) longestLog() (best *topology.Node) {
+	var longest rules.LogEnd
+	for _, n := range c.voters(topology.Damaged) {
+		log := n.Report.Data.Log
+		if log == nil {
+			continue
+		}
+		if end := (rules.LogEnd{Term: log.LastTerm, Index: log.LastIndex}); end.Compare(longest) > 0 {
+			best, longest = n, end
+		}
+	}
+	return best
 }
 
 func (c chooser) salvage(s *topology.Salvage, why, tail string) *Plan {

@@ -42,6 +42,7 @@ func allRules() []rule {
 		{check: "Quorum", try: rejoin, danger: neededForQuorum, text: "the other members have no quorum", vital: true},
 		{check: "Members", try: rejoin, danger: down(flag("--name=other")), text: "is the address of member etcd-2", vital: true},
 		{check: "EtcdVersion", try: rejoin, danger: down(image("3.6.5")), text: "cannot join members with version 3.7"},
+		{check: "EtcdFlags", try: rejoin, danger: down(flag("--force-new-cluster")), text: "removes all other members", vital: true},
 		{check: "Learners", try: rejoin, danger: down(otherLearner), text: "no further learner"},
 		{check: "DiskSpace", try: rejoin, danger: down(smallDisk("100m")), text: "the copy of the data needs"},
 		{check: "EtcdCertificates", try: rejoin, danger: down(expired), text: "expired"},
@@ -49,6 +50,7 @@ func allRules() []rule {
 		{check: "NewerData", try: rejoin, danger: down(newerData), text: "may have lost their data", notOnHosts: "the data of Kubernetes decides"},
 
 		{check: "EtcdVersion", try: restore("EtcdVersion"), danger: image("3.5.13"), text: "can lose revisions"},
+		{check: "EtcdFlags", try: restore("EtcdFlags"), danger: flag("--force-new-cluster"), text: "removes all other members"},
 		{check: "Quota", try: restore("Quota"), danger: flag("--quota-backend-bytes=1000"), text: "allows 1000"},
 		{check: "DiskSpace", try: restore("FreeSpace"), danger: down(smallDisk("200m")), text: "free"},
 		{check: "EtcdCertificates", try: restore("EtcdCertificates"), danger: expired, text: "expired"},

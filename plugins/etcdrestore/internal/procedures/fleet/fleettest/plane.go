@@ -29,7 +29,7 @@ type Rooted struct {
 	Root, state string
 	Before      func(args []string) // called before each command; may be nil
 
-	Unprivileged bool // the login on the node is not root
+	Amend func(*topology.Report) // sets the facts that a directory cannot have, such as a kubelet; may be nil
 
 	Bytes *atomic.Int64 // of all requests and answers
 }
@@ -64,7 +64,10 @@ func (r *Rooted) runStatus(ctx context.Context, c transport.Command) error {
 	if json.Unmarshal(answer.Bytes(), &status) != nil {
 		return err
 	}
-	status.Root = !r.Unprivileged
+	status.Root = true
+	if r.Amend != nil {
+		r.Amend(&status.Report)
+	}
 	return errors.Join(err, json.NewEncoder(out).Encode(status))
 }
 

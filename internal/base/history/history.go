@@ -1,0 +1,83 @@
+// Package history compares copies of a cluster's data. A restore begins a new history, in which the same revision can mean
+// other data. So only the revisions of one history show which copy is newer.
+//
+// A restore with etcd's default token keeps the IDs of the cluster and its members. So equal IDs prove nothing, and the
+// package also searches for facts that one history cannot have. It does not read the keys.
+package history
+
+import (
+	"slices"
+	"time"
+)
+
+// Copy describes the data of a member, a directory or a backup. Zero means that a field is not known.
+type Copy struct {
+	ClusterID string
+	Members   []string // IDs of some of its members
+
+	Revision int64
+	Database Point
+
+	Committed uint64 // last raft entry that is known to be committed
+	LastIndex uint64 // last raft entry that it contains
+
+	Began   time.Time // when its files were created; for a backup, when it was taken
+	Written time.Time // of its last change
+}
+
+// Point is the state of an intact database.
+type Point struct {
+	Revision int64
+	Index    uint64 // last raft entry that was applied
+}
+
+// leadsTo reports whether later raft entries can turn p into q. Each entry creates at most one revision. A restore keeps the
+// revision, and counts the entries from the beginning.
+func (p Point) leadsTo(q Point) bool {
+	return p.Index <= q.Index && p.Revision <= q.Revision && uint64(q.Revision-p.Revision) <= q.Index-p.Index
+}
+
+// SameIDs reports whether no ID shows that two copies are from different clusters.
+func (c Copy) SameIDs(other Copy) bool {
+	if c.ClusterID != "" && other.ClusterID != "" {
+		return c.ClusterID == other.ClusterID
+	}
+	return !Disjoint(c.Members, other.Members)
+}
+
+// Disjoint reports whether two lists of IDs are both known, and have none in common.
+func Disjoint(a, b []string) bool {
+	shared := slices.ContainsFunc(a, func(id string) bool { return slices.Contains(b, id) })
+	return len(a) > 0 && len(b) > 0 && !shared
+}
+
+// SameHistory reports whether all known facts of two copies fit into one history.
+func (c Copy) SameHistory(other Copy) bool {
+	p, q := c.Database, other.Database
+	if p.Index > 0 && q.Index > 0 && !p.leadsTo(q) && !q.leadsTo(p) {
+		return false
+	}
+	return c.SameIDs(other) && !c.wentBackFrom(other) && !other.wentBackFrom(c)
+}
+
+// wentBackFrom reports whether c has begun after the end of the other copy, and has a lower revision.
+func (c Copy) wentBackFrom(other Copy) bool {
+	return other.EndsBefore(c.Began) && c.Revision > 0 && c.Revision < other.Revision
+}
+
+// EndsBefore reports whether the last change is known to be before a time. The reports of nodes only have whole seconds.
+func (c Copy) EndsBefore(t time.Time) bool {
+	return !c.Written.IsZero() && c.Written.Unix() < t.Unix()
+}
+
+// Ahead reports whether c has writes that another copy of the same history lacks.
+func (c Copy) Ahead(other Copy) bool {
+	return c.Revision > other.Revision || other.LastIndex > 0 && c.Committed > other.LastIndex
+}
+
+// abandonTime is how long a cluster has to continue without a directory until that counts as given up. A directory that is
+// moved aside during an outage may have the newest writes.
+const abandonTime = 24 * time.Hour
+
+// AbandonedFor reports whether the other copy was still written long after the last change of c.
+func (c Copy) AbandonedFor(other Copy) bool { return c.EndsBefore(other.Written.Add(-abandonTime)) }

@@ -1,0 +1,88 @@
+package topology
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/internal/base/history"
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
+	"github.com/etcd-restore/etcd-restore/pkg/node"
+)
+
+// Found is a directory with data of etcd that no manifest names.
+type Found struct {
+	Path     string    `json:"path"`
+	Revision int64     `json:"revision"` // of the last change in its database, 0 if the database cannot be read
+	Written  time.Time `json:"written"`  // when it was last written
+
+	Began     time.Time `json:"began,omitzero"`      // when etcd or a restore created its content
+	ClusterID string    `json:"clusterID,omitempty"` // hexadecimal
+	MemberID  string    `json:"memberID,omitempty"`  // hexadecimal
+	Replaced  bool      `json:"replaced,omitempty"`  // a restore or a rejoin has given the node other data since it was written
+	Unstarted bool      `json:"unstarted,omitempty"` // another program has restored it from a snapshot, and etcd has never written to it
+}
+
+// othersOf returns the data directories that were found, without the one that etcd uses.
+func othersOf(found []node.Found, used string) (others []Found) {
+	for _, f := range found {
+		if f.Path == used {
+			continue
+		}
+		others = append(others, Found{
+			Path: f.Path, Revision: f.Source.Changed(), Replaced: f.Replaced, Unstarted: f.Unstarted,
+			Began: f.Began.UTC().Truncate(time.Second), Written: f.Written.UTC().Truncate(time.Second),
+			ClusterID: jsonfield.ID(f.Source.ClusterID), MemberID: jsonfield.ID(f.Source.MemberID),
+		})
+	}
+	slices.SortStableFunc(others, func(a, b Found) int { return cmp.Compare(b.Revision, a.Revision) })
+	return others
+}
+
+// Copy returns the facts by which the directory is compared with other data.
+func (f Found) Copy() history.Copy {
+	c := history.Copy{ClusterID: f.ClusterID, Revision: f.Revision, Began: f.Began, Written: f.Written}
+	if f.MemberID != "" {
+		c.Members = []string{f.MemberID}
+	}
+	return c
+}
+
+// Directories returns the other directories of the node that contain keys, including kubeadm's copies. r may be nil.
+func (r *Report) Directories() []Found {
+	if r == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Concat(r.Data.Others, r.BackupData), func(f Found) bool { return f.Revision <= firstRevision })
+}
+
+// setAside returns the best data of etcd in another directory than the current one, or nil. Of two recent histories, the
+// later one may be an etcd that has started empty, so it returns the longer one.
+func (c *ControlPlane) setAside() (at *Node, best Found) {
+	for i := range c.Nodes {
+		n := &c.Nodes[i]
+		for _, f := range n.Report.Directories() {
+			if f.succeeds(best) || f.Revision > best.Revision && !best.succeeds(f) {
+				at, best = n, f
+			}
+		}
+	}
+	return at, best
+}
+
+// succeeds reports whether the cluster has left the history of the other directory long ago, and has continued in f.
+func (f Found) succeeds(other Found) bool {
+	current := !f.Replaced && !f.Unstarted
+	return current && other.Copy().AbandonedFor(f.Copy()) && !f.Copy().SameHistory(other.Copy())
+}
+
+// candidates lists the directories of which one has the current data of a node without a manifest.
+func (r *Report) candidates() string {
+	all := []string{fmt.Sprintf("%s at revision %d", r.Data.Path, r.Data.Revision)}
+	for _, f := range r.Data.Others {
+		all = append(all, fmt.Sprintf("%s at revision %d", f.Path, f.Revision))
+	}
+	return english.List(all)
+}

@@ -1,0 +1,148 @@
+package remedy
+
+import (
+	"context"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/history"
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
+	"github.com/etcd-restore/etcd-restore/pkg/preflight"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/save"
+)
+
+// given returns the argument, or nil.
+func (s *Search) given(ctx context.Context) (*Source, error) {
+	if s.Argument == "" {
+		return nil, nil
+	}
+	from := &Source{Name: s.Argument, Path: s.Argument, argument: true}
+	if err := s.describe(ctx, from); err != nil {
+		return nil, err
+	}
+	return s.offer(from), nil
+}
+
+// describe sets the facts of a backup from its snapshot.
+func (s *Search) describe(ctx context.Context, from *Source) error {
+	request, read := restore.Request{Snapshot: from.Path, Loan: from.Loan}, s.readLocal
+	if request.OnNode() {
+		read = s.readRemote
+	}
+	found, authorities, err := read(ctx, request)
+	if err != nil {
+		return err
+	}
+	from.Backup, from.Revision, from.Time = true, found.Revision, found.Time
+	from.data = data{Copy: found.Copy(), name: from.Name}
+	from.OtherCA = history.Disjoint(authorities, s.authorities())
+	return nil
+}
+
+// offer returns a backup, and records it for SetAsideBy. The writes of another cluster are no loss.
+func (s *Search) offer(from *Source) *Source {
+	if !from.OtherCA {
+		s.read = append(s.read, from.data)
+	}
+	return from
+}
+
+// authorities returns the digests of the CAs on all nodes.
+func (s *Search) authorities() (all []string) {
+	for _, n := range s.Plane.Nodes {
+		if n.Report != nil {
+			all = append(all, n.Report.Authorities...)
+		}
+	}
+	return all
+}
+
+func (s *Search) readLocal(ctx context.Context, r restore.Request) (found topology.Snapshot, authorities []string, err error) {
+	found = fleet.ReadSnapshots(r.Snapshot)[0]
+	if found.Err != nil || len(s.authorities()) == 0 {
+		return found, nil, found.Err
+	}
+	excerpt, err := preflight.TakeExcerpt(ctx, r.Snapshot)
+	if isDamage(err) { // the plan refuses the file, if the members have nothing better
+		return found, nil, nil
+	} else if err != nil {
+		return found, nil, err
+	}
+	return found, excerpt.Authorities, nil
+}
+
+func (s *Search) readRemote(ctx context.Context, r restore.Request) (found topology.Snapshot, authorities []string, err error) {
+	remote, err := restore.OpenRemote(ctx, s.Fleet, s.Plane, r)
+	if err != nil {
+		return found, nil, err
+	}
+	found.Revision, found.Index, found.Time = remote.Revision, remote.Index, remote.Taken
+	for _, m := range remote.Members {
+		if m.ID != 0 {
+			found.Members = append(found.Members, jsonfield.ID(m.ID))
+		}
+	}
+	return found, remote.Excerpt.Authorities, nil
+}
+
+// newestBackup returns the newest of the argument, the installed archive and the older data on the nodes, or nil. It only reads
+// those that can improve on own, the members' data. given and own may be nil.
+func (s *Search) newestBackup(ctx context.Context, given, own *Source) (*Source, error) {
+	best := given
+	useful := func(end history.Copy) bool {
+		afterBest := best == nil || best.OtherCA || end.Revision > best.Revision || !end.SameHistory(best.data.Copy)
+		return afterBest && (own == nil || own.Partial() || end.Revision > own.Revision)
+	}
+	if url := s.Plane.Verdict.Archive; url != "" {
+		archived, err := s.archived(ctx, url, useful)
+		if err != nil && given == nil && own == nil { // all else may be months older
+			return nil, err
+		} else if err != nil {
+			s.pass("the archive may be newer, but", err)
+		}
+		best = s.better(best, archived)
+	}
+	if old := s.Plane.Verdict.Older; old != nil && useful(history.Copy{Revision: old.Revision}) && s.Fleet.Set == nil {
+		dir := directoryData(s.Plane.Verdict.OlderOn, *old)
+		copied, err := s.directory(ctx, dir)
+		if err != nil {
+			s.pass(dir.name, err)
+		}
+		best = s.better(best, copied)
+	}
+	return best, nil
+}
+
+// directory returns the salvage of a directory on a node.
+func (s *Search) directory(ctx context.Context, dir data) (*Source, error) {
+	from, err := s.save(ctx, save.Request{From: dir.name})
+	if err != nil {
+		return nil, err
+	}
+	if err := s.describe(ctx, from); err != nil {
+		return nil, err
+	}
+	dir.Members, dir.Revision = from.data.Members, from.Revision
+	from.data, from.Time = dir, dir.Written
+	return s.offer(from), nil
+}
+
+// archived returns the state of an archive, or nil if its end is not useful.
+func (s *Search) archived(ctx context.Context, url string, useful func(history.Copy) bool) (*Source, error) {
+	highest, last, err := s.Archives.End(ctx, url)
+	if err != nil || !useful(history.Copy{Revision: highest, Began: last, Written: last}) {
+		return nil, err
+	}
+	from := &Source{Name: url}
+	if from.Path, err = s.Archives.File(ctx, url); err != nil {
+		return nil, err
+	}
+	if err := s.describe(ctx, from); err != nil {
+		return nil, err
+	}
+	if last.Before(from.Time) { // without objects of Kubernetes, the file has the time of its download
+		from.Time, from.data.Began, from.data.Written = last, last, last
+	}
+	return s.offer(from), nil
+}

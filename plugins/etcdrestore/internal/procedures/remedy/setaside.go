@@ -1,0 +1,168 @@
+package remedy
+
+import (
+	"slices"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/history"
+	"github.com/etcd-restore/etcd-restore/internal/base/nodepath"
+	"github.com/etcd-restore/etcd-restore/pkg/revision"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+)
+
+// SetAside is readable data that a remedy does not keep in the cluster, and that has or may have writes of its own.
+type SetAside struct {
+	Name     string    `json:"name"`                // a member, a directory of a node, a file or an archive
+	Revision int64     `json:"revision"`            // 0 if only the log can be read
+	Index    uint64    `json:"raftIndex,omitempty"` // last committed entry in the log of a stopped member
+	Time     time.Time `json:"time,omitzero"`       // of a backup or a directory
+	Risk     Risk      `json:"risk,omitempty"`      // loss: it reaches further; divergent: it may have another history; absent: it was given up earlier
+}
+
+// data is a copy of the cluster's data that a remedy can keep or set aside.
+type data struct {
+	history.Copy
+	name      string
+	member    bool            // it is the current data of a node
+	directory *topology.Found // nil for other data
+}
+
+// memberData returns the current data of a node with a report. It may have changed until the report.
+func memberData(n *topology.Node) data {
+	d, h := n.Report.Data, n.Report.Health
+	c := history.Copy{ClusterID: d.ClusterID, Revision: max(d.Revision, h.Revision), LastIndex: h.RaftIndex, Written: n.Report.Time}
+	for _, m := range d.Members {
+		c.Members = append(c.Members, m.ID)
+	}
+	if d.MemberID != "" {
+		c.Members = append(c.Members, d.MemberID)
+	}
+	if d.Remains == nil {
+		c.Database = history.Point{Revision: d.Revision, Index: d.ConsistentIndex}
+	}
+	if d.Log != nil {
+		c.Committed = d.Log.Commit
+	}
+	if d.Began != nil {
+		c.Began = *d.Began
+	}
+	return data{Copy: c, name: n.Name, member: true}
+}
+
+// hasWrites reports whether the database or the log of a node can be read, and has more than etcd creates by itself.
+func hasWrites(n *topology.Node) bool {
+	if n.Report == nil || !n.Report.Role.HasEtcd() || n.Report.StartedEmpty() || n.State == topology.Emptied {
+		return false
+	}
+	log := n.Report.Data.Log
+	return n.Report.Revision() > 1 || log != nil && log.LastTerm > 1 // the first leader has term 2
+}
+
+func directoryData(node string, f topology.Found) data {
+	return data{Copy: f.Copy(), name: nodepath.Path{Node: node, File: f.Path}.String(), directory: &f}
+}
+
+// directories returns the data in the other directories of a node.
+func directories(n *topology.Node) (all []data) {
+	for _, f := range n.Report.Directories() {
+		all = append(all, directoryData(n.Name, f))
+	}
+	return all
+}
+
+// setAside is the rule for every remedy. It returns the other data that reaches further than the kept data, or has another history.
+func setAside(kept data, others []data) (all []SetAside) {
+	for _, other := range others {
+		listed := slices.ContainsFunc(all, func(a SetAside) bool { return a.Name == other.name })
+		switch {
+		case listed, other.name == kept.name, other.precedes(kept):
+		case other.SameHistory(kept.Copy) && !other.Ahead(kept.Copy):
+		case other.givenUpFor(kept):
+			all = append(all, other.aside(""))
+		case other.SameHistory(kept.Copy):
+			all = append(all, other.aside(Loss))
+		default:
+			all = append(all, other.aside(Divergent))
+		}
+	}
+	return all
+}
+
+// precedes reports whether a backup or a directory is older than the kept data by each measure. Its history is then irrelevant.
+func (d data) precedes(kept data) bool {
+	if d.member || d.Revision > kept.Revision {
+		return false
+	}
+	if d.directory != nil {
+		return d.directory.Unstarted || d.EndsBefore(kept.Began)
+	}
+	return d.EndsBefore(kept.Began) || kept.Revision-d.Revision >= revision.Margin // a file may have the time of its download
+}
+
+// givenUpFor reports whether d is a directory that the user has replaced in an earlier run, or has abandoned long ago.
+func (d data) givenUpFor(kept data) bool {
+	return d.directory != nil && (d.directory.Replaced || d.AbandonedFor(kept.Copy))
+}
+
+func (d data) aside(risk Risk) SetAside {
+	a := SetAside{Name: d.name, Revision: d.Revision, Risk: risk}
+	if d.member {
+		a.Index = d.Committed
+	} else {
+		a.Time = d.Written
+	}
+	return a
+}
+
+// servedData returns the data of the serving member that reaches furthest, apart from those that rejoin.
+func (r *Remedy) servedData() (best data) {
+	for i := range r.Plane.Nodes {
+		n := &r.Plane.Nodes[i]
+		if n.State == topology.Serving && n.Voter() && !slices.Contains(r.Members, n.Name) && n.Report.Health.RaftIndex >= best.LastIndex {
+			best = memberData(n)
+		}
+	}
+	return best
+}
+
+// compareRejoining sets the risks of a rejoin. Only a damaged member that the quorum still lists can pass for a part of its
+// history: the quorum has rejected intact data, and a restore by hand gives a cluster the ID of the nodes that it has left out.
+func (r *Remedy) compareRejoining() {
+	served := r.servedData()
+	r.Served = served.Revision
+	for _, name := range r.Members {
+		n := r.Plane.Node(name)
+		others := directories(n)
+		switch {
+		case !hasWrites(n):
+		case n.State == topology.Damaged && n.Member != nil:
+			others = append(others, memberData(n))
+		default:
+			r.SetAside = append(r.SetAside, memberData(n).aside(Divergent))
+		}
+		r.SetAside = append(r.SetAside, setAside(served, others)...)
+	}
+	r.addRisks(r.SetAside)
+}
+
+func (r *Remedy) addRisks(all []SetAside) {
+	for _, a := range all {
+		r.risk(a.Risk, a.Risk != "")
+	}
+}
+
+// SetAsideBy returns the data that a restore from a source sets aside.
+func (s *Search) SetAsideBy(from *Source) []SetAside {
+	if s.Deleted() { // the user goes back on purpose
+		return nil
+	}
+	others := slices.Clone(s.read)
+	for i := range s.Plane.Nodes {
+		n := &s.Plane.Nodes[i]
+		if hasWrites(n) {
+			others = append(others, memberData(n))
+		}
+		others = append(others, directories(n)...)
+	}
+	return setAside(from.data, others)
+}
