@@ -63,6 +63,27 @@ func (l layout) leaf(n int) []byte {
 	return all[(n+len(all))%len(all)]
 }
 
+// appendTree appends a page and all pages below it to another database, as a commit writes them before its meta page. It
+// returns the new number of the page.
+func (l layout) appendTree(db, page []byte) (_ []byte, id uint64) {
+	overflow := int(binary.LittleEndian.Uint32(page[12:]))
+	page = bytes.Clone(l[number(page)*len(page):][:(1+overflow)*len(page)])
+	for _, e := range elements(page) {
+		child := e[8:]
+		if page[8] == 2 { // in a leaf, only a bucket that is not inline has a page
+			child = e[binary.LittleEndian.Uint32(e[4:])+binary.LittleEndian.Uint32(e[8:]):]
+			if e[0] != 1 || number(child) == 0 {
+				continue
+			}
+		}
+		db, id = l.appendTree(db, l.page(number(child)))
+		binary.LittleEndian.PutUint64(child, id)
+	}
+	id = uint64(len(db) / os.Getpagesize())
+	binary.LittleEndian.PutUint64(page, id)
+	return append(db, page...), id
+}
+
 // wipe zeroes all pages that contain a text, also free ones.
 func (l layout) wipe(text string) {
 	for page := range slices.Chunk(l, os.Getpagesize()) {
@@ -304,9 +325,7 @@ func (r *recording) testTopAfterCompaction(t *testing.T) {
 func (r *recording) testStaleRoot(t *testing.T) {
 	cfg, db := r.damaged(t, func(layout) {}), bytes.Clone(r.states[5])
 	for commits, later := range []layout{r.states[20], r.states[25]} {
-		for _, page := range [][]byte{later.root(), later.leaf(-1), later.leaf(-2)} {
-			db = append(binary.LittleEndian.AppendUint64(db, uint64(len(db)/len(page))), page[8:]...)
-		}
+		db, _ = later.appendTree(db, later.root())
 		overwrite(t, datadir.DBPath(cfg.Sources[0].Dir), db)
 		if report, err := Examine(t.Context(), cfg); err != nil || report.Directories[0].Sound != (commits == 0) {
 			t.Errorf("%d later commits: %v, %+v", commits+1, err, report)
