@@ -94,7 +94,7 @@ type Etcd struct {
 	ListenClientURLs []string
 	InitialCluster   string
 	Quota            int64 // in bytes; the default if the flag is not set
-	ForceNewCluster  bool  // each start removes all other members; false if that is not known
+	ForceNewCluster  bool  // each start removes all other members; if the settings cannot be read, also with Err, that of the running process
 	FlagsErr         error // why some of the fields from the flags are missing
 
 	Storage    staticpod.Storage

@@ -85,11 +85,13 @@ func startedAs(p *process.Process) Etcd {
 // complete adds the values that are only known from the running process. FlagsErr and StorageErr are not
 // cleared, because the next process will be started from the same manifest or unit.
 func (e *Etcd) complete(running *Etcd) {
+	if running != nil && (e.Err != nil || e.FlagsErr != nil) {
+		e.ForceNewCluster = e.ForceNewCluster || running.ForceNewCluster
+	}
 	if running == nil || e.FlagsErr == nil {
 		return
 	}
 	e.Name, e.InitialCluster, e.Quota = running.Name, running.InitialCluster, running.Quota
-	e.ForceNewCluster = e.ForceNewCluster || running.ForceNewCluster
 	e.PeerURLs, e.ListenPeerURLs = running.PeerURLs, running.ListenPeerURLs
 	e.ClientURLs, e.ListenClientURLs = running.ClientURLs, running.ListenClientURLs
 	if len(e.Files) == 0 && !e.Runner().LikeKubeadm() {

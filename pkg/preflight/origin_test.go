@@ -1,16 +1,18 @@
 package preflight_test
 
 import (
+	"fmt"
 	"os"
 	"testing"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/identity"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
-	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -26,12 +28,17 @@ func TestSnapshotOrigin(t *testing.T) {
 			kit.Must(t, fixture.Write(w.snapshot, o))
 		}
 	}
-	signedBy := func(authority string) func(*testing.T, *world) {
+	withCA := func(trusted bool) func(*testing.T, *world) {
 		return func(t *testing.T, w *world) {
-			excerpt, err := preflight.TakeExcerpt(t.Context(), w.snapshot)
+			ca, err := os.ReadFile(etcdtest.NewTLS(t).CA())
 			kit.Must(t, err)
-			excerpt.Authorities, w.request.Snapshot.Excerpt = []string{authority}, excerpt
-			w.facts = func(f *node.Facts) { f.Live.Emptied, f.Authorities = true, []string{"old", "new"} }
+			publish := clientv3.OpPut("/registry/configmaps/kube-system/kube-root-ca.crt", fmt.Sprintf(`{"data":{"ca.crt":%q}}`, ca))
+			kit.Must(t, os.WriteFile(w.snapshot, snapshotOf(t, etcdtest.V37, stored(t, uid), publish), 0o600))
+			authorities := []string{"another"}
+			if trusted {
+				authorities = append(authorities, identity.Authorities(ca)...)
+			}
+			w.facts = func(f *node.Facts) { f.Live.Emptied, f.Authorities = true, authorities }
 		}
 	}
 	try(t, "SnapshotOrigin", map[string]wrong{
@@ -49,8 +56,8 @@ func TestSnapshotOrigin(t *testing.T) {
 			},
 			want: skips("has started an empty cluster"),
 		},
-		"no old data, and the same CA": {change: signedBy("old")},
-		"no old data, and another CA":  {change: signedBy("other"), want: warnings("has another CA")},
+		"no old data, and the same CA": {change: withCA(true)},
+		"no old data, and another CA":  {change: withCA(false), want: warnings("has another CA")},
 		"another prefix": {
 			change: func(t *testing.T, w *world) { w.component(t, "kube-apiserver", "--etcd-prefix=/elsewhere") },
 			want:   fails("it has no namespace kube-system"),

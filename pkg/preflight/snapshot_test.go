@@ -12,6 +12,8 @@ import (
 
 	"github.com/coreos/go-semver/semver"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
@@ -162,12 +164,14 @@ func realSnapshot(t *testing.T, v etcdtest.Version) []byte {
 }
 
 // snapshotOf returns a snapshot of a real etcd with the namespace kube-system.
-func snapshotOf(t *testing.T, v etcdtest.Version, namespace string) []byte {
+func snapshotOf(t *testing.T, v etcdtest.Version, namespace string, more ...clientv3.Op) []byte {
 	t.Helper()
 	c := etcdtest.New(t, etcdtest.Config{Version: v, Size: 1})
 	c.Start(t)
 	client := c.Client(t)
 	_, err := client.Put(t.Context(), "/registry/namespaces/kube-system", namespace)
+	kit.Must(t, err)
+	_, err = client.Txn(t.Context()).Then(more...).Commit()
 	kit.Must(t, err)
 	r, err := client.Snapshot(context.WithoutCancel(t.Context()))
 	kit.Must(t, err)

@@ -22,7 +22,8 @@ func facts() map[string]func(*topology.Report) {
 			for i := range r.Manifests.Components {
 				r.Manifests.Components[i].File, r.Manifests.Components[i].Changed = "", nil
 			}
-			r.Etcd, r.APIServer = topology.Etcd{Error: r.Manifests.Error}, topology.APIServer{Error: r.Manifests.Error}
+			forced := r.Etcd.ForceNewCluster && r.Data.InUse // the process shows its flags
+			r.Etcd, r.APIServer = topology.Etcd{Error: r.Manifests.Error, ForceNewCluster: forced}, topology.APIServer{Error: r.Manifests.Error}
 			r.Data.Assumed = !r.Data.InUse
 		},
 		"what etcd answers": func(r *topology.Report) {

@@ -16,6 +16,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/systemd"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
@@ -185,6 +186,7 @@ type Data struct {
 	Remains         *Remains `json:"remains,omitempty"` // if the database is damaged, outdated or missing
 
 	Began     *time.Time `json:"began,omitempty"`     // when etcd created the data
+	ShortLog  bool       `json:"shortLog,omitempty"`  // pages of the database show writes that the log has lost
 	Forgotten bool       `json:"forgotten,omitempty"` // the member had other data before, and continues without it
 
 	Barrier   string   `json:"barrier,omitempty"`   // Path or WALPath, if a barrier keeps etcd from starting there
@@ -351,7 +353,7 @@ func archiverOf(f *node.Facts) *archiverstatus.Status {
 func etcdOf(e node.Etcd) Etcd {
 	if e.Err != nil {
 		return Etcd{
-			Error: e.Err.Error(), Reason: reason.Of(e.Err), RunBy: e.RunBy,
+			Error: e.Err.Error(), Reason: reason.Of(e.Err), RunBy: e.RunBy, ForceNewCluster: e.ForceNewCluster,
 			PeerURLs: []string{}, ClientURLs: []string{}, ListenPeerURLs: []string{}, ListenClientURLs: []string{},
 		}
 	}
@@ -551,6 +553,7 @@ func dataOf(f *node.Facts) Data {
 	} else {
 		s.Unchecked = jsonfield.Error(d.CheckErr)
 	}
+	s.ShortLog = errors.Is(d.CheckErr, repair.ErrShortLog)
 	s.Unread = isSystemError(d.Err) || isSystemError(d.SourceErr)
 	s.Others = othersOf(d.Found, d.Dir.Path)
 	_, known := d.Dir.FreeSpace()

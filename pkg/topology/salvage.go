@@ -85,7 +85,7 @@ func (c *ControlPlane) byElection(from *Node) *Salvage {
 		if n.State == Damaged && (!n.Report.onlyDatabaseDamaged() || d.ClusterID != own.ClusterID) || d.Log.compare(own.Log) > 0 {
 			continue
 		}
-		if compared = append(compared, n); !d.Forgotten && !d.Guessed {
+		if compared = append(compared, n); !d.Forgotten && !d.Guessed && !d.ShortLog {
 			votes++
 		}
 	}
@@ -93,7 +93,7 @@ func (c *ControlPlane) byElection(from *Node) *Salvage {
 		needed = max(needed, rules.Majority(own.Remains.Voters))
 	}
 	s := c.salvageOf(from, compared)
-	s.Majority = votes >= needed && !own.Guessed && (own.Remains == nil || own.Remains.Voters > 0)
+	s.Majority = votes >= needed && !own.Guessed && !own.ShortLog && (own.Remains == nil || own.Remains.Voters > 0)
 	s.Complete = s.Majority && !s.Damaged && own.Unchecked == ""
 	return s
 }
@@ -105,8 +105,8 @@ func (c *ControlPlane) salvageOf(from *Node, compared []*Node) *Salvage {
 	}
 	r := from.Report
 	s := &Salvage{
-		From: from.Name, Nodes: []string{from.Name}, Running: from.State.up(), Damaged: from.State == Damaged, Revision: r.Revision(),
-		Repair: r.onlyDatabaseDamaged(),
+		From: from.Name, Nodes: []string{from.Name}, Running: from.State.up(), Revision: r.Revision(),
+		Damaged: from.State == Damaged || r.Data.ShortLog, Repair: r.onlyDatabaseDamaged(),
 	}
 	for _, n := range compared {
 		if n != from {
@@ -171,7 +171,7 @@ func (c *ControlPlane) salvageClause() string {
 	case s.Complete:
 		return fmt.Sprintf("%s, and a salvage of %s loses nothing", holds, english.List(s.Nodes))
 	case s.Majority:
-		return fmt.Sprintf("%s, and its log has every acknowledged write; a salvage shows whether its database is damaged", holds)
+		return fmt.Sprintf("%s, and no log of a majority reaches further; a salvage shows whether its database is damaged", holds)
 	}
 	var others []string
 	for i := range c.Nodes {

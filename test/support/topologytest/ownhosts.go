@@ -58,7 +58,6 @@ func etcdOnly(r *topology.Report, unit bool) {
 		r.Role.APIServer, r.Layout.Name = true, "none"
 	}
 	r.APIServer, r.Authorities = topology.APIServer{Error: "no manifest of kube-apiserver"}, nil
-	r.Data.UpgradeData = "" // a node learns it from its own API server
 	r.Manifests.Components = r.Manifests.Components[:1]
 	if !unit {
 		return

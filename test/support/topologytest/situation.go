@@ -303,6 +303,10 @@ func toOne() map[string]func(*topology.Input, int) {
 		"moved by hand": report(func(r *topology.Report) { // kubeadm's configuration still names the old data
 			r.Data.Path, r.Data.UpgradeData = "/var/lib/etcd-from-backup", r.Data.Path
 		}),
+		"short log": report(func(r *topology.Report) {
+			Stopped(r, 4, 900)
+			r.Data.ShortLog, r.Data.Unchecked = true, "a page has a later write than the log"
+		}),
 		"unready": report(func(r *topology.Report) {
 			r.APIServer.Ready, r.APIServer.ReadyError = new(false), `API server not ready: "informer-sync"`
 		}),

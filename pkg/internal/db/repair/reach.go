@@ -49,19 +49,22 @@ func beyondLog(revision int64) string {
 	return fmt.Sprintf("its log does not lead to revision %d, which a page of its db has", revision)
 }
 
-// checkReach returns an error if the log ends before the intact database at path, or before any of its pages.
+// ErrShortLog is returned if the pages of an intact database show writes that its log lacks.
+var ErrShortLog = errors.New("the log has lost its end")
+
+// checkReach returns ErrShortLog if the log ends before the intact database at path, or before any of its pages.
 func checkReach(ctx context.Context, path string, log *Log, applied uint64, revision int64) error {
 	if applied > log.Info.LastIndex {
-		return errors.New(uncompared(log.Info.LastIndex, applied))
+		return fmt.Errorf("%.0w%s", ErrShortLog, uncompared(log.Info.LastIndex, applied))
 	}
 	reach, err := ReadReach(ctx, path, log, applied, revision)
 	switch {
 	case err != nil:
 		return err
 	case reach.BeyondLog != "":
-		return errors.New(reach.BeyondLog)
+		return fmt.Errorf("%.0w%s", ErrShortLog, reach.BeyondLog)
 	case reach.Revision > revision+reach.changes:
-		return errors.New(beyondLog(reach.Revision))
+		return fmt.Errorf("%.0w%s", ErrShortLog, beyondLog(reach.Revision))
 	}
 	return nil
 }

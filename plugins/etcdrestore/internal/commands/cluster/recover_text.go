@@ -130,7 +130,7 @@ func (s *screen) setSource(from *remedy.Source, search *remedy.Search) {
 		lost = append(lost, "the keys of etcd's v2 API")
 	}
 	if len(lost) == 0 && slices.Contains(s.Risks, remedy.Repair) {
-		lost = append(lost, "no acknowledged write; values that are older than the log cannot be checked")
+		lost = append(lost, "no write that is in the log; older values cannot be checked, and the disk may have lost the last writes")
 	}
 	s.Loses = cmp.Or(page.Joined("; ", lost...), "nothing: a majority of the logs proves it")
 	for _, text := range search.Passed {

@@ -46,8 +46,9 @@ With a quorum, the snapshot comes from the member with the highest revision.
 Without a quorum, it is salvaged from the data directories, including the log
 entries that are not in the databases yet. Of several stopped members, the one
 whose log reaches furthest is used. If a majority of the voters was compared,
-the snapshot contains every acknowledged write. Otherwise the end of the log may
-not be committed, and you have to choose with --tail whether to keep it.
+the snapshot contains every acknowledged write that their disks have kept.
+Otherwise the end of the log may not be committed, and you have to choose with
+--tail whether to keep it.
 
 A damaged database is repaired from its remaining pages, the log, and an older
 snapshot if you give one with --base. A loss needs --allow-data-loss.
