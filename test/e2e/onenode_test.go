@@ -13,8 +13,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
-// TestAdviceOnOneNode follows status after a restore by hand that only restarts etcd, and after a change of the host name. Then
-// it delays each sync of etcd.
+// TestAdviceOnOneNode follows status after a restore by hand that only restarts etcd, with what other recoveries by hand leave
+// in the manifest, and after a change of the host name. Then it delays each sync of etcd.
 func TestAdviceOnOneNode(t *testing.T) {
 	s := setUp(t, lab.Options{Systemd: true})
 	s.informer.Close() // the revision is about to go back
@@ -45,6 +45,17 @@ func TestAdviceOnOneNode(t *testing.T) {
 	if strings.Contains(s.kubectl(t, "get", "--raw", "/api/v1/configmaps?resourceVersion=0"), "later-") {
 		t.Error("the cache still has the lost objects")
 	}
+
+	const force = "    - --force-new-cluster\n"
+	s.node.Shell(t, `systemctl stop kubelet; crictl stop -t 0 $(crictl ps -q --name '^etcd$'); cp -a /var/lib/etcd /var/lib/etcd-by-hand`)
+	s.node.EditManifest(t, "etcd.yaml", strings.NewReplacer("path: /var/lib/etcd\n", "path: /var/lib/etcd-by-hand\n", "    - etcd\n", "    - etcd\n"+force).Replace)
+	s.node.Must(t, "systemctl", "start", "kubelet")
+	requireText(t, await("status", "may start etcd on the older data in /var/lib/etcd,"), `"state": "degraded"`, "Remove --force-new-cluster")
+	requireText(t, await("check", "/var/lib/etcd contains older data"), "--force-new-cluster")
+	s.node.Shell(t, `KUBE_EDITOR="sed -i 's|dataDir: .*|&-by-hand|'" kubectl --kubeconfig /etc/kubernetes/admin.conf -n kube-system edit configmap kubeadm-config`)
+	s.node.EditManifest(t, "etcd.yaml", strings.NewReplacer(force, "").Replace)
+	s.node.Shell(t, `while pgrep -f '^etcd --force-new-cluster'; do sleep 1; done`)
+	await("status", `"state": "healthy"`)
 
 	s.node.Shell(t, "hostname renamed; systemctl restart kubelet")
 	await("status", "from cp1 to renamed")
