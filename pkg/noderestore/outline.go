@@ -15,7 +15,8 @@ import (
 // Outline contains the facts of a snapshot that a workstation needs besides the Decision, if the file stays on a node.
 type Outline struct {
 	Taken    time.Time          `json:"taken"`
-	Members  []schema.Member    `json:"members"` // one that has joined after the member list was written has the ID 0
+	Modified time.Time          `json:"modified"` // of the file
+	Members  []schema.Member    `json:"members"`  // one that has joined after the member list was written has the ID 0
 	Machines []machines.Machine `json:"machines"`
 	Excerpt  *preflight.Excerpt `json:"excerpt"`
 	Past     *downgrade.Past    `json:"past,omitempty"` // only for a downgrade
@@ -27,7 +28,7 @@ func (o *Outline) Read(ctx context.Context, f *snapshot.File, forDowngrade bool)
 	if err != nil {
 		return err
 	}
-	o.Taken = takenAt(f, info)
+	o.Taken, o.Modified = takenAt(f, info), info.ModTime()
 	if o.Members, err = machines.Members(ctx, f); err != nil {
 		return err
 	}

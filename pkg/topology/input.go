@@ -83,13 +83,14 @@ type Snapshot struct {
 	Members  []string  `json:"-"`        // IDs, in hexadecimal
 	Err      error     `json:"-"`        // why it cannot be read
 
-	Index   uint64 `json:"-"`                 // last entry of the log that it contains; 0: not known
-	Partial string `json:"partial,omitempty"` // what is lost, if it is the result of a partial salvage
+	Modified time.Time `json:"-"`                 // of its file
+	Index    uint64    `json:"-"`                 // last entry of the log that it contains; 0: not known
+	Partial  string    `json:"partial,omitempty"` // what is lost, if it is the result of a partial salvage
 }
 
 // Copy returns the facts by which the snapshot is compared with other data.
 func (s Snapshot) Copy() history.Copy {
-	return history.Copy{Members: s.Members, Revision: s.Revision, Committed: s.Index, Began: s.Time, Written: s.Time}
+	return history.OfBackup(s.Members, history.Point{Revision: s.Revision, Index: s.Index}, s.Time, s.Modified)
 }
 
 // Kubernetes contains what an API server knows about the control plane.

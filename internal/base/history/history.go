@@ -25,6 +25,20 @@ type Copy struct {
 	Written time.Time // of its last change
 }
 
+// firstEntries is the number of raft entries after a restore within which Kubernetes renews a lease.
+const firstEntries = 1000
+
+// OfBackup returns the copy for a snapshot. taken is the last time in its content, and modified that of its file. Right after a
+// restore, the content still has the time of the restored snapshot, so only the file shows how late it may have been taken.
+func OfBackup(members []string, at Point, taken, modified time.Time) Copy {
+	c := Copy{Members: members, Revision: at.Revision, Committed: at.Index, Began: taken, Written: taken}
+	justRestored := at.Index < firstEntries && at.Revision > int64(at.Index)
+	if justRestored && modified.After(taken) {
+		c.Began = modified
+	}
+	return c
+}
+
 // Point is the state of an intact database.
 type Point struct {
 	Revision int64

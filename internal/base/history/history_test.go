@@ -56,3 +56,18 @@ func TestAbandoned(t *testing.T) {
 		t.Error("an unknown time counts as long ago")
 	}
 }
+
+// A directory was last written between the time in a backup and the time of its file.
+func TestTimeOfBackup(t *testing.T) {
+	t.Parallel()
+	directory := Copy{Revision: 9000, Written: noon}
+	for at, same := range map[Point]bool{
+		{Revision: 5000, Index: firstEntries - 1}: false, // it was taken right after a restore
+		{Revision: 5000, Index: firstEntries}:     true,  // the file was copied
+		{Revision: 500, Index: 510}:               true,  // the cluster was never restored
+	} {
+		if got := OfBackup(nil, at, noon.Add(-time.Hour), noon.Add(time.Hour)).SameHistory(directory); got != same {
+			t.Errorf("%+v: got %t", at, got)
+		}
+	}
+}

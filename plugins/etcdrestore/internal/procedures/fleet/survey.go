@@ -223,7 +223,7 @@ func ReadSnapshots(paths ...string) (all []topology.Snapshot) {
 			all = append(all, s)
 			continue
 		}
-		s.Time = noderestore.TakenAt(path, info)
+		s.Time, s.Modified = noderestore.TakenAt(path, info), info.ModTime()
 		source, err := evidence.FromSnapshot(path)
 		if err != nil {
 			s.Err = err

@@ -77,7 +77,7 @@ func (s *Search) readRemote(ctx context.Context, r restore.Request) (found topol
 	if err != nil {
 		return found, nil, err
 	}
-	found.Revision, found.Index, found.Time = remote.Revision, remote.Index, remote.Taken
+	found = topology.Snapshot{Revision: remote.Revision, Index: remote.Index, Time: remote.Taken, Modified: remote.Modified}
 	for _, m := range remote.Members {
 		if m.ID != 0 {
 			found.Members = append(found.Members, jsonfield.ID(m.ID))
@@ -142,7 +142,8 @@ func (s *Search) archived(ctx context.Context, url string, useful func(history.C
 		return nil, err
 	}
 	if last.Before(from.Time) { // without objects of Kubernetes, the file has the time of its download
-		from.Time, from.data.Began, from.data.Written = last, last, last
+		from.Time = last
 	}
+	from.data.Began, from.data.Written = from.Time, from.Time
 	return s.offer(from), nil
 }
