@@ -66,6 +66,7 @@ type Source struct {
 	MemberName string
 	ClusterID  uint64
 	Members    []schema.Member // all members that the source lists, with learners
+	Removed    []uint64        // IDs of the members that the database lists as removed
 	Torn       string          // position of an incomplete write in the log; "": none
 	V2Keys     string          // how to read the keys of etcd's v2 API in a data directory; "": there are none
 	Alarms     []snapshot.Alarm
@@ -175,7 +176,7 @@ func read(f *snapshot.File) (Source, error) {
 	s := Source{
 		Kind: Snapshot, Name: f.Name(), Open: OpenCopy,
 		Proven: view.Revision(), RaisedFrom: view.RaisedFrom(), LastKey: view.LastKey(), Scheduled: view.Scheduled(), Finished: view.Finished(),
-		ConsistentIndex: facts.ConsistentIndex, Members: facts.Members, Alarms: append([]snapshot.Alarm(nil), facts.Alarms...),
+		ConsistentIndex: facts.ConsistentIndex, Members: facts.Members, Removed: facts.Removed, Alarms: append([]snapshot.Alarm(nil), facts.Alarms...),
 	}
 	if facts.Loss != nil && s.Changed() <= facts.Loss.Revision {
 		s.Loss = facts.Loss

@@ -24,6 +24,8 @@ type Facts struct {
 	ClusterVersion  string          `json:"clusterVersion"`
 	Downgrading     bool            `json:"downgrading"` // the cluster was being downgraded
 
+	Removed []uint64 `json:"-"` // IDs of the members that the cluster has removed
+
 	Loss *schema.Loss `json:"loss,omitempty"` // of a partial salvage that the data comes from
 }
 
@@ -56,7 +58,7 @@ func (s *File) Facts() (Facts, error) {
 	if err := r.read(); err != nil {
 		return Facts{}, s.explain(err)
 	}
-	r.facts.Members = r.confState.Members(r.facts.Members, r.removed)
+	r.facts.Members = r.confState.Members(r.facts.Members, r.facts.Removed)
 	return r.facts, nil
 }
 
@@ -81,7 +83,6 @@ func (s *File) RootPassword() (string, error) {
 type factReader struct {
 	db           *boltfile.File
 	facts        Facts
-	removed      []uint64 // members
 	confState    schema.ConfState
 	ownUsers     bool
 	rootPassword string
@@ -113,7 +114,7 @@ func (r *factReader) read() error {
 		},
 		schema.MembersRemovedBucket: func(k, _ []byte) error {
 			if id, err := schema.ParseMemberKey(k); err == nil { // ignore an invalid ID, which Verify reports
-				r.removed = append(r.removed, id)
+				r.facts.Removed = append(r.facts.Removed, id)
 			}
 			return nil
 		},

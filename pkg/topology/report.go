@@ -182,6 +182,7 @@ type Data struct {
 	MemberID        string   `json:"memberID,omitempty"`  // hexadecimal
 	ClusterID       string   `json:"clusterID,omitempty"` // hexadecimal
 	Members         []Member `json:"members"`
+	Removed         []string `json:"removed,omitempty"` // IDs of the members that the cluster has removed
 	Log             *Log     `json:"log,omitempty"`     // of a stopped etcd, if the log is complete
 	Remains         *Remains `json:"remains,omitempty"` // if the database is damaged, outdated or missing
 
@@ -570,6 +571,9 @@ func dataOf(f *node.Facts) Data {
 	}
 	for _, m := range d.Source.Members {
 		s.Members = append(s.Members, Member{ID: jsonfield.ID(m.ID), Name: m.Name, PeerURLs: jsonfield.List(m.PeerURLs), Learner: m.IsLearner})
+	}
+	for _, id := range d.Source.Removed {
+		s.Removed = append(s.Removed, jsonfield.ID(id))
 	}
 	if d.Source.LastIndex > 0 {
 		s.Log = &Log{d.Source.LastTerm, d.Source.LastIndex, d.Source.Commit}

@@ -183,6 +183,20 @@ func (p *past) befall(t *testing.T, i int, event string) {
 		p.trust(t, etcdtest.NewTLS(t).CA())
 	case "runs":
 		m.Start(t)
+	case "was-forced":
+		m.Args = []string{"--force-new-cluster"}
+		m.Start(t)
+		m.Ready(t)
+		p.Put(t, 50) // it overtakes the other logs
+		m.Stop(t)
+		m.Args = nil
+	case "removed":
+		p.m[0].Ready(t)
+		p.m[1].Ready(t)
+		p.Cluster.Remove(t, m)
+		p.Cluster.Stop(t) // the databases get the change
+		p.m[0].Start(t)
+		p.m[1].Start(t)
 	default:
 		t.Fatalf("unknown event %q", event)
 	}
@@ -255,8 +269,10 @@ func TestSetAside(t *testing.T) {
 
 		{"first runs, first runs, first no-db", "", "rejoin m3 []"},
 		{"first runs, first runs, first bad-log first.old", "", "rejoin m3 []"},
+		{"first runs, first runs, first no-db removed", "", "rejoin m3 []"},
+		{"first no-db,, first was-forced runs", "", "rejoin m1 m2 [divergent], m1 divergent"},
 		{"restored-alone runs, first no-db,", "", "rejoin m2 m3 [divergent], m2 divergent"},
-		{"first no-db, second runs, second runs", "", "rejoin m1 [loss], m1 loss"},
+		{"first no-db, second runs, second runs", "", "rejoin m1 [divergent], m1 divergent"},
 		{"second runs, second runs, first bad-log", "", "rejoin m3 [divergent], m3 divergent"},
 		{"first.old, second runs, second runs", "", "rejoin m1 [divergent], m1:etcd.old divergent"},
 		{"abandoned.old, second runs, second runs", "", "rejoin m1 [], m1:etcd.old given up"},

@@ -6,6 +6,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/history"
 	"github.com/etcd-restore/etcd-restore/internal/base/nodepath"
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 )
@@ -114,28 +115,53 @@ func (d data) aside(risk Risk) SetAside {
 	return a
 }
 
-// servedData returns the data of the serving member that reaches furthest, apart from those that rejoin.
-func (r *Remedy) servedData() (best data) {
+// bestServing returns the serving voter that reaches furthest, apart from those that rejoin. It returns nil if there is none.
+func (r *Remedy) bestServing() (best *topology.Node) {
 	for i := range r.Plane.Nodes {
 		n := &r.Plane.Nodes[i]
-		if n.State == topology.Serving && n.Voter() && !slices.Contains(r.Members, n.Name) && n.Report.Health.RaftIndex >= best.LastIndex {
-			best = memberData(n)
+		if n.State != topology.Serving || !n.Voter() || slices.Contains(r.Members, n.Name) {
+			continue
+		}
+		if best == nil || n.Report.Health.RaftIndex > best.Report.Health.RaftIndex {
+			best = n
 		}
 	}
 	return best
 }
 
-// compareRejoining sets the risks of a rejoin. Only a damaged member that the quorum still lists can pass for a part of its
-// history: the quorum has rejected intact data, and a restore by hand gives a cluster the ID of the nodes that it has left out.
+// wasPartOf reports whether a damaged node is a member of the serving node's cluster, or was removed by its quorum. The
+// cluster ID does not show that: a restore by hand can keep it, and --force-new-cluster removes members without a quorum.
+func (r *Remedy) wasPartOf(n, serving *topology.Node) bool {
+	d := n.Report.Data
+	if serving == nil {
+		return false
+	}
+	if log, h := d.Log, serving.Report.Health; log != nil && (log.LastTerm > h.Term || h.RaftIndex > 0 && log.Commit > h.RaftIndex) {
+		return false // a quorum has all committed entries of its history
+	}
+	voters := len(d.Members)
+	if d.Remains != nil {
+		voters = max(voters, d.Remains.Voters)
+	}
+	byQuorum := voters > 0 && r.Plane.Verdict.Voters >= rules.Majority(voters)
+	return n.Member != nil || byQuorum && slices.Contains(serving.Report.Data.Removed, d.MemberID)
+}
+
+// compareRejoining sets the risks of a rejoin. Intact data always counts as another history, because the member could
+// otherwise continue with it.
 func (r *Remedy) compareRejoining() {
-	served := r.servedData()
+	var served data
+	serving := r.bestServing()
+	if serving != nil {
+		served = memberData(serving)
+	}
 	r.Served = served.Revision
 	for _, name := range r.Members {
 		n := r.Plane.Node(name)
 		others := directories(n)
 		switch {
 		case !hasWrites(n):
-		case n.State == topology.Damaged && n.Member != nil:
+		case n.State == topology.Damaged && r.wasPartOf(n, serving):
 			others = append(others, memberData(n))
 		default:
 			r.SetAside = append(r.SetAside, memberData(n).aside(Divergent))
