@@ -17,9 +17,11 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/s3test"
 )
 
-// uploadArchive stores the archive in dir at url in a new store, and returns the store, the bucket and the names of the
+const uploadURL = "s3://backups/prod"
+
+// uploadArchive stores the archive in dir at uploadURL in a new store, and returns the store, the bucket and the names of the
 // objects. It sets the environment variables for the store.
-func uploadArchive(t *testing.T, dir, url string, h s3test.Habits) (s *s3test.Store, b bucket.Bucket, names []string) {
+func uploadArchive(t *testing.T, dir string, h s3test.Habits) (s *s3test.Store, b bucket.Bucket, names []string) {
 	t.Helper()
 	s = s3test.Start(t, h)
 	for name, value := range map[string]string{
@@ -28,7 +30,7 @@ func uploadArchive(t *testing.T, dir, url string, h s3test.Habits) (s *s3test.St
 	} {
 		t.Setenv(name, value)
 	}
-	b, err := bucket.Open(t.Context(), url, bucket.S3Options{Getenv: os.Getenv})
+	b, err := bucket.Open(t.Context(), uploadURL, bucket.S3Options{Getenv: os.Getenv})
 	kit.Must(t, err, fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
@@ -46,10 +48,10 @@ func uploadArchive(t *testing.T, dir, url string, h s3test.Habits) (s *s3test.St
 //
 // Not parallel: it changes the environment.
 func TestStoreContradictsItself(t *testing.T) {
-	const url = "s3://backups/prod"
+	const url = uploadURL
 	for name, wrong := range s3test.AllContradictions() {
 		t.Run(name, func(t *testing.T) {
-			s, b, objects := uploadArchive(t, archived, url, s3test.Habits{Versions: true})
+			s, b, objects := uploadArchive(t, archived, s3test.Habits{Versions: true})
 			intact := runWith(t.Context(), nil, "status", url)
 			requireIntact := func(when string) {
 				if got := runWith(t.Context(), nil, "status", url); got != intact || got.code != 0 || got.err != "" {
@@ -80,8 +82,8 @@ func TestStoreContradictsItself(t *testing.T) {
 //
 // Not parallel: it changes the environment.
 func TestRepairWithoutVersions(t *testing.T) {
-	const url = "s3://backups/prod"
-	s, _, objects := uploadArchive(t, archived, url, s3test.Habits{Versions: true})
+	const url = uploadURL
+	s, _, objects := uploadArchive(t, archived, s3test.Habits{Versions: true})
 	for _, object := range objects {
 		s.Purge("prod/" + object)
 	}
@@ -94,7 +96,7 @@ func TestRepairWithoutVersions(t *testing.T) {
 //
 // Not parallel: it changes the environment.
 func TestPruneWithEmptyFolders(t *testing.T) {
-	const url = "s3://backups/prod"
+	const url = uploadURL
 	c := archivetest.New(t, archive.Key{}, time.Now().Add(-50*time.Hour))
 	for range 3 {
 		c.Put("key", []byte("value"))
@@ -102,7 +104,7 @@ func TestPruneWithEmptyFolders(t *testing.T) {
 		c.Base()
 		c.Now = c.Now.AddDate(0, 0, 1)
 	}
-	uploadArchive(t, c.Dir, url, s3test.Habits{Versions: true, Contradictions: s3test.Contradictions{EmptyFolders: true}})
+	uploadArchive(t, c.Dir, s3test.Habits{Versions: true, Contradictions: s3test.Contradictions{EmptyFolders: true}})
 	t.Setenv("ETCDCTL_ARCHIVE_KEY", "")
 	for _, want := range []string{"Deleted 2 snapshots", "Nothing is outdated"} {
 		if got := runWith(t.Context(), nil, "archive", "prune", url, "--keep", "1h", "--yes"); got.code != 0 || got.err != "" || !strings.Contains(got.out, want) {

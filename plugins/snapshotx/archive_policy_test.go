@@ -160,7 +160,7 @@ func TestPruneWithoutPolicies(t *testing.T) {
 		job             jobid.ID
 		recorded, warns bool
 	}{{}, {job: jobid.Inherited}, {job: "new", warns: true}, {recorded: true, warns: true}} {
-		store, _, _ := uploadArchive(t, threeDays(t, archive.Key{}), url, s3test.Habits{})
+		store, _, _ := uploadArchive(t, threeDays(t, archive.Key{}), s3test.Habits{})
 		t.Setenv("ETCDCTL_ARCHIVE_KEY", "")
 		t.Setenv(jobid.Variable, string(tc.job))
 		if tc.recorded {

@@ -165,7 +165,7 @@ func TestRepairClaims(t *testing.T) {
 	} {
 		for status, state := range map[string]int{"Enabled": enabled, "": disabled, "Suspended": disabled, "denied": unreadable} {
 			t.Run(name+"/"+status, func(t *testing.T) {
-				store, _, _ := uploadArchive(t, dir, url, s3test.Habits{Versions: true})
+				store, _, _ := uploadArchive(t, dir, s3test.Habits{Versions: true})
 				t.Setenv("ETCDCTL_ARCHIVE_KEY", key)
 				if tc.prune != "" {
 					requireRun(t, 0, "Deleted", strings.Fields("archive prune --yes "+url+" "+tc.prune)...)
