@@ -161,7 +161,7 @@ func (s *subject) etcdFlags(context.Context) []Finding {
 		return nil
 	}
 	err := rules.Forced(e.Name, hint.Path(e.File.Path))
-	if s.Cluster == nil || len(s.Cluster.Members) == 1 {
+	if s.Cluster != nil && len(s.Cluster.Members) == 1 {
 		return warn(err)
 	}
 	return bad(fmt.Errorf("%w: %w", ErrNode, err))

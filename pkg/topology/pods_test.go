@@ -17,7 +17,7 @@ func TestAdviceInPods(t *testing.T) {
 	t.Parallel()
 	situations, err := os.ReadFile("testdata/situations.txt")
 	kit.Must(t, err)
-	ofHosts := regexp.MustCompile(`manifest|kubelet|overlooked|about to begin|edited|reset|reinstalled|volume|elsewhere|mounted|barrier|stale|anew|emptied|moved away|admin|without a key|just made`)
+	ofHosts := regexp.MustCompile(`manifest|kubelet|overlooked|about to begin|edited|reset|reinstalled|volume|elsewhere|mounted|barrier|stale|anew|emptied|moved away|moved by hand|admin|without a key|just made`)
 	needsHost := regexp.MustCompile(`(?i)ssh|--exclude-node|--members|power|kubelet|kubeadm|systemctl|manifest|machine|boot|control-plane`)
 	count := 0
 	for line := range strings.Lines(string(situations)) {
