@@ -15,6 +15,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // plainSnapshot returns a snapshot at revision 2 that is not from a Kubernetes cluster.
@@ -98,6 +99,18 @@ func TestOneMemberOfSeveral(t *testing.T) {
 			refused(t, got, 6, "the same for all members")
 			pasteAndCompare(t, got.err)
 		})
+	}
+}
+
+func TestDirectoriesOfOtherMembers(t *testing.T) {
+	t.Parallel()
+	file, dir := plainSnapshot(t, true), t.TempDir()
+	kit.Must(t, os.Mkdir(filepath.Join(dir, "m1.etcd"), 0o700))
+	for given, want := range map[string]string{"m1.etcd": "m2.etcd", "m1.etcd/data": "m2.etcd/data", "data": "data"} {
+		got := run(t, "restore", file, "--name", "m1", "--data-dir", filepath.Join(dir, given), "--initial-cluster", initialCluster3)
+		if !strings.Contains(got.err, "--name m2 --data-dir "+filepath.Join(dir, want)+" ") {
+			t.Errorf("%s: %s", given, got.err)
+		}
 	}
 }
 

@@ -267,15 +267,25 @@ func sumOf(ctx context.Context, file string) (string, error) {
 	return sum, err
 }
 
+// pathFor returns the user's path for another member. A directory NAME.etcd, as in etcd's guide, gets the name of that
+// member, because its etcd would otherwise start empty.
+func (o *RestoreOptions) pathFor(name, path string) string {
+	elements := strings.Split(path, "/")
+	if i := slices.Index(elements, o.Name+".etcd"); i >= 0 {
+		elements[i] = name + ".etcd"
+	}
+	return strings.Join(elements, "/")
+}
+
 // commandFor returns the command that restores one member according to plan.
 func (o *RestoreOptions) commandFor(name string, plan *restore.Plan) string {
 	args := []string{"etcdctl-snapshot-x", "restore", o.File, "--name", name}
 	add := func(flag, value string) { args = append(args, "--"+flag, value) }
 	if o.given("data-dir") {
-		add("data-dir", o.DataDir)
+		add("data-dir", o.pathFor(name, o.DataDir))
 	}
 	if o.given("wal-dir") {
-		add("wal-dir", o.WALDir)
+		add("wal-dir", o.pathFor(name, o.WALDir))
 	}
 	add("initial-cluster", o.initialCluster())
 	add("initial-cluster-token", plan.Token)
