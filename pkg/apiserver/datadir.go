@@ -20,7 +20,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 )
 
-// conflicts is how often SetDataDir tries again because another client has changed the object.
+// conflicts is how often SetDataDir tries again because another client has changed the object. After that, it fails.
 const conflicts = 10
 
 // DataDir returns etcd's data directory from kubeadm's configuration in the cluster.

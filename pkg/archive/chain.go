@@ -92,7 +92,8 @@ func bit(b bool) int64 {
 // has compacted the revisions that would show it.
 var ErrUnlinked = errors.New("nothing shows that this is the same history")
 
-// checkDistance is how many revisions lie between Base.Check and the end of a base.
+// checkDistance is how many revisions lie between Base.Check and the end of a base. Only these latest revisions
+// identify a history.
 const checkDistance = 1000
 
 // Trace computes the chain over the records of a snapshot, and sets At, Check, Keys and Leased of b. known

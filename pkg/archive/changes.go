@@ -240,12 +240,12 @@ func (c *changesReader) revisions(like []byte, visit func(Revision) error) error
 }
 
 // valueLimit is larger than any value in etcd, in bytes: etcd rejects requests above 1.5 MiB, unless it is
-// configured otherwise.
+// configured otherwise. A larger value counts as damaged.
 const valueLimit = 1 << 30
 
 // These limits, in bytes, keep a number in a segment from allocating much more memory than the segment has data.
 const (
-	windowLimit = 8 << 20 // of zstd; a Recorder uses 1 MiB
+	windowLimit = 8 << 20 // of zstd; a Recorder uses 1 MiB, and a segment above the limit counts as damaged
 	largeValue  = 2 << 20 // the memory for a longer value grows while it is read
 )
 

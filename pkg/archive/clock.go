@@ -10,7 +10,7 @@ import (
 // links between timelines show the true order.
 
 // clockSkew is by how much times can contradict that order although the clocks were right. "archive --once" dates a
-// snapshot after it has received it.
+// snapshot after it has received it. A larger contradiction shows a wrong clock.
 const clockSkew = 10 * time.Minute
 
 // splitByClock splits folders, which are in their true order, before each base whose time is too early for the base before
@@ -84,7 +84,8 @@ type ages struct {
 	behind map[*Folder]bool // bases with an earlier time than one before them, which may be much younger than they seem
 }
 
-// agreeWithin is how old the newest base can be to show that prune and the archivers have the same clock.
+// agreeWithin is how old the newest base can be to show that prune and the archivers have the same clock. If it is
+// older, prune doubts its own clock.
 const agreeWithin = 48 * time.Hour
 
 // agesOf examines bases in their true order.

@@ -21,7 +21,7 @@ import (
 const (
 	// largeSegment is the size in bytes above which a segment is copied through a temporary file.
 	largeSegment = 8 << 20
-	// copyMemory is how many bytes of segments are in memory at the same time.
+	// copyMemory is how many bytes of segments are in memory at the same time. A larger segment is copied alone.
 	copyMemory = 16 << 20
 	// ageHeader begins each object that is encrypted with age.
 	ageHeader = "age-encryption.org/v1\n"

@@ -70,7 +70,7 @@ func (r recaller) withoutDamaged(ctx context.Context, cause error) (*Past, error
 }
 
 // roomFactor is how many times a compressed snapshot must fit into the directory for temporary files to be kept
-// there. The database may be written to the same file system.
+// there. The database may be written to the same file system. With less room, a restore fetches its snapshot twice.
 const roomFactor = 20
 
 // checkSnapshot reads the snapshot completely, because Make cannot use another base once it has begun to write. It

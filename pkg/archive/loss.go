@@ -60,7 +60,8 @@ const (
 )
 
 // lostNearlyAll reports whether so few keys are left that the user probably wants an earlier state. A small
-// cluster may shrink slowly: if the keys were deleted in many transactions, more of them must be missing.
+// cluster may shrink slowly: if the keys were deleted in many transactions, more of them must be missing. Depending on
+// part, a half to nine tenths of the keys must be missing. A restore then refuses the newest state.
 func lostNearlyAll(before, now, part int64) bool {
 	now = max(0, now) // a tally is too low if keys of the base have lost their lease
 	lost, few := before-now, int64(25)
@@ -149,8 +150,8 @@ func (t *tally) lost(now int64) bool {
 // is enough to compare the counts that the archiver has stored.
 const (
 	lookBack  = 10
-	unnoticed = 7 * 24 * time.Hour
-	plenty    = 1000
+	unnoticed = 7 * 24 * time.Hour // an older loss is accepted
+	plenty    = 1000               // keys; with fewer, those of the day before are counted again
 )
 
 // checkLoss returns an [ErrAmbiguous] if the newest state has lost nearly all keys: after a disaster, the

@@ -13,7 +13,7 @@ func (a *Archive) Overview(ctx context.Context) (lines []*Line, damaged []error,
 
 // Overview lists whole folders until it has this many segments, which is almost two days, or this many folders.
 const (
-	manySegments = 15_000
+	manySegments = 15_000 // of older days, only the ends are listed
 	manyFolders  = 32
 )
 

@@ -192,7 +192,8 @@ func (l *Line) holeEnd(f *Folder) int64 {
 	return end
 }
 
-// unfinishedTimeout is how long an archiver may take to complete a base. After that, the base is outdated.
+// unfinishedTimeout is how long an archiver may take to complete a base. After that, the base is outdated. Prune then
+// deletes it.
 const unfinishedTimeout = 24 * time.Hour
 
 // outdated returns the folders of a timeline that no moment of the policy needs, each with the base that replaces it.

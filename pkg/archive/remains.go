@@ -60,7 +60,8 @@ func (d recordDigester) sum(kv schema.KeyValue) (sum Chain) {
 	return sum
 }
 
-// recentLimit is how many of the latest records a Recorder remembers at least.
+// recentLimit is how many of the latest records a Recorder remembers at least. It remembers up to twice as many. Only
+// they identify a history.
 const recentLimit = 1000
 
 // recent remembers the digests of the latest records.

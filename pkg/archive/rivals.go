@@ -15,7 +15,8 @@ const (
 	// rivals is how many folders before the latest one with changes every search lists. An archiver marks an earlier
 	// folder before it adds changes to it.
 	rivals = 2
-	// unmarkedRivals is that number for a restore, because earlier archivers stored no marks.
+	// unmarkedRivals is that number for a restore, because earlier archivers stored no marks. A restore misses late
+	// changes without a mark in a folder that is further back.
 	unmarkedRivals = 8
 	// lateSuffix follows the name of a folder in the name of its mark.
 	lateSuffix = ".late"
@@ -75,7 +76,8 @@ func (s lister) back(ctx context.Context, l *Line, m Moment, list func(context.C
 }
 
 // untilChanges calls list for folders until one is complete and has changes, and returns how many it has passed. found
-// is false if there is none.
+// is false if there is none. It gives up after more than twice manySegments soft-deleted objects, and the error then
+// advises a repair.
 func (s lister) untilChanges(ctx context.Context, l *Line, folders []*Folder, list func(context.Context, *Folder) error) (n int, found bool, err error) {
 	first := -1 // index of the first complete one
 	for n < len(folders) {

@@ -13,7 +13,7 @@ import (
 // Survey reads all objects of an archive that has at most this many segments and bytes.
 const (
 	fewSegments = 1000
-	fewBytes    = 16 << 20
+	fewBytes    = 16 << 20 // also the size above which a restore keeps its snapshot in a file, and not in memory
 )
 
 // If more objects than these were written again, somebody has copied or repaired the archive. Survey then reads a

@@ -30,7 +30,8 @@ type granted struct {
 }
 
 const (
-	// maxLeases is how many answers are stored before those of earlier segments are discarded.
+	// maxLeases is how many answers are stored before those of earlier segments are discarded. With three times as many, a
+	// segment ends early.
 	maxLeases = 100_000
 	// maxLeaseRequests is how many requests are sent at the same time.
 	maxLeaseRequests = 8

@@ -46,7 +46,8 @@ type spool struct {
 }
 
 const (
-	// memoryLimit is how many bytes can be in memory before no more objects are added.
+	// memoryLimit is how many bytes can be in memory before no more objects are added. That happens if the disk is full,
+	// and stops the recording.
 	memoryLimit = 16 << 20
 	// block is the minimum space in bytes that a file needs on a disk.
 	block = 4 << 10

@@ -11,7 +11,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 )
 
-// pieceSize is the size in bytes at which a segment ends early, to limit the memory.
+// pieceSize is the size in bytes at which a segment ends early, to limit the memory. A backlog of this size moves to
+// the disk.
 const pieceSize = 16 << 20
 
 // track records the changes after one base.

@@ -19,11 +19,12 @@ import (
 
 // maxRecord is the maximum size of a record, in bytes. It limits how much memory a damaged length can cause
 // the reader to allocate for a huge or sparse file. The largest records of etcd are requests, with 1.5 MB
-// unless --max-request-bytes is higher, and gRPC does not allow larger messages than maxRecord.
+// unless --max-request-bytes is higher, and gRPC does not allow larger messages than maxRecord. A larger record counts
+// as damaged.
 const maxRecord = 512 << 20
 
 // maxSegment is the maximum size of a segment, in bytes, to limit the time for reading it. etcd begins a new
-// segment after the record that reaches 64 MB.
+// segment after the record that reaches 64 MB. A larger file counts as damaged.
 const maxSegment = 1 << 30
 
 // errCut is returned if the data of a segment ends within a frame.

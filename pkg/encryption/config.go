@@ -30,7 +30,7 @@ type namedKey struct {
 	open opener
 }
 
-// maxFile limits the size of a configuration, in bytes. Real ones are far smaller.
+// maxFile limits the size of a configuration, in bytes. Real ones are far smaller. A larger one is refused.
 const maxFile = 1 << 20
 
 // Load reads the configuration in the file at path, which may be a pipe.

@@ -30,7 +30,8 @@ type Stored struct {
 	KeyID    string `json:"keyID,omitempty"` // ID of the key in the KMS, only for kms v2
 }
 
-// maxName limits the length of names at the beginning of a value, in bytes. Real ones are far shorter.
+// maxName limits the length of names at the beginning of a value, in bytes. Real ones are far shorter. A longer name
+// of a provider or key is not read.
 const maxName = 1 << 10
 
 // Parse returns how a stored value is encrypted, or false if it is not encrypted. Fields that it cannot read

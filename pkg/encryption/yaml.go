@@ -18,7 +18,7 @@ type value struct {
 }
 
 // maxElements limits the number of list elements. Real configurations have far fewer, but a short text can
-// expand to more if its aliases contain aliases.
+// expand to more if its aliases contain aliases. Such a configuration is refused.
 const maxElements = 100_000
 
 // object is a node that has fields.

@@ -162,7 +162,8 @@ func newSurvey(c *encryption.Config, all bool) *survey {
 	return &survey{config: c, all: all, groups: map[groupKey]*Group{}}
 }
 
-// maxGroups limits the memory for groups, because a manipulated snapshot could have any number of them.
+// maxGroups limits the memory for groups, because a manipulated snapshot could have any number of them. Further groups
+// are counted together.
 const maxGroups = 10_000
 
 // others is the resource under which all further values are counted.
@@ -238,7 +239,7 @@ type Sample struct {
 // need another key. That sample is the smallest value of the group.
 const (
 	usualSamples = 150_000
-	maxSamples   = 500_000
+	maxSamples   = 500_000 // no further samples are taken
 )
 
 func (s Sample) size() int { return len(s.Key) + len(s.Value) }

@@ -132,7 +132,7 @@ const DefaultStallTimeout = 30 * time.Second
 // messages of 32 KiB.
 const (
 	queueLength    = 256
-	maxMessageSize = 64 << 10
+	maxMessageSize = 64 << 10 // a larger message is refused
 )
 
 // Sink receives a snapshot: first one call of Begin with the size of the complete snapshot in bytes, then

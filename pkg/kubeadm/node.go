@@ -53,7 +53,7 @@ func (n Node) EtcdBackups() ([]string, error) {
 	return filepath.Glob(n.Path("/etc/kubernetes/tmp/kubeadm-backup-etcd-*"))
 }
 
-// maxLinks is how many symbolic links ReadFile follows.
+// maxLinks is how many symbolic links ReadFile follows. A file behind more links is not read.
 const maxLinks = 8
 
 // ReadFile reads a file of the node at a path that Path has returned. The target of an

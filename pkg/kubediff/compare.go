@@ -180,7 +180,7 @@ func (c *Change) compare(will, was *unstructured.Unstructured, o Options) {
 }
 
 // maxOverhead is an upper limit for the bytes that etcd's record and the encryption add to a value. If two
-// records differ by more, their values differ.
+// records differ by more, their values differ. They are then not read.
 const maxOverhead = 256
 
 // sameBytes compares two stored values. If they are encrypted, the same object can have different stored

@@ -79,7 +79,8 @@ const (
 	pageTimeout = 30 * time.Second
 	// pageBytes limits the stored size of the objects in one page. Decoded, they take many times as much.
 	pageBytes = 8 << 20
-	// singleShare is the largest percentage of a resource's objects that is read one by one.
+	// singleShare is the largest percentage of a resource's objects that is read one by one. If more differ, they are
+	// listed.
 	singleShare = 20
 	// simultaneous is the number of these requests at the same time.
 	simultaneous = 16

@@ -39,7 +39,7 @@ type State struct {
 	Healthy error // nil if the kubelet is healthy
 }
 
-// startupTime is how long after its start a kubelet may not answer yet.
+// startupTime is how long after its start a kubelet may not answer yet. After that, its answer is not awaited.
 const startupTime = 10 * time.Second
 
 // Find finds the kubelet and checks its health at the address healthz, such as

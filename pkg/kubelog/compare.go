@@ -111,7 +111,7 @@ func (l *Log) compareFields(c Change, was, now version, m *metav1.PartialObjectM
 
 // manager returns the field manager that made the last change to an object: the one whose entry in the
 // managed fields is new or has changed. It returns "" if that is not certain. received is when the archiver
-// received the change.
+// received the change. If no entry has changed, only one whose time is within two seconds of that counts.
 func manager(was, now []metav1.ManagedFieldsEntry, received time.Time) string {
 	now = slices.DeleteFunc(slices.Clone(now), func(e metav1.ManagedFieldsEntry) bool { return lostFields(e, was) })
 	fresh := slices.DeleteFunc(slices.Clone(now), func(e metav1.ManagedFieldsEntry) bool {

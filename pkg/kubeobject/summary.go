@@ -80,7 +80,8 @@ func Summarize(ctx context.Context, view *keyspace.View, o Options) (*Summary, e
 	return c.summary(), nil
 }
 
-// maxForeign limits how many different first elements of foreign keys are counted separately.
+// maxForeign limits how many different first elements of foreign keys are counted separately. Further ones are counted
+// together.
 const maxForeign = 50
 
 // other is the name under which all further keys are counted.

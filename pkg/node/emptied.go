@@ -30,7 +30,7 @@ func serverKeys() []string { return []string{"/namespaces/", "/masterleases/", "
 const compactKey = "compact_rev_key"
 
 // ownObjects is the maximum number of revisions that an API server needs to create its own objects in an
-// empty etcd.
+// empty etcd. If they were created at a later revision, the keys were deleted, and not the data directory.
 const ownObjects = 200
 
 // Emptied reports whether a running etcd has lost its cluster, so that it contains only keys that API

@@ -42,7 +42,7 @@ func overlap(a, b []string) bool {
 
 // enoughKeys is the number of records after which a database with only events is known to belong to an etcd for events.
 // The main etcd can have a few events and nothing else, after its data was deleted and an API server has written to it
-// again.
+// again. With fewer records, the path decides.
 const enoughKeys = 1000
 
 // storesEvents reports whether a data directory belongs to an etcd that stores only events. If the directory has too few

@@ -6,7 +6,8 @@ import (
 	"github.com/dustin/go-humanize"
 )
 
-// logFileSize is the size in bytes of the files in which etcd writes its log.
+// logFileSize is the size in bytes of the files in which etcd writes its log. With less free space, the disk counts as
+// full.
 const logFileSize = 64 << 20
 
 // FreeSpace returns the free bytes of the directory's file system. 0 is a full disk if known is true.

@@ -8,7 +8,7 @@ import (
 )
 
 // filesToStart is the number of files that etcd may create when it starts: to check that it can write, and
-// for its log.
+// for its log. With fewer free inodes, the disk counts as full.
 const filesToStart = 8
 
 func (d *Directory) stat() error {

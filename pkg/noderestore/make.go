@@ -265,7 +265,8 @@ func takenAt(f *snapshot.File, info fs.FileInfo) time.Time {
 }
 
 // minRaise is the minimum by which a restore raises the revision: a million for each second since the
-// previous restore, assuming at least a minute between them.
+// previous restore, assuming at least a minute between them. If the members have changed, such a difference counts as
+// a restore, and not as lost writes.
 const minRaise = 60_000_000
 
 // minShortRaise is that minimum between two revisions from the slower clock of revision.Short, which are above shortClock.

@@ -103,7 +103,7 @@ func parseRanges(texts []string) (ranges []netip.Prefix) {
 }
 
 // maxLag is the maximum number of revisions that a database can be behind its log, because etcd commits at
-// the latest after that many requests.
+// the latest after that many requests. Other Nodes are not taken from old data that is further behind.
 const maxLag = 10_000
 
 // isOutdated reports whether old data with this revision lacks changes that other members had.

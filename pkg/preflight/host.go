@@ -75,7 +75,7 @@ func busy(folder string) error {
 	return nil
 }
 
-// leeway is the accepted difference between two clocks.
+// leeway is the accepted difference between two clocks. A snapshot from further in the future causes a warning.
 const leeway = 5 * time.Minute
 
 // clock searches for evidence that the clock is slow: certificates that are not valid yet, or a

@@ -216,7 +216,7 @@ func (e *evaluation) serving() []Facts {
 }
 
 // patience is the maximum age of a lease renewal or other sign of life. Leases are renewed every two to
-// ten seconds.
+// ten seconds. An older lease, or a clock that differs by more, fails the check.
 const patience = time.Minute
 
 // leftovers checks for files that a run should have removed. Files that only use disk space are not a
@@ -247,7 +247,8 @@ func (e *evaluation) leftovers(f *finding) {
 	e.helpers(f)
 }
 
-// helpers checks for helper pods. A running pod may be in use, for example by this command.
+// helpers checks for helper pods. A running pod may be in use, for example by this command. After an hour, it counts
+// as left over.
 func (e *evaluation) helpers(f *finding) {
 	for _, n := range e.serving() {
 		if n.API.HelpersError != "" {

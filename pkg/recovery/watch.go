@@ -13,7 +13,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 )
 
-// maxRestarts limits how often the job of a node is restarted after its process has ended.
+// maxRestarts limits how often the job of a node is restarted after its process has ended. After that, the job needs
+// the user.
 const maxRestarts = 3
 
 // watch waits until all nodes have ended, and returns the result. The nodes do not

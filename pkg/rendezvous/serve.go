@@ -118,8 +118,8 @@ type State struct {
 
 // These constants limit the size of an answer.
 const (
-	maxAnswer = 16 << 10
-	maxText   = 256
+	maxAnswer = 16 << 10 // bytes; a larger answer is refused
+	maxText   = 256      // bytes; an answer with a longer text is refused
 )
 
 // encode returns the state as it is sent.

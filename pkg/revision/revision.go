@@ -28,11 +28,12 @@ const (
 	Max = 1 << 62
 
 	// ShortEnd is the first revision with 15 digits. Clients in Lua, such as APISIX, write numbers with 14 digits,
-	// so they cannot use it or any higher one.
+	// so they cannot use it or any higher one. From there on, "short" works like "auto".
 	ShortEnd = 100_000_000_000_000
 
 	// clockEnd is above every revision that is taken from the clock. Clients that store a revision as a
-	// double-precision number have the exact value up to 2^53.
+	// double-precision number have the exact value up to 2^53. The clock reaches it in the year 2255, and is refused from
+	// then on.
 	clockEnd = 1 << 53
 )
 

@@ -51,7 +51,7 @@ func ParseLoss(v []byte) (*Loss, error) {
 	return &l, nil
 }
 
-// maxStored limits each list of a loss that a snapshot carries.
+// maxStored limits each list of a loss that a snapshot carries. A longer list of keys or ranges is shortened.
 const maxStored = 1000
 
 // Short returns the loss with lists of a limited length. The last range of revisions covers all that do not fit.

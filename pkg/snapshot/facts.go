@@ -183,7 +183,8 @@ func (r *factReader) auth(k, v []byte) error {
 }
 
 // maxPeeks is the maximum number of calls of inspect by Peek. A running etcd commits every 100 ms or every
-// 10,000 requests. So if inspect takes less time than that, the first or the second call succeeds.
+// 10,000 requests. So if inspect takes less time than that, the first or the second call succeeds. After the last
+// call, Peek gives up.
 const maxPeeks = 20
 
 // Peek calls inspect with the database at path, while an etcd may be writing to it. It does not lock the

@@ -20,7 +20,7 @@ import (
 const zstdMagic = "\x28\xb5\x2f\xfd"
 
 // maxWindow is the maximum window size of a zstd frame, in bytes. Decompressing needs as much memory. zstd
-// -19 uses 8 MiB.
+// -19 uses 8 MiB. A snapshot with a larger window is refused.
 const maxWindow = 32 << 20
 
 // Formats in which users also pack a snapshot.

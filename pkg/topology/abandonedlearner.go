@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// joinTime is longer than the time from the start of etcd to its vote during kubeadm join.
+// joinTime is longer than the time from the start of etcd to its vote during kubeadm join. After it, kubeadm join is
+// not assumed to be running.
 const joinTime = 5 * time.Minute
 
 // abandonedLearners returns the learners that will not be promoted any more, for example after an interrupted

@@ -8,7 +8,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
 )
 
-// clockTolerance is how much the time in a report may differ from the time of the survey, which waits for the slowest node.
+// clockTolerance is how much the time in a report may differ from the time of the survey, which waits for the slowest
+// node. With a larger difference, invalid certificates are blamed on the clock.
 const clockTolerance = 10 * time.Minute
 
 func formatMinute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 MST") }

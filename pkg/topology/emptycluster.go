@@ -20,7 +20,7 @@ func (r *Report) emptied() bool {
 }
 
 // initTime is longer than the time from etcd's manifest to the cluster's configuration in kubeadm init,
-// which waits up to four minutes for the API server.
+// which waits up to four minutes for the API server. After it, kubeadm init is not assumed to be running.
 const initTime = 6 * time.Minute
 
 // initializing reports whether kubeadm init is running. After kubeadm has stored its configuration in

@@ -9,7 +9,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 )
 
-// outage is the maximum time between the starts of members that were off during the same outage.
+// outage is the maximum time between the starts of members that were off during the same outage. Members that started
+// further apart did not lose their disks together.
 const outage = 10 * time.Minute
 
 // findForgotten finds members that are a majority and started with empty disks during one outage. The

@@ -8,8 +8,8 @@ import (
 
 // A slow member never changes the state or the steps: it may still serve, and it would be as slow with restored data.
 const (
-	slowSync   = 0.1 // in seconds; etcd's default interval between heartbeats
-	manyWrites = 100
+	slowSync   = 0.1 // seconds from which a disk is called slow; etcd's default interval between heartbeats
+	manyWrites = 100 // waiting writes from which an etcd is called overloaded
 )
 
 // slowness returns a sentence about a slow disk or an overloaded etcd on the node with this name, or "".

@@ -35,7 +35,8 @@ func (r *Report) logs(component string) string {
 
 // beforePods is the maximum time from the start of a kubelet to its first pod. The kubelet first asks
 // the API server for its Node object. That takes a minute if the API server is running and waits for
-// the etcd that this kubelet has to start.
+// the etcd that this kubelet has to start. If there is no pod after this time, the kubelet has overlooked the
+// manifest.
 const beforePods = 2 * time.Minute
 
 // unmade returns how long the kubelet has had time to create a container of etcd. ok is false if the

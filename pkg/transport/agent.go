@@ -20,7 +20,7 @@ import (
 // AgentVerb is the only argument of the program when a transport starts it.
 const AgentVerb = "agent"
 
-// maxRequest limits the line of arguments, in bytes.
+// maxRequest limits the line of arguments, in bytes. A longer one is refused.
 const maxRequest = 1 << 20
 
 type request struct {
@@ -147,7 +147,7 @@ func Feed(stdin io.WriteCloser, in io.Reader) {
 	_ = stdin.Close()
 }
 
-// maxLine limits the length of a line, in bytes.
+// maxLine limits the length of a line, in bytes. A longer one is refused.
 const maxLine = 64 << 10
 
 // exitLine is the error of the program in JSON.

@@ -25,8 +25,8 @@ import (
 const (
 	workers   = 16  // requests at the same time
 	listFrom  = 100 // from this number of objects of one kind and namespace on, a list is cheaper than a request for each
-	pageSize  = 250
-	listShare = 5 // a list ends after this many objects for each wanted one
+	pageSize  = 250 // objects in one page of such a list
+	listShare = 5   // a list ends after this many objects for each wanted one
 )
 
 // each calls do for several items at a time, until it returns an error. do may only change its own item. tell may be

@@ -19,7 +19,8 @@ import (
 const (
 	apiServiceResource = "apiservices.apiregistration.k8s.io"
 
-	// overdueAfter is how long the control plane may take to remove one object after its grace period.
+	// overdueAfter is how long the control plane may take to remove one object after its grace period. After that, the
+	// deletion counts as stuck.
 	overdueAfter = 2 * time.Minute
 
 	noFinalizers = `{"metadata":{"finalizers":null}}`

@@ -15,7 +15,7 @@ type silence struct {
 	To   time.Time `json:"to"`
 }
 
-// minSilence is the shortest period that is reported.
+// minSilence is the shortest period without an archiver that is reported.
 const minSilence = time.Minute
 
 // silences returns the periods longer than minSilence in which no archiver was running. Changes cover the

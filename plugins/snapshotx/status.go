@@ -91,7 +91,8 @@ func (o *StatusOptions) Run(ctx context.Context) error {
 	return nil
 }
 
-// alwaysHashed is the size in bytes up to which computing the SHA-256 takes no noticeable time.
+// alwaysHashed is the size in bytes up to which computing the SHA-256 takes no noticeable time. For a larger file,
+// "status" only checks it for JSON output, and says so.
 const alwaysHashed = 64 << 20
 
 // statusResult returns the status with the field names of etcdutl.

@@ -25,7 +25,8 @@ type Copy struct {
 	Written time.Time // of its last change
 }
 
-// firstEntries is the number of raft entries after a restore within which Kubernetes renews a lease.
+// firstEntries is the number of raft entries after a restore within which Kubernetes renews a lease. From then on, the
+// time in a snapshot of a restored cluster counts, and not the time of its file.
 const firstEntries = 1000
 
 // OfBackup returns the copy for a snapshot. taken is the last time in its content, and modified that of its file. Right after a
@@ -90,7 +91,8 @@ func (c Copy) Ahead(other Copy) bool {
 }
 
 // abandonTime is how long a cluster has to continue without a directory until that counts as given up. A directory that is
-// moved aside during an outage may have the newest writes.
+// moved aside during an outage may have the newest writes. After this time, it is no risk that "recover" sets the
+// directory aside.
 const abandonTime = 24 * time.Hour
 
 // AbandonedFor reports whether the other copy was still written long after the last change of c.

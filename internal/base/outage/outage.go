@@ -13,7 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 )
 
-// Limit is the longest outage that Bridge waits for by default.
+// Limit is the longest outage that Bridge waits for by default. After that, a request is not repeated.
 const Limit = 30 * time.Second
 
 // The pause between two attempts doubles from firstPause to longestPause.

@@ -23,7 +23,8 @@ const (
 )
 
 // FitsQuota compares the size of a snapshot with the limit at which etcd refuses writes. A larger database would start,
-// raise an alarm, and refuse the first write. The parameter settings names the place of etcd's flags.
+// raise an alarm, and refuse the first write. The parameter settings names the place of etcd's flags. Above 80 % of
+// the limit, FitsQuota returns a warning, and from 100 % on an error.
 func FitsQuota(size, limit int64, settings string) (warning, err error) {
 	exceeds := func(when string) error {
 		return hint.New(fmt.Errorf("%w%s: it has %d bytes, --quota-backend-bytes allows %d", ErrQuota, when, size, limit),

@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// Retention is how long a file with secrets is kept for a later command, on a node or on a workstation.
+// Retention is how long a file with secrets is kept for a later command, on a node or on a workstation. After that,
+// cached downloads and the uploads on a node are removed.
 const Retention = 24 * time.Hour
 
 const prefix = "etcd-restore-tmp-"

@@ -17,6 +17,7 @@ func Locate(root, p string) string {
 // Resolve returns a path in several forms: unchanged, and then after each symbolic link in it was replaced.
 // The targets of the links need not exist.
 func Resolve(root, p string) []string {
+	// maxLinks is the number of symbolic links after which a path is not resolved further, because links can form a cycle.
 	const maxLinks = 16
 	forms := []string{path.Clean(p)}
 	for range maxLinks {

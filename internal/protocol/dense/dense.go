@@ -24,8 +24,8 @@ const magic = "dns1"
 
 // Sizes in bytes.
 const (
-	blockSize = 128 << 10
-	window    = 2 << 20 // of zstd
+	blockSize = 128 << 10 // of the data in one record; a larger record is refused
+	window    = 2 << 20   // of zstd
 )
 
 var errFormat = errors.New("the compressed stream is invalid")

@@ -16,7 +16,8 @@ import (
 const (
 	// simultaneous is the number of ranges that are read at the same time.
 	simultaneous = 8
-	// maxAnswer limits the total length of the keys in an answer, in bytes. That is about 400,000 keys.
+	// maxAnswer limits the total length of the keys in an answer, in bytes. That is about 400,000 keys. With more, the
+	// comparison stops.
 	maxAnswer = 24 << 20
 )
 

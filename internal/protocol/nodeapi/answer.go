@@ -10,7 +10,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
-// maxAnswer is the maximum size of an answer, in bytes.
+// maxAnswer is the maximum size of an answer, in bytes. A larger one is refused.
 const maxAnswer = 16 << 20
 
 var errTooLong = fmt.Errorf("%w: it printed more than %d MiB", transport.ErrProgram, maxAnswer>>20)

@@ -112,7 +112,7 @@ func (m *Member) certificate() (cert, key string) {
 	return "", ""
 }
 
-// mostFiles limits the search in a Secret, which tries each pair of files.
+// mostFiles limits the search in a Secret, which tries each pair of files. Further files are not tried.
 const mostFiles = 32
 
 // secretPairs returns the pairs of files in each of the pod's Secrets.

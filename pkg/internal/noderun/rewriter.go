@@ -16,7 +16,8 @@ var (
 )
 
 // rewriter returns the sign that a tool generates etcd's manifest from something other than the ConfigMap
-// kubeadm-config, or "". Such a tool would not know a new path. A tool that leaves no sign meets the barrier.
+// kubeadm-config, or "". Such a tool would not know a new path. A tool that leaves no sign meets the barrier. Files
+// above 1 MiB are not searched for kubeadm's configuration.
 func rewriter(facts *node.Facts) string {
 	if facts.Etcd.Err != nil || !facts.Etcd.Runner().HasManifest() {
 		return ""

@@ -58,6 +58,7 @@ type tail struct {
 	kept bytes.Buffer
 }
 
+// maxTail is how much of ssh's messages is kept, from their end.
 const maxTail = 16 << 10 // bytes
 
 func (t *tail) Write(p []byte) (int, error) {

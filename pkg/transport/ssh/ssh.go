@@ -150,7 +150,7 @@ func (n *Node) Leave(ctx context.Context, j transport.Job) error {
 // on the host, except for jobs.
 func (n *Node) Close() error { return n.close() }
 
-// maxCat is more than a hundred plans need.
+// maxCat is more than a hundred plans need. Larger files are refused.
 const maxCat = 4 << 20 // bytes
 
 // Cat returns the contents of the files on a host that match a shell pattern, one after

@@ -18,7 +18,7 @@ import (
 // its predecessor. It then keeps changing the modification time of the part. An upload without input that sees this ends.
 const (
 	yieldTimeout = time.Second                  // without input, while another upload waits
-	idleTimeout  = 30 * time.Second             // without input
+	idleTimeout  = 30 * time.Second             // without input; the upload then ends even if no other one waits
 	busyTimeout  = idleTimeout + 15*time.Second // for the lock of a part that does not grow
 )
 

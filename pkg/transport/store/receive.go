@@ -17,7 +17,7 @@ import (
 
 const (
 	syncEvery   = 16 << 20 // bytes; a larger sync would delay the writes of an etcd on the same disk
-	reportEvery = 1 << 20  // bytes
+	reportEvery = 1 << 20  // bytes between two reports of progress
 	maxReports  = 500      // for a file, because they cross the workstation's link
 )
 

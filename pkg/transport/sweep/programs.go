@@ -58,7 +58,8 @@ func (s *Swept) removePlace(place, keepSHA256 string) error {
 	return s.remove(root, name, append(arriving(root, name), filepath.Join(name, keepSHA256, nodeprogram.Name)))
 }
 
-// arrivalTimeout is the time after the last write at which a part counts as abandoned.
+// arrivalTimeout is the time after the last write at which a part counts as abandoned. The part of another version is
+// then removed.
 const arrivalTimeout = time.Minute
 
 // arriving returns the directories of the programs that a workstation is sending. A shell takes no lock.

@@ -176,7 +176,8 @@ func (a *Access) Tar(dir string) ([]byte, error) {
 	return Pack(dir)
 }
 
-// maxPKI is the maximum size in bytes of a directory for Pack. It is higher than for any real one.
+// maxPKI is the maximum size in bytes of a directory for Pack. It is higher than for any real one. A larger directory
+// is refused.
 const maxPKI = 64 << 20
 
 // Pack creates a tar of the files in a directory, for Extract.

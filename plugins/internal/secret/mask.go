@@ -17,7 +17,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
 )
 
-// size is the number of consecutive characters that identify a secret. Shorter parts can occur in any text.
+// size is the number of consecutive characters that identify a secret. Shorter parts can occur in any text. Parts of
+// this length are masked, too.
 const size = 8
 
 // stars replaces a secret.

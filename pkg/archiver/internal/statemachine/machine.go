@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// tooFar is how many revisions a watch may start in the past without slowing down etcd.
+	// tooFar is how many revisions a watch may start in the past without slowing down etcd. An archiver that is further
+	// behind takes a new snapshot.
 	tooFar = 20_000
 	// quietTicks is after how many intervals without new objects another archiver counts as stopped. It is
 	// not checked more often, because stores charge for each request.
@@ -25,7 +26,8 @@ const (
 	refusedTicks = 6
 	// minChanges is how many bytes of changes must follow a base before their size is a reason for a new one.
 	minChanges = 64 << 20
-	// trailLength is the maximum number of Links in a trail. They need 10 MiB.
+	// trailLength is the maximum number of Links in a trail. They need 10 MiB. At this length, the older half is
+	// forgotten.
 	trailLength = 1 << 18
 )
 

@@ -50,7 +50,7 @@ func answerOf(err error) answer {
 }
 
 const (
-	maxSkew = 15 * time.Minute // Azure accepts no request whose date differs by more
+	maxSkew = 15 * time.Minute // Azure accepts no request whose date differs by more, so the hint then names the clock
 	role    = "Storage Blob Data Contributor"
 )
 

@@ -45,7 +45,7 @@ func (b *bucket) Put(ctx context.Context, name string, body io.ReaderAt, size in
 // A store returns a conflict if another request writes the same name simultaneously. This request stored nothing
 // then, and perhaps the other one did not either.
 const (
-	maxConflicts  = 8
+	maxConflicts  = 8                      // after this many, the request fails
 	conflictPause = 100 * time.Millisecond // after the first conflict; longer after each further one
 )
 

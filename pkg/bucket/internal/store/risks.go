@@ -14,7 +14,8 @@ const (
 	RiskMayDelete     RiskKind = "mayDelete"     // the credentials allow deleting objects permanently
 )
 
-// NoticeDays is how long a loss may stay unnoticed. Stores should keep deleted objects for at least as long.
+// NoticeDays is how long a loss may stay unnoticed. Stores should keep deleted objects for at least as long. Versions
+// that expire earlier are reported as a risk.
 const NoticeDays = 30
 
 // Risk is a setting of a store with which the objects can be lost, or one that could not be read.

@@ -23,6 +23,7 @@ func Spare(path string) int64 {
 	return s.spare()
 }
 
+// spare returns how many bytes may be written. That is 0 if more than 95 % of the inodes are in use.
 func (s space) spare() int64 {
 	switch {
 	case s.total == 0:

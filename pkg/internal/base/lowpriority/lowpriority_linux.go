@@ -55,7 +55,8 @@ func Forget(f *os.File) { _ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED
 const ahead = 128 << 10
 
 // ReadAhead lets the kernel read a file into the page cache, because another process will soon read all of
-// it. It does nothing if the file would fill more than a quarter of the memory.
+// it. It does nothing if the file would fill more than a quarter of the memory. That only costs the other process
+// time.
 func ReadAhead(ctx context.Context, f *os.File) {
 	var machine unix.Sysinfo_t
 	info, err := f.Stat()

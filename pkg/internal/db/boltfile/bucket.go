@@ -9,7 +9,7 @@ import (
 )
 
 // maxDepth limits the depth of a tree. Even a tree of 2^48 pages with two children each is not deeper, but
-// one with a cycle is.
+// one with a cycle is. A deeper tree counts as damaged.
 const maxDepth = 48
 
 // Bucket is a top-level bucket.

@@ -27,7 +27,7 @@ func IsDamage(err error) bool {
 	return errors.Is(err, ErrNotBolt) || errors.As(err, new(*Damage))
 }
 
-// MaxPageSize is the largest page size for which bbolt finds the second meta page.
+// MaxPageSize is the largest page size for which bbolt finds the second meta page. A larger one is refused.
 const MaxPageSize = 1 << 16
 
 const (
@@ -38,6 +38,7 @@ const (
 	metaSize   = 64
 	noFreelist = ^uint64(0)
 
+	// minPageSize is the smallest page size that is accepted, in bytes.
 	minPageSize = 1 << 10
 
 	flagBranch   = 0x01

@@ -86,6 +86,7 @@ func (t *table) find(g tag) (at int, found bool) {
 	}
 }
 
+// add inserts a tag, and reports whether it is new. The table grows when 7/8 of its slots are in use.
 func (t *table) add(g tag) bool {
 	if t.n >= len(t.slots)*7/8 {
 		t.grow()

@@ -23,10 +23,10 @@ import (
 var ErrDamaged = errors.New("cannot be decompressed")
 
 const (
-	frameSize = 4 << 20                       // before compression
-	maxPacked = frameSize + frameSize>>8 + 64 // maximum size of a compressed frame
-	maxWindow = 32 << 20
-	parallel  = 4 // processors; the single writer cannot keep up with more
+	frameSize = 4 << 20                       // another frame begins after this many bytes, before compression
+	maxPacked = frameSize + frameSize>>8 + 64 // a larger compressed frame is refused
+	maxWindow = 32 << 20                      // zstd data with a larger window is refused
+	parallel  = 4                             // processors; the single writer cannot keep up with more
 )
 
 // head begins a skippable frame in front of each compressed frame. Its content, which follows, is the size of

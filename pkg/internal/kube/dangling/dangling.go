@@ -21,8 +21,8 @@ import (
 
 // The limits of the output.
 const (
-	maxCauses  = 50 // sentences of one kind
-	maxObjects = 20 // names in a sentence
+	maxCauses  = 50 // sentences of one kind; further missing objects are only counted
+	maxObjects = 20 // names in a sentence; further ones are only counted
 )
 
 // search contains the affected objects, by the name of the missing one.

@@ -37,7 +37,8 @@ type file struct {
 	compared []byte // replaces data in the digest; nil: the digest uses data
 }
 
-// maxSize is the limit for a file, in bytes. Configuration files are smaller.
+// maxSize is the limit for a file, in bytes. Configuration files are smaller. "keep-pki" omits a larger file, and
+// names it.
 const maxSize = 1 << 20
 
 // Authorities returns the files in /etc/kubernetes/pki that all control-plane nodes of a cluster have in

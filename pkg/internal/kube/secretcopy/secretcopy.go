@@ -22,7 +22,8 @@ const (
 	kubectl = "kubectl.kubernetes.io/last-applied-configuration"
 	// minValue is the length from which a value is searched within other text. Shorter ones occur by chance.
 	minValue = 4
-	// maxUnpacked limits the bytes that are read from a compressed annotation. A longer one counts as a copy.
+	// maxUnpacked limits the bytes that are read from a compressed annotation. A longer one counts as a copy. So it is
+	// masked.
 	maxUnpacked = 4 << 20
 )
 

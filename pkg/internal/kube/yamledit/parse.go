@@ -19,7 +19,7 @@ type Document struct {
 	root *yaml.Node // positions of the values; nil: not known
 }
 
-// maxSize is the maximum size of an object in Kubernetes, in bytes.
+// maxSize is the maximum size of an object in Kubernetes, in bytes. A larger manifest is refused.
 const maxSize = 1 << 20
 
 // Parse parses the first document in text. Like Kubernetes, it ignores all further documents, and takes a

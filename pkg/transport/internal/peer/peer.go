@@ -26,7 +26,7 @@ const (
 )
 
 const (
-	lifetime    = 30 * time.Second // of a listener
+	lifetime    = 30 * time.Second // a listener for another node ends after this time
 	dialTimeout = 3 * time.Second  // after it, the port counts as blocked
 	idleTimeout = 20 * time.Second // for each read and write
 )

@@ -274,7 +274,8 @@ func (o *NodePlanOptions) make(ctx context.Context, facts *node.Facts) (*noderes
 	})
 }
 
-// maxPlan is the maximum size of a plan file. No plan is that large.
+// maxPlan is the maximum size of a plan file. No plan is that large. A longer one on standard input is cut off, and is
+// then not valid.
 const maxPlan = 4 << 20
 
 // read reads a plan, and sets the path of its snapshot if the user has given one.

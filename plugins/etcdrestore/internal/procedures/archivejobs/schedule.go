@@ -34,7 +34,7 @@ func (j Job) LongestPause() time.Duration {
 }
 
 // longestPause returns the longest time between two runs, apart from changes of the clocks. It uses the same parser as
-// Kubernetes.
+// Kubernetes. A CronJob is late after two such pauses and an hour.
 func longestPause(text string) (pause time.Duration, err error) {
 	if strings.Contains(text, "TZ") {
 		return 0, errors.New("a CronJob takes no time zone there")

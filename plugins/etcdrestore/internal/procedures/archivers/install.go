@@ -130,7 +130,8 @@ func hopeless(trouble reason.StoredError) bool {
 }
 
 // vouching is the time that the archivers have to confirm that a restored cluster is the right one. A
-// machine that joined after the restore cannot confirm it.
+// machine that joined after the restore cannot confirm it. After this time, "install" reports that the archive belongs
+// to another cluster.
 const vouching = 30 * time.Second
 
 // trust measures how long an archiver refuses the cluster because the archive belongs to another one.

@@ -42,7 +42,7 @@ func (m *machine) isTaken() bool {
 }
 
 // clockTime is the accepted difference between the clocks of the machines. A new certificate is valid
-// from the time at which one of them creates it.
+// from the time at which one of them creates it. Machines with a larger difference are refused.
 const clockTime = 30 * time.Second
 
 // inspect returns the state of the machines, and checks that they fit together.

@@ -121,7 +121,8 @@ func (s *Set) member(i int) *WorkPod {
 	return &WorkPod{set: s, ordinal: i, pod: s.Name + "-" + strconv.Itoa(i)}
 }
 
-// mostMembers limits the number of work pods. etcd's makers recommend at most seven members.
+// mostMembers limits the number of work pods. etcd's makers recommend at most seven members. A StatefulSet with more
+// than mostMembers is refused.
 const mostMembers = 15
 
 // count returns the number of members. If the StatefulSet is scaled to zero, that is the number in an unfinished run, or
