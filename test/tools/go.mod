@@ -2,6 +2,8 @@ module github.com/etcd-restore/etcd-restore/test/tools
 
 go 1.26.0
 
+toolchain go1.26.12
+
 tool (
 	github.com/gordonklaus/ineffassign
 	github.com/kisielk/errcheck

@@ -2,6 +2,8 @@ module github.com/etcd-restore/etcd-restore/test/release/goreleaser
 
 go 1.26.1
 
+toolchain go1.26.12
+
 tool github.com/goreleaser/goreleaser/v2
 
 require (

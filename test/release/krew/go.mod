@@ -2,6 +2,8 @@ module github.com/etcd-restore/etcd-restore/test/release/krew
 
 go 1.26.0
 
+toolchain go1.26.12
+
 tool (
 	sigs.k8s.io/krew/cmd/krew
 	sigs.k8s.io/krew/cmd/validate-krew-manifest

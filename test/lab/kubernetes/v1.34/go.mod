@@ -2,6 +2,8 @@ module github.com/etcd-restore/etcd-restore/test/lab/kubernetes/v1.34
 
 go 1.24.0
 
+toolchain go1.26.12
+
 godebug default=go1.24
 
 tool (

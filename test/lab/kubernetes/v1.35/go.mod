@@ -2,6 +2,8 @@ module github.com/etcd-restore/etcd-restore/test/lab/kubernetes/v1.35
 
 go 1.25.0
 
+toolchain go1.26.12
+
 godebug default=go1.25
 
 tool (

@@ -2,6 +2,8 @@ module github.com/etcd-restore/etcd-restore/test/lab/kubernetes/v1.36
 
 go 1.26.0
 
+toolchain go1.26.12
+
 godebug default=go1.26
 
 tool (
