@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/podspec"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 )
 
@@ -123,10 +124,10 @@ func (c *Cluster) message(ctx context.Context, set *workload) (string, reason.Co
 		switch {
 		case archiver.Ready:
 			status = ""
-		case waits != nil && slices.Contains([]string{"ErrImagePull", "ImagePullBackOff", "InvalidImageName"}, waits.Reason):
+		case waits != nil && podspec.LacksImage(waits.Reason):
 			next := "without --image, the archivers use an image that the nodes have; with the admission plugin AlwaysPullImages, its registry must also answer"
 			if c.isDeployment() {
-				next = "give an image of this version of the program that the node can pull: --image IMAGE"
+				next = "give an image of this version of the program that the node can pull, such as one from make image in docs/install.md: --image IMAGE"
 			}
 			return "", "", hint.New(fmt.Errorf("%w: %s cannot get the image: %s", ErrNotArchiving, pod.Spec.NodeName, waits.Message), "%s", next)
 		case waits != nil && waits.Reason == "CrashLoopBackOff":

@@ -319,9 +319,9 @@ func Table() []Row {
 		{store, []string{dense, peer, lowpriority, durable, newfile, transport}, live()},
 		{detached, []string{durable, transport, procattr}, live()},
 		{sweep, []string{delivery, nodeprogram, durable, transport}, live()},
-		{helperpod, []string{once, delivery, nodeprogram, podexec, kubeadm, layout, apiserver, transport}, live()},
-		{agentpod, []string{durable, staticpod, transport, detached}, live()},
 		{podspec, nil, live()},
+		{helperpod, []string{once, delivery, nodeprogram, podexec, podspec, kubeadm, layout, apiserver, transport}, live()},
+		{agentpod, []string{durable, staticpod, transport, detached}, live()},
 		{archpods, []string{bucket, podspec}, live()},
 		{archivejobs, []string{jobid, bucket, podspec, archpods}, live()},
 		{runstate, []string{jsonfield, journal, topology, noderest, noderejoin, rebuild, transport}, silent()},
@@ -337,7 +337,7 @@ func Table() []Row {
 			keydiff, evidence, spread, follow, nodeapi, runstate, runsettings, ctxio, typedjson, components, downgrade, machines, noderun, journal, membership, noderest, preflight,
 			restore, revision, schema, snapshot, topology, transport, workflow,
 		}, silent()},
-		{statefulset, []string{apilink, delivery, shellword, archpods, archstatus, etcdclient, logerror, podexec, podmember, runstate, journal, preflight, revision, topology, transport}, silent()},
+		{statefulset, []string{apilink, delivery, shellword, archpods, archstatus, etcdclient, logerror, podexec, podmember, podspec, runstate, journal, preflight, revision, topology, transport}, silent()},
 
 		// The procedures of a workstation.
 		{fleet, []string{

@@ -1,4 +1,4 @@
-// Package podspec contains what the pods of archivers have in common with the pods that prune and copy an archive.
+// Package podspec contains what the pods of this program have in common.
 package podspec
 
 import (

@@ -44,7 +44,7 @@ const namespace = "kube-system"
 // Options configure the helper pods.
 type Options struct {
 	Program transport.Program
-	Image   string // default: the image of kube-proxy or of another network pod, whichever has a shell
+	Image   string // default: the image of a network pod that has a shell, or else another one with the node's shell
 	// HostPID lets the helper pod see the processes of the node. It is needed to find the
 	// kubelet. It is not needed to read etcd's data, or to query an etcd that runs in a pod.
 	HostPID bool

@@ -47,10 +47,14 @@ func (c *Cluster) script(ctx context.Context, pod string, stdin io.Reader, stdou
 	if err := c.notRun(ctx, "sh", code, err); err != nil || code == 0 {
 		return err
 	}
-	f := delivery.FailureOf(code, stderr.String())
+	return scriptError(delivery.FailureOf(code, stderr.String()))
+}
+
+// scriptError returns the error for a script that has failed.
+func scriptError(f delivery.Failure) error {
 	switch f.Cause {
-	case delivery.NoTool:
-		return hint.New(f.Err(), otherImage)
+	case delivery.NoTool, "": // some runtimes report a missing shell only as an exit code
+		return hint.New(fmt.Errorf("%.0w%w", errTools, f.Err()), otherImage)
 	case delivery.NoExec:
 		return hint.New(f.Err(), "connect over ssh, which can use other directories: --ssh root@HOST")
 	case delivery.NoWrite:

@@ -60,10 +60,12 @@ func (n *Node) Name() string { return n.target.Name }
 func (n *Node) helper(ctx context.Context) (string, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if err := n.ensurePod(ctx); err != nil {
-		return "", err
-	}
-	err := n.equip(ctx) // may replace the pod
+	err := n.tryImages(func() error {
+		if err := n.ensurePod(ctx); err != nil {
+			return err
+		}
+		return n.equip(ctx) // may replace the pod
+	})
 	return n.name, err
 }
 
@@ -77,10 +79,7 @@ func (n *Node) ensurePod(ctx context.Context) error {
 		case err != nil && !apierrors.IsNotFound(err) && !errors.Is(err, errGone):
 			return fmt.Errorf("%s: %w", n.Name(), err)
 		}
-		if n.cluster.delete(n.name, n.uid) != nil {
-			n.more = true
-		}
-		n.name = ""
+		n.discardPod()
 	}
 	p, err := n.cluster.start(ctx, n.target, n.opts)
 	if err != nil {
@@ -89,6 +88,14 @@ func (n *Node) ensurePod(ctx context.Context) error {
 	}
 	n.name, n.uid, n.bare = p.Name, p.UID, true
 	return nil
+}
+
+// discardPod deletes the helper pod, if there is one. If that fails, Close tries again.
+func (n *Node) discardPod() {
+	if n.name != "" && n.cluster.delete(n.name, n.uid) != nil {
+		n.more = true
+	}
+	n.name = ""
 }
 
 // Run implements transport.Node.
@@ -121,7 +128,9 @@ func (n *Node) ThroughServer() {}
 // Leave implements transport.Node with a static pod, which needs no API server. A command
 // on the node creates it, and waits until it runs.
 func (n *Node) Leave(ctx context.Context, j transport.Job) error {
+	n.mu.Lock() // another request may change the image
 	text, err := json.Marshal(manifest(n.target, n.opts, j))
+	n.mu.Unlock()
 	if err != nil {
 		return err
 	}

@@ -2,7 +2,6 @@ package pod
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"maps"
 	"path"
@@ -11,7 +10,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/fields"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/delivery"
@@ -46,11 +44,11 @@ func (c *Cluster) helper(t Target, o Options) *corev1.Pod {
 	container := &p.Spec.Containers[0]
 	container.Command = []string{"cat"}
 	container.Stdin, container.TTY = true, true
-	if !p.Spec.HostPID { // the image may have no tool that unpacks the program
-		const volume = "tools"
-		usr := &corev1.HostPathVolumeSource{Path: "/usr", Type: new(corev1.HostPathDirectory)}
-		p.Spec.Volumes = append(p.Spec.Volumes, corev1.Volume{Name: volume, VolumeSource: corev1.VolumeSource{HostPath: usr}})
-		container.VolumeMounts = append(container.VolumeMounts, corev1.VolumeMount{Name: volume, MountPath: delivery.NodeTools + usr.Path, ReadOnly: true})
+	if !p.Spec.HostPID || t.nodeShell { // the image may have no tool that unpacks the program
+		mountReadOnly(p, "/usr", delivery.NodeTools+"/usr", corev1.HostPathDirectory)
+	}
+	if t.nodeShell {
+		mountShell(p, t.Architecture)
 	}
 	return p
 }
@@ -151,80 +149,6 @@ func mount(p *corev1.Pod, paths []Path) {
 			corev1.VolumeMount{MountPath: path.Name, ReadOnly: path.ReadOnly, MountPropagation: new(corev1.MountPropagationHostToContainer)})
 	}
 	add("tmp", corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}, corev1.VolumeMount{MountPath: tmp})
-}
-
-// borrowed is the image of another pod on the node. Kubelets since 1.35 only allow it in pods
-// with the secrets with which it was pulled.
-type borrowed struct {
-	image   string
-	secrets []corev1.LocalObjectReference
-}
-
-// networks returns the names of pods that run on every node, and whose images have a shell:
-// kube-proxy before Kubernetes 1.38, and network plugins.
-func networks() []string {
-	return []string{"kube-proxy", "cilium", "calico-node", "canal", "kube-router", "antrea", "flannel", "weave-net"}
-}
-
-// images returns the images that a helper pod can use on a node, the best one first.
-func (c *Cluster) images(ctx context.Context, node string, pods []*corev1.Pod) []borrowed {
-	found := imagesOf(pods)
-	if len(found) > 1 {
-		return found
-	}
-	// Some plugins have their own namespace.
-	request, cancel := short(ctx)
-	defer cancel()
-	list, err := c.kube.CoreV1().Pods(metav1.NamespaceAll).List(request, metav1.ListOptions{
-		LabelSelector: "k8s-app in (" + strings.Join(networks(), ",") + ")",
-		FieldSelector: fields.OneTermEqualSelector("spec.nodeName", node).String(),
-	})
-	if err != nil { // the user may not be allowed to list pods in all namespaces
-		return found
-	}
-	for _, b := range imagesOf(on(list.Items, node)) {
-		if !slices.ContainsFunc(found, func(known borrowed) bool { return known.image == b.image }) {
-			found = append(found, b)
-		}
-	}
-	return found
-}
-
-func imagesOf(pods []*corev1.Pod) (found []borrowed) {
-	for _, app := range networks() {
-		for _, p := range pods {
-			ofApp := p.Labels["k8s-app"] == app || p.Labels["app"] == app
-			if p.Status.Phase != corev1.PodRunning || !ofApp || len(p.Spec.Containers) == 0 {
-				continue
-			}
-			b := borrowed{image: p.Spec.Containers[0].Image}
-			if p.Namespace == namespace { // a pod cannot use the secrets of other namespaces
-				b.secrets = p.Spec.ImagePullSecrets
-			}
-			found = append(found, b)
-		}
-	}
-	return found
-}
-
-// next selects the next image, and reports whether there was one.
-func (t *Target) next() bool {
-	if len(t.others) == 0 {
-		return false
-	}
-	t.Image, t.secrets, t.others = t.others[0].image, t.others[0].secrets, t.others[1:]
-	return true
-}
-
-// staticImage returns the image of a static pod that runs on the node, "" if there is none. It
-// was pulled without secrets, because static pods cannot have secrets.
-func staticImage(pods []*corev1.Pod) string {
-	for _, p := range pods {
-		if p.Labels["tier"] == "control-plane" && isRunning(p) {
-			return p.Spec.Containers[0].Image
-		}
-	}
-	return ""
 }
 
 // Path is a directory or file of the node, mounted under the same name.

@@ -16,24 +16,14 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/podspec"
 )
 
 // names is the number of names that are tried if another user's pod has the same name.
 const names = 5
 
-// start creates a helper pod on a node and waits until it runs. If an image is not suitable, it
-// tries the next.
+// start creates a helper pod on a node and waits until it runs. If the pod does not start, start deletes it.
 func (c *Cluster) start(ctx context.Context, t Target, o Options) (*corev1.Pod, error) {
-	for {
-		p, err := c.startOne(ctx, t, o)
-		if !errors.Is(err, ErrImage) || !t.next() {
-			return p, err
-		}
-	}
-}
-
-// startOne is start for one image. If the pod does not start, startOne deletes it.
-func (c *Cluster) startOne(ctx context.Context, t Target, o Options) (*corev1.Pod, error) {
 	p, err := c.create(ctx, t, o)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", t.Name, err)
@@ -166,13 +156,14 @@ func trouble(p *corev1.Pod) error {
 		} else if s.State.Terminated != nil {
 			reason, message = s.State.Terminated.Reason, s.State.Terminated.Message
 		}
-		switch reason {
-		case "ErrImageNeverPull", "ErrImagePull", "ImagePullBackOff", "ImageInspectError", "InvalidImageName":
+		if podspec.LacksImage(reason) {
 			if policy == corev1.PullAlways {
 				return hint.New(fmt.Errorf("%w: admission has set imagePullPolicy to Always, and the node cannot pull %s: %s", ErrImage, image, cmp.Or(message, reason)),
 					"connect to the nodes over ssh, which needs no image: --ssh root@HOST")
 			}
 			return hint.New(fmt.Errorf("%w: %s: %s", ErrImage, image, cmp.Or(message, reason)), other)
+		}
+		switch reason {
 		case "RunContainerError", "StartError", "ContainerCannotRun", "CreateContainerError":
 			if strings.Contains(message, "not found") || strings.Contains(message, "no such file") {
 				return hint.New(fmt.Errorf("%w: %s: %s", ErrImage, image, message), other)

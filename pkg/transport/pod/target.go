@@ -22,15 +22,17 @@ import (
 type Target struct {
 	Name         string
 	Architecture string // GOARCH; "" if unknown
-	Image        string // an image on the node that contains sh, cat and chmod
+	Image        string // the first image on the node that the helper pod tries
 	Paths        []Path // paths of the node that the helper pod mounts
 	Err          error  // why the node cannot have a helper pod
 
-	secrets []corev1.LocalObjectReference // secrets with which Image was pulled
-	others  []borrowed                    // images to try if Image is not suitable
-	static  string                        // image of a static pod that runs on the node
-	server  string                        // see serverOf
-	podless bool                          // etcd has no pod, so that its files can be anywhere on the node
+	secrets   []corev1.LocalObjectReference // secrets with which Image was pulled
+	others    []borrowed                    // images to try if Image is not suitable
+	nodeShell bool                          // the helper pod uses the shell of the node
+	ssh       string                        // flags that connect to all targets without a helper pod
+	static    string                        // image of a static pod that runs on the node
+	server    string                        // see serverOf
+	podless   bool                          // etcd has no pod, so that its files can be anywhere on the node
 }
 
 const controlPlane = "node-role.kubernetes.io/control-plane"
@@ -73,19 +75,23 @@ func (c *Cluster) Targets(ctx context.Context, o Options) ([]Target, error) {
 	}
 	targets := make([]Target, len(names))
 	var asking sync.WaitGroup // each kubelet may be slow
-	for i, name := range slices.Sorted(maps.Keys(names)) {
-		asking.Go(func() { targets[i] = c.target(ctx, name, byName[name], o) })
+	all := slices.Sorted(maps.Keys(names))
+	for i, name := range all {
+		asking.Go(func() { targets[i] = c.target(ctx, name, byName[name], all, o) })
 	}
 	asking.Wait()
 	return targets, nil
 }
 
-func (c *Cluster) target(ctx context.Context, name string, node *corev1.Node, o Options) Target {
+// target describes one node. all has the names of all targets.
+func (c *Cluster) target(ctx context.Context, name string, node *corev1.Node, all []string, o Options) Target {
 	t := Target{Name: name}
 	if node == nil {
 		t.Err = fmt.Errorf("%w: %s runs an etcd, but is not a node of the cluster", ErrNotStarted, name)
 		return t
 	}
+	distribution, _ := layout.OfNode(node)
+	t.ssh = distribution.SSH(all...)
 	t.Architecture = node.Status.NodeInfo.Architecture
 	if t.Err = checkKubeletReports(node); t.Err != nil {
 		return t
@@ -99,10 +105,7 @@ func (c *Cluster) target(ctx context.Context, name string, node *corev1.Node, o 
 	t.podless = !slices.ContainsFunc(pods, func(p *corev1.Pod) bool { return isComponent(p, "etcd") })
 	if t.Image = o.Image; t.Image == "" {
 		if t.others = c.images(ctx, name, pods); !t.next() {
-			distribution, _ := layout.OfNode(node)
-			t.Err = hint.New(fmt.Errorf("%w: neither kube-proxy nor a known network plugin runs on %s", ErrImage, name),
-				"connect to all control-plane nodes over ssh: %s; or give an image that is on all of them and contains sh, cat and chmod: --helper-image IMAGE; to list the images of a node: crictl images",
-				distribution.SSH(name))
+			t.Err = hint.New(fmt.Errorf("%w: neither a static pod, kube-proxy nor a known network plugin runs on %s", ErrImage, name), "%s", t.withoutImage())
 		}
 	}
 	if t.Err == nil {

@@ -170,6 +170,7 @@ func TestNextImage(t *testing.T) {
 	t.Parallel()
 	plugin := proxy()
 	plugin.Namespace, plugin.Name, plugin.Labels = "calico-system", "calico-node-x", map[string]string{"k8s-app": "calico-node"}
+	plugin.Spec.HostNetwork = true
 	plugin.Spec.Containers[0].Image = "quay.io/calico/node:v3.31.0"
 	etcd := component("etcd", "cp1", "/var/lib/etcd")
 	etcd.Spec.Containers, etcd.Status = []corev1.Container{{Image: "registry.k8s.io/etcd:3.7.0-0"}}, running()
@@ -183,7 +184,9 @@ func TestNextImage(t *testing.T) {
 		}
 		return false, nil, nil
 	})
-	p, err := c.start(t.Context(), targets[0], Options{})
+	n := &Node{cluster: c, target: targets[0]}
+	kit.Must(t, n.tryImages(func() error { return n.ensurePod(t.Context()) }))
+	p, err := c.get(t.Context(), n.name, n.uid)
 	kit.Must(t, err)
 	if got := p.Spec.Containers[0].Image; got != plugin.Spec.Containers[0].Image {
 		t.Errorf("it runs %s", got)

@@ -58,7 +58,7 @@ func (o *ClusterOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.SSHConfig, "ssh-config", "", "ssh configuration `FILE` (default: ssh's own)")
 	fs.BoolVar(&o.SSHSudo, "ssh-sudo", false, "use sudo to become root on the nodes")
 	fs.BoolVar(&o.Local, "local", false, "this machine is one of the nodes; connect to the other nodes with --ssh")
-	fs.StringVar(&o.HelperImage, "helper-image", "", "`IMAGE` for the helper pods, already present on every node (default: the image of kube-proxy or a network plugin); for a StatefulSet, any image with a shell")
+	fs.StringVar(&o.HelperImage, "helper-image", "", "`IMAGE` for the helper pods, already present on every node (default: the image of kube-proxy, a network plugin or a static pod); for a StatefulSet, any image with a shell")
 	fs.StringVar(&o.NodeProgram, "node-program", "", "`FILE` with this program built for the nodes, if they have another platform than this machine")
 }
 

@@ -32,7 +32,7 @@ func (o *StatefulSetFlags) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.Target, "statefulset", "", "work on the etcd in the StatefulSet `NAMESPACE/NAME` instead of the control plane")
 	fs.StringVar(&o.ClientSecret, "client-secret", "", "with --statefulset: `SECRET` with tls.crt and tls.key, or a password, of etcd's user root (default: what the pods use)")
 	if fs.Lookup("image") == nil {
-		fs.StringVar(&o.Image, "image", "", "with --statefulset: `IMAGE` of this program for the work pods (default: the image of this release; without a release, etcd's own, with a copy of the program)")
+		fs.StringVar(&o.Image, "image", "", "with --statefulset: `IMAGE` of this program for the work pods (default: the image of this release; if that is not available, etcd's own, with a copy of the program)")
 	}
 	o.given = fs.Changed
 }
@@ -91,16 +91,19 @@ func ReleaseImage() (string, error) {
 // OpenStatefulSet reads the StatefulSet in the flags. It starts no work pod.
 func (o *ClusterOptions) OpenStatefulSet(ctx context.Context) (_ *statefulset.Set, err error) {
 	flags := &o.StatefulSet
-	options := statefulset.Options{Image: flags.Image, ClientSecret: flags.ClientSecret, Patience: o.Pods.Patience}
+	options := statefulset.Options{Image: flags.Image, HelperImage: o.HelperImage, ClientSecret: flags.ClientSecret, Patience: o.Pods.Patience}
 	if options.Image+o.HelperImage+o.NodeProgram == "" {
 		options.Image, _ = ReleaseImage() // other builds have none
 	}
-	if options.Image == "" {
+	if flags.Image == "" {
 		program, err := ProgramFor(o)
 		if err != nil {
 			return nil, err
 		}
-		options.Image, options.Copy = o.HelperImage, &program
+		options.Copy = &program
+		options.Warn = func(why error) {
+			o.Say("warning: work pods use etcd's image and a copy of this program, because one with the release's image has failed: %v", why)
+		}
 	}
 	config, target, err := o.StatefulSetTarget()
 	if err != nil {

@@ -17,7 +17,12 @@ import (
 // Program is the path of this program in the image of a release.
 const Program = "/usr/local/bin/kubectl-etcd_restore"
 
-func (s *Set) image() string { return cmp.Or(s.options.Image, s.etcd.Image) }
+func (w *WorkPod) image() string {
+	if w.needsCopy {
+		return cmp.Or(w.set.options.HelperImage, w.set.etcd.Image)
+	}
+	return w.set.options.Image
+}
 
 // program returns the path of this program in the work pod.
 func (w *WorkPod) program() string {
@@ -27,9 +32,9 @@ func (w *WorkPod) program() string {
 }
 
 // otherImage is the hint if the image of the work pods cannot be used. It names none: the pod gets the data of etcd.
-func (s *Set) otherImage() string {
+func (w *WorkPod) otherImage() string {
 	const shell = "give any image with sh, cat, chmod and sleep that you trust: --helper-image IMAGE"
-	if s.options.Copy != nil {
+	if w.needsCopy {
 		return shell
 	}
 	return "use --image for another image of this version of the program, or " + shell
@@ -48,8 +53,8 @@ done`
 const scratch = "/var/lib"
 
 // idle returns the first process of a work pod.
-func (s *Set) idle() []string {
-	if s.options.Copy != nil {
+func (w *WorkPod) idle() []string {
+	if w.needsCopy {
 		return []string{"sh", "-c", strings.ReplaceAll(awaitProgram, "$", "$$"), transport.Program{SHA256: "*"}.Path()} // the kubelet expands $
 	}
 	return []string{Program, "node", "idle"}
@@ -81,12 +86,12 @@ func (w *WorkPod) script(ctx context.Context, stdin io.Reader, stdout io.Writer)
 		return cmp.Or(w.state(ctx), s.explain("create pods/exec", err))
 	}
 	f := delivery.FailureOf(code, stderr.String())
-	err = fmt.Errorf("in %s: %w", s.image(), f.Err())
+	err = fmt.Errorf("in %s: %w", w.image(), f.Err())
 	switch f.Cause {
 	case delivery.NoExec:
 		return hint.New(err, "give an image that contains the program, as in docs/install.md: --image IMAGE")
 	case delivery.NoStart:
 		return hint.New(err, "if the image has no uname, give the program for the node's processor: --node-program FILE")
 	}
-	return hint.Default(err, "%s", s.otherImage())
+	return hint.Default(err, "%s", w.otherImage())
 }

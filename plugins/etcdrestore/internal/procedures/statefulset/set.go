@@ -49,10 +49,13 @@ func (t Target) Kubectl(format string, args ...any) hint.Command {
 
 // Options configure the work pods.
 type Options struct {
-	Image        string             // with this version of the program, unless Copy is set; "": that of etcd
-	Copy         *transport.Program // to copy into each work pod, whose image then needs a shell
-	ClientSecret string             // name of a Secret with credentials for etcd; "": those of etcd's pods are used
-	Patience     time.Duration      // time limit for the start of a work pod; 0: two minutes
+	Image string // with this version of the program; "": Copy is used
+	// Copy is copied into each work pod if Image is empty, or if the pod does not get that image. nil: only Image is used.
+	Copy         *transport.Program
+	HelperImage  string        // with a shell, for Copy; "": the image of etcd
+	Warn         func(error)   // is called once with the reason, if Copy replaces Image
+	ClientSecret string        // name of a Secret with credentials for etcd; "": those of etcd's pods are used
+	Patience     time.Duration // time limit for the start of a work pod; 0: two minutes
 }
 
 // Set is a StatefulSet of etcd, as it was when it was opened.
@@ -66,6 +69,7 @@ type Set struct {
 	kube    kubernetes.Interface
 	config  *rest.Config
 	options Options
+	warning sync.Once // calls options.Warn
 	etcd    entrypoint
 	found   map[string]*corev1.Pod // the pods of etcd
 	claimed int                    // number of pods that run or have claims
@@ -118,7 +122,7 @@ func (s *Set) member(i int) *WorkPod {
 	if o := s.Object.Spec.Ordinals; o != nil {
 		i += int(o.Start)
 	}
-	return &WorkPod{set: s, ordinal: i, pod: s.Name + "-" + strconv.Itoa(i)}
+	return &WorkPod{set: s, ordinal: i, pod: s.Name + "-" + strconv.Itoa(i), needsCopy: s.options.Image == ""}
 }
 
 // mostMembers limits the number of work pods. etcd's makers recommend at most seven members. A StatefulSet with more

@@ -22,7 +22,7 @@ func (w *WorkPod) manifest(beside *corev1.Pod, missing []string) *corev1.Pod {
 	s := w.set
 	spec := s.Object.Spec.Template.Spec.DeepCopy()
 	c := corev1.Container{
-		Name: manager, Image: s.image(), ImagePullPolicy: corev1.PullIfNotPresent, Command: s.idle(),
+		Name: manager, Image: w.image(), ImagePullPolicy: corev1.PullIfNotPresent, Command: w.idle(),
 		EnvFrom: s.etcd.EnvFrom, Env: w.variables(beside.Status.PodIP), VolumeMounts: slices.Clone(s.etcd.VolumeMounts),
 		SecurityContext: s.etcd.SecurityContext.DeepCopy(), Resources: s.resources(),
 	}

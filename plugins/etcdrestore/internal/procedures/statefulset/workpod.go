@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
+	"github.com/etcd-restore/etcd-restore/internal/base/podspec"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/apilink"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/podexec"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
@@ -31,6 +32,7 @@ type WorkPod struct {
 	mu         sync.Mutex
 	name       string // of the work pod; "" if there is none
 	copied     string // path of the program in it; "" if its image has the program
+	needsCopy  bool   // its image lacks the program
 	lacksClaim bool   // it has an empty directory instead of a claim
 }
 
@@ -56,12 +58,9 @@ func (w *WorkPod) running(ctx context.Context) (string, error) {
 		}
 		_ = w.delete() // it has ended, and the next command deletes it
 	}
-	err := w.create(ctx)
-	if err == nil {
-		err = Await(ctx, cmp.Or(w.set.options.Patience, 2*time.Minute), w.state)
-	}
-	if err == nil && w.set.options.Copy != nil {
-		err = w.install(ctx)
+	err := w.launch(ctx)
+	if errors.Is(err, errImage) && !w.needsCopy && w.set.options.Copy != nil {
+		err = w.launchWithCopy(ctx, err)
 	}
 	if err != nil {
 		_ = w.delete() // it ends by itself
@@ -71,6 +70,49 @@ func (w *WorkPod) running(ctx context.Context) (string, error) {
 		return "", fmt.Errorf("the work pod for %s: %w", w.pod, err)
 	}
 	return w.name, nil
+}
+
+// errImage marks a failed start that another image may avoid.
+var errImage = errors.New("the work pod does not get its image")
+
+// blameImage marks an error with errImage, and keeps its text.
+func blameImage(err error) error { return fmt.Errorf("%.0w%w", errImage, err) }
+
+// launch creates the work pod, and waits until it runs and has the program.
+func (w *WorkPod) launch(ctx context.Context) error {
+	if err := w.create(ctx); err != nil {
+		return err
+	}
+	var last error // after its time limit, Await returns only the text
+	err := Await(ctx, cmp.Or(w.set.options.Patience, 2*time.Minute), func(ctx context.Context) error {
+		last = w.state(ctx)
+		return last
+	})
+	if errors.Is(last, errImage) && ctx.Err() == nil {
+		return blameImage(err)
+	}
+	if err != nil || !w.needsCopy {
+		return err
+	}
+	return w.install(ctx)
+}
+
+// launchWithCopy replaces a work pod that has not got the image with the program. If the replacement fails, too, the
+// next request tries that image again, because its pull may only have been slow.
+func (w *WorkPod) launchWithCopy(ctx context.Context, why error) error {
+	if err := w.delete(); err != nil {
+		return err
+	}
+	w.needsCopy = true
+	err := w.launch(ctx)
+	if err == nil || errors.Is(err, errEnded) || errors.Is(err, transport.ErrProgram) { // so the image was the cause
+		w.set.warning.Do(func() { w.set.options.Warn(why) })
+	}
+	if err != nil {
+		w.needsCopy = false
+		w.copied = ""
+	}
+	return err
 }
 
 // create creates the work pod on the node of etcd's pod, because a claim may only be attached to one node.
@@ -98,6 +140,9 @@ func (w *WorkPod) create(ctx context.Context) error {
 	p, err := s.kube.CoreV1().Pods(s.Namespace).Create(context.WithoutCancel(ctx), manifest, metav1.CreateOptions{})
 	if apilink.IsDrop(err) { // the pod may exist, so the caller has to delete it
 		w.name = manifest.Name
+	}
+	if apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) { // admission may refuse a registry
+		return blameImage(s.explain("create pods", err))
 	}
 	if err != nil {
 		return s.explain("create pods", err)
@@ -140,13 +185,15 @@ func (w *WorkPod) state(ctx context.Context) error {
 		switch state := p.Status.ContainerStatuses[at].State; {
 		case state.Running != nil:
 			return nil
-		case state.Terminated != nil && state.Terminated.Reason == "StartError" && s.options.Copy != nil:
-			return hint.New(fmt.Errorf("%.0wno shell starts in %s: %s", errEnded, s.image(), state.Terminated.Message), "%s", s.otherImage())
+		case state.Terminated != nil && state.Terminated.Reason == "StartError" && w.needsCopy:
+			return hint.New(fmt.Errorf("%.0wno shell starts in %s: %s", errEnded, w.image(), state.Terminated.Message), "%s", w.otherImage())
 		case state.Terminated != nil:
-			return hint.New(fmt.Errorf("%w with exit code %d: %s", errEnded, state.Terminated.ExitCode, cmp.Or(state.Terminated.Message, state.Terminated.Reason)), "%s", s.otherImage())
+			return hint.New(fmt.Errorf("%w with exit code %d: %s", errEnded, state.Terminated.ExitCode, cmp.Or(state.Terminated.Message, state.Terminated.Reason)), "%s", w.otherImage())
 		case state.Waiting == nil:
-		case slices.Contains([]string{"ErrImagePull", "ImagePullBackOff", "InvalidImageName"}, state.Waiting.Reason):
-			return hint.New(fmt.Errorf("the node cannot pull %s: %s", s.image(), state.Waiting.Message), "%s", s.otherImage())
+		case podspec.LacksImage(state.Waiting.Reason):
+			return hint.New(blameImage(fmt.Errorf("the node cannot pull %s: %s", w.image(), state.Waiting.Message)), "%s", w.otherImage())
+		case p.Status.Phase != corev1.PodFailed: // a pull that gets no answer has no reason of its own
+			return blameImage(w.pending(cmp.Or(state.Waiting.Message, state.Waiting.Reason)))
 		default:
 			why = cmp.Or(state.Waiting.Message, state.Waiting.Reason)
 		}
@@ -154,7 +201,12 @@ func (w *WorkPod) state(ctx context.Context) error {
 	if p.Status.Phase == corev1.PodFailed {
 		return fmt.Errorf("%w: %s", errEnded, why)
 	}
-	return Waiting(hint.New(fmt.Errorf("it does not start: %s", why), "see why: %s", s.Kubectl("events --for pod/%s", w.name)))
+	return w.pending(why)
+}
+
+// pending returns the error for a work pod that may still start.
+func (w *WorkPod) pending(why string) error {
+	return Waiting(hint.New(fmt.Errorf("it does not start: %s", why), "see why: %s", w.set.Kubectl("events --for pod/%s", w.name)))
 }
 
 // unscheduled returns why a pod has no node, or "".
