@@ -3,5 +3,5 @@
 FROM alpine:3.23
 ARG TARGETPLATFORM
 COPY $TARGETPLATFORM/kubectl-etcd_restore $TARGETPLATFORM/etcdctl-snapshot-x /usr/local/bin/
-COPY LICENSE /LICENSE
+COPY LICENSE bin/THIRD_PARTY_NOTICES /
 ENTRYPOINT ["/usr/local/bin/kubectl-etcd_restore"]

@@ -43,6 +43,7 @@ archives:
     files:
       - { src: LICENSE, info: &file { owner: root, group: root, mode: 0644, mtime: '{{ .CommitDate }}' } }
       - { src: README.md, info: *file }
+      - { src: bin/THIRD_PARTY_NOTICES, dst: ., strip_parent: true, info: *file }
       - src: 'dist/kubectl-etcd_restore_linux_amd64_*/{{ if eq (print .Os .Arch) "linuxamd64" }}none{{ else }}kubectl-etcd_restore{{ end }}'
         dst: linux_amd64
         strip_parent: true
@@ -63,6 +64,7 @@ archives:
     files:
       - { src: LICENSE, info: *file }
       - { src: README.md, info: *file }
+      - { src: bin/THIRD_PARTY_NOTICES, dst: ., strip_parent: true, info: *file }
       - { src: bin/share/completions/etcdctl-snapshot-x.*, dst: completions, strip_parent: true, info: *file }
       - { src: bin/share/man/etcdctl-snapshot-x*.1.gz, dst: man, strip_parent: true, info: *file }
 
@@ -98,6 +100,8 @@ nfpms:
       - { src: LICENSE, dst: /usr/share/doc/kubectl-etcd-restore/copyright, packager: deb, file_info: { mode: 0644 } }
       - { src: bin/share/kubectl-etcd-restore.changelog.gz, dst: /usr/share/doc/kubectl-etcd-restore/changelog.Debian.gz, packager: deb, file_info: { mode: 0644 } }
       - { src: LICENSE, dst: /usr/share/licenses/kubectl-etcd-restore/LICENSE, type: license, packager: rpm, file_info: { mode: 0644 } }
+      - { src: bin/THIRD_PARTY_NOTICES, dst: /usr/share/licenses/kubectl-etcd-restore/THIRD_PARTY_NOTICES, type: license, packager: rpm, file_info: { mode: 0644 } }
+      - { src: bin/THIRD_PARTY_NOTICES, dst: /usr/share/doc/kubectl-etcd-restore/THIRD_PARTY_NOTICES, packager: deb, file_info: { mode: 0644 } }
   - id: etcdctl-snapshot-x
     ids: [etcdctl-snapshot-x]
     package_name: etcdctl-snapshot-x
@@ -137,6 +141,8 @@ nfpms:
       - { src: LICENSE, dst: /usr/share/doc/etcdctl-snapshot-x/copyright, packager: deb, file_info: { mode: 0644 } }
       - { src: bin/share/etcdctl-snapshot-x.changelog.gz, dst: /usr/share/doc/etcdctl-snapshot-x/changelog.Debian.gz, packager: deb, file_info: { mode: 0644 } }
       - { src: LICENSE, dst: /usr/share/licenses/etcdctl-snapshot-x/LICENSE, type: license, packager: rpm, file_info: { mode: 0644 } }
+      - { src: bin/THIRD_PARTY_NOTICES, dst: /usr/share/licenses/etcdctl-snapshot-x/THIRD_PARTY_NOTICES, type: license, packager: rpm, file_info: { mode: 0644 } }
+      - { src: bin/THIRD_PARTY_NOTICES, dst: /usr/share/doc/etcdctl-snapshot-x/THIRD_PARTY_NOTICES, packager: deb, file_info: { mode: 0644 } }
 
 checksum:
   name_template: SHA256SUMS
@@ -178,7 +184,7 @@ dockers_v2:
   - id: etcd-restore
     ids: [kubectl-etcd_restore, etcdctl-snapshot-x]
     dockerfile: .goreleaser.Dockerfile
-    extra_files: [LICENSE]
+    extra_files: [LICENSE, bin/THIRD_PARTY_NOTICES]
     images: [ghcr.io/etcd-restore/etcd-restore]
     tags: ['{{ .Version }}']
     platforms: [linux/amd64, linux/arm64]

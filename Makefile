@@ -45,10 +45,16 @@ ARCH ?= amd64
 IMAGE ?= etcd-restore:$(shell git rev-parse --short HEAD)
 CAS ?= $(firstword $(wildcard /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt /etc/ssl/cert.pem))
 
+.PHONY: notices
+notices: ## Write the licenses and notices of Go and of the linked modules into bin/THIRD_PARTY_NOTICES
+	mkdir -p bin
+	go run ./test/release/notices > bin/THIRD_PARTY_NOTICES
+
 .PHONY: image
-image: ## Write IMAGE for nodes with ARCH into bin/image.tar, without Docker; it trusts the authorities in CAS
+image: notices ## Write IMAGE for nodes with ARCH into bin/image.tar, without Docker; it trusts the authorities in CAS
 	GOOS=linux GOARCH=$(ARCH) go build -buildvcs=auto -ldflags '-s -w' -o bin/linux-$(ARCH)/ ./cmd/...
 	go run ./test/lab/image -arch $(ARCH) bin/image.tar $(IMAGE) /usr/local/bin/kubectl-etcd_restore /LICENSE=LICENSE \
+		/THIRD_PARTY_NOTICES=bin/THIRD_PARTY_NOTICES \
 		/etc/ssl/certs/ca-certificates.crt=$(CAS) $(foreach p,$(PROGRAMS),/usr/local/bin/$(p)=bin/linux-$(ARCH)/$(p))
 
 .PHONY: demo
@@ -206,7 +212,7 @@ SHELLS := bash fish zsh
 VERSION ?= 0.0.0
 
 .PHONY: share
-share: build ## Write what packages hold beside the programs, man pages and completions, into bin/share
+share: build notices ## Write what packages hold beside the programs, man pages and completions, into bin/share
 	rm -rf bin/share && mkdir -p bin/share/man bin/share/completions
 	go run ./test/cmd/manual -man bin/share/man
 	gzip -9 -n bin/share/man/*.1

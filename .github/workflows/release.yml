@@ -53,3 +53,4 @@ jobs:
         run: bin/tools/goreleaser release --clean
         env:
           GITHUB_TOKEN: ${{ secrets.GITHUB_TOKEN }}
+          GORELEASER_CURRENT_TAG: ${{ github.ref_name }} # the commit may also have the tag of a candidate

@@ -493,6 +493,7 @@ func Table() []Row {
 		{"test/support/systemdtest", []string{need, linux, "test/support/kit"}, nil},
 		{"test/support/topologytest", []string{archstatus, proof, topology}, nil},
 		{"test/release", nil, nil},
+		{"test/release/notices", nil, nil},
 		{"test/released", []string{noderest, noderejoin, rebuild, snapshotx, etcdrest}, nil},
 		{"test/support/s3test", nil, nil},
 		{"test/salvage", nil, nil},

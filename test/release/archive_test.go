@@ -43,7 +43,7 @@ func requireArchives(t *testing.T, dist string) {
 func requireEntries(t *testing.T, file, program string, has map[string]fs.FileMode, programs []string) {
 	t.Helper()
 	page := strings.ReplaceAll(program, "_", "-")
-	want := append([]string{"LICENSE", "README.md", "man/" + page + ".1.gz"}, programs...)
+	want := append([]string{"LICENSE", notices, "README.md", "man/" + page + ".1.gz"}, programs...)
 	for _, shell := range []string{"bash", "fish", "zsh"} {
 		want = append(want, "completions/"+program+"."+shell)
 	}

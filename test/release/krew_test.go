@@ -31,6 +31,7 @@ func installWithKrew(t *testing.T, dist string) {
 	for _, p := range platforms {
 		root := krew(t, dist, p)
 		requireNodePrograms(t, filepath.Join(root, "bin", p.program("kubectl-etcd_restore")), p)
+		requireNotices(t, root)
 		if p == (platform{"linux", runtime.GOARCH}) {
 			requirePlugin(t, root)
 		}

@@ -26,6 +26,8 @@ func TestRelease(t *testing.T) {
 	t.Run("Reproducible", func(t *testing.T) { requireSame(t, first, second) })
 	t.Run("Checksums", func(t *testing.T) { run(t, first, nil, "sha256sum", "--check", "--strict", "SHA256SUMS") })
 	t.Run("Archives", func(t *testing.T) { requireArchives(t, first) })
+	t.Run("Notices", func(t *testing.T) { requireNoticesInFiles(t, first) })
+	t.Run("Images", func(t *testing.T) { requireNoticesInImages(t, filepath.Dir(first)) })
 	t.Run("KrewManifest", func(t *testing.T) { requireManifest(t, first) })
 	t.Run("KrewInstall", func(t *testing.T) { installWithKrew(t, first) })
 	t.Run("Deb", func(t *testing.T) { installWithDpkg(t, first) })
