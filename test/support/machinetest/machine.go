@@ -1,4 +1,3 @@
-// Package machinetest runs hosts of etcd with a real systemd and sshd, without Kubernetes. It needs root.
 package machinetest
 
 import (
@@ -6,63 +5,29 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
+	"time"
 
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kubetest"
-	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
-// SSHConfig is the name of ssh's configuration in the laptop's home directory.
-const SSHConfig = "ssh_config"
-
-// Machine is a host of etcd, made of namespaces, with its own systemd. All machines share one network namespace, which
-// has only a loopback interface.
+// Machine is a host of etcd, made of namespaces, with its own systemd.
 type Machine struct {
-	t             etcdtest.T
-	Name, address string
+	Name, Address string
 	Disk          string // has the directories that the machine can change
-	init          string // process ID of its systemd
-}
 
-// Start starts three members with the data of a snapshot, and writes a key and SSHConfig to home. Without a snapshot,
-// they start empty. serve connects a port to the standard streams of new sshd processes.
-func Start(t etcdtest.T, snapshot, home string, serve func(sshd func() *exec.Cmd) (port int)) (all []*Machine) {
-	need.Root(t)
-	need.Program(t, "openssl", "/usr/sbin/sshd", "/lib/systemd/systemd", "systemctl", "unshare", "nsenter", "findmnt", "ip", "pgrep")
-	var members []string
-	for n := 1; n <= 3; n++ {
-		m := &Machine{t: t, Name: fmt.Sprint("cp", n), address: fmt.Sprint("127.0.0.1", n), Disk: t.TempDir()}
-		all, members = append(all, m), append(members, m.Name+"="+m.peerURL())
-	}
-	key := filepath.Join(home, "key")
-	newKey(t, key)
-	config := fmt.Sprintf("HostName 127.0.0.1\nUser root\nIdentityFile %s\nIdentitiesOnly yes\nUserKnownHostsFile %s/known\nStrictHostKeyChecking accept-new\n", key, home)
-	peer := filepath.Join(home, "peer")
-	Output(t, exec.Command("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "365", "-subj", "/CN=etcd", "-out", peer+".crt", "-keyout", peer+".key",
-		"-addext", "subjectAltName=IP:127.0.0.1,IP:127.0.0.11,IP:127.0.0.12,IP:127.0.0.13"))
-	programs := filepath.Dir(etcdtest.Binary(t, etcdtest.V37, "etcd"))
-	for _, m := range all {
-		m.installSystem(key+".pub", peer+".crt", peer+".key")
-		m.installEtcd(programs, snapshot, strings.Join(members, ","))
-		m.boot(programs, all[0])
-		config += fmt.Sprintf("Host %s\nPort %d\n", m.Name, serve(func() *exec.Cmd { return m.Command("/usr/sbin/sshd", "-i") }))
-	}
-	must(t, os.WriteFile(filepath.Join(home, SSHConfig), []byte(config), 0o600))
-	for _, m := range all {
-		kubetest.Await(t, func() error { return m.Etcdctl("endpoint", "health").Run() })
-	}
-	return all
-}
+	Flags        map[string]string // of etcd, by their names without dashes
+	RestartAfter time.Duration     // etcd starts again that long after each exit, as under a kubelet; 0: never
 
-func newKey(t etcdtest.T, path string) {
-	need.Program(t, "ssh-keygen")
-	Output(t, exec.Command("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", path))
+	t         etcdtest.T
+	cluster   *Cluster
+	network   network
+	init      string      // process ID of its systemd; "" while it is off
+	parent    *os.Process // of its systemd, which ends with it
+	group     string      // control group of its last boot
+	destroyed bool
 }
-
-func (m *Machine) clientURL() string { return "http://" + m.address + ":2379" }
-func (m *Machine) peerURL() string   { return "https://" + m.address + ":2380" }
 
 func (m *Machine) write(path, text string) {
 	path = filepath.Join(m.Disk, path)
@@ -70,29 +35,25 @@ func (m *Machine) write(path, text string) {
 	must(m.t, os.WriteFile(path, []byte(text), 0o644))
 }
 
-// installSystem writes the files for systemd and sshd, and copies more files to /etc.
+// installSystem writes the files for systemd, its journal and sshd, and copies more files to /etc.
 func (m *Machine) installSystem(more ...string) {
-	for _, target := range []string{"sysinit", "basic", "multi-user", "shutdown"} {
-		m.write("etc/systemd/system/"+target+".target", "[Unit]\nDefaultDependencies=no\n")
+	for name, text := range map[string]string{
+		"sysinit.target":           "Wants=systemd-journald.service\nAfter=systemd-journald.service\n",
+		"basic.target":             "",
+		"multi-user.target":        "Wants=sysinit.target sshd.service\n",
+		"shutdown.target":          "",
+		"systemd-journald.service": "[Service]\nType=notify\nExecStart=/lib/systemd/systemd-journald\nStandardOutput=null\n",
+		"sshd.service":             "After=sysinit.target\n[Service]\nExecStart=/usr/sbin/sshd -D\n",
+	} {
+		m.write("etc/systemd/system/"+name, "[Unit]\nDefaultDependencies=no\n"+text)
 	}
+	m.write("etc/systemd/journald.conf", "[Journal]\nStorage=persistent\nReadKMsg=no\nAudit=\nForwardToWall=no\nCompress=no\n")
 	m.write("etc/passwd", "root:*:0:0::/root:/bin/sh\nsshd:*:99:99::/run/sshd:/bin/false\n")
 	m.write("etc/group", "root:x:0:\n")
-	m.write("etc/hosts", "127.0.0.1 localhost\n"+m.address+" "+m.Name+"\n")
+	m.write("etc/hosts", "127.0.0.1 localhost\n"+m.Address+" "+m.Name+"\n")
 	m.write("etc/ssh/sshd_config", "HostKey /etc/ssh/key\nAuthorizedKeysFile /etc/key.pub\nStrictModes no\nUsePAM no\nKexAlgorithms curve25519-sha256\n")
 	newKey(m.t, filepath.Join(m.Disk, "etc/ssh/key"))
 	Output(m.t, exec.Command("cp", append([]string{"-at", filepath.Join(m.Disk, "etc"), "/etc/ld.so.cache", "/etc/alternatives"}, more...)...))
-}
-
-func (m *Machine) installEtcd(programs, snapshot, members string) {
-	flags := []string{"--name=" + m.Name, "--initial-cluster=" + members, "--initial-advertise-peer-urls=" + m.peerURL()}
-	if snapshot != "" {
-		restore := append([]string{"snapshot", "restore", snapshot, "--data-dir", filepath.Join(m.Disk, "var/lib/etcd")}, flags...)
-		Output(m.t, exec.Command(filepath.Join(programs, "etcdutl"), restore...))
-	}
-	flags = append(flags, "--data-dir=/var/lib/etcd", "--listen-peer-urls="+m.peerURL(), "--listen-client-urls="+m.clientURL(), "--advertise-client-urls="+m.clientURL(),
-		"--peer-cert-file=/etc/peer.crt", "--peer-key-file=/etc/peer.key", "--peer-trusted-ca-file=/etc/peer.crt")
-	m.write("etc/systemd/system/etcd.service", "[Service]\nExecStart=/usr/local/bin/etcd "+strings.Join(flags, " ")+"\n[Install]\nWantedBy=multi-user.target\n")
-	Output(m.t, exec.Command("systemctl", "--root", m.Disk, "enable", "etcd"))
 }
 
 // bootScript runs in the new namespaces. Its arguments are the name, the disk, and the directory of etcd's programs.
@@ -103,31 +64,68 @@ mount --bind -o ro "$3" /usr/local/bin
 for dir in etc var/lib var/log root; do mkdir -p "$2/$dir"; mount --bind "$2/$dir" "/$dir"; done
 for dir in /run /tmp; do mount -t tmpfs tmpfs $dir; done
 mount -o remount,bind,ro /
-mkdir /run/sshd
+mkdir -p /run/sshd /run/systemd/journal
+touch /run/systemd/journal/flushed # the journal is on the disk from its first line
 hostname "$1"
-ip link set lo up
 cd /
 exec env -i container=test SYSTEMD_UNIT_PATH=/run/systemd/transient:/etc/systemd/system /lib/systemd/systemd --unit=multi-user.target --show-status=false`
 
-// boot starts the machine in the network of the first one.
-func (m *Machine) boot(programs string, first *Machine) {
-	network := []string{"unshare", "--net"}
-	if m != first {
-		network = []string{"nsenter", "--net", "--target", first.init}
-	}
-	cmd := exec.Command("sh", slices.Concat([]string{"-euc", `echo $$ >"$0/cgroup.procs"; exec "$@"`, m.controlGroup()}, network, []string{
-		"unshare", "--fork", "--kill-child", "--pid", "--mount", "--uts", "--ipc", "--cgroup", "sh", "-euc", bootScript, "boot", m.Name, m.Disk, programs,
-	})...)
+// boot starts the machine, and waits for its sshd.
+func (m *Machine) boot() {
+	m.group = m.controlGroup()
+	cmd := exec.Command("sh", "-euc", `echo $$ >"$0/cgroup.procs"; exec "$@"`, m.group, "nsenter", "--net="+m.network.path(),
+		"unshare", "--fork", "--kill-child", "--pid", "--mount", "--uts", "--ipc", "--cgroup", "sh", "-euc", bootScript, "boot", m.Name, m.Disk, m.cluster.programs)
 	cmd.Stderr = os.Stderr
 	etcdtest.Background(m.t, cmd)
 	kubetest.Await(m.t, func() error {
-		child, _ := exec.Command("pgrep", "-x", "-P", fmt.Sprint(cmd.Process.Pid), "systemd").Output()
-		if m.init = strings.TrimSpace(string(child)); m.init == "" {
-			return fmt.Errorf("systemd does not start on %s", m.Name)
+		conn, err := m.cluster.Dial(m.t.Context(), m.Address+":22")
+		if err != nil {
+			return fmt.Errorf("%s does not boot: %w", m.Name, err)
 		}
-		return nil
+		return conn.Close()
 	})
+	m.parent = cmd.Process
+	m.init = strings.TrimSpace(string(Output(m.t, exec.Command("pgrep", "-P", fmt.Sprint(cmd.Process.Pid)))))
 }
+
+// IsOn reports whether the machine runs.
+func (m *Machine) IsOn() bool { return m.init != "" }
+
+// PowerOff kills all processes of the machine, if it is on. Unlike a real power failure, this loses no written data.
+func (m *Machine) PowerOff() {
+	if !m.IsOn() {
+		return
+	}
+	must(m.t, m.parent.Kill())
+	kubetest.Await(m.t, func() error {
+		events, err := os.ReadFile(filepath.Join(m.group, "cgroup.events"))
+		if strings.Contains(string(events), "populated 1") {
+			return fmt.Errorf("%s still has processes", m.Name)
+		}
+		return err
+	})
+	m.init = ""
+	m.cluster.changeUnreachable("add", m)
+}
+
+// PowerOn boots the machine, unless it is on or destroyed.
+func (m *Machine) PowerOn() {
+	if m.IsOn() || m.destroyed {
+		return
+	}
+	m.cluster.changeUnreachable("delete", m)
+	m.boot()
+}
+
+// Destroy powers the machine off permanently, and deletes its data.
+func (m *Machine) Destroy() {
+	m.PowerOff()
+	m.destroyed = true
+	must(m.t, os.RemoveAll(filepath.Join(m.Disk, "var/lib")))
+}
+
+// IsDestroyed reports whether the machine was destroyed.
+func (m *Machine) IsDestroyed() bool { return m.destroyed }
 
 // controlGroup creates a control group for the machine, below that of this process.
 func (m *Machine) controlGroup() string {
@@ -148,24 +146,4 @@ func (m *Machine) Command(args ...string) *exec.Cmd {
 	cmd := exec.Command("nsenter", append([]string{"--target", m.init, "--mount", "--uts", "--ipc", "--net", "--pid", "--cgroup"}, args...)...)
 	cmd.Env = []string{"PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
 	return cmd
-}
-
-// Etcdctl returns a command for the member on the machine.
-func (m *Machine) Etcdctl(args ...string) *exec.Cmd {
-	return m.Command(append([]string{"etcdctl", "--endpoints", m.clientURL()}, args...)...)
-}
-
-// Output runs a program that must succeed.
-func Output(t etcdtest.T, cmd *exec.Cmd) []byte {
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("%s: %v\n%s", cmd, err, out)
-	}
-	return out
-}
-
-func must(t etcdtest.T, err error) {
-	if err != nil {
-		t.Fatalf("%v", err)
-	}
 }
