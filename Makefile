@@ -114,7 +114,7 @@ E2E = -skip $(call listed,full)
 
 .PHONY: e2e
 e2e: needs-lab ## Restore real kubeadm clusters in every way, as root (LAB_NUMBER, KUBERNETES, ETCD as for the lab)
-	$(GOTEST) -tags e2e,grpcnotrace -count=1 -timeout 4h -p 1 -parallel $(E2E_PARALLEL) $(TESTFLAGS) $(E2E) ./test/e2e ./test/undo ./test/link
+	$(GOTEST) -tags e2e,grpcnotrace -count=1 -timeout 4h -p 1 -parallel $(E2E_PARALLEL) $(TESTFLAGS) $(E2E) ./test/e2e ./test/undo ./test/link ./test/outage
 
 .PHONY: e2e-ci
 e2e-ci: TALLYFLAGS = -strict -expect test/e2e/ci.txt

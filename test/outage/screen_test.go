@@ -1,0 +1,120 @@
+//go:build e2e
+
+package outage
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/test/support/machinetest"
+)
+
+// These patterns are all that the tests know about the wording of the program.
+var (
+	programPattern = regexp.MustCompile(`kubectl.etcd.restore `)
+	nextSteps      = regexp.MustCompile(`(?m)^next:\n((?:  .*\n)+)`)
+	hintedCommand  = regexp.MustCompile(`(?ms)^\s*hint: .*?(kubectl.etcd.restore [^;\n]*)`)
+	hintsAtHosts   = regexp.MustCompile(`(?m)^\s*hint: .*(add|with) --ssh`)
+	hintsAtForce   = regexp.MustCompile(`(?i)remove .*--force-new-cluster`)
+	lossLine       = regexp.MustCompile(`(?mi)^ +(?:loses|data loss):? +(\w+)`)
+	noLoss         = regexp.MustCompile(`(?i)^(nothing|none|no)$`)
+	timestamp      = regexp.MustCompile(`\d{8}T\d{6}Z`)
+	lacksBackup    = regexp.MustCompile(`(?i)snapshot|backup`)
+	blamesNetwork  = regexp.MustCompile(`(?i)network|firewall|partition|peer\s+port|journalctl`) // etcd's log shows a partition, too
+
+	// Comments between the steps.
+	isCondition = regexp.MustCompile(`(?i)^# (only|if|unless|otherwise|when)\b`)
+	needsGone   = regexp.MustCompile(`(?i)\b(gone|destroyed|stays? off)\b`)
+	saysOn      = regexp.MustCompile(`(?i)\bpower on\b|\bstart the machine`)
+	saysOff     = regexp.MustCompile(`(?i)\bpower ?off\b`)
+	saysStart   = regexp.MustCompile(`(?i)\bstart etcd\b`)
+)
+
+// risksOfLoss are the values of --accept with which the user gives up writes that a disk still has.
+var risksOfLoss = []string{"loss", "divergent", "backup"}
+
+// screen is the result of a command.
+type screen struct {
+	text string
+	ok   bool
+}
+
+// steps returns the commands and comments that the screen lists, or else the command in its hint.
+func (s screen) steps() (all []command) {
+	if match := nextSteps.FindStringSubmatch(s.text); match != nil {
+		for line := range strings.Lines(match[1]) {
+			all = append(all, parseCommand(line))
+		}
+		return all
+	}
+	if hinted := s.hinted(); hinted != "" {
+		return []command{hinted}
+	}
+	return nil
+}
+
+// hinted returns the command in the hint of an error, or "".
+func (s screen) hinted() command {
+	match := hintedCommand.FindStringSubmatch(s.text)
+	if s.ok || match == nil {
+		return ""
+	}
+	return parseCommand(match[1])
+}
+
+// announcesLoss reports whether a plan says that it loses something.
+func (s screen) announcesLoss() bool {
+	match := lossLine.FindStringSubmatch(s.text)
+	return match != nil && !noLoss.MatchString(match[1])
+}
+
+// command is a line for a shell.
+type command string
+
+func newCommand(args string, machines []*machine) command {
+	line := programName + " " + strings.TrimSpace(args)
+	for _, m := range machines {
+		line += " --ssh " + m.Name
+	}
+	return command(line + " --ssh-config " + machinetest.SSHConfig)
+}
+
+// parseCommand returns a printed line without a comment after it, in a form that needs no kubectl.
+func parseCommand(line string) command {
+	line, _, _ = strings.Cut(strings.TrimSpace(line), "  # ")
+	return command(programPattern.ReplaceAllString(line, programName+" "))
+}
+
+func (c command) isComment() bool { return strings.HasPrefix(string(c), "#") }
+
+func (c command) has(word string) bool { return slices.Contains(strings.Fields(string(c)), word) }
+
+// verb returns the command of the program, or "" for another program.
+func (c command) verb() string {
+	if words := strings.Fields(string(c)); len(words) > 1 && words[0] == programName {
+		return words[1]
+	}
+	return ""
+}
+
+// values returns all values of a flag.
+func (c command) values(name string) (all []string) {
+	for _, match := range regexp.MustCompile(name+`[ =](\S+)`).FindAllStringSubmatch(string(c), -1) {
+		all = append(all, strings.Split(match[1], ",")...)
+	}
+	return all
+}
+
+// machines returns the machines that a flag names.
+func (c command) machines(w *world, name string) []*machine {
+	return w.namedIn(strings.Join(c.values(name), " "))
+}
+
+// confirmed adds --yes to a command that asks.
+func (c command) confirmed() command {
+	if c.has("--yes") || !slices.Contains([]string{"recover", "run", "rejoin"}, c.verb()) {
+		return c
+	}
+	return c + " --yes"
+}
