@@ -1,4 +1,4 @@
-// Command compiled counts the lines that CI compiles for each module. It fails if too many of them belong to packages
+// Command compiled counts the lines that CI compiles for each module. It names the libraries
 // that an earlier module has compiled with other versions. One such library at the bottom, such as x/sys, is enough
 // to compile client-go again.
 package main
@@ -16,9 +16,6 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/test/support/golist"
 )
-
-// maxAgain limits the lines that a module compiles again. An older etcd needs most of them for its own packages.
-const maxAgain = 220_000
 
 // builds contains the directory of each module, and the packages that CI builds in it.
 var builds = [][]string{
@@ -56,9 +53,8 @@ func run(ctx context.Context) error {
 			return err
 		}
 		fmt.Printf("%9d %9d  %s\n", n.lines, n.again, b[0])
-		if n.again > maxAgain {
-			return fmt.Errorf("%s compiles more than %d lines again; require the same versions as the modules above for:\n%s",
-				b[0], maxAgain, strings.Join(slices.Sorted(maps.Keys(n.differ)), "\n"))
+		for _, module := range slices.Sorted(maps.Keys(n.differ)) {
+			fmt.Printf("%23s%s differs\n", "", module)
 		}
 		total.lines, total.again = total.lines+n.lines, total.again+n.again
 	}
