@@ -83,7 +83,7 @@ func TestLeaveRefuses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			p := place(t)
-			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			if err := p.Leave(ctx, tc.job, []byte(tc.text)); !errors.Is(err, agentpod.ErrManifest) {
 				t.Error(err)

@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // old is a fake API server whose etcd is at revision 1000. list and watch answer the requests for revision
@@ -71,6 +72,7 @@ func hang(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
 
 func TestCanary(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	gone := refusal(410, metav1.StatusReasonExpired)
 	expired := event("ERROR", status(410, metav1.StatusReasonExpired), false)
 	added := event("ADDED", corev1.ConfigMap{TypeMeta: metav1.TypeMeta{Kind: "ConfigMap", APIVersion: "v1"}}, false)

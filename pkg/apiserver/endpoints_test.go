@@ -85,6 +85,7 @@ func TestEndpoints(t *testing.T) {
 
 func TestProbe(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	a := newAuthority(t)
 	now := time.Now()
 	deny := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { refuse(w, 401, metav1.StatusReasonUnauthorized) })

@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 const notReady = "[+]ping ok\n[-]etcd failed: reason withheld\n[-]poststarthook/rbac/bootstrap-roles failed: reason withheld\nreadyz check failed\n"
@@ -49,6 +50,7 @@ func TestReady(t *testing.T) {
 // longer time is an error, and so is one that cannot be reached.
 func TestReadyWithin(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	respond := func(asked *atomic.Int32, unready int32, code int) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			if asked.Add(1) <= unready {
@@ -74,6 +76,7 @@ func TestReadyWithin(t *testing.T) {
 
 func TestWhoAnswers(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	a, otherCA, now := newAuthority(t), newAuthority(t), time.Now()
 	refused := func(code int, reason metav1.StatusReason) string {
 		return a.start(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { refuse(w, code, reason) })).URL
@@ -116,6 +119,7 @@ func TestWhoAnswers(t *testing.T) {
 // TestBlackHole checks a server that does not even accept connections, as behind a firewall.
 func TestBlackHole(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	a := newAuthority(t)
 	o := patient()
 	o.DialTimeout = 2 * time.Second

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
@@ -85,6 +86,7 @@ var lifeSeeds = []uint64{
 // TestLife checks an archive and its copy after each of many random steps (A2, A5). LIFE=FIRST-LAST selects seeds.
 func TestLife(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	seeds := slices.Clone(lifeSeeds)
 	var first, last uint64
 	if n, _ := fmt.Sscanf(os.Getenv("LIFE"), "%d-%d", &first, &last); n > 0 {

@@ -12,6 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/test/support/archivetest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
@@ -117,6 +118,7 @@ func (d *days) open(t *testing.T, store *memory) *archive.Archive {
 // TestCostOfAge compares what the same tasks ask of the store in a young and in an old archive.
 func TestCostOfAge(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	const segments, young, old = 50, archive.UnmarkedRivals + 2, archive.UnmarkedRivals + 10
 	d := newDays(t, newKey(t), time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
 	d.add(young, segments, true)
@@ -176,6 +178,7 @@ func TestCostOfAge(t *testing.T) {
 // TestOverview finds in an old archive what Survey finds, unless it is in the middle of an old day.
 func TestOverview(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	d := newDays(t, newKey(t), time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
 	d.add(8, 20, true)
 	for _, name := range append(d.store.names(), "") {
@@ -208,6 +211,7 @@ func TestOverview(t *testing.T) {
 // TestCostOfThinnedDays does not list the versions of the segments that prune has deleted.
 func TestCostOfThinnedDays(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	const thinned, segments = 10, 50
 	d := newDays(t, archive.Key{}, time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
 	d.add(thinned, segments, true)

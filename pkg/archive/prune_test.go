@@ -17,6 +17,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
@@ -90,6 +91,7 @@ func (d *days) checkKept(t *testing.T, store *memory, since time.Time) {
 // TestPolicy prunes every day for ten weeks. The result is that of a single run at the end.
 func TestPolicy(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	d := newDays(t, newKey(t), time.Date(2026, 2, 20, 0, 0, 0, 0, time.UTC))
 	whole := newMemory()
 	for range 69 {

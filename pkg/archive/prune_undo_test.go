@@ -11,11 +11,13 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // TestUndoPrune undoes a wrong policy twice in each way. The right policy must then keep what it would have kept.
 func TestUndoPrune(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	d := newDays(t, newKey(t), time.Date(2026, 1, 29, 0, 0, 0, 0, time.UTC))
 	d.add(11, 2, true)
 	want := d.store.clone()

@@ -4,10 +4,13 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
@@ -15,6 +18,7 @@ import (
 // Otherwise etcd counts the versions of a key differently after a restart, and members get different data.
 func TestRebuiltIsAsEtcdWrote(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	for round := range 10 {
 		t.Run(fmt.Sprint(round), func(t *testing.T) {
 			t.Parallel()
@@ -45,7 +49,7 @@ func TestRebuiltIsAsEtcdWrote(t *testing.T) {
 					s.compact(compacted)
 				}
 			}
-			for revision, want := range moments {
+			for _, revision := range slices.Sorted(maps.Keys(moments)) {
 				_, got, err := rebuild(t, h.archive, archive.Moment{Revision: revision})
 				switch {
 				case errors.Is(err, archive.ErrNotCovered): // compacted before the base
@@ -53,7 +57,7 @@ func TestRebuiltIsAsEtcdWrote(t *testing.T) {
 					t.Errorf("revision %d: %v", revision, err)
 				default:
 					requireSameBytes(t, h.archive, revision, got)
-					requireAlike(t, want, got, random)
+					requireAlike(t, moments[revision], got, random)
 				}
 			}
 		})

@@ -12,6 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // rot changes a bit of an object, as a disk does: its size and its time stay.
@@ -73,6 +74,7 @@ func pruneBy(t *testing.T, a *archive.Archive, p archive.Policy) *archive.Plan {
 // its changes, and for a tier also the first one (A5).
 func TestIntactSnapshotsStay(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	eachRot(t, func(s *source, intact []string) {
 		for _, p := range []archive.Policy{{Since: copyDay(9)}, {Since: copyDay(9), Monthly: copyDay(0)}} {
 			want := s.store.below(path.Dir(intact[len(intact)-1]))
@@ -207,6 +209,7 @@ func TestCopyReadsItsOwnSnapshot(t *testing.T) {
 // a small one.
 func TestRestoreOfAnySize(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	eachRot(t, func(s *source, _ []string) {
 		for _, m := range []archive.Moment{{}, {Revision: s.ends[2] - 1}, {Time: copyDay(3).Add(90 * time.Second)}} {
 			describe := func(large bool) string {

@@ -14,6 +14,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // noise returns bytes that cannot be compressed.
@@ -35,6 +36,7 @@ func (h *history) oneByOne(folder string, at archive.Link, n int) []string {
 // TestManyBytes copies, prunes and restores a segment and a damaged snapshot below and above all limits for sizes.
 func TestManyBytes(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	for _, size := range []int{1000, archive.FewBytes + 1} {
 		s, to := newSource(t).days(1), newMemory()
 		s.Put("large", noise(size))
@@ -52,6 +54,7 @@ func TestManyBytes(t *testing.T) {
 // TestManySegments crosses the limits for the number of segments in a folder.
 func TestManySegments(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	h, store := inMemory(t)
 	h.salt = strings.Repeat("x", 100)
 	folder, at := h.base(2)
@@ -107,6 +110,7 @@ func TestLargeSample(t *testing.T) {
 // TestOverviewOfManyObjects crosses the limits after which Overview lists and reads less.
 func TestOverviewOfManyObjects(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	d := newDays(t, archive.Key{}, noon())
 	overview := func(store *memory) (partial, damaged int) {
 		lines, found, err := sized(store, archive.Key{}, true).Overview(t.Context())
@@ -283,6 +287,7 @@ func TestLongHistory(t *testing.T) {
 // TestLargePKI stores only certificates that can be copied and read again.
 func TestLargePKI(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	s, to := newSource(t).days(1), newMemory()
 	v, files := archive.PKI{Time: s.Now, Digest: strings.Repeat("a", 32)}, make([]byte, archive.PKILimit+1)
 	copy(files, noise(archive.CopyMemory+1))

@@ -3,6 +3,8 @@ package archiver
 import (
 	"context"
 	"testing"
+
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // grants is a member that returns the last TTL of each lease.
@@ -38,6 +40,7 @@ func TestLeaseIsGrantedAgain(t *testing.T) {
 // TestManyLeases checks that a segment gets the TTLs of all its leases, however many there were before.
 func TestManyLeases(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	g := grants{seconds: map[int64]int64{}}
 	l := newLeases(g, func(work func()) { work() })
 	next := int64(1)

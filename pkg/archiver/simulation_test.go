@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/archiver/internal/statemachine"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
@@ -324,6 +325,7 @@ var regressionSeeds = []uint64{
 // TEST_FULL=1 runs a million steps with new seeds.
 func TestSimulation(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	seeds := slices.Clone(regressionSeeds)
 	if text := os.Getenv("SIMULATION"); text != "" {
 		seed, err := strconv.ParseUint(text, 10, 64)

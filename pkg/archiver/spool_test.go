@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // ignoreSpooled is a Listener that only supports Spooled.
@@ -30,6 +31,7 @@ func (acceptingStore) Put(context.Context, string, io.ReaderAt, int64) error { r
 // TestSpoolIsMovedAtOnce uploads objects immediately after they were added. They must not count as deleted.
 func TestSpoolIsMovedAtOnce(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	s := &spool{dir: t.TempDir(), spare: durable.Spare, bucket: acceptingStore{}, listener: ignoreSpooled{}, wake: make(chan struct{}, 1)}
 	ctx, cancel := context.WithCancel(t.Context())
 	var moving sync.WaitGroup

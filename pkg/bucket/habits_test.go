@@ -17,6 +17,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/test/support/buckettest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/s3test"
 )
 
@@ -164,6 +165,7 @@ func (c *cancelled) ReadAt(p []byte, off int64) (int, error) {
 // object.
 func TestPageAnswers(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	for status, read := range map[int]func(bucket.Bucket) error{
 		http.StatusNotFound: func(b bucket.Bucket) error { _, err := b.Get(t.Context(), "a"); return err },
 		http.StatusOK: func(b bucket.Bucket) (err error) {

@@ -20,6 +20,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // orders lists the ways in which etcd writes a snapshot from the leader and the entries after it, as steps of
@@ -72,6 +73,7 @@ func followerLog(t *testing.T, last, term uint64, steps string) string {
 // The old entries of the follower end before, at or after the snapshot.
 func TestOrdersOfReceivedSnapshot(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	for _, old := range []struct{ last, term uint64 }{{0, 3}, {15, 3}, {20, 3}, {30, 3}, {20, 6}, {30, 6}} {
 		for _, order := range orders {
 			for steps, last := range map[string]uint64{order: 23, order + " more": 25} {

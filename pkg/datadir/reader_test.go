@@ -17,6 +17,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
@@ -135,6 +136,7 @@ func TestReaderReadsAll(t *testing.T) {
 // crashes during a write, the last segment is cut, or has zeros in sectors that were not written.
 func TestReaderToleratesTornTail(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	whole, ends := sampleLog()
 	all, _, _ := whole.read(t)
 	inLast := len(ends) - 1                                                        // its first record, with the checksum, is not returned
@@ -219,6 +221,7 @@ func TestReaderRefusesDamage(t *testing.T) {
 // because etcd's checksums only include the data.
 func TestReaderNoticesEveryFlippedBit(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	whole, ends := sampleLog()
 	want, _, _ := whole.read(t)
 	bits := sample.Of(t, 24, sample.Numbers(0, 8*ends[len(ends)-1]-1))

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // writesLog returns a log with several writes of two entries and a state, of which each began after the
@@ -108,6 +110,7 @@ func TestReaderBoundsItsWork(t *testing.T) {
 // write, although there are many bytes to search after it.
 func TestReaderTornLargeRecord(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	w := &walEncoder{}
 	w.record(recordCRC, nil)
 	w.record(recordMetadata, Metadata{MemberID: 7, ClusterID: 9}.encode())

@@ -18,6 +18,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // TestMembership adds a learner, which cannot be promoted before it has started, and removes it and its alarm.
@@ -166,6 +167,7 @@ func (m *busyMember) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.Statu
 // The search for the reason of a failed request asks the member again. If it answers then, its status is known.
 func TestLateStatus(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	for name, fail := range map[string]func(context.Context) error{
 		"no answer in time": func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() },
 		"etcd times out":    func(context.Context) error { return status.Error(codes.Unavailable, "etcdserver: request timed out") },

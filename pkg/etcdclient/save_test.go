@@ -404,6 +404,7 @@ func TestStall(t *testing.T) {
 // TestSlowSinkIsNoStall checks that a slow disk on this side does not reach the stall timeout.
 func TestSlowSinkIsNoStall(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	const stall = 10 * time.Second        // with the race detector and other tests, a server was silent for 3
 	all := messages(make([]byte, 40<<20)) // more than the queues and the window can store
 	client, endpoint := startFake(t, func(s pb.Maintenance_SnapshotServer) error { return sendAll(s, all) })

@@ -235,6 +235,7 @@ func readKeys(t *testing.T, client *etcdclient.Client, endpoint string) error {
 // for some seconds.
 func TestReadWithAStaleLeader(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	client, endpoint := startFake(t, nil)
 	if err := readKeys(t, client, endpoint); !errors.Is(err, errStale) || errors.Is(err, etcdclient.ErrUnreachable) || hint.Of(err) == "" {
 		t.Errorf("%v; %s", err, hint.Of(err))
@@ -306,6 +307,7 @@ func TestLoginWhereAuthIsOff(t *testing.T) {
 
 func TestDeadEndpoints(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	silent, err := net.Listen("tcp", "127.0.0.1:0") // accepts connections, and never answers
 	if err != nil {
 		t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/nodetest"
 )
 
@@ -41,7 +42,12 @@ func TestAskReady(t *testing.T) {
 			n := nodetest.New(t)
 			n.Write(t, "/etc/kubernetes/admin.conf", `{apiVersion: v1, kind: Config, current-context: x, contexts: [{name: x, context: {cluster: x, user: x}}],
 clusters: [{name: x, cluster: {server: "https://127.0.0.1:1", insecure-skip-tls-verify: true}}], users: [{name: x, user: {token: secret}}]}`)
-			got := newInspector(Config{Root: n.Node, Timeout: 2 * time.Second}).askReady(t.Context(), server.URL)
+			limit := time.Minute
+			if tc.code == http.StatusInternalServerError {
+				need.Long(t)
+				limit = 2 * time.Second // the request is repeated until then
+			}
+			got := newInspector(Config{Root: n.Node, Timeout: limit}).askReady(t.Context(), server.URL)
 			if got.Known != tc.known || (got.Err == nil) != (tc.err == "") || got.Err != nil && !strings.Contains(got.Err.Error(), tc.err) {
 				t.Errorf("%+v", got)
 			}

@@ -14,12 +14,14 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // A node lives through runs of both modes, runs of versions without barriers, and prune. The paths without a barrier
 // are always reported, a run leaves none, and the current data is never touched (I11).
 func TestEarlierPaths(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	for seed := range uint64(30) {
 		random := rand.New(rand.NewPCG(seed, 11))
 		h := newHost(t)

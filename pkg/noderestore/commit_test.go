@@ -218,10 +218,13 @@ func same(err error, n int) (errs []error) {
 func TestAllNodes(t *testing.T) {
 	t.Parallel()
 	p := newStoppedCluster(t)
-	begun := time.Now()
+	for _, g := range p.nodes {
+		g.bePatient()
+		g.Straggler = time.Hour // a node that waits for it exceeds the limit of withTimeout
+	}
 	requireErrs(t, same(nil, 3), onAll(p.nodes, func(g *testNode) error { return g.runPhases(withTimeout(t)) }))
 	for _, g := range p.nodes {
-		if s := g.Run.State(); s.Outcome != journal.Complete || !s.Committed || len(s.Missing) > 0 || time.Since(begun) > g.Straggler {
+		if s := g.Run.State(); s.Outcome != journal.Complete || !s.Committed || len(s.Missing) > 0 {
 			t.Errorf("%+v", s)
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/workflow"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 	"github.com/etcd-restore/etcd-restore/test/support/syscalls"
 )
@@ -122,6 +123,7 @@ func runIn(ctx context.Context, dir, ends string) error {
 // next one must succeed. The error names the cause, and blames neither the data nor another process.
 func TestFaults(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	for _, mode := range []Mode{ModeManifest, ModeSwap} {
 		for _, ends := range []string{commits, fails} {
 			t.Run(string(mode)+", "+ends, func(t *testing.T) {

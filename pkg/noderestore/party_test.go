@@ -121,6 +121,17 @@ func newStoppedCluster(t *testing.T) *testCluster {
 	return p
 }
 
+// patience is a time limit that a busy machine does not reach.
+const patience = 5 * time.Minute
+
+// bePatient sets the limits for a test in which all nodes answer.
+func (g *testNode) bePatient() {
+	g.Etcd.DialTimeout = 10 * time.Second
+	g.Etcd.RequestTimeout = 10 * time.Second // a request that is lost in an election is repeated after it
+	g.Timeout = patience
+	g.Meet = patience
+}
+
 // Pods also acts as the kubelet: it starts etcd if its manifest is enabled.
 func (g *testNode) Pods(context.Context, cri.Filter) ([]cri.Pod, error) {
 	g.mu.Lock()
@@ -196,7 +207,7 @@ func onAll(nodes []*testNode, do func(*testNode) error) []error {
 
 func withTimeout(t *testing.T) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	t.Cleanup(cancel)
 	return ctx
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 const backup = "/etc/kubernetes/tmp/kubeadm-backup-manifests-2026-11-26-11-00-00/"
@@ -124,6 +125,7 @@ func withData(manifests map[string]string, old, dir string) map[string]string {
 // A downgrade exchanges the manifests of the upgraded components, and a restore of the old data brings them back.
 func TestReplace(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	for _, mode := range []Mode{ModeManifest, ModeSwap} {
 		for _, components := range [][]string{{"etcd"}, {"kube-apiserver"}, {"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"}} {
 			w, old := upgraded(t, components...)
@@ -162,6 +164,7 @@ func TestReplace(t *testing.T) {
 // step can be repeated or undone (I8).
 func TestReplaceKilled(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	w, _ := upgraded(t, "etcd", "kube-apiserver")
 	m := w.machine(t, w.downgrade(t, ModeManifest))
 	kit.Must(t, m.Keep(t.Context()))

@@ -16,6 +16,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // scene is a plan that stops all controllers, with its survey, and the API server in its snapshot.
@@ -60,6 +61,7 @@ func (s *scene) options(t *testing.T) recovery.Options {
 // The nodes may release the leases only if every controller is known, and is stopped by the run.
 func TestRelease(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	for name, tc := range map[string]struct {
 		set  func(*scene)
 		want bool

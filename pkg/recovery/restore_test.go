@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/workflow"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // outcomes returns the outcomes of the nodes.
@@ -201,6 +202,7 @@ func TestLostForGood(t *testing.T) {
 // The same is true if the last node cannot continue without the user.
 func TestLastNeedsPerson(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	plan := testPlan(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld("cp1", "cp2", "cp3")

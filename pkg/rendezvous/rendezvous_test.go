@@ -226,6 +226,7 @@ func TestInvalidOwnState(t *testing.T) {
 
 func TestSilence(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	c := client(t, etcdtest.NewTLS(t))
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

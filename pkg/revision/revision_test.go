@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"math"
+	randv1 "math/rand"
 	"math/rand/v2"
 	"reflect"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
+	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
 func noon() time.Time { return time.Date(2026, time.November, 23, 12, 0, 0, 0, time.UTC) }
@@ -243,7 +245,8 @@ func TestAcceptedProofsI5(t *testing.T) {
 		}
 		return true
 	}
-	if err := quick.Check(property, &quick.Config{MaxCount: 50_000}); err != nil {
+	random := randv1.New(randv1.NewSource(sample.Rand(t).Int64()))
+	if err := quick.Check(property, &quick.Config{MaxCount: 50_000, Rand: random}); err != nil {
 		t.Error(err)
 	}
 }

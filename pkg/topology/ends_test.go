@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
@@ -19,6 +20,7 @@ import (
 // the advice once did not end.
 func TestAdviceEnds(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	rows, err := os.ReadFile("testdata/ends.txt")
 	if err != nil {
 		t.Fatal(err)

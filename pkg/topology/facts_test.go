@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
@@ -47,6 +48,7 @@ func unknowns() map[string]func(*topology.Report) {
 // step that destroys intact data.
 func TestUnknownIsNotGone(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	rows, err := os.ReadFile("testdata/ends.txt")
 	if err != nil {
 		t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
 
@@ -15,6 +16,7 @@ import (
 // The advice must not remove or replace anything that the advice with all facts keeps.
 func TestLessKnowledgeOfSituations(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	for text, n := range situations(t) {
 		whole := newPlane(t, topologytest.Situation(t, n, text), topology.Choice{}).Verdict
 		for i := range n {
@@ -38,6 +40,7 @@ func TestLessKnowledgeOfSituations(t *testing.T) {
 // TestLessKnowledgeOfANode does the same for the advice that a node gives from its own report.
 func TestLessKnowledgeOfANode(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	for text, n := range situations(t) {
 		for i := range n {
 			for name, hide := range facts() {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
@@ -115,6 +116,7 @@ func TestOldReport(t *testing.T) {
 // may become less specific, but must not name another disaster, and no step may do harm.
 func TestLessKnowledge(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	random := sample.Rand(t)
 	hiders := map[string]func(*topology.Input, int){}
 	for name, hide := range facts() {

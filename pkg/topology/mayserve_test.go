@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
@@ -32,6 +33,7 @@ func reasons() []error {
 // verdict has to be right in every situation that looks the same.
 func TestHidden(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	fates := slices.DeleteFunc(possibleFates(t), func(fate string) bool {
 		return strings.Contains(fate, "without a login") || fate == "behind a firewall"
 	})

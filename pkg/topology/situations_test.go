@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
 
@@ -48,6 +49,7 @@ func TestSituations(t *testing.T) {
 // TestNothingRash combines all fates of three nodes. No advice may make a situation worse.
 func TestNothingRash(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	fates := []string{
 		"", "off", "not asked", "stopped", "empty", "damaged", "leaderless", "hangs", "full", "differs", "holds other data", "crashes", "refuses", "without a manifest", "expired", "a learner",
 		"removed", "reset", "reinstalled", "restored by hand", "anew", "emptied",

@@ -21,6 +21,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/plugins/snapshotx"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/s3test"
 )
 
@@ -259,6 +260,7 @@ func archiverOf(t *testing.T, manifest string) string {
 
 // TestInstallFails checks that the previous archivers are installed again after a failure.
 func TestInstallFails(t *testing.T) {
+	need.Long(t)
 	const other = "standing by: this is the archive of another cluster"
 	p, install := installing(t)
 	p.sick["24h"], p.sick["23h"] = other, "the network is slow"

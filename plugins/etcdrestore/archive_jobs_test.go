@@ -20,6 +20,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/snapshotx"
 	"github.com/etcd-restore/etcd-restore/test/support/azuretest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/s3test"
 )
 
@@ -185,6 +186,7 @@ func says(got transcript, text string) bool {
 
 // TestJobsRun installs the CronJobs for an existing archive, and runs their commands. Each uses its own credentials.
 func TestJobsRun(t *testing.T) {
+	need.Long(t)
 	old, err := filepath.Abs("../../pkg/archive/testdata/v2")
 	kit.Must(t, err)
 	p, install := installing(t)
@@ -226,6 +228,7 @@ func TestJobsRun(t *testing.T) {
 
 // TestJobsRestored brings earlier CronJobs back, as a restore does, before the later ones have run.
 func TestJobsRestored(t *testing.T) {
+	need.Long(t)
 	old, err := filepath.Abs("../../pkg/archive/testdata/v2")
 	kit.Must(t, err)
 	p, install := installing(t)
@@ -268,6 +271,7 @@ func TestJobsRestored(t *testing.T) {
 
 // TestJobsInstalledAgain checks what each later installation does with the CronJobs, and that it says so.
 func TestJobsInstalledAgain(t *testing.T) {
+	need.Long(t)
 	p, install := installing(t)
 	setCredentials(t, "PRUNE_", "PRUNER")
 	setCredentials(t, "TO_", "COPIER")

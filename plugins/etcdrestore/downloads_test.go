@@ -42,6 +42,7 @@ func (w servedBytes) Write(p []byte) (int, error) {
 
 // TestArchiveIsDownloadedOnce runs commands up to their connection to the nodes, for which they have no kubeconfig.
 func TestArchiveIsDownloadedOnce(t *testing.T) {
+	need.Long(t)
 	const size = 500_000 // of the base, and of each segment
 	var served atomic.Int64
 	objects, home, temp := s3test.New(s3test.Habits{Versions: true}), t.TempDir(), t.TempDir()

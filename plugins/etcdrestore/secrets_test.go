@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/secret/secrettest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // TestSecrets puts a secret into every flag and variable, and makes every command fail with it. No
@@ -22,6 +23,7 @@ import (
 //
 // It is not parallel, because it changes the environment and the directory.
 func TestSecrets(t *testing.T) {
+	need.Long(t)
 	dir := t.TempDir()
 	t.Chdir(dir)
 	t.Setenv("HOME", dir)
@@ -62,6 +64,7 @@ func TestSecrets(t *testing.T) {
 //
 // It is not parallel, because it changes the environment.
 func TestNamesLikeSecrets(t *testing.T) {
+	need.Long(t)
 	const name, peer = "prod-cluster-etcd-0", "http://127.80.80.80:1"
 	data := filepath.Join(t.TempDir(), "bitnami", "etcd", "data")
 	for variable, value := range map[string]string{

@@ -137,6 +137,7 @@ func repetitiveFile(t *testing.T) (f transport.File, content []byte, compressed 
 // TestSpread checks how often a snapshot crosses the workstation's link on its way to three nodes.
 func TestSpread(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	f, content, oneCopy := repetitiveFile(t)
 	for name, tc := range map[string]struct {
 		onCP2          []byte

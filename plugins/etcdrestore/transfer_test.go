@@ -16,6 +16,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // uploads is a node with its own directory. Its connections break.
@@ -127,6 +128,7 @@ func requireThere(t *testing.T, path string, want []byte) {
 // TestSend checks that a file arrives unchanged, and is not sent a second time.
 func TestSend(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	for name, size := range map[string]int{"empty": 0, "one byte": 1, "some blocks": 20 << 20} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -165,6 +167,7 @@ func TestSend(t *testing.T) {
 // TestSendInterrupted checks that an upload continues where the connection broke.
 func TestSendInterrupted(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	n := newUploads(t)
 	n.limit = 3 << 20
 	f, content := someFile(t, 20<<20)

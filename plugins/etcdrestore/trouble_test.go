@@ -171,6 +171,7 @@ func illnesses() map[string]func(http.ResponseWriter, *http.Request, http.Handle
 //
 // It is not parallel, because it changes the environment.
 func TestTroubleIsNoDamage(t *testing.T) {
+	need.Long(t)
 	dir, key, _ := archivedShop(t)
 	objects := s3test.Start(t, s3test.Habits{})
 	store := &sick{objects: objects}

@@ -21,6 +21,7 @@ const (
 // TestAlerts lets promtool check the rules, and evaluate them with the series in testdata.
 func TestAlerts(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	need.Program(t, "promtool")
 	for _, args := range [][]string{{"check", "rules", alertRules}, {"test", "rules", alertCases}} {
 		if out, err := exec.CommandContext(t.Context(), "promtool", args...).CombinedOutput(); err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/buckettest"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/s3test"
 )
 
@@ -48,6 +49,7 @@ func uploadArchive(t *testing.T, dir string, h s3test.Habits) (s *s3test.Store, 
 //
 // Not parallel: it changes the environment.
 func TestStoreContradictsItself(t *testing.T) {
+	need.Long(t)
 	const url = uploadURL
 	for name, wrong := range s3test.AllContradictions() {
 		t.Run(name, func(t *testing.T) {

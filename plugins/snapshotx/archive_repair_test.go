@@ -13,6 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/s3test"
 )
 
@@ -141,6 +142,7 @@ func TestPruneUndone(t *testing.T) {
 //
 // Not parallel: it changes the environment.
 func TestRepairClaims(t *testing.T) {
+	need.Long(t)
 	const url, allClear, unknown = "s3://backups/prod", "No object was", "not known"
 	type answer struct {
 		code int

@@ -7,11 +7,13 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // TestStatusOfLargeFile checks that status finds a wrong SHA-256, or says that it has not checked it.
 func TestStatusOfLargeFile(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	for size, code := range map[int64]int{1 << 20: 5, 96 << 20: 0} {
 		file := fixtureFile(t, fixture.Options{Keys: 1000, Bytes: size})
 		data := read(t, file)

@@ -98,7 +98,7 @@ func TestCheckRandomFinds(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	compare(t, findings, []string{"rand.IntN has no seed", "secret.Read has no seed"})
+	compare(t, findings, []string{"rand.IntN has no seed", "secret.Read has no seed", "rand.NewPCG has no seed", "quick.Check has no seed"})
 }
 
 func TestBanMatches(t *testing.T) {

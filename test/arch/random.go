@@ -29,16 +29,37 @@ func CheckRandom(path string) (findings []string, err error) {
 		}
 	}
 	ast.Inspect(file, func(n ast.Node) bool {
-		if call, ok := n.(*ast.CallExpr); ok {
-			f, _ := call.Fun.(*ast.SelectorExpr)
-			if f == nil || strings.HasPrefix(f.Sel.Name, "New") {
-				return true
-			}
-			if pkg, ok := f.X.(*ast.Ident); ok && random[pkg.Name] {
-				findings = append(findings, fmt.Sprintf("%s: %s has no seed\n\tinstead: sample.Rand(t)", fset.Position(f.Pos()), types.ExprString(f)))
-			}
+		if call, ok := n.(*ast.CallExpr); ok && lacksSeed(call, random) {
+			findings = append(findings, fmt.Sprintf("%s: %s has no seed\n\tinstead: sample.Rand(t)", fset.Position(call.Pos()), types.ExprString(call.Fun)))
 		}
 		return true
 	})
 	return findings, nil
+}
+
+// lacksSeed reports whether a call gives other numbers in each run. random contains the names of packages.
+func lacksSeed(call *ast.CallExpr, random map[string]bool) bool {
+	f, ok := call.Fun.(*ast.SelectorExpr)
+	if !ok {
+		return false
+	}
+	switch pkg := types.ExprString(f.X); {
+	case pkg == "quick" && strings.HasPrefix(f.Sel.Name, "Check"): // without Config.Rand, it uses the clock
+		return !mentions(call, "Rand")
+	case !random[pkg]:
+		return false
+	case strings.HasPrefix(f.Sel.Name, "New"):
+		return mentions(call, "Now") || mentions(call, "Getpid")
+	}
+	return true
+}
+
+// mentions reports whether a call contains an identifier.
+func mentions(call *ast.CallExpr, name string) bool {
+	for n := range ast.Preorder(call) {
+		if id, ok := n.(*ast.Ident); ok && id.Name == name {
+			return true
+		}
+	}
+	return false
 }

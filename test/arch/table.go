@@ -436,7 +436,7 @@ func Table() []Row {
 		{"cmd/kubectl-etcd_restore", []string{etcdrest}, nil},
 
 		// The tests' own programs and helpers. What a test file imports is not checked.
-		{etcdtest, []string{need, linux, "test/support/certtest"}, nil},
+		{etcdtest, []string{need, linux, "test/support/certtest", "test/support/userenv"}, nil},
 		{"test/cmd/all", []string{etcdtest}, nil},
 		{"test/support/admissiontest", nil, nil},
 		{"test/arch", nil, nil},
@@ -499,7 +499,9 @@ func Table() []Row {
 		{"test/support/s3test", nil, nil},
 		{"test/salvage", nil, nil},
 		{"test/support/settest", []string{podmember, transport, etcdtest}, nil},
-		{"test/support/sample", nil, nil},
+		{"test/support/sample", []string{need}, nil},
+		{"test/support/userenv", nil, nil},
+		{"test/support/hermetic", []string{linux, "test/support/userenv"}, nil},
 		{"test/cmd/schemas", []string{revision, snapshotx, etcdrest}, nil},
 		{"test/support/schematest", nil, nil},
 		{"test/stores", nil, nil},

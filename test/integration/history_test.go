@@ -64,7 +64,7 @@ func TestGoesOnAsBefore(t *testing.T) {
 				return file
 			}
 		}
-		for _, w := range sample.Of(t, 3, []way{
+		ways := []way{
 			{"the archive", k, given(archive), nil},
 			{"the archive, raised", k, given(archive), []string{"--bump-revision=1000", "--mark-compacted"}},
 			{"a moment between snapshots", between, given(at(between)), nil},
@@ -74,7 +74,11 @@ func TestGoesOnAsBefore(t *testing.T) {
 			{"saved, compact", k, given(file), []string{"--compact"}},
 			{"saved", k, given(file), nil},
 			{"salvaged", k, made("salvage", c.Members[0].DataDir, "-o"), nil},
-		}) {
+		}
+		if v != etcdtest.V37 { // "make test" takes every way with this version
+			ways = sample.Of(t, 3, ways)
+		}
+		for _, w := range ways {
 			t.Run(w.name, func(t *testing.T) {
 				t.Parallel()
 				c := etcdtest.New(t, etcdtest.Config{Version: v})

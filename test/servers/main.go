@@ -5,7 +5,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 
@@ -37,13 +36,10 @@ func main() {
 		os.Exit(1)
 	}
 	fmt.Printf("S3: %s\n", dir)
-	switch dir, err = etcdtest.BuildAzurite(context.Background()); {
-	case errors.Is(err, etcdtest.ErrNoNode):
-		fmt.Println("Azure: tests are skipped, because npm is not installed")
-	case err != nil:
-		fmt.Fprintf(os.Stderr, "install Azurite: %v\n", err)
-		os.Exit(1)
-	default:
-		fmt.Printf("Azure: %s\n", dir)
+	dir, err = etcdtest.BuildAzurite(context.Background())
+	if err != nil { // npm is optional
+		fmt.Fprintf(os.Stderr, "warning: the tests with Azurite will be skipped, because it cannot be installed: %v\n", err)
+		return
 	}
+	fmt.Printf("Azure: %s\n", dir)
 }

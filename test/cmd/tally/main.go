@@ -1,9 +1,7 @@
 // Command tally runs go test, prints its usual output, and then the number of skipped tests, their reasons, and the
 // command that runs them.
 //
-//	tally [-strict] [-expect FILE] go test ARGS...
-//
-// The tests get the umask 022, and on macOS a temporary directory with a short path and without links.
+//	tally [-strict] [-expect FILE] [-complete FILE] go test ARGS...
 package main
 
 import (
@@ -14,7 +12,6 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"runtime"
 	"slices"
 	"syscall"
 )
@@ -26,7 +23,7 @@ const (
 )
 
 func main() {
-	syscall.Umask(0o022) // with 002, the product refuses t.TempDir, because the group can write to it
+	syscall.Umask(0o022) // for the end-to-end tests, which do not import test/support/hermetic
 	os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
 }
 
@@ -36,8 +33,9 @@ func run(args []string, out, errOut io.Writer) int {
 	flags.SetOutput(errOut)
 	strict := flags.Bool("strict", false, "fail if a test is skipped")
 	expect := flags.String("expect", "", "fail unless each pattern for go test -run in this `file` matches a passed test")
+	complete := flags.String("complete", "", "write the tests that have passed with all their cases to this `file`")
 	if flags.Parse(args) != nil || flags.Arg(1) != "test" {
-		fmt.Fprintln(errOut, "usage: tally [-strict] [-expect FILE] go test ARGS...")
+		fmt.Fprintln(errOut, "usage: tally [-strict] [-expect FILE] [-complete FILE] go test ARGS...")
 		return badUsage
 	}
 	patterns, err := readPatterns(*expect)
@@ -47,6 +45,9 @@ func run(args []string, out, errOut io.Writer) int {
 	}
 	r := &report{out: out, verbose: slices.ContainsFunc(flags.Args(), isVerbose)}
 	code, err := goTest(flags.Args(), r, errOut)
+	if err == nil && *complete != "" {
+		err = os.WriteFile(*complete, []byte(r.complete.lines.String()), 0o644)
+	}
 	if err != nil {
 		fmt.Fprintln(errOut, "tally:", err)
 		code = failed
@@ -75,9 +76,6 @@ func isVerbose(arg string) bool {
 func goTest(command []string, r *report, errOut io.Writer) (int, error) {
 	cmd := exec.Command(command[0], append([]string{"test", "-json"}, command[2:]...)...)
 	cmd.Stderr = errOut
-	if runtime.GOOS == "darwin" { // the default is below a link, and too long for the paths of sockets
-		cmd.Env = append(os.Environ(), "TMPDIR=/private/tmp")
-	}
 	events, err := cmd.StdoutPipe()
 	if err != nil {
 		return 0, err

@@ -23,6 +23,8 @@ type report struct {
 	queue   []*suite // packages that are not completely printed, in the order of their start
 	passed  []string // names of tests
 	skipped []skip
+
+	complete completion
 }
 
 // read handles all events in a stream.
@@ -53,6 +55,7 @@ func (r *report) handle(e event) {
 		fmt.Fprint(r.out, e.Output)
 		return
 	}
+	r.complete.add(e)
 	s := r.suite(e.Package)
 	switch {
 	case e.Action == "output":

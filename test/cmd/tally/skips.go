@@ -46,7 +46,7 @@ func printSkips(out io.Writer, skipped []skip, root bool) {
 	}
 	long := count[need.Prefix+need.LongRun]
 	if long > 0 {
-		fmt.Fprint(out, "To run the tests without -short:\n  make test\n")
+		fmt.Fprint(out, "To run the long tests, too:\n  make test-long\n")
 	}
 	if long == len(skipped) {
 		return
@@ -57,6 +57,6 @@ func printSkips(out io.Writer, skipped []skip, root bool) {
 	}
 	// sudo's PATH lacks Go, and the user's lacks mkfs. Without -count, go test would repeat the skips from its cache.
 	fmt.Fprintf(out, `To run all of them, on Debian 12:
-  %[1]s.ci/packages && %[1]senv "PATH=$PATH:/usr/sbin" make needs-lab test TESTFLAGS=-count=1
+  %[1]s.ci/packages && %[1]senv "PATH=$PATH:/usr/sbin" make needs-lab test-long TESTFLAGS=-count=1
 `, sudo)
 }

@@ -29,7 +29,7 @@ func TestTally(t *testing.T) {
 		texts []string
 	}{
 		"go test -run Pass|Skip ./a ./empty": {0, []string{
-			"ok  \tm/a", "[no test files]", "tests: 3\n     2  needs root\n     1  needs a run", "make test\n", "needs-lab",
+			"ok  \tm/a", "[no test files]", "tests: 3\n     2  needs root\n     1  needs a long run", "make test-long\n", "needs-lab",
 		}},
 		"-strict go test -run Pass|Skip ./a":       {1, []string{"m/a: TestSkip/case was skipped: needs root"}},
 		"-expect stale go test -run Pass|Skip ./a": {1, []string{"stale:1: ", "stale:2: ", "matches Removed"}},
@@ -58,6 +58,34 @@ func TestTally(t *testing.T) {
 				t.Errorf("%s: %q is missing in %q", line, text, got)
 			}
 		}
+	}
+}
+
+func TestCompletion(t *testing.T) {
+	t.Parallel()
+	var c completion
+	for _, e := range []event{
+		{"pass", "whole", "TestA", ""},
+		{"pass", "mixed", "TestA", ""},
+		{"pass", "mixed", "TestB", ""},
+		{"skip", "mixed", "TestSkipped", ""},
+		{"skip", "mixed", "TestParent/a/b", ""},
+		{"pass", "mixed", "TestParent", ""},
+		{"output", "mixed", "TestSample/a", "    a_test.go:1: " + need.Shortened + "\n"},
+		{"pass", "mixed", "TestSample", ""},
+		{"pass", "failed", "TestA", ""},
+		{"pass", "killed", "TestA", ""},
+		{"skip", "skipped", "TestA", ""},
+		{"pass", "whole", "", ""},
+		{"pass", "mixed", "", ""},
+		{"fail", "failed", "", ""},
+		{"pass", "skipped", "", ""},
+		{"pass", "empty", "", ""},
+	} {
+		c.add(e)
+	}
+	if got, want := c.lines.String(), "whole all\nmixed ^(TestA|TestB)$\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

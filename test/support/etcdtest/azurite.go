@@ -26,9 +26,6 @@ const (
 // azuriteFiles pin the version of Azurite and of everything that it needs.
 var azuriteFiles = []string{"package.json", "package-lock.json"}
 
-// ErrNoNode is returned by BuildAzurite if Node.js or its package manager is missing.
-var ErrNoNode = errors.New("npm is not installed")
-
 // azuriteDir returns the directory of the installed Azurite, and that of the files that pin it.
 func azuriteDir(ctx context.Context) (dir, pins string, err error) {
 	root, err := moduleRoot(ctx)
@@ -57,9 +54,6 @@ func BuildAzurite(ctx context.Context) (dir string, err error) {
 	dir, pins, err := azuriteDir(ctx)
 	if err != nil || exists(dir) {
 		return dir, err
-	}
-	if _, err := exec.LookPath("npm"); err != nil {
-		return "", ErrNoNode
 	}
 	unlock, err := lock(dir + ".lock")
 	if err != nil {
@@ -95,9 +89,10 @@ type Azurite struct {
 	URL string // of the storage account
 }
 
-// StartAzurite starts a server with an empty container. It skips the test if Azurite is not installed.
+// StartAzurite starts a server with an empty container. It skips the test in a short run, or if Azurite is not installed.
 func StartAzurite(t T, name string) *Azurite {
 	t.Helper()
+	need.Long(t)
 	dir, _, err := azuriteDir(t.Context())
 	if err != nil {
 		t.Fatalf("find Azurite: %v", err)

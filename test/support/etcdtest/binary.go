@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/etcd-restore/etcd-restore/test/support/need"
+	"github.com/etcd-restore/etcd-restore/test/support/userenv"
 )
 
 // Version is a minor version of etcd.
@@ -35,10 +36,12 @@ const (
 func Servers() []Version { return []Version{V34, V35, V36, V37} }
 
 // Binary returns the path of etcd, etcdctl or etcdutl of version v. It builds the binary if it is not in the cache.
-// With -short it skips the test.
+// In a short run it skips the test, unless essential.go lists it.
 func Binary(t T, v Version, name string) string {
 	t.Helper()
-	need.Long(t)
+	if v != V37 || !isEssential(t) {
+		need.Long(t)
+	}
 	if v == V34 {
 		return debianBinary(t, name)
 	}
@@ -118,9 +121,9 @@ func compile(ctx context.Context, module, dir string) error {
 	if err != nil {
 		return err
 	}
-	cmd := exec.CommandContext(ctx, "go", "build", "-ldflags", "-s -w", "-o", dir+"/", "tool")
+	cmd := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags", "-s -w", "-o", dir+"/", "tool")
 	cmd.Dir = module
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS="+strings.TrimSpace(string(flags)), "GOWORK=off")
+	cmd.Env = append(userenv.ForDownloads(), "CGO_ENABLED=0", "GOFLAGS="+strings.TrimSpace(string(flags)), "GOWORK=off")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%s in %s: %w\n%s", cmd, module, err, out)
 	}
@@ -160,13 +163,7 @@ func pinned(module, requires string) (string, error) {
 }
 
 // CacheDir returns the project's cache directory, which is outside the repository.
-func CacheDir() (string, error) {
-	if dir := os.Getenv("ETCD_RESTORE_CACHE"); dir != "" {
-		return dir, nil
-	}
-	dir, err := os.UserCacheDir()
-	return filepath.Join(dir, "etcd-restore"), err
-}
+func CacheDir() (string, error) { return userenv.CacheDir() }
 
 // lock takes an exclusive lock. The kernel releases it when the process ends.
 func lock(path string) (unlock func() error, err error) {

@@ -3,10 +3,12 @@
 package need
 
 import (
+	"flag"
 	"os"
 	"os/exec"
 	"runtime"
 	"testing"
+	"time"
 )
 
 const (
@@ -14,7 +16,13 @@ const (
 	Prefix = "needs "
 
 	// LongRun is the need of a test that has called [Long].
-	LongRun = "a run without -short"
+	LongRun = "a long run (make test-long)"
+
+	// Shortened is in the log of a test for which [FewerCases] has returned true.
+	Shortened = "a short run has fewer cases"
+
+	// defaultTimeout is the time that go test gives a package without the flag -timeout.
+	defaultTimeout = 10 * time.Minute
 )
 
 // T is the part of *testing.T that this package uses.
@@ -55,8 +63,33 @@ func Program(t T, names ...string) {
 	}
 }
 
-// Long skips the test with -short. It does nothing in a program that is not a test.
+// Long skips the test in a short run. It does nothing in a program that is not a test.
 func Long(t T) {
 	t.Helper()
-	That(t, !testing.Testing() || !testing.Short(), LongRun)
+	That(t, !shortRun(), LongRun)
+}
+
+// FewerCases reports whether this is a short run, in which the caller leaves out cases. It logs that, so that CI
+// repeats the test in its long run.
+func FewerCases(t testing.TB) bool {
+	t.Helper()
+	if !shortRun() {
+		return false
+	}
+	t.Log(Shortened)
+	return true
+}
+
+// shortRun reports whether go test has the flag -short, or none of -run, -bench, -fuzz, -timeout and TEST_FULL. On a
+// busy machine, the long tests of a package do not fit into the default timeout.
+func shortRun() bool {
+	if !testing.Testing() {
+		return false
+	}
+	if testing.Short() {
+		return true
+	}
+	value := func(name string) string { return flag.Lookup("test." + name).Value.String() }
+	selection := value("run") + value("bench") + value("fuzz") + os.Getenv("TEST_FULL")
+	return selection == "" && value("timeout") == defaultTimeout.String()
 }

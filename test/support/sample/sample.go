@@ -1,6 +1,6 @@
-// Package sample selects some of a test's cases, so that the test is quick. TEST_SEED determines the selection, so
-// that a failure can be repeated. TEST_FULL=1 selects all cases. "make test-all" also sets TEST_TURNS=n for long
-// series, which divides these cases among n consecutive seeds.
+// Package sample selects some of a test's cases, so that the test is quick. TEST_SEED, by default 1, determines the
+// selection. TEST_FULL=1 selects all cases. TEST_TURNS=n divides these, and the cases of long series, among n
+// consecutive seeds.
 package sample
 
 import (
@@ -10,17 +10,18 @@ import (
 	"os"
 	"strconv"
 	"testing"
-	"time"
+
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
-// Of returns every nth case, and in short mode a fifth of those. The first one depends on the seed and on the name of
+// Of returns every nth case, and in a short run a fifth of those. The first one depends on the seed and on the name of
 // the test: n consecutive seeds select all cases, and different tests select different ones.
 func Of[T any](t testing.TB, n int, all []T) []T {
 	t.Helper()
 	if os.Getenv("TEST_FULL") == "1" {
 		return everyNth(t, min(n, Turns(t)), hash(t), all)
 	}
-	if testing.Short() {
+	if need.FewerCases(t) {
 		n *= short
 	}
 	return everyNth(t, n, hash(t), all)
@@ -75,12 +76,12 @@ func Rand(t testing.TB) *rand.Rand {
 	return rand.New(rand.NewPCG(seed(t), hash(t)))
 }
 
-// seed returns TEST_SEED, or else the time at which the tests started.
+// seed returns TEST_SEED, or else 1.
 func seed(t testing.TB) uint64 {
 	t.Helper()
 	text := os.Getenv("TEST_SEED") // read during the test, so that go test does not reuse results for another seed
 	if text == "" {
-		return uint64(started)
+		return 1
 	}
 	seed, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
@@ -88,8 +89,6 @@ func seed(t testing.TB) uint64 {
 	}
 	return seed
 }
-
-var started = time.Now().Unix()
 
 // hash returns a hash of the test's name.
 func hash(t testing.TB) uint64 {

@@ -4,7 +4,16 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
+
+func TestDefaultSeed(t *testing.T) {
+	t.Setenv("TEST_SEED", "")
+	if got := seed(t); got != 1 {
+		t.Errorf("the default seed is %d, want 1", got)
+	}
+}
 
 func TestOf(t *testing.T) {
 	all := []int{0, 1, 2, 3, 4, 5, 6}
@@ -12,7 +21,7 @@ func TestOf(t *testing.T) {
 	t.Setenv("TEST_TURNS", "")
 	var taken []int
 	seeds := 3
-	if testing.Short() {
+	if need.FewerCases(t) {
 		seeds *= short
 	}
 	for seed := range seeds {

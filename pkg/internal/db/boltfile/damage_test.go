@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // pages contains one page of each kind.
@@ -224,6 +226,7 @@ func TestTruncated(t *testing.T) {
 // damage or not, but must not panic.
 func TestRandomDamage(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	for i, form := range []form{{1024, false}, {1024, true}, {4096, true}} {
 		path, _ := history(t, form, 5)
 		sound, err := os.ReadFile(path)
@@ -233,7 +236,7 @@ func TestRandomDamage(t *testing.T) {
 		rng := rand.New(rand.NewPCG(9, uint64(i)))
 		damaged := 0
 		tries := 100
-		if testing.Short() {
+		if need.FewerCases(t) {
 			tries = 20
 		}
 		for range tries {

@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.etcd.io/bbolt"
 
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
@@ -21,6 +22,7 @@ import (
 // the database: bbolt panics if the tree is not as it would have created it.
 func TestRemove(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	type attempt struct {
 		form
 		name string

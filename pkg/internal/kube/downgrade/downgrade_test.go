@@ -20,6 +20,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // files are the manifests that a real kubeadm has written, by component, and its configuration.
@@ -129,6 +130,7 @@ func (f files) past(t *testing.T, objects ...fixture.Value) *Past {
 // that they had, byte for byte. Only etcd's directory differs. Copies from other upgrades are not used.
 func TestManifestsAsBefore(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	newer := written(t, "")
 	for _, version := range []string{"v1.36-plain", "v1.35-plain"} {
 		old := written(t, version).with(t, "    - --leader-elect=true\n", "    - --leader-elect=true\n    - --v=4\n")

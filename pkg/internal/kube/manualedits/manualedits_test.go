@@ -12,6 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/manualedits"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 const testdata = "../../../../test/cmd/kubeadm/testdata"
@@ -60,6 +61,7 @@ func noneRemoved(string) bool { return false }
 // those of a machine that has joined a control plane.
 func TestNoEdits(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	for _, shape := range []string{"plain", "custom", "ipv6"} {
 		all := written(t, shape)
 		for before, dir := range all {

@@ -18,6 +18,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet/fleettest"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/progress"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/s3test"
 )
 
@@ -78,6 +79,7 @@ func getter(t *testing.T, from string) (dir string) {
 // TestKeepPKI stores the files of a control plane twice, with different keys, and restores both
 // versions.
 func TestKeepPKI(t *testing.T) {
+	need.Long(t)
 	p := fleettest.NewPlane(t) // which searches its programs in $HOME
 	a := store(t)
 	write := func(name, text string, nodes ...*fleettest.Rooted) {

@@ -22,6 +22,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 const plain = `
@@ -194,6 +195,7 @@ func TestManifest(t *testing.T) {
 // TestRecord lets a second workstation take the run of a first one, which then cannot begin another step.
 func TestRecord(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	kube := cluster(t, nil)
 	first, err := open(t, kube)
 	kit.Must(t, err)

@@ -4,6 +4,8 @@ import (
 	secret "crypto/rand"
 	"math/rand/v2"
 	"testing"
+	"testing/quick"
+	"time"
 )
 
 func TestRandom(t *testing.T) {
@@ -11,5 +13,7 @@ func TestRandom(t *testing.T) {
 	if seeded.IntN(2) == rand.IntN(2) {
 		_, _ = secret.Read(make([]byte, 1))
 	}
+	_ = rand.NewPCG(uint64(time.Now().Unix()), 0)
+	_ = quick.Check(func() bool { return true }, nil)
 	_, _ = secret.Reader.Read(make([]byte, 1))
 }

@@ -13,7 +13,7 @@ func TestPass(t *testing.T) {
 }
 
 func TestSkip(t *testing.T) {
-	for _, reason := range []string{"needs root", "needs root", "needs a run without -short"} {
+	for _, reason := range []string{"needs root", "needs root", "needs a long run (make test-long)"} {
 		t.Run("case", func(t *testing.T) {
 			t.Cleanup(func() { t.Log("chatter") })
 			t.Skip(reason)

@@ -1,0 +1,5 @@
+package kubelet
+
+import "github.com/etcd-restore/etcd-restore/test/support/hermetic"
+
+func init() { hermetic.Enter() }
