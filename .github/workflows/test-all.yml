@@ -5,10 +5,6 @@ on:
   schedule:
     - cron: "17 2 * * 6"
   workflow_dispatch:
-    inputs:
-      full:
-        description: Run all cases, as before a release
-        type: boolean
 permissions:
   contents: read
 jobs:
@@ -33,18 +29,20 @@ jobs:
         timeout-minutes: 345 # leaves time to upload the logs
         env:
           ARGS: -shard ${{ matrix.shard }}/${{ strategy.job-total }}
-          # The same in all shards, and one more in each run, so that the runs rotate through all cases. CI has the seed 1.
+          # The same in all shards, and one more in each run, so that each run tries new cases. CI has the seed 1.
           RUN: ${{ github.run_number }}
-          TEST_FULL: ${{ inputs.full && '1' || '' }}
         run: |
           export TEST_SEED=$((RUN + 1))
           echo "TEST_SEED=$TEST_SEED" | tee -a "$GITHUB_STEP_SUMMARY"
-          sudo --preserve-env=HOME,TEST_SEED,TEST_FULL env "PATH=$PATH" make test-all "ARGS=$ARGS"
+          sudo --preserve-env=HOME,TEST_SEED env "PATH=$PATH" make test-all "ARGS=$ARGS"
       - name: make root's files readable for the cache
         if: always()
         run: sudo chown -R "$USER" ~/.cache ~/go
+      - name: pack the logs, the seed and the files of the failing cases
+        if: failure()
+        run: tar -C ~/.cache/etcd-restore -czf "$RUNNER_TEMP/test-all.tar.gz" test-all # artifacts refuse some file names
       - if: failure()
         uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with:
           name: logs-${{ matrix.shard }}
-          path: ~/.cache/etcd-restore/test-all
+          path: ${{ runner.temp }}/test-all.tar.gz

@@ -32,6 +32,9 @@ type attempt struct {
 	path string // of both files, without the extension
 }
 
+// failures returns the directory in which tests save the files of their failing cases.
+func (a *attempt) failures() string { return a.path + ".failures" }
+
 // result is the result of a top-level test.
 type result struct {
 	Outcome                 string

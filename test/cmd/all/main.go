@@ -1,8 +1,7 @@
-// Command all runs the tests of the whole project. "make test-all" starts it. Long series and variants rotate by
-// TEST_SEED, as times.go specifies. TEST_FULL=1 runs all of them.
+// Command all runs the tests of the whole project. "make test-all" starts it.
 //
 // It works in parts, which project.go lists. Each part has a time limit. It remembers the result of each top-level test
-// for the tree of the commit and these two variables, and the next call only runs the tests that have not passed. A
+// for the tree of the commit, TEST_SEED and TEST_TURNS, and the next call only runs the tests that have not passed. A
 // skipped test is a failure.
 //
 //	all [-table] [-jobs N] [-since COMMIT] [-shard I/N] [PART...]
@@ -36,7 +35,7 @@ type options struct {
 	shard string   // "I/N"; "" selects all parts
 	names []string // patterns for the names of parts; none selects all
 	seed  string   // TEST_SEED; "" derives it from the tree
-	full  string   // TEST_FULL
+	turns string   // TEST_TURNS; "" is 1
 }
 
 var errNotPassed = errors.New("not all parts have passed")
@@ -48,7 +47,9 @@ func main() {
 	flag.StringVar(&o.since, "since", "", "also count the results of this `commit`, and of those between it and HEAD")
 	flag.StringVar(&o.shard, "shard", "", "with `I/N`, select every Nth part, beginning with the Ith")
 	flag.Parse()
-	o.names, o.seed, o.full = flag.Args(), os.Getenv("TEST_SEED"), os.Getenv("TEST_FULL")
+	o.names = flag.Args()
+	o.seed = os.Getenv("TEST_SEED")
+	o.turns = os.Getenv("TEST_TURNS")
 	if err := runProject(o); err != nil {
 		fmt.Fprintln(os.Stderr, "test-all:", err)
 		os.Exit(1)
@@ -76,18 +77,15 @@ func run(ctx context.Context, root, state string, parts []part, o options, out i
 	if err != nil {
 		return err
 	}
-	r, err := newRotation(ctx, root, o)
+	c, err := newCases(ctx, root, o)
 	if err != nil {
 		return err
 	}
-	fmt.Fprintln(out, "Cases:", r)
-	defer fmt.Fprintln(out, "Cases:", r)
-	parts, resting := r.apply(parts, o.names)
-	if len(parts) == 0 {
-		return fmt.Errorf("the selected parts do not run with this seed; name them: make test-all ARGS='%s'",
-			strings.Join(resting, " "))
-	}
-	h, err := openHistory(ctx, root, filepath.Join(state, r.dir()), o.since)
+	variables := strings.Join(c.variables(), " ")
+	fmt.Fprintln(out, "Cases:", variables)
+	defer fmt.Fprintln(out, "Cases:", variables)
+	c.apply(parts)
+	h, err := openHistory(ctx, root, filepath.Join(state, c.dir()), o.since)
 	if err != nil {
 		return err
 	}
@@ -99,12 +97,6 @@ func run(ctx context.Context, root, state string, parts []part, o options, out i
 	}
 	if !printTable(out, parts, h) && err == nil {
 		err = errNotPassed
-	}
-	if len(resting) > 0 {
-		fmt.Fprintf(out, "\n%d parts only run with other seeds: %s\n", len(resting), strings.Join(resting, " "))
-	}
-	if o.table {
-		r.printEstimate(out, parts)
 	}
 	return err
 }

@@ -30,7 +30,6 @@ type part struct {
 	before string // a script that builds what the tests need, with its own time limit; "" is none
 	after  string // a script that cleans up, also after a timeout or an interruption; "" is none
 
-	cost  cost   // its row in times.go; zero if it has none
 	tests []test // set by divide
 }
 

@@ -35,19 +35,14 @@ func projectParts(ctx context.Context, root string) ([]part, error) {
 	if err != nil {
 		return nil, err
 	}
-	parts = append(parts, raceParts...)
-	stored := times()
-	for i := range parts {
-		parts[i].cost = stored[parts[i].name]
-	}
-	return parts, nil
+	return append(parts, raceParts...), nil
 }
 
 // environment returns the variables of all parts, followed by more. It clears the variables that would change what a
 // test proves, because the result is remembered for the commit.
 func environment(more ...string) []string {
 	return append([]string{
-		"TEST_FULL=", "TEST_TURNS=", "SALVAGE_ROUNDS=", "SIMULATION=", "UPDATE_GOLDEN=",
+		"TEST_FULL=", "TEST_TURNS=", "SALVAGE_ROUNDS=", "SIMULATION=", "LIFE=", "UPDATE_GOLDEN=",
 		"E2E_FULL=", "E2E_KEEP=", "E2E_REUSE=", "E2E_PLUGIN=", "KUBERNETES=", "ETCD=",
 	}, more...)
 }

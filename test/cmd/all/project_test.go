@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 const root = "../../.."
@@ -25,6 +26,7 @@ var ownParts = sync.OnceValues(func() ([]part, error) { return projectParts(cont
 // must be in exactly one part, apart from the race detector's.
 func TestEveryTestHasOnePart(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	parts, err := ownParts()
 	kit.Must(t, err)
 	owners, names := map[string][]string{}, map[string]bool{}

@@ -67,6 +67,11 @@ func runScript(ctx context.Context, root, script string, log *os.File) error {
 func runTests(ctx context.Context, p part, tests []test, h *history, a *attempt, log *os.File) (unfinished string) {
 	ctx, cancel := context.WithTimeout(ctx, p.limit)
 	defer cancel()
+	if err := os.Mkdir(a.failures(), 0o755); err != nil {
+		fmt.Fprintln(log, err)
+		return failed
+	}
+	defer func() { _ = os.Remove(a.failures()) }() // only succeeds if it is empty
 	started := time.Now()
 	r := newRecorder(p, tests, a, log)
 	stop := r.saveRegularly(func() {
@@ -79,10 +84,11 @@ func runTests(ctx context.Context, p part, tests []test, h *history, a *attempt,
 	for _, args := range p.commands(tests) {
 		cmd := exec.Command("go", args...)
 		cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = root, append(os.Environ(), p.env...), r, log
+		cmd.Env = append(cmd.Env, "TEST_FAILURES="+a.failures(), "E2E_LOGS="+a.failures())
 		if p.path != "" {
 			cmd.Env = append(cmd.Env, "PATH="+filepath.Join(root, p.path)+string(filepath.ListSeparator)+os.Getenv("PATH"))
 		}
-		fmt.Fprintf(log, "$ go %q\n", args)
+		fmt.Fprintf(log, "$ %s go %q\n", strings.Join(p.env, " "), args)
 		if err := execute(ctx, cmd); err != nil {
 			fmt.Fprintf(log, "go test: %v\n", err)
 		}

@@ -20,12 +20,12 @@ import (
 type module struct {
 	root, state, control string
 	limit                time.Duration
-	rest                 cost // of the part "rest"
 }
 
 func newModule(t *testing.T) *module {
 	t.Helper()
 	t.Parallel()
+	need.Long(t)
 	need.Linux(t)
 	need.Program(t, "git")
 	m := &module{root: t.TempDir(), state: t.TempDir(), control: t.TempDir(), limit: 10 * time.Minute}
@@ -68,7 +68,6 @@ func (m *module) parts(t *testing.T) []part {
 		{name: "empty", packages: []string{"./none/..."}},
 		{name: "slow", tag: "slow", each: true, split: map[string][]string{"TestSplit": {"one/x", "one", "renamed"}}},
 	}
-	parts[1].cost = m.rest
 	for i := range parts {
 		parts[i].limit, parts[i].env = m.limit, []string{"CONTROL=" + m.control}
 	}
@@ -129,7 +128,8 @@ func TestRemembered(t *testing.T) {
 func TestFailedAndSkipped(t *testing.T) {
 	m := newModule(t)
 	m.let(t, "TestSecond", "fail")
-	out := m.require(t, only("first"), errNotPassed, both, `first FAILED \S+ 1 1 0`, "FAILED: ./a TestSecond")
+	out := m.require(t, only("first"), errNotPassed, both, `first FAILED \S+ 1 1 0`, "FAILED: ./a TestSecond", "files: ")
+	requireLog(t, out, "TEST_SEED=")
 	requireLog(t, out, "it was told to fail")
 	m.let(t, "TestSecond", "skip")
 	m.require(t, only("first"), errNotPassed, "TestSecond", `first SKIPPED \S+ 1 0 1`)

@@ -30,7 +30,7 @@ func TestSimultaneousParts(t *testing.T) {
 			if tc.together { // the first part waits for the end of the second one
 				parts[0].before = "timeout 300 sh -c 'until test -e " + m.control + "/after; do sleep 0.1; done'"
 			}
-			h, err := openHistory(t.Context(), m.root, filepath.Join(m.state, rotation{seed: 1}.dir()), "")
+			h, err := openHistory(t.Context(), m.root, filepath.Join(m.state, cases{seed: 1, turns: 1}.dir()), "")
 			kit.Must(t, err)
 			hasRoom := func(context.Context) bool {
 				time.Sleep(10 * time.Millisecond) // a measurement takes time

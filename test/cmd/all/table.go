@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -70,6 +71,9 @@ func notes(p part, h *history, a *attempt) (lines []string) {
 	}
 	if len(lines) > 0 {
 		lines = append(lines, "log: "+a.path+".log")
+		if _, err := os.Stat(a.failures()); err == nil {
+			lines = append(lines, "files: "+a.failures())
+		}
 	}
 	return lines
 }

@@ -28,6 +28,7 @@ func Act(t *testing.T) {
 	switch Action(t.Name()) {
 	case "fail":
 		t.Error("it was told to fail")
+		must(t, os.WriteFile(filepath.Join(os.Getenv("TEST_FAILURES"), "case"), nil, 0o600))
 	case "skip":
 		t.Skip()
 	case "write":
