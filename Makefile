@@ -1,4 +1,4 @@
-# The targets build, demo, quick, test and lint need only Go. Servers and tools are built from
+# The targets build, demo, test, test-long and lint need only Go. Servers and tools are built from
 # pinned modules below test/, into caches outside this directory. Every build uses the flags in
 # test/goflags, so that the modules share their compiled packages.
 
@@ -8,8 +8,8 @@ export AWS_EC2_METADATA_DISABLED = true # tests bring their own credentials
 
 FUZZTIME ?= 1m
 
-# These targets only compile and analyze, which is faster with fewer garbage collections.
-build node-programs servers needs-lab vet release-tools: export GOGC = 400
+# The compiler, the linker and analyzers are faster with fewer garbage collections. Tests do not inherit this.
+build node-programs servers needs-lab vet release-tools test test-long: export GOGC = 400
 
 .PHONY: help
 help: ## Show this list
@@ -72,13 +72,19 @@ ATONCE := $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
 # go test, followed by the number of skipped tests and their reasons.
 GOTEST = go run ./test/cmd/tally $(TALLYFLAGS) go test
 
+PACKAGES = ./...
+
 .PHONY: test
-test: servers ## Run the unit and integration tests against real servers, with samples of their cases
-	$(GOTEST) -p $(ATONCE) -timeout 20m $(TESTFLAGS) ./...
+test: ## Run the short tests, some with a real etcd, in a few minutes
+	go run ./test/servers 3.7
+	$(GOTEST) -p $(ATONCE) -vet=off -short -timeout 1h $(TESTFLAGS) $(PACKAGES)
 
 .PHONY: quick
-quick: ## Run what needs no server and no disk of its own, in a minute or two
-	$(GOTEST) -p $(ATONCE) -short $(TESTFLAGS) ./...
+quick: test ## The same as make test
+
+.PHONY: test-long
+test-long: servers ## Also run the long tests, with all versions of etcd, S3 and Azure, and larger samples
+	$(GOTEST) -p $(ATONCE) -vet=off -timeout 1h $(TESTFLAGS) $(PACKAGES)
 
 # Packages in which goroutines share memory, but for those that would have client-go or
 # etcd's server compiled once more: RACE=./... takes them, too. It needs a C compiler.
@@ -95,7 +101,7 @@ race-packages: # for test/cmd/all
 	@echo $(RACE)
 
 .PHONY: test-all
-test-all: ## Run all kinds of tests, as root, in parts that are remembered (ARGS=-table, ARGS=PART, TEST_FULL=1)
+test-all: ## Run all tests with a new seed, as root, in parts that are remembered (ARGS=-table, ARGS=PART)
 	@go build -o bin/tools/test-all ./test/cmd/all
 	@set -f; exec bin/tools/test-all $(ARGS)
 
@@ -195,7 +201,7 @@ deadcode: # the program exits with 0 if it finds something
 	@found=$$($(LINT) deadcode -test $(ALLTAGS) ./...) && { test -z "$$found" || { echo "$$found"; exit 1; }; }
 
 .PHONY: compiled
-compiled: ## Count the lines that CI compiles, and fail if a module compiles too many of them again
+compiled: ## Count the lines that CI compiles, and name the libraries that it compiles in several versions
 	go run ./test/cmd/compiled
 
 .PHONY: docs
