@@ -44,6 +44,7 @@ func environment(more ...string) []string {
 	return append([]string{
 		"TEST_FULL=", "TEST_TURNS=", "SALVAGE_ROUNDS=", "SIMULATION=", "LIFE=", "UPDATE_GOLDEN=",
 		"E2E_FULL=", "E2E_KEEP=", "E2E_REUSE=", "E2E_PLUGIN=", "KUBERNETES=", "ETCD=",
+		"OUTAGE_CASES=", "OUTAGE_TIME=", "OUTAGE_PROGRAM=", "OUTAGE_KEEP=",
 		"OUTAGE_CASES=", "OUTAGE_TIME=", "OUTAGE_PROGRAM=",
 	}, more...)
 }
