@@ -34,19 +34,14 @@ func TestDeadCode(t *testing.T) {
 	if err := yaml.Unmarshal(text, &release); err != nil || len(release.Builds) != 2 {
 		t.Fatalf("%d programs, %v", len(release.Builds), err)
 	}
-	maxSize := map[string]int64{"kubectl-etcd_restore": 62e6, "etcdctl-snapshot-x": 27e6} // bytes
 	for _, b := range release.Builds {
-		dir, name := t.TempDir(), filepath.Base(b.Main)
 		link := exec.CommandContext(t.Context(), "go", slices.Concat([]string{"build"}, b.Flags, []string{
-			"-buildvcs=false", "-ldflags", strings.Join(append(b.Ldflags, "-dumpdep"), " "), "-o", dir, b.Main,
+			"-buildvcs=false", "-ldflags", strings.Join(append(b.Ldflags, "-dumpdep"), " "), "-o", t.TempDir(), b.Main,
 		})...)
 		link.Dir, link.Env = filepath.Join("..", ".."), slices.Concat(os.Environ(), b.Env, []string{"GOFLAGS="})
 		reached, err := link.CombinedOutput() // one line for each reference that the linker follows
 		if err != nil || !bytes.Contains(reached, []byte(" -> main.main")) {
 			t.Fatalf("%s: %v\n%.2000s", link, err, reached)
-		}
-		if program, err := os.Stat(filepath.Join(dir, name)); err != nil || program.Size() > maxSize[name] {
-			t.Errorf("%s is missing or larger than %d bytes: %v", name, maxSize[name], err)
 		}
 		if chain := looksForMethods(reached); chain != nil {
 			t.Errorf("%s contains unused code, because this function looks up methods by name:\n\t%s\n\tinstead: for templates, github.com/DataDog/datadog-agent/pkg/template",

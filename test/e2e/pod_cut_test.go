@@ -14,6 +14,7 @@ import (
 
 	"k8s.io/client-go/rest"
 
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeprogram"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
@@ -84,15 +85,21 @@ func (b *unstable) breaks(n int64) bool {
 // testCutOff checks that the upload of the program continues after a broken connection.
 func (s *scene) testCutOff(t *testing.T) {
 	s.node.Must(t, "rm", "-rf", transport.Programs)
-	config, proxy := s.throughProxy(t, 12<<20, 1)
+	const cutAt = 12 << 20
+	config, proxy := s.throughProxy(t, cutAt, 1)
 	n, err := s.podNode(t, config, nil)
 	kit.Must(t, err)
 	kit.Must(t, n.Close())
 	if proxy.left.Load() >= 1 {
 		t.Error("the connection was not broken")
 	}
-	if sent := proxy.sent.Load(); sent > 31e6 { // a second start would need 33 MB; the buffers on the way are lost
-		t.Errorf("%d bytes were sent for a compressed program of 20 MB", sent)
+	build, err := nodeprogram.Open(programs()[plugin])
+	kit.Must(t, err)
+	stream, err := build.Stream(nodeprogram.Zstd)
+	kit.Must(t, err)
+	// A second start would repeat all bytes before the cut. Only the buffers on the way are lost.
+	if sent := proxy.sent.Load(); sent-int64(len(stream)) > cutAt*5/6 {
+		t.Errorf("%d bytes were sent for a compressed program of %d", sent, len(stream))
 	}
 	s.node.Must(t, "find", transport.Programs, "-name", plugin, "-perm", "0700", "-user", "root")
 }

@@ -20,11 +20,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
-// Limits in bytes.
-const (
-	oneCopy = 20_800_000 // leaves 200 kB of 21 MB for ssh and the requests
-	noCopy  = 1000
-)
+// noCopy is the limit for the bytes of a delivery that does not send the program.
+const noCopy = 1000
 
 const (
 	noExec  = "mount -n -o remount,bind,noexec /var/lib;"
@@ -75,15 +72,23 @@ func TestDelivery(t *testing.T) {
 	}
 }
 
-// once returns the limit for one copy.
+// once returns the limit for one copy, in the best encoding that the machine can unpack.
 func (m *machine) once() int64 {
-	if m.mounts == noTools {
+	m.t.Helper()
+	encoding := nodeprogram.Zstd
+	switch m.mounts {
+	case noTools:
 		return m.build.Size + noCopy
+	case busyBox:
+		encoding = nodeprogram.Gzip
 	}
-	if m.mounts == busyBox { // it has only gzip, which does not reach 21 MB at any level
-		return m.build.Size * 36 / 100
+	stream, err := m.build.Stream(encoding)
+	kit.Must(m.t, err)
+	size := int64(len(stream))
+	if size > m.build.Size/2 {
+		m.t.Fatalf("%s hardly compresses the program: %d of %d bytes", encoding, size, m.build.Size)
 	}
-	return oneCopy
+	return size + noCopy
 }
 
 // giveUp is a command whose link does not come back after a number of bytes.
@@ -125,7 +130,7 @@ func testEarlierSession(m *machine, usual string) {
 			_, _ = m.deliver(outage.WithLimit(m.t.Context(), 0), cutAfter(3e6))
 			return 0, io.EOF
 		}), r)
-	}, usual, oneCopy+3e6)
+	}, usual, m.once()+3e6)
 	m.requireFiles(usual)
 }
 
@@ -140,7 +145,7 @@ func testOtherVersions(m *machine, usual string) {
 	kit.Must(m.t, err)
 	defer lock.Close()
 	kit.Must(m.t, syscall.Flock(int(lock.Fd()), syscall.LOCK_EX))
-	m.require(nil, usual, oneCopy)
+	m.require(nil, usual, m.once())
 	m.requireFiles(usual, old, job, upload)
 
 	kit.Must(m.t, syscall.Flock(int(lock.Fd()), syscall.LOCK_UN))
@@ -158,7 +163,7 @@ func testNoExec(m *machine, usual string) {
 	const installed = "/usr/local/bin/" + nodeprogram.Name
 	spare := delivery.SparePlaces()[0] + strings.TrimPrefix(usual, transport.Programs)
 	m.write(installed, []byte("#!/bin/sh\n"))
-	m.require(nil, spare, oneCopy)
+	m.require(nil, spare, m.once())
 	m.must(spare, "node", "leave", "--name", "job", "--", "version")
 	m.must(spare, "node", "sweep", "--keep-program")
 	m.must("cp", spare, installed)

@@ -69,11 +69,8 @@ func zstdFrame(data []byte) []byte {
 
 func gzipFrame(data []byte) []byte {
 	var out bytes.Buffer
-	w, _ := gzip.NewWriterLevel(&out, 8)            // the highest level takes four times as long, and saves 0.4 %
-	for block := range slices.Chunk(data, 48<<10) { // short blocks get Huffman codes that fit their part of the program
-		_, _ = w.Write(block)
-		_ = w.Flush()
-	}
+	w := gzip.NewWriter(&out)
+	_, _ = w.Write(data)
 	_ = w.Close()
 	return out.Bytes()
 }
