@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -97,7 +98,7 @@ func write(t *testing.T, c *etcdtest.Cluster, n int) (revision int64) {
 	return revision
 }
 
-// damageLog flips a byte in the written part of the log.
+// damageLog flips a byte in the key of the first put in the log.
 func damageLog(t *testing.T, dataDir string) {
 	t.Helper()
 	segments, err := filepath.Glob(filepath.Join(datadir.WALDir(dataDir), "*.wal"))
@@ -109,13 +110,10 @@ func damageLog(t *testing.T, dataDir string) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	b := make([]byte, 1)
-	const at = 4000
-	if _, err := f.ReadAt(b, at); err != nil {
-		t.Fatal(err)
-	}
-	b[0] ^= 0xff
-	if _, err := f.WriteAt(b, at); err != nil {
-		t.Fatal(err)
-	}
+	log := make([]byte, 64<<10)
+	_, err = f.ReadAt(log, 0)
+	kit.Must(t, err)
+	log[bytes.Index(log, []byte("/registry/"))] ^= 0xff
+	_, err = f.WriteAt(log, 0)
+	kit.Must(t, err)
 }

@@ -1,6 +1,7 @@
 package errormessages
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -34,7 +35,7 @@ type disaster struct {
 
 func disasters() map[string]disaster {
 	damagedLog := func(t *testing.T) string {
-		return damaged(t, "wal/*.wal", func(text []byte) { text[5000]++ })
+		return damaged(t, "wal/*.wal", func(text []byte) { text[bytes.Index(text, []byte("/registry/pods/"))]++ }) // in the key of a put
 	}
 	damagedPage := func(t *testing.T) string {
 		return damaged(t, "snap/db", func(text []byte) {
