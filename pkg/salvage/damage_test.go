@@ -236,7 +236,7 @@ func TestUnusable(t *testing.T) {
 
 // flipPages damages the header of each page except the two meta pages.
 func flipPages(db []byte) []byte {
-	for page := 2 * os.Getpagesize(); page < len(db); page += os.Getpagesize() {
+	for page := 2 * pageSize; page < len(db); page += pageSize {
 		db[page+8] ^= 0xff
 	}
 	return db

@@ -272,7 +272,7 @@ func TestTakenFromOthers(t *testing.T) {
 func TestDamageDeepInTheDB(t *testing.T) {
 	t.Parallel()
 	corrupt := func(db []byte) []byte {
-		at := bytes.Index(db, []byte("key500")) / os.Getpagesize() * os.Getpagesize()
+		at := bytes.Index(db, []byte("key500")) / pageSize * pageSize
 		db[at+10] ^= 0xff // number of elements in the page
 		return db
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/recorded"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
@@ -24,7 +25,7 @@ import (
 // contains everything from the db, and never changes the directory (I1).
 func TestFlippedBytes(t *testing.T) {
 	t.Parallel()
-	dir := small(t)
+	dir := recorded.Get(t, func() recorded.Dir { return recorded.ReadDir(t, small(t)) }).Write(t)
 	revision := revisionOf(t, datadir.DBPath(dir))
 	want := hashAt(t, datadir.DBPath(dir), revision)
 	log, whole := segment(t, dir, 0)

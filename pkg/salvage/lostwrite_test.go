@@ -26,6 +26,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
+	"github.com/etcd-restore/etcd-restore/test/support/recorded"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
@@ -41,10 +43,11 @@ var origins = map[string]*restore.Config{
 	"restored, compacted": {Bump: restore.Bump{Mode: restore.BumpShort}, MarkCompacted: true, Compact: true},
 }
 
-// TestLostWrites records the database of a real etcd after each commit. No such state may be refused. Then each page
+// TestLostWrites has the database of a real etcd after each commit. No such state may be refused. Then each page
 // that a commit has written gets its earlier content back, and the salvage must fail, or have exactly etcd's keys.
 func TestLostWrites(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	type scene struct {
 		version etcdtest.Version
 		origin  string
@@ -58,21 +61,56 @@ func TestLostWrites(t *testing.T) {
 	for _, s := range sample.Of(t, 7, scenes) {
 		t.Run(string(s.version)+" "+s.origin, func(t *testing.T) {
 			t.Parallel()
-			cfg := etcdtest.Config{Version: s.version, Args: []string{"--backend-batch-interval=1h"}}
-			if s.origin == "new" {
-				cfg.Fresh = "a log from entry 1 can replace the database"
-			}
-			c := etcdtest.New(t, cfg)
-			c.Start(t)
-			if s.origin != "new" && s.origin != "old" {
-				earlier := commits(t, c, 5)
-				c.Kill(t)
-				restoreAs(t, c, s.origin, earlier[len(earlier)-1])
-				c.Start(t)
-			}
-			loseWrites(t, c, commits(t, c, 16))
+			loseWrites(t, recorded.Get(t, func() killedMember { return recordCommits(t, s.version, s.origin) }))
 		})
 	}
+}
+
+// killedMember is the directory of a cluster's only member, and what the member answered before it was killed.
+type killedMember struct {
+	Dir      recorded.Dir
+	States   [][]byte // of the database, after each of the last commits
+	ID       uint64
+	Revision int64
+	Values   map[string]string
+}
+
+// kill kills the only member of c. The result has no States.
+func kill(t *testing.T, c *etcdtest.Cluster) killedMember {
+	t.Helper()
+	list, err := c.Client(t).MemberList(t.Context())
+	kit.Must(t, err)
+	m := killedMember{ID: list.Members[0].ID, Revision: c.Members[0].Revision(t), Values: map[string]string{}}
+	for _, kv := range c.Keys(t, 0) {
+		m.Values[string(kv.Key)] = string(kv.Value)
+	}
+	c.Kill(t)
+	dir := c.Members[0].DataDir
+	log, content := segment(t, dir, 0)
+	overwrite(t, log, content[:min(len(content), end(content)/4096*4096+64<<10)]) // each salvage reads the zeros
+	m.Dir = recorded.ReadDir(t, dir)
+	return m
+}
+
+// recordCommits runs an etcd that has its first data from one of the origins.
+func recordCommits(t *testing.T, version etcdtest.Version, origin string) killedMember {
+	t.Helper()
+	cfg := etcdtest.Config{Version: version, Args: []string{"--backend-batch-interval=1h"}}
+	if origin == "new" {
+		cfg.Fresh = "a log from entry 1 can replace the database"
+	}
+	c := etcdtest.New(t, cfg)
+	c.Start(t)
+	if origin != "new" && origin != "old" {
+		earlier := commits(t, c, 5)
+		c.Kill(t)
+		restoreAs(t, c, origin, earlier[len(earlier)-1])
+		c.Start(t)
+	}
+	states := commits(t, c, 16)
+	m := kill(t, c)
+	m.States = states
+	return m
 }
 
 // restoreAs gives the only member of c a new directory with the content of db.
@@ -169,7 +207,7 @@ func lostWrites(states [][]byte) (all []lostWrite) {
 	db := layout(states[len(states)-1])
 	for i, state := range states[:len(states)-1] {
 		earlier := layout(slices.Concat(state, make([]byte, len(db))))
-		for id := 2; id < len(db)/os.Getpagesize(); id++ {
+		for id := 2; id < len(db)/pageSize; id++ {
 			wanted := i == len(states)-2 || id == number(db.root()) && indexIn(earlier.page(id)) > 0
 			if wanted && !bytes.Equal(db.page(id), earlier.page(id)) {
 				all = append(all, lostWrite{id, earlier.page(id)})
@@ -187,44 +225,38 @@ func indexIn(page []byte) uint64 {
 	return 0
 }
 
-// loseWrites kills the only member of c, and salvages its log with each of the states, intact and damaged.
-func loseWrites(t *testing.T, c *etcdtest.Cluster, states [][]byte) {
+// loseWrites salvages the log of a member with each of its states, intact and damaged.
+func loseWrites(t *testing.T, m killedMember) {
 	t.Helper()
-	dir, revision, want := c.Members[0].DataDir, c.Members[0].Revision(t), map[string]string{}
-	for _, kv := range c.Keys(t, 0) {
-		want[string(kv.Key)] = string(kv.Value)
-	}
-	c.Kill(t)
-	log, content := segment(t, dir, 0)
-	overwrite(t, log, content[:min(len(content), end(content)/4096*4096+64<<10)])
-	right := func(r *Report) bool { return r.Revision == revision && maps.Equal(keys(t, r.Path), want) }
+	dir := m.Dir.Write(t)
+	right := func(r *Report) bool { return r.Revision == m.Revision && maps.Equal(keys(t, r.Path), m.Values) }
 	// A large value continues on pages without a header. The report says from which revision on it has checked them.
 	withinLimit := func(r *Report, intact []byte) bool {
-		return r.Revision == revision && maps.EqualFunc(keys(t, r.Path), want, func(got, want string) bool {
+		return r.Revision == m.Revision && maps.EqualFunc(keys(t, r.Path), m.Values, func(got, want string) bool {
 			return got == want || len(got) == len(want) && firstRevision(t, intact, want) < r.ComparedFrom
 		})
 	}
-	page, trials, refused := os.Getpagesize(), 0, 0
-	for i, db := range states {
+	var trials, refused int
+	for i, db := range m.States {
 		overwrite(t, datadir.DBPath(dir), db)
 		r, err := Run(t.Context(), Config{Sources: sources(dir), Output: filepath.Join(t.TempDir(), "s.db")})
 		if err != nil || !r.Directories[0].Sound || !right(r) {
-			t.Fatalf("the intact state %d is refused or changed: %v, %+v; %s", i, err, r, keep(t, dir, db))
+			t.Fatalf("the intact state %d is refused or changed: %v, %+v", i, err, r)
 		}
 		last := r.LastIndex
-		for _, lost := range lostWrites(states[:i+1]) {
-			at := lost.page * page
+		for _, lost := range lostWrites(m.States[:i+1]) {
+			at := lost.page * pageSize
 			trials++
-			overwrite(t, datadir.DBPath(dir), slices.Concat(db[:at], lost.content, db[at+page:]))
+			overwrite(t, datadir.DBPath(dir), slices.Concat(db[:at], lost.content, db[at+pageSize:]))
 			r, err := Run(t.Context(), Config{Sources: sources(dir), Output: filepath.Join(t.TempDir(), "s.db")})
 			switch {
 			// A root from the middle of a restore has the new members and the old index, as if the log had lost its end.
 			case errors.Is(err, snapshot.ErrCorrupt), errors.Is(err, datadir.ErrIncomplete) && indexIn(lost.content) > last:
 				refused++
 			case err != nil:
-				t.Errorf("state %d, page %d: %v; %s", i, at/page, err, keep(t, dir, db))
+				t.Errorf("state %d, page %d: %v", i, lost.page, err)
 			case !withinLimit(r, db):
-				t.Errorf("state %d, page %d: wrong keys, or revision %d instead of %d; %s", i, at/page, r.Revision, revision, keep(t, dir, db))
+				t.Errorf("state %d, page %d: wrong keys, or revision %d instead of %d", i, lost.page, r.Revision, m.Revision)
 			}
 		}
 	}
@@ -250,28 +282,27 @@ func firstRevision(t *testing.T, db []byte, value string) int64 {
 // TestRootFromBeforeRestore gives the root another member, as a lost write does if the page was free since a restore.
 func TestRootFromBeforeRestore(t *testing.T) {
 	t.Parallel()
-	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37})
-	c.Start(t)
-	client := c.Client(t)
-	for _, key := range names(6) {
-		send(t, client, set(key, key))
-		_, err := pb.NewMaintenanceClient(client.ActiveConnection()).Hash(t.Context(), &pb.HashRequest{}) // it commits
-		kit.Must(t, err)
-	}
-	list, err := client.MemberList(t.Context())
-	kit.Must(t, err)
-	id, revision, count := list.Members[0].ID, c.Members[0].Revision(t), len(c.Keys(t, 0))
-	c.Kill(t)
-	dir := c.Members[0].DataDir
+	m := recorded.Get(t, func() killedMember {
+		c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37})
+		c.Start(t)
+		client := c.Client(t)
+		for _, key := range names(6) {
+			send(t, client, set(key, key))
+			_, err := pb.NewMaintenanceClient(client.ActiveConnection()).Hash(t.Context(), &pb.HashRequest{}) // it commits
+			kit.Must(t, err)
+		}
+		return kill(t, c)
+	})
+	dir := m.Dir.Write(t)
 	db, err := os.ReadFile(datadir.DBPath(dir))
 	kit.Must(t, err)
 	for _, base := range []int{10, 16} {
 		root := layout(db).root()
-		copy(root, strings.ReplaceAll(string(root), strconv.FormatUint(id, base), strconv.FormatUint(id^1, base)))
+		copy(root, strings.ReplaceAll(string(root), strconv.FormatUint(m.ID, base), strconv.FormatUint(m.ID^1, base)))
 	}
 	overwrite(t, datadir.DBPath(dir), db)
 	r, err := Run(t.Context(), Config{Sources: sources(dir), Output: filepath.Join(t.TempDir(), "s.db")})
-	if err != nil || !r.Complete || r.Repair == nil || r.Revision != revision || r.Keys != count {
+	if err != nil || !r.Complete || r.Repair == nil || r.Revision != m.Revision || r.Keys != len(m.Values) {
 		t.Errorf("%v: %+v", err, r)
 	}
 }
@@ -280,30 +311,32 @@ func TestRootFromBeforeRestore(t *testing.T) {
 // page that is the top of the keys again. Only one later root is left, as after an unfinished commit.
 func TestRootBehindItsKeys(t *testing.T) {
 	t.Parallel()
-	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37, Args: []string{"--backend-batch-interval=1h"}})
-	c.Start(t)
-	send(t, c.Client(t), set("before", "1"))
-	base := (&application{t: t, client: c.Client(t)}).save()
-	c.Kill(t)
-	restoreAs(t, c, "restored, compacted", base[:len(base)-snapshot.TrailerSize])
-	c.Start(t)
-	client := c.Client(t)
-	var requests []*pb.InternalRaftRequest
-	for _, key := range names(6) {
-		requests = append(requests, set(key, key))
-	}
-	idle := &pb.InternalRaftRequest{DeleteRange: &pb.DeleteRangeRequest{Key: []byte("missing")}} // so both roots have the same keys
-	for _, request := range append(requests, idle) {
-		send(t, client, request)
-		_, err := pb.NewMaintenanceClient(client.ActiveConnection()).Hash(t.Context(), &pb.HashRequest{}) // it commits
-		kit.Must(t, err)
-	}
-	dir, revision := c.Members[0].DataDir, c.Members[0].Revision(t)
-	c.Kill(t)
+	m := recorded.Get(t, func() killedMember {
+		c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37, Args: []string{"--backend-batch-interval=1h"}})
+		c.Start(t)
+		send(t, c.Client(t), set("before", "1"))
+		base := (&application{t: t, client: c.Client(t)}).save()
+		c.Kill(t)
+		restoreAs(t, c, "restored, compacted", base[:len(base)-snapshot.TrailerSize])
+		c.Start(t)
+		client := c.Client(t)
+		var requests []*pb.InternalRaftRequest
+		for _, key := range names(6) {
+			requests = append(requests, set(key, key))
+		}
+		idle := &pb.InternalRaftRequest{DeleteRange: &pb.DeleteRangeRequest{Key: []byte("missing")}} // so both roots have the same keys
+		for _, request := range append(requests, idle) {
+			send(t, client, request)
+			_, err := pb.NewMaintenanceClient(client.ActiveConnection()).Hash(t.Context(), &pb.HashRequest{}) // it commits
+			kit.Must(t, err)
+		}
+		return kill(t, c)
+	})
+	dir := m.Dir.Write(t)
 	db, err := os.ReadFile(datadir.DBPath(dir))
 	kit.Must(t, err)
 	previous := indexIn(layout(db).root()) - 1
-	for page := range slices.Chunk(db, os.Getpagesize()) {
+	for page := range slices.Chunk(db, pageSize) {
 		if index := indexIn(page); index > 0 && index < previous {
 			clear(page)
 		}
@@ -313,8 +346,8 @@ func TestRootBehindItsKeys(t *testing.T) {
 		binary.BigEndian.PutUint64(stored, index)
 		overwrite(t, datadir.DBPath(dir), db)
 		r, err := Run(t.Context(), Config{Sources: sources(dir), Output: filepath.Join(t.TempDir(), "s.db")})
-		if kit.Must(t, err); !r.Complete || r.Revision != revision {
-			t.Errorf("index %d: revision %d instead of %d, complete: %t", index, r.Revision, revision, r.Complete)
+		if kit.Must(t, err); !r.Complete || r.Revision != m.Revision {
+			t.Errorf("index %d: revision %d instead of %d, complete: %t", index, r.Revision, m.Revision, r.Complete)
 		}
 	}
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
@@ -40,13 +41,14 @@ type outcomes struct{ trials, allKeys, proven, oldValue int }
 // TestPowerCut loses, zeroes and tears pages of the last commits of a real etcd. With TEST_FULL=1, it has 10,000 trials.
 func TestPowerCut(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	all := map[string]*outcomes{lastCommit: {}, lastTen: {}, compaction: {}, fileCut: {}}
 	for _, n := range sample.Of(t, 19, sample.Numbers(0, 39)) {
 		version := etcdtest.Servers()[n%4]
 		t.Run(fmt.Sprint(n, " ", version), func(t *testing.T) {
 			random := sample.Rand(t)
+			seed := random.Uint64() // first, because only a new recording draws numbers
 			j := judge{recording: record(t, version, random, n/4%2 == 1), answers: map[string]served{}}
-			seed := random.Uint64()
 			for _, trial := range sample.Of(t, 7, sample.Numbers(1, trialsEach)) {
 				db, kind := j.powerCut(rand.New(rand.NewPCG(seed, uint64(trial))))
 				j.try(t, fmt.Sprintf("trial %d (%s)", trial, kind), db, kind, all[kind])
@@ -66,16 +68,17 @@ func TestPowerCut(t *testing.T) {
 // these two pages, so an earlier one is valid by itself.
 func TestStaleTops(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	var all outcomes
 	for _, n := range sample.Of(t, 9, sample.Numbers(0, 8)) {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			j := judge{recording: record(t, etcdtest.Servers()[n%4], sample.Rand(t), n/4 == 1), answers: map[string]served{}}
-			for _, end := range sample.Of(t, 7, sample.Numbers(1, len(j.states)-1)) {
-				state := layout(j.states[end])
+			for _, end := range sample.Of(t, 7, sample.Numbers(1, len(j.States)-1)) {
+				state := layout(j.States[end])
 				for _, id := range []int{number(state.root()), number(state.top())} {
 					seen := map[string]bool{string(state.page(id)): true}
-					for at, earlier := range j.states[:end] {
-						if len(earlier) <= id*os.Getpagesize() || seen[string(layout(earlier).page(id))] {
+					for at, earlier := range j.States[:end] {
+						if len(earlier) <= id*pageSize || seen[string(layout(earlier).page(id))] {
 							continue
 						}
 						db := slices.Clone(state)
@@ -92,14 +95,14 @@ func TestStaleTops(t *testing.T) {
 
 // powerCut returns a damaged database, and the kind of its damage.
 func (r *recording) powerCut(random *rand.Rand) (db []byte, kind string) {
-	end, commits := 10+random.IntN(len(r.states)-10), []int{1, 10, 10}[random.IntN(3)]
-	db, size := bytes.Clone(r.states[end]), os.Getpagesize()
+	end, commits := 10+random.IntN(len(r.States)-10), []int{1, 10, 10}[random.IntN(3)]
+	db = bytes.Clone(r.States[end])
 	var written []int
 	earlier := map[int][][]byte{} // by offset: the contents that the commits have overwritten
-	for at := 0; at < len(db); at += size {
-		for _, state := range r.states[end-commits : end] {
-			old := make([]byte, size)
-			if copy(old, state[min(at, len(state)):]); !bytes.Equal(old, db[at:at+size]) {
+	for at := 0; at < len(db); at += pageSize {
+		for _, state := range r.States[end-commits : end] {
+			old := make([]byte, pageSize)
+			if copy(old, state[min(at, len(state)):]); !bytes.Equal(old, db[at:at+pageSize]) {
 				earlier[at] = append(earlier[at], old)
 			}
 		}
@@ -109,12 +112,12 @@ func (r *recording) powerCut(random *rand.Rand) (db []byte, kind string) {
 	}
 	for _, i := range random.Perm(len(written))[:1+random.IntN(1+random.IntN(len(written)))] {
 		at := written[i]
-		page, old := db[at:at+size], earlier[at][random.IntN(len(earlier[at]))]
+		page, old := db[at:at+pageSize], earlier[at][random.IntN(len(earlier[at]))]
 		switch random.IntN(4) {
 		case 0:
 			clear(page)
 		case 1:
-			for sector := 0; sector < size; sector += 512 {
+			for sector := 0; sector < pageSize; sector += 512 {
 				copy(page[sector:], old[sector:sector+512*random.IntN(2)])
 			}
 		default:
@@ -124,9 +127,9 @@ func (r *recording) powerCut(random *rand.Rand) (db []byte, kind string) {
 	switch {
 	case random.IntN(20) == 0:
 		return db[:len(db)-random.IntN(1+random.IntN(len(db)))], fileCut
-	case end >= r.compacts && end-commits+1 < r.compacted:
+	case end >= r.Compacts && end-commits+1 < r.Compacted:
 		return db, compaction
-	case txID(newestMeta(r.states[end]))-txID(newestMeta(r.states[end-commits])) == 1:
+	case txID(newestMeta(r.States[end]))-txID(newestMeta(r.States[end-commits])) == 1:
 		return db, lastCommit
 	}
 	return db, lastTen
@@ -144,11 +147,6 @@ func (j *judge) try(t *testing.T, name string, db []byte, kind string, o *outcom
 	overwrite(t, datadir.DBPath(j.dir), db)
 	path := filepath.Join(t.TempDir(), "s.db")
 	defer os.Remove(path)
-	defer func(failedBefore bool) {
-		if t.Failed() && !failedBefore {
-			t.Log(keep(t, j.dir, j.snapshot))
-		}
-	}(t.Failed())
 	r, err := Run(t.Context(), Config{Sources: sources(j.dir), Output: path, AllowDataLoss: true})
 	if o.trials++; err != nil {
 		t.Errorf("%s: %v", name, err)
@@ -162,8 +160,8 @@ func (j *judge) try(t *testing.T, name string, db []byte, kind string, o *outcom
 		t.Errorf("%s: %q differ: %+v", name, wrong, r.Loss)
 	}
 	if !r.Complete {
-		if r.Loss == nil || r.Revision < j.want.revision || r.Compacted != r.Revision || r.Keys != len(values) {
-			t.Errorf("%s: the cluster had revision %d, and the result has %d keys: %+v", name, j.want.revision, len(values), r)
+		if r.Loss == nil || r.Revision < j.Want.Revision || r.Compacted != r.Revision || r.Keys != len(values) {
+			t.Errorf("%s: the cluster had revision %d, and the result has %d keys: %+v", name, j.Want.Revision, len(values), r)
 		}
 		return
 	}
@@ -171,10 +169,10 @@ func (j *judge) try(t *testing.T, name string, db []byte, kind string, o *outcom
 		j.answers[content] = j.serve(t, path)
 	}
 	got := j.answers[content]
-	switch diff := etcdtest.Diff(j.withoutOldValues(j.want.keys), j.withoutOldValues(got.keys)); {
-	case diff != "" || got.revision != j.want.revision || got.others != j.want.others:
+	switch diff := etcdtest.Diff(j.withoutOldValues(j.Want.Keys), j.withoutOldValues(got.Keys)); {
+	case diff != "" || got.Revision != j.Want.Revision || got.Others != j.Want.Others:
 		t.Errorf("%s is called complete after %+v: revision %d of %d, log after %d, compared from %d\n%.600s\n%.600s",
-			name, r.Repair, got.revision, j.want.revision, j.beforeLog, r.ComparedFrom, diff, cmp.Diff(j.want.others, got.others))
+			name, r.Repair, got.Revision, j.Want.Revision, j.BeforeLog, r.ComparedFrom, diff, cmp.Diff(j.Want.Others, got.Others))
 	case len(wrong) > 0:
 		o.oldValue++
 	default:
@@ -182,18 +180,10 @@ func (j *judge) try(t *testing.T, name string, db []byte, kind string, o *outcom
 	}
 }
 
-// keep copies a data directory and an intact database for debugging, because a seed does not determine bbolt's pages.
-func keep(t *testing.T, dir string, intact []byte) string {
-	t.Helper()
-	kept, err := os.MkdirTemp("", "power-cut-")
-	kit.Must(t, err, os.CopyFS(kept, os.DirFS(dir)), os.WriteFile(filepath.Join(kept, "acknowledged.db"), intact, 0o600))
-	return "the data directory is kept in " + kept
-}
-
 // withoutOldValues removes the values that are older than the log. Nothing can check them.
 func (r *recording) withoutOldValues(keys []*mvccpb.KeyValue) (all []*mvccpb.KeyValue) {
 	for _, kv := range keys {
-		if kv.ModRevision <= r.beforeLog {
+		if kv.ModRevision <= r.BeforeLog {
 			kv = &mvccpb.KeyValue{Key: kv.Key, CreateRevision: kv.CreateRevision, ModRevision: kv.ModRevision, Version: kv.Version}
 		}
 		all = append(all, kv)
@@ -204,7 +194,7 @@ func (r *recording) withoutOldValues(keys []*mvccpb.KeyValue) (all []*mvccpb.Key
 // differing returns the keys that are missing, have another value, or should not exist.
 func (r *recording) differing(values map[string]string) []string {
 	rest := maps.Clone(values)
-	for _, kv := range r.want.keys {
+	for _, kv := range r.Want.Keys {
 		if got, found := rest[string(kv.Key)]; found && got == string(kv.Value) {
 			delete(rest, string(kv.Key))
 		} else {

@@ -86,11 +86,11 @@ func cloneDir(t *testing.T, dir string) string {
 // addFreePages appends the pages of another database to that in dir.
 func addFreePages(t *testing.T, dir string, other []byte) {
 	t.Helper()
-	db, size := inUse(t, datadir.DBPath(dir)), os.Getpagesize()
-	for id := 2; id < len(other)/size; id++ {
+	db := inUse(t, datadir.DBPath(dir))
+	for id := 2; id < len(other)/pageSize; id++ {
 		page := bytes.Clone(layout(other).page(id))
 		if number(page) == id {
-			binary.LittleEndian.PutUint64(page, uint64(len(db)/size))
+			binary.LittleEndian.PutUint64(page, uint64(len(db)/pageSize))
 		}
 		db = append(db, page...)
 	}
@@ -110,7 +110,7 @@ func (r *recording) testNewLog(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := alone(6, 6).make(t)
-			addFreePages(t, dir, r.states[len(r.states)-1])
+			addFreePages(t, dir, r.States[len(r.States)-1])
 			db, err := os.ReadFile(datadir.DBPath(dir))
 			kit.Must(t, err)
 			damage(db)
@@ -118,7 +118,7 @@ func (r *recording) testNewLog(t *testing.T) {
 			if dry := examined(t, dir); !slices.Contains(dry.Needs, NeedDataLoss) {
 				t.Errorf("it needs %v", dry.Needs)
 			}
-			if report, values := anyway(t, dir); report.Complete || len(r.differing(values)) > len(r.want.keys)/10 {
+			if report, values := anyway(t, dir); report.Complete || len(r.differing(values)) > len(r.Want.Keys)/10 {
 				t.Errorf("%d keys, %d wrong: %+v", report.Keys, len(r.differing(values)), report.Loss)
 			}
 		})
@@ -199,7 +199,7 @@ func TestFlippedMarks(t *testing.T) {
 			request(2, next, set("counter", "0")), request(2, next+1, swap([]byte("counter"), 42, putOp(set("counter", "1").Put))))
 		db := layout(inUse(t, datadir.DBPath(dir)))
 		for _, mark := range []string{schema.ScheduledCompactKey, schema.FinishedCompactKey} {
-			at := number(db.root())*os.Getpagesize() + bytes.Index(db.root(), []byte(mark)) + len(mark) + 7
+			at := number(db.root())*pageSize + bytes.Index(db.root(), []byte(mark)) + len(mark) + 7
 			for bit := range 8 {
 				dir := cloneDir(t, dir)
 				overwrite(t, datadir.DBPath(dir), flip{at, 1 << bit}.of(db))

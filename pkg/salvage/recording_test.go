@@ -20,27 +20,42 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/recorded"
 )
 
-// recording is the life of a real, single etcd: its database after each of the last commits, and the end of its log.
-type recording struct {
-	cluster *etcdtest.Cluster
-	version etcdtest.Version
-	dir     string   // a data directory with the log, into which a test writes a database
-	states  [][]byte // of the database
-	// The compaction is in the states from compacts on, up to compacted.
-	compacts, compacted int
+// pageSize is the page size of all recorded and crafted databases, on any machine.
+const pageSize = recorded.PageSize
 
-	backup, snapshot []byte // from before the log, and from the end
-	beforeLog        int64  // the last revision that the log lacks
-	want             served
+func TestSavedFailures(t *testing.T) {
+	t.Parallel()
+	recorded.RepeatFailures(t)
+}
+
+// life is the life of a real, single etcd: its database after each of the last commits, and the end of its log.
+type life struct {
+	Log    recorded.Dir // a data directory without a database
+	States [][]byte     // of the database
+	// The compaction is in the states from Compacts on, up to Compacted.
+	Compacts, Compacted int
+
+	Backup, Snapshot []byte // from before the log, and from the end
+	BeforeLog        int64  // the last revision that the log lacks
+	Want             served
+}
+
+// recording is a life that a test can damage.
+type recording struct {
+	life
+	version etcdtest.Version
+	auth    bool   // clients must log in
+	dir     string // a data directory with the log, into which a test writes a database
 }
 
 // served is what an etcd answers.
 type served struct {
-	revision int64
-	keys     []*mvccpb.KeyValue
-	others   string // leases, users and roles
+	Revision int64
+	Keys     []*mvccpb.KeyValue
+	Others   string // leases, users and roles
 }
 
 // ask returns all data of a running cluster.
@@ -180,7 +195,7 @@ func (a *application) save() []byte {
 	return db
 }
 
-// record runs an etcd that only commits when it has to.
+// record returns the recording of a test. It only uses random if it runs an etcd for a new one.
 func record(t *testing.T, version etcdtest.Version, random *rand.Rand, auth bool) *recording {
 	t.Helper()
 	return recordSteps(t, version, random, auth, (*application).step)
@@ -189,38 +204,52 @@ func record(t *testing.T, version etcdtest.Version, random *rand.Rand, auth bool
 // recordSteps is like record. step sends the requests of the recorded commits.
 func recordSteps(t *testing.T, version etcdtest.Version, random *rand.Rand, auth bool, step func(*application)) *recording {
 	t.Helper()
-	c := etcdtest.New(t, etcdtest.Config{Version: version, Args: []string{"--backend-batch-interval=1h", "--bcrypt-cost=4", "--unsafe-no-fsync"}})
-	c.Start(t)
-	a := newApplication(t, c, random, auth)
-	m, r := c.Members[0], &recording{cluster: c, version: version, dir: t.TempDir()}
+	l := recorded.Get(t, func() life {
+		c := newRarelyCommitting(t, version)
+		c.Start(t)
+		return live(t, c, newApplication(t, c, random, auth), step)
+	})
+	return &recording{life: l, version: version, auth: auth, dir: l.Log.Write(t)}
+}
+
+// newRarelyCommitting returns an etcd that only commits when it has to.
+func newRarelyCommitting(t *testing.T, version etcdtest.Version) *etcdtest.Cluster {
+	t.Helper()
+	return etcdtest.New(t, etcdtest.Config{Version: version, Args: []string{"--backend-batch-interval=1h", "--bcrypt-cost=4", "--unsafe-no-fsync"}})
+}
+
+// live lets an application use the only member of c, and then kills it.
+func live(t *testing.T, c *etcdtest.Cluster, a *application, step func(*application)) (r life) {
+	t.Helper()
+	m := c.Members[0]
 	a.fill()
 	a.churn(100)
-	r.backup = a.save()
+	r.Backup = a.save()
 	a.churn(100)
 	purged, err := a.client.Status(t.Context(), m.ClientURL)
 	kit.Must(t, err)
-	r.beforeLog = purged.Header.Revision
+	r.BeforeLog = purged.Header.Revision
 	a.churn(80)
-	for len(r.states) < 45 {
-		if len(r.states) >= 32 && r.compacts == 0 {
+	for len(r.States) < 45 {
+		if len(r.States) >= 32 && r.Compacts == 0 {
 			_, _ = a.client.Revoke(t.Context(), a.leases[0]) // then any missing key may have had this lease
 			a.save()
-			r.addState(t)
-			r.compacts = len(r.states)
+			r.addState(t, m)
+			r.Compacts = len(r.States)
 			a.churn(0)
 			a.save()
-			r.addState(t)
-			r.compacted = len(r.states)
+			r.addState(t, m)
+			r.Compacted = len(r.States)
 		}
 		step(a)
-		if r.addState(t); a.IntN(3) == 0 {
+		if r.addState(t, m); a.IntN(3) == 0 {
 			a.save()
-			r.addState(t)
+			r.addState(t, m)
 		}
 	}
-	r.snapshot, r.want = a.save(), ask(t, c)
+	r.Snapshot, r.Want = a.save(), ask(t, c)
 	c.Kill(t)
-	r.copyLog(t, purged.RaftIndex)
+	r.Log = logAfter(t, m, purged.RaftIndex)
 	return r
 }
 
@@ -247,30 +276,31 @@ func newApplication(t *testing.T, c *etcdtest.Cluster, random *rand.Rand, auth b
 
 // newestMeta returns the newer meta page of an intact database.
 func newestMeta(db []byte) []byte {
-	return slices.MaxFunc([][]byte{db, db[os.Getpagesize():]}, func(a, b []byte) int { return txID(a) - txID(b) })
+	return slices.MaxFunc([][]byte{db, db[pageSize:]}, func(a, b []byte) int { return txID(a) - txID(b) })
 }
 
 func number(b []byte) int  { return int(binary.LittleEndian.Uint64(b)) }
 func txID(meta []byte) int { return number(meta[64:]) }
 
 // addState adds the database if etcd has committed.
-func (r *recording) addState(t *testing.T) {
+func (r *life) addState(t *testing.T, m *etcdtest.Member) {
 	t.Helper()
-	db, err := os.ReadFile(datadir.DBPath(r.cluster.Members[0].DataDir))
+	db, err := os.ReadFile(datadir.DBPath(m.DataDir))
 	kit.Must(t, err)
-	db = db[:number(newestMeta(db)[56:])*os.Getpagesize()] // without the space that bbolt has reserved
-	if n := len(r.states); n == 0 || !bytes.Equal(r.states[n-1], db) {
-		r.states = append(r.states, bytes.Clone(db))
+	db = db[:number(newestMeta(db)[56:])*pageSize] // without the space that bbolt has reserved
+	if n := len(r.States); n == 0 || !bytes.Equal(r.States[n-1], db) {
+		r.States = append(r.States, bytes.Clone(db))
 	}
 }
 
-// copyLog writes the entries after purged into the directory of the recording.
-func (r *recording) copyLog(t *testing.T, purged uint64) {
+// logAfter returns a data directory that only has the entries of a member after purged.
+func logAfter(t *testing.T, m *etcdtest.Member, purged uint64) recorded.Dir {
 	t.Helper()
-	from := datadir.WALDir(r.cluster.Members[0].DataDir)
+	from := datadir.WALDir(m.DataDir)
+	dir := t.TempDir()
 	info, err1 := datadir.ReadInfo(t.Context(), from)
 	reader, err2 := datadir.NewReader(from)
-	kit.Must(t, err1, err2, os.MkdirAll(datadir.SnapDir(r.dir), 0o700))
+	kit.Must(t, err1, err2, os.MkdirAll(datadir.SnapDir(dir), 0o700))
 	defer reader.Close()
 	at := &walpb.Snapshot{Index: &purged, Term: &info.LastTerm, ConfState: &raftpb.ConfState{Voters: []uint64{info.MemberID}}}
 	c := crafted{member: info.MemberID, cluster: info.ClusterID, log: []any{purge{}, at, state(info.LastTerm, purged)}}
@@ -280,7 +310,20 @@ func (r *recording) copyLog(t *testing.T, purged uint64) {
 		}
 	}
 	c.log = append(c.log, state(info.LastTerm, info.Commit))
-	c.makeLog(t, datadir.WALDir(r.dir))
+	c.makeLog(t, datadir.WALDir(dir))
+	return recorded.ReadDir(t, dir)
+}
+
+// start restores a database, and starts a real etcd of the recorded version with it.
+func (r *recording) start(t *testing.T, db []byte) *etcdtest.Cluster {
+	t.Helper()
+	c := newRarelyCommitting(t, r.version)
+	if r.auth {
+		c.User, c.Password = "root", "password"
+	}
+	restoreAs(t, c, "restored", db)
+	c.Start(t)
+	return c
 }
 
 // serve restores a snapshot, and returns what a real etcd answers with it.
@@ -288,9 +331,8 @@ func (r *recording) serve(t *testing.T, path string) served {
 	t.Helper()
 	db, err := os.ReadFile(path)
 	kit.Must(t, err)
-	restoreAs(t, r.cluster, "restored", db[:len(db)/512*512])
-	defer os.RemoveAll(r.cluster.Members[0].DataDir)
-	r.cluster.Start(t)
-	defer r.cluster.Kill(t)
-	return ask(t, r.cluster)
+	c := r.start(t, db[:len(db)/512*512])
+	defer os.RemoveAll(c.Members[0].DataDir)
+	defer c.Kill(t)
+	return ask(t, c)
 }

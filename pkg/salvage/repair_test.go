@@ -17,13 +17,14 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
 // layout finds the pages of an intact database.
 type layout []byte
 
-func (l layout) page(id int) []byte { return l[id*os.Getpagesize():][:os.Getpagesize()] }
+func (l layout) page(id int) []byte { return l[id*pageSize:][:pageSize] }
 func (l layout) root() []byte       { return l.page(number(newestMeta(l)[32:])) }
 
 // elements returns the rest of a page from the header of each element on.
@@ -79,14 +80,14 @@ func (l layout) appendTree(db, page []byte) (_ []byte, id uint64) {
 		db, id = l.appendTree(db, l.page(number(child)))
 		binary.LittleEndian.PutUint64(child, id)
 	}
-	id = uint64(len(db) / os.Getpagesize())
+	id = uint64(len(db) / pageSize)
 	binary.LittleEndian.PutUint64(page, id)
 	return append(db, page...), id
 }
 
 // wipe zeroes all pages that contain a text, also free ones.
 func (l layout) wipe(text string) {
-	for page := range slices.Chunk(l, os.Getpagesize()) {
+	for page := range slices.Chunk(l, pageSize) {
 		if bytes.Contains(page, []byte(text)) {
 			clear(page)
 		}
@@ -103,7 +104,7 @@ func tempFile(t *testing.T, content []byte) string {
 // damaged returns the configuration for the last state of the recording, with a damage.
 func (r *recording) damaged(t *testing.T, damage func(layout)) Config {
 	t.Helper()
-	db := bytes.Clone(r.states[len(r.states)-1])
+	db := bytes.Clone(r.States[len(r.States)-1])
 	damage(db)
 	dir := t.TempDir()
 	kit.Must(t, os.CopyFS(dir, os.DirFS(r.dir)))
@@ -128,7 +129,7 @@ func (r *recording) partial(t *testing.T, cfg Config) (*Report, []string) {
 	values, _ := readResult(t, path)
 	wrong, loss := r.differing(values), report.Loss
 	named := slices.Concat(loss.Missing.Names, loss.Stale.Names, loss.Revived.Names)
-	for _, kv := range r.want.keys {
+	for _, kv := range r.Want.Keys {
 		if slices.ContainsFunc(loss.Revisions, func(in schema.LostRevisions) bool {
 			return in.From <= kv.ModRevision && kv.ModRevision <= in.To
 		}) {
@@ -140,13 +141,13 @@ func (r *recording) partial(t *testing.T, cfg Config) (*Report, []string) {
 			t.Errorf("%s is wrong, and the report has: %q", key, loss.Details())
 		}
 	}
-	t.Logf("%d of %d keys are wrong", len(wrong), len(r.want.keys))
+	t.Logf("%d of %d keys are wrong", len(wrong), len(r.Want.Keys))
 	return report, wrong
 }
 
 // oldKey returns a key that has not changed since the first transactions.
 func (r *recording) oldKey() string {
-	for _, kv := range r.want.keys[100:] {
+	for _, kv := range r.Want.Keys[100:] {
 		if kv.ModRevision <= etcdtest.AgedRevision+namespaces {
 			return string(kv.Key)
 		}
@@ -157,10 +158,10 @@ func (r *recording) oldKey() string {
 func TestRepair(t *testing.T) {
 	t.Parallel()
 	r := record(t, etcdtest.V37, rand.New(rand.NewPCG(1, 1)), true)
-	_, want := readResult(t, tempFile(t, r.snapshot))
+	_, want := readResult(t, tempFile(t, r.Snapshot))
 	for name, damage := range map[string]func(layout){
 		"newer meta page":    func(l layout) { clear(newestMeta(l)[:512]) },
-		"both meta pages":    func(l layout) { clear(l[:2*os.Getpagesize()]) },
+		"both meta pages":    func(l layout) { clear(l[:2*pageSize]) },
 		"root":               func(l layout) { clear(l.root()) },
 		"top of the keys":    func(l layout) { clear(l.top()) },
 		"leaf at the top":    func(l layout) { copy(l.top()[8:], l.leaf(-2)[8:]) },
@@ -175,6 +176,9 @@ func TestRepair(t *testing.T) {
 			}
 		})
 	}
+	if need.FewerCases(t) {
+		return
+	}
 	for name, c := range map[string]struct {
 		damage   func(layout)
 		maxWrong float64 // share of the keys
@@ -188,7 +192,7 @@ func TestRepair(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			report, wrong := r.partial(t, r.damaged(t, c.damage))
-			if float64(len(wrong)) > c.maxWrong*float64(len(r.want.keys)) || report.Revision < r.want.revision {
+			if float64(len(wrong)) > c.maxWrong*float64(len(r.Want.Keys)) || report.Revision < r.Want.Revision {
 				t.Errorf("revision %d, wrong: %q", report.Revision, wrong)
 			}
 		})
@@ -221,7 +225,7 @@ func (r *recording) testOlderSnapshot(t *testing.T) {
 	if again, err := Examine(t.Context(), cfg); err == nil && again.Complete || err != nil && !strings.Contains(err.Error(), "partial result") {
 		t.Errorf("with its own result as the base: %v, %+v", err, again)
 	}
-	cfg.Base = tempFile(t, r.backup)
+	cfg.Base = tempFile(t, r.Backup)
 	if _, with := r.partial(t, cfg); !slices.Contains(without, r.oldKey()) || slices.Contains(with, r.oldKey()) {
 		t.Errorf("wrong without it: %q, with it: %q", without, with)
 	}
@@ -234,17 +238,17 @@ func (r *recording) testOlderSnapshot(t *testing.T) {
 }
 
 func (r *recording) testDamagedSnapshot(t *testing.T) {
-	sector := layout(bytes.Clone(r.snapshot))
+	sector := layout(bytes.Clone(r.Snapshot))
 	clear(sector.leaf(3)[:512])
-	for name, content := range map[string][]byte{"bad sector": sector, "no end": r.snapshot[:len(r.snapshot)*99/100], "half": r.snapshot[:len(r.snapshot)/2]} {
+	for name, content := range map[string][]byte{"bad sector": sector, "no end": r.Snapshot[:len(r.Snapshot)*99/100], "half": r.Snapshot[:len(r.Snapshot)/2]} {
 		t.Run(name, func(t *testing.T) {
 			_, wrong := r.partial(t, Config{Sources: sources(tempFile(t, content))})
-			if cut := 1 - float64(len(content))/float64(len(r.snapshot)); float64(len(wrong)) > (0.1+1.5*cut)*float64(len(r.want.keys)) {
+			if cut := 1 - float64(len(content))/float64(len(r.Snapshot)); float64(len(wrong)) > (0.1+1.5*cut)*float64(len(r.Want.Keys)) {
 				t.Errorf("wrong: %q", wrong)
 			}
 		})
 	}
-	if report, _ := salvaged(t, Config{Sources: sources(tempFile(t, r.snapshot))}); report.Loss != nil || report.Repair != nil {
+	if report, _ := salvaged(t, Config{Sources: sources(tempFile(t, r.Snapshot))}); report.Loss != nil || report.Repair != nil {
 		t.Errorf("an intact one: %+v", report)
 	}
 	zeros := Config{Sources: sources(tempFile(t, make([]byte, 1<<16))), AllowDataLoss: true}
@@ -268,14 +272,14 @@ func withoutFirst(leaf []byte) []byte {
 // testAnyTop puts other pages at the top of the keys, where no parent limits them. Free branches lead to leaves from
 // before the compaction, with keys whose deletion the log no longer has.
 func (r *recording) testAnyTop(t *testing.T) {
-	_, want := readResult(t, tempFile(t, r.snapshot))
+	_, want := readResult(t, tempFile(t, r.Snapshot))
 	n := 1
-	for number(layout(r.states[n]).top()) == number(layout(r.states[n-1]).top()) {
+	for number(layout(r.States[n]).top()) == number(layout(r.States[n-1]).top()) {
 		n++ // the commit has not written the top page
 	}
-	state := layout(r.states[n])
+	state := layout(r.States[n])
 	tops := [][]byte{withoutFirst(state.leaf(0))}
-	for page := range slices.Chunk(state, os.Getpagesize()) {
+	for page := range slices.Chunk(state, pageSize) {
 		if page[8] == 1 {
 			tops = append(tops, page)
 		}
@@ -294,15 +298,15 @@ func (r *recording) testAnyTop(t *testing.T) {
 
 // testDeletedAtTop replaces the top page of the last commit by leaves from before the compaction.
 func (r *recording) testDeletedAtTop(t *testing.T) {
-	n := len(r.states) - 1
-	for number(layout(r.states[n]).top()) == number(layout(r.states[n-1]).top()) || txID(newestMeta(r.states[n])) != txID(newestMeta(r.states[n-1]))+1 {
+	n := len(r.States) - 1
+	for number(layout(r.States[n]).top()) == number(layout(r.States[n-1]).top()) || txID(newestMeta(r.States[n])) != txID(newestMeta(r.States[n-1]))+1 {
 		n-- // one commit has to write the top page
 	}
 	for _, leaf := range sample.Of(t, 10, sample.Numbers(0, 59)) {
-		cfg, db := r.damaged(t, func(layout) {}), layout(bytes.Clone(r.states[n]))
+		cfg, db := r.damaged(t, func(layout) {}), layout(bytes.Clone(r.States[n]))
 		cfg.AllowDataLoss = true
-		copy(db.top()[8:], layout(r.states[0]).leaf(leaf)[8:])
-		db.top()[os.Getpagesize()/4] ^= 1 // and it is torn
+		copy(db.top()[8:], layout(r.States[0]).leaf(leaf)[8:])
+		db.top()[pageSize/4] ^= 1 // and it is torn
 		overwrite(t, datadir.DBPath(cfg.Sources[0].Dir), db)
 		report, path := salvaged(t, cfg)
 		if values, _ := readResult(t, path); len(r.differing(values)) > 0 || report.Loss != nil && report.Loss.Stale.Count > 0 {
@@ -313,7 +317,7 @@ func (r *recording) testDeletedAtTop(t *testing.T) {
 
 // testTopAfterCompaction checks that lost keys do not pass for keys whose deletion was compacted.
 func (r *recording) testTopAfterCompaction(t *testing.T) {
-	cfg, db := r.damaged(t, func(layout) {}), layout(bytes.Clone(r.states[r.compacted-1]))
+	cfg, db := r.damaged(t, func(layout) {}), layout(bytes.Clone(r.States[r.Compacted-1]))
 	copy(db.top()[8:], db.leaf(3)[8:])
 	overwrite(t, datadir.DBPath(cfg.Sources[0].Dir), db)
 	if report, err := Examine(t.Context(), cfg); err != nil || report.Directories[0].Sound {
@@ -323,8 +327,8 @@ func (r *recording) testTopAfterCompaction(t *testing.T) {
 
 // testStaleRoot gives an intact state the pages of later commits. One such commit may just be unfinished.
 func (r *recording) testStaleRoot(t *testing.T) {
-	cfg, db := r.damaged(t, func(layout) {}), bytes.Clone(r.states[5])
-	for commits, later := range []layout{r.states[20], r.states[25]} {
+	cfg, db := r.damaged(t, func(layout) {}), bytes.Clone(r.States[5])
+	for commits, later := range []layout{r.States[20], r.States[25]} {
 		db, _ = later.appendTree(db, later.root())
 		overwrite(t, datadir.DBPath(cfg.Sources[0].Dir), db)
 		if report, err := Examine(t.Context(), cfg); err != nil || report.Directories[0].Sound != (commits == 0) {
@@ -344,7 +348,7 @@ func (r *recording) testWrongOldValue(t *testing.T) {
 			copy(rest[100:], "garbage")
 		}
 	})
-	cfg.Base = tempFile(t, r.backup)
+	cfg.Base = tempFile(t, r.Backup)
 	if _, wrong := r.partial(t, cfg); len(wrong) > 0 {
 		t.Errorf("wrong: %q", wrong)
 	}
@@ -370,9 +374,9 @@ func (r *recording) testOnlyLog(t *testing.T) {
 	cfg := r.damaged(t, func(l layout) { clear(l) })
 	cfg.AllowDataLoss = true
 	alone, _ := salvaged(t, cfg)
-	cfg.Base, cfg.AllowDataLoss = tempFile(t, r.backup), false
+	cfg.Base, cfg.AllowDataLoss = tempFile(t, r.Backup), false
 	t.Logf("the log has %d keys", alone.Keys)
-	if _, wrong := r.partial(t, cfg); alone.Loss == nil || alone.Keys == 0 || alone.Revision < r.want.revision || len(wrong) > len(r.want.keys)/4 {
+	if _, wrong := r.partial(t, cfg); alone.Loss == nil || alone.Keys == 0 || alone.Revision < r.Want.Revision || len(wrong) > len(r.Want.Keys)/4 {
 		t.Errorf("alone: %+v; wrong with an older snapshot: %q", alone, wrong)
 	}
 }
@@ -384,7 +388,7 @@ func (r *recording) testNoLog(t *testing.T) {
 		t.Errorf("%v, %s", err, hint.Of(err))
 	}
 	cfg.AllowDataLoss = true
-	if report, _ := salvaged(t, cfg); report.Complete || report.Loss == nil || report.Keys < len(r.want.keys)*9/10 {
+	if report, _ := salvaged(t, cfg); report.Complete || report.Loss == nil || report.Keys < len(r.Want.Keys)*9/10 {
 		t.Errorf("%+v", report)
 	}
 }
@@ -401,13 +405,12 @@ func (r *recording) testSecondSalvage(t *testing.T) {
 	first, _ := r.partial(t, r.damaged(t, func(l layout) { l.wipe(r.oldKey()) }))
 	db, err := os.ReadFile(first.Path)
 	kit.Must(t, err)
-	restoreAs(t, r.cluster, "restored", db[:first.Size])
-	r.cluster.Start(t)
-	if got := ask(t, r.cluster); len(got.keys) != first.Keys || got.revision != first.Revision || got.others != r.want.others {
-		t.Errorf("etcd has %d keys at revision %d: %+v", len(got.keys), got.revision, first)
+	c := r.start(t, db[:first.Size])
+	if got := ask(t, c); len(got.Keys) != first.Keys || got.Revision != first.Revision || got.Others != r.Want.Others {
+		t.Errorf("etcd has %d keys at revision %d: %+v", len(got.Keys), got.Revision, first)
 	}
-	r.cluster.Kill(t)
-	for _, source := range []string{first.Path, r.cluster.Members[0].DataDir} {
+	c.Kill(t)
+	for _, source := range []string{first.Path, c.Members[0].DataDir} {
 		second, _ := salvaged(t, Config{Sources: sources(source)})
 		if second.Complete || second.Loss == nil || !slices.Equal(second.Loss.Details(), first.Loss.Details()) {
 			t.Errorf("%s: %+v", source, second)

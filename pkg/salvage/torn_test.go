@@ -46,7 +46,7 @@ func (r *recording) requireAllKeys(t *testing.T, db []byte) *Report {
 // testTornOldValue lets the last commit change a value that is older than the log.
 func (r *recording) testTornOldValue(t *testing.T) {
 	key := []byte(r.oldKey())
-	report := r.requireAllKeys(t, committed(t, r.states[len(r.states)-1], func(tx *bbolt.Tx) error {
+	report := r.requireAllKeys(t, committed(t, r.States[len(r.States)-1], func(tx *bbolt.Tx) error {
 		keys := tx.Bucket([]byte(schema.KeyBucket)).Cursor()
 		k, v := keys.First()
 		for !bytes.Contains(v, key) {
@@ -62,7 +62,7 @@ func (r *recording) testTornOldValue(t *testing.T) {
 // testTornIndex moves the consistent index to the end of a sector, and raises it. Only a lost end of the log looks the same.
 func (r *recording) testTornIndex(t *testing.T) {
 	padded := func(n int) (db layout, index int) {
-		db = committed(t, r.states[5], func(tx *bbolt.Tx) error {
+		db = committed(t, r.States[5], func(tx *bbolt.Tx) error {
 			_, err := tx.CreateBucket(bytes.Repeat([]byte("b"), 1+n))
 			return err
 		})
@@ -78,19 +78,19 @@ func (r *recording) testTornIndex(t *testing.T) {
 
 // testRootWithNewerKeys gives the root an earlier index, as if a stale root pointed to a page that was written later.
 func (r *recording) testRootWithNewerKeys(t *testing.T) {
-	db, name := layout(bytes.Clone(r.states[25])), []byte(schema.ConsistentIndexKey)
+	db, name := layout(bytes.Clone(r.States[25])), []byte(schema.ConsistentIndexKey)
 	_, index, _ := bytes.Cut(db.root(), name)
-	_, earlier, _ := bytes.Cut(layout(r.states[20]).root(), name)
+	_, earlier, _ := bytes.Cut(layout(r.States[20]).root(), name)
 	copy(index, earlier[:8])
-	if report := r.requireAllKeys(t, db); report.Complete && report.Revision != r.want.revision {
+	if report := r.requireAllKeys(t, db); report.Complete && report.Revision != r.Want.Revision {
 		t.Errorf("%+v", report)
 	}
 }
 
 // testAnySector zeroes each sector of a leaf in a snapshot. The report must name each changed value as stale.
 func (r *recording) testAnySector(t *testing.T) {
-	for at := 0; at < os.Getpagesize(); at += 512 {
-		db := layout(bytes.Clone(r.snapshot))
+	for at := 0; at < pageSize; at += 512 {
+		db := layout(bytes.Clone(r.Snapshot))
 		clear(db.leaf(3)[at : at+512])
 		report, path := salvaged(t, Config{Sources: sources(tempFile(t, db)), AllowDataLoss: true})
 		values, _ := readResult(t, path)
@@ -107,18 +107,18 @@ func (r *recording) testAnySector(t *testing.T) {
 func (r *recording) testStaleLeaf(t *testing.T) {
 	dir := r.damaged(t, func(layout) {}).Sources[0].Dir
 	found := func(change func(keys *bbolt.Bucket) error) bool {
-		overwrite(t, datadir.DBPath(dir), committed(t, r.states[r.compacted], func(tx *bbolt.Tx) error {
+		overwrite(t, datadir.DBPath(dir), committed(t, r.States[r.Compacted], func(tx *bbolt.Tx) error {
 			return change(tx.Bucket([]byte(schema.KeyBucket)))
 		}))
 		return isDamage(repair.CheckDir(t.Context(), dir, ""))
 	}
-	deletion := schema.Revision{Main: r.beforeLog, Sub: 100, Tombstone: true}
+	deletion := schema.Revision{Main: r.BeforeLog, Sub: 100, Tombstone: true}
 	if !found(func(keys *bbolt.Bucket) error { return keys.Put(deletion.Key(), []byte("\n\x04gone")) }) {
 		t.Error("the check accepts a deletion below the compaction")
 	}
 	outcomes := map[bool]int{}
-	for _, kv := range r.want.keys {
-		if age := kv.ModRevision - r.beforeLog; age > 50 && age < 90 && kv.Version > 1 && kv.Lease == 0 {
+	for _, kv := range r.Want.Keys {
+		if age := kv.ModRevision - r.BeforeLog; age > 50 && age < 90 && kv.Version > 1 && kv.Lease == 0 {
 			outcomes[found(func(keys *bbolt.Bucket) error { return keys.Delete(schema.Revision{Main: kv.ModRevision}.Key()) })]++
 		}
 	}

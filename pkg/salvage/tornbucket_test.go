@@ -17,6 +17,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
@@ -26,19 +27,20 @@ var accountBuckets = []string{schema.LeaseBucket, schema.AuthUsersBucket, schema
 // sectors. Their entries have equal sizes, so many mixes are valid pages.
 func TestTornBuckets(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	for _, n := range sample.Of(t, 4, sample.Numbers(0, 3)) {
 		t.Run(fmt.Sprint(etcdtest.Servers()[n]), func(t *testing.T) {
 			r := recordSteps(t, etcdtest.Servers()[n], sample.Rand(t), false, (*application).changeAccount)
 			complete := map[bool]int{}
-			for _, end := range sample.Of(t, 7, sample.Numbers(3, len(r.states)-1)) {
-				if txID(newestMeta(r.states[end]))-txID(newestMeta(r.states[end-1])) > 1 {
+			for _, end := range sample.Of(t, 7, sample.Numbers(3, len(r.States)-1)) {
+				if txID(newestMeta(r.States[end]))-txID(newestMeta(r.States[end-1])) > 1 {
 					continue
 				}
-				if report := r.requireAccounts(t, "intact", r.states[end], end); !report.Complete || report.Repair != nil {
+				if report := r.requireAccounts(t, "intact", r.States[end], end); !report.Complete || report.Repair != nil {
 					t.Errorf("state %d is intact: %+v", end, report.Repair)
 				}
 				for _, page := range sample.Of(t, 5, r.validMixes(t, end)) {
-					db := layout(bytes.Clone(r.states[end]))
+					db := layout(bytes.Clone(r.States[end]))
 					copy(db.page(number([]byte(page))), page)
 					complete[r.requireAccounts(t, "torn", db, end).Complete]++
 					clear(db.leaf(-1))
@@ -71,16 +73,16 @@ func (a *application) changeAccount() {
 // validMixes returns the torn pages with a valid layout that the commit of a state can leave.
 func (r *recording) validMixes(t *testing.T, end int) []string {
 	t.Helper()
-	file, err := os.OpenFile(tempFile(t, r.states[end]), os.O_RDWR, 0)
+	file, err := os.OpenFile(tempFile(t, r.States[end]), os.O_RDWR, 0)
 	kit.Must(t, err)
 	defer file.Close()
-	mixes, size := map[string]bool{}, os.Getpagesize()
+	mixes := map[string]bool{}
 	for _, name := range accountBuckets {
-		page := layout(r.states[end]).bucket(name)
-		if number(page) == 0 || number(page) == number(layout(r.states[end-1]).bucket(name)) {
+		page := layout(r.States[end]).bucket(name)
+		if number(page) == 0 || number(page) == number(layout(r.States[end-1]).bucket(name)) {
 			continue
 		}
-		for _, earlier := range r.states[max(0, end-8):end] {
+		for _, earlier := range r.States[max(0, end-8):end] {
 			old := layout(earlier).bucket(name)
 			for sectors := range 1 << 8 {
 				mix := bytes.Clone(page)
@@ -95,7 +97,7 @@ func (r *recording) validMixes(t *testing.T, end int) []string {
 	}
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(mixes)), func(mix string) (invalid bool) {
 		id := number([]byte(mix))
-		_, err := file.WriteAt([]byte(mix), int64(id*size))
+		_, err := file.WriteAt([]byte(mix), int64(id*pageSize))
 		kit.Must(t, err, boltfile.ReadPages(file.Name(), func(pages *boltfile.Pages) error {
 			invalid = !pages.Node(uint64(id)).Intact
 			return nil
@@ -109,7 +111,7 @@ func (r *recording) validMixes(t *testing.T, end int) []string {
 func (r *recording) requireAccounts(t *testing.T, name string, db []byte, state int) *Report {
 	t.Helper()
 	overwrite(t, datadir.DBPath(r.dir), db)
-	acknowledged := tempFile(t, r.snapshot)
+	acknowledged := tempFile(t, r.Snapshot)
 	path := acknowledged + ".salvaged"
 	report, err := Run(t.Context(), Config{Sources: sources(r.dir), Output: path, AllowDataLoss: true})
 	kit.Must(t, err)
@@ -117,9 +119,9 @@ func (r *recording) requireAccounts(t *testing.T, name string, db []byte, state 
 	defer os.Remove(acknowledged)
 	values, _ := readResult(t, path)
 	diff := cmp.Diff(r.accounts(t, acknowledged, state), r.accounts(t, path, state))
-	if wrong := r.differing(values); len(wrong) > 0 || report.Complete && (diff != "" || report.Revision != r.want.revision) {
+	if wrong := r.differing(values); len(wrong) > 0 || report.Complete && (diff != "" || report.Revision != r.Want.Revision) {
 		t.Errorf("state %d, %s: complete is %t, revision %d of %d, wrong keys %q, %+v\n%.900s",
-			state, name, report.Complete, report.Revision, r.want.revision, wrong, report.Loss, diff)
+			state, name, report.Complete, report.Revision, r.Want.Revision, wrong, report.Loss, diff)
 	}
 	return report
 }
@@ -133,7 +135,7 @@ func (r *recording) accounts(t *testing.T, path string, state int) map[string]st
 	defer f.Close()
 	all := map[string]string{}
 	kit.Must(t, f.Entries(func(bucket string, k, v []byte) error {
-		if r.version == etcdtest.V34 && !bytes.Contains(r.states[state-1], passwordHash.Find(v)) {
+		if r.version == etcdtest.V34 && !bytes.Contains(r.States[state-1], passwordHash.Find(v)) {
 			v = passwordHash.ReplaceAll(v, nil)
 		}
 		if slices.Contains(accountBuckets, bucket) {

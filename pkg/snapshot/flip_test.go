@@ -14,6 +14,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
+	"github.com/etcd-restore/etcd-restore/test/support/recorded"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
@@ -207,7 +209,9 @@ func (a *atlas) astray(bit int) bool {
 // a trailer, only flips in the bytes listed in blind may be undetected.
 func TestFlippedBit(t *testing.T) {
 	t.Parallel()
-	for name, intact := range map[string][]byte{"synthetic": small(t), "etcd 3.7": ofServer(t)} {
+	need.Long(t)
+	saved := recorded.Get(t, func() []byte { return ofServer(t) })
+	for name, intact := range map[string][]byte{"synthetic": small(t), "etcd 3.7": saved} {
 		a := newAtlas(cut(intact))
 		bits := a.positions()
 		if len(bits) < 20_000 {
@@ -222,6 +226,11 @@ func TestFlippedBit(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestSavedFailures(t *testing.T) {
+	t.Parallel()
+	recorded.RepeatFailures(t)
 }
 
 func flipAll(t *testing.T, intact []byte, a *atlas, bits []int) {

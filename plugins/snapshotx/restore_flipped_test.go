@@ -8,14 +8,20 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/recorded"
 )
+
+func TestSavedFailures(t *testing.T) {
+	t.Parallel()
+	recorded.RepeatFailures(t)
+}
 
 // TestFlippedBitWithoutTrailer checks that a file without a trailer is refused if a bit has flipped, or
 // that etcd can serve the restored data.
 func TestFlippedBitWithoutTrailer(t *testing.T) {
 	t.Parallel()
 	etcdtest.Binary(t, etcdtest.V37, "etcd") // serves the accepted data
-	whole := read(t, kubernetesSnapshot(t))
+	whole := recorded.Get(t, func() []byte { return read(t, kubernetesSnapshot(t)) })
 	db := whole[:len(whole)-32]
 	random := rand.New(rand.NewPCG(8, 13))
 	accepted := 0

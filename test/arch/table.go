@@ -506,6 +506,7 @@ func Table() []Row {
 		{"test/support/schematest", nil, nil},
 		{"test/stores", nil, nil},
 		{"test/support/syscalls", nil, nil},
+		{"test/support/recorded", []string{need, shellword, "test/support/kit"}, nil},
 		{"test/support/torn", []string{"test/support/kit"}, nil},
 		{"test/support/yamlstyle", nil, nil},
 		{"test/servers", []string{etcdtest}, nil},

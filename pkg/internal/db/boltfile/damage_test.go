@@ -11,7 +11,9 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
+	"github.com/etcd-restore/etcd-restore/test/support/recorded"
 )
 
 // pages contains one page of each kind.
@@ -54,11 +56,27 @@ func findPages(t *testing.T, path string) pages {
 	return found
 }
 
+// recordedHistory returns the path of a database from history that has the same pages in every run.
+func recordedHistory(t *testing.T, f form, seed uint64) string {
+	t.Helper()
+	return write(t, recorded.Get(t, func() []byte {
+		path, _ := history(t, f, seed)
+		db, err := os.ReadFile(path)
+		kit.Must(t, err)
+		return db
+	}))
+}
+
+func TestSavedFailures(t *testing.T) {
+	t.Parallel()
+	recorded.RepeatFailures(t)
+}
+
 // TestDamage damages an intact database in one way at a time.
 func TestDamage(t *testing.T) {
 	t.Parallel()
 	const size = 4096
-	path, _ := history(t, form{pageSize: size, freelist: true}, 3)
+	path := recordedHistory(t, form{pageSize: size, freelist: true}, 3)
 	sound, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -135,7 +153,7 @@ func write(t testing.TB, b []byte) string {
 // a free list, no other check would find that.
 func TestNeedlessOverflow(t *testing.T) {
 	t.Parallel()
-	path, _ := history(t, form{pageSize: 1024}, 3)
+	path := recordedHistory(t, form{pageSize: 1024}, 3)
 	p := findPages(t, path)
 	sound, err := os.ReadFile(path)
 	if err != nil {
@@ -228,35 +246,34 @@ func TestRandomDamage(t *testing.T) {
 	t.Parallel()
 	need.Long(t)
 	for i, form := range []form{{1024, false}, {1024, true}, {4096, true}} {
-		path, _ := history(t, form, 5)
-		sound, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		rng := rand.New(rand.NewPCG(9, uint64(i)))
-		damaged := 0
-		tries := 100
-		if need.FewerCases(t) {
-			tries = 20
-		}
-		for range tries {
-			broken := slices.Clone(sound)
-			var at []int
-			for range 1 + rng.IntN(8) {
-				off := rng.IntN(len(broken)/form.pageSize)*form.pageSize + rng.IntN(64)
-				broken[off] = []byte{0, 1, 0x7F, 0xFF, byte(rng.Uint32())}[rng.IntN(5)]
-				at = append(at, off)
+		t.Run(form.String(), func(t *testing.T) {
+			path := recordedHistory(t, form, 5)
+			sound, err := os.ReadFile(path)
+			if err != nil {
+				t.Fatal(err)
 			}
-			fixMeta(broken, form.pageSize)
-			rewrite(t, path, broken, at, form.pageSize)
-			if len(damageIn(t, path)) > 0 {
-				damaged++
+			rng := rand.New(rand.NewPCG(9, uint64(i)))
+			damaged := 0
+			const tries = 100
+			for range tries {
+				broken := slices.Clone(sound)
+				var at []int
+				for range 1 + rng.IntN(8) {
+					off := rng.IntN(len(broken)/form.pageSize)*form.pageSize + rng.IntN(64)
+					broken[off] = []byte{0, 1, 0x7F, 0xFF, byte(rng.Uint32())}[rng.IntN(5)]
+					at = append(at, off)
+				}
+				fixMeta(broken, form.pageSize)
+				rewrite(t, path, broken, at, form.pageSize)
+				if len(damageIn(t, path)) > 0 {
+					damaged++
+				}
+				rewrite(t, path, sound, at, form.pageSize)
 			}
-			rewrite(t, path, sound, at, form.pageSize)
-		}
-		if damaged < tries*2/3 {
-			t.Errorf("%s: only %d of %d damaged files were detected", form, damaged, tries)
-		}
+			if damaged < tries*2/3 {
+				t.Errorf("only %d of %d damaged files were detected", damaged, tries)
+			}
+		})
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 func TestEndlessDescent(t *testing.T) {
 	t.Parallel()
 	const size = 4096
-	path, _ := history(t, form{pageSize: size, freelist: true}, 3)
+	path := recordedHistory(t, form{pageSize: size, freelist: true}, 3)
 	branch := findPages(t, path).branch
 	poke(t, path, branch*size+headerSize+8, binary.LittleEndian.AppendUint64(nil, uint64(branch))...)
 	_, _, err := open(t, path).Get(Bucket{root: uint64(branch)}, nil)
