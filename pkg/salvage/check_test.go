@@ -22,6 +22,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
@@ -138,6 +139,7 @@ func randomHistory(t *testing.T, s *store, seed uint64) (all requests) {
 // status notice it.
 func TestLostChanges(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	k1 := []byte("k1")
 	before := requests{
 		set("k1", "old"),

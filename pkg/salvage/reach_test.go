@@ -17,6 +17,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // anyway salvages directories with every consent. The dry run must agree, and the snapshot must carry any loss.
@@ -129,6 +130,7 @@ func (r *recording) testNewLog(t *testing.T) {
 // to them, or they can have come with a snapshot.
 func TestLaterPages(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	at := func(voters ...uint64) *walpb.Snapshot {
 		return &walpb.Snapshot{Index: new(uint64(3)), Term: new(uint64(1)), ConfState: &raftpb.ConfState{Voters: voters}}
 	}
@@ -186,6 +188,7 @@ func TestLaterRoot(t *testing.T) {
 // TestFlippedMarks flips each low bit in the marks of a compaction. The last entry only succeeds at the right revision.
 func TestFlippedMarks(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	var all requests
 	for _, name := range names(40) {
 		all = append(all, set(name, name))

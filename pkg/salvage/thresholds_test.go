@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // manyPuts returns a data directory whose log writes a value to the keys 0 to n-1.
@@ -28,6 +29,7 @@ func manyPuts(t *testing.T, n uint64, value string) string {
 // TestReplayInBatches replays logs that need more than one transaction of the database.
 func TestReplayInBatches(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	for entries, size := range map[uint64]int{batchEntries + 2: 1, batchBytes>>20 + 2: 1 << 20} {
 		value := strings.Repeat("x", size)
 		_, path := salvaged(t, Config{Sources: sources(manyPuts(t, entries, value)), Tail: TailInclude})
