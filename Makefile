@@ -75,9 +75,11 @@ GOTEST = go run ./test/cmd/tally $(TALLYFLAGS) go test
 PACKAGES = ./...
 
 .PHONY: test
+test: PACKAGES = $$(go list -find ./... | grep -vE $(call listed,long-packages))
 test: ## Run the short tests, some with a real etcd, in a few minutes
 	go run ./test/servers 3.7
 	$(GOTEST) -p $(ATONCE) -vet=off -short -timeout 1h $(TESTFLAGS) $(PACKAGES)
+	@echo 'make test-long also runs the packages in test/long-packages.txt.'
 
 .PHONY: quick
 quick: test ## The same as make test
@@ -114,9 +116,9 @@ lab: ## Bring up a real kubeadm cluster of NODES (1, 3 or 5; default 1) on this 
 # Clusters of one node at the same time; one of three takes the room of two.
 E2E_PARALLEL ?= 3
 
-# The tests that a list in test/e2e names, as go test takes them.
-listed = "$$(grep '^[^\#]' test/e2e/$(1).txt | paste -sd '|')"
-E2E = -skip $(call listed,full)
+# The lines of a list below test/, as one regular expression.
+listed = "$$(grep '^[^\#]' test/$(1).txt | paste -sd '|')"
+E2E = -skip $(call listed,e2e/full)
 
 .PHONY: e2e
 e2e: needs-lab ## Restore real kubeadm clusters in every way, as root (LAB_NUMBER, KUBERNETES, ETCD as for the lab)
@@ -124,7 +126,7 @@ e2e: needs-lab ## Restore real kubeadm clusters in every way, as root (LAB_NUMBE
 
 .PHONY: e2e-ci
 e2e-ci: TALLYFLAGS = -strict -expect test/e2e/ci.txt
-e2e-ci: E2E = -run $(call listed,ci)
+e2e-ci: E2E = -run $(call listed,e2e/ci)
 e2e-ci: e2e ## The few of them that CI runs
 
 .PHONY: e2e-full

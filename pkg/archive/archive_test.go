@@ -19,6 +19,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/support/archivetest"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
@@ -41,6 +42,7 @@ func filled(t *testing.T, key archive.Key) (h *history, pieces []string) {
 // must have the same state and the same history as in the cluster.
 func TestAnyRevision(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	for name, key := range map[string]archive.Key{"encrypted": newKey(t), "without a key": {}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -254,6 +256,7 @@ func TestArchiverWasAway(t *testing.T) {
 // TestTwoWriters checks that the changes of two archivers can overlap in any way.
 func TestTwoWriters(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	random := sample.Rand(t)
 	for range 10 {
 		h := newHistory(t, t.TempDir(), newKey(t), noon(), "v")

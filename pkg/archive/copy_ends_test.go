@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // inMemory returns a history without a key, and its store.
@@ -74,6 +75,7 @@ func arrangements(at int64) map[string]func(*side) {
 // that the result names, and no older one than from the source. If it is refused, nothing is stored.
 func TestCopyHasNewestState(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	h, common := inMemory(t)
 	folder, end := h.base(2)
 	_, end = h.changes(folder, end, 4)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
@@ -77,6 +78,7 @@ type copyRun struct {
 // pass verify after each object that is stored, and in the end it must restore the same states as the source.
 func TestCopyInterrupted(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	stories := copyStories(t)
 	var runs []copyRun
 	for _, name := range slices.Sorted(maps.Keys(stories)) {

@@ -17,6 +17,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/test/support/archivetest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // source is a simulated cluster with an archive in memory.
@@ -497,6 +498,7 @@ func TestCopyRefuses(t *testing.T) {
 // finished days.
 func TestCopyCost(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	const perDay = 60
 	cost := func(days int) *requests {
 		s, to := newSource(t), newMemory()
@@ -534,6 +536,7 @@ func TestCopyRemembersHoles(t *testing.T) {
 // accepted. A second gap in the same day is a new defect.
 func TestCopyRemembersDefects(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	s, first := newSource(t).days(1), newMemory()
 	s.copy(first, archive.CopyOptions{})
 	s.segments(4)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
@@ -17,6 +18,7 @@ import (
 // outdated bases are deleted, all later times still have the same state (A5).
 func TestEveryTime(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	random := sample.Rand(t)
 	const last = 80
 	for range 10 {

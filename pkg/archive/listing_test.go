@@ -22,6 +22,7 @@ func newMemory() *memory { return &memory{objects: map[string][]memoryVersion{}}
 // the folders that Recall lists must lead to the same result as all of them.
 func TestPartialLists(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	random := sample.Rand(t)
 	seeds := make([]uint64, 400)
 	for i := range seeds {

@@ -140,6 +140,7 @@ func TestWeeks(t *testing.T) {
 // TestPolicyOfManyTimelines is for "archive --once" from cron, which begins a timeline each time.
 func TestPolicyOfManyTimelines(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	d := newDays(t, archive.Key{}, time.Date(2026, 1, 25, 0, 0, 0, 0, time.UTC))
 	for range 20 {
 		d.add(1, 2, true)
@@ -261,6 +262,7 @@ func TestThinningNeedsTheKey(t *testing.T) {
 // TestRepairInterrupted continues a repair after each change of the store.
 func TestRepairInterrupted(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	d := newDays(t, newKey(t), time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
 	d.add(6, 2, true)
 	all := d.store.names()

@@ -304,6 +304,7 @@ func TestLargePKI(t *testing.T) {
 // TestManySoftDeleted deletes the newest folder. If it has too many objects, the folder before it is not listed.
 func TestManySoftDeleted(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	for extra, want := range []error{nil, archive.ErrEmpty} {
 		h, store := inMemory(t)
 		h.base(2)

@@ -22,6 +22,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
@@ -201,6 +202,7 @@ func (*wrapsEOF) Unwrap() error { return io.EOF }
 // error must mean that the archive is damaged.
 func TestDamageIsReported(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	h, _ := filled(t, newKey(t))
 	var objects []string
 	kit.Must(t, fs.WalkDir(os.DirFS(h.dir), ".", func(path string, e fs.DirEntry, err error) error {

@@ -19,6 +19,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/test/support/archivetest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
@@ -168,6 +169,7 @@ func (l loss) do(store *memory, name string, random *rand.Rand) {
 // revisions that the store still has, and each offered revision and time must be restored correctly.
 func TestTruth(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	originals := map[bool]*original{false: newOriginal(t, archive.Key{}), true: newOriginal(t, newKey(t))}
 	var all []loss
 	for _, key := range []string{"none needed", "reads", "writes", "missing"} {

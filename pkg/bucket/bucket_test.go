@@ -13,6 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/azuretest"
 	"github.com/etcd-restore/etcd-restore/test/support/buckettest"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // TestMain sets the credentials of the S3 client in the environment, and prevents it from using the machine's role.
@@ -102,6 +103,7 @@ func TestConformance(t *testing.T) {
 // TestLarge stores an object that is uploaded in parts.
 func TestLarge(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	each(t, buckettest.Large)
 }
 
@@ -167,6 +169,7 @@ func TestKeys(t *testing.T) {
 // the ETag replaces a download, and parts replace a single request.
 func TestStoredAgain(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	each(t, func(t *testing.T, b bucket.Bucket) {
 		for name, size := range map[string]int{"read": 1 << 20, "tagged": 1<<20 + 1, "in parts": 16 << 20} {
 			content := strings.Repeat("x", size)

@@ -16,12 +16,14 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/s3test"
 )
 
 // TestEncryption stores objects, also in parts, with each kind of encryption, and reads them.
 func TestEncryption(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	key := []byte("0123456789abcdef0123456789abcde\n") // the last byte belongs to the key
 	written := append([]byte("\xef\xbb\xbf"), base64.StdEncoding.EncodeToString(key)+"\r\n"...)
 	for want, e := range map[string]bucket.Encryption{

@@ -44,6 +44,7 @@ func store(t *testing.T, h s3test.Habits) (bucket.Bucket, *s3test.Store) {
 // TestAlwaysInConflict expects that endless conflicts are not mistaken for an existing object.
 func TestAlwaysInConflict(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	b, _ := store(t, s3test.Habits{Conflict: 1})
 	if err := b.Put(t.Context(), "a", strings.NewReader("a"), 1); err == nil || errors.Is(err, bucket.ErrExists) {
 		t.Errorf("put: %v", err)
@@ -121,6 +122,7 @@ func TestListedInOrder(t *testing.T) {
 // TestUnfinishedUploads expects that a canceled upload is deleted, and that Sweep finds one that was left.
 func TestUnfinishedUploads(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	b, s := store(t, s3test.Habits{})
 	large := bytes.Repeat([]byte("x"), 40<<20)
 	ctx, cancel := context.WithCancel(t.Context())

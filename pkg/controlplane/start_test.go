@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/controlplane"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
@@ -78,6 +79,7 @@ func TestStart(t *testing.T) {
 // stop the pod that Start has returned for.
 func TestStartOnABusyNode(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	for _, loaded := range sample.Of(t, 1, []time.Duration{2500 * time.Millisecond, 3 * time.Second, 5 * time.Second, 20 * time.Second}) {
 		for _, behind := range []time.Duration{0, 2 * time.Second, 3200 * time.Millisecond, 4 * time.Second} {
 			t.Run(loaded.String()+" and "+behind.String(), func(t *testing.T) {

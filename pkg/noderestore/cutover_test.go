@@ -17,6 +17,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // The new manifest differs from the old one only in its paths. It has the same owner, and is stored outside
@@ -166,6 +167,7 @@ func TestManifestChanged(t *testing.T) {
 // even if it is interrupted.
 func TestManifestsLost(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	synctest.Test(t, func(t *testing.T) { // fake time, so the pauses of a stop take no real time
 		w := newWorld(t, "kubeadm-1.37.yaml", "")
 		part, err := NewPart(t.Context(), w.facts, ModeManifest, id)
@@ -207,6 +209,7 @@ func swapWorld(t *testing.T, manifest string, change ...string) (*world, *machin
 // After an interruption at any change, the exchange can be completed or undone.
 func TestSwapKilled(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	for name, manifest := range map[string][]string{
 		"kubeadm": {"kubeadm-1.37.yaml"}, "separate log directory": {"patched.yaml"}, "both below one volume": {"by-hand.yaml"},
 		"the log in the data directory": {"kubeadm-1.37.yaml", "--data-dir=/var/lib/etcd", "--data-dir=/var/lib/etcd\n    - --wal-dir=/var/lib/etcd/wal"},

@@ -282,6 +282,7 @@ func TestInstallFails(t *testing.T) {
 // TestInstallAgain checks that archivers keep their credentials and store settings, but no flags, if
 // install is called without credentials.
 func TestInstallAgain(t *testing.T) {
+	need.Long(t)
 	p, install := installing(t)
 	kit.Must(t, os.WriteFile("c.key", []byte(strings.Repeat("k", 32)), 0o600))
 	endpoint := os.Getenv("AWS_ENDPOINT_URL_S3")

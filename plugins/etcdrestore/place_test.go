@@ -39,6 +39,7 @@ func somewhere(t *testing.T, root, kubeconfig string) *node.NodeOptions {
 // TestPlace checks the output without a command in all situations.
 func TestPlace(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	const dead = "{apiVersion: v1, kind: Config, current-context: c, contexts: [{name: c, context: {cluster: k, user: u}}], clusters: [{name: k, cluster: {server: 'https://127.0.0.1:1'}}]}"
 	for name, tc := range map[string]struct {
 		node             bool

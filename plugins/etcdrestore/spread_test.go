@@ -219,6 +219,7 @@ func TestFetchBytes(t *testing.T) {
 // TestEstimateUpload checks that a slow link is measured with a small share of the file, unless the file is small.
 func TestEstimateUpload(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	for size, measured := range map[int]bool{1 << 20: false, 4 << 20: true} {
 		f, _ := someFile(t, size)
 		s := newSite(t)

@@ -11,6 +11,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/azuretest"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // TestAzure archives a cluster in Azure Blob Storage, restores an earlier state, and deletes it from the archive.
@@ -55,6 +56,7 @@ func TestAzure(t *testing.T) {
 //
 // Not parallel: it changes the environment.
 func TestAzureEmptied(t *testing.T) {
+	need.Long(t)
 	overwrite := func(s *azuretest.Server, name string) { s.Write(name, []byte("gone")) }
 	for name, tc := range map[string]struct {
 		settings azuretest.Settings

@@ -90,6 +90,7 @@ func TestRestoreInterruptedBySignal(t *testing.T) {
 // stays far below that.
 func TestRestoreMemory(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	need.Linux(t)
 	file := fixtureFile(t, fixture.Options{Keys: 50_000, Bytes: 300 << 20})
 	info, err := os.Stat(file)

@@ -16,7 +16,7 @@ import (
 
 var (
 	// basePrograms are installed wherever make test runs.
-	basePrograms = strings.Fields("go make sh /bin/sh bash cat cp echo env exec ls mkdir read sleep stat tar")
+	basePrograms = strings.Fields("go make sh /bin/sh bash cat cp echo env exec ls mkdir read sleep stat tar umask")
 	// rootPrograms and rootNames fail for an ordinary user.
 	rootPrograms = strings.Fields("chown chroot losetup mount nsenter unshare")
 	rootNames    = regexp.MustCompile(`^((os|unix|syscall)\.(Chown|Lchown|Chroot|Mount|Unshare|Credential)|Chroot:)$`)

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // mayReadText returns the functions that may search the text of an error or a hint, by why they have to.
@@ -36,6 +38,7 @@ func mayReadText() map[string][]string {
 // TestWording checks that a message can be reworded without a change of behavior.
 func TestWording(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	used := map[string]bool{}
 	for _, functions := range mayReadText() {
 		for _, function := range functions {

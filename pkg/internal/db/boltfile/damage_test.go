@@ -225,6 +225,7 @@ func TestManyFreePages(t *testing.T) {
 // TestTruncated truncates a database at and around every page boundary.
 func TestTruncated(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	path, _ := history(t, form{pageSize: 4096}, 4)
 	pages := int64(open(t, path).Meta().Pages)
 	for page := pages - 1; page >= 0; page-- {

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // TestReadsWhatBoltReads compares all functions that read with bbolt's own.
@@ -155,6 +157,7 @@ func TestBucketByName(t *testing.T) {
 // commit.
 func TestOlderMeta(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	for _, form := range forms() {
 		path, _ := history(t, form, 2)
 		slot := open(t, path).Meta().Slot

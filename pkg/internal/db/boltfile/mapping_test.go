@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // TestTruncatedWhileRead truncates the file during a scan. Any access to the mapping then faults, which must
@@ -92,6 +94,7 @@ func TestScanEndsWithItsContext(t *testing.T) {
 // TestResidentWindow reads 200 MB and checks how much of the mapping is resident.
 func TestResidentWindow(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	const pageSize, value, count = 4096, 100_000, 2100
 	path := t.TempDir() + "/db"
 	db := openBolt(t, path, form{pageSize: pageSize})

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"runtime"
 	"testing"
+
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // TestAgainstMap compares a set with a map during random additions and removals.
@@ -31,6 +33,7 @@ func TestAgainstMap(t *testing.T) {
 
 // TestMemoryPerKey checks that a set never needs more than 16 bytes per key, whatever its size.
 func TestMemoryPerKey(t *testing.T) {
+	need.Long(t)
 	set := New()
 	for i := range 700_000 {
 		set.Add(fmt.Appendf(nil, "/registry/events/default/event-%d", i))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 func create(t *testing.T, dir string, names ...string) {
@@ -24,6 +25,7 @@ func every(Path) bool { return true }
 // In every place, and after an interruption at any change, foreign files move to where Stale has announced.
 func TestForeignKilled(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	for name, p := range places() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -85,6 +85,7 @@ apt-mark hold kubeadm kubelet
 // A real apt takes the packages back with the printed commands, and they are held afterwards.
 func TestApt(t *testing.T) {
 	t.Parallel()
+	need.Long(t)
 	need.Program(t, "apt-get")
 	dir, apt := t.TempDir(), packageManagers()[0]
 	apt.repository = "root" + apt.repository
