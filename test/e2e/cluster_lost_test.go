@@ -43,6 +43,26 @@ func (f *fleet) testRejoined(t *testing.T) {
 	f.requireOneCluster(t)
 }
 
+// One command repairs a lost quorum, and then a lost member.
+func (f *fleet) testRecovered(t *testing.T) {
+	step(t, "lost quorum", func(t *testing.T) {
+		f.save(t)
+		f.lose(t)
+		requireRecovered(t, f.cluster(t, f.overSSH("recover", "--yes", "--accept", "unproven")...))
+		f.everyReady(t)
+		f.requireEverywhere(t, after())
+		f.requireAlive(t)
+	})
+	step(t, "lost member", func(t *testing.T) {
+		broken := f.Node(3)
+		broken.SpoilData(t)
+		awaitStatus(t, f.work, f.work.SSH(), "rejoin "+broken.Name)
+		requireRecovered(t, f.cluster(t, f.overSSH("recover", "--yes")...))
+		f.everyReady(t)
+		f.requireOneCluster(t)
+	})
+}
+
 // nodesVariable returns the line with which the runbooks begin.
 func (f *fleet) nodesVariable() string { return "NODES='" + strings.Join(f.work.SSH(), " ") + "'" }
 

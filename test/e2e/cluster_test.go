@@ -33,6 +33,7 @@ func testCluster(t *testing.T, o lab.Options) {
 		{"cut", f.testCut, true},
 		{"lost", f.testLost, false},
 		{"rejoined", f.testRejoined, false},
+		{"recovered", f.testRecovered, false},
 		{"upload", f.testUpload, true},
 	} {
 		if part.pods && f.Units() {

@@ -90,6 +90,21 @@ func (r *reader) requireValue(t *testing.T, value string) {
 	r.requireAlive(t)
 }
 
+// recoverDamagedDatabase repairs the only member with one command. Its WAL begins at a restore, so the older keys have to come
+// from the damaged database.
+func (s *scene) recoverDamagedDatabase(t *testing.T) {
+	r := &reader{scene: s, work: s.Workstation(t, programs())}
+	dir := hostPath(t, s.node.Manifests(t)["etcd.yaml"])
+	kit.Must(t, s.objects.Set(t.Context(), "kept", lastValue))
+	s.node.StopControlPlane(t)
+	changeDatabases(t, s.node.Disk(dir), func(db []byte) { clear(db[:2*os.Getpagesize()]) }) // both meta pages
+	s.node.StartControlPlane(t)
+	awaitStatus(t, r.work, r.work.SSH(), "damaged")
+	requireRecovered(t, r.work.Run(t, append([]string{plugin, "recover", "--yes", "--accept", "repair"}, r.work.SSH()...)...))
+	requireText(t, r.work.Shell(t, "kubectl -n shop get configmap kept -o yaml").Stdout, lastValue)
+	s.requireAlive(t)
+}
+
 func (r *reader) testCompleteRepair(t *testing.T) {
 	for range 10 { // so that the damaged page has no compacted record
 		kit.Must(t, r.objects.Clear(t.Context(), "kept"), r.objects.Set(t.Context(), "kept", strings.Repeat("x", 2000)))
