@@ -126,15 +126,8 @@ var ErrReport = errors.New("the report could not be written")
 // PrintDone prints the result of a command that has changed something. If that fails, the error
 // contains done, so that the user knows that the work is done.
 func (o *Options) PrintDone(streams Streams, done string, result Object) error {
-	if o.collect != nil {
-		o.collect(result)
-		return nil
-	}
 	if err := o.Print(streams.Out, result); err != nil {
 		return output.WithHint(fmt.Errorf("%s, but %w: %w", done, ErrReport, err), "check the state before you run the command again")
 	}
 	return nil
 }
-
-// Collect gives the results of procedures to a command that prints one summary of them. nil ends that.
-func Collect(o *Options, to func(Object)) { o.collect = to }

@@ -41,7 +41,6 @@ type Options struct {
 	connected  *ClusterOptions   // with which the command has connected to nodes; nil if it has not
 	detour     *detour           // nil if the command always connects directly
 	link       *apilink.Link     // to the API server; nil if no request is repeated
-	collect    func(Object)      // gets the results of PrintDone instead of the user; may be nil
 
 	Execute func(ctx context.Context, streams Streams, args []string) int // runs another command line
 }

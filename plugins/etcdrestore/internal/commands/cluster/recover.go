@@ -142,9 +142,8 @@ type recovering struct {
 
 func (o *RecoverOptions) recover(ctx context.Context, f *fleet.Fleet) error {
 	r := &recovering{RecoverOptions: o, fleet: f, begun: time.Now(), report: recoveryReport{TypeMeta: cli.Kind("Recovery"), Remedies: []*screen{}, Next: []string{}}}
-	cli.Collect(o.Options, r.collect)
 	err := r.applyAll(ctx)
-	if cli.Collect(o.Options, nil); r.report.Outcome == "" {
+	if r.report.Outcome == "" {
 		return err
 	}
 	return errors.Join(err, o.PrintDone(o.Streams, "recover has ended", r.report))

@@ -55,10 +55,11 @@ func withDefaults[Options interface{ AddFlags(*pflag.FlagSet) }](o Options) Opti
 }
 
 // own carries out a run that the next recover may continue without a question.
-func (s *screen) own(run string, do func() error) error {
+func (r *recovering) own(s *screen, run string, do func() (ending, error)) error {
 	s.Runs = append(s.Runs, run)
 	remedy.Remember(run)
-	err := do()
+	end, err := do()
+	r.record(end)
 	if err == nil {
 		remedy.Forget(run)
 	}
@@ -73,7 +74,7 @@ func (r *recovering) proceed(ctx context.Context, s *screen, chosen *remedy.Reme
 	if chosen.Kind == remedy.Rollback {
 		d, chosen.Rest = rollingBack(), true
 	}
-	err := s.own(chosen.Run, func() error { return targetOf(&r.ClusterOptions).workOn(ctx, o, r.fleet, chosen.Run, d) })
+	err := r.own(s, chosen.Run, func() (ending, error) { return targetOf(&r.ClusterOptions).workOn(ctx, o, r.fleet, chosen.Run, d) })
 	if undone := errors.Is(err, recovery.ErrNothingStopped) || errors.Is(err, workflow.ErrRolledBack); undone && ctx.Err() == nil {
 		r.Say("%v", err)
 		chosen.Rest = true // the first problem is back
@@ -94,7 +95,7 @@ func (r *recovering) rejoin(ctx context.Context, s *screen, chosen *remedy.Remed
 	for _, name := range chosen.Members {
 		plan, err := targetOf(&r.ClusterOptions).planRejoin(ctx, o, r.fleet, name)
 		if o.plane = nil; err == nil {
-			err = s.own(plan.id, plan.run)
+			err = r.own(s, plan.id, plan.run)
 		}
 		if err != nil {
 			return err
@@ -147,7 +148,7 @@ func (r *recovering) restore(ctx context.Context, s *screen, chosen *remedy.Reme
 			}
 		}
 		search.Uploaded = false
-		return s.own(plan.report().plan.ID(), func() error { return plan.run(ctx, withDefaults(newRunOptions(r.Streams, r.Options)), nil) })
+		return r.own(s, plan.report().plan.ID(), func() (ending, error) { return plan.run(ctx, withDefaults(newRunOptions(r.Streams, r.Options)), nil) })
 	})
 }
 
@@ -211,9 +212,9 @@ func (r *recovering) withPlan(ctx context.Context, request restore.Request, use 
 	return withPlan(ctx, &r.ClusterOptions, r.fleet, file, request, use)
 }
 
-// collect takes the result of a procedure. A restore has checked the control plane, so nothing follows it.
-func (r *recovering) collect(result cli.Object) {
-	restored, is := result.(clusterResult)
+// record adds the result of a run to the report. A restore has checked the control plane, so nothing follows it.
+func (r *recovering) record(end ending) {
+	restored, is := end.report.(clusterResult)
 	if !is || restored.Outcome != string(journal.Complete) {
 		return
 	}

@@ -106,7 +106,7 @@ type plannedRejoin struct {
 	id       string
 	report   cli.Object // nil if the run is resumed
 	question string
-	run      func() error // also reports the result
+	run      func() (ending, error)
 }
 
 func (o *RejoinOptions) rejoin(ctx context.Context, f *fleet.Fleet, name string) error {
@@ -127,7 +127,8 @@ func (o *RejoinOptions) rejoin(ctx context.Context, f *fleet.Fleet, name string)
 			return err
 		}
 	}
-	return plan.run()
+	end, err := plan.run()
+	return end.print(o.ClusterOptions, err)
 }
 
 func (onHosts) planRejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet, name string) (*plannedRejoin, error) {
@@ -135,15 +136,15 @@ func (onHosts) planRejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet,
 	if err != nil {
 		return nil, err
 	}
-	run := func() error {
+	run := func() (ending, error) {
 		end, err := plan.Run(ctx)
 		if errors.Is(err, transport.ErrConnection) && plan.New != nil {
 			remedy.Remember(plan.New.ID) // the hint may name recover
 		}
 		if err != nil {
-			return err
+			return ending{}, err
 		}
-		return printRejoin(o.ClusterOptions, plan.Node, end, false)
+		return finishRejoin(o.ClusterOptions, plan.Node, end, false)
 	}
 	if plan.Unfinished != nil {
 		return &plannedRejoin{id: plan.Unfinished.Name, run: run}, nil
@@ -151,8 +152,8 @@ func (onHosts) planRejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet,
 	return &plannedRejoin{plan.New.ID, results.RejoinPlan{Plan: plan.New}, "Stop the control plane of " + name + " and rejoin?", run}, nil
 }
 
-// printRejoin reports the result of a rejoin. back means that the user has requested a rollback.
-func printRejoin(o *cli.ClusterOptions, target transport.Node, s *runstate.Run, back bool) error {
+// finishRejoin returns the result of a rejoin. back means that the user has requested a rollback.
+func finishRejoin(o *cli.ClusterOptions, target transport.Node, s *runstate.Run, back bool) (ending, error) {
 	report := results.RejoinReport{
 		TypeMeta: cli.Kind("NodeRejoin"), Run: s.Name, Outcome: s.State, Member: s.Member, ClusterID: s.ClusterID,
 		DataDir: s.NewData, OldDataDir: cmp.Or(s.Aside, s.OldData),
@@ -162,10 +163,10 @@ func printRejoin(o *cli.ClusterOptions, target transport.Node, s *runstate.Run, 
 	}
 	if back && s.State == string(journal.RolledBack) {
 		report.DataDir, report.OldDataDir = s.OldData, ""
-		return o.PrintDone(o.Streams, "the rejoin is undone", report)
+		return ending{report, "the rejoin is undone"}, nil
 	}
 	if err := fleet.Failure(target, s, o.Command("rejoin "+output.Quote(s.Member)), "; or roll back: "+o.Command("rollback "+s.Name)); err != nil {
-		return err
+		return ending{}, err
 	}
-	return o.PrintDone(o.Streams, "the node has rejoined", report)
+	return ending{report, "the node has rejoined"}, nil
 }

@@ -39,7 +39,8 @@ func TestRejoinFollow(t *testing.T) {
 		}}
 		end, err := (&fleet.Solo{Fleet: cli.Fleet(o.ClusterOptions, nil), Node: n, ID: "d", Reconnect: o.Sync}).Follow(t.Context())
 		kit.Must(t, err)
-		if err := printRejoin(o.ClusterOptions, n, end, false); !errors.Is(err, want) || want == nil && err != nil {
+		result, err := finishRejoin(o.ClusterOptions, n, end, false)
+		if err := result.print(o.ClusterOptions, err); !errors.Is(err, want) || want == nil && err != nil {
 			t.Errorf("%s: %v", state, err)
 		}
 		if asked != 2 || strings.Count(progress.String(), "join/etcd") != 1 {

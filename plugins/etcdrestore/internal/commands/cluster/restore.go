@@ -117,25 +117,26 @@ func nothingPlanned(ctx context.Context, r restoration, err error) bool {
 }
 
 // confirmAndRun checks and shows the plan, asks for the confirmation, and restores. flags is a struct with settings.
-func confirmAndRun(ctx context.Context, streams cli.Streams, r restoration, yes bool, flags any, hooks []hook) error {
+func confirmAndRun(ctx context.Context, o *cli.ClusterOptions, r restoration, yes bool, flags any, hooks []hook) error {
 	err := r.check(ctx, true)
 	if nothingPlanned(ctx, r, err) {
 		return err
 	}
-	cli.Show(streams, r.report())
+	cli.Show(o.Streams, r.report())
 	if err != nil {
 		return err
 	}
 	if !yes {
-		fmt.Fprint(streams.ErrOut, r.report().stakes())
+		fmt.Fprint(o.Streams.ErrOut, r.report().stakes())
 	}
-	if err := cli.Confirm(ctx, streams, yes, r.question()); err != nil {
+	if err := cli.Confirm(ctx, o.Streams, yes, r.question()); err != nil {
 		return err
 	}
-	return r.run(ctx, flags, hooks)
+	end, err := r.run(ctx, flags, hooks)
+	return end.print(o, err)
 }
 
-func (r *plannedRestore) run(ctx context.Context, flags any, hooks []hook) error {
+func (r *plannedRestore) run(ctx context.Context, flags any, hooks []hook) (ending, error) {
 	progress := r.cluster.NewRunProgress(r.ID(), r.Names())
 	defer progress.Close()
 	options := runOptions(r.cluster, progress, flags)

@@ -107,17 +107,18 @@ func (onHosts) proceed(ctx context.Context, o *ResumeOptions, run string, d dire
 	return o.workOn(ctx, f, run, d)
 }
 
-func (onHosts) workOn(ctx context.Context, o *ResumeOptions, f *fleet.Fleet, run string, d direction) error {
-	return o.workOn(ctx, f, run, d)
+// workOn continues or undoes a run on hosts, and prints the result.
+func (o *ResumeOptions) workOn(ctx context.Context, f *fleet.Fleet, run string, d direction) error {
+	end, err := onHosts{}.workOn(ctx, o, f, run, d)
+	return end.print(&o.ClusterOptions, err)
 }
 
-// workOn finds the run on the nodes, and continues or undoes it.
-func (o *ResumeOptions) workOn(ctx context.Context, f *fleet.Fleet, run string, d direction) error {
+func (onHosts) workOn(ctx context.Context, o *ResumeOptions, f *fleet.Fleet, run string, d direction) (ending, error) {
 	over := o.Waiting("the nodes to list their runs")
 	defer over()
 	node, solo, err := f.FindSolo(ctx, run)
 	if err != nil {
-		return err
+		return ending{}, err
 	}
 	if solo != nil {
 		over()
@@ -133,19 +134,19 @@ func (o *ResumeOptions) workOn(ctx context.Context, f *fleet.Fleet, run string, 
 		if found != nil {
 			next += "; to undo the last run: " + o.Command("rollback "+found.Run+" --to-old-data")
 		}
-		return output.WithHint(err, "%s", next)
+		return ending{}, output.WithHint(err, "%s", next)
 	}
 	if err != nil {
-		return err
+		return ending{}, err
 	}
 	progress := o.NewRunProgress(found.Run, found.Names())
 	defer progress.Close()
 	result, err := d.restore(ctx, found, members, runOptions(&o.ClusterOptions, progress, o))
 	progress.Close()
-	err = finish(ctx, &o.ClusterOptions, f, result, nil, nil, err)
+	end, err := finish(ctx, &o.ClusterOptions, f, result, nil, nil, err)
 	missing := slices.DeleteFunc(slices.Clone(found.Members), func(name string) bool { return members[name] != nil })
 	fmt.Fprint(o.Streams.ErrOut, missingText(missing, f.Nodes, o.Command(d.verb+" "+found.Run)))
-	return err
+	return end, err
 }
 
 // missingText explains that no node has reported the part of these members in a run. A node that answers has no part if the
@@ -169,22 +170,22 @@ func missingText(missing []string, nodes *fleet.Nodes, again string) string {
 	return p.String()
 }
 
-// workOnSolo continues or undoes a run of one node, and reports the result.
-func (o *ResumeOptions) workOnSolo(ctx context.Context, f *fleet.Fleet, node transport.Node, r *runstate.Run, d direction) error {
+// workOnSolo continues or undoes a run of one node.
+func (o *ResumeOptions) workOnSolo(ctx context.Context, f *fleet.Fleet, node transport.Node, r *runstate.Run, d direction) (ending, error) {
 	end, err := d.solo(f, ctx, node, r, o.Timeout, o)
 	switch {
 	case err != nil:
-		return err
+		return ending{}, err
 	case r.IsA(noderejoin.Kind):
-		return printRejoin(&o.ClusterOptions, node, end, d.back)
+		return finishRejoin(&o.ClusterOptions, node, end, d.back)
 	case end.State == string(journal.RolledBack) && d.back:
 		o.Note(node.Name() + " was rolled back")
-		return nil
+		return ending{}, nil
 	case end.State == string(journal.Complete):
 		o.Note(node.Name() + " is finished. Continue with the other machines: " + o.Program + " rebuild --help")
-		return nil
+		return ending{}, nil
 	case end.State == string(journal.RolledBack): // the arguments of the rebuild are not known here
-		return fleet.Failure(node, end, o.Program+" rebuild --help", "")
+		return ending{}, fleet.Failure(node, end, o.Program+" rebuild --help", "")
 	}
-	return fleet.Failure(node, end, o.Command(d.verb+" "+r.Name), "")
+	return ending{}, fleet.Failure(node, end, o.Command(d.verb+" "+r.Name), "")
 }

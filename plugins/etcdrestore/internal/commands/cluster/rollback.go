@@ -100,7 +100,7 @@ func (o *RollbackOptions) toOldData(ctx context.Context, run string) error {
 	}
 	request, err := targetOf(&o.ClusterOptions).oldData(ctx, o, f, run)
 	request.Ignore = olddata.OtherChecks(o.IgnorePreflight)
-	use := func(r restoration) error { return confirmAndRun(ctx, o.Streams, r, o.Yes, o, nil) }
+	use := func(r restoration) error { return confirmAndRun(ctx, &o.ClusterOptions, r, o.Yes, o, nil) }
 	if request.Loan != nil {
 		defer o.Disconnect(f.Nodes)
 		defer request.Loan.Drop(ctx)

@@ -183,6 +183,6 @@ func (o *RunOptions) Run(ctx context.Context) error {
 			}
 			return errors.Join(o.Print(o.Streams.Out, r.report()), err)
 		}
-		return confirmAndRun(ctx, o.Streams, r, o.Yes, o, o.hooks)
+		return confirmAndRun(ctx, &o.ClusterOptions, r, o.Yes, o, o.hooks)
 	})
 }

@@ -21,11 +21,11 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
-// finish reports the result of a run. If the run is complete, it checks the control plane. If the run
+// finish returns the result of a run. If the run is complete, it checks the control plane. If the run
 // has ended, it removes the copied files from the nodes.
-func finish(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, result *recovery.Result, plan *recovery.Plan, plane *topology.ControlPlane, err error) error {
+func finish(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, result *recovery.Result, plan *recovery.Plan, plane *topology.ControlPlane, err error) (ending, error) {
 	if result == nil {
-		return err
+		return ending{}, err
 	}
 	var excluded, destroyed []string
 	if plan != nil {
@@ -72,9 +72,9 @@ func finish(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, result *
 		if r.Stopped != nil { // else the error contains everything
 			cli.Show(o.Streams, r)
 		}
-		return err
+		return ending{}, err
 	}
-	return errors.Join(err, o.PrintDone(o.Streams, "run "+result.Run+" is finished", r))
+	return ending{r, "run " + result.Run + " is finished"}, err
 }
 
 // clusterResult is the output of run -o json.

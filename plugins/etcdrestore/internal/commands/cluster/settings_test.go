@@ -157,7 +157,8 @@ func TestSettingsArrive(t *testing.T) {
 		"run": {settings.Run, run, encoded(nodePlan), false, func(ctx context.Context, w *realNode) error {
 			plan := &recovery.Plan{APIVersion: recovery.APIVersion, Kind: recovery.Kind, Decision: d, Nodes: map[string]noderestore.Part{"cp1": nodePlan.Node}}
 			planned := &restore.Plan{Plan: plan, Members: recovery.Nodes{"cp1": w}, Request: restore.Request{Snapshot: w.plan}, File: new(snapshot.File)}
-			return (&plannedRestore{Plan: planned, cluster: &run.ClusterOptions, fleet: fleettest.New(w)}).run(ctx, run, nil)
+			_, err := (&plannedRestore{Plan: planned, cluster: &run.ClusterOptions, fleet: fleettest.New(w)}).run(ctx, run, nil)
+			return err
 		}},
 		"resume": {settings.Resume, resumed, encoded(nodePlan), true, func(ctx context.Context, w *realNode) error {
 			return resumed.workOn(ctx, fleettest.New(w), "", resuming())

@@ -45,7 +45,7 @@ func (p plannedSet) question() string {
 	return "Scale " + p.fleet.Set.String() + " to zero and restore?"
 }
 
-func (p plannedSet) run(ctx context.Context, flags any, hooks []hook) error {
+func (p plannedSet) run(ctx context.Context, flags any, hooks []hook) (ending, error) {
 	options := setOptions(flags)
 	announce, warn := func(when string) { p.cluster.Note("hook " + when) }, func(err error) { p.cluster.Say("warning: %v", err) }
 	options.Hooks = &hookRunner{hooks, p.ID(), p.Names(), p.cluster.Streams.ErrOut, announce, warn}
@@ -58,11 +58,11 @@ func setOptions(flags any) stateful.Options {
 	return settings.With(stateful.Options{Serve: 3 * time.Minute, Sync: 30 * time.Minute}, flags)
 }
 
-// finishSet reports the result of a run. If a restore is complete, it checks the members.
-func finishSet(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, result *stateful.Result, err error) error {
+// finishSet returns the result of a run. If a restore is complete, it checks the members.
+func finishSet(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, result *stateful.Result, err error) (ending, error) {
 	switch {
 	case result == nil, err != nil && result.Rejoin != nil:
-		return err
+		return ending{}, err
 	case result.Rejoin == nil:
 		return finish(ctx, o, f, &result.Result, nil, nil, err)
 	}
@@ -73,7 +73,7 @@ func finishSet(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, resul
 	if report.Outcome == string(journal.Complete) {
 		report.OldDataDir = p.OldDataDir
 	}
-	return o.PrintDone(o.Streams, "run "+p.ID+" is finished", report)
+	return ending{report, "run " + p.ID + " is finished"}, nil
 }
 
 // proceed starts no work pod. The steps start those that they need.
@@ -84,10 +84,11 @@ func (inSet) proceed(ctx context.Context, o *ResumeOptions, run string, d direct
 	}
 	f := cli.Fleet(&o.ClusterOptions, fleet.Unstarted(set))
 	defer o.Disconnect(f.Nodes)
-	return inSet{}.workOn(ctx, o, f, run, d)
+	end, err := inSet{}.workOn(ctx, o, f, run, d)
+	return end.print(&o.ClusterOptions, err)
 }
 
-func (inSet) workOn(ctx context.Context, o *ResumeOptions, f *fleet.Fleet, run string, d direction) error {
+func (inSet) workOn(ctx context.Context, o *ResumeOptions, f *fleet.Fleet, run string, d direction) (ending, error) {
 	result, err := stateful.Proceed(ctx, f, run, setOptions(o), d.back)
 	return finishSet(ctx, &o.ClusterOptions, f, result, err)
 }
@@ -119,7 +120,7 @@ func (inSet) planRejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet, p
 	if err != nil {
 		return nil, err
 	}
-	return &plannedRejoin{plan.ID, setRejoinPlan{plan}, "Delete the pod " + pod + " and let it rejoin?", func() error {
+	return &plannedRejoin{plan.ID, setRejoinPlan{plan}, "Delete the pod " + pod + " and let it rejoin?", func() (ending, error) {
 		result, err := plan.Run(ctx, f, setOptions(o))
 		return finishSet(ctx, o.ClusterOptions, f, result, err)
 	}}, nil

@@ -20,8 +20,8 @@ type target interface {
 	plan(context.Context, *fleet.Fleet, *snapshot.File, restore.Request) (restoration, error)
 	// proceed continues or undoes a run. "" is the unfinished one.
 	proceed(ctx context.Context, o *ResumeOptions, run string, d direction) error
-	// workOn is proceed with existing connections.
-	workOn(ctx context.Context, o *ResumeOptions, f *fleet.Fleet, run string, d direction) error
+	// workOn is like proceed, but uses existing connections, and returns the result.
+	workOn(ctx context.Context, o *ResumeOptions, f *fleet.Fleet, run string, d direction) (ending, error)
 	// oldData saves the data that a run has replaced, and returns the request that restores it.
 	oldData(ctx context.Context, o *RollbackOptions, f *fleet.Fleet, run string) (restore.Request, error)
 	planRejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet, name string) (*plannedRejoin, error)
@@ -48,6 +48,6 @@ type restoration interface {
 	check(ctx context.Context, compare bool) error
 	report() clusterPlanReport
 	question() string
-	// run restores, and reports the result. flags is a struct with settings.
-	run(ctx context.Context, flags any, hooks []hook) error
+	// run restores. flags is a struct with settings.
+	run(ctx context.Context, flags any, hooks []hook) (ending, error)
 }
