@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/effect"
 	"github.com/etcd-restore/etcd-restore/internal/base/runner"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
@@ -115,8 +116,11 @@ func (c *ControlPlane) protect() (clauses []string) {
 	}
 	var steps []Step
 	for _, n := range c.votersIn(Damaged) {
-		if n.Report.Data.Remains != nil {
-			steps = append(steps, n.Report.stopRestarts(n.Name)...)
+		if n.Report.Data.Remains == nil {
+			continue
+		}
+		for _, s := range n.Report.stopRestarts(n.Name) {
+			steps = append(steps, c.withEffect(effect.StopsRestarts, s))
 		}
 	}
 	if len(steps) == 0 {

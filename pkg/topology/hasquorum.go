@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/effect"
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
 )
 
@@ -85,11 +86,11 @@ func (c *ControlPlane) freeSpace(full *Report) {
 	slices.SortStableFunc(members, func(a, b *Node) int { return cmp.Compare(leads(a), leads(b)) })
 	for _, s := range full.freeSpace() {
 		if s.Arg != defragment {
-			c.step(s.Do, "", s.Arg)
+			c.act(effect.FreesSpace, s)
 			continue
 		}
 		for _, n := range members {
-			c.step(s.Do, n.Name, s.Arg)
+			c.act(effect.FreesSpace, Step{s.Do, n.Name, s.Arg})
 		}
 	}
 }

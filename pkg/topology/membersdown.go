@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/effect"
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 )
@@ -66,9 +67,8 @@ func (c *ControlPlane) rejoin(n *Node) {
 
 // startKubelet adds the steps that start the kubelet of a node.
 func (c *ControlPlane) startKubelet(n *Node) {
-	for _, command := range n.Report.startKubelet() {
-		c.step(DoOn, n.Name, command)
-	}
+	c.stepsOn(n, commands(n.Report.startRuntime()...))
+	c.act(effect.StartsKubelet, Step{DoOn, n.Name, startKubelet})
 }
 
 // startAgain adds the steps for members that only have to be started.

@@ -26,7 +26,7 @@ func (r *Report) staleCache() []problem {
 // kill returns the command that restarts a component immediately. After SIGTERM, an API server would serve its open watches
 // for another minute.
 func (r *Report) kill(component string) string {
-	return cmp.Or(r.runner(component).Command(runner.RestartNoWait), "pkill -KILL -f '^([^ ]*/)?"+component+" ' || true") // it may have ended already
+	return cmp.Or(r.runner(component).Command(runner.RestartNoWait), r.restartContainers(component))
 }
 
 // restartClients returns the steps that restart the controllers and the kubelet of the node.

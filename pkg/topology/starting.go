@@ -2,15 +2,11 @@ package topology
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/runner"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
 )
-
-// endPods ends the programs of the control plane. The kubelet starts them again.
-var endPods = "pkill -f '^(" + strings.Join(Components(), "|") + ") '"
 
 const (
 	kubeletLog     = "journalctl -u kubelet -n 50"
@@ -88,9 +84,12 @@ func (r *Report) wakeEtcd() string {
 
 // startKubelet returns the commands that start the kubelet, and first the container runtime if it is
 // down.
-func (r *Report) startKubelet() []string {
-	if r.Runtime.Error != "" {
-		return []string{"systemctl restart " + cri.Unit(r.Runtime.Endpoint), startKubelet}
+func (r *Report) startKubelet() []string { return append(r.startRuntime(), startKubelet) }
+
+// startRuntime returns the command that starts the container runtime, if it is down.
+func (r *Report) startRuntime() []string {
+	if r.Runtime.Error == "" {
+		return nil
 	}
-	return []string{startKubelet}
+	return []string{"systemctl restart " + cri.Unit(r.Runtime.Endpoint)}
 }

@@ -124,7 +124,7 @@ func (r *Report) mount() (steps []Step) {
 	if restart := r.Etcd.Runner().Command(runner.Restart); restart != "" {
 		return append(steps, Step{Do: DoOn, Arg: restart})
 	}
-	return append(steps, commands(endPods, restartKubelet)...)
+	return append(steps, commands(r.restartContainers(Components()...), restartKubelet)...)
 }
 
 // mounted returns the advice for a node with file systems that are not mounted.

@@ -55,7 +55,6 @@ func suggested() map[string]string {
 		"mount -":                          "TestRemedies",
 		"mv %s":                            "TestSuggestions",
 		"mv -":                             "TestSuggestions",
-		"pkill":                            "TestAdviceOnMachines",
 		"poweroff":                         "TestAdvice",
 		"rm %s":                            "(removes what could not be removed)",
 		"sed -":                            "TestSuggestionsOnCertificates",

@@ -68,6 +68,7 @@ func Table() []Row {
 		fleet        = "plugins/etcdrestore/internal/procedures/fleet"
 		archivers    = "plugins/etcdrestore/internal/procedures/archivers"
 		english      = "internal/base/english"
+		effect       = "internal/base/effect"
 		history      = "internal/base/history"
 		nodepath     = "internal/base/nodepath"
 		filemode     = "internal/base/filemode"
@@ -205,6 +206,7 @@ func Table() []Row {
 		{fact, nil, ground()},
 		{"internal/base/rules", nil, ground()},
 		{runsettings, nil, ground()},
+		{effect, nil, ground()},
 		{history, nil, ground()},
 		{nodepath, nil, ground()},
 		{filemode, nil, ground()},
@@ -274,7 +276,7 @@ func Table() []Row {
 		{foreign, []string{durable}, silent()},
 		{barrier, []string{foreign, durable, mounts, datadir, journal}, silent()},
 		{node, []string{podmember, disk, bucket, barrier, components, archstatus, schema, snapshot, datadir, logcheck, repair, evidence, etcdclient, staticpod, kubeadm, nodebackup, unitfile, systemd, process, layout, mounts, identity, journal, cri, kubelet, apiserver, localapi}, live()},
-		{topology, []string{history, repair, kubelist, nodepath, schema, english, barrier, components, fact, archstatus, jsonfield, etcdclient, consistency, revision, snapshot, datadir, evidence, staticpod, kubeadm, systemd, layout, mounts, identity, cri, node}, live()},
+		{topology, []string{effect, history, repair, kubelist, nodepath, schema, english, barrier, components, fact, archstatus, jsonfield, etcdclient, consistency, revision, snapshot, datadir, evidence, staticpod, kubeadm, systemd, layout, mounts, identity, cri, node}, live()},
 		{preflight, []string{history, identity, keyspace, etcdca, components, topology, machines, durable, schema, membership, snapshot, datadir, restore, encryption, enccheck, staticpod, kubeadm, unitfile, layout, cri, journal, apiserver, rendezvous, node}, silent()},
 		{noderun, []string{
 			english, logerror,
@@ -347,7 +349,7 @@ func Table() []Row {
 		}, silent()},
 		{procedures + "/save", []string{nodepath, fleet, nodeapi, salvage, snapshot, topology, transport}, silent()},
 		{procedures + "/restore", []string{spread, nodepath, nodeapi, transport, fleet, journal, preflight, recovery, restore, snapshot, topology}, silent()},
-		{procedures + "/remedy", []string{history, nodepath, nodeapi, fleet, procedures + "/restore", procedures + "/save", datadir, jsonfield, preflight, revision, salvage, snapshot, topology, transport}, silent()},
+		{procedures + "/remedy", []string{effect, history, nodepath, nodeapi, fleet, procedures + "/restore", procedures + "/save", datadir, jsonfield, preflight, revision, salvage, snapshot, topology, transport}, silent()},
 		{procedures + "/olddata", []string{
 			fleet, nodeapi, runstate, journal, noderest, recovery, salvage, shellword, transport,
 		}, silent()},

@@ -4,6 +4,4 @@ package runner
 const (
 	StartKubelet = "systemctl start kubelet"
 	StopKubelet  = "systemctl stop kubelet"
-	// StopStaticEtcd stops a member until its kubelet is started.
-	StopStaticEtcd = StopKubelet + "; crictl stop $(crictl ps -q --name etcd)"
 )

@@ -98,7 +98,7 @@ func TestAdviceForWaitingEtcd(t *testing.T) {
 	o.SSHSudo = true
 	got := advice{ClusterOptions: &o.ClusterOptions}.Commands(plane)
 	want := []string{
-		"ssh 10.0.0.1 " + output.Quote("sudo sh -c 'systemctl stop kubelet; crictl stop $(crictl ps -q --name etcd)'"),
+		"ssh 10.0.0.1 " + output.Quote("sudo sh -c 'systemctl stop kubelet; crictl stop etcd-01234567'"),
 		o.Command("save " + snapshotName(plane) + " --tail include"),
 		"ssh 10.0.0.1 sudo systemctl start kubelet",
 		o.Command("plan " + snapshotName(plane)),

@@ -131,7 +131,7 @@ func TestNodesWithoutEtcd(t *testing.T) {
 		},
 		"all certificates have expired": {
 			"no API", func(r *topology.Report) { r.Certificates = []topology.Certificate{client, server} }, topology.StateDegraded,
-			[]string{"# on the host of etcd", "kubeadm certs renew apiserver-etcd-client", "# then", on + "'sh -ec", on + "'pkill", on + "systemctl restart kubelet"},
+			[]string{"# on the host of etcd", "kubeadm certs renew apiserver-etcd-client", "# then", on + "'sh -ec", on + "'crictl stop", on + "systemctl restart kubelet"},
 		},
 		"etcd's CA has expired": {
 			"no API", func(r *topology.Report) { r.Certificates[0].AuthorityExpired = true }, topology.StateDegraded,

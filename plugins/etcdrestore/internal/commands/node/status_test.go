@@ -354,7 +354,7 @@ func TestVerdict(t *testing.T) {
 		"all expired, etcd runs": {func(f *node.Facts) {
 			expire(f)
 			f.Live = node.Live{Err: errors.New("tls: expired certificate")}
-		}, topology.StateDown, "no restore is needed", "kubelet-client-current.pem\npkill "},
+		}, topology.StateDown, "no restore is needed", "kubelet-client-current.pem\ncrictl stop "},
 		"all expired, etcd is down": {func(f *node.Facts) {
 			expire(f)
 			f.Live, f.Data.Running = node.Live{Err: syscall.ECONNREFUSED}, false

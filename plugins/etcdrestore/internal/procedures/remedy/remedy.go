@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/runner"
+	"github.com/etcd-restore/etcd-restore/internal/base/effect"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 )
 
@@ -132,7 +132,7 @@ func (r *Remedy) chooseMembers() {
 	for i, s := range steps {
 		n := r.Plane.Node(s.Node)
 		switch {
-		case startsKubelet(s) && i+1 < len(steps) && steps[i+1] == topology.Step{Do: topology.DoRejoin, Node: s.Node}:
+		case r.Plane.EffectOf(s) == effect.StartsKubelet && i+1 < len(steps) && steps[i+1] == topology.Step{Do: topology.DoRejoin, Node: s.Node}:
 			r.Start = append(r.Start, n.Name)
 		case s.Do == topology.DoRejoin && n != nil && n.Report != nil:
 			r.Kind, r.Members = Rejoin, append(r.Members, n.Name)
@@ -151,14 +151,15 @@ func (r *Remedy) chooseRestore(argument bool) {
 	}
 	v := r.Plane.Verdict
 	for i, s := range v.Steps {
-		switch n := r.Plane.Node(s.Node); {
+		n := r.Plane.Node(s.Node)
+		switch does := r.Plane.EffectOf(s); {
 		case s.Do == topology.DoSave && (s.Node == "" || argument): // with a node: a client has deleted the keys, see Deleted
 		case s.Do == topology.DoSalvage, s.Do == topology.DoFetch, i > 0 && v.Steps[i-1].Do == topology.DoFetch: // of Verdict.Older
-		case s.Do == topology.DoStop, stops(s, n) && n.State == topology.Damaged:
+		case does == effect.StopsRestarts:
 			r.Protect = append(r.Protect, s)
-		case stops(s, n):
+		case does == effect.StopsEtcd:
 			r.Stop = append(r.Stop, n.Name)
-		case startsKubelet(s):
+		case does == effect.StartsKubelet:
 			if !n.Report.Kubelet.Running {
 				r.Start = append(r.Start, n.Name)
 			}
@@ -172,16 +173,6 @@ func (r *Remedy) chooseRestore(argument bool) {
 			return
 		}
 	}
-}
-
-func startsKubelet(s topology.Step) bool {
-	return s.Do == topology.DoOn && s.Arg == runner.StartKubelet
-}
-
-// stops reports whether a step stops the etcd of its node n, or its restarts.
-func stops(s topology.Step, n *topology.Node) bool {
-	return s.Do == topology.DoOn && s.Arg != "" && n != nil && n.Report != nil &&
-		slices.Contains([]string{runner.StopKubelet, runner.StopStaticEtcd, n.Report.Etcd.Runner().Command(runner.Stop)}, s.Arg)
 }
 
 // Deleted reports whether a client has deleted the keys. An archive then has that deletion, too, so only the user can name
