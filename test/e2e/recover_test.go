@@ -50,7 +50,7 @@ func TestRecover(t *testing.T) {
 		awaitStatus(t, r.work, r.work.SSH(), "quorum lost")
 		accepted := command + " --yes --accept unproven"
 		p := r.work.Start(t, strings.Fields(accepted)...)
-		p.Until(t, "stop/containers")
+		p.Until(t, "stop: stopping")
 		p.Kill()
 		other := r.work.Run(t, "bash", "-c", "XDG_CACHE_HOME=$PWD/other "+accepted)
 		requireCode(t, refused, other)

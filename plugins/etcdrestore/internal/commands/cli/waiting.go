@@ -68,10 +68,20 @@ func (o *ClusterOptions) Say(format string, args ...any) {
 // NewRunProgress returns the display for a run on the nodes with these names. The caller has to close it.
 func (o *ClusterOptions) NewRunProgress(run string, names []string) *display.RunProgress {
 	viaAPI := func(name string) bool { return len(o.SSH) == 0 || slices.Contains(o.inPods, name) }
-	return display.NewCluster(o.Streams.ErrOut, o.Progress, run, names, viaAPI)
+	return o.withDetail(display.NewCluster(o.Streams.ErrOut, o.Progress, run, names, viaAPI))
 }
 
 // NewNodeProgress returns the display for a run on one node. The caller has to close it.
 func (o *Options) NewNodeProgress(streams Streams) *display.RunProgress {
-	return display.NewNode(streams.ErrOut, o.Progress)
+	return o.withDetail(display.NewNode(streams.ErrOut, o.Progress))
+}
+
+// BeBrief reduces the progress of a command's runs to one line for each phase.
+func BeBrief(o *Options) { o.brief = true }
+
+func (o *Options) withDetail(p *display.RunProgress) *display.RunProgress {
+	if o.brief {
+		p.Brief()
+	}
+	return p
 }

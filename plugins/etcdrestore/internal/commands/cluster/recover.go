@@ -120,6 +120,7 @@ func (o *RecoverOptions) Run(ctx context.Context) error {
 			return err
 		}
 	}
+	cli.BeBrief(o.Options)
 	o.Workers = true
 	o.Pods.Patience, o.SurveyTimeout = fleet.Timeout, fleet.Timeout
 	over := o.Waiting("the nodes to answer")

@@ -38,6 +38,9 @@ type RunProgress struct {
 	block *Block // used on a terminal
 	rest  []byte // incomplete line of a hook's output
 
+	brief     bool
+	announced map[string]bool // the phases that a brief display has printed
+
 	copying bool // the terminal shows the progress of a copy instead
 
 	said    time.Time     // time of the last output
@@ -65,6 +68,7 @@ func NewNode(w io.Writer, mode progress.Mode) *RunProgress {
 
 func newRunProgress(c *RunProgress) *RunProgress {
 	c.stop, c.nodes, c.begun, c.block = make(chan struct{}), map[string]*nodeProgress{}, time.Now(), NewBlock(c.w)
+	c.announced = map[string]bool{}
 	c.spoken()
 	for _, name := range c.names {
 		c.nodes[name] = &nodeProgress{}
@@ -97,7 +101,13 @@ func (c *RunProgress) tick() {
 }
 
 // spoken stores the time of an output.
-func (c *RunProgress) spoken() { c.said, c.silence = time.Now(), Silence }
+func (c *RunProgress) spoken() {
+	c.said = time.Now()
+	c.silence = Silence
+	if c.brief {
+		c.silence = Reminder
+	}
+}
 
 // remind prints the current step of each node.
 func (c *RunProgress) remind() {
@@ -144,6 +154,7 @@ func (c *RunProgress) Phase(name string) {
 		c.json(phaseLine{"phase", c.run, name})
 	case progress.Plain:
 		fmt.Fprintf(c.w, "%s: %s\n", name, phaseWords(name))
+		c.announced[name] = true
 	case progress.Bar:
 		c.draw("")
 	}
@@ -169,6 +180,9 @@ func (c *RunProgress) Sent(node string, done, size int64) {
 		return
 	}
 	n.done, n.size = done, size
+	if c.brief { // the reminders have the figures
+		return
+	}
 	if now := time.Now(); done == size || now.Sub(n.told) >= 5*time.Second {
 		n.told = now
 		c.spoken()
@@ -213,7 +227,11 @@ func (c *RunProgress) Node(s runstate.Status) {
 		c.json(nodeLine{"node", s})
 	case c.mode == progress.JSON && isNext(before, s):
 		c.json(newStepLine(before, s))
-	case c.mode == progress.Bar && !c.one, line == "":
+	case c.mode == progress.Bar && !c.one:
+		c.draw("")
+	case c.brief && isRoutine(s):
+		c.announce(s)
+	case line == "":
 		c.draw("")
 	default:
 		c.say(c.prefix(s.Node) + line)

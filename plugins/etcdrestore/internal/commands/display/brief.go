@@ -1,0 +1,57 @@
+package display
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
+	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/progress"
+)
+
+// Brief makes the display print one line for each phase, instead of one for each step of each node. It still prints problems,
+// and reminders during a long phase. JSON does not change.
+func (c *RunProgress) Brief() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.brief = c.mode != progress.JSON
+	c.spoken()
+}
+
+// isRoutine reports whether a brief display omits a change of a node, because its work goes as planned.
+func isRoutine(s runstate.Status) bool {
+	if s.Outcome != "" {
+		return s.Outcome == string(journal.Complete)
+	}
+	inContact := s.Lost == "" && s.Absent == ""
+	return inContact && !s.Still && s.Event != string(journal.Failed)
+}
+
+// announce prints the line for the phase of a node, if it is the first one to reach it.
+func (c *RunProgress) announce(s runstate.Status) {
+	phase := s.Phase
+	if s.GoingBack {
+		phase = "back"
+	}
+	if phase == "" || c.announced[phase] {
+		return
+	}
+	c.announced[phase] = true
+	line := phase + ": " + cmp.Or(nodePhaseWords(phase), phaseWords(phase))
+	c.say(output.Clean(strings.TrimSuffix(line, ": ")))
+}
+
+// nodePhaseWords returns a description of a phase in a journal, or "".
+func nodePhaseWords(phase string) string {
+	return map[string]string{
+		"stop":         "stopping the old etcd",
+		"cutover":      "switching to the new data",
+		"join":         "copying the data from the other members",
+		"start":        "starting with the new data",
+		"verify":       "waiting until the new data is served",
+		"post-restore": "finishing",
+		"post-rejoin":  "finishing",
+		"back":         "rolling back",
+	}[phase]
+}

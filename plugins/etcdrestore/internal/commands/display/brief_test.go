@@ -1,0 +1,42 @@
+package display
+
+import (
+	"bytes"
+	"testing"
+	"testing/synctest"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/progress"
+)
+
+func TestBrief(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var out bytes.Buffer
+		nodes := []string{"cp1", "cp2", "cp3"}
+		c := NewCluster(&out, progress.Plain, "run", nodes, nil)
+		c.Brief()
+		c.Phase("stage")
+		for _, node := range nodes {
+			c.Sent(node, 10, 10)
+			for _, step := range [][2]string{{"stage", "data"}, {"stop", "manifests"}, {"stop", "containers"}} {
+				c.Node(runstate.Status{Node: node, Phase: step[0], Step: step[1], Event: "done"})
+			}
+		}
+		c.Node(runstate.Status{Node: "cp2", Phase: "start", Step: "etcd", Event: "failed", Error: "it hangs"})
+		c.Node(runstate.Status{Node: "cp2", Phase: "stop", Step: "containers", Event: "undone", GoingBack: true})
+		c.Node(runstate.Status{Node: "cp2", Outcome: "rolled back"})
+		c.Close()
+		want := `stage: preparing new data, nothing is stopped
+stop: stopping the old etcd
+cp2          failed    start/etcd                      it hangs
+back: rolling back
+cp2          rolled back
+`
+		if diff := cmp.Diff(want, out.String()); diff != "" {
+			t.Errorf("-want +got\n%s", diff)
+		}
+	})
+}
