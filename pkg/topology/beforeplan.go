@@ -82,20 +82,18 @@ func (c *ControlPlane) BeforePlan() Do {
 	return ""
 }
 
-// ToLeaveOut returns the nodes that would block a restore, and those that the user has excluded. It returns a member
-// in destroyed only if it serves an empty cluster while other nodes have the data. Only the user can decide that any
-// other member will never run with its data again.
+// ToLeaveOut returns the nodes that would block a restore, and those that the user has excluded. destroyed has
+// the members of Choice.Destroyed: only the user can decide that a member will never run with its data again.
 func (c *ControlPlane) ToLeaveOut() (excluded, destroyed []string) {
 	for _, n := range c.Nodes {
-		hollow := n.State == Emptied && c.Verdict.Salvage != nil
 		blocks := slices.ContainsFunc(c.Findings, func(f Finding) bool {
 			return f.Node == n.Name && f.Blocks && slices.Contains([]Kind{NodeUnreachable, NodeWithout, MemberWithout, ClusterOther}, f.Kind)
 		})
-		if n.Excluded || hollow || blocks {
+		if n.Excluded || blocks {
 			excluded = append(excluded, n.Name)
 		}
-		if hollow && n.Voter() {
-			destroyed = append(destroyed, n.Name)
+		if n.destroyed {
+			destroyed = append(destroyed, n.oldMember().Name)
 		}
 	}
 	return excluded, destroyed
@@ -117,7 +115,7 @@ func (c *ControlPlane) servingOutside() (nodes []*Node) {
 // mayContinue returns the voters that a restore leaves out, if the old cluster could continue with them (I6). The
 // members in gone count as destroyed. Like plan, it tries the list of members of every node.
 func (c *ControlPlane) mayContinue(gone []string) []string {
-	if hidden := c.hiddenNodes(true); len(hidden) >= c.Verdict.Quorum {
+	if hidden := existing(c.hiddenNodes(c.knowsMembers())); len(hidden) >= c.Verdict.Quorum {
 		return names(hidden)
 	}
 	if c.inPods() {
@@ -140,6 +138,11 @@ func (c *ControlPlane) mayContinue(gone []string) []string {
 		}
 	}
 	return nil
+}
+
+// knowsMembers reports whether the data of a node shows who the members are. Otherwise, each hidden node may be one.
+func (c *ControlPlane) knowsMembers() bool {
+	return slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.Report != nil && len(n.Report.OldMembers()) > 0 })
 }
 
 // oldQuorum returns the old voters that are neither planned nor gone, if they could form a quorum.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/effect"
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/nodepath"
@@ -118,7 +119,9 @@ func (c *ControlPlane) remains() (texts []string) {
 		texts = append(texts, s.text)
 	}
 	if len(sources) > 0 {
-		c.Verdict.Steps = append(c.Verdict.Steps, sources[0].steps...)
+		for _, s := range sources[0].steps {
+			c.act(effect.Restores, s)
+		}
 	} else if c.step(DoPlan, "", best); best == "" {
 		texts = append(texts, "take the newest snapshot that you have")
 	}

@@ -138,6 +138,8 @@ type EtcdPod struct {
 type Choice struct {
 	Exclude []string // nodes that are left out
 	Members string   // NAME=URL,...; replaces all other sources
+
+	Destroyed []string // members that will never run with their data again: names, hosts, peer URLs or IDs
 }
 
 // Labels that kubeadm sets on nodes and pods of the control plane.

@@ -78,7 +78,8 @@ func (c *ControlPlane) undetermined() bool {
 	}
 	anew := slices.DeleteFunc(c.emptied(), func(n *Node) bool { return !n.Report.anew() })
 	voters := len(anew) == 0 && v.Voters > 0 // else the cluster may have had other members
-	nodes, hidden := c.mayServe(voters), c.hiddenNodes(voters)
+	nodes := existing(c.mayServe(voters))
+	hidden := existing(c.hiddenNodes(voters))
 	if others := c.runningOthers(); len(others) > 0 {
 		v.State = StateUnknown
 		v.Message = fmt.Sprintf("An etcd with the data of another cluster runs on %s, and it is not known whether it serves.", english.List(names(others)))

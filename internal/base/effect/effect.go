@@ -10,5 +10,7 @@ const (
 	StartsKubelet               // of the step's node
 	StopsEtcd                   // which has locked its data, and does not serve
 	StopsRestarts               // of a crash-looping etcd, which could overwrite what a repair needs
+	Restores                    // it gets the data for a restore, or plans that restore
+	LastResort                  // the note with the condition for a restore
 	FreesSpace                  // in the database: a compaction, a defragmentation, or the end of the alarm
 )

@@ -204,15 +204,9 @@ func salvageFlags(plane *topology.ControlPlane) (flags string) {
 }
 
 // exclusionFlags returns the flags that leave out nodes which would block a restore.
-func exclusionFlags(plane *topology.ControlPlane) (flags string) {
+func exclusionFlags(plane *topology.ControlPlane) string {
 	excluded, destroyed := plane.ToLeaveOut()
-	for _, name := range excluded {
-		flags += repeated("exclude-node", name)
-		if slices.Contains(destroyed, name) {
-			flags += repeated("assert-destroyed", name)
-		}
-	}
-	return flags
+	return repeated("exclude-node", excluded...) + repeated("assert-destroyed", destroyed...)
 }
 
 // on returns a command that runs on a node, over ssh if the user connects that way.

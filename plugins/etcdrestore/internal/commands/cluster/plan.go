@@ -100,7 +100,7 @@ func (o *PlanOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ChoiceOptions.AddFlags(fs)
 	fs.StringVar(&o.Snapshot, "snapshot", "", "current path `FILE` of the plan's snapshot, if it was moved")
 	fs.StringVar(&o.Mode, "data-dir-mode", "", "`MODE`: manifest (point etcd.yaml at the new directory) or swap (exchange the directories); default: the mode that the next kubeadm upgrade supports")
-	fs.StringArrayVar(&o.Destroyed, "assert-destroyed", nil, "confirm that the old member `NAME` (or its host, peer URL or ID) will never run with its data again (repeatable)")
+	addDestroyedFlag(fs, &o.Destroyed)
 	fs.BoolVar(&o.SkipHashCheck, "skip-hash-check", false, "accept a copy of a database, which has no hash, after checking its structure")
 	fs.StringSliceVar(&o.IgnorePreflight, "ignore-preflight-errors", nil, "`CHECKS` whose errors are only warnings, or all")
 	fs.BoolVar(&o.Downgrade, "downgrade", false, cli.DowngradeUsage)

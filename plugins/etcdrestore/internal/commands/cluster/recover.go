@@ -38,8 +38,10 @@ will do and what is lost, and asks first. After an interruption, run it again.
 A restore uses the newest data of the members, their disks, the installed
 archive, kubeadm's copy, and the argument. To go back in time, use run instead.
 
-It never leaves out a node, and does not restore if starting a machine could
-bring the quorum back. It prints such steps, and exits with 4.
+It does not restore if starting a machine could bring the quorum back. It prints
+such steps, and exits with 4. Only --exclude-node leaves out a node. Add
+--assert-destroyed only for members whose disks no longer exist: if they run
+again, two clusters accept writes. --yes and --accept never imply these flags.
 
 --yes is enough if nothing can be lost. Otherwise answer at the terminal, or add
 --accept with the risks that the command names:
@@ -61,6 +63,10 @@ bring the quorum back. It prints such steps, and exits with 4.
   # With a backup, in case no member has newer data
   kubectl etcd-restore recover snapshot.db --ssh root@cp1,root@cp2,root@cp3
 
+  # cp2 and cp3 no longer exist, and neither do their disks
+  kubectl etcd-restore recover --ssh root@cp1 \
+    --exclude-node cp2,cp3 --assert-destroyed cp2,cp3
+
   # etcd in a StatefulSet; only show what would be done
   kubectl etcd-restore recover --statefulset milvus/etcd --dry-run`,
 		Args: command.Between(0, 1, "one SNAPSHOT or ARCHIVE"),
@@ -71,6 +77,7 @@ bring the quorum back. It prints such steps, and exits with 4.
 	}
 	o.AddFlags(cmd.Flags())
 	command.Must(cmd.RegisterFlagCompletionFunc("accept", cobra.FixedCompletions(riskNames(remedy.Risks()), cobra.ShellCompDirectiveNoFileComp)))
+	command.Must(registerNodes(&o.ClusterOptions, cmd))
 	return cmd
 }
 
@@ -81,6 +88,8 @@ type RecoverOptions struct {
 	Yes, DryRun     bool
 	Accept          []string
 	IgnorePreflight []string
+	ExcludeNode     []string
+	Destroyed       []string
 }
 
 // AddFlags adds the flags to fs.
@@ -89,6 +98,8 @@ func (o *RecoverOptions) AddFlags(fs *pflag.FlagSet) {
 	o.StatefulSet.AddFlags(fs)
 	fs.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation, unless there is a risk that --accept does not name")
 	fs.StringSliceVar(&o.Accept, "accept", nil, "with --yes: `RISKS` that you accept")
+	addExcludeFlag(fs, &o.ExcludeNode)
+	addDestroyedFlag(fs, &o.Destroyed)
 	fs.BoolVar(&o.DryRun, "dry-run", false, "only show what would be done")
 	fs.StringSliceVar(&o.IgnorePreflight, "ignore-preflight-errors", nil, "`CHECKS` whose errors are only warnings, or all")
 }
@@ -179,6 +190,7 @@ func (r *recovering) applyAll(ctx context.Context) error {
 // await surveys the nodes until their remedy fits, or the time is up. It returns the last remedy.
 func (r *recovering) await(ctx context.Context, request fleet.SurveyRequest, limit time.Duration, fits func(*remedy.Remedy) bool) (*remedy.Remedy, error) {
 	defer r.Waiting("the nodes to report a stable state")()
+	request.Choice = topology.Choice{Exclude: r.ExcludeNode, Destroyed: r.Destroyed}
 	for begun := time.Now(); ; time.Sleep(500 * time.Millisecond) {
 		plane, err := r.fleet.Survey(ctx, request)
 		if err != nil {
@@ -201,7 +213,7 @@ func (r *recovering) end(ctx context.Context, last *remedy.Remedy) (err error) {
 		r.report.Outcome, r.report.Next = outcomeManual, r.manualSteps(last.Plane)
 		return output.WithHint(remedy.ErrManual, "follow the printed steps, and then run recover again")
 	case len(r.report.Remedies) > 0:
-		if r.report.Check, err = prove(ctx, &r.ClusterOptions, r.fleet, "", nil, r.begun); err != nil {
+		if r.report.Check, err = prove(ctx, &r.ClusterOptions, r.fleet, "", withHosts(last.Plane, r.ExcludeNode), r.begun); err != nil {
 			return output.WithHint(fmt.Errorf("the work is done, but not verified: %w", err), "check again: %s", r.Command("check"))
 		}
 		r.report.Outcome = outcomeRecovered
@@ -214,15 +226,6 @@ func (r *recovering) end(ctx context.Context, last *remedy.Remedy) (err error) {
 		}
 	}
 	return nil
-}
-
-// manualSteps returns the advice of status. Where that asks the nodes again, it has this command instead.
-func (r *recovering) manualSteps(plane *topology.ControlPlane) []string {
-	again := "recover"
-	if r.Backup != "" {
-		again += " " + output.Quote(r.Backup)
-	}
-	return append(deniedSteps(r.fleet.Why, r.Hints()), advice{ClusterOptions: &r.ClusterOptions, again: again}.Commands(plane)...)
 }
 
 // errDryRun ends a remedy at its question.

@@ -36,15 +36,16 @@ type screen struct {
 
 	SetAside []remedy.SetAside `json:"setAside,omitempty"` // readable data that reaches further, or may have another history
 
-	state  string
-	before string // the steps before a restore
+	state   string
+	before  string   // the steps before a restore
+	leftOut []string // nodes
 }
 
 func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 	v, members := chosen.Plane.Verdict, english.List(chosen.Members)
 	s := &screen{
 		Remedy: chosen.Kind, Broken: v.Message, Loses: "nothing", Members: chosen.Members,
-		Risks: append([]remedy.Risk{}, chosen.Risks...), Notes: []string{}, state: v.State,
+		Risks: append([]remedy.Risk{}, chosen.Risks...), Notes: []string{}, state: v.State, leftOut: r.ExcludeNode,
 	}
 	if len(chosen.Stop) > 0 {
 		s.before = "stop etcd on " + english.List(chosen.Stop) + ", then "
@@ -70,7 +71,7 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 			s.Broken = brokenMembers(chosen.Plane)
 		}
 	default:
-		s.Broken, s.Does = brokenMembers(chosen.Plane), s.before+"restore all members from the newest data"
+		s.Broken, s.Does = brokenMembers(chosen.Plane), s.restoreFrom("the newest data")
 		s.Loses = "not known while etcd locks its data: perhaps the last writes. If it is more, you are asked again"
 		s.Takes, s.WayBack = "not known yet; usually a minute or two", "the old data is kept"
 	}
@@ -78,6 +79,11 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 		s.Notes = append(s.Notes, "this step does not use "+r.Backup)
 	}
 	return s
+}
+
+// restoreFrom describes a restore from some data.
+func (s *screen) restoreFrom(data string) string {
+	return s.before + "restore all members" + page.Prefixed(" but ", english.List(s.leftOut)) + " from " + data
 }
 
 // brokenMembers names the nodes that do not serve, by their state.
@@ -110,7 +116,7 @@ func (s *screen) setSource(from *remedy.Source, search *remedy.Search) {
 	case slices.Contains(s.Risks, remedy.Repair):
 		what = "the repaired data of " + from.Name
 	}
-	s.Does = fmt.Sprintf("%srestore all members from %s, at revision %d", s.before, what, from.Revision)
+	s.Does = s.restoreFrom(fmt.Sprintf("%s, at revision %d", what, from.Revision))
 	var lost []string
 	if from.Backup {
 		lost = append(lost, "all writes after "+dateOf(from.Time))
@@ -307,7 +313,7 @@ func (r clusterResult) afterwards() (steps []string) {
 		steps = append(steps, "# if you have paused Argo CD or Flux, resume it")
 	}
 	if len(r.Excluded) > 0 {
-		steps = append(steps, r.command("status")+"  # for the nodes that the run has left out")
+		steps = append(steps, "# "+english.List(r.Excluded)+" must not boot with the old data; to add nodes again, see:", r.command("status"))
 	}
 	if r.Unarchived != "" {
 		steps = append(steps, r.command("archive install "+output.Quote(r.Unarchived)))

@@ -125,7 +125,7 @@ func (r *recovering) restore(ctx context.Context, s *screen, chosen *remedy.Reme
 	}
 	accepted := s.Risks
 	s.setSource(source, search)
-	request := restore.Request{Snapshot: source.Path, Loan: source.Loan, Plane: chosen.Plane, Ignore: r.IgnorePreflight}
+	request := restore.Request{Snapshot: source.Path, Loan: source.Loan, Plane: chosen.Plane, Destroyed: r.Destroyed, Ignore: r.IgnorePreflight}
 	worse := slices.ContainsFunc(s.Risks, func(risk remedy.Risk) bool { return !slices.Contains(accepted, risk) })
 	return r.withPlan(ctx, request, func(plan restoration) error {
 		if len(chosen.Start) == 0 { // the checks need the kubelets

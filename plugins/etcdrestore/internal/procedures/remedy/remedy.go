@@ -134,7 +134,7 @@ func (r *Remedy) chooseMembers() {
 		switch {
 		case r.Plane.EffectOf(s) == effect.StartsKubelet && i+1 < len(steps) && steps[i+1] == topology.Step{Do: topology.DoRejoin, Node: s.Node}:
 			r.Start = append(r.Start, n.Name)
-		case s.Do == topology.DoRejoin && n != nil && n.Report != nil:
+		case s.Do == topology.DoRejoin && n != nil && n.Report != nil && !n.Excluded:
 			r.Kind, r.Members = Rejoin, append(r.Members, n.Name)
 		default:
 			r.Rest = true
@@ -143,18 +143,17 @@ func (r *Remedy) chooseMembers() {
 	}
 }
 
-// chooseRestore takes a restore of all nodes, unless the advice has a step for the user before it. The advice for machines that
-// are off, or that may bring the quorum back, always has one.
+// chooseRestore takes a restore, unless the advice has a step for the user before it. The advice for machines that may bring
+// the quorum back always has one. Only the user can leave out a node.
 func (r *Remedy) chooseRestore(argument bool) {
-	if excluded, _ := r.Plane.ToLeaveOut(); len(excluded) > 0 {
+	if len(undecided(r.Plane)) > 0 {
 		return
 	}
 	v := r.Plane.Verdict
-	for i, s := range v.Steps {
+	for _, s := range v.Steps {
 		n := r.Plane.Node(s.Node)
 		switch does := r.Plane.EffectOf(s); {
-		case s.Do == topology.DoSave && (s.Node == "" || argument): // with a node: a client has deleted the keys, see Deleted
-		case s.Do == topology.DoSalvage, s.Do == topology.DoFetch, i > 0 && v.Steps[i-1].Do == topology.DoFetch: // of Verdict.Older
+		case s.Do == topology.DoSave && argument: // a client has deleted the keys, see Deleted
 		case does == effect.StopsRestarts:
 			r.Protect = append(r.Protect, s)
 		case does == effect.StopsEtcd:
@@ -169,7 +168,7 @@ func (r *Remedy) chooseRestore(argument bool) {
 			r.risk(Unproven, v.Salvage != nil && !v.Salvage.Majority)
 			r.risk(Repair, len(r.Protect) > 0 || v.Salvage != nil && v.Salvage.Repair)
 			return
-		default:
+		case does != effect.Restores:
 			return
 		}
 	}

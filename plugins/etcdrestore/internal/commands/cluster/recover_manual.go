@@ -1,0 +1,55 @@
+package cluster
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/remedy"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// manualSteps returns the advice of status. Where that asks the nodes again or leaves some out, it has this command instead.
+func (r *recovering) manualSteps(plane *topology.ControlPlane) []string {
+	steps := deniedSteps(r.fleet.Why, r.Hints())
+	advisor := advice{ClusterOptions: &r.ClusterOptions, again: r.words(nil, nil)}
+	without := remedy.RestoreWithout(plane)
+	if without == nil || r.fleet.Set != nil {
+		return append(steps, advisor.Commands(plane)...)
+	}
+	first := *plane
+	first.Verdict.Steps = without.First
+	steps = append(steps, advisor.Commands(&first)...)
+	if len(without.Destroyed) > 0 {
+		steps = append(steps, destroyedCondition(without.Destroyed))
+	}
+	return append(steps, r.Command(r.words(without.Exclude, without.Destroyed)))
+}
+
+// destroyedCondition returns the comment above a command with --assert-destroyed.
+func destroyedCondition(members []string) string {
+	if len(members) == 1 {
+		return "# only if " + members[0] + " is gone permanently, with its disk:"
+	}
+	return "# only if " + english.List(members) + " are gone permanently, with their disks:"
+}
+
+// words returns this command with its argument and the nodes that it leaves out, and with these in addition.
+func (o *RecoverOptions) words(exclude, destroyed []string) string {
+	words := "recover"
+	if o.Backup != "" {
+		words += " " + output.Quote(o.Backup)
+	}
+	words += listFlag("exclude-node", slices.Concat(o.ExcludeNode, exclude))
+	return words + listFlag("assert-destroyed", slices.Concat(o.Destroyed, destroyed))
+}
+
+// listFlag returns a flag with each of its values once, or "" if there are none.
+func listFlag(flag string, values []string) string {
+	if len(values) == 0 {
+		return ""
+	}
+	slices.Sort(values)
+	return repeated(flag, strings.Join(slices.Compact(values), ","))
+}
