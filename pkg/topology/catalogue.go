@@ -36,6 +36,7 @@ func catalogue() []condition {
 		{name: "several clusters serve", all: (*ControlPlane).split},
 		{name: "the members are unknown", all: (*ControlPlane).memberless},
 		{name: "certificates have expired", all: (*ControlPlane).outdated, alone: nodeJudge.expired},
+		{name: "an address has changed", etcd: true, blocks: true, all: (*ControlPlane).addressChanged, alone: nodeJudge.addressChanged},
 		{name: "members have different data", etcd: true, alone: nodeJudge.differing}, // for all nodes, hasQuorum checks this
 		{name: "a machine was reset", find: (*ControlPlane).findReset},
 		{name: "a node is not a member", find: (*ControlPlane).findOutside},

@@ -279,7 +279,7 @@ func (c *ControlPlane) nonMembers() (nodes []*Node) {
 			continue
 		}
 		switch n.State {
-		case Foreign, Stopped, Damaged, NoData:
+		case Foreign, Stopped, Damaged, NoData, Hanging, NoLeader:
 			nodes = append(nodes, n)
 		}
 	}

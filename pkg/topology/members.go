@@ -78,8 +78,7 @@ func (c *ControlPlane) listed() []Member {
 		return 0
 	}
 	holds := func(r *Report) int {
-		aloneWithoutKeys := len(r.Data.Members) == 1 && r.Revision() == firstRevision // it may serve
-		if r.emptied() || r.hidden() || r.blank() || aloneWithoutKeys {
+		if r.emptied() || r.hidden() || r.blank() || r.aloneWithoutKeys() {
 			return 0
 		}
 		return 1
@@ -95,7 +94,7 @@ func (c *ControlPlane) listed() []Member {
 	var best *Report
 	for _, n := range c.Nodes {
 		r := n.Report
-		if r == nil || len(r.OldMembers()) == 0 {
+		if r == nil || len(r.Data.Members) == 0 || r.startedAlone() {
 			continue
 		}
 		if best == nil || cmp.Or(

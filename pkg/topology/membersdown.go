@@ -17,7 +17,7 @@ func (c *ControlPlane) repair() string {
 	cleared := func(n *Node) bool { return n.Report.cleared() }
 	stopped := slices.DeleteFunc(c.votersIn(Stopped), cleared)
 	lost := slices.DeleteFunc(c.votersIn(NoData, Damaged, Foreign, NoEtcd), cleared)
-	lost = append(lost, take(&stopped, func(n *Node) bool { return rejected.MatchString(n.Report.crashes()) })...)
+	lost = append(lost, take(&stopped, func(n *Node) bool { return n.Report.rejected() || n.Report.wentBack() })...)
 	crashing := take(&stopped, func(n *Node) bool { return n.Report.crashes() != "" && n.Report.fullDisk() == nil })
 
 	text := c.replaceLost(lost) + c.startAgain(stopped) + c.correct(crashing) + "."

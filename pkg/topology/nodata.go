@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -25,10 +26,13 @@ func (r *Report) blank() bool {
 // member list then say nothing about the cluster that had the data.
 func (r *Report) StartedEmpty() bool { return r.blank() || r.anew() }
 
+// startedAlone reports whether etcd has started empty, as the only member.
+func (r *Report) startedAlone() bool { return r.StartedEmpty() && len(r.Data.Members) == 1 }
+
 // OldMembers returns the members that the node's data shows for the cluster. The flags of kubeadm's first member name no
 // other member, so it is not known to be alone if it has started empty.
 func (r *Report) OldMembers() []Member {
-	if r.StartedEmpty() && len(r.Data.Members) == 1 {
+	if r.startedAlone() || r.aloneWithoutKeys() {
 		return nil
 	}
 	return r.Data.Members
@@ -41,9 +45,42 @@ func (r *Report) MayLackMembers(inSnapshot []schema.Member, revision int64) bool
 	return listed && (r.StartedEmpty() || r.Revision() < revision)
 }
 
-// lostData reports whether a node is blank, and no member serves that could send it the data.
+// lostData reports whether a node is blank, and will not get the data from the other members. A leader remembers how much of
+// the log each member had, so one that has lost it crashes instead of catching up.
 func (c *ControlPlane) lostData(n *Node) bool {
-	return n.Report.blank() && !slices.ContainsFunc(c.Nodes, func(o Node) bool { return o.Report != nil && o.Report.Health.Serves && !o.Report.emptied() })
+	if !n.Report.blank() {
+		return false
+	}
+	var served int64
+	for _, other := range c.Nodes {
+		if r := other.Report; r != nil && r.Health.Serves && !r.emptied() {
+			served = max(served, r.Revision())
+		}
+	}
+	if n.Report.Data.InUse {
+		return served == 0
+	}
+	return served != firstRevision
+}
+
+// aloneWithoutKeys reports whether etcd is the only member of a cluster that has never stored a key.
+func (r *Report) aloneWithoutKeys() bool {
+	return len(r.Data.Members) == 1 && r.Revision() == firstRevision
+}
+
+// markEmptied finds a first member that has begun an empty cluster, if no API server has written the keys that show this. The other
+// hosts show that it was not alone.
+func (c *ControlPlane) markEmptied() {
+	for _, n := range c.Nodes {
+		r := n.Report
+		if r == nil || !r.Health.Serves || !r.aloneWithoutKeys() {
+			continue
+		}
+		if len(c.Nodes) > 1 && !c.inPods() {
+			r.Health.Emptied = true
+			r.Health.Began = cmp.Or(r.Health.Began, r.Data.Began, &r.Time)
+		}
+	}
 }
 
 // blankClause names the members that have started without their data. It returns nothing if there are none.

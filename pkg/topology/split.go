@@ -121,20 +121,8 @@ func (c *ControlPlane) split() bool {
 	if len(strangers) == len(c.emptied()) {
 		other = "an empty cluster, since its data was deleted, beside that of " + c.right()
 	}
-	if c.inPods() {
-		v.Message = fmt.Sprintf("%s %s %s, and clients get answers from both%s.", english.List(names(strangers)), plural(len(strangers), "serves", "serve"), other, c.replaceLost(strangers))
-		return true
-	}
-	v.Message = fmt.Sprintf("%s %s %s, and clients get answers from both. Power %s off now, then bring %s back with rejoin%s.",
-		english.List(names(strangers)), plural(len(strangers), "serves", "serve"), other, english.List(names(strangers)),
-		plural(len(strangers), "it", "them"), plural(len(strangers), "", ", one at a time"))
-	for _, n := range strangers {
-		c.step(DoOn, n.Name, "poweroff")
-	}
-	for _, n := range c.votersIn(Stopped) {
-		c.start(n)
-	}
-	c.comeBackWithRejoin(names(strangers))
+	replace := c.replaceLost(strangers) // a rejoin stops its node first
+	v.Message = fmt.Sprintf("%s %s %s, and clients get answers from both%s now.", english.List(names(strangers)), plural(len(strangers), "serves", "serve"), other, replace)
 	return true
 }
 

@@ -329,7 +329,14 @@ func toOne() map[string]func(*topology.Input, int) {
 		"holds other data": func(in *topology.Input, i int) { // etcd has not noticed it
 			in.Hashes = append(in.Hashes, proof.Hash{Member: in.Answers[i].Report.Data.MemberID, Hash: uint32(i + 2)})
 		},
-		"refuses":     report(func(r *topology.Report) { crash(r, "discovery failed: a3 found data inconsistency with peers") }),
+		"refuses": report(func(r *topology.Report) { crash(r, "discovery failed: a3 found data inconsistency with peers") }),
+		"went back": report(func(r *topology.Report) {
+			crash(r, "panic: tocommit(950) is out of range [lastIndex(900)]. Was the raft log corrupted, truncated, or lost?")
+		}),
+		"with a new address": report(func(r *topology.Report) {
+			r.Etcd.ListenPeerURLs = r.Etcd.PeerURLs
+			crash(r, "discovery failed: listen tcp "+strings.TrimPrefix(r.Etcd.PeerURLs[0], "https://")+": bind: cannot assign requested address")
+		}),
 		"crashes":     report(func(r *topology.Report) { crash(r, "open /etc/kubernetes/pki/etcd/server.crt: permission denied") }),
 		"nearly full": report(func(r *topology.Report) { r.Data.QuotaUse, r.Health.DBInUse = 0.95, 16.9e6 }),
 		"mostly free": report(func(r *topology.Report) { r.Data.QuotaUse, r.Health.DBInUse = 0.95, 4e6 }),

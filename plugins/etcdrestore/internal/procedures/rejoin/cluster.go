@@ -21,6 +21,7 @@ func chooseCluster(f fleet.Workstation, plane *topology.ControlPlane, name strin
 	if n := plane.Node(name); n != nil && n.Report != nil {
 		own = *n.Report
 	}
+	hasRightData := own.Data.ClusterID == plane.ClusterID && !own.StartedEmpty()
 	switch v := plane.Verdict; {
 	case fleet.Managed(plane):
 		return "", hint.New(plane.Check(), "let the distribution add the member again, as its documentation describes")
@@ -28,7 +29,7 @@ func chooseCluster(f fleet.Workstation, plane *topology.ControlPlane, name strin
 		return "", hint.New(fmt.Errorf("%w: %s runs no etcd: its API server uses etcd on other hosts", noderejoin.ErrNode, name), "name one of these hosts")
 	case v.State == topology.StateLost:
 		return "", hint.New(fmt.Errorf("%w: there is nothing to join: %s", noderejoin.ErrCluster, v.Message), "show the next steps: %s", f.Command("status"))
-	case v.State == topology.StateSplit && (plane.ClusterID == "" || own.Data.ClusterID == plane.ClusterID):
+	case v.State == topology.StateSplit && (plane.ClusterID == "" || hasRightData):
 		return "", hint.New(fmt.Errorf("%w: %s is not the node to rejoin: %s", noderejoin.ErrCluster, name, v.Message), "show the next steps: %s", f.Command("status"))
 	}
 	return plane.ClusterID, nil

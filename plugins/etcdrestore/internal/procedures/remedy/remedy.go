@@ -86,6 +86,9 @@ func Choose(plane *topology.ControlPlane, argument bool) *Remedy {
 	case len(v.Steps) == 0:
 	case v.State == topology.StateUnfinished:
 		r.chooseDirection()
+	case v.State == topology.StateSplit:
+		r.chooseMembers()
+		r.compareRejoining()
 	case v.State != topology.StateDegraded && v.State != topology.StateDown && v.State != topology.StateLost:
 	case only(topology.DoStatus, topology.DoWatch):
 		r.Kind = Wait

@@ -160,6 +160,8 @@ func (r *Remedy) compareRejoining() {
 		n := r.Plane.Node(name)
 		others := directories(n)
 		switch {
+		case n.State == topology.Emptied && n.Report.Revision() > 1: // clients can write to it until it stops
+			r.SetAside = append(r.SetAside, memberData(n).aside(Divergent))
 		case !hasWrites(n):
 		case n.State == topology.Damaged && r.wasPartOf(n, serving):
 			others = append(others, memberData(n))

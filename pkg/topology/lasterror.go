@@ -1,0 +1,71 @@
+package topology
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
+)
+
+// Some causes of a crash loop leave no trace in etcd's files, so only its log shows them.
+var (
+	rejection = regexp.MustCompile(`data inconsistency|permanently removed|must be removed`)
+	lostLog   = regexp.MustCompile(`tocommit\(\d+\) is out of range`)
+)
+
+// lastError returns the error with which etcd has ended, whatever runs it, or "".
+func (r *Report) lastError() string { return cmp.Or(r.crashes(), r.Etcd.Ended) }
+
+// rejected reports whether the other members do not accept the intact data of this one.
+func (r *Report) rejected() bool { return rejection.MatchString(r.lastError()) }
+
+// wentBack reports whether the member lacks entries that it has acknowledged to the leader, as with an old copy of its disk.
+func (r *Report) wentBack() bool { return lostLog.MatchString(r.lastError()) }
+
+// lostAddress returns an address in etcd's flags that the machine no longer has, or "".
+func (r *Report) lostAddress() string {
+	why := r.lastError()
+	if !strings.Contains(why, "cannot assign requested address") {
+		return ""
+	}
+	for _, u := range slices.Concat(r.Etcd.ListenPeerURLs, r.Etcd.ListenClientURLs) {
+		_, address, _ := strings.Cut(u, "://")
+		if address != "" && strings.Contains(why, " "+address) {
+			return hostOf(u)
+		}
+	}
+	return ""
+}
+
+// addressSteps returns the advice for a changed address.
+func addressSteps() []Step {
+	return []Step{{Do: DoNote, Arg: "set the old address, or follow docs/runbooks/address-changed.md, then"}, {Do: DoStatus}}
+}
+
+// addressChanged is the verdict if members cannot listen. Other data would not change that.
+func (c *ControlPlane) addressChanged() bool {
+	nodes := c.reporting(func(r *Report) bool { return r.lostAddress() != "" })
+	if len(nodes) == 0 || c.inPods() {
+		return false
+	}
+	v := &c.Verdict
+	v.State = StateDown
+	if c.quorate() {
+		v.State = StateDegraded
+	}
+	v.Message = fmt.Sprintf("etcd is crash-looping on %s, because the machine's address has changed. A restore alone does not help.", english.List(names(nodes)))
+	v.Steps = addressSteps()
+	return true
+}
+
+// addressChanged returns the advice for a node whose etcd cannot listen.
+func (j nodeJudge) addressChanged() (Advice, bool) {
+	address := j.lostAddress()
+	if address == "" {
+		return Advice{}, false
+	}
+	return advise(StateDown, "etcd cannot listen on "+address+", because the machine does not have that address.", addressSteps()...)
+}
