@@ -143,25 +143,9 @@ func (c *Client) ForgetGone(ctx context.Context, endpoint string) error {
 	if err != nil {
 		return err
 	}
-	m, err := c.member(endpoint)
-	if err != nil {
-		return err
-	}
-	request, cancel := c.short(ctx)
-	defer cancel()
-	resp, err := m.client.AlarmList(request)
-	if err != nil {
-		return m.explain(ctx, err)
-	}
-	for _, a := range resp.Alarms {
-		if a.GetMemberID() == 0 || slices.ContainsFunc(members, func(m Member) bool { return m.ID == a.GetMemberID() }) {
-			continue
-		}
-		if _, err := m.client.AlarmDisarm(request, (*clientv3.AlarmMember)(a)); err != nil {
-			return m.explain(ctx, err)
-		}
-	}
-	return nil
+	return c.disarm(ctx, endpoint, func(a *pb.AlarmMember) bool {
+		return a.GetMemberID() != 0 && !slices.ContainsFunc(members, func(m Member) bool { return m.ID == a.GetMemberID() })
+	})
 }
 
 // Promote makes a learner a voting member.

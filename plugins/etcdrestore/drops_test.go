@@ -98,6 +98,7 @@ func neverDropped() map[string]string {
 		"Invite":       "it needs a second machine with Kubernetes; a repetition only creates another token",
 		"Keys":         "it needs Kubernetes; it only reads, and is repeated like Objects",
 		"NodesBefore":  "it needs a worker; it only reads, and is repeated like Objects",
+		"Reclaim":      "it needs a full database; the node replays its answer like that of StopEtcd",
 		"StartKubelet": "it needs a kubelet; the node replays its answer like that of StopEtcd",
 		"undo":         "it only reaches nodes by running save",
 		"hosts":        "it stores the flags, and sends no request",

@@ -42,7 +42,7 @@ func exceptions() map[string]exception {
 	const cluster = "it needs the nodes of a cluster"
 	add(cluster, "test/e2e TestCluster", "kubectl", "kubectl status", "kubectl save", "kubectl run", "kubectl resume", "kubectl rollback",
 		"kubectl check", "kubectl report", "kubectl cleanup")
-	add(cluster, "test/e2e TestRecover", "kubectl recover", "kubectl node switch")
+	add(cluster, "test/e2e TestRecover", "kubectl recover", "kubectl node switch", "kubectl node reclaim")
 	add(cluster, "test/e2e TestDowngrade", "kubectl plan")
 	add(cluster, "test/e2e TestMixture", "kubectl prune")
 	add(cluster, "test/e2e TestBarrierInCluster", "kubectl fix-paths")

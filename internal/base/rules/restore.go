@@ -54,3 +54,6 @@ func KeepsRevision(v *semver.Version, settings string) error {
 func HookEndsRun(when string) bool {
 	return when == "before-stage" || when == "after-stage" || when == "before-stop"
 }
+
+// NearlyFull is the part of the quota above which a warning appears.
+const NearlyFull = 0.9

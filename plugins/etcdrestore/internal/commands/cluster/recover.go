@@ -31,9 +31,9 @@ func NewCmdRecover(streams cli.Streams, opts *cli.Options) *cobra.Command {
 		Use:         "recover [SNAPSHOT|ARCHIVE]",
 		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.OnNodes: "", archiveinput.Cached: ""},
 		Short:       "Find what is broken, and repair it with the least loss",
-		Long: `Find what is broken, and repair it with the least loss. The command resumes an
-unfinished run, fixes a path, rejoins members, or restores. It shows what it
-will do and what is lost, and asks first. After an interruption, run it again.
+		Long: `Diagnose etcd, and resume an unfinished run, fix a path, rejoin members, compact
+a full database, or restore. The command shows what it will do and what is lost,
+and asks first. After an interruption, run it again.
 
 A restore uses the newest data of the members, their disks, the installed
 archive, kubeadm's copy, and the argument. To go back in time, use run instead.
@@ -54,6 +54,7 @@ again, two clusters accept writes. --yes and --accept never imply these flags.
                 another cluster
   other-run     the unfinished run was not started by your recover
   other-source  other data is used instead of the argument
+  compaction    the older revisions of a full database remain only in a snapshot
 
 ` + exitcode.Help(exitcode.All()...),
 		Example: `  # With the API server down: over ssh, or on the only node
@@ -210,8 +211,7 @@ func (r *recovering) end(ctx context.Context, last *remedy.Remedy) (err error) {
 	r.report.State, r.report.Message = v.State, v.Message
 	switch {
 	case last.Kind != remedy.Nothing:
-		r.report.Outcome, r.report.Next = outcomeManual, r.manualSteps(last.Plane)
-		return output.WithHint(remedy.ErrManual, "follow the printed steps, and then run recover again")
+		return r.handOver(r.manualSteps(last.Plane)...)
 	case len(r.report.Remedies) > 0:
 		if r.report.Check, err = prove(ctx, &r.ClusterOptions, r.fleet, "", withHosts(last.Plane, r.ExcludeNode), r.begun); err != nil {
 			return output.WithHint(fmt.Errorf("the work is done, but not verified: %w", err), "check again: %s", r.Command("check"))

@@ -10,6 +10,13 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
+// handOver ends the command with steps for the user.
+func (r *recovering) handOver(steps ...string) error {
+	r.report.Outcome = outcomeManual
+	r.report.Next = steps
+	return output.WithHint(remedy.ErrManual, "follow the printed steps, and then run recover again")
+}
+
 // manualSteps returns the advice of status. Where that asks the nodes again or leaves some out, it has this command instead.
 func (r *recovering) manualSteps(plane *topology.ControlPlane) []string {
 	steps := deniedSteps(r.fleet.Why, r.Hints())

@@ -20,7 +20,7 @@ import (
 
 // screen describes a remedy before the question.
 type screen struct {
-	Remedy  remedy.Kind   `json:"remedy"` // resume, rollback, fix-paths, rejoin or restore
+	Remedy  remedy.Kind   `json:"remedy"` // resume, rollback, fix-paths, rejoin, restore or compact
 	Broken  string        `json:"broken"`
 	Does    string        `json:"does"`
 	Loses   string        `json:"loses"`
@@ -30,9 +30,10 @@ type screen struct {
 	Risks   []remedy.Risk `json:"risks"` // that --accept has to name
 	Notes   []string      `json:"notes"`
 
-	Members []string       `json:"members,omitempty"` // that rejoin
-	Source  *remedy.Source `json:"source,omitempty"`  // of a restore; absent while a running member locks its data
-	Runs    []string       `json:"runs,omitempty"`    // that were started or continued
+	Members  []string       `json:"members,omitempty"`  // that rejoin, or are defragmented
+	Snapshot string         `json:"snapshot,omitempty"` // file that keeps the history before a compaction
+	Source   *remedy.Source `json:"source,omitempty"`   // of a restore; absent while a running member locks its data
+	Runs     []string       `json:"runs,omitempty"`     // that were started or continued
 
 	SetAside []remedy.SetAside `json:"setAside,omitempty"` // readable data that reaches further, or may have another history
 
@@ -62,6 +63,12 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 	case remedy.FixPaths:
 		s.Does, s.Takes = "point etcd at its current data, and block its earlier paths", "up to three minutes, if a kubelet has to start etcd"
 		s.WayBack = "no data is removed; files at earlier paths move aside"
+	case remedy.Compact:
+		s.Snapshot = snapshotName(chosen.Plane)
+		s.Does = "save " + s.Snapshot + ", compact, defragment " + members + ", and disarm the alarm"
+		s.Loses = "no current key; the older revisions remain only in that snapshot"
+		s.Takes = "a download of the database; each member pauses while it is defragmented"
+		s.WayBack = "none for the compaction; undo and run can read the snapshot"
 	case remedy.Rejoin:
 		s.Does, s.Takes = s.before+"give "+members+" the data of the other members", "about a minute for each member, while the others serve"
 		s.WayBack = "none for the old member, which is removed; its files are kept"

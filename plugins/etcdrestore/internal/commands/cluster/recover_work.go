@@ -37,6 +37,8 @@ func (r *recovering) apply(ctx context.Context, chosen *remedy.Remedy) (err erro
 		}
 	case remedy.Rejoin:
 		err = r.rejoin(ctx, s, chosen)
+	case remedy.Compact:
+		err = r.compact(ctx, s, chosen)
 	case remedy.Restore:
 		err = r.restore(ctx, s, chosen)
 	default:
@@ -102,6 +104,23 @@ func (r *recovering) rejoin(ctx context.Context, s *screen, chosen *remedy.Remed
 		}
 	}
 	return nil
+}
+
+func (r *recovering) compact(ctx context.Context, s *screen, chosen *remedy.Remedy) error {
+	if err := r.confirm(ctx, s, chosen); err != nil {
+		return err
+	}
+	err := chosen.FreeSpace(ctx, r.fleet, s.Snapshot)
+	if !errors.Is(err, remedy.ErrStillFull) {
+		return err
+	}
+	r.report.Message = "The history is compacted, but " + remedy.ErrStillFull.Error() + "."
+	return r.handOver(
+		"# see which keys use the space:",
+		r.Program+" ls "+output.Quote(s.Snapshot),
+		"# delete some with etcdctl, or raise --quota-backend-bytes on each member, then:",
+		r.Command(r.words(nil, nil)),
+	)
 }
 
 // restore does all that changes nothing before the question, so that the screen has the real loss.

@@ -71,6 +71,7 @@ as root.`,
 		// For workstations, through a transport:
 		NewCmdNodeRole(o),
 		NewCmdNodeSwitch(o),
+		NewCmdNodeReclaim(o),
 		NewCmdNodePeerPort(o),
 		NewCmdNodeReceive(o),
 		NewCmdNodeSend(o),

@@ -33,6 +33,7 @@ const (
 	FixPaths Kind = "fix-paths"
 	Rejoin   Kind = "rejoin"
 	Restore  Kind = "restore"
+	Compact  Kind = "compact" // and defragment
 )
 
 // Acts reports whether a remedy of this kind changes the cluster.
@@ -50,10 +51,13 @@ const (
 	Divergent   Risk = "divergent"    // data of another history is set aside, or the backup is from another cluster
 	OtherRun    Risk = "other-run"    // recover has not started the run from this account
 	OtherSource Risk = "other-source" // the data is not from the argument
+	Compaction  Risk = "compaction"   // the old revisions remain only in a snapshot
 )
 
 // Risks returns all risks.
-func Risks() []Risk { return []Risk{Unproven, Repair, Loss, Backup, Divergent, OtherRun, OtherSource} }
+func Risks() []Risk {
+	return []Risk{Unproven, Repair, Loss, Backup, Divergent, OtherRun, OtherSource, Compaction}
+}
 
 // Remedy is the beginning of the advice for a control plane.
 type Remedy struct {
@@ -63,7 +67,7 @@ type Remedy struct {
 	Rest  bool   // steps for the user follow
 
 	Run     string          // to resume or roll back
-	Members []string        // to rejoin, in this order
+	Members []string        // to rejoin or to defragment, in this order
 	Stop    []string        // members that lock the data for a restore
 	Start   []string        // nodes whose kubelet has to start
 	Protect []topology.Step // keep etcd from overwriting a damaged database; a salvage at once replaces them
@@ -94,6 +98,8 @@ func Choose(plane *topology.ControlPlane, argument bool) *Remedy {
 		r.Kind = Wait
 	case v.Steps[0].Do == topology.DoFixPaths:
 		r.Kind, r.Rest = FixPaths, !only(topology.DoFixPaths, topology.DoStatus)
+	case plane.EffectOf(v.Steps[0]) == effect.FreesSpace:
+		r.chooseCompaction()
 	case v.State == topology.StateDegraded:
 		r.chooseMembers()
 		r.compareRejoining()
