@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"slices"
 	"strings"
@@ -19,10 +20,15 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 )
 
+const pkiHint = "without any copy of the old CAs, begin with kubeadm init, as in docs/runbooks/control-plane-lost.md; " +
+	"otherwise name the directory with the files of the old /etc/kubernetes/pki: --pki DIR"
+
 // CheckPKI returns an error if a directory lacks files of the certificate authorities (CAs), or if they do not match.
 func CheckPKI(dir string) error {
 	files, err := filesIn(dir, "")
-	if err != nil {
+	if errors.Is(err, fs.ErrNotExist) {
+		return hint.New(err, "%s", pkiHint)
+	} else if err != nil {
 		return err
 	}
 	return (&Plan{PKI: dir, Files: files}).hasAuthority(kubeadm.Node{Root: "/nonexistent"}, "")
@@ -33,8 +39,7 @@ func CheckPKI(dir string) error {
 // the cluster trust, "" if they are not known.
 func (p *Plan) hasAuthority(host kubeadm.Node, root string) error {
 	wrong := func(why string, args ...any) error {
-		return hint.New(fmt.Errorf("%w: nodes and users only trust the old CA: "+why, append([]any{ErrMachine}, args...)...),
-			"name the directory with the files of the old /etc/kubernetes/pki: --pki DIR")
+		return hint.New(fmt.Errorf("%w: nodes and users only trust the old CA: "+why, append([]any{ErrMachine}, args...)...), "%s", pkiHint)
 	}
 	var missing []string
 	for _, name := range nodebackup.Authorities() {

@@ -42,14 +42,15 @@ func (c *ControlPlane) hasQuorum() bool {
 		v.Message += c.warnOfOldData()
 	case len(c.staleServers()) > 0:
 		v.Message = healthy + ": no restore needed." + c.restartStale()
+	case c.hasProblems() && c.noAPIServer():
+		v.State = StateDown
+		v.Message = healthy + ", but no API server runs. " + c.suggestCommands() + c.neverWritten()
 	case c.hasProblems():
 		v.Message = healthy + ": no restore needed." + c.versionSentences() + " " + c.suggestCommands()
 	default:
 		v.State, v.Message = StateHealthy, healthy+"."+c.knownFromKubernetes()+c.uncompared()+c.versionSentences()+c.readinessUnknown()
 		v.Message += c.cacheUnknown() + c.unreadyWorkers()
-		if c.served() == firstRevision {
-			v.Message += " But etcd has never stored a key. If it had data, all members have lost it."
-		}
+		v.Message += c.neverWritten()
 		if v.Voters == 2 {
 			v.Message += " With two members, the loss of either one stops the cluster: add a third one soon."
 		}
@@ -62,6 +63,14 @@ func (c *ControlPlane) hasQuorum() bool {
 	}
 	v.Message += c.endpointDown()
 	return true
+}
+
+// neverWritten returns a sentence if the serving members have never stored a key, or "".
+func (c *ControlPlane) neverWritten() string {
+	if c.served() != firstRevision {
+		return ""
+	}
+	return " But etcd has never stored a key. If it had data, all members have lost it."
 }
 
 // quorate reports whether the nodes that answer prove that the cluster has a quorum.
@@ -203,7 +212,7 @@ func (c *ControlPlane) suggestCommands() string {
 		case f.Kind == NodeNotAsked && !c.servesElsewhere(c.Node(f.Node)):
 			c.step(DoAsk, f.Node, cmp.Or(c.addressOf(f.Node), f.Node))
 		default:
-			if f.Command != "" {
+			if f.Command != "" && !slices.Contains(c.Verdict.Steps, Step{DoOn, f.Node, f.Command}) {
 				c.step(DoOn, f.Node, f.Command)
 			}
 			for _, s := range f.steps {
@@ -238,7 +247,7 @@ func (c *ControlPlane) remedies() string {
 	var sentences []string
 	for _, remedy := range slices.Sorted(maps.Keys(nodes)) {
 		if remedy != "" {
-			sentences = append(sentences, remedy+" on "+english.List(nodes[remedy])+".")
+			sentences = append(sentences, remedy+" on "+english.List(slices.Compact(nodes[remedy]))+".")
 		}
 	}
 	if len(nodes[""]) > 0 {

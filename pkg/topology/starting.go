@@ -2,6 +2,7 @@ package topology
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/runner"
@@ -92,4 +93,30 @@ func (r *Report) startRuntime() []string {
 		return nil
 	}
 	return []string{"systemctl restart " + cri.Unit(r.Runtime.Endpoint)}
+}
+
+// Booting reports whether a kubelet has just started, and nothing but time seems to be missing on all nodes.
+func (c *ControlPlane) Booting() bool {
+	booting := false
+	for _, n := range c.withClients() {
+		switch r := n.Report; {
+		case n.Excluded:
+		case r == nil:
+			return false
+		case r.Health.Serves && len(r.componentsDown()) == 0:
+		case n.State == Damaged, n.State == NoData, !r.booting():
+			return false
+		default:
+			booting = true
+		}
+	}
+	return booting
+}
+
+// booting reports whether the kubelet has just started, and nothing is known that keeps it from starting the control plane.
+func (r *Report) booting() bool {
+	if started := r.Kubelet.Started; started == nil || r.Time.Sub(*started) > beforePods {
+		return false
+	}
+	return r.lastError() == "" && len(r.old()) == 0 && !slices.ContainsFunc(r.Manifests.Components, r.lacksManifest)
 }

@@ -330,6 +330,11 @@ func toOne() map[string]func(*topology.Input, int) {
 			in.Hashes = append(in.Hashes, proof.Hash{Member: in.Answers[i].Report.Data.MemberID, Hash: uint32(i + 2)})
 		},
 		"refuses": report(func(r *topology.Report) { crash(r, "discovery failed: a3 found data inconsistency with peers") }),
+		"with only etcd.yaml": report(func(r *topology.Report) {
+			for i, c := range r.Manifests.Components[1:] {
+				r.Manifests.Components[1+i] = topology.Component{Name: c.Name, Error: "no manifest"}
+			}
+		}),
 		"went back": report(func(r *topology.Report) {
 			crash(r, "panic: tocommit(950) is out of range [lastIndex(900)]. Was the raft log corrupted, truncated, or lost?")
 		}),

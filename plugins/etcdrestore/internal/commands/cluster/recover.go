@@ -159,6 +159,9 @@ func (o *RecoverOptions) recover(ctx context.Context, f *fleet.Fleet) error {
 	if r.report.Outcome == "" {
 		return err
 	}
+	if r.report.Outcome == outcomeRecovered || r.report.Outcome == outcomeNothing {
+		r.report.Kubectl = r.tryKubeconfig(ctx)
+	}
 	return errors.Join(err, o.PrintDone(o.Streams, "recover has ended", r.report))
 }
 
@@ -203,29 +206,6 @@ func (r *recovering) await(ctx context.Context, request fleet.SurveyRequest, lim
 		}
 		request.Hashes = plane.Hashes
 	}
-}
-
-// end reports a control plane for which this command has nothing more to do.
-func (r *recovering) end(ctx context.Context, last *remedy.Remedy) (err error) {
-	v := last.Plane.Verdict
-	r.report.State, r.report.Message = v.State, v.Message
-	switch {
-	case last.Kind != remedy.Nothing:
-		return r.handOver(r.manualSteps(last.Plane)...)
-	case len(r.report.Remedies) > 0:
-		if r.report.Check, err = prove(ctx, &r.ClusterOptions, r.fleet, "", withHosts(last.Plane, r.ExcludeNode), r.begun); err != nil {
-			return output.WithHint(fmt.Errorf("the work is done, but not verified: %w", err), "check again: %s", r.Command("check"))
-		}
-		r.report.Outcome = outcomeRecovered
-	default:
-		if n := last.Plane.Nodes[0]; n.Report != nil && n.Report.Restored != nil { // the nodes finish an interrupted restore by themselves
-			r.report.Message += " The last restore, " + n.Report.Restored.Decision + ", is complete."
-		}
-		if r.report.Outcome = outcomeNothing; r.Backup != "" {
-			r.report.Next = []string{"# only to go back in time:", r.Command("run " + output.Quote(r.Backup))}
-		}
-	}
-	return nil
 }
 
 // errDryRun ends a remedy at its question.

@@ -115,6 +115,7 @@ func (r *recovering) compact(ctx context.Context, s *screen, chosen *remedy.Reme
 		return err
 	}
 	r.report.Message = "The history is compacted, but " + remedy.ErrStillFull.Error() + "."
+	r.report.Runbook = chosen.Plane.Runbook()
 	return r.handOver(
 		"# see which keys use the space:",
 		r.Program+" ls "+output.Quote(s.Snapshot),

@@ -221,7 +221,7 @@ func TestFindingStaysWhole(t *testing.T) {
 			Kind: topology.ClusterOther, Message: strings.Repeat("the data are of another cluster ", words), Resolve: resolve,
 		}}}}
 		var p page.Page
-		s.findingWords(&p)
+		printProblems(&p, s.Verdict.State, s.Findings)
 		kit.Fits(t, p.String())
 		if !strings.Contains(p.String(), "--exclude-node "+name+"\n") {
 			t.Errorf("%d:\n%s", words, &p)

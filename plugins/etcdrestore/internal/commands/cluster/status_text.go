@@ -21,7 +21,7 @@ func (s clusterStatus) Words() string {
 	var p page.Page
 	s.headWords(&p)
 	s.nodeWords(&p)
-	s.findingWords(&p)
+	printProblems(&p, s.Verdict.State, s.Findings)
 	p.Section("")
 	p.Fold("", "  ", strings.ToUpper(s.Verdict.State)+": "+s.Verdict.Message)
 	if len(s.Next) > 0 {
@@ -254,33 +254,4 @@ func (s clusterStatus) apiServer(n *topology.Node) string {
 		}
 	}
 	return dash
-}
-
-// mostFindings is the maximum number of findings that fit the screen.
-const mostFindings = 5
-
-func (s clusterStatus) findingWords(p *page.Page) {
-	if len(s.Findings) == 0 || s.Verdict.State == topology.StateExternal {
-		return
-	}
-	p.Section("PROBLEMS")
-	for i, f := range s.Findings {
-		if i == mostFindings-1 && len(s.Findings) > mostFindings {
-			p.Line("  and %d more: see -o json", len(s.Findings)-i)
-			return
-		}
-		p.Fold("  ", "    ", clip(f.Message, 2*(page.Columns-8)))
-		if resolvedByHand(f) {
-			p.Fold("    ", "    ", f.Resolve)
-		}
-	}
-}
-
-// resolvedByHand reports whether a finding needs more than the commands in the next steps.
-func resolvedByHand(f topology.Finding) bool {
-	switch f.Kind {
-	case topology.NodeUnreachable, topology.EtcdExternal:
-		return false
-	}
-	return f.Resolve != ""
 }

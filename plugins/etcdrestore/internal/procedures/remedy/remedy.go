@@ -106,6 +106,9 @@ func Choose(plane *topology.ControlPlane, argument bool) *Remedy {
 	default:
 		r.chooseRestore(argument)
 	}
+	if r.Kind == Manual && plane.Booting() {
+		r.Kind = Wait
+	}
 	r.risk(OtherSource, argument && (r.Kind == Rejoin || r.Kind == FixPaths || r.Kind == Restore && v.Salvage != nil))
 	return r
 }

@@ -10,9 +10,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
-	"github.com/etcd-restore/etcd-restore/pkg/proof"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/remedy"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -263,67 +261,3 @@ func (s *screen) Words() string {
 	return strings.Join(lines, "")
 }
 
-// The outcomes of recover.
-const (
-	outcomeNothing    = "nothing"
-	outcomePlanned    = "planned"
-	outcomeRecovered  = "recovered"
-	outcomeUnverified = "unverified"
-	outcomeManual     = "manual"
-)
-
-// recoveryReport is the output of recover -o json.
-type recoveryReport struct {
-	cli.TypeMeta
-	Outcome  string    `json:"outcome"`           // nothing, planned (--dry-run), recovered, unverified, or manual (see next)
-	State    string    `json:"state,omitempty"`   // of the last survey, as in status; absent after a verified restore
-	Message  string    `json:"message,omitempty"` // of that survey
-	Remedies []*screen `json:"remedies"`          // in their order
-	Next     []string  `json:"next"`              // commands to run next, in this order
-
-	Restore *clusterResult `json:"restore,omitempty"` // as run prints it
-	Check   *proof.Report  `json:"check,omitempty"`
-}
-
-func (r recoveryReport) Words() string {
-	var p page.Page
-	switch r.Outcome {
-	case outcomePlanned:
-		return r.Remedies[0].Words() + "This was a dry run: nothing was changed.\n"
-	case outcomeNothing:
-		p.Line("Nothing to recover: %s", r.Message)
-	case outcomeManual:
-		p.Fold("", "  ", strings.ToUpper(r.State)+": "+r.Message)
-	case outcomeUnverified:
-		p.Line("Restored, but not verified: run %s", r.Restore.Run)
-	default:
-		last := r.Remedies[len(r.Remedies)-1]
-		p.Line("Recovered: all %d checks have passed.", len(r.Check.Results))
-		p.Fact("done", "%s", page.Shorten(strings.TrimPrefix(last.Does, last.before), 135))
-	}
-	if len(r.Next) > 0 {
-		p.Line("next:")
-	}
-	for _, c := range r.Next {
-		p.Command(c)
-	}
-	return p.String()
-}
-
-// afterwards returns the steps after a restore, in short.
-func (r clusterResult) afterwards() (steps []string) {
-	var others page.Page
-	if r.restartOthers(&others); others.String() != "" {
-		steps = append(steps, "# restart the clients of etcd on other hosts, which may cache the old data")
-	}
-	if len(r.paused) > 0 {
-		steps = append(steps, "# if you have paused Argo CD or Flux, resume it")
-	}
-	if len(r.Excluded) > 0 {
-		steps = append(steps, "# "+english.List(r.Excluded)+" must not boot with the old data; to add nodes again, see:", r.command("status"))
-	}
-	if r.Unarchived != "" {
-		steps = append(steps, r.command("archive install "+output.Quote(r.Unarchived)))
-	}
-	return append(steps, "# when everything works, remove the old data:", r.command("prune "+r.Run))
-}

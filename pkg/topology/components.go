@@ -1,0 +1,69 @@
+package topology
+
+import (
+	"slices"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/runner"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
+)
+
+// Unready reports whether the API server is running, and is known not to be ready.
+func (s APIServer) Unready() bool { return s.Ready != nil && !*s.Ready }
+
+func (r *Report) componentsDown() (all []problem) {
+	if len(r.runtimeDown()) > 0 { // their state is unknown
+		return nil
+	}
+	for _, c := range r.Manifests.Components {
+		k := c.Container
+		if c.Name == "kube-apiserver" && r.APIServer.Unready() {
+			all = append(all, problem{message: c.Name + " is running, but does not serve: " + r.APIServer.ReadyError, steps: commands(r.logs(c.Name)), component: true})
+			continue
+		}
+		if c.Name == "etcd" || k != nil && k.State == "running" {
+			continue
+		}
+		if r.lacksManifest(c) {
+			all = append(all, r.missingManifest(c.Name))
+			continue
+		}
+		next := r.logs(c.Name)
+		if by := c.Runner(); !by.ByKubelet() {
+			next = by.Command(runner.Start) + "; " + next
+		} else if k.before(r.component("etcd").Container) { // it ended while etcd was down, and the kubelet waits up to five minutes before the next start
+			next = restartKubelet
+		}
+		all = append(all, problem{message: c.Name + " is not running" + k.saying(), steps: commands(next), component: true})
+	}
+	return all
+}
+
+// lacksManifest reports whether the manifest folder was read, and has no usable file for a static pod.
+func (r *Report) lacksManifest(c Component) bool {
+	return r.Manifests.Error == "" && c.Runner().ByKubelet() && c.File == "" && c.Error != ""
+}
+
+// missingManifest returns the problem of a component without a manifest, as after half of a restore by hand.
+func (r *Report) missingManifest(name string) problem {
+	return problem{
+		message:   name + " is not running: " + r.component(name).Error + " in " + r.Manifests.Path,
+		remedy:    "Move the missing manifests back to " + r.Manifests.Path,
+		steps:     commands("find /etc/kubernetes /root /home /tmp /var/tmp -name '*kube-*.y*ml*'"),
+		component: true,
+	}
+}
+
+// noAPIServer reports whether the control plane has API servers, and each is stopped, or is ending without its manifest.
+func (c *ControlPlane) noAPIServer() bool {
+	mayRun := func(n *Node) bool {
+		r := n.Report
+		if r == nil {
+			return true
+		}
+		return r.mayRun(components.APIServer) && !r.lacksManifest(r.component(components.APIServer))
+	}
+	if c.Kubernetes != nil || c.apart || slices.ContainsFunc(c.withClients(), mayRun) {
+		return false
+	}
+	return len(c.reporting(func(r *Report) bool { return r.component(components.APIServer).Name != "" })) > 0
+}

@@ -1,0 +1,25 @@
+package topology
+
+// Runbook returns the page of the manual for a control plane that needs the user.
+func (c *ControlPlane) Runbook() string { return "docs/runbooks/" + c.runbookName() + ".md" }
+
+func (c *ControlPlane) runbookName() string {
+	some := func(matches func(*Report) bool) bool { return len(c.reporting(matches)) > 0 }
+	switch v := c.Verdict; {
+	case c.full() != nil:
+		return "nospace"
+	case c.inPods():
+		return "statefulset"
+	case some(func(r *Report) bool { return r.lostAddress() != "" }):
+		return "address-changed"
+	case some((*Report).distrusted):
+		return "certificates"
+	case some((*Report).cleared) && !some(func(r *Report) bool { return !r.cleared() }):
+		return "control-plane-lost"
+	case v.Voters > 1 && !c.quorate():
+		return "quorum-lost"
+	case v.Voters > 1 && v.Serving < v.Voters:
+		return "one-member"
+	}
+	return "README"
+}

@@ -1,0 +1,102 @@
+package cluster
+
+import (
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/pkg/proof"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// The outcomes of recover.
+const (
+	outcomeNothing    = "nothing"
+	outcomePlanned    = "planned"
+	outcomeRecovered  = "recovered"
+	outcomeUnverified = "unverified"
+	outcomeManual     = "manual"
+)
+
+// recoveryReport is the output of recover -o json.
+type recoveryReport struct {
+	cli.TypeMeta
+	Outcome  string    `json:"outcome"`           // nothing, planned (--dry-run), recovered, unverified, or manual (see next)
+	State    string    `json:"state,omitempty"`   // of the last survey, as in status; absent after a verified restore
+	Message  string    `json:"message,omitempty"` // of that survey
+	Remedies []*screen `json:"remedies"`          // in their order
+	Next     []string  `json:"next"`              // commands to run next, in this order
+
+	Problems []topology.Finding `json:"problems,omitempty"`     // that remain, as in status
+	Runbook  string             `json:"runbook,omitempty"`      // page of the manual for what remains
+	Kubectl  string             `json:"kubectlError,omitempty"` // why your kubeconfig does not reach the cluster that works
+
+	Restore *clusterResult `json:"restore,omitempty"` // as run prints it
+	Check   *proof.Report  `json:"check,omitempty"`
+}
+
+func (r recoveryReport) Words() string {
+	var p page.Page
+	switch r.Outcome {
+	case outcomePlanned:
+		return r.Remedies[0].Words() + "This was a dry run: nothing was changed.\n"
+	case outcomeNothing:
+		if r.Check.Err() == nil {
+			p.Line("Nothing to recover: %s", r.Message)
+		} else {
+			p.Line("No repair is known, but not all checks have passed: %s", r.Message)
+		}
+	case outcomeManual:
+		printProblems(&p, r.State, r.Problems)
+		p.Section("")
+		p.Fold("", "  ", strings.ToUpper(r.State)+": "+r.Message)
+	case outcomeUnverified:
+		p.Line("Restored, but not verified: run %s", r.Restore.Run)
+	default:
+		last := r.Remedies[len(r.Remedies)-1]
+		p.Line("Recovered: all %d checks have passed.", len(r.Check.Results))
+		p.Fact("done", "%s", page.Shorten(strings.TrimPrefix(last.Does, last.before), 135))
+	}
+	r.openChecks(&p)
+	p.Fact("kubectl fails", "%s", clip(r.Kubectl, 2*(page.Columns-page.LabelWidth)))
+	p.Fact("runbook", "%s", r.Runbook)
+	if len(r.Next) > 0 {
+		p.Line("next:")
+	}
+	for _, c := range r.Next {
+		p.Command(c)
+	}
+	return p.String()
+}
+
+// openChecks adds the checks that have not passed.
+func (r recoveryReport) openChecks(p *page.Page) {
+	if r.Check == nil {
+		return
+	}
+	for _, c := range r.Check.Results {
+		if c.State != proof.OK {
+			p.Fact(c.Check, "%s: %s", c.State, c.Evidence)
+		}
+	}
+}
+
+// afterwards returns the steps after a restore, in short.
+func (r clusterResult) afterwards() (steps []string) {
+	var others page.Page
+	if r.restartOthers(&others); others.String() != "" {
+		steps = append(steps, "# restart the clients of etcd on other hosts, which may cache the old data")
+	}
+	if len(r.paused) > 0 {
+		steps = append(steps, "# if you have paused Argo CD or Flux, resume it")
+	}
+	if len(r.Excluded) > 0 {
+		steps = append(steps, "# "+english.List(r.Excluded)+" must not boot with the old data; to add nodes again, see:", r.command("status"))
+	}
+	if r.Unarchived != "" {
+		steps = append(steps, r.command("archive install "+output.Quote(r.Unarchived)))
+	}
+	return append(steps, "# when everything works, remove the old data:", r.command("prune "+r.Run))
+}
