@@ -92,11 +92,9 @@ func (c *ControlPlane) otherSources() (all []source) {
 	if url := c.archive(); url != "" {
 		all = append(all, source{"the archive has it: " + url, []Step{{Do: DoPlan, Arg: url}}})
 	}
-	n, old := c.setAside()
-	isBetter := func(l Loss) bool {
-		return l.Err == nil && (l.Revision > old.Revision || !l.Copy().SameHistory(old.Copy()))
-	}
-	if n == nil || slices.ContainsFunc(c.Verdict.Snapshots, isBetter) {
+	best := bestSpare(slices.Concat(c.snapshots(), c.directories()))
+	n, old := best.node, best.dir
+	if n == nil {
 		return all
 	}
 	text := fmt.Sprintf("%s has older data of etcd in %s, at revision %d", n.Name, old.Path, old.Revision)
@@ -114,7 +112,7 @@ func (c *ControlPlane) otherSources() (all []source) {
 
 // remains adds the steps that restore the best data which is not on any member. It returns a description of all sources.
 func (c *ControlPlane) remains() (texts []string) {
-	sources, best := c.otherSources(), c.leastLossy()
+	sources, best := c.otherSources(), c.BestSnapshot()
 	for _, s := range sources {
 		texts = append(texts, s.text)
 	}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
-	"github.com/etcd-restore/etcd-restore/internal/base/history"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 )
@@ -41,41 +40,12 @@ func othersOf(found []node.Found, used string) (others []Found) {
 	return others
 }
 
-// Copy returns the facts by which the directory is compared with other data.
-func (f Found) Copy() history.Copy {
-	c := history.Copy{ClusterID: f.ClusterID, Revision: f.Revision, Began: f.Began, Written: f.Written}
-	if f.MemberID != "" {
-		c.Members = []string{f.MemberID}
-	}
-	return c
-}
-
 // Directories returns the other directories of the node that contain keys, including kubeadm's copies. r may be nil.
 func (r *Report) Directories() []Found {
 	if r == nil {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Concat(r.Data.Others, r.BackupData), func(f Found) bool { return f.Revision <= firstRevision })
-}
-
-// setAside returns the best data of etcd in another directory than the current one, or nil. Of two recent histories, the
-// later one may be an etcd that has started empty, so it returns the longer one.
-func (c *ControlPlane) setAside() (at *Node, best Found) {
-	for i := range c.Nodes {
-		n := &c.Nodes[i]
-		for _, f := range n.Report.Directories() {
-			if f.succeeds(best) || f.Revision > best.Revision && !best.succeeds(f) {
-				at, best = n, f
-			}
-		}
-	}
-	return at, best
-}
-
-// succeeds reports whether the cluster has left the history of the other directory long ago, and has continued in f.
-func (f Found) succeeds(other Found) bool {
-	current := !f.Replaced && !f.Unstarted
-	return current && other.Copy().AbandonedFor(f.Copy()) && !f.Copy().SameHistory(other.Copy())
 }
 
 // candidates lists the directories of which one has the current data of a node without a manifest.

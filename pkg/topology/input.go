@@ -15,7 +15,6 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/history"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/kubelist"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/consistency"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
@@ -86,11 +85,6 @@ type Snapshot struct {
 	Modified time.Time `json:"-"`                 // of its file
 	Index    uint64    `json:"-"`                 // last entry of the log that it contains; 0: not known
 	Partial  string    `json:"partial,omitempty"` // what is lost, if it is the result of a partial salvage
-}
-
-// Copy returns the facts by which the snapshot is compared with other data.
-func (s Snapshot) Copy() history.Copy {
-	return history.OfBackup(s.Members, history.Point{Revision: s.Revision, Index: s.Index}, s.Time, s.Modified)
 }
 
 // Kubernetes contains what an API server knows about the control plane.

@@ -1,11 +1,11 @@
 package topology
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/internal/base/history"
 	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 )
 
@@ -30,79 +30,67 @@ type Salvage struct {
 
 // Salvage returns the member whose data to use if there is no quorum, or nil if no member has data.
 func (c *ControlPlane) Salvage() *Salvage {
-	stopped, running, damaged := c.votersIn(Stopped), c.votersIn(NoLeader, Hanging, NoAnswer, Serving), c.votersIn(Damaged)
-	if slices.ContainsFunc(c.emptied(), func(n *Node) bool { return !n.Report.anew() }) { // the data was deleted on all running members
-		running = nil
+	sources := c.sources()
+	running := slices.ContainsFunc(sources, func(n *Node) bool { return n.State.up() })
+	if running { // the end of its log is not known, so logs cannot be compared: see behindDamaged
+		sources = slices.DeleteFunc(sources, func(n *Node) bool { return n.damage() == history.BadDatabase })
 	}
-	damaged = take(&damaged, func(n *Node) bool { return c.salvageable(n.Report) })
-	best := c.salvageByLogs(stopped, running, slices.Clone(damaged))
-	withoutLog := furthest(take(&damaged, func(n *Node) bool { return n.Report.Data.Remains == nil }), (*Report).byRevision)
-	if withoutLog != nil && withoutLog.Report.hasAppliedMore(c.Node(best.From).Report) {
-		return c.salvageOf(withoutLog, nil)
-	}
-	return best
-}
-
-// hasAppliedMore reports whether the database of a member is ahead of both the database and the log of another one.
-func (r *Report) hasAppliedMore(other *Report) bool {
-	if other.onlyDatabaseDamaged() {
-		return r.Data.ConsistentIndex > other.Data.Log.LastIndex
-	}
-	return r.Data.Revision > other.Revision()
-}
-
-// salvageByLogs returns the best of these members, and one with a damaged log only if there is no other.
-func (c *ControlPlane) salvageByLogs(stopped, running, damaged []*Node) *Salvage {
-	if len(running) > 0 {
-		return c.salvageOf(furthest(slices.Concat(stopped, running), (*Report).byRevision), slices.Concat(running, stopped))
-	}
-	intact := c.byElection(furthest(stopped, (*Report).byLog))
-	repaired := c.byElection(furthest(take(&damaged, func(n *Node) bool { return n.Report.onlyDatabaseDamaged() }), (*Report).byLog))
-	if intact != nil && (intact.Majority || repaired == nil || slices.Contains(intact.Nodes, repaired.From)) {
-		return intact
-	}
-	return cmp.Or(repaired, c.salvageOf(furthest(damaged, (*Report).byRevision), nil))
-}
-
-// furthest returns the node with the newest data, or nil if there are no nodes.
-func furthest(nodes []*Node, compare func(a, b *Report) int) *Node {
-	if len(nodes) == 0 {
-		return nil
-	}
-	return slices.MaxFunc(nodes, func(a, b *Node) int { return compare(a.Report, b.Report) })
-}
-
-// byElection returns the salvage of a stopped member, which may be nil. A complete log votes for it unless it is newer,
-// also if the database next to that log is damaged.
-func (c *ControlPlane) byElection(from *Node) *Salvage {
+	from := history.Best(sources, func(n *Node) history.Copy {
+		facts := n.Copy()
+		_, facts.Elected = c.election(n)
+		return facts
+	})
 	if from == nil {
 		return nil
 	}
-	var compared []*Node
-	votes, needed, own := 0, c.Verdict.Quorum, from.Report.Data
-	for _, n := range c.votersIn(Stopped, Damaged) {
-		d := n.Report.Data
-		if n.State == Damaged && (!n.Report.onlyDatabaseDamaged() || d.ClusterID != own.ClusterID) || d.Log.compare(own.Log) > 0 {
-			continue
-		}
-		if compared = append(compared, n); !d.Forgotten && !d.Guessed && !d.ShortLog {
-			votes++
-		}
+	if running && from.State != Damaged {
+		return c.salvageOf(from, slices.Concat(c.votersIn(NoLeader, Hanging, NoAnswer, Serving), c.votersIn(Stopped)))
 	}
-	if own.Remains != nil { // without a database, only the log knows the members that were not asked
-		needed = max(needed, rules.Majority(own.Remains.Voters))
-	}
+	compared, elected := c.election(from)
 	s := c.salvageOf(from, compared)
-	s.Majority = votes >= needed && !own.Guessed && !own.ShortLog && (own.Remains == nil || own.Remains.Voters > 0)
-	s.Complete = s.Majority && !s.Damaged && own.Unchecked == ""
+	s.Majority = elected
+	s.Complete = elected && !s.Damaged && from.Report.Data.Unchecked == ""
 	return s
 }
 
-// salvageOf returns the salvage of a member, which may be nil, without a majority.
-func (c *ControlPlane) salvageOf(from *Node, compared []*Node) *Salvage {
-	if from == nil {
-		return nil
+// sources returns the voters from which a snapshot can be made.
+func (c *ControlPlane) sources() []*Node {
+	running := c.votersIn(NoLeader, Hanging, NoAnswer, Serving)
+	if slices.ContainsFunc(c.emptied(), func(n *Node) bool { return !n.Report.anew() }) { // a client has deleted their keys, too
+		running = nil
 	}
+	damaged := slices.DeleteFunc(c.votersIn(Damaged), func(n *Node) bool { return !c.salvageable(n.Report) })
+	return slices.Concat(c.votersIn(Stopped), running, damaged)
+}
+
+// election returns the stopped members whose logs are not newer than that of a candidate, and whether they are a majority. A
+// complete log votes also if the database next to it is damaged.
+func (c *ControlPlane) election(candidate *Node) (compared []*Node, elected bool) {
+	own := candidate.Copy()
+	votes := 0
+	for _, n := range c.votersIn(Stopped, Damaged) {
+		other := n.Copy()
+		if other.Log.Index == 0 || !other.SameHistory(own) || other.Log.Compare(own.Log) > 0 {
+			continue
+		}
+		compared = append(compared, n)
+		if d := &n.Report.Data; d.isCurrent() && !d.Forgotten {
+			votes++
+		}
+	}
+	d := &candidate.Report.Data
+	elected = d.isCurrent() && votes >= c.Verdict.Quorum
+	if left := d.Remains; left != nil { // without a database, only the log knows the members that were not asked
+		elected = elected && left.Voters > 0 && votes >= rules.Majority(left.Voters)
+	}
+	return compared, elected
+}
+
+// isCurrent reports whether nothing suggests that the member has written more than this log.
+func (d *Data) isCurrent() bool { return !d.Guessed && !d.ShortLog }
+
+// salvageOf returns the salvage of a member, without a majority.
+func (c *ControlPlane) salvageOf(from *Node, compared []*Node) *Salvage {
 	r := from.Report
 	s := &Salvage{
 		From: from.Name, Nodes: []string{from.Name}, Running: from.State.up(), Revision: r.Revision(),
@@ -119,23 +107,6 @@ func (c *ControlPlane) salvageOf(from *Node, compared []*Node) *Salvage {
 		}
 	}
 	return s
-}
-
-// compare compares the ends of two logs by Raft's election rule.
-func (l *Log) compare(other *Log) int {
-	return rules.LogEnd{Term: l.LastTerm, Index: l.LastIndex}.Compare(rules.LogEnd{Term: other.LastTerm, Index: other.LastIndex})
-}
-
-// byLog compares stopped members by Raft's election rule. If they are equal, the member with fewer
-// entries to replay is preferred.
-func (r *Report) byLog(other *Report) int {
-	return cmp.Or(r.Data.Log.compare(other.Data.Log), cmp.Compare(r.Data.ConsistentIndex, other.Data.ConsistentIndex))
-}
-
-// byRevision compares members if some of them are running, because the end of their logs is then
-// unknown.
-func (r *Report) byRevision(other *Report) int {
-	return cmp.Or(cmp.Compare(r.Revision(), other.Revision()), cmp.Compare(r.Data.ConsistentIndex, other.Data.ConsistentIndex))
 }
 
 // dataClause returns what is known about the data of stopped members. intact is true if all of it was checked.

@@ -67,17 +67,6 @@ func (c *ControlPlane) isOtherCluster(s Snapshot) bool {
 	return known && len(s.Members) > 0
 }
 
-// leastLossy returns the path of the snapshot with the highest revision, or "".
-func (c *ControlPlane) leastLossy() string {
-	path, revision := "", int64(-1)
-	for _, l := range c.Verdict.Snapshots {
-		if l.Err == nil && l.Revision > revision {
-			path, revision = l.Path, l.Revision
-		}
-	}
-	return path
-}
-
 func (c *ControlPlane) lossClause(l Loss) string {
 	name := fmt.Sprintf("snapshot %s from %s", l.Path, c.clock(l.Time))
 	switch {

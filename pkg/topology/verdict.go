@@ -223,7 +223,7 @@ func (c *ControlPlane) memberless() bool {
 		return true
 	}
 	c.Verdict.State, c.Verdict.Message = StateDown, "etcd is down, and its members are unknown."
-	c.step(DoPlan, "", c.leastLossy())
+	c.step(DoPlan, "", c.BestSnapshot())
 	return true
 }
 

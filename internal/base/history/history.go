@@ -8,18 +8,27 @@ package history
 import (
 	"slices"
 	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 )
 
 // Copy describes the data of a member, a directory or a backup. Zero means that a field is not known.
 type Copy struct {
+	Place   Place
+	Damage  Damage
+	OtherCA bool // it has none of the nodes' CAs
+	GivenUp bool // it is a directory that a run has replaced, or in which etcd has never started
+	Elected bool // a majority of the logs shows that it has every acknowledged write
+
 	ClusterID string
 	Members   []string // IDs of some of its members
 
 	Revision int64
 	Database Point
 
-	Committed uint64 // last raft entry that is known to be committed
-	LastIndex uint64 // last raft entry that it contains
+	Log       rules.LogEnd // of a stopped member, if its log is complete
+	Committed uint64       // last raft entry that is known to be committed
+	LastIndex uint64       // last raft entry that it contains
 
 	Began   time.Time // when its files were created; for a backup, when it was taken
 	Written time.Time // of its last change
@@ -32,7 +41,7 @@ const firstEntries = 1000
 // OfBackup returns the copy for a snapshot. taken is the last time in its content, and modified that of its file. Right after a
 // restore, the content still has the time of the restored snapshot, so only the file shows how late it may have been taken.
 func OfBackup(members []string, at Point, taken, modified time.Time) Copy {
-	c := Copy{Members: members, Revision: at.Revision, Committed: at.Index, Began: taken, Written: taken}
+	c := Copy{Place: InBackup, Members: members, Revision: at.Revision, Committed: at.Index, Began: taken, Written: taken}
 	justRestored := at.Index < firstEntries && at.Revision > int64(at.Index)
 	if justRestored && modified.After(taken) {
 		c.Began = modified

@@ -1,10 +1,8 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -163,9 +161,8 @@ func (o *StatusOptions) recoverCommand(plane *topology.ControlPlane) string {
 	switch {
 	case !chosen.Kind.Acts(), o.Members != "", len(o.ExcludeNode) > 0:
 		return ""
-	case chosen.Kind == remedy.Restore && len(v.Snapshots) > 0:
-		newest := slices.MaxFunc(v.Snapshots, func(a, b topology.Loss) int { return cmp.Compare(a.Revision, b.Revision) })
-		return o.Command("recover " + output.Quote(newest.Path))
+	case chosen.Kind == remedy.Restore && plane.BestSnapshot() != "":
+		return o.Command("recover " + output.Quote(plane.BestSnapshot()))
 	case chosen.Kind == remedy.Restore && v.Salvage == nil && v.Archive == "" && v.Older == nil:
 		return o.Command("recover SNAPSHOT")
 	}

@@ -7,7 +7,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/history"
 	"github.com/etcd-restore/etcd-restore/internal/base/nodepath"
 	"github.com/etcd-restore/etcd-restore/internal/base/rules"
-	"github.com/etcd-restore/etcd-restore/pkg/revision"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 )
 
@@ -24,30 +23,14 @@ type SetAside struct {
 type data struct {
 	history.Copy
 	name      string
-	member    bool            // it is the current data of a node
 	directory *topology.Found // nil for other data
 }
 
-// memberData returns the current data of a node with a report. It may have changed until the report.
+// memberData returns the current data of a node with a report. Its revision omits the log, whose entries may not be writes.
 func memberData(n *topology.Node) data {
-	d, h := n.Report.Data, n.Report.Health
-	c := history.Copy{ClusterID: d.ClusterID, Revision: max(d.Revision, h.Revision), LastIndex: h.RaftIndex, Written: n.Report.Time}
-	for _, m := range d.Members {
-		c.Members = append(c.Members, m.ID)
-	}
-	if d.MemberID != "" {
-		c.Members = append(c.Members, d.MemberID)
-	}
-	if d.Remains == nil {
-		c.Database = history.Point{Revision: d.Revision, Index: d.ConsistentIndex}
-	}
-	if d.Log != nil {
-		c.Committed = d.Log.Commit
-	}
-	if d.Began != nil {
-		c.Began = *d.Began
-	}
-	return data{Copy: c, name: n.Name, member: true}
+	c := n.Copy()
+	c.Revision = max(n.Report.Data.Revision, n.Report.Health.Revision)
+	return data{Copy: c, name: n.Name}
 }
 
 // hasWrites reports whether the database or the log of a node can be read, and has more than etcd creates by itself.
@@ -89,15 +72,12 @@ func setAside(kept data, others []data) (all []SetAside) {
 	return all
 }
 
-// precedes reports whether a backup or a directory is older than the kept data by each measure. Its history is then irrelevant.
+// precedes reports whether d cannot have writes that the kept data lacks.
 func (d data) precedes(kept data) bool {
-	if d.member || d.Revision > kept.Revision {
-		return false
+	if d.directory != nil && d.directory.Unstarted { // it has only the writes of its snapshot
+		return d.Revision <= kept.Revision
 	}
-	if d.directory != nil {
-		return d.directory.Unstarted || d.EndsBefore(kept.Began)
-	}
-	return d.EndsBefore(kept.Began) || kept.Revision-d.Revision >= revision.Margin // a file may have the time of its download
+	return d.Precedes(kept.Copy)
 }
 
 // givenUpFor reports whether d is a directory that the user has replaced in an earlier run, or has abandoned long ago.
@@ -107,7 +87,7 @@ func (d data) givenUpFor(kept data) bool {
 
 func (d data) aside(risk Risk) SetAside {
 	a := SetAside{Name: d.name, Revision: d.Revision, Risk: risk}
-	if d.member {
+	if d.Place == history.InMember {
 		a.Index = d.Committed
 	} else {
 		a.Time = d.Written

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/history"
 	"github.com/etcd-restore/etcd-restore/internal/base/nodepath"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
@@ -141,7 +142,7 @@ func (s *Search) better(a, b *Source) *Source {
 	if a == nil || b == nil {
 		return cmp.Or(a, b)
 	}
-	if b.beats(a) {
+	if history.Best([]*Source{a, b}, (*Source).facts) == b {
 		a, b = b, a
 	}
 	text := fmt.Sprintf("%s has revision %d", b.Name, b.Revision)
@@ -152,23 +153,16 @@ func (s *Search) better(a, b *Source) *Source {
 	return a
 }
 
-// beats reports whether a backup is newer than the members' data, or than a backup that was read before it.
-func (s *Source) beats(first *Source) bool {
-	further := s.Revision > first.Revision
-	if first.Partial() { // its revision is the highest one that it may have had
-		further = s.Revision == first.Revision || s.data.Ahead(first.data.Copy)
+// facts returns what is known about the source, now that it has been read.
+func (s *Source) facts() history.Copy {
+	c := s.data.Copy
+	c.Revision = s.Revision
+	c.OtherCA = s.OtherCA
+	c.Damage = history.Intact
+	if s.Partial() {
+		c.Damage = history.Partial
 	}
-	switch {
-	case s.OtherCA != first.OtherCA:
-		return first.OtherCA
-	case s.data.SameHistory(first.data.Copy):
-		return further
-	case s.data.directory != nil: // the user may have abandoned it
-		return false
-	case s.data.SameIDs(first.data.Copy) && further: // only the time of a file differs, which a copy changes, too
-		return true
-	}
-	return first.Backup && (first.data.EndsBefore(s.data.Written) || first.data.precedes(s.data))
+	return c
 }
 
 // readableMember returns the data of the best member, or else of the best intact one. It returns nil if both are damaged.
@@ -185,7 +179,7 @@ func (s *Search) readableMember(ctx context.Context) (*Source, error) {
 	if len(intact) == 0 {
 		return nil, nil
 	}
-	next := slices.MaxFunc(intact, func(a, b topology.Node) int { return cmp.Compare(a.Report.Revision(), b.Report.Revision()) })
+	next := history.Best(intact, func(n topology.Node) history.Copy { return n.Copy() })
 	if own, err = s.saveMember(ctx, save.Request{From: next.Name}); isDamage(err) {
 		s.pass("the data of "+next.Name, err)
 		return nil, nil

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/history"
 	"github.com/etcd-restore/etcd-restore/internal/base/nodepath"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
-	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
@@ -183,18 +183,9 @@ func (c chooser) withoutQuorum() (*Plan, error) {
 }
 
 // longestLog returns the damaged voter whose log Raft would elect, or nil if no log can be read.
-func (c chooser) longestLog() (best *topology.Node) {
-	var longest rules.LogEnd
-	for _, n := range c.voters(topology.Damaged) {
-		log := n.Report.Data.Log
-		if log == nil {
-			continue
-		}
-		if end := (rules.LogEnd{Term: log.LastTerm, Index: log.LastIndex}); end.Compare(longest) > 0 {
-			best, longest = n, end
-		}
-	}
-	return best
+func (c chooser) longestLog() *topology.Node {
+	withLog := slices.DeleteFunc(c.voters(topology.Damaged), func(n *topology.Node) bool { return n.Report.Data.Log == nil })
+	return history.Best(withLog, (*topology.Node).Copy)
 }
 
 func (c chooser) salvage(s *topology.Salvage, why, tail string) *Plan {
@@ -218,7 +209,7 @@ func (c chooser) running(newest *topology.Node) (*Plan, error) {
 		return nil, hint.New(fmt.Errorf("no member can be asked for a snapshot: %s", strings.TrimSuffix(c.plane.Verdict.Message, ".")),
 			"see the next steps: %s", c.status)
 	}
-	best := slices.MaxFunc(answering, func(a, b *topology.Node) int { return cmp.Compare(a.Report.Revision(), b.Report.Revision()) })
+	best := history.Best(answering, (*topology.Node).Copy)
 	p := live(best, "it has the highest revision of the members that answer")
 	if best.State == topology.NoLeader {
 		p.Why += "; it has no leader"

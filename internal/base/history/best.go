@@ -1,0 +1,121 @@
+package history
+
+import (
+	"cmp"
+
+	"github.com/etcd-restore/etcd-restore/pkg/revision"
+)
+
+// Place is where a copy is.
+type Place int
+
+// The places. If histories differ, the later place is more likely to have the one that the user wants.
+const (
+	InDirectory Place = iota // that etcd does not use; the user may have abandoned it
+	InBackup                 // a snapshot or an archive
+	InMember                 // the current data of a node
+)
+
+// Damage is what is wrong with a copy.
+type Damage int
+
+// The kinds of damage, from harmless to bad.
+const (
+	Intact      Damage = iota
+	BadDatabase        // its log is complete, but its revision is not known before a repair
+	Partial            // some writes are lost, such as the end of its log
+	Unknown            // neither its database nor its log can be read completely
+)
+
+// Best returns the candidate whose restore loses least, and the first of equal ones. It returns the zero value if there is none.
+// status, save and recover all choose with it.
+func Best[T any](candidates []T, copyOf func(T) Copy) (best T) {
+	for i, candidate := range candidates {
+		if i == 0 || copyOf(candidate).beats(copyOf(best)) {
+			best = candidate
+		}
+	}
+	return best
+}
+
+// beats reports whether c is a better source than the other copy.
+func (c Copy) beats(other Copy) bool {
+	switch {
+	case c.OtherCA != other.OtherCA:
+		return other.OtherCA
+	case (c.Damage == Unknown) != (other.Damage == Unknown):
+		return other.Damage == Unknown
+	case !c.SameHistory(other):
+		return c.supersedes(other)
+	}
+	lessDamage := cmp.Compare(other.Damage, c.Damage)
+	if c.Elected && other.Elected && lessDamage != 0 { // no client has seen the entries that only one of them has
+		return lessDamage > 0
+	}
+	lessToReplay := cmp.Compare(c.Database.Index, other.Database.Index)
+	return cmp.Or(c.compareReach(other), lessDamage, lessToReplay) > 0
+}
+
+// compareReach compares how far two copies of one history reach, by the best measure that both have.
+func (c Copy) compareReach(other Copy) int {
+	switch {
+	case c.Log.Index > 0 && other.Log.Index > 0:
+		return c.Log.Compare(other.Log)
+	case c.Damage == BadDatabase, other.Damage == BadDatabase:
+		return cmp.Compare(c.lastEntry(), other.lastEntry())
+	case c.Damage < other.Damage && c.Ahead(other): // a partial copy has the highest revision that it may have had
+		return 1
+	case other.Damage < c.Damage && other.Ahead(c):
+		return -1
+	}
+	return cmp.Compare(c.Revision, other.Revision)
+}
+
+func (c Copy) lastEntry() uint64 { return max(c.Log.Index, c.LastIndex, c.Committed, c.Database.Index) }
+
+// supersedes reports whether c is more likely the cluster's current history than the other copy. The caller has to show both
+// to the user.
+func (c Copy) supersedes(other Copy) bool {
+	switch {
+	case c.outgrows(other), other.outgrows(c):
+		return c.outgrows(other)
+	case c.Place != other.Place:
+		return c.Place > other.Place
+	case c.follows(other), other.follows(c):
+		return c.follows(other)
+	}
+	return c.Revision > other.Revision // the later history may be an etcd that has started empty
+}
+
+// outgrows reports whether a backup has the IDs of other data and a higher revision. Then only the time of its file suggests
+// another history, and a copy changes that time, too.
+func (c Copy) outgrows(other Copy) bool {
+	return c.Place == InBackup && c.SameIDs(other) && c.Revision > other.Revision
+}
+
+// follows reports whether the cluster has left the history of the other copy, and has continued in c.
+func (c Copy) follows(other Copy) bool {
+	if c.Place == InBackup {
+		return c.raisedAbove(other) || c.takenAfter(other)
+	}
+	return !c.GivenUp && other.AbandonedFor(c)
+}
+
+// takenAfter compares the times of two backups. A file may have the time of its download, so a raised revision counts more.
+func (c Copy) takenAfter(other Copy) bool {
+	return other.EndsBefore(c.Written) && !other.raisedAbove(c)
+}
+
+// raisedAbove reports whether a restore has raised the revision between the other copy and c.
+func (c Copy) raisedAbove(other Copy) bool { return c.Revision-other.Revision >= revision.Margin }
+
+// Precedes reports whether a backup or a directory is older than the other copy by each measure. Its history is then irrelevant.
+func (c Copy) Precedes(other Copy) bool {
+	switch {
+	case c.Place == InMember, c.Revision > other.Revision:
+		return false
+	case c.EndsBefore(other.Began):
+		return true
+	}
+	return c.Place == InBackup && other.raisedAbove(c)
+}

@@ -1,0 +1,105 @@
+package topology
+
+import (
+	"github.com/etcd-restore/etcd-restore/internal/base/history"
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
+)
+
+// This file describes each copy of the data in the terms by which history.Best chooses.
+
+// Copy returns the facts about the current data of a node with a report. A running member may have changed it until the report.
+func (n *Node) Copy() history.Copy {
+	r, d := n.Report, n.Report.Data
+	c := history.Copy{
+		Place: history.InMember, Damage: n.damage(), ClusterID: d.ClusterID,
+		Revision: r.Revision(), LastIndex: r.Health.RaftIndex, Written: r.Time,
+	}
+	for _, m := range d.Members {
+		c.Members = append(c.Members, m.ID)
+	}
+	if d.MemberID != "" {
+		c.Members = append(c.Members, d.MemberID)
+	}
+	if d.Remains == nil {
+		c.Database = history.Point{Revision: d.Revision, Index: d.ConsistentIndex}
+	}
+	if c.Damage == history.Partial { // the entries after the damage cannot be replayed
+		c.Revision = d.Revision
+	}
+	if d.Log != nil {
+		c.Committed = d.Log.Commit
+	}
+	if r.sound() {
+		c.Log = rules.LogEnd{Term: d.Log.LastTerm, Index: d.Log.LastIndex}
+	}
+	if d.Began != nil {
+		c.Began = *d.Began
+	}
+	return c
+}
+
+func (n *Node) damage() history.Damage {
+	switch {
+	case n.State != Damaged:
+		return history.Intact
+	case n.Report.onlyDatabaseDamaged():
+		return history.BadDatabase
+	case n.Report.Data.Remains == nil:
+		return history.Partial
+	}
+	return history.Unknown
+}
+
+// Copy returns the facts about a directory.
+func (f Found) Copy() history.Copy {
+	c := history.Copy{
+		Place: history.InDirectory, GivenUp: f.Replaced || f.Unstarted,
+		ClusterID: f.ClusterID, Revision: f.Revision, Began: f.Began, Written: f.Written,
+	}
+	if f.MemberID != "" {
+		c.Members = []string{f.MemberID}
+	}
+	return c
+}
+
+// Copy returns the facts about a snapshot.
+func (s Snapshot) Copy() history.Copy {
+	return history.OfBackup(s.Members, history.Point{Revision: s.Revision, Index: s.Index}, s.Time, s.Modified)
+}
+
+// spare is a copy that no member uses: a snapshot of the user, or a directory.
+type spare struct {
+	facts history.Copy
+	file  string // of a snapshot
+	node  *Node  // with the directory
+	dir   Found
+}
+
+// snapshots returns the user's snapshots that can be read.
+func (c *ControlPlane) snapshots() (all []spare) {
+	for _, l := range c.Verdict.Snapshots {
+		if l.Err == nil {
+			all = append(all, spare{facts: l.Copy(), file: l.Path})
+		}
+	}
+	return all
+}
+
+// directories returns the other directories of all nodes.
+func (c *ControlPlane) directories() (all []spare) {
+	for i := range c.Nodes {
+		n := &c.Nodes[i]
+		for _, f := range n.Report.Directories() {
+			all = append(all, spare{facts: f.Copy(), node: n, dir: f})
+		}
+	}
+	return all
+}
+
+// bestSpare returns the zero value if there is none.
+func bestSpare(all []spare) spare {
+	return history.Best(all, func(s spare) history.Copy { return s.facts })
+}
+
+// BestSnapshot returns the path of the user's snapshot that loses least, or "".
+func (c *ControlPlane) BestSnapshot() string { return bestSpare(c.snapshots()).file }
