@@ -144,9 +144,13 @@ func (r clusterResult) Words() string {
 	for _, n := range r.Nodes {
 		p.Fact(n.Node, "%s", nodeWords(n))
 	}
-	if r.DowntimeSeconds > 0 && r.inSet {
+	switch {
+	case r.DowntimeSeconds == 0:
+	case r.inSet:
 		p.Fact("stopped for", "%.0f s, until all members were seen to serve", r.DowntimeSeconds)
-	} else if r.DowntimeSeconds > 0 {
+	case r.Outcome == string(journal.RolledBack): // the old cluster may not have worked
+		p.Fact("stopped for", "%.0f s, until the rollback had ended", r.DowntimeSeconds)
+	default:
 		p.Fact("stopped for", "%.0f s, until an API server was ready", r.DowntimeSeconds)
 	}
 	if r.Outcome == string(journal.Complete) {
