@@ -62,7 +62,7 @@ func report(i int, members []topology.Member) *topology.Report {
 	}
 	for _, name := range topology.Components() {
 		r.Manifests.Components = append(r.Manifests.Components, topology.Component{
-			Name: name, File: name + ".yaml", Container: &topology.Container{ID: "0123456789abcdef", State: "running"},
+			Name: name, File: name + ".yaml", Container: &topology.Container{ID: name + "-0123456789abcdef", State: "running"},
 		})
 	}
 	expires := Noon.AddDate(0, 0, 100+i)
