@@ -567,7 +567,8 @@ func dataOf(f *node.Facts) Data {
 	s.NoFiles = s.NoFiles || d.Dir.NoFiles
 	s.addBarriers(f)
 	if f.Etcd.Quota > 0 {
-		s.QuotaUse = float64(d.DBSize) / float64(f.Etcd.Quota)
+		counted := cmp.Or(f.Live.Status.DBSize, d.DBSize) // the file also has space that bbolt has only reserved
+		s.QuotaUse = float64(counted) / float64(f.Etcd.Quota)
 	}
 	for _, m := range d.Source.Members {
 		s.Members = append(s.Members, Member{ID: jsonfield.ID(m.ID), Name: m.Name, PeerURLs: jsonfield.List(m.PeerURLs), Learner: m.IsLearner})
