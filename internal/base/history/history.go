@@ -86,6 +86,9 @@ func (c Copy) SameHistory(other Copy) bool {
 
 // wentBackFrom reports whether c has begun after the end of the other copy, and has a lower revision.
 func (c Copy) wentBackFrom(other Copy) bool {
+	if other.Place == InMember { // it has not ended, and the clocks of two nodes may differ
+		return false
+	}
 	return other.EndsBefore(c.Began) && c.Revision > 0 && c.Revision < other.Revision
 }
 
