@@ -16,6 +16,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/disk"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logcheck"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/barrier"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
@@ -101,8 +102,10 @@ const checkTimeout = 10 * time.Second
 func (l *inspector) checkData(ctx context.Context) error {
 	d := &l.facts.Data
 	switch {
-	case d.Err != nil, d.SourceErr != nil, d.Running:
+	case d.Err != nil, d.SourceErr != nil:
 		return nil
+	case d.Running:
+		return l.checkNewLog(ctx)
 	case !l.cfg.CheckData:
 		return errors.New("only status checks it")
 	}
@@ -113,6 +116,22 @@ func (l *inspector) checkData(ctx context.Context) error {
 		return fmt.Errorf("the check takes more than %s", checkTimeout)
 	}
 	return err
+}
+
+// checkNewLog returns repair.ErrShortLog if an etcd that does not answer has begun a new log next to its old database, as after the
+// deletion of the WAL. It skips all new entries as applied, and so never finishes its start.
+func (l *inspector) checkNewLog(ctx context.Context) error {
+	d := &l.facts.Data
+	if !l.cfg.CheckData || l.facts.Live.Err == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	log, err := datadir.ReadInfo(ctx, cmp.Or(d.walDir(), datadir.WALDir(d.Dir.Local)))
+	if err != nil || !logcheck.SinceEmpty(log) || log.LastIndex >= d.Source.ConsistentIndex {
+		return nil // etcd is writing to the log, so an error proves nothing
+	}
+	return fmt.Errorf("%w: it ends at entry %d, and the database has applied entry %d", repair.ErrShortLog, log.LastIndex, d.Source.ConsistentIndex)
 }
 
 // walDir returns the directory of the log, or "" if the log is in the data directory.

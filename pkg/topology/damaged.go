@@ -182,3 +182,11 @@ func (j nodeJudge) damaged(restore []Step) (Advice, bool) {
 	}
 	return advise(StateDown, text+" To keep its data, "+restartsHarm+".", steps...)
 }
+
+// stuck reports whether etcd runs, and will not finish its start, because its log is behind its database.
+func (n *Node) stuck() bool { return n.State == Hanging && n.Report.Data.ShortLog }
+
+// runningIn returns the voters in these states that may take part in a quorum.
+func (c *ControlPlane) runningIn(states ...State) []*Node {
+	return slices.DeleteFunc(c.votersIn(states...), (*Node).stuck)
+}

@@ -13,14 +13,18 @@ import (
 // Some causes of a crash loop leave no trace in etcd's files, so only its log shows them.
 var (
 	rejection = regexp.MustCompile(`data inconsistency|permanently removed|must be removed`)
+	misfit    = regexp.MustCompile(`failed to recover v3 backend|state.commit \d+ is out of range|wal: (snapshot|file) not found`)
 	lostLog   = regexp.MustCompile(`tocommit\(\d+\) is out of range`)
 )
 
 // lastError returns the error with which etcd has ended, whatever runs it, or "".
 func (r *Report) lastError() string { return cmp.Or(r.crashes(), r.Etcd.Ended) }
 
-// rejected reports whether the other members do not accept the intact data of this one.
-func (r *Report) rejected() bool { return rejection.MatchString(r.lastError()) }
+// rejected reports whether etcd cannot start with data that can be read: the other members do not accept it, or its files are
+// from different times.
+func (r *Report) rejected() bool {
+	return rejection.MatchString(r.lastError()) || misfit.MatchString(r.lastError())
+}
 
 // wentBack reports whether the member lacks entries that it has acknowledged to the leader, as with an old copy of its disk.
 func (r *Report) wentBack() bool { return lostLog.MatchString(r.lastError()) }

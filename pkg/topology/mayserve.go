@@ -38,7 +38,7 @@ func (c *ControlPlane) hiddenNodes(voters bool) (nodes []*Node) {
 func (c *ControlPlane) mayServe(voters bool) (nodes []*Node) {
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
-		hangs := func() bool { return n.State == Hanging && !n.Report.distrusted() }
+		hangs := func() bool { return n.State == Hanging && !n.stuck() && !n.Report.distrusted() }
 		selected := n.Voter() || !voters
 		if (c.hidden(n) || hangs()) && selected {
 			nodes = append(nodes, n)

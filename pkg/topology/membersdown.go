@@ -18,6 +18,8 @@ func (c *ControlPlane) repair() string {
 	stopped := slices.DeleteFunc(c.votersIn(Stopped), cleared)
 	lost := slices.DeleteFunc(c.votersIn(NoData, Damaged, Foreign, NoEtcd), cleared)
 	lost = append(lost, take(&stopped, func(n *Node) bool { return n.Report.rejected() || n.Report.wentBack() })...)
+	hanging := c.votersIn(Hanging)
+	lost = append(lost, take(&hanging, (*Node).stuck)...)
 	crashing := take(&stopped, func(n *Node) bool { return n.Report.crashes() != "" && n.Report.fullDisk() == nil })
 
 	text := c.replaceLost(lost) + c.startAgain(stopped) + c.correct(crashing) + "."
