@@ -168,6 +168,9 @@ func (o *RecoverOptions) recover(ctx context.Context, f *fleet.Fleet) error {
 // startTime is how long a kubelet may take to start etcd and the API server.
 const startTime = 150 * time.Second
 
+// steadySurveys is how often recover asks the nodes before it gives up on a member that may be in the middle of a crash.
+const steadySurveys = 3
+
 // applyAll applies one remedy after the other. Only an unfinished run or a wrong path can hide a second one.
 func (r *recovering) applyAll(ctx context.Context) error {
 	var done []*remedy.Remedy
@@ -175,8 +178,16 @@ func (r *recovering) applyAll(ctx context.Context) error {
 	for {
 		settling := len(done) > 0 && !done[len(done)-1].Rest
 		rejoined := settling && done[len(done)-1].Kind == remedy.Rejoin // the last check compares the data
+		surveys := 0
 		next, err := r.await(ctx, fleet.SurveyRequest{Compare: !rejoined}, startTime, func(next *remedy.Remedy) bool {
-			return isNew(next) || next.Kind == remedy.Nothing || r.DryRun || !settling && next.Kind != remedy.Wait
+			surveys++
+			switch {
+			case isNew(next), next.Kind == remedy.Nothing, r.DryRun:
+				return true
+			case settling, next.Kind == remedy.Wait:
+				return false
+			}
+			return surveys >= steadySurveys || !next.MayBeCrashing()
 		})
 		if err != nil {
 			return err

@@ -192,6 +192,13 @@ func (r *Remedy) Deleted() bool {
 	return slices.ContainsFunc(r.Plane.Verdict.Steps, func(s topology.Step) bool { return s.Do == topology.DoSave && s.Node != "" })
 }
 
+// MayBeCrashing reports whether a member is in a state through which a crash loop passes: etcd locks its data for a moment,
+// and its error appears only afterwards.
+func (r *Remedy) MayBeCrashing() bool {
+	passing := []topology.State{topology.Hanging, topology.NoAnswer, topology.Stopped}
+	return slices.ContainsFunc(r.Plane.Nodes, func(n topology.Node) bool { return slices.Contains(passing, n.State) })
+}
+
 // Same reports whether two remedies do the same, for the same facts.
 func (r *Remedy) Same(other *Remedy) bool { return r.facts() == other.facts() }
 
