@@ -19,6 +19,8 @@ type Restored struct {
 	Time      time.Time `json:"time"`
 	LeftOut   []string  `json:"leftOut,omitempty"` // members of the old cluster that are not in the new one
 	DataDir   string    `json:"dataDir,omitempty"` // created by the restore for etcd; "" if it was deleted
+
+	Destroyed []string `json:"destroyed,omitempty"` // the values of its --assert-destroyed
 }
 
 // Cluster is one of several clusters that serve simultaneously.
@@ -219,8 +221,10 @@ func (c *ControlPlane) offNonMembers() (away []string) {
 	}
 	nameless := slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.State == Bare && n.Name == n.Host }) // one of these nodes may be the missing one
 	if last := c.lastRestored(); last != nil && last.ClusterID == c.ClusterID && !nameless {
+		onlyEtcd := len(c.reporting(func(r *Report) bool { return r.Role.HasAPIServer() })) == 0 // no Node or endpoint has to be removed
 		for _, name := range last.LeftOut {
-			if c.Node(name) == nil && !c.deleted() {
+			givenUp := onlyEtcd && slices.Contains(last.Destroyed, name)
+			if c.Node(name) == nil && !c.deleted() && !givenUp {
 				away = append(away, name)
 			}
 		}

@@ -188,7 +188,7 @@ func (s *screen) setPlan(r clusterPlanReport, plane *topology.ControlPlane, comm
 	if n, known := plan.Decision.Lost(); s.Source.Backup && (oneHistory && known && n > 0 || plan.Decision.Snapshot.Partial) {
 		s.Loses = r.lost()
 	}
-	s.WayBack, s.Back = "the old data is kept; if it can be read, return to it with:", command("rollback "+plan.ID()+" --to-old-data")
+	s.WayBack, s.Back = "the old data is kept; if it can be read, return to it with:", command("rollback "+plan.ID()+" --to-old-data"+listFlag("exclude-node", s.leftOut))
 	if !slices.ContainsFunc(plane.Nodes, func(n topology.Node) bool { return n.Report != nil && n.Report.Revision() > 0 }) && s.Source.Backup {
 		s.WayBack, s.Back = "none, because no member's data could be read; the remaining files are kept", ""
 	}
@@ -260,4 +260,3 @@ func (s *screen) Words() string {
 	}
 	return strings.Join(lines, "")
 }
-
