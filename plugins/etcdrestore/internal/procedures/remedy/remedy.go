@@ -165,7 +165,7 @@ func (r *Remedy) chooseRestore(argument bool) {
 	for _, s := range v.Steps {
 		n := r.Plane.Node(s.Node)
 		switch does := r.Plane.EffectOf(s); {
-		case s.Do == topology.DoSave && argument: // a client has deleted the keys, see Deleted
+		case s.Do == topology.DoSave && argument && v.Salvage == nil: // a client has deleted the keys of all members, see Deleted
 		case does == effect.StopsRestarts:
 			r.Protect = append(r.Protect, s)
 		case does == effect.StopsEtcd:

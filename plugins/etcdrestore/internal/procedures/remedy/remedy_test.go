@@ -106,3 +106,11 @@ func TestNeverWritten(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 }
+
+// A member that was stopped before a client deleted the keys may have newer data than the backup.
+func TestDeletedNextToStoppedMember(t *testing.T) {
+	t.Parallel()
+	if r := choose(t, topologytest.Situation(t, 3, "cp1 cp2 emptied, cp3 stopped, snapshot")); r.Kind.Acts() {
+		t.Errorf("%s, for %s", r.Kind, r.Plane.Verdict.Message)
+	}
+}
