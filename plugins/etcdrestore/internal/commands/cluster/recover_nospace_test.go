@@ -64,9 +64,14 @@ func TestFreeSpace(t *testing.T) {
 	requireFull := func(want bool) {
 		t.Helper()
 		_, err := p.Cluster.Client(t).Put(t.Context(), "new", "value")
-		for _, n := range p.Survey(t).Nodes {
-			if size := n.Report.Data.DBSize; (size > 2<<20) != want || (err != nil) != want {
-				t.Fatalf("%s has %d bytes, and a write gives %v", n.Name, size, err)
+		if refused := err != nil; refused != want {
+			t.Fatalf("a write gives %v", err)
+		}
+		for _, m := range p.Cluster.Members {
+			status, err := m.Client(t).Status(t.Context(), m.ClientURL)
+			kit.Must(t, err)
+			if large := status.DbSize > 2<<20; large != want {
+				t.Fatalf("%s has %d bytes", m.Name, status.DbSize)
 			}
 		}
 	}
