@@ -101,7 +101,7 @@ func (s *scene) paste(t *testing.T, output string) {
 			args = append(args, "--yes")
 		}
 		if args[0] == "recover" {
-			args = append(args, "--yes", "--accept", "unproven")
+			args = append(args, "--yes", "--accept", "unproven,compaction")
 		}
 		if code, out := s.plugin(t, args...); code != 0 {
 			t.Fatalf("%s: exit code %d\n%s", line, code, out)
