@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/disk"
+	"github.com/etcd-restore/etcd-restore/internal/base/history"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logcheck"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/barrier"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
@@ -105,7 +105,7 @@ func (l *inspector) checkData(ctx context.Context) error {
 	case d.Err != nil, d.SourceErr != nil:
 		return nil
 	case d.Running:
-		return l.checkNewLog(ctx)
+		return l.checkShortLog(ctx)
 	case !l.cfg.CheckData:
 		return errors.New("only status checks it")
 	}
@@ -118,9 +118,9 @@ func (l *inspector) checkData(ctx context.Context) error {
 	return err
 }
 
-// checkNewLog returns repair.ErrShortLog if an etcd that does not answer has begun a new log next to its old database, as after the
-// deletion of the WAL. It skips all new entries as applied, and so never finishes its start.
-func (l *inspector) checkNewLog(ctx context.Context) error {
+// checkShortLog returns repair.ErrShortLog if an etcd that does not answer has a WAL that ends before its database, because
+// the WAL was deleted or is an old copy. It skips its new entries as applied, and so does not finish its start.
+func (l *inspector) checkShortLog(ctx context.Context) error {
 	d := &l.facts.Data
 	if !l.cfg.CheckData || l.facts.Live.Err == nil {
 		return nil
@@ -128,7 +128,7 @@ func (l *inspector) checkNewLog(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	log, err := datadir.ReadInfo(ctx, cmp.Or(d.walDir(), datadir.WALDir(d.Dir.Local)))
-	if err != nil || !logcheck.SinceEmpty(log) || log.LastIndex >= d.Source.ConsistentIndex {
+	if err != nil || log.LastIndex >= d.Source.ConsistentIndex {
 		return nil // etcd is writing to the log, so an error proves nothing
 	}
 	return fmt.Errorf("%w: it ends at entry %d, and the database has applied entry %d", repair.ErrShortLog, log.LastIndex, d.Source.ConsistentIndex)
@@ -213,11 +213,11 @@ func (l *inspector) found(ctx context.Context, path, wal string, db fs.FileInfo)
 		log = l.node.Path(wal)
 	}
 	f.Source, _ = evidence.FromRunning(ctx, l.node.Path(path), log) // a database that cannot be read is still listed
-	index := f.Source.ConsistentIndex
-	f.Unstarted = index > 0 && index <= uint64(len(f.Source.Members)) // a restore writes one entry for each member
+	f.Unstarted = history.Unstarted(f.Source.ConsistentIndex, len(f.Source.Members))
 	for _, r := range l.runs().Runs {
 		if r.State.Outcome == journal.Complete || r.State.Committed {
-			isNew := partOf(r).NewDataDir == path
+			current, _ := partOf(r).After()
+			isNew := current == path
 			f.Replaced = !isNew && f.Began.Before(r.State.Begun) && f.Written.Before(r.State.Changed)
 			f.Unstarted = f.Unstarted && !isNew
 		}
@@ -244,12 +244,9 @@ func lastUsed(a, b Found) int {
 	return cmp.Or(b.Written.Compare(a.Written), cmp.Compare(a.Path, b.Path))
 }
 
-// part contains etcd's directories from the plan of a run. Restores and rejoins store them in the same
-// format.
-type part struct{ OldDataDir, NewDataDir, OldWALDir, NewWALDir string }
-
-func partOf(r journal.Summary) part {
-	var plan struct{ Node part }
+// partOf returns etcd's directories from the plan of a run. Restores and rejoins store them in the same format.
+func partOf(r journal.Summary) barrier.Dirs {
+	var plan struct{ Node barrier.Dirs }
 	_ = json.Unmarshal(r.Plan, &plan) // plans of other kinds do not contain these fields
 	return plan.Node
 }

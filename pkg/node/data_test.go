@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -46,16 +47,7 @@ func TestFindDataDirs(t *testing.T) {
 				kit.Must(t, os.Chtimes(datadir.DBPath(n.Path(dir)), at, at))
 			}
 			if tc.plan != "" {
-				kit.Must(t, os.MkdirAll(filepath.Dir(n.Path(node.DefaultRuns)), 0o700))
-				folder, err := journal.Open(n.Path(node.DefaultRuns), journal.Options{FS: durable.FS{}})
-				kit.Must(t, err)
-				defer folder.Close()
-				run, err := folder.Create([]byte(tc.plan))
-				kit.Must(t, err)
-				defer run.Close()
-				if tc.outcome != "" {
-					kit.Must(t, run.Finish(tc.outcome))
-				}
+				addRun(t, n.Path(node.DefaultRuns), tc.plan, tc.outcome)
 			}
 			d := inspect(t, n.Node).Data
 			var got []string
@@ -66,5 +58,39 @@ func TestFindDataDirs(t *testing.T) {
 				t.Errorf("found %q and chose %s; want %q", got, d.Dir.Path, tc.want)
 			}
 		})
+	}
+}
+
+// addRun stores a run with this plan. Without an outcome, it is unfinished.
+func addRun(t *testing.T, dir, plan string, outcome journal.Outcome) {
+	t.Helper()
+	kit.Must(t, os.MkdirAll(filepath.Dir(dir), 0o700))
+	folder, err := journal.Open(dir, journal.Options{FS: durable.FS{}})
+	kit.Must(t, err)
+	defer folder.Close()
+	run, err := folder.Create([]byte(plan))
+	kit.Must(t, err)
+	defer run.Close()
+	if outcome != "" {
+		kit.Must(t, run.Finish(outcome))
+	}
+}
+
+// The mode of a run determines which of its two directories has the old data.
+func TestReplacedDirectory(t *testing.T) {
+	t.Parallel()
+	const first, second = "/var/lib/etcd", "/var/lib/etcd-restored-1"
+	for mode, want := range map[string]string{"manifest": first, "swap": second} {
+		n := nodetest.New(t)
+		earlier := time.Now().Add(-time.Hour)
+		for _, dir := range []string{first, second} {
+			n.Write(t, datadir.DBPath(dir), "not a database")
+			kit.Must(t, os.Chtimes(n.Path(datadir.DBPath(dir)), earlier, earlier), os.Chtimes(n.Path(dir+"/member"), earlier, earlier))
+		}
+		addRun(t, n.Path(node.DefaultRuns), fmt.Sprintf(`{"node":{"mode":%q,"oldDataDir":%q,"newDataDir":%q}}`, mode, first, second), journal.Complete)
+		replaced := slices.DeleteFunc(inspect(t, n.Node).Data.Found, func(f node.Found) bool { return !f.Replaced })
+		if len(replaced) != 1 || replaced[0].Path != want {
+			t.Errorf("mode %s: got %+v, want %s", mode, replaced, want)
+		}
 	}
 }

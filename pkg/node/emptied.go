@@ -103,12 +103,16 @@ func (m *Manifests) etcdPrefix() (prefix string, known bool) {
 	return cmp.Or(prefix, standardPrefix), err == nil
 }
 
-// began returns when etcd created the data directory: the modification time of member, in which no entries
-// are added or removed later.
+// began returns when the content of a data directory was created. etcd changes the modification time of member at each
+// start, so that time only counts if it is earlier, as in a copy, or if the file system has no other.
 func began(dir string) time.Time {
-	info, err := os.Stat(filepath.Dir(datadir.SnapDir(dir)))
+	member := filepath.Dir(datadir.SnapDir(dir))
+	info, err := os.Stat(member)
 	if err != nil {
 		return time.Time{}
+	}
+	if born, known := birthTime(member); known && born.Before(info.ModTime()) {
+		return born
 	}
 	return info.ModTime()
 }

@@ -3,6 +3,7 @@ package node
 import (
 	"io/fs"
 	"path/filepath"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -49,4 +50,13 @@ func isMountPoint(path string, st *unix.Statx_t) (bool, error) {
 		return false, err
 	}
 	return parent.Dev_major != st.Dev_major || parent.Dev_minor != st.Dev_minor, nil
+}
+
+// birthTime returns when a file was created.
+func birthTime(path string) (born time.Time, known bool) {
+	var st unix.Statx_t
+	if err := unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_BTIME, &st); err != nil {
+		return time.Time{}, false
+	}
+	return time.Unix(st.Btime.Sec, int64(st.Btime.Nsec)), st.Mask&unix.STATX_BTIME != 0 && st.Btime.Sec > 0
 }

@@ -275,7 +275,7 @@ func Table() []Row {
 		// Operations on one node.
 		{foreign, []string{durable}, silent()},
 		{barrier, []string{foreign, durable, mounts, datadir, journal}, silent()},
-		{node, []string{podmember, disk, bucket, barrier, components, archstatus, schema, snapshot, datadir, logcheck, repair, evidence, etcdclient, staticpod, kubeadm, nodebackup, unitfile, systemd, process, layout, mounts, identity, journal, cri, kubelet, apiserver, localapi}, live()},
+		{node, []string{history, podmember, disk, bucket, barrier, components, archstatus, schema, snapshot, datadir, logcheck, repair, evidence, etcdclient, staticpod, kubeadm, nodebackup, unitfile, systemd, process, layout, mounts, identity, journal, cri, kubelet, apiserver, localapi}, live()},
 		{topology, []string{effect, history, repair, kubelist, nodepath, schema, english, barrier, components, fact, archstatus, jsonfield, etcdclient, consistency, revision, snapshot, datadir, evidence, staticpod, kubeadm, systemd, layout, mounts, identity, cri, node}, live()},
 		{preflight, []string{history, identity, keyspace, etcdca, components, topology, machines, durable, schema, membership, snapshot, datadir, restore, encryption, enccheck, staticpod, kubeadm, unitfile, layout, cri, journal, apiserver, rendezvous, node}, silent()},
 		{noderun, []string{

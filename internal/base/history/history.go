@@ -109,3 +109,6 @@ const abandonTime = 24 * time.Hour
 
 // AbandonedFor reports whether the other copy was still written long after the last change of c.
 func (c Copy) AbandonedFor(other Copy) bool { return c.EndsBefore(other.Written.Add(-abandonTime)) }
+
+// Unstarted reports whether a database that has applied this entry is as a restore has written it, with one entry for each member.
+func Unstarted(index uint64, members int) bool { return index > 0 && index <= uint64(members) }

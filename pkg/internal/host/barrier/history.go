@@ -33,6 +33,14 @@ type plan struct {
 // Dirs contains the directories in the plan of a restore or a rejoin.
 type Dirs struct{ Mode, OldDataDir, NewDataDir, OldWALDir, NewWALDir string }
 
+// After returns the directories that etcd uses after the run. After a swap, NewDataDir contains the old data.
+func (d Dirs) After() (data, log string) {
+	if d.Mode == "swap" {
+		return d.OldDataDir, d.OldWALDir
+	}
+	return d.NewDataDir, d.NewWALDir
+}
+
 var (
 	madeByRun = regexp.MustCompile(`[-/]restored-` + runid.Form + `(/|$)`)
 	asideName = regexp.MustCompile(`[-/](old|replaced)-` + runid.Form + `$`)
@@ -70,10 +78,7 @@ func (h *History) AddRun(id string, n Dirs) {
 		return
 	}
 	left := []Path{{h.Data, false, id}, {h.Log, true, id}, {n.OldDataDir, false, id}, {n.OldWALDir, true, id}}
-	h.Data, h.Log = n.NewDataDir, n.NewWALDir
-	if n.Mode == "swap" {
-		h.Data, h.Log = n.OldDataDir, n.OldWALDir
-	}
+	h.Data, h.Log = n.After()
 	for _, now := range left[2:] { // the run that has left the first path may have been pruned
 		if madeByRun.MatchString(now.Dir) {
 			left = append(left, Path{datadir.Origin(now.Dir), now.Log, id})
