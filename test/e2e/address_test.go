@@ -48,7 +48,7 @@ func TestAddressesChanged(t *testing.T) {
 	s.systemctl(t)
 	steps(1, 2)
 	for _, n := range s.Nodes() {
-		n.Shell(t, "pkill -x etcd; while pgrep -x etcd; do sleep 1; done")
+		n.Shell(t, "crictl stop $(crictl ps -q --label io.kubernetes.pod.namespace=kube-system --name '^etcd$')")
 	}
 	work := s.Workstation(t, map[string]string{plugin: programs()[plugin]})
 	work.Must(t, append([]string{plugin, "save", "moved.db"}, work.SSH()...)...)
