@@ -3,7 +3,6 @@ package topology
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/rules"
@@ -46,7 +45,7 @@ func (c *ControlPlane) planOrPrepare(plan Step) {
 		c.step(DoNote, "", "these machines were reset: rebuild the cluster, as in docs/runbooks/control-plane-lost.md")
 		return
 	}
-	left := c.mayContinue(strings.Fields(plan.Node))
+	left := c.mayContinue()
 	if len(left) == 0 {
 		v.Steps = append(v.Steps, plan)
 		return
@@ -76,7 +75,7 @@ func (c *ControlPlane) BeforePlan() Do {
 	switch {
 	case len(c.unasked()) > 0, len(c.servingOutside()) > 0:
 		return DoStatus
-	case len(c.mayContinue(nil)) > 0:
+	case len(c.mayContinue()) > 0:
 		return DoLeaveOut
 	}
 	return ""
@@ -99,38 +98,35 @@ func (c *ControlPlane) ToLeaveOut() (excluded, destroyed []string) {
 	return excluded, destroyed
 }
 
-// servingOutside returns the nodes that a restore leaves out, and whose API server may run (I7), unless a step powers
-// them off.
+// servingOutside returns the nodes that a restore leaves out, and whose API server may run (I7).
 func (c *ControlPlane) servingOutside() (nodes []*Node) {
 	excluded, _ := c.ToLeaveOut()
 	for _, name := range excluded {
-		poweredOff := slices.Contains(c.Verdict.Steps, Step{DoOn, name, "poweroff"})
-		if n := c.Node(name); n.mayServeClients() && !poweredOff {
+		if n := c.Node(name); n.mayServeClients() {
 			nodes = append(nodes, n)
 		}
 	}
 	return nodes
 }
 
-// mayContinue returns the voters that a restore leaves out, if the old cluster could continue with them (I6). The
-// members in gone count as destroyed. Like plan, it tries the list of members of every node.
-func (c *ControlPlane) mayContinue(gone []string) []string {
+// mayContinue returns the voters that a restore leaves out, if the old cluster could continue with them (I6).
+// Like plan, it tries the list of members of every node.
+func (c *ControlPlane) mayContinue() []string {
 	if hidden := existing(c.hiddenNodes(c.knowsMembers())); len(hidden) >= c.Verdict.Quorum {
 		return names(hidden)
 	}
 	if c.inPods() {
 		return nil // a restore of a StatefulSet leaves no pod out
 	}
-	excluded, destroyed := c.ToLeaveOut()
-	gone = slices.Concat(gone, destroyed)
+	excluded, gone := c.ToLeaveOut()
 	var planned []Member
 	for _, n := range c.Nodes {
-		if n.Member != nil && !slices.Contains(excluded, n.Name) && !slices.Contains(gone, n.Name) {
+		if n.Member != nil && !slices.Contains(excluded, n.Name) {
 			planned = append(planned, *n.Member)
 		}
 	}
 	for _, n := range c.Nodes {
-		if n.Report == nil || slices.Contains(gone, n.Name) { // a step powers it off, so plan does not see its list
+		if n.Report == nil || n.destroyed {
 			continue
 		}
 		if left := oldQuorum(n.Report.OldMembers(), planned, gone); len(left) > 0 {

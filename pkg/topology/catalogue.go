@@ -33,10 +33,12 @@ func catalogue() []condition {
 		{name: "a manifest names another directory", etcd: true, all: (*ControlPlane).misplaced, alone: nodeJudge.misplaced},
 		{name: "etcd serves without the data of the cluster", all: (*ControlPlane).lost, alone: nodeJudge.lost},
 		{name: NoManifest, etcd: true, blocks: true, check: "EtcdManifest", alone: nodeJudge.noManifest},
+		{name: "a copy has taken the name of a member", all: (*ControlPlane).nameTaken},
 		{name: "several clusters serve", all: (*ControlPlane).split},
 		{name: "the members are unknown", all: (*ControlPlane).memberless},
 		{name: "certificates have expired", all: (*ControlPlane).outdated, alone: nodeJudge.expired},
 		{name: "an address has changed", etcd: true, blocks: true, all: (*ControlPlane).addressChanged, alone: nodeJudge.addressChanged},
+		{name: "peer certificates are for other hosts", all: (*ControlPlane).wrongPeerCertificates},
 		{name: "members have different data", etcd: true, alone: nodeJudge.differing}, // for all nodes, hasQuorum checks this
 		{name: "a machine was reset", find: (*ControlPlane).findReset},
 		{name: "a node is not a member", find: (*ControlPlane).findOutside},

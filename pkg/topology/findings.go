@@ -198,6 +198,8 @@ func (c *ControlPlane) findOutside(n *Node) bool {
 		cause = "it has no keys, and may have started without its data"
 	}
 	switch {
+	case n.State == Foreign && c.standsApart(n.Report):
+		c.add(ClusterOther, n, true, rejoin+"stop its etcd and move that data aside", "the data on %s is a separate cluster of one member", n.Name)
 	case n.Member == nil && n.State == Foreign:
 		c.add(ClusterOther, n, true, rejoin+without(n), other, n.Name, n.Report.Data.ClusterID, c.ClusterID, cause)
 	case n.Member == nil && n.isEtcdHost():
@@ -208,11 +210,13 @@ func (c *ControlPlane) findOutside(n *Node) bool {
 		c.add(NodeWithout, n, true, "do not name it with --ssh; or "+without(n), "%s runs no part of a control plane: it is a worker", n.Name)
 	case n.Member == nil:
 		c.add(NodeWithout, n, true, without(n)+", or name it in --members", "%s is a control-plane node, but not an etcd member", n.Name)
+	case foreign && !n.Report.Health.Serves && !c.quorate() && byFlags(n, *n.Member): // a restore replaces that data, too
+		c.add(ClusterOther, n, false, "", other, n.Name, n.Report.Data.ClusterID, c.ClusterID, cause)
 	case foreign:
 		c.add(ClusterOther, n, true, without(n)+" and bring it back with rejoin "+n.Name, other, n.Name, n.Report.Data.ClusterID, c.ClusterID, cause)
 	case n.State == Foreign:
 		c.add(MemberRemoved, n, false, "",
-			"the data on %s is from member %s, but the cluster lists it as %s: it was removed and added again", n.Name, n.Report.Data.MemberID, n.Member.ID)
+			"the data on %s is from member %s, but the cluster lists it as %s: it was removed and added again, or the data was copied", n.Name, n.Report.Data.MemberID, n.Member.ID)
 	default:
 		return false
 	}
@@ -322,7 +326,7 @@ func (c *ControlPlane) findNames(n *Node) {
 	if e.Name != "" && m.Name != "" && e.Name != m.Name {
 		c.add(NameDiffers, n, true, members, "the etcd on %s names its member %s, but the cluster lists it as %s", cmp.Or(n.Report.Hostname, n.Host), e.Name, m.Name)
 	}
-	chosenByEtcd := c.inPods() && slices.Equal(e.PeerURLs, []string{"http://localhost:2380"}) // it may take the address of the pod
+	chosenByEtcd := c.inPods() && slices.Equal(e.PeerURLs, []string{defaultPeerURL}) // it may take the address of the pod
 	if !chosenByEtcd && len(e.PeerURLs) > 0 && len(m.PeerURLs) > 0 && !schema.SharesURL(e.PeerURLs, m.PeerURLs) {
 		c.add(URLDiffers, n, c.MembersFrom != "--members", members, "the etcd on %s has the peer URL %s, but the cluster lists %s",
 			n.Name, strings.Join(e.PeerURLs, ","), strings.Join(m.PeerURLs, ","))
@@ -379,13 +383,20 @@ func (c *ControlPlane) findSameMember() {
 			if a.Report == nil || b.Report == nil || a.Excluded || b.Excluded {
 				continue
 			}
+			if c.standsApart(a.Report) || c.standsApart(b.Report) {
+				continue
+			}
+			copied := a.State == Foreign || b.State == Foreign // a restore gives each one its own member
 			if id := a.Report.Data.MemberID; id != "" && id == b.Report.Data.MemberID {
 				first, second := a.Name, b.Name
 				if first == second { // a clone has the same name
 					first, second = a.Host, b.Host
 				}
-				c.add(MemberTwice, b, true, fmt.Sprintf("leave one out with --exclude-node %s or --exclude-node %s", first, second),
-					"%s and %s have the data of the same member, %s: only one may run", first, second, id)
+				resolve := fmt.Sprintf("leave one out with --exclude-node %s or --exclude-node %s", first, second)
+				if copied {
+					resolve = ""
+				}
+				c.add(MemberTwice, b, !copied, resolve, "%s and %s have the data of the same member, %s: only one may run", first, second, id)
 			}
 		}
 	}

@@ -86,12 +86,7 @@ func (c *ControlPlane) freeSpace(full *Report) {
 			members = append(members, n)
 		}
 	}
-	leads := func(n *Node) int {
-		if n.Report != nil && n.Report.Health.IsLeader {
-			return 1
-		}
-		return 0
-	}
+	leads := func(n *Node) int { return oneIf(n.Report != nil && n.Report.Health.IsLeader) }
 	slices.SortStableFunc(members, func(a, b *Node) int { return cmp.Compare(leads(a), leads(b)) })
 	for _, s := range full.freeSpace() {
 		if s.Arg != defragment {
@@ -323,7 +318,7 @@ func (c *ControlPlane) bringBack(nonMembers []*Node) string {
 	newer := ""
 	if best := slices.MaxFunc(nonMembers, func(a, b *Node) int { return cmp.Compare(a.Report.Revision(), b.Report.Revision()) }); best.Report.Revision() > c.served() {
 		newer = fmt.Sprintf(" %s has revision %d, but the serving members only have %d. This can happen after a manual restore. Save the data of %s first.", best.Name, best.Report.Revision(), c.served(), best.Name)
-		c.step(DoSave, best.Name, best.Name)
+		c.act(effect.KeepsCopy, Step{DoSave, best.Name, best.Name})
 	}
 	for _, n := range nonMembers {
 		c.rejoin(n)

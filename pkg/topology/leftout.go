@@ -62,7 +62,7 @@ func existing(nodes []*Node) []*Node {
 // MayContinue returns the names of the members that a restore leaves out, if the old cluster could continue with them. The
 // user has to assert that they are destroyed.
 func (c *ControlPlane) MayContinue() (members []string) {
-	for _, name := range c.mayContinue(nil) {
+	for _, name := range c.mayContinue() {
 		if n := c.Node(name); n != nil {
 			name = n.oldMember().Name
 		}

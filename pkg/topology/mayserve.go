@@ -137,8 +137,9 @@ func (c *ControlPlane) runningOthers() (nodes []*Node) {
 	}
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
-		unexplained := func() bool { return !n.Report.etcd().IsKnown() && !n.Report.distrusted() }
-		if n.State == Foreign && !n.Excluded && n.Report.Data.InUse && unexplained() {
+		unexplained := func() bool { return !n.Report.etcd().IsKnown() && !n.Report.distrusted() && c.mayHaveQuorum(n.Report) }
+		separate := n.State == Foreign && (n.Report.Data.ClusterID != c.ClusterID || n.Report.solitary())
+		if separate && !n.Excluded && n.Report.Data.InUse && unexplained() {
 			nodes = append(nodes, n)
 		}
 	}

@@ -49,76 +49,19 @@ func parseMembers(text string) (members []Member, err error) {
 	return members, nil
 }
 
-// listed returns the list of members of the cluster that the last restore created. If there is none, it
-// returns the list of the cluster in which most nodes serve, or else of the cluster to which most nodes
-// belong.
+// listed returns the members of the current cluster.
 func (c *ControlPlane) listed() []Member {
-	if c.undecided() {
-		return c.fromManifests()
-	}
-	last := c.lastRestored()
-	type standing struct{ serve, nodes int }
-	clusters := map[string]standing{}
-	serves := func(r *Report) int {
-		if r.Health.Serves {
-			return 1
-		}
-		return 0
-	}
-	runs := func(r *Report) int {
-		if r.Data.InUse {
-			return 1
-		}
-		return 0
-	}
-	restored := func(r *Report) int {
-		if last != nil && r.Data.ClusterID == last.ClusterID {
-			return 1
-		}
-		return 0
-	}
-	holds := func(r *Report) int {
-		if r.emptied() || r.hidden() || r.blank() || r.aloneWithoutKeys() {
-			return 0
-		}
-		return 1
-	}
-	for _, n := range c.Nodes {
-		if r := n.Report; r != nil && len(r.Data.Members) > 0 {
-			s := clusters[r.Data.ClusterID]
-			s.nodes++
-			s.serve += serves(r)
-			clusters[r.Data.ClusterID] = s
-		}
-	}
-	var best *Report
-	for _, n := range c.Nodes {
-		r := n.Report
-		if r == nil || len(r.Data.Members) == 0 || r.startedAlone() {
-			continue
-		}
-		if best == nil || cmp.Or(
-			cmp.Compare(holds(r), holds(best)),
-			cmp.Compare(restored(r), restored(best)),
-			cmp.Compare(clusters[r.Data.ClusterID].serve, clusters[best.Data.ClusterID].serve),
-			cmp.Compare(clusters[r.Data.ClusterID].nodes, clusters[best.Data.ClusterID].nodes),
-			cmp.Compare(serves(r), serves(best)), // a removed member does not know that it was removed
-			cmp.Compare(runs(r), runs(best)),
-			cmp.Compare(len(r.Data.Members), len(best.Data.Members)),
-			cmp.Compare(r.Data.ConsistentIndex, best.Data.ConsistentIndex),
-		) > 0 {
-			best = r
-		}
-	}
+	best := c.chooseWitness()
 	if best == nil {
 		return c.fromManifests()
 	}
 	if best.blank() { // its list is that of its flags, which lack the members that have joined later
 		return addMissing(c.fromManifests(), best.Data.Members)
 	}
+	c.witness = best
 	c.ClusterID = best.Data.ClusterID
 	c.MembersFrom = "the member list of " + cmp.Or(best.Etcd.Name, best.Hostname)
-	return slices.Clone(best.Data.Members)
+	return c.correctNames(slices.Clone(best.Data.Members))
 }
 
 // addMissing returns list with those of the other members whose names and addresses it lacks.
@@ -179,7 +122,7 @@ func (c *ControlPlane) fromManifests() (list []Member) {
 // join assigns members to nodes. A member without a node gets a Node of its own.
 func (c *ControlPlane) join(list []Member) {
 	joined := make([]bool, len(list))
-	for _, match := range []func(*Node, Member) bool{c.byID, byName, byURL, byHost, c.byAddress} {
+	for _, match := range []func(*Node, Member) bool{byFlags, c.byID, byName, byURL, byHost, c.byAddress} {
 		for i := range list {
 			m := &list[i]
 			if joined[i] {
@@ -282,10 +225,16 @@ func (c *ControlPlane) nameSilent() {
 // correctURL replaces the peer URL http://localhost:2380, which a restore by hand stores by default,
 // with the URL in the manifest.
 func (n *Node) correctURL() {
-	if r := n.Report; r != nil && len(r.Etcd.PeerURLs) > 0 && onLoopback(n.Member.PeerURLs) && !onLoopback(r.Etcd.PeerURLs) {
-		n.Member.PeerURLs = r.Etcd.PeerURLs
+	if n.Report == nil || len(n.Report.Etcd.PeerURLs) == 0 {
+		return
+	}
+	stored, flags := n.Member.PeerURLs, n.Report.Etcd.PeerURLs
+	if slices.Equal(stored, []string{defaultPeerURL}) || onLoopback(stored) && !onLoopback(flags) {
+		n.Member.PeerURLs = flags
 	}
 }
+
+const defaultPeerURL = "http://localhost:2380"
 
 func onLoopback(urls []string) bool {
 	return len(urls) > 0 && !slices.ContainsFunc(urls, func(u string) bool {
@@ -303,8 +252,14 @@ func (m *Member) name() string {
 }
 
 func (c *ControlPlane) byID(n *Node, m Member) bool {
-	return n.Report != nil && m.ID != "" && n.Report.Data.MemberID == m.ID && n.Report.Data.ClusterID == c.ClusterID
+	if n.Report == nil || c.standsApart(n.Report) {
+		return false
+	}
+	return m.ID != "" && n.Report.Data.MemberID == m.ID && n.Report.Data.ClusterID == c.ClusterID
 }
+
+// byFlags counts more than the ID in the data, because people copy the data of one member to another.
+func byFlags(n *Node, m Member) bool { return byName(n, m) && byURL(n, m) }
 
 func byName(n *Node, m Member) bool {
 	return n.Report != nil && m.Name != "" && n.Report.Etcd.Name == m.Name

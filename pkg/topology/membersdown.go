@@ -58,6 +58,7 @@ func (c *ControlPlane) replaceLost(lost []*Node) string {
 // rejoin adds the steps that give a node the data of the other members. The node needs a manifest of
 // etcd, and a running kubelet if it has one.
 func (c *ControlPlane) rejoin(n *Node) {
+	c.publishPeerURL()
 	if n.Report != nil && n.Report.Etcd.Error != "" {
 		c.seekManifest(n)
 	}

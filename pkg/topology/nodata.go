@@ -16,8 +16,8 @@ const firstRevision = 1
 // be running, and wait for the other members.
 func (r *Report) blank() bool {
 	d := &r.Data
-	intact := d.DatabaseError == "" || d.ConsistentIndex == 0   // etcd creates its database before its log
-	serves := r.Health.Serves || d.InUse && len(d.Members) == 1 // the only member does not wait, even if it could not be asked
+	intact := d.DatabaseError == "" || d.ConsistentIndex == 0 // etcd creates its database before its log
+	serves := r.Health.Serves || d.InUse && r.solitary()      // the only member does not wait, even if it could not be asked
 	inspected := d.Error == "" && !d.Unread
 	return !serves && inspected && intact && r.Revision() == firstRevision
 }
@@ -26,8 +26,13 @@ func (r *Report) blank() bool {
 // member list then say nothing about the cluster that had the data.
 func (r *Report) StartedEmpty() bool { return r.blank() || r.anew() }
 
-// startedAlone reports whether etcd has started empty, as the only member.
-func (r *Report) startedAlone() bool { return r.StartedEmpty() && len(r.Data.Members) == 1 }
+// startedAlone reports whether etcd has taken its member list from flags that name no other member. It does so without its data,
+// and also without its WAL.
+func (r *Report) startedAlone() bool {
+	d := &r.Data
+	newLog := d.ShortLog || d.Log != nil && d.Log.LastIndex < d.ConsistentIndex
+	return r.solitary() && (r.StartedEmpty() || newLog)
+}
 
 // OldMembers returns the members that the node's data shows for the cluster. The flags of kubeadm's first member name no
 // other member, so it is not known to be alone if it has started empty.
@@ -65,7 +70,7 @@ func (c *ControlPlane) lostData(n *Node) bool {
 
 // aloneWithoutKeys reports whether etcd is the only member of a cluster that has never stored a key.
 func (r *Report) aloneWithoutKeys() bool {
-	return len(r.Data.Members) == 1 && r.Revision() == firstRevision
+	return r.solitary() && r.Revision() == firstRevision
 }
 
 // markEmptied finds a first member that has begun an empty cluster, if no API server has written the keys that show this. The other

@@ -281,6 +281,8 @@ type Certificate struct {
 	ValidFrom *time.Time `json:"validFrom,omitempty"` // only if it is not valid yet, by the clock of the node
 
 	AuthorityExpired bool `json:"authorityExpired,omitempty"` // the CA certificate has expired, so renewing this certificate does not help
+
+	LacksHost string `json:"lacksHost,omitempty"` // host in the peer URL, if this is etcd's peer certificate, and is not valid for it
 }
 
 // NewReport returns the report of a node from its facts.
@@ -324,7 +326,9 @@ func NewReport(f *node.Facts, evidence []revision.Evidence) Report {
 	r.Archiver, r.Archive, r.PKIDigest = archiverOf(f), f.Archiver.Last, f.PKIDigest
 	r.Unmounted, r.Reset, r.System, r.Authorities = unmountedOf(f), f.Reset, f.System, f.Authorities
 	for _, c := range f.Certificates {
-		r.Certificates = append(r.Certificates, certificateOf(c, f.Time))
+		reported := certificateOf(c, f.Time)
+		reported.LacksHost = lackedHost(c, r.Etcd.PeerURLs)
+		r.Certificates = append(r.Certificates, reported)
 	}
 	return r
 }

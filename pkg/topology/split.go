@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/history"
 )
 
 // Restored is the last restore that was completed on a node.
@@ -19,8 +20,6 @@ type Restored struct {
 	Time      time.Time `json:"time"`
 	LeftOut   []string  `json:"leftOut,omitempty"` // members of the old cluster that are not in the new one
 	DataDir   string    `json:"dataDir,omitempty"` // created by the restore for etcd; "" if it was deleted
-
-	Destroyed []string `json:"destroyed,omitempty"` // the values of its --assert-destroyed
 }
 
 // Cluster is one of several clusters that serve simultaneously.
@@ -58,8 +57,7 @@ func (c *ControlPlane) sides() (sides [][]*Node) {
 			continue
 		}
 		at := slices.IndexFunc(sides, func(side []*Node) bool {
-			return side[0].Report.Data.ClusterID == n.Report.Data.ClusterID &&
-				!slices.ContainsFunc(side, func(o *Node) bool { return o.Report.Data.MemberID == n.Report.Data.MemberID })
+			return !slices.ContainsFunc(side, func(other *Node) bool { return !other.Report.sharesCluster(n.Report) })
 		})
 		if at < 0 {
 			sides = append(sides, nil)
@@ -76,10 +74,13 @@ func bySize(a, b []*Node) int {
 	return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(len(a[0].Report.Data.Members), len(b[0].Report.Data.Members)))
 }
 
-// undecided reports whether several clusters serve, and no fact shows which one is the right one.
+// undecided reports whether several clusters serve, no fact shows which one is the right one, and the others cannot rejoin it.
 func (c *ControlPlane) undecided() bool {
 	sides := c.sides()
-	return len(sides) > 1 && bySize(sides[0], sides[1]) == 0 && c.lastRestored() == nil
+	if len(sides) < 2 || bySize(sides[0], sides[1]) != 0 || c.lastRestored() != nil {
+		return false
+	}
+	return c.inPods() || sides[0][0].Report.isCloneOf(sides[1][0].Report)
 }
 
 // split is the verdict if nodes serve data of another cluster. Clients then get answers from different
@@ -92,7 +93,7 @@ func (c *ControlPlane) split() bool {
 		cluster := Cluster{ID: side[0].Report.Data.ClusterID, Nodes: names(side)}
 		for _, n := range side {
 			cluster.Revision = max(cluster.Revision, n.Report.Revision())
-			if cluster.ID != c.ClusterID {
+			if n.State == Foreign {
 				strangers = append(strangers, n)
 			}
 		}
@@ -107,6 +108,8 @@ func (c *ControlPlane) split() bool {
 		c.keepOne(sides, revisions)
 		return true
 	case c.ClusterID == "" || len(strangers) == 0:
+		return false
+	case len(strangers) == 1 && c.isInTheWay(strangers[0]):
 		return false
 	}
 	v.State = StateSplit
@@ -128,46 +131,25 @@ func (c *ControlPlane) split() bool {
 	return true
 }
 
-// keepOne is the verdict on nodes that were restored separately by hand, each into its own cluster. A
-// restore of all of them would not be safe: any node could be rolled back alone and serve (I6).
+// keepOne is the verdict on pods or cloned machines that each serve their own cluster.
 func (c *ControlPlane) keepOne(sides [][]*Node, revisions []string) {
-	best := slices.MaxFunc(slices.Concat(sides...), func(a, b *Node) int { return cmp.Compare(a.Report.Revision(), b.Report.Revision()) })
-	var others []string
-	for _, side := range sides {
-		for _, n := range side {
-			if n != best {
-				others = append(others, n.Name)
-			}
-		}
-	}
+	best := history.Best(slices.Concat(sides...), (*Node).Copy)
 	c.Verdict.State = StateSplit
+	c.Verdict.Message = fmt.Sprintf("%d clusters serve different data: %s. Keep one, such as that of %s: save it, and restore it.", len(sides), strings.Join(revisions, ", "), best.Name)
 	c.step(DoSave, best.Name, "")
-	if c.inPods() {
-		c.Verdict.Message = fmt.Sprintf("%d clusters serve different data: %s. Keep one, such as that of %s: save it, and restore it.", len(sides), strings.Join(revisions, ", "), best.Name)
-		c.step(DoPlan, "", "")
-		return
-	}
-	c.Verdict.Message = fmt.Sprintf("%d clusters serve different data: %s. Each was restored by itself. Keep one, such as that of %s: save it, power %s off, restore it on %s alone, and bring the others back with rejoin.",
-		len(sides), strings.Join(revisions, ", "), best.Name, english.List(others), best.Name)
-	for _, name := range others {
-		c.step(DoOn, name, "poweroff")
-	}
-	c.step(DoPlan, strings.Join(others, " "), "")
+	c.step(DoPlan, "", "")
 }
 
 // rank returns 1 for the cluster that the other nodes have to join.
 func (c *ControlPlane) rank(a Cluster) int {
-	if a.ID == c.ClusterID {
-		return 1
-	}
-	return 0
+	return oneIf(a.ID == c.ClusterID && c.Node(a.Nodes[0]).State != Foreign)
 }
 
 // right names the nodes that have the right data, and the restore that created it.
 func (c *ControlPlane) right() string {
 	var members []string
 	for _, n := range c.Nodes {
-		if n.Report != nil && n.Report.Data.ClusterID == c.ClusterID && n.State != Emptied {
+		if n.Report != nil && n.Report.Data.ClusterID == c.ClusterID && n.State != Emptied && n.State != Foreign {
 			members = append(members, n.Name)
 		}
 	}
@@ -221,10 +203,9 @@ func (c *ControlPlane) offNonMembers() (away []string) {
 	}
 	nameless := slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.State == Bare && n.Name == n.Host }) // one of these nodes may be the missing one
 	if last := c.lastRestored(); last != nil && last.ClusterID == c.ClusterID && !nameless {
-		onlyEtcd := len(c.reporting(func(r *Report) bool { return r.Role.HasAPIServer() })) == 0 // no Node or endpoint has to be removed
+		onlyEtcd := len(c.reporting(func(r *Report) bool { return r.Role.HasAPIServer() })) == 0 // without an API server, a minority serves nothing
 		for _, name := range last.LeftOut {
-			givenUp := onlyEtcd && slices.Contains(last.Destroyed, name)
-			if c.Node(name) == nil && !c.deleted() && !givenUp {
+			if c.Node(name) == nil && !c.deleted() && !onlyEtcd {
 				away = append(away, name)
 			}
 		}

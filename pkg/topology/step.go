@@ -16,7 +16,7 @@ const (
 	DoResume    Do = "resume"    // run Arg
 	DoRollback  Do = "rollback"  // run Arg
 	DoSave      Do = "save"      // into a new file whose name ends with Arg; from Node, if set
-	DoPlan      Do = "plan"      // of Arg, or of the snapshot that was saved; without the nodes in Node, which are off
+	DoPlan      Do = "plan"      // of Arg, or of the snapshot that was saved
 	DoRun       Do = "run"       // of a snapshot
 	DoRuns      Do = "runs"      // shows run Arg
 	DoRejoin    Do = "rejoin"    // of Node

@@ -129,8 +129,8 @@ func TestFindings(t *testing.T) {
 		},
 		"same member twice": {
 			three(apiDown, on(1, func(r *topology.Report) { topologytest.Stopped(r, 4, 900); r.Data.MemberID = "a1" })),
-			topology.MemberTwice, "cp2", "cp1 and cp2 have the data of the same member, a1", "--exclude-node cp2",
-			topology.Choice{Exclude: []string{"cp2"}},
+			topology.MemberTwice, "cp2", "cp1 and cp2 have the data of the same member, a1", "",
+			topology.Choice{},
 		},
 		"another cluster's data": {
 			three(on(1, func(r *topology.Report) {

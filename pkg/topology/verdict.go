@@ -74,6 +74,7 @@ func (c *ControlPlane) judge(input Input) {
 	for _, l := range v.Snapshots {
 		v.Message += " S" + strings.TrimPrefix(c.lossClause(l), "s") + "."
 	}
+	c.clearTheWay()
 	c.unforceFirst()
 	c.preparePlan(c.careful(v.Steps))
 }

@@ -55,7 +55,6 @@ func suggested() map[string]string {
 		"mount -":                          "TestRemedies",
 		"mv %s":                            "TestSuggestions",
 		"mv -":                             "TestSuggestions",
-		"poweroff":                         "TestAdvice",
 		"rm %s":                            "(removes what could not be removed)",
 		"sed -":                            "TestSuggestionsOnCertificates",
 		"systemctl cat":                    "(only shows information, if a unit names other data than its etcd uses)",

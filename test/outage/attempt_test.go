@@ -83,6 +83,9 @@ var (
 		{name: "change --data-dir", do: setFlag("data-dir", backupDir)},
 		start,
 	}}
+	restoreAsMember = &attemptKind{onSeveral: true, steps: []step{stop, moveAside, {name: "restore as one of all members", do: restoreAsOneOfAll(lastSnapshot)}, start}}
+	copyPeer        = &attemptKind{steps: []step{stop, moveAside, {name: "copy the data of another member", do: copyFromPeer}, start}}
+	startEmpty      = &attemptKind{onSeveral: true, steps: []step{stop, moveAside, start}}
 
 	// People only try these two if the quota is full.
 	freeSpace   = &attemptKind{steps: []step{{name: "compact", do: shell(compactScript)}, defrag, disarm}}
@@ -90,15 +93,14 @@ var (
 )
 
 var attemptKinds = []*attemptKind{
-	forceNewCluster, forceNewCluster, restoreAlone, restoreElsewhere,
-	{onSeveral: true, steps: []step{stop, moveAside, {name: "restore as one of all members", do: restoreAsOneOfAll(lastSnapshot)}, start}},
+	forceNewCluster, forceNewCluster, restoreAlone, restoreElsewhere, restoreAsMember,
 	{onSeveral: true, steps: []step{stop, start}},
-	{onSeveral: true, steps: []step{stop, moveAside, start}},
+	startEmpty,
 	{onSeveral: true, steps: []step{stop, {name: "delete the WAL", do: deleteLog}, start}},
 	{steps: []step{stop, {name: "delete *.snap", do: shell(`rm $data/member/snap/*.snap`)}, {name: "delete the WAL", do: deleteLog}, start}},
 	{steps: []step{stop, {name: "delete the database", do: deleteDatabase}, start}},
 	{steps: []step{stop, {name: "copy db to *.snap.db", do: shell(`cd $data/member/snap; cp db "$(ls *.snap | tail -n 1).db"`)}, start}},
-	{steps: []step{stop, moveAside, {name: "copy the data of another member", do: copyFromPeer}, start}},
+	copyPeer,
 	{steps: []step{stop, wipe, join}},
 	{steps: []step{stop, remove, add, wipe, join}},
 	{steps: []step{stop, remove, add, join}},

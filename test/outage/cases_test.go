@@ -47,6 +47,57 @@ var namedOutages = map[string]outage{
 		faults:  []fault{{dataDeleted, hosts{2, 3}}},
 		attempt: attempt{kind: forceNewCluster, on: hosts{1}, steps: 3},
 	},
+	"each member restored without flags": {
+		size: 3, past: past{neverRestored, 1}, leader: 1,
+		faults:  []fault{{dataOverwritten, hosts{1, 2, 3}}},
+		attempt: restoreElsewhere.completeOn(1, 2, 3),
+	},
+	"first member restored next to a quorum": {
+		size: 3, past: past{neverRestored, 1}, leader: 2,
+		faults:  []fault{{headerZeroed, hosts{1}}},
+		attempt: restoreAlone.completeOn(1),
+	},
+	"restore of one member not started": {
+		size: 3, past: past{neverRestored, 1}, leader: 3,
+		faults:  []fault{{dataOverwritten, hosts{1, 2}}},
+		attempt: attempt{kind: restoreAlone, on: hosts{1}, steps: 3},
+	},
+	"restored member waits for the others": {
+		size: 3, past: past{neverRestored, 1}, leader: 3,
+		faults:  []fault{{dataOverwritten, hosts{1, 2}}},
+		attempt: restoreAsMember.completeOn(2),
+	},
+	"data copied from another member": {
+		size: 3, past: past{neverRestored, 1}, leader: 3,
+		faults:  []fault{{dataOverwritten, hosts{1}}},
+		attempt: copyPeer.completeOn(1),
+	},
+	"old database": {
+		size: 3, past: past{neverRestored, 1}, leader: 1,
+		faults: []fault{{oldDatabase, hosts{2, 3}}},
+	},
+	"WAL deleted": {
+		size: 3, past: past{neverRestored, 1}, leader: 1,
+		faults: []fault{{logDeleted, hosts{1, 2, 3}}},
+	},
+	"old WAL": {
+		size: 1, past: past{restoredByHand, 1}, leader: 1,
+		faults: []fault{{oldLog, hosts{1}}},
+	},
+	"damaged data moved aside": {
+		size: 3, past: past{neverRestored, 1}, leader: 1,
+		faults:  []fault{{headerZeroed, hosts{1, 2, 3}}},
+		attempt: startEmpty.completeOn(1, 2, 3),
+	},
+	"one machine gone without a quorum": {
+		size: 3, past: past{neverRestored, 1}, leader: 1,
+		faults: []fault{{destroyed, hosts{1}}, {dataDeleted, hosts{2}}},
+	},
+	"clients write to the emptied first member": {
+		size: 3, past: past{neverRestored, 1}, leader: 2,
+		faults: []fault{{poweredOff, hosts{2, 3}}, {dataDeleted, hosts{1}}},
+		busy:   true,
+	},
 	"two machines off": {
 		size: 3, past: past{neverRestored, 1}, leader: 2,
 		faults: []fault{{poweredOff, hosts{2, 3}}},

@@ -63,6 +63,9 @@ func (v view) cluster() string {
 	for _, member := range v.members {
 		text += fmt.Sprintf(" %x", member.ID)
 	}
+	if len(v.members) == 1 { // etcdutl gives the same IDs to each member that it restores without flags
+		text += fmt.Sprint(" ", v.members[0].Name, v.members[0].PeerURLs)
+	}
 	return text
 }
 

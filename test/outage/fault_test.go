@@ -36,6 +36,9 @@ var (
 	dataOverwritten = &faultKind{name: "all files overwritten", damage: shell(`for f in $data/member/*/*; do yes | head -c 65536 >$f; done`)}
 	headerZeroed    = &faultKind{name: "database header zeroed", damage: shell(`dd if=/dev/zero of=$data/member/snap/db bs=4096 count=2 conv=notrunc`)}
 	logDamaged      = &faultKind{name: "WAL damaged", damage: damageLog}
+	logDeleted      = &faultKind{name: "WAL deleted", damage: deleteLog}
+	oldDatabase     = &faultKind{name: "old database", damage: revert("member/snap/db")}
+	oldLog          = &faultKind{name: "old WAL", damage: revert("member/wal")}
 	poweredOff      = &faultKind{name: "off", damage: func(_ *world, m *machine) { m.PowerOff() }, staysDown: true, sparesOne: true}
 	destroyed       = &faultKind{name: "destroyed", damage: func(_ *world, m *machine) { m.Destroy() }, staysDown: true, sparesOne: true}
 	partitioned     = &faultKind{name: "cut off", live: partition, sparesOne: true}
@@ -50,10 +53,10 @@ var faultKinds = []*faultKind{
 	{name: "database deleted", damage: deleteDatabase},
 	{name: "database page zeroed", damage: zeroPage},
 	{name: "database truncated", damage: shell(`truncate --size 16K $data/member/snap/db`)},
-	{name: "WAL deleted", damage: deleteLog},
+	logDeleted,
 	{name: "old data", damage: revert("member")},
-	{name: "old database", damage: revert("member/snap/db")},
-	{name: "old WAL", damage: revert("member/wal")},
+	oldDatabase,
+	oldLog,
 }
 
 // strike lets the faults occur, and starts the members again.

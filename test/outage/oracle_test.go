@@ -19,6 +19,7 @@ const (
 	ruleOneCluster rule = "rule 2, one cluster"
 	ruleProgress   rule = "rule 3, progress"
 	ruleLasting    rule = "rule 4, a lasting recovery"
+	ruleLength     rule = "rule 5, at most 45 lines"
 )
 
 // oracle judges the user's commands by the ledger, the disks and the members' answers.
@@ -128,7 +129,7 @@ func (o *oracle) copies(directories []directory) map[string]writes {
 	for _, d := range directories {
 		if d.database != nil {
 			all[d.name()] = o.ledger.replay(d.database, d.log)
-		} else if d.inUse && d.log != nil {
+		} else if d.log != nil {
 			all["the WAL of "+d.name()] = o.ledger.replay(o.backup, d.log)
 		}
 	}
@@ -159,6 +160,13 @@ func (o *oracle) checkAdvice(line command, s screen, state string) {
 		o.fail(ruleProgress, "the same advice comes twice without effect:\n%s", s.text)
 	}
 	o.advised = append(o.advised, advice)
+}
+
+// checkLength checks the number of lines of a whole recovery.
+func (o *oracle) checkLength(s screen) {
+	if lines := strings.Count(reminder.ReplaceAllString(s.text, ""), "\n"); lines > 45 {
+		o.fail(ruleLength, "it has %d lines:\n%s", lines, s.text)
+	}
 }
 
 // isHopeless reports whether a screen asks for a backup, and neither the user nor a member has any data.

@@ -19,6 +19,7 @@ var (
 	hintsAtForce   = regexp.MustCompile(`(?i)remove .*--force-new-cluster`)
 	lossLine       = regexp.MustCompile(`(?mi)^ +(?:loses|data loss):? +(\w+)`)
 	noLoss         = regexp.MustCompile(`(?i)^(nothing|none|no)$`)
+	reminder       = regexp.MustCompile(`(?m)^(waiting|cp\d +\S+ ) [0-9m]+s\b.*\n`) // only a slow machine prints these
 	timestamp      = regexp.MustCompile(`\d{8}T\d{6}Z`)
 	lacksBackup    = regexp.MustCompile(`(?i)snapshot|backup`)
 	blamesNetwork  = regexp.MustCompile(`(?i)network|firewall|partition|peer\s+port|journalctl`) // etcd's log shows a partition, too
@@ -28,6 +29,7 @@ var (
 	needsGone   = regexp.MustCompile(`(?i)\b(gone|destroyed|stays? off)\b`)
 	saysOn      = regexp.MustCompile(`(?i)\bpower on\b|\bstart the machine`)
 	saysOff     = regexp.MustCompile(`(?i)\bpower ?off\b`)
+	saysHurry   = regexp.MustCompile(`(?i)^# .*\bimmediately:`)
 	saysStart   = regexp.MustCompile(`(?i)\bstart etcd\b`)
 )
 

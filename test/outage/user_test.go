@@ -33,6 +33,7 @@ func (u *user) recoverCluster() {
 		u.printed = ""
 		s := u.run(line)
 		if s.ok {
+			u.oracle.checkLength(s)
 			u.oracle.checkRecovered(u.named)
 			u.t.Logf("healthy in round %d", round)
 			return
@@ -91,7 +92,13 @@ func (u *user) read(s screen) {
 // follow does the steps in their order. before is the state in which they were printed. At a condition, or a step that asks
 // the nodes again, the round ends if the earlier steps have had an effect.
 func (u *user) follow(steps []command, before string) {
-	for _, line := range steps {
+	for i, line := range steps {
+		if i > 0 && saysHurry.MatchString(string(steps[i-1])) { // it belongs to the start of a machine
+			if slices.ContainsFunc(u.namedIn(string(steps[i-1])), (*machine).IsOn) {
+				u.paste(line, before)
+			}
+			continue
+		}
 		conditional := isCondition.MatchString(string(line))
 		asksAgain := line.verb() == "recover" || line.verb() == "status"
 		if asksAgain && u.addHosts(line) {

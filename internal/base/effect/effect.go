@@ -13,4 +13,5 @@ const (
 	Restores                    // it gets the data for a restore, or plans that restore
 	LastResort                  // the note with the condition for a restore
 	FreesSpace                  // in the database: a compaction, a defragmentation, or the end of the alarm
+	KeepsCopy                   // it saves newer data that a rejoin would only keep as files on the node
 )

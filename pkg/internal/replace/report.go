@@ -87,6 +87,9 @@ func (v View) OldMember(ctx context.Context, facts *node.Facts, moves bool) rule
 	if v.Own == nil || v.Own.Learner {
 		return rules.NoVote
 	}
+	if len(facts.Data.Source.Members) == 1 && len(v.Members) > 1 { // it is a separate cluster, which may have the same IDs
+		return rules.NoVote
+	}
 	live := facts.Live.Status
 	live.Err = facts.Live.Err
 	isOwn := func() bool { return live.Err == nil && live.MemberID == v.Own.ID && live.ClusterID == v.Via.ClusterID }

@@ -89,14 +89,11 @@ func (o advice) command(plane *topology.ControlPlane, s topology.Step, saved str
 		}
 		return ours("save", saved+from+salvageFlags(plane))
 	case topology.DoPlan:
-		off := ""
-		for _, name := range strings.Fields(s.Node) {
-			off += " --exclude-node " + output.Quote(name) + " --assert-destroyed " + output.Quote(name)
-		}
+		members := ""
 		if o.members != "" {
-			off += " --members " + output.Quote(o.members)
+			members = repeated("members", o.members)
 		}
-		return ours("plan", o.planned(plane, s.Arg, saved)+off+exclusionFlags(plane))
+		return ours("plan", o.planned(plane, s.Arg, saved)+members+exclusionFlags(plane))
 	case topology.DoFixPaths:
 		return ours(string(s.Do), "--yes")
 	case topology.DoRebuild:

@@ -22,10 +22,14 @@ func (r *recovering) manualSteps(plane *topology.ControlPlane) []string {
 	steps := deniedSteps(r.fleet.Why, r.Hints())
 	advisor := advice{ClusterOptions: &r.ClusterOptions, again: r.words(nil, nil)}
 	without := remedy.RestoreWithout(plane)
-	if without == nil || r.fleet.Set != nil {
+	if r.fleet.Set != nil {
 		return append(steps, advisor.Commands(plane)...)
 	}
 	first := *plane
+	if without == nil {
+		first.Verdict.Steps = remedy.WithoutRejoins(plane)
+		return slices.Concat(steps, advisor.Commands(&first), r.giveUpSteps(plane))
+	}
 	first.Verdict.Steps = without.First
 	steps = append(steps, advisor.Commands(&first)...)
 	if len(without.Destroyed) > 0 {
@@ -34,7 +38,21 @@ func (r *recovering) manualSteps(plane *topology.ControlPlane) []string {
 	return append(steps, r.Command(r.words(without.Exclude, without.Destroyed)))
 }
 
-// destroyedCondition returns the comment above a command with --assert-destroyed.
+// giveUpSteps returns the command without the hosts that do not answer, and that neither etcd nor Kubernetes lists.
+func (r *recovering) giveUpSteps(plane *topology.ControlPlane) []string {
+	var hosts []string
+	for _, n := range plane.Nodes {
+		if n.State == topology.Unreached && n.Member == nil && n.Ready == nil && !n.Excluded {
+			hosts = append(hosts, n.Name)
+		}
+	}
+	if len(hosts) == 0 || plane.Verdict.State != topology.StateDegraded {
+		return nil
+	}
+	return []string{destroyedCondition(hosts), r.Command(r.words(hosts, nil))}
+}
+
+// destroyedCondition returns the comment above a command that gives up machines.
 func destroyedCondition(members []string) string {
 	if len(members) == 1 {
 		return "# only if " + members[0] + " is gone permanently, with its disk:"

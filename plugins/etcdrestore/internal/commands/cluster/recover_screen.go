@@ -75,6 +75,9 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 		} else {
 			s.Broken = brokenMembers(chosen.Plane)
 		}
+		if chosen.Newer != "" {
+			s.Notes = append(s.Notes, "status prints the command that saves the data of "+chosen.Newer+"; run can restore that snapshot afterwards")
+		}
 	default:
 		s.Broken, s.Does = brokenMembers(chosen.Plane), s.restoreFrom("the newest data")
 		s.Loses = "not known while etcd locks its data: perhaps the last writes. If it is more, you are asked again"

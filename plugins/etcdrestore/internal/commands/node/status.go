@@ -157,7 +157,7 @@ func restoredOf(f *node.Facts) *topology.Restored {
 		}
 		if plan, err := noderestore.Decode(r.Plan); err == nil {
 			d := &plan.Decision
-			restored := &topology.Restored{Run: r.Name, Decision: d.ID, ClusterID: d.ClusterID, Time: r.State.Changed, LeftOut: d.LeftOut(), Destroyed: d.Destroyed}
+			restored := &topology.Restored{Run: r.Name, Decision: d.ID, ClusterID: d.ClusterID, Time: r.State.Changed, LeftOut: d.LeftOut()}
 			root := strings.TrimSuffix(f.Data.Dir.Local, f.Data.Dir.Path)
 			if info, err := os.Stat(filepath.Join(root, plan.Node.NewData, "member")); err == nil && info.IsDir() && plan.Node.Mode != noderestore.ModeSwap { // with mode swap, the new data has the old path
 				restored.DataDir = plan.Node.NewData

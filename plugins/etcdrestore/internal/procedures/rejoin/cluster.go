@@ -21,7 +21,7 @@ func chooseCluster(f fleet.Workstation, plane *topology.ControlPlane, name strin
 	if n := plane.Node(name); n != nil && n.Report != nil {
 		own = *n.Report
 	}
-	hasRightData := own.Data.ClusterID == plane.ClusterID && !own.StartedEmpty()
+	hasRightData := own.Data.ClusterID == plane.ClusterID && !own.StartedEmpty() && !isImpostor(plane, name)
 	switch v := plane.Verdict; {
 	case fleet.Managed(plane):
 		return "", hint.New(plane.Check(), "let the distribution add the member again, as its documentation describes")
@@ -35,13 +35,24 @@ func chooseCluster(f fleet.Workstation, plane *topology.ControlPlane, name strin
 	return plane.ClusterID, nil
 }
 
-// otherMembers returns the facts without those about the member at an index. A node without etcd reports a member that
-// its API server uses, which may be that one.
-func otherMembers(facts []proof.Facts, at int) []proof.Facts {
+// isImpostor reports whether a node has the ID of the current cluster, but other data.
+func isImpostor(plane *topology.ControlPlane, name string) bool {
+	n := plane.Node(name)
+	return n != nil && (n.State == topology.Foreign || n.State == topology.Emptied) && n.Report.Data.ClusterID == plane.ClusterID
+}
+
+// otherMembers returns the facts without those of impostors, and those about the member at an index. A node without etcd
+// reports a member that its API server uses, which may be that one.
+func otherMembers(plane *topology.ControlPlane, facts []proof.Facts, at int) (others []proof.Facts) {
 	own := facts[at].Etcd
-	return slices.DeleteFunc(slices.Delete(slices.Clone(facts), at, at+1), func(f proof.Facts) bool {
-		return own.MemberID != "" && f.Etcd.MemberID == own.MemberID && f.Etcd.ClusterID == own.ClusterID
-	})
+	for i, f := range facts {
+		sameMember := own.MemberID != "" && f.Etcd.MemberID == own.MemberID && f.Etcd.ClusterID == own.ClusterID
+		isClient := sameMember && !f.Role.HasEtcd()
+		if i != at && !isClient && !isImpostor(plane, f.Node) {
+			others = append(others, f)
+		}
+	}
+	return others
 }
 
 // serves reports whether the member in the facts answers and has a leader.

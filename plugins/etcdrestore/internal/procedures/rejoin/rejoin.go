@@ -74,7 +74,7 @@ func NewPlan(ctx context.Context, f *fleet.Fleet, r Request) (*Plan, error) {
 			return nil, err
 		}
 	}
-	if p.job, err = newJob(f, r, otherMembers(facts, at)); err != nil {
+	if p.job, err = newJob(f, r, otherMembers(plane, facts, at)); err != nil {
 		return nil, err
 	}
 	plan, err := nodeapi.On(p.Node).PlanRejoin(ctx, p.job)

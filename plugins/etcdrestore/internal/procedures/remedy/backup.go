@@ -2,6 +2,7 @@ package remedy
 
 import (
 	"context"
+	"slices"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/history"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
@@ -103,8 +104,7 @@ func (s *Search) newestBackup(ctx context.Context, given, own *Source) (*Source,
 		}
 		best = s.better(best, archived)
 	}
-	if old := s.Plane.Verdict.Older; old != nil && useful(history.Copy{Revision: old.Revision}) && s.Fleet.Set == nil {
-		dir := directoryData(s.Plane.Verdict.OlderOn, *old)
+	for _, dir := range s.promisingDirectories(own, useful) {
 		copied, err := s.directory(ctx, dir)
 		if err != nil {
 			s.pass(dir.name, err)
@@ -112,6 +112,36 @@ func (s *Search) newestBackup(ctx context.Context, given, own *Source) (*Source,
 		best = s.better(best, copied)
 	}
 	return best, nil
+}
+
+// promisingDirectories returns the best readable directory, if it is useful. If no member has data, it adds the last damaged one,
+// because people move a damaged database aside. Only a repair shows how far that reaches.
+func (s *Search) promisingDirectories(own *Source, useful func(history.Copy) bool) (all []data) {
+	if s.Fleet.Set != nil {
+		return nil
+	}
+	if old := s.Plane.Verdict.Older; old != nil && useful(history.Copy{Revision: old.Revision}) {
+		all = append(all, directoryData(s.Plane.Verdict.OlderOn, *old))
+	}
+	if damaged := s.damagedDirectories(); own == nil && len(damaged) > 0 {
+		all = append(all, slices.MaxFunc(damaged, func(a, b data) int { return a.Written.Compare(b.Written) }))
+	}
+	return all
+}
+
+// damagedDirectories returns the other directories whose database cannot be read, unless a run has replaced them.
+func (s *Search) damagedDirectories() (all []data) {
+	for _, n := range s.Plane.Nodes {
+		if n.Report == nil {
+			continue
+		}
+		for _, f := range n.Report.Data.Others {
+			if f.Revision == 0 && !f.Replaced {
+				all = append(all, directoryData(n.Name, f))
+			}
+		}
+	}
+	return all
 }
 
 // directory returns the salvage of a directory on a node.

@@ -74,6 +74,7 @@ type Remedy struct {
 
 	SetAside []SetAside // by a rejoin; for a restore, see Search.SetAsideBy
 	Served   int64      // revision of the members that a rejoin copies
+	Newer    string     // node with a higher revision than that; "" if there is none
 }
 
 // Choose returns the remedy. argument is true if the user has named a backup.
@@ -140,12 +141,15 @@ func (r *Remedy) chooseDirection() {
 
 // chooseMembers takes the rejoins up to the first other step.
 func (r *Remedy) chooseMembers() {
+	r.Rest = slices.ContainsFunc(r.Plane.Nodes, func(n topology.Node) bool { return n.Error != "" && !n.Excluded })
 	steps := r.Plane.Verdict.Steps
 	for i, s := range steps {
 		n := r.Plane.Node(s.Node)
 		switch {
 		case r.Plane.EffectOf(s) == effect.StartsKubelet && i+1 < len(steps) && steps[i+1] == topology.Step{Do: topology.DoRejoin, Node: s.Node}:
 			r.Start = append(r.Start, n.Name)
+		case r.Plane.EffectOf(s) == effect.KeepsCopy:
+			r.Newer = n.Name
 		case s.Do == topology.DoRejoin && n != nil && n.Report != nil && !n.Excluded:
 			r.Kind, r.Members = Rejoin, append(r.Members, n.Name)
 		default:
@@ -174,7 +178,7 @@ func (r *Remedy) chooseRestore(argument bool) {
 			if !n.Report.Kubelet.Running {
 				r.Start = append(r.Start, n.Name)
 			}
-		case s.Do == topology.DoPlan && s.Node == "":
+		case s.Do == topology.DoPlan:
 			r.Kind = Restore
 			r.risk(Backup, v.Salvage == nil)
 			r.risk(Unproven, v.Salvage != nil && !v.Salvage.Majority)

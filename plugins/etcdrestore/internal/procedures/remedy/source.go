@@ -233,7 +233,10 @@ const crashTime = 15 * time.Second
 
 // save lets a node make a snapshot with all that it can read. The user decides afterwards.
 func (s *Search) save(ctx context.Context, r save.Request) (*Source, error) {
-	r.Tail, r.AllowPartial, r.AllowDataLoss = string(salvage.TailInclude), true, true
+	r.Tail = string(salvage.TailInclude)
+	r.AllowPartial = true
+	r.AllowDataLoss = true
+	r.Quiet = true
 	plan, err := save.NewPlan(s.Fleet, s.Plane, r)
 	if err != nil {
 		return nil, err

@@ -28,6 +28,7 @@ type Request struct {
 	Base          string // without a quorum: path of a snapshot that replaces or completes a damaged database
 	AllowPartial  bool   // without a quorum: accept a damaged log
 	AllowDataLoss bool   // without a quorum: accept a database that cannot be repaired completely
+	Quiet         bool   // the caller explains the result, so the warnings of the node are not printed
 }
 
 // Plan names the member whose data is saved.
@@ -37,6 +38,7 @@ type Plan struct {
 	Request nodeapi.SaveRequest
 
 	plane    *topology.ControlPlane
+	quiet    bool
 	complete bool           // a majority was compared, so every acknowledged write is included
 	base     string         // path of the snapshot to send to the node; "": none
 	baseFrom *topology.Node // intact member that makes that snapshot; nil: none
@@ -47,6 +49,7 @@ func NewPlan(w fleet.Workstation, plane *topology.ControlPlane, r Request) (*Pla
 	p, err := chooser{r, plane, w.Command("status")}.choose()
 	if err == nil {
 		p.plane = plane
+		p.quiet = r.Quiet
 	}
 	return p, err
 }
@@ -123,6 +126,8 @@ func (c chooser) named() (*Plan, error) {
 	case n.Report == nil:
 		return nil, hint.New(fmt.Errorf("%w: %s is %s: %s", ErrNoSource, n.Name, n.State, n.Error), "name another node, or omit --node")
 	case n.State == topology.Serving, n.State == topology.Emptied, n.State == topology.NoLeader:
+		return live(n, why), nil
+	case n.State == topology.Foreign && n.Report.Health.Error == "":
 		return live(n, why), nil
 	default:
 		return c.stopped(n, why, c.Tail), nil

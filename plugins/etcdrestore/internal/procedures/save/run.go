@@ -3,6 +3,7 @@ package save
 import (
 	"context"
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
@@ -85,8 +86,12 @@ func (p *Plan) Make(ctx context.Context, f *fleet.Fleet) (_ *fleet.Loan, err err
 	if p.Request.Base, err = p.sendBase(ctx, f, n); err != nil {
 		return nil, err
 	}
+	warnings := f.Warnings()
+	if p.quiet {
+		warnings = io.Discard
+	}
 	loan := f.NewLoan(n)
-	if err := loan.Make(ctx, p.Request, f.Warnings()); err != nil {
+	if err := loan.Make(ctx, p.Request, warnings); err != nil {
 		loan.Drop(ctx)
 		if reason.Has(err, reason.EtcdUnreachable) && reason.Has(err, reason.NoAnswer) { // the hint of the node is a restart, which brings no quorum
 			err = hint.New(err, "an etcd that starts without a quorum does not answer; see the next steps: %s", f.Command("status"))
@@ -122,7 +127,9 @@ func (p *Plan) export(ctx context.Context, loan *fleet.Loan, to transport.Node, 
 func (p *Plan) sendBase(ctx context.Context, f *fleet.Fleet, to transport.Node) (string, error) {
 	if p.baseFrom != nil {
 		// Later entries may differ from those in the elected log.
-		loan, err := chooser{}.stopped(p.baseFrom, "its database is the base", string(salvage.TailCommitted)).Make(ctx, f)
+		base := chooser{}.stopped(p.baseFrom, "its database is the base", string(salvage.TailCommitted))
+		base.quiet = p.quiet
+		loan, err := base.Make(ctx, f)
 		if err != nil {
 			return "", err
 		}

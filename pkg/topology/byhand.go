@@ -1,0 +1,172 @@
+package topology
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/history"
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
+)
+
+// This file is about the data that a restore by hand or --force-new-cluster leaves on some nodes. Both can keep the IDs of
+// the old cluster, or give several nodes the same IDs.
+
+// solitary reports whether the data lists no other member, so that etcd serves it without any other node.
+func (r *Report) solitary() bool { return len(r.Data.Members) == 1 }
+
+// sharesCluster reports whether the data of two nodes can be that of two members of one cluster.
+func (r *Report) sharesCluster(other *Report) bool {
+	if r.Data.ClusterID != other.Data.ClusterID || r.Data.MemberID == other.Data.MemberID {
+		return false
+	}
+	joining := r.Health.Learner || other.Health.Learner // the other report may be from just before that
+	return joining || !r.solitary() && !other.solitary()
+}
+
+// isCloneOf reports whether another machine has the same peer URL in its flags. A rejoin cannot separate them.
+func (r *Report) isCloneOf(other *Report) bool {
+	return schema.SharesURL(r.Etcd.PeerURLs, other.Etcd.PeerURLs)
+}
+
+// standsApart reports whether a node would serve its data alone, next to the current cluster.
+func (c *ControlPlane) standsApart(r *Report) bool {
+	switch {
+	case len(r.OldMembers()) != 1, r == c.witness:
+		return false
+	case c.witness == nil:
+		return c.superseded(r)
+	}
+	return !r.sharesCluster(c.witness) && !r.isCloneOf(c.witness)
+}
+
+// justRestored reports whether the data has never had a leader since a restore. It then has only the writes of its snapshot.
+func (r *Report) justRestored() bool {
+	return !r.Health.Serves && history.Unstarted(r.Data.ConsistentIndex, len(r.Data.Members))
+}
+
+// refounded reports whether the first member has begun a new cluster after the loss of its data, and clients have written to it. Other
+// data or an earlier restore shows that it had other members. A restore would have left more revisions than raft entries, and
+// --force-new-cluster would have removed members.
+func (c *ControlPlane) refounded(r *Report) bool {
+	d := &r.Data
+	if !r.solitary() || len(d.Removed) > 0 || d.Revision > int64(d.ConsistentIndex) {
+		return false
+	}
+	lostRestored := r.Restored != nil && r.Restored.ClusterID != d.ClusterID && r.System == ""
+	return slices.ContainsFunc(c.Nodes, func(n Node) bool {
+		if n.Report == nil {
+			return lostRestored
+		}
+		peer := &n.Report.Data
+		return len(peer.Members) > 1 && slices.ContainsFunc(peer.Members, d.Members[0].isAt) && peer.Revision > d.Revision && !r.sharesCluster(n.Report)
+	})
+}
+
+// isInTheWay reports whether a node runs an etcd that has to stop before the quorum comes back. It is a refounded cluster, or it
+// has the ID of a member that has its own data.
+func (c *ControlPlane) isInTheWay(n *Node) bool {
+	if c.quorate() || n.State != Foreign || !n.Report.Data.InUse || c.inPods() {
+		return false
+	}
+	d := &n.Report.Data
+	isOriginal := func(member *Node) bool { return member.Member.ID == d.MemberID && d.ClusterID == c.ClusterID }
+	return c.refounded(n.Report) || slices.ContainsFunc(c.votersIn(Stopped, NoLeader, Hanging), isOriginal)
+}
+
+// clearTheWay puts the steps first that stop these etcds.
+func (c *ControlPlane) clearTheWay() {
+	v := &c.Verdict
+	for i := range c.Nodes {
+		n := &c.Nodes[i]
+		if !c.isInTheWay(n) || v.State == StateUnfinished {
+			continue
+		}
+		stop := Step{DoOn, n.Name, n.Report.stopEtcd()}
+		v.Steps = append([]Step{stop}, slices.DeleteFunc(v.Steps, func(s Step) bool { return s == stop })...)
+		v.Message += " First stop etcd on " + n.Name + ", which runs without its own data."
+	}
+}
+
+// superseded reports whether a node has begun again, with a snapshot or with nothing, and another node may have later writes.
+func (c *ControlPlane) superseded(r *Report) bool {
+	switch {
+	case r.blank(), c.inPods():
+		return false
+	case !r.justRestored():
+		return c.refounded(r)
+	}
+	newer := c.reporting(func(other *Report) bool {
+		return !other.justRestored() && (other.Revision() >= r.Data.Revision || other.onlyDatabaseDamaged())
+	})
+	return len(newer) > 0
+}
+
+// mayHaveQuorum reports whether enough members in a node's own list may be running with the data of its cluster.
+func (c *ControlPlane) mayHaveQuorum(r *Report) bool {
+	voters := slices.DeleteFunc(slices.Clone(r.Data.Members), func(m Member) bool { return m.Learner })
+	absent := 0
+	for _, m := range voters {
+		absent += oneIf(slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.isAt(m) && c.cannotVoteWith(&n, r) }))
+	}
+	return len(voters) == 0 || len(voters)-absent >= rules.Majority(len(voters))
+}
+
+// isAt reports whether a member of any list belongs on this node.
+func (n *Node) isAt(m Member) bool { return byURL(n, m) || byHost(n, m) }
+
+// cannotVoteWith reports whether a node is taken not to run in the cluster of a report.
+func (c *ControlPlane) cannotVoteWith(n *Node, r *Report) bool {
+	if n.Report == nil || c.hidden(n) {
+		return n.destroyed || n.State == Unreached && c.servesWithoutHidden() // the advice powers them on one at a time
+	}
+	d := &n.Report.Data
+	otherCluster := d.ClusterID != "" && n.Report != r && !r.sharesCluster(n.Report)
+	return otherCluster || !d.InUse && !d.Unread
+}
+
+// servesWithoutHidden reports whether a cluster serves, and has none of the machines that do not answer as a member.
+func (c *ControlPlane) servesWithoutHidden() bool {
+	return c.quorate() && len(c.hiddenNodes(true)) == 0
+}
+
+// moveSolitaryAside adds the steps that have to precede a restore if nodes stand apart, and describes them. A rollback of such a
+// node would start a second cluster (I6).
+func (c *ControlPlane) moveSolitaryAside() string {
+	nodes := c.reporting(c.standsApart)
+	if len(nodes) == 0 || c.inPods() {
+		return ""
+	}
+	for _, n := range nodes {
+		d := &n.Report.Data
+		if d.InUse {
+			c.step(DoOn, n.Name, n.Report.stopEtcd())
+		}
+		aside := hint.Path(d.Path + "-alone-" + c.Time.UTC().Format("20060102T150405Z"))
+		command := fmt.Sprintf("mkdir -m 700 %s && mv %s %[1]s", aside, hint.Path(d.Path+"/member"))
+		if d.WALPath != "" {
+			command += fmt.Sprintf(" && mkdir %s/member/wal && mv %s/*.wal %[1]s/member/wal", aside, hint.Path(d.WALPath))
+		}
+		c.step(DoOn, n.Name, command)
+	}
+	c.step(DoStatus, "", "")
+	return "before a restore, move the data of " + english.List(names(nodes)) + " aside, because etcd would serve it as a separate cluster"
+}
+
+// publishPeerURL adds the step that gives the only member its real peer URL. etcdutl stores http://localhost:2380 by default,
+// at which a new member cannot reach it.
+func (c *ControlPlane) publishPeerURL() {
+	for _, n := range c.votersIn(Serving) {
+		if !n.Report.solitary() || slices.Equal(n.Report.Data.Members[0].PeerURLs, n.Member.PeerURLs) {
+			continue
+		}
+		urls := hint.Path(strings.Join(n.Member.PeerURLs, ","))
+		update := Step{DoEtcdctl, n.Name, "member update " + hint.Path(n.Member.ID) + " --peer-urls " + urls}
+		if !slices.Contains(c.Verdict.Steps, update) {
+			c.Verdict.Steps = append(c.Verdict.Steps, update, Step{Do: DoStatus})
+		}
+	}
+}

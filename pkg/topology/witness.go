@@ -1,0 +1,89 @@
+package topology
+
+import (
+	"cmp"
+	"slices"
+)
+
+// chooseWitness returns the report whose member list describes the current cluster, or nil if no list does.
+func (c *ControlPlane) chooseWitness() *Report {
+	candidates := c.reporting(func(r *Report) bool {
+		return len(r.Data.Members) > 0 && !r.startedAlone() && !c.superseded(r)
+	})
+	if len(candidates) == 0 || c.undecided() {
+		return nil
+	}
+	best := slices.MaxFunc(candidates, func(a, b *Node) int { return c.standingOf(a.Report).compare(c.standingOf(b.Report)) })
+	return best.Report
+}
+
+// standing contains the reasons to believe a member list, the strongest first.
+type standing struct {
+	hasKeys  bool
+	restored bool // it is not from before the last restore
+	serving  int  // nodes of its cluster
+	kept     bool // no node knows of its removal
+	nodes    int  // of its cluster
+	serves   bool
+	runs     bool
+	members  int
+	revision int64
+	index    uint64
+}
+
+func (c *ControlPlane) standingOf(r *Report) standing {
+	d := &r.Data
+	s := standing{
+		hasKeys:  !r.emptied() && !r.hidden() && !r.blank() && !r.aloneWithoutKeys(),
+		restored: c.followsLastRestore(r),
+		kept:     true,
+		serves:   r.Health.Serves,
+		runs:     d.InUse,
+		members:  len(d.Members),
+		revision: d.Revision,
+		index:    d.ConsistentIndex,
+	}
+	for _, n := range c.reporting(func(other *Report) bool { return len(other.Data.Members) > 0 }) {
+		other := n.Report
+		if other.Data.ClusterID == d.ClusterID && slices.Contains(other.Data.Removed, d.MemberID) {
+			s.kept = false
+		}
+		if other == r || r.sharesCluster(other) {
+			s.nodes++
+			s.serving += oneIf(other.Health.Serves)
+		}
+	}
+	return s
+}
+
+// followsLastRestore reports whether a node has the data of the last restore, or has replaced that by a cluster that serves.
+func (c *ControlPlane) followsLastRestore(r *Report) bool {
+	last := c.lastRestored()
+	if last == nil {
+		return false
+	}
+	tookPart := r.Restored != nil && r.Restored.Decision == last.Decision
+	return r.Data.ClusterID == last.ClusterID || tookPart && r.Health.Serves && !r.beforeRestore()
+}
+
+func (s standing) compare(other standing) int {
+	return cmp.Or(
+		cmp.Compare(oneIf(s.hasKeys), oneIf(other.hasKeys)),
+		cmp.Compare(oneIf(s.restored), oneIf(other.restored)),
+		cmp.Compare(s.serving, other.serving),
+		cmp.Compare(oneIf(s.kept), oneIf(other.kept)),
+		cmp.Compare(s.nodes, other.nodes),
+		cmp.Compare(oneIf(s.serves), oneIf(other.serves)),
+		cmp.Compare(oneIf(s.runs), oneIf(other.runs)),
+		cmp.Compare(s.members, other.members),
+		cmp.Compare(s.revision, other.revision),
+		cmp.Compare(s.index, other.index),
+	)
+}
+
+func oneIf(condition bool) int {
+	if condition {
+		return 1
+	}
+	return 0
+}

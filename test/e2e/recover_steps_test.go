@@ -1,0 +1,130 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+)
+
+// TestRecoverWithSteps has the outages of three nodes for which recover needs the user. Those in etcd's data are in test/outage.
+func TestRecoverWithSteps(t *testing.T) {
+	s := setUp(t, lab.Options{Nodes: 3, Systemd: true})
+	s.informer.Close() // a restore by hand lets the revision go back
+	r := &reader{scene: s, work: s.Workstation(t, programs()), off: map[string]bool{}}
+	cp2, cp3 := s.Node(2), s.Node(3)
+	kit.Must(t, s.objects.Set(t.Context(), "kept", lastValue))
+
+	step(t, "partition", func(t *testing.T) {
+		cp2.Cut(t)
+		cp3.Cut(t)
+		r.awaitDiagnosis(t, "may not reach each other")
+		cp2.Heal(t)
+		cp3.Heal(t)
+		r.requireNothingLeft(t)
+	})
+	step(t, "certificates copied and kubelets off", func(t *testing.T) {
+		for _, n := range []*lab.Node{cp2, cp3} {
+			for _, name := range []string{"peer.crt", "peer.key", "server.crt", "server.key"} {
+				n.Write(t, pki+"/etcd/"+name, s.node.Read(t, pki+"/etcd/"+name), 0o600)
+			}
+			n.Shell(t, `systemctl stop kubelet; crictl stop -t 0 $(crictl ps -q --name '^etcd$')`)
+		}
+		r.enterSteps(t, r.awaitDiagnosis(t, "systemctl start kubelet"))
+		r.enterSteps(t, r.awaitDiagnosis(t, ") and cp3 ("))
+		r.requireNothingLeft(t)
+	})
+	step(t, "each node restored without flags", func(t *testing.T) {
+		for _, n := range s.Nodes() {
+			n.Snapshot(t, snapshot)
+		}
+		for _, n := range s.Nodes() {
+			n.StopControlPlane(t)
+			n.Shell(t, `mv /var/lib/etcd /var/lib/etcd.bak; etcdutl snapshot restore "$1" --data-dir /var/lib/etcd`, snapshot)
+			n.StartControlPlane(t)
+		}
+		r.enterSteps(t, r.awaitDiagnosis(t, "serve other data"))
+		requireRecovered(t, r.recover(t, r.recoverCommand()))
+		r.requireNothingLeft(t)
+	})
+	step(t, "two machines gone", func(t *testing.T) {
+		r.powerOff(t, cp2, cp3)
+		steps := r.awaitDiagnosis(t, "--assert-destroyed cp2,cp3")
+		requireRecovered(t, r.recover(t, steps[len(steps)-1]))
+		requireText(t, s.kubectl(t, "-n", "shop", "get", "configmap", "kept", "-o", "yaml"), lastValue)
+	})
+}
+
+// TestRecoverOneNode has the outages of a single node whose cause is not lost data.
+func TestRecoverOneNode(t *testing.T) {
+	s := setUp(t, lab.Options{Systemd: true, Quota: 24 << 20})
+	r := &reader{scene: s, work: s.Workstation(t, programs()), off: map[string]bool{}}
+	kit.Must(t, s.objects.Set(t.Context(), "kept", lastValue))
+	typo := func(manifest, right, wrong, diagnosis string) {
+		step(t, "typo in "+manifest, func(t *testing.T) {
+			s.node.EditManifest(t, manifest, strings.NewReplacer(right, wrong).Replace)
+			r.awaitDiagnosis(t, diagnosis)
+			s.node.EditManifest(t, manifest, strings.NewReplacer(wrong, right).Replace)
+			r.requireNothingLeft(t)
+		})
+	}
+	step(t, "boot", func(t *testing.T) {
+		r.powerOff(t, s.node)
+		r.powerOn(t, s.node.Name)
+		requireCode(t, done, r.recover(t, r.recoverCommand()))
+	})
+	step(t, "full database", func(t *testing.T) {
+		s.node.Shell(t, `while head -c 1M /dev/zero | tr '\0' x | "$@"; do :; done`, lab.Etcdctl("put", "filler")...)
+		requireRecovered(t, r.recover(t, r.recoverCommand()))
+	})
+	typo("kube-apiserver.yaml", "--allow-privileged", "--allow-priviledged", "unknown flag: --allow-priviledged")
+	typo("etcd.yaml", "    - --name=", "\t- --name=", ": line ")
+	step(t, "reset without a copy of the CAs", func(t *testing.T) {
+		r.work.Must(t, append([]string{plugin, "save", "night.db"}, r.work.SSH()...)...)
+		s.node.Reset(t)
+		r.awaitDiagnosis(t, "control-plane-lost.md")
+	})
+}
+
+func (r *reader) recoverCommand() string {
+	return "kubectl etcd-restore recover " + strings.Join(r.work.SSH(), " ")
+}
+
+// awaitDiagnosis waits until a dry run of recover prints a text, and returns its steps.
+func (r *reader) awaitDiagnosis(t *testing.T, text string) []string {
+	t.Helper()
+	var output string
+	r.eventually(t, func(context.Context) error {
+		output = r.work.Run(t, "bash", "-c", r.recoverCommand()+" --dry-run").Stdout
+		if !strings.Contains(strings.Join(strings.Fields(output), " "), text) {
+			return errors.New(output)
+		}
+		return nil
+	})
+	t.Log(output)
+	_, steps, _ := strings.Cut(output, "\nnext:\n")
+	return strings.Split(strings.TrimSpace(steps), "\n")
+}
+
+// enterSteps runs the printed steps up to the next recover.
+func (r *reader) enterSteps(t *testing.T, steps []string) {
+	t.Helper()
+	for _, command := range steps {
+		if strings.Contains(command, "etcd-restore recover") {
+			return
+		}
+		r.enter(t, command)
+	}
+}
+
+// requireNothingLeft waits until the cluster is healthy, and checks that it has the last write.
+func (r *reader) requireNothingLeft(t *testing.T) {
+	t.Helper()
+	r.awaitDiagnosis(t, "Nothing to recover")
+	requireText(t, r.work.Shell(t, "kubectl -n shop get configmap kept -o yaml").Stdout, lastValue)
+}
