@@ -1,10 +1,11 @@
-# The targets build, demo, test, test-long and lint need only Go. Servers and tools are built from
+# The targets build, demo, test and lint need only Go. Servers and tools are built from
 # pinned modules below test/, into caches outside this directory. Every build uses the flags in
 # test/goflags, so that the modules share their compiled packages.
 
 export CGO_ENABLED = 0
 export GOFLAGS := $(shell cat test/goflags)
-export AWS_EC2_METADATA_DISABLED = true # tests bring their own credentials
+# Tests bring their own credentials. A comment after the value would add a space to it.
+export AWS_EC2_METADATA_DISABLED = true
 
 FUZZTIME ?= 1m
 
@@ -62,7 +63,7 @@ demo: build ## Lose a real three-member etcd cluster and restore it, in under a 
 	@go run ./test/cmd/demo
 
 .PHONY: servers
-servers: ## Build the real etcd 3.5, 3.6 and 3.7 that the tests run
+servers: ## Build the real etcd 3.5, 3.6 and 3.7, and the object stores that the tests run
 	go run ./test/servers
 
 # Twice as many packages at once as there are cores: tests wait for their servers more than
@@ -121,7 +122,7 @@ listed = "$$(grep '^[^\#]' test/$(1).txt | paste -sd '|')"
 E2E = -skip $(call listed,e2e/full)
 
 .PHONY: e2e
-e2e: needs-lab ## Restore real kubeadm clusters in every way, as root (LAB_NUMBER, KUBERNETES, ETCD as for the lab)
+e2e: needs-lab ## Restore real kubeadm clusters, as root (LAB_NUMBER, KUBERNETES, ETCD as for the lab)
 	$(GOTEST) -tags e2e,grpcnotrace -count=1 -timeout 4h -p 1 -parallel $(E2E_PARALLEL) $(TESTFLAGS) $(E2E) ./test/e2e ./test/undo ./test/link ./test/outage
 
 .PHONY: e2e-ci
