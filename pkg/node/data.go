@@ -197,6 +197,9 @@ func (l *inspector) findDataDirs(ctx context.Context) (all []Found) {
 			}
 		}
 	}
+	for _, path := range l.movedAside() {
+		places[path] += ""
+	}
 	for path, wal := range places {
 		if info, err := os.Stat(datadir.DBPath(l.node.Path(path))); err == nil && !unused[path] && !l.storesEvents(ctx, path) {
 			all = append(all, l.found(ctx, path, wal, info))
@@ -204,6 +207,22 @@ func (l *inspector) findDataDirs(ctx context.Context) (all []Found) {
 	}
 	slices.SortFunc(all, lastUsed)
 	return all
+}
+
+// movedAside returns the directories next to the data directory that have its name with a suffix, such as /data/etcd.bak.
+func (l *inspector) movedAside() (paths []string) {
+	dir := l.facts.Data.Dir.Path
+	if dir == "" || l.facts.Etcd.Runner().ByController() {
+		return nil
+	}
+	entries, _ := os.ReadDir(l.node.Path(filepath.Dir(dir))) // a directory that cannot be read is skipped
+	for _, e := range entries {
+		suffix, found := strings.CutPrefix(e.Name(), filepath.Base(dir))
+		if found && e.IsDir() && strings.IndexAny(suffix, ".-_") == 0 && !strings.Contains(suffix, ".part-") {
+			paths = append(paths, dir+suffix)
+		}
+	}
+	return paths
 }
 
 func (l *inspector) found(ctx context.Context, path, wal string, db fs.FileInfo) Found {

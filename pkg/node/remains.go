@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/history"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logcheck"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
@@ -87,12 +88,13 @@ func (r *Remains) readLog(ctx context.Context, d *Data) {
 	r.Forgotten = forgotten || err != nil
 }
 
-// findOlderData searches for other data of etcd, if the member's own data is lost or damaged.
+// findOlderData searches for other data of etcd, if the member's own data is lost, damaged or just restored.
 func (l *inspector) findOlderData(ctx context.Context) {
 	f := l.facts
 	gone := errors.Is(f.Data.Err, fs.ErrNotExist) && !f.Data.Assumed
 	neverWritten := f.Data.Source.Proven == 1
-	unusable := gone || neverWritten || f.Data.SourceErr != nil || f.Data.Remains != nil
+	justRestored := history.Unstarted(f.Data.Source.ConsistentIndex, len(f.Data.Source.Members))
+	unusable := gone || neverWritten || justRestored || f.Data.SourceErr != nil || f.Data.Remains != nil
 	if f.Live.Emptied || unusable && len(f.Data.Found) == 0 {
 		f.Data.Found = l.findDataDirs(ctx) // the old data may have been moved to another directory
 	}

@@ -62,6 +62,9 @@ func (c *ControlPlane) refounded(r *Report) bool {
 			return lostRestored
 		}
 		peer := &n.Report.Data
+		if n.Report.onlyDatabaseDamaged() {
+			return peer.Remains.Voters > 1 && peer.ClusterID == d.ClusterID && peer.Log.Commit > d.ConsistentIndex
+		}
 		return len(peer.Members) > 1 && slices.ContainsFunc(peer.Members, d.Members[0].isAt) && peer.Revision > d.Revision && !r.sharesCluster(n.Report)
 	})
 }
@@ -77,7 +80,7 @@ func (c *ControlPlane) isInTheWay(n *Node) bool {
 	return c.refounded(n.Report) || slices.ContainsFunc(c.votersIn(Stopped, NoLeader, Hanging), isOriginal)
 }
 
-// clearTheWay puts the steps first that stop these etcds.
+// clearTheWay puts the steps first that stop these etcds, and move their data aside.
 func (c *ControlPlane) clearTheWay() {
 	v := &c.Verdict
 	for i := range c.Nodes {
@@ -85,10 +88,25 @@ func (c *ControlPlane) clearTheWay() {
 		if !c.isInTheWay(n) || v.State == StateUnfinished {
 			continue
 		}
-		stop := Step{DoOn, n.Name, n.Report.stopEtcd()}
-		v.Steps = append([]Step{stop}, slices.DeleteFunc(v.Steps, func(s Step) bool { return s == stop })...)
+		first := c.moveAside(n)
+		v.Steps = append(first, slices.DeleteFunc(v.Steps, func(s Step) bool { return slices.Contains(first, s) })...)
 		v.Message += " First stop etcd on " + n.Name + ", which runs without its own data."
 	}
+}
+
+// unaskedPeers returns the members in the flags of the only node that was asked, if a restore has just made it a cluster of its
+// own. The others may serve.
+func (c *ControlPlane) unaskedPeers() []Member {
+	asked := slices.DeleteFunc(slices.Clone(c.Nodes), func(n Node) bool { return n.Host == "" })
+	if len(asked) != 1 || asked[0].Report == nil || c.inPods() {
+		return nil
+	}
+	r := asked[0].Report
+	members, _ := parseMembers(r.Etcd.InitialCluster) // without the flag, there are none
+	if !r.solitary() || !r.justRestored() || len(members) < 2 {
+		return nil
+	}
+	return members
 }
 
 // superseded reports whether a node has begun again, with a snapshot or with nothing, and another node may have later writes.
@@ -98,6 +116,8 @@ func (c *ControlPlane) superseded(r *Report) bool {
 		return false
 	case !r.justRestored():
 		return c.refounded(r)
+	case len(c.unaskedPeers()) > 0:
+		return true
 	}
 	newer := c.reporting(func(other *Report) bool {
 		return !other.justRestored() && (other.Revision() >= r.Data.Revision || other.onlyDatabaseDamaged())
@@ -141,24 +161,32 @@ func (c *ControlPlane) moveSolitaryAside() string {
 		return ""
 	}
 	for _, n := range nodes {
-		d := &n.Report.Data
-		if d.InUse {
-			c.step(DoOn, n.Name, n.Report.stopEtcd())
-		}
-		aside := hint.Path(d.Path + "-alone-" + c.Time.UTC().Format("20060102T150405Z"))
-		command := fmt.Sprintf("mkdir -m 700 %s && mv %s %[1]s", aside, hint.Path(d.Path+"/member"))
-		if d.WALPath != "" {
-			command += fmt.Sprintf(" && mkdir %s/member/wal && mv %s/*.wal %[1]s/member/wal", aside, hint.Path(d.WALPath))
-		}
-		c.step(DoOn, n.Name, command)
+		c.stepsOn(n, c.moveAside(n))
 	}
 	c.step(DoStatus, "", "")
 	return "before a restore, move the data of " + english.List(names(nodes)) + " aside, because etcd would serve it as a separate cluster"
 }
 
+// moveAside returns the steps that leave a node without data.
+func (c *ControlPlane) moveAside(n *Node) (steps []Step) {
+	d := &n.Report.Data
+	if d.InUse || n.Report.lastError() != "" { // it may be crash-looping
+		steps = append(steps, Step{DoOn, n.Name, n.Report.stopEtcd()})
+	}
+	aside := hint.Path(d.Path + "-aside-" + c.Time.UTC().Format("20060102T150405Z"))
+	command := fmt.Sprintf("mkdir -m 700 %s && mv %s %[1]s", aside, hint.Path(d.Path+"/member"))
+	if d.WALPath != "" {
+		command += fmt.Sprintf(" && mkdir %s/member/wal && mv %s/*.wal %[1]s/member/wal", aside, hint.Path(d.WALPath))
+	}
+	return append(steps, Step{DoOn, n.Name, command})
+}
+
 // publishPeerURL adds the step that gives the only member its real peer URL. etcdutl stores http://localhost:2380 by default,
 // at which a new member cannot reach it.
 func (c *ControlPlane) publishPeerURL() {
+	if !c.storesNames() { // the database would not show the new URL, so rejoin asks the member
+		return
+	}
 	for _, n := range c.votersIn(Serving) {
 		if !n.Report.solitary() || slices.Equal(n.Report.Data.Members[0].PeerURLs, n.Member.PeerURLs) {
 			continue

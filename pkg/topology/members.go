@@ -53,7 +53,7 @@ func parseMembers(text string) (members []Member, err error) {
 func (c *ControlPlane) listed() []Member {
 	best := c.chooseWitness()
 	if best == nil {
-		return c.fromManifests()
+		return addMissing(c.fromManifests(), c.unaskedPeers())
 	}
 	if best.blank() { // its list is that of its flags, which lack the members that have joined later
 		return addMissing(c.fromManifests(), best.Data.Members)

@@ -2,22 +2,25 @@ package topology
 
 import (
 	"fmt"
+	"net"
 	"path"
 	"slices"
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 )
 
-// lackedHost returns the host of the peer URL, if c is etcd's peer certificate and is not valid for it. Otherwise it returns "".
-func lackedHost(c node.Certificate, peerURLs []string) string {
-	if c.Name != "etcd-peer" || c.Certificate == nil || len(peerURLs) != 1 || !strings.HasPrefix(peerURLs[0], "https://") {
+const peerCertificate = "etcd-peer"
+
+// lackedHost returns the host that etcd advertises with a certificate, if the certificate is not valid for it. Otherwise it returns "".
+func lackedHost(c node.Certificate, e Etcd) string {
+	urls := map[string][]string{peerCertificate: e.PeerURLs, "etcd-server": e.ClientURLs}[c.Name]
+	if c.Certificate == nil || len(urls) != 1 || !strings.HasPrefix(urls[0], "https://") {
 		return ""
 	}
-	if host := hostOf(peerURLs[0]); c.Certificate.Covers(host) != nil {
+	if host := hostOf(urls[0]); c.Certificate.Covers(host) != nil {
 		return host
 	}
 	return ""
@@ -30,10 +33,13 @@ func (c *ControlPlane) wrongPeerCertificates() bool {
 	}
 	var hosts []string
 	for _, n := range c.votersIn(NoLeader, Hanging, NoAnswer) {
-		at := slices.IndexFunc(n.Report.Certificates, func(k Certificate) bool { return k.LacksHost != "" })
-		if at >= 0 && !n.Excluded {
-			k := n.Report.Certificates[at]
-			hosts = append(hosts, n.Name+" ("+k.LacksHost+")")
+		wrong := slices.DeleteFunc(slices.Clone(n.Report.Certificates), func(k Certificate) bool { return k.LacksHost == "" })
+		at := slices.IndexFunc(wrong, func(k Certificate) bool { return k.Name == peerCertificate })
+		if at < 0 || n.Excluded {
+			continue
+		}
+		hosts = append(hosts, n.Name+" ("+wrong[at].LacksHost+")")
+		for _, k := range wrong {
 			c.stepsOn(n, k.recreation())
 		}
 	}
@@ -51,14 +57,16 @@ func (c *ControlPlane) wrongPeerCertificates() bool {
 	return true
 }
 
-// recreation returns the steps that replace the certificates of etcd. "kubeadm certs renew" would keep their addresses.
+// recreation returns the steps that replace a certificate of etcd, and keep the old one. "kubeadm certs renew" would keep its addresses.
 func (c Certificate) recreation() []Step {
-	if c.foreign() {
+	if c.foreign() || net.ParseIP(c.LacksHost) == nil {
 		return []Step{{Do: DoNote, Arg: fmt.Sprintf("create %s for %s, with the tool that created it, then", c.File, c.LacksHost)}}
 	}
-	return commands(
-		"cd "+hint.Path(path.Dir(c.File))+" && ls ca.key && mv peer.crt peer.key server.crt server.key $(mktemp -d /root/etcd-certificates-XXXXXX)",
-		"kubeadm init phase certs etcd-peer "+kubeadm.SameVersion,
-		"kubeadm init phase certs etcd-server "+kubeadm.SameVersion,
-	)
+	return commands(strings.Join([]string{
+		"ls " + hint.Path(path.Dir(c.File)+"/ca.key"),
+		"cd $(mktemp -d /root/old-certificate-XXXXXX)",
+		`kubeadm config print init-defaults | sed "s/1.2.3.4/` + c.LacksHost + `/; /name: node/d" > kubeadm.yaml`,
+		"mv " + hint.Path(c.File) + " " + hint.Path(strings.TrimSuffix(c.File, ".crt")+".key") + " .",
+		"kubeadm init phase certs " + hint.Path(c.Name) + " --config kubeadm.yaml",
+	}, " && "))
 }

@@ -282,7 +282,7 @@ type Certificate struct {
 
 	AuthorityExpired bool `json:"authorityExpired,omitempty"` // the CA certificate has expired, so renewing this certificate does not help
 
-	LacksHost string `json:"lacksHost,omitempty"` // host in the peer URL, if this is etcd's peer certificate, and is not valid for it
+	LacksHost string `json:"lacksHost,omitempty"` // host that etcd advertises with this certificate, if it is not valid for that host
 }
 
 // NewReport returns the report of a node from its facts.
@@ -327,7 +327,7 @@ func NewReport(f *node.Facts, evidence []revision.Evidence) Report {
 	r.Unmounted, r.Reset, r.System, r.Authorities = unmountedOf(f), f.Reset, f.System, f.Authorities
 	for _, c := range f.Certificates {
 		reported := certificateOf(c, f.Time)
-		reported.LacksHost = lackedHost(c, r.Etcd.PeerURLs)
+		reported.LacksHost = lackedHost(c, r.Etcd)
 		r.Certificates = append(r.Certificates, reported)
 	}
 	return r

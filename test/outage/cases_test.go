@@ -62,6 +62,17 @@ var namedOutages = map[string]outage{
 		faults:  []fault{{dataOverwritten, hosts{1, 2}}},
 		attempt: attempt{kind: restoreAlone, on: hosts{1}, steps: 3},
 	},
+	"only the restored member named": {
+		size: 3, past: past{neverRestored, 1}, leader: 3,
+		faults:  []fault{{dataOverwritten, hosts{2}}},
+		attempt: attempt{kind: restoreAlone, on: hosts{2}, steps: 3},
+		given:   given{hosts: hosts{2}},
+	},
+	"newest data moved aside for a restore": {
+		size: 3, past: past{neverRestored, 1}, leader: 1,
+		faults:  []fault{{dataOverwritten, hosts{2, 3}}},
+		attempt: attempt{kind: restoreAsMember, on: hosts{1}, steps: 3},
+	},
 	"restored member waits for the others": {
 		size: 3, past: past{neverRestored, 1}, leader: 3,
 		faults:  []fault{{dataOverwritten, hosts{1, 2}}},

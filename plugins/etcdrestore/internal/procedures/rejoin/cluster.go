@@ -55,6 +55,22 @@ func otherMembers(plane *topology.ControlPlane, facts []proof.Facts, at int) (ot
 	return others
 }
 
+// checkPeerURLs returns an error if the only member has another peer URL in its list than in its flags, as after a restore by hand.
+func checkPeerURLs(plane *topology.ControlPlane, others []proof.Facts) error {
+	for _, f := range others {
+		n := plane.Node(f.Node)
+		if n == nil || n.State != topology.Serving || n.Member == nil || len(f.Etcd.Members) != 1 {
+			continue
+		}
+		if m := f.Etcd.Members[0]; slices.Contains(m.Peers, "http://localhost:2380") && !slices.Equal(m.Peers, n.Member.PeerURLs) {
+			return hint.New(fmt.Errorf("%w: it cannot reach %s at the peer URL in the member list, %s", noderejoin.ErrNode, n.Name, m.Peers[0]),
+				"on %s, run etcdctl with its certificates and these arguments: member update %s --peer-urls %s",
+				n.Name, hint.Path(m.ID), hint.Path(strings.Join(n.Member.PeerURLs, ",")))
+		}
+	}
+	return nil
+}
+
 // serves reports whether the member in the facts answers and has a leader.
 func serves(f proof.Facts) bool { return f.Error == "" && f.Etcd.Error == "" && f.Etcd.Leader != "" }
 

@@ -74,7 +74,11 @@ func NewPlan(ctx context.Context, f *fleet.Fleet, r Request) (*Plan, error) {
 			return nil, err
 		}
 	}
-	if p.job, err = newJob(f, r, otherMembers(plane, facts, at)); err != nil {
+	others := otherMembers(plane, facts, at)
+	if err := checkPeerURLs(plane, others); err != nil {
+		return nil, err
+	}
+	if p.job, err = newJob(f, r, others); err != nil {
 		return nil, err
 	}
 	plan, err := nodeapi.On(p.Node).PlanRejoin(ctx, p.job)

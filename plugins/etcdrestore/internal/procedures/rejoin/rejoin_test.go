@@ -98,3 +98,16 @@ func TestForced(t *testing.T) {
 		}
 	}
 }
+
+// Only the member itself shows whether its peer URL was updated, because some versions of etcd do not store that in the database.
+func TestDefaultPeerURL(t *testing.T) {
+	t.Parallel()
+	plane, err := topology.New(topologytest.Situation(t, 3, "cp1 restored by hand, cp2 cp3 empty"), topology.Choice{})
+	kit.Must(t, err)
+	for url, want := range map[string]error{"http://localhost:2380": noderejoin.ErrNode, "https://10.0.0.1:2380": nil} {
+		facts := proof.Facts{Node: "cp1", Etcd: proof.Etcd{Members: []proof.Member{{ID: "8e9e", Peers: []string{url}}}}}
+		if err := checkPeerURLs(plane, []proof.Facts{facts}); !errors.Is(err, want) {
+			t.Errorf("%s: got %v, want %v", url, err, want)
+		}
+	}
+}
