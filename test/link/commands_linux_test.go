@@ -77,6 +77,7 @@ func (s *scene) commands() []command {
 		machinetest.Output(t, s.hosts[0].Etcdctl("put", "block", strings.Repeat("x", 32<<10)))
 		kit.Must(t, os.MkdirAll(downloads, 0o700), os.WriteFile(downloads+"/earlier.part", make([]byte, 32<<10), 0o600))
 	}
+	saveNow := func(t *testing.T) { s.must(t, "save saved.db") } // after a restore, etcd.db lists other members
 	saved := func(t *testing.T) { kit.Must(t, os.Remove("saved.db")) }
 	exported := func(t *testing.T) { machinetest.Output(t, s.hosts[0].Command("sh", "-c", "rm /root/saved*.db")) }
 	pruned := func(t *testing.T) {
@@ -90,7 +91,7 @@ func (s *scene) commands() []command {
 		{"save", "save saved.db", "Snapshot saved", begun, saved},
 		{"save on a node", "save cp1:/root/saved.db", "Snapshot saved", nil, exported},
 		{"plan", "plan etcd.db", "Restore of ", nil, nil},
-		{"ready", "ready etcd.db --accept store,machines,upgrade", "yes: loses", nil, nil},
+		{"ready", "ready saved.db --accept store,machines,upgrade", "yes: loses", saveNow, saved},
 		{"run", "run etcd.db --yes", "Restored: ", s.change, s.serves(new("old"))},
 		{"run from a node", "run cp1:/root/etcd.db --yes", "Restored: ", s.change, s.serves(new("old"))},
 		{"check", "check RUN --wait 1m", "checks passed", s.restored, nil},

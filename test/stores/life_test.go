@@ -14,6 +14,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/minio/minio-go/v7"
@@ -178,8 +179,8 @@ func (l *life) write() {
 			return nil
 		})
 	}
-	kit.Must(l.t, archiver.Process.Signal(os.Interrupt))
-	_ = archiver.Wait() // the exit code is that for an interruption
+	kit.Must(l.t, archiver.Process.Signal(syscall.SIGTERM)) // a background job of a shell ignores SIGINT
+	_ = archiver.Wait()                                     // the exit code is that for an interruption
 	l.t.Logf("the archiver:\n%s", &log)
 	if err != nil || strings.Contains(log.String(), "were deleted") {
 		l.t.Fatalf("the archiver reports a deletion, or: %v", err)
