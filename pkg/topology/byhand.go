@@ -18,13 +18,14 @@ import (
 // solitary reports whether the data lists no other member, so that etcd serves it without any other node.
 func (r *Report) solitary() bool { return len(r.Data.Members) == 1 }
 
-// sharesCluster reports whether the data of two nodes can be that of two members of one cluster.
+// sharesCluster reports whether two nodes can be members of one cluster, according to their data.
 func (r *Report) sharesCluster(other *Report) bool {
 	if r.Data.ClusterID != other.Data.ClusterID || r.Data.MemberID == other.Data.MemberID {
 		return false
 	}
 	joining := r.Health.Learner || other.Health.Learner // the other report may be from just before that
-	return joining || !r.solitary() && !other.solitary()
+	havePeers := !r.solitary() && !other.solitary()
+	return joining || havePeers
 }
 
 // isCloneOf reports whether another machine has the same peer URL in its flags. A rejoin cannot separate them.
@@ -95,7 +96,7 @@ func (c *ControlPlane) clearTheWay() {
 }
 
 // unaskedPeers returns the members in the flags of the only node that was asked, if a restore has just made it a cluster of its
-// own. The others may serve.
+// own. Those members may serve.
 func (c *ControlPlane) unaskedPeers() []Member {
 	asked := slices.DeleteFunc(slices.Clone(c.Nodes), func(n Node) bool { return n.Host == "" })
 	if len(asked) != 1 || asked[0].Report == nil || c.inPods() {
@@ -141,11 +142,13 @@ func (n *Node) isAt(m Member) bool { return byURL(n, m) || byHost(n, m) }
 // cannotVoteWith reports whether a node is taken not to run in the cluster of a report.
 func (c *ControlPlane) cannotVoteWith(n *Node, r *Report) bool {
 	if n.Report == nil || c.hidden(n) {
-		return n.destroyed || n.State == Unreached && c.servesWithoutHidden() // the advice powers them on one at a time
+		staysOff := n.State == Unreached && c.servesWithoutHidden() // the advice powers them on one at a time
+		return n.destroyed || staysOff
 	}
 	d := &n.Report.Data
 	otherCluster := d.ClusterID != "" && n.Report != r && !r.sharesCluster(n.Report)
-	return otherCluster || !d.InUse && !d.Unread
+	stopped := !d.InUse && !d.Unread
+	return otherCluster || stopped
 }
 
 // servesWithoutHidden reports whether a cluster serves, and has none of the machines that do not answer as a member.

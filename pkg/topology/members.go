@@ -229,7 +229,8 @@ func (n *Node) correctURL() {
 		return
 	}
 	stored, flags := n.Member.PeerURLs, n.Report.Etcd.PeerURLs
-	if slices.Equal(stored, []string{defaultPeerURL}) || onLoopback(stored) && !onLoopback(flags) {
+	unreachable := onLoopback(stored) && !onLoopback(flags)
+	if unreachable || slices.Equal(stored, []string{defaultPeerURL}) {
 		n.Member.PeerURLs = flags
 	}
 }

@@ -30,7 +30,8 @@ func (r *Report) StartedEmpty() bool { return r.blank() || r.anew() }
 // and also without its WAL.
 func (r *Report) startedAlone() bool {
 	d := &r.Data
-	newLog := d.ShortLog || d.Log != nil && d.Log.LastIndex < d.ConsistentIndex
+	endsEarly := d.Log != nil && d.Log.LastIndex < d.ConsistentIndex
+	newLog := d.ShortLog || endsEarly
 	return r.solitary() && (r.StartedEmpty() || newLog)
 }
 

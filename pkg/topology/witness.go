@@ -63,7 +63,8 @@ func (c *ControlPlane) followsLastRestore(r *Report) bool {
 		return false
 	}
 	tookPart := r.Restored != nil && r.Restored.Decision == last.Decision
-	return r.Data.ClusterID == last.ClusterID || tookPart && r.Health.Serves && !r.beforeRestore()
+	replaced := tookPart && r.Health.Serves && !r.beforeRestore()
+	return r.Data.ClusterID == last.ClusterID || replaced
 }
 
 func (s standing) compare(other standing) int {
