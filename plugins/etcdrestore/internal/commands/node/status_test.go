@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -85,7 +86,7 @@ func healthy(t *testing.T) *node.Facts {
 		f.Runtime.Pods = append(f.Runtime.Pods, pod(name, cri.Container{State: cri.Running, Started: noon.Add(-90 * time.Minute)}))
 	}
 	for i, files := range (kubeadm.Node{}).Certificates() {
-		leaf := &x509.Certificate{NotAfter: noon.AddDate(0, 0, 100-10*i)}
+		leaf := &x509.Certificate{NotAfter: noon.AddDate(0, 0, 100-10*i), IPAddresses: []net.IP{net.ParseIP("10.0.0.1")}}
 		f.Certificates = append(f.Certificates, node.Certificate{Files: files, Certificate: &kubeadm.Certificate{Files: files, Leaf: leaf}})
 	}
 	return f
