@@ -29,6 +29,7 @@ type standing struct {
 	members  int
 	revision int64
 	index    uint64
+	name     string // the first one wins
 }
 
 func (c *ControlPlane) standingOf(r *Report) standing {
@@ -42,6 +43,11 @@ func (c *ControlPlane) standingOf(r *Report) standing {
 		members:  len(d.Members),
 		revision: d.Revision,
 		index:    d.ConsistentIndex,
+	}
+	if s.serves && r.solitary() { // such clusters overtake each other, and the choice has to be the same in each survey
+		s.revision = 0
+		s.index = 0
+		s.name = r.Etcd.Name
 	}
 	for _, n := range c.reporting(func(other *Report) bool { return len(other.Data.Members) > 0 }) {
 		other := n.Report
@@ -79,6 +85,7 @@ func (s standing) compare(other standing) int {
 		cmp.Compare(s.members, other.members),
 		cmp.Compare(s.revision, other.revision),
 		cmp.Compare(s.index, other.index),
+		cmp.Compare(other.name, s.name),
 	)
 }
 

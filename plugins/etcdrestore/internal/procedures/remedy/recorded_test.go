@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -32,6 +33,19 @@ func TestRecordedOutages(t *testing.T) {
 		}
 	}
 	kit.Golden(t, "testdata/outages.txt", list.String())
+}
+
+// The API servers write to each of several separate clusters, so any of them can have the highest revision.
+func TestStableChoiceOfCluster(t *testing.T) {
+	t.Parallel()
+	for ahead := range 3 {
+		in := readReports(t, "testdata/outages/each-member-restored")
+		in.Answers[ahead].Report.Data.Revision++
+		slices.Reverse(in.Answers)
+		if got := choose(t, in).Plane.Clusters[0].Nodes; !slices.Equal(got, []string{"cp1"}) {
+			t.Errorf("with cp%d ahead, %v stays", ahead+1, got)
+		}
+	}
 }
 
 // readReports reads a file HOST.json for each host. It contains null if the machine was off.
