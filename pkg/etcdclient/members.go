@@ -97,7 +97,7 @@ func (c *Client) status(ctx context.Context, m *member) MemberStatus {
 // members with the same data.
 type KVHash struct {
 	Hash            uint32
-	Revision        int64 // 0 if the server is older than 3.6, and does not report it
+	Revision        int64 // 0 if a revision was requested from a server older than 3.6
 	CompactRevision int64
 }
 
@@ -112,7 +112,11 @@ func (c *Client) HashKV(ctx context.Context, endpoint string, rev int64) (KVHash
 	if err != nil {
 		return KVHash{}, m.explain(ctx, err)
 	}
-	return KVHash{resp.GetHash(), resp.GetHashRevision(), resp.GetCompactRevision()}, nil
+	h := KVHash{resp.GetHash(), resp.GetHashRevision(), resp.GetCompactRevision()}
+	if rev == 0 && h.Revision == 0 {
+		h.Revision = resp.GetHeader().GetRevision()
+	}
+	return h, nil
 }
 
 // Errors of a change of the membership. The caller can try again after each of them.

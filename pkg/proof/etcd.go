@@ -97,6 +97,9 @@ func (e *evaluation) gone(name string) bool {
 	if slices.ContainsFunc(slices.Concat(e.facts, e.silent), func(n Facts) bool { return n.Node == name }) {
 		return false
 	}
+	if !e.hasServers { // only the user's list of hosts could show it
+		return true
+	}
 	var unknown finding
 	n, ok := e.witness(&unknown, func(a API) string { return a.NodesError })
 	return ok && !slices.ContainsFunc(n.API.Nodes, func(k apiserver.Node) bool { return k.Name == name })

@@ -29,8 +29,21 @@ type Hash struct {
 
 // Of returns the hash of a member at a revision.
 func Of(ctx context.Context, client *etcdclient.Client, endpoint, member string, revision int64) Hash {
+	if h, ok := afterCompaction(ctx, client, endpoint, revision); ok {
+		return Hash{Member: member, Revision: revision, CompactRevision: h.CompactRevision, Hash: h.Hash}
+	}
 	h, err := client.HashKV(ctx, endpoint, revision)
 	return Hash{member, revision, h.CompactRevision, h.Hash, jsonfield.Error(err)}
+}
+
+// afterCompaction returns the latest hash of a member that was compacted at this revision, and has had no write since. For the revision
+// itself, etcd returns a hash from before the compaction until it restarts. So the members could not be compared.
+func afterCompaction(ctx context.Context, client *etcdclient.Client, endpoint string, revision int64) (etcdclient.KVHash, bool) {
+	if compacted, err := client.Compacted(ctx, endpoint, revision-1); err != nil || !compacted {
+		return etcdclient.KVHash{}, false
+	}
+	h, err := client.HashKV(ctx, endpoint, 0)
+	return h, err == nil && h.Revision == revision
 }
 
 // OfAll returns the hashes of all members at the endpoints of client, whose IDs are ids, in the same order.
