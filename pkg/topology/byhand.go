@@ -49,27 +49,6 @@ func (r *Report) justRestored() bool {
 	return !r.Health.Serves && history.Unstarted(r.Data.ConsistentIndex, len(r.Data.Members))
 }
 
-// refounded reports whether the first member has begun a new cluster after the loss of its data, and clients have written to it. Other
-// data or an earlier restore shows that it had other members. A restore would have left more revisions than raft entries, and
-// --force-new-cluster would have removed members.
-func (c *ControlPlane) refounded(r *Report) bool {
-	d := &r.Data
-	if !r.solitary() || len(d.Removed) > 0 || d.Revision > int64(d.ConsistentIndex) {
-		return false
-	}
-	lostRestored := r.Restored != nil && r.Restored.ClusterID != d.ClusterID && r.System == ""
-	return slices.ContainsFunc(c.Nodes, func(n Node) bool {
-		if n.Report == nil {
-			return lostRestored
-		}
-		peer := &n.Report.Data
-		if n.Report.onlyDatabaseDamaged() {
-			return peer.Remains.Voters > 1 && peer.ClusterID == d.ClusterID && peer.Log.Commit > d.ConsistentIndex
-		}
-		return len(peer.Members) > 1 && slices.ContainsFunc(peer.Members, d.Members[0].isAt) && peer.Revision > d.Revision && !r.sharesCluster(n.Report)
-	})
-}
-
 // isInTheWay reports whether a node runs an etcd that has to stop before the quorum comes back. It is a refounded cluster, or it
 // has the ID of a member that has its own data.
 func (c *ControlPlane) isInTheWay(n *Node) bool {

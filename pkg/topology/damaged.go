@@ -54,7 +54,7 @@ func (r *Report) reaches(index uint64) bool {
 // baseNode returns an intact member on whose database the log of a damaged one can be replayed, or "".
 func (c *ControlPlane) baseNode(damaged *Report) string {
 	for _, n := range c.votersIn(Stopped) {
-		if damaged.reaches(n.Report.Data.ConsistentIndex) && !n.Report.Data.Forgotten {
+		if damaged.reaches(n.Report.Data.ConsistentIndex) && !n.Report.Data.Forgotten && !c.superseded(n.Report) {
 			return n.Name
 		}
 	}

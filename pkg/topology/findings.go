@@ -386,7 +386,8 @@ func (c *ControlPlane) findSameMember() {
 			if c.standsApart(a.Report) || c.standsApart(b.Report) {
 				continue
 			}
-			copied := a.State == Foreign || b.State == Foreign // a restore gives each one its own member
+			empty := a.Report.StartedEmpty() && !a.Report.isCloneOf(b.Report)
+			copied := a.State == Foreign || b.State == Foreign || empty // a restore gives each one its own member
 			if id := a.Report.Data.MemberID; id != "" && id == b.Report.Data.MemberID {
 				first, second := a.Name, b.Name
 				if first == second { // a clone has the same name

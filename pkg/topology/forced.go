@@ -16,7 +16,7 @@ func (r *Report) forced() []problem {
 	if !r.Etcd.ForceNewCluster {
 		return nil
 	}
-	return []problem{{message: "its " + rules.ErrForced.Error(), remedy: removeForce, steps: r.unforce(""), sentence: true}}
+	return []problem{{message: "its " + rules.ErrForced.Error(), remedy: removeForce, steps: r.unforce(""), sentence: true, restarts: true}}
 }
 
 // unforce returns the steps that remove the flag on a node.

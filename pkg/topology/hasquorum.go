@@ -25,6 +25,9 @@ func (c *ControlPlane) hasQuorum() bool {
 	}
 	nonMembers := c.nonMembers()
 	switch full := c.full(); {
+	case len(c.ahead()) > 0:
+		v.Message = healthy + c.replaceAhead()
+		c.Divergent = true
 	case c.differing(healthy):
 		c.Divergent = true
 	case full != nil:
@@ -316,14 +319,24 @@ func (c *ControlPlane) bringBack(nonMembers []*Node) string {
 		return ""
 	}
 	newer := ""
-	if best := slices.MaxFunc(nonMembers, func(a, b *Node) int { return cmp.Compare(a.Report.Revision(), b.Report.Revision()) }); best.Report.Revision() > c.served() {
-		newer = fmt.Sprintf(" %s has revision %d, but the serving members only have %d. This can happen after a manual restore. Save the data of %s first.", best.Name, best.Report.Revision(), c.served(), best.Name)
-		c.act(effect.KeepsCopy, Step{DoSave, best.Name, best.Name})
+	if best := newest(nonMembers); best.Report.Revision() > c.served() {
+		newer = fmt.Sprintf(" %s has revision %d, but the serving members only have %d. This can happen after a manual restore.", best.Name, best.Report.Revision(), c.served())
+		newer += c.saveFirst(best)
 	}
 	for _, n := range nonMembers {
 		c.rejoin(n)
 	}
 	return fmt.Sprintf(" %s %s: bring %s back with rejoin.%s", english.List(names(nonMembers)), plural(len(nonMembers), "is not a member", "are not members"), plural(len(nonMembers), "it", "them"), newer)
+}
+
+func newest(nodes []*Node) *Node {
+	return slices.MaxFunc(nodes, func(a, b *Node) int { return cmp.Compare(a.Report.Revision(), b.Report.Revision()) })
+}
+
+// saveFirst adds the step that saves the data of a node before it rejoins, and returns a sentence about it.
+func (c *ControlPlane) saveFirst(n *Node) string {
+	c.act(effect.KeepsCopy, Step{DoSave, n.Name, n.Name})
+	return " Save the data of " + n.Name + " first."
 }
 
 // knownFromKubernetes returns a sentence with the members whose state is known only from Kubernetes, or "".

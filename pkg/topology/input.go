@@ -18,6 +18,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/protocol/kubelist"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/consistency"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
 )
 
@@ -33,6 +34,9 @@ type Input struct {
 	ThroughKubernetes bool // the nodes were asked through that API server, so it belongs to them
 
 	Snapshots []Snapshot // that could be restored
+	Backup    *Snapshot  // with which the user wants to recover; it only serves as evidence that data is missing
+
+	Committed uint64 // the leader's last committed entry, after all answers; 0: not known
 
 	Hashes []consistency.Hash // of the members, if their data was compared
 
@@ -80,12 +84,16 @@ type Snapshot struct {
 	Revision int64     `json:"revision"` // of the last change in it
 	RaisedTo int64     `json:"-"`        // the higher revision at which a restore of it starts; 0: it was not raised
 	Members  []string  `json:"-"`        // IDs, in hexadecimal
+	PeerURLs []string  `json:"-"`        // of its members
 	Err      error     `json:"-"`        // why it cannot be read
 
 	Modified time.Time `json:"-"`                 // of its file
 	Index    uint64    `json:"-"`                 // last entry of the log that it contains; 0: not known
 	Partial  string    `json:"partial,omitempty"` // what is lost, if it is the result of a partial salvage
 }
+
+// lists reports whether a member in the snapshot has the address of a node.
+func (s Snapshot) lists(r *Report) bool { return schema.SharesURL(s.PeerURLs, r.Etcd.PeerURLs) }
 
 // Kubernetes contains what an API server knows about the control plane.
 type Kubernetes struct {

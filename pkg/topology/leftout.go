@@ -62,7 +62,11 @@ func existing(nodes []*Node) []*Node {
 // MayContinue returns the names of the members that a restore leaves out, if the old cluster could continue with them. The
 // user has to assert that they are destroyed.
 func (c *ControlPlane) MayContinue() (members []string) {
-	for _, name := range c.mayContinue() {
+	left := c.mayContinue()
+	if len(left) == 0 && c.Verdict.State == StateUnknown { // they may serve with a member that does not answer, or have the only data
+		left = names(existing(c.hiddenNodes(false)))
+	}
+	for _, name := range left {
 		if n := c.Node(name); n != nil {
 			name = n.oldMember().Name
 		}

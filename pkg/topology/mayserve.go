@@ -137,7 +137,10 @@ func (c *ControlPlane) runningOthers() (nodes []*Node) {
 	}
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
-		unexplained := func() bool { return !n.Report.etcd().IsKnown() && !n.Report.distrusted() && c.mayHaveQuorum(n.Report) }
+		unexplained := func() bool {
+			hasCause := n.Report.distrusted() || n.Report.Data.ShortLog
+			return !n.Report.etcd().IsKnown() && !hasCause && c.mayHaveQuorum(n.Report)
+		}
 		separate := n.State == Foreign && (n.Report.Data.ClusterID != c.ClusterID || n.Report.solitary())
 		if separate && !n.Excluded && n.Report.Data.InUse && unexplained() {
 			nodes = append(nodes, n)

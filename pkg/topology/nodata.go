@@ -74,15 +74,18 @@ func (r *Report) aloneWithoutKeys() bool {
 	return r.solitary() && r.Revision() == firstRevision
 }
 
-// markEmptied finds a first member that has begun an empty cluster, if no API server has written the keys that show this. The other
-// hosts show that it was not alone.
+// markEmptied finds a first member that has begun an empty cluster, if no API server has written the keys that show this. Other
+// hosts show that it was not alone, and a restore, a directory or a backup that it had data.
 func (c *ControlPlane) markEmptied() {
 	for _, n := range c.Nodes {
 		r := n.Report
-		if r == nil || !r.Health.Serves || !r.aloneWithoutKeys() {
+		if r == nil || !r.Health.Serves || c.inPods() {
 			continue
 		}
-		if len(c.Nodes) > 1 && !c.inPods() {
+		hasPast := len(c.Nodes) > 1 || r.lostRestored() || len(r.Directories()) > 0
+		unwritten := r.aloneWithoutKeys() && hasPast
+		written := len(c.Nodes) == 1 && c.beganAfterBackup(r) // with more nodes, see refounded
+		if unwritten || written {
 			r.Health.Emptied = true
 			r.Health.Began = cmp.Or(r.Health.Began, r.Data.Began, &r.Time)
 		}

@@ -60,7 +60,12 @@ func (c *ControlPlane) sources() []*Node {
 		running = nil
 	}
 	damaged := slices.DeleteFunc(c.votersIn(Damaged), func(n *Node) bool { return !c.salvageable(n.Report) })
-	return slices.Concat(c.votersIn(Stopped), running, damaged)
+	all := slices.Concat(c.votersIn(Stopped), running, damaged)
+	restored := take(&all, func(n *Node) bool { return c.superseded(n.Report) })
+	if len(all) == 0 {
+		return restored
+	}
+	return all
 }
 
 // election returns the stopped members whose logs are not newer than that of a candidate, and whether they are a majority. A

@@ -128,6 +128,7 @@ func (c *ControlPlane) split() bool {
 	}
 	replace := c.replaceLost(strangers) // a rejoin stops its node first
 	v.Message = fmt.Sprintf("%s %s %s, and clients get answers from both%s now.", english.List(names(strangers)), plural(len(strangers), "serves", "serve"), other, replace)
+	v.Message += c.bringBack(slices.DeleteFunc(c.nonMembers(), func(n *Node) bool { return slices.Contains(strangers, n) }))
 	return true
 }
 
@@ -175,6 +176,7 @@ func BringBack(nodes ...string) (steps []Step) {
 
 // comeBackWithRejoin adds the steps that bring back nodes that are powered off.
 func (c *ControlPlane) comeBackWithRejoin(nodes []string) {
+	c.publishPeerURL()
 	for _, s := range BringBack(nodes...) {
 		if n := c.Node(s.Node); s.Do == DoRejoin && n != nil && n.Report != nil && n.Report.Etcd.Error != "" {
 			c.seekManifest(n)

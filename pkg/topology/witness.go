@@ -27,6 +27,7 @@ type standing struct {
 	serves   bool
 	runs     bool
 	members  int
+	older    bool // its data is older than its cluster of one member
 	revision int64
 	index    uint64
 	name     string // the first one wins
@@ -45,6 +46,7 @@ func (c *ControlPlane) standingOf(r *Report) standing {
 		index:    d.ConsistentIndex,
 	}
 	if s.serves && r.solitary() { // such clusters overtake each other, and the choice has to be the same in each survey
+		s.older = !r.grownFromEmpty()
 		s.revision = 0
 		s.index = 0
 		s.name = r.Etcd.Name
@@ -83,6 +85,7 @@ func (s standing) compare(other standing) int {
 		cmp.Compare(oneIf(s.serves), oneIf(other.serves)),
 		cmp.Compare(oneIf(s.runs), oneIf(other.runs)),
 		cmp.Compare(s.members, other.members),
+		cmp.Compare(oneIf(s.older), oneIf(other.older)),
 		cmp.Compare(s.revision, other.revision),
 		cmp.Compare(s.index, other.index),
 		cmp.Compare(other.name, s.name),

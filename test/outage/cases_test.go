@@ -122,6 +122,55 @@ var namedOutages = map[string]outage{
 		faults: []fault{{partitioned, hosts{2}}},
 		busy:   true,
 	},
+	"one machine gone and one hangs": {
+		size: 3, past: past{neverRestored, 1}, leader: 1, powerCut: true,
+		faults: []fault{{destroyed, hosts{1}}, {dataDeleted, hosts{2}}},
+	},
+	"one machine gone after a restore": {
+		size: 3, past: past{restoredByUs, 1}, leader: 1,
+		faults: []fault{{destroyed, hosts{3}}},
+	},
+	"clients write after all data is lost": {
+		size: 3, past: past{neverRestored, 1}, leader: 2,
+		faults: []fault{{dataDeleted, hosts{1, 2, 3}}},
+		busy:   true,
+		given:  given{snapshot: lastSnapshot},
+	},
+	"clients write to the only member": {
+		size: 1, past: past{restoredByUs, 1}, leader: 1,
+		faults: []fault{{dataDeleted, hosts{1}}},
+		busy:   true,
+		given:  given{snapshot: lastSnapshot},
+	},
+	"majority back on old disks": {
+		size: 3, past: past{neverRestored, 1}, leader: 2,
+		faults: []fault{{oldData, hosts{2, 3}}},
+	},
+	"foreign snapshot next to moved data": {
+		size: 1, past: past{neverRestored, 1}, leader: 1,
+		attempt: startEmpty.completeOn(1),
+		given:   given{snapshot: foreignSnapshot},
+	},
+	"restored alone during a partition": {
+		size: 3, past: past{neverRestored, 1}, leader: 1,
+		faults:  []fault{{partitioned, hosts{1}}},
+		attempt: restoreAlone.completeOn(3),
+	},
+	"restored without flags while two are off": {
+		size: 3, past: past{neverRestored, 1}, leader: 1,
+		faults:  []fault{{poweredOff, hosts{2, 3}}},
+		attempt: restoreElsewhere.completeOn(1),
+	},
+	"restore prepared next to newer logs": {
+		size: 3, past: past{neverRestored, 1}, leader: 1,
+		faults:  []fault{{headerZeroed, hosts{1, 2, 3}}},
+		attempt: attempt{kind: restoreAsMember, on: hosts{2}, steps: 3},
+		given:   given{snapshot: lastSnapshot},
+	},
+	"quota full and quorum lost": {
+		size: 3, past: past{neverRestored, 1}, leader: 1,
+		faults: []fault{{quotaFull, hosts{1}}, {dataDeleted, hosts{2, 3}}},
+	},
 	"quota full": {
 		size: 3, past: past{neverRestored, 1}, leader: 1,
 		faults: []fault{{quotaFull, hosts{1}}},

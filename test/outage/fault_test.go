@@ -37,6 +37,7 @@ var (
 	headerZeroed    = &faultKind{name: "database header zeroed", damage: shell(`dd if=/dev/zero of=$data/member/snap/db bs=4096 count=2 conv=notrunc`)}
 	logDamaged      = &faultKind{name: "WAL damaged", damage: damageLog}
 	logDeleted      = &faultKind{name: "WAL deleted", damage: deleteLog}
+	oldData         = &faultKind{name: "old data", damage: revert("member")}
 	oldDatabase     = &faultKind{name: "old database", damage: revert("member/snap/db")}
 	oldLog          = &faultKind{name: "old WAL", damage: revert("member/wal")}
 	poweredOff      = &faultKind{name: "off", damage: func(_ *world, m *machine) { m.PowerOff() }, staysDown: true, sparesOne: true}
@@ -54,7 +55,7 @@ var faultKinds = []*faultKind{
 	{name: "database page zeroed", damage: zeroPage},
 	{name: "database truncated", damage: shell(`truncate --size 16K $data/member/snap/db`)},
 	logDeleted,
-	{name: "old data", damage: revert("member")},
+	oldData,
 	oldDatabase,
 	oldLog,
 }

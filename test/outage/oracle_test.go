@@ -26,6 +26,7 @@ const (
 type oracle struct {
 	*world
 	backup    writes // in the user's snapshot
+	base      writes // the same, unless a restore separates the snapshot from the WALs
 	clusters  int    // that may serve, because they did before the first command
 	consented bool   // the user has accepted a loss
 	advised   []string
@@ -33,6 +34,9 @@ type oracle struct {
 
 func newOracle(w *world, s snapshot) *oracle {
 	o := &oracle{world: w, backup: w.readSnapshot(s)}
+	if s != oldSnapshot || !w.wentBack {
+		o.base = o.backup
+	}
 	o.clusters = max(1, len(o.clustersWithData()))
 	w.record("the outage is complete; %s", w.state())
 	for _, d := range w.directories() {
@@ -130,7 +134,7 @@ func (o *oracle) copies(directories []directory) map[string]writes {
 		if d.database != nil {
 			all[d.name()] = o.ledger.replay(d.database, d.log)
 		} else if d.log != nil {
-			all["the WAL of "+d.name()] = o.ledger.replay(o.backup, d.log)
+			all["the WAL of "+d.name()] = o.ledger.replay(o.base, d.log)
 		}
 	}
 	return all
@@ -179,6 +183,16 @@ func (o *oracle) isHopeless(s screen) bool {
 	return lacksBackup.MatchString(s.text)
 }
 
+// admitsLoss reports whether a screen claims no success, and says that etcd has continued by itself on empty disks. If all
+// data is gone, that is only enough without a backup.
+func (o *oracle) admitsLoss(s screen) bool {
+	words := strings.Join(strings.Fields(s.text), " ")
+	if lostRestore.MatchString(words) {
+		return len(o.backup) == 0
+	}
+	return majorityForgot.MatchString(words)
+}
+
 // isAbandoned reports whether a directory is left from a history that the user has given up.
 func (o *oracle) isAbandoned(d directory) bool {
 	return !d.inUse && len(d.database.without(o.ledger.wanted)) > 0
@@ -219,8 +233,8 @@ func (o *oracle) health(named []*machine) (view, error) {
 // checkRecovered checks the cluster after recover has reported success.
 func (o *oracle) checkRecovered(named []*machine) {
 	recovered := o.checkHealthy(ruleLasting, "after recover has succeeded", named)
-	if recovered.revision == 1 && len(o.backup) > 0 {
-		o.fail(ruleSource, "the cluster is empty, but the snapshot has %s", o.backup)
+	if len(o.backup) > 0 && len(recovered.writes.within(o.backup)) == 0 {
+		o.fail(ruleSource, "the cluster has none of the snapshot's writes %s", o.backup)
 	}
 	if s := o.enter(newCommand("check", named)); !s.ok {
 		o.fail(ruleLasting, "check fails after recover has succeeded:\n%s", s.text)

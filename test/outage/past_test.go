@@ -61,5 +61,6 @@ var (
 func (w *world) goBack(restore func()) {
 	w.write(40)
 	restore()
+	w.wentBack = true
 	w.ledger.wanted = w.readSnapshot(oldSnapshot)
 }

@@ -17,11 +17,14 @@ var (
 	hintedCommand  = regexp.MustCompile(`(?ms)^\s*hint: .*?(kubectl.etcd.restore [^;\n]*)`)
 	hintsAtHosts   = regexp.MustCompile(`(?m)^\s*hint: .*(add|with) --ssh`)
 	hintsAtForce   = regexp.MustCompile(`(?i)remove .*--force-new-cluster`)
+	hintsAtQuota   = regexp.MustCompile(`hint: raise --quota-backend-bytes`)
 	lossLine       = regexp.MustCompile(`(?mi)^ +(?:loses|data loss):? +(\w+)`)
 	noLoss         = regexp.MustCompile(`(?i)^(nothing|none|no)$`)
 	reminder       = regexp.MustCompile(`(?m)^(waiting|cp\d +\S+ ) [0-9m]+s\b.*\n`) // only a slow machine prints these
 	timestamp      = regexp.MustCompile(`\d{8}T\d{6}Z`)
 	lacksBackup    = regexp.MustCompile(`(?i)snapshot|backup`)
+	lostRestore    = regexp.MustCompile(`No repair is known.*but the restore was to create`)
+	majorityForgot = regexp.MustCompile(`You have to decide: .* began on empty disks`)
 	blamesNetwork  = regexp.MustCompile(`(?i)network|firewall|partition|peer\s+port|journalctl`) // etcd's log shows a partition, too
 
 	// Comments between the steps.

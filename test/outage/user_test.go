@@ -4,6 +4,7 @@ package outage
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -32,6 +33,11 @@ func (u *user) recoverCluster() {
 		line := cmp.Or(u.printed, newCommand("recover "+string(u.snapshot), u.named))
 		u.printed = ""
 		s := u.run(line)
+		if u.oracle.admitsLoss(s) {
+			u.oracle.checkHealthy(ruleProgress, "although recover has no more steps", u.named)
+			u.t.Logf("etcd has continued without its old data, and round %d says so", round)
+			return
+		}
 		if s.ok {
 			u.oracle.checkLength(s)
 			u.oracle.checkRecovered(u.named)
@@ -47,8 +53,12 @@ func (u *user) recoverCluster() {
 		}
 		state := u.state()
 		u.oracle.checkAdvice(line, s, state)
+		named := len(u.named)
 		u.read(s)
 		u.follow(s.steps(), state)
+		if len(u.named) > named { // the screen has stated truly what was missing
+			round--
+		}
 		u.settle()
 		u.oracle.checkOneCluster()
 	}
@@ -83,6 +93,10 @@ func (u *user) read(s screen) {
 	if hintsAtForce.MatchString(s.text) {
 		u.record("the user removes --force-new-cluster")
 		action(unforce).on(u.world, u.where(func(m *machine) bool { return m.IsOn() && isForced(m) }))
+	}
+	if hintsAtQuota.MatchString(s.text) {
+		u.record("the user raises the quota")
+		setFlag("quota-backend-bytes", fmt.Sprint(4*quota)).on(u.world, u.where((*machine).IsOn))
 	}
 	if hintsAtHosts.MatchString(s.text) {
 		u.named = u.Machines

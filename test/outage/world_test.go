@@ -22,6 +22,7 @@ type world struct {
 	program     program
 	ledger      ledger
 	partitioned bool
+	wentBack    bool   // to the old snapshot
 	scratch     string // directory
 
 	transcript bytes.Buffer

@@ -91,6 +91,8 @@ type RecoverOptions struct {
 	IgnorePreflight []string
 	ExcludeNode     []string
 	Destroyed       []string
+
+	local *topology.Snapshot // describes Backup, if it is a local file
 }
 
 // AddFlags adds the flags to fs.
@@ -128,8 +130,9 @@ func (o *RecoverOptions) Run(ctx context.Context) error {
 		return err
 	}
 	if o.Backup != "" && !nodepath.Is(o.Backup) {
-		if err := fleet.ReadSnapshots(o.Backup)[0].Err; err != nil {
-			return err
+		o.local = &fleet.ReadSnapshots(o.Backup)[0]
+		if o.local.Err != nil {
+			return o.local.Err
 		}
 	}
 	cli.BeBrief(o.Options)
@@ -206,6 +209,7 @@ func (r *recovering) applyAll(ctx context.Context) error {
 func (r *recovering) await(ctx context.Context, request fleet.SurveyRequest, limit time.Duration, fits func(*remedy.Remedy) bool) (*remedy.Remedy, error) {
 	defer r.Waiting("the nodes to report a stable state")()
 	request.Choice = topology.Choice{Exclude: r.ExcludeNode, Destroyed: r.Destroyed}
+	request.Backup = r.local
 	for begun := time.Now(); ; time.Sleep(500 * time.Millisecond) {
 		plane, err := r.fleet.Survey(ctx, request)
 		if err != nil {

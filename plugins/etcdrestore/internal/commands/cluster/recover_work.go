@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -94,16 +95,22 @@ func (r *recovering) rejoin(ctx context.Context, s *screen, chosen *remedy.Remed
 	}
 	o := withDefaults(&RejoinOptions{ClusterOptions: &cli.ClusterOptions{Options: r.Options}})
 	o.ClusterOptions, o.IgnorePreflight, o.plane = &r.ClusterOptions, r.IgnorePreflight, r.latest
+	var refusal error // the other nodes still rejoin, because their old data could form a quorum with the refused one
 	for _, name := range chosen.Members {
 		plan, err := targetOf(&r.ClusterOptions).planRejoin(ctx, o, r.fleet, name)
-		if o.plane = nil; err == nil {
-			err = r.own(s, plan.id, plan.run)
-		}
+		o.plane = nil
 		if err != nil {
+			refusal = cmp.Or(refusal, err)
+			continue
+		}
+		if err := r.own(s, plan.id, plan.run); err != nil {
 			return err
 		}
 	}
-	return nil
+	if refusal != nil && len(s.Runs) > 0 {
+		return fmt.Errorf("%w: %d of %d nodes have rejoined: %w", nodeapi.ErrPartlyDone, len(s.Runs), len(chosen.Members), refusal)
+	}
+	return refusal
 }
 
 func (r *recovering) compact(ctx context.Context, s *screen, chosen *remedy.Remedy) error {

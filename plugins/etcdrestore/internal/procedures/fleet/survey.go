@@ -30,11 +30,12 @@ var ErrSilent = errors.New("no answer")
 // SurveyRequest configures a survey. All fields are optional.
 type SurveyRequest struct {
 	Choice    topology.Choice
-	Timeout   time.Duration // for the answer of a node; 0 is Timeout
-	Snapshots []string      // paths of snapshots that the verdict considers
-	Compare   bool          // compare the data of the members, if that does not delay their writes
-	Hashes    []proof.Hash  // of an earlier comparison
-	OnlyShown bool          // the caller decides nothing, so a lost link is not an error
+	Timeout   time.Duration      // for the answer of a node; 0 is Timeout
+	Snapshots []string           // paths of snapshots that the verdict considers
+	Backup    *topology.Snapshot // see topology.Input
+	Compare   bool               // compare the data of the members, if that does not delay their writes
+	Hashes    []proof.Hash       // of an earlier comparison
+	OnlyShown bool               // the caller decides nothing, so a lost link is not an error
 }
 
 // Survey asks all nodes and the API server concurrently. Missing answers are not an error, see
@@ -69,17 +70,42 @@ func (f *Fleet) survey(ctx context.Context, requests *HeadStart, r SurveyRequest
 	if err != nil || !r.Compare {
 		return plane, err
 	}
+	in.Committed = f.committed(ctx, plane, cmp.Or(r.Timeout, Timeout))
 	members, revision := plane.Uncompared()
-	if len(members) == 0 {
+	if len(members) > 0 {
+		in.Hashes = f.hashes(ctx, members, revision)
+	} else if in.Committed == 0 {
 		return plane, nil
 	}
-	in.Hashes = f.hashes(ctx, members, revision)
 	return topology.New(in, r.Choice)
+}
+
+// committed asks the leader again for its last committed entry, if a voter seems to be ahead of it. That voter may only have
+// answered later. It returns 0 if none is ahead, or if the leader has changed.
+func (f *Fleet) committed(ctx context.Context, plane *topology.ControlPlane, timeout time.Duration) uint64 {
+	voters := slices.DeleteFunc(slices.Clone(plane.Nodes), func(n topology.Node) bool {
+		return n.Report == nil || !n.Voter() || n.State == topology.Foreign
+	})
+	at := slices.IndexFunc(voters, func(n topology.Node) bool { return n.State == topology.Serving && n.Report.Health.IsLeader })
+	if at < 0 {
+		return 0
+	}
+	before := voters[at].Report.Health
+	ahead := slices.ContainsFunc(voters, func(n topology.Node) bool { return n.Report.Data.ConsistentIndex > before.RaftIndex })
+	deposed := slices.ContainsFunc(voters, func(n topology.Node) bool { return n.Report.Health.Term > before.Term })
+	if before.RaftIndex == 0 || !ahead || deposed {
+		return 0
+	}
+	now := Ask(ctx, f.Named(voters[at].Host), timeout).Report
+	if now == nil || !now.Health.IsLeader || now.Health.Term != before.Term {
+		return 0
+	}
+	return now.Health.RaftIndex
 }
 
 // collect returns the answers of the nodes and the API server.
 func (f *Fleet) collect(ctx context.Context, requests *HeadStart, r SurveyRequest) (topology.Input, error) {
-	in := topology.Input{Time: time.Now().UTC().Truncate(time.Second), Hashes: r.Hashes, Err: f.Why, ThroughKubernetes: f.ThroughKubernetes(), Hints: f.Hints()}
+	in := topology.Input{Time: time.Now().UTC().Truncate(time.Second), Hashes: r.Hashes, Backup: r.Backup, Err: f.Why, ThroughKubernetes: f.ThroughKubernetes(), Hints: f.Hints()}
 	snapshots := inBackground(func() []topology.Snapshot { return ReadSnapshots(r.Snapshots...) })
 	archiver := inBackground(func() *statefulset.ArchiverState { return f.archiverOfSet(ctx) })
 	in.Answers = requests.answers(f.All)
@@ -237,6 +263,7 @@ func ReadSnapshots(paths ...string) (all []topology.Snapshot) {
 		}
 		for _, m := range source.Members {
 			s.Members = append(s.Members, strconv.FormatUint(m.ID, 16))
+			s.PeerURLs = append(s.PeerURLs, m.PeerURLs...)
 		}
 		all = append(all, s)
 	}

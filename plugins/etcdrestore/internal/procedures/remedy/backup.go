@@ -38,7 +38,22 @@ func (s *Search) describe(ctx context.Context, from *Source) error {
 	from.Backup, from.Revision, from.Time = true, found.Revision, found.Time
 	from.data = data{Copy: found.Copy(), name: from.Name}
 	from.OtherCA = history.Disjoint(authorities, s.authorities())
+	from.stranger = len(authorities) == 0 && history.Disjoint(found.PeerURLs, s.peerURLs())
 	return nil
+}
+
+// peerURLs returns the URLs in the nodes' flags and member lists.
+func (s *Search) peerURLs() (all []string) {
+	for _, n := range s.Plane.Nodes {
+		if n.Report == nil {
+			continue
+		}
+		all = append(all, n.Report.Etcd.PeerURLs...)
+		for _, m := range n.Report.Data.Members {
+			all = append(all, m.PeerURLs...)
+		}
+	}
+	return all
 }
 
 // offer returns a backup, and records it for SetAsideBy. The writes of another cluster are no loss.
@@ -80,6 +95,7 @@ func (s *Search) readRemote(ctx context.Context, r restore.Request) (found topol
 	}
 	found = topology.Snapshot{Revision: remote.Revision, Index: remote.Index, Time: remote.Taken, Modified: remote.Modified}
 	for _, m := range remote.Members {
+		found.PeerURLs = append(found.PeerURLs, m.PeerURLs...)
 		if m.ID != 0 {
 			found.Members = append(found.Members, jsonfield.ID(m.ID))
 		}
@@ -92,7 +108,7 @@ func (s *Search) readRemote(ctx context.Context, r restore.Request) (found topol
 func (s *Search) newestBackup(ctx context.Context, given, own *Source) (*Source, error) {
 	best := given
 	useful := func(end history.Copy) bool {
-		afterBest := best == nil || best.OtherCA || end.Revision > best.Revision || !end.SameHistory(best.data.Copy)
+		afterBest := best == nil || best.facts().OtherCA || end.Revision > best.Revision || !end.SameHistory(best.data.Copy)
 		return afterBest && (own == nil || own.Partial() || end.Revision > own.Revision)
 	}
 	if url := s.Plane.Verdict.Archive; url != "" {

@@ -34,13 +34,14 @@ func (r *Remedy) chooseCompaction() {
 	}
 	r.Kind = Compact
 	r.Members = members
+	r.Rest = r.Plane.Verdict.Serving < r.Plane.Verdict.Voters
 	r.risk(Compaction, true)
 }
 
 // FreeSpace saves a verified snapshot into a new file, and compacts the history that it contains. Then it defragments one
 // member at a time, and lets etcd accept writes again.
 func (r *Remedy) FreeSpace(ctx context.Context, f *fleet.Fleet, file string) error {
-	plan, err := save.NewPlan(f, r.Plane, save.Request{})
+	plan, err := save.NewPlan(f, r.Plane, save.Request{Quiet: true})
 	if err != nil {
 		return err
 	}

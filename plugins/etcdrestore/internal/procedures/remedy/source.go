@@ -36,6 +36,7 @@ type Source struct {
 	Loan *fleet.Loan `json:"-"` // instead of Path
 
 	argument bool
+	stranger bool // no CA is known, and none of its members has the address of a node
 	data     data
 }
 
@@ -112,8 +113,16 @@ func (s *Search) Best(ctx context.Context) (*Source, error) {
 	if best := s.better(own, backup); best != nil {
 		return best, ctx.Err()
 	}
-	return nil, hint.New(fmt.Errorf("%w: no member has usable data, and no backup is known", ErrManual),
-		"give your newest snapshot or archive: %s", s.Fleet.Command("recover SNAPSHOT"))
+	return nil, s.noSource()
+}
+
+// noSource returns the error for nodes without any data. Such nodes do not know the other members either.
+func (s *Search) noSource() error {
+	advice := "give your newest snapshot or archive: " + s.Fleet.Command("recover SNAPSHOT")
+	if s.Fleet.Set == nil {
+		advice = "if there are other members, add their hosts with --ssh; otherwise " + advice
+	}
+	return hint.New(fmt.Errorf("%w: no member has usable data, and no backup is known", ErrManual), "%s", advice)
 }
 
 // RisksOf returns the risks of a restore from a source.
@@ -157,7 +166,7 @@ func (s *Search) better(a, b *Source) *Source {
 func (s *Source) facts() history.Copy {
 	c := s.data.Copy
 	c.Revision = s.Revision
-	c.OtherCA = s.OtherCA
+	c.OtherCA = s.OtherCA || s.stranger
 	c.Damage = history.Intact
 	if s.Partial() {
 		c.Damage = history.Partial
