@@ -95,7 +95,8 @@ func (l *inspector) findOlderData(ctx context.Context) {
 	neverWritten := f.Data.Source.Proven == 1
 	justRestored := history.Unstarted(f.Data.Source.ConsistentIndex, len(f.Data.Source.Members))
 	unusable := gone || neverWritten || justRestored || f.Data.SourceErr != nil || f.Data.Remains != nil
-	if f.Live.Emptied || unusable && len(f.Data.Found) == 0 {
+	alone := len(f.Data.Source.Members) == 1 && !l.hasServer() // its keys would not show that it has begun empty
+	if f.Live.Emptied || (unusable || alone) && len(f.Data.Found) == 0 {
 		f.Data.Found = l.findDataDirs(ctx) // the old data may have been moved to another directory
 	}
 	if f.Live.Err == nil && !f.Live.Emptied {

@@ -20,11 +20,14 @@ func (c *ControlPlane) ahead() []*Node {
 // replaceAhead adds the steps for these voters, and describes them.
 func (c *ControlPlane) replaceAhead() string {
 	ahead := c.ahead()
-	text := ", but the leader lacks writes of " + english.List(names(ahead)) + ": a majority has gone back to older data." + c.saveFirst(newest(ahead))
-	if newest(ahead).State == Serving { // rejoin refuses such a member
+	best := newest(ahead)
+	text := ", but the leader lacks writes of " + english.List(names(ahead)) + ": a majority has gone back to older data."
+	if best.State == Serving { // rejoin refuses such a member
+		c.step(DoSave, best.Name, "")
 		c.step(DoPlan, "", "")
-		return text + " Then restore that snapshot. To give up these writes instead, remove the member, and let it rejoin."
+		return text + " Save the data of " + best.Name + ", and restore it. To give up these writes instead, remove the member, and let it rejoin."
 	}
+	text += c.saveFirst(best)
 	for _, n := range ahead {
 		c.rejoin(n)
 	}

@@ -84,7 +84,7 @@ type Snapshot struct {
 	Revision int64     `json:"revision"` // of the last change in it
 	RaisedTo int64     `json:"-"`        // the higher revision at which a restore of it starts; 0: it was not raised
 	Members  []string  `json:"-"`        // IDs, in hexadecimal
-	PeerURLs []string  `json:"-"`        // of its members
+	Listed   []Member  `json:"-"`        // their names and peer URLs
 	Err      error     `json:"-"`        // why it cannot be read
 
 	Modified time.Time `json:"-"`                 // of its file
@@ -93,7 +93,9 @@ type Snapshot struct {
 }
 
 // lists reports whether a member in the snapshot has the address of a node.
-func (s Snapshot) lists(r *Report) bool { return schema.SharesURL(s.PeerURLs, r.Etcd.PeerURLs) }
+func (s Snapshot) lists(r *Report) bool {
+	return slices.ContainsFunc(s.Listed, func(m Member) bool { return schema.SharesURL(m.PeerURLs, r.Etcd.PeerURLs) })
+}
 
 // Kubernetes contains what an API server knows about the control plane.
 type Kubernetes struct {

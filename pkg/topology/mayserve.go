@@ -86,6 +86,7 @@ func (c *ControlPlane) undetermined() bool {
 		for _, n := range others {
 			v.Message += c.findWhyMute(n)
 		}
+		v.Message += c.findOut(c.unasked())
 		return true
 	}
 	switch {
@@ -138,7 +139,7 @@ func (c *ControlPlane) runningOthers() (nodes []*Node) {
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
 		unexplained := func() bool {
-			hasCause := n.Report.distrusted() || n.Report.Data.ShortLog
+			hasCause := n.Report.distrusted() || n.Report.Data.ShortLog || n.Report.justRestored()
 			return !n.Report.etcd().IsKnown() && !hasCause && c.mayHaveQuorum(n.Report)
 		}
 		separate := n.State == Foreign && (n.Report.Data.ClusterID != c.ClusterID || n.Report.solitary())

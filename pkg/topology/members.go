@@ -53,15 +53,23 @@ func parseMembers(text string) (members []Member, err error) {
 func (c *ControlPlane) listed() []Member {
 	best := c.chooseWitness()
 	if best == nil {
-		return addMissing(c.fromManifests(), c.unaskedPeers())
+		return addMissing(c.fromManifests(), append(c.unaskedPeers(), c.inBackup()...))
 	}
 	if best.blank() { // its list is that of its flags, which lack the members that have joined later
-		return addMissing(c.fromManifests(), best.Data.Members)
+		return addMissing(c.fromManifests(), slices.Concat(best.Data.Members, c.inBackup()))
 	}
 	c.witness = best
 	c.ClusterID = best.Data.ClusterID
 	c.MembersFrom = "the member list of " + cmp.Or(best.Etcd.Name, best.Hostname)
 	return c.correctNames(slices.Clone(best.Data.Members))
+}
+
+// inBackup returns the members in the user's backup, if it lists each node that was asked. The other ones may have newer data.
+func (c *ControlPlane) inBackup() []Member {
+	if c.backup == nil || c.inPods() || len(c.Nodes) == 0 || len(c.reporting(c.backup.lists)) < len(c.Nodes) {
+		return nil
+	}
+	return c.backup.Listed
 }
 
 // addMissing returns list with those of the other members whose names and addresses it lacks.

@@ -19,7 +19,9 @@ func (r *Report) blank() bool {
 	intact := d.DatabaseError == "" || d.ConsistentIndex == 0 // etcd creates its database before its log
 	serves := r.Health.Serves || d.InUse && r.solitary()      // the only member does not wait, even if it could not be asked
 	inspected := d.Error == "" && !d.Unread
-	return !serves && inspected && intact && r.Revision() == firstRevision
+	hasOldLog := d.Remains != nil && d.Log != nil && d.Log.LastTerm > 1 // only the database was deleted
+	unwritten := r.Revision() == firstRevision && !hasOldLog
+	return !serves && inspected && intact && unwritten
 }
 
 // StartedEmpty reports whether etcd has found no data, and has created a database from its flags. Its IDs and its
@@ -82,7 +84,8 @@ func (c *ControlPlane) markEmptied() {
 		if r == nil || !r.Health.Serves || c.inPods() {
 			continue
 		}
-		hasPast := len(c.Nodes) > 1 || r.lostRestored() || len(r.Directories()) > 0
+		moved := slices.ContainsFunc(r.Directories(), func(f Found) bool { return f.MemberID == r.Data.MemberID })
+		hasPast := len(c.Nodes) > 1 || r.lostRestored() || moved
 		unwritten := r.aloneWithoutKeys() && hasPast
 		written := len(c.Nodes) == 1 && c.beganAfterBackup(r) // with more nodes, see refounded
 		if unwritten || written {

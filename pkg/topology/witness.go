@@ -27,7 +27,7 @@ type standing struct {
 	serves   bool
 	runs     bool
 	members  int
-	older    bool // its data is older than its cluster of one member
+	older    bool // it has not begun empty next to data that reaches further
 	revision int64
 	index    uint64
 	name     string // the first one wins
@@ -46,7 +46,8 @@ func (c *ControlPlane) standingOf(r *Report) standing {
 		index:    d.ConsistentIndex,
 	}
 	if s.serves && r.solitary() { // such clusters overtake each other, and the choice has to be the same in each survey
-		s.older = !r.grownFromEmpty()
+		behind := len(c.reporting(func(other *Report) bool { return other.Revision() > r.Revision() })) > 0
+		s.older = !r.grownFromEmpty() || !behind
 		s.revision = 0
 		s.index = 0
 		s.name = r.Etcd.Name

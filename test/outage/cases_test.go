@@ -171,6 +171,21 @@ var namedOutages = map[string]outage{
 		size: 3, past: past{neverRestored, 1}, leader: 1,
 		faults: []fault{{quotaFull, hosts{1}}, {dataDeleted, hosts{2, 3}}},
 	},
+	"database of the only member deleted": {
+		size: 1, past: past{restoredByUs, 1}, leader: 1,
+		faults: []fault{{databaseDeleted, hosts{1}}},
+		given:  given{snapshot: lastSnapshot},
+	},
+	"intact member not named": {
+		size: 3, past: past{neverRestored, 1}, leader: 1,
+		faults: []fault{{dataOverwritten, hosts{1, 2}}},
+		given:  given{hosts: hosts{1, 2}, snapshot: lastSnapshot},
+	},
+	"only member forced and damaged": {
+		size: 1, past: past{neverRestored, 1}, leader: 1,
+		faults:  []fault{{headerZeroed, hosts{1}}},
+		attempt: attempt{kind: forceNewCluster, on: hosts{1}, steps: 3},
+	},
 	"quota full": {
 		size: 3, past: past{neverRestored, 1}, leader: 1,
 		faults: []fault{{quotaFull, hosts{1}}},

@@ -35,6 +35,7 @@ var (
 	dataDeleted     = &faultKind{name: "data deleted", damage: deleteData}
 	dataOverwritten = &faultKind{name: "all files overwritten", damage: shell(`for f in $data/member/*/*; do yes | head -c 65536 >$f; done`)}
 	headerZeroed    = &faultKind{name: "database header zeroed", damage: shell(`dd if=/dev/zero of=$data/member/snap/db bs=4096 count=2 conv=notrunc`)}
+	databaseDeleted = &faultKind{name: "database deleted", damage: deleteDatabase}
 	logDamaged      = &faultKind{name: "WAL damaged", damage: damageLog}
 	logDeleted      = &faultKind{name: "WAL deleted", damage: deleteLog}
 	oldData         = &faultKind{name: "old data", damage: revert("member")}
@@ -51,7 +52,7 @@ var faultKinds = []*faultKind{
 	dataDeleted, dataDeleted, dataOverwritten, headerZeroed, logDamaged,
 	poweredOff, poweredOff, destroyed, destroyed, partitioned, partitioned, quotaFull,
 	{name: "etcd stopped", damage: stopEtcd, staysDown: true},
-	{name: "database deleted", damage: deleteDatabase},
+	databaseDeleted,
 	{name: "database page zeroed", damage: zeroPage},
 	{name: "database truncated", damage: shell(`truncate --size 16K $data/member/snap/db`)},
 	logDeleted,

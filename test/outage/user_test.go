@@ -55,6 +55,9 @@ func (u *user) recoverCluster() {
 		u.oracle.checkAdvice(line, s, state)
 		named := len(u.named)
 		u.read(s)
+		if hintsAtQuota.MatchString(s.text) { // it says to run the same command again
+			u.printed = line
+		}
 		u.follow(s.steps(), state)
 		if len(u.named) > named { // the screen has stated truly what was missing
 			round--

@@ -176,7 +176,7 @@ func (o advice) planned(plane *topology.ControlPlane, given, saved string) strin
 	switch {
 	case given != "":
 		return output.Quote(given)
-	case plane.Verdict.Salvage != nil, plane.Verdict.State == topology.StateSplit:
+	case plane.Verdict.Salvage != nil, plane.Verdict.State == topology.StateSplit, plane.Divergent:
 		return saved
 	}
 	return "SNAPSHOT"

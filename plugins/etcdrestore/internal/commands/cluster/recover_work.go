@@ -245,7 +245,12 @@ func (r *recovering) record(end ending) {
 	if !is || restored.Outcome != string(journal.Complete) {
 		return
 	}
-	r.report.Restore, r.report.Check, r.report.Outcome = &restored, restored.Check, outcomeUnverified
+	r.report.Restore = &restored
+	if r.latest.CheckNotForced() != nil { // the next survey advises to remove the flag
+		return
+	}
+	r.report.Check = restored.Check
+	r.report.Outcome = outcomeUnverified
 	if restored.Check != nil && restored.Check.Err() == nil {
 		r.report.Outcome, r.report.State, r.report.Message = outcomeRecovered, "", ""
 	}

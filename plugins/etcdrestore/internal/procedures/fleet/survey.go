@@ -263,7 +263,7 @@ func ReadSnapshots(paths ...string) (all []topology.Snapshot) {
 		}
 		for _, m := range source.Members {
 			s.Members = append(s.Members, strconv.FormatUint(m.ID, 16))
-			s.PeerURLs = append(s.PeerURLs, m.PeerURLs...)
+			s.Listed = append(s.Listed, topology.Member{Name: m.Name, PeerURLs: m.PeerURLs, Learner: m.IsLearner})
 		}
 		all = append(all, s)
 	}

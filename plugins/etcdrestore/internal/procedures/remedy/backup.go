@@ -38,22 +38,19 @@ func (s *Search) describe(ctx context.Context, from *Source) error {
 	from.Backup, from.Revision, from.Time = true, found.Revision, found.Time
 	from.data = data{Copy: found.Copy(), name: from.Name}
 	from.OtherCA = history.Disjoint(authorities, s.authorities())
-	from.stranger = len(authorities) == 0 && history.Disjoint(found.PeerURLs, s.peerURLs())
+	from.stranger = len(authorities) == 0 && len(found.Listed) > 0 && !slices.ContainsFunc(found.Listed, s.isHere)
 	return nil
 }
 
-// peerURLs returns the URLs in the nodes' flags and member lists.
-func (s *Search) peerURLs() (all []string) {
-	for _, n := range s.Plane.Nodes {
-		if n.Report == nil {
-			continue
-		}
-		all = append(all, n.Report.Etcd.PeerURLs...)
-		for _, m := range n.Report.Data.Members {
-			all = append(all, m.PeerURLs...)
-		}
+// isHere reports whether a member of a backup has the name or the address of a node, or is in the list of one.
+func (s *Search) isHere(m topology.Member) bool {
+	same := func(other topology.Member) bool {
+		return m.Name == other.Name || !history.Disjoint(m.PeerURLs, other.PeerURLs)
 	}
-	return all
+	return slices.ContainsFunc(s.Plane.Nodes, func(n topology.Node) bool {
+		r := n.Report
+		return r != nil && (same(topology.Member{Name: r.Etcd.Name, PeerURLs: r.Etcd.PeerURLs}) || slices.ContainsFunc(r.Data.Members, same))
+	})
 }
 
 // offer returns a backup, and records it for SetAsideBy. The writes of another cluster are no loss.
@@ -95,7 +92,7 @@ func (s *Search) readRemote(ctx context.Context, r restore.Request) (found topol
 	}
 	found = topology.Snapshot{Revision: remote.Revision, Index: remote.Index, Time: remote.Taken, Modified: remote.Modified}
 	for _, m := range remote.Members {
-		found.PeerURLs = append(found.PeerURLs, m.PeerURLs...)
+		found.Listed = append(found.Listed, topology.Member{Name: m.Name, PeerURLs: m.PeerURLs})
 		if m.ID != 0 {
 			found.Members = append(found.Members, jsonfield.ID(m.ID))
 		}
@@ -136,8 +133,11 @@ func (s *Search) promisingDirectories(own *Source, useful func(history.Copy) boo
 	if s.Fleet.Set != nil {
 		return nil
 	}
-	if old := s.Plane.Verdict.Older; old != nil && useful(history.Copy{Revision: old.Revision}) {
-		all = append(all, directoryData(s.Plane.Verdict.OlderOn, *old))
+	if old := s.Plane.Verdict.Older; old != nil {
+		mayBeLatest := own == nil && !old.Replaced && !old.Copy().AbandonedFor(history.Copy{Written: s.Plane.Time}) // its WAL may reach further than its database
+		if mayBeLatest || useful(history.Copy{Revision: old.Revision}) {
+			all = append(all, directoryData(s.Plane.Verdict.OlderOn, *old))
+		}
 	}
 	if damaged := s.damagedDirectories(); own == nil && len(damaged) > 0 {
 		all = append(all, slices.MaxFunc(damaged, func(a, b data) int { return a.Written.Compare(b.Written) }))

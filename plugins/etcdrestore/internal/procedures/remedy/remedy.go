@@ -180,6 +180,7 @@ func (r *Remedy) chooseRestore(argument bool) {
 			}
 		case s.Do == topology.DoPlan:
 			r.Kind = Restore
+			r.Rest = r.Plane.CheckNotForced() != nil
 			r.risk(Backup, v.Salvage == nil)
 			r.risk(Unproven, v.Salvage != nil && !v.Salvage.Majority)
 			r.risk(Repair, len(r.Protect) > 0 || v.Salvage != nil && v.Salvage.Repair)

@@ -36,7 +36,7 @@ type Source struct {
 	Loan *fleet.Loan `json:"-"` // instead of Path
 
 	argument bool
-	stranger bool // no CA is known, and none of its members has the address of a node
+	stranger bool // no CA is known, and none of its members has the name or address of a node
 	data     data
 }
 
@@ -96,7 +96,7 @@ func (s *Search) Best(ctx context.Context) (*Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	if backup != nil && !backup.OtherCA && s.needsBase(own) {
+	if backup != nil && !backup.facts().OtherCA && s.needsBase(own) {
 		replayed, err := s.members(ctx, backup)
 		switch {
 		case err != nil:
