@@ -349,7 +349,7 @@ func Table() []Row {
 		}, silent()},
 		{procedures + "/save", []string{history, nodepath, fleet, nodeapi, salvage, snapshot, topology, transport}, silent()},
 		{procedures + "/restore", []string{spread, nodepath, nodeapi, transport, fleet, journal, preflight, recovery, restore, snapshot, topology}, silent()},
-		{procedures + "/remedy", []string{effect, history, nodepath, nodeapi, fleet, procedures + "/restore", procedures + "/save", datadir, jsonfield, preflight, salvage, snapshot, topology, transport}, silent()},
+		{procedures + "/remedy", []string{effect, english, history, nodepath, nodeapi, fleet, procedures + "/restore", procedures + "/save", datadir, jsonfield, preflight, salvage, snapshot, topology, transport}, silent()},
 		{procedures + "/olddata", []string{
 			fleet, nodeapi, runstate, journal, noderest, recovery, salvage, shellword, transport,
 		}, silent()},

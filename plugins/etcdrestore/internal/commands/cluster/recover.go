@@ -244,9 +244,15 @@ func (r *recovering) confirm(ctx context.Context, s *screen, chosen *remedy.Reme
 }
 
 func (r *recovering) ask(ctx context.Context, s *screen) error {
-	cli.Show(r.Streams, s)
 	open := slices.DeleteFunc(riskNames(s.Risks), func(name string) bool { return slices.Contains(r.Accept, name) })
-	err := cli.Confirm(ctx, r.Streams, r.Yes && len(open) == 0, "Do this?")
+	accepted := r.Yes && len(open) == 0
+	preliminary := s.Remedy == remedy.Restore && s.Source == nil
+	if accepted && preliminary { // the screen follows once the data can be read
+		return nil
+	}
+	cli.Show(r.Streams, s)
+	s.shown = true
+	err := cli.Confirm(ctx, r.Streams, accepted, "Do this?")
 	if len(open) == 0 || !errors.Is(err, prompt.ErrNoTerminal) {
 		return err
 	}

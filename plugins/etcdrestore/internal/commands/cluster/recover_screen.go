@@ -36,6 +36,7 @@ type screen struct {
 	SetAside []remedy.SetAside `json:"setAside,omitempty"` // readable data that reaches further, or may have another history
 
 	state   string
+	shown   bool
 	before  string   // the steps before a restore
 	leftOut []string // nodes
 }

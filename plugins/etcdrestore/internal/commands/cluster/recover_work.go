@@ -160,10 +160,13 @@ func (r *recovering) restore(ctx context.Context, s *screen, chosen *remedy.Reme
 				return err
 			}
 		}
-		if s.setPlan(plan.report(), chosen.Plane, r.Command); !switched || worse {
+		s.setPlan(plan.report(), chosen.Plane, r.Command)
+		if !switched || worse {
 			if err := r.confirm(ctx, s, chosen); err != nil {
 				return err
 			}
+		} else if !s.shown {
+			cli.Show(r.Streams, s)
 		}
 		if len(chosen.Start) > 0 {
 			switched = true

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
@@ -20,9 +21,12 @@ func (r *Remedy) StartKubelets(ctx context.Context, f *fleet.Fleet) error {
 }
 
 func (r *Remedy) onEach(ctx context.Context, f *fleet.Fleet, names []string, what string, do func(nodeapi.Client, context.Context) error) error {
+	if len(names) == 0 {
+		return nil
+	}
+	f.Note(english.List(names) + ": " + what)
 	var nodes []transport.Node
 	for _, name := range names {
-		f.Note(name + ": " + what)
 		nodes = append(nodes, f.Named(r.Plane.Node(name).Host))
 	}
 	_, errs := nodeapi.All(ctx, nodes, func(c nodeapi.Client, ctx context.Context) (struct{}, error) { return struct{}{}, do(c, ctx) })
