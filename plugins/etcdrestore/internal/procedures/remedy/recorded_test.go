@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -66,4 +67,50 @@ func readReports(t *testing.T, dir string) (in topology.Input) {
 		in.Answers = append(in.Answers, answer)
 	}
 	return in
+}
+
+// A follower with a higher index than its leader may only have answered later.
+func TestFollowerAhead(t *testing.T) {
+	t.Parallel()
+	for behind, want := range []Kind{Nothing, Manual} {
+		in := readReports(t, "testdata/ambiguous/old-disks")
+		in.Committed = in.Answers[0].Report.Data.ConsistentIndex - uint64(behind)
+		if r := choose(t, in); r.Kind != want {
+			t.Errorf("with the leader %d entries behind: %s: %s", behind, r.Kind, r.Plane.Verdict.Message)
+		}
+	}
+}
+
+// Only an earlier backup of the same machines shows that a small cluster has begun empty.
+func TestBackupShowsLoss(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		url  string
+		age  time.Duration
+		want Kind
+	}{
+		{"https://127.0.0.11:2380", time.Hour, Manual},
+		{"https://127.0.0.11:2380", -time.Hour, Rejoin},
+		{"https://127.0.0.99:2380", time.Hour, Rejoin},
+	} {
+		in := readReports(t, "testdata/ambiguous/written-after-loss")
+		in.Backup = &topology.Snapshot{Revision: 51, Time: in.Time.Add(-tc.age), Listed: []topology.Member{{PeerURLs: []string{tc.url}}}}
+		if r := choose(t, in); r.Kind != tc.want {
+			t.Errorf("%+v: %s: %s", tc, r.Kind, r.Plane.Verdict.Message)
+		}
+	}
+}
+
+// The flags that recover prints for a machine that is gone have to lead to a restore.
+func TestPrintedFlagsSuffice(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"one-machine-gone", "one-gone-one-hangs"} {
+		in := readReports(t, "testdata/outages/"+name)
+		without := RestoreWithout(choose(t, in).Plane)
+		plane, err := topology.New(in, topology.Choice{Exclude: without.Exclude, Destroyed: without.Destroyed})
+		kit.Must(t, err)
+		if r := Choose(plane, false); r.Kind != Restore {
+			t.Errorf("%s: %s: %s", name, r.Kind, plane.Verdict.Message)
+		}
+	}
 }
