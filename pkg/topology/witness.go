@@ -50,7 +50,7 @@ func (c *ControlPlane) standingOf(r *Report) standing {
 		s.older = !r.grownFromEmpty() || !behind
 		s.revision = 0
 		s.index = 0
-		s.name = r.Etcd.Name
+		s.name = r.Hostname
 	}
 	for _, n := range c.reporting(func(other *Report) bool { return len(other.Data.Members) > 0 }) {
 		other := n.Report
