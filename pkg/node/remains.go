@@ -94,9 +94,12 @@ func (l *inspector) findOlderData(ctx context.Context) {
 	gone := errors.Is(f.Data.Err, fs.ErrNotExist) && !f.Data.Assumed
 	neverWritten := f.Data.Source.Proven == 1
 	justRestored := history.Unstarted(f.Data.Source.ConsistentIndex, len(f.Data.Source.Members))
-	unusable := gone || neverWritten || justRestored || f.Data.SourceErr != nil || f.Data.Remains != nil
+	damaged := f.Data.SourceErr != nil || f.Data.Remains != nil
+	unusable := gone || neverWritten || justRestored || damaged
 	alone := len(f.Data.Source.Members) == 1 && !l.hasServer() // its keys would not show that it has begun empty
-	if f.Live.Emptied || (unusable || alone) && len(f.Data.Found) == 0 {
+	mayHaveMoved := unusable || alone
+	unsearched := mayHaveMoved && len(f.Data.Found) == 0
+	if f.Live.Emptied || unsearched {
 		f.Data.Found = l.findDataDirs(ctx) // the old data may have been moved to another directory
 	}
 	if f.Live.Err == nil && !f.Live.Emptied {

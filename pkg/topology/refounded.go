@@ -2,8 +2,8 @@ package topology
 
 import "slices"
 
-// Without its data, the first member begins a new cluster. Once a client has written to that, its keys only show the loss if they are
-// those of Kubernetes. This file has the other evidence.
+// Without its data, the first member begins a new cluster. With Kubernetes, the missing keys show the loss. This file
+// has the evidence for other clusters, after clients have written to the new one.
 
 // grownFromEmpty reports whether a member has begun without data, and has always been alone. A restore would have left more
 // revisions than raft entries, and --force-new-cluster would have removed members.

@@ -35,7 +35,7 @@ func (u *user) recoverCluster() {
 		s := u.run(line)
 		if u.oracle.admitsLoss(s) {
 			u.oracle.checkHealthy(ruleProgress, "although recover has no more steps", u.named)
-			u.t.Logf("etcd has continued without its old data, and round %d says so", round)
+			u.t.Logf("etcd has continued without its old data, and round %d reports the loss", round)
 			return
 		}
 		if s.ok {
@@ -59,7 +59,7 @@ func (u *user) recoverCluster() {
 			u.printed = line
 		}
 		u.follow(s.steps(), state)
-		if len(u.named) > named { // the screen has stated truly what was missing
+		if len(u.named) > named { // a round that asks for a missing host does not count
 			round--
 		}
 		u.settle()
