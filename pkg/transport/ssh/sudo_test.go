@@ -186,7 +186,8 @@ func TestAdviceForOrdinaryUser(t *testing.T) {
 	t.Parallel()
 	_, c := sudoHost(t, withPassword, "")
 	home := t.TempDir()
-	run(t, "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", home, "../../../cmd/kubectl-etcd_restore")
+	// The race detector turns cgo on, with which Go would compile all dependencies of the plugin again.
+	run(t, "env", "CGO_ENABLED=0", "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", home, "../../../cmd/kubectl-etcd_restore")
 	status := "status --ssh cp1 --ssh-config " + c.ConfigFile
 	for args, want := range map[string]string{
 		status:                 status + " --ssh-sudo",
