@@ -37,7 +37,7 @@ type Options struct {
 
 	Program string // name of this program for the user, see ProgramName
 
-	brief      bool              // see BeBrief
+	phases     map[string]bool   // that were printed; nil without BeBrief
 	remembered map[string]string // flags that the user did not type, and their sources, see Recall
 	connected  *ClusterOptions   // with which the command has connected to nodes; nil if it has not
 	detour     *detour           // nil if the command always connects directly

@@ -77,11 +77,11 @@ func (o *Options) NewNodeProgress(streams Streams) *display.RunProgress {
 }
 
 // BeBrief reduces the progress of a command's runs to one line for each phase.
-func BeBrief(o *Options) { o.brief = true }
+func BeBrief(o *Options) { o.phases = map[string]bool{} }
 
 func (o *Options) withDetail(p *display.RunProgress) *display.RunProgress {
-	if o.brief {
-		p.Brief()
+	if o.phases != nil {
+		p.Brief(o.phases)
 	}
 	return p
 }

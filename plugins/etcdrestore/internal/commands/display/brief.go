@@ -11,11 +11,12 @@ import (
 )
 
 // Brief makes the display print one line for each phase, instead of one for each step of each node. It still prints problems,
-// and reminders during a long phase. JSON does not change.
-func (c *RunProgress) Brief() {
+// and reminders during a long phase. JSON does not change. Consecutive runs share announced, so that they do not repeat a phase.
+func (c *RunProgress) Brief(announced map[string]bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.brief = c.mode != progress.JSON
+	c.announced = announced
 	c.spoken()
 }
 

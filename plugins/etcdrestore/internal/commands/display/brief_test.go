@@ -17,7 +17,7 @@ func TestBrief(t *testing.T) {
 		var out bytes.Buffer
 		nodes := []string{"cp1", "cp2", "cp3"}
 		c := NewCluster(&out, progress.Plain, "run", nodes, nil)
-		c.Brief()
+		c.Brief(map[string]bool{})
 		c.Phase("stage")
 		for _, node := range nodes {
 			c.Sent(node, 10, 10)
