@@ -63,12 +63,18 @@ func (c Copy) compareReach(other Copy) int {
 		return c.Log.Compare(other.Log)
 	case c.Damage == BadDatabase, other.Damage == BadDatabase:
 		return cmp.Compare(c.lastEntry(), other.lastEntry())
-	case c.Damage < other.Damage && c.Ahead(other): // a partial copy has the highest revision that it may have had
+	case c.surpassesPartial(other):
 		return 1
-	case other.Damage < c.Damage && other.Ahead(c):
+	case other.surpassesPartial(c):
 		return -1
 	}
 	return cmp.Compare(c.Revision, other.Revision)
+}
+
+// surpassesPartial reports whether c has entries that a more damaged copy lacks, whose revision is only the highest that it may
+// have had. A backup from before a restore can also have more entries, but it is behind the database.
+func (c Copy) surpassesPartial(other Copy) bool {
+	return c.Damage < other.Damage && c.Ahead(other) && c.Revision >= other.Database.Revision
 }
 
 func (c Copy) lastEntry() uint64 { return max(c.Log.Index, c.LastIndex, c.Committed, c.Database.Index) }
@@ -79,6 +85,8 @@ func (c Copy) supersedes(other Copy) bool {
 	switch {
 	case c.outgrows(other), other.outgrows(c):
 		return c.outgrows(other)
+	case c.outdates(other), other.outdates(c):
+		return c.outdates(other)
 	case c.Place != other.Place:
 		return c.Place > other.Place
 	case c.follows(other), other.follows(c):
@@ -93,12 +101,21 @@ func (c Copy) outgrows(other Copy) bool {
 	return c.Place == InBackup && c.SameIDs(other) && c.Revision > other.Revision
 }
 
+// outdates reports whether a directory is from a restore after a backup, according to both its revision and its date.
+func (c Copy) outdates(other Copy) bool {
+	if c.Place != InDirectory || c.GivenUp || other.Place != InBackup {
+		return false
+	}
+	return c.raisedAbove(other) && c.beganAfter(other)
+}
+
 // follows reports whether the cluster has left the history of the other copy, and has continued in c.
 func (c Copy) follows(other Copy) bool {
 	if c.Place == InBackup {
 		return c.raisedAbove(other) || c.takenAfter(other)
 	}
-	return !c.GivenUp && other.AbandonedFor(c)
+	restoredLater := c.Restored && c.beganAfter(other) && !other.beganAfter(c)
+	return !c.GivenUp && (restoredLater || other.AbandonedFor(c))
 }
 
 // takenAfter compares the times of two backups. A file may have the time of its download, so a raised revision counts more.

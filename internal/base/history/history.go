@@ -14,11 +14,12 @@ import (
 
 // Copy describes the data of a member, a directory or a backup. Zero means that a field is not known.
 type Copy struct {
-	Place   Place
-	Damage  Damage
-	OtherCA bool // it has none of the nodes' CAs
-	GivenUp bool // it is a directory that a run has replaced, or in which etcd has never started
-	Elected bool // a majority of the logs shows that it has every acknowledged write
+	Place    Place
+	Damage   Damage
+	OtherCA  bool // it has none of the nodes' CAs
+	GivenUp  bool // it is a directory that a run has replaced, or in which etcd has never started
+	Restored bool // it is a directory that has begun with a snapshot
+	Elected  bool // a majority of the logs shows that it has every acknowledged write
 
 	ClusterID string
 	Members   []string // IDs of some of its members
@@ -55,6 +56,9 @@ type Point struct {
 	Index    uint64 // last raft entry that was applied
 }
 
+// FollowsRestore reports whether a database has more revisions than raft entries, so that it has begun with a snapshot.
+func (p Point) FollowsRestore() bool { return p.Index > 0 && p.Revision > int64(p.Index) }
+
 // leadsTo reports whether later raft entries can turn p into q. Each entry creates at most one revision. A restore keeps the
 // revision, and counts the entries from the beginning.
 func (p Point) leadsTo(q Point) bool {
@@ -89,7 +93,15 @@ func (c Copy) wentBackFrom(other Copy) bool {
 	if other.Place == InMember { // it has not ended, and the clocks of two nodes may differ
 		return false
 	}
-	return other.EndsBefore(c.Began) && c.Revision > 0 && c.Revision < other.Revision
+	return c.beganAfter(other) && c.Revision > 0 && c.Revision < other.Revision
+}
+
+// beganAfter reports whether c has begun after the last change of the other copy.
+func (c Copy) beganAfter(other Copy) bool {
+	if other.Place == InDirectory && c.Place != InBackup { // a script moves a directory and restores within one second
+		return other.EndsBefore(c.Began.Add(time.Second))
+	}
+	return other.EndsBefore(c.Began)
 }
 
 // EndsBefore reports whether the last change is known to be before a time. The reports of nodes only have whole seconds.
