@@ -119,7 +119,8 @@ func (l *inspector) checkData(ctx context.Context) error {
 }
 
 // checkShortLog returns repair.ErrShortLog if an etcd that does not answer has a WAL that ends before its database, because
-// the WAL was deleted or is an old copy. It skips its new entries as applied, and so does not finish its start.
+// the WAL was deleted or is an old copy. It skips its new entries as applied, and so does not finish its start. The function
+// also sets Data.EmptyTerm.
 func (l *inspector) checkShortLog(ctx context.Context) error {
 	d := &l.facts.Data
 	if !l.cfg.CheckData || l.facts.Live.Err == nil {
@@ -128,6 +129,9 @@ func (l *inspector) checkShortLog(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	log, err := datadir.ReadInfo(ctx, cmp.Or(d.walDir(), datadir.WALDir(d.Dir.Local)))
+	if err == nil && log.Term > log.LastTerm {
+		d.EmptyTerm = log.Term
+	}
 	if err != nil || log.LastIndex >= d.Source.ConsistentIndex {
 		return nil // etcd is writing to the log, so an error proves nothing
 	}

@@ -125,6 +125,8 @@ type Data struct {
 	// the database is damaged. Any other error is the reason why that is not known.
 	CheckErr error
 
+	EmptyTerm uint64 // raft term of an etcd that hangs, if its log has no entry of that term; needs Config.CheckData
+
 	Remains *Remains // nil unless Config.CheckData has shown that the database cannot be used
 }
 

@@ -87,7 +87,7 @@ func (s *subject) oldQuorum(ctx context.Context) []Finding {
 	}
 	lists := s.oldMembers(ctx)
 	if len(lists) == 0 {
-		return warn(errors.New("the members of the old cluster are not known: any that is not in the plan must be off"))
+		return warn(errors.New("the members of the old cluster are not known: switch off all that are not in the plan"))
 	}
 	var found []Finding
 	for _, list := range lists {

@@ -326,6 +326,9 @@ func (req *Request) oldQuorum(d *noderestore.Decision, inSnapshot []schema.Membe
 	for _, c := range all {
 		voters, hosts := c.voters(cluster, d.Gone())
 		how := ": add --ssh " + hint.Path(strings.Join(hosts, ","))
+		if c.gone && len(voters.Running) == voters.All { // their hosts may belong to another cluster
+			how = " with --ssh, but only if the snapshot is from this cluster"
+		}
 		if req.reports()[0].Etcd.Runner().ByController() { // no pod of a StatefulSet is rolled back alone
 			voters.Planned, how = 0, ""
 		}

@@ -162,7 +162,7 @@ func explainReplay(err error) error {
 
 var (
 	// ErrConflict is returned if the directories do not have the same history.
-	ErrConflict = errors.New("the directories do not belong together")
+	ErrConflict = reason.New(reason.OtherHistory, "the directories do not belong together")
 	// ErrNoMajority is returned if there are too few directories to prove that they contain every
 	// acknowledged write, and the user has not decided what to do in this case.
 	ErrNoMajority = reason.New(reason.NoMajority, "no majority of the voters")

@@ -227,7 +227,7 @@ func (m *member) replay(ctx context.Context, path string, to uint64, plan *repai
 			return err
 		}
 		err = m.applyLog(ctx, s, to, plan, cfg.Progress)
-		if err == nil && m.log != nil {
+		if err == nil && m.log != nil && m.log.LastIndex >= m.applied() { // a log that replaces a lost one has its members from the flags
 			err = m.correctMembers(s, to)
 		}
 		if err == nil {

@@ -27,9 +27,42 @@ func (c *ControlPlane) replaceAhead() string {
 		c.step(DoPlan, "", "")
 		return text + " Save the data of " + best.Name + ", and restore it. To give up these writes instead, remove the member, and let it rejoin."
 	}
-	text += c.saveFirst(best)
+	if best.State == Hanging && !c.inPods() { // it locks its data, and the leader will overwrite that
+		c.step(DoOn, best.Name, best.Report.stopEtcd())
+	}
+	text += c.saveFirst(best) + c.completeQuorum(ahead)
 	for _, n := range ahead {
 		c.rejoin(n)
 	}
 	return text + " Then restore that snapshot, or give up these writes with rejoin."
+}
+
+// completeQuorum adds the steps that give the other members the quorum which a rejoin of these nodes needs, and describes them.
+func (c *ControlPlane) completeQuorum(rejoining []*Node) (text string) {
+	if c.Verdict.Serving >= c.Verdict.Quorum {
+		return ""
+	}
+	for _, n := range c.votersIn(Stopped) {
+		if !slices.Contains(rejoining, n) && !n.Report.cleared() {
+			c.start(n)
+			text += " Start etcd on " + n.Name + "."
+		}
+	}
+	return text + c.findOut(slices.DeleteFunc(c.hiddenNodes(true), c.servesElsewhere))
+}
+
+// catchUpEntries is how far a member can be behind before etcd sends it a snapshot. During that transfer, it accepts no entry.
+const catchUpEntries = 5000
+
+// refusesLeader reports whether a hanging member knows the leader's term, but accepts none of its entries. It was ahead, and the
+// leader has since committed other entries at the same indexes.
+func (c *ControlPlane) refusesLeader(n *Node) bool {
+	if n.State != Hanging || n.Report.Data.EmptyTerm == 0 {
+		return false
+	}
+	d := &n.Report.Data
+	return slices.ContainsFunc(c.votersIn(Serving), func(other *Node) bool {
+		h := other.Report.Health
+		return h.Term == d.EmptyTerm && h.RaftIndex < d.ConsistentIndex+catchUpEntries
+	})
 }

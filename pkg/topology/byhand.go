@@ -74,19 +74,66 @@ func (c *ControlPlane) clearTheWay() {
 	}
 }
 
-// unaskedPeers returns the members in the flags of the only node that was asked, if a restore has just made it a cluster of its
-// own. Those members may serve.
-func (c *ControlPlane) unaskedPeers() []Member {
-	asked := slices.DeleteFunc(slices.Clone(c.Nodes), func(n Node) bool { return n.Host == "" })
-	if len(asked) != 1 || asked[0].Report == nil || c.inPods() {
-		return nil
+// unaskedPeers returns the members in the flags of the nodes that were asked, if a restore has just made each a cluster of its
+// own, and the flags name more. Those members may serve.
+func (c *ControlPlane) unaskedPeers() (members []Member) {
+	asked := slices.DeleteFunc(slices.Clone(c.Nodes), func(n Node) bool { return n.Host == "" || n.silent })
+	for _, n := range asked {
+		if !n.justRestoredAlone() {
+			return nil
+		}
+		members = addMissing(members, n.Report.membersInFlags())
 	}
-	r := asked[0].Report
-	members, _ := parseMembers(r.Etcd.InitialCluster) // without the flag, there are none
-	if !r.solitary() || !r.justRestored() || len(members) < 2 {
+	if len(members) <= len(asked) || c.inPods() {
 		return nil
 	}
 	return members
+}
+
+func (n *Node) justRestoredAlone() bool {
+	return n.Report != nil && n.Report.solitary() && n.Report.justRestored()
+}
+
+// askForPeers adds the condition for starting a member, if a restore has just made each known node a cluster of its own. Their
+// flags do not name the members that have joined later.
+func (c *ControlPlane) askForPeers() {
+	knowsPast := slices.ContainsFunc(c.Nodes, func(n Node) bool { return !n.justRestoredAlone() || n.restored() != nil })
+	if !knowsPast && !c.inPods() {
+		c.step(DoNote, "", "only if there were no members apart from "+english.List(c.names())+"; otherwise add their hosts with --ssh")
+	}
+}
+
+// onlyInFlags returns the former peers of solitary members that were not asked, if such a member is to stay. It may have its old
+// ID, and vote for them.
+func (c *ControlPlane) onlyInFlags() (missing []*Node) {
+	if c.witness == nil || !c.witness.solitary() || c.Kubernetes != nil || c.inPods() {
+		return nil
+	}
+	var all []Member
+	for _, n := range c.reporting((*Report).solitary) {
+		all = addMissing(all, n.Report.membersInFlags())
+	}
+	for _, m := range all {
+		if !slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.isAt(m) }) {
+			missing = append(missing, &Node{Name: m.Name, Member: &m, State: NotAsked})
+		}
+	}
+	return missing
+}
+
+// restoredClause describes data that was restored by hand and has not served yet. It returns "" for other data.
+func (n *Node) restoredClause() string {
+	r := n.Report
+	if !r.justRestored() || n.restored() != nil {
+		return ""
+	}
+	text := fmt.Sprintf("%s only has a snapshot at revision %d", n.Name, r.Revision())
+	for _, f := range r.Directories() {
+		if !f.Replaced && f.Revision > r.Revision() {
+			text += fmt.Sprintf(", but %s there has revision %d", f.Path, f.Revision)
+		}
+	}
+	return text
 }
 
 // superseded reports whether a node has begun again, with a snapshot or with nothing, and another node may have later writes.

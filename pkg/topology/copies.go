@@ -53,7 +53,7 @@ func (n *Node) damage() history.Damage {
 // Copy returns the facts about a directory.
 func (f Found) Copy() history.Copy {
 	c := history.Copy{
-		Place: history.InDirectory, GivenUp: f.Replaced || f.Unstarted,
+		Place: history.InDirectory, GivenUp: f.Replaced || f.Unstarted, Restored: f.Restored,
 		ClusterID: f.ClusterID, Revision: f.Revision, Began: f.Began, Written: f.Written,
 	}
 	if f.MemberID != "" {

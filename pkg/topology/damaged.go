@@ -183,8 +183,10 @@ func (j nodeJudge) damaged(restore []Step) (Advice, bool) {
 	return advise(StateDown, text+" To keep its data, "+restartsHarm+".", steps...)
 }
 
-// stuck reports whether etcd runs, and will not finish its start, because its log is behind its database.
-func (n *Node) stuck() bool { return n.State == Hanging && n.Report.Data.ShortLog }
+// stuck reports whether etcd runs, and will not finish its start, because its log is missing or behind its database.
+func (n *Node) stuck() bool {
+	return n.State == Hanging && (n.Report.Data.ShortLog || n.Report.Data.NoLog)
+}
 
 // runningIn returns the voters in these states that may take part in a quorum.
 func (c *ControlPlane) runningIn(states ...State) []*Node {

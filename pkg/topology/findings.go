@@ -387,7 +387,8 @@ func (c *ControlPlane) findSameMember() {
 				continue
 			}
 			empty := a.Report.StartedEmpty() && !a.Report.isCloneOf(b.Report)
-			copied := a.State == Foreign || b.State == Foreign || empty // a restore gives each one its own member
+			ownFlags := a.hasFlagsOfMember() && b.hasFlagsOfMember() && !a.Report.isCloneOf(b.Report)
+			copied := a.State == Foreign || b.State == Foreign || empty || ownFlags // a restore gives each one its own member
 			if id := a.Report.Data.MemberID; id != "" && id == b.Report.Data.MemberID {
 				first, second := a.Name, b.Name
 				if first == second { // a clone has the same name

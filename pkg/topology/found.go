@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/internal/base/history"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 )
@@ -21,6 +22,7 @@ type Found struct {
 	ClusterID string    `json:"clusterID,omitempty"` // hexadecimal
 	MemberID  string    `json:"memberID,omitempty"`  // hexadecimal
 	Replaced  bool      `json:"replaced,omitempty"`  // a restore or a rejoin has given the node other data since it was written
+	Restored  bool      `json:"restored,omitempty"`  // it has begun with a snapshot, because it has more revisions than raft entries
 	Unstarted bool      `json:"unstarted,omitempty"` // another program has restored it from a snapshot, and etcd has never written to it
 }
 
@@ -32,7 +34,8 @@ func othersOf(found []node.Found, used string) (others []Found) {
 		}
 		others = append(others, Found{
 			Path: f.Path, Revision: f.Source.Changed(), Replaced: f.Replaced, Unstarted: f.Unstarted,
-			Began: f.Began.UTC().Truncate(time.Second), Written: f.Written.UTC().Truncate(time.Second),
+			Restored: history.Point{Revision: f.Source.Changed(), Index: f.Source.ConsistentIndex}.FollowsRestore(),
+			Began:    f.Began.UTC().Truncate(time.Second), Written: f.Written.UTC().Truncate(time.Second),
 			ClusterID: jsonfield.ID(f.Source.ClusterID), MemberID: jsonfield.ID(f.Source.MemberID),
 		})
 	}

@@ -318,6 +318,7 @@ func (c *ControlPlane) bringBack(nonMembers []*Node) string {
 	if len(nonMembers) == 0 {
 		return ""
 	}
+	c.publishPeerURL() // first, because save refuses an etcd that hangs
 	newer := ""
 	if best := newest(nonMembers); best.Report.Revision() > c.served() {
 		newer = fmt.Sprintf(" %s has revision %d, but the serving members only have %d. This can happen after a manual restore.", best.Name, best.Report.Revision(), c.served())

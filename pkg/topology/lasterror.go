@@ -13,7 +13,7 @@ import (
 // Some causes of a crash loop leave no trace in etcd's files, so only its log shows them.
 var (
 	rejection = regexp.MustCompile(`data inconsistency|permanently removed|must be removed`)
-	misfit    = regexp.MustCompile(`failed to recover v3 backend|state.commit \d+ is out of range|wal: (snapshot|file) not found`)
+	misfit    = regexp.MustCompile(`failed to recover v3 backend|does not match with snapshot|state.commit \d+ is out of range|wal: (snapshot|file) not found`)
 	lostLog   = regexp.MustCompile(`tocommit\(\d+\) is out of range`)
 )
 
@@ -23,6 +23,9 @@ func (r *Report) lastError() string { return cmp.Or(r.crashes(), r.Etcd.Ended) }
 // rejected reports whether etcd cannot start with data that can be read: the other members do not accept it, or its files are
 // from different times.
 func (r *Report) rejected() bool {
+	if log := r.Data.Log; r.solitary() && r.justRestored() && log != nil && log.LastTerm == 1 {
+		return false // etcd has not run with this data, so the error is about its earlier data
+	}
 	return rejection.MatchString(r.lastError()) || misfit.MatchString(r.lastError())
 }
 

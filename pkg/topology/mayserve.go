@@ -87,6 +87,7 @@ func (c *ControlPlane) undetermined() bool {
 			v.Message += c.findWhyMute(n)
 		}
 		v.Message += c.findOut(c.unasked())
+		c.stopWaiting(others)
 		return true
 	}
 	switch {
@@ -148,6 +149,18 @@ func (c *ControlPlane) runningOthers() (nodes []*Node) {
 		}
 	}
 	return nodes
+}
+
+// stopWaiting adds the steps that keep hanging members of another cluster from finding their quorum next to the one that serves.
+func (c *ControlPlane) stopWaiting(others []*Node) {
+	if !c.servesWithoutHidden() || c.inPods() || len(c.unasked()) > 0 {
+		return
+	}
+	c.step(DoNote, "", "only if its log shows that etcd cannot reach its peers: stop it before you repair the network, or two clusters serve")
+	for _, n := range others {
+		c.step(DoOn, n.Name, n.Report.stopEtcd())
+	}
+	c.step(DoStatus, "", "")
 }
 
 // findOut adds the steps after which these hidden nodes can be asked, and returns a description.
@@ -224,7 +237,11 @@ func (c *ControlPlane) unreached() []*Node {
 // isLeftOut reports whether a node that does not answer may be one that the last restore left out. Such
 // a node is only powered on to rejoin.
 func (c *ControlPlane) isLeftOut(n *Node) bool {
-	mayBeRestored := c.lastRestored() != nil || len(c.unreadRuns()) > 0
+	last := c.lastRestored()
+	if last != nil && len(last.LeftOut) == 0 && !c.knowsMembers() { // it may be a member with the only data
+		return false
+	}
+	mayBeRestored := last != nil || len(c.unreadRuns()) > 0
 	return n.Member == nil && n.State == Unreached && mayBeRestored
 }
 

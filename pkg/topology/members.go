@@ -270,6 +270,8 @@ func (c *ControlPlane) byID(n *Node, m Member) bool {
 // byFlags counts more than the ID in the data, because people copy the data of one member to another.
 func byFlags(n *Node, m Member) bool { return byName(n, m) && byURL(n, m) }
 
+func (n *Node) hasFlagsOfMember() bool { return n.Member != nil && byFlags(n, *n.Member) }
+
 func byName(n *Node, m Member) bool {
 	return n.Report != nil && m.Name != "" && n.Report.Etcd.Name == m.Name
 }

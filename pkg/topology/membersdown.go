@@ -20,6 +20,7 @@ func (c *ControlPlane) repair() string {
 	lost = append(lost, take(&stopped, func(n *Node) bool { return n.Report.rejected() || n.Report.wentBack() })...)
 	hanging := c.votersIn(Hanging)
 	lost = append(lost, take(&hanging, (*Node).stuck)...)
+	lost = append(lost, take(&hanging, c.refusesLeader)...)
 	crashing := take(&stopped, func(n *Node) bool { return n.Report.crashes() != "" && n.Report.fullDisk() == nil })
 
 	text := c.replaceLost(lost) + c.startAgain(stopped) + c.correct(crashing) + "."
@@ -41,7 +42,8 @@ func (c *ControlPlane) repair() string {
 	if first := c.startFirst(c.neverStarted()); first != "" {
 		text += " " + first
 	}
-	return text + c.findOut(append(c.hiddenNonMembers(), slices.DeleteFunc(c.mayServe(true), c.servesElsewhere)...))
+	unknown := slices.DeleteFunc(c.mayServe(true), func(n *Node) bool { return c.servesElsewhere(n) || c.refusesLeader(n) })
+	return text + c.findOut(append(c.hiddenNonMembers(), unknown...))
 }
 
 // replaceLost adds the steps for members whose data cannot be used.

@@ -40,10 +40,19 @@ func (r *Report) startedAlone() bool {
 // OldMembers returns the members that the node's data shows for the cluster. The flags of kubeadm's first member name no
 // other member, so it is not known to be alone if it has started empty.
 func (r *Report) OldMembers() []Member {
-	if r.startedAlone() || r.aloneWithoutKeys() {
+	if r.startedAlone() || r.aloneWithoutKeys() || r.foundedWithoutKeys() {
 		return nil
 	}
 	return r.Data.Members
+}
+
+// foundedWithoutKeys reports whether a first member has started empty. The user may have added members since then.
+func (r *Report) foundedWithoutKeys() bool { return r.blank() && len(r.membersInFlags()) == 1 }
+
+// membersInFlags returns the members in --initial-cluster, if that is set and valid.
+func (r *Report) membersInFlags() []Member {
+	members, _ := parseMembers(r.Etcd.InitialCluster)
+	return members
 }
 
 // MayLackMembers reports whether the member list of a snapshot may be more recent than the node's own list: it includes this
@@ -87,7 +96,7 @@ func (c *ControlPlane) markEmptied() {
 		moved := slices.ContainsFunc(r.Directories(), func(f Found) bool { return f.MemberID == r.Data.MemberID })
 		hasPast := len(c.Nodes) > 1 || r.lostRestored() || moved
 		unwritten := r.aloneWithoutKeys() && hasPast
-		written := len(c.Nodes) == 1 && c.beganAfterBackup(r) // with more nodes, see refounded
+		written := len(c.Nodes) == 1 && c.hadMoreData(r) // with more nodes, see refounded
 		if unwritten || written {
 			r.Health.Emptied = true
 			r.Health.Began = cmp.Or(r.Health.Began, r.Data.Began, &r.Time)
@@ -106,4 +115,15 @@ func (c *ControlPlane) blankClause() []string {
 		clauses = append(clauses, "if there are other members, add their hosts with --ssh, because they may still serve")
 	}
 	return clauses
+}
+
+// stopBlankVoters adds the steps that keep members without data from electing one that lacks the last writes.
+func (c *ControlPlane) stopBlankVoters() {
+	for _, n := range c.votersIn(NoData) {
+		r := n.Report
+		mayVote := r.Data.InUse || r.lastError() != ""
+		if r.blank() && mayVote && !c.inPods() {
+			c.step(DoOn, n.Name, r.stopEtcd())
+		}
+	}
 }

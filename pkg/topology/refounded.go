@@ -1,6 +1,10 @@
 package topology
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/history"
+)
 
 // Without its data, the first member begins a new cluster. With Kubernetes, the missing keys show the loss. This file
 // has the evidence for other clusters, after clients have written to the new one.
@@ -26,12 +30,31 @@ func (c *ControlPlane) beganAfterBackup(r *Report) bool {
 	return r.grownFromEmpty() && later && r.Revision() < c.backup.Revision && c.backup.lists(r)
 }
 
+// beganNextToItsData reports whether an etcd without Kubernetes has begun empty, and its recent data is in another directory.
+func (r *Report) beganNextToItsData() bool {
+	if !r.grownFromEmpty() || r.Role.HasAPIServer() {
+		return false
+	}
+	return slices.ContainsFunc(r.Directories(), func(f Found) bool {
+		givenUp := f.Replaced || f.Copy().AbandonedFor(history.Copy{Written: r.Time})
+		return !givenUp && f.MemberID == r.Data.MemberID && f.Revision > r.Revision()
+	})
+}
+
+// hadMoreData reports whether a backup or a directory shows what a member had before it began empty.
+func (c *ControlPlane) hadMoreData(r *Report) bool {
+	return c.beganAfterBackup(r) || r.beganNextToItsData()
+}
+
 // refounded reports whether one of several nodes has begun such a cluster.
 func (c *ControlPlane) refounded(r *Report) bool {
 	if !r.grownFromEmpty() || len(c.Nodes) == 1 {
 		return false
 	}
-	return r.lostRestored() || c.beganAfterBackup(r) || len(c.reporting(r.isBehindFormerPeer)) > 0
+	showsLoss := func(other *Report) bool { // the node itself, or the one whose new data it has copied
+		return other.Data.MemberID == r.Data.MemberID && c.hadMoreData(other)
+	}
+	return r.lostRestored() || len(c.reporting(showsLoss)) > 0 || len(c.reporting(r.isBehindFormerPeer)) > 0
 }
 
 // isBehindFormerPeer reports whether the data of another node shows that this one was a member of its cluster, and reaches further.

@@ -188,6 +188,7 @@ type Data struct {
 
 	Began     *time.Time `json:"began,omitempty"`     // when etcd created the data
 	ShortLog  bool       `json:"shortLog,omitempty"`  // pages of the database show writes that the log has lost
+	EmptyTerm uint64     `json:"emptyTerm,omitempty"` // raft term of an etcd that hangs, if its log has no entry of that term
 	Forgotten bool       `json:"forgotten,omitempty"` // the member had other data before, and continues without it
 
 	Barrier   string   `json:"barrier,omitempty"`   // Path or WALPath, if a barrier keeps etcd from starting there
@@ -558,6 +559,7 @@ func dataOf(f *node.Facts) Data {
 	} else {
 		s.Unchecked = jsonfield.Error(d.CheckErr)
 	}
+	s.EmptyTerm = d.EmptyTerm
 	s.ShortLog = errors.Is(d.CheckErr, repair.ErrShortLog)
 	s.Unread = isSystemError(d.Err) || isSystemError(d.SourceErr)
 	s.Others = othersOf(d.Found, d.Dir.Path)

@@ -120,6 +120,9 @@ func dataClause(stopped []*Node) (text string, intact bool) {
 		if n.Report.Data.Guessed {
 			return fmt.Sprintf("it is not known which directory of %s has the current data: %s", n.Name, n.Report.candidates()), false
 		}
+		if text := n.restoredClause(); text != "" {
+			return text, false
+		}
 		if why := n.Report.Data.Unchecked; why != "" {
 			return fmt.Sprintf("the database of %s was not checked (%s)", n.Name, why), false
 		}

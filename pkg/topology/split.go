@@ -104,12 +104,12 @@ func (c *ControlPlane) split() bool {
 	}
 	v := &c.Verdict
 	switch {
+	case len(strangers) > 0 && !slices.ContainsFunc(strangers, func(n *Node) bool { return !c.isInTheWay(n) }):
+		return false
 	case c.ClusterID == "" && len(sides) > 1:
 		c.keepOne(sides, revisions)
 		return true
 	case c.ClusterID == "" || len(strangers) == 0:
-		return false
-	case len(strangers) == 1 && c.isInTheWay(strangers[0]):
 		return false
 	}
 	v.State = StateSplit
@@ -121,6 +121,10 @@ func (c *ControlPlane) split() bool {
 	if !c.quorate() { // only nodes of other clusters serve, and it is not known yet whether the right members can
 		v.Message = fmt.Sprintf("%s %s %s, but nothing serves that now. Leave %s on until it is served: %s.",
 			english.List(names(strangers)), plural(len(strangers), "serves", "serve"), other, english.List(names(strangers)), c.wayBack())
+		return true
+	}
+	if missing := c.onlyInFlags(); len(missing) > 0 {
+		v.Message = "Several clusters serve, and etcd's flags name more members. " + c.askToo(missing)
 		return true
 	}
 	if len(strangers) == len(c.emptied()) {

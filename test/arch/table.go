@@ -365,7 +365,7 @@ func Table() []Row {
 		{kubeobject, []string{secretcopy, schema, keyspace, encryption}, live()},
 		{enccheck, []string{schema, keyspace, encryption, kubeobject}, live()},
 		{dangling, []string{keyspace, kubeobject}, live()},
-		{machines, []string{schema, keyspace, snapshot, kubeobject}, live()},
+		{machines, []string{history, schema, keyspace, snapshot, kubeobject}, live()},
 		{downgrade, []string{components, yamledit, keyspace, snapshot, staticpod, kubeadm, kubeadmcmd, manualedits, kubeobject}, live()},
 		{kubediff, []string{kubelist, secretcopy, encryption, kubeobject}, live()},
 		{derived, []string{kubeobject}, live()},
@@ -412,7 +412,7 @@ func Table() []Row {
 			transport, helperpod, cli, page, results, archiveinput, command, exitcode, output,
 		}, printing()},
 		{"plugins/etcdrestore/internal/commands/cluster", []string{
-			absence, keydiff, kubelist, nodepath,
+			absence, effect, keydiff, kubelist, nodepath,
 			archivejobs, archivers, english, fleet, procedures + "/olddata", procedures + "/ready", procedures + "/rebuild", procedures + "/rejoin", procedures + "/restore", procedures + "/save", nodeapi,
 			runstate, runsettings, archive, archpods, journal, jsonfield, kubeadm, kubediff, kubeobject, newfile, node, rebuild, noderejoin,
 			noderest, preflight, proof, recovery, snapshot, topology, transport, helperpod, ssh, cli, display, page, results, archiveinput, command,

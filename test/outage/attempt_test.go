@@ -99,7 +99,7 @@ var attemptKinds = []*attemptKind{
 	{onSeveral: true, steps: []step{stop, {name: "delete the WAL", do: deleteLog}, start}},
 	{steps: []step{stop, {name: "delete *.snap", do: shell(`rm $data/member/snap/*.snap`)}, {name: "delete the WAL", do: deleteLog}, start}},
 	{steps: []step{stop, {name: "delete the database", do: deleteDatabase}, start}},
-	{steps: []step{stop, {name: "copy db to *.snap.db", do: shell(`cd $data/member/snap; cp db "$(ls *.snap | tail -n 1).db"`)}, start}},
+	{steps: []step{stop, {name: "copy db to *.snap.db", do: shell(`cd $data/member/snap; cp db "$(ls *.snap | tail -n 1 | cut -d- -f2).db"`)}, start}},
 	copyPeer,
 	{steps: []step{stop, wipe, join}},
 	{steps: []step{stop, remove, add, wipe, join}},

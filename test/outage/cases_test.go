@@ -186,6 +186,42 @@ var namedOutages = map[string]outage{
 		faults:  []fault{{headerZeroed, hosts{1}}},
 		attempt: attempt{kind: forceNewCluster, on: hosts{1}, steps: 3},
 	},
+	"only the restored first member named": {
+		size: 3, past: past{neverRestored, 1}, leader: 3,
+		faults:  []fault{{dataOverwritten, hosts{1}}},
+		attempt: attempt{kind: restoreAlone, on: hosts{1}, steps: 3},
+		given:   given{hosts: hosts{1}},
+	},
+	"databases and WAL left on different members": {
+		size: 3, past: past{replacedByUs, 3}, leader: 1,
+		faults: []fault{{truncated, hosts{3}}, {logDeleted, hosts{1, 2}}},
+	},
+	"only a restore without flags is left": {
+		size: 3, past: past{neverRestored, 1}, leader: 1,
+		faults:  []fault{{dataOverwritten, hosts{1, 2, 3}}},
+		attempt: attempt{kind: restoreElsewhere, on: hosts{2}, steps: 1},
+	},
+	"restored alone while the others hang": {
+		size: 3, past: past{neverRestored, 1}, leader: 1, powerCut: true,
+		faults:  []fault{{partitioned, hosts{1}}},
+		attempt: restoreAlone.completeOn(3),
+	},
+	"data moved aside twice": {
+		size: 1, past: past{restoredByHand, 1}, leader: 1,
+		attempt: startEmpty.completeOn(1),
+		busy:    true,
+	},
+	"data without its WAL copied": {
+		size: 3, past: past{neverRestored, 1}, leader: 1,
+		faults:  []fault{{dataDeleted, hosts{2, 3}}, {logDeleted, hosts{1}}},
+		attempt: copyPeer.completeOn(2),
+	},
+	"only the member with a new WAL named": {
+		size: 3, past: past{neverRestored, 1}, leader: 2,
+		faults:  []fault{{logDeleted, hosts{1}}},
+		attempt: attempt{kind: startEmpty, on: hosts{1}, steps: 1},
+		given:   given{hosts: hosts{1}},
+	},
 	"quota full": {
 		size: 3, past: past{neverRestored, 1}, leader: 1,
 		faults: []fault{{quotaFull, hosts{1}}},

@@ -35,6 +35,7 @@ var (
 	dataDeleted     = &faultKind{name: "data deleted", damage: deleteData}
 	dataOverwritten = &faultKind{name: "all files overwritten", damage: shell(`for f in $data/member/*/*; do yes | head -c 65536 >$f; done`)}
 	headerZeroed    = &faultKind{name: "database header zeroed", damage: shell(`dd if=/dev/zero of=$data/member/snap/db bs=4096 count=2 conv=notrunc`)}
+	truncated       = &faultKind{name: "database truncated", damage: shell(`truncate --size 16K $data/member/snap/db`)}
 	databaseDeleted = &faultKind{name: "database deleted", damage: deleteDatabase}
 	logDamaged      = &faultKind{name: "WAL damaged", damage: damageLog}
 	logDeleted      = &faultKind{name: "WAL deleted", damage: deleteLog}
@@ -54,7 +55,7 @@ var faultKinds = []*faultKind{
 	{name: "etcd stopped", damage: stopEtcd, staysDown: true},
 	databaseDeleted,
 	{name: "database page zeroed", damage: zeroPage},
-	{name: "database truncated", damage: shell(`truncate --size 16K $data/member/snap/db`)},
+	truncated,
 	logDeleted,
 	oldData,
 	oldDatabase,

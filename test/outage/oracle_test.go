@@ -232,12 +232,12 @@ func (o *oracle) health(named []*machine) (view, error) {
 
 // checkRecovered checks the cluster after recover has reported success.
 func (o *oracle) checkRecovered(named []*machine) {
+	if s := o.enter(newCommand("check", named)); !s.ok {
+		o.fail(ruleLasting, "check fails after recover has succeeded:\n%s", s.text)
+	}
 	recovered := o.checkHealthy(ruleLasting, "after recover has succeeded", named)
 	if len(o.backup) > 0 && len(recovered.writes.within(o.backup)) == 0 {
 		o.fail(ruleSource, "the cluster has none of the snapshot's writes %s", o.backup)
-	}
-	if s := o.enter(newCommand("check", named)); !s.ok {
-		o.fail(ruleLasting, "check fails after recover has succeeded:\n%s", s.text)
 	}
 	for _, m := range o.where(func(m *machine) bool { return recovered.idOf(m) != 0 }) {
 		o.record("%s restarts", m.Name)

@@ -25,10 +25,12 @@ var (
 	lacksBackup    = regexp.MustCompile(`(?i)snapshot|backup`)
 	lostRestore    = regexp.MustCompile(`No repair is known.*but the restore was to create`)
 	majorityForgot = regexp.MustCompile(`You have to decide: .* began on empty disks`)
+	networkLast    = regexp.MustCompile(`before you repair the network`)
 	blamesNetwork  = regexp.MustCompile(`(?i)network|firewall|partition|peer\s+port|journalctl`) // etcd's log shows a partition, too
 
 	// Comments between the steps.
 	isCondition = regexp.MustCompile(`(?i)^# (only|if|unless|otherwise|when)\b`)
+	needsAlone  = regexp.MustCompile(`no members apart from .* add their hosts`)
 	needsGone   = regexp.MustCompile(`(?i)\b(gone|destroyed|stays? off)\b`)
 	saysOn      = regexp.MustCompile(`(?i)\bpower on\b|\bstart the machine`)
 	saysOff     = regexp.MustCompile(`(?i)\bpower ?off\b`)

@@ -59,6 +59,9 @@ func (u *user) recoverCluster() {
 			u.printed = line
 		}
 		u.follow(s.steps(), state)
+		if networkLast.MatchString(s.text) {
+			u.repairNetwork()
+		}
 		if len(u.named) > named { // a round that asks for a missing host does not count
 			round--
 		}
@@ -88,10 +91,8 @@ func (u *user) forget(gone []*machine) {
 
 // read does what a screen advises outside its steps.
 func (u *user) read(s screen) {
-	if u.partitioned && blamesNetwork.MatchString(s.text) {
-		u.record("the user repairs the network")
-		u.Heal()
-		u.partitioned = false
+	if blamesNetwork.MatchString(s.text) && !networkLast.MatchString(s.text) {
+		u.repairNetwork()
 	}
 	if hintsAtForce.MatchString(s.text) {
 		u.record("the user removes --force-new-cluster")
@@ -103,6 +104,14 @@ func (u *user) read(s screen) {
 	}
 	if hintsAtHosts.MatchString(s.text) {
 		u.named = u.Machines
+	}
+}
+
+func (u *user) repairNetwork() {
+	if u.partitioned {
+		u.record("the user repairs the network")
+		u.Heal()
+		u.partitioned = false
 	}
 }
 
@@ -129,6 +138,9 @@ func (u *user) follow(steps []command, before string) {
 		}
 		proceed := true
 		switch {
+		case needsAlone.MatchString(string(line)) && len(u.named) < len(u.Machines):
+			u.named = u.Machines
+			return
 		case conditional:
 			proceed = u.meets(string(line))
 		case line.isComment(), line.has("poweroff"):

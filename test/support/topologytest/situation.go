@@ -344,7 +344,11 @@ func toOne() map[string]func(*topology.Input, int) {
 		}),
 		"crashes":     report(func(r *topology.Report) { crash(r, "open /etc/kubernetes/pki/etcd/server.crt: permission denied") }),
 		"nearly full": report(func(r *topology.Report) { r.Data.QuotaUse, r.Health.DBInUse = 0.95, 16.9e6 }),
-		"mostly free": report(func(r *topology.Report) { r.Data.QuotaUse, r.Health.DBInUse = 0.95, 4e6 }),
+		"mostly free": report(func(r *topology.Report) {
+			r.Etcd.Quota = 18e6
+			r.Data.QuotaUse = 0.95
+			r.Health.DBInUse = 4e6
+		}),
 		"expired": report(func(r *topology.Report) {
 			then := Noon.AddDate(0, 0, -1)
 			r.Certificates = []topology.Certificate{{Name: "etcd-server", State: "bad", Error: "expired", Expires: &then}, {Name: "apiserver", State: "bad", Error: "expired", Expires: &then}}

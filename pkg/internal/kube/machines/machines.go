@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/history"
 	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
@@ -80,6 +81,9 @@ func Members(ctx context.Context, f *snapshot.File) ([]schema.Member, error) {
 	}
 	all, err := In(ctx, f)
 	members := facts.Members
+	if history.Unstarted(facts.ConsistentIndex, 1) && len(members) == 1 && members[0].Name == "default" {
+		members = nil // etcdutl has restored it without flags, and this member has never run
+	}
 	for _, m := range all {
 		if !m.Etcd || len(m.IDs) > 0 {
 			continue

@@ -26,10 +26,11 @@ type clusterPlanReport struct {
 	next string // command to run next, or ""
 	back string // command that plans a downgrade instead; "" unless the snapshot is from before an upgrade
 
-	stored   bool // the plan is from a file
-	asked    bool // the nodes have checked the plan
-	serves   bool // etcd is serving with a quorum
-	onlyEtcd bool // no node has an API server
+	stored    bool // the plan is from a file
+	asked     bool // the nodes have checked the plan
+	serves    bool // etcd is serving with a quorum
+	divergent bool // see restore.Plan
+	onlyEtcd  bool // no node has an API server
 
 	upgraded bool // Kubernetes was upgraded after the snapshot, and keeps its new version
 }
@@ -184,6 +185,9 @@ func (r clusterPlanReport) downtime() string {
 
 // lost returns the loss in revisions and in time.
 func (r clusterPlanReport) lost() string {
+	if r.divergent && !r.plan.Decision.Snapshot.Partial {
+		return "all writes that are not in the snapshot; their number is unknown, because the members have different data"
+	}
 	text := results.LostWords(&r.plan.Decision)
 	l := r.plan.Loss
 	if n, known := r.plan.Decision.Lost(); known && n > 0 && l.WindowSeconds > 0 {

@@ -198,8 +198,11 @@ func (r *recovering) applyAll(ctx context.Context) error {
 		if !isNew(next) {
 			return r.end(ctx, next)
 		}
-		if err := r.apply(ctx, next); err != nil || r.report.Outcome != "" {
+		if err := r.apply(ctx, next); err != nil {
 			return err
+		}
+		if r.report.Outcome != "" {
+			return r.checkQuota(ctx)
 		}
 		done = append(done, next)
 	}
@@ -236,8 +239,14 @@ func (r *recovering) confirm(ctx context.Context, s *screen, chosen *remedy.Reme
 	if err := r.ask(ctx, s); err != nil || chosen.Run != "" { // resume and rollback read the journals again
 		return err
 	}
-	now, err := r.await(ctx, fleet.SurveyRequest{Compare: true, Hashes: chosen.Plane.Hashes}, 5*time.Second, chosen.Same) // an etcd that crashes runs for a moment
-	if err == nil && !chosen.Same(now) {
+	surveys := 0
+	begun := time.Now()
+	now, err := r.await(ctx, fleet.SurveyRequest{Compare: true, Hashes: chosen.Plane.Hashes}, startTime, func(now *remedy.Remedy) bool {
+		surveys++
+		lasting := surveys >= steadySurveys && time.Since(begun) > 5*time.Second // an etcd that crashes runs for a moment
+		return chosen.StillFits(now) || lasting
+	})
+	if err == nil && !chosen.StillFits(now) {
 		return output.WithHint(fmt.Errorf("%w: %s", remedy.ErrOutdated, now.Plane.Verdict.Message), "%s", hint.Again())
 	}
 	return err

@@ -3,11 +3,13 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/proof"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/remedy"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -18,10 +20,12 @@ func (r *recovering) end(ctx context.Context, last *remedy.Remedy) error {
 	r.report.State = plane.Verdict.State
 	r.report.Message = plane.Verdict.Message
 	switch {
+	case last.EmptyAndAlone():
+		return remedy.NoSource(r.fleet)
 	case last.Kind != remedy.Nothing:
 		r.report.Problems = plane.Findings
 		r.report.Runbook = plane.Runbook()
-		return r.handOver(r.manualSteps(plane)...)
+		return mentionQuota(r.handOver(r.manualSteps(plane)...), plane)
 	case len(r.report.Remedies) > 0:
 		return r.verifyRepair(ctx, plane)
 	}
@@ -34,16 +38,24 @@ func (r *recovering) verifyRepair(ctx context.Context, plane *topology.ControlPl
 		return output.WithHint(fmt.Errorf("the work is done, but not verified: %w", err), "check again: %s", r.checkCommand())
 	}
 	r.report.Outcome = outcomeRecovered
+	r.report.Next = append(r.report.Next, r.newerBackupSteps(plane)...)
 	return nil
 }
 
 // verifyHealthy checks a control plane that needs no remedy. The command check sees more than a survey, such as the
-// controllers, and the data of large members. Its failures do not change the exit code, because etcd serves.
+// controllers, and the data of large members. Failures without a known cause do not change the exit code, because etcd serves.
 func (r *recovering) verifyHealthy(ctx context.Context, plane *topology.ControlPlane) (err error) {
 	defer r.Waiting("the nodes to answer, and the members to compare their data")()
 	r.report.Check, err = r.fleet.Check(ctx, "", proof.Scope{Excluded: withHosts(plane, r.ExcludeNode), Hints: r.Hints()})
 	if err != nil {
 		return err
+	}
+	if steps := remedy.RestartStalled(plane); r.report.Check.Err() != nil && len(steps) > 0 {
+		stalled := *plane
+		stalled.Verdict.Steps = append(steps, topology.Step{Do: topology.DoStatus})
+		r.report.State = topology.StateDegraded
+		r.report.Message = "A member does not follow its leader, and the checks fail. Restart that member."
+		return r.handOver(r.manualSteps(&stalled)...)
 	}
 	r.report.Outcome = outcomeNothing
 	if n := plane.Nodes[0]; n.Report != nil && n.Report.Restored != nil { // the nodes finish an interrupted restore by themselves
@@ -52,10 +64,43 @@ func (r *recovering) verifyHealthy(ctx context.Context, plane *topology.ControlP
 	if r.report.Check.Err() != nil {
 		r.report.Next = append(r.report.Next, r.checkCommand())
 	}
-	if r.Backup != "" {
-		r.report.Next = append(r.report.Next, "# only to go back in time:", r.Command("run "+output.Quote(r.Backup)))
+	offer := r.newerBackupSteps(plane)
+	if r.Backup != "" && len(offer) == 0 {
+		offer = []string{"# only to go back in time:", r.Command("run " + output.Quote(r.Backup))}
 	}
+	r.report.Next = append(r.report.Next, offer...)
 	return nil
+}
+
+// newerBackupSteps returns the advice for a backup of these members that has a higher revision than they do, or nil.
+func (r *recovering) newerBackupSteps(plane *topology.ControlPlane) []string {
+	if r.local == nil || r.local.Revision <= plane.Highest() {
+		return nil
+	}
+	listed := func(n topology.Node) bool { return n.Member != nil && slices.Contains(r.local.Members, n.Member.ID) }
+	if !slices.ContainsFunc(plane.Nodes, listed) {
+		return nil
+	}
+	return []string{
+		fmt.Sprintf("# the backup has revision %d, but the cluster only has %d", r.local.Revision, plane.Highest()),
+		"# unless it has gone back on purpose, see what a restore would change:",
+		r.Command("plan " + output.Quote(r.Backup)),
+	}
+}
+
+// checkQuota withdraws the success of a restore whose database is nearly full, because the command check would fail.
+func (r *recovering) checkQuota(ctx context.Context) error {
+	wasLarge := slices.ContainsFunc(r.latest.Nodes, func(n topology.Node) bool { return n.Report != nil && n.Report.Data.QuotaUse > 0.5 })
+	if r.report.Outcome != outcomeRecovered || !wasLarge {
+		return nil
+	}
+	next, err := r.await(ctx, fleet.SurveyRequest{}, 0, func(*remedy.Remedy) bool { return true })
+	if err != nil || next.Kind != remedy.Compact {
+		return err
+	}
+	r.report.State = next.Plane.Verdict.State
+	r.report.Message = "The restore is complete, but the database is close to its quota."
+	return r.handOver("# to compact and defragment it:", r.Command("recover"+listFlag("exclude-node", r.ExcludeNode)))
 }
 
 func (r *recovering) checkCommand() string {

@@ -17,6 +17,15 @@ func (r *recovering) handOver(steps ...string) error {
 	return output.WithHint(remedy.ErrManual, "follow the printed steps, and then run recover again")
 }
 
+// mentionQuota replaces the hint of handOver if the steps lead to a restore that etcd's quota would refuse.
+func mentionQuota(err error, plane *topology.ControlPlane) error {
+	s := plane.Verdict.Salvage
+	if s == nil || remedy.RestoreWithout(plane) == nil || plane.Node(s.From).Report.Data.QuotaUse < 1 {
+		return err
+	}
+	return output.WithHint(remedy.ErrManual, "raise --quota-backend-bytes on each member before a restore, because the database is full; then follow the printed steps")
+}
+
 // manualSteps returns the advice of status. Where that asks the nodes again or leaves some out, it has this command instead.
 func (r *recovering) manualSteps(plane *topology.ControlPlane) []string {
 	steps := deniedSteps(r.fleet.Why, r.Hints())

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/effect"
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
@@ -63,6 +64,7 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 		s.Does, s.Takes = "point etcd at its current data, and block its earlier paths", "up to three minutes, if a kubelet has to start etcd"
 		s.WayBack = "no data is removed; files at earlier paths move aside"
 	case remedy.Compact:
+		s.Broken = fullDatabase(chosen.Plane)
 		s.Snapshot = snapshotName(chosen.Plane)
 		s.Does = "save " + s.Snapshot + ", compact, defragment " + members + ", and disarm the alarm"
 		s.Loses = "no current key; the older revisions remain only in that snapshot"
@@ -76,6 +78,9 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 		} else {
 			s.Broken = brokenMembers(chosen.Plane)
 		}
+		if slices.ContainsFunc(chosen.Plane.Nodes, func(n topology.Node) bool { return n.Voter() && n.State == topology.Unreached }) {
+			s.Notes = append(s.Notes, "older versions of etcd add no member while another one is off")
+		}
 		if chosen.Newer != "" {
 			s.Notes = append(s.Notes, "status prints the command that saves the data of "+chosen.Newer+"; run can restore that snapshot afterwards")
 		}
@@ -88,6 +93,14 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 		s.Notes = append(s.Notes, "this step does not use "+r.Backup)
 	}
 	return s
+}
+
+// fullDatabase describes the reason for a compaction.
+func fullDatabase(plane *topology.ControlPlane) string {
+	if v := plane.Verdict; plane.EffectOf(v.Steps[0]) == effect.FreesSpace {
+		return v.Message
+	}
+	return "The database is close to its quota. Once it is full, etcd refuses all writes."
 }
 
 // restoreFrom describes a restore from some data.

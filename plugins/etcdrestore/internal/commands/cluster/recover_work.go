@@ -103,6 +103,7 @@ func (r *recovering) rejoin(ctx context.Context, s *screen, chosen *remedy.Remed
 			refusal = cmp.Or(refusal, err)
 			continue
 		}
+		r.fleet.Note("rejoin: " + name)
 		if err := r.own(s, plan.id, plan.run); err != nil {
 			return err
 		}

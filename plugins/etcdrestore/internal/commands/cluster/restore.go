@@ -90,7 +90,7 @@ func (r *plannedRestore) question() string {
 func (r *plannedRestore) report() clusterPlanReport {
 	return clusterPlanReport{
 		plan: r.Plan.Plan, now: r.Plane.Time, loss: r.loss, asked: r.checked, stored: r.Request.Stored != nil, upgraded: r.KeepsUpgrade(),
-		serves: r.Plane.Verdict.Serving >= max(r.Plane.Verdict.Quorum, 1), onlyEtcd: !hasAPIServer(r.Plane),
+		serves: r.Plane.Verdict.Serving >= max(r.Plane.Verdict.Quorum, 1), onlyEtcd: !hasAPIServer(r.Plane), divergent: r.Divergent,
 	}
 }
 

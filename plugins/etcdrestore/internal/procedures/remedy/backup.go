@@ -117,42 +117,69 @@ func (s *Search) newestBackup(ctx context.Context, given, own *Source) (*Source,
 		}
 		best = s.better(best, archived)
 	}
-	for _, dir := range s.promisingDirectories(own, useful) {
-		copied, err := s.directory(ctx, dir)
+	for _, dir := range s.promisingDirectories(given, own, useful) {
+		copied, err := s.directory(ctx, dir, given)
 		if err != nil {
 			s.pass(dir.name, err)
 		}
 		best = s.better(best, copied)
 	}
+	if own == nil && s.Fleet.Set == nil {
+		best = s.better(best, s.movedLog(ctx, given))
+	}
 	return best, nil
+}
+
+// movedLog returns the best complete replay of a directory with an empty database, or nil. etcd creates such a database in the
+// place of a deleted one, so only a replay shows whether the directory has data.
+func (s *Search) movedLog(ctx context.Context, given *Source) (best *Source) {
+	for _, dir := range s.directoriesAt(emptyRevision) {
+		from, err := s.saveDirectory(ctx, dir, given)
+		if err != nil || !from.covers(emptyRevision+1) {
+			continue
+		}
+		if err := s.describeDirectory(ctx, from, dir); err != nil {
+			s.pass(dir.name, err)
+			continue
+		}
+		best = s.better(best, s.offer(from))
+	}
+	return best
 }
 
 // promisingDirectories returns the best readable directory, if it is useful. If no member has data, it adds the last damaged one,
 // because people move a damaged database aside. Only a repair shows how far that reaches.
-func (s *Search) promisingDirectories(own *Source, useful func(history.Copy) bool) (all []data) {
+func (s *Search) promisingDirectories(given, own *Source, useful func(history.Copy) bool) (all []data) {
 	if s.Fleet.Set != nil {
 		return nil
 	}
 	if old := s.Plane.Verdict.Older; old != nil {
 		mayBeLatest := own == nil && !old.Replaced && !old.Copy().AbandonedFor(history.Copy{Written: s.Plane.Time}) // its WAL may reach further than its database
-		if mayBeLatest || useful(history.Copy{Revision: old.Revision}) {
+		givenUp := old.Replaced && given != nil && !given.facts().OtherCA
+		if mayBeLatest || !givenUp && useful(history.Copy{Revision: old.Revision}) {
 			all = append(all, directoryData(s.Plane.Verdict.OlderOn, *old))
 		}
 	}
-	if damaged := s.damagedDirectories(); own == nil && len(damaged) > 0 {
+	if damaged := s.directoriesAt(unreadableRevision); own == nil && len(damaged) > 0 {
 		all = append(all, slices.MaxFunc(damaged, func(a, b data) int { return a.Written.Compare(b.Written) }))
 	}
 	return all
 }
 
-// damagedDirectories returns the other directories whose database cannot be read, unless a run has replaced them.
-func (s *Search) damagedDirectories() (all []data) {
+// The revisions that a survey reports for databases without keys.
+const (
+	unreadableRevision = 0
+	emptyRevision      = 1
+)
+
+// directoriesAt returns the other directories whose database has a revision, unless a run has replaced them.
+func (s *Search) directoriesAt(revision int64) (all []data) {
 	for _, n := range s.Plane.Nodes {
 		if n.Report == nil {
 			continue
 		}
 		for _, f := range n.Report.Data.Others {
-			if f.Revision == 0 && !f.Replaced {
+			if f.Revision == revision && !f.Replaced {
 				all = append(all, directoryData(n.Name, f))
 			}
 		}
@@ -160,18 +187,44 @@ func (s *Search) damagedDirectories() (all []data) {
 	return all
 }
 
-// directory returns the salvage of a directory on a node.
-func (s *Search) directory(ctx context.Context, dir data) (*Source, error) {
-	from, err := s.save(ctx, save.Request{From: dir.name})
+// directory returns the salvage of a directory on a node. given may be nil.
+func (s *Search) directory(ctx context.Context, dir data, given *Source) (*Source, error) {
+	from, err := s.saveDirectory(ctx, dir, given)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.describe(ctx, from); err != nil {
+	if err := s.describeDirectory(ctx, from, dir); err != nil {
 		return nil, err
 	}
-	dir.Members, dir.Revision = from.data.Members, from.Revision
-	from.data, from.Time = dir, dir.Written
 	return s.offer(from), nil
+}
+
+// describeDirectory sets the facts of a salvaged directory.
+func (s *Search) describeDirectory(ctx context.Context, from *Source, dir data) error {
+	if err := s.describe(ctx, from); err != nil {
+		return err
+	}
+	dir.Members = from.data.Members
+	dir.Revision = from.Revision
+	dir.Restored = history.Point{Revision: from.Revision, Index: from.data.Committed}.FollowsRestore()
+	from.data = dir
+	from.Time = dir.Written
+	return nil
+}
+
+// saveDirectory replays the log of a directory on the user's backup, if its own database cannot be repaired.
+func (s *Search) saveDirectory(ctx context.Context, dir data, given *Source) (*Source, error) {
+	alone, err := s.save(ctx, save.Request{From: dir.name})
+	repaired := err == nil && !alone.Partial()
+	if repaired || dir.Revision > emptyRevision || given == nil || given.facts().OtherCA {
+		return alone, err
+	}
+	replayed, replayErr := s.save(ctx, save.Request{From: dir.name, Base: given.Path})
+	if replayErr != nil || replayed.Partial() {
+		return alone, err
+	}
+	replayed.Base = given.Name
+	return replayed, nil
 }
 
 // archived returns the state of an archive, or nil if its end is not useful.

@@ -3,6 +3,7 @@ package remedy
 import (
 	"slices"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/runner"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 )
 
@@ -16,4 +17,25 @@ func WithoutRejoins(plane *topology.ControlPlane) (steps []topology.Step) {
 		steps = append(steps, s)
 	}
 	return slices.Compact(steps)
+}
+
+// RestartStalled returns the steps that restart the followers which have applied no entry of their leader's term. That is normal
+// just after an election, so the caller needs other evidence, too. A member that still refuses the entries then has to rejoin.
+func RestartStalled(plane *topology.ControlPlane) (steps []topology.Step) {
+	serving := slices.DeleteFunc(slices.Clone(plane.Nodes), func(n topology.Node) bool { return n.State != topology.Serving })
+	var term uint64
+	for _, n := range serving {
+		term = max(term, n.Report.Health.Term)
+	}
+	for _, n := range serving {
+		if n.Report.Health.Term == term {
+			continue
+		}
+		step := topology.Step{Do: topology.DoOn, Node: n.Name, Arg: n.Report.Etcd.Runner().Command(runner.Restart)}
+		if step.Arg == "" {
+			step = topology.Step{Do: topology.DoNote, Arg: "restart etcd on " + n.Name + ", then"}
+		}
+		steps = append(steps, step)
+	}
+	return steps
 }

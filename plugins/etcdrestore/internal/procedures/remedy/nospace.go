@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/dustin/go-humanize"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/effect"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
@@ -20,17 +20,32 @@ import (
 // ErrStillFull is returned if the current keys alone fill the quota, or nearly. etcd then soon raises the alarm again.
 var ErrStillFull = errors.New("the current keys fill etcd's quota")
 
-// chooseCompaction takes the members in the order of the advice, which has the leader last. It needs a connection to each.
+// isNearlyFull reports whether all members serve the same data, and one is close to its quota. People get there by disarming the
+// alarm without a compaction.
+func isNearlyFull(plane *topology.ControlPlane) bool {
+	if plane.Divergent || plane.Verdict.Serving < plane.Verdict.Voters {
+		return false
+	}
+	return slices.ContainsFunc(plane.Nodes, func(n topology.Node) bool { return n.State == topology.Serving && belowQuota(n.Report) != nil })
+}
+
+// chooseCompaction takes the serving members, and the leader last. It needs a connection to each.
 func (r *Remedy) chooseCompaction() {
-	var members []string
-	for _, s := range r.Plane.Verdict.Steps {
-		if s.Node == "" || r.Plane.EffectOf(s) != effect.FreesSpace {
-			continue
-		}
-		if n := r.Plane.Node(s.Node); n.Report == nil || n.Excluded {
+	var followers, leaders []string
+	for _, n := range r.Plane.Nodes {
+		switch {
+		case n.State != topology.Serving || n.Member == nil:
+		case n.Excluded:
 			return
+		case n.Report.Health.IsLeader:
+			leaders = append(leaders, n.Name)
+		default:
+			followers = append(followers, n.Name)
 		}
-		members = append(members, s.Node)
+	}
+	members := slices.Concat(followers, leaders)
+	if len(members) < r.Plane.Verdict.Serving { // only Kubernetes knows the others
+		return
 	}
 	r.Kind = Compact
 	r.Members = members

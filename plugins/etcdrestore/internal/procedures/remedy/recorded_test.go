@@ -49,6 +49,15 @@ func TestStableChoiceOfCluster(t *testing.T) {
 	}
 }
 
+func TestRestartStalled(t *testing.T) {
+	t.Parallel()
+	plane := choose(t, readReports(t, "testdata/outages/stalled-follower")).Plane
+	want := []topology.Step{{Do: topology.DoOn, Node: "cp3", Arg: "systemctl restart etcd.service"}}
+	if got := RestartStalled(plane); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
 // readReports reads a file HOST.json for each host. It contains null if the machine was off.
 func readReports(t *testing.T, dir string) (in topology.Input) {
 	t.Helper()

@@ -101,6 +101,8 @@ func Choose(plane *topology.ControlPlane, argument bool) *Remedy {
 		r.Kind, r.Rest = FixPaths, !only(topology.DoFixPaths, topology.DoStatus)
 	case plane.EffectOf(v.Steps[0]) == effect.FreesSpace:
 		r.chooseCompaction()
+	case v.State == topology.StateDegraded && only(topology.DoSave, topology.DoEtcdctl) && isNearlyFull(plane):
+		r.chooseCompaction()
 	case v.State == topology.StateDegraded:
 		r.chooseMembers()
 		r.compareRejoining()
@@ -114,9 +116,14 @@ func Choose(plane *topology.ControlPlane, argument bool) *Remedy {
 	return r
 }
 
-// neverWritten reports whether no member has ever stored a key. Without Kubernetes, only the user's backup shows that this is a loss.
+// neverWritten reports whether no member has ever stored a key.
 func neverWritten(plane *topology.ControlPlane) bool {
 	return !slices.ContainsFunc(plane.Nodes, func(n topology.Node) bool { return n.Report == nil || n.Report.Revision() != 1 })
+}
+
+// EmptyAndAlone reports whether the only node serves, and has never stored a key. It may be a first member that has lost its data.
+func (r *Remedy) EmptyAndAlone() bool {
+	return r.Kind == Nothing && len(r.Plane.Nodes) == 1 && neverWritten(r.Plane)
 }
 
 func (r *Remedy) risk(risk Risk, applies bool) {
@@ -206,6 +213,12 @@ func (r *Remedy) MayBeCrashing() bool {
 
 // Same reports whether two remedies do the same, for the same facts.
 func (r *Remedy) Same(other *Remedy) bool { return r.facts() == other.facts() }
+
+// StillFits reports whether an accepted remedy may begin, given that of a later survey. A restore that stops members first
+// chooses its source only afterwards, and asks again if that has other risks.
+func (r *Remedy) StillFits(now *Remedy) bool {
+	return r.Same(now) || len(r.Stop) > 0 && now.Kind == Restore
+}
 
 func (r *Remedy) facts() string {
 	text := fmt.Sprintln(r.Kind, r.Run, r.Members, r.Stop, r.Risks) // a kubelet may start by itself

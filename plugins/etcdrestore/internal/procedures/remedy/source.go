@@ -10,12 +10,10 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/history"
-	"github.com/etcd-restore/etcd-restore/internal/base/nodepath"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
-	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/save"
 )
@@ -26,7 +24,7 @@ type Source struct {
 	Revision int64     `json:"revision"`
 	Time     time.Time `json:"time,omitzero"`     // of a backup
 	Backup   bool      `json:"backup"`            // false: the current data of a member
-	Base     string    `json:"base,omitempty"`    // backup on which the member's log was replayed
+	Base     string    `json:"base,omitempty"`    // backup or other member on whose data the member's log was replayed
 	Complete bool      `json:"complete"`          // it has every acknowledged write
 	OtherCA  bool      `json:"otherCA,omitempty"` // it has none of the nodes' CAs, so it is from another cluster, or from before they were replaced
 
@@ -97,10 +95,11 @@ func (s *Search) Best(ctx context.Context) (*Source, error) {
 		return nil, err
 	}
 	if backup != nil && !backup.facts().OtherCA && s.needsBase(own) {
-		replayed, err := s.members(ctx, backup)
+		replayed, err := s.replayOnBackup(ctx, backup)
 		switch {
 		case err != nil:
 			s.pass("the log after "+backup.Name, err)
+		case own != nil && replayed.Revision < s.Plane.Node(own.Name).Report.Data.Revision: // the log lacks writes that its database has
 		case !replayed.Partial() && replayed.Revision > backup.Revision:
 			return replayed, nil
 		case !replayed.Partial():
@@ -113,13 +112,13 @@ func (s *Search) Best(ctx context.Context) (*Source, error) {
 	if best := s.better(own, backup); best != nil {
 		return best, ctx.Err()
 	}
-	return nil, s.noSource()
+	return nil, NoSource(s.Fleet)
 }
 
-// noSource returns the error for nodes without any data. Such nodes do not know the other members either.
-func (s *Search) noSource() error {
-	advice := "give your newest snapshot or archive: " + s.Fleet.Command("recover SNAPSHOT")
-	if s.Fleet.Set == nil {
+// NoSource returns the error for nodes without any data. Such nodes do not know the other members either.
+func NoSource(f *fleet.Fleet) error {
+	advice := "give your newest snapshot or archive: " + f.Command("recover SNAPSHOT")
+	if f.Set == nil {
 		advice = "if there are other members, add their hosts with --ssh; otherwise " + advice
 	}
 	return hint.New(fmt.Errorf("%w: no member has usable data, and no backup is known", ErrManual), "%s", advice)
@@ -172,69 +171,6 @@ func (s *Source) facts() history.Copy {
 		c.Damage = history.Partial
 	}
 	return c
-}
-
-// readableMember returns the data of the best member, or else of the best intact one. It returns nil if both are damaged.
-func (s *Search) readableMember(ctx context.Context) (*Source, error) {
-	own, err := s.members(ctx, nil)
-	if !isDamage(err) {
-		return own, err
-	}
-	tried := s.Plane.Verdict.Salvage.From
-	s.pass("the data of "+tried, err)
-	intact := slices.DeleteFunc(slices.Clone(s.Plane.Nodes), func(n topology.Node) bool {
-		return n.Name == tried || n.State != topology.Stopped && n.State != topology.NoLeader
-	})
-	if len(intact) == 0 {
-		return nil, nil
-	}
-	next := history.Best(intact, func(n topology.Node) history.Copy { return n.Copy() })
-	if own, err = s.saveMember(ctx, save.Request{From: next.Name}); isDamage(err) {
-		s.pass("the data of "+next.Name, err)
-		return nil, nil
-	}
-	return own, err
-}
-
-// needsBase reports whether a backup may improve on own, the members' data, because a log has no usable database. own may be nil.
-func (s *Search) needsBase(own *Source) bool {
-	if own != nil && (!own.Partial() || own.data.Database.Index > 0) { // an intact database may be ahead of its damaged log
-		return false
-	}
-	return slices.ContainsFunc(s.Plane.Nodes, func(n topology.Node) bool {
-		return n.State == topology.Damaged && n.Report.Data.Remains != nil && n.Report.Data.Log != nil
-	})
-}
-
-// members returns the data of the best member. base is a backup for a damaged database, or nil.
-func (s *Search) members(ctx context.Context, base *Source) (*Source, error) {
-	if base == nil {
-		return s.saveMember(ctx, save.Request{})
-	}
-	path := base.Path
-	if l := base.Loan; l != nil {
-		path = nodepath.Path{Node: l.Node.Name(), File: l.File.Path}.String()
-	}
-	from, err := s.saveMember(ctx, save.Request{Base: path})
-	if err == nil {
-		from.Base = base.Name
-	}
-	return from, err
-}
-
-// saveMember is like save for the current data of a member.
-func (s *Search) saveMember(ctx context.Context, r save.Request) (*Source, error) {
-	from, err := s.save(ctx, r)
-	if err != nil {
-		return nil, err
-	}
-	d := memberData(s.Plane.Node(from.Name))
-	d.Revision = max(from.Revision, d.Database.Revision) // a snapshot does not count a revision that a restore has raised
-	if from.Salvage != nil {
-		d.LastIndex = max(from.Salvage.Index, d.Database.Index)
-	}
-	from.data = d
-	return from, nil
 }
 
 // crashTime is how long an etcd that crashes at its start may lock its data.

@@ -60,6 +60,8 @@ type Plan struct {
 	File    *snapshot.File         // nil if the snapshot is on a node
 	Remote  *nodeapi.Remote        // nil if it is local
 	Members recovery.Nodes
+
+	Divergent bool // the snapshot has the highest revision, but the members have different data
 }
 
 // NewPlan surveys the nodes, and makes a plan, or checks that the stored plan still fits. It does not run the preflight
@@ -83,14 +85,35 @@ func NewPlan(ctx context.Context, f *fleet.Fleet, file *snapshot.File, r Request
 	p.Members = members(f.Nodes, p.Plane)
 	input := p.input(advisor)
 	if r.Stored == nil {
-		p.Plan, err = recovery.Make(ctx, input)
-		return p, err
+		if p.Plan, err = recovery.Make(ctx, input); err != nil {
+			return p, err
+		}
+		return p, p.compareMembers(ctx, f)
 	}
 	err = r.Stored.CheckUnchanged(input)
 	if !errors.Is(err, preflight.ErrTwoQuorums) { // a new plan would have the same problem
 		err = hint.New(err, "make a new plan: %s", advisor.PlanAgain(r.Snapshot, r.Stored))
 	}
 	return p, err
+}
+
+// compareMembers sets Divergent before a plan says that it loses nothing. Revisions only show that if all members have one history.
+func (p *Plan) compareMembers(ctx context.Context, f *fleet.Fleet) error {
+	if lost, known := p.Decision.Lost(); !known || lost > 0 || !revisionsDiffer(p.Plane) {
+		return nil
+	}
+	compared, err := f.Survey(ctx, fleet.SurveyRequest{Choice: p.Request.Choice, Compare: true})
+	if err != nil {
+		return err
+	}
+	p.Divergent = compared.Divergent
+	return nil
+}
+
+// revisionsDiffer reports whether a member serves, and another node has a higher revision.
+func revisionsDiffer(plane *topology.ControlPlane) bool {
+	highest := plane.Highest()
+	return slices.ContainsFunc(plane.Nodes, func(n topology.Node) bool { return n.State == topology.Serving && n.Report.Revision() < highest })
 }
 
 // Survey returns the state of the nodes for the plan.
