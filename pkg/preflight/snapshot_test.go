@@ -93,10 +93,11 @@ func TestQuota(t *testing.T) {
 		}
 	}
 	try(t, "Quota", map[string]wrong{
-		"just fits":  {change: quota(func(size int64) int64 { return size + 1 }), want: warnings("too large for etcd's quota soon")},
-		"just not":   {change: quota(func(size int64) int64 { return size }), want: fails("too large for etcd's quota")},
-		"four fifth": {change: quota(func(size int64) int64 { return size/4*5 + 5 })},
-		"no limit":   {change: quota(func(int64) int64 { return -1 })},
+		"just fits":        {change: quota(func(size int64) int64 { return size/5*6 + 12 }), want: warnings("too large for etcd's quota soon")},
+		"no room to start": {change: quota(func(size int64) int64 { return size / 5 * 6 }), want: fails("once etcd starts")},
+		"just not":         {change: quota(func(size int64) int64 { return size }), want: fails("too large for etcd's quota")},
+		"four fifth":       {change: quota(func(size int64) int64 { return size/4*5 + 5 })},
+		"no limit":         {change: quota(func(int64) int64 { return -1 })},
 	})
 }
 

@@ -24,7 +24,7 @@ const (
 
 // FitsQuota compares the size of a snapshot with the limit at which etcd refuses writes. A larger database would start,
 // raise an alarm, and refuse the first write. The parameter settings names the place of etcd's flags. Above 80 % of
-// the limit, FitsQuota returns a warning, and from 100 % on an error.
+// the limit, FitsQuota returns a warning, and an error if the database has no room for its start.
 func FitsQuota(size, limit int64, settings string) (warning, err error) {
 	exceeds := func(when string) error {
 		return hint.New(fmt.Errorf("%w%s: it has %d bytes, --quota-backend-bytes allows %d", ErrQuota, when, size, limit),
@@ -33,11 +33,17 @@ func FitsQuota(size, limit int64, settings string) (warning, err error) {
 	switch {
 	case limit <= 0, size <= limit/5*4:
 		return nil, nil
-	case size < limit:
+	case size < limit-startRoom(limit):
 		return exceeds(" soon"), nil
+	case size < limit:
+		return nil, exceeds(" once etcd starts")
 	}
 	return nil, exceeds("")
 }
+
+// startRoom returns by how many bytes a restored database may grow before etcd serves. The restore and the first compaction copy
+// each page that they change. If that fills the quota, the restore waits for etcd until it is rolled back.
+func startRoom(limit int64) int64 { return min(limit/6, 8<<20) }
 
 // KeepsRevision refuses an etcd whose revision can decrease after a crash during a compaction (etcd-io/etcd#17780).
 // Marking old revisions as compacted starts such a compaction. All versions from 3.6 on are safe.
