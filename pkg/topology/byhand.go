@@ -98,7 +98,10 @@ func (n *Node) justRestoredAlone() bool {
 // flags do not name the members that have joined later.
 func (c *ControlPlane) askForPeers() {
 	knowsPast := slices.ContainsFunc(c.Nodes, func(n Node) bool { return !n.justRestoredAlone() || n.restored() != nil })
-	if !knowsPast && !c.inPods() {
+	if knowsPast || c.inPods() {
+		return
+	}
+	if len(c.reporting((*Report).beginning)) < len(c.Nodes) { // otherwise etcd starts without the user
 		c.step(DoNote, "", "only if there were no members apart from "+english.List(c.names())+"; otherwise add their hosts with --ssh")
 	}
 }

@@ -122,8 +122,11 @@ func (c *ControlPlane) stopBlankVoters() {
 	for _, n := range c.votersIn(NoData) {
 		r := n.Report
 		mayVote := r.Data.InUse || r.lastError() != ""
-		if r.blank() && mayVote && !c.inPods() {
+		if r.waitsForData() && mayVote && !c.inPods() {
 			c.step(DoOn, n.Name, r.stopEtcd())
 		}
 	}
 }
+
+// waitsForData reports whether a member has started empty, and cannot serve without other members.
+func (r *Report) waitsForData() bool { return r.blank() && len(r.membersInFlags()) > 1 }

@@ -342,8 +342,12 @@ func toOne() map[string]func(*topology.Input, int) {
 			r.Etcd.ListenPeerURLs = r.Etcd.PeerURLs
 			crash(r, "discovery failed: listen tcp "+strings.TrimPrefix(r.Etcd.PeerURLs[0], "https://")+": bind: cannot assign requested address")
 		}),
-		"crashes":     report(func(r *topology.Report) { crash(r, "open /etc/kubernetes/pki/etcd/server.crt: permission denied") }),
-		"nearly full": report(func(r *topology.Report) { r.Data.QuotaUse, r.Health.DBInUse = 0.95, 16.9e6 }),
+		"crashes": report(func(r *topology.Report) { crash(r, "open /etc/kubernetes/pki/etcd/server.crt: permission denied") }),
+		"nearly full": report(func(r *topology.Report) {
+			r.Etcd.Quota = 17e6
+			r.Data.QuotaUse = 0.95
+			r.Health.DBInUse = 16.9e6
+		}),
 		"mostly free": report(func(r *topology.Report) {
 			r.Etcd.Quota = 18e6
 			r.Data.QuotaUse = 0.95

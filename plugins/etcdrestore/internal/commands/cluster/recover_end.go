@@ -95,12 +95,17 @@ func (r *recovering) checkQuota(ctx context.Context) error {
 		return nil
 	}
 	next, err := r.await(ctx, fleet.SurveyRequest{}, 0, func(*remedy.Remedy) bool { return true })
-	if err != nil || next.Kind != remedy.Compact {
-		return err
+	if err != nil {
+		r.Say("warning: the size of the restored database is not known: %v", err)
+		return nil
+	}
+	if next.Kind != remedy.Compact {
+		return nil
 	}
 	r.report.State = next.Plane.Verdict.State
 	r.report.Message = "The restore is complete, but the database is close to its quota."
-	return r.handOver("# to compact and defragment it:", r.Command("recover"+listFlag("exclude-node", r.ExcludeNode)))
+	compact := []string{"# to compact and defragment it:", r.Command("recover" + listFlag("exclude-node", r.ExcludeNode))}
+	return r.handOver(append(compact, r.report.Next...)...)
 }
 
 func (r *recovering) checkCommand() string {

@@ -117,7 +117,7 @@ func (s *Search) newestBackup(ctx context.Context, given, own *Source) (*Source,
 		}
 		best = s.better(best, archived)
 	}
-	for _, dir := range s.promisingDirectories(given, own, useful) {
+	for _, dir := range s.promisingDirectories(own, useful) {
 		copied, err := s.directory(ctx, dir, given)
 		if err != nil {
 			s.pass(dir.name, err)
@@ -149,14 +149,13 @@ func (s *Search) movedLog(ctx context.Context, given *Source) (best *Source) {
 
 // promisingDirectories returns the best readable directory, if it is useful. If no member has data, it adds the last damaged one,
 // because people move a damaged database aside. Only a repair shows how far that reaches.
-func (s *Search) promisingDirectories(given, own *Source, useful func(history.Copy) bool) (all []data) {
+func (s *Search) promisingDirectories(own *Source, useful func(history.Copy) bool) (all []data) {
 	if s.Fleet.Set != nil {
 		return nil
 	}
 	if old := s.Plane.Verdict.Older; old != nil {
 		mayBeLatest := own == nil && !old.Replaced && !old.Copy().AbandonedFor(history.Copy{Written: s.Plane.Time}) // its WAL may reach further than its database
-		givenUp := old.Replaced && given != nil && !given.facts().OtherCA
-		if mayBeLatest || !givenUp && useful(history.Copy{Revision: old.Revision}) {
+		if mayBeLatest || useful(history.Copy{Revision: old.Revision}) {
 			all = append(all, directoryData(s.Plane.Verdict.OlderOn, *old))
 		}
 	}

@@ -31,7 +31,7 @@ func RestartStalled(plane *topology.ControlPlane) (steps []topology.Step) {
 		if n.Report.Health.Term == term {
 			continue
 		}
-		step := topology.Step{Do: topology.DoOn, Node: n.Name, Arg: n.Report.Etcd.Runner().Command(runner.Restart)}
+		step := topology.Step{Do: topology.DoOn, Node: n.Name, Arg: n.Report.Etcd.Runner().Command(runner.RestartNoWait)}
 		if step.Arg == "" {
 			step = topology.Step{Do: topology.DoNote, Arg: "restart etcd on " + n.Name + ", then"}
 		}

@@ -52,7 +52,7 @@ func TestStableChoiceOfCluster(t *testing.T) {
 func TestRestartStalled(t *testing.T) {
 	t.Parallel()
 	plane := choose(t, readReports(t, "testdata/outages/stalled-follower")).Plane
-	want := []topology.Step{{Do: topology.DoOn, Node: "cp3", Arg: "systemctl restart etcd.service"}}
+	want := []topology.Step{{Do: topology.DoOn, Node: "cp3", Arg: "systemctl restart --no-block etcd.service"}}
 	if got := RestartStalled(plane); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}

@@ -217,7 +217,11 @@ func (r *Remedy) Same(other *Remedy) bool { return r.facts() == other.facts() }
 // StillFits reports whether an accepted remedy may begin, given that of a later survey. A restore that stops members first
 // chooses its source only afterwards, and asks again if that has other risks.
 func (r *Remedy) StillFits(now *Remedy) bool {
-	return r.Same(now) || len(r.Stop) > 0 && now.Kind == Restore
+	if len(r.Stop) == 0 {
+		return r.Same(now)
+	}
+	stopsMore := slices.ContainsFunc(now.Stop, func(name string) bool { return !slices.Contains(r.Stop, name) })
+	return now.Kind == Restore && !stopsMore
 }
 
 func (r *Remedy) facts() string {
