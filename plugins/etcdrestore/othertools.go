@@ -1,8 +1,16 @@
 package etcdrestore
 
 import (
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/spf13/cobra"
+
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // otherTools returns commands that users know from etcdctl, velero, talosctl and other tools. Each has the similar
@@ -15,16 +23,16 @@ func otherTools() command.Instead {
 			"", "doctor", "diagnose", "health", "healthcheck", "info", "top", "nodes", "get-members",
 			"members", "member", "member list", "endpoint", "endpoint health", "endpoint status",
 		},
-		"save":     {"backup", "backup create", "create", "dump", "export", "snapshot", "snapshot save", "snapshot create"},
+		"save":     {"backup", "create", "dump", "export", "snapshot", "snapshot save", "snapshot create"},
 		"plan":     {"dry-run", "preview", "simulate"},
-		"run":      {"restore", "restore create", "apply", "snapshot restore"},
+		"run":      {"restore", "apply", "snapshot restore"},
 		"resume":   {"continue", "retry"},
 		"rollback": {"abort", "cancel", "revert"},
 		"report":   {"history", "runs"},
 		"rejoin":   {"replace", "join", "add", "member add"},
 		"cleanup":  {"clean", "clear"},
 		"hosts":    {"config", "login", "remember"},
-		"ls":       {"list", "show", "inspect", "contents", "backup list", "snapshot list", "snapshot status"},
+		"ls":       {"list", "show", "inspect", "contents", "snapshot list", "snapshot status"},
 		"diff":     {"compare"},
 		"log":      {"logs", "audit", "events", "blame"},
 		"undo":     {"undelete"},
@@ -43,4 +51,28 @@ func otherTools() command.Instead {
 		}
 	}
 	return suggestions
+}
+
+// addAliases lets "backup" and "restore" stand for save and run.
+func addAliases(root *cobra.Command) {
+	aliases := map[string]string{"save": "backup", "run": "restore"}
+	for _, cmd := range root.Commands() {
+		if alias := aliases[cmd.Name()]; alias != "" {
+			cmd.Aliases = append(cmd.Aliases, alias)
+			cmd.Args = cobra.MatchAll(refuseSubcommand, cmd.Args)
+		}
+	}
+}
+
+// refuseSubcommand keeps a command of Velero, such as "backup get", from saving a snapshot under the name "get".
+func refuseSubcommand(cmd *cobra.Command, args []string) error {
+	verbs := []string{"create", "delete", "describe", "download", "get", "list", "logs", "ls", "status"}
+	if !cmd.HasAlias(cmd.CalledAs()) || len(args) == 0 || !slices.Contains(verbs, args[0]) {
+		return nil
+	}
+	if _, err := os.Stat(args[0]); err == nil {
+		return nil
+	}
+	err := fmt.Errorf("%s takes a file, and has no subcommand %q", cmd.CalledAs(), args[0])
+	return exitcode.Usage(output.WithHint(err, "see %s --help", cmd.CommandPath()))
 }

@@ -2,6 +2,7 @@ package etcdrestore
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"strings"
 	"testing"
@@ -14,16 +15,15 @@ import (
 func TestFirstAttempts(t *testing.T) {
 	t.Setenv("KUBECTL_PATH", "kubectl") // set by kubectl
 	for line, want := range map[string]string{
-		"restore x.db --ssh root@cp1":  "run x.db --ssh root@cp1",
-		"restore":                      "run --help",
-		"restore x.db --data-dir /new": "run --help", // this flag does not exist
-		"restore x.db --token secret":  "run --help", // the token is not repeated
-		"--ssh cp1 restore x.db --yes": "run --ssh cp1 x.db --yes",
-		"backup":                       "save",
-		"backup 'x y.db'":              "save 'x y.db'",
+		"apply x.db --ssh root@cp1":    "run x.db --ssh root@cp1",
+		"apply":                        "run --help",
+		"apply x.db --data-dir /new":   "run --help", // this flag does not exist
+		"apply x.db --token secret":    "run --help", // the token is not repeated
+		"--ssh cp1 apply x.db --yes":   "run --ssh cp1 x.db --yes",
+		"dump 'x y.db'":                "save 'x y.db'",
 		"snapshot":                     "save",
-		"snapshot save x.db":           "save x.db",
-		"snapshot restore x.db":        "run x.db",
+		"backup list":                  "see kubectl etcd-restore save --help",
+		"restore create x":             "see kubectl etcd-restore run --help",
 		"snapshot status x.db":         "ls x.db",
 		"list x.db":                    "ls x.db",
 		"describe x.db":                "ls x.db",
@@ -73,6 +73,24 @@ func TestFirstAttempts(t *testing.T) {
 		}
 		if code != 2 || command != want {
 			t.Errorf("%s: exit code %d: %s", line, code, &text)
+		}
+	}
+}
+
+// TestAliases checks that an alias ends like its command.
+func TestAliases(t *testing.T) {
+	t.Chdir(t.TempDir())
+	enter := func(line string) string {
+		var text bytes.Buffer
+		code := Run(t.Context(), cli.Streams{In: strings.NewReader(""), Out: &text, ErrOut: &text}, words(line))
+		return fmt.Sprint(code, " ", &text)
+	}
+	for alias, name := range map[string]string{"restore": "run", "snapshot restore": "run", "backup": "save", "snapshot save": "save"} {
+		for _, line := range []string{"%s --help", "%s x.db", "-o json %s x.db", "%s x.db --no-such-flag"} {
+			got := enter(fmt.Sprintf(line, alias))
+			if want := enter(fmt.Sprintf(line, name)); got != want {
+				t.Errorf("%s as %q:\n%s\nwant\n%s", alias, line, got, want)
+			}
 		}
 	}
 }

@@ -63,6 +63,7 @@ func run(ctx context.Context, streams cli.Streams, opts *cli.Options, remote boo
 	fetcher, streams := archiveinput.NewFetcher(streams)
 	defer fetcher.Close()
 	root := newRoot(streams, opts)
+	args = command.WithoutPrefix(root, args, "snapshot", "save", "restore")
 	mask.Learn(root, args)
 	if err := otherTools().Redirect(root, args); err != nil {
 		return end(streams, opts, remote, err)
@@ -76,7 +77,10 @@ func run(ctx context.Context, streams cli.Streams, opts *cli.Options, remote boo
 	if !remote { // an agent has the target of its workstation
 		ctx = cli.OnWorkstation(ctx, opts, args)
 	}
-	return end(streams, opts, remote, cli.ForUser(ctx, opts, command.Execute(ctx, root)))
+	err := command.Execute(ctx, root)
+	code := end(streams, opts, remote, cli.ForUser(ctx, opts, err))
+	cli.SuggestLocal(ctx, streams, opts)
+	return code
 }
 
 // end prints the error of a command, if any, and returns the exit code.
@@ -138,7 +142,7 @@ a command, the program shows where you are and what to run next.
 
   # Take a snapshot, and go back to it
   kubectl etcd-restore save snapshot.db
-  kubectl etcd-restore run snapshot.db`,
+  kubectl etcd-restore restore snapshot.db`,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
 			if err := opts.Recall(cmd.Flags()); err != nil {
 				return err
@@ -147,7 +151,7 @@ a command, the program shows where you are and what to run next.
 				archiveinput.RemoveLeftovers()
 			}
 			opts.TellRemembered(streams, cmd.Flags())
-			return nil
+			return cli.ThisMachine().AssumeLocal(cmd, streams, opts)
 		},
 	}
 	command.Prepare(root)
@@ -170,6 +174,7 @@ a command, the program shows where you are and what to run next.
 		cluster.NewCmdSave(streams, opts), archivecmd.NewCmdArchive(streams, opts), cluster.NewCmdReady(streams, opts), cluster.NewCmdHosts(streams, opts))
 	addGroup(root, "Objects in a snapshot:", objectVerbs(streams, opts)...)
 	root.AddCommand(NewCmdVersion(streams, opts))
+	addAliases(root)
 	addCompletion(root, streams)
 	nameProgram(root, opts.Program)
 	showKeyFlags(root)

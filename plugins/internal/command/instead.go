@@ -150,6 +150,15 @@ func First(root *cobra.Command, line []string, before string) []string {
 	return slices.Insert(slices.Delete(slices.Clone(line), words[0], words[0]+1), 0, verb)
 }
 
+// WithoutPrefix removes the first word of a command such as "snapshot save", if the second one is among verbs.
+func WithoutPrefix(root *cobra.Command, line []string, prefix string, verbs ...string) []string {
+	words := wordsIn(root, line)
+	if len(words) < 2 || line[words[0]] != prefix || !slices.Contains(verbs, line[words[1]]) {
+		return line
+	}
+	return First(root, line, prefix)
+}
+
 // takesValue reports whether cmd or one of its subcommands has this flag, with a value as the next
 // argument.
 func takesValue(cmd *cobra.Command, arg string) bool {

@@ -89,7 +89,7 @@ leaves two small objects in the folder probe/ of each store.
   # For GitOps, with a Secret of your own
   kubectl etcd-restore archive install s3://backups/prod --secret etcd-archive \
     --dry-run=client -o yaml`,
-		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.Whole: ""},
+		Annotations: map[string]string{cli.AnnotationCluster: "", cli.AnnotationNeverLocal: "", archiveinput.Whole: ""},
 		Args:        optional(oneURL),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if o.URL, err = urlOrInstalledIn(cmd.Context(), o.ClusterOptions, args); err != nil {

@@ -25,7 +25,7 @@ func NewCmdArchiveRemove(streams cli.Streams, opts *cli.Options) *cobra.Command 
 		Use:         "remove",
 		Aliases:     []string{"uninstall"},
 		Short:       "Stop archiving this cluster",
-		Annotations: map[string]string{cli.AnnotationCluster: ""},
+		Annotations: map[string]string{cli.AnnotationCluster: "", cli.AnnotationNeverLocal: ""},
 		Long: `Stop archiving this cluster: remove the archivers, their Secret, their program
 and /var/lib/etcd-archive, and the CronJobs that prune and copy the archive.
 Changes that are not stored in the archive yet stay on the nodes. The archive

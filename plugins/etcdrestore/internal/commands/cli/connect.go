@@ -57,7 +57,7 @@ func (o *ClusterOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringArrayVar(&o.SSH, "ssh", nil, "connect to `[USER@]HOST` over ssh; repeat for each control-plane node and each host of etcd")
 	fs.StringVar(&o.SSHConfig, "ssh-config", "", "ssh configuration `FILE` (default: ssh's own)")
 	fs.BoolVar(&o.SSHSudo, "ssh-sudo", false, "use sudo to become root on the nodes")
-	fs.BoolVar(&o.Local, "local", false, "this machine is one of the nodes; connect to the other nodes with --ssh")
+	fs.BoolVar(&o.Local, "local", false, "this machine is one of the nodes; connect to the other nodes with --ssh (default on a control-plane node whose API server is down)")
 	fs.StringVar(&o.HelperImage, "helper-image", "", "`IMAGE` for the helper pods, already present on every node (default: the image of kube-proxy, a network plugin or a static pod); for a StatefulSet, any image with a shell")
 	fs.StringVar(&o.NodeProgram, "node-program", "", "`FILE` with this program built for the nodes, if they have another platform than this machine")
 }
@@ -94,6 +94,7 @@ func (o *ClusterOptions) Connect(ctx context.Context) (*fleet.Nodes, error) {
 	var nodes *fleet.Nodes
 	if len(o.SSH) == 0 && !o.Local {
 		nodes, err = o.ConnectPods(ctx, program, nil)
+		o.podsFailed = err != nil && ctx.Err() == nil
 	} else {
 		nodes, err = o.connectHosts(ctx, program, headStart)
 	}

@@ -73,11 +73,7 @@ func (o *Options) ClusterID() ClusterID {
 	if raw, err := o.ToRawKubeConfigLoader().RawConfig(); err == nil && id.Context == "" {
 		id.Context = raw.CurrentContext
 	}
-	certificates := config.CAData
-	if len(certificates) == 0 && config.CAFile != "" {
-		certificates, _ = os.ReadFile(config.CAFile)
-	}
-	if certificates = bytes.TrimSpace(certificates); len(certificates) > 0 {
+	if certificates := bytes.TrimSpace(trustedCAs(config)); len(certificates) > 0 {
 		sum := sha256.Sum256(certificates)
 		id.Authority = hex.EncodeToString(sum[:16])
 	}

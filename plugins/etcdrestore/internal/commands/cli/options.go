@@ -43,6 +43,9 @@ type Options struct {
 	detour     *detour           // nil if the command always connects directly
 	link       *apilink.Link     // to the API server; nil if no request is repeated
 
+	controlPlaneNode *Machine // this machine, if the command could use --local
+	podsFailed       bool     // no helper pod could be started
+
 	Execute func(ctx context.Context, streams Streams, args []string) int // runs another command line
 }
 

@@ -76,8 +76,12 @@ func (o *Options) NewNodeProgress(streams Streams) *display.RunProgress {
 	return o.withDetail(display.NewNode(streams.ErrOut, o.Progress))
 }
 
-// BeBrief reduces the progress of a command's runs to one line for each phase.
-func BeBrief(o *Options) { o.phases = map[string]bool{} }
+// BeBrief reduces the progress of a command's runs to one line for each phase, unless the user has chosen --progress plain.
+func BeBrief(o *Options) {
+	if o.Progress != progress.Plain {
+		o.phases = map[string]bool{}
+	}
+}
 
 func (o *Options) withDetail(p *display.RunProgress) *display.RunProgress {
 	if o.phases != nil {

@@ -22,7 +22,7 @@ func NewCmdHosts(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	o := &HostsOptions{ClusterOptions: &cli.ClusterOptions{Options: opts, Streams: streams}}
 	cmd := &cobra.Command{
 		Use:         "hosts",
-		Annotations: map[string]string{cli.AnnotationCluster: ""},
+		Annotations: map[string]string{cli.AnnotationCluster: "", cli.AnnotationNeverLocal: ""},
 		Short:       "Store --ssh and the other connection flags for a cluster",
 		Long: `Store the flags for the connection to the control plane of this cluster:
 --ssh, --ssh-config, --ssh-sudo, --local, --node-program and --helper-image. All

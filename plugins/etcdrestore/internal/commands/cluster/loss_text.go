@@ -44,8 +44,16 @@ func (l *objectLoss) namespaces() string {
 	return "the whole namespaces " + english.Some(l.Namespaces, 10)
 }
 
-// most returns the resources with the highest counts.
+// most is like counted, but says so if there is nothing to count.
 func (l *objectLoss) most(of func(keydiff.Counts) int) string {
+	if l.Unknown != "" {
+		return cmp.Or(l.counted(of), "unknown")
+	}
+	return cmp.Or(l.counted(of), "none")
+}
+
+// counted returns the resources with the highest counts, or "".
+func (l *objectLoss) counted(of func(keydiff.Counts) int) string {
 	const some = 5
 	resources := slices.DeleteFunc(slices.Clone(l.Resources), func(c keydiff.Counts) bool { return of(c) == 0 })
 	slices.SortStableFunc(resources, func(a, b keydiff.Counts) int { return cmp.Compare(of(b), of(a)) })
@@ -58,7 +66,7 @@ func (l *objectLoss) most(of func(keydiff.Counts) int) string {
 		words = append(words, fmt.Sprintf("%d %s", of(c), c.Resource))
 	}
 	if l.Unknown != "" {
-		return cmp.Or(page.Prefixed("at least ", strings.Join(words, ", ")), "unknown")
+		return page.Prefixed("at least ", strings.Join(words, ", "))
 	}
-	return cmp.Or(strings.Join(words, ", "), "none")
+	return strings.Join(words, ", ")
 }

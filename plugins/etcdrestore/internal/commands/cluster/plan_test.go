@@ -89,11 +89,8 @@ func TestPlanOfNodesThatAreAlike(t *testing.T) {
 	if !strings.HasSuffix(got, "\nnext:\n  kubectl etcd-restore run snap.db\n") {
 		t.Errorf("it ends with\n%s", got)
 	}
-	if got, want := r.stakes(), "The restore loses 3 revisions after the snapshot. It takes about 20 s without\nany API server.\n"; got != want {
-		t.Errorf("the text before the confirmation:\n%s", got)
-	}
 	r.loss = &objectLoss{Summary: keydiff.Summary{With: "etcd on cp1", Namespaces: []string{"shop", "web"}}}
-	if got := strings.Join(strings.Fields(r.Words()+r.stakes()), " "); strings.Count(got, "the whole namespaces shop and web") != 2 {
+	if got := strings.Join(strings.Fields(r.Words()+r.confirmation(strings.Clone).Words()), " "); strings.Count(got, "the whole namespaces shop and web") != 2 {
 		t.Errorf("namespaces that are lost are not named twice:\n%s", got)
 	}
 	part.OldData = "/data"
@@ -128,7 +125,7 @@ func TestPlanAfterUpgrade(t *testing.T) {
 	}}
 	summary, _, _ := strings.Cut(r.Words(), "\n\n")
 	_, next, _ := strings.Cut(r.Words(), "next:")
-	for _, text := range []string{summary, next, r.stakes()} {
+	for _, text := range []string{summary, next, r.confirmation(strings.Clone).Words()} {
 		if kit.Fits(t, text); !strings.Contains(text, "--downgrade") {
 			t.Errorf("no --downgrade in\n%s", text)
 		}

@@ -32,7 +32,8 @@ type clusterPlanReport struct {
 	divergent bool // see restore.Plan
 	onlyEtcd  bool // no node has an API server
 
-	upgraded bool // Kubernetes was upgraded after the snapshot, and keeps its new version
+	hasOldData bool // a member has data that can be read
+	upgraded   bool // Kubernetes was upgraded after the snapshot, and keeps its new version
 }
 
 // MarshalJSON encodes the plan.
@@ -155,23 +156,6 @@ func (r clusterPlanReport) each(p *page.Page, of func(name string) string) {
 	for _, name := range names {
 		p.Fact(name, "%s", of(name))
 	}
-}
-
-// stakes repeats the loss and the downtime before the confirmation, because the start of the plan may
-// have scrolled away.
-func (r clusterPlanReport) stakes() string {
-	var p page.Page
-	if r.serves {
-		p.Line("etcd is serving with a quorum: a restore is only needed to go back to the snapshot.")
-	}
-	if gone := r.plan.Decision.Destroyed; len(gone) > 0 {
-		p.Line("You have confirmed that %s will never start with the old data: power a machine on only to rejoin, one at a time.", english.List(gone))
-	}
-	if text := r.version(); text != "" {
-		p.Line("Kubernetes %s.", text)
-	}
-	p.Line("The restore loses %s. It takes %s.", page.Joined(", and ", r.lost(), r.loss.namespaces()), r.downtime())
-	return p.String()
 }
 
 // downtime returns how long the restore interrupts the clients.

@@ -26,7 +26,7 @@ func NewCmdRebuild(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	o := &RebuildOptions{ClusterOptions: &cli.ClusterOptions{Options: opts, Streams: streams}}
 	cmd := &cobra.Command{
 		Use:         "rebuild SNAPSHOT",
-		Annotations: map[string]string{archiveinput.Late: "", archiveinput.Cached: ""},
+		Annotations: map[string]string{cli.AnnotationNeverLocal: "", archiveinput.Late: "", archiveinput.Cached: ""},
 		Short:       "Rebuild a lost control plane on new machines",
 		Long: `Rebuild a control plane on new machines after all old machines were lost, from a
 snapshot or an archive, and the files of /etc/kubernetes/pki. Workers and their

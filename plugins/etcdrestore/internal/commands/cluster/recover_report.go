@@ -59,7 +59,7 @@ func (r recoveryReport) Words() string {
 		p.Line("Recovered: all %d checks have passed.", len(r.Check.Results))
 		p.Fact("done", "%s", page.Shorten(strings.TrimPrefix(last.Does, last.before), 135))
 	}
-	r.openChecks(&p)
+	printOpenChecks(&p, r.Check)
 	p.Fact("kubectl fails", "%s", clip(r.Kubectl, 2*(page.Columns-page.LabelWidth)))
 	p.Fact("runbook", "%s", r.Runbook)
 	if len(r.Next) > 0 {
@@ -71,12 +71,12 @@ func (r recoveryReport) Words() string {
 	return p.String()
 }
 
-// openChecks adds the checks that have not passed.
-func (r recoveryReport) openChecks(p *page.Page) {
-	if r.Check == nil {
+// printOpenChecks adds the checks that have not passed. report may be nil.
+func printOpenChecks(p *page.Page, report *proof.Report) {
+	if report == nil {
 		return
 	}
-	for _, c := range r.Check.Results {
+	for _, c := range report.Results {
 		if c.State != proof.OK {
 			p.Fact(c.Check, "%s: %s", c.State, c.Evidence)
 		}

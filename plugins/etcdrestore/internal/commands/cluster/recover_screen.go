@@ -10,7 +10,6 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/effect"
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
-	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/remedy"
@@ -71,8 +70,10 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 		s.Takes = "a download of the database; each member pauses while it is defragmented"
 		s.WayBack = "none for the compaction; undo and run can read the snapshot"
 	case remedy.Rejoin:
-		s.Does, s.Takes = s.before+"give "+members+" the data of the other members", "about a minute for each member, while the others serve"
-		s.WayBack = "none for the old member, which is removed; its files are kept"
+		common := rejoinConfirmation(members)
+		s.Does = s.before + common.action
+		s.Takes = common.downtime
+		s.WayBack = common.wayBack.text
 		if s.SetAside = chosen.SetAside; s.asideText(remedy.Divergent, remedy.Loss) != "" {
 			s.Loses = fmt.Sprintf("all that differs in the data of %s; the cluster stays at its revision %d", members, chosen.Served)
 		} else {
@@ -205,21 +206,16 @@ func (s *screen) setPlan(r clusterPlanReport, plane *topology.ControlPlane, comm
 	if n, known := plan.Decision.Lost(); s.Source.Backup && (oneHistory && known && n > 0 || plan.Decision.Snapshot.Partial) {
 		s.Loses = r.lost()
 	}
-	s.WayBack, s.Back = "the old data is kept; if it can be read, return to it with:", command("rollback "+plan.ID()+" --to-old-data"+listFlag("exclude-node", s.leftOut))
-	if !slices.ContainsFunc(plane.Nodes, func(n topology.Node) bool { return n.Report != nil && n.Report.Revision() > 0 }) && s.Source.Backup {
-		s.WayBack, s.Back = "none, because no member's data could be read; the remaining files are kept", ""
-	}
+	back := wayBackFrom(plan.ID(), s.leftOut, hasOldData(plane) || !s.Source.Backup, command)
+	s.WayBack = back.text
+	s.Back = back.command
 	notes := []string{page.Prefixed("Kubernetes ", r.version())}
 	if s.Source.Backup || s.Source.Partial() {
 		notes = append(notes, plan.Notes...)
 	}
 	notes = append(notes, s.Notes...)
-	for _, name := range plan.Names() {
-		for _, c := range cmp.Or(plan.Checks[name], &preflight.Report{}).Results {
-			if c.Severity == preflight.Warning {
-				notes = append(notes, c.What)
-			}
-		}
+	for _, w := range checkWarnings(plan) {
+		notes = append(notes, w.What)
 	}
 	s.Notes = []string{}
 	for _, note := range notes {
@@ -238,42 +234,17 @@ func (s *screen) warning() string {
 	return page.Joined("; ", foreign, page.Prefixed("it sets aside ", s.asideText(remedy.Loss, remedy.Divergent)))
 }
 
-// screenLines leaves two of 24 lines for the question.
-const screenLines = 22
-
+// Words returns one screen. It shortens long texts, because the errors of a damaged cluster have no limit.
 func (s *screen) Words() string {
-	var lines []string
-	cut := false
-	add := func(limit int, write func(*page.Page)) {
-		var p page.Page
-		write(&p)
-		all := slices.Collect(strings.Lines(p.String()))
-		if limit = min(limit, screenLines-1-len(lines)); len(all) > limit {
-			all, cut = all[:limit], true
-		}
-		lines = append(lines, all...)
+	c := confirmation{
+		headline: strings.ToUpper(s.state) + ": " + s.Broken,
+		action:   s.Does,
+		loss:     []string{s.Loses},
+		downtime: s.Takes,
+		wayBack:  wayBack{s.WayBack, s.Back},
+		risks:    riskNames(s.Risks),
+		notes:    append([]string{s.asideText("")}, s.Notes...),
 	}
-	fact := func(limit int, name, text string) { add(limit, func(p *page.Page) { p.Fact(name, "%s", text) }) }
-	warning := s.warning()
-	broken, loses := 4, 6
-	if warning != "" { // the risks have to fit below it
-		broken, loses = 3, 4
-	}
-	add(broken, func(p *page.Page) { p.Fold("", "  ", strings.ToUpper(s.state)+": "+s.Broken) })
-	fact(3, "will do", s.Does)
-	fact(loses, "loses", s.Loses)
-	fact(5, "warning", warning)
-	fact(2, "takes", s.Takes)
-	if fact(2, "way back", s.WayBack); s.Back != "" {
-		add(1, func(p *page.Page) { p.Command("  " + s.Back) })
-	}
-	fact(1, "you accept", strings.Join(riskNames(s.Risks), ", "))
-	fact(3, "note", s.asideText(""))
-	for _, note := range s.Notes {
-		fact(3, "note", note)
-	}
-	if cut {
-		lines = append(lines, "This is shortened; --dry-run -o yaml shows everything.\n")
-	}
-	return strings.Join(lines, "")
+	c.warn(s.warning())
+	return c.shortened()
 }

@@ -92,6 +92,7 @@ func (o *RejoinOptions) AddFlags(fs *pflag.FlagSet) {
 
 // Run starts the rejoin on the node and follows it.
 func (o *RejoinOptions) Run(ctx context.Context, name string) error {
+	cli.BeBrief(o.Options)
 	o.SurveyTimeout = fleet.Timeout
 	nodes, err := o.Connect(ctx)
 	if err != nil {
@@ -103,10 +104,22 @@ func (o *RejoinOptions) Run(ctx context.Context, name string) error {
 
 // plannedRejoin is a rejoin of a host or a pod.
 type plannedRejoin struct {
-	id       string
-	report   cli.Object // nil if the run is resumed
-	question string
-	run      func() (ending, error)
+	id        string
+	report    cli.Object // nil if the run is resumed
+	clusterID string
+	warnings  []string
+	question  string
+	run       func() (ending, error)
+}
+
+// rejoinConfirmation returns what is the same for each rejoin.
+func rejoinConfirmation(members string) confirmation {
+	return confirmation{
+		action:   "give " + members + " the data of the other members",
+		loss:     []string{"none in the cluster; data that only " + members + " has is set aside"},
+		downtime: "about a minute for each member, while the others serve",
+		wayBack:  wayBack{text: "none for the old member, which is removed; its files are kept"},
+	}
 }
 
 func (o *RejoinOptions) rejoin(ctx context.Context, f *fleet.Fleet, name string) error {
@@ -122,7 +135,11 @@ func (o *RejoinOptions) rejoin(ctx context.Context, f *fleet.Fleet, name string)
 	case o.DryRun:
 		return o.Print(o.Streams.Out, plan.report)
 	default:
-		cli.Show(o.Streams, plan.report)
+		output.Publish(o.Streams.ErrOut, plan.report)
+		c := rejoinConfirmation(name)
+		c.headline = fmt.Sprintf("%s rejoins cluster %s: run %s", name, plan.clusterID, plan.id)
+		c.warn(plan.warnings...)
+		cli.Show(o.Streams, c)
 		if err := cli.Confirm(ctx, o.Streams, o.Yes, plan.question); err != nil {
 			return err
 		}
@@ -149,7 +166,14 @@ func (onHosts) planRejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet,
 	if plan.Unfinished != nil {
 		return &plannedRejoin{id: plan.Unfinished.Name, run: run}, nil
 	}
-	return &plannedRejoin{plan.New.ID, results.RejoinPlan{Plan: plan.New}, "Stop the control plane of " + name + " and rejoin?", run}, nil
+	return &plannedRejoin{
+		id:        plan.New.ID,
+		report:    results.RejoinPlan{Plan: plan.New},
+		clusterID: plan.New.ClusterID,
+		warnings:  append([]string{results.ForeignWords(&plan.New.Node)}, plan.New.Notes...),
+		question:  "Stop the control plane of " + name + " and rejoin?",
+		run:       run,
+	}, nil
 }
 
 // finishRejoin returns the result of a rejoin. back means that the user has requested a rollback.

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,8 +14,10 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // plannedRestore is the restoration of hosts.
@@ -91,6 +94,7 @@ func (r *plannedRestore) report() clusterPlanReport {
 	return clusterPlanReport{
 		plan: r.Plan.Plan, now: r.Plane.Time, loss: r.loss, asked: r.checked, stored: r.Request.Stored != nil, upgraded: r.KeepsUpgrade(),
 		serves: r.Plane.Verdict.Serving >= max(r.Plane.Verdict.Quorum, 1), onlyEtcd: !hasAPIServer(r.Plane), divergent: r.Divergent,
+		hasOldData: hasOldData(r.Plane),
 	}
 }
 
@@ -116,24 +120,25 @@ func nothingPlanned(ctx context.Context, r restoration, err error) bool {
 	return ctx.Err() != nil || !r.report().asked || errors.Is(err, noderestore.ErrDowngrade)
 }
 
-// confirmAndRun checks and shows the plan, asks for the confirmation, and restores. flags is a struct with settings.
-func confirmAndRun(ctx context.Context, o *cli.ClusterOptions, r restoration, yes bool, flags any, hooks []hook) error {
-	err := r.check(ctx, true)
-	if nothingPlanned(ctx, r, err) {
+// confirmRestore checks the plan, shows it, and asks the user. undoes is the run whose old data is restored, or "".
+func confirmRestore(ctx context.Context, o *cli.ClusterOptions, r restoration, yes bool, undoes string) error {
+	if err := cmp.Or(r.check(ctx, true), ctx.Err()); err != nil {
 		return err
 	}
-	cli.Show(o.Streams, r.report())
-	if err != nil {
-		return err
+	report := r.report()
+	output.Publish(o.Streams.ErrOut, report)
+	c := report.confirmation(o.Command)
+	if undoes != "" {
+		c.headline = "Restore of the old data on " + english.List(report.plan.Names()) + ": run " + report.plan.ID()
+		c.action = "return to the data from before run " + undoes
 	}
-	if !yes {
-		fmt.Fprint(o.Streams.ErrOut, r.report().stakes())
+	var manifests page.Page // of a downgrade
+	report.replaced(&manifests)
+	if text := manifests.String(); text != "" {
+		fmt.Fprintln(o.Streams.ErrOut, text)
 	}
-	if err := cli.Confirm(ctx, o.Streams, yes, r.question()); err != nil {
-		return err
-	}
-	end, err := r.run(ctx, flags, hooks)
-	return end.print(o, err)
+	cli.Show(o.Streams, c)
+	return cli.Confirm(ctx, o.Streams, yes, r.question())
 }
 
 func (r *plannedRestore) run(ctx context.Context, flags any, hooks []hook) (ending, error) {

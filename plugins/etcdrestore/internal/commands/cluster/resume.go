@@ -74,6 +74,7 @@ func (o *ResumeOptions) Validate() error {
 
 // Run resumes the run.
 func (o *ResumeOptions) Run(ctx context.Context, args []string) error {
+	cli.BeBrief(o.Options)
 	return targetOf(&o.ClusterOptions).proceed(ctx, o, cli.RunArgument(args), resuming())
 }
 

@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
@@ -37,8 +40,8 @@ restore, with all checks. After a downgrade, the newer manifests return, too.
 ` + exitcode.Help(exitcode.All()...),
 		Example: `  kubectl etcd-restore rollback --ssh root@cp1,root@cp2,root@cp3
 
-  # A finished restore was a mistake
-  kubectl etcd-restore rollback 20261126T120000Z-4f2a --to-old-data`,
+  # The last restore was a mistake
+  kubectl etcd-restore rollback --to-old-data`,
 		Args:              command.Between(0, 1, "one RUN"),
 		ValidArgsFunction: cli.CompleteOnce(completeRuns(&o.ResumeOptions.ClusterOptions)),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -65,7 +68,7 @@ type RollbackOptions struct {
 // AddFlags adds the flags to fs.
 func (o *RollbackOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ResumeOptions.AddFlags(fs)
-	fs.BoolVar(&o.ToOldData, "to-old-data", false, "restore the old data that a finished RUN left on the nodes")
+	fs.BoolVar(&o.ToOldData, "to-old-data", false, "restore the old data that a finished RUN left on the nodes (default RUN: the last restore)")
 	fs.BoolVarP(&o.Yes, "yes", "y", false, "with --to-old-data: do not ask for confirmation")
 	fs.StringArrayVar(&o.ExcludeNode, "exclude-node", nil, "with --to-old-data: exclude this `NODE` (repeatable)")
 	fs.StringSliceVar(&o.IgnorePreflight, "ignore-preflight-errors", nil, "with --to-old-data: `CHECKS` whose errors are only warnings, or all")
@@ -73,11 +76,11 @@ func (o *RollbackOptions) AddFlags(fs *pflag.FlagSet) {
 
 // Validate reports invalid and conflicting flags.
 func (o *RollbackOptions) Validate(args []string) error {
+	if o.ToOldData && slices.Contains(args, "") { // an unset variable must not select the last restore
+		return errors.New("RUN is empty")
+	}
 	hasRestoreFlags := o.Yes || len(o.ExcludeNode) > 0 || len(o.IgnorePreflight) > 0
-	switch {
-	case o.ToOldData && len(args) == 0:
-		return errors.New("--to-old-data needs the RUN: the command report shows the last one")
-	case !o.ToOldData && hasRestoreFlags:
+	if !o.ToOldData && hasRestoreFlags {
 		return errors.New("--yes, --exclude-node and --ignore-preflight-errors go with --to-old-data")
 	}
 	return o.ResumeOptions.Validate()
@@ -85,22 +88,34 @@ func (o *RollbackOptions) Validate(args []string) error {
 
 // Run rolls the restore back.
 func (o *RollbackOptions) Run(ctx context.Context, args []string) error {
+	cli.BeBrief(o.Options)
 	if o.ToOldData {
-		return o.toOldData(ctx, args[0])
+		return o.toOldData(ctx, cli.RunArgument(args))
 	}
 	return targetOf(&o.ClusterOptions).proceed(ctx, &o.ResumeOptions, cli.RunArgument(args), rollingBack())
 }
 
 // toOldData restores the data that a finished run has replaced, with a revision above all later ones. It is a new run,
-// with one decision for all nodes.
+// with one decision for all nodes. "" is the last restore.
 func (o *RollbackOptions) toOldData(ctx context.Context, run string) error {
 	f, err := cli.Open(ctx, &o.ClusterOptions)
 	if err != nil {
 		return err
 	}
+	if run == "" {
+		if run, err = targetOf(&o.ClusterOptions).lastRestore(ctx, f); err != nil {
+			return errors.Join(err, f.Close())
+		}
+	}
 	request, err := targetOf(&o.ClusterOptions).oldData(ctx, o, f, run)
 	request.Ignore = olddata.OtherChecks(o.IgnorePreflight)
-	use := func(r restoration) error { return confirmAndRun(ctx, &o.ClusterOptions, r, o.Yes, o, nil) }
+	use := func(r restoration) error {
+		if err := confirmRestore(ctx, &o.ClusterOptions, r, o.Yes, run); err != nil {
+			return err
+		}
+		end, err := r.run(ctx, o, nil)
+		return end.print(&o.ClusterOptions, err)
+	}
 	if request.Loan != nil {
 		defer o.Disconnect(f.Nodes)
 		defer request.Loan.Drop(ctx)
@@ -115,6 +130,20 @@ func (o *RollbackOptions) toOldData(ctx context.Context, run string) error {
 	}
 	fmt.Fprintf(o.Streams.ErrOut, "The old data is now in %s, as a snapshot.\n", request.Snapshot)
 	return withRestore(ctx, &o.ClusterOptions, request, use)
+}
+
+func (onHosts) lastRestore(ctx context.Context, f *fleet.Fleet) (string, error) {
+	found, _, err := recovery.Find(ctx, f.All, "") // the unfinished run, or else the last complete one
+	if errors.Is(err, journal.ErrNoRun) {
+		if found != nil {
+			return found.Run, nil
+		}
+		return "", f.NoRun(fmt.Errorf("%w: no node has completed a restore", journal.ErrNoRun))
+	}
+	if err != nil {
+		return "", err
+	}
+	return found.Run, nil
 }
 
 func (onHosts) oldData(ctx context.Context, o *RollbackOptions, f *fleet.Fleet, run string) (r restore.Request, err error) {

@@ -172,6 +172,7 @@ func (o *RunOptions) Validate() (err error) {
 
 // Run restores the control plane.
 func (o *RunOptions) Run(ctx context.Context) error {
+	cli.BeBrief(o.Options)
 	return o.prepare(ctx, func(r restoration) error {
 		switch o.DryRun {
 		case dryRunClient:
@@ -183,6 +184,10 @@ func (o *RunOptions) Run(ctx context.Context) error {
 			}
 			return errors.Join(o.Print(o.Streams.Out, r.report()), err)
 		}
-		return confirmAndRun(ctx, &o.ClusterOptions, r, o.Yes, o, o.hooks)
+		if err := confirmRestore(ctx, &o.ClusterOptions, r, o.Yes, ""); err != nil {
+			return err
+		}
+		end, err := r.run(ctx, o, o.hooks)
+		return end.print(&o.ClusterOptions, err)
 	})
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/archivers"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -41,7 +40,7 @@ func finish(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, result *
 	if f.Set != nil {
 		r.onlyEtcd, r.inSet, r.paused = true, true, f.Set.Reconcilers()
 	}
-	r.kubectl, r.rejoin = o.Kubectl, func(name string) string { return advice{ClusterOptions: o}.Rejoin(plane, name) }
+	r.rejoin = func(name string) string { return advice{ClusterOptions: o}.Rejoin(plane, name) }
 	r.change = func(args string) string { return advice{ClusterOptions: o}.changeCluster(plane, args) }
 	if err == nil && r.Outcome == string(journal.Complete) {
 		o.Archives.RemoveDownloads()
@@ -99,7 +98,6 @@ type clusterResult struct {
 	inSet     bool                   // etcd runs in a StatefulSet
 	paused    []error                // its reconcilers, with their commands
 	command   func(string) string
-	kubectl   func(string) string
 	change    func(args string) string // returns a kubectl command that changes the cluster
 	rejoin    func(node string) string
 }
@@ -135,61 +133,67 @@ func (r clusterResult) Words() string {
 	var p page.Page
 	switch r.Outcome {
 	case string(journal.Complete):
-		p.Section("Restored: run %s", r.Run)
+		r.printRemainingWork(&p)
+		r.printRestored(&p)
+		return p.String()
 	case string(journal.RolledBack):
-		p.Section("Rolled back: run %s", r.Run)
+		p.Line("Rolled back: run %s", r.Run)
 	default:
-		p.Section("Not finished: run %s", r.Run)
+		p.Line("Not finished: run %s", r.Run)
 	}
 	for _, n := range r.Nodes {
 		p.Fact(n.Node, "%s", nodeWords(n))
 	}
+	p.Fact("Downtime:", "%s", r.downtime())
+	return p.String()
+}
+
+// downtime returns how long the clients were interrupted, or "" if that is unknown.
+func (r clusterResult) downtime() string {
+	until := "an API server was ready"
 	switch {
 	case r.DowntimeSeconds == 0:
+		return ""
 	case r.inSet:
-		p.Fact("stopped for", "%.0f s, until all members were seen to serve", r.DowntimeSeconds)
+		until = "all members served"
 	case r.Outcome == string(journal.RolledBack): // the old cluster may not have worked
-		p.Fact("stopped for", "%.0f s, until the rollback had ended", r.DowntimeSeconds)
-	default:
-		p.Fact("stopped for", "%.0f s, until an API server was ready", r.DowntimeSeconds)
+		until = "the rollback had ended"
 	}
-	if r.Outcome == string(journal.Complete) {
-		p.Fact("Kubernetes", "%s", r.Downgrade)
-	}
-	if r.Check != nil {
-		p.Section("Checks")
-		for _, c := range r.Check.Results {
-			p.Fold(fmt.Sprintf("  %-8s %-12s ", c.State, c.Check), "                        ", c.Evidence)
-		}
-	}
-	if r.Outcome != string(journal.Complete) {
-		return p.String()
-	}
-	r.restartOthers(&p)
+	return fmt.Sprintf("%.0f s, until %s", r.DowntimeSeconds, until)
+}
+
+// printRemainingWork adds what a complete restore leaves to the user. Usually, that is nothing.
+func (r clusterResult) printRemainingWork(p *page.Page) {
+	r.restartOthers(p)
 	if len(r.paused) > 0 {
-		p.Section("If you have paused Argo CD or Flux, resume it.")
+		p.Line("If you have paused Argo CD or Flux, resume it.")
 	}
-	r.bringBack(&p)
-	printVersionWarnings(&p, r.versions)
-	printKubelets(&p, r.kubelets, r.Downgrade)
+	r.bringBack(p)
+	printVersionWarnings(p, r.versions)
+	printKubelets(p, r.kubelets, r.Downgrade)
 	if r.Unarchived != "" {
 		p.Section("The snapshot contains no archivers, so the cluster is no longer archived. To install them again:")
 		p.Command(r.command("archive install " + output.Quote(r.Unarchived)))
 	}
-	if r.Downgrade != "" {
-		p.Section("Until you prune this run, you can return to the upgraded cluster:")
-		p.Command(r.command("rollback " + r.Run + " --to-old-data"))
+}
+
+// printRestored adds the end of a complete restore.
+func (r clusterResult) printRestored(p *page.Page) {
+	checks := "(not verified)"
+	if r.Check != nil && r.Check.Err() == nil {
+		checks = fmt.Sprintf("(all %d checks have passed)", len(r.Check.Results))
 	}
-	if !r.onlyEtcd {
-		results.PrintWatch(&p, r.kubectl)
+	p.Line("Restored: run %s %s", r.Run, checks)
+	printOpenChecks(p, r.Check)
+	p.Fact("Kubernetes:", "%s", r.Downgrade)
+	p.Fact("Downtime:", "%s", r.downtime())
+	mayHaveOldData := r.plane == nil || hasOldData(r.plane)
+	if back := wayBackFrom(r.Run, r.Excluded, mayHaveOldData, r.command); back.command != "" {
+		p.Line("If the restore was a mistake, go back to the old data:")
+		p.Command(back.command)
 	}
-	place := "nodes"
-	if r.inSet {
-		place = "claims"
-	}
-	p.Section("The old data is kept on the %s. When everything works, remove it:", place)
+	p.Line("When everything works, remove the old data:")
 	p.Command(r.command("prune " + r.Run))
-	return p.String()
 }
 
 // nodeWords describes the result on a node.

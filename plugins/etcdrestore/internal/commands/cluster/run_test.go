@@ -1,17 +1,19 @@
 package cluster
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/internal/protocol/keydiff"
+	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/proof"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
-// TestResultEndsWithWhatCounts checks the order of the result: the outcome comes before the checks, and
-// the next commands come last.
+// TestResultEndsWithWhatCounts checks the order of the result: the outcome and the way back come last.
 func TestResultEndsWithWhatCounts(t *testing.T) {
 	t.Parallel()
 	report := &proof.Report{Run: "20260102T030405Z-4f2a", Nodes: []string{"cp1", "cp2", "cp3"}, Results: []proof.Result{
@@ -20,16 +22,17 @@ func TestResultEndsWithWhatCounts(t *testing.T) {
 	}}
 	r := clusterResult{
 		Run: report.Run, Outcome: "complete", DowntimeSeconds: 20, Check: report,
-		Nodes:   []recovery.Status{{Node: "cp1", Outcome: "complete"}},
-		command: func(verb string) string { return "kubectl etcd-restore " + verb },
-		change:  func(args string) string { return "kubectl " + args },
-		kubectl: strings.Clone, rejoin: func(name string) string { return "rejoin " + name },
+		Nodes:    []recovery.Status{{Node: "cp1", Outcome: "complete"}},
+		command:  func(verb string) string { return "kubectl etcd-restore " + verb },
+		change:   func(args string) string { return "kubectl " + args },
+		rejoin:   func(name string) string { return "rejoin " + name },
 		Excluded: []string{"cp2", "cp3"}, destroyed: []string{"cp3"},
 	}
 	got := r.Words()
 	kit.Fits(t, got)
-	if checks, restored := strings.Index(got, "HashKV"), strings.Index(got, "Restored: run "+r.Run); restored < 0 || checks < restored {
-		t.Errorf("the result is not above the checks:\n%s", got)
+	_, end, _ := strings.Cut(got, "Restored: run "+r.Run)
+	if rowsOf(end) > 10 || !strings.Contains(end, "rollback "+r.Run+" --to-old-data --exclude-node cp2,cp3\n") {
+		t.Errorf("the last ten rows lack the outcome or the way back:\n%s", got)
 	}
 	if !strings.Contains(got, "\n  rejoin cp2\n") || strings.Contains(got, "delete node cp2") || !strings.Contains(got, "\n  kubectl delete node cp3\n") {
 		t.Errorf("the commands for excluded nodes are missing:\n%s", got)
@@ -43,7 +46,40 @@ func TestResultEndsWithWhatCounts(t *testing.T) {
 		t.Errorf("check says\n%s", page)
 	}
 	report.Results[1].State = proof.Failed
+	if got := r.Words(); !strings.Contains(got, "not verified") || !strings.Contains(got, "Alarms") {
+		t.Errorf("a failed check is hidden:\n%s", got)
+	}
 	if page := (results.CheckReport{Report: report}).Words(); strings.Contains(page, "passed") {
 		t.Errorf("check says of what has failed\n%s", page)
+	}
+}
+
+// TestRunCutsNoWarning adds warnings of each origin until they exceed the screen. The loss has to stay next to the question.
+func TestRunCutsNoWarning(t *testing.T) {
+	t.Parallel()
+	checks := &preflight.Report{}
+	loss := &objectLoss{Summary: keydiff.Summary{With: "etcd", Resources: []keydiff.Counts{{Resource: "configmaps", Remove: 2}}}}
+	r := clusterPlanReport{plan: &recovery.Plan{Checks: map[string]*preflight.Report{"cp1": checks}}, loss: loss, hasOldData: true}
+	var ends []string
+	warning := func() string {
+		end := fmt.Sprintf("end-%d.", len(ends))
+		ends = append(ends, end)
+		return strings.Repeat("word ", 2*len(ends)) + end
+	}
+	for range 12 {
+		text := r.confirmation(strings.Clone).Words()
+		for _, end := range ends {
+			if strings.Count(text, end) != 1 {
+				t.Fatalf("%s is not shown once:\n%s", end, text)
+			}
+		}
+		for _, stake := range []string{"Data loss:", "removes 2 configmaps", "Downtime:", "--to-old-data"} {
+			if _, below, found := strings.Cut(text, stake); !found || rowsOf(below) > screenLines {
+				t.Fatalf("%q is not on the last screen:\n%s", stake, text)
+			}
+		}
+		checks.Results = append(checks.Results, preflight.Result{Severity: preflight.Warning, What: warning(), Hint: warning()})
+		loss.Warnings = append(loss.Warnings, warning())
+		r.plan.Notes = append(r.plan.Notes, warning())
 	}
 }

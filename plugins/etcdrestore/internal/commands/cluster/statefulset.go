@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/runid"
@@ -38,7 +39,7 @@ func (o inSet) plan(ctx context.Context, f *fleet.Fleet, file *snapshot.File, r 
 func (p plannedSet) check(ctx context.Context, _ bool) error { return p.Check(ctx) }
 
 func (p plannedSet) report() clusterPlanReport {
-	return clusterPlanReport{plan: &p.Plan.Plan, set: p.Restore, now: p.Plane.Time, asked: p.Checked, serves: p.Served, onlyEtcd: true}
+	return clusterPlanReport{plan: &p.Plan.Plan, set: p.Restore, now: p.Plane.Time, asked: p.Checked, serves: p.Served, onlyEtcd: true, hasOldData: hasOldData(p.Plane)}
 }
 
 func (p plannedSet) question() string {
@@ -120,8 +121,17 @@ func (inSet) planRejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet, p
 	if err != nil {
 		return nil, err
 	}
-	return &plannedRejoin{plan.ID, setRejoinPlan{plan}, "Delete the pod " + pod + " and let it rejoin?", func() (ending, error) {
+	run := func() (ending, error) {
 		result, err := plan.Run(ctx, f, setOptions(o))
 		return finishSet(ctx, o.ClusterOptions, f, result, err)
-	}}, nil
+	}
+	return &plannedRejoin{id: plan.ID, clusterID: plan.ClusterID, report: setRejoinPlan{plan}, question: "Delete the pod " + pod + " and let it rejoin?", run: run}, nil
+}
+
+func (o inSet) lastRestore(_ context.Context, f *fleet.Fleet) (string, error) {
+	last, err := stateful.Journal(f.Set, "")
+	if err == nil && last.Decision == nil {
+		return "", fmt.Errorf("%w: the last run of %s was a rejoin, so name the restore", journal.ErrNoRun, f.Set)
+	}
+	return last.Name, err
 }

@@ -27,6 +27,18 @@ func setWords(p *page.Page, r *stateful.Restore) {
 	p.Fact("this machine", "does the steps. If it is lost, etcd may stay down until resume or rollback runs on any machine")
 }
 
+// setWarnings returns the guarantees that are weaker than for a control plane, in short.
+func setWarnings(r *stateful.Restore) []string {
+	all := []string{
+		"clients are not stopped, and can write before the members are checked",
+		"if this machine is lost, or the new etcd does not start, etcd stays down until you run resume or rollback",
+	}
+	if r.StatefulSet.Dismantles {
+		all = append(all, "the preStop hook may remove the members: once the pods stop, only rollback --to-old-data brings the old data back")
+	}
+	return all
+}
+
 // setRejoinPlan is the output of a dry run of rejoin for a StatefulSet.
 type setRejoinPlan struct{ *stateful.Rejoin }
 

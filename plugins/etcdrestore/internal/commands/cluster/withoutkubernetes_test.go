@@ -5,19 +5,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 )
-
-// The result of a restore only suggests kubectl if Kubernetes is known to use the etcd.
-func TestResultWithoutKubernetes(t *testing.T) {
-	t.Parallel()
-	for _, onlyEtcd := range []bool{false, true} {
-		r := clusterResult{Outcome: "complete", onlyEtcd: onlyEtcd, command: strings.Clone, kubectl: cli.NewOptions().Kubectl}
-		if text := r.Words(); strings.Contains(text, "kubectl get") == onlyEtcd || !strings.Contains(text, "prune") {
-			t.Errorf("only etcd: %v\n%s", onlyEtcd, text)
-		}
-	}
-}
 
 // TestTextsWithoutKubernetes checks that status and the result of a restore mention API servers only if something shows
 // that Kubernetes uses the etcd.
@@ -43,7 +31,7 @@ func TestTextsWithoutKubernetes(t *testing.T) {
 		plane, o := advise(t, in, topology.Choice{})
 		status := o.newClusterStatus(plane)
 		status.onlyEtcd = withoutKubernetes(plane)
-		result := clusterResult{Outcome: "complete", onlyEtcd: true, plane: plane, command: strings.Clone, kubectl: strings.Clone}
+		result := clusterResult{Outcome: "complete", onlyEtcd: true, plane: plane, command: strings.Clone}
 		if text := status.Words() + result.Words(); strings.Contains(text, "API") != tc.kubernetes {
 			t.Errorf("%s: mentioning an API server should be %v:\n%s", name, tc.kubernetes, text)
 		}

@@ -35,7 +35,7 @@ func LostWords(d *noderestore.Decision) string {
 	if !d.Snapshot.Partial {
 		return lostWrites(d)
 	}
-	const unrecovered = "what the PARTIAL salvage could not recover (see the notes)"
+	const unrecovered = "what the PARTIAL salvage could not recover"
 	if n, known := d.Lost(); known && n == 0 && len(d.Proof.Missing) == 0 {
 		return unrecovered
 	}

@@ -17,7 +17,7 @@ func TestVersionWarnings(t *testing.T) {
 		{Check: "Quota", Severity: preflight.Warning, What: "nearly full"},
 	}}
 	same := func(command string) string { return command }
-	r := clusterResult{Outcome: string(journal.Complete), command: same, kubectl: same}
+	r := clusterResult{Outcome: string(journal.Complete), command: same}
 	r.versions = versionWarnings(&recovery.Plan{Checks: map[string]*preflight.Report{"cp1": report, "cp2": report}})
 	if got := r.Words(); strings.Count(got, "before the upgrade") != 1 || !strings.Contains(got, "--downgrade") || strings.Contains(got, "nearly full") {
 		t.Error(got)

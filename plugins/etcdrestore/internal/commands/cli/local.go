@@ -1,0 +1,149 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/client-go/discovery"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/util/cert"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/progress"
+)
+
+// AnnotationNeverLocal marks commands that never assume --local, because they store the flag, or because it changes what they do.
+const AnnotationNeverLocal = "never-local"
+
+// Machine is the machine on which the user has typed a command.
+type Machine struct {
+	KubernetesDir string
+	IsRoot        bool
+}
+
+// ThisMachine returns the machine of this process.
+func ThisMachine() Machine {
+	return Machine{KubernetesDir: "/etc/kubernetes", IsRoot: os.Geteuid() == 0}
+}
+
+const apiServerCertificate = "pki/apiserver.crt"
+
+// AssumeLocal sets --local if the machine is a control-plane node, and the command has no other way to its cluster.
+func (m Machine) AssumeLocal(cmd *cobra.Command, streams Streams, opts *Options) error {
+	if !lacksNodeFlags(cmd) || !m.isControlPlaneNode() {
+		return nil
+	}
+	opts.controlPlaneNode = &m
+	if !m.IsRoot {
+		return nil
+	}
+	o := &ClusterOptions{Options: opts, Streams: streams}
+	why := m.whyLocal(cmd.Context(), o)
+	if why == "" {
+		return nil
+	}
+	if o.Format == Text {
+		o.Note("using --local: this is a control-plane node, and " + why)
+	}
+	return cmd.Flags().Set("local", "true")
+}
+
+// lacksNodeFlags reports whether a command connects to nodes, and no typed or stored flag says how.
+func lacksNodeFlags(cmd *cobra.Command) bool {
+	flags := cmd.Flags()
+	if _, never := cmd.Annotations[AnnotationNeverLocal]; never || flags.Lookup("ssh") == nil {
+		return false
+	}
+	return !flags.Changed("ssh") && !flags.Changed("local") && !flags.Changed("statefulset")
+}
+
+// isControlPlaneNode also recognizes a node whose manifests were moved aside.
+func (m Machine) isControlPlaneNode() bool {
+	if m.has("manifests/kube-apiserver.yaml") {
+		return true
+	}
+	return m.has(apiServerCertificate) && m.has("kubelet.conf")
+}
+
+func (m Machine) has(file string) bool {
+	_, err := os.Stat(filepath.Join(m.KubernetesDir, file))
+	return err == nil
+}
+
+// whyLocal returns the reason to assume --local, or "" if the user may mean another cluster, or its API server may work.
+func (m Machine) whyLocal(ctx context.Context, o *ClusterOptions) string {
+	config, err := o.RESTConfig()
+	if errors.Is(err, errNoKubeconfig) {
+		return "there is no kubeconfig"
+	}
+	if err == nil && m.belongsTo(config) && isDown(ctx, config) {
+		return "its API server is down"
+	}
+	return ""
+}
+
+// belongsTo reports whether the certificate of this node's API server has the address and the CA of a kubeconfig. The CA alone
+// proves nothing, because clusters can share one. The certificate may have expired.
+func (m Machine) belongsTo(config *rest.Config) bool {
+	chain, err := cert.CertsFromFile(filepath.Join(m.KubernetesDir, apiServerCertificate))
+	if err != nil {
+		return false
+	}
+	server, err := url.Parse(config.Host)
+	if err != nil || chain[0].VerifyHostname(server.Hostname()) != nil {
+		return false
+	}
+	authorities, err := cert.ParseCertsPEM(trustedCAs(config))
+	if err != nil {
+		return false
+	}
+	for _, ca := range authorities {
+		if chain[0].CheckSignatureFrom(ca) == nil {
+			return true
+		}
+	}
+	return false
+}
+
+// trustedCAs returns the CA certificates of a kubeconfig as PEM, or nil.
+func trustedCAs(config *rest.Config) []byte {
+	if len(config.CAData) > 0 || config.CAFile == "" {
+		return config.CAData
+	}
+	certificates, _ := os.ReadFile(config.CAFile) // the first request reports an unreadable file
+	return certificates
+}
+
+// isDown reports whether an API server does not answer, or cannot reach etcd. Other requests may be answered from its cache.
+func isDown(ctx context.Context, config *rest.Config) bool {
+	client, err := discovery.NewDiscoveryClientForConfig(config)
+	if err != nil {
+		return false
+	}
+	_, err = AskServer(ctx, config.Host, client.RESTClient().Get().AbsPath("/readyz/etcd").DoRaw)
+	if answer, is := errors.AsType[*apierrors.StatusError](err); is {
+		return answer.Status().Code >= http.StatusInternalServerError
+	}
+	return err != nil && !errors.Is(err, ErrProxy)
+}
+
+// SuggestLocal prints the user's command with --local, if it has failed to get helper pods on a control-plane node.
+func SuggestLocal(ctx context.Context, streams Streams, o *Options) {
+	forScript := o.Format != Text || o.Progress == progress.JSON
+	if o.controlPlaneNode == nil || !o.podsFailed || forScript {
+		return
+	}
+	line := o.Program + hint.TargetOf(ctx).Line + " --local"
+	if !o.controlPlaneNode.IsRoot {
+		line = "sudo " + line
+	}
+	fmt.Fprintf(streams.ErrOut, "This machine is a control-plane node. If you mean its cluster, run:\n  %s\n", output.Clean(line))
+}

@@ -1,0 +1,138 @@
+package cluster
+
+import (
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+)
+
+// confirmation is what recover, run, rollback and rejoin show before their question.
+type confirmation struct {
+	headline string
+	action   string
+	restores string   // the objects that come back
+	loss     []string // each begins a line
+	warnings []string // further lines of a warning are commands
+	downtime string
+	wayBack  wayBack
+	risks    []string
+	notes    []string
+}
+
+// wayBack says how the user can undo a change.
+type wayBack struct {
+	text    string
+	command string // "" if there is none
+}
+
+// screenLines leaves two of 24 lines for the question.
+const screenLines = 22
+
+// warn adds the warnings that are neither empty nor known.
+func (c *confirmation) warn(texts ...string) {
+	for _, text := range texts {
+		if text != "" && !slices.Contains(c.warnings, text) {
+			c.warnings = append(c.warnings, text)
+		}
+	}
+}
+
+// paragraph is a part of a confirmation.
+type paragraph struct {
+	text  string
+	limit int // of its lines, if the confirmation is shortened
+}
+
+func (c confirmation) paragraphs() []paragraph {
+	spare := 2
+	if len(c.warnings) > 0 { // the risks have to fit below them
+		spare = 0
+	}
+	var headline, back page.Page
+	headline.Fold("", "  ", c.headline)
+	if c.wayBack.command != "" {
+		back.Command("  " + c.wayBack.command)
+	}
+	all := []paragraph{
+		{headline.String(), 3 + spare/2},
+		{labeled("Action:", c.action), 3},
+		{labeled("Restores:", c.restores), 2},
+		{labeled("Data loss:", c.loss...), 4 + spare},
+		{c.warningText(), 5},
+		{labeled("Downtime:", c.downtime), 2},
+		{labeled("Rollback:", c.wayBack.text), 2},
+		{back.String(), 1},
+		{labeled("Risk:", strings.Join(c.risks, ", ")), 1},
+	}
+	for _, note := range c.notes {
+		all = append(all, paragraph{labeled("Note:", note), 3})
+	}
+	return all
+}
+
+// labeled returns the lines for a label and its texts, or "" if all are empty.
+func labeled(label string, texts ...string) string {
+	var p page.Page
+	for _, text := range texts {
+		p.Fact(label, "%s", text)
+		label = ""
+	}
+	return p.String()
+}
+
+func (c confirmation) warningText() string {
+	var p page.Page
+	for _, warning := range c.warnings {
+		text, commands, _ := strings.Cut(warning, "\n")
+		p.Fact("Warning:", "%s", text)
+		for command := range strings.Lines(commands) {
+			p.Command("  " + strings.TrimSpace(command))
+		}
+	}
+	return p.String()
+}
+
+// Words returns the whole confirmation. If it exceeds a screen, the warnings come first, so that the loss stays next to the question.
+func (c confirmation) Words() string {
+	text := c.joined()
+	if rowsOf(text) <= screenLines || len(c.warnings) == 0 {
+		return text
+	}
+	warnings := c.warningText()
+	c.warnings = []string{"read the " + page.Count(len(c.warnings), "warning") + " above"}
+	return warnings + c.joined()
+}
+
+func (c confirmation) joined() string {
+	var text strings.Builder
+	for _, p := range c.paragraphs() {
+		text.WriteString(p.text)
+	}
+	return text.String()
+}
+
+// rowsOf returns how many rows a text takes on a terminal, which wraps long commands.
+func rowsOf(text string) (rows int) {
+	for line := range strings.Lines(text) {
+		width := utf8.RuneCountInString(strings.TrimSuffix(line, "\n"))
+		rows += max(1, (width+page.Columns-1)/page.Columns)
+	}
+	return rows
+}
+
+// shortened returns at most one screen.
+func (c confirmation) shortened() string {
+	var shown []string
+	for _, p := range c.paragraphs() {
+		lines := slices.Collect(strings.Lines(p.text))
+		room := screenLines - 1 - len(shown)
+		shown = append(shown, lines[:min(len(lines), p.limit, room)]...)
+	}
+	text := strings.Join(shown, "")
+	if text == c.joined() {
+		return text
+	}
+	return text + "This is shortened; --dry-run -o yaml shows everything.\n"
+}

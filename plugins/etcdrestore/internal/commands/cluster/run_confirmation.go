@@ -1,0 +1,91 @@
+package cluster
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/keydiff"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
+)
+
+// confirmation describes a restore before its question. command adds the program and its connection flags to a command.
+func (r clusterPlanReport) confirmation(command func(string) string) confirmation {
+	plan := r.plan
+	snapshot := plan.Decision.Snapshot
+	action := "restore the state"
+	if r.serves {
+		action = "take a working etcd back to its state"
+	}
+	c := confirmation{
+		headline: fmt.Sprintf("Restore of %s on %s: run %s", snapshot.Path, english.List(plan.Names()), plan.ID()),
+		action:   fmt.Sprintf("%s of %s (%s ago)", action, dateOf(snapshot.Taken), english.Period(r.now.Sub(snapshot.Taken))),
+		loss:     []string{r.lost()},
+		downtime: r.downtime(),
+		wayBack:  wayBackFrom(plan.ID(), plan.Excluded, r.hasOldData, command),
+	}
+	if r.stored {
+		c.loss = append(c.loss, "and all writes since this plan was made")
+	}
+	r.loss.addTo(&c)
+	c.warn(r.warnings()...)
+	return c
+}
+
+// addTo adds what a restore does to the objects. l may be nil.
+func (l *objectLoss) addTo(c *confirmation) {
+	if l == nil {
+		return
+	}
+	if l.With == "" {
+		c.loss = append(c.loss, "which objects change is unknown: "+l.Unknown)
+		return
+	}
+	c.restores = l.counted(func(n keydiff.Counts) int { return n.Restore })
+	c.loss = append(c.loss,
+		page.Prefixed("removes ", l.namespaces()),
+		page.Prefixed("removes ", l.counted(func(n keydiff.Counts) int { return n.Remove })),
+		page.Prefixed("reverts ", l.counted(func(n keydiff.Counts) int { return n.Change })),
+		page.Prefixed("the comparison of the objects is incomplete: ", l.Unknown),
+	)
+	c.warn(l.Warnings...)
+}
+
+// warnings returns all that the user has to know besides the loss and the downtime. Some of the texts may be empty.
+func (r clusterPlanReport) warnings() []string {
+	plan := r.plan
+	all := []string{page.Prefixed("Kubernetes ", r.version())}
+	if gone := plan.Decision.Destroyed; len(gone) > 0 {
+		all = append(all, "you have confirmed that "+english.List(gone)+" will never start with the old data: power a machine on only to rejoin, one at a time")
+	}
+	for _, w := range checkWarnings(plan) {
+		all = append(all, strings.Join(w.nodes, ", ")+": "+w.Check+": "+strings.ReplaceAll(w.What, "\n", " ")+page.Prefixed("\nhint: ", w.Hint))
+	}
+	for _, name := range plan.Names() {
+		part := plan.Nodes[name]
+		all = append(all, page.Prefixed(name+": ", results.ForeignWords(&part)))
+	}
+	if r.set != nil {
+		all = append(all, setWarnings(r.set)...)
+	}
+	return append(all, plan.Notes...)
+}
+
+// wayBackFrom returns the way back from a restore.
+func wayBackFrom(run string, excluded []string, hasOldData bool, command func(string) string) wayBack {
+	if !hasOldData {
+		return wayBack{text: "none, because no member's data could be read; the remaining files are kept"}
+	}
+	return wayBack{
+		text:    "the old data is kept; if it can be read, return to it with:",
+		command: command("rollback " + run + " --to-old-data" + listFlag("exclude-node", excluded)),
+	}
+}
+
+// hasOldData reports whether any member has data that can be read, or that its etcd locks.
+func hasOldData(plane *topology.ControlPlane) bool {
+	return slices.ContainsFunc(plane.Nodes, func(n topology.Node) bool { return n.Report != nil && (n.Report.Revision() > 0 || n.Report.Data.InUse) })
+}

@@ -1,0 +1,58 @@
+package cluster
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/etcd-restore/etcd-restore/pkg/preflight"
+	"github.com/etcd-restore/etcd-restore/pkg/recovery"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+)
+
+// checkWarning is a warning of a preflight check, with the nodes that report it.
+type checkWarning struct {
+	preflight.Result
+	nodes []string
+}
+
+// checkWarnings returns the warnings of all nodes, each one once.
+func checkWarnings(plan *recovery.Plan) (all []checkWarning) {
+	for _, node := range slices.Sorted(maps.Keys(plan.Checks)) {
+		if plan.Checks[node] == nil {
+			continue
+		}
+		for _, r := range plan.Checks[node].Results {
+			if r.Severity != preflight.Warning {
+				continue
+			}
+			at := slices.IndexFunc(all, func(w checkWarning) bool { return w.What == r.What })
+			if at < 0 {
+				all = append(all, checkWarning{r, []string{node}})
+			} else {
+				all[at].nodes = append(all[at].nodes, node)
+			}
+		}
+	}
+	return all
+}
+
+// versionWarnings returns the warnings about the snapshot's version of Kubernetes. They still apply after the restore.
+func versionWarnings(plan *recovery.Plan) (all []preflight.Result) {
+	for _, w := range checkWarnings(plan) {
+		if w.Check == "KubernetesVersion" {
+			all = append(all, w.Result)
+		}
+	}
+	return all
+}
+
+// printVersionWarnings adds the warnings to the result of a restore.
+func printVersionWarnings(p *page.Page, warnings []preflight.Result) {
+	if len(warnings) > 0 {
+		p.Section("The snapshot is from another version of Kubernetes")
+	}
+	for _, w := range warnings {
+		p.Fact("warning", "%s", w.What)
+		p.Fact("hint", "%s", w.Hint)
+	}
+}
