@@ -81,7 +81,6 @@ func TestUsageErrors(t *testing.T) {
 		"unknown source":       {[]string{"node", "save", "f", "--from", "heaven"}, "live or data-dir", "--help"},
 		"unknown tail":         {[]string{"node", "save", "f", "--tail", "cut"}, "include or committed", "--help"},
 		"tail of a live one":   {[]string{"node", "save", "f", "--from", "live", "--tail", "include"}, "for a salvage", "--help"},
-		"a salvage by force":   {[]string{"node", "save", "f", "--from", "data-dir", "--force"}, "replaces no file", "--help"},
 		"too many runs":        {[]string{"node", "runs", "a", "b"}, "one RUN expected", "--help"},
 		"save into a folder":   {[]string{"node", "save", "."}, "", ""},
 		"run that never was":   {[]string{"node", "runs", "x", "--rootfs", t.TempDir()}, "no such run", "node runs"},

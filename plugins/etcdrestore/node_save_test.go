@@ -123,11 +123,25 @@ func testSave(t *testing.T, n *nodetest.Node, c *etcdtest.Cluster, revision int6
 	}
 	requireNothing(t, filepath.Dir(none))
 
+	packed := file("packed.db.gz")
+	savePacked := func() {
+		t.Helper()
+		readSaved(t, run(t, "node", "save", packed, "--rootfs", n.Root, "--force", "-o", "json"))
+		verify(t, packed, revision)
+		if data, _ := os.ReadFile(packed); !strings.HasPrefix(string(data), "\x1f\x8b") {
+			t.Errorf("%s is not compressed", packed)
+		}
+		if left, _ := os.ReadDir(filepath.Dir(packed)); len(left) != 1 {
+			t.Errorf("left: %v", left)
+		}
+	}
+	savePacked()
 	c.Kill(t)
+	savePacked()
 	if got := run(t, "node", "save", none, "--rootfs", n.Root, "--from", "live"); got.code != 1 || !strings.Contains(got.err, "unreachable") {
 		t.Errorf("live, of a dead member: %+v", got)
 	}
-	if got := run(t, "node", "save", live, "--rootfs", n.Root, "--force"); got.code == 0 || !strings.Contains(got.err, "replaces no file") {
+	if got := run(t, "node", "save", live, "--rootfs", n.Root, "--force"); got.code != 0 || !strings.Contains(got.out, "saved at "+live+"\n") {
 		t.Errorf("salvage over a file: %+v", got)
 	}
 	verify(t, live, revision)

@@ -1,15 +1,13 @@
 package snapshotx
 
 import (
-	"compress/gzip"
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
 	"time"
 
-	"github.com/klauspost/compress/zstd"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
@@ -21,6 +19,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/savefile"
 )
 
 // NewCmdSave returns the command "save".
@@ -106,7 +105,7 @@ type SaveOptions struct {
 
 // AddFlags adds the flags to fs.
 func (o *SaveOptions) AddFlags(fs *pflag.FlagSet) {
-	fs.BoolVar(&o.Force, "force", false, "replace FILE if it exists")
+	fs.BoolVar(&o.Force, "force", false, "replace FILE if it exists, after the new snapshot is verified")
 	fs.StringVar(&o.From, "from", "", "take the snapshot from a `FILE` or from an archive, URL[@MOMENT], instead of a member")
 	o.BumpRevision.addFlags(fs, &o.MarkCompacted)
 	fs.BoolVar(&o.SkipHashCheck, "skip-hash-check", false, "with --from: accept a file without SHA-256, or with a wrong one, after checking every page")
@@ -162,9 +161,9 @@ func (o *SaveOptions) Run(ctx context.Context) error {
 	reporter := o.Reporter(o.streams)
 	defer reporter.Finish()
 	options := etcdclient.StreamOptions{StallTimeout: o.StallTimeout, Progress: reporter}
+	start := time.Now()
 	if o.raises() {
-		start := time.Now()
-		saved, err := o.create(ctx, source{name: member.Endpoint, write: func(w *newfile.File) error {
+		saved, err := o.create(ctx, source{name: member.Endpoint, size: member.DBSize, write: func(w *newfile.File) error {
 			_, err := client.Snapshot(ctx, member.Endpoint, w, options)
 			return err
 		}}, reporter)
@@ -177,55 +176,37 @@ func (o *SaveOptions) Run(ctx context.Context) error {
 		_, err := client.Snapshot(ctx, member.Endpoint, pipe{o.streams.Out}, options)
 		return err
 	}
-	var status *snapshot.Status
-	saved, err := client.Save(ctx, member.Endpoint, o.File, etcdclient.SaveOptions{
-		StreamOptions: options,
-		Force:         o.Force,
-		Compress:      o.compressor(),
-		Inspect: func(ctx context.Context, file string) (err error) {
-			status, err = readStatus(ctx, file)
-			return err
-		},
-	})
+	file, err := o.target().Create()
+	if err != nil {
+		return err
+	}
+	defer file.Discard()
+	received, err := client.Snapshot(ctx, member.Endpoint, file, options)
+	if err != nil {
+		return err
+	}
+	written, err := file.Commit(ctx)
 	if err != nil {
 		return err
 	}
 	reporter.Finish() // so that the result is printed below it
-	for _, w := range status.Auth.Warnings() {
+	for _, w := range written.Auth.Warnings() {
 		fmt.Fprintf(o.streams.ErrOut, "warning: %s\n", w)
 		assured.Warnings = append(assured.Warnings, w)
 	}
-	return printDone(o.Options, o.streams, "saved "+saved.Path, saveReport{newSavedFile(saved.Path, saved.SHA256, status), saved.Took, member, why, assured}.result())
+	saved := newSavedFile(o.File, hex.EncodeToString(received.SHA256[:]), written.Status)
+	return printDone(o.Options, o.streams, "saved "+o.File, saveReport{saved, time.Since(start), member, why, assured}.result())
 }
 
 // stdout as a file name means standard output.
 const stdout = "-"
 
-// compressor returns the compression for the extension of the file name, or nil for none.
-func (o *SaveOptions) compressor() func(io.Writer) (io.WriteCloser, error) {
-	switch filepath.Ext(o.File) {
-	case ".zst":
-		return func(w io.Writer) (io.WriteCloser, error) { return zstd.NewWriter(w) }
-	case ".gz":
-		return func(w io.Writer) (io.WriteCloser, error) { return gzip.NewWriter(w), nil }
-	}
-	return nil
-}
+func (o *SaveOptions) target() savefile.Target { return savefile.Target{Path: o.File, Force: o.Force} }
 
 // pipe is a destination for a snapshot that is not a file, and does not need the expected size.
 type pipe struct{ io.Writer }
 
 func (pipe) Begin(int64) error { return nil }
-
-// readStatus reads the status that save prints. It computes no SHA-256, because that is already known.
-func readStatus(ctx context.Context, file string) (*snapshot.Status, error) {
-	f, err := snapshot.Open(file)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	return f.ReadStatus(ctx, snapshot.StatusOptions{})
-}
 
 // noAnswer returns a warning for each member that did not answer, because it may have a higher revision.
 func noAnswer(members []etcdclient.MemberStatus) (warnings []string) {

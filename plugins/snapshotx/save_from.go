@@ -16,7 +16,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/progress"
 )
@@ -24,8 +23,8 @@ import (
 // saveFrom writes a snapshot file, or a state from an archive, to a new file.
 func (o *SaveOptions) saveFrom(ctx context.Context) error {
 	if o.File != stdout {
-		if err := newfile.Check(o.File, o.Force); err != nil {
-			return output.WithHint(err, "give another name, or replace it with: --force")
+		if err := o.target().Check(o.From); err != nil {
+			return err
 		}
 	}
 	reporter := o.Reporter(o.streams)
@@ -33,13 +32,12 @@ func (o *SaveOptions) saveFrom(ctx context.Context) error {
 	if url, moment, ok := archiveinput.Named(o.From); ok {
 		return o.saveArchived(ctx, url, moment, reporter)
 	}
-	if old, err := os.Stat(o.From); err == nil {
-		if now, err := os.Stat(o.File); err == nil && os.SameFile(old, now) {
-			return exitcode.Usage(output.WithHint(fmt.Errorf("%s would replace the snapshot that it is made from", o.File), "give another name, because the file of --from is never changed"))
-		}
-	}
 	name := (&Input{File: o.From}).name()
-	saved, err := o.create(ctx, source{name: name, write: func(w *newfile.File) error { return o.copyFile(ctx, name, w, reporter) }}, reporter)
+	from := source{name: name, write: func(w *newfile.File) error { return o.copyFile(ctx, name, w, reporter) }}
+	if info, err := os.Stat(o.From); err == nil {
+		from.size = info.Size()
+	}
+	saved, err := o.create(ctx, from, reporter)
 	if err != nil || o.File == stdout {
 		return err
 	}
@@ -152,6 +150,7 @@ func archivedResult(saved savedFile, url string, s archive.State) output.Result 
 // source is a snapshot that create saves.
 type source struct {
 	name  string
+	size  int64                     // its least size in bytes; 0: not known
 	seen  []revision.Evidence       // known revisions of its cluster
 	write func(*newfile.File) error // writes its database to an empty file
 }
@@ -160,59 +159,58 @@ func (o *SaveOptions) raises() bool {
 	return chooses(o.BumpRevision.bump().Mode) || o.BumpRevision.By > 0
 }
 
-// create writes a snapshot to FILE, raises its revision if the flags say so, and writes its SHA-256. If FILE is
-// compressed or standard output, create needs a temporary file, because the database changes while it is written.
+// create writes a snapshot to FILE, raises its revision if the flags say so, and writes its SHA-256.
 func (o *SaveOptions) create(ctx context.Context, from source, p *progress.Reporter) (savedFile, error) {
-	compress := o.compressor()
-	direct := compress == nil && o.File != stdout
-	place := o.File
-	if !direct {
-		place = filepath.Join(os.TempDir(), "etcd-snapshot.db")
+	defer p.Finish() // so that the result is printed below it
+	if o.File == stdout {
+		return savedFile{}, o.createOnStdout(ctx, from, p)
 	}
-	db, err := newfile.Create(place)
+	file, err := o.target().Create()
 	if err != nil {
 		return savedFile{}, err
 	}
-	defer db.Discard()
-	saved, err := o.fill(ctx, db, from, p)
-	p.Finish() // so that the result is printed below it
-	switch {
-	case !direct && (errors.Is(err, newfile.ErrNoSpace) || errors.Is(err, restore.ErrSpace)):
-		return savedFile{}, output.WithHint(err, "set TMPDIR to a directory with enough space for the whole snapshot")
-	case err != nil:
+	defer file.Discard()
+	if err := file.Begin(from.size); err != nil {
 		return savedFile{}, err
-	case direct:
-		return saved, o.publish(ctx, db)
+	}
+	sum, err := o.fill(ctx, file.Draft(), from, p)
+	if err != nil {
+		return savedFile{}, err
+	}
+	written, err := file.Commit(ctx)
+	if err != nil {
+		return savedFile{}, err
+	}
+	return newSavedFile(o.File, sum, written.Status), nil
+}
+
+// createOnStdout needs a temporary file, because the database changes while it is written.
+func (o *SaveOptions) createOnStdout(ctx context.Context, from source, p *progress.Reporter) error {
+	db, err := newfile.Create(filepath.Join(os.TempDir(), "etcd-snapshot.db"))
+	if err != nil {
+		return err
+	}
+	defer db.Discard()
+	_, err = o.fill(ctx, db, from, p)
+	if errors.Is(err, newfile.ErrNoSpace) || errors.Is(err, restore.ErrSpace) {
+		return output.WithHint(err, "set TMPDIR to a directory with enough space for the whole snapshot")
+	}
+	if err != nil {
+		return err
 	}
 	in, err := os.Open(db.Part())
 	if err != nil {
-		return savedFile{}, err
+		return err
 	}
 	defer in.Close()
-	if o.File == stdout {
-		_, err = io.Copy(o.streams.Out, snapshot.Interruptible(ctx, in))
-		return savedFile{}, err
-	}
-	packed, err := newfile.Create(o.File)
-	if err != nil {
-		return savedFile{}, err
-	}
-	defer packed.Discard()
-	enc, err := compress(packed)
-	if err != nil {
-		return savedFile{}, err
-	}
-	_, err = io.Copy(enc, snapshot.Interruptible(ctx, in))
-	if err := errors.Join(err, enc.Close()); err != nil {
-		return savedFile{}, err
-	}
-	return saved, o.publish(ctx, packed)
+	_, err = io.Copy(o.streams.Out, snapshot.Interruptible(ctx, in))
+	return err
 }
 
-// fill writes the complete snapshot to db.
-func (o *SaveOptions) fill(ctx context.Context, db *newfile.File, from source, p *progress.Reporter) (savedFile, error) {
+// fill writes the complete snapshot to db, and returns the SHA-256 of its database.
+func (o *SaveOptions) fill(ctx context.Context, db *newfile.File, from source, p *progress.Reporter) (string, error) {
 	if err := from.write(db); err != nil {
-		return savedFile{}, db.Explain(err)
+		return "", db.Explain(err)
 	}
 	bump := o.BumpRevision.bump()
 	made, raised, err := restore.Raise(ctx, db.OS(), restore.Config{Path: from.name, Bump: bump, MarkCompacted: o.raises(), Seen: from.seen})
@@ -220,27 +218,9 @@ func (o *SaveOptions) fill(ctx context.Context, db *newfile.File, from source, p
 		fmt.Fprintln(o.streams.ErrOut, "note: the lock of an unfinished restore is not copied: authentication is disabled, and the user root is removed")
 	}
 	if err != nil {
-		return savedFile{}, db.Explain(err)
+		return "", db.Explain(err)
 	}
 	p.Finish() // so that the warning is printed below it
 	printWarning(o.streams, digitsWarning(bump.Mode, made.Kubernetes, raised.Proof))
-	if o.File == stdout {
-		return savedFile{}, nil
-	}
-	status, err := readStatus(ctx, db.Part())
-	if err != nil {
-		return savedFile{}, err
-	}
-	return newSavedFile(o.File, made.SHA256, status), nil
-}
-
-// publish syncs the file and gives it its name.
-func (o *SaveOptions) publish(ctx context.Context, file *newfile.File) error {
-	if err := file.Sync(); err != nil {
-		return err
-	}
-	if err := ctx.Err(); err != nil { // after this, the file exists
-		return err
-	}
-	return output.WithHint(file.Publish(o.Force), "give another name, or replace it with: --force")
+	return made.SHA256, nil
 }

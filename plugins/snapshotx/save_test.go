@@ -222,6 +222,30 @@ func TestSaveToAFullDisk(t *testing.T) {
 	}
 }
 
+// TestSaveNeedsRoomOnce checks that either the directory or TMPDIR may be too small for the uncompressed snapshot.
+func TestSaveNeedsRoomOnce(t *testing.T) {
+	need.Root(t)
+	endpoint := startMember(t, etcdtest.Config{Version: etcdtest.V37}).Endpoints()[0]
+	large := t.TempDir()
+	small := t.TempDir()
+	linux.Mount(t, "tmpfs", small, "tmpfs", 0, "size=32k")
+	defer func() { kit.Must(t, syscall.Unmount(small, 0)) }()
+	for dir, temp := range map[string]string{large: small, small: large} {
+		t.Setenv("TMPDIR", temp)
+		for _, name := range []string{"s.db.gz", "s.db.zst"} {
+			for _, flags := range [][]string{nil, {"--bump-revision=auto"}} {
+				file := filepath.Join(dir, name)
+				if got := run(t, append([]string{"save", file, "--endpoints", endpoint}, flags...)...); got.code != 0 {
+					t.Fatalf("%s %v: %+v", file, flags, got)
+				}
+				kit.Must(t, os.Remove(file))
+			}
+		}
+		hasFiles(t, dir)
+		hasFiles(t, temp)
+	}
+}
+
 // TestSaveElsewhere writes to standard output, and compressed files. If it succeeds, nothing is printed.
 func TestSaveElsewhere(t *testing.T) {
 	t.Parallel()

@@ -141,6 +141,7 @@ func Table() []Row {
 		progress     = "plugins/internal/progress"
 		command      = "plugins/internal/command"
 		buildinfo    = "plugins/internal/buildinfo"
+		savefile     = "plugins/internal/savefile"
 		snapshotx    = "plugins/snapshotx"
 		etcdrest     = "plugins/etcdrestore"
 		page         = "plugins/etcdrestore/internal/commands/page"
@@ -341,13 +342,16 @@ func Table() []Row {
 		}, silent()},
 		{statefulset, []string{apilink, delivery, shellword, archpods, archstatus, etcdclient, logerror, podexec, podmember, podspec, runstate, journal, preflight, revision, topology, transport}, silent()},
 
+		// The file of each save command.
+		{savefile, []string{newfile, snapshot}, library()},
+
 		// The procedures of a workstation.
 		{fleet, []string{
-			absence, nodepath, scratch, blocks, "internal/protocol/spread",
+			absence, nodepath, savefile, scratch, blocks, "internal/protocol/spread",
 			english, follow, nodeapi, runstate, evidence, journal, jsonfield, newfile, node, rebuild, noderejoin, noderest, proof, recovery,
 			topology, transport, helperpod, sweep, workflow, statefulset,
 		}, silent()},
-		{procedures + "/save", []string{history, nodepath, fleet, nodeapi, salvage, snapshot, topology, transport}, silent()},
+		{procedures + "/save", []string{history, nodepath, fleet, nodeapi, salvage, savefile, snapshot, topology, transport}, silent()},
 		{procedures + "/restore", []string{spread, nodepath, nodeapi, transport, fleet, journal, preflight, recovery, restore, snapshot, topology}, silent()},
 		{procedures + "/remedy", []string{effect, english, history, nodepath, nodeapi, fleet, procedures + "/restore", procedures + "/save", datadir, jsonfield, preflight, salvage, snapshot, topology, transport}, silent()},
 		{procedures + "/olddata", []string{
@@ -394,7 +398,7 @@ func Table() []Row {
 		{archiveinput, []string{filemode, jobid, nodepath, scratch, bucket, archive, archstatus, newfile, iostreams, exitcode, output}, tree()},
 		{snapshotx, []string{
 			disk, growth, bucket, archive, archiver, archstatus, archiveinput, jsonfield, durable, schema, membership, newfile, revision, keyspace, snapshot, datadir, evidence, restore, salvage, etcdclient,
-			iostreams, exitcode, output, progress, command, buildinfo, secret,
+			iostreams, exitcode, output, progress, command, buildinfo, savefile, secret,
 		}, tree()},
 		{"cmd/etcdctl-snapshot-x", []string{snapshotx}, tree()},
 		{page, []string{output}, printing()},
@@ -412,14 +416,14 @@ func Table() []Row {
 			transport, helperpod, cli, page, results, archiveinput, command, exitcode, output,
 		}, printing()},
 		{"plugins/etcdrestore/internal/commands/cluster", []string{
-			absence, effect, keydiff, kubelist, nodepath,
+			absence, effect, keydiff, kubelist, nodepath, savefile,
 			archivejobs, archivers, english, fleet, procedures + "/olddata", procedures + "/ready", procedures + "/rebuild", procedures + "/rejoin", procedures + "/restore", procedures + "/save", nodeapi,
 			runstate, runsettings, archive, archpods, journal, jsonfield, kubeadm, kubediff, kubeobject, newfile, node, rebuild, noderejoin,
 			noderest, preflight, proof, recovery, snapshot, topology, transport, helperpod, ssh, cli, display, page, results, archiveinput, command,
 			exitcode, iostreams, output, procedures + "/stateful", statefulset, procedures + "/remedy", prompt, scratch, workflow,
 		}, printing()},
 		{"plugins/etcdrestore/internal/commands/node", []string{
-			absence, keydiff, cri, evidence, kubelet, symlinks, scratch, blocks, kubeobject, procedures + "/restore",
+			absence, keydiff, cri, evidence, kubelet, symlinks, savefile, scratch, blocks, kubeobject, procedures + "/restore",
 			english, procedures + "/save", nodeapi, runstate, runsettings, agentpod, archstatus, datadir, etcdclient, journal, jsonfield, kubeadm, newfile, node,
 			nodeprune, rebuild, noderejoin, noderest, preflight, proof, salvage, snapshot, staticpod, topology, transport, detached, store, sweep,
 			workflow, cli, display, page, results, command, exitcode, output, podmember, nodevolume,

@@ -26,7 +26,7 @@ func (s *setScene) testHelperImage(t *testing.T) {
 	s.image = nil
 	requireText(t, s.try(t, "status").Stderr, "--helper-image IMAGE")
 	s.image = []string{"--helper-image", etcdset.Scripts.Image()}
-	s.paste(t, s.must(t, "save", setSnapshot).Stdout, " plan ", "")
+	s.paste(t, s.must(t, "save", setSnapshot).Stdout, " restore "+setSnapshot, " --dry-run")
 	s.requireNoWorkPods(t)
 }
 

@@ -107,13 +107,22 @@ func (c Client) Import(ctx context.Context, f transport.File) (transport.File, e
 
 // ExportRequest names a snapshot that Save has made, and a new file on the same node.
 type ExportRequest struct {
-	File LentFile
-	To   string
+	File       LentFile
+	To         string // compressed if it ends in .gz or .zst
+	Force      bool   // replace an existing file
+	Unverified bool   // the snapshot's own SHA-256 was not checked
 }
 
-// Export copies the snapshot to the file, and returns its hash as in etcdutl snapshot status. It replaces no file.
-func (c Client) Export(ctx context.Context, r ExportRequest) (uint32, error) {
-	return askSnapshot[uint32](ctx, c, SnapshotExport, r)
+// Exported describes the file that Export has written.
+type Exported struct {
+	Hash   uint32 // as in etcdutl snapshot status
+	Size   int64  // of the file, in bytes
+	SHA256 string // of the whole file
+}
+
+// Export copies the snapshot to the file.
+func (c Client) Export(ctx context.Context, r ExportRequest) (Exported, error) {
+	return askSnapshot[Exported](ctx, c, SnapshotExport, r)
 }
 
 // CompareRequest has the checksums of an earlier download, and the name of a snapshot that Save has made.

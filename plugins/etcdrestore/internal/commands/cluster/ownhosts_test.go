@@ -196,7 +196,7 @@ func TestSaveWithoutEtcdHosts(t *testing.T) {
 		in.Answers[len(in.Answers)-1].Report.Health = topology.Health{Serves: true, Revision: 48211}
 		plane, _ := advise(t, in, topology.Choice{})
 		o := &SaveOptions{ClusterOptions: cli.ClusterOptions{Options: cli.NewOptions()}}
-		if next := targetOf(&o.ClusterOptions).afterSave(plane, "a.db"); state == topology.StateExternal && !strings.HasSuffix(next, " plan a.db --ssh root@10.0.0.1") {
+		if next := targetOf(&o.ClusterOptions).afterSave(plane, "a.db"); state == topology.StateExternal && !strings.HasSuffix(next, " restore a.db --ssh root@10.0.0.1") {
 			t.Errorf("%s: the next command is %s", situation, next)
 		}
 		source, err := save.NewPlan(fleettest.New(), plane, o.request())

@@ -51,7 +51,7 @@ func TestWhoseSHA256(t *testing.T) {
 	file, db := strings.Repeat("f1", 32), strings.Repeat("db", 32)
 	decision := noderestore.Decision{Snapshot: noderestore.Snapshot{Path: "snap.db", SHA256: db}}
 	for name, tc := range map[string]struct{ page, want string }{
-		"save":      {clusterSavedReport{FileSHA256: file, Saved: results.SavedReport{Saved: nodeapi.Saved{SHA256: db}}}.Words(), "  file sha256   " + file + "\n  db sha256     " + db + "\n"},
+		"save":      {clusterSavedReport{FileSHA256: file, Saved: results.SavedReport{Saved: nodeapi.Saved{SHA256: db}}}.Words(), "  file sha256   " + file + "\n"},
 		"node save": {results.SavedReport{Saved: nodeapi.Saved{SHA256: db}}.Words(), "  db sha256     " + db + "\n"},
 		"plan":      {clusterPlanReport{plan: &recovery.Plan{Decision: decision}}.Words(), "db sha256 dbdbdbdbdbdb\n"},
 	} {

@@ -18,7 +18,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/internal/base/runid"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
-	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
@@ -29,6 +28,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/savefile"
 )
 
 // NewCmdSave returns the command "save".
@@ -54,12 +54,17 @@ A damaged database is repaired from its remaining pages, the log, and an older
 snapshot if you give one with --base. A loss needs --allow-data-loss.
 
 The file is checked with its SHA-256, and appears only when it is complete. It
-contains the secrets of the cluster. Only you can read it. Without a quorum, the
-node keeps a copy, so that run need not upload it; run and cleanup remove it.
+contains the secrets of the cluster. Only you can read it. It is compressed if
+its name ends in .zst or .gz. Otherwise, without a quorum, the node keeps a
+copy, so that run need not upload it; run and cleanup remove it.
 
 ` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
 		Example: `  # With the API server up
   kubectl etcd-restore save
+
+  # From cron: compressed, and silent unless something is wrong
+  kubectl etcd-restore save /backup/etcd.db.gz --force \
+    --progress none >/dev/null
 
   # With the API server down: over ssh
   kubectl etcd-restore save snapshot.db \
@@ -85,6 +90,7 @@ node keeps a copy, so that run need not upload it; run and cleanup remove it.
 type SaveOptions struct {
 	cli.ClusterOptions
 	File          string
+	Force         bool
 	From          string
 	Tail          string
 	Base          string
@@ -97,6 +103,7 @@ type SaveOptions struct {
 func (o *SaveOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ClusterOptions.AddFlags(fs)
 	o.StatefulSet.AddFlags(fs)
+	fs.BoolVar(&o.Force, "force", false, "replace FILE if it exists, after the new snapshot is verified")
 	fs.StringVar(&o.From, "node", "", "save the data of this `NODE` instead of the best one; NODE:/PATH is a data directory or a snapshot there")
 	command.OldName(fs, "from", "node")
 	fs.StringVar(&o.Tail, "tail", "", "without a quorum: `MODE` for the end of the log, include (keep all entries) or committed (keep only entries that are known to be committed)")
@@ -127,7 +134,7 @@ func (o *SaveOptions) Run(ctx context.Context) error {
 		o.Pods.DataOnly = false // helper pods reach other paths through the processes of the node
 	}
 	if o.File != "" && !nodepath.Is(o.File) {
-		if err := newfile.Check(o.File, false); err != nil {
+		if err := o.checkFile(); err != nil {
 			return err
 		}
 	}
@@ -160,7 +167,7 @@ func (o *SaveOptions) save(ctx context.Context, f *fleet.Fleet) error {
 	}
 	if o.File == "" {
 		o.File = snapshotName(plane)
-		if err := newfile.Check(o.File, false); err != nil {
+		if err := o.checkFile(); err != nil {
 			return err
 		}
 	}
@@ -175,17 +182,22 @@ func (o *SaveOptions) save(ctx context.Context, f *fleet.Fleet) error {
 	}
 	report := clusterSavedReport{
 		TypeMeta: cli.Kind("ClusterSnapshot"), Path: o.File, Node: plan.Node.Name, Why: plan.Why,
-		Hash: fmt.Sprintf("%x", saved.Hash), FileSize: saved.File.Size, FileSHA256: saved.File.SHA256,
+		Hash: fmt.Sprintf("%x", saved.Hash), FileSize: saved.Written.Size, FileSHA256: saved.Written.SHA256,
 		Saved: results.SavedReport{TypeMeta: cli.Kind("NodeSnapshot"), Saved: saved.Saved, Managed: fleet.Managed(plane)},
-		next:  append(o.startKubelets(plane), targetOf(&o.ClusterOptions).afterSave(plane, o.File)),
+		next:  o.nextCommands(plane), inSet: f.Set != nil,
 	}
 	report.Saved.File = nil
 	report.Kept = saved.Kept
 	return o.PrintDone(o.Streams, "saved "+o.File, report)
 }
 
+// checkFile returns an error if FILE cannot be written on this machine.
+func (o *SaveOptions) checkFile() error {
+	return savefile.Target{Path: o.File, Force: o.Force}.Check(o.Base)
+}
+
 func (o *SaveOptions) request() save.Request {
-	return save.Request{From: o.From, Tail: o.Tail, Base: o.Base, AllowPartial: o.AllowPartial, AllowDataLoss: o.AllowDataLoss}
+	return save.Request{From: o.From, Force: o.Force, Tail: o.Tail, Base: o.Base, AllowPartial: o.AllowPartial, AllowDataLoss: o.AllowDataLoss}
 }
 
 // words returns the command with the flags that choose the data.
@@ -196,7 +208,17 @@ func (o *SaveOptions) words() string {
 			words += repeated(flag[0], flag[1])
 		}
 	}
-	return words + flagIf(o.AllowPartial, "allow-partial")
+	return words + flagIf(o.AllowPartial, "allow-partial") + flagIf(o.Force, "force")
+}
+
+// nextCommands returns the commands that prepare a restore of the file, and last the one that restores it.
+func (o *SaveOptions) nextCommands(plane *topology.ControlPlane) []string {
+	commands := o.startKubelets(plane)
+	ownHosts := o.StatefulSet.Target == "" && !fleet.Managed(plane)
+	if ownHosts && plane.Verdict.State != topology.StateExternal && plane.BeforePlan() != "" {
+		commands = append(commands, "# some nodes are missing; this shows what a restore needs first", o.Command("status"))
+	}
+	return append(commands, targetOf(&o.ClusterOptions).afterSave(plane, o.File))
 }
 
 func (o onHosts) afterSave(plane *topology.ControlPlane, file string) string {
@@ -209,16 +231,14 @@ func (o onHosts) afterSave(plane *topology.ControlPlane, file string) string {
 			for i := range hosts {
 				hosts[i] = userOf(o.ClusterOptions) + hosts[i]
 			}
-			return o.Program + " plan " + output.Quote(file) + o.Way(hosts...)
+			return o.Program + " restore " + output.Quote(file) + o.Way(hosts...)
 		}
 	}
-	switch plane.BeforePlan() {
-	case topology.DoStatus:
-		return o.Command("status")
-	case topology.DoLeaveOut:
-		return o.Program + " plan --help"
+	words := "restore " + output.Quote(file)
+	if plane.BeforePlan() == "" { // otherwise only the user knows which nodes may be left out
+		words += exclusionFlags(plane)
 	}
-	return o.Command("plan " + output.Quote(file) + exclusionFlags(plane))
+	return o.Command(words)
 }
 
 // startKubelets returns the commands that start the kubelets which were stopped for a repair. A restore needs them.
@@ -252,7 +272,8 @@ type clusterSavedReport struct {
 	Saved      results.SavedReport `json:"snapshot"`       // report of the node
 	Kept       bool                `json:"kept,omitempty"` // the node keeps a copy until run or cleanup
 
-	next []string
+	next  []string
+	inSet bool // etcd runs in a StatefulSet, so the CAs of the nodes do not matter
 }
 
 func (r clusterSavedReport) Words() string {
@@ -269,10 +290,11 @@ func (r clusterSavedReport) Words() string {
 		from = "the data directory " + s.Salvage.Dir + " of a member that does not answer"
 	}
 	p.Fact("from", "%s: %s", r.Node, from)
-	p.Fact("member", "%s", page.Joined(" ", s.MemberName, page.Parens(page.Joined(", ", s.MemberID, page.Prefixed("cluster ", s.ClusterID)))))
-	p.Fact("revision", "%d, %s, %s, hash %s", s.Revision, page.Count(s.TotalKey, "key"), output.Size(s.Size), r.Hash)
+	if s.Salvage != nil || !s.Complete {
+		p.Fact("because", "%s", r.Why)
+	}
+	p.Fact("revision", "%d, %s, %s", s.Revision, page.Count(s.TotalKey, "key"), output.Size(r.FileSize))
 	p.Fact("file sha256", "%s", r.FileSHA256) // in the format of sha256sum
-	p.Fact("db sha256", "%s", s.SHA256)       // as in a plan
 	if r.Kept {
 		p.Fact("copy", "on %s, so that run need not upload it; run or cleanup removes it", r.Node)
 	}
@@ -282,8 +304,11 @@ func (r clusterSavedReport) Words() string {
 	if s.Salvage != nil {
 		results.PrintSalvage(&p, s.Salvage)
 	}
+	if !r.inSet {
+		s.CAWords(&p)
+	}
 	s.ManagedWords(&p)
-	p.Line("next:")
+	p.Line("to restore it:")
 	for _, next := range r.next {
 		p.Command(next)
 	}

@@ -102,5 +102,5 @@ func (o inSet) command(a advice, plane *topology.ControlPlane, s topology.Step, 
 }
 
 func (o inSet) afterSave(_ *topology.ControlPlane, file string) string {
-	return o.Command("plan " + output.Quote(file))
+	return o.Command("restore " + output.Quote(file))
 }

@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"os"
@@ -20,20 +21,18 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
-	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/nodevolume"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
-	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/save"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/savefile"
 )
 
 // ErrNeedsLive is returned if an etcd that does not answer uses the data directory.
@@ -60,8 +59,9 @@ directories of all members with etcdctl-snapshot-x salvage.
 A damaged database is repaired from its remaining pages, the log, and an older
 snapshot if you give one with --base. A loss needs --allow-data-loss.
 
-The file appears only when it is complete and on disk. The data directory is not
-changed, and is not read while an etcd uses it.
+The file appears only when it is complete and on disk. It is compressed if its
+name ends in .zst or .gz. The data directory is not changed, and is not read
+while an etcd uses it.
 
 ` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
 		Example: `  sudo kubectl etcd-restore node save snapshot.db
@@ -107,7 +107,7 @@ type NodeSaveOptions struct {
 
 // AddFlags adds the flags to fs.
 func (o *NodeSaveOptions) AddFlags(fs *pflag.FlagSet) {
-	fs.BoolVar(&o.Force, "force", false, "replace FILE if it exists; not possible for a salvage")
+	fs.BoolVar(&o.Force, "force", false, "replace FILE if it exists, after the new snapshot is verified")
 	fs.StringVar(&o.From, "source", "", "`SOURCE` of the snapshot: live or data-dir (default: live if the member answers)")
 	command.OldName(fs, "from", "source")
 	fs.StringVar(&o.Tail, "tail", "", "with data-dir: `MODE` for the end of the log, include (keep all entries) or committed (keep only entries that are known to be committed)")
@@ -137,8 +137,6 @@ func (o *NodeSaveOptions) Validate() error {
 		return fmt.Errorf("--source must be %s, not %q", strings.Join(sources(), " or "), o.From)
 	case o.Tail != "" && !slices.Contains(cli.Tails(), o.Tail):
 		return fmt.Errorf("--tail must be %s, not %q", strings.Join(cli.Tails(), " or "), o.Tail)
-	case o.Force && o.From == nodeapi.FromDataDir:
-		return errors.New("--force is for a live member: a salvage replaces no file")
 	case o.From == nodeapi.FromLive && o.OldDataOf != "":
 		return errors.New("--old-data-of is for a salvage, not for --source live")
 	case o.From == nodeapi.FromLive && (o.AllowDataLoss || o.Base != ""):
@@ -158,7 +156,7 @@ func (o *NodeSaveOptions) Run(ctx context.Context) error {
 		}
 		o.File = path
 	}
-	if err := newfile.Check(o.File, o.Force); err != nil {
+	if err := o.target().Check(o.Base); err != nil {
 		return err
 	}
 	if o.OldDataOf != "" {
@@ -190,6 +188,10 @@ func (o *NodeSaveOptions) Run(ctx context.Context) error {
 			"see %s", hint.OnNode("status"))
 	}
 	return o.salvage(ctx, facts)
+}
+
+func (o *NodeSaveOptions) target() savefile.Target {
+	return savefile.Target{Path: o.File, Force: o.Force}
 }
 
 // refuseRunning explains how to save the data of a running etcd.
@@ -225,15 +227,16 @@ func (o *NodeSaveOptions) saveLive(ctx context.Context, f *node.Facts) error {
 
 	reporter := o.Reporter(o.Streams)
 	defer reporter.Finish()
-	var status *snapshot.Status
-	saved, err := client.Save(ctx, member.Endpoint, o.File, etcdclient.SaveOptions{
-		StreamOptions: etcdclient.StreamOptions{Progress: reporter},
-		Force:         o.Force,
-		Inspect: func(ctx context.Context, file string) (err error) {
-			status, err = save.ReadStatus(ctx, file)
-			return err
-		},
-	})
+	writer, err := o.target().Create()
+	if err != nil {
+		return err
+	}
+	defer writer.Discard()
+	received, err := client.Snapshot(ctx, member.Endpoint, writer, etcdclient.StreamOptions{Progress: reporter})
+	if err != nil {
+		return err
+	}
+	status, err := writer.Commit(ctx)
 	if err != nil {
 		return err
 	}
@@ -244,9 +247,9 @@ func (o *NodeSaveOptions) saveLive(ctx context.Context, f *node.Facts) error {
 	if err != nil {
 		return err
 	}
-	return o.PrintDone(o.Streams, "saved "+saved.Path, results.SavedReport{TypeMeta: cli.Kind("NodeSnapshot"), Program: o.Program, Managed: o.managed, NoEtcd: !f.Role().Etcd, Saved: nodeapi.Saved{
-		File: file, Path: saved.Path, From: nodeapi.FromLive,
-		Revision: status.Revision, TotalKey: status.TotalKey, Size: status.TotalSize, SHA256: saved.SHA256,
+	return o.PrintDone(o.Streams, "saved "+o.File, results.SavedReport{TypeMeta: cli.Kind("NodeSnapshot"), Program: o.Program, Managed: o.managed, NoEtcd: !f.Role().Etcd, Saved: nodeapi.Saved{
+		File: file, Path: o.File, From: nodeapi.FromLive,
+		Revision: status.Revision, TotalKey: status.TotalKey, Size: status.TotalSize, SHA256: hex.EncodeToString(received.SHA256[:]),
 		Kubernetes: status.Kubernetes, Complete: assured.Complete, Warnings: jsonfield.List(assured.Warnings),
 		Endpoint: member.Endpoint, ServerVersion: member.Version,
 		MemberID: jsonfield.ID(member.MemberID), MemberName: f.Etcd.Name, ClusterID: jsonfield.ID(member.ClusterID),
@@ -265,9 +268,6 @@ func (o *NodeOptions) printWarnings(warnings []string) {
 func (o *NodeSaveOptions) salvage(ctx context.Context, f *node.Facts) error {
 	o.sayWhy(f)
 	o.doubt = doubtAbout(f)
-	if o.Force {
-		return output.WithHint(errors.New("--force is for a live member: a salvage replaces no file"), "give the name of a new file")
-	}
 	src := salvage.Source{Dir: f.Data.Dir.Local}
 	if f.Data.WAL != nil {
 		src.WALDir = f.Data.WAL.Local
@@ -307,17 +307,13 @@ func (o *NodeSaveOptions) salvageCopy(ctx context.Context, path string) error {
 func (o *NodeSaveOptions) salvageFrom(ctx context.Context, src salvage.Source, path string) error {
 	reporter := o.Reporter(o.Streams)
 	defer reporter.Finish()
-	report, err := salvage.Run(ctx, salvage.Config{
-		Sources: []salvage.Source{src}, Output: o.File, Tail: salvage.Tail(o.Tail), AllowPartial: o.AllowPartial, Progress: reporter,
+	report, status, err := o.salvageToFile(ctx, salvage.Config{
+		Sources: []salvage.Source{src}, Tail: salvage.Tail(o.Tail), AllowPartial: o.AllowPartial, Progress: reporter,
 		Base: o.Base, AllowDataLoss: o.AllowDataLoss,
 	})
 	reporter.Finish()
 	if err != nil {
 		return o.explainSalvage(report, err)
-	}
-	status, err := save.ReadStatus(ctx, o.File)
-	if err != nil {
-		return fmt.Errorf("salvaged into %s, but %w: %w", o.File, cli.ErrReport, err)
 	}
 	file, err := o.lent(ctx)
 	if err != nil {
@@ -331,7 +327,7 @@ func (o *NodeSaveOptions) salvageFrom(ctx context.Context, src salvage.Source, p
 		member = report.Directories[0]
 	}
 	return o.PrintDone(o.Streams, "salvaged into "+o.File, results.SavedReport{TypeMeta: cli.Kind("NodeSnapshot"), Program: o.Program, Managed: o.managed, Saved: nodeapi.Saved{
-		File: file, Path: report.Path, From: nodeapi.FromDataDir,
+		File: file, Path: o.File, From: nodeapi.FromDataDir,
 		Revision: report.Revision, TotalKey: status.TotalKey, Size: report.Size, SHA256: report.SHA256, Kubernetes: status.Kubernetes,
 		Complete: result.Complete, Warnings: []string{},
 		MemberID: member.MemberID, MemberName: member.Name, ClusterID: report.ClusterID,

@@ -24,6 +24,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/save"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/savefile"
 )
 
 // newCmdNodeSnapshot returns the command "node snapshot".
@@ -129,19 +130,29 @@ func (o snapshotOptions) importFile(ctx context.Context, f transport.File) (tran
 	return f, err
 }
 
-func (o snapshotOptions) export(ctx context.Context, r nodeapi.ExportRequest) (hash uint32, err error) {
-	status, err := save.ReadStatus(ctx, r.File.Path)
-	if err != nil {
-		return 0, err
-	}
+func (o snapshotOptions) export(ctx context.Context, r nodeapi.ExportRequest) (nodeapi.Exported, error) {
 	dir, name := filepath.Split(r.To)
-	to := filepath.Join(o.locate(dir), name)
-	if err = copyFile(ctx, r.File.Path, to); errors.Is(err, newfile.ErrExists) {
-		if there, failed := transport.OpenFile(ctx, to); failed == nil && there.SHA256 == r.File.SHA256 { // the request was repeated
-			err = nil
-		}
+	target := savefile.Target{Path: filepath.Join(o.locate(dir), name), Force: r.Force, Unverified: r.Unverified}
+	saved, err := target.Copy(ctx, r.File.Path)
+	switch {
+	case errors.Is(err, newfile.ErrExists) && target.Holds(ctx, r.File.Path): // the request was repeated
+		return describeExport(ctx, r.File.Path, target.Path)
+	case err != nil:
+		return nodeapi.Exported{}, err
+	case saved.Converted != nil:
+		return nodeapi.Exported{Hash: saved.Hash, Size: saved.Converted.Size, SHA256: saved.Converted.SHA256}, nil
 	}
-	return status.Hash, err
+	return nodeapi.Exported{Hash: saved.Hash, Size: r.File.Size, SHA256: r.File.SHA256}, nil
+}
+
+// describeExport returns the answer for a file that an earlier request has written.
+func describeExport(ctx context.Context, from, to string) (nodeapi.Exported, error) {
+	status, err := save.ReadStatus(ctx, from)
+	if err != nil {
+		return nodeapi.Exported{}, err
+	}
+	file, err := transport.OpenFile(ctx, to)
+	return nodeapi.Exported{Hash: status.Hash, Size: file.Size, SHA256: file.SHA256}, err
 }
 
 func (o snapshotOptions) compare(_ context.Context, r nodeapi.CompareRequest) (blocks.Changes, error) {

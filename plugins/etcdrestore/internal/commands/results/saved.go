@@ -38,6 +38,7 @@ func (r SavedReport) Words() string {
 	if r.Salvage != nil {
 		PrintSalvage(&p, r.Salvage)
 	}
+	r.CAWords(&p)
 	r.ManagedWords(&p)
 	if r.NoEtcd && !r.Managed {
 		p.Fact("restore", "from a workstation that can log in to the hosts of etcd, with a copy of the file")
@@ -50,6 +51,13 @@ func (r SavedReport) Words() string {
 		p.Command(fmt.Sprintf("%s node plan %s", r.Program, output.Quote(r.Path)))
 	}
 	return p.String()
+}
+
+// CAWords adds a note that a snapshot alone does not rebuild a kubeadm cluster.
+func (r SavedReport) CAWords(p *page.Page) {
+	if r.Kubernetes && !r.Managed {
+		p.Fact("note", "new machines need the CAs, too: back up /etc/kubernetes/pki")
+	}
 }
 
 // ManagedWords adds a note if the distribution's own command has to restore the snapshot.

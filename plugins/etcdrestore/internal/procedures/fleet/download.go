@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/savefile"
 )
 
 // An unfinished download is in downloadDir next to its target, in a file with the name of its loan.
@@ -24,9 +25,34 @@ const (
 )
 
 // Fetch downloads the snapshot into a new file. The file gets its final name when it is complete and inspect has
-// accepted it. from is the name of the node for the user. If the link stays down or this process is killed, the next
-// download into the same directory reuses the received part.
+// accepted it. from is the name of the node for the user.
 func (l *Loan) Fetch(ctx context.Context, from, path string, inspect func(part string) error) error {
+	return l.fetch(ctx, from, path, func(file *newfile.File) error {
+		if err := cmp.Or(file.Sync(), file.OS().Close()); err != nil { // Windows does not rename the open file
+			return err
+		}
+		if err := inspect(file.Part()); err != nil {
+			return err
+		}
+		return file.Publish(false)
+	})
+}
+
+// Save downloads the snapshot into the file of a save command. from is the name of the node for the user.
+func (l *Loan) Save(ctx context.Context, from string, to savefile.Target) (saved savefile.Result, err error) {
+	err = l.fetch(ctx, from, to.Path, func(file *newfile.File) (err error) {
+		if err := file.OS().Close(); err != nil {
+			return file.Explain(err)
+		}
+		saved, err = to.Move(ctx, file.Part())
+		return err
+	})
+	return saved, err
+}
+
+// fetch downloads the snapshot into a temporary file next to path, and passes it to publish. If the link stays down or
+// this process is killed, the next download into the same directory reuses the received part.
+func (l *Loan) fetch(ctx context.Context, from, path string, publish func(*newfile.File) error) error {
 	shared := filepath.Join(filepath.Dir(path), downloadDir)
 	dir, err := scratch.Reopen(shared)
 	if err != nil {
@@ -35,7 +61,7 @@ func (l *Loan) Fetch(ctx context.Context, from, path string, inspect func(part s
 	}
 	part := filepath.Join(dir.Path, l.name+partSuffix)
 	l.takeOver(ctx, part)
-	err = l.download(ctx, from, path, part, inspect)
+	err = l.download(ctx, from, path, part, publish)
 	if errors.Is(err, transport.ErrConnection) && ctx.Err() == nil && dir.Path == shared {
 		dir.Keep()
 		l.fleet.Say("the received part has secrets, and stays in %s until the next download into that directory", dir.Path)
@@ -58,7 +84,7 @@ func (l *Loan) takeOver(ctx context.Context, part string) {
 	}
 }
 
-func (l *Loan) download(ctx context.Context, from, path, part string, inspect func(part string) error) error {
+func (l *Loan) download(ctx context.Context, from, path, part string, publish func(*newfile.File) error) error {
 	file, have, err := newfile.Continue(path, part)
 	if err != nil {
 		return err
@@ -70,13 +96,7 @@ func (l *Loan) download(ctx context.Context, from, path, part string, inspect fu
 	if err := l.receive(ctx, from, file.OS()); err != nil {
 		return file.Explain(err)
 	}
-	if err := cmp.Or(file.Sync(), file.OS().Close()); err != nil { // Windows does not rename the open file
-		return err
-	}
-	if err := inspect(part); err != nil {
-		return err
-	}
-	return file.Publish(false)
+	return publish(file)
 }
 
 // receive corrects the blocks of part that have changed since an earlier download, and appends the rest.

@@ -28,6 +28,7 @@ type Request struct {
 	Base          string // without a quorum: path of a snapshot that replaces or completes a damaged database
 	AllowPartial  bool   // without a quorum: accept a damaged log
 	AllowDataLoss bool   // without a quorum: accept a database that cannot be repaired completely
+	Force         bool   // replace an existing file
 	Quiet         bool   // the caller explains the result, so the warnings of the node are not printed
 }
 
@@ -39,6 +40,7 @@ type Plan struct {
 
 	plane    *topology.ControlPlane
 	quiet    bool
+	force    bool
 	complete bool           // a majority was compared, so every acknowledged write is included
 	base     string         // path of the snapshot to send to the node; "": none
 	baseFrom *topology.Node // intact member that makes that snapshot; nil: none
@@ -50,6 +52,7 @@ func NewPlan(w fleet.Workstation, plane *topology.ControlPlane, r Request) (*Pla
 	if err == nil {
 		p.plane = plane
 		p.quiet = r.Quiet
+		p.force = r.Force
 	}
 	return p, err
 }

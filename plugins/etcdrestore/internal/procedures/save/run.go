@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"path/filepath"
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
@@ -14,17 +15,19 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/savefile"
 )
 
 // Result describes a saved snapshot.
 type Result struct {
 	nodeapi.Saved
-	Hash uint32 // as in etcdutl snapshot status
-	Kept bool   // the node keeps a copy for the restore
+	Hash    uint32          // as in etcdutl snapshot status
+	Written savefile.Digest // of the file, which may be compressed
+	Kept    bool            // the node keeps a copy for the restore
 }
 
-// Run saves the snapshot into a new file, which is local or NODE:PATH. If the cluster is down, the node keeps a copy of
-// a download, so that the restore need not upload it.
+// Run saves the snapshot into a file, which is local or NODE:PATH. If the cluster is down, the node keeps a copy of
+// an uncompressed download, so that the restore need not upload it.
 func (p *Plan) Run(ctx context.Context, f *fleet.Fleet, path string) (*Result, error) {
 	var to transport.Node
 	at, onNode := nodepath.Parse(path)
@@ -40,32 +43,38 @@ func (p *Plan) Run(ctx context.Context, f *fleet.Fleet, path string) (*Result, e
 			f.Sweep(context.WithoutCancel(ctx))
 		}
 	}()
-	f.Say("source: %s; %s", p.Node.Name, p.Why)
 	loan, err := p.Make(ctx, f)
 	if err != nil {
 		return nil, err
 	}
 	defer loan.Drop(ctx)
 	r.Saved = loan.Saved
+	unverified := loan.From == nodeapi.FromFile
 	if onNode {
-		r.Hash, err = p.export(ctx, loan, to, at.File)
+		exported, err := p.export(ctx, loan, to, nodeapi.ExportRequest{File: *loan.File, To: at.File, Force: p.force, Unverified: unverified})
+		r.Hash = exported.Hash
+		r.Written = savefile.Digest{Size: exported.Size, SHA256: exported.SHA256}
 		return r, err
 	}
-	err = loan.Fetch(ctx, p.Node.Name, path, func(part string) error {
-		status, err := ReadStatus(ctx, part)
-		if err == nil {
-			r.Hash, r.TotalKey = status.Hash, status.TotalKey
-		}
-		return err
-	})
-	if err == nil && f.Set == nil && p.precedesRestore() {
+	saved, err := loan.Save(ctx, p.Node.Name, savefile.Target{Path: path, Force: p.force, Unverified: unverified})
+	if err != nil {
+		return nil, err
+	}
+	r.Hash = saved.Hash
+	r.TotalKey = saved.TotalKey
+	if saved.Converted != nil { // a restore finds the node's copy by the SHA-256 of the file, so it would not use it
+		r.Written = *saved.Converted
+		return r, nil
+	}
+	r.Written = savefile.Digest{Size: loan.File.Size, SHA256: loan.File.SHA256}
+	if f.Set == nil && p.precedesRestore() {
 		if _, failed := loan.Keep(ctx); failed != nil {
 			f.Say("warning: a restore may have to upload the snapshot again: %v", failed)
 		} else {
 			r.Kept = true
 		}
 	}
-	return r, err
+	return r, nil
 }
 
 // SendsBase reports whether Make leaves an upload on the node.
@@ -108,19 +117,20 @@ func (p *Plan) Make(ctx context.Context, f *fleet.Fleet) (_ *fleet.Loan, err err
 	return loan, nil
 }
 
-// export writes the snapshot into a new file on a node, and returns its hash.
-func (p *Plan) export(ctx context.Context, loan *fleet.Loan, to transport.Node, path string) (hash uint32, err error) {
-	request := nodeapi.ExportRequest{File: *loan.File, To: path}
+// export writes the snapshot into a file on a node.
+func (p *Plan) export(ctx context.Context, loan *fleet.Loan, to transport.Node, request nodeapi.ExportRequest) (exported nodeapi.Exported, err error) {
 	if request.File.Path, err = loan.CopyTo(ctx, p.plane, to); err != nil {
-		return 0, err
+		return exported, err
 	}
-	hash, err = nodeapi.On(to).Export(ctx, request)
-	if reason.Has(err, reason.NoConnection) { // the same command would refuse a file that the node has written
-		other := strings.TrimSuffix(path, ".db") + "-again.db"
+	exported, err = nodeapi.On(to).Export(ctx, request)
+	if reason.Has(err, reason.NoConnection) && !request.Force { // the same command would refuse a file that the node has written
+		path := request.To
+		extension := filepath.Ext(path)
+		other := strings.TrimSuffix(path, extension) + "-again" + extension
 		again := hint.Command(func(t hint.Target) string { return strings.Replace(hint.Again()(t), ":"+path, ":"+other, 1) })
-		return 0, hint.New(err, "%s may have written %s; when the connection works, choose another name and %s", to.Name(), hint.Path(path), again)
+		return exported, hint.New(err, "%s may have written %s; when the connection works, choose another name and %s", to.Name(), hint.Path(path), again)
 	}
-	return hash, fleet.HintOnNode(err)
+	return exported, fleet.HintOnNode(err)
 }
 
 // sendBase copies the base to a node, and returns its path there, or "" if there is no base.

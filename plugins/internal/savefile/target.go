@@ -1,0 +1,76 @@
+// Package savefile writes the file of every save command. The file is compressed if its name says so. It appears, or
+// replaces an older one, only after its database was read without an error, and it is on disk.
+//
+// The source of a snapshot checks the SHA-256 while the bytes arrive, so this package does not repeat that. It reads
+// the database from an uncompressed copy, and never unpacks its own result.
+package savefile
+
+import (
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/newfile"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+)
+
+// Target is the file that a snapshot is saved to.
+type Target struct {
+	Path  string
+	Force bool // replace an existing file
+
+	// Unverified means that the source has not checked the snapshot's SHA-256. It is then checked before a file is replaced.
+	Unverified bool
+}
+
+// Result describes a saved snapshot.
+type Result struct {
+	*snapshot.Status
+	Converted *Digest // of the file, if the snapshot was compressed or unpacked; nil: the file has the bytes of its source
+}
+
+// Digest identifies the content of a file.
+type Digest struct {
+	Size   int64  // in bytes
+	SHA256 string // hexadecimal
+}
+
+// Check returns an error if the file cannot be created or replaced, or if it is one of inputs.
+func (t Target) Check(inputs ...string) error {
+	if err := newfile.Check(t.Path, t.Force); err != nil {
+		return suggestForce(err)
+	}
+	for _, input := range inputs {
+		if sameFile(input, t.Path) {
+			err := fmt.Errorf("%s would replace the snapshot that it is made from%.0w", t.Path, newfile.ErrTarget)
+			return hint.New(err, "give another name, because that snapshot is never changed")
+		}
+	}
+	return nil
+}
+
+// Compressed reports whether the name of the file asks for compression.
+func (t Target) Compressed() bool { return encoderFor(t.Path) != nil }
+
+// replaces reports whether an existing file is going to be replaced.
+func (t Target) replaces() bool {
+	_, err := os.Lstat(t.Path)
+	return t.Force && !errors.Is(err, os.ErrNotExist)
+}
+
+func sameFile(a, b string) bool {
+	first, err := os.Stat(a)
+	if err != nil {
+		return false
+	}
+	second, err := os.Stat(b)
+	return err == nil && os.SameFile(first, second)
+}
+
+func suggestForce(err error) error {
+	if errors.Is(err, newfile.ErrExists) {
+		return hint.New(err, "give another name, or replace it with: --force")
+	}
+	return err
+}

@@ -1,0 +1,190 @@
+package savefile
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/newfile"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+)
+
+// Writer receives an uncompressed snapshot, either through Write or through Draft.
+type Writer struct {
+	target   Target
+	plain    *newfile.File // becomes the target, unless that is compressed
+	packed   *packedFile   // nil: the target is not compressed
+	streamed bool          // Write has passed the snapshot to packed
+}
+
+// Create begins the file. The caller must call Discard in the end.
+func (t Target) Create() (*Writer, error) {
+	if err := t.Check(); err != nil {
+		return nil, err
+	}
+	plain, err := newfile.Create(t.Path)
+	if err != nil {
+		return nil, err
+	}
+	return t.newWriter(plain)
+}
+
+// newWriter takes ownership of plain.
+func (t Target) newWriter(plain *newfile.File) (w *Writer, err error) {
+	w = &Writer{target: t, plain: plain}
+	if !t.Compressed() {
+		return w, nil
+	}
+	if w.packed, err = createPacked(t.Path); err != nil {
+		plain.Discard()
+		return nil, err
+	}
+	return w, nil
+}
+
+// Begin returns an error if there is no room for a snapshot of size bytes. It is optional, and precedes Write and Draft.
+// If the directory may be too small for both a compressed file and its uncompressed copy, it tries TMPDIR for the copy.
+func (w *Writer) Begin(size int64) error {
+	if w.packed != nil && w.plain.Begin(2*size) != nil {
+		w.tryTempDir(size)
+	}
+	err := w.plain.Begin(size)
+	if w.packed != nil && errors.Is(err, newfile.ErrNoSpace) {
+		return hint.New(err, "the snapshot is checked uncompressed: free some space, or set TMPDIR to a directory with room for it")
+	}
+	return err
+}
+
+// tryTempDir moves the empty uncompressed copy to TMPDIR, if size bytes can be written there.
+func (w *Writer) tryTempDir(size int64) {
+	other, err := newfile.Create(filepath.Join(os.TempDir(), "etcd-snapshot.db"))
+	if err != nil {
+		return
+	}
+	if other.Begin(size) != nil {
+		other.Discard()
+		return
+	}
+	w.plain.Discard()
+	w.plain = other
+}
+
+// Write appends to the snapshot, and compresses it while it arrives.
+func (w *Writer) Write(b []byte) (int, error) {
+	if w.packed == nil {
+		return w.plain.Write(b)
+	}
+	w.streamed = true
+	if n, err := w.plain.OS().Write(b); err != nil { // OS, because this copy need not be synced
+		return n, w.plain.Explain(err)
+	}
+	return w.packed.encoder.Write(b)
+}
+
+// Draft returns the uncompressed file, for a caller that changes what it has written. Commit then compresses it.
+func (w *Writer) Draft() *newfile.File { return w.plain }
+
+// Commit checks the snapshot, and gives the file its name.
+func (w *Writer) Commit(ctx context.Context) (Result, error) {
+	result, err := w.complete(ctx)
+	if err != nil {
+		return Result{}, err
+	}
+	return result, w.publish(ctx)
+}
+
+// Discard removes the temporary files.
+func (w *Writer) Discard() {
+	w.plain.Discard()
+	if w.packed != nil {
+		w.packed.discard()
+	}
+}
+
+// complete reads the database, while the file is compressed and synced.
+func (w *Writer) complete(ctx context.Context) (Result, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	flushed := make(chan error, 1)
+	go func() { flushed <- w.flush(ctx) }()
+	status, err := w.inspect(ctx)
+	if err != nil {
+		cancel()
+	}
+	if err := cmp.Or(err, <-flushed); err != nil {
+		return Result{}, err
+	}
+	result := Result{Status: status}
+	if w.packed != nil {
+		result.Converted = w.packed.written.digest()
+	}
+	return result, nil
+}
+
+func (w *Writer) flush(ctx context.Context) error {
+	if w.packed == nil {
+		return w.plain.Sync()
+	}
+	if !w.streamed {
+		if err := copyFile(ctx, w.packed.encoder, w.plain.Part()); err != nil {
+			return err
+		}
+	}
+	return w.packed.finish()
+}
+
+func (w *Writer) inspect(ctx context.Context) (*snapshot.Status, error) {
+	file, err := snapshot.OpenAs("the new "+w.target.Path, w.plain.Part())
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	verify := w.target.Unverified && w.target.replaces()
+	status, err := file.ReadStatus(ctx, snapshot.StatusOptions{Digest: verify})
+	if err != nil {
+		return nil, err
+	}
+	if verify && status.Trailer != snapshot.TrailerMatched {
+		return nil, hint.New(file.TrailerError(status.SHA256, status.Trailer), "only a verified snapshot replaces a file: give another name")
+	}
+	return status, nil
+}
+
+func (w *Writer) publish(ctx context.Context) error {
+	if err := ctx.Err(); err != nil { // after this, the file exists
+		return err
+	}
+	file := w.plain
+	if w.packed != nil {
+		file = w.packed.file
+	}
+	return suggestForce(file.Publish(w.target.Force))
+}
+
+// copyFile writes the snapshot at path to out, uncompressed.
+func copyFile(ctx context.Context, out io.Writer, path string) error {
+	in, err := snapshot.OpenStream(path)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	_, err = io.Copy(out, cancelable{ctx, in})
+	return err
+}
+
+// cancelable is a reader that fails after ctx has ended.
+type cancelable struct {
+	ctx context.Context
+	in  io.Reader
+}
+
+func (c cancelable) Read(b []byte) (int, error) {
+	if err := c.ctx.Err(); err != nil {
+		return 0, err
+	}
+	return c.in.Read(b)
+}
