@@ -52,6 +52,7 @@ func (m Machine) AssumeLocal(cmd *cobra.Command, streams Streams, opts *Options)
 	}
 	if o.Format == Text {
 		o.Note("using --local: this is a control-plane node, and " + why)
+		o.Note("if you add --ssh for other nodes, add --local, too") // hints only say "add --ssh", which ends the assumption
 	}
 	return cmd.Flags().Set("local", "true")
 }

@@ -30,6 +30,8 @@ func compareLimit(size int64) time.Duration {
 type objectLoss struct {
 	keydiff.Summary
 	more string // command that shows the details
+
+	byArchive bool // the current objects are those of an archive, not of etcd
 }
 
 // compareObjects compares the snapshot with etcd. If that fails and the snapshot is a point in time of an archive, it compares it
@@ -96,7 +98,7 @@ func (r *plannedRestore) compareLocal(ctx context.Context, member *topology.Node
 			return nodeapi.On(r.fleet.Named(member.Host)).Keys(ctx, nodeapi.KeysRequest{Question: q, Limit: limit})
 		})
 		if err == nil {
-			l = &objectLoss{*summary, r.diffCommand(r.File.Name())}
+			l = &objectLoss{Summary: *summary, more: r.diffCommand(r.File.Name())}
 		}
 		return err
 	})
@@ -137,7 +139,7 @@ func (r *plannedRestore) compareWithArchive(ctx context.Context) (*objectLoss, e
 			})
 		})
 	})
-	l := &objectLoss{*changes.Summary(), fmt.Sprintf("%s diff %s %s", r.cluster.Program, output.Quote(r.File.Name()), output.Quote(url))}
+	l := &objectLoss{Summary: *changes.Summary(), byArchive: true, more: fmt.Sprintf("%s diff %s %s", r.cluster.Program, output.Quote(r.File.Name()), output.Quote(url))}
 	if err != nil {
 		if err = cmp.Or(context.Cause(ctx), err); len(l.Resources) == 0 {
 			return nil, err

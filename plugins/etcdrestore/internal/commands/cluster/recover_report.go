@@ -71,13 +71,14 @@ func (r recoveryReport) Words() string {
 	return p.String()
 }
 
-// printOpenChecks adds the checks that have not passed. report may be nil.
+// printOpenChecks adds the checks that have not passed, or only because they accept absent workers. report may be nil.
 func printOpenChecks(p *page.Page, report *proof.Report) {
 	if report == nil {
 		return
 	}
 	for _, c := range report.Results {
-		if c.State != proof.OK {
+		hasAbsentWorkers := c.Check == "Nodes" && len(report.NodeProblems) > 0
+		if c.State != proof.OK || hasAbsentWorkers {
 			p.Fact(c.Check, "%s: %s", c.State, c.Evidence)
 		}
 	}

@@ -51,6 +51,9 @@ func (l *objectLoss) addTo(c *confirmation) {
 		page.Prefixed("reverts ", l.counted(func(n keydiff.Counts) int { return n.Change })),
 		page.Prefixed("the comparison of the objects is incomplete: ", l.Unknown),
 	)
+	if l.byArchive {
+		c.loss = append(c.loss, "compared with "+l.With+", which may lack the last writes")
+	}
 	c.warn(l.Warnings...)
 }
 
@@ -58,6 +61,9 @@ func (l *objectLoss) addTo(c *confirmation) {
 func (r clusterPlanReport) warnings() []string {
 	plan := r.plan
 	all := []string{page.Prefixed("Kubernetes ", r.version())}
+	if len(plan.Excluded) > 0 {
+		all = append(all, "the restore leaves out "+english.List(plan.Excluded))
+	}
 	if gone := plan.Decision.Destroyed; len(gone) > 0 {
 		all = append(all, "you have confirmed that "+english.List(gone)+" will never start with the old data: power a machine on only to rejoin, one at a time")
 	}

@@ -183,7 +183,7 @@ func (r clusterResult) printRestored(p *page.Page) {
 	if r.Check != nil && r.Check.Err() == nil {
 		checks = fmt.Sprintf("(all %d checks have passed)", len(r.Check.Results))
 	}
-	p.Line("Restored: run %s %s", r.Run, checks)
+	p.Section("Restored: run %s %s", r.Run, checks)
 	printOpenChecks(p, r.Check)
 	p.Fact("Kubernetes:", "%s", r.Downgrade)
 	p.Fact("Downtime:", "%s", r.downtime())

@@ -45,6 +45,11 @@ func TestResultEndsWithWhatCounts(t *testing.T) {
 	if !strings.HasSuffix(page, "\nAll 2 checks passed.\n") {
 		t.Errorf("check says\n%s", page)
 	}
+	report.Results = append(report.Results, proof.Result{Check: "Nodes", State: proof.OK, Evidence: "already off: w1"})
+	report.NodeProblems = []proof.NodeProblem{{Name: "w1", State: proof.OK}}
+	if got := r.Words(); !strings.Contains(got, "already off: w1") {
+		t.Errorf("an absent worker is hidden:\n%s", got)
+	}
 	report.Results[1].State = proof.Failed
 	if got := r.Words(); !strings.Contains(got, "not verified") || !strings.Contains(got, "Alarms") {
 		t.Errorf("a failed check is hidden:\n%s", got)

@@ -31,7 +31,8 @@ func setWords(p *page.Page, r *stateful.Restore) {
 func setWarnings(r *stateful.Restore) []string {
 	all := []string{
 		"clients are not stopped, and can write before the members are checked",
-		"if this machine is lost, or the new etcd does not start, etcd stays down until you run resume or rollback",
+		"if this machine is lost, etcd may stay down until you run resume or rollback on another one",
+		"if the new etcd does not start, nothing is rolled back automatically",
 	}
 	if r.StatefulSet.Dismantles {
 		all = append(all, "the preStop hook may remove the members: once the pods stop, only rollback --to-old-data brings the old data back")

@@ -25,7 +25,7 @@ func checkWarnings(plan *recovery.Plan) (all []checkWarning) {
 			if r.Severity != preflight.Warning {
 				continue
 			}
-			at := slices.IndexFunc(all, func(w checkWarning) bool { return w.What == r.What })
+			at := slices.IndexFunc(all, func(w checkWarning) bool { return w.What == r.What && w.Hint == r.Hint })
 			if at < 0 {
 				all = append(all, checkWarning{r, []string{node}})
 			} else {
