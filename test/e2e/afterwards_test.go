@@ -61,6 +61,15 @@ func (c *inhabited) keepOriginals(t *testing.T) {
 	}
 }
 
+// planOf returns what a dry run and the confirmation of the real run have shown. Both must have succeeded. A new data directory
+// is named after its run, so the result has the plan with both IDs.
+func planOf(t *testing.T, dryRun, run lab.Result) string {
+	t.Helper()
+	requireCode(t, done, dryRun)
+	requireCode(t, done, run)
+	return dryRun.Stdout + runName.ReplaceAllString(dryRun.Stdout, runName.FindString(run.Stdout)) + run.Stderr
+}
+
 // requireAfterwards checks what the user has after a command: not only now, but also after the next reboot and after the
 // next run of the manager. plan is what the command has shown before it began, and objects are the ConfigMaps of the scene
 // that the cluster must have.

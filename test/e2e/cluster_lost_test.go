@@ -66,11 +66,13 @@ func (f *fleet) testRecovered(t *testing.T) {
 // nodesVariable returns the line with which the runbooks begin.
 func (f *fleet) nodesVariable() string { return "NODES='" + strings.Join(f.work.SSH(), " ") + "'" }
 
-// rejoinAsAdvised waits until status advises to rejoin a node, runs that command, and returns what it has shown.
+// rejoinAsAdvised waits until status advises to rejoin a node, runs that command, and returns its plan.
 func (s *scene) rejoinAsAdvised(t *testing.T, work *lab.Workstation, n *lab.Node) (plan string) {
 	t.Helper()
 	status := awaitStatus(t, work, work.SSH(), "rejoin "+n.Name)
-	return work.Shell(t, pasted(t, status, "rejoin "+n.Name)+" --yes").Stderr
+	command := pasted(t, status, "rejoin "+n.Name)
+	dryRun := work.Shell(t, command+" --dry-run")
+	return planOf(t, dryRun, work.Shell(t, command+" --yes"))
 }
 
 // lose destroys the data of two nodes, and checks that status describes the problem.

@@ -101,7 +101,7 @@ func testEtcdHosts(t *testing.T, o lab.Options) {
 	t.Run("the API server is not part of the restore", e.testUnasked)
 	t.Run("the host of etcd loses its power", func(t *testing.T) {
 		e.save(t)
-		p := e.start(t, e.hosts, "run", fromCP1, "--yes")
+		p := e.start(t, e.hosts, "run", fromCP1, "--yes", "--progress=plain")
 		p.Until(t, "stop/containers")
 		host.PowerOff(t)
 		p.Kill()

@@ -17,15 +17,17 @@ func TestInhabited(t *testing.T) {
 	var run string
 	step(t, "run", func(t *testing.T) {
 		c.save(t, c.pods)
+		plan := c.pods(t, "plan", fromCP1)
 		r := c.pods(t, "run", fromCP1, "--yes")
 		requireCode(t, done, r)
 		run = runName.FindString(r.Stdout)
-		c.requireAfterwards(t, r.Stderr, before())
+		c.requireAfterwards(t, planOf(t, plan, r), before())
 	})
 	step(t, "rollback to the old data", func(t *testing.T) {
+		plan := c.ssh(t, "plan", fromCP1) // rollback has no dry run, and may change what any restore changes
 		r := c.ssh(t, "rollback", run, "--to-old-data", "--yes")
 		requireCode(t, done, r)
-		c.requireAfterwards(t, r.Stderr, after())
+		c.requireAfterwards(t, planOf(t, plan, r), after())
 	})
 	step(t, "without the registry", c.testWithoutRegistry)
 	step(t, "rollback without the load balancer", func(t *testing.T) {
@@ -70,9 +72,10 @@ func (c *inhabited) testRebuild(t *testing.T) {
 func TestInhabitedUnits(t *testing.T) {
 	c := setUpInhabited(t, lab.Options{EtcdHosts: 1, Units: true})
 	c.save(t, c.ssh)
+	plan := c.ssh(t, "plan", fromCP1)
 	r := c.ssh(t, "run", fromCP1, "--yes")
 	requireCode(t, done, r)
-	c.requireAfterwards(t, r.Stderr, before())
+	c.requireAfterwards(t, planOf(t, plan, r), before())
 }
 
 // One of three members loses its data, and rejoins with the command that status prints. Then all members are restored. The
@@ -85,9 +88,10 @@ func TestInhabitedCluster(t *testing.T) {
 		c.requireAfterwards(t, c.rejoinAsAdvised(t, c.work, c.Node(3)), after())
 	})
 	step(t, "run", func(t *testing.T) {
+		plan := c.ssh(t, "plan", fromCP1)
 		r := c.ssh(t, "run", fromCP1, "--yes")
 		requireCode(t, done, r)
-		c.requireAfterwards(t, r.Stderr, before())
+		c.requireAfterwards(t, planOf(t, plan, r), before())
 	})
 }
 
@@ -98,12 +102,13 @@ func TestInhabitedDowngrade(t *testing.T) {
 	c.keepOriginals(t)
 	c.save(t, c.ssh)
 	c.node.Shell(t, `kubeadm upgrade apply "$(kubeadm version -o short)" --yes --ignore-preflight-errors=all; rm -r /etc/kubernetes/tmp`)
+	plan := c.ssh(t, "plan", fromCP1, "--downgrade")
 	r := c.ssh(t, "run", fromCP1, "--downgrade", "--yes")
 	requireCode(t, done, r)
 	requireText(t, r.Stderr, "from the pods in the snapshot")
 	c.node.Must(t, "rm", "/opt/bin/kubeadm", "/opt/bin/kubelet") // the new kubelet has never run, but a reboot would start it
 	// The plan lists what admission has added to the mirror pods. That does not permit these values in the manifests.
-	c.requireAfterwards(t, strings.Join(regexp.MustCompile(`/var/lib/etcd\S*`).FindAllString(r.Stderr, -1), " "), before())
+	c.requireAfterwards(t, strings.Join(regexp.MustCompile(`/var/lib/etcd\S*`).FindAllString(planOf(t, plan, r), -1), " "), before())
 }
 
 // save is like scene.save, but the plugin saves the snapshot on the workstation.

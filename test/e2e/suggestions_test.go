@@ -62,9 +62,9 @@ func TestSuggestions(t *testing.T) {
 		{"a run is not finished", "", giveUp + " --no-rollback >run.log 2>&1; " + plan, []string{"kubectl etcd-restore rollback"}, plan},
 		{"a run cannot be read", "mkdir -m 700 " + damaged + "; echo x >" + damaged + "/journal.jsonl", plan, []string{"ssh -F"}, ""},
 		{
-			"the workstation was interrupted", "", `set -m; kubectl etcd-restore run snap.db --yes` + ssh + ` >run.log 2>&1 &
+			"the workstation was interrupted", "", `set -m; kubectl etcd-restore run snap.db --yes --progress plain` + ssh + ` >run.log 2>&1 &
 			until grep -q "done .* stop/manifests" run.log; do sleep 0.1; done; kill -INT %1; wait %1; code=$?; cat run.log; exit $code`,
-			[]string{"kubectl etcd-restore resume", "kubectl get nodes", "kubectl get pods", "kubectl etcd-restore prune"},
+			[]string{"kubectl etcd-restore resume", "kubectl etcd-restore prune"},
 			check,
 		},
 		{"nothing to roll back", "", "kubectl etcd-restore run snap.db --yes" + ssh + " >run.log 2>&1; kubectl etcd-restore rollback" + ssh, []string{"kubectl etcd-restore rollback"}, check},

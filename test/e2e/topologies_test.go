@@ -103,7 +103,7 @@ func (p *plane) testServing(t *testing.T) {
 // All members lose their power when all nodes are stopped. After they have booted, resume completes the restore.
 func (p *plane) testPowerLoss(t *testing.T) {
 	p.save(t)
-	run := p.start(t, p.all, "run", fromCP1, "--yes")
+	run := p.start(t, p.all, "run", fromCP1, "--yes", "--progress=plain")
 	run.Until(t, "stop/containers")
 	p.PowerOff(t, p.members...)
 	run.Kill()

@@ -31,7 +31,7 @@ func (f *fleet) testUpload(t *testing.T) {
 	})
 	before := f.partial(slow)
 	t.Run("network breaks", func(t *testing.T) {
-		p := f.start(t, f.overSSH("run", f.work.Path(fromCP1), "--yes")...)
+		p := f.start(t, f.overSSH("run", f.work.Path(fromCP1), "--yes", "--progress=plain")...)
 		f.arrived(t, slow, before+2<<20)
 		if now := f.partial(slow); now < before {
 			t.Errorf("the upload started again: %d bytes before, now %d", before, now)

@@ -48,7 +48,7 @@ done`
 // plugin runs commands of the plugin on the workstation, one after the other.
 func (c *cluster) plugin(commands, flags []string) {
 	for _, command := range commands {
-		args := append(strings.Fields(command), flags...)
+		args := append(strings.Fields(command+" --progress plain"), flags...) // the log has the time of each step
 		c.part(args[0], func() {
 			r := c.work.Must(c.t, append([]string{"bash", "-c", withTimes, "bash", pluginName}, args...)...)
 			c.log("$ " + command + "\n" + r.Stdout)

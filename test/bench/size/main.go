@@ -99,7 +99,7 @@ func (b *benchmark) each(lines ...string) {
 func (b *benchmark) print(line string) {
 	c := b.Measure(strings.Replace(line, "RUN", b.restored, 1))
 	if _, rest, found := strings.Cut(c.Stdout, "Restored: run "); found {
-		b.restored, _, _ = strings.Cut(rest, "\n")
+		b.restored, _, _ = strings.Cut(rest, " ")
 	}
 	b.t.Logf("$ %s\n%.6000s%.6000s", line, c.Stdout, c.Stderr)
 	fmt.Printf("| `%s` | %d | %.1f | %d | %.2f | %d | %d | %d |\n",
