@@ -21,13 +21,13 @@ func localPaths() []string {
 	const cli, procedures = "plugins/etcdrestore/internal/commands/cli.", "plugins/etcdrestore/internal/procedures/"
 	return []string{
 		"internal/protocol/nodeprogram", "pkg/bucket/internal/s3/awsconfig", "pkg/internal/base/durable",
-		"pkg/newfile", "pkg/snapshot", "plugins/internal/archiveinput",
+		"pkg/newfile", "pkg/snapshot", "plugins/internal/archiveinput", "plugins/internal/savefile",
 		"pkg/noderebuild.inCopy", "pkg/noderebuild.Plan.missingFor", "pkg/noderestore.identify", "pkg/staticpod.Read", "pkg/staticpod.File.isNamed",
 		"internal/base/filemode", "internal/base/scratch", "pkg/archive.Archive.cachePath", "pkg/transport/ssh.link",
 		cli + "ClusterOptions.wrongKubeconfig", cli + "Options.OpenHosts", cli + "hostsFile", cli + "noKubeconfig",
 		"plugins/etcdrestore/internal/commands/cluster.HostsOptions.Run",
 		"plugins/etcdrestore/internal/commands/cluster.recovering.withPlan", procedures + "remedy.Remember", procedures + "remedy.recordOf",
-		procedures + "fleet.SendSecret", procedures + "fleet.Loan.Fetch", procedures + "fleet.Loan.takeOver",
+		procedures + "fleet.SendSecret", procedures + "fleet.Loan.fetch", procedures + "fleet.Loan.takeOver",
 	}
 }
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"path/filepath"
+	"path"
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
@@ -28,9 +28,9 @@ type Result struct {
 
 // Run saves the snapshot into a file, which is local or NODE:PATH. If the cluster is down, the node keeps a copy of
 // an uncompressed download, so that the restore need not upload it.
-func (p *Plan) Run(ctx context.Context, f *fleet.Fleet, path string) (*Result, error) {
+func (p *Plan) Run(ctx context.Context, f *fleet.Fleet, file string) (*Result, error) {
 	var to transport.Node
-	at, onNode := nodepath.Parse(path)
+	at, onNode := nodepath.Parse(file)
 	if onNode {
 		var err error
 		if to, err = f.Holder(p.plane, at); err != nil {
@@ -56,7 +56,7 @@ func (p *Plan) Run(ctx context.Context, f *fleet.Fleet, path string) (*Result, e
 		r.Written = savefile.Digest{Size: exported.Size, SHA256: exported.SHA256}
 		return r, err
 	}
-	saved, err := loan.Save(ctx, p.Node.Name, savefile.Target{Path: path, Force: p.force, Unverified: unverified})
+	saved, err := loan.Save(ctx, p.Node.Name, savefile.Target{Path: file, Force: p.force, Unverified: unverified})
 	if err != nil {
 		return nil, err
 	}
@@ -124,11 +124,10 @@ func (p *Plan) export(ctx context.Context, loan *fleet.Loan, to transport.Node, 
 	}
 	exported, err = nodeapi.On(to).Export(ctx, request)
 	if reason.Has(err, reason.NoConnection) && !request.Force { // the same command would refuse a file that the node has written
-		path := request.To
-		extension := filepath.Ext(path)
-		other := strings.TrimSuffix(path, extension) + "-again" + extension
-		again := hint.Command(func(t hint.Target) string { return strings.Replace(hint.Again()(t), ":"+path, ":"+other, 1) })
-		return exported, hint.New(err, "%s may have written %s; when the connection works, choose another name and %s", to.Name(), hint.Path(path), again)
+		extension := path.Ext(request.To)
+		other := strings.TrimSuffix(request.To, extension) + "-again" + extension
+		again := hint.Command(func(t hint.Target) string { return strings.Replace(hint.Again()(t), ":"+request.To, ":"+other, 1) })
+		return exported, hint.New(err, "%s may have written %s; when the connection works, choose another name and %s", to.Name(), hint.Path(request.To), again)
 	}
 	return exported, fleet.HintOnNode(err)
 }
