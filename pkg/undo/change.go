@@ -74,10 +74,16 @@ func (s Snapshot) Changes(ctx context.Context, want Selection) (changes []Change
 		return nil
 	})
 	slices.SortFunc(changes, func(a, b Change) int { return cmp.Compare(b.Revision, a.Revision) })
-	for n := range changes {
-		if c := &changes[n]; c.Time.IsZero() {
+	var previous time.Time
+	for n := range slices.Backward(changes) {
+		c := &changes[n]
+		if c.Time.IsZero() {
 			c.Time = s.renewedBefore(leases, c.Revision)
+			if !c.Time.IsZero() && c.Time.Before(previous) { // the renewal is older than the previous change
+				c.Time = previous
+			}
 		}
+		previous = c.Time
 	}
 	return changes, err
 }

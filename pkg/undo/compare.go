@@ -3,9 +3,11 @@ package undo
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
@@ -34,6 +36,9 @@ func (c *Cluster) inspect(ctx context.Context, items []*Item, force bool, tell f
 			i.skip("it could not be checked")
 		case i.object == nil:
 			i.compareUnread()
+		case apierrors.IsForbidden(err):
+			i.fail(reason(err))
+			i.Cause = fmt.Errorf("%w: %w", fs.ErrPermission, err)
 		case err != nil:
 			return i.refuse(err)
 		case live == nil && i.change != nil:

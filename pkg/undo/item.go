@@ -34,7 +34,7 @@ type Item struct {
 	Dependent bool
 	Action    Action
 	Reason    string   // for Leave and Fail
-	Cause     error    // for Fail: the error of the decoder or of the API server; nil if there was none
+	Cause     error    // for Fail: the error of the decoder or of the API server; nil if there was none. It wraps fs.ErrPermission if reading is forbidden
 	Fields    []string // for Replace and Conflict: the fields that differ
 	Notes     []string // differences from the object in the snapshot, with the reason
 	// Altered contains the fields that the API server or another client has changed in the restored object, or in the

@@ -31,6 +31,9 @@ func TestUndoMistakes(t *testing.T) {
 	}{
 		{2, "SNAPSHOT is missing", nil},
 		{2, "name the objects to restore", []string{snapshot}},
+		{2, "name the objects to restore", []string{snapshot, "-A"}},
+		{2, "-n and -A exclude each other", []string{snapshot, "all", "-A", "-n", "shop"}},
+		{2, "a category cannot have a NAME", []string{snapshot, "all/web"}},
 		{2, "--selector", []string{snapshot, "-l", "a in"}},
 		{2, "no such resource", []string{snapshot, "unheard-of/x"}},
 		{2, "hint: write it as cm/none", []string{snapshot, "cm", "none", "-n", "shop"}}, // kubectl accepts this form

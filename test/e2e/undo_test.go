@@ -89,7 +89,7 @@ func (s *scene) testUndone(t *testing.T) {
 
 	undo := []string{plugin, "undo", snapshot, "namespaces/market", kubeconfig}
 	planned := s.node.Must(t, undo...)
-	for _, line := range []string{"+ namespaces/market\n", "+ customresourcedefinitions.apiextensions.k8s.io/widgets.example.com\n", "its volume shelf is kept", "its ReplicaSet recreates it", "Nothing was changed."} {
+	for _, line := range []string{"+ namespaces/market\n", "+ customresourcedefinitions.apiextensions.k8s.io/widgets.example.com\n", "its volume shelf is kept", "that Kubernetes generates itself", "Nothing was changed."} {
 		if !strings.Contains(planned, line) {
 			t.Errorf("no %q in\n%s", line, planned)
 		}

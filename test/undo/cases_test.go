@@ -28,7 +28,8 @@ func TestUndoCases(t *testing.T) {
 		"without-owners": (*scene).withoutOwners, "new-password": (*scene).newPassword, "few-rights": (*scene).fewRights,
 		"late-collector": (*scene).lateCollector, "came-back": (*scene).cameBack, "stuck-crd": (*scene).stuckCRD,
 		"stuck-namespace": (*scene).stuckNamespace, "stuck-volume": (*scene).stuckVolume,
-		"stuck-claim": (*scene).stuckClaim, "overwritten": (*scene).overwritten,
+		"stuck-claim": (*scene).stuckClaim, "overwritten": (*scene).overwritten, "partly": (*scene).partly, "long-history": (*scene).longHistory,
+		"categories": (*scene).categories, "locked-out": (*scene).lockedOut,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -519,9 +520,9 @@ func (s *scene) newPassword() {
 	s.apply(notice)
 	s.await(show, "password")
 	generated := s.k(show)
-	s.require(done, "notice/sale --force --yes", "! secrets/NS/notice-sale it belongs to a selected object, and differs in data.password")
+	r := s.require(done, "notice/sale --force --yes", "! secrets/NS/notice-sale it belongs to a selected object, and differs in data.password")
 	s.equal(show, generated)
-	s.require(done, "secret/notice-sale --force --yes")
+	s.check(s.paste(s.t, ".", s.commandAfter(r, "To replace the objects")), done)
 	s.equal(show, old)
 }
 

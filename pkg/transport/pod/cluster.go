@@ -118,7 +118,7 @@ func (c *Cluster) reason(ctx context.Context, what string, err error) error {
 			"a helper pod needs directories of its node: %s; or connect over ssh: --ssh root@HOST",
 			hint.Kubectl("label namespace %s --overwrite pod-security.kubernetes.io/enforce=privileged", namespace))
 	case apierrors.IsForbidden(err) && strings.Contains(text, " cannot "), strings.Contains(text, "is forbidden: User "):
-		return hint.New(fmt.Errorf("%w: %w", ErrForbidden, err), "check your permissions: %s; use an administrator's kubeconfig, or connect over ssh, which also shows whether the cluster has lost its data: --ssh root@HOST",
+		return hint.New(fmt.Errorf("%w: %w", ErrForbidden, err), "check your permissions: %s; use an administrator's kubeconfig (if admin.conf is locked out, /etc/kubernetes/super-admin.conf on the first control-plane node), or connect over ssh, which also shows whether the cluster has lost its data: --ssh root@HOST",
 			hint.Kubectl("auth can-i %s -n %s", strings.Replace(what, "/", " --subresource=", 1), namespace)) // kubectl would take a subresource after a slash for the name of an object
 	case strings.Contains(text, "admission webhook"), strings.Contains(text, "ValidatingAdmissionPolicy"), apierrors.IsForbidden(err), apierrors.IsInvalid(err):
 		return hint.New(fmt.Errorf("%w: %w", ErrAdmission, err), "exempt namespace %s from that rule temporarily, or connect over ssh: --ssh root@HOST", namespace)

@@ -88,14 +88,23 @@ func (d *diffReport) add(c kubediff.Change) error {
 }
 
 func shortened(fields []kubediff.Field) []kubediff.Field {
-	for i := range fields {
-		for _, s := range []*string{&fields[i].Was, &fields[i].Will} {
-			if len(*s) > maxText {
-				*s = strings.ToValidUTF8((*s)[:maxText], "") + fmt.Sprintf("… (%d bytes)", len(*s))
-			}
-		}
+	for i, f := range fields {
+		fields[i].Was = shortenedValue(f.Was, f.Will)
+		fields[i].Will = shortenedValue(f.Will, f.Was)
 	}
 	return fields
+}
+
+// shortenedValue returns the part of a long value in which it begins to differ from other, and its size.
+func shortenedValue(value, other string) string {
+	if len(value) <= maxText {
+		return value
+	}
+	part := fromDifference(value, other, maxText)
+	if len(part) > maxText {
+		part = strings.ToValidUTF8(part[:maxText], "") + "…"
+	}
+	return fmt.Sprintf("%s (%d bytes)", part, len(value))
 }
 
 // print writes the report in the requested format.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -62,10 +61,11 @@ use an older snapshot, or an archive (URL@MOMENT).
 
 namespaces/NAME selects a namespace and everything in it. Other arguments select
 a RESOURCE, by any name that kubectl accepts, or one of its objects; -n and -l
-restrict the selection. Without -n, a RESOURCE is selected in all namespaces,
-and a NAME must be unique; you can also write RESOURCE/NAMESPACE/NAME. undo also
-restores the objects that a deleted object owned, the objects of a deleted CRD,
-and missing objects that these need, such as claims, Secrets and the namespace.
+restrict the selection. As in kubectl, "all" means workloads and Services.
+Without -n, a RESOURCE is selected in all namespaces, and a NAME must be unique;
+you can also write RESOURCE/NAMESPACE/NAME. undo also restores the objects that
+a deleted object owned, the objects of a deleted CRD, and missing objects that
+these need, such as claims, Secrets and the namespace.
 
 Without --yes, undo only prints a plan, after a dry run on the API server. With
 --yes, it restores the objects, binds claims to their old volumes before any
@@ -126,13 +126,14 @@ func (o *UndoOptions) completeArgs(cmd *cobra.Command, args []string, begun stri
 // UndoOptions are the flags of undo.
 type UndoOptions struct {
 	ObjectsOptions
-	Chosen   []string // RESOURCE or RESOURCE/NAME
-	Selector string
-	Change   int64 // revision of the only change to revert; 0: restore whole objects
-	Force    bool
-	Status   bool // restore the status of custom resources
-	Yes      bool
-	Nodes    cli.ClusterOptions // how to connect to etcd to save its history
+	Chosen        []string // RESOURCE or RESOURCE/NAME
+	Selector      string
+	AllNamespaces bool
+	Change        int64 // revision of the only change to revert; 0: restore whole objects
+	Force         bool
+	Status        bool // restore the status of custom resources
+	Yes           bool
+	Nodes         cli.ClusterOptions // how to connect to etcd to save its history
 
 	save     SaveFunc
 	selector labels.Selector
@@ -140,6 +141,7 @@ type UndoOptions struct {
 	moment   *undo.Moment  // the state that was found; nil if the user chose the revision
 	changes  []undo.Change // the last changes, if no object is missing
 	earlier  []undo.Change // the changes that the state to restore from already contains
+	offered  int64         // the revision before a deletion that a warning names; 0: none
 	warnings []string
 }
 
@@ -148,6 +150,7 @@ func (o *UndoOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ObjectsOptions.AddFlags(fs)
 	o.Nodes.AddFlags(fs)
 	fs.StringVarP(o.Namespace, "namespace", "n", "", "only objects in `NAMESPACE`; without a RESOURCE, all objects in it")
+	fs.BoolVarP(&o.AllNamespaces, "all-namespaces", "A", false, "objects in all namespaces (the default)")
 	fs.StringVarP(&o.Selector, "selector", "l", "", "only objects with these `LABELS`, as in kubectl")
 	fs.Int64Var(&o.Change, "change", 0, "revert only the change at `REVISION`, and keep later changes")
 	fs.BoolVar(&o.Force, "force", false, "replace existing objects that differ")
@@ -170,7 +173,7 @@ func (o *UndoOptions) Validate() (err error) {
 	if o.Change > 0 && o.Status {
 		return errors.New("--change reverts no status, and cannot be combined with --restore-status")
 	}
-	return cmp.Or(o.Nodes.Validate(), o.ObjectsOptions.Validate())
+	return cmp.Or(checkNamespaces(o.AllNamespaces, o.namespace()), o.Nodes.Validate(), o.ObjectsOptions.Validate())
 }
 
 // Run creates a plan, and carries it out if --yes is given.
@@ -188,7 +191,7 @@ func (o *UndoOptions) Run(ctx context.Context) error {
 			return err
 		}
 		if err := cli.AwaitServer(ctx, config); err != nil {
-			return err
+			return o.explainForbidden(err)
 		}
 		return o.undo(ctx, config, from, plan)
 	})
@@ -204,6 +207,9 @@ func (o *UndoOptions) choose(ctx context.Context, f *snapshot.File, opts kubeobj
 		s, want, err := o.findState(ctx, f, opts)
 		if err == nil {
 			err = o.warnOfReplacement(ctx, s, want)
+		}
+		if err == nil && o.Revision > 0 {
+			err = o.warnOfCreated(ctx, s.Index, want)
 		}
 		return s, func(ctx context.Context, c *undo.Cluster) (*undo.Plan, error) {
 			plan, err := c.Plan(ctx, s, want, o.Force, o.progressOf("checked on the API server"))
@@ -242,7 +248,9 @@ func (o *UndoOptions) errNoChange(changes []undo.Change) error {
 	}
 	last := *o
 	last.Change = changes[0].Revision
-	return output.WithHint(err, "the last changes are\n%s\nto revert the first one in this list: %s", strings.Join(changeLines(changeFacts(changes)), "\n"), last.command(0))
+	var list page.Page
+	printChangeList(&list, changeFacts(changes))
+	return output.WithHint(err, "the last changes are\n%sto revert the first one in this list: %s", list.String(), last.command(0))
 }
 
 func (o *UndoOptions) config() (*rest.Config, error) {
@@ -263,7 +271,7 @@ func (o *UndoOptions) undo(ctx context.Context, config *rest.Config, s undo.Snap
 	cluster.RestoreStatus, cluster.KubectlFlags, cluster.HelmFlags = o.Status, o.Connection(), o.helmFlags()
 	plan, err := find(ctx, cluster)
 	if err != nil {
-		return explainRequest(config.Host, err)
+		return o.explainForbidden(explainRequest(config.Host, err))
 	}
 	report, err := newUndoReport(o, config.Host, s.Index)
 	if err != nil {
@@ -271,6 +279,9 @@ func (o *UndoOptions) undo(ctx context.Context, config *rest.Config, s undo.Snap
 	}
 	if len(plan.Items) == 0 {
 		return o.nothing()
+	}
+	if o.Format == cli.Text && o.Change == 0 {
+		report.readDifferences(ctx, clients.Dynamic, plan)
 	}
 	if !o.Yes {
 		report.setPlan(plan)

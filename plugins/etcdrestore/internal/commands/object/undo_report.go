@@ -1,7 +1,6 @@
 package object
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -12,7 +11,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
-	"github.com/etcd-restore/etcd-restore/pkg/kubediff"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/undo"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
@@ -40,6 +38,8 @@ type undoReport struct {
 	EarlierChanges []changeFact `json:"earlierChanges,omitempty"`
 	// EarlierCommand restores the state before these changes.
 	EarlierCommand string `json:"earlierCommand,omitempty"`
+	// ReplaceCommands replace the objects that exist and differ, if --yes is added.
+	ReplaceCommands []string `json:"replaceCommands,omitempty"`
 	// Commands have to run in this order before undo is repeated: they keep the data of volumes, or remove obstacles.
 	Commands []string `json:"commands,omitempty"`
 	// Afterwards contains the commands that revert the temporary changes of commands, after undo has succeeded.
@@ -50,11 +50,15 @@ type undoReport struct {
 	force         bool
 	moment        *undo.Moment
 	options       *UndoOptions
-	advice        []string // how to deal with the causes of failures
-	missedCommand string   // prints an object that is left out
-	editable      bool     // advice explains how to edit an object
-	forbidden     bool     // advice explains how to check permissions
-	doomed        bool     // Commands keep the data of volumes
+	state         *kubeobject.Index               // the state to restore from
+	differences   map[kubeobject.Path][]fieldFact // from the cluster to that state, for the first objects that differ
+	olderChanges  int                             // number of changes before those in Changes
+	oldestCommand string                          // restores the state before all of Changes; "" if another command does that
+	advice        []string                        // how to deal with the causes of failures
+	missedCommand string                          // prints an object that is left out
+	editable      bool                            // advice explains how to edit an object
+	forbidden     bool                            // advice explains how to check permissions
+	doomed        bool                            // Commands keep the data of volumes
 }
 
 // undoFact is the planned or completed action for an object.
@@ -74,72 +78,10 @@ type undoFact struct {
 	// Altered contains the fields that the API server or another client has changed in the restored object, or in the dry run.
 	Altered []fieldFact `json:"altered,omitempty"`
 
-	missed bool // it is left out, and nothing else brings it back
-}
-
-// fieldFact is a field with two values. The data of Secrets is masked.
-type fieldFact struct {
-	Path string `json:"path"`
-	Was  string `json:"was,omitempty"` // the earlier value, as JSON; absent if the field was missing
-	Is   string `json:"is,omitempty"`  // the later value, as JSON; absent if the field is missing
-}
-
-func fieldFacts(fields []kubediff.Field) (facts []fieldFact) {
-	for _, f := range shortened(fields) {
-		facts = append(facts, fieldFact{f.Path, f.Was, f.Will})
-	}
-	return facts
-}
-
-func (f fieldFact) String() string {
-	value := func(text string) string {
-		const most = 120
-		if len(text) > most {
-			return strings.ToValidUTF8(text[:most], "") + "…"
-		}
-		return cmp.Or(text, "(none)")
-	}
-	return f.Path + ": " + value(f.Was) + " -> " + value(f.Is)
-}
-
-// changeFact is a change that --change can revert.
-type changeFact struct {
-	Revision int64       `json:"revision"`
-	Time     *time.Time  `json:"time,omitempty"` // to a few seconds; absent if it is unknown
-	Object   string      `json:"object"`         // RESOURCE/NAMESPACE/NAME
-	Fields   []fieldFact `json:"fields"`
-}
-
-func newChangeFact(c undo.Change) changeFact {
-	return changeFact{c.Revision, jsonfield.Time(c.Time), pathWords(c.Path), fieldFacts(c.Values)}
-}
-
-// changeFacts describes the first changes in the list, which are the most recent ones.
-func changeFacts(changes []undo.Change) (facts []changeFact) {
-	const most = 5
-	for _, c := range changes[:min(most, len(changes))] {
-		facts = append(facts, newChangeFact(c))
-	}
-	return facts
-}
-
-// changeLines returns a line for each change, followed by indented lines for its first fields.
-func changeLines(changes []changeFact) (lines []string) {
-	const most = 5
-	for _, c := range changes {
-		when := "time unknown"
-		if c.Time != nil {
-			when = c.Time.Format(time.DateTime) + " UTC"
-		}
-		lines = append(lines, fmt.Sprintf("%d  %s  %s", c.Revision, when, c.Object))
-		for _, f := range c.Fields[:min(most, len(c.Fields))] {
-			lines = append(lines, "    "+f.String())
-		}
-		if more := len(c.Fields) - most; more > 0 {
-			lines = append(lines, fmt.Sprintf("    and %d more", more))
-		}
-	}
-	return lines
+	missed      bool        // it is left out, and nothing else brings it back
+	generated   bool        // Kubernetes derives it from other objects
+	denied      bool        // the user may not read it
+	differences []fieldFact // the values of Fields; nil if they are not printed
 }
 
 // command returns this command line for the state at a revision, or for the latest state if revision is 0.
@@ -184,21 +126,26 @@ func newUndoReport(o *UndoOptions, server string, state *kubeobject.Index) (*und
 	r := &undoReport{
 		TypeMeta: cli.Kind("Undo"), Snapshot: o.Snapshot, Revision: state.Revision, Change: o.Change, Server: server, DryRun: !o.Yes,
 		Objects: []undoFact{}, Warnings: jsonfield.List(o.warnings), command: o.command(o.Revision), force: o.Force, moment: o.moment, Changes: changeFacts(o.changes),
-		connection: o.Connection(), options: o,
+		connection: o.Connection(), options: o, state: state,
 	}
 	for _, c := range o.earlier {
 		r.EarlierChanges = append(r.EarlierChanges, newChangeFact(c))
 	}
 	if n := len(o.earlier); n > 0 {
-		forced := *o
-		forced.Force = true
-		r.EarlierCommand = forced.command(o.earlier[n-1].Revision - 1)
+		r.EarlierCommand = o.forcedCommand(o.earlier[n-1].Revision - 1)
+	}
+	if n := len(r.Changes); n > 0 {
+		r.olderChanges = len(o.changes) - n
+		before := r.Changes[n-1].Revision - 1
+		if command := o.forcedCommand(before); before < r.Revision && command != r.EarlierCommand {
+			r.oldestCommand = command
+		}
 	}
 	if o.moment == nil {
 		return r, nil
 	}
 	if m := o.moment; m.Earlier > 0 {
-		r.Warnings = append(r.Warnings, fmt.Sprintf("%s had already been deleted before that; to restore from before these deletions, add --revision %d", page.Count(m.Earlier, "object"), m.Before))
+		r.Warnings = append(r.Warnings, fmt.Sprintf("%s had already been deleted before that; to restore from before these deletions: %s", page.Count(m.Earlier, "object"), o.command(m.Before)))
 	}
 	at, err := state.Time()
 	r.Time = jsonfield.Time(at)
@@ -215,11 +162,12 @@ func (r *undoReport) setPlan(p *undo.Plan) {
 		r.Objects = append(r.Objects, undoFact{
 			Action: i.Action, Done: i.Done, Resource: i.Resource.String(), Namespace: i.Namespace, Name: i.Name, Needed: i.Needed, Dependent: i.Dependent,
 			Reason: i.Reason, Fields: i.Fields, Notes: i.Notes, Untried: i.Untried, Altered: fieldFacts(i.Altered), missed: i.Missed,
-			Recreated: i.Recreated,
+			Recreated: i.Recreated, generated: isGenerated(r.state, i.Path), denied: isDenied(i), differences: r.differences[i.Path],
 		})
 		r.advise(i)
 	}
 	r.setOmitted(p)
+	r.setReplace(p)
 	r.Warnings = append(r.Warnings, p.Warnings...)
 	r.setCommands(p)
 }
@@ -239,14 +187,14 @@ func (r *undoReport) advise(i *undo.Item) {
 		if i.Namespace != "" {
 			command += " -n " + output.Quote(i.Namespace)
 		}
-		r.advice = append(r.advice, "if a permission is missing, repeat the command as an administrator; to list your permissions: "+command+r.connection)
+		r.advice = append(r.advice, "to list your permissions: "+command+r.connection, r.options.lockedOutAdvice())
 	}
 	if advice := r.options.howToDecrypt(i.Cause); advice != "" && !slices.Contains(r.advice, advice) {
 		r.advice = append(r.advice, advice)
 	}
 	refused := apierrors.IsInvalid(i.Cause) || apierrors.IsBadRequest(i.Cause) || forbidden
 	needsEdit := refused && i.Fields == nil || errors.Is(i.Cause, undo.ErrOldVersion)
-	if !r.editable && needsEdit {
+	if !r.editable && needsEdit && !isDenied(i) {
 		r.editable = true
 		r.advice = append(r.advice, "to correct an object by hand, print it, edit it and pass it to kubectl create: "+r.options.getCommand(i.Path, r.Revision))
 	}
@@ -354,6 +302,9 @@ func (r *undoReport) failure(err error) error {
 	switch {
 	case n == 0:
 		return nil
+	case n == len(r.denied()):
+		what = "could not be read"
+		next = "repeat the command as a user with more permissions"
 	case r.DryRun:
 		what, next = "would fail", "fix the problems marked with x above, or select only the other objects"
 	}

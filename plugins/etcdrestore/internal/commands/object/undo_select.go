@@ -44,18 +44,23 @@ func isNamespace(r kubeschema.GroupResource) bool { return r.String() == "namesp
 func (o *UndoOptions) selection(ix *kubeobject.Index, names *kubeobject.Names) (undo.Selection, error) {
 	var choices []choice
 	var missing error
+	afterResource := false // in kubectl, the next argument would be a NAME
 	for n, arg := range o.Chosen {
 		words := strings.Split(arg, "/")
 		if len(words) > 3 || slices.Contains(words, "") {
 			return undo.Selection{}, exitcode.Usage(fmt.Errorf("RESOURCE or RESOURCE/NAME expected, got %q", arg))
 		}
-		resources, err := o.resources(names, words[0])
-		if err != nil && n > 0 && !strings.Contains(o.Chosen[n-1]+arg, "/") { // in kubectl, this argument would be a NAME
+		resources, hasCategory, err := o.expand(ix, names, words[0])
+		if err != nil && afterResource && len(words) == 1 {
 			err = output.WithHint(err, "write it as %s", output.Quote(o.Chosen[n-1]+"/"+arg))
 		}
 		if err != nil {
 			return undo.Selection{}, err
 		}
+		if hasCategory && len(words) > 1 {
+			return undo.Selection{}, exitcode.Usage(fmt.Errorf("%s: a category cannot have a NAME; give the object's resource, or select by labels with -l", arg))
+		}
+		afterResource = len(words) == 1 && !hasCategory
 		for _, r := range resources {
 			c := choice{resource: r}
 			if len(words) > 1 {

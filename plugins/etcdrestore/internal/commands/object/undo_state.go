@@ -74,14 +74,18 @@ func (o *UndoOptions) findState(ctx context.Context, f *snapshot.File, opts kube
 			if o.changes, err = s.Changes(ctx, want); err != nil {
 				return s, want, err
 			}
+			if own := withoutGenerated(s.Index, o.changes); len(own) > 0 {
+				o.changes = own
+			}
 		}
 		o.Revision, o.moment = m.Revision, &m
 		return o.stateAt(ctx, f, opts, m.Revision)
 	case lost == nil && missing:
 		return s, want, output.WithHint(err, "the last revision before the deletion is %d: %s", m.Revision, o.command(m.Revision))
 	case lost == nil && m.Deleted:
-		o.warn("at revision %d, the deletion of %s had already started, so some objects may be missing; for the last revision before that, add --revision %d",
-			s.Index.Revision, pathWords(m.Path), m.Revision)
+		o.warn("at revision %d, the deletion of %s had already started, so some objects may be missing; for the last revision before that: %s",
+			s.Index.Revision, pathWords(m.Path), o.command(m.Revision))
+		o.offered = m.Revision
 	case missing && !o.live && !errors.Is(lost, undo.ErrForgotten):
 		return s, want, err
 	case !missing && errors.Is(lost, undo.ErrForgotten) && strings.Contains(strings.Join(o.Chosen, ""), "/") && !s.Has(want):
@@ -100,7 +104,8 @@ func (o *UndoOptions) findEarlier(ctx context.Context, s undo.Snapshot, want und
 	if o.Revision == 0 && !o.live && len(plan.Items) > plan.Count(undo.Same)+plan.Count(undo.Leave) {
 		return nil
 	}
-	if o.Revision == 0 {
+	o.warnOfEncrypted(s.Index, plan)
+	if o.moment == nil { // a moment has its own count of earlier deletions
 		if err := o.warnOfDeletion(ctx, s, want); err != nil {
 			return err
 		}
@@ -110,7 +115,7 @@ func (o *UndoOptions) findEarlier(ctx context.Context, s undo.Snapshot, want und
 		restored[i.Path] = i.Action != undo.Leave && want.Wanted(i.Path)
 	}
 	changes, err := s.Changes(ctx, undo.Selection{Wanted: func(p kubeobject.Path) bool { return restored[p] }})
-	for _, c := range changes {
+	for _, c := range withoutGenerated(s.Index, changes) {
 		if restored[c.Path] {
 			o.earlier = append(o.earlier, c)
 			delete(restored, c.Path) // only the last change of each object
@@ -119,11 +124,11 @@ func (o *UndoOptions) findEarlier(ctx context.Context, s undo.Snapshot, want und
 	return err
 }
 
-// warnOfDeletion adds a warning if the snapshot was taken after some of the selected objects were deleted.
+// warnOfDeletion adds a warning if some of the selected objects were deleted before the state to restore from.
 func (o *UndoOptions) warnOfDeletion(ctx context.Context, s undo.Snapshot, want undo.Selection) error {
 	m, err := s.Before(ctx, want)
-	if err == nil && m.Missing > 0 {
-		o.warn("the snapshot was taken after the deletion of %s that you have selected; to restore from before that, add --revision %d", page.Count(m.Missing, "object"), m.Revision)
+	if err == nil && m.Missing > 0 && m.Revision != o.offered {
+		o.warn("this state is from after the deletion of %s that you have selected; to restore from before that: %s", page.Count(m.Missing, "object"), o.command(m.Revision))
 	}
 	if isLost(err) {
 		return nil

@@ -16,18 +16,21 @@ const (
 	mostDetails  = 8  // number of different explanations that are printed then
 	mostRemarks  = 6  // warnings, and reasons for objects that are left out
 	mostCommands = 12
+	mostFields   = 5 // fields of an object whose values are printed
 )
 
 func (r *undoReport) Words() string {
 	var p page.Page
 	verb := "Objects from"
-	if !r.DryRun {
+	if r.done() > 0 {
 		verb = "Restored from"
 	}
 	if r.Change > 0 {
-		done := "reverted"
+		done := "not reverted"
 		if r.DryRun {
 			done = "to be reverted"
+		} else if r.done() > 0 {
+			done = "reverted"
 		}
 		p.Fold("", "", fmt.Sprintf("The change at revision %d in %s, %s at %s", r.Change, r.Snapshot, done, r.Server))
 	} else {
@@ -36,14 +39,8 @@ func (r *undoReport) Words() string {
 	if r.moment != nil {
 		p.Fold("", "", momentWords(r.moment, r.Time))
 	}
-	if len(r.Changes) > 0 {
-		p.Section("The last changes. To revert only one of them, add --change REVISION:")
-		for _, line := range changeLines(r.Changes) {
-			text := strings.TrimLeft(line, " ")
-			indent := "  " + line[:len(line)-len(text)]
-			p.Fold(indent, indent+"  ", text)
-		}
-	}
+	r.printChanges(&p)
+	r.printDenied(&p)
 	r.printObjects(&p)
 	r.printTotals(&p)
 	warnings := r.Warnings
@@ -69,6 +66,7 @@ func (r *undoReport) Words() string {
 	}
 	r.printEarlier(&p)
 	r.printNext(&p)
+	r.printRest(&p)
 	return p.String()
 }
 
@@ -84,6 +82,9 @@ func (r *undoReport) printEarlier(p *page.Page) {
 			fields = append(fields, f.Path)
 		}
 		p.Fold("  ", "      ", fmt.Sprintf("%d  %s: %s", c.Revision, c.Object, few(fields)))
+		if !slices.ContainsFunc(r.Changes, func(listed changeFact) bool { return listed.Revision == c.Revision }) {
+			printFields(p, "      ", "", c.Fields[:1])
+		}
 	}
 	if more := len(r.EarlierChanges) - mostRemarks; more > 0 {
 		p.Line("  and %d more, which -o json lists", more)
@@ -116,8 +117,6 @@ func (r *undoReport) printNext(p *page.Page) {
 		title, flags = "To remove the obstacles, and to restore the objects after that:", " --yes"
 	case r.DryRun && r.count(undo.Create, undo.Replace) > 0:
 		title, flags = "Nothing was changed. To do it:", " --yes"
-	case r.DryRun && !r.force && r.moment != nil && r.count(undo.Conflict) > 0:
-		title, flags = "Nothing was changed. To replace the objects that differ:", " --force --yes"
 	default:
 		return
 	}
@@ -148,30 +147,63 @@ func (r *undoReport) printNext(p *page.Page) {
 
 // printObjects prints the objects that have a sign, each with its details.
 func (r *undoReport) printObjects(p *page.Page) {
-	shown := slices.DeleteFunc(slices.Clone(r.Objects), func(f undoFact) bool { return f.sign() == "" })
+	shown := slices.DeleteFunc(slices.Clone(r.Objects), func(f undoFact) bool { return f.sign() == "" || f.denied })
 	if len(shown) > 0 {
 		p.Section("")
 	}
+	groups := groupGenerated(r, shown)
 	var full page.Page
-	for _, f := range shown[:min(len(shown), mostObjects)] {
-		f.print(&full, r, "")
+	for _, g := range groups[:min(len(groups), mostObjects)] {
+		g.print(&full, r, "")
 	}
-	if len(shown) > mostObjects || strings.Count(full.String(), "\n") > 2*mostObjects {
+	if len(groups) > mostObjects || strings.Count(full.String(), "\n") > 2*mostObjects {
 		r.printSummary(p, shown)
 		return
 	}
-	for _, f := range shown {
-		f.print(p, r, "")
+	for _, g := range groups {
+		g.print(p, r, g.suffix())
+		printFields(p, "    ", "--force changes ", g.differences)
 	}
+}
+
+// group is an object that stands for similar ones.
+type group struct {
+	undoFact
+	others int // number of other objects of its resource with the same sign and details
+}
+
+// suffix returns the end of the group's line.
+func (g group) suffix() string {
+	if g.others == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" and %d more", g.others)
+}
+
+// groupGenerated returns a group for each object. Similar generated objects, such as ReplicaSets, share one.
+func groupGenerated(r *undoReport, objects []undoFact) (groups []*group) {
+	known := map[string]*group{}
+	for _, f := range objects {
+		g := &group{undoFact: f}
+		if f.generated {
+			key := f.sign() + f.Resource + strings.Join(f.details(r), "\n")
+			if first := known[key]; first != nil {
+				first.others++
+				continue
+			}
+			known[key] = g
+		}
+		groups = append(groups, g)
+	}
+	return groups
 }
 
 // printSummary prints the numbers of many objects, and examples of their details. It prefers failures, and one example
 // for each resource to a second one for any.
 func (r *undoReport) printSummary(p *page.Page, objects []undoFact) {
 	type example struct {
-		undoFact
-		others int // number of other objects of its resource with the same sign and details
-		turn   int // number of earlier examples of its resource and sign
+		group
+		turn int // number of earlier examples of its resource and sign
 	}
 	var examples []*example
 	for sign := range strings.FieldsSeq("x ! - + ~ =") {
@@ -186,14 +218,12 @@ func (r *undoReport) printSummary(p *page.Page, objects []undoFact) {
 			if e := known[f.Resource+details]; e != nil {
 				e.others++
 			} else if details != "" {
-				e = &example{undoFact: f, turn: turns[f.Resource]}
+				e = &example{group: group{undoFact: f}, turn: turns[f.Resource]}
 				known[f.Resource+details], examples = e, append(examples, e)
 				turns[f.Resource]++
 			}
 		}
-		var numbers []string
-		resources.each(func(resource string, n int) { numbers = append(numbers, fmt.Sprintf("%s (%d)", resource, n)) })
-		p.Fold(sign+" ", "  ", page.Shorten(strings.Join(numbers, ", "), 4*page.Columns))
+		p.Fold(sign+" ", "  ", page.Shorten(strings.Join(resources.numbers(), ", "), 4*page.Columns))
 	}
 	slices.SortStableFunc(examples, func(a, b *example) int { return a.turn - b.turn })
 	p.Section("")
@@ -202,10 +232,8 @@ func (r *undoReport) printSummary(p *page.Page, objects []undoFact) {
 		switch {
 		case n >= mostDetails, e.turn > 0 && strings.Count(p.String(), "\n") > mostObjects:
 			hidden += 1 + e.others
-		case e.others > 0:
-			e.print(p, r, fmt.Sprintf(" and %d more", e.others))
 		default:
-			e.print(p, r, "")
+			e.print(p, r, e.suffix())
 		}
 	}
 	if hidden > 0 {
@@ -283,11 +311,17 @@ func few(words []string) string {
 func (r *undoReport) printTotals(p *page.Page) {
 	left, untried := counter{}, counter{}
 	var recreated []string
+	generated := 0
+	onlyLeft := r.count(undo.Leave) == len(r.Objects) // the user has selected them, and needs the reasons
 	for _, f := range r.Objects {
-		if f.Recreated && f.Action == undo.Same {
+		if f.Recreated && f.Action == undo.Same && !f.generated {
 			recreated = append(recreated, f.Resource+"/"+f.Name)
 		}
-		if f.Action == undo.Leave && !f.missed {
+		switch {
+		case f.Action != undo.Leave || f.missed:
+		case f.generated && !onlyLeft:
+			generated++
+		default:
 			left.add(f.Resource + ", " + f.Reason)
 		}
 		writes := f.Action == undo.Create || f.Action == undo.Replace
@@ -301,13 +335,20 @@ func (r *undoReport) printTotals(p *page.Page) {
 		changes, verb = r.done(), "restored"
 	}
 	earlier := r.changedEarlier()
+	denied := len(r.denied())
 	p.Line("%s %s, %d unchanged, %d differ, %d cannot be restored",
-		page.Count(changes, "object"), verb, r.count(undo.Same)-earlier, r.count(undo.Conflict), r.count(undo.Fail))
+		page.Count(changes, "object"), verb, r.count(undo.Same)-earlier, r.count(undo.Conflict), r.count(undo.Fail)-denied)
+	if denied > 0 {
+		p.Line("%s not compared", page.Count(denied, "object"))
+	}
 	if earlier > 0 {
 		p.Line("%s changed earlier, and not reverted", page.Count(earlier, "object"))
 	}
 	if len(recreated) > 0 {
 		p.Fold("note: ", "      ", "deleted and created again, with the same content but another UID: "+few(recreated))
+	}
+	if generated > 0 {
+		p.Line("left out: %s that Kubernetes generates itself", page.Count(generated, "object"))
 	}
 	more := len(left.words) - 2*mostRemarks
 	left.words = left.words[:min(len(left.words), 2*mostRemarks)]
@@ -333,6 +374,12 @@ func (c *counter) add(word string) {
 	if c.times[word]++; c.times[word] == 1 {
 		c.words = append(c.words, word)
 	}
+}
+
+// numbers returns each word with its number.
+func (c *counter) numbers() (all []string) {
+	c.each(func(word string, n int) { all = append(all, fmt.Sprintf("%s (%d)", word, n)) })
+	return all
 }
 
 func (c *counter) each(visit func(word string, n int)) {
