@@ -10,6 +10,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/encryptioncheck"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/nodebackup"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/encryptiontest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -87,5 +88,38 @@ func TestCheckBackupNamedFiles(t *testing.T) {
 		if _, err = CheckBackup(t.Context(), w.snapshot, dir); (err != nil) != (edited == components.Etcd) {
 			t.Errorf("%s with its file, which kubeadm mounts for all but etcd: %v", edited, err)
 		}
+	}
+}
+
+// A rebuild decrypts each kind of object that it reads with the stored keys.
+func TestEncryptedConfiguration(t *testing.T) {
+	t.Parallel()
+	key := encryptiontest.NewKey("one", 32)
+	var values []fixture.Value
+	for name, object := range map[string]string{
+		"configmaps/" + kubeadmConfig:         `"kind":"ConfigMap","metadata":{},"data":{"ClusterConfiguration":"kind: ClusterConfiguration\nkubernetesVersion: v1.37.2"}`,
+		"minions/cp1":                         `"kind":"Node","metadata":{"name":"cp1","labels":{"` + controlPlaneRole + `":""}}`,
+		"daemonsets/kube-system/etcd-archive": `"kind":"DaemonSet","metadata":{},"spec":{"template":{"spec":{"containers":[{"args":["archive","/mnt"]}]}}}`,
+	} {
+		name = "/registry/" + name
+		values = append(values, fixture.Value{Key: name, Value: encryptiontest.Encrypt(t, "aesgcm", key, name, []byte(`{"apiVersion":"v1",`+object+`}`))})
+	}
+	path := filepath.Join(t.TempDir(), "snapshot.db")
+	kit.Must(t, fixture.Write(path, fixture.Options{Keys: 60, Bytes: 100_000, Also: values}))
+	file, err := snapshot.Open(path)
+	kit.Must(t, err)
+	defer file.Close()
+	p := &Plan{PKI: t.TempDir(), Member: "new"}
+	writePKI(t, filepath.Join(p.PKI, "cp1", pkiDir))
+	write(t, filepath.Join(p.PKI, "cp1/etc/kubernetes/old/kube-apiserver.yaml"), encryptingServer)
+	write(t, filepath.Join(p.PKI, "cp1/etc/keys.yaml"), encryptiontest.Config("configmaps, nodes, daemonsets.apps", encryptiontest.Provider("aesgcm", key)))
+
+	if needs, err := CheckBackup(t.Context(), file, p.PKI); err != nil || needs.Version != "v1.37.2" {
+		t.Errorf("%+v, %v", needs, err)
+	}
+	_, _, err = p.read(t.Context(), file)
+	kit.Must(t, err)
+	if p.Archive != "/mnt" || p.keepsTaint() {
+		t.Errorf("archive %q, taints %v", p.Archive, p.Tainted)
 	}
 }

@@ -99,7 +99,7 @@ func clusterConfiguration(text string) (map[string]any, error) {
 	}
 	if len(cluster) == 0 {
 		return nil, hint.New(fmt.Errorf("%w: the snapshot contains no readable ClusterConfiguration of kubeadm", ErrMachine),
-			"write one into a file: --kubeadm-config FILE")
+			"write one into a file, and give it to rebuild: --kubeadm-config FILE")
 	}
 	etcd, _, err := unstructured.NestedMap(cluster, "etcd")
 	if err != nil || etcd["external"] != nil {
@@ -144,6 +144,7 @@ func (p *Plan) read(ctx context.Context, f *snapshot.File, names ...string) (map
 	if err != nil {
 		return nil, "", err
 	}
+	keys := p.encryptionKeys()
 	maps = map[string]map[string]string{}
 	err = view.History(ctx, 0, nil, func(c keyspace.Change) error {
 		if !c.Live {
@@ -153,21 +154,46 @@ func (p *Plan) read(ctx context.Context, f *snapshot.File, names ...string) (map
 			encrypted = string(c.Key)
 		}
 		if bytes.HasSuffix(c.Key, []byte("/daemonsets/kube-system/etcd-archive")) {
-			p.Archive = cmp.Or(archiveOf(c), p.Archive)
+			p.Archive = cmp.Or(archiveOf(decrypted(keys, "daemonsets.apps", c)), p.Archive)
 		}
-		p.recordTaint(c)
+		if bytes.Contains(c.Key, []byte("/minions/")) {
+			p.recordTaint(decrypted(keys, "nodes", c))
+		}
 		for _, name := range names {
 			if !bytes.HasSuffix(c.Key, []byte("/configmaps/"+name)) { // any --etcd-prefix
 				continue
 			}
 			maps[name] = map[string]string{}
-			if object, err := (kubeobject.Decoder{}).Object(string(c.Key), c.Value, c.Rev.Main); err == nil {
+			plain := decrypted(keys, "configmaps", c)
+			if object, err := (kubeobject.Decoder{}).Object(string(c.Key), plain.Value, c.Rev.Main); err == nil {
 				maps[name], _, _ = unstructured.NestedStringMap(object.Object, "data")
 			}
 		}
 		return nil
 	})
 	return maps, encrypted, f.Explain(err)
+}
+
+// encryptionKeys returns the API server's keys from the backup of the plan's member. It returns no keys if the backup has
+// no usable ones, because most clusters do not encrypt the objects that a rebuild reads.
+func (p *Plan) encryptionKeys() *encryption.Config {
+	root, err := rootIn(p.PKI, p.Member)
+	if err != nil || root == "" {
+		return encryption.None()
+	}
+	keys, err := storedKeys(root)
+	if err != nil {
+		return encryption.None()
+	}
+	return keys
+}
+
+// decrypted returns c with its decrypted value, or unchanged if the keys cannot decrypt it.
+func decrypted(keys *encryption.Config, resource string, c keyspace.Change) keyspace.Change {
+	if plain, err := keys.Decrypt(resource, c.Key, c.Value); err == nil {
+		c.Value = plain
+	}
+	return c
 }
 
 // archiveOf returns the URL of the archive that the pods of a DaemonSet write, "" if it cannot be read.
