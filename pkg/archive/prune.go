@@ -28,20 +28,17 @@ func (a *Archive) Prune(ctx context.Context, plan *Plan, p Progress) (*Plan, err
 		return cmp.Or(strings.Compare(a.Line, b.Line), cmp.Compare(plan.ends[a], plan.ends[b]), a.segments-b.segments, byName(a, b))
 	})
 	for _, f := range folders {
-		thin, kind := slices.Contains(plan.Thin, f), ""
-		if thin {
+		kind := ""
+		if slices.Contains(plan.Thin, f) {
 			kind = prunedChanges
 		} else if plan.policy.thins() || f.thinned {
 			kind = prunedAll
 		}
-		if err := a.notePruned(ctx, f, kind, plan.ends[f]); err != nil {
-			return nil, err
-		}
-		if err := a.remove(ctx, f, thin, p); err != nil {
+		if err := a.pruneFolder(ctx, f, kind, plan.ends[f], p); err != nil {
 			return nil, err
 		}
 	}
-	if err := plan.updateIndex(ctx, a); err != nil && !errors.Is(err, bucket.ErrDenied) { // the index is optional
+	if err := plan.updateIndex(ctx, a); err != nil && ctx.Err() != nil { // the index is optional, and the store may still be full
 		return nil, err
 	}
 	return plan, nil
@@ -72,15 +69,33 @@ func (a *Archive) CheckRecords(ctx context.Context, plan *Plan) error {
 	return err
 }
 
-// notePruned stores the records for a folder. A policy without tiers leaves no holes, so its records are optional:
-// a user who may not write can still prune.
-func (a *Archive) notePruned(ctx context.Context, f *Folder, kind string, to int64) error {
-	err := a.note(ctx, f, kind, to)
+// pruneFolder stores the records of a kind for a folder, and deletes its objects. A policy without tiers leaves no holes,
+// so its records are optional: prune also works in a full store, and for a user who may not write.
+func (a *Archive) pruneFolder(ctx context.Context, f *Folder, kind string, to int64, p Progress) error {
+	noteErr := a.note(ctx, f, kind, to)
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if noteErr != nil && kind != "" {
+		return recordError(noteErr)
+	}
+	if err := a.remove(ctx, f, kind == prunedChanges, p); err != nil {
+		return err
+	}
+	if noteErr != nil && !errors.Is(noteErr, bucket.ErrDenied) {
+		_ = a.note(ctx, f, kind, to) // there may be space now; RecordOutdated reports a missing record where it matters
+	}
+	return nil
+}
+
+// recordError adds a hint to the error for a required record. Stores have no common error for a full quota.
+func recordError(cause error) error {
+	err := fmt.Errorf("store a record of prune: %w", cause)
 	switch {
-	case kind == "" && errors.Is(err, bucket.ErrDenied):
-		return nil
 	case errors.Is(err, bucket.ErrDenied):
-		return hint.New(fmt.Errorf("store a record of prune: %w", err), "to thin out an archive, these credentials must be allowed to write into its folder %s", prunedFolder)
+		return hint.New(err, "to thin out an archive, these credentials must be allowed to write into its folder %s", prunedFolder)
+	case hint.Of(err) == "":
+		return hint.New(err, "if the store is full, raise its quota or free a little space outside the archive, and run this command again")
 	}
 	return err
 }
@@ -92,10 +107,7 @@ func (a *Archive) Delete(ctx context.Context, f *Folder) error {
 	if f.thinned {
 		kind = prunedAll
 	}
-	if err := a.notePruned(ctx, f, kind, 0); err != nil {
-		return err
-	}
-	return a.remove(ctx, f, false, silent{})
+	return a.pruneFolder(ctx, f, kind, 0, silent{})
 }
 
 // remove deletes the objects of a folder. With thin, it only deletes the segments, the last ones first: those that

@@ -52,7 +52,7 @@ func (d *directory) Put(ctx context.Context, name string, body io.ReaderAt, size
 		defer existing.Close()
 		return fmt.Errorf("%w: %s", store.Compare(existing, body, size), name)
 	}
-	if err := makeDirs(filepath.Dir(file)); err != nil {
+	if err := d.makeDirs(filepath.Dir(file)); err != nil {
 		return denied(err)
 	}
 	f, err := newfile.Create(file)
@@ -60,6 +60,7 @@ func (d *directory) Put(ctx context.Context, name string, body io.ReaderAt, size
 		return denied(err)
 	}
 	defer f.Discard()
+	d.giveToOwner(f.OS().Name())
 	if err := f.Begin(size); err != nil {
 		return err
 	}
@@ -109,11 +110,11 @@ func (d *directory) setKnown(name string) {
 
 // makeDirs creates a directory and its parents. It syncs each of them, so that none is lost in a power failure
 // after a file in it was synced.
-func makeDirs(dir string) error {
+func (d *directory) makeDirs(dir string) error {
 	if info, err := os.Stat(dir); err == nil && info.IsDir() {
 		return nil
 	}
-	if err := makeDirs(filepath.Dir(dir)); err != nil {
+	if err := d.makeDirs(filepath.Dir(dir)); err != nil {
 		return err
 	}
 	var files durable.FS
@@ -122,6 +123,7 @@ func makeDirs(dir string) error {
 	} else if err != nil {
 		return err
 	}
+	d.giveToOwner(dir)
 	return files.SyncDir(filepath.Dir(dir))
 }
 
