@@ -100,6 +100,9 @@ func (s finder) holeError(ctx context.Context) error {
 	return err
 }
 
+// firstSecond returns the first whole second that selects the snapshot of f.
+func (f *Folder) firstSecond() time.Time { return f.Taken.Add(time.Second - 1).Truncate(time.Second) }
+
 // hintNearest adds to err the state before a moment, and the first one after it.
 func (s finder) hintNearest(ctx context.Context, err error, before State) error {
 	name := func(line string, revision int64, at time.Time) string {
@@ -109,12 +112,17 @@ func (s finder) hintNearest(ctx context.Context, err error, before State) error 
 		}
 		return fmt.Sprintf("%s (%s)", hint.Path(url), formatTime(at))
 	}
+	for _, f := range basesOf(s.listed) {
+		if f.thinned && f.Line == before.Line && f.Revision == before.Revision {
+			before.Until = f.firstSecond()
+		}
+	}
 	for _, l := range s.listed {
 		if l.Name < before.Line {
 			continue
 		}
 		if next, failed := s.baseAfter(ctx, l, ""); failed == nil && next != nil {
-			return hint.New(err, "the nearest moments are %s and %s", name(before.Line, before.Revision, before.Until), name(l.Name, next.Revision, next.Taken))
+			return hint.New(err, "the nearest moments are %s and %s", name(before.Line, before.Revision, before.Until), name(l.Name, next.Revision, next.firstSecond()))
 		}
 	}
 	return hint.New(err, "the nearest moment is %s", name(before.Line, before.Revision, before.Until))

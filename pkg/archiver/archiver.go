@@ -70,9 +70,21 @@ func Run(ctx context.Context, cfg Config) error { return run(ctx, cfg, statemach
 
 // Once archives a single snapshot. The snapshot continues the newest timeline unless etcd has compacted the
 // revisions that would show that they belong together.
-func Once(ctx context.Context, cfg Config) error {
-	return run(ctx, cfg, statemachine.Machine{Once: true})
+//
+// If another archiver begins a timeline at the same time, Once starts again. It does not rely on that archiver's
+// snapshot, which may be incomplete, or from another cluster.
+func Once(ctx context.Context, cfg Config) (err error) {
+	for range onceAttempts {
+		err = run(ctx, cfg, statemachine.Machine{Once: true})
+		if !errors.Is(err, archive.ErrOvertaken) {
+			return err
+		}
+	}
+	return hint.New(err, "run this command again, at another time than on the other hosts")
 }
+
+// onceAttempts is how often Once tries to store a snapshot. In each round, one of the competing hosts succeeds.
+const onceAttempts = 5
 
 func run(ctx context.Context, cfg Config, m statemachine.Machine) error {
 	name, release, err := lockSpool(cfg.Spool)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/archiver/internal/statemachine"
+	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
@@ -242,10 +243,28 @@ func (a *archiver) put(ctx context.Context, b archive.Base, file string) statema
 		return retry{err, func(ctx context.Context) statemachine.Event { return a.put(ctx, b, file) }}
 	}
 	_ = os.Remove(file) // it may already be removed
+	if a.machine.Once && errors.Is(err, archive.ErrOvertaken) {
+		a.removeUpload(ctx, b)
+	}
 	if err != nil {
 		return statemachine.RecordingFailed{Err: err}
 	}
 	return statemachine.Stored{Base: b}
+}
+
+// removeUpload deletes the snapshot of a timeline that never began, if the archive is a directory. In a versioned
+// bucket, the deletion would look like an attack. Errors are ignored, because prune also deletes such snapshots.
+func (a *archiver) removeUpload(ctx context.Context, b archive.Base) {
+	store := a.Archive.Bucket
+	if dir, err := bucket.Directory(store.URL()); err != nil || dir == "" {
+		return
+	}
+	for object, err := range store.List(ctx, b.Line+"/"+b.Name+"/", "") {
+		if err != nil {
+			return
+		}
+		_ = store.Delete(ctx, object.Name)
+	}
 }
 
 const packedSuffix = ".packed"

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/archiver"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
@@ -83,7 +84,8 @@ func oneArchive(cmd *cobra.Command, args []string) error {
 }
 
 // intendedCommand returns the command that the user probably meant by word: a subcommand of cmd, perhaps
-// misspelled, or a top-level command. It returns "" if there is none, or if word is an existing file.
+// misspelled, a top-level command, or a command of the kubectl plugin or of another backup tool. It returns "" if there
+// is none, or if word is an existing file.
 func intendedCommand(cmd *cobra.Command, word string) string {
 	if _, err := os.Lstat(word); err == nil {
 		return ""
@@ -97,6 +99,18 @@ func intendedCommand(cmd *cobra.Command, word string) string {
 	}
 	if c, _, err := cmd.Root().Find([]string{word}); err == nil && c != cmd.Root() {
 		return c.CommandPath()
+	}
+	switch word {
+	case "list", "ls", "show", "info":
+		return cmd.Root().CommandPath() + " status"
+	case "check":
+		return cmd.Root().CommandPath() + " verify"
+	case "delete", "forget", "rm":
+		return cmd.CommandPath() + " prune"
+	case "init", "create", "start", "stop", "run", "once":
+		return cmd.CommandPath()
+	case "install", "remove", "drill", "keep-pki", "get-pki":
+		return "kubectl etcd-restore archive " + word
 	}
 	return ""
 }
@@ -197,7 +211,7 @@ func (o *ArchiveOptions) Run(ctx context.Context) error {
 		}
 	}
 	if o.Once {
-		return archiver.Once(ctx, work)
+		return explainSeal(ctx, place, archiver.Once(ctx, work))
 	}
 	go log.refreshRegularly(ctx, place)
 	go log.examineRegularly(ctx, place)
@@ -206,6 +220,18 @@ func (o *ArchiveOptions) Run(ctx context.Context) error {
 	}
 	log.stopped()
 	return nil
+}
+
+// explainSeal returns archive.ErrKey instead of err if a seal is only wrong because the key belongs to another archive.
+func explainSeal(ctx context.Context, place *archive.Archive, err error) error {
+	if !errors.Is(err, archive.ErrSeal) {
+		return err
+	}
+	place.Admit(ctx)
+	if keyErr := place.CheckKey(ctx); errors.Is(keyErr, archive.ErrKey) {
+		return output.WithHint(keyErr, "give the %s of this archive, or --unencrypted if it has none; or use another URL", archiveinput.WriteKeyFile)
+	}
+	return err
 }
 
 // spool returns a directory for changes that are not in the archive yet. Each archive has its own.

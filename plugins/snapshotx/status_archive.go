@@ -45,6 +45,8 @@ type archiveLineOf struct {
 	Thinned  []silence      `json:"thinned,omitempty"`  // periods whose changes prune has deleted: only the snapshots in kept can be restored
 	Kept     []keptSnapshot `json:"kept,omitempty"`     // snapshots that prune has kept without their changes
 	Unlisted int            `json:"unlisted,omitempty"` // number of older snapshots of which only the last changes were listed; size is then an estimate
+
+	singles []time.Time // when the snapshots were taken; nil if the timeline also has changes, or has lost some
 }
 
 type keptSnapshot struct {
@@ -88,6 +90,7 @@ func lineStatus(ctx context.Context, a *archive.Archive, l *archive.Line) archiv
 	for _, f := range l.Thinned() {
 		s.Kept = append(s.Kept, keptSnapshot{f.Revision, f.Taken})
 	}
+	s.singles = singleSnapshots(l)
 	var err error
 	for i, f := range l.Bases {
 		s.Size += f.Size
@@ -136,49 +139,20 @@ func (s archiveStatus) result() output.Result {
 
 func (s archiveStatus) text() string {
 	t := &factSheet{}
-	for i, l := range s.Lines {
+	for i, group := range groupSeries(s.Lines) {
 		if i > 0 {
 			t.text.WriteString("\n")
 		}
-		if len(s.Lines) > 1 {
-			t.add("timeline", l.Line)
-		}
-		first, last := l.First.Add(time.Second-1), l.Last // the format rounds down, and an earlier time than First is refused
-		if last.Before(first) {
-			last = first
-		}
-		t.add("restorable", "from "+first.Local().Format(localTime), "to   "+last.Local().Format(localTime))
-		t.add("revisions", fmt.Sprintf("%d to %d", l.From, l.To))
-		for _, g := range l.Gaps {
-			t.add("GAP", fmt.Sprintf("revisions %d to %d are missing", g.From, g.To))
-		}
-		for _, p := range l.LostPeriods {
-			t.add("LOST", "from "+p.From.Local().Format(localTime), "to   "+p.To.Local().Format(localTime), "its changes are missing: no time in between can be restored")
-		}
-		for _, p := range l.Thinned {
-			t.add("thinned", "from "+p.From.Local().Format(localTime), "to   "+p.To.Local().Format(localTime))
-		}
-		if n := len(l.Kept); n > 0 {
-			t.add("", "prune has only kept "+output.Count(n, "snapshot")+" of that time; -w json lists them")
-		}
-		if n := len(l.Silences); n > 0 {
-			t.add("inactive", inactiveLines(l.Silences)...)
-		}
-		if l.Unlisted == 0 {
-			t.add("snapshots", fmt.Sprintf("%d, %s with all changes", l.Bases, output.Size(l.Size)))
+		l := group[0]
+		if group.isSeries() {
+			group.describe(t)
 		} else {
-			t.add("snapshots", fmt.Sprintf("%d, about %s with all changes", l.Bases, output.Size(l.Size)))
-			t.add("not listed", output.Wrap(fmt.Sprintf("the changes after %s, except the last ones; verify finds gaps in them", output.Count(l.Unlisted, "older snapshot")), 68)...)
+			if len(s.Lines) > 1 {
+				t.add("timeline", l.Line)
+			}
+			l.describe(t)
 		}
-		switch {
-		case l.Unread != "":
-			t.add("proof", output.Wrap("not read: "+l.Unread, 68)...)
-		case l.Proven != nil:
-			t.add("proof", "a snapshot matched all changes on "+l.Proven.Local().Format(localTime))
-		default:
-			t.add("proof", "no snapshot was compared with the changes yet; to do this now, run verify")
-		}
-		if l.Continues != nil {
+		if l.Continues != nil && !group.beginsAfterCompaction() {
 			t.add("began", output.Wrap(fmt.Sprintf("because %s; %s ends at revision %d", l.Continues.Why, l.Continues.Line, l.Continues.Revision), 68)...)
 		}
 	}
@@ -197,7 +171,52 @@ func (s archiveStatus) text() string {
 			t.add("", r.Fix)
 		}
 	}
+	t.text.WriteString(archiveinput.StaleWarning(s.URL, s.end()))
 	return strings.TrimSuffix(t.text.String(), "\n")
+}
+
+// end returns the last time that can be restored.
+func (s archiveStatus) end() time.Time {
+	return slices.MaxFunc(s.Lines, func(a, b archiveLineOf) int { return a.Last.Compare(b.Last) }).Last
+}
+
+// describe adds the facts of a timeline to t.
+func (l archiveLineOf) describe(t *factSheet) {
+	first, last := l.First.Add(time.Second-1), l.Last // the format rounds down, and an earlier time than First is refused
+	if last.Before(first) {
+		last = first
+	}
+	t.add("restorable", "from "+first.Local().Format(localTime), "to   "+last.Local().Format(localTime))
+	t.add("revisions", fmt.Sprintf("%d to %d", l.From, l.To))
+	for _, g := range l.Gaps {
+		t.add("GAP", fmt.Sprintf("revisions %d to %d are missing", g.From, g.To))
+	}
+	for _, p := range l.LostPeriods {
+		t.add("LOST", "from "+p.From.Local().Format(localTime), "to   "+p.To.Local().Format(localTime), "its changes are missing: no time in between can be restored")
+	}
+	for _, p := range l.Thinned {
+		t.add("thinned", "from "+p.From.Local().Format(localTime), "to   "+p.To.Local().Format(localTime))
+	}
+	if n := len(l.Kept); n > 0 {
+		t.add("", "prune has only kept "+output.Count(n, "snapshot")+" of that time; -w json lists them")
+	}
+	if n := len(l.Silences); n > 0 {
+		t.add("inactive", inactiveLines(l.Silences)...)
+	}
+	if l.Unlisted == 0 {
+		t.add("snapshots", fmt.Sprintf("%d, %s with all changes", l.Bases, output.Size(l.Size)))
+	} else {
+		t.add("snapshots", fmt.Sprintf("%d, about %s with all changes", l.Bases, output.Size(l.Size)))
+		t.add("not listed", output.Wrap(fmt.Sprintf("the changes after %s, except the last ones; verify finds gaps in them", output.Count(l.Unlisted, "older snapshot")), 68)...)
+	}
+	switch {
+	case l.Unread != "":
+		t.add("proof", output.Wrap("not read: "+l.Unread, 68)...)
+	case l.Proven != nil:
+		t.add("proof", "a snapshot matched all changes on "+l.Proven.Local().Format(localTime))
+	default:
+		t.add("proof", "no snapshot was compared with the changes yet; to do this now, run verify")
+	}
 }
 
 // localTime is the format of local times, with date and offset.

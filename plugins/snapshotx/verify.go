@@ -133,6 +133,8 @@ type verifiedArchive struct {
 	OK      bool           `json:"ok"`                // everything that the key can read was checked, and is intact
 	Damaged bool           `json:"damaged,omitempty"` // at least one snapshot is damaged; if neither this nor ok is true, some could not be checked
 	Bases   []verifiedBase `json:"bases"`
+
+	stale string // a line with a warning about the age of the archive, or ""
 }
 
 type verifiedBase struct {
@@ -200,6 +202,9 @@ func (o *VerifyOptions) verifyArchive(ctx context.Context, url string) error {
 	if unchecked == nil {
 		notes.remove()
 	}
+	if report.OK {
+		report.stale = o.staleWarning(ctx, url)
+	}
 	if err := report.result().Print(o.streams.Out, o.Format); err != nil {
 		return err
 	}
@@ -210,6 +215,15 @@ func (o *VerifyOptions) verifyArchive(ctx context.Context, url string) error {
 		return output.WithHint(fmt.Errorf("%s: %w: %w", url, errUnchecked, unchecked), "%s", cmp.Or(output.HintOf(unchecked), "this is not a sign of damage: try again"))
 	}
 	return nil
+}
+
+// staleWarning returns a line with a warning unless the archive is known to be recent.
+func (o *VerifyOptions) staleWarning(ctx context.Context, url string) string {
+	_, end, err := o.Archives.End(ctx, url)
+	if err != nil {
+		return fmt.Sprintf("warning: the age of the newest backup is not known: %s\n", output.Clean(err.Error()))
+	}
+	return archiveinput.StaleWarning(url, end)
 }
 
 func (r verifiedArchive) result() output.Result {
@@ -241,6 +255,7 @@ func (r verifiedArchive) result() output.Result {
 	case unread > 0:
 		verdict = fmt.Sprintf("NOT ALL READ (another key is needed for %d)", unread)
 	}
+	t.text.WriteString(r.stale)
 	fmt.Fprintf(&t.text, "%s: %s, snapshots with their changes: %d", r.URL, verdict, snapshots)
 	return output.Result{
 		JSON: r, Simple: t.text.String(),

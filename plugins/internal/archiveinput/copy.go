@@ -101,6 +101,8 @@ type Copied struct {
 	All        bool     `json:"all"`                // false: the objects that the copy had before were not read
 	Uncompared int      `json:"uncompared"`         // number of snapshots of the source whose objects were not compared
 	Missed     int      `json:"missed,omitempty"`   // number of snapshots that the source had pruned before they were copied, although the policy keeps them
+
+	stale string // result of StaleWarning
 }
 
 // Run copies the archive, and prunes the copy if there is a policy. Damage is no error: see [Copy.Failure].
@@ -136,6 +138,7 @@ func (c *Copy) Run(ctx context.Context, access *Access) (Copied, error) {
 	}
 	copied := resultOf(done)
 	copied.All = c.All
+	copied.stale = StaleWarning(c.From, copied.Until)
 	if done.Missed > 0 {
 		access.warn("warning: %s has pruned %s or their changes before they were copied, although the copy should keep them: copy more often, or keep more in the source",
 			c.From, output.Count(done.Missed, "snapshot"))
@@ -219,6 +222,7 @@ func (c Copied) Words() string {
 	if c.Revision > 0 {
 		fmt.Fprintf(&text, "The copy ends at revision %d, %s\n", c.Revision, c.Until.Local().Format("2006-01-02 15:04:05 -07:00"))
 	}
+	text.WriteString(c.stale)
 	switch n := output.Count(c.Uncompared, "older snapshot"); {
 	case c.All && c.Uncompared > 0:
 		fmt.Fprintf(&text, "Not compared: %s, pruned in the copy. To fetch pruned objects again, add a policy that keeps them\n", n)

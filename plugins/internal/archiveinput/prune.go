@@ -189,7 +189,8 @@ func (p Pruned) Words() string {
 	all := slices.Concat(p.Bases, p.Thinned)
 	slices.SortStableFunc(all, func(a, b PrunedBase) int { return a.Taken.Compare(b.Taken) })
 	for _, b := range all {
-		fmt.Fprintf(&text, "%s  revision %d, %s", b.Taken.Local().Format("2006-01-02 15:04:05 -07:00"), b.Revision, output.Size(b.Size))
+		roundedUp := b.Taken.Add(time.Second - 1) // an earlier time does not select the snapshot
+		fmt.Fprintf(&text, "%s  revision %d, %s", roundedUp.Local().Format("2006-01-02 15:04:05 -07:00"), b.Revision, output.Size(b.Size))
 		if slices.Contains(p.Thinned, b) {
 			text.WriteString(" of changes; the snapshot stays")
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
+	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
@@ -165,7 +166,7 @@ func (o *ArchiveKeepPKIOptions) keep(ctx context.Context, key archive.Key, v arc
 			return err
 		}
 		place.Key = key
-		return place.PutPKI(ctx, v, files)
+		return putPKI(ctx, place, v, files)
 	}
 	object, err := key.PackPKI(v, files)
 	if err != nil {
@@ -183,6 +184,22 @@ func (o *ArchiveKeepPKIOptions) keep(ctx context.Context, key archive.Key, v arc
 		return err
 	}
 	return file.Publish(false)
+}
+
+// pkiAttempts is how many nodes can store their files in the same second.
+const pkiAttempts = 10
+
+// putPKI stores a version. If another node has stored one with the same time and digest, it uses the next millisecond,
+// because the digest does not cover all files.
+func putPKI(ctx context.Context, place *archive.Archive, v archive.PKI, files []byte) (err error) {
+	for range pkiAttempts {
+		err = place.PutPKI(ctx, v, files)
+		if !errors.Is(err, bucket.ErrExists) {
+			break
+		}
+		v.Time = v.Time.Add(time.Millisecond)
+	}
+	return err
 }
 
 // archivePKIKept is the output of archive keep-pki -o json.

@@ -88,7 +88,11 @@ func (f *Facts) recent() Preparation {
 	case f.Request.Backup == "" && !f.isInstalled():
 		return f.newBackup(no("no archiver runs any more, and the archive ends %s ago", english.Period(age)))
 	case age > f.Request.MaxAge:
-		return f.newBackup(no("the backup is %s old, and --max-age is %s", english.Period(age), english.Period(f.Request.MaxAge)))
+		old := no("the backup is %s old, and --max-age is %s", english.Period(age), english.Period(f.Request.MaxAge))
+		if f.Backup.State != nil && f.installedURL() == "" {
+			old = old.hint("if cron writes or copies this archive, check that job instead")
+		}
+		return f.newBackup(old)
 	}
 	return yes("the backup has all changes until %s ago", english.Period(age))
 }

@@ -1,0 +1,101 @@
+package snapshotx_test
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/test/support/archivetest"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+)
+
+// TestOnceOnThreeHosts runs archive --once three times simultaneously, after each compaction.
+func TestOnceOnThreeHosts(t *testing.T) {
+	t.Parallel()
+	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37})
+	c.Start(t)
+	client := c.Client(t)
+	dir := t.TempDir()
+	once := func(key string) transcript {
+		return runWith(t.Context(), nil, "archive", dir, "--once", key, "--endpoints", c.Endpoints()[0], "--spool", t.TempDir())
+	}
+	for range 3 {
+		put, err := client.Put(t.Context(), "key", "value")
+		kit.Must(t, err)
+		_, err = client.Compact(t.Context(), put.Header.Revision)
+		kit.Must(t, err)
+		var hosts sync.WaitGroup
+		for range 3 {
+			hosts.Go(func() {
+				if got := once("--unencrypted"); got.code != 0 {
+					t.Errorf("%+v", got)
+				}
+			})
+		}
+		hosts.Wait()
+	}
+	requireRun(t, 0, "OK, snapshots with their changes: 9", "verify", dir)
+	if uploads, err := filepath.Glob(filepath.Join(dir, "*", "*", "snapshot")); len(uploads) != 9 {
+		t.Errorf("%q, %v", uploads, err)
+	}
+	if got := runWith(t.Context(), nil, "status", dir); got.code != 0 || strings.Contains(got.out, "warning") {
+		t.Error(got.out)
+	}
+	if got := once("--archive-key=" + archiveKey); got.code != 2 {
+		t.Errorf("with the wrong key: %+v", got)
+	}
+}
+
+// monthOfNights returns an archive with a snapshot of 31 nights. The last one is three days old.
+func monthOfNights(t *testing.T) string {
+	t.Helper()
+	c := archivetest.New(t, archive.Key{}, time.Now().Add(-33*24*time.Hour))
+	for range 31 {
+		c.Put("key", nil)
+		c.Compact()
+		c.Put("key", nil)
+		c.Base()
+		c.Now = c.Now.Add(24 * time.Hour)
+		c.Restored(archive.Forgotten)
+	}
+	segments, err := filepath.Glob(filepath.Join(c.Dir, "*", "*", "0*"))
+	kit.Must(t, err)
+	for _, segment := range segments {
+		kit.Must(t, os.Remove(segment))
+	}
+	return c.Dir
+}
+
+// TestMonthOfNights checks that status fits on a screen, and that the printed times select their snapshots.
+func TestMonthOfNights(t *testing.T) {
+	t.Parallel()
+	dir := monthOfNights(t)
+	const warning = "warning: the newest backup is 3 days old"
+	requireRun(t, 0, warning, "status", dir)
+	screen := runWith(t.Context(), nil, "status", dir).out
+	times := regexp.MustCompile(`@\S+`).FindAllString(screen, -1)
+	if len(times) != 31 || strings.Count(screen, "\n") > 22 || regexp.MustCompile(`.{81}`).MatchString(screen) {
+		t.Fatal(screen)
+	}
+	requireRun(t, 0, "revision 3,", "status", dir+times[0])
+	requireRun(t, 0, "revision 63,", "status", dir+times[30])
+	requireRun(t, 0, warning, "verify", dir)
+	requireRun(t, 0, warning, "archive", "copy", dir, t.TempDir())
+	requireRun(t, 2, "status --help", "archive", "list")
+
+	kept := runWith(t.Context(), nil, "archive", "prune", dir, "--keep=14d", "--keep-daily=forever", "--yes").out
+	refused := runWith(t.Context(), nil, "status", dir+"@-500h").err
+	printed := regexp.MustCompile(`(?m)(?:^|\()(\d{4}-\S+ \S+ [+-]\d\d:\d\d)`).FindAllStringSubmatch(kept+refused, -1)
+	if len(printed) < 3 || !strings.Contains(refused, "the nearest moments") {
+		t.Fatal(kept, refused)
+	}
+	for _, match := range printed[len(printed)-3:] {
+		requireRun(t, 0, "", "status", dir+"@"+match[1])
+	}
+}
