@@ -9,14 +9,13 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // TestRootKeepsOwner stores an object as root in another user's directory.
 func TestRootKeepsOwner(t *testing.T) {
 	t.Parallel()
-	if os.Geteuid() != 0 {
-		t.Skip("only root can change owners")
-	}
+	need.Root(t)
 	const user, group = 1234, 5678
 	dir := t.TempDir()
 	kit.Must(t, os.Chown(dir, user, group))
