@@ -165,13 +165,13 @@ func (s archiveStatus) text() string {
 	if s.WriteOnlyKey {
 		t.add("key", "this key can only write: a restore needs "+archiveinput.ReadKeyFile)
 	}
+	t.text.WriteString(archiveinput.StaleWarning(s.URL, s.end()))
 	for _, r := range s.Risks {
 		if r.Text != "" {
 			t.add("at risk", output.Wrap(r.Text+"; to fix this:", 68)...)
 			t.add("", r.Fix)
 		}
 	}
-	t.text.WriteString(archiveinput.StaleWarning(s.URL, s.end()))
 	return strings.TrimSuffix(t.text.String(), "\n")
 }
 
