@@ -126,7 +126,12 @@ func (p *Plan) missingVolumes(host kubeadm.Node) (missing []string, err error) {
 func (p *Plan) hasPrograms() error {
 	for _, name := range []string{"kubeadm", "kubelet"} {
 		if _, err := exec.LookPath(name); err != nil {
-			return hint.New(fmt.Errorf("%w: %s is not installed", ErrMachine, name), "install kubeadm and kubelet for Kubernetes %s, and a container runtime", p.Version)
+			version := "the cluster's version of Kubernetes"
+			if p.Version != "" {
+				version = "Kubernetes " + p.Version
+			}
+			return hint.New(fmt.Errorf("%w: %s is not installed", ErrMachine, name),
+				"install kubeadm and kubelet for %s, and a container runtime; if they are outside root's PATH, link them into /usr/local/bin", version)
 		}
 	}
 	return nil

@@ -33,6 +33,7 @@ func runEncryptedAgent(ctx context.Context, streams cli.Streams) int {
 // runAgent runs a command that another machine sends on standard input. It prints errors as JSON.
 func runAgent(ctx context.Context, streams cli.Streams) int {
 	opts := cli.NewOptions()
+	extendPath()
 	ctx, args, stdin, err := transport.Accept(ctx, streams.In)
 	if err != nil {
 		return end(streams, opts, true, err)
@@ -80,8 +81,10 @@ func runLeft(ctx context.Context, streams cli.Streams, args []string) int {
 	if err != nil {
 		return end(streams, cli.NewOptions(), false, err)
 	}
+	opts := cli.NewOptions()
+	extendPath()
 	stay.Begin(args[3:])
-	code := run(ctx, cli.Streams{In: nothing, Out: stay.Log, ErrOut: stay.Log}, cli.NewOptions(), false, args[3:])
+	code := run(ctx, cli.Streams{In: nothing, Out: stay.Log, ErrOut: stay.Log}, opts, false, args[3:])
 	stay.End("%s (exit code %d)", exitcode.Code(code).Meaning(), code)
 	return code
 }

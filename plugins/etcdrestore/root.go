@@ -53,7 +53,11 @@ func Run(ctx context.Context, streams cli.Streams, args []string) int {
 		return runLeft(ctx, streams, args)
 	}
 	ctx, streams = prompt.WithTerminal(ctx, streams)
-	return run(ctx, streams, cli.NewOptions(), false, args)
+	opts := cli.NewOptions()
+	if len(args) > 0 && args[0] == "node" {
+		extendPath()
+	}
+	return run(ctx, streams, opts, false, args)
 }
 
 // run is Run with other options. If remote is set, errors are printed as JSON.

@@ -23,7 +23,7 @@ import (
 type Host struct {
 	Program string   // path of this program
 	Folder  string   // for logs and locks, absolute
-	Env     []string // environment of the job; only used without systemd, which sets it for units
+	Env     []string // environment of the job; a systemd unit only gets its PATH
 }
 
 // Left is the result of Leave.
@@ -94,8 +94,14 @@ func booted() bool {
 func (h Host) startUnit(ctx context.Context, run string, p place, args []string) error {
 	command := []string{
 		"--quiet", "--collect", "--no-ask-password", "--unit=" + p.unit(), "--service-type=notify",
-		"--description=etcd-restore: " + p.name, "--property=KillMode=mixed", "--", h.Program,
+		"--description=etcd-restore: " + p.name, "--property=KillMode=mixed",
 	}
+	for _, variable := range h.Env {
+		if strings.HasPrefix(variable, "PATH=") { // the job has to find the programs that its checks have found
+			command = append(command, "--setenv="+variable)
+		}
+	}
+	command = append(command, "--", h.Program)
 	for _, arg := range args {
 		command = append(command, strings.ReplaceAll(arg, "$", "$$")) // systemd.service(5), COMMAND LINES
 	}
