@@ -318,7 +318,7 @@ func Table() []Row {
 		{local, []string{transport, procattr}, live()},
 		{askpass, nil, live()},
 		{encrypted, nil, live()},
-		{ssh, []string{askpass, encrypted, shellword, delivery, nodeprogram, newfile, transport, procattr}, live()},
+		{ssh, []string{scratch, askpass, encrypted, shellword, delivery, nodeprogram, newfile, transport, procattr}, live()},
 		{store, []string{dense, peer, lowpriority, durable, newfile, transport}, live()},
 		{detached, []string{durable, transport, procattr}, live()},
 		{sweep, []string{delivery, nodeprogram, durable, transport}, live()},
@@ -423,7 +423,7 @@ func Table() []Row {
 			exitcode, iostreams, output, procedures + "/stateful", statefulset, procedures + "/remedy", prompt, scratch, workflow,
 		}, printing()},
 		{"plugins/etcdrestore/internal/commands/node", []string{
-			absence, keydiff, cri, evidence, kubelet, symlinks, savefile, scratch, blocks, kubeobject, procedures + "/restore",
+			absence, keydiff, cri, evidence, kubelet, symlinks, savefile, scratch, blocks, delivery, disk, kubeobject, procedures + "/restore",
 			english, procedures + "/save", nodeapi, runstate, runsettings, agentpod, archstatus, datadir, etcdclient, journal, jsonfield, kubeadm, newfile, node,
 			nodeprune, rebuild, noderejoin, noderest, preflight, proof, salvage, snapshot, staticpod, topology, transport, detached, store, sweep,
 			workflow, cli, display, page, results, command, exitcode, output, podmember, nodevolume,

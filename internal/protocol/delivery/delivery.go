@@ -2,10 +2,10 @@
 // workstation take turns, in one session:
 //
 //	script                   workstation
-//	machine x86_64           SHA256           of the build for that processor
+//	machine x86_64           SHA256 ROOM DIRS of the build for that processor, the bytes it needs, the directories to skip
 //	missing zstd|gzip|plain  NAME SIZE        of the stream; these two rows are omitted if the node has the program
 //	have OFFSET              the rest of the stream, and the end of the input
-//	there PATH|short|damaged
+//	there PATH|short|damaged|unwritten DIR
 //
 // The stream is written to a file that outlives the session. Its name depends on its content, and each session writes at
 // its own offset instead of appending. So a session that was cut off and still writes, or one of another workstation,
@@ -41,16 +41,24 @@ type Delivery struct {
 	// Progress may be nil. When the copy ends, complete or not, it is called with the size 0.
 	Progress transport.Progress
 
-	arrived int64 // the highest offset that the node has reported
+	arrived    int64    // the highest offset that the node has reported
+	unwritable []string // directories on a host in which a copy has failed
 }
 
-var errDamaged = errors.New("it arrived damaged")
+var (
+	errDamaged   = errors.New("it arrived damaged")
+	errUnwritten = errors.New("it could not be written")
+)
 
 // Run copies the program unless the node has it, and returns its path there.
 func (d *Delivery) Run(ctx context.Context) (path string, err error) {
 	defer d.report(0, 0)
 	err = outage.Bridge(ctx, d.Node, func(advanced func()) (err error) {
 		if path, err = d.attempt(advanced); errors.Is(err, errDamaged) { // as after a power failure; the script has removed the part
+			d.arrived = 0
+			path, err = d.attempt(advanced)
+		}
+		for errors.Is(err, errUnwritten) {
 			d.arrived = 0
 			path, err = d.attempt(advanced)
 		}
@@ -111,7 +119,8 @@ func (d *dialog) follow(script io.Reader) (path string, err error) {
 		case !ours:
 		case word == "machine":
 			if d.build, err = d.Choose(value); err == nil {
-				fmt.Fprintln(d.script, d.build.SHA256)
+				room := d.build.Size * 3 / 2 // with the compressed stream
+				fmt.Fprintln(d.script, d.build.SHA256, room, strings.Join(d.unwritable, " "))
 			}
 		case word == "missing" && d.build != nil:
 			err = d.offer(value)
@@ -119,6 +128,9 @@ func (d *dialog) follow(script io.Reader) (path string, err error) {
 			d.send(int64(offset))
 		case word == "there" && plainPath.MatchString(value):
 			return value, nil
+		case word == "unwritten" && len(d.unwritable) <= len(SparePlaces()):
+			d.unwritable = append(d.unwritable, value)
+			err = errUnwritten
 		case word == "short":
 			return "", nil
 		case word == "damaged":

@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/protocol/delivery"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeprogram"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/linux"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
@@ -62,8 +63,10 @@ func TestDelivery(t *testing.T) {
 		"an earlier session":      {kind{}, testEarlierSession},
 		"other versions":          {kind{}, testOtherVersions},
 		"noexec":                  {kind{mounts: noExec}, testNoExec},
+		"full or read-only":       {kind{}, testSickDisk},
+		"a spare directory":       {kind{}, testSpareSnapshot},
 		"noexec in a pod":         {kind{true, noExec}, testNoPlace},
-		"noexec or open anywhere": {kind{mounts: noExec + "chmod 777 /opt; chown 1 /usr/local; mount -n -o remount,bind,noexec /run;"}, testNoPlace},
+		"noexec or open anywhere": {kind{mounts: noExec + "chmod 777 /opt /dev/shm; chown 1 /usr/local; mount -n -o remount,bind,noexec /run;"}, testNoPlace},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -177,6 +180,44 @@ func testNoExec(m *machine, usual string) {
 	m.require(nil, installed, noCopy)
 	m.must(installed, "node", "sweep")
 	m.requireFiles(installed)
+}
+
+// A full or read-only disk leads to the next place, unless it has the program.
+func testSickDisk(m *machine, usual string) {
+	const (
+		readOnly = "for d in /var/lib /opt /usr/local; do mount -n -o remount,bind,ro $d; done;"
+		full     = "mount -n -t tmpfs -o size=1m tmpfs /var/lib;"
+		// Like a quota, this shows no lack of space in advance.
+		hidden = `printf '#!/bin/sh\n[ $1 = -f ] || exec /usr/bin/stat "$@"' >/run/tmp/stat; chmod +x /run/tmp/stat; PATH=/run/tmp:$PATH;`
+	)
+	name := "/etcd-restore-bin" + strings.TrimPrefix(usual, transport.Programs)
+	m.mounts = readOnly + "mount -n -o remount,bind,noexec /run; chmod 1777 /dev/shm;"
+	m.require(nil, "/dev/shm"+name, m.once())
+	m.must("/dev/shm"+name, "node", "sweep")
+	m.requireFiles()
+	m.mounts = full + hidden
+	m.require(nil, "/opt"+name, 2*m.once())
+	m.mounts = full
+	m.require(nil, "/opt"+name, noCopy)
+	m.mounts = ""
+	m.require(nil, usual, m.once())
+	m.mounts = readOnly
+	m.require(nil, usual, noCopy)
+}
+
+// A snapshot for a workstation is made, sent and removed without a write to the state directory.
+func testSpareSnapshot(m *machine, usual string) {
+	m.require(nil, usual, m.once())
+	c := etcdtest.New(m.t, etcdtest.Config{Version: etcdtest.V37})
+	c.Start(m.t)
+	etcdctl := etcdtest.Binary(m.t, etcdtest.V37, "etcdctl")
+	kit.Must(m.t, exec.CommandContext(m.t.Context(), etcdctl, "--endpoints", c.Endpoints()[0], "snapshot", "save", m.root+"/opt/s.db").Run())
+	m.mounts = "mount -n -o remount,bind,ro /var/lib; mount -n -t tmpfs -o size=4k tmpfs /tmp;"
+	const lent = "/dev/shm/etcd-restore-spare/uploads/lent-a.db"
+	m.must(usual, "node", "save", "--lend", "a", "--snapshot", "/opt/s.db")
+	m.must(usual, "node", "send", lent)
+	m.must(usual, "node", "drop", "a")
+	m.requireFiles(usual, "/opt/s.db")
 }
 
 // Nothing is sent to a node on which it could not run.

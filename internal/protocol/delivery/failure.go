@@ -16,11 +16,13 @@ type Cause string
 // Causes for which the transports have a hint.
 const (
 	NotRoot   Cause = "root"
-	NoTool    Cause = "tool"   // with its name
-	NotOwned  Cause = "folder" // with its path
-	NoExec    Cause = "noexec" // no directory allows programs
-	NoStart   Cause = "exec"   // on a host, with the path of the program
-	NoWrite   Cause = "write"  // with the directory
+	NoTool    Cause = "tool"     // with its name
+	NotOwned  Cause = "folder"   // with its path
+	NoExec    Cause = "noexec"   // no directory allows programs
+	NoStart   Cause = "exec"     // on a host, with the path of the program
+	NoWrite   Cause = "write"    // with the directory
+	NoSpace   Cause = "full"     // on a host, with the directory
+	ReadOnly  Cause = "readonly" // on a host, with the directory
 	noInstall Cause = "install"
 )
 
@@ -61,6 +63,8 @@ func (f Failure) Err() error {
 		text = f.Subject + " is not a directory owned by root"
 	case NoExec:
 		text = "programs cannot be run in the directories for it, such as " + transport.Dir + "; they may be mounted noexec"
+	case ReadOnly:
+		text = "the file system of " + f.Subject + " is read-only"
 	case NoStart:
 		text = "it does not start: " + f.Last
 	case noInstall:

@@ -37,7 +37,7 @@ type machine struct {
 func newMachine(t *testing.T, k kind, build *nodeprogram.Build) *machine {
 	t.Helper()
 	m := &machine{kind: k, t: t, root: t.TempDir(), build: build}
-	for _, dir := range []string{"/var/lib", "/opt", "/usr/local/bin", "/run/image", "/run/tmp"} {
+	for _, dir := range []string{"/var/lib", "/opt", "/usr/local/bin", "/run/image", "/run/tmp", "/dev/shm"} {
 		kit.Must(t, os.MkdirAll(m.root+dir, 0o755))
 	}
 	for _, tool := range []string{"sh", "cat", "chmod", "rm", "wc"} {
@@ -48,7 +48,7 @@ func newMachine(t *testing.T, k kind, build *nodeprogram.Build) *machine {
 }
 
 func (m *machine) command(args ...string) *exec.Cmd {
-	script := `cd "$0"; for d in var/lib opt usr/local run; do mount -n --bind $d /$d; done; ` + m.mounts + ` exec "$@"`
+	script := `cd "$0"; for d in var/lib opt usr/local run dev/shm; do mount -n --bind $d /$d; done; ` + m.mounts + ` exec "$@"`
 	return exec.CommandContext(m.t.Context(), "unshare", append([]string{"--pid", "--kill-child", "--mount-proc", "sh", "-euc", script, m.root}, args...)...)
 }
 

@@ -17,14 +17,24 @@ const PartSuffix = ".part"
 // NodeTools is the directory in which a pod without the node's processes may have the node's /usr, as usr.
 const NodeTools = "/.node"
 
-// SparePlaces returns the directories that replace transport.Programs on a host where no program can run there, the
-// best one first.
+// SparePlaces returns the directories that replace transport.Programs on a host where the program cannot be stored or run
+// there, the best one first.
 func SparePlaces() []string {
-	return []string{"/opt/etcd-restore-bin", "/usr/local/etcd-restore-bin", "/run/etcd-restore-bin"}
+	return []string{"/opt/etcd-restore-bin", "/usr/local/etcd-restore-bin", "/run/etcd-restore-bin", "/dev/shm/etcd-restore-bin"}
+}
+
+// SpareDirs returns the directories in which a node makes a snapshot for a workstation if the disk of its state directory
+// is full or read-only, the best one first. Only transport.Dir has any.
+func SpareDirs(stateDir string) []string {
+	if stateDir != transport.Dir {
+		return nil
+	}
+	return []string{"/tmp/etcd-restore-spare", "/dev/shm/etcd-restore-spare"}
 }
 
 // functions begins both scripts. They must work in any sh, and be quoted for any login shell: so they become one line, and
-// have no single quotes. Each script defines tool, which prints the command line of an optional tool.
+// have no single quotes. Each script defines tool, which prints the command line of an optional tool, and
+// unwritten, which ends the script after a failed write.
 //
 //   - executes reports whether a new file of that name could run, before any byte is sent.
 //   - receive collects the stream in the directory $1, and unpacks it to $new. Counting the bytes moves descriptor 3 to
@@ -40,7 +50,6 @@ executes() {
   code=0; "$1" 2>/dev/null </dev/null || code=$?; remove "$1"; [ $code != 126 ];
 };
 damaged() { remove "$part" "$new"; [ ! -e "$part" ] || true > "$part"; say damaged; exit 0; };
-unwritten() { echo "$why" >&2; remove "$part" "$new"; fail write "$dir"; };
 receive() {
   encoding=plain; unpack=cat; wc=$(tool wc);
   for e in zstd gzip; do found=$(tool $e); if [ "$found" ]; then encoding=$e; unpack="$found -dc"; break; fi; done;
@@ -51,7 +60,7 @@ receive() {
   if [ "$wc" ]; then say have $(cat <&3 | $wc -c); else say have 0; fi;
   why=$(cat 2>&1 >&3) || case $why in *write*) unwritten;; esac;
   if [ "$wc" ] && [ $($wc -c <&4) -lt "$size" ]; then say short; exit 0; fi;
-  why=$($unpack 2>&1 <&5 >"$new") || case $why in *space*|*quota*|*write*) unwritten;; *) damaged;; esac;
+  why=$($unpack 2>&1 <&5 >"$new") || if $unpack <"$part" >/dev/null 2>&1; then unwritten; else damaged; fi;
   exec 3>&- 4<&- 5<&-; chmod 0700 "$new";
 };
 finish() {
@@ -69,6 +78,11 @@ finish() {
 // fast as sha256sum.
 //
 // An installed program is only the second choice, because an upgrade could replace it during a run.
+//
+//   - place returns if the program cannot be stored or run in $1. The script fails with the cause of the first place.
+//   - unfit finds that cause for a directory that may not exist.
+//   - sticky reports whether other users cannot replace root's entries of a directory to which they can write.
+//   - beat prints empty lines, so that the link does not look dead during a slow upload.
 const onHost = `for tool in id uname sha256sum stat cut mkdir chmod mv rm cat wc readlink; do command -v $tool >/dev/null || fail tool $tool; done;
 [ "$(id -u)" = 0 ] || fail root;
 tool() { if command -v $1 >/dev/null; then echo $1; fi; };
@@ -81,7 +95,26 @@ protected() {
     case $(stat -c "%u %A" "$p" 2>/dev/null) in "0 "[d-]????-??-?) p=${p%/*};; *) return 1;; esac;
   done;
 };
-private() { for d in "$@"; do [ -L "$d" ] || [ -e "$d" ] || mkdir -p "$d"; own "$d" || fail folder "$d"; chmod 0700 "$d"; done; };
+sticky() { [ "$(stat -c "%u %a" "$1" 2>/dev/null)" = "0 1777" ] && protected "${1%/*}"; };
+private() {
+  for d in "$@"; do
+    [ -L "$d" ] || [ -e "$d" ] || mkdir -p "$d" || return 1;
+    own "$d" || fail folder "$d";
+    [ "$(stat -c %a "$d")" = 700 ] || chmod 0700 "$d" || protected "$d" || return 1;
+  done;
+};
+roomy() {
+  set -- $(stat -f -c "%b %f %S %c %d" "$1" 2>/dev/null);
+  [ $# = 5 ] || return 0;
+  { [ $1 = 0 ] || [ $2 -ge $((room / $3)) ]; } && { [ $4 = 0 ] || [ $5 != 0 ]; };
+};
+unfit() {
+  [ -z "$cause" ] || return 0;
+  p=$1; while [ "${p%/*}" ] && [ ! -d "$p" ]; do p=${p%/*}; done;
+  if [ ! -w "$p" ]; then cause="readonly $p"; elif roomy "$p"; then cause="write $p"; else cause="full $p"; fi;
+};
+unwritten() { remove "$part" "$new"; say unwritten "$dir"; exit 0; };
+beat() { while sleep 1 >/dev/null && echo; do :; done 2>/dev/null </dev/null & trap "kill $! 2>/dev/null || true" EXIT; };
 starts() { "$1" version >/dev/null </dev/null; };
 use() { if intact "$1" && starts "$1" 2>/dev/null; then finish "$1"; fi; };
 installed() {
@@ -91,20 +124,26 @@ installed() {
 };
 place() {
   dir=$1/$digest; file=$dir/@NAME; new=$file.$$;
-  private "$1" "$dir"; use "$file";
-  executes "$new" || return 0;
+  private "$1" "$dir" || { unfit "$1"; return; };
+  use "$file";
+  case " $skip " in *" $dir "*) echo "a write in $1 has failed" >&2; unfit "$1"; return;; esac;
+  roomy "$dir" && true > "$new" || { unfit "$1"; return; };
+  executes "$new" || { cause=${cause:-noexec}; return; };
   if intact "$file"; then chmod 0700 "$file"; else
-    receive "$dir"; intact "$new" || damaged; mv -f "$new" "$file"; remove "$dir"/*@PART;
+    beat; receive "$dir"; intact "$new" || damaged; mv -f "$new" "$file"; remove "$dir"/*@PART;
   fi;
   if starts "$file"; then finish "$file"; fi;
   installed; fail exec "$file";
 };
-say machine "$(uname -m)"; read -r digest;
-private @DIR; place @PROGRAMS; installed;
+say machine "$(uname -m)"; read -r digest room skip; cause=;
+if private @DIR; then place @PROGRAMS; else unfit @DIR; fi;
+installed;
 for spare in @SPARE; do
-  if protected "${spare%/*}" && [ -w "${spare%/*}" ]; then place "$spare"; rmdir "$spare/$digest" "$spare" 2>/dev/null || true; fi;
+  protected "${spare%/*}" || sticky "${spare%/*}" || continue;
+  own "$spare" || mkdir "$spare" 2>/dev/null || continue;
+  place "$spare"; rmdir "$spare/$digest" "$spare" 2>/dev/null || true;
 done;
-fail noexec`
+fail $cause`
 
 // inPod needs only cat and chmod. The image of kube-proxy has no tool that hashes a file, so the program checks and
 // installs itself. It has no gzip and no mkdir either. If the pod sees the processes of the node or has NodeTools, it uses
@@ -112,6 +151,7 @@ fail noexec`
 //
 // A program that crashes counts as damaged, unless the checksum of a compressed stream was correct.
 const inPod = `for tool in cat chmod; do command -v $tool >/dev/null || fail tool $tool; done;
+unwritten() { echo "$why" >&2; remove "$part" "$new"; fail write "$dir"; };
 tool() {
   if command -v $1 >/dev/null; then echo $1; return; fi;
   for host in /proc/1/root @TOOLS; do
@@ -120,7 +160,7 @@ tool() {
     if $line --version >/dev/null 2>&1 </dev/null; then echo "$line"; return; fi;
   done; done; done;
 };
-say machine "$(uname -m 2>/dev/null || cat /proc/sys/kernel/arch 2>/dev/null)"; read -r digest;
+say machine "$(uname -m 2>/dev/null || cat /proc/sys/kernel/arch 2>/dev/null)"; read -r digest room;
 dir=@PROGRAMS/$digest; file=$dir/@NAME; new=$1/@NAME.$$;
 if own @DIR @PROGRAMS "$dir" && [ -s "$file" ] && "$file" node install "$digest" >/dev/null 2>&1 </dev/null; then finish "$file"; fi;
 mkdir=$(tool mkdir);

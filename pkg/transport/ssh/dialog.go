@@ -3,7 +3,6 @@ package ssh
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"strings"
@@ -22,8 +21,10 @@ type dialog struct {
 	program string   // for SSH_ASKPASS
 	socket  string   // "" if the dialog receives no questions
 
-	waiting atomic.Int32 // number of questions without an answer
-	failed  chan error   // receives the reason why a question gets no answer
+	waiting  atomic.Int32 // number of questions without an answer
+	answered atomic.Bool  // sudo has received an answer since the last check
+	unseen   messages
+	failed   chan error // receives the reason why a question gets no answer
 
 	link     *link
 	listener io.Closer
@@ -105,7 +106,8 @@ func (d *dialog) answer(ctx context.Context, q askpass.Question) (string, error)
 	if text, known := g.passphrases[q.Text]; known && !again {
 		return text, nil
 	}
-	text, err := g.Ask(ctx, askpass.Question{Text: fmt.Sprintf("%s: %s", NameOf(d.link.host), q.Text), Kind: q.Kind})
+	preface := d.link.preface(d.unseen.take(0))
+	text, err := g.Ask(ctx, askpass.Question{Text: preface + NameOf(d.link.host) + ": " + q.Text, Kind: q.Kind})
 	if err == nil && strings.HasPrefix(q.Text, "Enter passphrase for key ") && d.link.settings().labelsQuestions() {
 		if g.passphrases == nil {
 			g.passphrases = map[string]string{}
@@ -115,12 +117,13 @@ func (d *dialog) answer(ctx context.Context, q askpass.Question) (string, error)
 	return text, err
 }
 
-// close withdraws an open question, and gives the terminal to the next login.
+// close withdraws an open question, and gives the terminal to the next login. Further calls do nothing.
 func (d *dialog) close() {
 	if d.listener == nil {
 		return
 	}
 	_ = d.listener.Close()
+	d.listener = nil
 	d.stop()
 	d.mu.Lock()
 	defer d.mu.Unlock()

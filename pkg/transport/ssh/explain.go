@@ -24,7 +24,7 @@ const (
 	silent                         // nothing answers at the address of the host itself
 	rejected                       // by ssh, sshd or sudo
 	misconfigured                  // ssh has not contacted the host
-	needsPassword                  // for sudo
+	noPassword                     // the user has not answered sudo
 	wrongPassword
 )
 
@@ -135,12 +135,12 @@ func find(stderr string, troubles []trouble) *failure {
 func (l *link) loginFailure(stderr string) *failure {
 	f := find(stderr, slices.Concat(loginTroubles(l.group.Ask != nil || l.group.OwnAskpass), dropTroubles()))
 	if f == nil {
-		return dropFailure(stderr)
+		f = dropFailure(stderr)
 	}
 	if f.cause == absent && isSilent(stderr) {
 		f.cause = silent
 	}
-	return f
+	return f.quote("ssh", stderr)
 }
 
 // dropFailure returns the reason why a connection has ended.
@@ -148,13 +148,14 @@ func dropFailure(stderr string) *failure {
 	return cmp.Or(find(stderr, dropTroubles()), &failure{cause: dropped, text: cmp.Or(clean(lastLine(stderr)), "the connection was closed"), next: tryByHand})
 }
 
-// unfinished returns the failure for an error of process.await.
-func unfinished(err error) error {
+// unfinished returns the failure for an error of link.await.
+func unfinished(err error, stderr string) error {
 	switch {
 	case errors.Is(err, errUnanswered):
 		return &failure{cause: rejected, text: "the question of ssh was not answered", next: tryByHand}
 	case errors.As(err, new(lateError)):
-		return &failure{cause: absent, text: err.Error(), next: checkSlow}
+		f := &failure{cause: absent, text: err.Error(), next: checkSlow}
+		return f.quote("ssh", stderr)
 	}
 	return err
 }
@@ -222,7 +223,7 @@ func (n *Node) byHand(remote string) string {
 		words = append(words, "-F", hint.Path(n.cfg.ConfigFile))
 	}
 	switch host := hint.Path(n.cfg.Host); {
-	case n.sudoAsks.Load():
+	case n.link.sudo.asks.Load():
 		words = append(words, "-t", host, "sudo")
 	case n.cfg.Sudo:
 		words = append(words, host, "sudo", "-n")

@@ -23,17 +23,19 @@ func (n *Node) Forward(ctx context.Context, address string) (net.Conn, error) {
 		}
 		l.release(m)
 	}
-	options := []string{"-o", "ControlPath=none", "-o", "BatchMode=yes"}
+	options := append(l.settings().keepalive(l.limit()), "-o", "ControlPath=none", "-o", "BatchMode=yes")
 	if m != nil {
 		options = m.options()
 	}
 	ours, theirs := net.Pipe()
 	cmd := command(context.WithoutCancel(ctx), l.ssh, l.args(slices.Concat(l.settings().options(), options, []string{"-W", address})...)...)
-	cmd.Stdout, cmd.Env = theirs, new(dialog).environment(cmd.Environ())
+	cmd.Stdout = io.MultiWriter(pulse{m}, theirs)
+	cmd.Env = new(dialog).environment(cmd.Environ())
 	p, err := start(cmd)
 	if err != nil {
 		return nil, n.explain(ctx, err)
 	}
+	go m.killIfLost(p)
 	go func() {
 		transport.Feed(p.stdin, theirs)
 		p.end()

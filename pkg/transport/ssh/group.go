@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/protocol/askpass"
 )
@@ -16,12 +17,13 @@ type Group struct {
 	Ask func(context.Context, askpass.Question) (string, error)
 	// OwnAskpass lets ssh use the SSH_ASKPASS of the environment instead of Ask.
 	OwnAskpass bool
-	// Warn prints a warning. It may be nil.
+	// Warn prints a warning, or a message of an ssh or sudo that waits. It may be nil, and is called concurrently.
 	Warn func(text string)
 
 	terminal    turn              // held from the first question of a login to its end
 	passphrases map[string]string // of keys, by the text of ssh's question; guarded by terminal
 	password    password
+	beat        time.Duration // interval of the heartbeat; 0 is the default
 
 	mu    sync.Mutex
 	links []*link // all that are open

@@ -64,17 +64,11 @@ func (n *Node) script(ctx context.Context, stdin io.Reader, stdout io.Writer) er
 func (n *Node) explainScript(code int, stderr string) error {
 	f := delivery.FailureOf(code, stderr)
 	err := fmt.Errorf("%s: %w", n.Name(), f.Err())
-	place := transport.Dir
-	if f.Cause == delivery.NoWrite && !strings.HasPrefix(f.Subject, place) {
-		place = f.Subject
-	}
-	switch {
-	case strings.Contains(stderr, "No space left on device"), strings.Contains(stderr, "Disk quota exceeded"):
-		return hint.New(fmt.Errorf("%s: %w for the program in %s", n.Name(), newfile.ErrNoSpace, place), "free some on the node: df -h %s", hint.Path(place))
-	case strings.Contains(stderr, "Read-only file system"):
-		return hint.New(fmt.Errorf("%s: %w: the file system of %s is read-only", n.Name(), transport.ErrProgram, place), "find out why: %s", n.byHand("dmesg"))
-	}
 	switch f.Cause {
+	case delivery.NoSpace:
+		return hint.New(fmt.Errorf("%s: %w for the program in %s", n.Name(), newfile.ErrNoSpace, f.Subject), "free some on the node: df -h %s", hint.Path(f.Subject))
+	case delivery.ReadOnly, delivery.NoWrite:
+		return hint.New(err, "find out why: %s", n.byHand("dmesg"))
 	case delivery.NotRoot:
 		return hint.New(err, "log in as root: --ssh root@%s; or let the user use sudo: --ssh-sudo", n.Name())
 	case delivery.NoTool:

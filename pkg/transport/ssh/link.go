@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
 )
 
 // link contains the logins to one destination. One is enough, unless the server limits the sessions of a login.
@@ -24,8 +25,10 @@ type link struct {
 	group      *Group
 	users      int // guarded by the group
 	ssh        string
-	dir        string        // for sockets; private
+	dir        *scratch.Dir  // for sockets; private
 	loginLimit time.Duration // see loginTimeout
+	sudo       sudoState
+	shown      sync.Map // lines of ssh and sudo that were printed
 	sockets    atomic.Int32
 	configured atomic.Pointer[settings]
 	closed     chan struct{}
@@ -55,17 +58,19 @@ func newLink(g *Group, to destination) (*link, error) {
 	if l.ssh, err = exec.LookPath("ssh"); err != nil {
 		return nil, hint.New(fmt.Errorf("%w: %w", ErrNoSSH, err), "install it: apt-get install openssh-client, or dnf install openssh-clients")
 	}
-	const longest = 56 // the path of a socket has at most 103 bytes on macOS, and ssh appends 17
+	const longest = 52 // the path of a socket has at most 103 bytes on macOS, and ssh appends 17
 	parent := os.TempDir()
 	if runtime.GOOS != "windows" && (len(parent) > longest || strings.ContainsAny(parent, "%$")) {
 		parent = "/tmp"
 	}
-	l.dir, err = os.MkdirTemp(parent, "etcd-restore-") // 0700
+	l.dir, err = scratch.New(parent)
 	return l, err
 }
 
 // newSocket returns a path that was not used before, because a killed master leaves its socket behind.
-func (l *link) newSocket() string { return filepath.Join(l.dir, strconv.Itoa(int(l.sockets.Add(1)))) }
+func (l *link) newSocket() string {
+	return filepath.Join(l.dir.Path, strconv.Itoa(int(l.sockets.Add(1))))
+}
 
 // settings returns nil until a login has read them.
 func (l *link) settings() settings {
@@ -79,6 +84,14 @@ func (l *link) settings() settings {
 func (l *link) limit() time.Duration {
 	s := l.settings()
 	return time.Duration(max(1, s.number("connectionattempts")))*s.connectTimeout(l.destination) + l.loginLimit
+}
+
+// approvalLimit returns the time limit for a login that waits after a message.
+func (l *link) approvalLimit() time.Duration {
+	if l.group.Ask == nil {
+		return l.limit()
+	}
+	return max(l.limit(), approvalTimeout)
 }
 
 // connected returns a running master, or nil.
@@ -217,7 +230,7 @@ func (l *link) close() error {
 	for _, m := range l.masters { // only a login changes them
 		m.abandon()
 	}
-	err := os.RemoveAll(l.dir)
+	err := l.dir.Remove()
 	if l.jump != nil {
 		err = errors.Join(err, l.jump.close())
 	}

@@ -223,14 +223,7 @@ func TestOwnMaster(t *testing.T) {
 	t.Parallel()
 	h := startHost(t, options{})
 	way := drop(t, h.port)
-	h.configure(t, way.port, "root", "ControlMaster auto", "ControlPath "+h.dir+"/%r")
-	need.Program(t, "ssh")
-	own := exec.CommandContext(t.Context(), "ssh", "-F", h.dir+"/config", "cp1", "echo; exec sleep 600")
-	out, err := own.StdoutPipe()
-	kit.Must(t, err)
-	kit.Must(t, own.Start())
-	_, err = out.Read(make([]byte, 1))
-	kit.Must(t, err)
+	own := h.logInFirst(t, way.port)
 	kit.Must(t, h.dial(t).Close())
 	n := h.dial(t)
 	if kit.Must(t, echo(t, n)); way.count() != 1 {
@@ -330,4 +323,74 @@ func TestKeepLogins(t *testing.T) {
 	end()
 	kit.Must(t, catAll(t, c, 1)[0])
 	u.requireQuestions(t, 2)
+}
+
+// logInFirst starts the user's own master.
+func (h *host) logInFirst(t *testing.T, port string) *exec.Cmd {
+	t.Helper()
+	h.configure(t, port, "root", "ControlMaster auto", "ControlPath "+h.dir+"/%r")
+	need.Program(t, "ssh")
+	own := exec.CommandContext(t.Context(), "ssh", "-F", h.dir+"/config", "cp1", "echo; exec sleep 600")
+	out, err := own.StdoutPipe()
+	kit.Must(t, err)
+	kit.Must(t, own.Start())
+	_, err = out.Read(make([]byte, 1))
+	kit.Must(t, err)
+	return own
+}
+
+// A quiet command keeps its connection. If the connection goes silent, the command ends, and the next one logs in again.
+func TestHeartbeat(t *testing.T) {
+	t.Parallel()
+	const beat = 200 * time.Millisecond
+	for _, name := range []string{"no free session", "the user's master", "a jump host"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h := startHost(t, options{sshd: "MaxSessions 3"})
+			way := drop(t, h.port)
+			h.configure(t, way.port, "root", "ServerAliveInterval 600")
+			switch name {
+			case "the user's master":
+				h.logInFirst(t, way.port)
+			case "a jump host":
+				way = h.behind(t, startHost(t, options{}), h.port, "ProxyJump nobody@jump")
+			}
+			c := h.config(t)
+			c.Group = &ssh.Group{}
+			c.Group.SetBeat(beat)
+			n, err := ssh.Dial(t.Context(), c)
+			kit.Must(t, err)
+			defer n.Close()
+			held := hold(t, n)
+			if name == "no free session" {
+				hold(t, n)
+				hold(t, n)
+			}
+			select {
+			case err := <-held:
+				t.Fatal(err)
+			case <-time.After(25 * beat):
+			}
+			way.mute()
+			if err := <-held; !outage.IsDrop(err) {
+				t.Errorf("error %v", err)
+			}
+			kit.Must(t, outage.Bridge(t.Context(), "cp1", func(func()) error { return echo(t, n) }))
+		})
+	}
+}
+
+// The user sees the message of a login that waits.
+func TestApproval(t *testing.T) {
+	t.Parallel()
+	h := startHost(t, options{})
+	h.write(t, "proxy", "echo open the browser >&2; until test -e $1/opened; do sleep 0.1; done; exec ssh -F $1/config -W 127.0.0.1:$2 -p $2 root@direct")
+	h.configure(t, h.port, "root", "ProxyCommand sh "+h.dir+"/proxy "+h.dir+" %p")
+	c := h.config(t)
+	c.Group = &ssh.Group{Warn: func(text string) {
+		if text == "cp1: open the browser" {
+			h.write(t, "opened", "")
+		}
+	}}
+	kit.Must(t, catAll(t, c, 1)[0])
 }

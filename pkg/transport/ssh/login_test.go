@@ -64,7 +64,7 @@ func TestOwnTimeouts(t *testing.T) {
 	t.Parallel()
 	need.Program(t, "ssh")
 	for config, want := range map[string]string{
-		"BatchMode yes": "10 5 3 45s 10s",
+		"BatchMode yes": "10 5 10 45s 10s",
 		"ConnectTimeout 60\nConnectionAttempts 2\nServerAliveInterval 30\nServerAliveCountMax 2": "60 30 2 2m35s 1m0s",
 	} {
 		file := filepath.Join(t.TempDir(), "config")
@@ -75,7 +75,7 @@ func TestOwnTimeouts(t *testing.T) {
 		_, _ = l.acquire(t.Context()) // reads the settings
 		d, err := l.newDialog(t.Context(), true)
 		kit.Must(t, err)
-		text, err := l.query(t.Context(), slices.Concat(l.settings().options(), d.options, []string{"-G", "-J", "me@[::1]:2"})...)
+		text, err := l.query(t.Context(), slices.Concat(l.settings().keepalive(l.limit()), d.options, []string{"-G", "-J", "me@[::1]:2"})...)
 		kit.Must(t, errors.Join(err, n.Close()))
 		used := parseSettings(text)
 		jump, _ := used.jumpHost(l.destination)

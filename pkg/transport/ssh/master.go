@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/etcd-restore/etcd-restore/pkg/shellword"
@@ -19,6 +20,12 @@ type master struct {
 	process   *process    // nil for the user's own master, which is never ended
 	served    atomic.Bool // a session has begun
 	abandoned atomic.Bool
+
+	// For the heartbeat:
+	via     *master // of the jump host; nil if there is none
+	watched sync.Once
+	silence atomic.Int32  // beats since the host's last answer
+	lost    chan struct{} // is closed if the host has gone silent
 
 	// Numbers of sessions, guarded by the link:
 	sessions int // now
@@ -78,7 +85,9 @@ func (l *link) newMaster(ctx context.Context) (*master, error) {
 	}
 	if socket := l.settings()["controlpath"]; socket != "" && !l.borrowed && l.listens(ctx, socket) {
 		l.borrowed = true
-		return &master{socket: socket, room: math.MaxInt}, nil
+		m := &master{socket: socket, room: math.MaxInt, lost: make(chan struct{})}
+		l.watch(m)
+		return m, nil
 	}
 	via, err := l.jumpMaster(ctx)
 	if err != nil {
@@ -113,23 +122,25 @@ func (l *link) logIn(ctx context.Context, proxy []string) (*master, error) {
 	}
 	defer d.close()
 	socket := l.newSocket()
-	options := slices.Concat(l.settings().options(), d.options, proxy, []string{"-N", "-S", socket, "-o", "ControlMaster=yes", "-o", "ControlPersist=no"})
+	share := []string{"-N", "-S", socket, "-o", "ControlMaster=yes", "-o", "ControlPersist=no"}
+	options := slices.Concat(l.settings().options(), l.settings().keepalive(l.approvalLimit()), d.options, proxy, share)
 	cmd := command(context.WithoutCancel(ctx), "/bin/sh", append([]string{"-c", tether, "sh", l.ssh}, l.args(options...)...)...)
 	cmd.Env = d.environment(cmd.Environ())
+	cmd.Stderr = &d.unseen
 	cmd.WaitDelay = endTime / 2 // a proxy may keep the standard error open
 	p, err := start(cmd)
 	if err != nil {
 		return nil, err
 	}
-	ready := func() bool {
+	ready := func() (bool, error) {
 		_, err := os.Stat(socket)
-		return err == nil
+		return err == nil, nil
 	}
-	if err := p.await(ctx, ready, l.limit(), d); err != nil {
-		return nil, unfinished(err)
+	if err := l.await(ctx, p, d, ready); err != nil {
+		return nil, unfinished(err, p.log.String())
 	}
 	if !isClosed(p.ended) {
-		return &master{socket: socket, process: p, room: math.MaxInt}, nil
+		return &master{socket: socket, process: p, room: math.MaxInt, lost: make(chan struct{})}, nil
 	}
 	if _, otherSSH := p.exitCode(); otherSSH || cannotShare.MatchString(p.log.String()) {
 		return nil, nil
@@ -164,6 +175,11 @@ func (l *link) logInThrough(ctx context.Context, via *master) (*master, error) {
 	}
 	earlier := via.log()
 	m, err := l.logIn(ctx, []string{"-o", "ProxyCommand=" + line, "-o", "ProxyUseFdpass=no"})
+	if m != nil {
+		m.via = via
+		via.heard()
+		l.jump.watch(via)
+	}
 	if causeOf(err) != dropped {
 		return m, err
 	}

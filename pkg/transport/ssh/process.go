@@ -82,33 +82,54 @@ type lateError time.Duration
 
 func (e lateError) Error() string { return fmt.Sprintf("no login within %s", time.Duration(e)) }
 
-// await waits until the process is ready or has ended. Otherwise it ends the process, and returns an error. The limit begins
-// again after each question to the user.
-func (p *process) await(ctx context.Context, ready func() bool, limit time.Duration, d *dialog) error {
+// await waits until a process is ready or has ended, and shows its messages meanwhile. Otherwise it ends the process, and
+// returns an error. The time limit begins again after each question to the user.
+func (l *link) await(ctx context.Context, p *process, d *dialog, ready func() (bool, error)) (err error) {
+	defer func() {
+		if err != nil {
+			p.end()
+		}
+	}()
 	tick := time.NewTicker(5 * time.Millisecond) // ssh does not announce the socket of a master
 	defer tick.Stop()
-	for since := time.Now(); !ready(); {
-		if d.waiting.Load() > 0 {
-			since = time.Now()
+	limit := l.limit()
+	since := time.Now()
+	for {
+		if done, err := ready(); done || err != nil || isClosed(p.ended) {
+			return err
 		}
-		var err error
+		if d.waiting.Load() > 0 || d.answered.Swap(false) {
+			since = time.Now()
+		} else if lines := d.unseen.take(messageDelay); len(lines) > 0 {
+			l.show(lines)
+			limit = l.approvalLimit()
+		}
+		if time.Since(since) > limit {
+			return lateError(limit)
+		}
 		select {
 		case <-p.ended:
 			return nil
 		case <-ctx.Done():
-			err = ctx.Err()
-		case err = <-d.failed:
-		case <-tick.C:
-			if time.Since(since) > limit {
-				err = lateError(limit)
-			}
-		}
-		if err != nil {
-			p.end()
+			return ctx.Err()
+		case err := <-d.failed:
 			return err
+		case <-tick.C:
 		}
 	}
-	return nil
+}
+
+// whileRunning returns a context that also ends with the process.
+func (p *process) whileRunning(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		defer cancel()
+		select {
+		case <-p.ended:
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, cancel
 }
 
 func isClosed(c <-chan struct{}) bool {

@@ -100,7 +100,12 @@ func (n *Node) begin(ctx context.Context, c call, sudo *sudoCall) (session, erro
 }
 
 func (n *Node) beginWith(ctx context.Context, m *master, c call, sudo *sudoCall) (s session, err error) {
-	l, d, options := n.link, &dialog{}, []string{"-o", "ControlMaster=no", "-o", "ControlPath=none"}
+	if err := sudo.queue(ctx); err != nil {
+		return s, err
+	}
+	l := n.link
+	d := &dialog{}
+	options := append(l.settings().keepalive(l.limit()), "-o", "ControlMaster=no", "-o", "ControlPath=none")
 	if m != nil {
 		options = m.options()
 	} else if d, err = l.newDialog(ctx, !l.settings().proxied()); err != nil {
@@ -112,30 +117,30 @@ func (n *Node) beginWith(ctx context.Context, m *master, c call, sudo *sudoCall)
 	}
 	cmd := command(ctx, l.ssh, append(l.args(slices.Concat(l.settings().options(), d.options, options)...), "exec "+sudo.launcher()+" "+c.remote)...)
 	stdout, stderr := &marked{to: orDiscard(c.stdout)}, &marked{to: orDiscard(c.stderr)}
-	cmd.Stdout, cmd.Stderr, cmd.Env = stdout, stderr, d.environment(cmd.Environ())
+	cmd.Stdout = io.MultiWriter(pulse{m}, stdout)
+	cmd.Stderr = io.MultiWriter(pulse{m}, &d.unseen, stderr)
+	cmd.Env = d.environment(cmd.Environ())
 	s.master = m
 	if s.process, err = start(cmd); err != nil {
 		return s, err
 	}
-	err = s.await(ctx, func() bool {
-		sudo.answer(stderr.before(), s.stdin)
-		return stdout.begun.Load()
-	}, l.limit(), d)
-	switch {
-	case errors.As(err, new(lateError)) && m != nil && m.process == nil: // the user's master may never notice a drop
-		m.abandon()
-		if sudo.sent() { // the caller decides whether the password is sent again
-			return s, unfinished(err)
+	go m.killIfLost(s.process)
+	err = l.await(ctx, s.process, d, func() (bool, error) {
+		if stdout.begun.Load() {
+			return true, nil
 		}
-		return s, errOtherMaster
+		return false, sudo.answer(ctx, stderr.before(), s.process, d)
+	})
+	switch {
 	case err != nil:
-		err = unfinished(err)
+		err = unfinished(err, stderr.before())
 		l.recordRejection(err)
 		return s, err
 	case !stdout.begun.Load():
-		return s, n.whyNotBegun(ctx, s, stdout.before())
+		return s, n.whyNotBegun(ctx, s, sudo, stdout.before())
 	case m != nil:
 		m.served.Store(true)
+		l.watch(m) // not earlier, because sshd answers nothing while PAM opens the session
 	}
 	n.reached.Store(true)
 	return s, nil
@@ -145,20 +150,22 @@ func (n *Node) beginWith(ctx context.Context, m *master, c call, sudo *sudoCall)
 const sessionRefused = "Session open refused by peer"
 
 // whyNotBegun returns the error of an ssh that has ended before its command began.
-func (n *Node) whyNotBegun(ctx context.Context, s session, stdout string) error {
+func (n *Node) whyNotBegun(ctx context.Context, s session, sudo *sudoCall, stdout string) error {
 	stderr := s.log.String()
 	switch code, exited := s.exitCode(); {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case exited:
-		if f := n.sudoFailure(code, stderr); f != nil {
-			return f
+		if output, started := sudoOutput(stderr); started && sudo != nil {
+			return sudo.failure(code, output)
 		}
 		return n.notBegun(code, cmp.Or(lastLine(stdout), stderr))
 	case s.master == nil:
 		err := n.link.loginFailure(stderr)
 		n.link.recordRejection(err)
 		return err
+	case s.master.isLost() && s.master.process == nil && !sudo.sent():
+		return errOtherMaster
 	case !strings.Contains(stderr, sessionRefused):
 		return n.whyLost(ctx, s, "")
 	case n.link.lowerRoom(s.master):
@@ -172,6 +179,9 @@ func (n *Node) whyLost(ctx context.Context, s session, stderr string) error {
 	m := s.master
 	if m == nil {
 		return dropFailure(stderr)
+	}
+	if m.isLost() {
+		return silenceFailure()
 	}
 	if n.link.listens(ctx, m.socket) || ctx.Err() != nil {
 		return &failure{cause: dropped, text: cmp.Or(clean(lastLine(stderr)), "the command has ended without an exit code"), next: tryByHand}

@@ -12,11 +12,14 @@ import (
 const (
 	connectTimeout = 10 * time.Second
 	aliveInterval  = 5 * time.Second
-	aliveCount     = 3
 )
 
 // loginTimeout limits a login after its connection, because ssh waits forever for a server that stops answering half-way.
 const loginTimeout = 35 * time.Second
+
+// approvalTimeout is the least time for a login that has shown a message at the terminal, such as an address to open. It is
+// the default of sshd's LoginGraceTime.
+const approvalTimeout = 2 * time.Minute
 
 // maxJumps is the longest chain of jump hosts with shared logins. It ends a loop in the configuration.
 const maxJumps = 4
@@ -83,11 +86,17 @@ func (s settings) options() []string {
 			args = append(args, "-o", name+"=no")
 		}
 	}
-	if s.number("serveraliveinterval") == 0 {
-		count := max(aliveCount, s.number("serveralivecountmax"))
-		args = append(args, "-o", "ServerAliveInterval="+seconds(aliveInterval), "-o", "ServerAliveCountMax="+strconv.Itoa(count))
-	}
 	return args
+}
+
+// keepalive returns the options for an ssh that logs in, unless the user has configured a keepalive. ssh also applies it to
+// each step of the login, so it lasts longer than the login's limit.
+func (s settings) keepalive(limit time.Duration) []string {
+	if s.number("serveraliveinterval") != 0 {
+		return nil
+	}
+	count := max(int(limit/aliveInterval)+1, s.number("serveralivecountmax"))
+	return []string{"-o", "ServerAliveInterval=" + seconds(aliveInterval), "-o", "ServerAliveCountMax=" + strconv.Itoa(count)}
 }
 
 func seconds(d time.Duration) string { return strconv.Itoa(int(d.Seconds())) }

@@ -40,12 +40,10 @@ type Config struct {
 
 // Node is a host with this program on it.
 type Node struct {
-	cfg      Config
-	close    func() error // closes the link once
-	link     *link
-	reached  atomic.Bool // a login has succeeded
-	sudoAsks atomic.Bool // sudo needs a password
-	sudo     sudoState
+	cfg     Config
+	close   func() error // closes the link once
+	link    *link
+	reached atomic.Bool // a login has succeeded
 
 	unencrypted atomic.Bool // the program cannot hide its streams from sudo
 	warned      sync.Once

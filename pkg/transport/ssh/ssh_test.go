@@ -226,6 +226,14 @@ func TestTrouble(t *testing.T) {
 			before: func(_ *testing.T, _ *host, c *ssh.Config) { c.ConfigFile = "/none" },
 			is:     transport.ErrConnection, says: "Can't open user config", next: "--ssh-config",
 		},
+		"a proxy that fails": {before: func(t *testing.T, h *host, _ *ssh.Config) {
+			h.configure(t, h.port, "root", "ProxyCommand sh -c 'echo TokenExpired >&2'")
+		}, is: transport.ErrConnection, says: "TokenExpired", next: "by hand"},
+		"sudo with an unknown message": {
+			host:   options{bin: map[string]string{"sudo": "#!/bin/sh\necho Zugriff verweigert >&2; exit 1\n"}},
+			before: func(_ *testing.T, _ *host, c *ssh.Config) { c.Sudo = true },
+			is:     transport.ErrConnection, says: "sudo printed: Zugriff verweigert", next: "by hand",
+		},
 		"not root": {
 			before: func(t *testing.T, h *host, _ *ssh.Config) { h.configure(t, h.port, "nobody") },
 			is:     transport.ErrProgram, says: "not root", next: "--ssh-sudo",
@@ -251,7 +259,7 @@ func TestTrouble(t *testing.T) {
 			is:     transport.ErrProgram, says: "is not installed", next: "coreutils",
 		},
 		"disk full": {
-			host: options{lib: "size=1m"}, before: func(*testing.T, *host, *ssh.Config) {},
+			host: options{lib: "size=1m", readOnly: "/run"}, before: func(*testing.T, *host, *ssh.Config) {},
 			is: newfile.ErrNoSpace, says: "not enough space", next: "df -h",
 		},
 		"another machine": {
@@ -267,7 +275,7 @@ func TestTrouble(t *testing.T) {
 			is: transport.ErrProgram, says: "exit code 0, after \"Choose from this menu:\"", next: "--ssh USER@HOST",
 		},
 		"read-only disk": {
-			host: options{lib: "size=100m,ro"}, before: func(*testing.T, *host, *ssh.Config) {},
+			host: options{lib: "size=100m,ro", readOnly: "/run"}, before: func(*testing.T, *host, *ssh.Config) {},
 			is: transport.ErrProgram, says: "is read-only", next: "dmesg",
 		},
 		"a directory of another user": {

@@ -33,7 +33,8 @@ type options struct {
 	bin  map[string]string // programs for its PATH
 	etc  map[string]string // files for its /etc; if not nil, users have the password, and /var/log is the directory log
 
-	bashrc string // root's ~/.bashrc, which bash also reads for a command over ssh; "" is none
+	readOnly string // a further directory that is read-only, like the other spare places for the program
+	bashrc   string // root's ~/.bashrc, which bash also reads for a command over ssh; "" is none
 }
 
 func startHost(t *testing.T, o options) *host {
@@ -86,12 +87,15 @@ SetEnv PATH=%[2]s/bin:/usr/sbin:/usr/bin:/sbin:/bin
 mount -t tmpfs -o "$1" tmpfs /var/lib
 mount -t tmpfs -o mode=0755 tmpfs /run
 mkdir /run/sshd
+for place in /opt /usr/local /dev/shm $3; do
+	case $2 in "$place"/*) ;; *) [ ! -d "$place" ] || mount --bind -o ro "$place" "$place";; esac
+done
 if [ -d "$2/etc" ]; then
 	for file in "$2"/etc/*; do mount --bind "$file" "/etc/${file##*/}"; done
 	mount --bind "$2/log" /var/log
 fi
 mount --bind "$2/passwd" /etc/passwd
-exec /usr/sbin/sshd -D -e -f "$2/sshd_config"`, "sh", o.lib, dir)
+exec /usr/sbin/sshd -D -e -f "$2/sshd_config"`, "sh", o.lib, dir, o.readOnly)
 	stderr, err := cmd.StderrPipe()
 	kit.Must(t, err)
 	kit.Must(t, cmd.Start())
@@ -178,6 +182,7 @@ type dropping struct {
 	limit  int64 // 0 for none
 	conns  int
 	open   []net.Conn
+	muted  int // number of the first connections that discard the answers of the host
 	closes int // number of new connections that are closed immediately
 }
 
@@ -232,6 +237,7 @@ func (d *dropping) pass(in, out net.Conn) {
 	d.mu.Lock()
 	limit := d.limit
 	d.conns++
+	answers := unlessMuted{in, d, len(d.open)}
 	d.open = append(d.open, in)
 	if d.closes > 0 {
 		d.closes--
@@ -239,7 +245,7 @@ func (d *dropping) pass(in, out net.Conn) {
 	}
 	d.mu.Unlock()
 	go func() {
-		_, _ = io.Copy(in, out)
+		_, _ = io.Copy(answers, out)
 		in.Close()
 	}()
 	if limit > 0 {
@@ -249,4 +255,27 @@ func (d *dropping) pass(in, out net.Conn) {
 	}
 	in.Close()
 	out.Close()
+}
+
+// mute lets the open connections go silent.
+func (d *dropping) mute() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.muted = len(d.open)
+}
+
+type unlessMuted struct {
+	to    io.Writer
+	link  *dropping
+	index int // of the connection
+}
+
+func (u unlessMuted) Write(p []byte) (int, error) {
+	u.link.mu.Lock()
+	muted := u.index < u.link.muted
+	u.link.mu.Unlock()
+	if muted {
+		return len(p), nil
+	}
+	return u.to.Write(p)
 }

@@ -117,16 +117,16 @@ func TestRealSudo(t *testing.T) {
 	}
 }
 
-// The password is asked once for all hosts. If it is wrong, sudo checks it once in total.
+// The password is asked once for all hosts. sudo checks each wrong one once in total.
 func TestSudoOnSeveralHosts(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
-		sudoers, typed string
-		checked        int
+		sudoers, typed     string
+		checked, questions int
 	}{
-		"right":          {"", password, 6},
-		"wrong":          {"", "wrong", 2}, // PAM also runs for the second question, which gets no answer
-		"wrong, one try": {"Defaults passwd_tries=1\n", "wrong", 1},
+		"right":          {"", password, 6, 1},
+		"wrong":          {"", "wrong", 3, 3},
+		"wrong, one try": {"Defaults passwd_tries=1\n", "wrong", 1, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -138,8 +138,8 @@ func TestSudoOnSeveralHosts(t *testing.T) {
 					t.Errorf("error %v", err)
 				}
 			}
-			u.requireQuestions(t, 1)
-			if got := h.checkedPasswords(); got != tc.checked || bytes.Contains(h.logs(t), []byte("incorrect password attempts")) {
+			u.requireQuestions(t, tc.questions)
+			if got := h.checkedPasswords(); got != tc.checked {
 				t.Errorf("%d passwords were checked: %s", got, h.logs(t))
 			}
 		})
@@ -272,4 +272,34 @@ func TestSudoWithOldProgram(t *testing.T) {
 			t.Errorf("output %q, %d warnings", out.String(), warnings)
 		}
 	}
+}
+
+// After a typo, the user sees sudo's message and is asked again, for the account that sudo wants.
+func TestSudoTypo(t *testing.T) {
+	t.Parallel()
+	h, c := sudoHost(t, "Defaults rootpw, badpass_message=Nein\n"+withPassword, "")
+	u := &user{types: "wrong"}
+	u.before = func() error {
+		if len(u.questions) > 1 {
+			u.types = password
+		}
+		return nil
+	}
+	c.Group = u.group(t)
+	kit.Must(t, catAll(t, c, 3)...)
+	if len(u.questions) != 2 || u.questions[1] != "cp1: Nein\n[sudo] password for root on the nodes: " || h.checkedPasswords() != 4 {
+		t.Errorf("%d passwords were checked after %q", h.checkedPasswords(), u.questions)
+	}
+}
+
+// The question for a new password is not answered, and the error has sudo's message.
+func TestSudoPasswordExpired(t *testing.T) {
+	t.Parallel()
+	h, c := sudoHost(t, withPassword, "")
+	h.write(t, "etc/pam.d/sudo", "auth required pam_unix.so\naccount required pam_debug.so acct=new_authtok_reqd\n"+
+		"password required pam_unix.so\nsession required pam_permit.so\n")
+	u := &user{}
+	c.Group = u.group(t)
+	requireTrouble(t, catAll(t, c, 1)[0], transport.ErrConnection, "expired", "sudo true")
+	u.requireQuestions(t, 1)
 }

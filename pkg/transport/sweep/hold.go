@@ -44,7 +44,10 @@ func hold(ctx context.Context, dir string, beats io.Reader, silence time.Duratio
 			return
 		case <-beat: // lock again, because a directory may have been created since
 			previous := locks
-			locks = lockShared(dir)
+			locks = nil
+			for _, each := range withSpares(dir) {
+				locks = append(locks, lockShared(each)...)
+			}
 			releaseAll(previous)
 		case <-time.After(silence):
 			releaseAll(locks)

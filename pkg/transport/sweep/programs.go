@@ -26,7 +26,7 @@ func OtherPrograms(dir string) error {
 func (s *Swept) removePrograms(dir string, keepRunning bool) error {
 	places := []string{filepath.Join(dir, filepath.Base(transport.Programs))}
 	if dir == transport.Dir {
-		places = append(places, delivery.SparePlaces()...)
+		places = append(owned(delivery.SparePlaces()), places...)
 	}
 	own := ""
 	if keepRunning {

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/delivery"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
@@ -28,14 +29,45 @@ type Swept struct {
 // in it. If any of it is in use, nothing is removed. With keepProgram, the running
 // program is kept.
 func Sweep(dir string, keepProgram bool) (Swept, error) {
-	return sweep(dir, []string{filepath.Base(transport.Uploads), filepath.Base(transport.Logs)}, keepProgram)
+	all := Swept{Removed: []string{}}
+	if err := Check(dir); err != nil {
+		return all, err
+	}
+	for _, each := range withSpares(dir) {
+		swept, err := sweep(each, []string{filepath.Base(transport.Uploads), filepath.Base(transport.Logs)}, keepProgram)
+		all.Removed = append(all.Removed, swept.Removed...)
+		all.Bytes += swept.Bytes
+		if err != nil {
+			return all, err
+		}
+	}
+	return all, nil
+}
+
+// withSpares returns the spare directories of dir that exist, and then dir, whose disk may be read-only.
+func withSpares(dir string) []string { return append(owned(delivery.SpareDirs(dir)), dir) }
+
+// owned returns the paths that are directories of this user. In /tmp, any user may have taken a name.
+func owned(paths []string) (own []string) {
+	for _, path := range paths {
+		dir, err := durable.OpenOwnDir(path)
+		if err != nil {
+			continue
+		}
+		if why, err := durable.OnlyMine(dir); why == "" && err == nil {
+			own = append(own, path)
+		}
+		dir.Close()
+	}
+	return own
 }
 
 // sweep removes some directories in dir, and then the programs.
 func sweep(dir string, folders []string, keepProgram bool) (Swept, error) {
 	swept := Swept{Removed: []string{}}
 	if _, err := os.Lstat(dir); errors.Is(err, fs.ErrNotExist) {
-		return swept, nil
+		err := swept.removePrograms(dir, keepProgram) // a spare place may have some
+		return swept, err
 	}
 	root, err := os.OpenRoot(dir)
 	if err != nil {
@@ -63,6 +95,15 @@ func sweep(dir string, folders []string, keepProgram bool) (Swept, error) {
 
 // Check returns ErrBusy if Sweep would. It removes nothing.
 func Check(dir string) error {
+	for _, each := range withSpares(dir) {
+		if err := check(each); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func check(dir string) error {
 	root, err := os.OpenRoot(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

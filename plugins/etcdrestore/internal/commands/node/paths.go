@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
@@ -12,7 +13,7 @@ import (
 // locate returns where this program finds a path that a workstation has named. A helper pod has mounted the uploads, and
 // reaches all other files below --rootfs.
 func (o *NodeOptions) locate(path string) string {
-	if o.RootFS == "" || filepath.Dir(path) == o.uploads() {
+	if o.RootFS == "" || slices.Contains(o.lendingDirs(), filepath.Dir(path)) {
 		return path
 	}
 	return symlinks.Locate(o.RootFS, path)

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -103,6 +104,8 @@ type NodeSaveOptions struct {
 	path    string // data directory or snapshot that is saved instead of the member's data
 	managed bool   // a distribution manages this node's etcd
 	doubt   string // see nodeapi.Salvage.Doubt
+
+	explained sync.Once // the reason for a salvage, which may be tried in several directories
 }
 
 // AddFlags adds the flags to fs.
@@ -150,12 +153,13 @@ func (o *NodeSaveOptions) Validate() error {
 // Run saves the snapshot.
 func (o *NodeSaveOptions) Run(ctx context.Context) error {
 	if o.Lend != "" {
-		path, err := o.lend()
-		if err != nil {
-			return err
-		}
-		o.File = path
+		return o.lend(ctx)
 	}
+	return o.save(ctx)
+}
+
+// save saves the snapshot into File.
+func (o *NodeSaveOptions) save(ctx context.Context) error {
 	if err := o.target().Check(o.Base); err != nil {
 		return err
 	}
@@ -266,7 +270,7 @@ func (o *NodeOptions) printWarnings(warnings []string) {
 
 // salvage creates the snapshot from the member's data directory.
 func (o *NodeSaveOptions) salvage(ctx context.Context, f *node.Facts) error {
-	o.sayWhy(f)
+	o.explained.Do(func() { o.sayWhy(f) })
 	o.doubt = doubtAbout(f)
 	src := salvage.Source{Dir: f.Data.Dir.Local}
 	if f.Data.WAL != nil {

@@ -156,11 +156,7 @@ func describeExport(ctx context.Context, from, to string) (nodeapi.Exported, err
 }
 
 func (o snapshotOptions) compare(_ context.Context, r nodeapi.CompareRequest) (blocks.Changes, error) {
-	path, err := (&NodeSaveOptions{NodeOptions: o.NodeOptions, Lend: r.Name}).lend()
-	if err != nil {
-		return blocks.Changes{}, err
-	}
-	file, err := os.Open(path)
+	file, err := o.openLent(r.Name)
 	if err != nil {
 		return blocks.Changes{}, err
 	}

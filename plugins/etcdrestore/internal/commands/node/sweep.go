@@ -1,7 +1,10 @@
 package node
 
 import (
+	"context"
 	"fmt"
+	"sync"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -35,8 +38,7 @@ an unfinished run needs. Nothing is removed while a workstation is connected.
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
 			case hold:
-				scratch.Expire(o.uploads(), o.refuseInUse)
-				sweep.Hold(cmd.Context(), o.StateDir, o.Streams.In)
+				o.hold(cmd.Context())
 				return nil
 			case check:
 				return o.refuseInUse()
@@ -74,6 +76,29 @@ func (o *NodeSweepOptions) Run() error {
 	}
 	swept.Removed = append(keys, swept.Removed...)
 	return o.PrintDone(o.Streams, "the node is swept", results.SweepReport{TypeMeta: cli.Kind("NodeSweep"), Swept: swept})
+}
+
+// hold protects the files of a workstation. It prints a line each second, which shows the workstation that the link works.
+// An echo of the input would wait behind an upload.
+func (o *NodeSweepOptions) hold(ctx context.Context) {
+	for _, dir := range o.lendingDirs() {
+		scratch.Expire(dir, o.refuseInUse)
+	}
+	ctx, stop := context.WithCancel(ctx)
+	var beating sync.WaitGroup
+	beating.Go(func() {
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(time.Second):
+				fmt.Fprintln(o.Streams.Out)
+			}
+		}
+	})
+	sweep.Hold(ctx, o.StateDir, o.Streams.In)
+	stop()
+	beating.Wait()
 }
 
 func (o *NodeSweepOptions) removeOtherPrograms() error {

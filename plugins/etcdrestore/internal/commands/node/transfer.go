@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -16,17 +17,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
-// lend returns the path for a snapshot that a workstation will download.
-func (o *NodeSaveOptions) lend() (string, error) {
-	files, err := store.Open(o.uploads())
-	if err != nil {
-		return "", err
-	}
-	defer files.Close()
-	return files.Lend(o.Lend)
-}
-
-// lent describes that snapshot, or returns nil if it is not for a workstation. It removes a file that
+// lent describes the saved snapshot, or returns nil if it is not for a workstation. It removes a file that
 // cannot be read.
 func (o *NodeSaveOptions) lent(ctx context.Context) (*nodeapi.LentFile, error) {
 	if o.Lend == "" {
@@ -48,12 +39,7 @@ func NewCmdNodeDrop(n *NodeOptions) *cobra.Command {
 		Short:  "Remove a snapshot of node save --lend",
 		Args:   command.OneFile,
 		RunE: func(_ *cobra.Command, args []string) error {
-			files, err := store.Open(n.uploads())
-			if err != nil {
-				return err
-			}
-			defer files.Close()
-			return files.Drop(args[0])
+			return n.drop(args[0])
 		},
 	}
 }
@@ -167,7 +153,11 @@ type NodeSendOptions struct {
 
 // Run sends the file.
 func (o *NodeSendOptions) Run(ctx context.Context) error {
-	files, err := store.Open(o.uploads())
+	dir := filepath.Dir(o.File)
+	if !slices.Contains(o.spareUploads(), dir) {
+		dir = o.uploads()
+	}
+	files, err := store.Open(dir)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,6 @@
+package ssh
+
+import "time"
+
+// SetBeat changes the interval of the heartbeat.
+func (g *Group) SetBeat(d time.Duration) { g.beat = d }
