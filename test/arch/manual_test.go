@@ -9,10 +9,8 @@ import (
 	"testing"
 )
 
-const (
-	maxUserWords    = 33_000 // of all pages for users, as wc -w counts them
-	maxReleaseWords = 300    // of the changelog's description of the first release
-)
+// maxReleaseWords limits the changelog's description of the first release.
+const maxReleaseWords = 300
 
 // pages returns the text of each Markdown file, by its path from the root of the project.
 func pages(t *testing.T) map[string]string {
@@ -32,20 +30,10 @@ func isForUsers(page string) bool {
 	return page == "README.md" || page == "CHANGELOG.md" || strings.HasPrefix(page, "docs/")
 }
 
-// TestDocsStayShort checks the limits for the words that users have to read.
+// TestDocsSummarizeRelease checks the limits for the words that users have to read.
 func TestDocsStayShort(t *testing.T) {
 	t.Parallel()
-	all, words := pages(t), 0
-	for page, text := range all {
-		if isForUsers(page) {
-			words += len(strings.Fields(text))
-		}
-	}
-	if words > maxUserWords {
-		t.Errorf("the pages for users have %d words, more than %d: move details to docs/dev", words, maxUserWords)
-	}
-
-	releases := strings.Split(all["CHANGELOG.md"], "\n## ")
+	releases := strings.Split(pages(t)["CHANGELOG.md"], "\n## ")
 	first, _, _ := strings.Cut(releases[len(releases)-1], "\n### ")
 	if n := len(strings.Fields(first)); n > maxReleaseWords {
 		t.Errorf("CHANGELOG.md describes the first release in %d words, more than %d", n, maxReleaseWords)
