@@ -43,6 +43,7 @@ type Facts struct {
 	Runtime      Runtime
 	Certificates []Certificate
 	PKIDigest    string // digest of the files that a new machine needs besides etcd's data; "" if it is not known
+	PKIContent   string // like PKIDigest, but without the modes of the files
 	Runs         Runs
 	Archiver     Archiver
 	Backups      Backups

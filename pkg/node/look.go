@@ -124,7 +124,7 @@ func (l *inspector) inspect(ctx context.Context) {
 	parts.Go(func() { f.Kubelet.State, f.Kubelet.Err = l.kubelet(ctx) })
 	parts.Go(func() { f.Runtime = l.runtime(ctx) })
 	parts.Go(func() { f.Certificates = l.certificates(l.files()) })
-	parts.Go(func() { f.PKIDigest = l.pkiDigest() })
+	parts.Go(func() { f.PKIDigest, f.PKIContent = l.pkiDigests() })
 	parts.Go(func() { f.Runs = l.runs() })
 	parts.Go(func() { f.Archiver = l.archiver(ctx) })
 	parts.Go(func() { f.Backups.Paths, f.Backups.Err = l.node.EtcdBackups() })

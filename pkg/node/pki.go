@@ -30,16 +30,17 @@ func (f *Facts) PKI(root kubeadm.Node) (files []byte, left []string, err error) 
 	return files, found.Left, err
 }
 
-// pkiDigest returns "" if a file cannot be read, or if the API server's manifest is disabled during a
+// pkiDigests returns "" if a file cannot be read, or if the API server's manifest is disabled during a
 // restore.
-func (l *inspector) pkiDigest() string {
+func (l *inspector) pkiDigests() (withModes, content string) {
 	if l.facts.Manifests.Err != nil {
-		return ""
+		return "", ""
 	}
 	found, err := nodebackup.Find(l.node, l.facts.Manifests.Folder)
 	if err != nil {
-		return "" // also "" if there is an error
+		return "", "" // also "" if there is an error
 	}
-	digest, _ := found.Digest() // "" with an error
-	return digest
+	withModes, _ = found.Digest() // "" with an error
+	content, _ = found.ContentDigest()
+	return withModes, content
 }

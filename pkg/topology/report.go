@@ -47,6 +47,7 @@ type Report struct {
 	Runtime      Runtime       `json:"runtime"`
 	Certificates []Certificate `json:"certificates"`
 	PKIDigest    string        `json:"pkiDigest,omitempty"`  // of the files that a new machine needs besides the data
+	PKIContent   string        `json:"pkiContent,omitempty"` // like pkiDigest, but without the modes of the files
 	Backups      []string      `json:"backups"`              // of etcd's data, made by kubeadm's upgrades
 	BackupData   []Found       `json:"backupData,omitempty"` // the data directories in Backups, if no etcd serves the data
 	Restored     *Restored     `json:"restored,omitempty"`
@@ -324,7 +325,10 @@ func NewReport(f *node.Facts, evidence []revision.Evidence) Report {
 	if f.Layout.Name != "" {
 		r.Layout = &f.Layout
 	}
-	r.Archiver, r.Archive, r.PKIDigest = archiverOf(f), f.Archiver.Last, f.PKIDigest
+	r.Archiver = archiverOf(f)
+	r.Archive = f.Archiver.Last
+	r.PKIDigest = f.PKIDigest
+	r.PKIContent = f.PKIContent
 	r.Unmounted, r.Reset, r.System, r.Authorities = unmountedOf(f), f.Reset, f.System, f.Authorities
 	for _, c := range f.Certificates {
 		reported := certificateOf(c, f.Time)

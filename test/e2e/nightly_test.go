@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -23,7 +22,9 @@ func TestNightlyBackup(t *testing.T) {
 	s := setUp(t, lab.Options{Nodes: 3})
 	r := &reader{scene: s, work: s.Workstation(t, programs())}
 	backup := " backup " + strings.Join(r.work.SSH(), " ")
-	shared := filepath.Join(s.Dir(), "backups") // all nodes see this directory
+	shared, err := os.MkdirTemp(s.Dir(), "backups") // all nodes see this directory
+	kit.Must(t, err)
+	t.Cleanup(func() { kit.Must(t, os.RemoveAll(shared)) })
 	s.pasteNightly(t, shared)
 	key := s.node.Shell(t, "cd /etc/etcd-backup; cat archive-read.key; rm archive-read.key")
 	kit.Must(t, os.WriteFile(r.work.Path("archive-read.key"), []byte(key), 0o600))

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
+	"io/fs"
 	"maps"
 	"slices"
 	"strings"
@@ -19,10 +20,15 @@ func (f *Files) Tar() ([]byte, error) { return tarOf(f.taken) }
 // Digest returns a digest that changes with the files. It only covers files that helper pods can read, so that
 // it is the same in a helper pod and over SSH. It can be published: it includes the keys of the CAs,
 // so nobody can find a short secret by trying all values, as with digests of single files.
-func (f *Files) Digest() (string, error) {
+func (f *Files) Digest() (string, error) { return f.digest(fs.ModePerm) }
+
+// ContentDigest is like Digest, but ignores the modes. kubeadm gives sa.pub another mode on the nodes that join.
+func (f *Files) ContentDigest() (string, error) { return f.digest(0) }
+
+func (f *Files) digest(modeBits fs.FileMode) (string, error) {
 	visible := map[string]file{}
 	for name, one := range f.taken {
-		one.stored = filemode.Modes{File: one.mode}
+		one.stored = filemode.Modes{File: one.mode & modeBits}
 		if one.compared != nil {
 			one.data = one.compared
 		}

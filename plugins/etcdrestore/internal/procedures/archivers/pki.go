@@ -50,7 +50,7 @@ func pkiOf(plane *topology.ControlPlane) *PKIStatus {
 			s.State, s.Time, digest = PKIKept, a.PKI, a.PKIDigest
 		}
 	}
-	if digest != "" && complete && len(known) > 0 && digest != PKIDigest(plane, known) {
+	if digest != "" && complete && len(known) > 0 && !IsCurrentPKI(digest, plane, known) {
 		s.State = PKIOutdated
 	}
 	return s
@@ -67,4 +67,21 @@ func PKIDigest(plane *topology.ControlPlane, nodes []string) string {
 	}
 	sum := sha256.Sum256([]byte(strings.Join(slices.Sorted(maps.Keys(digests)), " ")))
 	return hex.EncodeToString(sum[:16])
+}
+
+// IsCurrentPKI reports whether the stored files with a digest are those of some nodes. The files of one node are enough
+// if they have the same content on all nodes.
+func IsCurrentPKI(digest string, plane *topology.ControlPlane, nodes []string) bool {
+	if digest == PKIDigest(plane, nodes) {
+		return true
+	}
+	contents := map[string]bool{}
+	ofOneNode := false
+	for _, n := range plane.Nodes {
+		if n.Report != nil && slices.Contains(nodes, n.Name) {
+			contents[n.Report.PKIContent] = true
+			ofOneNode = ofOneNode || digest == PKIDigest(plane, []string{n.Name})
+		}
+	}
+	return ofOneNode && len(contents) == 1 && !contents[""]
 }

@@ -62,7 +62,7 @@ func (f *Facts) authorities() Preparation {
 		}
 		names = append(names, n.Name)
 	}
-	if f.PKI.Digest != archivers.PKIDigest(f.Plane, names) {
+	if !archivers.IsCurrentPKI(f.PKI.Digest, f.Plane, names) {
 		return f.keepPKI(no("certificates, keys or flags on the nodes have changed since they were stored %s ago", english.Period(f.age(f.PKI.Time))))
 	}
 	return yes("the nodes still have the files that were stored %s ago", english.Period(f.age(f.PKI.Time)))
