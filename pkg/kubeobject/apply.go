@@ -272,6 +272,9 @@ func MadeBy(o *unstructured.Unstructured) string {
 		if o.GetAnnotations()[corev1.MirrorPodAnnotationKey] != "" {
 			return "the kubelet creates it from its manifest"
 		}
+		if labels := o.GetLabels(); labels["app.kubernetes.io/name"] == "etcd-restore" && labels["app.kubernetes.io/component"] == "helper" {
+			return "etcd-restore creates its helper pods when it needs them"
+		}
 	}
 	return ""
 }

@@ -96,6 +96,9 @@ func (i *Item) compare(force bool, kubectlFlags string) {
 	default:
 		i.Action = Conflict
 	}
+	if i.Namespace == metav1.NamespaceSystem && i.Name == "kubeadm-config" && len(i.Fields) > 0 {
+		i.note("a restore of etcd changes its dataDir, and kubeadm upgrade fails with the old one: check that with the command status afterwards")
+	}
 	if i.patches = patches && i.Action == Replace; i.packed == nil {
 		i.want = kubeobject.Written(i.live)
 	}
