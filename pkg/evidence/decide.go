@@ -88,16 +88,23 @@ func missing(base Source, seen []revision.Evidence) []string {
 	return slices.Compact(slices.Sorted(maps.Values(all))) // a replaced member has the name of the old one
 }
 
-// unlisted returns a note for every member with evidence that the snapshot does not list: it was added after
-// the snapshot was taken, or belongs to another cluster.
-func unlisted(base Source, seen []revision.Evidence) (notes []string) {
+// unlisted returns one note for the members with evidence that the snapshot does not list, or none.
+func unlisted(base Source, seen []revision.Evidence) []string {
+	var strangers []revision.Evidence
 	for _, e := range seen {
 		known := slices.ContainsFunc(base.Members, func(m schema.Member) bool { return m.ID == e.MemberID })
 		if !known && e.MemberID != 0 && len(base.Members) > 0 {
-			notes = append(notes, fmt.Sprintf("%s belongs to member %x, which the snapshot does not list: it was added later, or belongs to another cluster", e.Source, e.MemberID))
+			strangers = append(strangers, e)
 		}
 	}
-	return notes
+	if len(strangers) == 0 {
+		return nil
+	}
+	note := fmt.Sprintf("%s belongs to member %x, which the snapshot does not list", strangers[0].Source, strangers[0].MemberID)
+	if len(strangers) > 1 {
+		note += fmt.Sprintf(" (%d such sources)", len(strangers))
+	}
+	return []string{note + ": that is normal after a restore or a rejoin; otherwise it belongs to another cluster, or was added later"}
 }
 
 // LeftInLog returns a note if the file at path is the db of a member, because the member also has newer data

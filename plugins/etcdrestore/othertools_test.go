@@ -22,6 +22,7 @@ func TestFirstAttempts(t *testing.T) {
 		"--ssh cp1 apply x.db --yes":   "run --ssh cp1 x.db --yes",
 		"dump 'x y.db'":                "save 'x y.db'",
 		"snapshot":                     "save",
+		"bakup x.db":                   "save x.db",
 		"backup list":                  "see kubectl etcd-restore save --help",
 		"restore create x":             "see kubectl etcd-restore run --help",
 		"snapshot status x.db":         "ls x.db",

@@ -168,7 +168,7 @@ func TestRevisionJSON(t *testing.T) {
 			"bump": 3e15 + margin - 125, "firstRevision": 3e15 + margin, "floor": false, "missing": []any{"m0"},
 			"command": "etcdctl-snapshot-x restore " + file + " --bump-revision=3000000999999875 --mark-compacted --expect-sha256 " + sum,
 		},
-		"notes": []any{"data directory " + dir + " belongs to member " + memberID(t, dir) + ", which the snapshot does not list: it was added later, or belongs to another cluster"},
+		"notes": []any{"data directory " + dir + " belongs to member " + memberID(t, dir) + ", which the snapshot does not list: that is normal after a restore or a rejoin; otherwise it belongs to another cluster, or was added later"},
 	}
 	if diff := cmp.Diff(want, object); diff != "" || len(sum) != 64 {
 		t.Errorf("(-want +got)\n%s", diff)

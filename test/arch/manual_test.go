@@ -30,8 +30,8 @@ func isForUsers(page string) bool {
 	return page == "README.md" || page == "CHANGELOG.md" || strings.HasPrefix(page, "docs/")
 }
 
-// TestDocsSummarizeRelease checks the limits for the words that users have to read.
-func TestDocsStayShort(t *testing.T) {
+// TestDocsSummarizeRelease checks that the changelog describes the first release briefly.
+func TestDocsSummarizeRelease(t *testing.T) {
 	t.Parallel()
 	releases := strings.Split(pages(t)["CHANGELOG.md"], "\n## ")
 	first, _, _ := strings.Cut(releases[len(releases)-1], "\n### ")

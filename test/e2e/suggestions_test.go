@@ -58,7 +58,9 @@ func TestSuggestions(t *testing.T) {
 		{"a snapshot of another cluster", "", "kubectl etcd-restore run other.db --dry-run=server" + ssh, []string{"--ignore-preflight-errors="}, plan},
 		{"a plan's snapshot was moved", "", "mv snap.db FILE; kubectl etcd-restore run old.json --dry-run=server" + ssh, []string{"--snapshot"}, "mv FILE snap.db; " + plan},
 		{"a hook fails", "", giveUp, []string{"kubectl etcd-restore cleanup"}, check},
-		{"a hook fails, without a rollback", "", giveUp + " --no-rollback", []string{"kubectl etcd-restore rollback"}, plan},
+		// Both the confirmation and the error print a way back, and the user takes one of them.
+		{"a hook fails, without a rollback", "", "set -o pipefail; " + giveUp + " --no-rollback 2>&1 | grep -v to-old-data", []string{"kubectl etcd-restore rollback"}, plan},
+		{"a hook fails, after the confirmation", "", "set -o pipefail; " + giveUp + " --no-rollback 2>&1 | grep to-old-data", []string{"kubectl etcd-restore rollback"}, plan},
 		{"a run is not finished", "", giveUp + " --no-rollback >run.log 2>&1; " + plan, []string{"kubectl etcd-restore rollback"}, plan},
 		{"a run cannot be read", "mkdir -m 700 " + damaged + "; echo x >" + damaged + "/journal.jsonl", plan, []string{"ssh -F"}, ""},
 		{

@@ -71,6 +71,7 @@ func similar(typed string, groups ...*cobra.Command) []string {
 		for _, c := range g.Commands() {
 			if c.IsAvailableCommand() {
 				names = append(names, c.Name())
+				names = append(names, c.Aliases...)
 			}
 		}
 		if name := Nearest(typed, names); name != "" {

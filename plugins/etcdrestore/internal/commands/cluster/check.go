@@ -128,5 +128,19 @@ func (o *CheckOptions) status(ctx context.Context, f *fleet.Fleet, facts []proof
 	if steps := (advice{ClusterOptions: o.ClusterOptions}).Commands(plane); len(steps) == 1 || plane.Verdict.OnlyChecked {
 		next = strings.Join(steps, "; ")
 	}
+	if onlyUpgradeIsAtRisk(plane) {
+		next = "" // the check DataDir has the command
+	}
 	return results.StatusResult(plane.Verdict.State, plane.Verdict.Message, next), plane, nil
+}
+
+// onlyUpgradeIsAtRisk reports whether all members serve, and each problem is older data that the next upgrade would use.
+func onlyUpgradeIsAtRisk(plane *topology.ControlPlane) bool {
+	atRisk := 0
+	for _, n := range plane.Nodes {
+		if n.Report != nil && n.Report.Data.UpgradeData != "" {
+			atRisk++
+		}
+	}
+	return atRisk > 0 && len(plane.Findings) <= atRisk && plane.Verdict.Serving == plane.Verdict.Voters
 }

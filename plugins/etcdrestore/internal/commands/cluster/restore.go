@@ -131,6 +131,9 @@ func confirmRestore(ctx context.Context, o *cli.ClusterOptions, r restoration, y
 	if undoes != "" {
 		c.headline = "Restore of the old data on " + english.List(report.plan.Names()) + ": run " + report.plan.ID()
 		c.action = "return to the data from before run " + undoes
+		if !report.plan.Decision.Snapshot.Partial {
+			c.loss[0] = "all writes since that run"
+		}
 	}
 	var manifests page.Page // of a downgrade
 	report.replaced(&manifests)

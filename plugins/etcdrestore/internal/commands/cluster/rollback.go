@@ -108,6 +108,13 @@ func (o *RollbackOptions) toOldData(ctx context.Context, run string) error {
 		}
 	}
 	request, err := targetOf(&o.ClusterOptions).oldData(ctx, o, f, run)
+	if errors.Is(err, olddata.ErrUncommitted) { // run prints this command before it knows how far it gets
+		defer o.Disconnect(f.Nodes)
+		if err := cli.Confirm(ctx, o.Streams, o.Yes, "Run "+run+" is not committed. Roll it back?"); err != nil {
+			return err
+		}
+		return o.workOn(ctx, f, run, rollingBack())
+	}
 	request.Ignore = olddata.OtherChecks(o.IgnorePreflight)
 	use := func(r restoration) error {
 		if err := confirmRestore(ctx, &o.ClusterOptions, r, o.Yes, run); err != nil {

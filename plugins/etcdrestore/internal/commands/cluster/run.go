@@ -23,7 +23,7 @@ func NewCmdRun(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:         "run SNAPSHOT|PLAN",
 		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.OnNodes: "", archiveinput.Cached: ""},
-		Short:       "Restore the whole control plane",
+		Short:       "Restore the whole control plane (alias: restore)",
 		Long: `Restore a snapshot on the whole control plane, or execute a plan.
 
 First, the snapshot is copied to all nodes, and each node prepares a new data

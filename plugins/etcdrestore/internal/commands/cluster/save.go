@@ -37,7 +37,7 @@ func NewCmdSave(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:         "save [FILE]",
 		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.OnNodes: ""},
-		Short:       "Save a snapshot from the best member, running or stopped",
+		Short:       "Save a snapshot, also of a stopped etcd (alias: backup)",
 		Long: `Save a snapshot of the cluster's etcd to a file on this machine, or to
 NODE:/PATH. This works with the API servers up or down. Without FILE, the name
 contains the cluster and the time.

@@ -32,6 +32,9 @@ type Plan struct {
 	excluded []string
 }
 
+// ErrUncommitted is returned if a run has not replaced the old data yet, so that a plain rollback returns to it.
+var ErrUncommitted = fmt.Errorf("%w, and not finished", noderestore.ErrNotCommitted)
+
 // NewPlan finds a run. It refuses one that resume can still finish. The old data of excluded nodes is only used if it
 // can be read.
 func NewPlan(ctx context.Context, f *fleet.Fleet, run string, excluded []string) (*Plan, error) {
@@ -41,6 +44,10 @@ func NewPlan(ctx context.Context, f *fleet.Fleet, run string, excluded []string)
 	}
 	if err != nil {
 		return nil, err
+	}
+	committed := slices.ContainsFunc(found.Names(), func(name string) bool { return found.Nodes[name].Committed })
+	if !committed && !found.Finished() {
+		return nil, fmt.Errorf("run %s: %w", found.Run, ErrUncommitted)
 	}
 	p := &Plan{Found: found, fleet: f, nodes: nodes, excluded: excluded}
 	for _, name := range found.Names() {
