@@ -1,11 +1,11 @@
 package salvage
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"hash/maphash"
+	"io/fs"
 	"slices"
 	"strings"
 
@@ -44,7 +44,7 @@ func (d *database) checkLog(ctx context.Context, m *member) error {
 	}
 	defer f.Close()
 	for _, piece := range m.pieces {
-		from, err := logcheck.Compare(ctx, f, m.dir.WALDir, piece)
+		from, err := logcheck.Compare(ctx, f, m.dir.WALDir, repair.Since(piece, m.appliedFrom))
 		if err != nil {
 			return err
 		}
@@ -58,21 +58,59 @@ func (d *database) checkLog(ctx context.Context, m *member) error {
 // checkDB rejects the member's own db if it is damaged.
 func (m *member) checkDB(ctx context.Context) error {
 	if m.own.dbErr != nil {
-		return nil
+		return m.findSkipped(ctx)
 	}
-	err := m.own.checkStructure(ctx)
-	if err == nil {
-		m.reachedRevision = m.own.lastKey
-		err = cmp.Or(m.own.checkLog(ctx, m), repair.CheckLastCommit(m.own.db))
+	err := m.compareDB(ctx)
+	if !errors.Is(err, snapshot.ErrCorrupt) {
+		return err
 	}
-	if d := m.own; err == nil {
-		first := member{dir: m.dir, walDirs: m.walDirs, log: m.pieces[0]} // the piece that continues the db
-		err = repair.CheckEnd(ctx, d.db, first.repairLog(), d.applied(), d.lastKey, d.compacted)
+	if err := m.findSkipped(ctx); err != nil {
+		return err
+	}
+	if m.appliedFrom > 0 {
+		err = m.compareDB(ctx)
 	}
 	if errors.Is(err, snapshot.ErrCorrupt) {
 		return m.rejectDB(ctx, err)
 	}
 	return err
+}
+
+// compareDB returns an error if the member's own db contradicts itself or its log.
+func (m *member) compareDB(ctx context.Context) error {
+	if err := m.own.checkStructure(ctx); err != nil {
+		return err
+	}
+	m.reachedRevision = m.own.lastKey
+	m.own.comparedFrom = 0
+	if err := m.own.checkLog(ctx, m); err != nil {
+		return err
+	}
+	f, err := snapshot.OpenContext(ctx, m.own.db)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return repair.CheckPages(ctx, f, m.firstPiece(), m.own.comparedFrom)
+}
+
+// firstPiece returns the piece of the log that continues the db.
+func (m *member) firstPiece() *repair.Log {
+	first := member{dir: m.dir, walDirs: m.walDirs, log: m.pieces[0], appliedFrom: m.appliedFrom}
+	return first.repairLog()
+}
+
+// findSkipped sets m.appliedFrom.
+func (m *member) findSkipped(ctx context.Context) (err error) {
+	if m.hasPages() {
+		m.appliedFrom, err = repair.AppliedFrom(ctx, m.own.db, m.firstPiece())
+	}
+	return err
+}
+
+// hasPages reports whether the member has a db, intact or not.
+func (m *member) hasPages() bool {
+	return !errors.Is(m.own.dbErr, fs.ErrNotExist) && !errors.Is(m.own.dbErr, snapshot.ErrWrongFile)
 }
 
 // rejectDB makes the member's own db unusable. Its consistent index still shows how far the log must reach, so that

@@ -26,7 +26,7 @@ func (m *member) configurations(from, to uint64) ([]datadir.Configuration, error
 // checkOwn returns an error if the db belongs to another cluster than the log next to it: neither lists a
 // member of the other.
 func (m *member) checkOwn() error {
-	if m.dbErr != nil || len(m.facts.Members) == 0 {
+	if m.dbErr != nil || len(m.facts.Members) == 0 || m.isUnstartedRestore() {
 		return nil
 	}
 	list, err := m.configurations(m.applied(), m.applied())
@@ -38,6 +38,16 @@ func (m *member) checkOwn() error {
 		return nil
 	}
 	return conflict("%s lists other members than the log of %s: it belongs to another cluster", m.db, m.Dir)
+}
+
+// isUnstartedRestore reports whether the db and the log end with the entries that a restore writes for its members. etcdctl 3.4
+// leaves the old members in that db.
+func (m *member) isUnstartedRestore() bool {
+	founders := uint64(len(m.log.ConfChanges))
+	if m.log.FirstIndex != 1 || m.log.LastIndex != founders {
+		return false
+	}
+	return m.log.SnapshotIndex == founders && m.applied() == founders
 }
 
 // forced returns the last entry that etcd wrote because it was started with --force-new-cluster. Such a start

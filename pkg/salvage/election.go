@@ -11,6 +11,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logcheck"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
 
 // election is the result of comparing all directories.
@@ -27,8 +28,9 @@ type election struct {
 	equalDBs int    // number of dbs that have the same keys at a common revision; 0: none were compared
 	dispute  string // which dbs differ, if it is not known which one is right
 
-	draft    draft     // the replay on an intact database; without a file until it has begun
-	repaired *repaired // nil: an intact database fits the log, or nothing can be repaired
+	draft    draft        // the replay on an intact database; without a file until it has begun
+	later    *schema.Loss // the writes on the pages that the draft lacks, because the log has lost them; nil: none
+	repaired *repaired    // nil: an intact database fits the log, or nothing can be repaired
 }
 
 // elect reads the sources, and determines the winner. The caller must close the election, even after an
@@ -179,7 +181,7 @@ func (e *election) databases(m *member) []database {
 		}
 	}
 	slices.SortStableFunc(list[1:], func(a, b database) int { return cmp.Compare(b.applied(), a.applied()) })
-	if logcheck.SinceEmpty(m.log) {
+	if logcheck.SinceEmpty(m.log) && m.appliedFrom == 0 {
 		list = append(list, database{})
 	}
 	return list
@@ -193,6 +195,8 @@ func (m *member) whyNot(d database) error {
 		return d.dbErr
 	case !m.log.Continues(d.applied()):
 		return fmt.Errorf("%w: the log begins at entry %d, but %s ends at %d", datadir.ErrIncomplete, m.log.FirstIndex, d.db, d.applied())
+	case d.db != m.own.db && d.applied()+1 < m.appliedFrom:
+		return fmt.Errorf("%w: the log is only usable from entry %d on, but %s ends at %d", datadir.ErrIncomplete, m.appliedFrom, d.db, d.applied())
 	case d.db != m.own.db && d.applied() > m.log.LastIndex:
 		return fmt.Errorf("%w: the log ends at entry %d, before %s at %d", datadir.ErrIncomplete, m.log.LastIndex, d.db, d.applied())
 	case known && d.term() > 0 && d.term() != term:
@@ -235,7 +239,7 @@ func (e *election) needs(cfg Config, r *Report) []Need {
 	if e.winner.dbErr != nil && e.base == nil {
 		needs = append(needs, NeedBase)
 	}
-	if e.repaired != nil && e.repaired.loss != nil && !cfg.AllowDataLoss {
+	if e.repaired.isMixture() && !cfg.AllowDataLoss {
 		needs = append(needs, NeedDataLoss)
 	}
 	if r.Lost != nil && !cfg.AllowPartial {

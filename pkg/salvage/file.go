@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
@@ -101,9 +103,10 @@ func seal(ctx context.Context, out *newfile.File, r *Report, p Progress) error {
 		return err
 	}
 	defer f.Close()
-	synced := make(chan error, 1)
-	go func() { synced <- out.Sync() }() // sync most of the file while it is being read
-	if err := errors.Join(verify(ctx, f, r, p), <-synced); err != nil {
+	var meanwhile errgroup.Group
+	meanwhile.Go(out.Sync) // most of the file
+	meanwhile.Go(func() error { return r.countUnchecked(ctx, out.Part()) })
+	if err := errors.Join(verify(ctx, f, r, p), meanwhile.Wait()); err != nil {
 		return err
 	}
 	sum, err := hex.DecodeString(r.SHA256)

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"syscall"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/raft/v3/raftpb"
@@ -18,6 +19,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logentry"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
@@ -30,6 +32,8 @@ type member struct {
 	dir    *datadir.Dir
 	pieces []*datadir.Info // readable parts of its log; more than one if the log is damaged in the middle
 	own    database        // the database that etcd would use
+
+	appliedFrom uint64 // etcd has skipped entries before this one, see [repair.AppliedFrom]; 0: none
 
 	reachedIndex    uint64       // consistent index of its db, if that was rejected
 	reachedRevision int64        // revision of the last record in its db, if the structure of that is intact
@@ -138,12 +142,20 @@ func addHint(err error) error {
 		return err
 	case errors.Is(err, fs.ErrPermission):
 		return hint.New(err, "run it as the owner of the directory, or as root")
+	case errors.Is(err, boltfile.ErrUnreadable), isReadError(err):
+		return hint.New(err, "copy the files to another disk with ddrescue, which writes zeros for bad sectors, and salvage the copy")
 	case errors.Is(err, datadir.ErrNotDataDir):
 		return hint.New(err, "give the --data-dir of a stopped member, or omit the member if its data is lost")
 	case errors.Is(err, datadir.ErrCorrupt):
 		return hint.New(err, "this log cannot be used: omit the directory, or restore the last snapshot")
 	}
 	return err
+}
+
+// isReadError reports whether a disk has failed to read a file.
+func isReadError(err error) bool {
+	failure, is := errors.AsType[*fs.PathError](err)
+	return is && failure.Op == "read" && errors.Is(err, syscall.EIO)
 }
 
 // withoutLog adds a hint with the command for a directory that only has a db.

@@ -96,7 +96,21 @@ func TestStaleTops(t *testing.T) {
 // powerCut returns a damaged database, and the kind of its damage.
 func (r *recording) powerCut(random *rand.Rand) (db []byte, kind string) {
 	end, commits := 10+random.IntN(len(r.States)-10), []int{1, 10, 10}[random.IntN(3)]
-	db = bytes.Clone(r.States[end])
+	db = r.losePages(random, end, commits)
+	switch {
+	case random.IntN(20) == 0:
+		return db[:len(db)-random.IntN(1+random.IntN(len(db)))], fileCut
+	case end >= r.Compacts && end-commits+1 < r.Compacted:
+		return db, compaction
+	case txID(newestMeta(r.States[end]))-txID(newestMeta(r.States[end-commits])) == 1:
+		return db, lastCommit
+	}
+	return db, lastTen
+}
+
+// losePages returns the state end, in which some pages of the last commits are lost, zeros or torn.
+func (r *life) losePages(random *rand.Rand, end, commits int) []byte {
+	db := bytes.Clone(r.States[end])
 	var written []int
 	earlier := map[int][][]byte{} // by offset: the contents that the commits have overwritten
 	for at := 0; at < len(db); at += pageSize {
@@ -124,15 +138,7 @@ func (r *recording) powerCut(random *rand.Rand) (db []byte, kind string) {
 			copy(page, old)
 		}
 	}
-	switch {
-	case random.IntN(20) == 0:
-		return db[:len(db)-random.IntN(1+random.IntN(len(db)))], fileCut
-	case end >= r.Compacts && end-commits+1 < r.Compacted:
-		return db, compaction
-	case txID(newestMeta(r.States[end]))-txID(newestMeta(r.States[end-commits])) == 1:
-		return db, lastCommit
-	}
-	return db, lastTen
+	return db
 }
 
 // judge compares results with the acknowledged writes.

@@ -2,9 +2,7 @@ package salvage
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logcheck"
@@ -15,7 +13,7 @@ import (
 
 // readReach determines how far the pages of the member's db reach, whether that db is intact or not.
 func (m *member) readReach(ctx context.Context) (err error) {
-	if errors.Is(m.own.dbErr, fs.ErrNotExist) || errors.Is(m.own.dbErr, snapshot.ErrWrongFile) {
+	if !m.hasPages() {
 		return nil
 	}
 	m.reach, err = repair.ReadReach(ctx, m.own.db, m.repairLog(), m.own.applied(), m.own.revision)
@@ -46,10 +44,10 @@ func (e *election) endsAtLostEntries() bool {
 }
 
 // checkReach replays the log if a page is ahead of the chosen database. If the replay ends before that page, checkReach
-// rejects the database, so that a repair follows.
+// notes the writes that the log has lost, or else rejects the database, so that a repair follows.
 func (e *election) checkReach(ctx context.Context, cfg Config) error {
 	w, witness := e.winner, e.witness()
-	if w.dbErr != nil || witness.reach.Revision <= w.revision || e.endsAtLostEntries() {
+	if w.dbErr != nil || witness.reach.Revision <= w.revision {
 		return nil
 	}
 	if err := w.checkVersions(); err != nil {
@@ -62,6 +60,9 @@ func (e *election) checkReach(ctx context.Context, cfg Config) error {
 	revision, omitted := e.draft.revision, int64(last-e.target(cfg))
 	if witness.reach.Revision <= revision+omitted { // an entry creates one revision at most
 		return nil
+	}
+	if e.endsAtLostEntries() {
+		return e.noteLaterWrites(ctx, witness)
 	}
 	e.draft.discard()
 	e.draft = draft{}
@@ -77,6 +78,24 @@ func (e *election) checkReach(ctx context.Context, cfg Config) error {
 		return w.rejectDB(ctx, why)
 	}
 	w.dbErr = why
+	return nil
+}
+
+// noteLaterWrites sets e.later to the writes on the pages of a member that the draft lacks.
+func (e *election) noteLaterWrites(ctx context.Context, witness *member) (err error) {
+	if e.later, err = repair.LossAfter(ctx, witness.own.db, e.draft.revision); err != nil {
+		return err
+	}
+	e.later.Exact = !e.unproven && e.dispute == ""
+	earlier := e.winner.facts.Loss
+	if earlier == nil {
+		return nil
+	}
+	e.later.Doubts = append(e.later.Doubts, earlier.Warning())
+	if e.base != nil && !earlier.Exact { // the cluster may never have had the state of that base
+		e.later.Exact = false
+		e.later.AuthLost = earlier.AuthLost
+	}
 	return nil
 }
 

@@ -16,6 +16,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
@@ -93,6 +94,8 @@ type application struct {
 	client *clientv3.Client
 	leases []clientv3.LeaseID
 	users  int
+
+	wellFormed bool // the objects are valid protobuf messages
 }
 
 const namespaces, objects = 30, 25
@@ -103,7 +106,16 @@ func objectKey(namespace, n int) string {
 
 // object returns a unique value. Some need several pages.
 func (a *application) object() string {
-	return "k8s\x00" + strings.Repeat(fmt.Sprintf("%016x", a.Uint64()), []int{30, 45, 400}[a.IntN(61)/30])
+	text := strings.Repeat(fmt.Sprintf("%016x", a.Uint64()), []int{30, 45, 400}[a.IntN(61)/30])
+	if a.wellFormed {
+		text = field(2, field(1, field(1, "name"))+field(2, text))
+	}
+	return "k8s\x00" + text
+}
+
+// field encodes a field of a protobuf message.
+func field(number protowire.Number, value string) string {
+	return string(protowire.AppendString(protowire.AppendTag(nil, number, protowire.BytesType), value))
 }
 
 func (a *application) grant() {
@@ -230,6 +242,16 @@ func live(t *testing.T, c *etcdtest.Cluster, a *application, step func(*applicat
 	kit.Must(t, err)
 	r.BeforeLog = purged.Header.Revision
 	a.churn(80)
+	r.addStates(t, m, a, step)
+	r.Snapshot, r.Want = a.save(), ask(t, c)
+	c.Kill(t)
+	r.Log = logAfter(t, m, purged.RaftIndex)
+	return r
+}
+
+// addStates records the commits of some steps, and of a compaction between them.
+func (r *life) addStates(t *testing.T, m *etcdtest.Member, a *application, step func(*application)) {
+	t.Helper()
 	for len(r.States) < 45 {
 		if len(r.States) >= 32 && r.Compacts == 0 {
 			_, _ = a.client.Revoke(t.Context(), a.leases[0]) // then any missing key may have had this lease
@@ -247,10 +269,6 @@ func live(t *testing.T, c *etcdtest.Cluster, a *application, step func(*applicat
 			r.addState(t, m)
 		}
 	}
-	r.Snapshot, r.Want = a.save(), ask(t, c)
-	c.Kill(t)
-	r.Log = logAfter(t, m, purged.RaftIndex)
-	return r
 }
 
 func newApplication(t *testing.T, c *etcdtest.Cluster, random *rand.Rand, auth bool) *application {
@@ -265,13 +283,15 @@ func newApplication(t *testing.T, c *etcdtest.Cluster, random *rand.Rand, auth b
 		c.User, c.Password = "root", "password"
 		client = c.Client(t)
 	}
-	return &application{t: t, client: client, workload: workload{Rand: random, large: true, revisionOf: func(key []byte) int64 {
-		found, err := client.Get(ctx, string(key))
+	a := &application{t: t, client: client, workload: workload{Rand: random, large: true}}
+	a.revisionOf = func(key []byte) int64 {
+		found, err := a.client.Get(ctx, string(key))
 		if kit.Must(t, err); len(found.Kvs) == 0 {
 			return 0
 		}
 		return found.Kvs[0].ModRevision
-	}}}
+	}
+	return a
 }
 
 // newestMeta returns the newer meta page of an intact database.

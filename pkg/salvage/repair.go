@@ -24,6 +24,12 @@ type repaired struct {
 	loss   *schema.Loss // nil: nothing is lost
 }
 
+// isExact reports whether the result is the state at the end of a log that has lost later entries.
+func (r *repaired) isExact() bool { return r.loss != nil && r.loss.Exact }
+
+// isMixture reports whether the cluster may never have had the state of the result. r may be nil.
+func (r *repaired) isMixture() bool { return r != nil && r.loss != nil && !r.loss.Exact }
+
 // needsRepair reports whether no intact database fits the winner's log.
 func (e *election) needsRepair() bool {
 	w := e.winner
@@ -65,6 +71,9 @@ func (e *election) repair(ctx context.Context, cfg Config) error {
 		return err
 	}
 	e.repaired.damage = damage
+	if e.repaired.isExact() && w.whyNoVote() == "" {
+		w.reach.BeyondLog = fmt.Sprintf("its log ends at revision %d, before the pages of its db", e.repaired.revision)
+	}
 	if e.repaired.loss != nil && e.repaired.keys == 0 && !remains.HasRecords() {
 		return nothingLeft(damage)
 	}
@@ -112,25 +121,34 @@ func addOlder(ctx context.Context, remains *repair.Remains, path string) error {
 }
 
 func (m *member) repairLog() *repair.Log {
-	return &repair.Log{Dir: m.dir.WALDir, Info: m.log, Each: m.eachRequest}
+	info := repair.Since(m.log, m.appliedFrom)
+	log := &repair.Log{Dir: m.dir.WALDir, Info: info, Each: m.requestsFrom(info.FirstIndex)}
+	if info.FirstIndex > m.log.FirstIndex {
+		log.Longer = &repair.Log{Dir: log.Dir, Info: info, Each: m.requestsFrom(m.log.FirstIndex)}
+	}
+	return log
 }
 
-// eachRequest visits all requests in the log.
-func (m *member) eachRequest(ctx context.Context, visit func(uint64, *pb.InternalRaftRequest)) error {
-	log := m.readSteps(ctx, m.log.FirstIndex, m.log.LastIndex)
-	for next := range log.steps {
-		if next.request != nil {
-			visit(next.entry.GetIndex(), next.request)
+// requestsFrom returns a function that visits the requests from an entry on, except those that etcd may have skipped.
+func (m *member) requestsFrom(first uint64) func(context.Context, func(uint64, *pb.InternalRaftRequest)) error {
+	return func(ctx context.Context, visit func(uint64, *pb.InternalRaftRequest)) error {
+		restartTerm, _ := m.log.TermOf(m.appliedFrom)
+		log := m.readSteps(ctx, first, m.log.LastIndex)
+		for next := range log.steps {
+			skipped := next.entry.GetIndex() < m.appliedFrom && next.entry.GetTerm() == restartTerm
+			if next.request != nil && !skipped {
+				visit(next.entry.GetIndex(), next.request)
+			}
 		}
+		return log.err
 	}
-	return log.err
 }
 
 // rebuild replays the log, up to an entry, on the best plan that the replay confirms. doubt is a reason why no result
 // is complete, or "".
 func (m *member) rebuild(ctx context.Context, cfg Config, remains *repair.Remains, to uint64, doubt string) (*repaired, error) {
 	r := &repaired{}
-	err := remains.Try(ctx, to, doubt, func(plan *repair.Plan) (err error) {
+	err := remains.Try(ctx, repair.Goal{To: to, Doubt: doubt, KeepLater: cfg.AllowDataLoss}, func(plan *repair.Plan) (err error) {
 		if r.draft, err = newDraft(cfg.Output); err != nil {
 			return err
 		}

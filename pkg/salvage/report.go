@@ -35,6 +35,8 @@ type Report struct {
 	ComparedFrom int64 `json:"comparedFrom"`   // the values of the base from this revision on were compared with a log; 0: none
 	EqualDBs     int   `json:"equalDatabases"` // number of databases with the same keys at a common revision; 0: none were compared
 
+	Unchecked int `json:"uncheckedKeys,omitempty"` // number of keys in the snapshot whose values no log confirms
+
 	Keys      int      `json:"totalKey,omitempty"`        // number of keys in the snapshot; absent if it has none, or was not written
 	Revision  int64    `json:"revision,omitempty"`        // of the snapshot
 	Compacted int64    `json:"compactRevision,omitempty"` // of the snapshot
@@ -140,7 +142,7 @@ func (e *election) report(cfg Config) *Report {
 	} else if loss != nil {
 		r.Notes = append(r.Notes, loss.Warning())
 	}
-	r.Loss = cmp.Or(e.uncompared(), r.Loss)
+	r.Loss = cmp.Or(e.uncompared(), e.later, r.Loss)
 	r.setRepair(e.repaired)
 	r.AppliedIndex = e.target(cfg)
 	r.Replayed = r.AppliedIndex - e.winner.applied()
@@ -260,6 +262,9 @@ func (e *election) notes() []string {
 		} else if d != nil && m.noVote == "" {
 			notes = append(notes, fmt.Sprintf("%s: the log is damaged at %s, but its end can be read%s", m.Dir, d.At,
 				map[bool]string{true: ", and the missing entries were read from other logs"}[m == e.winner]))
+		}
+		if m.appliedFrom > 0 {
+			notes = append(notes, fmt.Sprintf("%s: the log has lost entries in an earlier crash, so it is only used from entry %d on", m.Dir, m.appliedFrom))
 		}
 		if at := m.forced(); at > 0 {
 			notes = append(notes, fmt.Sprintf("%s: etcd was started there with --force-new-cluster (entry %d): this has removed the end of its log", m.Dir, at))

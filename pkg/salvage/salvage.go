@@ -120,7 +120,7 @@ func (e *election) write(ctx context.Context, cfg Config, r *Report) error {
 			return err
 		}
 	}
-	if e.uncompared() != nil {
+	if e.uncompared() != nil || e.later != nil {
 		if err := repair.StoreLoss(e.draft.out.Part(), r.Loss); err != nil {
 			return e.draft.out.Explain(err)
 		}

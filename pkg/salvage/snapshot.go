@@ -47,12 +47,12 @@ func salvageFile(ctx context.Context, cfg Config) (*Report, error) {
 	m := &member{own: database{db: cfg.Sources[0].Dir}}
 	damage := checkFile(ctx, m.own.db)
 	if damage != nil && !isDamage(damage) {
-		return nil, damage
+		return nil, addHint(damage)
 	}
 	remains := repair.New()
 	defer remains.Close()
 	if err := cmp.Or(scan(ctx, m.own.db, remains.Add), new(election).useBase(ctx, cfg.Base)); err != nil {
-		return nil, err
+		return nil, addHint(err)
 	}
 	doubt := ""
 	if damage != nil {

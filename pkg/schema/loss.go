@@ -26,8 +26,12 @@ type Loss struct {
 	Revived   LostKeys        `json:"revived"`   // keys that may have been deleted
 	Doubts    []string        `json:"doubts"`    // other things that are lost or not proven
 
-	StaleBefore int64 `json:"staleBefore"` // any key with a lower revision may be outdated or deleted; 0: only the listed keys
+	StaleBefore int64 `json:"staleBefore"` // any key with a lower revision may be missing, outdated or deleted; 0: only the listed keys
 	AuthLost    bool  `json:"authLost"`    // authentication is off, although it was on or may have been
+
+	// Exact is set if the result had exactly the keys of Revision. The lists then name later writes, which it has left out.
+	Exact   bool     `json:"exact,omitempty"`
+	Certain []string `json:"certain,omitempty"` // those of Doubts that are known losses
 }
 
 // LostRevisions is a range of revisions, including both ends.
@@ -69,6 +73,9 @@ func (l *Loss) Short() *Loss {
 
 // Warning returns one sentence for the user of the data.
 func (l *Loss) Warning() string {
+	if l.Exact {
+		return fmt.Sprintf("the data comes from a partial salvage on %s, which went back to revision %d", l.Time.Format(time.DateOnly), l.Revision)
+	}
 	text := fmt.Sprintf("the data comes from a partial salvage on %s: keys may be missing, outdated or back from deletion",
 		l.Time.Format(time.DateOnly))
 	if l.AuthLost {
@@ -81,37 +88,68 @@ func (l *Loss) Warning() string {
 const maxNamed = 5
 
 // Details returns a sentence for each part of the loss. It quotes keys that have control characters.
-func (l *Loss) Details() (lines []string) {
-	add := func(what string, count int, items []string) {
-		items = slices.Clone(items[:min(len(items), maxNamed)])
-		for i, item := range items {
-			if strings.ContainsFunc(item, unicode.IsControl) {
-				items[i] = strconv.Quote(item)
-			}
-		}
-		if text := what + ": " + strings.Join(items, ", "); count > len(items) {
-			lines = append(lines, fmt.Sprintf("%s and %d more", text, count-len(items)))
-		} else if count > 0 {
-			lines = append(lines, text)
-		}
-	}
-	if l.AuthLost {
-		lines = append(lines, "AUTHENTICATION IS OFF: if it was on, add the users again, and run etcdctl auth enable")
-	}
-	var ranges []string
+func (l *Loss) Details() []string {
+	lost, unproven := l.Sentences(maxNamed)
+	return append(lost, unproven...)
+}
+
+// Sentences is like Details, but separates the known losses from what is only not proven. A sentence names a limited number of items.
+func (l *Loss) Sentences(limit int) (lost, unproven []string) {
+	ranges := LostKeys{Count: len(l.Revisions)}
 	for _, in := range l.Revisions {
 		if in.From == in.To {
-			ranges = append(ranges, fmt.Sprint(in.From))
+			ranges.Names = append(ranges.Names, fmt.Sprint(in.From))
 		} else {
-			ranges = append(ranges, fmt.Sprintf("%d to %d", in.From, in.To))
+			ranges.Names = append(ranges.Names, fmt.Sprintf("%d to %d", in.From, in.To))
 		}
 	}
-	add("keys with unknown names may be missing from these revisions", len(ranges), ranges)
-	add("keys that may be missing", l.Missing.Count, l.Missing.Names)
-	add("keys whose values may be outdated or wrong", l.Stale.Count, l.Stale.Names)
-	add("keys that may be back from deletion", l.Revived.Count, l.Revived.Names)
-	if l.StaleBefore > 0 {
-		lines = append(lines, fmt.Sprintf("any key that is older than revision %d may be outdated or deleted", l.StaleBefore))
+	if l.Exact {
+		lost = []string{fmt.Sprintf("the writes between revision %d and the salvage", l.Revision)}
+		if len(l.Revisions) > 0 {
+			lost[0] += fmt.Sprintf(", at least up to %d", l.Revisions[0].To)
+		}
+		return slices.Concat(lost,
+			l.Missing.sentence("keys that were created later", limit),
+			l.Stale.sentence("keys that were changed later", limit),
+			l.Revived.sentence("keys that were deleted later", limit),
+		), l.Doubts
 	}
-	return append(lines, l.Doubts...)
+	if l.AuthLost {
+		lost = append(lost, "AUTHENTICATION IS OFF: if it was on, add the users again, and run etcdctl auth enable")
+	}
+	lost = slices.Concat(lost, ranges.sentence("damaged pages: keys with unknown names may be missing from these revisions", limit), l.Certain)
+	unproven = slices.Concat(
+		l.Missing.sentence("keys that may be missing", limit),
+		l.Stale.sentence("keys whose values may be outdated or wrong", limit),
+		l.Revived.sentence("keys that may be back from deletion", limit),
+	)
+	if l.StaleBefore > 0 {
+		unproven = append(unproven, fmt.Sprintf("any key that is older than revision %d may be missing, outdated or deleted", l.StaleBefore))
+	}
+	for _, doubt := range l.Doubts {
+		if !slices.Contains(l.Certain, doubt) {
+			unproven = append(unproven, doubt)
+		}
+	}
+	return lost, unproven
+}
+
+// sentence returns one sentence about the keys, or none if there are no keys.
+func (k LostKeys) sentence(what string, limit int) []string {
+	names := slices.Clone(k.Names[:min(len(k.Names), limit)])
+	for i, name := range names {
+		if strings.ContainsFunc(name, unicode.IsControl) {
+			names[i] = strconv.Quote(name)
+		}
+	}
+	text := what + ": " + strings.Join(names, ", ")
+	switch {
+	case k.Count == 0:
+		return nil
+	case len(names) == 0:
+		text += fmt.Sprintf("%d in total", k.Count)
+	case k.Count > len(names):
+		text += fmt.Sprintf(" and %d more", k.Count-len(names))
+	}
+	return []string{text}
 }

@@ -36,6 +36,10 @@ intact, it is repaired from its remaining pages and the log. If that loses data,
 or cannot be proven, the output describes the loss, and you must accept it with
 --allow-data-loss. Instead of DIR, you can also give one damaged snapshot.
 
+If the log has lost its end, --allow-partial gives the exact state at its last
+entry, where that can be proven. With --allow-data-loss, a repair also keeps the
+later writes that it finds, although writes between them may be missing.
+
 If you have a snapshot since the last restore, give it with --base, the newer
 the better. If it was saved from a member, and the log reaches back to it, it
 replaces the database. Otherwise it only fills holes in the damaged one.

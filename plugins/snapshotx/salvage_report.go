@@ -10,7 +10,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
-	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -162,35 +161,31 @@ func winner(r *salvage.Report) (d salvage.Directory) {
 	return d
 }
 
-// words returns the report as text for the user.
-func (r salvageReport) words() string {
+// screenLines is the height of a terminal, without the line of the prompt.
+const screenLines = 23
+
+// words returns the report as text for the user. The lists of a loss name as many items as fit a screen.
+func (r salvageReport) words() (text string) {
+	for named := 5; named >= 0; named-- {
+		text = r.naming(named)
+		if r.Loss == nil || strings.Count(text, "\n") < screenLines {
+			break
+		}
+	}
+	return text
+}
+
+// naming returns the report with a limit for the items in each list of a loss.
+func (r salvageReport) naming(limit int) string {
 	var b strings.Builder
 	if r.Path != "" {
 		fmt.Fprintf(&b, "Salvaged into %s\n", r.Path)
-		fmt.Fprintf(&b, "revision %d, %s, %s\nsha256 %s\n\n", r.Revision, output.Count(r.Keys, "key"), output.Size(r.Size), r.SHA256)
+		fmt.Fprintf(&b, "revision %d, %s, %s\nsha256 %s\n", r.Revision, output.Count(r.Keys, "key"), output.Size(r.Size), r.SHA256)
 	}
-	for _, d := range r.Directories {
-		mark := ""
-		if d.Winner {
-			mark = "chosen, "
-		}
-		fmt.Fprintf(&b, "%s (%s): %s%s\n", output.Clean(d.Name), output.Clean(d.Dir), mark, d.Why)
-		fmt.Fprintf(&b, "  log up to entry %d of term %d, committed up to %d\n", d.LastIndex, d.Term, d.CommitIndex)
-		if d.Revision == 0 {
-			b.WriteString("  no intact database\n")
-			continue
-		}
-		fmt.Fprintf(&b, "  database up to entry %d, revision %d\n", d.ConsistentIndex, d.Revision)
-	}
-	b.WriteString(baseWords(r.Base) + repairWords(r.Report) + "\n" + verdict(r.Report) + "\n")
 	if r.Loss != nil {
-		b.WriteString(lossWords(r.Loss))
-	}
-	if !slices.Contains(r.Needs, salvage.NeedBase) && len(r.Directories) > 0 {
-		b.WriteString(tailWords(r.Report) + "\n" + checkWords(r.Report))
-	}
-	if r.Lost != nil {
-		b.WriteString(folded("lost: " + lostWords(r.Lost)))
+		b.WriteString(r.partialWords(limit))
+	} else {
+		b.WriteString(r.resultWords())
 	}
 	for _, note := range r.Notes {
 		b.WriteString(folded("note: " + note))
@@ -205,6 +200,85 @@ func (r salvageReport) words() string {
 		b.WriteString("\nNothing was written.")
 	}
 	return strings.TrimRight(b.String(), "\n")
+}
+
+// electionWords returns the part of each directory in the election.
+func (r salvageReport) electionWords() string {
+	var b strings.Builder
+	for _, d := range r.Directories {
+		mark := ""
+		if d.Winner {
+			mark = "chosen, "
+		}
+		fmt.Fprintf(&b, "%s (%s): %s%s\n", output.Clean(d.Name), output.Clean(d.Dir), mark, d.Why)
+		fmt.Fprintf(&b, "  log up to entry %d of term %d, committed up to %d\n", d.LastIndex, d.Term, d.CommitIndex)
+		if d.Revision == 0 {
+			b.WriteString("  no intact database\n")
+			continue
+		}
+		fmt.Fprintf(&b, "  database up to entry %d, revision %d\n", d.ConsistentIndex, d.Revision)
+	}
+	return b.String()
+}
+
+// resultWords describes a result without a report of a loss.
+func (r salvageReport) resultWords() (text string) {
+	if r.Path != "" {
+		text = "\n"
+	}
+	text += r.electionWords() + baseWords(r.Base) + repairWords(r.Report) + "\n" + verdict(r.Report) + "\n"
+	if !slices.Contains(r.Needs, salvage.NeedBase) && len(r.Directories) > 0 {
+		text += tailWords(r.Report) + "\n" + checkWords(r.Report)
+	}
+	if r.Lost != nil {
+		text += folded("lost: " + lostWords(r.Lost))
+	}
+	return text
+}
+
+// partialWords describes a partial result. It omits what a single directory makes obvious, to leave room for the loss.
+func (r salvageReport) partialWords(limit int) (text string) {
+	if len(r.Directories) > 1 {
+		text = r.electionWords()
+	}
+	text += baseWords(r.Base) + repairWords(r.Report) + verdict(r.Report) + "\n"
+	leavesOutTail := r.Unproven > 0 && r.Tail == salvage.TailCommitted
+	if leavesOutTail || len(absent(r.Report)) > 0 {
+		text += tailWords(r.Report) + "\n"
+	}
+	loss := *r.Loss
+	if shown := limit + 1; len(loss.Doubts) > shown+1 {
+		loss.Doubts = append(slices.Clone(loss.Doubts[:shown]), fmt.Sprintf("%d more; -w json lists all", len(loss.Doubts)-shown))
+	}
+	lost, unproven := loss.Sentences(limit)
+	if r.Lost != nil && !isEarlierState(r.Report) {
+		lost = append(lost, fmt.Sprintf("any log entries after entry %d", r.Lost.After))
+	}
+	if r.Unchecked > 0 && !isEarlierState(r.Report) {
+		unproven = append(unproven, "the values of "+output.Count(r.Unchecked, "key")+", which have no checksum")
+	}
+	for _, line := range lost {
+		text += folded("lost: " + output.Clean(line))
+	}
+	for _, line := range unproven {
+		text += folded("unproven: " + output.Clean(line))
+	}
+	if !isEarlierState(r.Report) {
+		return text
+	}
+	text += checkWords(r.Report)
+	if r.Repair != nil && len(loss.Revisions) > 0 {
+		text += "--allow-data-loss adds the later writes, but that state may never have existed\n"
+	}
+	return text
+}
+
+// isEarlierState reports whether the result is the exact state before writes that the log has lost.
+func isEarlierState(r *salvage.Report) bool {
+	if r.Loss == nil || !r.Loss.Exact || r.Lost == nil {
+		return false
+	}
+	return r.Loss.Revision >= max(r.Revision, r.Base.Revision) // else the loss is that of an earlier salvage
 }
 
 // folded wraps a text at 80 columns and indents all lines after the first.
@@ -240,23 +314,19 @@ func repairWords(r *salvage.Report) string {
 		fmt.Sprintf("The database %s rebuilt, with %s\n", isOrWouldBe(r), output.Count(r.Repair.Keys, "key"))
 }
 
-// lossWords returns the details of a partial result.
-func lossWords(l *schema.Loss) (text string) {
-	for _, line := range l.Details() {
-		text += folded("- " + output.Clean(line))
-	}
-	return text
-}
-
 // checkWords returns with what the values of the database were compared, or "" if it has none.
 func checkWords(r *salvage.Report) string {
 	switch {
-	case r.Base.Revision <= 1, r.Loss != nil:
+	case r.Base.Revision <= 1:
 		return ""
 	case r.EqualDBs > 0:
 		return fmt.Sprintf("The databases of %d members agree with each other\n", r.EqualDBs)
 	case r.ComparedFrom == 1:
 		return "The database agrees with the log\n"
+	case r.Path != "" && r.ComparedFrom > 0:
+		return folded(fmt.Sprintf("The log confirms revisions %d to %d; %s cannot be checked", r.ComparedFrom, r.Revision, output.Count(r.Unchecked, "older key")))
+	case r.Path != "":
+		return folded(fmt.Sprintf("The log confirms nothing up to revision %d: %s cannot be checked", r.Base.Revision, output.Count(r.Unchecked, "key")))
 	case r.ComparedFrom == 0:
 		return folded("The values in the database cannot be checked: the log does not prove any of them")
 	}
@@ -269,6 +339,8 @@ func verdict(r *salvage.Report) string {
 	switch {
 	case slices.Contains(r.Needs, salvage.NeedBase):
 		return "No database in these directories matches the most recent log"
+	case isEarlierState(r):
+		return fmt.Sprintf("The result %s PARTIAL: it has exactly the keys of revision %d", is, r.Loss.Revision)
 	case r.Loss != nil:
 		return "The result " + is + " PARTIAL: keys may be missing, outdated or back from deletion"
 	case len(r.Configurations) == 0: // the source is a file

@@ -3,6 +3,7 @@ package snapshotx
 import (
 	"bytes"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -10,6 +11,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -167,6 +169,34 @@ func TestNothingWritten(t *testing.T) {
 	} {
 		if got := tc.o.report(&salvage.Report{}); got.none != tc.none {
 			t.Errorf("%+v: %t", tc.o, got.none)
+		}
+	}
+}
+
+// TestPartialReportFitsScreen gives both kinds of a partial result long lists.
+func TestPartialReportFitsScreen(t *testing.T) {
+	t.Parallel()
+	keys := schema.LostKeys{Count: 900, Names: slices.Repeat([]string{"/registry/configmaps/kube-system/extension-apiserver-authentication"}, 900)}
+	const damaged = "entries of these buckets are lost: authUsers"
+	for _, c := range []struct {
+		loss schema.Loss
+		want []string
+	}{
+		{schema.Loss{Exact: true, Doubts: []string{"leases"}}, []string{"exactly the keys of revision 70", "\nlost: keys that were created later", "\nunproven: leases", "12 older keys"}},
+		{schema.Loss{StaleBefore: 60, Certain: []string{damaged}, Doubts: []string{damaged, "a", "b", "c", "d", "e"}}, []string{"\nlost: " + damaged, "\nunproven: keys that may be missing"}},
+	} {
+		c.loss.Revision = 70
+		c.loss.Revisions = []schema.LostRevisions{{From: 71, To: 80}}
+		c.loss.Missing, c.loss.Stale, c.loss.Revived = keys, keys, keys
+		text := salvageReport{Report: &salvage.Report{
+			Path: "salvaged.db", Revision: 70, ComparedFrom: 30, Unchecked: 12, Base: salvage.Base{Own: true, Revision: 60},
+			Directories: []salvage.Directory{{Name: "m1"}}, Repair: &salvage.Repair{Damage: strings.Repeat("damage ", 20)},
+			Lost: &salvage.Lost{After: 9}, Loss: &c.loss,
+		}}.words()
+		for _, want := range c.want {
+			if !strings.Contains(text, want) || strings.Count(text, "\n") >= screenLines {
+				t.Errorf("no %q within a screen:\n%s", want, text)
+			}
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
@@ -107,4 +108,12 @@ func statusResult(st *snapshot.Status) output.Result {
 			{Name: "Version", Column: "version", Value: st.Version},
 		},
 	}
+}
+
+// lossWords returns the details of a partial salvage.
+func lossWords(l *schema.Loss) (text string) {
+	for _, line := range l.Details() {
+		text += folded("- " + output.Clean(line))
+	}
+	return text
 }

@@ -22,6 +22,7 @@ const (
 	bootOurs      = "etcd ready after restore"
 	bootCompact   = "etcd ready after restore --compact"
 	forced        = "etcd --force-new-cluster ready"
+	forcedSaved   = "etcd --force-new-cluster, then etcdctl snapshot save"
 	salvaged      = "salvage"
 	repaired      = "salvage, damaged database"
 	reflinkOne    = "restore, 1 member, shared blocks"
@@ -173,7 +174,7 @@ func groups() []group {
 			name:  groupSalvage,
 			setUp: (*bench).crashSmall,
 			contestants: []contestant{
-				{name: forced, prepare: copyCrashed("crashed"), run: forceNewCluster("")},
+				{name: forced, prepare: copyCrashed("crashed"), run: (*bench).forceNewCluster},
 				{name: salvaged, prepare: copyCrashed("crashed"), run: func(b *bench) sample { return b.salvage("") }},
 			},
 			claims: []claim{
@@ -185,15 +186,15 @@ func groups() []group {
 			name:  groupLarge,
 			setUp: (*bench).crashLarge,
 			contestants: []contestant{
-				{name: forced, prepare: copyCrashed("crashed large"), run: forceNewCluster("m1.etcd")},
+				{name: forcedSaved, prepare: copyCrashed("crashed large"), run: (*bench).startAndSave},
 				{name: salvaged, prepare: copyCrashed("crashed large"), run: func(b *bench) sample { return b.salvage("m1.etcd") }},
 				{name: repaired, prepare: copyDamaged, run: func(b *bench) sample { return b.salvage("m1.etcd") }},
 			},
 			claims: []claim{
-				{"200,000 entries and a database of 2 GiB, to copy and verify", salvaged, forced, 1, 2, seconds},
+				{"200,000 entries and a database, against etcd and etcdctl", salvaged, forcedSaved, 1, 0.8, seconds},
 				{"a repair against an intact database", repaired, salvaged, 1, 2, seconds},
 				{"its resident memory", repaired, salvaged, 1, 2, resident},
-				{"resident memory against etcd", salvaged, forced, 1, 1, resident},
+				{"resident memory against etcd", salvaged, forcedSaved, 1, 1, resident},
 			},
 		},
 		{

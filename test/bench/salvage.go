@@ -75,18 +75,26 @@ func copyCrashed(name string) func(*bench) {
 }
 
 // forceNewCluster measures the time from etcd's start with the copy until it answers.
-func forceNewCluster(name string) func(*bench) sample {
-	return func(b *bench) sample {
-		m := b.member(b.out(filepath.Join("crashed", name)))
-		m.Args = []string{"--force-new-cluster"}
-		start := time.Now()
-		m.Start(b.t)
-		m.Ready(b.t)
-		took := time.Since(start)
-		rss := peak(b, m.PID())
-		m.Kill(b.t)
-		return sample{took: took, rss: rss}
-	}
+func (b *bench) forceNewCluster() sample {
+	m := b.member(b.out("crashed"))
+	m.Args = []string{"--force-new-cluster"}
+	start := time.Now()
+	m.Start(b.t)
+	m.Ready(b.t)
+	defer m.Kill(b.t)
+	return sample{took: time.Since(start), rss: peak(b, m.PID())}
+}
+
+// startAndSave measures the time until etcd and etcdctl have made a snapshot of the copy, as salvage does.
+func (b *bench) startAndSave() sample {
+	m := b.member(b.out("crashed/m1.etcd"))
+	m.Args = []string{"--force-new-cluster"}
+	start := time.Now()
+	m.Start(b.t)
+	m.Ready(b.t)
+	defer m.Kill(b.t)
+	b.exec(b.etcdctl, "snapshot", "save", b.out("snap"), "--endpoints", m.ClientURL)
+	return sample{took: time.Since(start), rss: peak(b, m.PID())}
 }
 
 func (b *bench) salvage(name string) sample {

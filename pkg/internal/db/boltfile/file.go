@@ -7,6 +7,7 @@ import (
 	"hash/fnv"
 	"io"
 	"os"
+	"reflect"
 	"runtime/debug"
 	"sync/atomic"
 )
@@ -210,6 +211,9 @@ func (f *File) checkMeta() error {
 // errShrunk is returned if the file was truncated while it was being read.
 var errShrunk = errors.New("the file became shorter while it was being read")
 
+// ErrUnreadable is returned if the disk cannot read a part of the file.
+var ErrUnreadable = errors.New("read error of the disk")
+
 // window is the number of bytes that may be read from the mapping before its memory is released. Releasing it
 // only removes page table entries: the data remains in the page cache.
 const window = 32 << 20
@@ -223,6 +227,7 @@ const (
 
 // mapping provides the bytes of a file, with bounds checks.
 type mapping struct {
+	path    string
 	data    []byte
 	touched atomic.Int64                 // bytes returned since the memory was last released
 	regions [4 * maxRegions]atomic.Int64 // 1 + the numbers of the regions that were read since then, by their remainders
@@ -254,7 +259,7 @@ func (m *mapping) close() error {
 	return m.unmap()
 }
 
-// guard runs fn. If fn faults because the mapped file was truncated, guard returns an error.
+// guard runs fn. If fn faults because the mapped file was truncated or cannot be read, guard returns an error.
 func (m *mapping) guard(fn func() error) (err error) {
 	old := debug.SetPanicOnFault(true)
 	defer func() {
@@ -264,8 +269,21 @@ func (m *mapping) guard(fn func() error) (err error) {
 			if !ok {
 				panic(r)
 			}
-			err = fmt.Errorf("%w (fault at %#x)", errShrunk, fault.Addr())
+			err = m.explainFault(fault.Addr())
 		}
 	}()
 	return fn()
+}
+
+// explainFault returns the cause of a fault. The address may belong to another mapping.
+func (m *mapping) explainFault(address uintptr) error {
+	offset := address - reflect.ValueOf(m.data).Pointer()
+	info, err := os.Stat(m.path)
+	switch {
+	case err != nil, offset >= uintptr(len(m.data)):
+		return fmt.Errorf("%w, or %w", ErrUnreadable, errShrunk)
+	case info.Size() <= int64(offset):
+		return fmt.Errorf("%s: %w", m.path, errShrunk)
+	}
+	return fmt.Errorf("%s: %w at byte %d", m.path, ErrUnreadable, offset)
 }

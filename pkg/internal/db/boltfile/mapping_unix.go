@@ -18,6 +18,7 @@ func newMapping(f *os.File, size int64) (*mapping, error) {
 		return nil, fmt.Errorf("map %s: %w", f.Name(), err)
 	}
 	return &mapping{
+		path:   f.Name(),
 		data:   data,
 		unmap:  func() error { return unix.Munmap(data) },
 		forget: func() { _ = unix.Madvise(data, unix.MADV_DONTNEED) }, // ignore errors: memory is not released, but the data is correct

@@ -11,10 +11,9 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
-// CheckDir reads the complete database of a stopped member, and compares it with its log. It returns an error that
+// CheckDir reads the complete database of a stopped member, and lets compare check it with its log. It returns an error that
 // wraps [snapshot.ErrCorrupt] if the database is damaged. walDir is "" if the log is in dir.
-// If both agree, it returns the result of a further check.
-func CheckDir(ctx context.Context, dir, walDir string, further func(db *snapshot.File, walDir string, log *datadir.Info) error) error {
+func CheckDir(ctx context.Context, dir, walDir string, compare func(db *snapshot.File, walDir string, log *datadir.Info) error) error {
 	d, err := datadir.Open(dir, datadir.Options{WALDir: walDir})
 	if err != nil {
 		return err
@@ -29,16 +28,14 @@ func CheckDir(ctx context.Context, dir, walDir string, further func(db *snapshot
 		return err
 	}
 	defer db.Close()
-	invalidMeta := checkMetaPages(db)
-	if invalidMeta == nil {
-		if err := db.CheckStructure(ctx, nil); err != nil {
-			return err
-		}
-	}
-	if _, err = Compare(ctx, db, d.WALDir, log); err != nil || invalidMeta != nil {
+	if invalidMeta := checkMetaPages(db); invalidMeta != nil {
+		_, err := Compare(ctx, db, d.WALDir, log)
 		return cmp.Or(err, invalidMeta)
 	}
-	return further(db, d.WALDir, log)
+	if err := db.CheckStructure(ctx, nil); err != nil {
+		return err
+	}
+	return compare(db, d.WALDir, log)
 }
 
 // openUsed opens the database with which etcd would start: its own, or one that it has just received from the leader.

@@ -18,7 +18,11 @@ import (
 // knows all of etcd's rules.
 func (r *Remains) guess(ctx context.Context, roots []*root, to uint64, final bool) (*Plan, error) {
 	p := r.leastDoubtful(roots, to)
-	t := r.filled(p.root, roots)
+	fillers := roots
+	if r.exact != nil {
+		fillers = append([]*root{r.exact}, roots...)
+	}
+	t := r.filled(p.root, fillers)
 	p.guessed, p.kept, p.holes = true, t.records, t.holes
 	p.adoptOrphans()
 	if final || !p.cutForReplay() {
@@ -31,6 +35,7 @@ func (r *Remains) guess(ctx context.Context, roots []*root, to uint64, final boo
 	} else if err != nil {
 		return nil, err
 	}
+	p.unconfirmed = err != nil || t.stale || r.lacksLogFor(p.root)
 	if r.log.Log != nil && len(p.holes) > 0 {
 		if err := p.guessFromLog(ctx, err != nil || p.final || p.keysAt > r.log.last); err != nil {
 			return nil, err
@@ -38,6 +43,14 @@ func (r *Remains) guess(ctx context.Context, roots []*root, to uint64, final boo
 	}
 	p.rewind()
 	return p, nil
+}
+
+// lacksLogFor reports whether nothing can show that the last commits of a root have reached the disk. A snapshot has no commits.
+func (r *Remains) lacksLogFor(at *root) bool {
+	if r.log.Log != nil {
+		return r.log.endsBefore(at)
+	}
+	return at.file == nil || !at.file.isSnapshot()
 }
 
 // leastDoubtful returns a plan for the root whose small buckets are in the best state.
@@ -84,7 +97,8 @@ func (p *Plan) cutForReplay() bool {
 	}
 	for _, hole := range p.holes {
 		a, found := p.log.anchorBefore(hole.from.main, limit)
-		if found && a.revision >= p.root.compacted && p.root.index <= p.to && !p.holes.has(position{main: a.revision}) {
+		replayable := found && a.index >= p.log.first && a.revision >= p.root.compacted
+		if replayable && p.root.index <= p.to && !p.holes.has(position{main: a.revision}) {
 			p.cut(a)
 			return true
 		}
@@ -115,7 +129,7 @@ func (p *Plan) guessFromLog(ctx context.Context, lacks bool) error {
 	}
 	err := p.log.Each(ctx, func(index uint64, r *pb.InternalRaftRequest) {
 		if index <= p.keysAt && lacks {
-			g.apply(logentry.Operations(r), p.log.revisionsOf(index))
+			g.apply(logentry.Operations(r), p.revisionsOf(index))
 		} else if index > p.keysAt && index <= p.to {
 			g.expect(r.Txn)
 		}
@@ -127,6 +141,15 @@ func (p *Plan) guessFromLog(ctx context.Context, lacks bool) error {
 	}
 	p.kept = sorted(p.kept, added)
 	return err
+}
+
+// revisionsOf returns the revisions that an entry can have created.
+func (r *Remains) revisionsOf(index uint64) span {
+	in := r.log.revisionsOf(index)
+	if r.exact != nil {
+		in.to.main = min(in.to.main, r.exact.tree.holes[0].from.main)
+	}
+	return in
 }
 
 // key returns the number of a key, and makes room for its state.
@@ -250,6 +273,7 @@ func (g *guesser) keysOf(del *pb.DeleteRangeRequest) (keys []keyID) {
 // set gives a key a new record, at a revision or as soon after it as possible. kv has its value and lease; nil deletes it.
 func (g *guesser) set(key keyID, revision int64, kv *mvccpb.KeyValue) {
 	g.added++
+	provenDeletion := kv == nil && revision > g.modified(key) // such a key is not missing
 	revision = min(max(revision, g.modified(key)+1, 2), g.end)
 	rec := &record{position: position{revision, guessedSub + g.added}, key: key, deletion: kv == nil}
 	if rec.deletion {
@@ -261,7 +285,9 @@ func (g *guesser) set(key keyID, revision int64, kv *mvccpb.KeyValue) {
 	kv.Key = []byte(g.names[key])
 	rec.stored, _ = proto.Marshal(kv) // this message has no invalid values
 	rec.value, rec.lease = maphash.Bytes(g.seed, kv.Value), kv.Lease
-	g.state[key], g.changed[key], g.suspect[key] = rec, true, true
+	g.state[key] = rec
+	g.changed[key] = true
+	g.suspect[key] = !provenDeletion
 }
 
 // expect gives keys the lost revisions that a transaction of the replay expects. Otherwise it would fail, all later
@@ -289,7 +315,7 @@ func (g *guesser) dropRevoked() {
 			continue
 		}
 		l := g.log.leases[rec.lease]
-		if n := l.upTo(g.keysAt); n > 0 && !l.events[n-1].grants && g.open(rec.key, g.log.revisionsOf(l.events[n-1].index)) {
+		if n := l.upTo(g.keysAt); n > 0 && !l.events[n-1].grants && g.open(rec.key, g.revisionsOf(l.events[n-1].index)) {
 			g.set(keyID(key), 0, nil)
 		}
 	}

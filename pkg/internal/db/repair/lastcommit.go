@@ -67,9 +67,9 @@ func (at *root) foreignTo(before *root, member uint64) bool {
 	return true
 }
 
-// CheckLastCommit returns an error that wraps [snapshot.ErrCorrupt] if the last commit has changed a stored value, or has
+// checkLastCommit returns an error that wraps [snapshot.ErrCorrupt] if the last commit has changed a stored value, or has
 // lost the oldest records without a compaction. The top page then holds a later part of the tree, which is valid by itself.
-func CheckLastCommit(path string) error {
+func checkLastCommit(path string) error {
 	return checkCommit(path, func(c lastCommit) string {
 		now, before := c.node(c.now.topPage()), c.node(c.before.topPage())
 		switch {

@@ -20,6 +20,9 @@ type Log struct {
 	Info *datadir.Info
 	// Each visits the requests of all valid entries, in order.
 	Each func(ctx context.Context, visit func(index uint64, r *pb.InternalRaftRequest)) error
+	// Longer also has the entries from before those that etcd has skipped, see [AppliedFrom]. They prove nothing, but a guess
+	// can take lost keys from them. It is nil if etcd has skipped none.
+	Longer *Log
 }
 
 // summary contains the facts about the log that a repair needs.
@@ -33,6 +36,8 @@ type summary struct {
 	leases   map[int64]*leaseLog
 	puts     puts
 	settings map[property][]setting
+
+	lastByUser uint64 // last entry that can change keys or leases, and is not from root
 
 	alarms, switchesAuth bool  // an entry raises or ends an alarm; turns authentication on or off
 	compacted            int64 // revision of the last compaction that was requested
@@ -66,6 +71,15 @@ type puts struct {
 
 // ReadLog reads the log, and compares the records with it. Call it after all databases were added.
 func (r *Remains) ReadLog(ctx context.Context, log *Log) error {
+	if err := r.summarize(ctx, log); err != nil {
+		return err
+	}
+	r.findGarbled(r.log.puts)
+	return nil
+}
+
+// summarize sets r.log.
+func (r *Remains) summarize(ctx context.Context, log *Log) error {
 	r.log = summary{Log: log, first: log.Info.FirstIndex, last: log.Info.LastIndex, leases: map[int64]*leaseLog{}}
 	r.log.settings = map[property][]setting{}
 	all := puts{map[write]uint64{}, map[keyID]bool{}}
@@ -86,7 +100,6 @@ func (r *Remains) ReadLog(ctx context.Context, log *Log) error {
 	}
 	r.log.puts = all
 	r.findAnchors(all)
-	r.findGarbled(all)
 	return nil
 }
 
@@ -97,6 +110,9 @@ func (s *summary) add(index uint64, r *pb.InternalRaftRequest) {
 	case changesKeys(r):
 		s.changes = append(s.changes, index)
 		s.addLease(index, r)
+		if r.Header.GetUsername() != "root" {
+			s.lastByUser = index
+		}
 	case r.Alarm.GetAction() != pb.AlarmRequest_GET:
 		s.alarms, s.rules = true, append(s.rules, rule{index: index, alarm: true})
 	case logentry.ChangesAuth(r):
@@ -138,8 +154,8 @@ func (r *Remains) addPut(all puts, index uint64, put *pb.PutRequest, expected in
 // repeated just when the log began.
 const minAnchors = 2
 
-// findAnchors finds the values that occur in exactly one entry, and in exactly one revision.
-func (r *Remains) findAnchors(all puts) {
+// uniqueWrites returns the values that occur in exactly one entry, and in exactly one revision, the newest first.
+func (r *Remains) uniqueWrites(all puts) (found []anchor) {
 	revisions := map[uint64]int64{} // by entry; 0: several
 	for rec := range r.records() {
 		if index := all.entry[write{rec.key, rec.value}]; index != 0 && rec.isPut() && !all.keepsValue[rec.key] {
@@ -150,7 +166,6 @@ func (r *Remains) findAnchors(all puts) {
 			}
 		}
 	}
-	var found, fitting []anchor
 	for index, revision := range revisions {
 		if revision != 0 {
 			found = append(found, anchor{revision, index})
@@ -159,7 +174,13 @@ func (r *Remains) findAnchors(all puts) {
 	slices.SortFunc(found, func(a, b anchor) int {
 		return cmp.Or(cmp.Compare(b.revision, a.revision), cmp.Compare(a.index, b.index))
 	})
-	for _, a := range found {
+	return found
+}
+
+// findAnchors finds the unique writes that fit each other.
+func (r *Remains) findAnchors(all puts) {
+	var fitting []anchor
+	for _, a := range r.uniqueWrites(all) {
 		if n := len(fitting); n == 0 || r.log.leads(a, fitting[n-1]) {
 			fitting = append(fitting, a)
 		}
@@ -232,6 +253,7 @@ func (s *summary) revisionsOf(index uint64) span {
 	}
 	if n > 0 {
 		in.from.main = max(in.from.main, s.anchors[n-1].revision+1)
+		in.to.main = min(in.to.main, s.anchors[n-1].revision+s.changesIn(s.anchors[n-1].index, index)+1)
 	}
 	return in
 }

@@ -76,6 +76,9 @@ func uncompared(logEnd, applied uint64) string {
 	return fmt.Sprintf("the log ends at entry %d, so it cannot confirm the database at entry %d", logEnd, applied)
 }
 
+// unknownEnd is the doubt after a log has lost its end.
+const unknownEnd = "the last revision is not known, and later ones may be lost, too: do not restore without --bump-revision"
+
 // highestPossible returns a limit for the revision that the cluster has reached. An entry creates one revision at most.
 func (p *Plan) highestPossible() int64 {
 	seen, last := max(p.highestSeen(), p.revision()), p.log.last
@@ -85,7 +88,7 @@ func (p *Plan) highestPossible() int64 {
 	a, found := p.log.anchorBefore(maxRevision, last)
 	endLost := p.log.Log != nil && (last > p.log.last || p.log.Info.Damage != nil)
 	if endLost || !found && len(p.roots) == 0 || p.log.Log == nil && !p.root.current {
-		p.doubt("the last revision is not known, and later ones may be lost, too: do not restore without --bump-revision")
+		p.doubt(unknownEnd)
 	}
 	if found {
 		return max(seen, a.revision+p.log.changesIn(a.index, last)+int64(last-p.log.last))
@@ -100,7 +103,7 @@ func (p *Plan) highestPossible() int64 {
 func (p *Plan) describe(done replayed, highest int64) *schema.Loss {
 	loss := newLoss(highest)
 	loss.AuthLost = p.authLost
-	for _, hole := range p.holes {
+	for _, hole := range union(p.holes, p.unconfirmedEnd(done, highest)) {
 		in := schema.LostRevisions{From: max(1, hole.from.main), To: min(hole.to.main, highest)}
 		if hole.to == (position{main: in.To}) {
 			in.To--
@@ -112,6 +115,9 @@ func (p *Plan) describe(done replayed, highest int64) *schema.Loss {
 			loss.StaleBefore = in.To
 		}
 	}
+	if p.unconfirmed {
+		loss.StaleBefore = highest + 1
+	}
 	loss.Missing, loss.Stale, loss.Revived = p.affected(done)
 	if earlier, err := schema.ParseLoss(p.buckets[schema.LossBucket][schema.LossKey]); err == nil {
 		p.doubt("%s", earlier.Warning())
@@ -120,7 +126,18 @@ func (p *Plan) describe(done replayed, highest int64) *schema.Loss {
 		p.doubt("no tree and no replay of the log confirm each other")
 	}
 	loss.Doubts = append([]string{}, p.doubts...)
+	loss.Certain = p.certain
 	return loss
+}
+
+// unconfirmedEnd returns the last revisions if the cluster may have got further than the replay. Entries may have been lost, or
+// may have failed in the replay because a key was missing.
+func (p *Plan) unconfirmedEnd(done replayed, highest int64) spans {
+	if done.revision >= highest {
+		return nil
+	}
+	last, _ := p.log.anchorBefore(done.revision+1, p.to)
+	return spans{{position{main: max(p.revision(), last.revision) + 1}, everything().to}}
 }
 
 // affected returns the keys that are known to be uncertain.

@@ -2,9 +2,14 @@ package repair
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
+	"fmt"
 
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
 // form classifies a value as a valid or invalid Kubernetes object. One malformed object keeps an API server from
@@ -73,19 +78,61 @@ func allFields(b []byte, valid func(protowire.Number, []byte) bool) bool {
 	return true
 }
 
-// findMalformed marks the malformed objects that are older than the log as garbled. If a tenth of all objects is
-// malformed, no API server has written them.
+// formCounts is the number of records with each form.
+type formCounts [malformed + 1]int
+
+// fromAPIServer reports whether malformed objects are damage. If a tenth of all objects is malformed, no API server has
+// written them.
+func (c formCounts) fromAPIServer() bool { return 9*c[malformed] < c[wellFormed] }
+
+// findMalformed marks the malformed objects that the log does not confirm as garbled.
 func (r *Remains) findMalformed() {
-	var count [malformed + 1]int
+	var count formCounts
 	for rec := range r.records() {
 		count[rec.form]++
 	}
-	if 9*count[malformed] >= count[wellFormed] {
+	if !count.fromAPIServer() {
 		return
 	}
 	for rec := range r.records() {
-		if rec.form == malformed && (len(r.log.anchors) == 0 || rec.main < r.log.anchors[0].revision) {
+		if rec.form == malformed && !rec.logged {
 			rec.garbled = true
 		}
 	}
+}
+
+// checkObjects returns an error that wraps [snapshot.ErrCorrupt] if zeros have made an object malformed, as after a copy from a
+// disk with bad sectors. A client may have stored any other invalid value. The log has confirmed the values from the revision
+// comparedFrom on; 0 means none.
+func checkObjects(ctx context.Context, db *snapshot.File, comparedFrom int64) error {
+	var damage error
+	err := db.Records(ctx, func(rev schema.Revision, stored []byte) error {
+		confirmed := comparedFrom > 0 && rev.Main >= comparedFrom
+		if damage != nil || confirmed || !bytes.Contains(stored, zeros[:4]) {
+			return nil
+		}
+		kv, err := schema.ParseKeyValue(stored)
+		if formOf(kv.Key, kv.Value) == malformed {
+			damage = fmt.Errorf("%.0w%s has zeros in the object %.200q at revision %d", snapshot.ErrCorrupt, db.Name(), kv.Key, rev.Main)
+		}
+		return err
+	})
+	if err != nil || damage == nil {
+		return err
+	}
+	var count formCounts
+	err = db.Records(ctx, func(_ schema.Revision, stored []byte) error {
+		kv, err := schema.ParseKeyValue(stored)
+		count[formOf(kv.Key, kv.Value)]++
+		return err
+	})
+	if err != nil || !count.fromAPIServer() {
+		return err
+	}
+	return damage
+}
+
+// HasZeroSector reports whether a value has the zeros of a bad sector, which can also begin shortly before its end.
+func HasZeroSector(value []byte) bool {
+	return bytes.Contains(value, zeros[:]) || bytes.HasSuffix(value, zeros[:32])
 }

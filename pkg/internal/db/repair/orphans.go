@@ -50,7 +50,6 @@ func (p *Plan) adoptOrphans() {
 	superseded, emptied := p.supersededUpTo(p.root.finished), p.emptied(p.holes, p.root.compacted)
 	removed := func(rec record) bool { return superseded(rec) || emptied.has(rec.position) }
 	var fresh, stale []*record
-	branch := make([]bool, len(p.holes)) // by hole: its first leaf exists, so the lost page was a branch
 	for _, n := range p.nodes() {
 		if n.records == nil || p.holes.find(span{n.first(), n.last().next()}) < 0 {
 			continue
@@ -58,18 +57,11 @@ func (p *Plan) adoptOrphans() {
 		list := &stale
 		if !slices.ContainsFunc(n.records, removed) {
 			list = &fresh
-			if i := p.holes.find(span{n.first(), n.first().next()}); i >= 0 && n.intact {
-				branch[i] = branch[i] || p.holes[i].from == n.first() || p.holes[i].from == position{}
-			}
 		}
 		for i := range n.records {
 			*list = append(*list, &n.records[i])
 		}
 	}
-	stale = slices.DeleteFunc(stale, func(rec *record) bool {
-		i := p.holes.find(span{rec.position, rec.next()})
-		return i >= 0 && branch[i] && rec.main <= p.root.finished
-	})
 	var older []*record
 	if at := p.olderRoot(); at != nil {
 		older = p.follow(at).records

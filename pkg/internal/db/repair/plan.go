@@ -31,9 +31,12 @@ type Plan struct {
 	buckets  map[string]bucket
 	damaged  []string // names of buckets that lack entries
 
+	earlier      bool // the result is the state at the end of a log that has lost later entries
 	guessed      bool // the result is partial
+	unconfirmed  bool // leaves outside of the holes may be stale, too
 	final        bool // no replay changes keys, so there is nothing to confirm
 	doubts       []string
+	certain      []string // those doubts that are known losses
 	authLost     bool
 	suspect      map[keyID]bool // keys whose state is a guess from the log
 	placeholders []*record      // stand for lost records during the replay
@@ -45,57 +48,96 @@ var ErrRefuted = errors.New("the replay contradicts the damaged database")
 // maxReplays limits the proven plans that are replayed, because each one writes a whole database.
 const maxReplays = 3
 
-// Try calls replay with one plan after the other, the best first, until it does not return ErrRefuted. The replay ends
-// at the entry to. doubt is a reason why no result is complete, or "".
-func (r *Remains) Try(ctx context.Context, to uint64, doubt string, replay func(*Plan) error) error {
+// Goal describes the result that the caller wants.
+type Goal struct {
+	To        uint64 // last entry of the replay
+	Doubt     string // why no result is complete; "": one may be
+	KeepLater bool   // after a damaged log, prefer a mixture with the later writes to the exact state without them
+}
+
+// Try calls replay with one plan after the other, the best first, until it does not return ErrRefuted.
+func (r *Remains) Try(ctx context.Context, goal Goal, replay func(*Plan) error) error {
+	r.keepLater = goal.KeepLater
 	return r.guard(func() error {
 		r.findMalformed()
 		roots := r.roots()
 		r.dropStaleTops(roots)
 		r.compareCommits(roots)
 		r.compareCopies(roots)
-		if r.log.Log != nil && len(roots) > 0 && roots[0].index > r.log.last {
-			doubt = uncompared(r.log.last, roots[0].index)
-		}
-		if r.doubtfulIndex() != 0 {
-			doubt = indexDoubt
-		}
+		doubt := cmp.Or(r.doubtAboutEnd(roots), goal.Doubt)
 		if doubt == "" {
-			if err := r.tryProven(ctx, roots, to, replay); !errors.Is(err, ErrRefuted) {
+			if err := r.tryProven(ctx, roots, goal.To, replay); !errors.Is(err, ErrRefuted) {
 				return err
 			}
 		}
-		if r.correctMarks(roots) {
-			doubt = cmp.Or(doubt, "the revision of the last compaction is damaged")
-		}
-		try := func(final bool) error {
-			p, err := r.guess(ctx, roots, to, final)
-			if err != nil {
-				return err
-			}
-			if doubt != "" {
-				p.doubt("%s", doubt)
-			}
-			return replay(p)
-		}
-		if err := try(false); !errors.Is(err, ErrRefuted) {
+		if err := r.tryEarlier(ctx, roots, goal.To, replay); !errors.Is(err, ErrRefuted) {
 			return err
 		}
-		return try(true)
+		return r.tryGuesses(ctx, roots, goal.To, doubt, replay)
 	})
+}
+
+// doubtAboutEnd returns why the log may end before the newest root, or "".
+func (r *Remains) doubtAboutEnd(roots []*root) string {
+	switch {
+	case r.doubtfulIndex() != 0:
+		return indexDoubt
+	case len(roots) > 0 && r.log.endsBefore(roots[0]):
+		return uncompared(r.log.last, roots[0].index)
+	}
+	return ""
+}
+
+// tryGuesses is Try for the plans whose result is a mixture. The last one cannot be refuted.
+func (r *Remains) tryGuesses(ctx context.Context, roots []*root, to uint64, doubt string, replay func(*Plan) error) error {
+	if r.correctMarks(roots) {
+		doubt = cmp.Or(doubt, "the revision of the last compaction is damaged")
+	}
+	if r.log.Log != nil && r.log.Longer != nil {
+		if err := r.summarize(ctx, r.log.Longer); err != nil {
+			return err
+		}
+	}
+	try := func(final bool) error {
+		p, err := r.guess(ctx, roots, to, final)
+		if err != nil {
+			return err
+		}
+		if doubt != "" {
+			p.doubt("%s", doubt)
+		}
+		return replay(p)
+	}
+	if err := try(false); !errors.Is(err, ErrRefuted) {
+		return err
+	}
+	return try(true)
 }
 
 // tryProven is Try for the plans without a guess. It prefers anchors, because the index of a root does not prove that
 // its last leaf was written.
 func (r *Remains) tryProven(ctx context.Context, roots []*root, to uint64, replay func(*Plan) error) error {
+	return r.tryPlans(ctx, roots, to, replay,
+		func(p *Plan) bool { return p.prove(p.keepUpToAnchor) },
+		func(p *Plan) bool { return p.prove(p.keepWholeTree) })
+}
+
+// prove selects the records with keep, and reports whether the plan has no doubt.
+func (p *Plan) prove(keep func() bool) bool {
+	if len(p.doubts) > 0 || !keep() || p.contradicted() {
+		return false
+	}
+	p.rewind()
+	return len(p.doubts) == 0
+}
+
+// tryPlans replays the plans that a method can prepare from a root, and that agree with the log.
+func (r *Remains) tryPlans(ctx context.Context, roots []*root, to uint64, replay func(*Plan) error, methods ...func(*Plan) bool) error {
 	replays := 0
-	for _, keep := range []func(*Plan) bool{(*Plan).keepUpToAnchor, (*Plan).keepWholeTree} {
+	for _, prepare := range methods {
 		for _, at := range roots {
 			p := r.newPlan(roots, at, to)
-			if replays == maxReplays || len(p.doubts) > 0 || !keep(p) || p.contradicted() {
-				continue
-			}
-			if p.rewind(); len(p.doubts) > 0 {
+			if !prepare(p) {
 				continue
 			}
 			if err := p.compare(ctx); errors.Is(err, snapshot.ErrCorrupt) {
@@ -103,10 +145,11 @@ func (r *Remains) tryProven(ctx context.Context, roots []*root, to uint64, repla
 			} else if err != nil {
 				return err
 			}
-			if err := replay(p); !errors.Is(err, ErrRefuted) {
+			err := replay(p)
+			replays++
+			if !errors.Is(err, ErrRefuted) || replays == maxReplays || r.exact != nil {
 				return err
 			}
-			replays++
 		}
 	}
 	return ErrRefuted
@@ -118,9 +161,9 @@ func (r *Remains) newPlan(roots []*root, at *root, to uint64) *Plan {
 	p.readBuckets()
 	switch {
 	case at.file == nil:
-		p.doubt("no root page is left: users, roles and members are lost, unless the log has them")
+		p.lose("no root page is left: users, roles and members are lost, unless the log has them")
 	case len(p.damaged) > 0:
-		p.doubt("entries of these buckets are lost: %s", strings.Join(p.damaged, ", "))
+		p.lose("entries of these buckets are lost: %s", strings.Join(p.damaged, ", "))
 	case !r.log.continues(at) && (!at.current || at.index < r.log.last), len(roots) > 0 && roots[0].index > max(to, at.index):
 		p.doubt("users, roles and leases are those of entry %d, and may have changed later", at.index)
 	}
@@ -144,9 +187,15 @@ func (p *Plan) doubt(format string, args ...any) {
 	}
 }
 
+// lose adds a doubt that is a known loss.
+func (p *Plan) lose(format string, args ...any) {
+	p.doubt(format, args...)
+	p.certain = append(p.certain, fmt.Sprintf(format, args...))
+}
+
 // keepUpToAnchor keeps the records up to the last anchor before the first hole. It returns false if there is none.
 func (p *Plan) keepUpToAnchor() bool {
-	if !p.log.continues(p.root) {
+	if !p.log.continues(p.root) && !p.earlier {
 		return false
 	}
 	t := p.follow(p.root)
@@ -201,11 +250,19 @@ func (p *Plan) rewind() {
 			p.lastRule = r.index
 		}
 	}
-	last, _ := p.log.anchorBefore(maxRevision, p.to)
-	if p.log.changesIn(max(p.keysAt, last.index), p.lastRule) > 0 {
+	if !p.knowsRefusals() {
 		p.doubt("it is not known which entries before entry %d etcd has refused", p.lastRule)
 	}
 }
+
+// confirmedUpTo returns the last entry whose revision a page shows.
+func (p *Plan) confirmedUpTo() uint64 {
+	last, _ := p.log.anchorBefore(maxRevision, p.to)
+	return max(p.keysAt, last.index)
+}
+
+// knowsRefusals reports whether a page confirms all changes that are replayed with later permissions or alarms.
+func (p *Plan) knowsRefusals() bool { return p.log.changesIn(p.confirmedUpTo(), p.lastRule) == 0 }
 
 // compare returns an error that wraps [snapshot.ErrCorrupt] if the plan contradicts the log.
 func (p *Plan) compare(ctx context.Context) (err error) {
@@ -258,7 +315,8 @@ func (p *Plan) Source() string {
 
 // Replays reports whether the replay must apply an entry. r is nil unless the entry is a request. Replays may change r.
 func (p *Plan) Replays(index uint64, r *pb.InternalRaftRequest, authRevision uint64) bool {
-	if r.GetHeader() != nil && (index < p.lastRule || p.guessed) {
+	laterUsers := index < p.lastRule || p.log.endsBefore(p.root)
+	if r.GetHeader() != nil && (laterUsers || p.guessed) {
 		r.Header.AuthRevision = authRevision // etcd refuses a request from before the last change of a user
 		if r.Header.Username == "" && p.log.switchesAuth && index < p.lastRule {
 			r.Header.Username = "root"

@@ -46,18 +46,57 @@ func HasKeys(ctx context.Context, path string) (found bool, err error) {
 // database. walDir is "" if the log is in dir.
 func CheckDir(ctx context.Context, dir, walDir string) error {
 	return logcheck.CheckDir(ctx, dir, walDir, func(db *snapshot.File, walDir string, info *datadir.Info) error {
-		facts, factsErr := db.Facts()
-		view, err := db.Keyspace()
-		if err := cmp.Or(factsErr, err, CheckOwner(db.Name(), info.MemberID), CheckLastCommit(db.Name())); err != nil {
+		if err := CheckOwner(db.Name(), info.MemberID); err != nil {
 			return err
 		}
-		log := &Log{Dir: walDir, Info: info}
-		log.Each = log.readAll
-		if err := CheckEnd(ctx, db.Name(), log, facts.ConsistentIndex, view.LastKey(), view.Compacted()); err != nil {
+		log := readableLog(walDir, info)
+		err := checkWith(ctx, db, log)
+		if !errors.Is(err, snapshot.ErrCorrupt) {
 			return err
 		}
-		return checkReach(ctx, db.Name(), log, facts.ConsistentIndex, view.Revision())
+		applied, _ := AppliedFrom(ctx, db.Name(), log) // if the time is up, the contradiction stands
+		if applied == 0 {
+			return err
+		}
+		return checkWith(ctx, db, readableLog(walDir, Since(info, applied)))
 	})
+}
+
+// checkWith compares a database whose structure is intact with a log that has no damage.
+func checkWith(ctx context.Context, db *snapshot.File, log *Log) error {
+	comparedFrom, err := logcheck.Compare(ctx, db, log.Dir, log.Info)
+	if err != nil {
+		return err
+	}
+	if err := CheckPages(ctx, db, log, comparedFrom); err != nil {
+		return err
+	}
+	facts, factsErr := db.Facts()
+	view, err := db.Keyspace()
+	if err := cmp.Or(factsErr, err); err != nil {
+		return err
+	}
+	return checkReach(ctx, db.Name(), log, facts.ConsistentIndex, view.Revision())
+}
+
+// CheckPages returns an error that wraps [snapshot.ErrCorrupt] if a database that agrees with its log is damaged anyway. The log has
+// confirmed the values from the revision comparedFrom on; 0 means none.
+func CheckPages(ctx context.Context, db *snapshot.File, log *Log, comparedFrom int64) error {
+	facts, factsErr := db.Facts()
+	view, err := db.Keyspace()
+	if err := cmp.Or(factsErr, err, checkLastCommit(db.Name())); err != nil {
+		return err
+	}
+	if err := checkObjects(ctx, db, comparedFrom); err != nil {
+		return err
+	}
+	return checkEnd(ctx, db.Name(), log, facts.ConsistentIndex, view.LastKey(), view.Compacted())
+}
+
+func readableLog(dir string, info *datadir.Info) *Log {
+	log := &Log{Dir: dir, Info: info}
+	log.Each = log.readAll
+	return log
 }
 
 // readAll is Each for a log without damage.
@@ -82,9 +121,9 @@ func (l *Log) readAll(ctx context.Context, visit func(uint64, *pb.InternalRaftRe
 	return ctx.Err()
 }
 
-// CheckEnd compares the end of a database with the pages outside of its tree. It returns an error that wraps
+// checkEnd compares the end of a database with the pages outside of its tree. It returns an error that wraps
 // [snapshot.ErrCorrupt] if they show more than an unfinished commit can leave.
-func CheckEnd(ctx context.Context, path string, log *Log, applied uint64, lastKey, compacted int64) error {
+func checkEnd(ctx context.Context, path string, log *Log, applied uint64, lastKey, compacted int64) error {
 	if err := checkWitnessed(ctx, path, log); err != nil {
 		return err
 	}
@@ -106,6 +145,9 @@ func CheckEnd(ctx context.Context, path string, log *Log, applied uint64, lastKe
 		later := slices.DeleteFunc(slices.Clone(f.roots), func(at *root) bool {
 			return at.index <= applied || at.compacted < compacted || !r.log.continues(at)
 		})
+		if beginsWithTransfer(log.Info) && f.commitsInOrder(applied) { // the leader has committed while it sent its free pages
+			later = nil
+		}
 		if len(later) > 1 || len(later) == 1 && r.endsBefore(later[0], lastKey) {
 			return fmt.Errorf("%.0w%s has a stale root page, and %d later ones", snapshot.ErrCorrupt, path, len(later))
 		}
@@ -122,12 +164,18 @@ func CheckEnd(ctx context.Context, path string, log *Log, applied uint64, lastKe
 	})
 }
 
-// load scans all pages of a probed file, and reads the log.
-func (r *Remains) load(ctx context.Context, f *file, log *Log) error {
-	r.files, f.roots = []*file{f}, nil
+// addPages scans all pages of a probed file, until ctx ends.
+func (r *Remains) addPages(ctx context.Context, f *file) {
+	r.files = []*file{f}
+	f.roots = nil
 	for id := uint64(0); id < f.Count() && ctx.Err() == nil; id++ {
 		r.addPage(f, id)
 	}
+}
+
+// load scans all pages of a probed file, and reads the log.
+func (r *Remains) load(ctx context.Context, f *file, log *Log) error {
+	r.addPages(ctx, f)
 	if err := r.ReadLog(ctx, log); errors.As(err, new(*fs.PathError)) { // an invalid entry only matters to a replay
 		return err
 	}
@@ -161,6 +209,16 @@ func (r *Remains) hasLaterPage(ctx context.Context, f *file, index uint64, revis
 			}
 		}
 	}
-	inOrder := slices.ContainsFunc(f.roots, func(at *root) bool { return at.txID > 0 && !at.current && at.index <= index })
-	return !inOrder && slices.ContainsFunc(f.roots, func(at *root) bool { return at.index > index })
+	return !f.commitsInOrder(index) && slices.ContainsFunc(f.roots, func(at *root) bool { return at.index > index })
 }
+
+// commitsInOrder reports whether the root of the older meta page is not after index, that of the current root.
+func (f *file) commitsInOrder(index uint64) bool {
+	if f.isSnapshot() {
+		return true
+	}
+	return slices.ContainsFunc(f.roots, func(at *root) bool { return at.txID > 0 && !at.current && at.index <= index })
+}
+
+// isSnapshot reports whether both meta pages have the same root, so that nothing was committed since the file was written.
+func (f *file) isSnapshot() bool { return len(f.Metas) == 2 && f.Metas[0].Root == f.Metas[1].Root }

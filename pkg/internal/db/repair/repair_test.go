@@ -55,7 +55,7 @@ func rebuild(t *testing.T, content []byte) (records int, loss *schema.Loss) {
 	kit.Must(t, err)
 	r := New()
 	defer r.Close()
-	kit.Must(t, r.Add(ctx, in, file), file.Close(), r.Try(ctx, 0, "", func(p *Plan) error {
+	kit.Must(t, r.Add(ctx, in, file), file.Close(), r.Try(ctx, Goal{To: 0, Doubt: ""}, func(p *Plan) error {
 		kit.Must(t, p.Write(ctx, out, func(int64) {}))
 		result, err := p.Finish(ctx, out)
 		loss = result.Loss

@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -102,6 +103,7 @@ type Result struct {
 type replayed struct {
 	records             map[position]change
 	keys                map[keyID]bool
+	added               []*record // with their values; only if a mixture needs them
 	revision, compacted int64
 }
 
@@ -117,10 +119,15 @@ func (p *Plan) Finish(ctx context.Context, path string) (Result, error) {
 	if err == nil && !p.final && p.log.Log != nil {
 		err = p.confirm(done)
 	}
-	if err != nil || !p.guessed {
+	switch {
+	case err != nil:
 		return Result{}, err
+	case p.earlier:
+		return p.finishEarlier(path, done)
+	case p.guessed:
+		return p.mark(path, done)
 	}
-	return p.mark(path, done)
+	return Result{}, nil
 }
 
 func (p *Plan) readReplayed(ctx context.Context, path string) (replayed, error) {
@@ -133,19 +140,30 @@ func (p *Plan) readReplayed(ctx context.Context, path string) (replayed, error) 
 	if err != nil {
 		return replayed{}, err
 	}
-	done := replayed{map[position]change{}, map[keyID]bool{}, view.Revision(), view.Compacted()}
-	return done, f.Explain(view.After(ctx, p.revision(), func(rev schema.Revision, stored []byte) error {
+	done := replayed{records: map[position]change{}, keys: map[keyID]bool{}, revision: view.Revision(), compacted: view.Compacted()}
+	err = view.After(ctx, p.revision(), func(rev schema.Revision, stored []byte) error {
 		kv, err := schema.ParseKeyValue(stored)
 		key := p.id(kv.Key)
-		done.records[position{rev.Main, rev.Sub}], done.keys[key] = change{key, kv.Create, kv.Version}, true
+		done.records[position{rev.Main, rev.Sub}] = change{key, kv.Create, kv.Version}
+		done.keys[key] = true
+		if p.earlier && p.keepLater {
+			rec, _ := p.parseRecord(rev, bytes.Clone(stored)) // etcd's code has just written it
+			rec.logged = true
+			done.added = append(done.added, &rec)
+		}
 		return err
-	}))
+	})
+	return done, f.Explain(err)
 }
 
 // confirm returns ErrRefuted unless the replay has created each later change that any page has. It does not compare values,
 // because a torn page can have a wrong one.
 func (p *Plan) confirm(done replayed) error {
-	if seen := p.highestSeen(); seen > done.revision && p.to >= p.log.last {
+	seen := p.highestSeen()
+	if p.earlier {
+		seen = p.log.anchors[len(p.log.anchors)-1].revision
+	}
+	if seen > done.revision && p.to >= p.log.last {
 		return fmt.Errorf("%w: it ends at revision %d, before %d", ErrRefuted, done.revision, seen)
 	}
 	from := p.revision()

@@ -20,6 +20,9 @@ type Remains struct {
 
 	disputed []keyID // copies have different values, and none has a majority
 
+	keepLater bool  // see Goal
+	exact     *root // the state at the end of a damaged log, without a file; nil: not known
+
 	keys  map[string]keyID
 	names []string // by keyID
 	seed  maphash.Seed

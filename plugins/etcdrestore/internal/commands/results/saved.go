@@ -78,9 +78,17 @@ func PrintSalvage(p *page.Page, s *nodeapi.Salvage) {
 	case s.Complete:
 		p.Fact("complete", "yes: it has every write in the log; acknowledged writes can be missing if the disk has lost the end of the log, or the directory was changed")
 	case s.Loss != nil:
-		p.Fact("complete", "NO: keys may be missing, outdated or back from deletion")
-		for _, line := range s.Loss.Details() {
+		summary := "keys may be missing, outdated or back from deletion"
+		if s.Loss.Exact {
+			summary = "a damaged WAL has lost writes"
+		}
+		p.Fact("complete", "NO: %s", summary)
+		lost, unproven := s.Loss.Sentences(3)
+		for _, line := range lost {
 			p.Fact("lost", "%s", line)
+		}
+		for _, line := range unproven {
+			p.Fact("unproven", "%s", line)
 		}
 	case s.Doubt != "":
 		p.Fact("complete", "NOT PROVEN: %s", s.Doubt)

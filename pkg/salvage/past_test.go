@@ -1,0 +1,179 @@
+package salvage
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/recorded"
+)
+
+// past is what has happened to a member between its first keys and the recorded commits. The WAL lacks these keys afterwards.
+type past struct {
+	name     string
+	versions []etcdtest.Version
+	auth     bool // it is also tried with authentication
+	happen   func(*testing.T, *etcdtest.Cluster, *application)
+}
+
+func pasts() []past {
+	all := etcdtest.Servers()
+	return []past{
+		{"purged", all, true, purgeLog},
+		{"restored", all, true, restoreWith("restored, raised")},
+		{"etcdutl", all, true, restoreWith("etcdutl")},
+		{"from the leader", all[2:], false, receiveSnapshot}, // older leaders keep 5,000 entries
+		{"earlier cut", all, false, surviveCut},
+	}
+}
+
+// diskLife is the life of a member with its real directory. Log has all files but the database.
+type diskLife struct {
+	Life    life
+	Moments []moment
+}
+
+// moment is a time between two requests.
+type moment struct {
+	State    int    // of the database
+	Index    uint64 // of the last entry in the WAL
+	Revision int64  // the last acknowledged one
+}
+
+// quickElection lets a single member serve soon after its start.
+var quickElection = []string{"--heartbeat-interval=10", "--election-timeout=100"}
+
+func recordDisk(t *testing.T, p past, version etcdtest.Version, random *rand.Rand, auth bool) (d diskLife) {
+	t.Helper()
+	c := newRarelyCommitting(t, version)
+	c.Members[0].Version = version
+	c.Members[0].Args = quickElection
+	c.Start(t)
+	a := newApplication(t, c, random, auth)
+	a.wellFormed = true
+	a.fill()
+	a.churn(100)
+	p.happen(t, c, a)
+	a.churn(80)
+	m := c.Members[0]
+	a.save()
+	d.Life.addState(t, m)
+	d.Life.addStates(t, m, a, func(a *application) {
+		status, err := a.client.Status(t.Context(), m.ClientURL)
+		kit.Must(t, err)
+		d.Moments = append(d.Moments, moment{len(d.Life.States) - 1, status.RaftIndex, status.Header.Revision})
+		a.step()
+	})
+	d.Life.Snapshot = a.save()
+	c.Kill(t)
+	remove(t, datadir.DBPath(m.DataDir))
+	for _, spare := range glob(t, datadir.WALDir(m.DataDir), "*.tmp") {
+		remove(t, spare)
+	}
+	path, log := segment(t, m.DataDir, 0)
+	kit.Must(t, os.Truncate(path, int64(end(log)/pageSize+4)*pageSize)) // each salvage reads the zeros
+	d.Life.Log = recorded.ReadDir(t, m.DataDir)
+	return d
+}
+
+func glob(t *testing.T, dir, pattern string) []string {
+	t.Helper()
+	paths, err := filepath.Glob(filepath.Join(dir, pattern))
+	kit.Must(t, err)
+	return paths
+}
+
+// restart starts the only member again, with further flags.
+func restart(t *testing.T, c *etcdtest.Cluster, a *application, flags ...string) {
+	t.Helper()
+	m := c.Members[0]
+	if m.Running() {
+		a.save()
+		m.Kill(t)
+	}
+	m.Args = append(append([]string{}, quickElection...), flags...)
+	c.Start(t)
+	a.client = c.Client(t)
+}
+
+// purgeLog fills the first segment with failing requests, and removes it after a raft snapshot.
+func purgeLog(t *testing.T, c *etcdtest.Cluster, a *application) {
+	restart(t, c, a, "--snapshot-count=10")
+	walDir := datadir.WALDir(c.Members[0].DataDir)
+	for len(glob(t, walDir, "*.wal")) == 1 {
+		_, _ = a.client.Put(t.Context(), "filler", strings.Repeat("x", 1<<20), clientv3.WithLease(404))
+	}
+	a.churn(60)
+	a.save()
+	c.Kill(t)
+	remove(t, c.Members[0].OldestSegment(t))
+	restart(t, c, a)
+}
+
+func restoreWith(origin string) func(*testing.T, *etcdtest.Cluster, *application) {
+	return func(t *testing.T, c *etcdtest.Cluster, a *application) {
+		db := a.save()
+		c.Kill(t)
+		restoreAs(t, c, origin, db[:len(db)/pageSize*pageSize])
+		restart(t, c, a)
+	}
+}
+
+// receiveSnapshot replaces the member by one that has got its database from it.
+func receiveSnapshot(t *testing.T, c *etcdtest.Cluster, a *application) {
+	restart(t, c, a, "--snapshot-count=10", "--snapshot-catchup-entries=1", "--strict-reconfig-check=false", "--election-timeout=3000", "--heartbeat-interval=100")
+	a.churn(60)
+	joined := c.Join(t)
+	c.Remove(t, c.Members[0])
+	c.Members = []*etcdtest.Member{joined}
+	joined.Stop(t)
+	restart(t, c, a)
+}
+
+// surviveCut loses the end of the WAL, but not the database. etcd then skips as many new entries, and serves.
+func surviveCut(t *testing.T, c *etcdtest.Cluster, a *application) {
+	purgeLog(t, c, a)
+	m := c.Members[0]
+	before, err := a.client.Status(t.Context(), m.ClientURL)
+	kit.Must(t, err)
+	lost := 6
+	if m.Version >= etcdtest.V36 { // its start waits seven seconds for each further entry
+		lost = 1
+	}
+	for i := range lost {
+		send(t, a.client, set(fmt.Sprint("acknowledged", i), a.object()))
+	}
+	a.save()
+	c.Kill(t)
+	path, log := segment(t, m.DataDir, 0)
+	clear(log[endOfEntry(t, log, before.RaftIndex):])
+	overwrite(t, path, log)
+	restart(t, c, a)
+	for i := range lost {
+		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+		_, _ = a.client.Put(ctx, fmt.Sprint("attempt", i), a.object()) // a skipped entry gets no answer
+		cancel()
+	}
+}
+
+// TestUnstartedRestore has the directory that etcdctl 3.4 writes, whose database still lists the old member.
+func TestUnstartedRestore(t *testing.T) {
+	t.Parallel()
+	at := &walpb.Snapshot{Index: new(uint64(1)), Term: new(uint64(1)), ConfState: &raftpb.ConfState{Voters: []uint64{1}}}
+	dir := crafted{member: 1, voters: []uint64{7}, applied: 1, keys: names(3), log: log(fresh(1), one(at))}.make(t)
+	if r, _ := salvaged(t, Config{Sources: sources(dir)}); !r.Complete || r.Keys != 3 || len(r.Members) != 1 || r.Members[0].ID != "1" {
+		t.Errorf("%+v", r)
+	}
+}
