@@ -33,7 +33,8 @@ type member struct {
 	pieces []*datadir.Info // readable parts of its log; more than one if the log is damaged in the middle
 	own    database        // the database that etcd would use
 
-	appliedFrom uint64 // etcd has skipped entries before this one, see [repair.AppliedFrom]; 0: none
+	emptied     *schema.Loss // its db has replaced a deleted one, see [repair.Emptied]; nil: nothing shows that
+	appliedFrom uint64       // etcd has skipped entries before this one, see [repair.AppliedFrom]; 0: none
 
 	reachedIndex    uint64       // consistent index of its db, if that was rejected
 	reachedRevision int64        // revision of the last record in its db, if the structure of that is intact

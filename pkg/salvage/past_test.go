@@ -177,3 +177,18 @@ func TestUnstartedRestore(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 }
+
+// TestEmptiedAfterRestore has the directory of an etcd 3.4 that has applied its log to a new database, where all updates failed.
+func TestEmptiedAfterRestore(t *testing.T) {
+	t.Parallel()
+	at := &walpb.Snapshot{Index: new(uint64(1)), Term: new(uint64(1)), ConfState: &raftpb.ConfState{Voters: []uint64{1}}}
+	for updates, want := range map[uint64]bool{3: true, 4: false} {
+		c := crafted{member: 1, voters: []uint64{1}, applied: 2 + updates, term: 2, log: log(fresh(1), one(at), puts(2, 2, 2, 2))}
+		for i := range updates {
+			c.log = append(c.log, request(2, 3+i, swap([]byte("old"), 300+int64(i), putOp(set("old", "new").Put))), state(2, 3+i))
+		}
+		if r, _ := anyway(t, c.make(t)); r.Complete != want {
+			t.Errorf("%d updates: %+v", updates, r)
+		}
+	}
+}

@@ -17,6 +17,9 @@ func (m *member) readReach(ctx context.Context) (err error) {
 		return nil
 	}
 	m.reach, err = repair.ReadReach(ctx, m.own.db, m.repairLog(), m.own.applied(), m.own.revision)
+	if err == nil && m.own.dbErr == nil {
+		m.emptied, err = repair.Emptied(ctx, m.repairLog(), m.own.applied(), m.own.revision)
+	}
 	return err
 }
 
@@ -103,7 +106,12 @@ func (e *election) noteLaterWrites(ctx context.Context, witness *member) (err er
 // it. Otherwise it returns nil.
 func (e *election) uncompared() *schema.Loss {
 	w := e.winner
-	if e.repaired != nil || e.equalDBs > 0 || w.applied() <= w.log.LastIndex {
+	switch {
+	case e.repaired != nil:
+		return nil
+	case w.emptied != nil && w.db == w.own.db:
+		return w.emptied
+	case e.equalDBs > 0, w.applied() <= w.log.LastIndex:
 		return nil
 	}
 	return repair.Uncompared(w.facts, w.revision, w.log.LastIndex)

@@ -121,6 +121,7 @@ func (e *election) write(ctx context.Context, cfg Config, r *Report) error {
 		}
 	}
 	if e.uncompared() != nil || e.later != nil {
+		r.Loss.Revision = e.draft.revision
 		if err := repair.StoreLoss(e.draft.out.Part(), r.Loss); err != nil {
 			return e.draft.out.Explain(err)
 		}

@@ -130,14 +130,15 @@ func (p *Plan) describe(done replayed, highest int64) *schema.Loss {
 	return loss
 }
 
-// unconfirmedEnd returns the last revisions if the cluster may have got further than the replay. Entries may have been lost, or
-// may have failed in the replay because a key was missing.
+// unconfirmedEnd returns the revisions after the last one that a page confirms. Their entries may have been lost, or may have had
+// another result in the replay, because a key or a lease was missing.
 func (p *Plan) unconfirmedEnd(done replayed, highest int64) spans {
-	if done.revision >= highest {
+	last, _ := p.log.anchorBefore(done.revision+1, p.to)
+	confirmed := max(p.revision(), last.revision)
+	if confirmed >= highest {
 		return nil
 	}
-	last, _ := p.log.anchorBefore(done.revision+1, p.to)
-	return spans{{position{main: max(p.revision(), last.revision) + 1}, everything().to}}
+	return spans{{position{main: confirmed + 1}, everything().to}}
 }
 
 // affected returns the keys that are known to be uncertain.
