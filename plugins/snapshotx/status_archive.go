@@ -182,7 +182,8 @@ func (s archiveStatus) end() time.Time {
 
 // describe adds the facts of a timeline to t.
 func (l archiveLineOf) describe(t *factSheet) {
-	first, last := l.First.Add(time.Second-1), l.Last // the format rounds down, and an earlier time than First is refused
+	last := l.Last
+	first := l.First.Add(time.Second - 1) // the format rounds down, and an earlier time than First is refused
 	if last.Before(first) {
 		last = first
 	}

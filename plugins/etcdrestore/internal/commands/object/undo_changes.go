@@ -133,7 +133,8 @@ func (r *undoReport) readDifferences(ctx context.Context, client dynamic.Interfa
 	const most = 5
 	r.differences = map[kubeobject.Path][]fieldFact{}
 	for _, i := range plan.Items {
-		undecided := i.Action == undo.Conflict || i.Action == undo.Replace && r.DryRun
+		wouldReplace := i.Action == undo.Replace && r.DryRun
+		undecided := i.Action == undo.Conflict || wouldReplace
 		listed := slices.ContainsFunc(r.Changes, func(c changeFact) bool { return c.Object == pathWords(i.Path) })
 		if undecided && !listed && !i.Dependent && len(r.differences) < most {
 			r.differences[i.Path] = differencesOf(ctx, client, r.state, i)
