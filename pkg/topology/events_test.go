@@ -219,7 +219,8 @@ func (h *eventsHost) report(t *testing.T, pods ...string) topology.Report {
 		r.Health.Error = "" // depends on the load of this machine
 	}
 	r.Time, r.Data.Free, r.Kubelet = time.Time{}, 0, topology.Kubelet{} // of this machine
-	r.PKIDigest = ""                                                    // a new machine also needs the manifest of the etcd for events
+	r.PKIContent = ""
+	r.PKIDigest = "" // a new machine also needs the manifest of the etcd for events
 	for i := range r.Manifests.Components {
 		r.Manifests.Components[i].Changed = nil
 	}

@@ -89,7 +89,9 @@ func (p *pods) expectJob(t *testing.T, name string, want int, text string) {
 		var output strings.Builder
 		args := strings.Fields(below.Replace(strings.Join(pod.Containers[0].Args, " ")))
 		code := snapshotx.Run(t.Context(), snapshotx.Streams{In: strings.NewReader(""), Out: &output, ErrOut: &output}, args)
-		if code != want || !strings.Contains(output.String(), text) || text == "" && strings.Contains(output.String(), "warning") {
+		ofAge := strings.Count(output.String(), "warning: the newest backup is ") // the archive of these tests has ended long ago
+		warns := text == "" && strings.Count(output.String(), "warning") > ofAge
+		if code != want || !strings.Contains(output.String(), text) || warns {
 			t.Errorf("%q: exit code %d\n%s", args, code, &output)
 		}
 	})
