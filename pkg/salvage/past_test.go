@@ -10,14 +10,18 @@ import (
 	"testing"
 	"time"
 
+	bolt "go.etcd.io/bbolt"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/recorded"
+	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
 // past is what has happened to a member between its first keys and the recorded commits. The WAL lacks these keys afterwards.
@@ -32,7 +36,7 @@ func pasts() []past {
 	all := etcdtest.Servers()
 	return []past{
 		{"purged", all, true, purgeLog},
-		{"restored", all, true, restoreWith("restored, raised")},
+		{"restored", all, true, restoreWith("restored", "restored, raised")},
 		{"etcdutl", all, true, restoreWith("etcdutl")},
 		{"from the leader", all[2:], false, receiveSnapshot}, // older leaders keep 5,000 entries
 		{"earlier cut", all, false, surviveCut},
@@ -122,12 +126,72 @@ func purgeLog(t *testing.T, c *etcdtest.Cluster, a *application) {
 	restart(t, c, a)
 }
 
-func restoreWith(origin string) func(*testing.T, *etcdtest.Cluster, *application) {
+// restoreWith restores the member in one of these ways, from a snapshot whose index is far above those of the new WAL.
+func restoreWith(origins ...string) func(*testing.T, *etcdtest.Cluster, *application) {
 	return func(t *testing.T, c *etcdtest.Cluster, a *application) {
 		db := a.save()
 		c.Kill(t)
-		restoreAs(t, c, origin, db[:len(db)/pageSize*pageSize])
+		origin := origins[sample.Rand(t).IntN(len(origins))]
+		restoreAs(t, c, origin, afterLongLife(t, db[:len(db)/pageSize*pageSize]))
 		restart(t, c, a)
+	}
+}
+
+// afterLongLife returns db with a high index and term. Its free pages have the roots of many commits, as after a long read.
+func afterLongLife(t *testing.T, db []byte) []byte {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "db")
+	overwrite(t, path, db)
+	file, err := bolt.Open(path, 0o600, &bolt.Options{NoSync: true, NoFreelistSync: true, InitialMmapSize: len(db) + 1<<24})
+	kit.Must(t, err)
+	file.AllocSize = pageSize
+	reader, err := file.Begin(false)
+	kit.Must(t, err)
+	var size int64
+	for i := range uint64(60) {
+		kit.Must(t, file.Update(func(tx *bolt.Tx) error {
+			meta := tx.Bucket([]byte(schema.MetaBucket))
+			if meta.Get([]byte(schema.TermKey)) != nil {
+				kit.Must(t, meta.Put([]byte(schema.TermKey), schema.Index(9)))
+			}
+			return meta.Put([]byte(schema.ConsistentIndexKey), schema.Index(700_000+i))
+		}))
+	}
+	kit.Must(t, reader.Rollback())
+	kit.Must(t, file.View(func(tx *bolt.Tx) error {
+		size = tx.Size()
+		return nil
+	}))
+	kit.Must(t, file.Close())
+	db, err = os.ReadFile(path)
+	kit.Must(t, err)
+	return db[:size]
+}
+
+// TestIntactAfterRestore restores a member twice in the same way, so that the old roots list its ID.
+func TestIntactAfterRestore(t *testing.T) {
+	t.Parallel()
+	for _, origin := range []string{"restored", "restored, raised", "etcdutl"} {
+		t.Run(origin, func(t *testing.T) {
+			t.Parallel()
+			c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37, Args: quickElection})
+			c.Start(t)
+			a := newApplication(t, c, sample.Rand(t), false)
+			a.wellFormed = true
+			a.fill()
+			restoreWith(origin)(t, c, a)
+			restoreWith(origin)(t, c, a)
+			send(t, a.client, set("after the restore", "x"))
+			revision := c.Members[0].Revision(t)
+			c.Kill(t)
+			dir := c.Members[0].DataDir
+			if err := repair.CheckDir(t.Context(), dir, ""); err != nil {
+				t.Errorf("the check of status: %v", err)
+			}
+			if r, _ := salvaged(t, Config{Sources: sources(dir)}); !r.Complete || r.Revision != revision {
+				t.Errorf("want revision %d: %+v", revision, r)
+			}
+		})
 	}
 }
 

@@ -60,5 +60,9 @@ func (r *Remains) sharesHistory(older *root) bool {
 // before a restore, and its index belongs to another log.
 func (r *Remains) precedesLog(older *root) bool {
 	logged := func(rec *record) bool { return r.log.puts.entry[write{rec.key, rec.value}] != 0 }
-	return older.index > r.log.last && r.log.first <= 1 && len(r.log.puts.entry) > 0 && !slices.ContainsFunc(r.follow(older).records, logged)
+	if older.index <= r.log.last || len(r.log.puts.entry) == 0 {
+		return false
+	}
+	wholeLog := r.log.first <= 1 || beginsWithRestore(r.log.Info)
+	return wholeLog && !slices.ContainsFunc(r.follow(older).records, logged)
 }

@@ -137,14 +137,23 @@ func (f *file) rootBeyond(log *Log) *root {
 	return nil
 }
 
-// beginsWithRestore reports whether a log reaches back to a restore.
+// beginsWithRestore reports whether a log reaches back to a restore. etcdutl writes an entry for each member. Our restore
+// only writes a raft snapshot, in a term that no leader has.
 func beginsWithRestore(log *datadir.Info) bool {
-	return log.FirstIndex <= 1 && !logcheck.SinceEmpty(log)
+	if log.FirstIndex <= 1 {
+		return !logcheck.SinceEmpty(log)
+	}
+	return slices.ContainsFunc(log.Snapshots, func(snap *walpb.Snapshot) bool {
+		return snap.GetIndex()+1 == log.FirstIndex && snap.GetTerm() == datadir.InitialTerm
+	})
 }
 
 // beginsWithTransfer reports whether a log may begin with a snapshot from the leader.
 func beginsWithTransfer(log *datadir.Info) bool {
-	return log.FirstIndex > 1 && slices.ContainsFunc(log.Snapshots, func(snap *walpb.Snapshot) bool {
+	if log.FirstIndex <= 1 || beginsWithRestore(log) {
+		return false
+	}
+	return slices.ContainsFunc(log.Snapshots, func(snap *walpb.Snapshot) bool {
 		alone := len(snap.GetConfState().GetVoters())+len(snap.GetConfState().GetLearners()) == 1
 		return snap.GetIndex()+1 == log.FirstIndex && !alone
 	})
