@@ -12,6 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/rejoin"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/remedy"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -70,7 +71,7 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 		s.Takes = "a download of the database; each member pauses while it is defragmented"
 		s.WayBack = "none for the compaction; undo and run can read the snapshot"
 	case remedy.Rejoin:
-		common := rejoinConfirmation(members)
+		common := rejoinConfirmation(members, r.rejoinTime(chosen.Plane))
 		s.Does = s.before + common.action
 		s.Takes = common.downtime
 		s.WayBack = common.wayBack.text
@@ -247,4 +248,12 @@ func (s *screen) Words() string {
 	}
 	c.warn(s.warning())
 	return c.shortened()
+}
+
+// rejoinTime returns the estimate for the rejoin of one host, or 0 in a StatefulSet.
+func (r *recovering) rejoinTime(plane *topology.ControlPlane) time.Duration {
+	if r.fleet != nil && r.fleet.Set != nil {
+		return 0
+	}
+	return rejoin.Estimate(plane)
 }

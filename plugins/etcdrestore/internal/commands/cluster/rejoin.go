@@ -109,15 +109,20 @@ type plannedRejoin struct {
 	clusterID string
 	warnings  []string
 	question  string
+	takes     time.Duration // 0 for a pod
 	run       func() (ending, error)
 }
 
-// rejoinConfirmation returns what is the same for each rejoin.
-func rejoinConfirmation(members string) confirmation {
+// rejoinConfirmation returns what is the same for each rejoin. takes is the estimate for one host, or 0 for a pod.
+func rejoinConfirmation(members string, takes time.Duration) confirmation {
+	duration := "a minute"
+	if takes > 0 {
+		duration = fmt.Sprintf("%.0f s", takes.Seconds())
+	}
 	return confirmation{
 		action:   "give " + members + " the data of the other members",
 		loss:     []string{"none in the cluster; data that only " + members + " has is set aside"},
-		downtime: "about a minute for each member, while the others serve",
+		downtime: "about " + duration + " for each member, while the others serve",
 		wayBack:  wayBack{text: "none for the old member, which is removed; its files are kept"},
 	}
 }
@@ -136,7 +141,7 @@ func (o *RejoinOptions) rejoin(ctx context.Context, f *fleet.Fleet, name string)
 		return o.Print(o.Streams.Out, plan.report)
 	default:
 		output.Publish(o.Streams.ErrOut, plan.report)
-		c := rejoinConfirmation(name)
+		c := rejoinConfirmation(name, plan.takes)
 		c.headline = fmt.Sprintf("%s rejoins cluster %s: run %s", name, plan.clusterID, plan.id)
 		c.warn(plan.warnings...)
 		cli.Show(o.Streams, c)
@@ -172,6 +177,7 @@ func (onHosts) planRejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet,
 		clusterID: plan.New.ClusterID,
 		warnings:  append([]string{results.ForeignWords(&plan.New.Node)}, plan.New.Notes...),
 		question:  "Stop the control plane of " + name + " and rejoin?",
+		takes:     plan.Takes,
 		run:       run,
 	}, nil
 }

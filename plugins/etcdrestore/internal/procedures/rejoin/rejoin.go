@@ -37,6 +37,7 @@ type Plan struct {
 	Node       transport.Node
 	New        *noderejoin.Plan // nil if Unfinished is set
 	Unfinished *runstate.Run
+	Takes      time.Duration // estimate for New
 
 	fleet   *fleet.Fleet
 	request Request
@@ -45,7 +46,7 @@ type Plan struct {
 
 // NewPlan checks that the node can join the cluster of the other nodes.
 func NewPlan(ctx context.Context, f *fleet.Fleet, r Request) (*Plan, error) {
-	facts, err := f.FactsForPlan(ctx, "")
+	facts, err := gather(ctx, f, r)
 	if err != nil {
 		return nil, err
 	}
@@ -74,6 +75,7 @@ func NewPlan(ctx context.Context, f *fleet.Fleet, r Request) (*Plan, error) {
 			return nil, err
 		}
 	}
+	p.Takes = Estimate(plane)
 	others := otherMembers(plane, facts, at)
 	if err := checkPeerURLs(plane, others); err != nil {
 		return nil, err

@@ -111,3 +111,49 @@ func TestDefaultPeerURL(t *testing.T) {
 		}
 	}
 }
+
+// The node that rejoins is only asked again if the survey leaves something open.
+func TestGather(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		change func(*Request)
+		asked  bool
+	}{
+		"its etcd is down": {func(*Request) {}, false},
+		"its etcd answers": {func(r *Request) { r.Plane.Node("cp2").Report.Health.Error = "" }, true},
+		"no report":        {func(r *Request) { r.Plane.Node("cp2").Report = nil }, true},
+		"unfinished run":   {func(r *Request) { r.Plane.Runs = []topology.Run{{Node: "cp2"}} }, true},
+		"unknown node":     {func(r *Request) { r.Node = "cp9" }, true},
+		"no survey":        {func(r *Request) { r.Plane = nil }, true},
+	} {
+		plane, err := topology.New(topologytest.Situation(t, 3, "cp2 empty"), topology.Choice{})
+		kit.Must(t, err)
+		var nodes []transport.Node
+		for _, host := range []string{"cp1", "cp2", "cp3"} {
+			nodes = append(nodes, &fleettest.Node{Host: plane.Node(host).Host, Answer: func([]string) (any, error) { return fleettest.Facts(host, "a1"), nil }})
+		}
+		r := Request{Node: "cp2", Plane: plane}
+		tc.change(&r)
+		facts, err := gather(t.Context(), fleettest.New(nodes...), r)
+		kit.Must(t, err)
+		for i, asked := range []bool{true, tc.asked, true} {
+			if facts[i].Node != fmt.Sprint("cp", i+1) || serves(facts[i]) != asked {
+				t.Errorf("%s: the facts of %s are %+v", name, nodes[i].Name(), facts[i])
+			}
+		}
+	}
+}
+
+// The estimate grows with the data of the members that serve.
+func TestEstimate(t *testing.T) {
+	t.Parallel()
+	for size, want := range map[int64]time.Duration{5 << 20: 20 * time.Second, 500 << 20: 45 * time.Second} {
+		plane := &topology.ControlPlane{Nodes: []topology.Node{
+			{State: topology.Serving, Report: &topology.Report{Data: topology.Data{DBSize: size}}},
+			{State: topology.Foreign, Report: &topology.Report{Data: topology.Data{DBSize: 8 << 30}}},
+		}}
+		if got := Estimate(plane); got != want {
+			t.Errorf("%d bytes: got %s, want %s", size, got, want)
+		}
+	}
+}
