@@ -313,7 +313,7 @@ func (e *election) partial(r *Report) error {
 	if d := e.winner.log.Damage; d != nil && d.CutShort {
 		err = d.Err
 	}
-	return fmt.Errorf("%s: entries up to %d can be read%s: %w", e.winner.Dir, r.Lost.After, beyond, err)
+	return fmt.Errorf("%s: entries up to %d can be read from the log or the database%s: %w", e.winner.Dir, r.Lost.After, beyond, err)
 }
 
 // noMajority returns an error that contains how many entries are known to be committed.

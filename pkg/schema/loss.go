@@ -109,9 +109,9 @@ func (l *Loss) Sentences(limit int) (lost, unproven []string) {
 			lost[0] += fmt.Sprintf(", at least up to %d", l.Revisions[0].To)
 		}
 		return slices.Concat(lost,
-			l.Missing.sentence("keys that were created later", limit),
-			l.Stale.sentence("keys that were changed later", limit),
-			l.Revived.sentence("keys that were deleted later", limit),
+			l.Missing.sentence("keys that were created later, at least", limit),
+			l.Stale.sentence("keys that were changed later, at least", limit),
+			l.Revived.sentence("keys that were deleted later, at least", limit),
 		), l.Doubts
 	}
 	if l.AuthLost {

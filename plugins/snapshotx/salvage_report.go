@@ -251,7 +251,9 @@ func (r salvageReport) partialWords(limit int) (text string) {
 		loss.Doubts = append(slices.Clone(loss.Doubts[:shown]), fmt.Sprintf("%d more; -w json lists all", len(loss.Doubts)-shown))
 	}
 	lost, unproven := loss.Sentences(limit)
-	if r.Lost != nil && !isEarlierState(r.Report) {
+	if r.Lost != nil && isEarlierState(r.Report) {
+		text += folded("damage: the log ends early: " + output.Clean(r.Lost.At))
+	} else if r.Lost != nil {
 		lost = append(lost, fmt.Sprintf("any log entries after entry %d", r.Lost.After))
 	}
 	if r.Unchecked > 0 && !isEarlierState(r.Report) {
@@ -268,7 +270,7 @@ func (r salvageReport) partialWords(limit int) (text string) {
 	}
 	text += checkWords(r.Report)
 	if r.Repair != nil && len(loss.Revisions) > 0 {
-		text += "--allow-data-loss adds the later writes, but that state may never have existed\n"
+		text += "--allow-data-loss adds visible later writes; that state may never have existed\n"
 	}
 	return text
 }
@@ -321,6 +323,8 @@ func checkWords(r *salvage.Report) string {
 		return ""
 	case r.EqualDBs > 0:
 		return fmt.Sprintf("The databases of %d members agree with each other\n", r.EqualDBs)
+	case r.ComparedFrom == 1 && r.Lost != nil:
+		return "The result agrees with the readable part of the log\n"
 	case r.ComparedFrom == 1:
 		return "The database agrees with the log\n"
 	case r.Path != "" && r.ComparedFrom > 0:
