@@ -230,8 +230,8 @@ const (
 	// stopAndStart is the downtime of a restore with a small database: stopping
 	// containers, waiting for the kubelet, starting etcd and an API server.
 	stopAndStart = 20 * time.Second
-	// readRate is the speed at which etcd reads its database when it starts, in bytes per second.
-	readRate = 400 << 20
+	// readRate is the speed at which etcd and then an API server read the database when they start, in bytes per second.
+	readRate = 50 << 20
 )
 
 func (req *Request) estimates(d *noderestore.Decision) Estimates {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/protocol/follow"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
+	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 )
 
 func TestJobKeepsDying(t *testing.T) {
@@ -16,6 +17,17 @@ func TestJobKeepsDying(t *testing.T) {
 		}
 		if got := d.needsPerson("cp1"); got != want {
 			t.Errorf("after %d restarts: %t", restarts, got)
+		}
+	}
+}
+
+// The estimate is within a factor of two of the downtimes that test/bench/downtime has measured.
+func TestDowntimeEstimate(t *testing.T) {
+	t.Parallel()
+	for size, measured := range map[int64]float64{5 << 20: 17.8, 2660 << 20: 38} {
+		got := new(Request).estimates(&noderestore.Decision{Snapshot: noderestore.Snapshot{Size: size}}).DowntimeSeconds
+		if got < measured/2 || got > 2*measured {
+			t.Errorf("%d bytes: estimated %.0f s, measured %.0f s", size, got, measured)
 		}
 	}
 }

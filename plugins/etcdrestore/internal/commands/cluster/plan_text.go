@@ -158,13 +158,20 @@ func (r clusterPlanReport) each(p *page.Page, of func(name string) string) {
 	}
 }
 
-// downtime returns how long the restore interrupts the clients.
+// stagingRate is the speed at which the nodes receive, check and stage a snapshot on a fast network, in bytes per second.
+const stagingRate = 20 << 20
+
+// downtime returns how long the restore interrupts the clients. If the cluster is already down, that includes the staging.
 func (r clusterPlanReport) downtime() string {
 	without := "any API server"
 	if r.onlyEtcd {
 		without = "etcd"
 	}
-	return fmt.Sprintf("about %.0f s without %s", r.plan.Estimates.DowntimeSeconds, without)
+	seconds := r.plan.Estimates.DowntimeSeconds
+	if !r.serves {
+		seconds += float64(r.plan.Decision.Snapshot.Size / stagingRate)
+	}
+	return fmt.Sprintf("about %.0f s without %s", seconds, without)
 }
 
 // lost returns the loss in revisions and in time.
