@@ -14,6 +14,7 @@ import (
 // WaitOptions contains the flag of commands that can repeat their checks.
 type WaitOptions struct {
 	Wait time.Duration
+	Soon time.Duration // the checks are expected to pass within this time, so the pauses are shorter until then
 }
 
 // AddFlags adds the flags to fs.
@@ -22,10 +23,14 @@ func (o *WaitOptions) AddFlags(fs *pflag.FlagSet) {
 }
 
 // pause returns the time between two rounds of checks. It grows with the cluster, because each round lists all Nodes.
-func pause(last *proof.Report) time.Duration {
-	const least, perNode = 500 * time.Millisecond, 2 * time.Millisecond
+func (o *WaitOptions) pause(last *proof.Report, waited time.Duration) time.Duration {
+	const least = 500 * time.Millisecond
 	if last == nil {
 		return least
+	}
+	perNode := 2 * time.Millisecond
+	if waited < o.Soon {
+		perNode = 400 * time.Microsecond
 	}
 	return max(least, time.Duration(len(last.Nodes))*perNode)
 }
@@ -41,7 +46,7 @@ func (o *WaitOptions) Until(ctx context.Context, ask func(context.Context) (*pro
 		select {
 		case <-ctx.Done():
 			return nil, ctx.Err()
-		case <-time.After(min(pause(report), o.Wait-time.Since(begun))):
+		case <-time.After(min(o.pause(report, time.Since(begun)), o.Wait-time.Since(begun))):
 		}
 	}
 }

@@ -30,7 +30,7 @@ func prove(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, run strin
 	defer answered()
 	scope := proof.Scope{Excluded: excluded, Hints: o.Hints(), Before: &absence.Evidence{Begun: workBegun}}
 	rounds, begun, printed := f.Rounds(run), time.Now(), ""
-	wait := cli.WaitOptions{Wait: proofTimeout}
+	wait := cli.WaitOptions{Wait: proofTimeout, Soon: settlingTime}
 	report, err := wait.Until(ctx, func(ctx context.Context) (*proof.Report, error) {
 		report, err := rounds.Check(ctx, scope)
 		answered()

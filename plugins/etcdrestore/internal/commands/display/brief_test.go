@@ -2,8 +2,10 @@ package display
 
 import (
 	"bytes"
+	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -37,6 +39,24 @@ cp2          rolled back
 `
 		if diff := cmp.Diff(want, out.String()); diff != "" {
 			t.Errorf("-want +got\n%s", diff)
+		}
+	})
+}
+
+// The end of the outage is announced immediately, and once.
+func TestServesAgain(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var out bytes.Buffer
+		c := NewCluster(&out, progress.Plain, "run", []string{"cp1", "cp2"}, nil)
+		c.Brief(map[string]bool{})
+		c.Node(runstate.Status{Node: "cp1", GoingBack: true, Ready: time.Now()})
+		c.Node(runstate.Status{Node: "cp1", Phase: "verify", Step: "ready", Event: "intent"})
+		c.Node(runstate.Status{Node: "cp2", Phase: "verify", Step: "ready", Event: "done", Committed: true, Ready: time.Now()})
+		c.Node(runstate.Status{Node: "cp1", Phase: "post-restore", Step: "nodes", Event: "intent", Committed: true, Ready: time.Now()})
+		c.Close()
+		if !strings.HasSuffix(out.String(), "is served\nThe API serves again, first on cp2.\npost-restore: finishing\n") {
+			t.Error(out.String())
 		}
 	})
 }

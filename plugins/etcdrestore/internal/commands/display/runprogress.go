@@ -41,6 +41,7 @@ type RunProgress struct {
 	brief     bool
 	announced map[string]bool // the phases that a brief display has printed
 
+	serving bool // an API server has become ready
 	copying bool // the terminal shows the progress of a copy instead
 
 	said    time.Time     // time of the last output
@@ -235,6 +236,19 @@ func (c *RunProgress) Node(s runstate.Status) {
 		c.draw("")
 	default:
 		c.say(c.prefix(s.Node) + line)
+	}
+	c.announceServing(s)
+}
+
+// announceServing prints a line when the first API server of a restored cluster is ready. JSON has that time in a field.
+func (c *RunProgress) announceServing(s runstate.Status) {
+	ready := s.Committed && !s.Ready.IsZero() // a rollback also sets Ready, even if nothing serves
+	if c.one || c.serving || !ready {
+		return
+	}
+	c.serving = true
+	if c.mode == progress.Plain || c.mode == progress.Bar {
+		c.say("The API serves again, first on " + output.Clean(s.Node) + ".")
 	}
 }
 
