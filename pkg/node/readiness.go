@@ -64,8 +64,12 @@ func (f *Facts) lacksEtcd() bool {
 func (l *inspector) askReady(ctx context.Context, server string) readiness {
 	ctx, cancel := context.WithTimeout(ctx, 2*l.cfg.Timeout) // the last request may begin just before the end of ReadyWithin
 	defer cancel()
+	patience := l.cfg.Timeout
+	if l.facts.Live.Anew { // the data is lost, so a later answer would not change the diagnosis
+		patience = 0
+	}
 	err := localapi.Access{Server: server, Kubeconfigs: l.node.AdminConfigs()}.Ask(ctx, func(c *apiserver.Client, ctx context.Context) error {
-		return c.ReadyWithin(ctx, l.cfg.Timeout)
+		return c.ReadyWithin(ctx, patience)
 	})
 	unready := errors.Is(err, apiserver.ErrNotReady) || errors.Is(err, apiserver.ErrUnreachable) || errors.As(err, new(x509.CertificateInvalidError))
 	return readiness{Known: err == nil || unready, Err: err}

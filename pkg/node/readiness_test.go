@@ -23,11 +23,13 @@ func TestAskReady(t *testing.T) {
 		body  string
 		known bool
 		err   string
+		anew  bool // etcd has begun an empty cluster
 	}{
-		"ready":       {http.StatusOK, "ok", true, ""},
-		"not ready":   {http.StatusInternalServerError, "[+]etcd ok\n[-]informer-sync failed: reason withheld\n", true, "informer-sync"},
-		"not serving": {0, "", true, "unreachable"},
-		"no access":   {http.StatusUnauthorized, "", false, "credentials"},
+		"ready":       {http.StatusOK, "ok", true, "", false},
+		"not ready":   {http.StatusInternalServerError, "[+]etcd ok\n[-]informer-sync failed: reason withheld\n", true, "informer-sync", false},
+		"empty etcd":  {http.StatusInternalServerError, "[-]etcd failed: reason withheld\n", true, "etcd", true},
+		"not serving": {0, "", true, "unreachable", false},
+		"no access":   {http.StatusUnauthorized, "", false, "credentials", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -43,11 +45,17 @@ func TestAskReady(t *testing.T) {
 			n.Write(t, "/etc/kubernetes/admin.conf", `{apiVersion: v1, kind: Config, current-context: x, contexts: [{name: x, context: {cluster: x, user: x}}],
 clusters: [{name: x, cluster: {server: "https://127.0.0.1:1", insecure-skip-tls-verify: true}}], users: [{name: x, user: {token: secret}}]}`)
 			limit := time.Minute
-			if tc.code == http.StatusInternalServerError {
+			if tc.code == http.StatusInternalServerError && !tc.anew {
 				need.Long(t)
 				limit = 2 * time.Second // the request is repeated until then
 			}
-			got := newInspector(Config{Root: n.Node, Timeout: limit}).askReady(t.Context(), server.URL)
+			l := newInspector(Config{Root: n.Node, Timeout: limit})
+			l.facts.Live.Anew = tc.anew
+			begun := time.Now()
+			got := l.askReady(t.Context(), server.URL)
+			if tc.anew && time.Since(begun) >= limit {
+				t.Error("the request was repeated")
+			}
 			if got.Known != tc.known || (got.Err == nil) != (tc.err == "") || got.Err != nil && !strings.Contains(got.Err.Error(), tc.err) {
 				t.Errorf("%+v", got)
 			}

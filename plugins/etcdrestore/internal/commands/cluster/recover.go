@@ -26,7 +26,7 @@ import (
 
 // NewCmdRecover returns the command "recover".
 func NewCmdRecover(streams cli.Streams, opts *cli.Options) *cobra.Command {
-	o := &RecoverOptions{ClusterOptions: cli.ClusterOptions{Options: opts, Streams: streams}}
+	o := &RecoverOptions{ClusterOptions: cli.ClusterOptions{Options: opts, Streams: streams}, freshFor: freshFor}
 	cmd := &cobra.Command{
 		Use:         "recover [SNAPSHOT|ARCHIVE]",
 		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.OnNodes: "", archiveinput.Cached: ""},
@@ -93,6 +93,8 @@ type RecoverOptions struct {
 	Destroyed       []string
 
 	local *topology.Snapshot // describes Backup, if it is a local file
+
+	freshFor time.Duration // the constant of the same name; different in tests
 }
 
 // AddFlags adds the flags to fs.
@@ -154,6 +156,8 @@ type recovering struct {
 	report recoveryReport
 	latest *topology.ControlPlane // survey
 	begun  time.Time
+
+	freshUntil time.Time // until then, latest need not be repeated; zero if it must be
 }
 
 func (o *RecoverOptions) recover(ctx context.Context, f *fleet.Fleet) error {
@@ -173,6 +177,9 @@ const startTime = 150 * time.Second
 
 // steadySurveys is how often recover asks the nodes before it gives up on a member that may be in the middle of a crash.
 const steadySurveys = 3
+
+// freshFor is how long after its end a survey is not repeated before a remedy, unless the user was asked in between.
+const freshFor = 2 * time.Second
 
 // applyAll applies one remedy after the other. Only an unfinished run or a wrong path can hide a second one.
 func (r *recovering) applyAll(ctx context.Context) error {
@@ -219,6 +226,10 @@ func (r *recovering) await(ctx context.Context, request fleet.SurveyRequest, lim
 			return nil, err
 		}
 		r.latest = plane
+		r.freshUntil = time.Time{}
+		if request.Compare { // otherwise the survey before a remedy would find more
+			r.freshUntil = time.Now().Add(r.freshFor)
+		}
 		if next := remedy.Choose(plane, r.Backup != ""); fits(next) || time.Since(begun) > limit {
 			return next, nil
 		}
@@ -229,7 +240,7 @@ func (r *recovering) await(ctx context.Context, request fleet.SurveyRequest, lim
 // errDryRun ends a remedy at its question.
 var errDryRun = errors.New("dry run")
 
-// confirm shows a remedy, and asks the user. Afterwards it checks that the facts still hold.
+// confirm shows a remedy, and asks the user. Afterwards it checks that the facts still hold, unless they are fresh.
 func (r *recovering) confirm(ctx context.Context, s *screen, chosen *remedy.Remedy) error {
 	r.report.State, r.report.Message = chosen.Plane.Verdict.State, chosen.Plane.Verdict.Message
 	if r.DryRun {
@@ -238,6 +249,9 @@ func (r *recovering) confirm(ctx context.Context, s *screen, chosen *remedy.Reme
 	}
 	if err := r.ask(ctx, s); err != nil || chosen.Run != "" { // resume and rollback read the journals again
 		return err
+	}
+	if time.Now().Before(r.freshUntil) {
+		return nil
 	}
 	surveys := 0
 	begun := time.Now()
@@ -258,6 +272,9 @@ func (r *recovering) ask(ctx context.Context, s *screen) error {
 	preliminary := s.Remedy == remedy.Restore && s.Source == nil
 	if accepted && preliminary { // the screen follows once the data can be read
 		return nil
+	}
+	if !accepted {
+		r.freshUntil = time.Time{}
 	}
 	cli.Show(r.Streams, s)
 	s.shown = true

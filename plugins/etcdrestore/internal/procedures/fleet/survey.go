@@ -105,10 +105,11 @@ func (f *Fleet) committed(ctx context.Context, plane *topology.ControlPlane, tim
 
 // collect returns the answers of the nodes and the API server.
 func (f *Fleet) collect(ctx context.Context, requests *HeadStart, r SurveyRequest) (topology.Input, error) {
-	in := topology.Input{Time: time.Now().UTC().Truncate(time.Second), Hashes: r.Hashes, Backup: r.Backup, Err: f.Why, ThroughKubernetes: f.ThroughKubernetes(), Hints: f.Hints()}
+	in := topology.Input{Hashes: r.Hashes, Backup: r.Backup, Err: f.Why, ThroughKubernetes: f.ThroughKubernetes(), Hints: f.Hints()}
 	snapshots := inBackground(func() []topology.Snapshot { return ReadSnapshots(r.Snapshots...) })
 	archiver := inBackground(func() *statefulset.ArchiverState { return f.archiverOfSet(ctx) })
 	in.Answers = requests.answers(f.All)
+	in.Time = time.Now().UTC().Truncate(time.Second) // after the answers, because a restore counts the expiry of leases from it
 	var errs []error
 	for _, a := range in.Answers {
 		errs = append(errs, a.Err)
@@ -180,7 +181,8 @@ func (notAwaited) Error() string { return "no answer yet, and etcd has no quorum
 
 func (notAwaited) Unwrap() error { return context.DeadlineExceeded }
 
-// provesNoQuorum reports whether the nodes show that no etcd serves. Members that are slow, or were not reached, may serve.
+// provesNoQuorum reports whether the nodes show that no etcd serves the cluster's data. Members that are slow, or were not
+// reached, may serve.
 func provesNoQuorum(in topology.Input) bool {
 	plane, err := topology.New(in, topology.Choice{})
 	if err != nil {
@@ -188,6 +190,10 @@ func provesNoQuorum(in topology.Input) bool {
 	}
 	mayServe := 0
 	for _, n := range plane.Nodes {
+		beganEmpty := n.State == topology.Emptied && n.Report.Health.Began != nil
+		if beganEmpty && plane.Verdict.Voters > 2 { // a shorter list may only be that of the first members' manifests
+			continue
+		}
 		if n.Report != nil && n.Report.Health.Serves {
 			return false
 		}

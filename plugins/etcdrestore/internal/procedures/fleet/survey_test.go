@@ -54,6 +54,11 @@ func TestSurveyWithoutQuorum(t *testing.T) {
 		"cp1 leaderless, cp2 stopped, cp3 off": time.Second,
 		"cp1 leaderless, cp2 cp3 off":          apiTimeout, // they may only be cut off from here
 		"cp1 cp2 hangs, cp3 stopped":           apiTimeout, // they may only be slow
+		"cp1 anew, cp2 cp3 empty":              time.Second,
+		"cp1 anew, cp2 cp3 off":                apiTimeout,
+		"cp1 anew, cp2 cp3 not asked":          apiTimeout,
+		"cp1 anew":                             apiTimeout,
+		"cp1 cp2 cp3 emptied":                  apiTimeout,
 		"cp3 stopped":                          apiTimeout,
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -61,6 +66,9 @@ func TestSurveyWithoutQuorum(t *testing.T) {
 			begun := time.Now()
 			plane, err := f.Survey(t.Context(), fleet.SurveyRequest{})
 			kit.Must(t, err)
+			if got := plane.Time.Sub(begun); got != time.Second {
+				t.Errorf("%s: the time of the survey is %s after its start, and not that of the answers", situation, got)
+			}
 			if took := time.Since(begun); took != want || plane.KubernetesErr == "" {
 				t.Errorf("%s: after %s, want %s: %q", situation, took, want, plane.KubernetesErr)
 			}
