@@ -117,10 +117,14 @@ const openingRate = 256 << 20
 // that is not running refuses immediately. A peer that is running this check itself does not answer, which
 // costs 7 s (etcd's Config.ReqTimeout; initialCheck in server/etcdserver/corrupt.go). So three members that
 // start simultaneously take 14 s each. If they start one after the other, each takes one or two seconds.
+// A member without that check does not wait.
 func (m *machine) awaitTurn(ctx context.Context) error {
 	before := m.earlierMembers()
 	if in, err := m.NewEtcd().Enabled(); err != nil || in || len(before) == 0 {
 		return err
+	}
+	if !m.MayCheckPeers() {
+		return nil
 	}
 	client, err := m.newClient()
 	if err != nil {

@@ -20,6 +20,16 @@ func (m *machine) released() bool {
 	return err == nil && received
 }
 
+// dropReleased removes the leases of the controllers if journal.Release has arrived since the last call. In a quick restore,
+// it arrives after the controllers have started. It must only be called after the commit point.
+func (m *machine) dropReleased(ctx context.Context) {
+	if m.leasesDropped || !m.released() {
+		return
+	}
+	m.leasesDropped = true
+	m.dropLeases(ctx, true)
+}
+
 // dropLeases removes entries of the snapshot whose expiry the new control plane would wait for. It must only be called
 // after the commit point. It ignores errors, because the entries also expire. controllers selects the leases of the
 // controllers, too.

@@ -6,6 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
@@ -45,5 +46,21 @@ func TestDropLeases(t *testing.T) {
 		if diff := cmp.Diff(step.want, got); diff != "" {
 			t.Errorf("released: %v\n%s", step.released, diff)
 		}
+	}
+}
+
+// A signal that arrives after the controllers have started still counts.
+func TestLateRelease(t *testing.T) {
+	t.Parallel()
+	g := inTurn(newStoppedCluster(t))[0]
+	g.Server = "" // TestDropLeases covers the requests
+	g.dropReleased(t.Context())
+	if g.leasesDropped {
+		t.Error("the leases were dropped without the signal")
+	}
+	kit.Must(t, journal.Tell(g.folder.Path, g.Run.Name, journal.Release))
+	g.dropReleased(t.Context())
+	if !g.leasesDropped {
+		t.Error("the signal was ignored")
 	}
 }

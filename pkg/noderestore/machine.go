@@ -61,6 +61,8 @@ type machine struct {
 
 	meetingPlace func() (address string, files rendezvous.Files, err error) // returns the address where this node's etcd listens for peers, and its certificates
 
+	leasesDropped bool // this process has acted on journal.Release
+
 	helpers map[string]string // values of helper pods in etcd, by key
 
 	publishedURLs map[string]string // client URLs that the other members have published in etcd

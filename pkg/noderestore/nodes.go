@@ -33,6 +33,7 @@ func (m *machine) reviveNodes(ctx context.Context) error {
 	if err := m.registerNodes(ctx); err != nil {
 		return err
 	}
+	m.dropReleased(ctx)
 	return m.WakeKubelet(ctx)
 }
 

@@ -84,13 +84,11 @@ func (m *machine) startClients(ctx context.Context) error {
 		return err
 	}
 	var dropping sync.WaitGroup
-	released := m.released()
-	dropping.Go(func() { m.dropLeases(ctx, released) }) // while the API server starts
+	m.leasesDropped = m.released()
+	dropping.Go(func() { m.dropLeases(ctx, m.leasesDropped) }) // while the API server starts
 	err := m.StartClients(ctx)
 	dropping.Wait()
-	if !released && m.released() { // the signal has arrived in the meantime
-		m.dropLeases(ctx, true)
-	}
+	m.dropReleased(ctx)
 	return err
 }
 

@@ -22,6 +22,7 @@ func (m *machine) takeOut(ctx context.Context) error {
 // halt stops the pods and waits until they have stopped.
 func (m *machine) halt(ctx context.Context) error {
 	go m.preload(ctx)
+	m.KillStrandedAPIServer(ctx)
 	return m.Halt(ctx)
 }
 

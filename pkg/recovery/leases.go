@@ -30,7 +30,7 @@ func (p *Plan) leaseRelease(ctx context.Context, o *Options) leaseRelease {
 	case len(p.Decision.Old) == 0 && len(p.clientHosts()) == 0:
 		// No member has data, so a host that has joined after the snapshot would be unknown. Its controllers cannot have
 		// renewed their leases since the survey, because the old cluster has no quorum.
-		r.notBefore = time.Now().Add(leaseDuration)
+		r.notBefore = surveyEnd(o.Plane).Add(leaseDuration)
 	default:
 		return leaseRelease{}
 	}
@@ -38,6 +38,16 @@ func (p *Plan) leaseRelease(ctx context.Context, o *Options) leaseRelease {
 		return leaseRelease{}
 	}
 	return r
+}
+
+// surveyEnd returns a time at which all nodes had answered the survey. It has a reading of the monotonic clock.
+func surveyEnd(plane *topology.ControlPlane) time.Time {
+	now := time.Now()
+	if plane.Time.IsZero() {
+		return now
+	}
+	age := now.Sub(plane.Time) - time.Second // Time is truncated to seconds
+	return now.Add(-max(age, 0))
 }
 
 // stopsKnownControllers reports whether the plan stops the controller manager and the scheduler on every host in the survey

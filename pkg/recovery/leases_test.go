@@ -99,21 +99,26 @@ func TestReleaseAwaitsUnknownHosts(t *testing.T) {
 	s := newScene(t)
 	s.Decision.Old = nil
 	o := s.options(t)
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld("cp1", "cp2", "cp3")
-		var early bool
-		o.Hooks = hookFunc(func(when string) {
-			if when == "before-stop" {
-				time.Sleep(14*time.Second - 2*took)
-				early = w.node("cp1").words[string(journal.Release)]
+	for _, age := range []time.Duration{0, 10 * time.Second} { // of the survey
+		synctest.Test(t, func(t *testing.T) {
+			if age > 0 {
+				s.plane.Time = time.Now().Add(-age - time.Second)
+			}
+			w := newWorld("cp1", "cp2", "cp3")
+			var early bool
+			o.Hooks = hookFunc(func(when string) {
+				if when == "before-stop" {
+					time.Sleep(14*time.Second - 2*took - age)
+					early = w.node("cp1").words[string(journal.Release)]
+				}
+			})
+			_, err := recovery.Restore(t.Context(), s.Plan, w.byName(), o)
+			kit.Must(t, err)
+			if late := w.node("cp1").words[string(journal.Release)]; early || !late {
+				t.Errorf("released before the leases have expired: %t; afterwards: %t", early, late)
 			}
 		})
-		_, err := recovery.Restore(t.Context(), s.Plan, w.byName(), o)
-		kit.Must(t, err)
-		if late := w.node("cp1").words[string(journal.Release)]; early || !late {
-			t.Errorf("released before the leases have expired: %t; afterwards: %t", early, late)
-		}
-	})
+	}
 }
 
 // hookFunc is a function that runs for each hook.

@@ -1,0 +1,58 @@
+package noderun
+
+import (
+	"context"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
+	"github.com/etcd-restore/etcd-restore/pkg/node"
+	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
+)
+
+const (
+	// usualGrace is the longest default of --grace-period. A longer period is the user's choice, and always applies.
+	usualGrace = 2 * time.Second
+	// emptiedTimeout limits the question whether etcd is empty, which only saves time.
+	emptiedTimeout = 500 * time.Millisecond
+)
+
+// KillStrandedAPIServer ends the disabled pod of an API server without a grace period, if it has no etcd with the cluster's
+// data. It has no requests to finish, but would use all of that period. Errors are ignored, because Halt must follow.
+func (m *Machine) KillStrandedAPIServer(ctx context.Context) {
+	isPod := m.Part.Runs(components.APIServer) && !m.Part.manifest(components.APIServer).isUnit()
+	if !isPod || m.Grace > usualGrace {
+		return
+	}
+	server := m.Part.Pod(components.APIServer)
+	if enabled, err := m.Old.Where(server); err != nil || enabled {
+		return
+	}
+	if !m.isStranded(ctx) {
+		return
+	}
+	alive, _ := m.Old.Alive(ctx, server)
+	for _, pod := range alive {
+		_ = m.Old.Runtime.Stop(ctx, pod, 0)
+	}
+}
+
+// isStranded reports whether neither etcd nor the API server served when the run began, or etcd has begun an empty cluster.
+func (m *Machine) isStranded(ctx context.Context) bool {
+	if !m.Part.Served.Etcd {
+		return !m.Part.Served.API
+	}
+	server, err := m.Part.Manifest(m.Run, components.APIServer)
+	if err != nil || len(m.Etcd.Endpoints) != 1 {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, emptiedTimeout)
+	defer cancel()
+	client, endpoint, err := m.DialEtcd(ctx)
+	if err != nil {
+		return false
+	}
+	defer client.Close()
+	manifests := node.Manifests{Folder: &staticpod.Folder{Files: []staticpod.File{server}}}
+	_, anew, err := manifests.Emptied(ctx, client, endpoint)
+	return err == nil && anew
+}
