@@ -3,8 +3,12 @@ package main
 import (
 	"context"
 	"fmt"
+	"os"
 	"strings"
 	"time"
+
+	"golang.org/x/sync/errgroup"
+	"k8s.io/client-go/rest"
 
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
 	"github.com/etcd-restore/etcd-restore/test/e2e/probe"
@@ -19,64 +23,102 @@ const (
 // cluster is the cluster for all rounds.
 type cluster struct {
 	t        etcdtest.T
+	lab      *lab.Lab
 	nodes    []*lab.Node
 	node     *lab.Node          // the first node
 	ready    []*probe.Readiness // of the API server of each node
 	work     *lab.Workstation
-	objects  *probe.Objects // through the load balancer
-	image    string         // for pods that do nothing
-	logs     string         // directory; "" for no logs
-	balancer string         // its address
-	filled   int64          // bytes that fill has written
+	objects  *probe.Objects   // through the load balancer
+	direct   []*probe.Objects // through the API server of each node
+	image    string           // for pods that do nothing
+	logs     string           // directory; "" for no logs
+	balancer string           // its address
 
-	row   string // name of the current row
-	parts []part // of the current round
+	logName string // of the current repair
+	parts   []part // of the current repair
 }
 
-func setUp(t etcdtest.T, nodes int, programs map[string]string) *cluster {
-	l := lab.Up(t, lab.Options{Nodes: nodes, Quota: 8 << 30, Programs: programs})
-	c := &cluster{t: t, nodes: l.Nodes(), node: l.Node(1), balancer: l.Address(t, 1), work: l.Workstation(t, programs)}
+func setUp(t etcdtest.T, nodes int, plugin, logs string) *cluster {
+	programs := map[string]string{pluginName: plugin}
+	l := lab.Up(t, lab.Options{Nodes: nodes, Systemd: true, Quota: 8 << 30, Programs: programs})
+	c := &cluster{
+		t: t, lab: l, nodes: l.Nodes(), node: l.Node(1), balancer: l.Address(t, 1), work: l.Workstation(t, programs),
+		logs: logs, logName: "setup",
+	}
 	for _, n := range c.nodes {
-		config, err := probe.Config(l.Kubeconfig(), n.Address(t))
-		var ready *probe.Readiness
-		if err == nil {
-			ready, err = probe.Watch(t.Context(), config)
-		}
-		if err != nil {
-			t.Fatalf("%v", err)
-		}
+		ready, err := probe.Watch(t.Context(), c.config(n.Address(t)))
+		c.must(err)
 		t.Cleanup(ready.Close)
 		c.ready = append(c.ready, ready)
-		n.Write(t, "/opt/bin/"+runbookName, []byte(runbook), 0o755)
 	}
-	c.settle()
-	config, err := probe.Config(l.Kubeconfig(), c.balancer)
-	if err == nil {
-		c.objects, err = probe.NewObjects(t.Context(), config, "downtime")
+	c.installScript()
+	_, err := os.Stat(c.initialSnapshot())
+	reused := err == nil
+	if reused {
+		c.heal()
 	}
-	if err != nil {
-		t.Fatalf("%v", err)
+	c.objects = c.connect(c.balancer)
+	for _, n := range c.nodes {
+		c.direct = append(c.direct, c.connect(n.Address(t)))
+	}
+	if !reused {
+		c.takeSnapshot(c.initialSnapshot())
 	}
 	c.image = c.node.Image(t, "pause")
-	c.work.Must(t, append([]string{pluginName, "status"}, c.work.SSH()...)...) // the program stays on the nodes
+	c.inspect("status") // the program stays on the nodes
+	t.Logf("the cluster is ready")
 	return c
 }
 
-// settle waits until the API servers have been ready for a while.
-func (c *cluster) settle() { c.awaitReady(8 * time.Second) }
+func (c *cluster) must(err error) {
+	if err != nil {
+		c.t.Fatalf("%v", err)
+	}
+}
+
+func (c *cluster) config(address string) *rest.Config {
+	config, err := probe.Config(c.lab.Kubeconfig(), address)
+	c.must(err)
+	return config
+}
+
+func (c *cluster) connect(address string) (objects *probe.Objects) {
+	c.await(func(ctx context.Context) (err error) {
+		objects, err = probe.NewObjects(ctx, c.config(address), "downtime")
+		return err
+	})
+	return objects
+}
+
+// onEach runs a script on nodes simultaneously. It must succeed.
+func (c *cluster) onEach(nodes []*lab.Node, script string) {
+	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
+	defer cancel()
+	var all errgroup.Group
+	for _, n := range nodes {
+		all.Go(func() error {
+			return etcdtest.Run(ctx, c.t.Logf, func(t etcdtest.T) { n.Shell(t, script) })
+		})
+	}
+	c.must(all.Wait())
+}
 
 // patience limits each wait for the cluster.
-const patience = 5 * time.Minute
+const patience = 2 * time.Minute
 
-// awaitReady waits until all API servers have been ready for the time steady.
-func (c *cluster) awaitReady(steady time.Duration) {
-	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
+// settle waits until all API servers are ready.
+func (c *cluster) settle() { c.must(c.waitReady(patience)) }
+
+// waitReady waits until all API servers have been ready for as long as the load balancer needs to notice it.
+func (c *cluster) waitReady(timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(c.t.Context(), timeout)
 	defer cancel()
 	for _, ready := range c.ready {
-		if err := ready.WaitReady(ctx, steady); err != nil {
-			c.t.Fatalf("%v", err)
+		if err := ready.WaitReady(ctx, 1500*time.Millisecond); err != nil {
+			return err
 		}
 	}
+	return nil
 }
 
 // awaitUnready waits until the API server of a node is not ready.
@@ -101,16 +143,6 @@ func (c *cluster) await(ask func(context.Context) error) {
 	}
 }
 
-// takeSnapshot saves a snapshot, and copies it to all nodes and the workstation, without a network.
-func (c *cluster) takeSnapshot() {
-	c.node.Must(c.t, "rm", "-f", snapshot)
-	c.node.Snapshot(c.t, snapshot)
-	c.work.Copy(c.t, c.node, snapshot, "snap.db")
-	for _, n := range c.nodes[1:] {
-		c.node.CopyTo(c.t, snapshot, n.Disk(snapshot))
-	}
-}
-
 // dataDir returns the current data directory of a node's etcd.
 func (c *cluster) dataDir(n *lab.Node) string {
 	lines := strings.Split(n.Manifests(c.t)["etcd.yaml"], "\n")
@@ -121,18 +153,4 @@ func (c *cluster) dataDir(n *lab.Node) string {
 	}
 	c.t.Fatalf("no data directory in etcd's manifest")
 	return ""
-}
-
-// clean deletes the data of earlier rounds, which would fill the disk. It keeps the barriers.
-func (c *cluster) clean() {
-	for _, n := range c.nodes {
-		n.Shell(c.t, `for dir in /var/lib/etcd /var/lib/etcd-* /var/lib/etcd.*; do
-			[[ ! -f $dir/member/snap/db || $dir == "$1" ]] || rm -rf "$dir"
-		done`, c.dataDir(n))
-	}
-}
-
-// size returns the size of the snapshot in bytes.
-func (c *cluster) size() string {
-	return strings.TrimSpace(c.node.Must(c.t, "stat", "-c", "%s", snapshot))
 }

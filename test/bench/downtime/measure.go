@@ -3,125 +3,106 @@ package main
 import (
 	"context"
 	"fmt"
-	"os"
-	"slices"
-	"strconv"
 	"strings"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/test/bench/timeline"
 	"github.com/etcd-restore/etcd-restore/test/e2e/probe"
 )
 
-// measurement contains the times of one round.
+// measurement contains the times of one repair. They count from its first command.
 type measurement struct {
-	parts      []part        // in their order, up to the running pod
-	whole      time.Duration // from the first command until the last part has ended
-	none, some time.Duration // no API server was ready; at least one was not ready. Both begin with the first command at the earliest
+	parts      []part        // in their order
+	whole      time.Duration // until the client has succeeded; without a client, until the last command has ended
+	api        time.Duration // until the client has read the cluster's data
+	none, some time.Duration // no API server was ready; at least one was not ready
 	tail       time.Duration // from the moment at which all API servers were ready until the last command had ended
 }
 
-// part is a command, a step by hand, or the wait for the pod.
+// part is a command.
 type part struct {
-	name string
-	took time.Duration
-}
-
-// part measures do as a part of the current round.
-func (c *cluster) part(name string, do func()) {
-	began := time.Now()
-	do()
-	c.parts = append(c.parts, part{name, time.Since(began)})
+	name   string
+	took   time.Duration
+	output string // with times
 }
 
 // measure causes the state of a row, and measures its repair.
-func (c *cluster) measure(r row) (m measurement) {
-	c.row, c.parts = r.name(), nil
-	c.prepare(r.state)
-	load := loadAverage()
+func (c *cluster) measure(r row) measurement {
+	before := c.prepare(r.state)
+	c.parts = nil
+	if r.readOnly {
+		r.repair(c)
+		if r.end != nil {
+			r.end(c)
+		}
+		c.settle()
+		return measurement{parts: c.parts, whole: c.parts[0].took}
+	}
 	began := time.Now()
-	r.repair(c)
-	ended := time.Now()
-	if !r.noPod {
-		c.part("pod", c.runPod)
-	}
-	m.parts, m.whole = c.parts, time.Since(began)
-	if r.end != nil {
-		r.end(c)
-	}
-	c.settle() // later interruptions count, too
-	for _, gap := range probe.Gaps(began, c.ready...) {
-		c.log(fmt.Sprintf("no API server was ready from second %.1f on for %.1f s", gap.From.Sub(began).Seconds(), gap.Length.Seconds()))
-	}
+	c.log("the repair begins at " + began.UTC().Format(time.RFC3339Nano))
+	seen, ended := c.repairWithClient(r, before.marker)
+	m := measurement{parts: c.parts, whole: seen.back.Sub(began), api: seen.api.Sub(began)}
+	c.settle()
+	m.none, m.some = probe.Outage(began, c.ready...)
+	m.tail = ended.Sub(probe.AllReady(began, c.ready...))
 	for i, ready := range c.ready {
 		for _, gap := range probe.Gaps(began, ready) {
 			c.log(fmt.Sprintf("%s was not ready from second %.1f on for %.1f s", c.nodes[i].Name, gap.From.Sub(began).Seconds(), gap.Length.Seconds()))
 		}
 	}
-	if !r.noPod {
-		m.none, m.some = probe.Outage(began, c.ready...)
-		m.tail = ended.Sub(probe.AllReady(began, c.ready...))
-	}
-	c.t.Logf("%-18s %5.1f s (%s); API servers: %.1f s none, %.1f s not all, %.1f s ready before the end; load before: %s",
-		c.row, m.whole.Seconds(), describe(m.parts), m.none.Seconds(), m.some.Seconds(), m.tail.Seconds(), load)
-	if len(c.nodes) > 1 && slices.ContainsFunc(m.parts, func(p part) bool { return p.name == "run" || p.name == "recover" && !r.rejoins }) {
-		c.logReport()
-	}
+	c.log(m.String())
+	c.keepJournals()
+	c.verify(r.state, before)
+	c.await(func(ctx context.Context) error { return c.objects.ClearDeployment(ctx, before.marker) })
 	return m
 }
 
-// loadAverage returns the load of this machine during the last minute, which includes the cluster.
-func loadAverage() string {
-	text, err := os.ReadFile("/proc/loadavg")
-	if err != nil {
-		return "unknown"
+// repairWithClient returns what the client has seen, and when the last command has ended. After a disaster, the client runs
+// all the time. In a healthy cluster it starts after the commands, because it would succeed before the restore.
+func (c *cluster) repairWithClient(r row, marker string) (seen service, ended time.Time) {
+	ctx, cancel := context.WithCancel(c.t.Context())
+	defer cancel()
+	client := c.startPod
+	if r.rejoins {
+		client = c.readFromMember
 	}
-	load, _, _ := strings.Cut(string(text), " ")
-	return load
+	result := make(chan service, 1)
+	run := func() { result <- client(ctx, marker) }
+	if r.cause != nil {
+		go run()
+	}
+	r.repair(c)
+	ended = time.Now()
+	timeout := time.AfterFunc(patience, cancel)
+	defer timeout.Stop()
+	if r.cause == nil {
+		run()
+	}
+	seen = <-result
+	c.must(seen.err)
+	return seen, ended
 }
 
-// prepare brings the healthy cluster into a state.
-func (c *cluster) prepare(s state) {
-	c.clean()
-	c.noteDataDir()
-	if s.bytes > c.filled {
-		c.fill(s.bytes - c.filled)
-		c.filled = s.bytes
-		c.settle()
+// command measures a command on the workstation as a part of the current repair.
+func (c *cluster) command(name string, args []string) {
+	r := c.work.Run(c.t, timeline.Command(args...)...)
+	c.log("$ " + strings.Join(args, " ") + "\n" + r.Stdout + r.Stderr)
+	if r.Code != 0 {
+		c.t.Fatalf("%s ended with %d:\n%s%s", name, r.Code, r.Stdout, r.Stderr)
 	}
-	if !s.noPod || s.restore {
-		c.restartKubelets()
-	}
-	if s.restore {
-		c.takeSnapshot()
-		c.node.Must(c.t, "sync")
-		c.t.Logf("the snapshot has %s bytes", c.size())
-	}
-	if s.cause != nil {
-		s.cause(c)
-	}
+	c.parts = append(c.parts, part{name: name, took: r.Took, output: r.Stdout})
 }
 
-// restartKubelets gives each round the same start. A kubelet doubles the pause before it watches its pods again with each
-// failure, and remembers the failures of the previous round for two minutes.
-func (c *cluster) restartKubelets() {
-	for _, n := range c.nodes {
-		n.RestartKubelet(c.t)
+func (m measurement) String() string {
+	var details []string
+	if m.api > 0 {
+		details = append(details, fmt.Sprintf("API@%.1f", m.api.Seconds()))
 	}
-	time.Sleep(5 * time.Second) // until they have listed their objects
-}
-
-// runPod creates a Deployment as soon as that is possible, and waits until its pod runs.
-func (c *cluster) runPod() {
-	name := "new-" + strconv.FormatInt(time.Now().Unix(), 10)
-	c.await(func(ctx context.Context) error { return c.objects.Deploy(ctx, name, c.image, 1) })
-	c.await(func(ctx context.Context) error { return c.objects.Reconciled(ctx, name, 1) })
-	_ = c.objects.ClearDeployment(c.t.Context(), name) // its pod does nothing
-}
-
-func describe(parts []part) string {
-	var words []string
-	for _, p := range parts {
-		words = append(words, fmt.Sprintf("%s %.1f", p.name, p.took.Seconds()))
+	for _, p := range m.parts {
+		details = append(details, fmt.Sprintf("%s: %s exit@%.1f", p.name, timeline.Phases(p.output), p.took.Seconds()))
+		if estimate := timeline.Estimate(p.output); estimate != "" {
+			details = append(details, "estimate: "+estimate)
+		}
 	}
-	return strings.Join(words, ", ")
+	return fmt.Sprintf("%.1f s (%s)", m.whole.Seconds(), strings.Join(details, "; "))
 }

@@ -3,11 +3,11 @@ package main
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/test/bench/slowlink"
+	"github.com/etcd-restore/etcd-restore/test/bench/timeline"
 )
 
 func overSSH(commands ...string) func(*cluster) {
@@ -37,41 +37,16 @@ func throughPods(commands ...string) func(*cluster) {
 }
 
 func restoreOnNode(c *cluster) {
-	c.part("run", func() { c.node.Must(c.t, pluginName, "node", "run", snapshot, "--yes") })
+	began := time.Now()
+	output := c.node.Must(c.t, timeline.Command(pluginName, "node", "run", snapshot, "--yes")...)
+	c.parts = append(c.parts, part{name: "run", took: time.Since(began), output: output})
+	c.log(output)
 }
-
-// withTimes runs its arguments, and prints the seconds since their start before each line of their output.
-const withTimes = `set -o pipefail; begun=${EPOCHREALTIME/./}; "$@" 2>&1 | while IFS= read -r line; do
-	ms=$(( (${EPOCHREALTIME/./} - begun) / 1000 )); printf '%3d.%03d %s\n' $((ms / 1000)) $((ms % 1000)) "$line"
-done`
 
 // plugin runs commands of the plugin on the workstation, one after the other.
 func (c *cluster) plugin(commands, flags []string) {
 	for _, command := range commands {
 		args := append(strings.Fields(command+" --progress plain"), flags...) // the log has the time of each step
-		c.part(args[0], func() {
-			r := c.work.Must(c.t, append([]string{"bash", "-c", withTimes, "bash", pluginName}, args...)...)
-			c.log("$ " + command + "\n" + r.Stdout)
-		})
+		c.command(args[0], append([]string{pluginName}, args...))
 	}
-}
-
-// logReport adds the report of the last restore to the log.
-func (c *cluster) logReport() {
-	if c.logs != "" {
-		c.log(c.work.Must(c.t, append([]string{pluginName, "report", "--no-check"}, c.work.SSH()...)...).Stdout)
-	}
-}
-
-// log appends a text to the log of the current row.
-func (c *cluster) log(text string) {
-	if c.logs == "" {
-		return
-	}
-	f, err := os.OpenFile(filepath.Join(c.logs, strings.ReplaceAll(c.row, "/", "-")+".log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
-	if err != nil {
-		c.t.Fatalf("%v", err)
-	}
-	defer f.Close()
-	fmt.Fprintln(f, text)
 }

@@ -1,9 +1,9 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"time"
 )
@@ -12,6 +12,16 @@ import (
 type results struct {
 	names  []string // of the rows, in their order
 	rounds map[string][]measurement
+	failed []string // the row of each failed round
+}
+
+func (r *results) failures(name string) (count int) {
+	for _, failed := range r.failed {
+		if failed == name {
+			count++
+		}
+	}
+	return count
 }
 
 func (r *results) add(name string, m measurement) {
@@ -28,18 +38,41 @@ func (r *results) add(name string, m measurement) {
 type figure func(measurement) time.Duration
 
 func whole(m measurement) time.Duration    { return m.whole }
+func api(m measurement) time.Duration      { return m.api }
 func none(m measurement) time.Duration     { return m.none }
 func some(m measurement) time.Duration     { return m.some }
 func tail(m measurement) time.Duration     { return m.tail }
 func lastPart(m measurement) time.Duration { return m.parts[len(m.parts)-1].took }
 
-// median returns the round of a row that has the median of a figure. Of two, it returns the slower one.
-func (r *results) median(name string, of figure) measurement {
-	sorted := slices.SortedFunc(slices.Values(r.rounds[name]), func(a, b measurement) int { return cmp.Compare(of(a), of(b)) })
-	return sorted[len(sorted)/2]
+// sorted returns a figure of all rounds of a row, in seconds.
+func (r *results) sorted(name string, of figure) (all []float64) {
+	for _, m := range r.rounds[name] {
+		all = append(all, of(m).Seconds())
+	}
+	slices.Sort(all)
+	return all
 }
 
-func (r *results) seconds(name string, of figure) float64 { return of(r.median(name, of)).Seconds() }
+// seconds returns the median of a figure.
+func (r *results) seconds(name string, of figure) float64 {
+	all := r.sorted(name, of)
+	return (all[(len(all)-1)/2] + all[len(all)/2]) / 2
+}
+
+// printMedians prints a table with all rows.
+func (r *results) printMedians() {
+	fmt.Print("\n| row | rounds | seconds | ratio to the script | until the API serves | no API server ready | not all ready |\n|---|---|---|---|---|---|---|\n")
+	for _, name := range r.names {
+		all := r.sorted(name, whole)
+		median := r.seconds(name, whole)
+		ratio := ""
+		if against := path.Dir(name) + "/script"; r.rounds[against] != nil {
+			ratio = fmt.Sprintf("%.2f", median/r.seconds(against, whole))
+		}
+		fmt.Printf("| %s | %d | %.1f (%.1f–%.1f) | %s | %.1f | %.1f | %.1f |\n",
+			name, len(all), median, all[0], all[len(all)-1], ratio, r.seconds(name, api), r.seconds(name, none), r.seconds(name, some))
+	}
+}
 
 // goal is a limit for a figure in seconds, or for its ratio to the same figure of another row.
 type goal struct {
@@ -53,8 +86,8 @@ type goal struct {
 func goals(nodes int) []goal {
 	if nodes == 1 {
 		return []goal{
-			{"no API server is ready", "healthy/node", "healthy/hand", none, 0.4},
-			{"no API server is ready", "large/node", "large/hand", none, 0.4},
+			{"no API server is ready", "healthy/node", "healthy/script", none, 0.4},
+			{"no API server is ready", "large/node", "large/script", none, 0.4},
 			{"no API server is ready", "large/node", "healthy/node", none, 1.2},
 		}
 	}
@@ -67,9 +100,11 @@ func goals(nodes int) []goal {
 		{"status", "status-off/pods", "", lastPart, 6},
 		{"status", "status-gone/pods", "", lastPart, 6},
 		{"until the pod runs", "quorum/ssh", "", whole, 45},
-		{"until the pod runs", "quorum/ssh", "quorum/hand", whole, 0.6},
-		{"until the pod runs", "data/ssh", "data/hand", whole, 0.7},
-		{"until the pod runs", "member/ssh", "member/hand", whole, 1.2},
+		{"until the pod runs", "quorum/ssh", "quorum/script", whole, 0.85},
+		{"until the pod runs", "data/ssh", "data/script", whole, 0.85},
+		{"until the pod runs", "quorum-500/ssh", "quorum-500/script", whole, 0.9},
+		{"until the pod runs", "data-500/ssh", "data-500/script", whole, 0.9},
+		{"until the member serves", "member/ssh", "member/script", whole, 1.2},
 		{"until the pod runs", "quorum-500/link", "quorum-500/ssh", whole, 1.2},
 		{"status", "status-hangs/pods", "status-hangs/ssh", lastPart, 2},
 		{"run continues after all API servers are ready", "quorum/ssh", "", tail, 5},
@@ -77,26 +112,25 @@ func goals(nodes int) []goal {
 		{"run continues after all API servers are ready", "healthy/pods", "", tail, 5},
 		{"run continues after all API servers are ready", "data/ssh", "", tail, 5},
 		{"run continues after all API servers are ready", "large/ssh", "", tail, 5},
-		{"no API server is ready", "healthy/ssh", "healthy/hand", none, 0.3},
-		{"no API server is ready", "large/ssh", "large/hand", none, 0.3},
+		{"no API server is ready", "healthy/ssh", "healthy/script", none, 0.3},
+		{"no API server is ready", "large/ssh", "large/script", none, 0.3},
 		{"no API server is ready", "large/ssh", "healthy/ssh", none, 1.2},
-		{"not all API servers are ready", "healthy/ssh", "healthy/hand", some, 0.3},
-		{"not all API servers are ready", "large/ssh", "large/hand", some, 0.25},
+		{"not all API servers are ready", "healthy/ssh", "healthy/script", some, 0.3},
+		{"not all API servers are ready", "large/ssh", "large/script", some, 0.25},
 	}
 }
 
-// print prints the medians, and the goals for which there are measurements. It returns an error if one is missed, or if
-// nothing was measured.
+// print prints the medians, and the goals for which there are measurements. It returns an error if one is missed, if a
+// round has failed, or if nothing was measured.
 func (r *results) print(nodes int) error {
 	if len(r.names) == 0 {
 		return errors.New("no row was measured")
 	}
 	var missed []error
-	fmt.Print("\n| row | seconds | parts | no API server ready | not all ready |\n|---|---|---|---|---|\n")
-	for _, name := range r.names {
-		m := r.median(name, whole)
-		fmt.Printf("| %s | %.1f | %s | %.1f | %.1f |\n", name, m.whole.Seconds(), describe(m.parts), r.seconds(name, none), r.seconds(name, some))
+	for _, name := range r.failed {
+		missed = append(missed, fmt.Errorf("a round of %s has failed", name))
 	}
+	r.printMedians()
 	fmt.Print("\n| goal | row | against | measured | limit | reached |\n|---|---|---|---|---|---|\n")
 	for _, g := range goals(nodes) {
 		if r.rounds[g.row] == nil || g.against != "" && r.rounds[g.against] == nil {

@@ -11,7 +11,7 @@ func TestMissedGoalFails(t *testing.T) {
 	}
 	for took, missed := range map[time.Duration]bool{39 * time.Second: false, 41 * time.Second: true} {
 		var r results
-		r.add("healthy/hand", measurement{none: 100 * time.Second})
+		r.add("healthy/script", measurement{none: 100 * time.Second})
 		r.add("healthy/node", measurement{none: took})
 		if err := r.print(1); (err != nil) != missed {
 			t.Errorf("%v against 100 s: %v", took, err)

@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/test/bench/timeline"
 	"github.com/etcd-restore/etcd-restore/test/e2e/large"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 )
@@ -21,6 +22,7 @@ const snapshotx = "etcdctl-snapshot-x"
 func main() {
 	workers := flag.Int("workers", 500, "number of workers, each with 30 pods")
 	bin := flag.String("bin", "bin", "`DIR` with both programs")
+	phases := flag.Bool("phases", false, "measure only run, and print the time of each step")
 	only := regexp.MustCompile("")
 	flag.Func("only", "`REGEXP` for the commands (default: all)", func(text string) (err error) {
 		only, err = regexp.Compile(text)
@@ -31,6 +33,10 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	note := func(format string, args ...any) { fmt.Fprintf(os.Stderr, format+"\n", args...) }
 	err := etcdtest.Run(ctx, note, func(t etcdtest.T) {
+		if *phases {
+			profileRun(t, filepath.Join(*bin, large.Plugin), *workers)
+			return
+		}
 		c := large.Up(t, map[string]string{large.Plugin: filepath.Join(*bin, large.Plugin), snapshotx: filepath.Join(*bin, snapshotx)})
 		c.Work.Must(t, "ln", "-s", etcdtest.Binary(t, etcdtest.V37, "etcd"), "bin/etcd") // for archive drill
 		c.Grow(*workers)
@@ -43,6 +49,22 @@ func main() {
 		note("error: %v", err)
 		os.Exit(1)
 	}
+}
+
+// profileRun prints the output of run with times, and then its phases and its estimate.
+func profileRun(t etcdtest.T, plugin string, workers int) {
+	c := large.Up(t, map[string]string{large.Plugin: plugin})
+	c.Measure("status SSH") // copies the program to the node
+	t.Logf("writing the objects of %d workers", workers)
+	c.Grow(workers)
+	c.Node.Snapshot(t, "/root/s.db")
+	c.Work.Copy(t, c.Node, "/root/s.db", "s.db")
+	c.Change()
+	c.Node.Shell(t, "rm /root/s.db; sync")
+	t.Logf("restoring")
+	args := strings.Fields(c.Expand(large.Plugin + " run s.db --yes --progress plain SSH"))
+	r := c.Work.Must(t, timeline.Command(args...)...)
+	fmt.Printf("%s\nrun: %s exit@%.1f; estimate: %s\n", r.Stdout, timeline.Phases(r.Stdout), r.Took.Seconds(), timeline.Estimate(r.Stdout))
 }
 
 type benchmark struct {
