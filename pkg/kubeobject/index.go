@@ -1,6 +1,7 @@
 package kubeobject
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"iter"
@@ -17,13 +18,13 @@ import (
 )
 
 // Index contains all keys that exist at one revision, sorted by key. It stores the positions of the values,
-// not the values: a few hundred bytes per key. It can be used while the database is open.
+// not the values: 20 to 50 bytes per key. It can be used while the database is open.
 type Index struct {
 	Summary
 	Decoder Decoder
 
 	view  *keyspace.View
-	live  []entry        // sorted by key
+	live  entryList
 	usage []Usage        // entry.resource is an index into it
 	dirs  map[string]int // indexes into usage
 }
@@ -49,23 +50,6 @@ func (e Entry) Dir() (dir, end string) {
 	return dir, strings.TrimSuffix(dir, "/") + "0" // the character after the slash
 }
 
-// entry is an Entry that takes less memory.
-type entry struct {
-	key       string
-	main, sub int64
-	create    int64
-	size      uint32
-	dir       uint32 // length of the dir at the beginning of key
-	resource  uint32
-}
-
-func newEntry(key string, dir, resource int, c keyspace.Change) entry {
-	return entry{
-		key: key, main: c.Rev.Main, sub: c.Rev.Sub, create: c.Create,
-		size: uint32(c.Size), dir: uint32(dir), resource: uint32(resource),
-	}
-}
-
 // Open reads the keys of a keyspace, but no values.
 func Open(ctx context.Context, view *keyspace.View, o Options) (*Index, error) {
 	c, err := count(ctx, view, o, true)
@@ -76,20 +60,19 @@ func Open(ctx context.Context, view *keyspace.View, o Options) (*Index, error) {
 	if o.Decrypter != nil {
 		decoder.Decrypter = o.Decrypter(c.layout)
 	}
-	slices.SortFunc(c.live, func(a, b entry) int { return strings.Compare(a.key, b.key) })
 	return &Index{
 		Summary: *c.summary(), Decoder: decoder,
-		view: view, live: slices.Clip(c.live), usage: c.usage, dirs: c.dirs,
+		view: view, live: c.live.finish(), usage: c.usage, dirs: c.dirs,
 	}, nil
 }
 
 // Len returns the number of keys.
-func (ix *Index) Len() int { return len(ix.live) }
+func (ix *Index) Len() int { return ix.live.length }
 
 // All returns all entries, sorted by key.
 func (ix *Index) All() iter.Seq[Entry] {
 	return func(yield func(Entry) bool) {
-		for _, e := range ix.live {
+		for e := range ix.live.from("") {
 			if !yield(ix.entry(e)) {
 				return
 			}
@@ -99,13 +82,20 @@ func (ix *Index) All() iter.Seq[Entry] {
 
 // Of returns the objects of a resource, sorted by key.
 func (ix *Index) Of(resource schema.GroupResource) iter.Seq[Entry] {
+	return ix.endingWith(resource, nil)
+}
+
+// endingWith returns the objects of a resource whose keys end with suffix, sorted by key.
+func (ix *Index) endingWith(resource schema.GroupResource, suffix []byte) iter.Seq[Entry] {
 	return func(yield func(Entry) bool) {
 		for _, dir := range ix.dirsOf(resource) {
-			for _, e := range ix.live[ix.lower(dir):] {
-				if !strings.HasPrefix(e.key, dir) {
+			prefix := []byte(dir)
+			for e := range ix.live.from(dir) {
+				if !bytes.HasPrefix(e.key, prefix) {
 					break
 				}
-				if ix.usage[e.resource].Resource == resource && !yield(ix.entry(e)) {
+				wanted := bytes.HasSuffix(e.key, suffix) && ix.usage[e.resource].Resource == resource
+				if wanted && !yield(ix.entry(e)) {
 					return
 				}
 			}
@@ -127,35 +117,32 @@ func (ix *Index) dirsOf(resource schema.GroupResource) (dirs []string) {
 	return dirs
 }
 
-// lower returns the index of the first key that is greater than or equal to key.
-func (ix *Index) lower(key string) int {
-	i, _ := slices.BinarySearchFunc(ix.live, key, func(e entry, key string) int { return strings.Compare(e.key, key) })
-	return i
-}
-
-func (ix *Index) entry(e entry) Entry {
+func (ix *Index) entry(e *entry) Entry {
 	u := ix.usage[e.resource]
+	key := string(e.key)
 	return Entry{
-		Path: rest(e.key[e.dir:]).path(u.Resource, u.Foreign),
-		Key:  e.key, Create: e.create, Mod: e.main, Size: int64(e.size),
+		Path: rest(key[e.dir:]).path(u.Resource, u.Foreign),
+		Key:  key, Create: e.create, Mod: e.main, Size: e.size,
 		at: etcdschema.Revision{Main: e.main, Sub: e.sub},
 	}
 }
 
 // Key returns the entry of a key.
 func (ix *Index) Key(key string) (Entry, bool) {
-	i := ix.lower(key)
-	if i == len(ix.live) || ix.live[i].key != key {
-		return Entry{}, false
+	for e := range ix.live.from(key) {
+		if string(e.key) == key {
+			return ix.entry(e), true
+		}
+		break
 	}
-	return ix.entry(ix.live[i]), true
+	return Entry{}, false
 }
 
 // Find returns the objects of a resource with this name. It searches in namespace, or in all namespaces if
 // that is empty. If the resource has no namespaces, namespace is ignored.
 func (ix *Index) Find(resource schema.GroupResource, namespace, name string) (found []Entry) {
 	if namespace == "" {
-		for e := range ix.Of(resource) {
+		for e := range ix.endingWith(resource, []byte(name)) {
 			if e.Name == name {
 				found = append(found, e)
 			}

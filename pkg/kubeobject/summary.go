@@ -94,9 +94,9 @@ type counter struct {
 	dirs         map[string]int   // indexes into usage, by dir
 	places       map[usageKey]int // indexes into usage
 	usage        []Usage
-	foreignCount int     // number of foreign entries in usage
-	keep         bool    // whether to fill live
-	live         []entry // from the last change to the first
+	foreignCount int  // number of foreign entries in usage
+	keep         bool // whether to fill live
+	live         entrySorter
 }
 
 // usageKey identifies an entry in counter.usage.
@@ -134,7 +134,10 @@ func count(ctx context.Context, view *keyspace.View, o Options, keep bool) (*cou
 		i := c.place(dir)
 		c.usage[i].add(change)
 		if c.keep && change.Live {
-			c.live = append(c.live, newEntry(key, len(dir), i, change))
+			c.live.add(entry{
+				key: change.Key, main: change.Rev.Main, sub: change.Rev.Sub, create: change.Create,
+				size: change.Size, dir: len(dir), resource: i,
+			})
 		}
 		return nil
 	})
