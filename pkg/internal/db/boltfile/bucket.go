@@ -67,8 +67,10 @@ func newBucket(p page, e element) (Bucket, error) {
 
 // Get returns the value of key in b. found reports whether the key exists.
 func (f *File) Get(b Bucket, key []byte) (value []byte, found bool, err error) {
+	copier := f.newCopier()
+	defer copier.release()
 	err = f.Guard(func() error {
-		p, err := f.leafOf(b, func(p page) (element, error) { return p.childFor(key) })
+		p, err := f.leafOf(b, copier.read, func(p page) (element, error) { return p.childFor(key) })
 		if err != nil {
 			return err
 		}
@@ -78,7 +80,8 @@ func (f *File) Get(b Bucket, key []byte) (value []byte, found bool, err error) {
 				return err
 			}
 			if c := bytes.Compare(e.key, key); c >= 0 {
-				value, found = e.value, c == 0
+				value = copier.detach(e.value)
+				found = c == 0
 				break
 			}
 		}
@@ -90,7 +93,7 @@ func (f *File) Get(b Bucket, key []byte) (value []byte, found bool, err error) {
 // Last returns the last key of b and its value. Both are nil if b is empty.
 func (f *File) Last(b Bucket) (key, value []byte, err error) {
 	err = f.Guard(func() error {
-		p, err := f.leafOf(b, func(p page) (element, error) { return p.branch(p.count - 1) })
+		p, err := f.leafOf(b, f.m.bytes, func(p page) (element, error) { return p.branch(p.count - 1) })
 		if err != nil || p.count == 0 {
 			return err
 		}
@@ -102,7 +105,7 @@ func (f *File) Last(b Bucket) (key, value []byte, err error) {
 }
 
 // leafOf descends from the root of b to a leaf page. choose selects the child in every branch page.
-func (f *File) leafOf(b Bucket, choose func(branch page) (element, error)) (page, error) {
+func (f *File) leafOf(b Bucket, read readFunc, choose func(branch page) (element, error)) (page, error) {
 	p, err := f.bucketRoot(b)
 	for range maxDepth {
 		if err == nil {
@@ -118,7 +121,7 @@ func (f *File) leafOf(b Bucket, choose func(branch page) (element, error)) (page
 		if err != nil {
 			return page{}, err
 		}
-		p, err = f.page(e.child)
+		p, err = f.readPage(read, e.child)
 		if err != nil {
 			return page{}, err
 		}
@@ -170,13 +173,16 @@ type page struct {
 }
 
 // page returns the page id with its overflow pages.
-func (f *File) page(id uint64) (page, error) {
+func (f *File) page(id uint64) (page, error) { return f.readPage(f.m.bytes, id) }
+
+// readPage is like page, but gets the bytes from read.
+func (f *File) readPage(read readFunc, id uint64) (page, error) {
 	if id < 2 || id >= f.meta.Pages {
 		return page{}, &Damage{Page: id, Text: fmt.Sprintf("outside the database of %d pages", f.meta.Pages)}
 	}
 	size := int64(f.meta.PageSize)
 	off := int64(id) * size
-	head, err := f.m.bytes(off, headerSize)
+	head, err := read(off, headerSize)
 	if err != nil {
 		return page{}, &Damage{Page: id, Text: "the file ends before this page"}
 	}
@@ -188,11 +194,11 @@ func (f *File) page(id uint64) (page, error) {
 	if overflow >= f.meta.Pages-id {
 		return page{}, &Damage{Page: id, Text: fmt.Sprintf("%d overflow pages reach past the end of the database", overflow)}
 	}
-	data, err := f.m.bytes(off, size*int64(overflow+1))
+	data, err := read(off, size*int64(overflow+1))
 	if err != nil {
 		return page{}, &Damage{Page: id, Text: "the file ends inside this page"}
 	}
-	return page{id: id, flags: le.Uint16(head[8:]), count: int(le.Uint16(head[10:])), data: data, unit: f.meta.PageSize}, nil
+	return page{id: id, flags: le.Uint16(data[8:]), count: int(le.Uint16(data[10:])), data: data, unit: f.meta.PageSize}, nil
 }
 
 // inline returns the page that a small bucket has in its value.

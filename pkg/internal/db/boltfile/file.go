@@ -9,6 +9,7 @@ import (
 	"os"
 	"reflect"
 	"runtime/debug"
+	"sync"
 	"sync/atomic"
 )
 
@@ -227,6 +228,8 @@ const (
 
 // mapping provides the bytes of a file, with bounds checks.
 type mapping struct {
+	file    *os.File
+	copiers sync.Pool // of *pageCopier
 	path    string
 	data    []byte
 	touched atomic.Int64                 // bytes returned since the memory was last released

@@ -14,5 +14,5 @@ func newMapping(f *os.File, size int64) (*mapping, error) {
 	if _, err := io.ReadFull(io.NewSectionReader(f, 0, size), data); err != nil {
 		return nil, fmt.Errorf("read %s: %w", f.Name(), err)
 	}
-	return &mapping{data: data, unmap: func() error { return nil }, forget: func() {}}, nil
+	return &mapping{file: f, data: data, unmap: func() error { return nil }, forget: func() {}}, nil
 }

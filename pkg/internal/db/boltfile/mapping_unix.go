@@ -18,6 +18,7 @@ func newMapping(f *os.File, size int64) (*mapping, error) {
 		return nil, fmt.Errorf("map %s: %w", f.Name(), err)
 	}
 	return &mapping{
+		file:   f,
 		path:   f.Name(),
 		data:   data,
 		unmap:  func() error { return unix.Munmap(data) },

@@ -1,0 +1,57 @@
+package boltfile
+
+import "bytes"
+
+// maxCopy is the size in bytes of the largest page, with its overflow pages, that a pageCopier copies.
+const maxCopy = 128 << 10
+
+// readFunc returns n bytes of the file at off, or io.ErrUnexpectedEOF.
+type readFunc func(off, n int64) ([]byte, error)
+
+// pageCopier reads single pages with system calls. For scattered reads, that is cheaper than the mapping, where the kernel
+// maps up to 2 MiB for each page, which must soon be released again.
+type pageCopier struct {
+	f      *File
+	off    int64 // of buffer in the file
+	filled int64 // valid bytes in buffer
+	buffer [maxCopy]byte
+}
+
+// newCopier returns a pageCopier, which the caller must release.
+func (f *File) newCopier() *pageCopier {
+	c, ok := f.m.copiers.Get().(*pageCopier)
+	if !ok {
+		c = new(pageCopier)
+	}
+	c.f = f
+	c.filled = 0
+	return c
+}
+
+func (c *pageCopier) release() { c.f.m.copiers.Put(c) }
+
+// read is a readFunc whose result is valid until the next call. It leaves large pages and all errors to the mapping.
+func (c *pageCopier) read(off, n int64) ([]byte, error) {
+	if off == c.off && n <= c.filled {
+		return c.buffer[:n:n], nil
+	}
+	c.filled = 0
+	size := max(n, int64(c.f.meta.PageSize))
+	if size > maxCopy || off > int64(len(c.f.m.data))-size {
+		return c.f.m.bytes(off, n)
+	}
+	if _, err := c.f.m.file.ReadAt(c.buffer[:size], off); err != nil {
+		return c.f.m.bytes(off, n)
+	}
+	c.off = off
+	c.filled = size
+	return c.buffer[:n:n], nil
+}
+
+// detach returns a part of the last result of read in memory that stays valid until the file is closed.
+func (c *pageCopier) detach(part []byte) []byte {
+	if c.filled == 0 {
+		return part
+	}
+	return bytes.Clone(part)
+}
