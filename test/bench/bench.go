@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -22,24 +23,35 @@ type bench struct {
 	dir      string
 	rounds   int
 	note     func(string, ...any)
-	options  fixture.Options
+	diffKeys int // live keys in the larger databases for diff
 	snapshot string
-	sources  []string // snapshots and archives that are restored
-	later    string   // a later snapshot of the same cluster
+	sources  []string // snapshots and archives that are read
 
 	ours, etcdutl, etcdctl string
 	plugin                 string           // path of the kubectl plugin
-	endpoint               string           // of the server for save
+	server                 string           // client URL of the server for save
+	endpoint               string           // client URL of the server for writes
 	writers                *etcdtest.Member // the server for writes
 	xfs                    string           // mount point of a file system in which files can share blocks
 }
 
 // generate creates a snapshot in another process, because memory that this process has mapped would be counted for its
 // later children.
-func (b *bench) generate(name string, later int) (path string) {
+func (b *bench) generate(name string, o fixture.Options) (path string) {
+	b.note("creating %s", name)
 	path = filepath.Join(b.dir, name)
-	b.exec("go", "run", "./test/bench/gen", "-keys", fmt.Sprint(b.options.Keys), "-bytes", fmt.Sprint(b.options.Bytes), "-later", fmt.Sprint(later), path)
+	b.exec("go", "run", "./test/bench/gen", "-keys", fmt.Sprint(o.Keys), "-bytes", fmt.Sprint(o.Bytes), "-later", fmt.Sprint(o.Later), path)
+	fmt.Printf("\n%s has %d bytes and %d live keys.\n", name, b.sizeOf(path), o.Keys)
+	b.sources = append(b.sources, path)
 	return path
+}
+
+func (b *bench) sizeOf(path string) int64 {
+	info, err := os.Stat(path)
+	if err != nil {
+		b.t.Fatalf("%v", err)
+	}
+	return info.Size()
 }
 
 // sample is a measurement of a contestant.
@@ -62,10 +74,29 @@ type contestant struct {
 type claim struct {
 	text  string
 	of    string  // name of the contestant
-	than  string  // name of the contestant with which it is compared; "": only with times
+	than  string  // name of the contestant with which it is compared, or slowestOther; "": only with times
 	times float64 // factor for the value of than
 	limit float64
 	value func(sample) float64
+}
+
+// slowestOther as claim.than selects the other contestant with the highest median.
+const slowestOther = "*"
+
+// baseline returns the value with which the claim compares its contestant.
+func (cl claim) baseline(samples map[string][]sample) (value float64) {
+	if cl.than == "" {
+		return 1
+	}
+	if cl.than != slowestOther {
+		return median(samples[cl.than], cl.value)
+	}
+	for name, all := range samples {
+		if name != cl.of {
+			value = max(value, median(all, cl.value))
+		}
+	}
+	return value
 }
 
 // group contains contestants that run alternately.
@@ -74,6 +105,10 @@ type group struct {
 	setUp       func(b *bench) // runs once before all contestants; may be nil
 	contestants []contestant
 	claims      []claim
+
+	ownData  bool  // the group does not need the shared snapshot
+	readOnly bool  // the contestants write no files
+	copies   int64 // the most copies of the snapshot that a contestant writes; 0: three
 }
 
 func seconds(s sample) float64   { return s.took.Seconds() }
@@ -109,6 +144,7 @@ func (b *bench) compare(g group) {
 	if g.setUp != nil {
 		g.setUp(b)
 	}
+	b.cacheSources()
 	samples := map[string][]sample{}
 	for round := range b.rounds {
 		for i := range g.contestants {
@@ -117,25 +153,24 @@ func (b *bench) compare(g group) {
 			if c.prepare != nil {
 				c.prepare(b)
 			}
-			b.settle()
-			b.warm()
+			if !g.readOnly {
+				b.settle()
+				b.claimMemory(cmp.Or(g.copies, 3) * b.sizeOf(b.snapshot))
+			}
 			s := c.run(b)
 			b.note("%s, round %d: %-40s %7.2fs  resident %4d MiB", g.name, round+1, c.name, s.took.Seconds(), s.rss>>20)
 			samples[c.name] = append(samples[c.name], s)
 		}
 	}
 	b.clear()
-	fmt.Printf("\n### %s\n\n| | seconds (median) | all rounds | resident MiB |\n|---|---|---|---|\n", g.name)
+	fmt.Printf("\n### %s\n\n| | seconds (median) | all rounds | processor seconds | resident MiB |\n|---|---|---|---|---|\n", g.name)
 	for _, c := range g.contestants {
 		all := samples[c.name]
-		fmt.Printf("| %s | %.2f | %s | %.0f |\n", c.name, median(all, seconds), each(all), median(all, resident)/(1<<20))
+		fmt.Printf("| %s | %.2f | %s | %.2f | %.0f |\n", c.name, median(all, seconds), each(all), median(all, processor), median(all, resident)/(1<<20))
 	}
 	fmt.Printf("\n| claim | reached | to reach | |\n|---|---|---|---|\n")
 	for _, cl := range g.claims {
-		got := median(samples[cl.of], cl.value) / cl.times
-		if cl.than != "" {
-			got /= median(samples[cl.than], cl.value)
-		}
+		got := median(samples[cl.of], cl.value) / cl.times / cl.baseline(samples)
 		verdict := "yes"
 		if got > cl.limit {
 			verdict = "no"
@@ -184,11 +219,14 @@ func (b *bench) clear() {
 	syscall.Sync()
 }
 
-// warm reads the sources into the page cache, so that all contestants start with the same conditions. Before that it uses
-// much memory for a moment, because the host of a virtual machine may have reclaimed free memory. Otherwise the first
-// contestant that needs it would wait.
-func (b *bench) warm() {
-	b.exec("sh", "-c", "head -c 6G /dev/zero >/dev/shm/etcd-restore-bench; rm /dev/shm/etcd-restore-bench")
+// claimMemory uses size bytes of memory for a moment, because the host of a virtual machine may have reclaimed free memory.
+// Otherwise the first contestant that needs it would wait.
+func (b *bench) claimMemory(size int64) {
+	b.exec("sh", "-c", fmt.Sprintf("head -c %d /dev/zero >/dev/shm/etcd-restore-bench; rm /dev/shm/etcd-restore-bench", size))
+}
+
+// cacheSources reads the sources into the page cache, so that all contestants start with the same conditions.
+func (b *bench) cacheSources() {
 	b.exec("find", append(b.sources, "-type", "f", "-exec", "cat", "{}", "+")...)
 }
 

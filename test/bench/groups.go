@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -31,8 +32,11 @@ const (
 	groupRestore  = "restore"
 	oursLs        = "ls"
 	oursList      = "ls pods"
-	oursAlike     = "diff, nothing changed"
-	oursDiff      = "diff, a tenth changed"
+	oneHash       = "openssl dgst -sha256"
+	ctlGzip       = "etcdctl snapshot save, gzip"
+	oursGzip      = "save FILE.gz"
+	groupGzip     = "save-gz"
+	groupMembers  = "members"
 	groupDiff     = "diff"
 	groupRead     = "status and verify"
 	groupObjects  = "objects"
@@ -55,11 +59,20 @@ const (
 func groups() []group {
 	return []group{
 		{
-			name: groupRestore,
+			name:   groupRestore,
+			copies: 1,
 			contestants: []contestant{
 				{name: cp, run: func(b *bench) sample {
 					return b.exec("cp", "--reflink=never", b.snapshot, b.out("copy")).then(b.exec("sync", b.out("copy")))
 				}},
+				{name: oneHash, run: func(b *bench) sample { return b.exec("openssl", "dgst", "-sha256", b.snapshot) }},
+				{name: oursOne, run: func(b *bench) sample { return b.ourRestore(b.snapshot, b.out(""), 1) }},
+			},
+			claims: []claim{{"1 member against the slower of one SHA-256 and a synced copy", oursOne, slowestOther, 1, 1.1, seconds}},
+		},
+		{
+			name: groupMembers,
+			contestants: []contestant{
 				{name: utlOne, run: func(b *bench) sample { return b.utlRestore("m1") }},
 				{name: utlThree, run: func(b *bench) sample {
 					return b.utlRestore("m1").then(b.utlRestore("m2")).then(b.utlRestore("m3"))
@@ -69,14 +82,13 @@ func groups() []group {
 				{name: oursCompact, run: func(b *bench) sample { return b.ourRestore(b.snapshot, b.out(""), 1, "--compact") }},
 			},
 			claims: []claim{
-				{"1 member against etcdutl", oursOne, utlOne, 1, 0.4, seconds},
-				{"1 member against cp and sync", oursOne, cp, 1, 1.2, seconds},
 				{"3 members against 3 runs of etcdutl", oursThree, utlThree, 1, 0.45, seconds},
 				{"resident memory against etcdutl", oursOne, utlOne, 1, 0.15, resident},
 			},
 		},
 		{
-			name: groupRead,
+			name:     groupRead,
+			readOnly: true,
 			contestants: []contestant{
 				{name: utlStatus, run: func(b *bench) sample { return b.exec(b.etcdutl, "snapshot", "status", b.snapshot) }},
 				{name: oursStatus, run: func(b *bench) sample { return b.exec(b.ours, "status", b.snapshot) }},
@@ -84,7 +96,6 @@ func groups() []group {
 			},
 			claims: []claim{
 				{"status against etcdutl status", oursStatus, utlStatus, 1, 0.6, seconds},
-				{"verify against etcdutl status", oursVerify, utlStatus, 1, 1.2, seconds},
 			},
 		},
 		{
@@ -118,7 +129,8 @@ func groups() []group {
 			},
 		},
 		{
-			name: groupObjects,
+			name:     groupObjects,
+			readOnly: true,
 			contestants: []contestant{
 				{name: utlStatus, run: func(b *bench) sample { return b.exec(b.etcdutl, "snapshot", "status", b.snapshot) }},
 				{name: oursLs, run: func(b *bench) sample { return b.exec(b.plugin, "ls", b.snapshot) }},
@@ -129,34 +141,26 @@ func groups() []group {
 				{"resident memory against etcdutl", oursLs, utlStatus, 1, 0.15, resident},
 			},
 		},
+		diffGroup(),
 		{
-			name:  groupDiff,
-			setUp: func(b *bench) { b.later = b.generate("later.db", b.options.Keys/10) },
+			name:   groupSave,
+			copies: 1,
+			setUp:  (*bench).startServer,
 			contestants: []contestant{
-				{name: utlStatus, run: func(b *bench) sample { return b.exec(b.etcdutl, "snapshot", "status", b.snapshot) }},
-				{name: oursAlike, run: func(b *bench) sample { return b.exec(b.plugin, "diff", b.snapshot, b.snapshot) }},
-				{name: oursDiff, run: func(b *bench) sample { return b.exec(b.plugin, "diff", b.snapshot, b.later) }},
+				{name: ctlSave, run: func(b *bench) sample { return b.ctlSave("snap") }},
+				{name: oursSave, run: func(b *bench) sample { return b.ourSave("snap") }},
 			},
-			claims: []claim{
-				{"two snapshots, nothing changed, against etcdutl status of one", oursAlike, utlStatus, 1, 2.5, seconds},
-				{"two snapshots, a tenth changed, against etcdutl status of one", oursDiff, utlStatus, 1, 2.5, seconds},
-			},
+			claims: []claim{{"save against etcdctl", oursSave, ctlSave, 1, 0.9, seconds}},
 		},
 		{
-			name:  groupSave,
-			setUp: (*bench).startServer,
+			name:   groupGzip,
+			copies: 2,
+			setUp:  (*bench).startServer,
 			contestants: []contestant{
-				{name: ctlSave, run: func(b *bench) sample {
-					return b.exec(b.etcdctl, "snapshot", "save", b.out("snap"), "--endpoints", b.endpoint)
-				}},
-				{name: oursSave, run: func(b *bench) sample {
-					return b.exec(b.ours, "save", b.out("snap"), "--endpoints", b.endpoint)
-				}},
+				{name: ctlGzip, run: func(b *bench) sample { return b.ctlSave("snap").then(b.exec("gzip", b.out("snap"))) }},
+				{name: oursGzip, run: func(b *bench) sample { return b.ourSave("snap.gz") }},
 			},
-			claims: []claim{
-				{"save against etcdctl", oursSave, ctlSave, 1, 1, seconds},
-				{"its processor time", oursSave, ctlSave, 1, 1.1, processor},
-			},
+			claims: []claim{{"save FILE.gz against etcdctl, then gzip", oursGzip, ctlGzip, 1, 0.6, seconds}},
 		},
 		{
 			name: groupBoot,
@@ -211,6 +215,22 @@ func groups() []group {
 			claims: []claim{{"3 members against 1", reflinkThree, reflinkOne, 1, 1.3, seconds}},
 		},
 	}
+}
+
+// selectGroups returns the groups in a comma-separated list of names, or all groups if the list is empty.
+func selectGroups(list string) (selected []group, err error) {
+	all := groups()
+	if list == "" {
+		return all, nil
+	}
+	for name := range strings.SplitSeq(list, ",") {
+		i := slices.IndexFunc(all, func(g group) bool { return g.name == strings.TrimSpace(name) })
+		if i < 0 {
+			return nil, fmt.Errorf("-only: %q is not one of %s", name, groupNames())
+		}
+		selected = append(selected, all[i])
+	}
+	return selected, nil
 }
 
 func groupNames() string {

@@ -7,14 +7,27 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 )
 
-// startServer starts an etcd 3.7 with the data of the snapshot, for save.
+// startServer starts an etcd 3.7 with the data of the snapshot, for save, unless it is already running.
 func (b *bench) startServer() {
+	if b.server != "" {
+		return
+	}
 	b.exec(b.ours, "restore", b.snapshot, "--all-members", "--output-dir", filepath.Join(b.dir, "server"),
 		"--initial-cluster", initialCluster(1), "--bump-revision=0", "--mark-compacted=false")
 	m := b.member(filepath.Join(b.dir, "server", "m1.etcd"))
 	m.Start(b.t)
 	m.Ready(b.t)
-	b.endpoint = m.ClientURL
+	b.server = m.ClientURL
+}
+
+// ctlSave saves a snapshot of the server with etcdctl.
+func (b *bench) ctlSave(name string) sample {
+	return b.exec(b.etcdctl, "snapshot", "save", b.out(name), "--endpoints", b.server)
+}
+
+// ourSave saves a snapshot of the server with this project's command.
+func (b *bench) ourSave(name string) sample {
+	return b.exec(b.ours, "save", b.out(name), "--endpoints", b.server)
 }
 
 // boot measures the time from the start of an etcd 3.7 with the restored directory until it answers a read.
