@@ -201,7 +201,9 @@ func (o *SaveOptions) Run(ctx context.Context) error {
 // stdout as a file name means standard output.
 const stdout = "-"
 
-func (o *SaveOptions) target() savefile.Target { return savefile.Target{Path: o.File, Force: o.Force} }
+func (o *SaveOptions) target() savefile.Target {
+	return savefile.Target{Path: o.File, Force: o.Force, NoDigest: true}
+}
 
 // pipe is a destination for a snapshot that is not a file, and does not need the expected size.
 type pipe struct{ io.Writer }

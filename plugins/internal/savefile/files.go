@@ -24,7 +24,7 @@ func (t Target) Copy(ctx context.Context, path string) (Result, error) {
 	}
 	var out io.Writer = w
 	var unpacked *digester
-	if compressed && !t.Compressed() {
+	if compressed && !t.Compressed() && !t.NoDigest {
 		unpacked = newDigester()
 		out = io.MultiWriter(w, unpacked)
 	}

@@ -27,17 +27,22 @@ func encoderFor(path string) func(io.Writer) (io.WriteCloser, error) {
 type packedFile struct {
 	file    *newfile.File
 	encoder io.WriteCloser
-	written *digester // of the compressed bytes
+	written *digester // of the compressed bytes; nil: they are not hashed
 	closed  bool      // the encoder was closed
 }
 
-func createPacked(path string) (*packedFile, error) {
-	file, err := newfile.Create(path)
+func (t Target) createPacked() (*packedFile, error) {
+	file, err := newfile.Create(t.Path)
 	if err != nil {
 		return nil, err
 	}
-	p := &packedFile{file: file, written: newDigester()}
-	if p.encoder, err = encoderFor(path)(io.MultiWriter(file, p.written)); err != nil {
+	p := &packedFile{file: file}
+	var out io.Writer = file
+	if !t.NoDigest {
+		p.written = newDigester()
+		out = io.MultiWriter(file, p.written)
+	}
+	if p.encoder, err = encoderFor(t.Path)(out); err != nil {
 		file.Discard()
 		return nil, err
 	}

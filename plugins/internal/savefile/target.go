@@ -22,6 +22,9 @@ type Target struct {
 
 	// Unverified means that the source has not checked the snapshot's SHA-256. It is then checked before a file is replaced.
 	Unverified bool
+
+	// NoDigest leaves Result.Converted nil, which saves a SHA-256 of the file.
+	NoDigest bool
 }
 
 // Result describes a saved snapshot.

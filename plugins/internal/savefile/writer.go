@@ -39,7 +39,7 @@ func (t Target) newWriter(plain *newfile.File) (w *Writer, err error) {
 	if !t.Compressed() {
 		return w, nil
 	}
-	if w.packed, err = createPacked(t.Path); err != nil {
+	if w.packed, err = t.createPacked(); err != nil {
 		plain.Discard()
 		return nil, err
 	}
@@ -119,7 +119,7 @@ func (w *Writer) complete(ctx context.Context) (Result, error) {
 		return Result{}, err
 	}
 	result := Result{Status: status}
-	if w.packed != nil {
+	if w.packed != nil && w.packed.written != nil {
 		result.Converted = w.packed.written.digest()
 	}
 	return result, nil
