@@ -12,6 +12,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 )
@@ -304,19 +305,19 @@ func (s *stream) receiveTrailer(message *pb.SnapshotResponse) {
 	}
 }
 
-// hash computes the digest of all blobs from received, and passes them on to hashed.
-func (s *stream) hash(received <-chan []byte, hashed chan<- []byte) {
-	defer close(hashed)
+// hash computes the digest of all blobs from received, and passes them on to out.
+func (s *stream) hash(received <-chan []byte, out chan<- []byte) {
+	defer close(out)
 	h := sha256.New()
 	for blob := range received {
 		h.Write(blob)
 		select {
-		case hashed <- blob:
+		case out <- blob:
 		case <-s.ctx.Done():
 			return
 		}
 	}
-	h.Sum(s.sum[:0])
+	copy(s.sum[:], hashed.Finish(s.ctx, h))
 }
 
 // sinkError marks an error of the sink, which explain returns unchanged.

@@ -13,11 +13,11 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/runid"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/taken"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
-	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
@@ -233,7 +233,7 @@ func identify(ctx context.Context, f *snapshot.File, skipHashCheck bool) (Snapsh
 	}
 	s := Snapshot{
 		Path: path, Size: f.Size(), SHA256: sum,
-		Taken: takenAt(f, info), SkipHashCheck: skipHashCheck && !f.HasTrailer(),
+		Taken: taken.At(f, info), SkipHashCheck: skipHashCheck && !f.HasTrailer(),
 	}
 	s.DataDir, s.Kubernetes = noted(ctx, f)
 	if facts, err := f.Facts(); err == nil { // callers that need the facts report the error
@@ -252,16 +252,7 @@ func TakenAt(path string, info fs.FileInfo) time.Time {
 		return info.ModTime().UTC().Truncate(time.Second)
 	}
 	defer f.Close()
-	return takenAt(f, info)
-}
-
-func takenAt(f *snapshot.File, info fs.FileInfo) time.Time {
-	if view, err := f.Keyspace(); err == nil {
-		if at := kubeobject.LastSign(view); !at.IsZero() {
-			return at
-		}
-	}
-	return info.ModTime().UTC().Truncate(time.Second)
+	return taken.At(f, info)
 }
 
 // minRaise is the minimum by which a restore raises the revision: a million for each second since the

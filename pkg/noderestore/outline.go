@@ -5,6 +5,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/protocol/taken"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/machines"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
@@ -28,7 +29,7 @@ func (o *Outline) Read(ctx context.Context, f *snapshot.File, forDowngrade bool)
 	if err != nil {
 		return err
 	}
-	o.Taken, o.Modified = takenAt(f, info), info.ModTime()
+	o.Taken, o.Modified = taken.At(f, info), info.ModTime()
 	if o.Members, err = machines.Members(ctx, f); err != nil {
 		return err
 	}

@@ -34,7 +34,7 @@ func (m *machine) stage(ctx context.Context) error {
 	if err := m.makeParents(into); err != nil {
 		return err
 	}
-	endLowPriority := lowpriority.Begin() // the cluster is still in use
+	endLowPriority := lowpriority.UnlessUrgent(ctx)
 	done, err := restore.Run(ctx, restore.Config{
 		Path: m.snapshot(), Cluster: cluster, Targets: []restore.Target{into},
 		ExpectSHA256: d.Snapshot.SHA256, SkipHashCheck: d.Snapshot.SkipHashCheck,

@@ -46,7 +46,7 @@ func (r *Run) Stage(ctx context.Context, plan *noderestore.Plan, snapshot string
 			return err
 		}
 	}
-	defer lowpriority.Begin()() // the cluster is still in use
+	defer lowpriority.UnlessUrgent(ctx)()
 	done, err := restore.Run(ctx, restore.Config{
 		Path: snapshot, Cluster: cluster, Targets: []restore.Target{into},
 		ExpectSHA256: d.Snapshot.SHA256, SkipHashCheck: d.Snapshot.SkipHashCheck,

@@ -115,7 +115,7 @@ func (s *subject) snapshotUID(ctx context.Context) (string, error) {
 		key := systemKey(s.prefix())
 		return s.uidAt(key, e.Namespace, len(e.Namespace) > 0 && bytes.Equal(key, systemKey(e.Samples.Prefix)))
 	}
-	f, err := snapshot.Open(s.Snapshot.Path)
+	f, err := snapshot.OpenContext(ctx, s.Snapshot.Path)
 	if err != nil {
 		return "", fmt.Errorf("%w: %w", errAgain, err)
 	}

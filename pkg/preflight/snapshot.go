@@ -55,7 +55,7 @@ var errElsewhere = errors.New("the snapshot is not on this node yet")
 
 func (s *subject) read(ctx context.Context) error {
 	c, from := s.file, s.Snapshot
-	f, err := snapshot.Open(from.Path)
+	f, err := snapshot.OpenContext(ctx, from.Path)
 	if err != nil {
 		return err
 	}

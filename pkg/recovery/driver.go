@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/urgent"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/follow"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
@@ -140,7 +141,7 @@ func (d *driver) upload(ctx context.Context, p *Plan) error {
 		if err != nil {
 			return err
 		}
-		job := nodeapi.Restore{Snapshot: paths[name], Ignore: d.Ignore, Settings: d.Options}
+		job := nodeapi.Restore{Snapshot: paths[name], Ignore: d.Ignore, Settings: d.Options, Urgent: urgent.Is(ctx)}
 		if job.Plan, err = transport.Send(ctx, d.nodes[name], plan, nil); err != nil {
 			return err
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/machines"
@@ -19,6 +20,7 @@ func (req *Request) decide(ctx context.Context, b noderestore.Basis) (_ noderest
 		return noderestore.Decide(ctx, b)
 	}
 	b.Snapshot = r.File.Path
+	ctx = hashed.Assume(ctx, b.Snapshot, hashed.Sums{Database: r.SHA256})
 	d, err := nodeapi.On(r.Node).Decide(ctx, b)
 	if err == nil && d.Decision.Snapshot.SHA256 != r.SHA256 {
 		err = hint.New(fmt.Errorf("%w: %s", snapshot.ErrChanged, r.Name), "wait until the program that writes the file has finished")

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/unpacked"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/lowpriority"
@@ -118,11 +119,11 @@ func (r *run) fillMade(ctx context.Context, db *durable.File) error {
 // kernel makes the first copy, which shares the blocks of the file if possible. Then this copy is read
 // instead of the file. So the hash is correct even if another program changes the file meanwhile.
 func (r *run) copySnapshot(ctx context.Context, dbs []*durable.File) (size int64, d digest, err error) {
-	src, err := r.source()
+	src, release, err := r.unpackedSource(ctx)
 	if err != nil {
 		return 0, digest{}, err
 	}
-	defer src.Close()
+	defer release()
 	r.Progress.Start("restoring", src.Size)
 	defer r.Progress.Finish()
 	file, ok := src.Reader.(*os.File)
@@ -147,6 +148,19 @@ func (r *run) copySnapshot(ctx context.Context, dbs []*durable.File) (size int64
 		}
 	}
 	return size, d, nil
+}
+
+// unpackedSource is like source, but uses the decompressed copy of an earlier step, if there is one.
+func (r *run) unpackedSource(ctx context.Context) (src snapshot.Stream, release func(), err error) {
+	if r.Stream == nil {
+		if kept := unpacked.Find(ctx, r.Path); kept != nil {
+			unpacked.Drop(ctx) // TMPDIR may use memory that etcd needs
+			size := kept.Info.Size()
+			return snapshot.Stream{Reader: io.NewSectionReader(kept.File, 0, size), Size: size}, kept.Release, nil
+		}
+	}
+	src, err = r.source()
+	return src, src.Close, err
 }
 
 // fillCompact writes the live records of the snapshot to the first db.

@@ -11,6 +11,7 @@ import (
 	"io"
 	"path/filepath"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
 )
@@ -55,11 +56,14 @@ func (s *File) FileSHA256() string {
 }
 
 func (s *File) digest(ctx context.Context) (*digests, error) {
+	if d := s.assumed(ctx); d != nil {
+		return d, nil
+	}
 	h := sha256.New()
 	if _, err := io.CopyBuffer(h, ctxio.Reader(ctx, io.NewSectionReader(s.f, 0, s.size)), make([]byte, 1<<20)); err != nil {
 		return nil, fmt.Errorf("read %s: %w", s.name, err)
 	}
-	got := h.Sum(nil)
+	got := hashed.Finish(ctx, h)
 	d := &digests{db: hex.EncodeToString(got), state: TrailerMissing}
 	if s.HasTrailer() {
 		want, err := s.trailer()
@@ -74,6 +78,18 @@ func (s *File) digest(ctx context.Context) (*digests, error) {
 	}
 	d.file = hex.EncodeToString(h.Sum(nil))
 	return d, nil
+}
+
+// assumed returns the hashes that an earlier step has computed, or nil. The trailer must show that they are for this snapshot.
+func (s *File) assumed(ctx context.Context) *digests {
+	known := hashed.Assumed(ctx, s.name)
+	if known.Database == "" || s.Unchanged() != nil {
+		return nil
+	}
+	if claimed, err := s.ClaimedSHA256(); err != nil || claimed != known.Database {
+		return nil
+	}
+	return &digests{db: known.Database, file: known.File, state: TrailerMatched}
 }
 
 // digesting is a call of Digest that runs in the background.

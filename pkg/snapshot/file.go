@@ -14,7 +14,6 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
 	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
@@ -72,7 +71,7 @@ func OpenContext(ctx context.Context, path string) (*File, error) {
 		if err != nil {
 			return nil, fmt.Errorf("read %s: %w", path, err)
 		}
-		return Spool(path, ctxio.Reader(ctx, f))
+		return openPacked(ctx, path, f)
 	}
 	return open(path, f)
 }

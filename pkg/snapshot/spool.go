@@ -3,6 +3,7 @@ package snapshot
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/unpacked"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ioerr"
 )
@@ -177,6 +180,31 @@ func Spool(name string, r io.Reader) (*File, error) {
 		s.unpacked = true
 	}
 	return s, err
+}
+
+// openPacked opens the compressed snapshot in f. It uses the copy of an earlier call, if ctx has kept it.
+func openPacked(ctx context.Context, path string, f *os.File) (*File, error) {
+	if kept := unpacked.Find(ctx, path); kept != nil {
+		defer kept.Release()
+		earlier := &File{name: path, f: kept.File, info: kept.Info, size: kept.Info.Size(), users: kept.Users, unpacked: true}
+		if earlier.HasTrailer() {
+			earlier.size -= TrailerSize
+		}
+		return earlier.Again()
+	}
+	source, err := f.Stat()
+	if err != nil {
+		return nil, cannotOpen(err)
+	}
+	unpacked.Drop(ctx) // frees its space first
+	s, err := Spool(path, ctxio.Reader(ctx, f))
+	if err != nil {
+		return nil, err
+	}
+	if s.info.Size() != source.Size() { // a transfer distinguishes the two by their sizes
+		unpacked.Keep(ctx, source, &unpacked.Copy{File: s.f, Info: s.info, Users: s.users})
+	}
+	return s, nil
 }
 
 // Stream is a snapshot that can be read once, from beginning to end.

@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
+	"github.com/etcd-restore/etcd-restore/internal/base/urgent"
 )
 
 // Stored returns how much of a file a node has. It sends no data. It returns an error if the rest would not fit.
@@ -28,6 +29,7 @@ func Relay(ctx context.Context, from, to Node, f File, p Progress) (string, erro
 // of two temporary keys pass through this machine. If the nodes cannot connect, the error is not ErrConnection.
 func Pass(ctx context.Context, from Node, host string, to Node, f File, p Progress) (string, error) {
 	return delivery{to: to, file: f, progress: p, flags: []string{"--from=" + host}, feed: func(ctx context.Context, first Arrived, w io.Writer) error {
-		return from.Run(ctx, sendCommand(f.Path, first.Have, w, "--listen="+host, "--admit="+first.Fingerprint))
+		flags := append(urgent.Arguments(ctx), "--listen="+host, "--admit="+first.Fingerprint)
+		return from.Run(ctx, sendCommand(f.Path, first.Have, w, flags...))
 	}}.run(ctx)
 }

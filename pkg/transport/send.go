@@ -20,6 +20,8 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
+	"github.com/etcd-restore/etcd-restore/internal/base/unpacked"
+	"github.com/etcd-restore/etcd-restore/internal/base/urgent"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/dense"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/internal/peer"
 )
@@ -39,14 +41,14 @@ func Send(ctx context.Context, n Node, f File, p Progress) (string, error) {
 
 // compress writes the file from an offset, for node receive. It only returns the errors of the file.
 func (f File) compress(ctx context.Context, first Arrived, w io.Writer) error {
-	file, err := os.Open(f.Path)
+	file, release, err := f.open(ctx)
 	if err != nil {
 		return err
 	}
-	defer file.Close()
+	defer release()
 	source := &dense.File{ReaderAt: file}
 	if first.Dense {
-		_ = dense.Compress(ctx, w, source, first.Have, f.Size)
+		_ = dense.Send(ctx, w, source, first.Have, f.Size, dense.Thorough)
 	} else {
 		_ = Compress(w, io.NewSectionReader(source, first.Have, f.Size-first.Have))
 	}
@@ -56,6 +58,18 @@ func (f File) compress(ctx context.Context, first Arrived, w io.Writer) error {
 		return fmt.Errorf("read %s: %w", f.Path, source.Err)
 	}
 	return nil
+}
+
+// open opens the file, or its decompressed copy if f describes that.
+func (f File) open(ctx context.Context) (_ io.ReaderAt, release func(), _ error) {
+	if kept := unpacked.Find(ctx, f.Path); kept != nil {
+		if kept.Info.Size() == f.Size {
+			return kept.File, kept.Release, nil
+		}
+		kept.Release()
+	}
+	file, err := os.Open(f.Path)
+	return file, func() { file.Close() }, err
 }
 
 // delivery is the transfer of a file to the command "node receive".
@@ -120,8 +134,13 @@ func (d delivery) all(ctx context.Context) (a Arrived, err error) {
 
 // unchanged checks that the file has not changed since OpenFile.
 func unchanged(ctx context.Context, f File) error {
-	now, err := OpenFile(ctx, f.Path)
-	if err == nil && now != f {
+	file, release, err := f.open(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
+	sum, size, err := Digest(ctx, io.NewSectionReader(file, 0, f.Size+1))
+	if err == nil && (File{f.Path, size, sum}) != f {
 		err = hint.New(fmt.Errorf("%w: %s has changed while it was sent", ErrFile, f.Path), "send a copy of the file that no program changes")
 	}
 	return err
@@ -153,7 +172,7 @@ func (d delivery) attempt(ctx context.Context) (Arrived, error) {
 		}
 	})
 	err := d.to.Run(ctx, Command{
-		Args:   append([]string{"node", "receive", "--size", strconv.FormatInt(d.file.Size, 10), "--sha256", d.file.SHA256}, d.flags...),
+		Args:   slices.Concat([]string{"node", "receive", "--size", strconv.FormatInt(d.file.Size, 10), "--sha256", d.file.SHA256}, d.flags, urgent.Arguments(ctx)),
 		Stdin:  r,
 		Stdout: answers,
 	})

@@ -16,6 +16,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
+	"github.com/etcd-restore/etcd-restore/internal/base/unpacked"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/askpass"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
@@ -66,6 +68,8 @@ func run(ctx context.Context, streams cli.Streams, opts *cli.Options, remote boo
 	mask, streams := secret.Guard(streams)
 	fetcher, streams := archiveinput.NewFetcher(streams)
 	defer fetcher.Close()
+	ctx = unpacked.WithCache(hashed.WithNotes(ctx))
+	defer unpacked.Drop(ctx)
 	root := newRoot(streams, opts)
 	args = command.WithoutPrefix(root, args, "snapshot", "save", "restore")
 	mask.Learn(root, args)

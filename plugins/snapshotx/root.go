@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/unpacked"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
@@ -40,6 +41,8 @@ func Run(ctx context.Context, streams Streams, args []string) int {
 	mask, streams := secret.Guard(streams)
 	fetcher, streams := archiveinput.NewFetcher(streams)
 	defer fetcher.Close()
+	ctx = unpacked.WithCache(ctx)
+	defer unpacked.Drop(ctx)
 	root := newRoot(streams, opts)
 	mask.Learn(root, args)
 	args = command.First(root, args, "snapshot")    // etcdctl and etcdutl have "snapshot" before the command

@@ -73,6 +73,10 @@ func Table() []Row {
 		nodepath     = "internal/base/nodepath"
 		filemode     = "internal/base/filemode"
 		symlinks     = "internal/base/symlinks"
+		hashed       = "internal/base/hashed"
+		unpacked     = "internal/base/unpacked"
+		urgent       = "internal/base/urgent"
+		taken        = "internal/protocol/taken"
 		scratch      = "internal/base/scratch"
 		blocks       = "internal/protocol/blocks"
 		growth       = "internal/base/growth"
@@ -189,6 +193,9 @@ func Table() []Row {
 		{shellword, nil, ground()},
 		{"internal/base/hint", []string{shellword}, ground()},
 		{jobid, nil, ground()},
+		{hashed, nil, ground()},
+		{unpacked, nil, ground()},
+		{urgent, nil, ground()},
 		{english, nil, ground()},
 		{"internal/base/runner", nil, ground()},
 		{textencoding, nil, ground()},
@@ -197,7 +204,7 @@ func Table() []Row {
 		{yamledit, nil, ground()},
 		{boltfile, nil, ground()},
 		{keyset, nil, ground()},
-		{lowpriority, nil, ground()},
+		{lowpriority, []string{urgent}, ground()},
 		{zstdframes, nil, ground()},
 		{ctxio, nil, ground()},
 		{mounttable, nil, ground()},
@@ -224,13 +231,13 @@ func Table() []Row {
 		{revision, nil, append(ground(), Ban{"*.*/...", "revision is arithmetic: pass it plain numbers"})},
 		{history, []string{revision}, ground()},
 		{keyspace, []string{boltfile, keyset, schema}, ground()},
-		{snapshot, []string{ctxio, ioerr, durable, boltfile, keyset, schema, datalock, membership, keyspace}, ground()},
+		{snapshot, []string{hashed, unpacked, ctxio, ioerr, durable, boltfile, keyset, schema, datalock, membership, keyspace}, ground()},
 		{mounts, []string{symlinks, mounttable}, ground()},
 		{datadir, []string{mounttable, durable, boltfile, schema, membership, snapshot}, ground()},
 		{logentry, []string{datadir}, ground()},
 		{logcheck, []string{boltfile, schema, snapshot, datadir, logentry}, ground()},
 		{evidence, []string{schema, revision, snapshot, datadir}, ground()},
-		{restore, []string{mounts, lowpriority, durable, boltfile, schema, datalock, membership, revision, keyspace, snapshot, datadir, evidence}, ground()},
+		{restore, []string{unpacked, mounts, lowpriority, durable, boltfile, schema, datalock, membership, revision, keyspace, snapshot, datadir, evidence}, ground()},
 		{repair, []string{boltfile, schema, snapshot, datadir, logentry, logcheck}, ground()},
 		{salvage, []string{scratch, repair, durable, newfile, boltfile, schema, datalock, keyspace, snapshot, datadir, logentry, logcheck}, ground()},
 		{encryption, nil, ground()},
@@ -249,7 +256,7 @@ func Table() []Row {
 		{archiver, []string{ctxio, archstatus, durable, keyspace, snapshot, etcdclient, bucket, archive, statemachine}, library()},
 
 		// One service or part of a node each.
-		{etcdclient, []string{shellword, textencoding, newfile}, library()},
+		{etcdclient, []string{hashed, shellword, textencoding, newfile}, library()},
 		{consistency, []string{jsonfield, etcdclient}, library()},
 		{staticpod, []string{yamledit}, ground()},
 		{unitfile, []string{staticpod}, settings()},
@@ -284,7 +291,7 @@ func Table() []Row {
 			barrier, components, runsettings, ctxio, durable, datadir, evidence, etcdclient, staticpod, kubeadm, unitfile, systemd, process, mounts, journal, workflow, cri, kubelet, control, apiserver, localapi, node,
 		}, silent()},
 		{noderest, []string{
-			absence, machines,
+			taken, absence, machines,
 			jsonfield, foreign, barrier, topology, components, runsettings, ctxio, archstatus, typedjson, staticpod, downgrade, dangling,
 			lowpriority, durable, schema, datalock, membership, revision, keyspace, snapshot, datadir, evidence, restore, salvage, etcdclient,
 			kubeadm, journal, workflow, cri, kubelet, control, apiserver, rendezvous, node, preflight, kubeobject, noderun,
@@ -310,7 +317,7 @@ func Table() []Row {
 		{once, nil, live()},
 		{dense, nil, live()},
 		{peer, nil, live()},
-		{transport, []string{dense, peer, once, nodeprogram, ctxio, durable}, live()},
+		{transport, []string{unpacked, urgent, dense, peer, once, nodeprogram, ctxio, durable}, live()},
 		{delivery, []string{nodeprogram, transport}, live()},
 		{apilink, []string{transport}, live()},
 		{podexec, []string{apilink, transport}, live()},
@@ -319,7 +326,7 @@ func Table() []Row {
 		{askpass, nil, live()},
 		{encrypted, nil, live()},
 		{ssh, []string{scratch, askpass, encrypted, shellword, delivery, nodeprogram, newfile, transport, procattr}, live()},
-		{store, []string{dense, peer, lowpriority, durable, newfile, transport}, live()},
+		{store, []string{hashed, dense, peer, lowpriority, durable, newfile, transport}, live()},
 		{detached, []string{durable, transport, procattr}, live()},
 		{sweep, []string{delivery, nodeprogram, durable, transport}, live()},
 		{podspec, nil, live()},
@@ -330,14 +337,14 @@ func Table() []Row {
 		{runstate, []string{jsonfield, journal, topology, noderest, noderejoin, rebuild, transport}, silent()},
 		{blocks, []string{transport}, silent()},
 		{nodeapi, []string{
-			absence, keydiff, blocks, nodeprogram,
+			hashed, urgent, absence, keydiff, blocks, nodeprogram,
 			once, runstate, runsettings, journal, jsonfield, nodeprune, rebuild, noderejoin, noderest, preflight, proof, salvage, schema, topology, transport,
 			sweep, nodevolume,
 		}, silent()},
 		{follow, []string{nodeapi, runstate, transport}, silent()},
 		{spread, []string{dense, nodeapi, topology, english, newfile, transport}, silent()},
 		{recovery, []string{
-			keydiff, evidence, spread, follow, nodeapi, runstate, runsettings, ctxio, typedjson, components, downgrade, machines, noderun, journal, membership, noderest, preflight,
+			hashed, urgent, keydiff, evidence, spread, follow, nodeapi, runstate, runsettings, ctxio, typedjson, components, downgrade, machines, noderun, journal, membership, noderest, preflight,
 			restore, revision, schema, snapshot, topology, transport, workflow,
 		}, silent()},
 		{statefulset, []string{apilink, delivery, shellword, archpods, archstatus, etcdclient, logerror, podexec, podmember, podspec, runstate, journal, preflight, revision, topology, transport}, silent()},
@@ -347,12 +354,12 @@ func Table() []Row {
 
 		// The procedures of a workstation.
 		{fleet, []string{
-			absence, nodepath, savefile, scratch, blocks, "internal/protocol/spread",
+			hashed, snapshot, taken, absence, nodepath, savefile, scratch, blocks, "internal/protocol/spread",
 			english, follow, nodeapi, runstate, evidence, journal, jsonfield, newfile, node, rebuild, noderejoin, noderest, proof, recovery,
 			topology, transport, helperpod, sweep, workflow, statefulset,
 		}, silent()},
 		{procedures + "/save", []string{history, nodepath, fleet, nodeapi, salvage, savefile, snapshot, topology, transport}, silent()},
-		{procedures + "/restore", []string{spread, nodepath, nodeapi, transport, fleet, journal, preflight, recovery, restore, snapshot, topology}, silent()},
+		{procedures + "/restore", []string{hashed, unpacked, urgent, spread, nodepath, nodeapi, transport, fleet, journal, preflight, recovery, restore, snapshot, topology}, silent()},
 		{procedures + "/remedy", []string{effect, english, history, nodepath, nodeapi, fleet, procedures + "/restore", procedures + "/save", datadir, jsonfield, preflight, salvage, snapshot, topology, transport}, silent()},
 		{procedures + "/olddata", []string{
 			fleet, nodeapi, runstate, journal, noderest, recovery, salvage, shellword, transport,
@@ -360,7 +367,7 @@ func Table() []Row {
 		{procedures + "/rejoin", []string{fleet, nodeapi, runstate, noderejoin, proof, shellword, topology, transport}, silent()},
 		{procedures + "/rebuild", []string{fleet, nodeapi, runstate, journal, rebuild, transport}, silent()},
 		{procedures + "/stateful", []string{
-			spread, procedures + "/olddata", procedures + "/restore", fleet, nodeapi, runstate, statefulset, journal, nodeprune, noderejoin, noderest, nodevolume, preflight, recovery, salvage, schema,
+			urgent, spread, procedures + "/olddata", procedures + "/restore", fleet, nodeapi, runstate, statefulset, journal, nodeprune, noderejoin, noderest, nodevolume, preflight, recovery, salvage, schema,
 			runsettings, snapshot, topology, transport, workflow,
 		}, silent()},
 		{archivers, []string{statefulset, archivejobs, fleet, nodeapi, archive, archpods, archstatus, bucket, topology, transport}, silent()},
@@ -368,6 +375,7 @@ func Table() []Row {
 		// Kubernetes objects in a snapshot.
 		{kubeobject, []string{secretcopy, schema, keyspace, encryption}, live()},
 		{enccheck, []string{schema, keyspace, encryption, kubeobject}, live()},
+		{taken, []string{snapshot, kubeobject}, live()},
 		{dangling, []string{keyspace, kubeobject}, live()},
 		{machines, []string{history, schema, keyspace, snapshot, kubeobject}, live()},
 		{downgrade, []string{components, yamledit, keyspace, snapshot, staticpod, kubeadm, kubeadmcmd, manualedits, kubeobject}, live()},
@@ -380,7 +388,7 @@ func Table() []Row {
 
 		// The procedure that uses the checks of all others.
 		{procedures + "/ready", []string{
-			spread, nodepath,
+			taken, spread, nodepath,
 			archivejobs, archivers, disk, english, fleet, procedures + "/restore", archive, bucket, encryption, enccheck, rebuild, noderest, preflight,
 			recovery, shellword, snapshot, topology, helperpod,
 		}, silent()},
@@ -397,7 +405,7 @@ func Table() []Row {
 		{buildinfo, nil, tree()},
 		{archiveinput, []string{filemode, jobid, nodepath, scratch, bucket, archive, archstatus, newfile, iostreams, exitcode, output}, tree()},
 		{snapshotx, []string{
-			disk, growth, bucket, archive, archiver, archstatus, archiveinput, jsonfield, durable, schema, membership, newfile, revision, keyspace, snapshot, datadir, evidence, restore, salvage, etcdclient,
+			unpacked, disk, growth, bucket, archive, archiver, archstatus, archiveinput, jsonfield, durable, schema, membership, newfile, revision, keyspace, snapshot, datadir, evidence, restore, salvage, etcdclient,
 			iostreams, exitcode, output, progress, command, buildinfo, savefile, secret,
 		}, tree()},
 		{"cmd/etcdctl-snapshot-x", []string{snapshotx}, tree()},
@@ -416,14 +424,14 @@ func Table() []Row {
 			transport, helperpod, cli, page, results, archiveinput, command, exitcode, output,
 		}, printing()},
 		{"plugins/etcdrestore/internal/commands/cluster", []string{
-			absence, effect, keydiff, kubelist, nodepath, savefile,
+			hashed, urgent, absence, effect, keydiff, kubelist, nodepath, savefile,
 			archivejobs, archivers, english, fleet, procedures + "/olddata", procedures + "/ready", procedures + "/rebuild", procedures + "/rejoin", procedures + "/restore", procedures + "/save", nodeapi,
 			runstate, runsettings, archive, archpods, journal, jsonfield, kubeadm, kubediff, kubeobject, newfile, node, rebuild, noderejoin,
 			noderest, preflight, proof, recovery, snapshot, topology, transport, helperpod, ssh, cli, display, page, results, archiveinput, command,
 			exitcode, iostreams, output, procedures + "/stateful", statefulset, procedures + "/remedy", prompt, scratch, workflow,
 		}, printing()},
 		{"plugins/etcdrestore/internal/commands/node", []string{
-			absence, keydiff, cri, evidence, kubelet, symlinks, savefile, scratch, blocks, delivery, disk, kubeobject, procedures + "/restore",
+			hashed, urgent, absence, keydiff, cri, evidence, kubelet, symlinks, savefile, scratch, blocks, delivery, disk, kubeobject, procedures + "/restore",
 			english, procedures + "/save", nodeapi, runstate, runsettings, agentpod, archstatus, datadir, etcdclient, journal, jsonfield, kubeadm, newfile, node,
 			nodeprune, rebuild, noderejoin, noderest, preflight, proof, salvage, snapshot, staticpod, topology, transport, detached, store, sweep,
 			workflow, cli, display, page, results, command, exitcode, output, podmember, nodevolume,
@@ -433,7 +441,7 @@ func Table() []Row {
 			display, page, archiveinput, command, exitcode, iostreams, output, progress,
 		}, printing()},
 		{etcdrest, []string{
-			once, archivers, fleet, procedures + "/remedy", procedures + "/ready", procedures + "/save", nodeapi, runstate, archive, drill, encryption, enccheck, journal, kubeadm, kubeobject, membership,
+			hashed, unpacked, once, archivers, fleet, procedures + "/remedy", procedures + "/ready", procedures + "/save", nodeapi, runstate, archive, drill, encryption, enccheck, journal, kubeadm, kubeobject, membership,
 			node, nodeprune, rebuild, noderejoin, noderest, preflight, proof, recovery, staticpod, topology, transport, detached, helperpod, ssh, askpass, encrypted,
 			store, sweep, workflow, "plugins/etcdrestore/internal/commands/archive", cli, "plugins/etcdrestore/internal/commands/cluster",
 			"plugins/etcdrestore/internal/commands/node", "plugins/etcdrestore/internal/commands/object", page, results, archiveinput, buildinfo, command, exitcode,

@@ -2,7 +2,7 @@
 // free pages. Such a repeat becomes a reference to the part of the file that the receiver has written, and zstd compresses
 // the rest. Unlike a long window of zstd, that needs little memory, and also works in a continued transfer.
 //
-// A stream is magic, and a zstd frame with one record for each block of the file. All numbers are uvarints:
+// A stream is magic, and zstd frames with one record for each block of the file. All numbers are uvarints:
 //
 //	number of repeats, number of new bytes
 //	for each repeat: new bytes before it, length, distance from its source to the start of the block
@@ -11,6 +11,7 @@ package dense
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -38,28 +39,53 @@ func Compress(ctx context.Context, w io.Writer, file io.ReaderAt, offset, end in
 	if _, err := io.WriteString(w, magic); err != nil {
 		return err
 	}
-	z, err := zstd.NewWriter(w, zstd.WithEncoderConcurrency(2), zstd.WithWindowSize(window), zstd.WithEncoderCRC(false),
-		zstd.WithAllLitEntropyCompression(true)) // for base64, as in the Secrets of Helm
+	s := &sender{file: file, at: offset, end: end}
+	return s.compress(ctx, w, never)
+}
+
+// compress writes one frame. If stop reports true, it ends the frame early, and returns errSwitch.
+func (s *sender) compress(ctx context.Context, w io.Writer, stop func() bool) error {
+	options := []zstd.EOption{zstd.WithEncoderConcurrency(2), zstd.WithAllLitEntropyCompression(true)} // for base64, as in the Secrets of Helm
+	if s.effort == Light {
+		options = []zstd.EOption{zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest)}
+	}
+	z, err := zstd.NewWriter(w, append(options, zstd.WithWindowSize(window), zstd.WithEncoderCRC(false))...)
 	if err != nil {
 		return err
 	}
-	return errors.Join(writeRecords(ctx, z, file, offset, end), z.Close())
+	err = s.writeRecords(ctx, z, stop)
+	return cmp.Or(z.Close(), err)
 }
 
-func writeRecords(ctx context.Context, w io.Writer, file io.ReaderAt, offset, end int64) error {
-	f := newFinder(file, end)
-	if err := eachBlock(ctx, file, max(0, offset-history), offset, func(block []byte, at int64) error {
+// splitter returns the repeats and the new bytes of the block at an offset.
+type splitter func(block []byte, at int64) ([]repeat, []byte, error)
+
+func (s *sender) newSplitter(ctx context.Context) (splitter, error) {
+	if s.effort == Light {
+		return func(block []byte, _ int64) ([]repeat, []byte, error) { return nil, block, nil }, nil
+	}
+	f := newFinder(s.file, s.end)
+	return f.split, eachBlock(ctx, s.file, max(0, s.at-history), s.at, func(block []byte, at int64) error {
 		f.remember(block, at)
 		return nil
-	}); err != nil {
+	})
+}
+
+func (s *sender) writeRecords(ctx context.Context, w io.Writer, stop func() bool) error {
+	split, err := s.newSplitter(ctx)
+	if err != nil {
 		return err
 	}
 	var record []byte
-	return eachBlock(ctx, file, offset, end, func(block []byte, at int64) error {
-		repeats, fresh, err := f.split(block, at)
+	return eachBlock(ctx, s.file, s.at, s.end, func(block []byte, at int64) error {
+		if stop() {
+			return errSwitch
+		}
+		repeats, fresh, err := split(block, at)
 		if err != nil {
 			return err
 		}
+		s.at += int64(len(block))
 		record = appendNumbers(record[:0], uint64(len(repeats)), uint64(len(fresh)))
 		for _, r := range repeats {
 			record = appendNumbers(record, r.gap, r.length, r.distance)

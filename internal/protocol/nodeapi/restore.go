@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/urgent"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
@@ -56,11 +57,12 @@ type Restore struct {
 	Snapshot string   // path on the node; "" if the node does not need it
 	Ignore   []string // preflight checks whose errors become warnings
 	Settings any      // a struct with settings, see package settings
+	Urgent   bool     // the cluster is down
 }
 
 // Job returns the job with a name.
 func (r Restore) Job(name string) transport.Job {
-	args := command("run", r.Plan).snapshot(r.Snapshot).with("--yes", "--or-resume", "--progress=none")
+	args := command("run", r.Plan).snapshot(r.Snapshot).with("--yes", "--or-resume", "--progress=none").when(r.Urgent, urgent.Flag)
 	return args.with(settings.Arguments(settings.NodeRun, r.Settings)...).list("ignore-preflight-errors", r.Ignore).job(name)
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/blocks"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
@@ -48,6 +49,7 @@ type DescribeRequest struct {
 	Path          string
 	SkipHashCheck bool
 	Downgrade     bool
+	Hashed        hashed.Sums `json:",omitzero"` // of a snapshot that the node has just made
 }
 
 // Description describes an intact snapshot on a node.
@@ -79,6 +81,12 @@ type Remote struct {
 	Name string // for the user, as NODE:PATH
 }
 
+// DecideRequest has the facts for a decision.
+type DecideRequest struct {
+	noderestore.Basis
+	Hashed hashed.Sums `json:",omitzero"` // from the description of the snapshot
+}
+
 // Decided is the result of noderestore.Decide.
 type Decided struct {
 	Decision    noderestore.Decision `json:"decision"`
@@ -88,7 +96,7 @@ type Decided struct {
 
 // Decide makes the decision for a snapshot on the node. It changes nothing.
 func (c Client) Decide(ctx context.Context, b noderestore.Basis) (Decided, error) {
-	d, err := askSnapshot[Decided](ctx, c, SnapshotDecide, b)
+	d, err := askSnapshot[Decided](ctx, c, SnapshotDecide, DecideRequest{b, hashed.Assumed(ctx, b.Snapshot)})
 	if err != nil && d.NoDowngrade {
 		err = fmt.Errorf("%w%.0w", err, noderestore.ErrDowngrade)
 	}
@@ -100,9 +108,15 @@ func (c Client) Has(ctx context.Context, sum string) (bool, error) {
 	return askSnapshot[bool](ctx, c, SnapshotHas, sum)
 }
 
+// ImportRequest names a file of the node.
+type ImportRequest struct {
+	transport.File
+	Hashed hashed.Sums `json:",omitzero"` // if set, a file that only needs a hard link is not hashed again
+}
+
 // Import copies a file of the node into its store of uploads, and returns the copy.
 func (c Client) Import(ctx context.Context, f transport.File) (transport.File, error) {
-	return askSnapshot[transport.File](ctx, c, SnapshotImport, f)
+	return askSnapshot[transport.File](ctx, c, SnapshotImport, ImportRequest{f, hashed.Assumed(ctx, f.Path)})
 }
 
 // ExportRequest names a snapshot that Save has made, and a new file on the same node.

@@ -40,6 +40,8 @@ type VolumeRequest struct {
 	Plan     noderestore.Plan   `json:",omitzero"` // for CheckPlan and Stage
 	Snapshot string             `json:",omitzero"` // for Stage: the path in the work pod
 	Cluster  nodevolume.Cluster `json:",omitzero"` // for MayJoin, Report, AddLearner and Promote
+
+	Urgent bool `json:",omitempty"` // for Stage: the cluster is down
 }
 
 // ChangeVolume lets a work pod carry out an action.

@@ -9,8 +9,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
@@ -36,13 +38,30 @@ func To(ctx context.Context, nodes map[string]transport.Node, s Source, o Option
 		all = append(all, &receiver{node: nodes[name], named: named{name, o.Progress}})
 	}
 	if err := (&spreading{Options: o, source: s}).run(ctx, all); err != nil {
-		return nil, err
+		return nil, s.explain(ctx, err)
 	}
 	paths := map[string]string{}
 	for _, r := range all {
 		paths[r.name] = r.path
 	}
 	return paths, nil
+}
+
+// isImported reports whether the file is on a node, under the name that an upload would get.
+func (s Source) isImported() bool {
+	return s.Node != nil && strings.HasSuffix(s.File.Path, "/"+s.File.SHA256+".db")
+}
+
+// explain names the sending node instead of the receivers if its own copy is damaged.
+func (s Source) explain(ctx context.Context, err error) error {
+	if !errors.Is(err, transport.ErrDigest) || !s.isImported() {
+		return err
+	}
+	if a, failed := transport.Stored(ctx, s.Node, s.File); failed != nil || a.Complete {
+		return err
+	}
+	return hint.New(fmt.Errorf("%s: %s has changed since it was checked%.0w", s.Node.Name(), s.File.Path, transport.ErrDigest),
+		"check the disk and memory of the node: dmesg")
 }
 
 // receiver is a node that needs the file.
@@ -75,6 +94,7 @@ type spreading struct {
 
 func (s *spreading) run(ctx context.Context, all []*receiver) error {
 	if s.source.Node != nil {
+		s.skipHolder(all)
 		if host := s.address(s.source.Node); host != "" {
 			return s.pass(ctx, s.source, host, all)
 		}
@@ -99,6 +119,17 @@ func (s *spreading) run(ctx context.Context, all []*receiver) error {
 	holder := Source{File: s.source.File, Node: first.node}
 	holder.File.Path = first.path
 	return s.pass(ctx, holder, hosts[first], all)
+}
+
+// skipHolder marks the node that has imported the file as complete, so that it does not hash the file again.
+func (s *spreading) skipHolder(all []*receiver) {
+	file := s.source.File
+	for _, r := range all {
+		if r.node.Name() == s.source.Node.Name() && s.source.isImported() {
+			r.path = file.Path
+			r.Sent(r.name, file.Size, file.Size)
+		}
+	}
 }
 
 func (s *spreading) address(n transport.Node) string {

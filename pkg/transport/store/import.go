@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
@@ -30,7 +31,10 @@ func (s *Store) Import(ctx context.Context, f transport.File) (string, error) {
 		}
 	}()
 	if filepath.Dir(f.Path) == s.path { // no program changes a file of the store, so it needs no second copy
-		_ = s.root.Link(filepath.Base(f.Path), name)
+		err := s.root.Link(filepath.Base(f.Path), name)
+		if err == nil && hashed.Assumed(ctx, f.Path).File == f.SHA256 {
+			return s.Path(name), nil
+		}
 	}
 	if complete, err := s.have(ctx, name, f); err != nil || complete {
 		return s.Path(name), err

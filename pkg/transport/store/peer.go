@@ -26,9 +26,9 @@ func (s *Store) Offer(ctx context.Context, path string, offset int64, host, fing
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	defer lowpriority.Begin()() // the cluster may be in use
+	defer lowpriority.UnlessUrgent(ctx)()
 	source := &dense.File{ReaderAt: file}
-	_ = transport.Compress(conn, io.NewSectionReader(source, offset, size-offset)) // Pull reports a broken connection
+	_ = dense.Send(ctx, conn, source, offset, size, dense.Light) // Pull reports a broken connection
 	return source.Err
 }
 

@@ -190,7 +190,7 @@ func (s *Store) SendDense(ctx context.Context, path string, offset int64, w io.W
 		return err
 	}
 	defer file.Close()
-	return dense.Compress(ctx, w, file, offset, size)
+	return dense.Send(ctx, w, file, offset, size, dense.Thorough)
 }
 
 // openToSend opens a file of the store that has at least offset bytes, and returns its size.

@@ -132,7 +132,7 @@ func (o *RecoverOptions) Run(ctx context.Context) error {
 		return err
 	}
 	if o.Backup != "" && !nodepath.Is(o.Backup) {
-		o.local = &fleet.ReadSnapshots(o.Backup)[0]
+		o.local = &fleet.ReadSnapshots(ctx, o.Backup)[0]
 		if o.local.Err != nil {
 			return o.local.Err
 		}

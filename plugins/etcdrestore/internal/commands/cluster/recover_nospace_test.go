@@ -56,7 +56,7 @@ func TestFreeSpace(t *testing.T) {
 		o, _ := saver(t, "")
 		file := filepath.Join(t.TempDir(), "kept.db")
 		err := chosen.FreeSpace(t.Context(), cli.Fleet(&o.ClusterOptions, p.All()), file)
-		if kept := fleet.ReadSnapshots(file)[0]; kept.Revision != revision {
+		if kept := fleet.ReadSnapshots(t.Context(), file)[0]; kept.Revision != revision {
 			t.Errorf("got the snapshot %+v, want revision %d", kept, revision)
 		}
 		return err

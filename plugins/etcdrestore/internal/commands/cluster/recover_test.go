@@ -26,8 +26,8 @@ type archived string
 
 func (a archived) File(context.Context, string) (string, error) { return string(a), nil }
 
-func (a archived) End(context.Context, string) (int64, time.Time, error) {
-	s := fleet.ReadSnapshots(string(a))[0]
+func (a archived) End(ctx context.Context, _ string) (int64, time.Time, error) {
+	s := fleet.ReadSnapshots(ctx, string(a))[0]
 	return s.Revision, s.Time, s.Err
 }
 

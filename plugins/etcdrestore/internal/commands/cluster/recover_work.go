@@ -11,8 +11,10 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
+	"github.com/etcd-restore/etcd-restore/internal/base/urgent"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
@@ -134,6 +136,7 @@ func (r *recovering) compact(ctx context.Context, s *screen, chosen *remedy.Reme
 
 // restore does all that changes nothing before the question, so that the screen has the real loss.
 func (r *recovering) restore(ctx context.Context, s *screen, chosen *remedy.Remedy) (err error) {
+	ctx = urgent.If(ctx, true) // members that still serve have lost their data
 	switched := len(chosen.Stop) > 0
 	if switched {
 		if chosen, err = r.unlock(ctx, s, chosen); err != nil {
@@ -153,7 +156,10 @@ func (r *recovering) restore(ctx context.Context, s *screen, chosen *remedy.Reme
 	}
 	accepted := s.Risks
 	s.setSource(source, search)
-	request := restore.Request{Snapshot: source.Path, Loan: source.Loan, Plane: chosen.Plane, Destroyed: r.Destroyed, Ignore: r.IgnorePreflight}
+	request := source.Request()
+	request.Plane = chosen.Plane
+	request.Destroyed = r.Destroyed
+	request.Ignore = r.IgnorePreflight
 	worse := slices.ContainsFunc(s.Risks, func(risk remedy.Risk) bool { return !slices.Contains(accepted, risk) })
 	return r.withPlan(ctx, request, func(plan restoration) error {
 		if len(chosen.Start) == 0 { // the checks need the kubelets
@@ -231,6 +237,7 @@ func (r *recovering) withPlan(ctx context.Context, request restore.Request, use 
 			return err
 		}
 		loan.Drop(ctx)
+		ctx = hashed.Assume(ctx, request.Snapshot, loan.Sums()) // Fetch has compared them
 	}
 	var file *snapshot.File
 	if !request.OnNode() {

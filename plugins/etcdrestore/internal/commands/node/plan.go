@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
@@ -86,6 +87,8 @@ type NodePlanOptions struct {
 	WithoutSnapshot bool
 	Excerpt         string // excerpt of that snapshot
 
+	uploaded    bool   // a workstation has sent the snapshot for this run, so it was hashed on arrival
+	decidedHere bool   // this process makes the decision, for which it hashes the snapshot
 	manifestsOf string // ID of a restore whose replaced manifests return
 	given       func(flag string) bool
 }
@@ -173,6 +176,10 @@ func (o *NodePlanOptions) plan(ctx context.Context, facts *node.Facts, make make
 		d := &plan.Decision
 		request.Snapshot.Path, request.Snapshot.SHA256 = d.Snapshot.Path, d.Snapshot.SHA256
 		request.Snapshot.SkipHashCheck = d.Snapshot.SkipHashCheck
+		staged := o.uploaded && plan.Node.Mode != "" // staging hashes it before anything stops
+		if staged || o.decidedHere {
+			ctx = hashed.Assume(ctx, d.Snapshot.Path, hashed.Sums{Database: d.Snapshot.SHA256})
+		}
 		if o.WithoutSnapshot {
 			request.Snapshot.Elsewhere, request.Snapshot.Size = true, d.Snapshot.Size
 			request.Snapshot.Path = filepath.Join(o.StateDir, "uploads", d.Snapshot.SHA256+".db")
@@ -241,6 +248,7 @@ func (o *NodePlanOptions) maker(ctx context.Context) (maker, error) {
 	case !planned && o.WithoutSnapshot:
 		return nil, exitcode.Usage(fmt.Errorf("--without-snapshot is for a plan, which %s is not", o.Source))
 	case !planned:
+		o.decidedHere = true
 		return o.make, nil
 	case o.Downgrade:
 		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is a plan, and --downgrade cannot change a plan", o.Source),

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/urgent"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
@@ -68,6 +69,8 @@ type NodeRunOptions struct {
 	NoRollback bool          `setting:"no-rollback"`
 	Hold       time.Duration `setting:"hold"`
 	OrResume   bool
+
+	urgent bool
 }
 
 func newNodeRunOptions(n *NodeOptions) *NodeRunOptions {
@@ -84,6 +87,13 @@ func (o *NodeRunOptions) AddFlags(fs *pflag.FlagSet) {
 	for _, name := range []string{"hold", "or-resume", "without-snapshot"} { // only used by workstations
 		fs.Lookup(name).Hidden = true
 	}
+	addUrgentFlag(fs, &o.urgent)
+}
+
+// addUrgentFlag adds the flag with which a workstation reports an outage.
+func addUrgentFlag(fs *pflag.FlagSet, value *bool) {
+	fs.BoolVar(value, urgent.Flag, false, "the cluster is down: do not lower the priority")
+	fs.Lookup(urgent.Flag).Hidden = true
 }
 
 // Validate reports invalid and conflicting flags.
@@ -93,6 +103,8 @@ func (o *NodeRunOptions) Validate() error {
 
 // Run restores this node.
 func (o *NodeRunOptions) Run(ctx context.Context) error {
+	ctx = urgent.If(ctx, o.urgent)
+	o.uploaded = o.OrResume
 	make, err := o.maker(ctx)
 	if err != nil {
 		return err

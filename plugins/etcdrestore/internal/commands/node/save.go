@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/internal/base/runner"
@@ -247,13 +248,14 @@ func (o *NodeSaveOptions) saveLive(ctx context.Context, f *node.Facts) error {
 	reporter.Finish() // the result is printed below the progress
 	o.printWarnings(status.Auth.Warnings())
 	assured.Warnings = append(assured.Warnings, status.Auth.Warnings()...)
-	file, err := o.lent(ctx)
+	sum := hex.EncodeToString(received.SHA256[:])
+	file, err := o.lent(ctx, hashed.FileSum(ctx, sum))
 	if err != nil {
 		return err
 	}
 	return o.PrintDone(o.Streams, "saved "+o.File, results.SavedReport{TypeMeta: cli.Kind("NodeSnapshot"), Program: o.Program, Managed: o.managed, NoEtcd: !f.Role().Etcd, Saved: nodeapi.Saved{
 		File: file, Path: o.File, From: nodeapi.FromLive,
-		Revision: status.Revision, TotalKey: status.TotalKey, Size: status.TotalSize, SHA256: hex.EncodeToString(received.SHA256[:]),
+		Revision: status.Revision, TotalKey: status.TotalKey, Size: status.TotalSize, SHA256: sum,
 		Kubernetes: status.Kubernetes, Complete: assured.Complete, Warnings: jsonfield.List(assured.Warnings),
 		Endpoint: member.Endpoint, ServerVersion: member.Version,
 		MemberID: jsonfield.ID(member.MemberID), MemberName: f.Etcd.Name, ClusterID: jsonfield.ID(member.ClusterID),
@@ -319,7 +321,7 @@ func (o *NodeSaveOptions) salvageFrom(ctx context.Context, src salvage.Source, p
 	if err != nil {
 		return o.explainSalvage(report, err)
 	}
-	file, err := o.lent(ctx)
+	file, err := o.lent(ctx, hashed.FileSum(ctx, report.SHA256))
 	if err != nil {
 		return err
 	}

@@ -41,7 +41,7 @@ func (o *NodeSaveOptions) savePath(ctx context.Context) error {
 	if err := cmp.Or(copyFile(ctx, from, o.File), file.Unchanged()); err != nil {
 		return err
 	}
-	if saved.File, err = o.lent(ctx); err != nil {
+	if saved.File, err = o.lent(ctx, file.FileSHA256()); err != nil {
 		return err
 	}
 	return o.PrintDone(o.Streams, "saved "+o.File, results.SavedReport{TypeMeta: cli.Kind("NodeSnapshot"), Program: o.Program, Saved: saved})

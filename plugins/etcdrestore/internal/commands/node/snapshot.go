@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/blocks"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
@@ -70,6 +71,7 @@ func answering[R, A any](o *NodeOptions, action func(context.Context, R) (A, err
 type snapshotOptions struct{ *NodeOptions }
 
 func (o snapshotOptions) describe(ctx context.Context, r nodeapi.DescribeRequest) (d nodeapi.Description, err error) {
+	ctx = hashed.Assume(ctx, o.locate(r.Path), r.Hashed)
 	file, err := restore.OpenSnapshot(ctx, restore.Request{Snapshot: o.locate(r.Path), SkipHashCheck: r.SkipHashCheck}, nil)
 	if err != nil {
 		return nodeapi.Description{Missing: errors.Is(err, fs.ErrNotExist)}, err
@@ -78,10 +80,10 @@ func (o snapshotOptions) describe(ctx context.Context, r nodeapi.DescribeRequest
 	if d.SHA256, _, err = file.Digest(ctx); err != nil {
 		return d, err
 	}
-	if d.File, err = asFile(ctx, file); err != nil {
+	if d.File, err = restore.AsFile(ctx, file); err != nil {
 		return d, err
 	}
-	source, err := evidence.FromSnapshot(file.Name())
+	source, err := evidence.Of(file)
 	if err != nil {
 		return d, err
 	}
@@ -92,18 +94,10 @@ func (o snapshotOptions) describe(ctx context.Context, r nodeapi.DescribeRequest
 	return d, file.Unchanged()
 }
 
-// asFile returns the size and the SHA-256 of a verified snapshot. It only reads a compressed one again.
-func asFile(ctx context.Context, f *snapshot.File) (transport.File, error) {
-	info, err := os.Stat(f.Name())
-	if sum := f.FileSHA256(); err == nil && sum != "" && info.Mode().IsRegular() {
-		return transport.File{Path: f.Name(), Size: info.Size(), SHA256: sum}, nil
-	}
-	return transport.OpenFile(ctx, f.Name())
-}
-
-func (o snapshotOptions) decide(ctx context.Context, b noderestore.Basis) (d nodeapi.Decided, err error) {
+func (o snapshotOptions) decide(ctx context.Context, r nodeapi.DecideRequest) (d nodeapi.Decided, err error) {
+	b := r.Basis
 	b.Snapshot, b.File, b.ReadElsewhere = o.locate(b.Snapshot), nil, true
-	d.Decision, d.Notes, err = noderestore.Decide(ctx, b)
+	d.Decision, d.Notes, err = noderestore.Decide(hashed.Assume(ctx, b.Snapshot, r.Hashed), b)
 	d.NoDowngrade = errors.Is(err, noderestore.ErrDowngrade)
 	for i, note := range d.Notes {
 		d.Notes[i] = o.withoutRoot(note)
@@ -119,14 +113,15 @@ func (o snapshotOptions) has(_ context.Context, sum string) (bool, error) {
 	return err == nil, nil
 }
 
-func (o snapshotOptions) importFile(ctx context.Context, f transport.File) (transport.File, error) {
+func (o snapshotOptions) importFile(ctx context.Context, r nodeapi.ImportRequest) (transport.File, error) {
+	f := r.File
 	files, err := store.Open(o.uploads())
 	if err != nil {
 		return f, err
 	}
 	defer files.Close()
 	f.Path = o.locate(f.Path)
-	f.Path, err = files.Import(ctx, f)
+	f.Path, err = files.Import(hashed.Assume(ctx, f.Path, r.Hashed), f)
 	return f, err
 }
 

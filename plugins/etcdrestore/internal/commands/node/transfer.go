@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/urgent"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/store"
@@ -18,10 +19,13 @@ import (
 )
 
 // lent describes the saved snapshot, or returns nil if it is not for a workstation. It removes a file that
-// cannot be read.
-func (o *NodeSaveOptions) lent(ctx context.Context) (*nodeapi.LentFile, error) {
+// cannot be read. sum is the SHA-256 of the file; "" reads the file to compute it.
+func (o *NodeSaveOptions) lent(ctx context.Context, sum string) (*nodeapi.LentFile, error) {
 	if o.Lend == "" {
 		return nil, nil
+	}
+	if info, err := os.Stat(o.File); err == nil && sum != "" {
+		return &nodeapi.LentFile{Path: o.File, Size: info.Size(), SHA256: sum}, nil
 	}
 	f, err := transport.OpenFile(ctx, o.File)
 	if err != nil {
@@ -62,13 +66,14 @@ zstd. It prints its progress, and at the end whether the file is complete.`,
 			if err := o.File.Check(); err != nil {
 				return command.UsageError(cmd, err)
 			}
-			return o.Run(cmd.Context())
+			return o.Run(urgent.If(cmd.Context(), o.urgent))
 		},
 	}
 	cmd.Flags().Int64Var(&o.File.Size, "size", -1, "size of the file, in `BYTES`")
 	cmd.Flags().StringVar(&o.File.SHA256, "sha256", "", "`SHA256` of the file, in hexadecimal")
 	cmd.Flags().StringVar(&o.from, "from", "", "get the data from node send --listen on `HOST`, whose output is the input")
 	cmd.Flags().BoolVar(&o.discard, "discard", false, "only count the input, to measure the link")
+	addUrgentFlag(cmd.Flags(), &o.urgent)
 	return cmd
 }
 
@@ -79,6 +84,7 @@ type NodeReceiveOptions struct {
 
 	from    string
 	discard bool
+	urgent  bool
 }
 
 // count prints the total size of the input after each read.
@@ -131,13 +137,14 @@ func NewCmdNodeSend(n *NodeOptions) *cobra.Command {
 			if (o.listen == "") != (o.admit == "") {
 				return command.UsageError(cmd, errors.New("--listen and --admit need each other"))
 			}
-			return o.Run(cmd.Context())
+			return o.Run(urgent.If(cmd.Context(), o.urgent))
 		},
 	}
 	cmd.Flags().Int64Var(&o.Offset, "offset", 0, "skip the first `N` bytes")
 	cmd.Flags().BoolVar(&o.dense, "dense", false, "compress for a slow link, in a format of this program")
 	cmd.Flags().StringVar(&o.listen, "listen", "", "send the file to another node, which connects to `HOST`")
 	cmd.Flags().StringVar(&o.admit, "admit", "", "`FINGERPRINT` that node receive --from has printed on that node")
+	addUrgentFlag(cmd.Flags(), &o.urgent)
 	return cmd
 }
 
@@ -148,6 +155,7 @@ type NodeSendOptions struct {
 	Offset int64
 
 	dense         bool
+	urgent        bool
 	listen, admit string
 }
 

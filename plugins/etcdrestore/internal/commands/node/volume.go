@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/urgent"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/nodevolume"
@@ -56,7 +57,7 @@ func (o *NodeOptions) changeVolume(ctx context.Context, r nodeapi.VolumeRequest)
 	case nodeapi.CheckPlan:
 		return run.CheckPlan(&r.Plan)
 	case nodeapi.Stage:
-		return run.Stage(ctx, &r.Plan, r.Snapshot)
+		return run.Stage(urgent.If(ctx, r.Urgent), &r.Plan, r.Snapshot)
 	case nodeapi.Unstage:
 		return run.Unstage()
 	case nodeapi.SetAside:

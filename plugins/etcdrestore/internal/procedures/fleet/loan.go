@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/spread"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
@@ -36,8 +37,17 @@ func (l *Loan) Make(ctx context.Context, r nodeapi.SaveRequest, warnings io.Writ
 	return err
 }
 
+// Sums returns the hashes that the node has computed while it made the snapshot. It returns none if l is nil.
+func (l *Loan) Sums() hashed.Sums {
+	if l == nil {
+		return hashed.Sums{}
+	}
+	return hashed.Sums{Database: l.SHA256, File: l.File.SHA256}
+}
+
 // Keep stores the snapshot among the node's uploads, where it stays after Drop.
 func (l *Loan) Keep(ctx context.Context) (spread.Source, error) {
+	ctx = hashed.Assume(ctx, l.File.Path, l.Sums())
 	file, err := nodeapi.On(l.Node).Import(ctx, transport.File(*l.File))
 	return spread.Source{File: file, Node: l.Node}, err
 }

@@ -15,10 +15,11 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/typing"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/taken"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
-	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/proof"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/statefulset"
@@ -106,7 +107,7 @@ func (f *Fleet) committed(ctx context.Context, plane *topology.ControlPlane, tim
 // collect returns the answers of the nodes and the API server.
 func (f *Fleet) collect(ctx context.Context, requests *HeadStart, r SurveyRequest) (topology.Input, error) {
 	in := topology.Input{Hashes: r.Hashes, Backup: r.Backup, Err: f.Why, ThroughKubernetes: f.ThroughKubernetes(), Hints: f.Hints()}
-	snapshots := inBackground(func() []topology.Snapshot { return ReadSnapshots(r.Snapshots...) })
+	snapshots := inBackground(func() []topology.Snapshot { return ReadSnapshots(ctx, r.Snapshots...) })
 	archiver := inBackground(func() *statefulset.ArchiverState { return f.archiverOfSet(ctx) })
 	in.Answers = requests.answers(f.All)
 	in.Time = time.Now().UTC().Truncate(time.Second) // after the answers, because a restore counts the expiry of leases from it
@@ -246,7 +247,7 @@ func (f *Fleet) hashes(ctx context.Context, members []*topology.Node, revision i
 }
 
 // ReadSnapshots reads the revision and the members of the snapshots. It does not check their hashes.
-func ReadSnapshots(paths ...string) (all []topology.Snapshot) {
+func ReadSnapshots(ctx context.Context, paths ...string) (all []topology.Snapshot) {
 	for _, path := range paths {
 		s := topology.Snapshot{Path: path}
 		info, err := os.Stat(path)
@@ -255,11 +256,9 @@ func ReadSnapshots(paths ...string) (all []topology.Snapshot) {
 			all = append(all, s)
 			continue
 		}
-		s.Time, s.Modified = noderestore.TakenAt(path, info), info.ModTime()
-		source, err := evidence.FromSnapshot(path)
-		if err != nil {
-			s.Err = err
-		}
+		s.Modified = info.ModTime()
+		var source evidence.Source
+		source, s.Time, s.Err = readSnapshot(ctx, path, info)
 		s.Revision, s.Index = source.Changed(), source.ConsistentIndex
 		if source.Loss != nil {
 			s.Partial = strings.Join(source.Loss.Details(), "; ")
@@ -274,6 +273,17 @@ func ReadSnapshots(paths ...string) (all []topology.Snapshot) {
 		all = append(all, s)
 	}
 	return all
+}
+
+// readSnapshot returns the facts of a snapshot, and when it was taken. The time is also valid with an error.
+func readSnapshot(ctx context.Context, path string, info os.FileInfo) (evidence.Source, time.Time, error) {
+	file, err := snapshot.OpenContext(ctx, path)
+	if err != nil {
+		return evidence.Source{}, info.ModTime().UTC().Truncate(time.Second), err
+	}
+	defer file.Close()
+	source, err := evidence.Of(file)
+	return source, taken.At(file, info), err
 }
 
 // Managed reports whether a distribution manages etcd, so that its own command restores snapshots.

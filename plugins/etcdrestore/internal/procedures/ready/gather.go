@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/protocol/taken"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
-	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
@@ -179,7 +179,7 @@ func (b *Backup) describe(file *snapshot.File) error {
 	}
 	info, err := os.Stat(b.Path)
 	if err == nil {
-		b.Until = noderestore.TakenAt(b.Path, info)
+		b.Until = taken.At(file, info)
 	}
 	return err
 }

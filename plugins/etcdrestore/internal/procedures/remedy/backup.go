@@ -25,13 +25,18 @@ func (s *Search) given(ctx context.Context) (*Source, error) {
 	return s.offer(from), nil
 }
 
+// Request returns the request for a restore from the source.
+func (s *Source) Request() restore.Request {
+	return restore.Request{Snapshot: s.Path, Loan: s.Loan, Described: s.described}
+}
+
 // describe sets the facts of a backup from its snapshot.
 func (s *Search) describe(ctx context.Context, from *Source) error {
-	request, read := restore.Request{Snapshot: from.Path, Loan: from.Loan}, s.readLocal
-	if request.OnNode() {
+	read := s.readLocal
+	if request := from.Request(); request.OnNode() {
 		read = s.readRemote
 	}
-	found, authorities, err := read(ctx, request)
+	found, authorities, err := read(ctx, from)
 	if err != nil {
 		return err
 	}
@@ -71,12 +76,12 @@ func (s *Search) authorities() (all []string) {
 	return all
 }
 
-func (s *Search) readLocal(ctx context.Context, r restore.Request) (found topology.Snapshot, authorities []string, err error) {
-	found = fleet.ReadSnapshots(r.Snapshot)[0]
+func (s *Search) readLocal(ctx context.Context, from *Source) (found topology.Snapshot, authorities []string, err error) {
+	found = fleet.ReadSnapshots(ctx, from.Path)[0]
 	if found.Err != nil || len(s.authorities()) == 0 {
 		return found, nil, found.Err
 	}
-	excerpt, err := preflight.TakeExcerpt(ctx, r.Snapshot)
+	excerpt, err := preflight.TakeExcerpt(ctx, from.Path)
 	if isDamage(err) { // the plan refuses the file, if the members have nothing better
 		return found, nil, nil
 	} else if err != nil {
@@ -85,11 +90,12 @@ func (s *Search) readLocal(ctx context.Context, r restore.Request) (found topolo
 	return found, excerpt.Authorities, nil
 }
 
-func (s *Search) readRemote(ctx context.Context, r restore.Request) (found topology.Snapshot, authorities []string, err error) {
-	remote, err := restore.OpenRemote(ctx, s.Fleet, s.Plane, r)
+func (s *Search) readRemote(ctx context.Context, from *Source) (found topology.Snapshot, authorities []string, err error) {
+	remote, err := restore.OpenRemote(ctx, s.Fleet, s.Plane, from.Request())
 	if err != nil {
 		return found, nil, err
 	}
+	from.described = remote
 	found = topology.Snapshot{Revision: remote.Revision, Index: remote.Index, Time: remote.Taken, Modified: remote.Modified}
 	for _, m := range remote.Members {
 		found.Listed = append(found.Listed, topology.Member{Name: m.Name, PeerURLs: m.PeerURLs})

@@ -36,6 +36,8 @@ type Source struct {
 	argument bool
 	stranger bool // no CA is known, and none of its members has the name or address of a node
 	data     data
+
+	described *nodeapi.Remote // nil unless a node has described the snapshot
 }
 
 // Partial reports whether a part of the database or the log is lost.

@@ -11,7 +11,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/urgent"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/spread"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
@@ -24,11 +26,12 @@ import (
 
 // Request contains the choices of the user.
 type Request struct {
-	Snapshot      string         // local path, or NODE:PATH
-	Loan          *fleet.Loan    // instead of Snapshot: one that a node has just made. The caller has to drop it
-	Stored        *recovery.Plan // a plan from a file; nil: a new plan is made
-	Text          []byte         // of that file, as JSON
-	Abandon       bool           // in a StatefulSet: a committed run that is not finished may be given up
+	Snapshot      string          // local path, or NODE:PATH
+	Loan          *fleet.Loan     // instead of Snapshot: one that a node has just made. The caller has to drop it
+	Described     *nodeapi.Remote // the result of OpenRemote for that snapshot; nil: its node is asked
+	Stored        *recovery.Plan  // a plan from a file; nil: a new plan is made
+	Text          []byte          // of that file, as JSON
+	Abandon       bool            // in a StatefulSet: a committed run that is not finished may be given up
 	Choice        topology.Choice
 	Plane         *topology.ControlPlane // a survey with that choice; nil: the nodes are asked
 	Destroyed     []string               // old members that will never run with their data again
@@ -180,13 +183,22 @@ func (p *Plan) Check(ctx context.Context) (err error) {
 	return p.Ask(ctx, p.Members, o)
 }
 
+// IsDown reports whether too few members serve for a quorum.
+func IsDown(plane *topology.ControlPlane) bool {
+	return plane.Verdict.Serving < max(plane.Verdict.Quorum, 1)
+}
+
 // Run carries out a plan that Check has accepted.
 func (p *Plan) Run(ctx context.Context, o recovery.Options) (_ *recovery.Result, err error) {
+	ctx = urgent.If(ctx, IsDown(p.Plane))
 	o.Plane, o.File, o.Remote, o.Ignore = p.Plane, p.File, p.Remote, p.Request.Ignore
 	if p.Remote == nil {
-		o.Snapshot, o.SHA256 = p.Request.Snapshot, p.File.FileSHA256()
+		if o.Source.File, err = ForUpload(ctx, p.File); err != nil {
+			return nil, err
+		}
 	} else {
 		o.Source.Node = p.Remote.Node
+		ctx = hashed.Assume(ctx, p.Remote.File.Path, p.Request.Loan.Sums())
 		if o.Source.File, err = nodeapi.On(p.Remote.Node).Import(ctx, p.Remote.File); err != nil {
 			return nil, err
 		}

@@ -6,14 +6,18 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/nodepath"
+	"github.com/etcd-restore/etcd-restore/internal/base/unpacked"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 )
 
@@ -39,6 +43,9 @@ func OpenSnapshot(ctx context.Context, r Request, progress snapshot.Progress) (*
 
 // OpenRemote lets the node that has the snapshot call OpenSnapshot, and returns its description.
 func OpenRemote(ctx context.Context, f *fleet.Fleet, plane *topology.ControlPlane, r Request) (s *nodeapi.Remote, err error) {
+	if r.Described != nil {
+		return r.Described, nil
+	}
 	s = &nodeapi.Remote{}
 	at, _ := nodepath.Parse(r.Snapshot)
 	if r.Loan != nil {
@@ -49,6 +56,7 @@ func OpenRemote(ctx context.Context, f *fleet.Fleet, plane *topology.ControlPlan
 	s.Name = at.String()
 	s.Description, err = nodeapi.On(s.Node).Describe(ctx, nodeapi.DescribeRequest{
 		Path: at.File, SkipHashCheck: r.skipsHashCheck(), Downgrade: r.Downgrade || r.Stored != nil && r.Stored.Decision.Downgrade != "",
+		Hashed: r.Loan.Sums(),
 	})
 	if !errors.Is(err, snapshot.ErrNoTrailer) { // its hint is a flag of this command
 		err = fleet.HintOnNode(err)
@@ -83,4 +91,34 @@ func (r *Request) checkPlanned(sum string) error {
 	}
 	return hint.New(fmt.Errorf("%w: the SHA-256 of %s is %s, but %s in the plan", restore.ErrOther, r.Snapshot, sum, r.Stored.Decision.Snapshot.SHA256),
 		"give the snapshot for which the plan was made: --snapshot FILE")
+}
+
+// AsFile returns the size and the SHA-256 of a verified snapshot. It only reads a compressed one again.
+func AsFile(ctx context.Context, f *snapshot.File) (transport.File, error) {
+	info, err := os.Stat(f.Name())
+	if sum := f.FileSHA256(); err == nil && sum != "" && info.Mode().IsRegular() {
+		return transport.File{Path: f.Name(), Size: info.Size(), SHA256: sum}, nil
+	}
+	return transport.OpenFile(ctx, f.Name())
+}
+
+// ForUpload is like AsFile, but describes the decompressed copy of a compressed snapshot, so that no node has to
+// decompress it again.
+func ForUpload(ctx context.Context, f *snapshot.File) (transport.File, error) {
+	kept := unpacked.Find(ctx, f.Name())
+	if kept == nil {
+		return AsFile(ctx, f)
+	}
+	defer kept.Release()
+	sum, _, err := f.Digest(ctx)
+	if err != nil {
+		return transport.File{}, err
+	}
+	if f.HasTrailer() {
+		sum = hashed.FileSum(ctx, sum)
+	}
+	if sum == "" {
+		return AsFile(ctx, f)
+	}
+	return transport.File{Path: f.Name(), Size: kept.Info.Size(), SHA256: sum}, nil
 }

@@ -9,12 +9,14 @@ import (
 	"sync"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/urgent"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/settings"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/spread"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/workflow"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/statefulset"
 )
 
@@ -26,7 +28,8 @@ const (
 // Run restores the snapshot. It returns a result with an error if the run has begun.
 func (p *Restore) Run(ctx context.Context, o Options) (*Result, error) {
 	f := p.fleet
-	file, err := transport.OpenFile(ctx, p.file.Name())
+	ctx = urgent.If(ctx, restore.IsDown(p.Plane))
+	file, err := restore.ForUpload(ctx, p.file)
 	if err != nil {
 		return nil, err
 	}
@@ -41,8 +44,9 @@ func (p *Restore) Run(ctx context.Context, o Options) (*Result, error) {
 type restoring struct {
 	*driver
 	plan     *Plan
-	snapshot *transport.File // nil in a resumed run
-	stopped  bool            // this process has scaled to zero
+	snapshot *transport.File   // nil in a resumed run
+	uploaded map[string]string // paths of the snapshot, by work pod
+	stopped  bool              // this process has scaled to zero
 }
 
 func newRestoring(d *driver, plan *Plan, snapshot *transport.File) *restoring {
@@ -72,14 +76,14 @@ func (r *restoring) phases() []workflow.Phase {
 }
 
 // upload sends the snapshot to all work pods. That changes no claim.
-func (r *restoring) upload(ctx context.Context) error {
+func (r *restoring) upload(ctx context.Context) (err error) {
 	progress, over := r.ShowCopy("to the work pods", r.snapshot.Size*int64(len(r.Set.Members)))
 	defer over()
 	pods := map[string]transport.Node{}
 	for _, w := range r.Set.Members {
 		pods[w.Name()] = w
 	}
-	_, err := spread.To(ctx, pods, spread.Source{File: *r.snapshot}, spread.Options{
+	r.uploaded, err = spread.To(ctx, pods, spread.Source{File: *r.snapshot}, spread.Options{
 		Address:  func(n transport.Node) string { return n.(*statefulset.WorkPod).Address(ctx) },
 		Progress: &total{to: progress, sent: map[string]int64{}},
 		Warn:     func(err error) { r.Say("warning: %v", err) },
@@ -113,13 +117,21 @@ func (r *restoring) stage(ctx context.Context) error {
 			if err := w.CreateClaims(ctx); err != nil {
 				return err
 			}
-			path, err := transport.Send(ctx, w, *r.snapshot, nil) // a new work pod does not have it
+			path, err := r.ensureUploaded(ctx, w)
 			if err != nil {
 				return err
 			}
-			return nodeapi.On(w).ChangeVolume(ctx, nodeapi.VolumeRequest{Action: nodeapi.Stage, Run: r.plan.ID(), Plan: *r.plan.forMember(), Snapshot: path})
+			return nodeapi.On(w).ChangeVolume(ctx, nodeapi.VolumeRequest{Action: nodeapi.Stage, Run: r.plan.ID(), Plan: *r.plan.forMember(), Snapshot: path, Urgent: urgent.Is(ctx)})
 		})
 	})...)
+}
+
+// ensureUploaded returns the path of the snapshot in a work pod. A pod that was replaced gets the snapshot again.
+func (r *restoring) ensureUploaded(ctx context.Context, w *statefulset.WorkPod) (string, error) {
+	if has, err := nodeapi.On(w).Has(ctx, r.snapshot.SHA256); err == nil && has {
+		return r.uploaded[w.Name()], nil
+	}
+	return transport.Send(ctx, w, *r.snapshot, nil)
 }
 
 // unchanged is the last check before the stop. The members check the plan again, because their settings may come from

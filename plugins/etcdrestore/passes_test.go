@@ -1,0 +1,145 @@
+package etcdrestore
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
+	"github.com/etcd-restore/etcd-restore/internal/base/unpacked"
+	"github.com/etcd-restore/etcd-restore/internal/base/urgent"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/spread"
+	"github.com/etcd-restore/etcd-restore/pkg/membership"
+	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/preflight"
+	dbrestore "github.com/etcd-restore/etcd-restore/pkg/restore"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
+	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+)
+
+const oneMember = "cp1=https://127.0.0.1:2380"
+
+// requirePasses checks how many times size bytes this process and its children read (rchar) or write (wchar) in a step.
+// The test must not be parallel. A tree walk does not count, because it maps the file.
+func requirePasses(t *testing.T, counter string, size, want int, step func()) {
+	t.Helper()
+	count := func() (n float64) {
+		text, err := os.ReadFile("/proc/self/io")
+		kit.Must(t, err)
+		_, value, _ := strings.Cut(string(text), counter+":")
+		_, err = fmt.Sscan(value, &n)
+		kit.Must(t, err)
+		return n
+	}
+	before := count()
+	step()
+	if got := (count() - before) / float64(size); int(math.Round(got)) != want {
+		t.Errorf("%s: %.1f passes, want %d", counter, got, want)
+	}
+}
+
+func someSnapshot(t *testing.T) (path string, content []byte) {
+	t.Helper()
+	path = filepath.Join(t.TempDir(), "s.db")
+	kit.Must(t, fixture.Write(path, fixture.Options{Keys: 200, Bytes: 4 << 20}))
+	content, err := os.ReadFile(path)
+	kit.Must(t, err)
+	return path, content
+}
+
+// A node hashes a snapshot when it makes it, and not again before it is staged.
+func TestPassesOnNode(t *testing.T) {
+	node := newSite(t).nodes["cp1"]
+	path, content := someSnapshot(t)
+	loan := new(fleet.Fleet).NewLoan(node)
+	requirePasses(t, "rchar", len(content), 2, func() { // a hash and a copy
+		kit.Must(t, loan.Make(t.Context(), nodeapi.SaveRequest{Path: path}, nil))
+	})
+	requirePasses(t, "rchar", len(content), 0, func() {
+		_, err := restore.OpenRemote(t.Context(), nil, nil, restore.Request{Loan: loan})
+		kit.Must(t, err)
+		ctx := hashed.Assume(t.Context(), loan.File.Path, loan.Sums())
+		_, err = nodeapi.On(node).Decide(ctx, noderestore.Basis{Snapshot: loan.File.Path, InitialCluster: oneMember, TargetVersion: "3.7", Now: time.Now()})
+		kit.Must(t, err)
+		source, err := loan.Keep(t.Context())
+		kit.Must(t, err)
+		_, err = spread.To(t.Context(), map[string]transport.Node{"cp1": node}, source, spread.Options{})
+		kit.Must(t, err)
+	})
+	requirePasses(t, "rchar", len(content), 1, func() { // the default
+		_, err := nodeapi.On(node).Describe(t.Context(), nodeapi.DescribeRequest{Path: loan.File.Path})
+		kit.Must(t, err)
+	})
+}
+
+// A byte that changes after the hash is noticed by each step that lets the data go further.
+func TestByteChangesAfterHash(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	path, content := someSnapshot(t)
+	loan := new(fleet.Fleet).NewLoan(s.nodes["cp1"])
+	kit.Must(t, loan.Make(t.Context(), nodeapi.SaveRequest{Path: path}, nil))
+	cluster, err := membership.New(oneMember, "token", nil)
+	kit.Must(t, err)
+	for _, at := range []int{len(content) / 2, len(content) - 1} { // in the database, and in the trailer
+		changed := slices.Clone(content)
+		changed[at] ^= 1
+		kit.Must(t, os.WriteFile(loan.File.Path, changed, 0o600))
+		source, err := loan.Keep(t.Context())
+		kit.Must(t, err)
+		ctx := urgent.If(hashed.Assume(t.Context(), source.File.Path, loan.Sums()), true)
+		_, err = dbrestore.Run(ctx, dbrestore.Config{
+			Path: source.File.Path, Cluster: cluster, ExpectSHA256: loan.SHA256,
+			Targets: []dbrestore.Target{{Member: "cp1", DataDir: filepath.Join(t.TempDir(), "data")}},
+		})
+		if !errors.Is(err, dbrestore.ErrOther) {
+			t.Errorf("byte %d: staging: %v", at, err)
+		}
+		_, err = spread.To(ctx, s.nodes, source, spread.Options{Address: func(transport.Node) string { return s.host }})
+		if !errors.Is(err, transport.ErrDigest) || !strings.HasPrefix(err.Error(), "cp1: ") {
+			t.Errorf("byte %d: transfer: %v", at, err)
+		}
+	}
+}
+
+// All steps of a command share one decompressed copy, which the nodes receive.
+func TestUnpackedOnce(t *testing.T) {
+	node := newSite(t).nodes["cp1"]
+	path, content := someSnapshot(t)
+	z, err := zstd.NewWriter(nil)
+	kit.Must(t, err)
+	kit.Must(t, os.WriteFile(path, z.EncodeAll(content, nil), 0o600))
+	ctx := unpacked.WithCache(hashed.WithNotes(t.Context()))
+	defer unpacked.Drop(ctx)
+	var upload transport.File
+	requirePasses(t, "wchar", len(content), 1, func() {
+		kit.Must(t, fleet.ReadSnapshots(ctx, path)[0].Err)
+		_, err := preflight.TakeExcerpt(ctx, path)
+		kit.Must(t, err)
+		file, err := restore.OpenSnapshot(ctx, restore.Request{Snapshot: path}, nil)
+		kit.Must(t, err)
+		defer file.Close()
+		upload, err = restore.ForUpload(ctx, file)
+		kit.Must(t, err)
+	})
+	there, err := transport.Send(ctx, node, upload, nil)
+	kit.Must(t, err)
+	requireThere(t, there, content)
+
+	kit.Must(t, os.WriteFile(path, z.EncodeAll([]byte("other"), nil), 0o600))
+	if fleet.ReadSnapshots(ctx, path)[0].Err == nil {
+		t.Error("the copy of a changed file was used")
+	}
+}
