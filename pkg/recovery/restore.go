@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/workflow"
 )
@@ -60,7 +61,7 @@ func (d *driver) prepare(ctx, watching context.Context, p *Plan) error {
 		return cmp.Or(ctx.Err(), errors.Join(inOrder(failed)...))
 	}
 	if err := d.Until(ctx, d.staged); err != nil {
-		return cmp.Or(d.failedCheck(ctx), err)
+		return cmp.Or(d.failedCheck(ctx), d.damagedUpload(ctx), err)
 	}
 	d.tellRelease(ctx, d.dueRelease()) // before the API servers stop, through which the nodes may be reached
 	if err := d.fire(ctx, "after-stage"); err != nil {
@@ -79,6 +80,22 @@ func (d *driver) failedCheck(ctx context.Context) error {
 	name := d.names[at]
 	if _, err := nodeapi.On(d.nodes[name]).Plan(ctx, d.checks[name]); errors.As(err, new(*transport.ExitError)) {
 		return err
+	}
+	return nil
+}
+
+// damagedUpload returns an error if a node has failed, and its copy of the snapshot is corrupt. Staging is the first to
+// notice that, but the journal only has the text of its error.
+func (d *driver) damagedUpload(ctx context.Context) error {
+	for _, name := range d.names {
+		path := d.checks[name].Snapshot
+		if d.Status[name].Error == "" || path == "" {
+			continue
+		}
+		_, err := nodeapi.On(d.nodes[name]).Describe(ctx, nodeapi.DescribeRequest{Path: path, SkipHashCheck: true})
+		if errors.Is(err, snapshot.ErrCorrupt) {
+			return hint.New(err, "the file has changed on %s: check its disk and memory with dmesg, then %s", name, hint.Again())
+		}
 	}
 	return nil
 }
