@@ -15,7 +15,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
+	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/detached"
 )
 

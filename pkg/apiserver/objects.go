@@ -14,7 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/kubelist"
+	"github.com/etcd-restore/etcd-restore/internal/kube/kubelist"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
 )
 

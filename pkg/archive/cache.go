@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
+	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 )
 
 // Archive.Cache has objects exactly as the store has sent them. Lists and the descriptions of bases always come from the

@@ -8,9 +8,9 @@ import (
 	"os"
 	"slices"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ioerr"
+	"github.com/etcd-restore/etcd-restore/internal/base/ioerr"
 )
 
 // objectError is the error of reading a snapshot or a segment.

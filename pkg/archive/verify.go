@@ -14,8 +14,8 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/ioerr"
 	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ioerr"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )

@@ -12,7 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/podspec"
+	"github.com/etcd-restore/etcd-restore/internal/archive/podspec"
 )
 
 // templateDigest is the annotation that distinguishes the pods of different versions of a Deployment.

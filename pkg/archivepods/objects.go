@@ -23,7 +23,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/yaml"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/podspec"
+	"github.com/etcd-restore/etcd-restore/internal/archive/podspec"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 )
 

@@ -28,11 +28,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/archiver/internal/statemachine"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 )
 
 // Config specifies the cluster, the archive, and how to write it.

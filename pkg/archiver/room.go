@@ -7,9 +7,9 @@ import (
 	"io"
 	"path/filepath"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 )
 
 // errRoom is returned instead of using disk space that etcd may need.

@@ -14,10 +14,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
+	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 )
 
 // ErrStore is reported if recorded changes cannot be archived yet and stay in the spool, or if it is unknown

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 )
 
 // pieceSize is the size in bytes at which a segment ends early, to limit the memory. A backlog of this size moves to

@@ -11,7 +11,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/growth"
+	"github.com/etcd-restore/etcd-restore/internal/archive/growth"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 )
 

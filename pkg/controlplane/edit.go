@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
 )
 
 // editTimeout limits the wait for the new pod. If an API server runs without its etcd, the kubelet first waits two minutes

@@ -11,9 +11,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 )
 
 // Where reports whether the manifest of a pod is in the kubelet's directory (enabled). It returns

@@ -11,9 +11,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/mounttable"
+	"github.com/etcd-restore/etcd-restore/internal/base/mounttable"
 )
 
 // ErrNoPlace is returned if there is no suitable place for a new data directory near the old one.

@@ -21,7 +21,7 @@ import (
 	"google.golang.org/grpc/backoff"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/textencoding"
+	"github.com/etcd-restore/etcd-restore/internal/base/textencoding"
 )
 
 // Flow control of one connection. gRPC starts with windows of 64 KiB, and increases them after

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/runid"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 )
 
 // Folder is the directory with the runs of a node. This process has locked it.

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
+	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 )
 
 // pollInterval is how often Follow checks whether a journal has grown.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/etcdca"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/etcdca"
 )
 
 // Files are the paths of a certificate, its key and its CA certificate, as returned by Node.Path.

@@ -16,7 +16,7 @@ import (
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/dynamic"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/kubelist"
+	"github.com/etcd-restore/etcd-restore/internal/kube/kubelist"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 )
 

@@ -19,7 +19,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/kubelist"
+	"github.com/etcd-restore/etcd-restore/internal/kube/kubelist"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 )
 

@@ -8,9 +8,9 @@ import (
 	"os"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ioerr"
+	"github.com/etcd-restore/etcd-restore/internal/base/ioerr"
 )
 
 // version is the value of a key from a revision on.

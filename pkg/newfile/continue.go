@@ -5,7 +5,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
+	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 )
 
 // Continue is like Create with a part that may exist, and returns its size. The part must be on the file system of path,

@@ -14,9 +14,9 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 )
 
 var (

@@ -6,7 +6,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/host/mounts"
+	"github.com/etcd-restore/etcd-restore/internal/base/mounts"
 )
 
 // unmounted returns the file systems that are configured for directories of the control plane, but not

@@ -15,7 +15,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/localapi"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/localapi"
 )
 
 // cacheSample is the number of objects of each resource that are compared with etcd.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"io/fs"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/nodebackup"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/nodebackup"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/localapi"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/localapi"
 )
 
 // readiness is the answer of the node's own API server at /readyz. Known and Err are empty if the API server was

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/host/mounts"
+	"github.com/etcd-restore/etcd-restore/internal/base/mounts"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/systemd"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/unitfile"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/localapi"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/localapi"
 )
 
 // dataOfUpgrade returns the result of [Facts.OtherData] for kubeadm's current configuration. It returns "" if the API server at

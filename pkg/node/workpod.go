@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/runner"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/podmember"
+	"github.com/etcd-restore/etcd-restore/internal/host/podmember"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"

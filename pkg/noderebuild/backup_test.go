@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/encryptioncheck"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/nodebackup"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/nodebackup"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/encryptiontest"

@@ -9,10 +9,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"sigs.k8s.io/yaml"
 
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/manualedits"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/nodebackup"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/machines"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/manualedits"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/nodebackup"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 

@@ -17,10 +17,10 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/kubeadmcmd"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/kubeadmcmd"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 )
 

@@ -16,8 +16,8 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/encryption"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/kubeadmcmd"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/manualedits"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/kubeadmcmd"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/manualedits"
 	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"

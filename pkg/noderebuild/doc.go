@@ -18,7 +18,7 @@ package noderebuild
 import (
 	"errors"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/run/noderun"
 )
 
 var (

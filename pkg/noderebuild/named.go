@@ -12,10 +12,10 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/manualedits"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/nodebackup"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/manualedits"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/nodebackup"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
 )

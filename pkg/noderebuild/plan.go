@@ -17,7 +17,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/runid"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/typedjson"
+	"github.com/etcd-restore/etcd-restore/internal/base/typedjson"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/machines"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"

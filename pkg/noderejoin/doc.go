@@ -22,7 +22,7 @@ import (
 	"errors"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/rules"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/run/noderun"
 )
 
 var (

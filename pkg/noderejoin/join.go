@@ -11,8 +11,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/replace"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/run/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/run/replace"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 )
 

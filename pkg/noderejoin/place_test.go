@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"

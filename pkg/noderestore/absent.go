@@ -5,14 +5,14 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/absence"
+	"github.com/etcd-restore/etcd-restore/internal/kube/absentnodes"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
 )
 
 // NodesBefore returns the states of the Nodes in the data that the restore has replaced. It returns an error unless that data
 // is the last state of the old cluster. locate returns where this program finds a path of the node.
-func (p *Plan) NodesBefore(ctx context.Context, locate func(string) string) (states absence.States, err error) {
+func (p *Plan) NodesBefore(ctx context.Context, locate func(string) string) (states absentnodes.States, err error) {
 	if p.Node.OldData == "" {
 		return nil, ErrNoOldData
 	}
@@ -20,7 +20,7 @@ func (p *Plan) NodesBefore(ctx context.Context, locate func(string) string) (sta
 		if view.Revision() < p.Decision.Proof.Snapshot || p.isOutdated(view.Revision()) {
 			return errors.New("it is older than the snapshot, or than the data of another member")
 		}
-		states, err = absence.Read(ctx, view)
+		states, err = absentnodes.Read(ctx, view)
 		return err
 	})
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/absence"
+	"github.com/etcd-restore/etcd-restore/internal/kube/absentnodes"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
@@ -32,11 +32,11 @@ func TestNodesBefore(t *testing.T) {
 	for name, tc := range map[string]struct {
 		data   []fixture.Value
 		change func(*Plan)
-		want   absence.States
+		want   absentnodes.States
 	}{
-		"the last state": {cluster, func(*Plan) {}, absence.States{
-			"running": absence.Expected, "clock-ahead": absence.Expected, "only-node-deleted": absence.Expected, "encrypted": absence.Expected,
-			"just-off": absence.Off, "off": absence.Off, "unready": absence.Off,
+		"the last state": {cluster, func(*Plan) {}, absentnodes.States{
+			"running": absentnodes.Expected, "clock-ahead": absentnodes.Expected, "only-node-deleted": absentnodes.Expected, "encrypted": absentnodes.Expected,
+			"just-off": absentnodes.Off, "off": absentnodes.Off, "unready": absentnodes.Off,
 		}},
 		"another member was ahead": {cluster, func(p *Plan) { p.Decision.Proof.Highest += 1_000_000 }, nil},
 		"older than the snapshot":  {cluster, func(p *Plan) { p.Decision.Proof.Snapshot += 1_000_000 }, nil},

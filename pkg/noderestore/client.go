@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/controlplane"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/rendezvous"
 	"github.com/etcd-restore/etcd-restore/pkg/workflow"
 )

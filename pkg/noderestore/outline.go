@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/protocol/taken"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/downgrade"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/machines"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"

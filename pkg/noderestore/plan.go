@@ -12,10 +12,10 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/runid"
+	"github.com/etcd-restore/etcd-restore/internal/base/typedjson"
 	"github.com/etcd-restore/etcd-restore/pkg/controlplane"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/typedjson"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/downgrade"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/downgrade"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/node"

@@ -13,8 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/etcd-restore/etcd-restore/pkg/controlplane"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/downgrade"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/downgrade"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"

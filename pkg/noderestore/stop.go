@@ -7,10 +7,10 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/lowpriority"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/lowpriority"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/run/noderun"
 )
 
 // takeOut disables all pods of the control plane.

@@ -9,7 +9,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/replace"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/run/replace"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 )
 

@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/podmember"
+	"github.com/etcd-restore/etcd-restore/internal/base/lowpriority"
+	"github.com/etcd-restore/etcd-restore/internal/host/podmember"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/lowpriority"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"

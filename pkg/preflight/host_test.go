@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/mounts"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/host/mounts"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/kubelet"
 	"github.com/etcd-restore/etcd-restore/pkg/node"

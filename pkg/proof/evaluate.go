@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/absence"
+	"github.com/etcd-restore/etcd-restore/internal/kube/absentnodes"
 )
 
 // Scope contains the user's settings.
@@ -16,7 +16,7 @@ type Scope struct {
 	Excluded []string    // nodes that do not belong to the cluster
 	Hints    hint.Target // for the commands in the results
 
-	Before *absence.Evidence // workers that it shows as absent do not fail a check; nil: all workers have to report
+	Before *absentnodes.Evidence // workers that it shows as absent do not fail a check; nil: all workers have to report
 }
 
 // Evaluate judges the facts of all nodes. Checks that need a restore are omitted if there was none.

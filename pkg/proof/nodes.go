@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/absence"
+	"github.com/etcd-restore/etcd-restore/internal/kube/absentnodes"
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
 )
 
@@ -18,7 +18,7 @@ type NodeProblem struct {
 	State   State  `json:"state"` // ok if it was absent before the restore
 	Message string `json:"message"`
 
-	Before absence.State `json:"before,omitempty"` // off or removed, if it was absent before the restore
+	Before absentnodes.State `json:"before,omitempty"` // off or removed, if it was absent before the restore
 }
 
 // shownWorkers is the number of workers that the evidence names for each kind of problem.
@@ -48,7 +48,7 @@ func (e *evaluation) nodes(f *finding) {
 		case p.State == OK:
 			ready++
 		default:
-			if before := e.scope.Before.Of(node.Name, node.Since); p.Worker && before != absence.Expected {
+			if before := e.scope.Before.Of(node.Name, node.Since); p.Worker && before != absentnodes.Expected {
 				p.State, p.Before = OK, before
 			}
 			e.problems = append(e.problems, p)
@@ -104,14 +104,14 @@ func summarize(f *finding, problems []NodeProblem) {
 			kind.report("%d workers in all %s (-o json lists them)", workers, kind.rest)
 		}
 	}
-	absent := map[absence.State][]string{}
+	absent := map[absentnodes.State][]string{}
 	for _, p := range problems {
 		absent[p.Before] = append(absent[p.Before], p.Name)
 	}
-	if names := absent[absence.Off]; len(names) > 0 {
+	if names := absent[absentnodes.Off]; len(names) > 0 {
 		f.note("already off or not ready before: %s", english.Some(names, shownWorkers))
 	}
-	if names := absent[absence.Removed]; len(names) > 0 {
+	if names := absent[absentnodes.Removed]; len(names) > 0 {
 		f.note("removed since the snapshot, so delete their Nodes if the machines are gone: %s", english.Some(names, shownWorkers))
 	}
 }

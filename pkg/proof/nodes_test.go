@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/absence"
+	"github.com/etcd-restore/etcd-restore/internal/kube/absentnodes"
 	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
 )
 
@@ -19,23 +19,23 @@ func nodesResult(r *Report) Result {
 func TestAbsentWorkers(t *testing.T) {
 	t.Parallel()
 	stop, long := noon.Add(-5*time.Minute), noon.Add(-time.Hour)
-	old := func(name string, s absence.State) *absence.Evidence {
-		return &absence.Evidence{Begun: stop, States: absence.States{name: s}}
+	old := func(name string, s absentnodes.State) *absentnodes.Evidence {
+		return &absentnodes.Evidence{Begun: stop, States: absentnodes.States{name: s}}
 	}
 	for name, tc := range map[string]struct {
 		node   apiserver.Node
-		before *absence.Evidence
+		before *absentnodes.Evidence
 		want   State
 	}{
 		"check has no evidence":             {apiserver.Node{Since: long}, nil, Failed},
-		"off in the old data":               {apiserver.Node{Ready: true}, old("w1", absence.Off), OK},
-		"missing in the old data":           {apiserver.Node{Since: noon}, old("other", absence.Expected), OK},
-		"running in the old data":           {apiserver.Node{Since: noon}, old("w1", absence.Expected), Failed},
-		"repaired after the snapshot":       {apiserver.Node{Since: long}, old("w1", absence.Expected), Failed},
-		"no old data, off in the snapshot":  {apiserver.Node{Since: long}, &absence.Evidence{Begun: stop}, OK},
-		"no old data, off since the run":    {apiserver.Node{Since: noon}, &absence.Evidence{Begun: stop}, Failed},
-		"no old data, no time":              {apiserver.Node{}, &absence.Evidence{Begun: stop}, Failed},
-		"a control-plane node that was off": {apiserver.Node{ControlPlane: true, Since: long}, old("w1", absence.Off), Failed},
+		"off in the old data":               {apiserver.Node{Ready: true}, old("w1", absentnodes.Off), OK},
+		"missing in the old data":           {apiserver.Node{Since: noon}, old("other", absentnodes.Expected), OK},
+		"running in the old data":           {apiserver.Node{Since: noon}, old("w1", absentnodes.Expected), Failed},
+		"repaired after the snapshot":       {apiserver.Node{Since: long}, old("w1", absentnodes.Expected), Failed},
+		"no old data, off in the snapshot":  {apiserver.Node{Since: long}, &absentnodes.Evidence{Begun: stop}, OK},
+		"no old data, off since the run":    {apiserver.Node{Since: noon}, &absentnodes.Evidence{Begun: stop}, Failed},
+		"no old data, no time":              {apiserver.Node{}, &absentnodes.Evidence{Begun: stop}, Failed},
+		"a control-plane node that was off": {apiserver.Node{ControlPlane: true, Since: long}, old("w1", absentnodes.Off), Failed},
 	} {
 		facts := restored()
 		tc.node.Name = "w1"
@@ -49,12 +49,12 @@ func TestAbsentWorkers(t *testing.T) {
 // The evidence stays short with thousands of problems of each kind, and still names the control-plane node.
 func TestManyWorkers(t *testing.T) {
 	t.Parallel()
-	facts, before := restored(), &absence.Evidence{States: absence.States{}}
+	facts, before := restored(), &absentnodes.Evidence{States: absentnodes.States{}}
 	api := &facts[0].API
 	for i := range 5000 {
 		name := fmt.Sprint("w", i)
 		api.Nodes, api.Kubelets = append(api.Nodes, apiserver.Node{Name: name, Ready: i%2 == 0}), append(api.Kubelets, apiserver.Lease{Name: name})
-		before.States[name] = []absence.State{absence.Expected, absence.Off, absence.Removed}[i%3]
+		before.States[name] = []absentnodes.State{absentnodes.Expected, absentnodes.Off, absentnodes.Removed}[i%3]
 	}
 	api.Nodes = append(api.Nodes, apiserver.Node{Name: "last", ControlPlane: true})
 	report := Evaluate(facts, Scope{Before: before})

@@ -3,7 +3,7 @@ package recovery
 import (
 	"net/url"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/spread"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/distribute"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
@@ -18,7 +18,7 @@ func (d *driver) address(p *Plan, n transport.Node) string {
 		}
 	}
 	if d.Plane != nil && d.Source.Node != nil && d.Source.Node.Name() == n.Name() {
-		return spread.AddressOf(d.Plane, n.Name())
+		return distribute.AddressOf(d.Plane, n.Name())
 	}
 	return ""
 }

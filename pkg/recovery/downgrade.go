@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/downgrade"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/downgrade"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )

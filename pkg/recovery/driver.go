@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/urgent"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/follow"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/distribute"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/settings"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/spread"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/runwatch"
+	"github.com/etcd-restore/etcd-restore/internal/run/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
@@ -25,7 +25,7 @@ type Options struct {
 	SHA256   string   // SHA-256 of that file; "" reads the file to compute it
 	Ignore   []string // preflight checks whose errors become warnings
 
-	Source spread.Source // if set, it replaces Snapshot and SHA256; it may be a file on a node
+	Source distribute.Source // if set, it replaces Snapshot and SHA256; it may be a file on a node
 
 	Grace      time.Duration     `setting:"grace-period"` // time between SIGTERM and SIGKILL, for each container
 	Serve      time.Duration     `setting:"timeout"`      // time limit for etcd, and for an API server, to serve
@@ -68,7 +68,7 @@ type Hooks interface {
 // driver controls a run from the workstation.
 type driver struct {
 	Options
-	*follow.Driver
+	*runwatch.Driver
 	run   string // ID of the decision
 	names []string
 	nodes Nodes
@@ -92,7 +92,7 @@ func newDriver(run string, nodes Nodes, names []string, o Options) *driver {
 		old:   map[string]time.Time{},
 		fired: map[string]bool{}, restarts: map[string]int{}, restarting: map[string]chan struct{}{},
 	}
-	d.Driver = follow.NewDriver(run, names, nodes, func(e runstate.Event, _ bool) { d.Progress.Node(*d.Status[e.Node]) })
+	d.Driver = runwatch.NewDriver(run, names, nodes, func(e runstate.Event, _ bool) { d.Progress.Node(*d.Status[e.Node]) })
 	for _, s := range d.Status {
 		s.Phase = "upload"
 	}
@@ -129,7 +129,7 @@ func (d *driver) upload(ctx context.Context, p *Plan) error {
 	var reading sync.WaitGroup
 	defer reading.Wait()
 	reading.Go(func() { d.release = p.leaseRelease(ctx, &d.Options) })
-	paths, err := spread.To(ctx, d.receivers(p), snapshot, spread.Options{
+	paths, err := distribute.To(ctx, d.receivers(p), snapshot, distribute.Options{
 		Address: func(n transport.Node) string { return d.address(p, n) }, Progress: d.Progress, Warn: d.Progress.Warn,
 	})
 	if err != nil {
@@ -167,20 +167,20 @@ func (d *driver) receivers(p *Plan) Nodes {
 
 // snapshot returns the file to be sent. If it has changed since its SHA-256 was computed, the nodes
 // report another SHA-256.
-func (d *driver) snapshot(ctx context.Context, p *Plan) (spread.Source, error) {
+func (d *driver) snapshot(ctx context.Context, p *Plan) (distribute.Source, error) {
 	if d.Source.File.Path != "" {
 		return d.Source, nil
 	}
 	path := cmp.Or(d.Snapshot, p.Decision.Snapshot.Path)
 	if d.SHA256 == "" {
 		file, err := transport.OpenFile(ctx, path)
-		return spread.Source{File: file}, err
+		return distribute.Source{File: file}, err
 	}
 	info, err := os.Stat(path)
 	if err != nil {
-		return spread.Source{}, err
+		return distribute.Source{}, err
 	}
-	return spread.Source{File: transport.File{Path: path, Size: info.Size(), SHA256: d.SHA256}}, nil
+	return distribute.Source{File: transport.File{Path: path, Size: info.Size(), SHA256: d.SHA256}}, nil
 }
 
 // writePlan writes the plan of a node to a temporary file, for transport.Send.

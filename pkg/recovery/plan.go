@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/keydiff"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/spread"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/typedjson"
+	"github.com/etcd-restore/etcd-restore/internal/base/typedjson"
+	"github.com/etcd-restore/etcd-restore/internal/kube/keydiff"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/distribute"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 )
@@ -59,7 +59,7 @@ type Estimates struct {
 	SpaceBytes      int64            `json:"spaceBytes"`      // on each node
 	FreeBytes       map[string]int64 `json:"freeBytes"`       // in the file system of etcd's data, for the nodes on which it is known
 
-	Transfer *spread.Estimate `json:"transfer,omitempty"` // of the snapshot, before the downtime; only the command plan sets it
+	Transfer *distribute.Estimate `json:"transfer,omitempty"` // of the snapshot, before the downtime; only the command plan sets it
 }
 
 // Encode returns the plan as JSON, for a file.

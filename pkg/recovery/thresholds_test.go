@@ -3,8 +3,8 @@ package recovery
 import (
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/follow"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/runwatch"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 )
 
@@ -12,7 +12,7 @@ func TestJobKeepsDying(t *testing.T) {
 	t.Parallel()
 	for restarts, want := range map[int]bool{maxRestarts - 1: false, maxRestarts: true} {
 		d := driver{
-			Driver:   &follow.Driver{Status: map[string]*runstate.Status{"cp1": {}}},
+			Driver:   &runwatch.Driver{Status: map[string]*runstate.Status{"cp1": {}}},
 			restarts: map[string]int{"cp1": restarts},
 		}
 		if got := d.needsPerson("cp1"); got != want {

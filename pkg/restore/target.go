@@ -11,9 +11,9 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 )
 
 // place is the path of a target directory. It does not exist yet, or is an empty directory. An empty

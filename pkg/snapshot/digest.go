@@ -11,9 +11,9 @@ import (
 	"io"
 	"path/filepath"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
 )
 
 // Trailer is the result of comparing the database with the SHA-256 after it.

@@ -12,11 +12,11 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
+	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/ioerr"
 	"github.com/etcd-restore/etcd-restore/internal/base/unpacked"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ioerr"
 )
 
 // zstdMagic begins every zstd frame (RFC 8878, 3.1.1).

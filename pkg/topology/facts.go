@@ -1,9 +1,9 @@
 package topology
 
 import (
+	"github.com/etcd-restore/etcd-restore/internal/base/fact"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/fact"
 )
 
 // A Report has an error field for each value that could not be determined. The functions below combine

@@ -7,8 +7,8 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/mounts"
 	"github.com/etcd-restore/etcd-restore/internal/base/runner"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/host/mounts"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/once"
+	"github.com/etcd-restore/etcd-restore/internal/link/idempotent"
 )
 
 // AgentVerb is the only argument of the program when a transport starts it.
@@ -30,7 +30,7 @@ type request struct {
 // extras is an optional second value in the first line. Earlier versions ignore it.
 type extras struct {
 	hint.Target
-	Once once.Request `json:",omitzero"`
+	Once idempotent.Request `json:",omitzero"`
 }
 
 // Input is the standard input of the agent. It ends only at Close, which the transport
@@ -98,7 +98,7 @@ func Accept(ctx context.Context, in io.Reader) (context.Context, []string, io.Re
 	}
 	var e extras
 	_ = d.Decode(&e) // it is optional
-	ctx, cancel := context.WithCancelCause(once.With(hint.WithTarget(ctx, func() hint.Target { return e.Target }), e.Once))
+	ctx, cancel := context.WithCancelCause(idempotent.With(hint.WithTarget(ctx, func() hint.Target { return e.Target }), e.Once))
 	if e.Once.Outlives {
 		go func() {
 			if _, dropped := io.Copy(io.Discard, httputil.NewChunkedReader(buffered)); dropped == nil {

@@ -22,7 +22,7 @@ import (
 	"fmt"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeprogram"
+	"github.com/etcd-restore/etcd-restore/internal/link/nodeprogram"
 )
 
 var (

@@ -12,10 +12,10 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeprogram"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/once"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
+	"github.com/etcd-restore/etcd-restore/internal/link/idempotent"
+	"github.com/etcd-restore/etcd-restore/internal/link/nodeprogram"
 )
 
 // Directories on a node. Only root can write to them.
@@ -37,8 +37,8 @@ type Command struct {
 	Stdout io.Writer // nil discards it
 	Stderr io.Writer // progress, without the error at the end; nil discards it
 
-	Hints hint.Target  // for the commands in the hints of the node
-	Once  once.Request // identifies the attempts of a command that must not run twice
+	Hints hint.Target        // for the commands in the hints of the node
+	Once  idempotent.Request // identifies the attempts of a command that must not run twice
 }
 
 // Job is a command that keeps running on a node when the connection ends.
@@ -116,7 +116,7 @@ func (p Program) Path() string { return path.Join(Programs, p.SHA256, nodeprogra
 // Detach implements Leave for transports that can start processes on the host. It runs the
 // command "node leave", see package detached.
 func Detach(ctx context.Context, n Node, j Job) error {
-	return n.Run(ctx, Command{Args: append([]string{"node", "leave", "--name", j.Name, "--"}, j.Args...), Once: once.Of(ctx)})
+	return n.Run(ctx, Command{Args: append([]string{"node", "leave", "--name", j.Name, "--"}, j.Args...), Once: idempotent.Of(ctx)})
 }
 
 // ErrFolder is returned if other users can write to a directory.

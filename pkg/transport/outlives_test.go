@@ -5,7 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/once"
+	"github.com/etcd-restore/etcd-restore/internal/link/idempotent"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
@@ -16,15 +16,15 @@ func TestOutlives(t *testing.T) {
 	for end, stops := range map[error]bool{io.EOF: true, transport.ErrConnection: false} {
 		synctest.Test(t, func(t *testing.T) {
 			stdin, open := io.Pipe()
-			in := transport.NewInput(transport.Command{Args: []string{"node", "prune"}, Stdin: stdin, Once: once.Request{ID: "a", Outlives: true}})
+			in := transport.NewInput(transport.Command{Args: []string{"node", "prune"}, Stdin: stdin, Once: idempotent.Request{ID: "a", Outlives: true}})
 			defer in.Close()
 			link, sender := io.Pipe() // as with ssh, the agent only sees the end of the stream
 			go transport.Feed(sender, in)
 			ctx, _, _, err := transport.Accept(t.Context(), link)
 			kit.Must(t, err, open.CloseWithError(end))
 			synctest.Wait()
-			if (ctx.Err() != nil) != stops || once.Of(ctx).ID != "a" {
-				t.Errorf("after %v: %v, %+v", end, ctx.Err(), once.Of(ctx))
+			if (ctx.Err() != nil) != stops || idempotent.Of(ctx).ID != "a" {
+				t.Errorf("after %v: %v, %+v", end, ctx.Err(), idempotent.Of(ctx))
 			}
 		})
 	}

@@ -22,7 +22,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
 	"github.com/etcd-restore/etcd-restore/internal/base/unpacked"
 	"github.com/etcd-restore/etcd-restore/internal/base/urgent"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/dense"
+	"github.com/etcd-restore/etcd-restore/internal/link/dedup"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/internal/peer"
 )
 
@@ -46,9 +46,9 @@ func (f File) compress(ctx context.Context, first Arrived, w io.Writer) error {
 		return err
 	}
 	defer release()
-	source := &dense.File{ReaderAt: file}
+	source := &dedup.File{ReaderAt: file}
 	if first.Dense {
-		_ = dense.Send(ctx, w, source, first.Have, f.Size, dense.Thorough)
+		_ = dedup.Send(ctx, w, source, first.Have, f.Size, dedup.Thorough)
 	} else {
 		_ = Compress(w, io.NewSectionReader(source, first.Have, f.Size-first.Have))
 	}
@@ -331,11 +331,11 @@ type sink struct {
 }
 
 func (s *sink) decompress(r *bufio.Reader) error {
-	if !dense.Begins(r) {
+	if !dedup.Begins(r) {
 		return Decompress(s, r)
 	}
-	file := &dense.File{ReaderAt: s.w}
-	err := dense.Decompress(s, r, file, s.have)
+	file := &dedup.File{ReaderAt: s.w}
+	err := dedup.Decompress(s, r, file, s.have)
 	s.err = cmp.Or(s.err, file.Err)
 	return err
 }

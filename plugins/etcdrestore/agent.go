@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/encrypted"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/once"
+	"github.com/etcd-restore/etcd-restore/internal/link/idempotent"
+	"github.com/etcd-restore/etcd-restore/internal/link/sudostream"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/detached"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
@@ -21,11 +21,11 @@ import (
 func isAgent(args []string) bool { return len(args) == 1 && args[0] == transport.AgentVerb }
 
 // isEncryptedAgent is isAgent for a transport that uses sudo.
-func isEncryptedAgent(args []string) bool { return len(args) == 1 && args[0] == encrypted.Verb }
+func isEncryptedAgent(args []string) bool { return len(args) == 1 && args[0] == sudostream.Verb }
 
 // runEncryptedAgent is runAgent with an encrypted standard input and output.
 func runEncryptedAgent(ctx context.Context, streams cli.Streams) int {
-	return encrypted.Serve(streams.In, streams.Out, func(in io.Reader, out io.Writer) int {
+	return sudostream.Serve(streams.In, streams.Out, func(in io.Reader, out io.Writer) int {
 		return runAgent(ctx, cli.Streams{In: in, Out: out, ErrOut: streams.ErrOut})
 	})
 }
@@ -39,14 +39,14 @@ func runAgent(ctx context.Context, streams cli.Streams) int {
 		return end(streams, opts, true, err)
 	}
 	streams.In = stdin
-	request := once.Of(ctx)
+	request := idempotent.Of(ctx)
 	if request.ID == "" || transport.MakeFolder(logsOf(args)) != nil {
 		return run(ctx, streams, opts, true, args)
 	}
-	answer, err := request.Do(ctx, logsOf(args), func() once.Answer {
+	answer, err := request.Do(ctx, logsOf(args), func() idempotent.Answer {
 		var out, errOut bytes.Buffer // a write to a dropped link would end the process
 		code := run(ctx, cli.Streams{In: stdin, Out: &out, ErrOut: &errOut}, opts, true, args)
-		return once.Answer{Code: code, Stdout: out.Bytes(), Stderr: errOut.Bytes()}
+		return idempotent.Answer{Code: code, Stdout: out.Bytes(), Stderr: errOut.Bytes()}
 	})
 	if err != nil {
 		return end(streams, opts, true, err)

@@ -16,8 +16,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
 	"github.com/etcd-restore/etcd-restore/internal/base/unpacked"
 	"github.com/etcd-restore/etcd-restore/internal/base/urgent"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/distribute"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/spread"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
@@ -75,7 +75,7 @@ func TestPassesOnNode(t *testing.T) {
 		kit.Must(t, err)
 		source, err := loan.Keep(t.Context())
 		kit.Must(t, err)
-		_, err = spread.To(t.Context(), map[string]transport.Node{"cp1": node}, source, spread.Options{})
+		_, err = distribute.To(t.Context(), map[string]transport.Node{"cp1": node}, source, distribute.Options{})
 		kit.Must(t, err)
 	})
 	requirePasses(t, "rchar", len(content), 1, func() { // the default
@@ -107,7 +107,7 @@ func TestByteChangesAfterHash(t *testing.T) {
 		if !errors.Is(err, dbrestore.ErrOther) {
 			t.Errorf("byte %d: staging: %v", at, err)
 		}
-		_, err = spread.To(ctx, s.nodes, source, spread.Options{Address: func(transport.Node) string { return s.host }})
+		_, err = distribute.To(ctx, s.nodes, source, distribute.Options{Address: func(transport.Node) string { return s.host }})
 		if !errors.Is(err, transport.ErrDigest) || !strings.HasPrefix(err.Error(), "cp1: ") {
 			t.Errorf("byte %d: transfer: %v", at, err)
 		}

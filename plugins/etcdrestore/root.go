@@ -18,7 +18,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
 	"github.com/etcd-restore/etcd-restore/internal/base/unpacked"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/askpass"
+	"github.com/etcd-restore/etcd-restore/internal/link/askpass"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/workflow"

@@ -3,7 +3,7 @@ package snapshotx
 import (
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/growth"
+	"github.com/etcd-restore/etcd-restore/internal/archive/growth"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 )
 

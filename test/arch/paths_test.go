@@ -20,7 +20,7 @@ import (
 func localPaths() []string {
 	const cli, procedures = "plugins/etcdrestore/internal/commands/cli.", "plugins/etcdrestore/internal/procedures/"
 	return []string{
-		"internal/protocol/nodeprogram", "pkg/bucket/internal/s3/awsconfig", "pkg/internal/base/durable",
+		"internal/link/nodeprogram", "pkg/bucket/internal/s3/awsconfig", "internal/base/durable",
 		"pkg/newfile", "pkg/snapshot", "plugins/internal/archiveinput", "plugins/internal/savefile",
 		"pkg/noderebuild.inCopy", "pkg/noderebuild.Plan.missingFor", "pkg/noderestore.identify", "pkg/staticpod.Read", "pkg/staticpod.File.isNamed",
 		"internal/base/filemode", "internal/base/scratch", "pkg/archive.Archive.cachePath", "pkg/transport/ssh.link",
@@ -35,7 +35,7 @@ func localPaths() []string {
 func localWork() []string {
 	return []string{
 		"plugins/etcdrestore/internal/commands/node", "plugins/snapshotx", "pkg/archiver", "pkg/drill.Run", "pkg/journal.List",
-		"pkg/bucket/internal/directory", "pkg/evidence.LeftInLog", "pkg/kubeadm.Node", "pkg/internal/noderun.OldDirs",
+		"pkg/bucket/internal/directory", "pkg/evidence.LeftInLog", "pkg/kubeadm.Node", "pkg/internal/run/noderun.OldDirs",
 		"pkg/noderestore.machine", "pkg/preflight.subject", // the workstation only lists the names of steps and checks
 	}
 }

@@ -88,7 +88,7 @@ func TestSuggested(t *testing.T) {
 	})
 	known, seen := suggested(), map[string]bool{}
 	source := regexp.MustCompile(`/(pkg/(agentpod|apiserver|controlplane|cri|journal|kubeadm|kubelet|node\w*|preflight|proof|recovery|rendezvous|staticpod|topology|transport)|` +
-		`base/(hint|rules|runner)|pkg/internal/replace|procedures/(archivers|fleet|olddata|re\w+|save|stateful)|commands/(archive|cli|cluster|node|results))/.*\w\.go$`)
+		`base/(hint|rules|runner)|pkg/internal/run/replace|procedures/(archivers|fleet|olddata|re\w+|save|stateful)|commands/(archive|cli|cluster|node|results))/.*\w\.go$`)
 	comment := regexp.MustCompile(`(?m)^//.*|\s// .*`)
 	eachFile(t, ".go", func(path, text string) {
 		if !source.MatchString(path) || strings.HasSuffix(path, "_test.go") {

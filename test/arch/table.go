@@ -7,7 +7,7 @@ const Module = "github.com/etcd-restore/etcd-restore"
 
 // anywhere returns the packages that every package may import, because they only contain the project's vocabulary.
 func anywhere() []string {
-	return []string{"internal/base/hint", "internal/base/outage", "internal/base/reason", "internal/base/rules", "internal/base/runid", "internal/base/runner", "internal/base/typing"}
+	return []string{"internal/base/hint", "internal/base/outage", "internal/base/reason", "internal/base/rules", "internal/base/runid", "internal/base/runner", "internal/base/promptclock"}
 }
 
 // Row has the rules for the imports of one package.
@@ -26,44 +26,44 @@ type Ban struct {
 // Table returns a row for every package, by level, the lowest first.
 func Table() []Row {
 	const (
-		textencoding = "pkg/internal/base/textencoding"
-		typedjson    = "pkg/internal/base/typedjson"
-		durable      = "pkg/internal/base/durable"
+		textencoding = "internal/base/textencoding"
+		typedjson    = "internal/base/typedjson"
+		durable      = "internal/base/durable"
 		yamledit     = "pkg/internal/kube/yamledit"
 		boltfile     = "pkg/internal/db/boltfile"
-		lowpriority  = "pkg/internal/base/lowpriority"
+		lowpriority  = "internal/base/lowpriority"
 		logentry     = "pkg/internal/db/logentry"
 		repair       = "pkg/internal/db/repair"
 		logcheck     = "pkg/internal/db/logcheck"
 		keyset       = "pkg/internal/db/keyset"
 		zstdframes   = "pkg/internal/db/zstdframes"
-		mounttable   = "pkg/internal/base/mounttable"
-		ctxio        = "pkg/internal/base/ctxio"
+		mounttable   = "internal/base/mounttable"
+		ctxio        = "internal/base/ctxio"
 		datalock     = "pkg/internal/db/datalock"
-		ioerr        = "pkg/internal/base/ioerr"
+		ioerr        = "internal/base/ioerr"
 		logerror     = "internal/base/logerror"
-		localapi     = "pkg/internal/kube/localapi"
+		localapi     = "pkg/internal/host/localapi"
 		consistency  = "pkg/internal/db/consistency"
-		nodebackup   = "pkg/internal/kube/nodebackup"
-		manualedits  = "pkg/internal/kube/manualedits"
-		kubeadmcmd   = "pkg/internal/kube/kubeadmcmd"
-		downgrade    = "pkg/internal/kube/downgrade"
+		nodebackup   = "pkg/internal/host/nodebackup"
+		manualedits  = "pkg/internal/host/manualedits"
+		kubeadmcmd   = "pkg/internal/host/kubeadmcmd"
+		downgrade    = "pkg/internal/host/downgrade"
 		dangling     = "pkg/internal/kube/dangling"
 		machines     = "pkg/internal/kube/machines"
 		unitfile     = "pkg/internal/host/unitfile"
 		systemd      = "pkg/internal/host/systemd"
 		foreign      = "pkg/internal/host/foreign"
 		barrier      = "pkg/internal/host/barrier"
-		mounts       = "pkg/internal/host/mounts"
+		mounts       = "internal/base/mounts"
 		identity     = "pkg/internal/host/identity"
 		process      = "pkg/internal/host/process"
 		layout       = "pkg/internal/host/layout"
-		fact         = "pkg/internal/base/fact"
+		fact         = "internal/base/fact"
 		runstate     = "internal/protocol/runstate"
-		once         = "internal/protocol/once"
+		once         = "internal/link/idempotent"
 		nodeapi      = "internal/protocol/nodeapi"
-		spread       = "internal/protocol/spread"
-		follow       = "internal/protocol/follow"
+		spread       = "internal/protocol/distribute"
+		follow       = "internal/protocol/runwatch"
 		procedures   = "plugins/etcdrestore/internal/procedures"
 		fleet        = "plugins/etcdrestore/internal/procedures/fleet"
 		archivers    = "plugins/etcdrestore/internal/procedures/archivers"
@@ -78,16 +78,16 @@ func Table() []Row {
 		urgent       = "internal/base/urgent"
 		taken        = "internal/protocol/taken"
 		scratch      = "internal/base/scratch"
-		blocks       = "internal/protocol/blocks"
-		growth       = "internal/base/growth"
+		blocks       = "internal/link/blockdiff"
+		growth       = "internal/archive/growth"
 		disk         = "internal/base/disk"
-		jobid        = "internal/base/jobid"
-		podspec      = "internal/base/podspec"
+		jobid        = "internal/archive/jobid"
+		podspec      = "internal/archive/podspec"
 		archivejobs  = "plugins/etcdrestore/internal/procedures/archivejobs"
-		runsettings  = "internal/protocol/settings"
+		runsettings  = "internal/run/settings"
 		components   = "pkg/internal/kube/components"
 		secretcopy   = "pkg/internal/kube/secretcopy"
-		etcdca       = "pkg/internal/kube/etcdca"
+		etcdca       = "pkg/internal/host/etcdca"
 		shellword    = "pkg/shellword"
 		jsonfield    = "pkg/jsonfield"
 		schema       = "pkg/schema"
@@ -110,9 +110,9 @@ func Table() []Row {
 		node         = "pkg/node"
 		preflight    = "pkg/preflight"
 		apiserver    = "pkg/apiserver"
-		noderun      = "pkg/internal/noderun"
+		noderun      = "pkg/internal/run/noderun"
 		noderest     = "pkg/noderestore"
-		replace      = "pkg/internal/replace"
+		replace      = "pkg/internal/run/replace"
 		noderejoin   = "pkg/noderejoin"
 		rebuild      = "pkg/noderebuild"
 		nodeprune    = "pkg/nodeprune"
@@ -122,8 +122,8 @@ func Table() []Row {
 		topology     = "pkg/topology"
 		recovery     = "pkg/recovery"
 		kubeobject   = "pkg/kubeobject"
-		nodeprogram  = "internal/protocol/nodeprogram"
-		delivery     = "internal/protocol/delivery"
+		nodeprogram  = "internal/link/nodeprogram"
+		delivery     = "internal/link/delivery"
 		transport    = "pkg/transport"
 		local        = "pkg/transport/local"
 		ssh          = "pkg/transport/ssh"
@@ -131,11 +131,11 @@ func Table() []Row {
 		store        = "pkg/transport/store"
 		sweep        = "pkg/transport/sweep"
 		helperpod    = "pkg/transport/pod"
-		dense        = "internal/protocol/dense"
+		dense        = "internal/link/dedup"
 		peer         = "pkg/transport/internal/peer"
 		procattr     = "pkg/transport/internal/procattr"
-		encrypted    = "internal/protocol/encrypted"
-		askpass      = "internal/protocol/askpass"
+		encrypted    = "internal/link/sudostream"
+		askpass      = "internal/link/askpass"
 		agentpod     = "pkg/agentpod"
 		control      = "pkg/controlplane"
 		iostreams    = "plugins/internal/iostreams"
@@ -175,12 +175,12 @@ func Table() []Row {
 		derived      = "pkg/internal/kube/derived"
 		kubelog      = "pkg/kubelog"
 		undo         = "pkg/undo"
-		podmember    = "internal/protocol/podmember"
-		apilink      = "internal/protocol/apilink"
-		kubelist     = "internal/protocol/kubelist"
-		keydiff      = "internal/protocol/keydiff"
-		absence      = "internal/protocol/absence"
-		podexec      = "internal/protocol/podexec"
+		podmember    = "internal/host/podmember"
+		apilink      = "internal/link/apilink"
+		kubelist     = "internal/kube/kubelist"
+		keydiff      = "internal/kube/keydiff"
+		absence      = "internal/kube/absentnodes"
+		podexec      = "internal/link/podexec"
 		nodevolume   = "pkg/nodevolume"
 		statefulset  = "plugins/etcdrestore/internal/procedures/statefulset"
 	)
@@ -188,7 +188,7 @@ func Table() []Row {
 		// The lowest level: only files.
 		{"internal/base/reason", nil, ground()},
 		{"internal/base/runid", nil, ground()},
-		{"internal/base/typing", nil, ground()},
+		{"internal/base/promptclock", nil, ground()},
 		{"internal/base/outage", nil, ground()},
 		{shellword, nil, ground()},
 		{"internal/base/hint", []string{shellword}, ground()},
@@ -354,7 +354,7 @@ func Table() []Row {
 
 		// The procedures of a workstation.
 		{fleet, []string{
-			hashed, snapshot, taken, absence, nodepath, savefile, scratch, blocks, "internal/protocol/spread",
+			hashed, snapshot, taken, absence, nodepath, savefile, scratch, blocks, "internal/protocol/distribute",
 			english, follow, nodeapi, runstate, evidence, journal, jsonfield, newfile, node, rebuild, noderejoin, noderest, proof, recovery,
 			topology, transport, helperpod, sweep, workflow, statefulset,
 		}, silent()},

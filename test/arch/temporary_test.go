@@ -12,8 +12,8 @@ func TestTemporaryFilesHaveOwners(t *testing.T) {
 	t.Parallel()
 	creates := regexp.MustCompile(`os\.(Mkdir|Create)Temp\(""`)
 	allowed := regexp.MustCompile(`/(` + strings.Join([]string{
-		"pkg/internal/base/durable",    // files without a name
-		"pkg/internal/kube/kubeadmcmd", // kubeadm's public configuration
+		"internal/base/durable",        // files without a name
+		"pkg/internal/host/kubeadmcmd", // kubeadm's public configuration
 		"pkg/recovery",                 // plans
 		"test",
 	}, "|") + `)/|_test\.go$`)

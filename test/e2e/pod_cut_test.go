@@ -14,7 +14,7 @@ import (
 
 	"k8s.io/client-go/rest"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeprogram"
+	"github.com/etcd-restore/etcd-restore/internal/link/nodeprogram"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/absence"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/keydiff"
+	"github.com/etcd-restore/etcd-restore/internal/kube/absentnodes"
+	"github.com/etcd-restore/etcd-restore/internal/kube/keydiff"
 )
 
 // KeysRequest asks a node to compare a snapshot on the workstation with its etcd.
@@ -36,6 +36,6 @@ func (c Client) Objects(ctx context.Context, r ObjectsRequest) (keydiff.Summary,
 }
 
 // NodesBefore returns the states of the Nodes in the data that the restore with an ID has replaced on the node.
-func (c Client) NodesBefore(ctx context.Context, run string) (absence.States, error) {
-	return askSnapshot[absence.States](ctx, c, SnapshotNodesBefore, run)
+func (c Client) NodesBefore(ctx context.Context, run string) (absentnodes.States, error) {
+	return askSnapshot[absentnodes.States](ctx, c, SnapshotNodesBefore, run)
 }

@@ -11,9 +11,9 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
-	"github.com/etcd-restore/etcd-restore/internal/base/typing"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeprogram"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/once"
+	"github.com/etcd-restore/etcd-restore/internal/base/promptclock"
+	"github.com/etcd-restore/etcd-restore/internal/link/idempotent"
+	"github.com/etcd-restore/etcd-restore/internal/link/nodeprogram"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
@@ -54,7 +54,7 @@ func (c Client) send(ctx context.Context, r request) (out []byte, err error) {
 	command := transport.Command{Args: commandLine(r.args), Stderr: r.stderr, Hints: hint.TargetOf(ctx)}
 	command.Hints.Node = c.node.Name()
 	if r.repeat == replay || r.repeat == replayOrRestart {
-		command.Once = once.New()
+		command.Once = idempotent.New()
 		command.Once.Outlives = r.repeat == replay
 	}
 	err = c.repeat(ctx, r.args[0], r.timeout, func(ctx context.Context) (err error) {
@@ -76,13 +76,13 @@ func (c Client) send(ctx context.Context, r request) (out []byte, err error) {
 
 // Start starts a job on the node, where it runs detached.
 func (c Client) Start(ctx context.Context, job transport.Job) error {
-	return c.repeat(once.With(ctx, once.New()), "leave", startTimeout, func(ctx context.Context) error { return c.node.Leave(ctx, job) })
+	return c.repeat(idempotent.With(ctx, idempotent.New()), "leave", startTimeout, func(ctx context.Context) error { return c.node.Leave(ctx, job) })
 }
 
 // repeat makes the attempts of the command with a name. Each has the time limit.
 func (c Client) repeat(ctx context.Context, name string, timeout time.Duration, attempt func(context.Context) error) error {
 	return outage.Bridge(ctx, c.node.Name(), func(func()) error {
-		limited, cancel := typing.WithTimeout(ctx, timeout)
+		limited, cancel := promptclock.WithTimeout(ctx, timeout)
 		defer cancel()
 		err := attempt(limited)
 		if err != nil && ctx.Err() == nil && limited.Err() != nil {

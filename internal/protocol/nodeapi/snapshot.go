@@ -7,7 +7,7 @@ import (
 	"io/fs"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/blocks"
+	"github.com/etcd-restore/etcd-restore/internal/link/blockdiff"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
@@ -142,10 +142,10 @@ func (c Client) Export(ctx context.Context, r ExportRequest) (Exported, error) {
 // CompareRequest has the checksums of an earlier download, and the name of a snapshot that Save has made.
 type CompareRequest struct {
 	Name string
-	Sums blocks.Sums
+	Sums blockdiff.Sums
 }
 
 // Compare returns the blocks of the snapshot that differ from the download.
-func (c Client) Compare(ctx context.Context, r CompareRequest) (blocks.Changes, error) {
-	return askSnapshot[blocks.Changes](ctx, c, SnapshotCompare, r)
+func (c Client) Compare(ctx context.Context, r CompareRequest) (blockdiff.Changes, error) {
+	return askSnapshot[blockdiff.Changes](ctx, c, SnapshotCompare, r)
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeprogram"
+	"github.com/etcd-restore/etcd-restore/internal/link/nodeprogram"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/sweep"
 )

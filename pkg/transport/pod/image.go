@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/delivery"
+	"github.com/etcd-restore/etcd-restore/internal/link/delivery"
 )
 
 // borrowed is the image of another pod on the node. Kubelets since 1.35 only allow it in pods

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/delivery"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeprogram"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/podexec"
+	"github.com/etcd-restore/etcd-restore/internal/link/delivery"
+	"github.com/etcd-restore/etcd-restore/internal/link/nodeprogram"
+	"github.com/etcd-restore/etcd-restore/internal/link/podexec"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 

@@ -12,9 +12,9 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeprogram"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/once"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/podexec"
+	"github.com/etcd-restore/etcd-restore/internal/link/idempotent"
+	"github.com/etcd-restore/etcd-restore/internal/link/nodeprogram"
+	"github.com/etcd-restore/etcd-restore/internal/link/podexec"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
@@ -134,7 +134,7 @@ func (n *Node) Leave(ctx context.Context, j transport.Job) error {
 	if err != nil {
 		return err
 	}
-	return n.Run(ctx, transport.Command{Args: []string{"node", "agent-pod", "leave", "--name", j.Name}, Stdin: bytes.NewReader(text), Once: once.Of(ctx)})
+	return n.Run(ctx, transport.Command{Args: []string{"node", "agent-pod", "leave", "--name", j.Name}, Stdin: bytes.NewReader(text), Once: idempotent.Of(ctx)})
 }
 
 // Close implements transport.Node. It deletes the helper pods.

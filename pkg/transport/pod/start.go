@@ -15,8 +15,8 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/etcd-restore/etcd-restore/internal/archive/podspec"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/podspec"
 )
 
 // names is the number of names that are tried if another user's pod has the same name.

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/askpass"
+	"github.com/etcd-restore/etcd-restore/internal/link/askpass"
 )
 
 // errUnanswered is returned if the user has ended the input at a question.

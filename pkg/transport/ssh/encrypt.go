@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/encrypted"
+	"github.com/etcd-restore/etcd-restore/internal/link/sudostream"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
@@ -22,7 +22,7 @@ func (n *Node) runEncrypted(ctx context.Context, c call) error {
 	var exchanged bool // valid after decrypted has a value
 	decrypted := make(chan error, 1)
 	go func() {
-		from, to, err := encrypted.Streams(received, send)
+		from, to, err := sudostream.Streams(received, send)
 		if exchanged = err == nil; exchanged {
 			go func() {
 				_, err := io.Copy(to, input)
@@ -40,7 +40,7 @@ func (n *Node) runEncrypted(ctx context.Context, c call) error {
 	if exit, is := errors.AsType[*transport.ExitError](err); is && exit.Code == unknownCommand && !exchanged {
 		return errCannotEncrypt
 	}
-	if errors.Is(ofStream, encrypted.ErrDamaged) || err == nil && ofStream != nil {
+	if errors.Is(ofStream, sudostream.ErrDamaged) || err == nil && ofStream != nil {
 		return fmt.Errorf("%s: %w: %w", n.Name(), transport.ErrConnection, ofStream)
 	}
 	return err

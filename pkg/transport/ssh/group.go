@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/askpass"
+	"github.com/etcd-restore/etcd-restore/internal/link/askpass"
 )
 
 // Group contains what the hosts of one command share: the user's terminal, the user's answers, and the logins to jump

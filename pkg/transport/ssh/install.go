@@ -8,8 +8,8 @@ import (
 	"sync"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/delivery"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeprogram"
+	"github.com/etcd-restore/etcd-restore/internal/link/delivery"
+	"github.com/etcd-restore/etcd-restore/internal/link/nodeprogram"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )

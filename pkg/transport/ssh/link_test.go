@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/askpass"
+	"github.com/etcd-restore/etcd-restore/internal/link/askpass"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/ssh"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"

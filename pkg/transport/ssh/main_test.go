@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/askpass"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/encrypted"
+	"github.com/etcd-restore/etcd-restore/internal/link/askpass"
+	"github.com/etcd-restore/etcd-restore/internal/link/sudostream"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/detached"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/store"
@@ -27,11 +27,11 @@ func TestMain(m *testing.M) {
 		os.Exit(0)
 	case slices.Equal(os.Args[1:], []string{transport.AgentVerb}):
 		os.Exit(agent(os.Stdin, os.Stdout))
-	case slices.Equal(os.Args[1:], []string{encrypted.Verb}):
+	case slices.Equal(os.Args[1:], []string{sudostream.Verb}):
 		if _, err := os.Stat("/var/log/old-program"); err == nil {
 			os.Exit(2)
 		}
-		os.Exit(encrypted.Serve(os.Stdin, os.Stdout, agent))
+		os.Exit(sudostream.Serve(os.Stdin, os.Stdout, agent))
 	case askpass.Called(os.Args[1:], os.Getenv):
 		os.Exit(askpass.Forward(os.Args[1], os.Getenv, os.Stdout))
 	case len(os.Args) > 1 && os.Args[1] == detached.Verb:

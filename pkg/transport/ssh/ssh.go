@@ -18,7 +18,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/encrypted"
+	"github.com/etcd-restore/etcd-restore/internal/link/sudostream"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
@@ -116,7 +116,7 @@ func (n *Node) Run(ctx context.Context, c transport.Command) error {
 	in := transport.NewInput(c)
 	defer in.Close()
 	if n.cfg.Sudo && !n.unencrypted.Load() {
-		if err := n.runEncrypted(ctx, n.agentCall(program+" "+encrypted.Verb, in, c)); !errors.Is(err, errCannotEncrypt) {
+		if err := n.runEncrypted(ctx, n.agentCall(program+" "+sudostream.Verb, in, c)); !errors.Is(err, errCannotEncrypt) {
 			return err
 		}
 		n.stopEncrypting()

@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 )
 
 // A node may notice a dropped link much later than the workstation, so a repeated upload often finds the part locked by

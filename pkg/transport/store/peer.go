@@ -6,8 +6,8 @@ import (
 	"io"
 	"sync/atomic"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/dense"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/lowpriority"
+	"github.com/etcd-restore/etcd-restore/internal/base/lowpriority"
+	"github.com/etcd-restore/etcd-restore/internal/link/dedup"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/internal/peer"
 )
@@ -27,8 +27,8 @@ func (s *Store) Offer(ctx context.Context, path string, offset int64, host, fing
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	defer lowpriority.UnlessUrgent(ctx)()
-	source := &dense.File{ReaderAt: file}
-	_ = dense.Send(ctx, conn, source, offset, size, dense.Light) // Pull reports a broken connection
+	source := &dedup.File{ReaderAt: file}
+	_ = dedup.Send(ctx, conn, source, offset, size, dedup.Light) // Pull reports a broken connection
 	return source.Err
 }
 

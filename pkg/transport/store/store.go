@@ -25,9 +25,9 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/dense"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
+	"github.com/etcd-restore/etcd-restore/internal/link/dedup"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
@@ -135,11 +135,11 @@ func (u *upload) receive(ctx context.Context, in io.Reader) error {
 }
 
 func (u *upload) decompress(r *bufio.Reader) error {
-	if !dense.Begins(r) {
+	if !dedup.Begins(r) {
 		return transport.Decompress(u, r)
 	}
-	file := &dense.File{ReaderAt: u.File}
-	err := dense.Decompress(u, r, file, u.have)
+	file := &dedup.File{ReaderAt: u.File}
+	err := dedup.Decompress(u, r, file, u.have)
 	u.err = cmp.Or(u.err, file.Err)
 	return err
 }
@@ -190,7 +190,7 @@ func (s *Store) SendDense(ctx context.Context, path string, offset int64, w io.W
 		return err
 	}
 	defer file.Close()
-	return dense.Send(ctx, w, file, offset, size, dense.Thorough)
+	return dedup.Send(ctx, w, file, offset, size, dedup.Thorough)
 }
 
 // openToSend opens a file of the store that has at least offset bytes, and returns its size.

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
+	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 )
 
 // silence is how long a workstation may send nothing before it counts as crashed. A broken network can leave its

@@ -7,7 +7,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/jobid"
+	"github.com/etcd-restore/etcd-restore/internal/archive/jobid"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"

@@ -6,7 +6,7 @@ import (
 	"io"
 	"sync"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/typing"
+	"github.com/etcd-restore/etcd-restore/internal/base/promptclock"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
 )
 
@@ -30,7 +30,7 @@ func WithTerminal(ctx context.Context, streams iostreams.Streams) (context.Conte
 	if TerminalOf(ctx) != nil || !hasConsole(streams) {
 		return ctx, streams
 	}
-	ctx = typing.Possible(ctx)
+	ctx = promptclock.Possible(ctx)
 	t := &Terminal{command: ctx, streams: streams, turn: make(chan struct{}, 1)}
 	streams.ErrOut = iostreams.Filter(streams.ErrOut, t.delay)
 	return context.WithValue(ctx, terminalKey{}, t), streams
@@ -74,7 +74,7 @@ func (t *Terminal) Ask(ctx context.Context, question string, echo bool) (string,
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(t.command, cancel)()
-	defer typing.Begin(t.command)()
+	defer promptclock.Begin(t.command)()
 	if err := t.command.Err(); err != nil {
 		return "", err
 	}

@@ -13,9 +13,9 @@ import (
 
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 )
 
 // Azure keeps earlier content in three ways: as a version, as a snapshot, or by marking the blob itself as deleted. The

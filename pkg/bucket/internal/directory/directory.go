@@ -16,11 +16,11 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
+	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/mounttable"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/mounttable"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 )
 

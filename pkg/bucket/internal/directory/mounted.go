@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/mounttable"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/host/mounts"
+	"github.com/etcd-restore/etcd-restore/internal/base/mounts"
+	"github.com/etcd-restore/etcd-restore/internal/base/mounttable"
 )
 
 // configurationTimeout limits the search for configured file systems, because zfs hangs if a pool has lost its disks.

@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/mounts"
+	"github.com/etcd-restore/etcd-restore/internal/base/mounttable"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/mounttable"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/host/mounts"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 )
 
 type lowPriorityKey struct{}

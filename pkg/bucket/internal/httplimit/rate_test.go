@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 )
 
 // discard reads the body of each request.

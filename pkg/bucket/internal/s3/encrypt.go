@@ -12,8 +12,8 @@ import (
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/textencoding"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/textencoding"
 )
 
 // header returns the encryption headers for requests to endpoint.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/httplimit"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
 )
 
 // PutInParts implements store.Prober.

@@ -15,9 +15,9 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/httplimit"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
 )
 
 // partSize is the size of the parts in which large objects are uploaded. Smaller objects are sent in one request.

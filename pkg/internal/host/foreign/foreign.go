@@ -10,8 +10,8 @@ import (
 	"regexp"
 	"syscall"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/internal/base/runid"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 )
 
 // Layout is the kind of a directory: the path that it would have in a data directory.

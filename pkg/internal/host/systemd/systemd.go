@@ -20,11 +20,11 @@ import (
 	"github.com/coreos/go-systemd/v22/dbus"
 	godbus "github.com/godbus/dbus/v5"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
+	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/logerror"
 	"github.com/etcd-restore/etcd-restore/internal/base/runner"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/ctxio"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/durable"
 )
 
 // ErrUnit is returned if systemd cannot start, stop or inspect a unit.

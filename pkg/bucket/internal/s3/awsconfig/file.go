@@ -11,7 +11,7 @@ import (
 	"unicode"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/base/textencoding"
+	"github.com/etcd-restore/etcd-restore/internal/base/textencoding"
 )
 
 // unread lists settings that this package reads itself, because AWS's module for Go does not return them correctly. It

@@ -7,8 +7,8 @@ import (
 	"errors"
 	"os"
 
+	"github.com/etcd-restore/etcd-restore/internal/archive/jobid"
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
-	"github.com/etcd-restore/etcd-restore/internal/base/jobid"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/typing"
+	"github.com/etcd-restore/etcd-restore/internal/base/promptclock"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -20,7 +20,7 @@ func (o *ClusterOptions) WithoutAliases(ctx context.Context, nodes []transport.N
 	if len(nodes) < 2 {
 		return nodes
 	}
-	ctx, cancel := typing.WithTimeout(ctx, identifyTimeout)
+	ctx, cancel := promptclock.WithTimeout(ctx, identifyTimeout)
 	defer cancel()
 	machines, errs := nodeapi.All(ctx, nodes, nodeapi.Client.Machine)
 	for i, n := range nodes {

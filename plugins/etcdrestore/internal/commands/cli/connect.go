@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/delivery"
+	"github.com/etcd-restore/etcd-restore/internal/link/delivery"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/local"
 	helperpod "github.com/etcd-restore/etcd-restore/pkg/transport/pod"

@@ -4,7 +4,7 @@ import (
 	"os"
 	"sync"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeprogram"
+	"github.com/etcd-restore/etcd-restore/internal/link/nodeprogram"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/progress"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/askpass"
+	"github.com/etcd-restore/etcd-restore/internal/link/askpass"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/ssh"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/prompt"

@@ -3,7 +3,7 @@ package cli
 import (
 	"github.com/spf13/pflag"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/settings"
+	"github.com/etcd-restore/etcd-restore/internal/run/settings"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 )
 

@@ -4,27 +4,27 @@ package cluster
 import (
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/stateful"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/setrestore"
 )
 
 // Results returns the results of these commands, by kind.
 func Results() map[string]any {
 	return map[string]any{
-		"Check":              results.CheckReport{},
-		"Cleanup":            cleanupReport{},
-		"ClusterPlan":        recovery.Plan{},
-		"ClusterRebuild":     clusterRebuild{},
-		"ClusterRebuildPlan": clusterRebuildPlan{},
-		"ClusterRestore":     clusterResult{},
-		"ClusterSnapshot":    clusterSavedReport{},
-		"ControlPlaneStatus": clusterStatus{},
-		"FixPaths":           results.FixPathsReport{},
-		"Hosts":              hostsReport{},
-		"Prune":              results.PruneReport{},
-		"Readiness":          readiness{},
-		"Recovery":           recoveryReport{},
-		"RestoreReport":      restoreReport{},
-		stateful.KindRestore: stateful.Plan{},
-		stateful.KindRejoin:  stateful.Rejoin{},
+		"Check":                results.CheckReport{},
+		"Cleanup":              cleanupReport{},
+		"ClusterPlan":          recovery.Plan{},
+		"ClusterRebuild":       clusterRebuild{},
+		"ClusterRebuildPlan":   clusterRebuildPlan{},
+		"ClusterRestore":       clusterResult{},
+		"ClusterSnapshot":      clusterSavedReport{},
+		"ControlPlaneStatus":   clusterStatus{},
+		"FixPaths":             results.FixPathsReport{},
+		"Hosts":                hostsReport{},
+		"Prune":                results.PruneReport{},
+		"Readiness":            readiness{},
+		"Recovery":             recoveryReport{},
+		"RestoreReport":        restoreReport{},
+		setrestore.KindRestore: setrestore.Plan{},
+		setrestore.KindRejoin:  setrestore.Rejoin{},
 	}
 }

@@ -8,7 +8,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/version"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/kubelist"
+	"github.com/etcd-restore/etcd-restore/internal/kube/kubelist"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 	"github.com/etcd-restore/etcd-restore/test/support/need"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/nodepath"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/keydiff"
+	"github.com/etcd-restore/etcd-restore/internal/kube/keydiff"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"

@@ -17,7 +17,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/spread"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/distribute"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
@@ -252,7 +252,7 @@ func TestDataCrossesOnce(t *testing.T) {
 	plan, err := planOn(t, p, restore.Request{Snapshot: file})
 	kit.Must(t, err)
 	kit.Must(t, restore.EstimateTransfer(t.Context(), fleettest.New(p.All().All...), plan.Plan, plan.File, plan.Request))
-	if got := plan.Estimates.Transfer; *got != *spread.EstimatePass(plan.File.Size(), 3) {
+	if got := plan.Estimates.Transfer; *got != *distribute.EstimatePass(plan.File.Size(), 3) {
 		t.Errorf("the estimate has an upload: %+v", got)
 	}
 	kit.Must(t, runUntilJobs(t, plan))

@@ -13,14 +13,14 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/stateful"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/setrestore"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // clusterPlanReport prints a plan. Its JSON is the plan itself, so that run can read it.
 type clusterPlanReport struct {
 	plan *recovery.Plan
-	set  *stateful.Restore // nil for a control plane
+	set  *setrestore.Restore // nil for a control plane
 	now  time.Time
 	loss *objectLoss
 	next string // command to run next, or ""

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/absence"
+	"github.com/etcd-restore/etcd-restore/internal/kube/absentnodes"
 	"github.com/etcd-restore/etcd-restore/pkg/proof"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
@@ -28,7 +28,7 @@ func prove(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, run strin
 	fmt.Fprintln(o.Streams.ErrOut, "Checking the result ...")
 	answered := o.Waiting("the nodes to answer, and the members to compare their data")
 	defer answered()
-	scope := proof.Scope{Excluded: excluded, Hints: o.Hints(), Before: &absence.Evidence{Begun: workBegun}}
+	scope := proof.Scope{Excluded: excluded, Hints: o.Hints(), Before: &absentnodes.Evidence{Begun: workBegun}}
 	rounds, begun, printed := f.Rounds(run), time.Now(), ""
 	wait := cli.WaitOptions{Wait: proofTimeout, Soon: settlingTime}
 	report, err := wait.Until(ctx, func(ctx context.Context) (*proof.Report, error) {

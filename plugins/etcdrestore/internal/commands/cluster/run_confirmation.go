@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/keydiff"
+	"github.com/etcd-restore/etcd-restore/internal/kube/keydiff"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/runid"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/settings"
+	"github.com/etcd-restore/etcd-restore/internal/run/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
@@ -16,23 +16,23 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/stateful"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/setrestore"
 )
 
 // plannedSet is the restoration of a StatefulSet.
 type plannedSet struct {
-	*stateful.Restore
+	*setrestore.Restore
 	cluster *cli.ClusterOptions
 	fleet   *fleet.Fleet
 }
 
 func (inSet) decode(text []byte) (*recovery.Plan, error) {
-	plan, err := stateful.Decode(text)
+	plan, err := setrestore.Decode(text)
 	return &plan.Plan, err
 }
 
 func (o inSet) plan(ctx context.Context, f *fleet.Fleet, file *snapshot.File, r restore.Request) (restoration, error) {
-	plan, err := stateful.NewRestore(ctx, f, file, r)
+	plan, err := setrestore.NewRestore(ctx, f, file, r)
 	return plannedSet{plan, o.ClusterOptions, f}, err
 }
 
@@ -55,12 +55,12 @@ func (p plannedSet) run(ctx context.Context, flags any, hooks []hook) (ending, e
 }
 
 // setOptions returns the options for a run, with the settings in flags.
-func setOptions(flags any) stateful.Options {
-	return settings.With(stateful.Options{Serve: 3 * time.Minute, Sync: 30 * time.Minute}, flags)
+func setOptions(flags any) setrestore.Options {
+	return settings.With(setrestore.Options{Serve: 3 * time.Minute, Sync: 30 * time.Minute}, flags)
 }
 
 // finishSet returns the result of a run. If a restore is complete, it checks the members.
-func finishSet(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, result *stateful.Result, err error) (ending, error) {
+func finishSet(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, result *setrestore.Result, err error) (ending, error) {
 	switch {
 	case result == nil, err != nil && result.Rejoin != nil:
 		return ending{}, err
@@ -90,21 +90,21 @@ func (inSet) proceed(ctx context.Context, o *ResumeOptions, run string, d direct
 }
 
 func (inSet) workOn(ctx context.Context, o *ResumeOptions, f *fleet.Fleet, run string, d direction) (ending, error) {
-	result, err := stateful.Proceed(ctx, f, run, setOptions(o), d.back)
+	result, err := setrestore.Proceed(ctx, f, run, setOptions(o), d.back)
 	return finishSet(ctx, &o.ClusterOptions, f, result, err)
 }
 
 func (inSet) oldData(ctx context.Context, o *RollbackOptions, f *fleet.Fleet, run string) (restore.Request, error) {
 	r := restore.Request{Snapshot: "etcd-old-data-" + runid.Stamp(time.Now()) + ".db", Abandon: run == f.Set.Record.Run}
-	return r, stateful.SaveOldData(ctx, f, run, r.Snapshot, o.IgnorePreflight)
+	return r, setrestore.SaveOldData(ctx, f, run, r.Snapshot, o.IgnorePreflight)
 }
 
 func (inSet) prune(ctx context.Context, f *fleet.Fleet, r nodeapi.PruneRequest) (*nodeapi.Pruned, error) {
-	return stateful.Prune(ctx, f, r)
+	return setrestore.Prune(ctx, f, r)
 }
 
 func (o inSet) journals(_ context.Context, nodes *fleet.Nodes, run string) (restoreReport, error) {
-	j, err := stateful.Journal(nodes.Set, run)
+	j, err := setrestore.Journal(nodes.Set, run)
 	r, name := newRestoreReport(j.Name), nodes.Set.String()
 	r.Decision, r.StatefulSet, r.Nodes = j.Decision, name, []reportedNode{{name, results.NewRunReport(j), account(j.Events), name}}
 	for i, spent := range r.Nodes[0].Spent {
@@ -117,7 +117,7 @@ func (o inSet) journals(_ context.Context, nodes *fleet.Nodes, run string) (rest
 
 func (inSet) planRejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet, pod string) (*plannedRejoin, error) {
 	defer o.Waiting("the members to report their state")()
-	plan, err := stateful.NewRejoin(ctx, f, stateful.RejoinRequest{Pod: pod, ClusterID: o.ClusterID, Ignore: o.IgnorePreflight})
+	plan, err := setrestore.NewRejoin(ctx, f, setrestore.RejoinRequest{Pod: pod, ClusterID: o.ClusterID, Ignore: o.IgnorePreflight})
 	if err != nil {
 		return nil, err
 	}
@@ -129,7 +129,7 @@ func (inSet) planRejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet, p
 }
 
 func (o inSet) lastRestore(_ context.Context, f *fleet.Fleet) (string, error) {
-	last, err := stateful.Journal(f.Set, "")
+	last, err := setrestore.Journal(f.Set, "")
 	if err == nil && last.Decision == nil {
 		return "", fmt.Errorf("%w: the last run of %s was a rejoin, so name the restore", journal.ErrNoRun, f.Set)
 	}

@@ -6,12 +6,12 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/stateful"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/setrestore"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // setWords adds what a restore does to a StatefulSet, and which guarantees are weaker than for a control plane.
-func setWords(p *page.Page, r *stateful.Restore) {
+func setWords(p *page.Page, r *setrestore.Restore) {
 	set := r.StatefulSet
 	p.Section("In the StatefulSet %s", set.Target)
 	p.Fact("replicas", "0, and then %d; the pod template and the claims stay", set.Replicas)
@@ -28,7 +28,7 @@ func setWords(p *page.Page, r *stateful.Restore) {
 }
 
 // setWarnings returns the guarantees that are weaker than for a control plane, in short.
-func setWarnings(r *stateful.Restore) []string {
+func setWarnings(r *setrestore.Restore) []string {
 	all := []string{
 		"clients are not stopped, and can write before the members are checked",
 		"if this machine is lost, etcd may stay down until you run resume or rollback on another one",
@@ -41,7 +41,7 @@ func setWarnings(r *stateful.Restore) []string {
 }
 
 // setRejoinPlan is the output of a dry run of rejoin for a StatefulSet.
-type setRejoinPlan struct{ *stateful.Rejoin }
+type setRejoinPlan struct{ *setrestore.Rejoin }
 
 func (r setRejoinPlan) Words() string {
 	var p page.Page

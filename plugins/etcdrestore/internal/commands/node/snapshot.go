@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/blocks"
+	"github.com/etcd-restore/etcd-restore/internal/link/blockdiff"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
@@ -150,11 +150,11 @@ func describeExport(ctx context.Context, from, to string) (nodeapi.Exported, err
 	return nodeapi.Exported{Hash: status.Hash, Size: file.Size, SHA256: file.SHA256}, err
 }
 
-func (o snapshotOptions) compare(_ context.Context, r nodeapi.CompareRequest) (blocks.Changes, error) {
+func (o snapshotOptions) compare(_ context.Context, r nodeapi.CompareRequest) (blockdiff.Changes, error) {
 	file, err := o.openLent(r.Name)
 	if err != nil {
-		return blocks.Changes{}, err
+		return blockdiff.Changes{}, err
 	}
 	defer file.Close()
-	return blocks.Compare(file, r.Sums)
+	return blockdiff.Compare(file, r.Sums)
 }

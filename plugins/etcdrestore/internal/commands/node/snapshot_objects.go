@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/absence"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/keydiff"
+	"github.com/etcd-restore/etcd-restore/internal/kube/absentnodes"
+	"github.com/etcd-restore/etcd-restore/internal/kube/keydiff"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
@@ -63,7 +63,7 @@ func (o snapshotOptions) askEtcd(ctx context.Context, r nodeapi.KeysRequest, end
 	return keydiff.Etcd{Client: client, Endpoint: config.Endpoints[0]}.Answer(ctx, r.Question), nil
 }
 
-func (o snapshotOptions) nodesBefore(ctx context.Context, id string) (absence.States, error) {
+func (o snapshotOptions) nodesBefore(ctx context.Context, id string) (absentnodes.States, error) {
 	runs, err := journal.List(o.StateDir)
 	if err != nil {
 		return nil, err

@@ -12,8 +12,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/jobid"
-	"github.com/etcd-restore/etcd-restore/internal/base/podspec"
+	"github.com/etcd-restore/etcd-restore/internal/archive/jobid"
+	"github.com/etcd-restore/etcd-restore/internal/archive/podspec"
 	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
 )
 

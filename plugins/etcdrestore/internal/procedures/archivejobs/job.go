@@ -17,8 +17,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/yaml"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/jobid"
-	"github.com/etcd-restore/etcd-restore/internal/base/podspec"
+	"github.com/etcd-restore/etcd-restore/internal/archive/jobid"
+	"github.com/etcd-restore/etcd-restore/internal/archive/podspec"
 	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 )

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/absence"
+	"github.com/etcd-restore/etcd-restore/internal/kube/absentnodes"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/proof"
@@ -122,7 +122,7 @@ func (c *Rounds) addNodes(ctx context.Context, facts []proof.Facts, excluded []s
 }
 
 // nodesBefore returns nil if no node has usable old data, which is common after a disaster.
-func (c *Rounds) nodesBefore(ctx context.Context) absence.States {
+func (c *Rounds) nodesBefore(ctx context.Context) absentnodes.States {
 	for _, n := range c.nodes.All {
 		if states, err := nodeapi.On(n).NodesBefore(ctx, c.run); err == nil {
 			return states

@@ -11,7 +11,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/blocks"
+	"github.com/etcd-restore/etcd-restore/internal/link/blockdiff"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
@@ -103,7 +103,7 @@ func (l *Loan) download(ctx context.Context, from, path, part string, publish fu
 func (l *Loan) receive(ctx context.Context, from string, part *os.File) error {
 	progress, over := l.fleet.ShowCopy("fetch from "+from, l.File.Size)
 	defer over()
-	err := blocks.Update(part, l.File.Size, func(s blocks.Sums) (blocks.Changes, error) {
+	err := blockdiff.Update(part, l.File.Size, func(s blockdiff.Sums) (blockdiff.Changes, error) {
 		if progress != nil {
 			progress.Sent(from, s.Offset, l.File.Size)
 		}

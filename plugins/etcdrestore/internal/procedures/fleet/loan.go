@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/distribute"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/spread"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
@@ -46,10 +46,10 @@ func (l *Loan) Sums() hashed.Sums {
 }
 
 // Keep stores the snapshot among the node's uploads, where it stays after Drop.
-func (l *Loan) Keep(ctx context.Context) (spread.Source, error) {
+func (l *Loan) Keep(ctx context.Context) (distribute.Source, error) {
 	ctx = hashed.Assume(ctx, l.File.Path, l.Sums())
 	file, err := nodeapi.On(l.Node).Import(ctx, transport.File(*l.File))
-	return spread.Source{File: file, Node: l.Node}, err
+	return distribute.Source{File: file, Node: l.Node}, err
 }
 
 // CopyTo returns the path of the snapshot on a node. Another node gets it as an upload, which stays after Drop.
@@ -63,9 +63,9 @@ func (l *Loan) CopyTo(ctx context.Context, plane *topology.ControlPlane, to tran
 	}
 	progress, over := l.fleet.ShowCopy("to "+to.Name(), l.File.Size)
 	defer over()
-	paths, err := spread.To(ctx, map[string]transport.Node{to.Name(): to}, source, spread.Options{
+	paths, err := distribute.To(ctx, map[string]transport.Node{to.Name(): to}, source, distribute.Options{
 		Progress: progress,
-		Address:  func(n transport.Node) string { return spread.AddressOf(plane, n.Name()) },
+		Address:  func(n transport.Node) string { return distribute.AddressOf(plane, n.Name()) },
 		Warn:     func(err error) { l.fleet.Say("warning: %v", err) },
 	})
 	return paths[to.Name()], err

@@ -10,9 +10,9 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/follow"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/runwatch"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
@@ -59,9 +59,9 @@ func (s *Solo) Continue(ctx context.Context, r *runstate.Run, job transport.Job)
 func (s *Solo) Follow(ctx context.Context) (end *runstate.Run, err error) {
 	show, over := s.Fleet.ShowRun()
 	defer over()
-	var d *follow.Driver
+	var d *runwatch.Driver
 	reached := false
-	d = follow.NewDriver(s.ID, []string{""}, map[string]transport.Node{"": s.Node}, func(e runstate.Event, changed bool) {
+	d = runwatch.NewDriver(s.ID, []string{""}, map[string]transport.Node{"": s.Node}, func(e runstate.Event, changed bool) {
 		if reached = s.beginsUntil(e.Record); reached {
 			return
 		}

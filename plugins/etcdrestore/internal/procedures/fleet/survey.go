@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/typing"
+	"github.com/etcd-restore/etcd-restore/internal/base/promptclock"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/taken"
@@ -215,7 +215,7 @@ func Ask(ctx context.Context, n transport.Node, timeout time.Duration) topology.
 			return a
 		}
 	}
-	limited, cancel := typing.WithTimeout(ctx, timeout)
+	limited, cancel := promptclock.WithTimeout(ctx, timeout)
 	defer cancel()
 	status, err := nodeapi.On(n).Status(limited)
 	switch {

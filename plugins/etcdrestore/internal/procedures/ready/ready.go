@@ -9,7 +9,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/spread"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/distribute"
 )
 
 var (
@@ -31,14 +31,14 @@ const (
 
 // Report contains all answers for a cluster.
 type Report struct {
-	Time         time.Time        `json:"time"`
-	Cluster      string           `json:"cluster,omitempty"`   // name in kubeadm's configuration
-	Nodes        []string         `json:"nodes"`               // control-plane nodes and hosts of etcd
-	Backup       string           `json:"backup,omitempty"`    // URL of the archive, or path of the snapshot; absent if there is none
-	LastDrill    *time.Time       `json:"lastDrill,omitempty"` // last restore test that the archive has recorded
-	Transfer     *spread.Estimate `json:"transfer,omitempty"`  // upload of the backup, which the durations include
-	Disasters    []Disaster       `json:"disasters"`           // without those that cannot happen to this cluster
-	Preparations []Preparation    `json:"preparations"`        // without those that do not apply to this cluster
+	Time         time.Time            `json:"time"`
+	Cluster      string               `json:"cluster,omitempty"`   // name in kubeadm's configuration
+	Nodes        []string             `json:"nodes"`               // control-plane nodes and hosts of etcd
+	Backup       string               `json:"backup,omitempty"`    // URL of the archive, or path of the snapshot; absent if there is none
+	LastDrill    *time.Time           `json:"lastDrill,omitempty"` // last restore test that the archive has recorded
+	Transfer     *distribute.Estimate `json:"transfer,omitempty"`  // upload of the backup, which the durations include
+	Disasters    []Disaster           `json:"disasters"`           // without those that cannot happen to this cluster
+	Preparations []Preparation        `json:"preparations"`        // without those that do not apply to this cluster
 }
 
 // Preparation is something that has to be done before a disaster.

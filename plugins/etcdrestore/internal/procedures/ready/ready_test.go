@@ -12,7 +12,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/disk"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/spread"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/distribute"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
@@ -270,7 +270,7 @@ func TestUploadTime(t *testing.T) {
 	t.Parallel()
 	f := prepared(t, 3, func(*topology.Input) {})
 	without := Judge(f)
-	f.Plan.Estimates.Transfer = &spread.Estimate{Seconds: 600}
+	f.Plan.Estimates.Transfer = &distribute.Estimate{Seconds: 600}
 	var longer []string
 	for i, d := range Judge(f).Disasters {
 		if d.Seconds == without.Disasters[i].Seconds+600 {

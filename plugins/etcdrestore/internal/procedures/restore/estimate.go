@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"github.com/etcd-restore/etcd-restore/internal/protocol/distribute"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/spread"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
@@ -18,7 +18,7 @@ func (r *Request) BeginEstimate(ctx context.Context) (stop func()) {
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	r.sample = spread.Sample(ctx, r.Snapshot)
+	r.sample = distribute.Sample(ctx, r.Snapshot)
 	return func() {
 		cancel()
 		_, _ = r.sample()
@@ -30,13 +30,13 @@ func EstimateTransfer(ctx context.Context, f *fleet.Fleet, p *recovery.Plan, fil
 	size := max(1, p.Decision.Snapshot.Size)
 	receivers := max(1, int(p.Estimates.UploadBytes/size))
 	if file == nil || isKept(ctx, f, file.FileSHA256()) {
-		p.Estimates.Transfer = spread.EstimatePass(size, receivers)
+		p.Estimates.Transfer = distribute.EstimatePass(size, receivers)
 		return nil
 	}
 	if r.sample == nil {
-		r.sample = spread.Sample(ctx, file.Name())
+		r.sample = distribute.Sample(ctx, file.Name())
 	}
-	p.Estimates.Transfer, err = spread.EstimateUpload(ctx, r.sample, receivers, f.All[0])
+	p.Estimates.Transfer, err = distribute.EstimateUpload(ctx, r.sample, receivers, f.All[0])
 	return err
 }
 

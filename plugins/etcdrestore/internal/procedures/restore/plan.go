@@ -14,8 +14,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/urgent"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/distribute"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/spread"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
@@ -42,7 +42,7 @@ type Request struct {
 	Ignore        []string // preflight checks whose errors become warnings
 	Estimate      bool     // the plan gets the time for the transfers, which a run does not wait for
 
-	sample func() (spread.Sizes, error) // nil before BeginEstimate
+	sample func() (distribute.Sizes, error) // nil before BeginEstimate
 }
 
 // Advisor returns commands for hints.

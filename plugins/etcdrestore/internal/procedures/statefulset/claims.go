@@ -11,7 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/podexec"
+	"github.com/etcd-restore/etcd-restore/internal/link/podexec"
 )
 
 // claims returns the claims of the member, and the names of the volumes whose claims do not exist.

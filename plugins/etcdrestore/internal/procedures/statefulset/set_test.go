@@ -18,7 +18,7 @@ import (
 	clienttest "k8s.io/client-go/testing"
 	"sigs.k8s.io/yaml"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/podmember"
+	"github.com/etcd-restore/etcd-restore/internal/host/podmember"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"

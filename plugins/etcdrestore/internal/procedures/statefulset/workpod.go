@@ -14,11 +14,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/rand"
 
+	"github.com/etcd-restore/etcd-restore/internal/archive/podspec"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
-	"github.com/etcd-restore/etcd-restore/internal/base/podspec"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/apilink"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/podexec"
+	"github.com/etcd-restore/etcd-restore/internal/link/apilink"
+	"github.com/etcd-restore/etcd-restore/internal/link/podexec"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )

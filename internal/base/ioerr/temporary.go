@@ -1,0 +1,28 @@
+package ioerr
+
+import (
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/durable"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+)
+
+// Temporary returns a writer to a temporary file that adds the hint of NoRoom to its errors.
+func Temporary(file io.Writer) io.Writer { return temporary{file} }
+
+type temporary struct{ io.Writer }
+
+func (t temporary) Write(p []byte) (int, error) {
+	n, err := t.Writer.Write(p)
+	return n, NoRoom(err)
+}
+
+// NoRoom adds a hint to the error of a temporary file if its file system is full.
+func NoRoom(err error) error {
+	if !durable.DiskFull(err) || hint.Of(err) != "" {
+		return err
+	}
+	return hint.New(fmt.Errorf("no room in %s: %w", os.TempDir(), err), "set TMPDIR to a directory with enough space for the database and all changes")
+}

@@ -1,0 +1,67 @@
+// Package promptclock has time limits that do not count the time in which the user answers a question. A request needs them,
+// because a login after a drop can ask for a one-time code.
+package promptclock
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// clock only runs while no question is open.
+type clock struct {
+	mu      sync.Mutex
+	open    int // questions
+	elapsed time.Duration
+	read    time.Time // when elapsed was updated
+}
+
+// update changes the number of open questions, and returns the time of the clock.
+func (c *clock) update(questions int) time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now := time.Now()
+	if c.open == 0 {
+		c.elapsed += now.Sub(c.read)
+	}
+	c.read, c.open = now, c.open+questions
+	return c.elapsed
+}
+
+type clockKey struct{}
+
+// Possible returns the context for a command that can ask questions.
+func Possible(ctx context.Context) context.Context {
+	return context.WithValue(ctx, clockKey{}, &clock{read: time.Now()})
+}
+
+// Begin pauses the time limits of the command until end is called.
+func Begin(ctx context.Context) (end func()) {
+	c, possible := ctx.Value(clockKey{}).(*clock)
+	if !possible {
+		return func() {}
+	}
+	c.update(1)
+	return func() { c.update(-1) }
+}
+
+// WithTimeout is like context.WithTimeout, but its error at the limit may be context.Canceled.
+func WithTimeout(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
+	c, possible := ctx.Value(clockKey{}).(*clock)
+	if !possible {
+		return context.WithTimeout(ctx, limit)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	end := c.update(0) + limit
+	go func() {
+		defer cancel()
+		for left := limit; left > 0; left = end - c.update(0) {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(max(left, 10*time.Millisecond)):
+			}
+		}
+	}()
+	return ctx, cancel
+}

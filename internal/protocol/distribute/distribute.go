@@ -1,0 +1,192 @@
+// Package distribute brings one file into the store of uploads of several nodes. The file crosses the workstation's link at
+// most once if the nodes can connect to each other, and otherwise once for each node.
+package distribute
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/newfile"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
+)
+
+// Source is a file on the workstation, or in the store of uploads of a node.
+type Source struct {
+	File transport.File
+	Node transport.Node // nil for the workstation; it need not be one of the receivers
+}
+
+// Options configure To. Each field may be nil.
+type Options struct {
+	// Address returns the host name or IP address under which the other nodes reach a node, or "" if it is not known.
+	Address  func(transport.Node) string
+	Progress transport.Progress // receives the names by which To knows the nodes
+	Warn     func(error)        // receives the reason why a node needs the workstation's link; one call at a time
+}
+
+// To brings the file to the nodes, and returns its path on each of them.
+func To(ctx context.Context, nodes map[string]transport.Node, s Source, o Options) (map[string]string, error) {
+	var all []*receiver
+	for _, name := range slices.Sorted(maps.Keys(nodes)) {
+		all = append(all, &receiver{node: nodes[name], named: named{name, o.Progress}})
+	}
+	if err := (&spreading{Options: o, source: s}).run(ctx, all); err != nil {
+		return nil, s.explain(ctx, err)
+	}
+	paths := map[string]string{}
+	for _, r := range all {
+		paths[r.name] = r.path
+	}
+	return paths, nil
+}
+
+// isImported reports whether the file is on a node, under the name that an upload would get.
+func (s Source) isImported() bool {
+	return s.Node != nil && strings.HasSuffix(s.File.Path, "/"+s.File.SHA256+".db")
+}
+
+// explain names the sending node instead of the receivers if its own copy is damaged.
+func (s Source) explain(ctx context.Context, err error) error {
+	if !errors.Is(err, transport.ErrDigest) || !s.isImported() {
+		return err
+	}
+	if a, failed := transport.Stored(ctx, s.Node, s.File); failed != nil || a.Complete {
+		return err
+	}
+	return hint.New(fmt.Errorf("%s: %s has changed since it was checked%.0w", s.Node.Name(), s.File.Path, transport.ErrDigest),
+		"check the disk and memory of the node: dmesg")
+}
+
+// receiver is a node that needs the file.
+type receiver struct {
+	named
+	node transport.Node
+	have int64  // bytes that it had at the start
+	path string // "" until it has the complete file
+}
+
+// eachLacking calls do concurrently for the receivers that lack the file.
+func eachLacking(all []*receiver, do func(*receiver) error) error {
+	errs := make([]error, len(all))
+	var running sync.WaitGroup
+	for i, r := range all {
+		if r.path == "" {
+			running.Go(func() { errs[i] = do(r) })
+		}
+	}
+	running.Wait()
+	return errors.Join(errs...)
+}
+
+// spreading is one call of To.
+type spreading struct {
+	Options
+	source  Source
+	warning sync.Mutex
+}
+
+func (s *spreading) run(ctx context.Context, all []*receiver) error {
+	if s.source.Node != nil {
+		s.skipHolder(all)
+		if host := s.address(s.source.Node); host != "" {
+			return s.pass(ctx, s.source, host, all)
+		}
+	}
+	hosts := map[*receiver]string{}
+	candidates := slices.DeleteFunc(slices.Clone(all), func(r *receiver) bool {
+		hosts[r] = s.address(r.node)
+		return hosts[r] == ""
+	})
+	if len(all) == 1 || len(candidates) == 0 {
+		return eachLacking(all, func(r *receiver) error { return s.upload(ctx, r) })
+	}
+	if err := eachLacking(all, func(r *receiver) error { return s.inspect(ctx, r) }); err != nil {
+		return err
+	}
+	first := slices.MaxFunc(candidates, func(a, b *receiver) int { return cmp.Compare(a.have, b.have) })
+	if first.path == "" {
+		if err := s.upload(ctx, first); err != nil {
+			return err
+		}
+	}
+	holder := Source{File: s.source.File, Node: first.node}
+	holder.File.Path = first.path
+	return s.pass(ctx, holder, hosts[first], all)
+}
+
+// skipHolder marks the node that has imported the file as complete, so that it does not hash the file again.
+func (s *spreading) skipHolder(all []*receiver) {
+	file := s.source.File
+	for _, r := range all {
+		if r.node.Name() == s.source.Node.Name() && s.source.isImported() {
+			r.path = file.Path
+			r.Sent(r.name, file.Size, file.Size)
+		}
+	}
+}
+
+func (s *spreading) address(n transport.Node) string {
+	if s.Address == nil {
+		return ""
+	}
+	return s.Address(n)
+}
+
+// inspect finds out how much of the file a node has.
+func (s *spreading) inspect(ctx context.Context, r *receiver) error {
+	a, err := transport.Stored(ctx, r.node, s.source.File)
+	if r.have = a.Have; a.Complete {
+		r.path = a.Path
+		r.Sent(r.name, a.Have, s.source.File.Size)
+	}
+	return err
+}
+
+func (s *spreading) upload(ctx context.Context, r *receiver) (err error) {
+	r.path, err = s.source.Send(ctx, r.node, r)
+	return err
+}
+
+// pass lets the nodes get the file from the holder, whose address is host. If a node cannot, pass uploads the rest.
+func (s *spreading) pass(ctx context.Context, holder Source, host string, all []*receiver) error {
+	return eachLacking(all, func(r *receiver) (err error) {
+		r.path, err = transport.Pass(ctx, holder.Node, host, r.node, holder.File, r)
+		if err == nil || ctx.Err() != nil || errors.Is(err, transport.ErrConnection) || errors.Is(err, newfile.ErrNoSpace) {
+			return err
+		}
+		if s.Warn != nil {
+			s.warning.Lock()
+			s.Warn(fmt.Errorf("%s cannot get the snapshot from %s, so this machine sends it: %w", r.name, holder.Node.Name(), err))
+			s.warning.Unlock()
+		}
+		return s.upload(ctx, r)
+	})
+}
+
+// Send copies the file to one node over the workstation's link, and returns its path there. p may be nil.
+func (s Source) Send(ctx context.Context, to transport.Node, p transport.Progress) (string, error) {
+	if s.Node == nil {
+		return transport.Send(ctx, to, s.File, p)
+	}
+	return transport.Relay(ctx, s.Node, to, s.File, p)
+}
+
+// named reports progress under the caller's name for a node.
+type named struct {
+	name string
+	to   transport.Progress // may be nil
+}
+
+// Sent implements transport.Progress.
+func (n named) Sent(_ string, done, size int64) {
+	if n.to != nil {
+		n.to.Sent(n.name, done, size)
+	}
+}

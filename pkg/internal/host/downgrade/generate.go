@@ -1,0 +1,130 @@
+package downgrade
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/yaml"
+
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/kubeadmcmd"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/manualedits"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/yamledit"
+	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
+)
+
+// generate returns a new manifest for the old version.
+func (s *search) generate(ctx context.Context, component string) (Manifest, error) {
+	if component == components.Etcd {
+		return s.oldEtcd()
+	}
+	if s.written == nil {
+		if err := s.runKubeadm(ctx); err != nil {
+			return Manifest{}, fmt.Errorf("kubeadm cannot write one: %w", err)
+		}
+	}
+	return s.written[component], nil
+}
+
+// runKubeadm lets kubeadm write the manifests twice: the first ones show the manual edits of the current manifests, and
+// the second ones contain them.
+func (s *search) runKubeadm(ctx context.Context) error {
+	var config map[string]any
+	if err := yaml.Unmarshal([]byte(s.Config), &config); err != nil || len(config) == 0 {
+		return errors.New("the snapshot has no readable kubeadm-config")
+	}
+	if _, err := exec.LookPath("kubeadm"); err != nil {
+		return errors.New("it is not on the PATH; helper pods cannot use it")
+	}
+	port, _ := strconv.Atoi(flag(s.node.Current[components.APIServer], components.APIServer, "secure-port"))
+	machine := kubeadmcmd.Machine{Name: s.name, Address: s.node.address(), Port: cmp.Or(port, 6443)}
+	plain, err := machine.Manifests(ctx, config, noProxies()...)
+	if err != nil {
+		return err
+	}
+	current := manualedits.Manifests{}
+	for _, component := range components.Clients() {
+		current[component] = s.node.Current[component].Bytes()
+	}
+	edits := manualedits.Carry(config, current, plain, func(string) bool { return false })
+	if external, _, _ := unstructured.NestedMap(config, "etcd", "external"); external != nil {
+		unstructured.RemoveNestedField(config, "etcd", "local") // Carry has added it
+	}
+	edited, err := machine.Manifests(ctx, config, noProxies()...)
+	if err != nil {
+		return err
+	}
+	written := map[string]Manifest{}
+	for _, component := range components.Clients() {
+		m, err := staticpod.Parse(edited[component])
+		if err != nil {
+			return err
+		}
+		flags := slices.DeleteFunc(edits.Kept[component], func(edit string) bool { return !strings.HasPrefix(edit, "--") })
+		written[component] = Manifest{Manifest: m, Source: "kubeadm, with the configuration in the snapshot", Lost: edits.Lost[component], Carried: flags}
+	}
+	s.written = written
+	return nil
+}
+
+// noProxies returns empty proxy variables, because kubeadm would copy those of this process into the manifests. The
+// variables of the current manifests count as manual edits.
+func noProxies() (variables []string) {
+	for _, name := range []string{"http_proxy", "https_proxy", "ftp_proxy", "all_proxy", "no_proxy"} {
+		variables = append(variables, name+"=", strings.ToUpper(name)+"=")
+	}
+	return variables
+}
+
+// oldEtcd returns the current manifest of etcd with the old image. kubeadm cannot choose that image: it takes its own
+// version of etcd for all versions of Kubernetes.
+func (s *search) oldEtcd() (Manifest, error) {
+	current := s.node.Current[components.Etcd]
+	image := cmp.Or(s.image(s.name, components.Etcd), s.pinnedEtcd())
+	if image == "" {
+		return Manifest{}, fmt.Errorf("the snapshot does not show its image of etcd %s", s.Etcd)
+	}
+	if minor(versionOf(image)) == "3.4" && minor(versionOf(Image(current, components.Etcd))) != "3.4" {
+		return Manifest{}, errors.New("the current manifest may have flags that etcd 3.4 does not know")
+	}
+	doc, err := yamledit.Parse(current.Bytes())
+	if err != nil {
+		return Manifest{}, err
+	}
+	var field yamledit.Value
+	for _, c := range doc.Root().Get("spec", "containers").Items() {
+		if now, _ := c.Get("image").Text(); now == Image(current, components.Etcd) {
+			field = c.Get("image")
+		}
+	}
+	text, err := doc.Replace(field, image)
+	if err != nil {
+		return Manifest{}, err
+	}
+	m, err := staticpod.Parse(text)
+	return Manifest{Manifest: m, Source: "the current manifest"}, err
+}
+
+// pinnedEtcd returns the current image of etcd with the tag in kubeadm's configuration, or "" if there is none.
+func (s *search) pinnedEtcd() string {
+	doc, err := yamledit.Parse([]byte(s.Config))
+	if err != nil {
+		return ""
+	}
+	tag, _ := doc.Root().Get("etcd", "local", "imageTag").Text()
+	name, _, _ := strings.Cut(Image(s.node.Current[components.Etcd], components.Etcd), "@")
+	if at := strings.LastIndex(name, ":"); at > strings.LastIndex(name, "/") {
+		name = name[:at]
+	}
+	if image := name + ":" + tag; minor(versionOf(image)) == s.Etcd {
+		return image
+	}
+	return ""
+}

@@ -1,0 +1,166 @@
+package noderun
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"path/filepath"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/mounts"
+	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
+	"github.com/etcd-restore/etcd-restore/pkg/controlplane"
+	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
+	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
+	"github.com/etcd-restore/etcd-restore/pkg/node"
+	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
+)
+
+// ErrSwap is returned if the directories cannot exchange their names.
+var ErrSwap = errors.New("the directories cannot be exchanged")
+
+// NewPart returns the part of a plan for the node with these facts. If mode is "", NewPart chooses the mode
+// with which a later upgrade keeps the new data directory. It derives that from the files of the node and
+// from noted, the data directory in kubeadm's configuration, or "" if that is not known.
+func NewPart(ctx context.Context, facts *node.Facts, mode Mode, id, noted string) (Part, error) {
+	p := Part{
+		Member: facts.Etcd.Name, Mode: mode,
+		Folder: facts.Manifests.Path,
+		Served: Served{Etcd: facts.Live.Err == nil && facts.Live.Status.Leader != 0, API: apiServes(ctx, facts)},
+	}
+	if err := cmp.Or(facts.Managed(), facts.Manifests.Err); err != nil {
+		return Part{}, err
+	}
+	role := facts.Role()
+	if !role.Etcd {
+		p.Member, p.Mode = facts.Hostname, ""
+	}
+	for _, name := range components.All() {
+		etcdElsewhere := name == controlplane.Etcd && !role.Etcd
+		clientElsewhere := name != controlplane.Etcd && !role.APIServer
+		if etcdElsewhere || clientElsewhere {
+			continue
+		}
+		f, service, err := facts.Component(name)
+		if err != nil {
+			return Part{}, err
+		}
+		m := Manifest{Component: name, File: f.Name}
+		if pod := f.Manifest.Pod; service {
+			m.SHA256 = argsDigest(f.Manifest)
+		} else {
+			m.Namespace, m.Pod, m.SHA256 = pod.Namespace, pod.Name, Digest(f.Manifest.Bytes())
+		}
+		p.Manifests = append(p.Manifests, m)
+	}
+	if role.Etcd {
+		if err := p.place(ctx, facts, id, noted); err != nil {
+			return Part{}, err
+		}
+		p.FindForeign(facts, id)
+	}
+	// A directory next to the manifest directory is almost certainly on the same mount.
+	p.Parked = filepath.Join(filepath.Dir(p.Folder), "etcd-restore", id)
+	return p, nil
+}
+
+// checkMounts returns an error if a directory is on a disk that is not mounted. Files that are written
+// below its mount point would be hidden as soon as the disk is mounted.
+func checkMounts(ctx context.Context, dirs ...string) error {
+	if err := mounts.Check(ctx, "", dirs...); err != nil {
+		return fmt.Errorf("%w: %w", datadir.ErrNoPlace, err)
+	}
+	return nil
+}
+
+// place chooses the new directories and the mode.
+func (p *Part) place(ctx context.Context, facts *node.Facts, id, noted string) error {
+	storage := facts.Etcd.Storage
+	if facts.Etcd.StorageErr != nil {
+		return facts.Etcd.StorageErr
+	}
+	switch by := facts.Etcd.Runner(); {
+	case !by.HasManifest() && p.Mode == ModeManifest:
+		return hint.New(fmt.Errorf("%w in a static pod: %s runs it, and no manifest can name another directory", staticpod.ErrNoEtcd, by.Name()),
+			"exchange the directories instead: --data-dir-mode=swap")
+	case !by.HasManifest():
+		p.Mode = ModeSwap
+	case p.Mode == "":
+		p.Mode = ModeManifest
+		if p.Why = cmp.Or(facts.Etcd.Pinned(noted), PathSign(facts)); p.Why != "" {
+			p.Mode = ModeSwap
+		}
+	}
+	p.OldData = storage.Data.HostPath()
+	if storage.WAL != nil {
+		p.OldWAL = storage.WAL.HostPath()
+	}
+	if err := checkMounts(ctx, p.OldData, p.OldWAL); err != nil {
+		return err
+	}
+	if p.Mode == ModeSwap {
+		return p.placeSwapped(id)
+	}
+	volume, _, err := datadir.Beside(storage.Data.VolumePath, id)
+	if err != nil {
+		return err
+	}
+	p.NewData = path.Join(volume, storage.Data.Below)
+	switch {
+	case storage.WAL == nil:
+	case storage.WAL.Volume == storage.Data.Volume:
+		p.NewWAL = path.Join(volume, storage.WAL.Below)
+	default:
+		if volume, _, err = datadir.Beside(storage.WAL.VolumePath, id); err != nil {
+			return err
+		}
+		p.NewWAL = path.Join(volume, storage.WAL.Below)
+	}
+	p.Edits, err = facts.Etcd.File.Manifest.Edits(storage, p.NewData, p.NewWAL)
+	if err != nil && (errors.Is(err, staticpod.ErrBelow) || errors.Is(err, staticpod.ErrShared)) {
+		return hint.New(err, "exchange the directories instead: --data-dir-mode=swap")
+	}
+	return err
+}
+
+// placeSwapped chooses the new directories for the mode swap. The new data directory may be inside the old
+// one, if that is a mount point.
+func (p *Part) placeSwapped(id string) (err error) {
+	if p.NewData, _, err = datadir.Beside(p.OldData, id); err != nil || p.OldWAL == "" {
+		return err
+	}
+	if p.NewWAL, _, err = datadir.Beside(p.OldWAL, id); err == nil && filepath.Dir(p.NewWAL) == p.OldWAL {
+		return hint.New(fmt.Errorf("%w: %s, the log directory, is a mount point", ErrSwap, p.OldWAL), "change the manifest instead: --data-dir-mode=manifest")
+	}
+	return err
+}
+
+// apiServes reports whether the node's own API server is ready.
+func apiServes(ctx context.Context, facts *node.Facts) bool {
+	switch r := facts.Readiness; {
+	case r.Known && r.Err == nil:
+		return true
+	case r.NoEtcd, facts.Manifests.Err != nil: // an API server that has started without etcd accepts requests, but never answers
+		return false
+	}
+	file, err := facts.Manifests.Folder.Component("kube-apiserver")
+	if err != nil {
+		return false
+	}
+	server, err := apiserver.LocalServer(file.Manifest)
+	if err != nil {
+		return false
+	}
+	client, err := apiserver.Dial(kubeadm.Node{}.AdminConfigs()[0], apiserver.Options{Server: server})
+	if err != nil {
+		return false
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	return client.Ready(ctx) == nil
+}

@@ -1,0 +1,119 @@
+// Package replace replaces the member of a node or a pod in a cluster that serves: it reports the facts for
+// [rules.Rejoin], removes the old member, adds a learner, and promotes it.
+package replace
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
+	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/run/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
+)
+
+// Cluster is the cluster to join.
+type Cluster struct {
+	Config    etcdclient.Config // for the node's own etcd; its credentials also work for the other members
+	ID        string            // hexadecimal; "" accepts any
+	Endpoints []string          // of the other members
+	PeerURLs  []string          // of the node
+}
+
+// View is the cluster as a member that serves has listed it.
+type View struct {
+	Cluster
+	Client  *etcdclient.Client
+	Via     etcdclient.MemberStatus
+	Members []etcdclient.Member
+	Own     *etcdclient.Member // with the address of the node; nil if there is none
+}
+
+// Ask calls do with a running member of the cluster.
+func (c Cluster) Ask(ctx context.Context, do func(context.Context, View) error) error {
+	cfg := c.Config
+	cfg.Endpoints = c.Endpoints
+	if len(cfg.Endpoints) == 0 {
+		return hint.New(fmt.Errorf("%w: no other member is known", rules.ErrCluster), "give the client URL of a running member on another host: --endpoints https://ADDRESS:2379")
+	}
+	client, err := etcdclient.Dial(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	var errs []error
+	next := hint.Advise("a cluster without a quorum accepts no members: %s", hint.Plugin("status"))
+	members := client.Members(ctx)
+	if !slices.ContainsFunc(members, func(s etcdclient.MemberStatus) bool { return s.Err == nil }) { // all endpoints have failed, so the reason may be on this node
+		next = hint.AdviceOf(members[0].Err).Or(next)
+	}
+	for _, s := range members {
+		switch {
+		case s.Err != nil:
+			errs = append(errs, s.Err)
+		case s.Leader == 0:
+			errs = append(errs, fmt.Errorf("%s sees no leader", s.Endpoint))
+		case c.ID != "" && jsonfield.ID(s.ClusterID) != c.ID:
+			errs = append(errs, fmt.Errorf("%s is in cluster %x, not %s", s.Endpoint, s.ClusterID, c.ID))
+		case s.Learner:
+			errs = append(errs, fmt.Errorf("%s is a learner", s.Endpoint))
+		default:
+			v := View{Cluster: c, Client: client, Via: s}
+			if v.Members, err = client.MemberList(ctx, s.Endpoint); err != nil {
+				return err
+			}
+			if at := slices.IndexFunc(v.Members, func(m etcdclient.Member) bool { return schema.SharesURL(m.PeerURLs, c.PeerURLs) }); at >= 0 {
+				v.Own = &v.Members[at]
+			}
+			return do(ctx, v)
+		}
+	}
+	return hint.New(fmt.Errorf("%w: %w", rules.ErrCluster, errors.Join(errs...)), "%s", next)
+}
+
+// Retry repeats Ask until it succeeds, its error is final, or ctx ends. etcd refuses changes of the members until all of
+// them have been connected for five seconds.
+func (c Cluster) Retry(ctx context.Context, do func(context.Context, View) error) (last error) {
+	for pause := 250 * time.Millisecond; ; pause = min(pause*5/4, 2*time.Second) { // each attempt logs in again
+		err := c.Ask(ctx, do)
+		if err == nil || noderun.IsFinal(err) || errors.Is(err, etcdclient.ErrDenied) {
+			return err
+		}
+		if ctx.Err() != nil {
+			return cmp.Or(last, err)
+		}
+		last = err
+		ctxio.Wait(ctx, pause)
+	}
+}
+
+// AddLearner removes the old member, whose etcd has to be stopped, and returns the ID of a learner with its address.
+func (v View) AddLearner(ctx context.Context) (uint64, error) {
+	if v.Own != nil {
+		if err := v.Client.Remove(ctx, v.Via.Endpoint, v.Own.ID); err != nil {
+			return 0, err
+		}
+	}
+	if err := v.Client.ForgetGone(ctx, v.Via.Endpoint); err != nil { // the old member may have raised an alarm
+		return 0, err
+	}
+	return v.Client.AddLearner(ctx, v.Via.Endpoint, v.PeerURLs)
+}
+
+// Promote gives the learner a vote. etcd refuses that until the learner has the data of the leader.
+func Promote(ctx context.Context, v View) error {
+	switch {
+	case v.Own == nil:
+		return noderun.Final(fmt.Errorf("%w: the learner was removed", rules.ErrCluster))
+	case v.Own.Learner:
+		return v.Client.Promote(ctx, v.Via.Endpoint, v.Own.ID)
+	}
+	return nil
+}

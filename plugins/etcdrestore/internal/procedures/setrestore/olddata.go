@@ -1,0 +1,116 @@
+package setrestore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/rules"
+	"github.com/etcd-restore/etcd-restore/internal/base/runid"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/nodeprune"
+	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/nodevolume"
+	"github.com/etcd-restore/etcd-restore/pkg/salvage"
+	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/olddata"
+)
+
+// kept is the old data of a run on the claim of one pod.
+type kept struct {
+	nodevolume.Kept
+	pod transport.Node
+}
+
+// listKept returns the old data of these runs, or of all runs if there are none. The error names the pods that do not answer.
+func listKept(ctx context.Context, f *fleet.Fleet, runs ...string) (all []kept, err error) {
+	volumes, errs := nodeapi.All(ctx, f.All, func(c nodeapi.Client, ctx context.Context) (nodeapi.Volume, error) { return c.Volume(ctx, "") })
+	for i, v := range volumes {
+		for _, k := range v.Kept {
+			if len(runs) == 0 || slices.Contains(runs, k.Run) {
+				all = append(all, kept{k, f.All[i]})
+			}
+		}
+	}
+	for _, n := range f.Failed {
+		errs = append(errs, n.Err)
+	}
+	return all, errors.Join(errs...)
+}
+
+// SaveOldData saves the data that a run has replaced into a new file, from the member whose log reaches furthest.
+func SaveOldData(ctx context.Context, f *fleet.Fleet, run, path string, ignore []string) error {
+	all, err := listKept(ctx, f, run)
+	if err != nil {
+		return err
+	}
+	readable := slices.DeleteFunc(slices.Clone(all), func(k kept) bool { return k.Error != "" || k.Revision <= 1 })
+	if r := f.Set.Record; len(readable) == 0 && r.Unfinished() && r.Run == run {
+		return hint.New(fmt.Errorf("%.0wrun %s has not moved the old data aside yet", noderestore.ErrNoOldData, run),
+			"finish the run first, which keeps the old data: %s", f.Command("resume"))
+	}
+	if len(readable) == 0 {
+		return hint.New(fmt.Errorf("%.0wno claim has readable old data of run %s", noderestore.ErrNoOldData, run), "list the old data: %s", f.Command("prune"))
+	}
+	var reports []rules.OldData
+	for _, k := range readable {
+		end := rules.LogEnd{Term: k.LastTerm, Index: k.LastIndex}
+		reports = append(reports, rules.OldData{ClusterID: k.ClusterID, Log: end, Voters: len(f.Set.Members), Forgotten: k.Forgotten})
+	}
+	at, err := olddata.Choose(f, reports, ignore)
+	if err != nil {
+		return err
+	}
+	best := readable[at]
+	f.Say("source: %s; its old log reaches furthest", best.pod.Name())
+	loan := f.NewLoan(best.pod)
+	defer loan.Drop(ctx)
+	if err := loan.Make(ctx, nodeapi.SaveRequest{OldDataOf: run, Tail: string(salvage.TailInclude)}, f.Warnings()); err != nil {
+		return err
+	}
+	if err := loan.Fetch(ctx, best.pod.Name(), path, func(string) error { return nil }); err != nil {
+		return err
+	}
+	replaced := runid.Time(run)                 // the zero time changes nothing
+	return os.Chtimes(path, replaced, replaced) // a plan takes the age of the data from its file
+}
+
+// Prune lists or removes the old data of runs. If only some pods fail, it returns the result of the others, and an error.
+func Prune(ctx context.Context, f *fleet.Fleet, r nodeapi.PruneRequest) (*nodeapi.Pruned, error) {
+	all, unasked := listKept(ctx, f, r.Runs...)
+	if len(all) == 0 && len(r.Runs) > 0 && unasked == nil && !slices.Contains(r.Runs, f.Set.Record.Run) {
+		return nil, hint.New(fmt.Errorf("%w: no claim has old data of %s", journal.ErrNoRun, r.Runs[0]), "list the old data: %s", f.Command("prune"))
+	}
+	plane, err := f.Survey(ctx, fleet.SurveyRequest{})
+	if err != nil {
+		return nil, err
+	}
+	keep := ""
+	switch v := plane.Verdict; {
+	case f.Set.Record.Unfinished():
+		keep = "run " + f.Set.Record.Run + " is not finished"
+	case v.Voters == 0 || v.Serving < v.Quorum:
+		keep = "no quorum is known to serve the newer data"
+	}
+	newest := ""
+	for _, k := range all {
+		newest = max(newest, k.Run) // an ID begins with its time
+	}
+	pruned, errs := &nodeapi.Pruned{DryRun: !r.Yes, Items: []nodeapi.PruneItem{}}, []error{unasked}
+	for _, k := range all {
+		item := nodeapi.PruneItem{Node: k.pod.Name(), Item: nodeprune.Item{Kind: nodeprune.Data, Run: k.Run, Path: k.Path, Size: k.Size}}
+		item.Keep = cmp.Or(keep, rules.KeepNewest(k.Run, k.Run == newest, len(r.Runs) > 0))
+		if r.Yes && item.Keep == "" {
+			err := nodeapi.On(k.pod).ChangeVolume(ctx, nodeapi.VolumeRequest{Action: nodeapi.PruneVolume, Run: k.Run})
+			item.Removed, errs = err == nil, append(errs, err)
+		}
+		pruned.Items = append(pruned.Items, item)
+	}
+	return pruned, errors.Join(errs...)
+}
