@@ -104,16 +104,21 @@ func disconnected(err error) error {
 		noTLS    tls.RecordHeaderError
 		received *net.OpError
 	)
-	kind, next := ErrUnreachable, "check that its container is running, and its log: crictl ps -a --name kube-apiserver"
+	kind := ErrUnreachable
+	next := "check that its container is running, and its log: crictl ps -a --name kube-apiserver"
 	switch {
 	case errors.As(err, &expired):
-		kind, next = ErrCertificate, "check the clock of this machine, or renew the certificate: kubeadm certs renew apiserver"
+		kind = ErrCertificate
+		next = "check the clock of this machine, or renew the certificate: kubeadm certs renew apiserver"
 	case errors.As(err, &unknown):
-		kind, next = ErrCertificate, "use a kubeconfig of this cluster: another CA has signed the certificate of this server"
+		kind = ErrCertificate
+		next = "use a kubeconfig of this cluster: another CA has signed the certificate of this server"
 	case errors.As(err, &name):
-		kind, next = ErrCertificate, "create a certificate with this address on the node: "+newCertificate
+		kind = ErrCertificate
+		next = "create a certificate with this address on the node: " + newCertificate
 	case errors.As(err, &received) && received.Op == "remote error":
-		kind, next = ErrCredentials, renewal
+		kind = ErrCredentials
+		next = renewal
 	case errors.As(err, &noTLS):
 		next = "check the URL, because another program listens there"
 	}

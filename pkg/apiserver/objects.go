@@ -141,7 +141,8 @@ func nodeOf(n *corev1.Node) Node {
 	node.Message = "it has no condition Ready"
 	for _, condition := range n.Status.Conditions {
 		if condition.Type == corev1.NodeReady {
-			node.Message, node.Since = condition.Message, condition.LastTransitionTime.UTC()
+			node.Message = condition.Message
+			node.Since = condition.LastTransitionTime.UTC()
 		}
 	}
 	return node

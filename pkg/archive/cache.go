@@ -30,7 +30,8 @@ func (a *Archive) readSegment(ctx context.Context, f *Folder, name string, check
 	if path != "" {
 		if file, err := os.Open(path); err == nil {
 			err = check(file)
-			if file.Close(); err == nil || ctx.Err() != nil {
+			file.Close()
+			if err == nil || ctx.Err() != nil {
 				return err
 			}
 			_ = os.Remove(path)

@@ -121,13 +121,15 @@ func (k Key) TraceFrom(ctx context.Context, s *snapshot.File, b *Base, begin Lin
 // trace computes the chain from begin. If there are known Links, the records must lead to at least one of
 // them.
 func (k Key) trace(ctx context.Context, s *snapshot.File, b *Base, begin Link, known []Link) error {
-	chainer, linked := k.Chainer(), len(known) == 0
+	chainer := k.Chainer()
+	linked := len(known) == 0
 	view, err := s.Keyspace()
 	if err != nil {
 		return err
 	}
 	end := max(view.LastKey(), begin.Revision)
-	b.At, b.Check = begin, begin
+	b.At = begin
+	b.Check = begin
 	err = transactions(ctx, view, begin.Revision, func(revision int64, list []Record) error {
 		if revision != b.At.Revision+1 {
 			return fmt.Errorf("%w: the snapshot has revision %d after %d", ErrForged, revision, b.At.Revision)
@@ -140,7 +142,8 @@ func (k Key) trace(ctx context.Context, s *snapshot.File, b *Base, begin Link, k
 			if known[0] != b.At {
 				return fmt.Errorf("%w: revision %d has different records", ErrForged, revision)
 			}
-			known, linked = known[1:], true
+			known = known[1:]
+			linked = true
 		}
 		return nil
 	})

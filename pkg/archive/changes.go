@@ -60,10 +60,15 @@ func NewRecorder(k Key, line, writer string) (*Recorder, error) {
 // Begin starts a new segment after the Link from. No change followed it until since.
 func (r *Recorder) Begin(from Link, since time.Time) error {
 	since = since.UTC().Truncate(time.Millisecond)
-	r.changes.From, r.changes.To, r.changes.Since, r.changes.Until = from, from, since, since
+	r.changes.From = from
+	r.changes.To = from
+	r.changes.Since = since
+	r.changes.Until = since
 	r.advance(since)
 	r.recent.begin(from.Revision)
-	r.leases, r.raw, r.values = map[int64]bool{}, 0, r.values[:0]
+	r.leases = map[int64]bool{}
+	r.raw = 0
+	r.values = r.values[:0]
 	r.text.Reset()
 	r.body.Reset()
 	var err error
@@ -159,7 +164,8 @@ func (r *Recorder) Finish(until time.Time, granted func(lease int64) int64) (nam
 			r.changes.Leases[id] = ttl
 		}
 	}
-	r.changes.Body, r.changes.Format = digest(body), formatAlone
+	r.changes.Body = digest(body)
+	r.changes.Format = formatAlone
 	if r.changes.Like != "" {
 		r.changes.Format = Format
 	}
@@ -221,7 +227,9 @@ func (c *changesReader) revisions(like []byte, visit func(Revision) error) error
 		return err
 	}
 	defer dec.Close()
-	in, chainer, at := revisionReader{in: bufio.NewReader(dec), since: c.Since}, c.key.Chainer(), c.From
+	in := revisionReader{in: bufio.NewReader(dec), since: c.Since}
+	chainer := c.key.Chainer()
+	at := c.From
 	for at.Revision < c.To.Revision {
 		rev, err := in.next()
 		if err != nil {

@@ -40,7 +40,8 @@ func readChronicle(ctx context.Context, a *Archive) (chronicle, error) {
 // order sorts timelines by their links. The chain with the newest timeline comes last. Where links
 // were not read, the names decide.
 func (c chronicle) order(lines []*Line) (ordered []*Line) {
-	linked, placed := map[string]bool{}, map[*Line]bool{}
+	linked := map[string]bool{}
+	placed := map[*Line]bool{}
 	for _, next := range c.links {
 		linked[next.Line] = true
 	}
@@ -48,7 +49,8 @@ func (c chronicle) order(lines []*Line) (ordered []*Line) {
 	for _, first := range append(where(lines, func(l *Line) bool { return !linked[l.Name] }), lines...) {
 		var chain []*Line
 		for l := first; l != nil && !placed[l]; l = c.byName[c.links[l.Name].Line] {
-			chain, placed[l] = append(chain, l), true
+			chain = append(chain, l)
+			placed[l] = true
 		}
 		if n := len(chain); n > 0 && !chain[n-1].continued && len(basesOf(chain)) > 0 {
 			newest = append(newest, chain...)

@@ -20,7 +20,8 @@ func splitByClock(folders []*Folder) (parts [][]*Folder) {
 	for i, f := range folders {
 		tooLate := func(p Piece) bool { return p.To < f.Revision && p.Until.Sub(f.Taken) > clockSkew }
 		if i == 0 || folders[i-1].Taken.Sub(f.Taken) > clockSkew || written != nil && slices.ContainsFunc(written.Changes, tooLate) {
-			parts, written = append(parts, nil), nil
+			parts = append(parts, nil)
+			written = nil
 		}
 		if parts[len(parts)-1] = append(parts[len(parts)-1], f); len(f.Changes) > 0 {
 			written = f
@@ -34,8 +35,10 @@ func splitByClock(folders []*Folder) (parts [][]*Folder) {
 func (l *Line) clocks() (parts []*Line) {
 	for _, folders := range splitByClock(l.folders()) {
 		part := *l
-		part.Bases, part.Unfinished = folders, nil
-		if part.separate(); len(part.Bases) > 0 {
+		part.Bases = folders
+		part.Unfinished = nil
+		part.separate()
+		if len(part.Bases) > 0 {
 			parts = append(parts, &part)
 		}
 	}
@@ -91,7 +94,8 @@ const agreeWithin = 48 * time.Hour
 // agesOf examines bases in their true order.
 func agesOf(bases []*Folder, p Policy) ages {
 	now := cmp.Or(p.Now, later(time.Now(), p.Since))
-	a, future := ages{since: p.Since, behind: map[*Folder]bool{}}, now.Add(clockSkew)
+	a := ages{since: p.Since, behind: map[*Folder]bool{}}
+	future := now.Add(clockSkew)
 	if n := len(bases); n > 0 {
 		if last := bases[n-1].Taken; !last.After(future) && (last.After(p.Since) || now.Sub(last) < agreeWithin) {
 			a.future = future

@@ -160,7 +160,8 @@ func (d *defects) put(ctx context.Context, note defectNote) error {
 	if err != nil && (!errors.Is(err, bucket.ErrExists) || errors.Is(err, bucket.ErrDiffers)) {
 		return err
 	}
-	d.stored, d.number = note, d.number+1
+	d.stored = note
+	d.number = d.number + 1
 	return nil
 }
 

@@ -149,7 +149,8 @@ func (c *copier) compareEnds(ctx context.Context) error {
 func (c *copier) noteEnd(ctx context.Context, l *Line) (lineEnd, error) {
 	end, err := c.to.lister().endOf(ctx, l)
 	if end.revision > 0 {
-		c.result.Revision, c.result.Until = end.revision, end.until
+		c.result.Revision = end.revision
+		c.result.Until = end.until
 	}
 	return end, err
 }

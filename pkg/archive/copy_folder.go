@@ -60,7 +60,8 @@ func (c *copier) copyFolder(ctx context.Context, l *linePair, f *Folder, next in
 
 // markLate copies the mark of a folder. It also marks the last one if bases that only the destination has could hide it.
 func (p *folderPair) markLate(ctx context.Context) error {
-	l, f := p.line, p.source
+	l := p.line
+	f := p.source
 	hides := func(b *Folder) bool {
 		return b.Name > f.Name && b.Revision < l.end.revision && l.from.folder(b.Name) == nil
 	}
@@ -97,7 +98,8 @@ func (p *folderPair) finish(wasPruned bool) {
 			p.line.at = max(p.line.at, segment.To)
 		}
 	}
-	p.source.Changes, p.copy.Changes = nil, nil
+	p.source.Changes = nil
+	p.copy.Changes = nil
 	p.from.release(p.source)
 }
 

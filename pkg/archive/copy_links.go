@@ -87,7 +87,8 @@ func (c *copier) storeLinks(ctx context.Context, line string) error {
 // checkSameArchive returns ErrOtherArchive unless the destination is empty, or was copied from this archive.
 func (c *copyPlan) checkSameArchive(ctx context.Context) error {
 	own := slices.DeleteFunc(slices.Clone(c.existing), func(l *Line) bool { return c.line(l.Name) != nil })
-	from, to := c.from.Bucket.URL(), c.to.Bucket.URL()
+	from := c.from.Bucket.URL()
+	to := c.to.Bucket.URL()
 	switch {
 	case len(own) == 0:
 		return nil

@@ -206,12 +206,14 @@ func (p *folderPair) copyInOrder(ctx context.Context, segments []Piece, untilGap
 	reach, _ := p.copy.Reach()
 	stopped := false
 	return p.copySegments(ctx, segments, func(i int) error {
-		if <-turns[i]; stopped || untilGap && segments[i].From > reach {
+		<-turns[i]
+		if stopped || untilGap && segments[i].From > reach {
 			return errNotStored
 		}
 		return nil
 	}, func(i int, err error) {
-		if <-turns[i]; err == nil {
+		<-turns[i]
+		if err == nil {
 			reach = max(reach, segments[i].To)
 		} else if untilGap || !isCopyDamage(err) {
 			stopped = true
@@ -235,7 +237,8 @@ func (p *folderPair) copySegments(ctx context.Context, segments []Piece, ready f
 		}
 		all.Go(func() {
 			err := p.copySegment(running, p.source, segments[i], func() error { return ready(i) })
-			if errs[i] = err; err != nil && !isCopyDamage(err) && !errors.Is(err, errNotStored) {
+			errs[i] = err
+			if err != nil && !isCopyDamage(err) && !errors.Is(err, errNotStored) {
 				cancel(err)
 			}
 			done(i, err)

@@ -92,7 +92,8 @@ func (c *copyPlan) readSource(ctx context.Context) error {
 	if !c.sealed && (c.from.Key.Encrypts() || c.Policy != Policy{}) { // a policy needs sealed records
 		return c.from.Key.sealError()
 	}
-	c.from.Key.ignoresSeals, c.to.Key.ignoresSeals = !c.sealed, !c.sealed
+	c.from.Key.ignoresSeals = !c.sealed
+	c.to.Key.ignoresSeals = !c.sealed
 	c.source = lines
 	for _, l := range lines {
 		c.lines = append(c.lines, &linePair{from: l, to: &Line{Name: l.Name}})
@@ -142,7 +143,8 @@ func (c *copyPlan) selectIn(ctx context.Context, l *linePair) (err error) {
 		}
 	}
 	if len(l.to.Bases) > 0 {
-		l.last, l.at = l.to.base(Moment{}).Name, Highest([]*Line{l.to})
+		l.last = l.to.base(Moment{}).Name
+		l.at = Highest([]*Line{l.to})
 	}
 	if written := where(l.to.Bases, func(f *Folder) bool { return len(f.Changes) > 0 }); len(written) > 0 {
 		l.last = min(l.last, written[len(written)-1].Name)
@@ -157,7 +159,8 @@ func (c *copyPlan) selectIn(ctx context.Context, l *linePair) (err error) {
 	for name := range l.sourceRecords {
 		if l.from.folder(name) == nil {
 			f, _ := parseFolder(l.from.Name, name)
-			f.listed, f.complete = whole, false
+			f.listed = whole
+			f.complete = false
 			l.folders = append(l.folders, f)
 		}
 	}

@@ -16,7 +16,8 @@ type given struct {
 // applyPolicy finds the new folders that the policy would delete or thin out right after they were copied. Before
 // they get their records, it stores the snapshots that replace them.
 func (c *copier) applyPolicy(ctx context.Context) error {
-	fresh, old := map[string]bool{}, false
+	fresh := map[string]bool{}
+	old := false
 	for _, f := range c.newFolders() {
 		fresh[f.path("")] = true
 		old = old || f.complete && f.Taken.Before(c.Policy.Since)
@@ -71,12 +72,14 @@ func (c *copier) provideSnapshot(ctx context.Context, f *Folder, isNew bool) err
 func (p *folderPair) bringBack(ctx context.Context) error {
 	kind := p.outdated[p.source.path("")].kind
 	thin := kind == prunedChanges
-	if p.compared[p.source] = true; kind == prunedAll {
+	p.compared[p.source] = true
+	if kind == prunedAll {
 		return nil
 	}
 	p.copy.thinned = false // so that the list has all segments
 	err := cmp.Or(p.to.voidEmptied(ctx), p.to.listFolder(ctx, p.copy, ""), p.from.listFolder(ctx, p.source, ""))
-	if p.begun++; err == nil {
+	p.begun++
+	if err == nil {
 		err = p.fill(ctx, true, thin)
 	}
 	if err != nil || p.description == nil {

@@ -12,7 +12,8 @@ func (p *folderPair) sourceRecords() records { return p.line.sourceRecords[p.sou
 
 // storeRecords stores those of the records that the destination lacks.
 func (p *folderPair) storeRecords(ctx context.Context, all records) error {
-	l, name := p.line.to, p.source.Name
+	l := p.line.to
+	name := p.source.Name
 	for _, r := range all {
 		if slices.Contains(l.records[name], r) {
 			continue
@@ -29,7 +30,8 @@ func (p *folderPair) storeRecords(ctx context.Context, all records) error {
 // copyRecords stores records of the source. With the key, they get the round of the destination.
 func (p *folderPair) copyRecords(ctx context.Context, all records) error {
 	for i, r := range all {
-		if r.round = p.copy.records.round(); p.sealed {
+		r.round = p.copy.records.round()
+		if p.sealed {
 			all[i] = p.to.Key.sealRecord(p.copy, r)
 		}
 	}

@@ -180,7 +180,8 @@ func (d *database) commit() error {
 		return nil
 	}
 	tx := d.tx
-	d.tx, d.bytes = nil, 0
+	d.tx = nil
+	d.bytes = 0
 	return tx.Commit()
 }
 

@@ -104,7 +104,8 @@ func (s lister) skipEmptied(ctx context.Context, lines []*Line) error {
 	x, err := s.readEmptied(ctx)
 	for _, name := range x.names {
 		for _, l := range x.entry(name, lines) {
-			l.emptied, l.continued = true, true
+			l.emptied = true
+			l.continued = true
 		}
 	}
 	emptied := where(lines, func(l *Line) bool { return l.emptied })

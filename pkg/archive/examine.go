@@ -23,7 +23,8 @@ func (a *Archive) examiner(ctx context.Context, lines []*Line) (examiner, error)
 // examine removes damaged changes from a folder, and sets complete to false if its snapshot is damaged. It returns
 // why, by object. With all, it reads all segments, and with snapshot the snapshot.
 func (x examiner) examine(ctx context.Context, f *Folder, all, snapshot bool) (damaged map[string]error, err error) {
-	damaged, f.examined = map[string]error{}, true
+	damaged = map[string]error{}
+	f.examined = true
 	if f.complete {
 		b, err := x.readComplete(ctx, f)
 		if err == nil && !x.Key.ignoresSeals {
@@ -38,8 +39,10 @@ func (x examiner) examine(ctx context.Context, f *Folder, all, snapshot bool) (d
 		} else if err == nil {
 			f.unread++
 		}
-		if f.lineage = b.lineage(); isDamage(err) {
-			f.complete, damaged[blamed(b)] = false, err
+		f.lineage = b.lineage()
+		if isDamage(err) {
+			f.complete = false
+			damaged[blamed(b)] = err
 		} else if err != nil {
 			return nil, err
 		}
@@ -94,7 +97,8 @@ func (f *Folder) suspects() (indexes []int) {
 
 // unreadable reads the selected changes of a folder, and returns for each why it is damaged, or nil.
 func (x examiner) unreadable(ctx context.Context, f *Folder, selected []bool) ([]error, error) {
-	bad, like := make([]error, len(f.Changes)), make([]string, len(f.Changes))
+	bad := make([]error, len(f.Changes))
+	like := make([]string, len(f.Changes))
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(atOnce)
 	for i, p := range f.Changes {
@@ -104,7 +108,8 @@ func (x examiner) unreadable(ctx context.Context, f *Folder, selected []bool) ([
 		group.Go(func() error {
 			c, err := x.fetchChanges(ctx, f, p.Name)
 			if isDamage(err) {
-				bad[i], err = err, nil
+				bad[i] = err
+				err = nil
 			} else if err == nil {
 				like[i] = c.Like
 			}
@@ -116,7 +121,8 @@ func (x examiner) unreadable(ctx context.Context, f *Folder, selected []bool) ([
 	}
 	// A segment cannot be decompressed without its sample. That only matters if other segments replace the sample:
 	// otherwise there is a gap before it anyway.
-	intact, reach := map[string]bool{"": true}, f.Revision
+	intact := map[string]bool{"": true}
+	reach := f.Revision
 	for i, p := range f.Changes {
 		if bad[i] == nil && !intact[like[i]] && p.From <= reach && !f.Partial() {
 			bad[i] = fmt.Errorf("%w: it needs %s, which is missing or damaged", ErrForged, like[i])

@@ -34,17 +34,20 @@ func noteFailed(failed map[string]error, err error) bool {
 // withoutDamaged finds the state at the moment without the damaged objects, after once has failed with cause. A
 // survey of a large archive reads few objects, so it is repeated with each one that turns out to be damaged.
 func (r recaller) withoutDamaged(ctx context.Context, cause error) (*Past, error) {
-	lines, m := r.listed, r.moment
+	lines := r.listed
+	m := r.moment
 	failed := map[string]error{}
 	noteFailed(failed, cause)
 	for {
 		surveyed := *r.Archive
-		surveyed.damaged, surveyed.failed = nil, failed
+		surveyed.damaged = nil
+		surveyed.failed = failed
 		intact, err := surveyed.surveyAt(ctx, m)
 		if err != nil || m != (Moment{}) && !slices.ContainsFunc(intact, func(l *Line) bool { return l.offers(m) }) {
 			return nil, cause
 		}
-		newest, left := lines[len(lines)-1], intact[len(intact)-1]
+		newest := lines[len(lines)-1]
+		left := intact[len(intact)-1]
 		_, _, _, to := newest.Ends()
 		_, _, _, end := left.Ends()
 		if m != (Moment{}) || left.Name == newest.Name && end >= to {

@@ -72,7 +72,8 @@ func (s finder) byTime(ctx context.Context) (*Folder, error) {
 	for _, l := range s.listed {
 		for _, part := range l.clocks() {
 			if last := part.lastHeard(s.moment.Time); !last.IsZero() && !last.Before(heard) {
-				nearest, heard = part, last
+				nearest = part
+				heard = last
 			}
 			if part.covers(s.moment.Time) {
 				covering = append(covering, part)
@@ -105,7 +106,8 @@ func (s finder) watching(ctx context.Context, parts []*Line) (*Line, error) {
 		if err != nil {
 			return nil, err
 		} else if p != nil {
-			found, urls = append(found, part), append(urls, hint.Path(s.momentURL(part.Name, Moment{Revision: p.From})))
+			found = append(found, part)
+			urls = append(urls, hint.Path(s.momentURL(part.Name, Moment{Revision: p.From})))
 		}
 	}
 	switch {
@@ -160,7 +162,8 @@ func (s finder) byRevision(ctx context.Context) (*Folder, error) {
 				continue
 			}
 		}
-		found, matches = append(found, f), append(matches, l)
+		found = append(found, f)
+		matches = append(matches, l)
 	}
 	switch len(found) {
 	case 0:
@@ -174,7 +177,8 @@ func (s finder) byRevision(ctx context.Context) (*Folder, error) {
 // newest returns the timeline that no other one continues. It does not compare times, because clocks can be
 // wrong.
 func (s finder) newest() (*Line, error) {
-	lines, m := s.listed, s.moment
+	lines := s.listed
+	m := s.moment
 	open := where(lines, func(l *Line) bool { return l.isNewest() || s.Line != "" })
 	switch len(open) {
 	case 0:
@@ -236,7 +240,8 @@ func (l *Line) beyond(m Moment, revision int64, tried []*Folder) (best *Folder) 
 			reach = min(reach, m.Revision)
 		}
 		if reach > revision || best != nil && reach == revision {
-			best, revision = f, reach
+			best = f
+			revision = reach
 		}
 	}
 	return best
@@ -252,7 +257,8 @@ func (a *Archive) momentURL(line string, m Moment) string {
 }
 
 func (s finder) notCovered() error {
-	lines, m := s.listed, s.moment
+	lines := s.listed
+	m := s.moment
 	first, last, from, to := lines[0].Ends()
 	for _, l := range lines[1:] {
 		begun, ended, lowest, highest := l.Ends()
@@ -262,7 +268,8 @@ func (s finder) notCovered() error {
 		if ended.After(last) {
 			last = ended
 		}
-		from, to = min(from, lowest), max(to, highest)
+		from = min(from, lowest)
+		to = max(to, highest)
 	}
 	if first = first.Add(time.Second - 1); last.Before(first) { // formatTime rounds down, and the hint must only name covered times
 		last = first

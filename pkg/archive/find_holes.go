@@ -12,7 +12,8 @@ import (
 // checkHole examines a time after the end of the changes that lead to past. It returns an error if the changes of
 // that time were pruned or are lost. Otherwise it returns when an archiver was running again, or zero.
 func (s finder) checkHole(ctx context.Context, past *Past) (heard time.Time, err error) {
-	m, l := s.moment, lineOf(s.listed, past.folder)
+	m := s.moment
+	l := lineOf(s.listed, past.folder)
 	next, err := s.baseAfter(ctx, l, past.folder.Name)
 	if err != nil {
 		return heard, err
@@ -40,7 +41,8 @@ func (s finder) checkHole(ctx context.Context, past *Past) (heard time.Time, err
 // prunedAt reports whether prune has deleted changes between the base f and a moment. With surely, the moment must
 // be before the last base that it has pruned, so that it cannot be in a loss that follows.
 func prunedAt(lines []*Line, f *Folder, m Moment, surely bool) bool {
-	before, after := f.thinned, false
+	before := f.thinned
+	after := false
 	for _, l := range lines {
 		for _, r := range l.recorded() {
 			before = before || r.Taken.After(f.Taken) && r.precedes(m) && !l.resumes(r, m)

@@ -102,13 +102,15 @@ func (f *Folder) Reach() (revision int64, until time.Time) { return f.reachUntil
 
 // reachUntil is Reach without the segments that end after t, unless t is zero.
 func (f *Folder) reachUntil(t time.Time) (revision int64, until time.Time) {
-	at, until := f.start(), f.Taken
+	at := f.start()
+	until = f.Taken
 	for _, p := range f.Changes {
 		if p.From > at {
 			break
 		}
 		if p.To >= at && (t.IsZero() || !p.Until.After(t)) {
-			at, until = p.To, later(until, p.Until)
+			at = p.To
+			until = later(until, p.Until)
 		}
 	}
 	return at, until
@@ -150,7 +152,8 @@ func (f *Folder) stepsBy(at int64, order func(a, b *Piece) int) (steps []Step) {
 			return steps
 		}
 		best := slices.MinFunc(open, order)
-		steps, at = append(steps, f.step(best)), best.To
+		steps = append(steps, f.step(best))
+		at = best.To
 	}
 }
 

@@ -10,14 +10,19 @@ import (
 // listFolder lists the objects of a folder whose names follow after, or all if after is "". It replaces what was
 // listed before.
 func (a *Archive) listFolder(ctx context.Context, f *Folder, after string) error {
-	f.Changes, f.Size, f.contents, f.findings = nil, 0, contents{listed: whole}, findings{}
+	f.Changes = nil
+	f.Size = 0
+	f.contents = contents{listed: whole}
+	f.findings = findings{}
 	if f.thinned { // it has few objects, unless prune was interrupted
 		after = ""
 	} else if after != "" {
-		after, f.listed = f.path(after), onlyEnd
+		after = f.path(after)
+		f.listed = onlyEnd
 	}
 	complete, err := a.changes(ctx, f, after)
-	f.complete, f.segments = complete && !a.damaged[f.path(snapshotName)], len(f.Changes)
+	f.complete = complete && !a.damaged[f.path(snapshotName)]
+	f.segments = len(f.Changes)
 	f.Changes = slices.DeleteFunc(f.Changes, func(p Piece) bool { return a.damaged[f.path(p.Name)] })
 	if f.thinned { // what an interrupted prune has left after a gap is no loss
 		reach, _ := f.Reach()
@@ -57,7 +62,9 @@ func (a *Archive) listEnd(ctx context.Context, l *Line, f *Folder) error {
 	case i+1 < len(l.Bases):
 		revisions, period, parts = l.Bases[i+1].Revision-f.Revision, l.Bases[i+1].Taken.Sub(f.Taken)-time.Minute, []float64{1, 0.996, 0.9}
 	case i > 0:
-		revisions, period, parts = f.Revision-l.Bases[i-1].Revision, f.Taken.Sub(l.Bases[i-1].Taken), []float64{0.9, 0.6, 0.3}
+		revisions = f.Revision - l.Bases[i-1].Revision
+		period = f.Taken.Sub(l.Bases[i-1].Taken)
+		parts = []float64{0.9, 0.6, 0.3}
 	}
 	for _, part := range parts {
 		if period < time.Hour || !f.Partial() { // a short list is cheaper than several guesses
@@ -85,9 +92,12 @@ func (a *Archive) changes(ctx context.Context, f *Folder, after string) (complet
 		f.Size += e.Size
 		switch name {
 		case baseName:
-			complete, f.description, f.baseWritten = true, e.Size, e.Written
+			complete = true
+			f.description = e.Size
+			f.baseWritten = e.Written
 		case snapshotName:
-			f.snapshot, f.snapshotWritten = e.Size, e.Written
+			f.snapshot = e.Size
+			f.snapshotWritten = e.Written
 		default:
 			if revisions, until, ok := parseName(name, changePattern); ok {
 				f.Changes = append(f.Changes, Piece{name, revisions[0], revisions[1], until, e.Size, e.Written, nil})

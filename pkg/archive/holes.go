@@ -71,7 +71,8 @@ func (l *Line) Gaps() (gaps []Gap) {
 // damaged. No time between them can be restored. A later snapshot may still contain the revisions, but not their
 // times. It needs a Line from Survey.
 func (l *Line) LostPeriods() (periods [][2]time.Time) {
-	reaches, ends := make([]int64, len(l.Bases)), make([]time.Time, len(l.Bases))
+	reaches := make([]int64, len(l.Bases))
+	ends := make([]time.Time, len(l.Bases))
 	for i, f := range l.Bases {
 		reaches[i], ends[i] = f.Reach()
 	}
@@ -82,7 +83,8 @@ func (l *Line) LostPeriods() (periods [][2]time.Time) {
 				to = later(to, p.Until)
 			}
 		}
-		from, covered := ends[i], false
+		from := ends[i]
+		covered := false
 		for j, other := range l.Bases {
 			coveredByOther := j != i && !other.Taken.After(from) && ends[j].After(from)
 			covered = covered || coveredByOther

@@ -84,12 +84,14 @@ func (l *Line) separateIf(unfinished func(*Folder) bool) {
 // Ends returns when and at which revision the timeline begins and ends. A time in the future does not count if the
 // last base contradicts it.
 func (l *Line) Ends() (first, last time.Time, from, to int64) {
-	first, from = l.Bases[0].Taken, l.Bases[0].Revision
+	first = l.Bases[0].Taken
+	from = l.Bases[0].Revision
 	newest := l.Bases[len(l.Bases)-1]
 	future := later(time.Now(), newest.Taken).Add(clockSkew)
 	for _, f := range l.Bases {
 		rev, until := f.Reach()
-		if to = max(to, rev); rev >= newest.Revision && !f.Taken.After(future) || !until.After(future) {
+		to = max(to, rev)
+		if rev >= newest.Revision && !f.Taken.After(future) || !until.After(future) {
 			last = later(last, until)
 		}
 		if f.Taken.Before(first) {

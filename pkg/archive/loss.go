@@ -17,7 +17,8 @@ func (b *Base) countKeys(ctx context.Context, s *snapshot.File) error {
 	if err != nil {
 		return err
 	}
-	b.Keys, b.Leased = new(int64), 0
+	b.Keys = new(int64)
+	b.Leased = 0
 	return view.History(ctx, 0, nil, func(c keyspace.Change) error {
 		switch {
 		case !c.Live:
@@ -64,7 +65,8 @@ const (
 // part, a half to nine tenths of the keys must be missing. A restore then refuses the newest state.
 func lostNearlyAll(before, now, part int64) bool {
 	now = max(0, now) // a tally is too low if keys of the base have lost their lease
-	lost, few := before-now, int64(25)
+	lost := before - now
+	few := int64(25)
 	if part != tenth {
 		few = 9
 	}
@@ -98,7 +100,11 @@ func newTally(b *Base) *tally {
 }
 
 func (t *tally) reset() {
-	t.most, t.full, t.least, t.first, t.bulk = t.now.keys, t.now, t.now, keyCount{}, 0
+	t.most = t.now.keys
+	t.full = t.now
+	t.least = t.now
+	t.first = keyCount{}
+	t.bulk = 0
 }
 
 // turnover is the effect of a revision on the number of keys.
@@ -112,7 +118,8 @@ type turnover struct {
 func (t *tally) add(revision int64, at time.Time, change turnover) {
 	expired := min(t.leased, change.older)
 	t.leased -= expired
-	before, lost := t.now, change.lost+change.older-expired
+	before := t.now
+	lost := change.lost + change.older - expired
 	t.now = keyCount{before.keys - lost, revision, at}
 	if lost >= 10 || lost > 1 && lost*20 >= before.keys {
 		if t.bulk == 0 {

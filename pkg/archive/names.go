@@ -67,7 +67,8 @@ func parseName(name string, pattern *regexp.Regexp) (revisions []int64, at time.
 			ok = ok && err == nil
 		default:
 			n, err := strconv.ParseInt(part, 10, 64)
-			revisions, ok = append(revisions, n), ok && err == nil
+			revisions = append(revisions, n)
+			ok = ok && err == nil
 		}
 	}
 	return revisions, at, ok

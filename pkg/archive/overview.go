@@ -39,7 +39,8 @@ func estimateSizes(folders []*Folder) {
 	var bytes, seconds float64
 	for _, f := range folders {
 		if _, until := f.Reach(); !f.Partial() && len(f.Changes) > 0 {
-			bytes, seconds = bytes+float64(f.Size-f.snapshot), seconds+until.Sub(f.Taken).Seconds()
+			bytes = bytes + float64(f.Size-f.snapshot)
+			seconds = seconds + until.Sub(f.Taken).Seconds()
 		}
 	}
 	for _, f := range folders {

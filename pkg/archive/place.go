@@ -29,15 +29,19 @@ func checkPrefix(url string) error {
 	var why, next string
 	switch clean := cleanPrefix(prefix); {
 	case strings.ContainsFunc(prefix, unicode.IsControl):
-		why, next = "has control characters in its prefix", "give a URL without them"
+		why = "has control characters in its prefix"
+		next = "give a URL without them"
 	case len(prefix) > maxKey-maxName:
-		why, next = "is too long for object names", "give a shorter prefix"
+		why = "is too long for object names"
+		next = "give a shorter prefix"
 	case clean == prefix:
 		return nil
 	case strings.Contains(prefix, "//"):
-		why, next = "has an empty part in its prefix", "check whether a variable is empty, or give "+hint.Path(scheme+"://"+name+"/"+clean)
+		why = "has an empty part in its prefix"
+		next = "check whether a variable is empty, or give " + hint.Path(scheme+"://"+name+"/"+clean)
 	default:
-		why, next = "has . or .. in its prefix", "give "+hint.Path(scheme+"://"+name+"/"+clean)
+		why = "has . or .. in its prefix"
+		next = "give " + hint.Path(scheme+"://"+name+"/"+clean)
 	}
 	return hint.New(fmt.Errorf("%w: %q %s, and many stores would not find the archive again", bucket.ErrURL, url, why), "%s", next)
 }

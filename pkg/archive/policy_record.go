@@ -54,7 +54,8 @@ func (a *Archive) Policies(ctx context.Context) iter.Seq2[PolicyRecord, error] {
 		for _, n := range slices.Backward(numbers) {
 			r, err := a.readPolicy(ctx, key, n)
 			if isDamage(err) || err == nil && r.Number != n {
-				r, err = PolicyRecord{Number: n, Damaged: true}, nil
+				r = PolicyRecord{Number: n, Damaged: true}
+				err = nil
 			}
 			if !yield(r, err) || err != nil {
 				return

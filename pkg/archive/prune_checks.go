@@ -17,14 +17,16 @@ func (p *planner) planChecked(ctx context.Context, matters func(*Folder) bool, c
 		}
 		var size int64
 		for _, f := range fresh {
-			checked[f], size = true, size+f.snapshot
+			checked[f] = true
+			size = size + f.snapshot
 		}
 		p.progress.Finish()
 		p.progress.Start("checking the snapshots to keep", size)
 		for _, f := range fresh {
 			err := check(ctx, f)
 			if isCopyDamage(err) {
-				f.complete, err = false, nil
+				f.complete = false
+				err = nil
 			} else if err == nil && !slices.Contains(plan.Thin, f) {
 				err = p.checkOverlap(ctx, plan, f)
 			}

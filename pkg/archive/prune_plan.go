@@ -88,7 +88,8 @@ func (p *planner) read(ctx context.Context) (err error) {
 	for len(old) > 0 {
 		n := 0
 		for cost := 0; n < len(old) && cost < atOnce; n++ {
-			if cost++; !old[n].thinned {
+			cost++
+			if !old[n].thinned {
 				cost += atOnce/daysAtOnce - 1
 			}
 		}
@@ -123,7 +124,8 @@ func (p *planner) examineSome(ctx context.Context, folders []*Folder) error {
 func (f *Folder) shorten(since time.Time) {
 	reach, until := f.reachUntil(since)
 	rest := slices.DeleteFunc(f.Changes, func(p Piece) bool { return p.To <= reach && !p.Until.After(until) })
-	if f.Changes = nil; f.segments > 0 {
+	f.Changes = nil
+	if f.segments > 0 {
 		f.Changes = append([]Piece{{From: f.Revision, To: reach, Until: until}}, rest...)
 	}
 }
@@ -143,12 +145,14 @@ func (p *planner) plan() *Plan {
 	promised := p.policy.keepers(slices.Concat(thinned, intact))
 	plan := &Plan{policy: p.policy, lines: p.lines, emptied: map[*Line]bool{}, ends: map[*Folder]int64{}, reliesOn: map[*Folder][]*Folder{}}
 	for l, later := range p.withLaterBases() {
-		replacement, deleted := p.outdated(l, later), map[string]bool{}
+		replacement := p.outdated(l, later)
+		deleted := map[string]bool{}
 		for _, f := range slices.SortedFunc(maps.Keys(replacement), byName) {
 			plan.ends[f] = l.holeEnd(f)
 			switch {
 			case !usable.keeps(f) && !promised.keeps(f):
-				plan.Delete, deleted[f.Name] = append(plan.Delete, f), true
+				plan.Delete = append(plan.Delete, f)
+				deleted[f.Name] = true
 				plan.reliesOn[f] = append([]*Folder{replacement[f]}, usable[f.Name]...)
 			case !f.thinned || f.segments > 0 || l.deleted(f):
 				plan.Thin = append(plan.Thin, f)

@@ -137,7 +137,8 @@ var recordPattern = regexp.MustCompile(`^(.{49})(?:_(\d{1,9}))?(?:\.(changes|all
 
 // listRecords returns the authentic records of a timeline by folder, from the folder with the name first on.
 func listRecords(ctx context.Context, store bucket.Bucket, k Key, line, first string) (map[string]records, error) {
-	folder, after := prunedFolder+line+"/", ""
+	folder := prunedFolder + line + "/"
+	after := ""
 	if first != "" {
 		after = folder + first
 	}
@@ -175,7 +176,8 @@ func namesEverStored(ctx context.Context, store bucket.Bucket, folder, after str
 		for _, version := range all {
 			names = append(names, version.Name)
 		}
-		if store = v.Versioned; !errors.Is(err, bucket.ErrNoVersions) {
+		store = v.Versioned
+		if !errors.Is(err, bucket.ErrNoVersions) {
 			return slices.Compact(names), err
 		}
 	}
@@ -199,7 +201,8 @@ func (a *Archive) readRecords(ctx context.Context, l *Line, again bool) (err err
 	} else {
 		all, err = listRecords(ctx, a.Bucket, a.Key, l.Name, "")
 	}
-	l.records, l.prunings = nil, nil
+	l.records = nil
+	l.prunings = nil
 	for name, some := range all {
 		l.setRecords(name, some)
 	}
@@ -212,7 +215,8 @@ func (a *Archive) readRecords(ctx context.Context, l *Line, again bool) (err err
 // setRecords replaces the records of the folder with a name.
 func (l *Line) setRecords(name string, all records) {
 	if l.records == nil {
-		l.records, l.prunings = map[string]records{}, map[string]pruning{}
+		l.records = map[string]records{}
+		l.prunings = map[string]pruning{}
 	}
 	l.records[name], l.prunings[name] = all, all.merged()
 	if len(all.inForce()) == 0 {
@@ -221,7 +225,8 @@ func (l *Line) setRecords(name string, all records) {
 }
 
 func (l *Line) applyRecords(f *Folder) {
-	f.records, f.thinned = l.records[f.Name], l.prunings[f.Name].thinned
+	f.records = l.records[f.Name]
+	f.thinned = l.prunings[f.Name].thinned
 }
 
 // unlisted returns the folder with a valid name, with its records. It may not exist.

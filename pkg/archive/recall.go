@@ -111,7 +111,8 @@ func (r recaller) check(ctx context.Context, past *Past) (err error) {
 // newer returns the place with objects that are later than the newest state, or "". It returns ErrGap if they follow a
 // gap in a complete folder.
 func (r recaller) newer(ctx context.Context, past *Past) (string, error) {
-	l, at := lineOf(r.listed, past.folder), past.State.Revision
+	l := lineOf(r.listed, past.folder)
+	at := past.State.Revision
 	place := l.unfinishedNext
 	for _, f := range l.folders() {
 		switch later := slices.ContainsFunc(f.Changes, func(p Piece) bool { return p.To > at }); {
@@ -141,7 +142,8 @@ func (r recaller) restoredBetween(ctx context.Context, from, to string) (bool, e
 		} else if err != nil || next.Continues.Why != Forgotten && next.Continues.Why != joined {
 			return err == nil, err
 		}
-		seen[from], from = true, next.Line
+		seen[from] = true
+		from = next.Line
 	}
 	return false, nil
 }

@@ -28,7 +28,8 @@ func (k Key) Remains(ctx context.Context, s *snapshot.File, after, at int64) (Re
 	if err != nil {
 		return Remains{}, err
 	}
-	digester, all := k.recordDigester(), k.recordMAC()
+	digester := k.recordDigester()
+	all := k.recordMAC()
 	err = view.History(ctx, at, nil, func(c keyspace.Change) error {
 		if c.Live && c.Rev.Main > after {
 			digest := digester.sum(c.KeyValue)
@@ -106,7 +107,8 @@ func (r *recent) add(revision int64, kv schema.KeyValue, deleted bool) {
 // Remains returns the Remains of the latest records, as if etcd compacted now. In the beginning, these can
 // be less than recentLimit.
 func (r *Recorder) Remains() Remains {
-	seen, all := map[uint64]bool{}, r.key.recordMAC()
+	seen := map[uint64]bool{}
+	all := r.key.recordMAC()
 	for _, record := range slices.Backward(r.recent.records) {
 		if !seen[record.key] && !record.deleted {
 			all.Write(record.sum[:])

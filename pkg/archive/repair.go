@@ -52,7 +52,9 @@ func (r *repair) run(ctx context.Context, dry bool) (names []string, err error) 
 	if _, err := v.Versions(ctx, ""); err != nil {
 		return nil, err
 	}
-	r.store, v.strict, v.withPruned = v, true, r.pruned
+	r.store = v
+	v.strict = true
+	v.withPruned = r.pruned
 	folders, err := r.begin(ctx)
 	if err != nil {
 		return nil, err
@@ -60,7 +62,8 @@ func (r *repair) run(ctx context.Context, dry bool) (names []string, err error) 
 	if err := r.find(ctx, folders, !dry); err != nil {
 		return nil, err
 	}
-	if names = inOrder(r.names); dry {
+	names = inOrder(r.names)
+	if dry {
 		return names, nil
 	}
 	if r.undeleted {
@@ -147,9 +150,12 @@ func (r *repair) find(ctx context.Context, folders []string, undelete bool) erro
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		for _, version := range lost {
-			r.names, r.size = append(r.names, version.Name), r.size+version.Size
+			r.names = append(r.names, version.Name)
+			r.size = r.size + version.Size
 		}
-		r.names, r.harmed, r.undeleted = append(r.names, soft...), append(r.harmed, folder), r.undeleted || can
+		r.names = append(r.names, soft...)
+		r.harmed = append(r.harmed, folder)
+		r.undeleted = r.undeleted || can
 		return err
 	})
 }

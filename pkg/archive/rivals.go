@@ -25,12 +25,14 @@ const (
 // MarkLate tells readers that a folder gets changes, if later folders or timelines could hide them. An archiver calls
 // it before it uploads changes that have waited. folder is LINE/BASE.
 func (a *Archive) MarkLate(ctx context.Context, folder string) error {
-	later, continued := 0, false
+	later := 0
+	continued := false
 	for e, err := range a.Bucket.List(ctx, folderOf(folder), folder+"/") {
 		if err != nil {
 			return err
 		}
-		if continued = continued || path.Base(e.Name) == nextName; e.Folder() {
+		continued = continued || path.Base(e.Name) == nextName
+		if e.Folder() {
 			later++
 		}
 	}
@@ -60,7 +62,8 @@ func (s lister) back(ctx context.Context, l *Line, m Moment, list func(context.C
 		return err
 	}
 	near := before[n:min(len(before), n+rivals)] // a thinned folder only has changes if they were uploaded late
-	passed, earlier := before[:n], where(before[n:], func(f *Folder) bool { return !f.thinned || l.isLate(f) || slices.Contains(near, f) })
+	passed := before[:n]
+	earlier := where(before[n:], func(f *Folder) bool { return !f.thinned || l.isLate(f) || slices.Contains(near, f) })
 	if more {
 		if err := each(ctx, earlier[:min(s.rivals, len(earlier))], end); err != nil {
 			return err
@@ -89,7 +92,8 @@ func (s lister) untilChanges(ctx context.Context, l *Line, folders []*Folder, li
 			if f.complete && first < 0 {
 				first = n
 			}
-			if n++; f.complete && len(f.Changes) > 0 {
+			n++
+			if f.complete && len(f.Changes) > 0 {
 				return n, true, nil
 			}
 			if first >= 0 && n-1-first == s.rivals && s.isAlone(ctx, folders[first]) {
@@ -118,7 +122,8 @@ func (s lister) listFarther(ctx context.Context, passed, earlier []*Folder, m Mo
 	var until time.Time
 	for _, f := range where(passed, func(f *Folder) bool { return f.complete }) {
 		if to, end := f.reachUntil(m.Time); to > reach {
-			reach, until = to, end
+			reach = to
+			until = end
 		}
 	}
 	farther := func(p Piece) bool {

@@ -118,9 +118,12 @@ func (a *Archive) examineAll(ctx context.Context, lines []*Line, folders []*Fold
 	if err != nil {
 		return nil, err
 	}
-	segments, size, rewritten := 0, int64(0), 0
+	segments := 0
+	size := int64(0)
+	rewritten := 0
 	for _, f := range folders {
-		segments, size = segments+len(f.Changes), size+f.Size
+		segments = segments + len(f.Changes)
+		size = size + f.Size
 		if f.rewritten() {
 			rewritten++
 		}

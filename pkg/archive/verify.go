@@ -137,7 +137,8 @@ func (v *verifier) folder(ctx context.Context, l *Line, at int64, f, next *Folde
 		return nil, err
 	}
 	if b, err := v.ReadBase(ctx, f); err == nil { // otherwise verify reports why
-		f.lineage, f.described = b.lineage(), &b
+		f.lineage = b.lineage()
+		f.described = &b
 		last := f.begin() - 1
 		if last <= at { // only the times of the changes are lost
 			last = f.Revision

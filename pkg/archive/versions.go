@@ -60,8 +60,10 @@ func (a *Archive) release(f *Folder) {
 		v.mu.Lock()
 		defer v.mu.Unlock()
 		if h := v.folders[f.path("")]; h != nil {
-			h.released, h.listed = h.lost(), false
-			h.changed, h.chosen = map[string][]bucket.Version{}, map[string]string{}
+			h.released = h.lost()
+			h.listed = false
+			h.changed = map[string][]bucket.Version{}
+			h.chosen = map[string]string{}
 		}
 	}
 }
@@ -195,7 +197,8 @@ func (v *versions) entries(ctx context.Context, folder, after string) ([]bucket.
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	entries, h := make([]bucket.Entry, 0, len(objects)), v.of(folder)
+	entries := make([]bucket.Entry, 0, len(objects))
+	h := v.of(folder)
 	for _, same := range objects {
 		if e, ok := h.entry(same); ok {
 			entries = append(entries, e)
@@ -237,14 +240,16 @@ func (v *versions) note(folder, after string, all []bucket.Version) (objects [][
 	defer v.mu.Unlock()
 	h := v.of(folder)
 	if !h.listed || after < h.after {
-		h.listed, h.after = true, after
+		h.listed = true
+		h.after = after
 	}
 	for i := 0; i < len(all); {
 		n := 1
 		for i+n < len(all) && all[i+n].Name == all[i].Name {
 			n++
 		}
-		if objects = append(objects, all[i:i+n]); n > 1 {
+		objects = append(objects, all[i:i+n])
+		if n > 1 {
 			h.changed[all[i].Name] = all[i : i+n]
 		}
 		i += n
@@ -342,13 +347,15 @@ func (v *versions) choose(ctx context.Context, name string) (id string, err erro
 	id, known := h.chosen[name]
 	all := h.changed[name]
 	v.mu.Unlock()
-	kept, soft := readable(all), hasSoftDeleted(all)
+	kept := readable(all)
+	soft := hasSoftDeleted(all)
 	if !known && (len(kept) > 1 || soft) {
 		if id, err = v.authentic(ctx, kept); err != nil {
 			return "", err
 		}
 		v.mu.Lock()
-		if h.chosen[name] = id; id == "" && soft {
+		h.chosen[name] = id
+		if id == "" && soft {
 			h.softDeleted[name] = true
 		}
 		v.mu.Unlock()
@@ -403,7 +410,8 @@ func (o *onlyVersion) Get(ctx context.Context, name string) (io.ReadCloser, erro
 // authenticate returns ErrForged if no archiver wrote this version of an object under its name.
 func (a *Archive) authenticate(ctx context.Context, version *onlyVersion) error {
 	one := *a
-	one.Bucket, one.Cache = version, ""
+	one.Bucket = version
+	one.Cache = ""
 	parts := strings.Split(version.name, "/")
 	folder := &Folder{Line: parts[0]}
 	if len(parts) > 1 {

@@ -104,7 +104,9 @@ func (c *Cluster) Installation(ctx context.Context) (is Installation, err error)
 	if err != nil {
 		return is, err
 	}
-	is.Exists, is.set, is.Settings = true, object.Object, map[string]string{}
+	is.Exists = true
+	is.set = object.Object
+	is.Settings = map[string]string{}
 	variables := set.template.Spec.Containers[0].Env
 	first := slices.IndexFunc(variables, func(v corev1.EnvVar) bool { return v.Name == "TMPDIR" }) // earlier ones are etcd's
 	for _, v := range variables[first+1:] {
@@ -236,9 +238,11 @@ func (c *Cluster) Installed(ctx context.Context) (bool, error) {
 
 // Remove deletes the archivers, and returns the names of the deleted objects.
 func (c *Cluster) Remove(ctx context.Context) (removed []string, err error) {
-	kind, remove := "daemonset/", c.kube.AppsV1().DaemonSets(Namespace).Delete
+	kind := "daemonset/"
+	remove := c.kube.AppsV1().DaemonSets(Namespace).Delete
 	if c.isDeployment() {
-		kind, remove = "deployment/", c.kube.AppsV1().Deployments(c.namespace()).Delete
+		kind = "deployment/"
+		remove = c.kube.AppsV1().Deployments(c.namespace()).Delete
 	}
 	existed, _ := c.Installed(ctx) // a deletion that is repeated after a lost answer finds nothing
 	if err = remove(ctx, c.name(), metav1.DeleteOptions{}); err == nil || existed && apierrors.IsNotFound(err) {

@@ -23,9 +23,13 @@ func deployment(set *appsv1.DaemonSet, base *corev1.Pod) *appsv1.Deployment {
 	t := corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: set.Labels, Annotations: map[string]string{}}, Spec: *base.Spec.DeepCopy()}
 	maps.Copy(t.Annotations, base.Annotations)
 	maps.Copy(t.Annotations, set.Spec.Template.Annotations)
-	archiver, c := set.Spec.Template.Spec.Containers[0], &t.Spec.Containers[0]
-	c.Name, c.Args, c.Env = archiver.Name, archiver.Args, lastOfEach(slices.Concat(c.Env, archiver.Env))
-	c.ReadinessProbe, c.TerminationMessagePolicy = archiver.ReadinessProbe, archiver.TerminationMessagePolicy
+	archiver := set.Spec.Template.Spec.Containers[0]
+	c := &t.Spec.Containers[0]
+	c.Name = archiver.Name
+	c.Args = archiver.Args
+	c.Env = lastOfEach(slices.Concat(c.Env, archiver.Env))
+	c.ReadinessProbe = archiver.ReadinessProbe
+	c.TerminationMessagePolicy = archiver.TerminationMessagePolicy
 	c.ReadinessProbe.HTTPGet.Host = ""                             // the address of the pod
 	if limit, has := c.Resources.Limits[corev1.ResourceCPU]; has { // a quota may require it
 		archiver.Resources.Limits[corev1.ResourceCPU] = limit

@@ -84,7 +84,8 @@ func (c Config) Objects() ([]*unstructured.Unstructured, error) {
 		return nil, err
 	}
 	if c.Pod != nil {
-		set.Name, set.Namespace = c.Pod.Name, c.Pod.Namespace
+		set.Name = c.Pod.Name
+		set.Namespace = c.Pod.Namespace
 		maps.Copy(set.Labels, c.Pod.Labels)
 	}
 	var objects []*unstructured.Unstructured

@@ -43,7 +43,8 @@ func (c *Cluster) Wait(ctx context.Context, tell func(Progress)) error {
 			return err
 		default:
 			p = now
-			if tell(p); p.done {
+			tell(p)
+			if p.done {
 				return nil
 			}
 		}
@@ -72,7 +73,8 @@ func (c *Cluster) progress(ctx context.Context) (p Progress, err error) {
 	if err != nil {
 		return p, err
 	}
-	p.Ready, p.Nodes = int(set.ready), int(set.wanted)
+	p.Ready = int(set.ready)
+	p.Nodes = int(set.wanted)
 	up := p.Nodes
 	if p.Ready < p.Nodes && !c.isDeployment() {
 		up -= c.countDown(ctx)

@@ -121,7 +121,8 @@ func (a *archiver) examine(ctx context.Context, s *saving, as statemachine.Exami
 	}
 	err = taken.Fits
 	if as.Line == "" || errors.Is(err, archive.ErrUnlinked) || errors.Is(err, archive.ErrForged) {
-		taken.Base.Line, taken.Base.Follows = archive.NewLine(s.at), ""
+		taken.Base.Line = archive.NewLine(s.at)
+		taken.Base.Follows = ""
 		err = a.Archive.Key.Trace(ctx, file, &taken.Base, nil)
 	}
 	if err == nil {
@@ -181,7 +182,8 @@ func (a *archiver) join(b archive.Base) statemachine.Event {
 	if err := os.Rename(a.taking.file, file); err != nil {
 		return statemachine.RecordingFailed{Err: err}
 	}
-	a.taking, a.sending = nil, file
+	a.taking = nil
+	a.sending = file
 	at := b.At
 	if a.next != nil {
 		a.next.folder, at = b.Name, a.next.end()
@@ -292,7 +294,9 @@ func (a *archiver) useBase(b archive.Base) {
 		a.Listener.Line(b.Line, b.Continues)
 	}
 	a.Listener.Base(b)
-	a.live, a.next, a.ownSegments = a.next, nil, nil
+	a.live = a.next
+	a.next = nil
+	a.ownSegments = nil
 	if a.live != nil {
 		a.ownSegments = append([]string{""}, a.live.beforeBase...) // "": the next inspection checks all segments of this base
 		a.spool.setComplete(a.live.path())

@@ -34,10 +34,12 @@ func (c *clock) now() time.Time {
 	shown, ran := c.machine()
 	ahead := shown.Sub(c.start.Add(ran))
 	if (ahead - c.ahead).Abs() > time.Second {
-		c.ahead, c.jumped = ahead, ran
+		c.ahead = ahead
+		c.jumped = ran
 	}
 	if c.ahead != 0 && ran-c.jumped > acceptAfter {
-		c.start, c.ahead = c.start.Add(ahead), 0
+		c.start = c.start.Add(ahead)
+		c.ahead = 0
 	}
 	return c.start.Add(ran)
 }

@@ -62,7 +62,8 @@ func (l *leases) ask(ctx context.Context, ids []int64) {
 	for _, id := range ids {
 		l.mu.Lock()
 		l.known[id] = granted{l.known[id].seconds, l.file}
-		if l.asking++; l.asking == 1 {
+		l.asking++
+		if l.asking == 1 {
 			l.done = make(chan struct{})
 		}
 		l.mu.Unlock()
@@ -92,7 +93,8 @@ func (l *leases) answered(id, seconds int64) {
 	if was := l.known[id]; seconds > 0 {
 		l.known[id] = granted{seconds, was.file}
 	}
-	if l.asking--; l.asking == 0 {
+	l.asking--
+	if l.asking == 0 {
 		close(l.done)
 	}
 }

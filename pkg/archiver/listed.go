@@ -25,7 +25,8 @@ func (e *etcd) trusted(members []etcdclient.MemberStatus) []etcdclient.MemberSta
 	if e.verified == nil {
 		e.verified = map[string]bool{}
 		for _, m := range members {
-			e.given, e.verified[m.Endpoint] = append(e.given, m.Endpoint), true
+			e.given = append(e.given, m.Endpoint)
+			e.verified[m.Endpoint] = true
 		}
 		e.endpoints = e.given
 	}
@@ -68,7 +69,9 @@ func (e *etcd) replace(endpoints []string) error {
 		return err
 	}
 	e.close()
-	e.Client, e.endpoints, e.ownsClient = client, endpoints, true
+	e.Client = client
+	e.endpoints = endpoints
+	e.ownsClient = true
 	return nil
 }
 

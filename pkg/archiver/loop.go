@@ -87,7 +87,10 @@ type event struct {
 }
 
 func newArchiver(cfg Config, name string, m statemachine.Machine) *archiver {
-	m.Me, m.Interval, m.BaseEvery, m.Continue = name, cfg.Interval, cfg.BaseEvery, cfg.Continue
+	m.Me = name
+	m.Interval = cfg.Interval
+	m.BaseEvery = cfg.BaseEvery
+	m.Continue = cfg.Continue
 	a := &archiver{Config: cfg, machine: m, clock: newClock(), events: make(chan event), result: make(chan error, 1), chainer: cfg.Archive.Key.Chainer(), background: func(work func()) { go work() }, sleep: ctxio.Wait}
 	a.spool = &spool{dir: filepath.Join(cfg.Spool, "archive"), disk: cfg.disk, spare: durable.Spare, bucket: cfg.Archive.Bucket, listener: cfg.Listener, wake: make(chan struct{}, 1)}
 	a.spool.markLate = cfg.Archive.MarkLate
@@ -112,7 +115,8 @@ func (a *archiver) run(ctx context.Context) error {
 			}
 		})
 	}
-	a.connection, a.upload = newScope(ctx), newScope(ctx)
+	a.connection = newScope(ctx)
+	a.upload = newScope(ctx)
 	tick := time.NewTicker(a.Interval - max(a.Interval/10, reserve))
 	defer tick.Stop()
 	a.doAll(ctx, a.machine.Begin())
@@ -201,7 +205,8 @@ func (a *archiver) do(ctx context.Context, action statemachine.Action) statemach
 		a.start(a.connection, a.connect)
 	case statemachine.Disconnect:
 		a.connection.end()
-		a.connection, a.feed = newScope(ctx), feed{}
+		a.connection = newScope(ctx)
+		a.feed = feed{}
 		a.discard()
 	case statemachine.Discard:
 		a.discard()
@@ -235,7 +240,10 @@ func (a *archiver) do(ctx context.Context, action statemachine.Action) statemach
 		a.upload.end()
 		_ = os.Remove(a.sending) // the upload has ended, or has already opened the file
 		next := a.next
-		a.upload, a.live, a.next, a.ownSegments = newScope(ctx), nil, nil, nil
+		a.upload = newScope(ctx)
+		a.live = nil
+		a.next = nil
+		a.ownSegments = nil
 		a.spool.resetComplete()
 		if next != nil {
 			return recordingFailed(a.spool.drop(next.path()))
@@ -302,7 +310,8 @@ func (a *archiver) readNews(ctx context.Context, end *archive.Head) statemachine
 	for _, p := range pieces {
 		news.Newest = p.Name
 		if p.To >= news.Revision {
-			news.Revision, news.Until = p.To, p.Until
+			news.Revision = p.To
+			news.Until = p.Until
 		}
 	}
 	return news
@@ -333,7 +342,9 @@ func (a *archiver) watch() {
 		a.feed.stop()
 	}
 	var end error
-	watching, member, after := newScope(a.connection), a.member, a.at.Revision
+	watching := newScope(a.connection)
+	member := a.member
+	after := a.at.Revision
 	out := make(chan transaction, 256)
 	a.feed = feed{out, func() error { return end }, watching.end}
 	a.start(watching, func(ctx context.Context) statemachine.Event {
@@ -479,7 +490,8 @@ func (a *archiver) cut(ctx context.Context, until time.Time) statemachine.Event 
 // the loss of a cluster, this file also shows where its archive is, because no archiver is left to report it.
 // If the disk is full, remember does nothing, because it is called again later.
 func (a *archiver) remember() error {
-	path, url := filepath.Join(a.Spool, archiverstatus.KnownFile), a.Archive.Bucket.URL()
+	path := filepath.Join(a.Spool, archiverstatus.KnownFile)
+	url := a.Archive.Bucket.URL()
 	if old, err := os.ReadFile(path); err == nil && string(old) == url {
 		return nil
 	}
@@ -496,7 +508,8 @@ func (a *archiver) remember() error {
 // inspect checks in the background whether another archiver writes, whether the archive still has the current
 // base and its segments, and whether users or roles have changed.
 func (a *archiver) inspect() {
-	member, mine := a.member, a.ownSegments
+	member := a.member
+	mine := a.ownSegments
 	if a.live == nil || len(mine) < 2 {
 		return
 	}
@@ -510,8 +523,10 @@ func (a *archiver) inspect() {
 			return around // the spool reports errors of the archive
 		}
 		around.Gone = isGone(ctx, a.Archive.Bucket, at, stored, others)
-		if around.Writer, around.Rival = a.rival(ctx, at, mine, others); others.Continued {
-			around.Writer, around.Rival = a.newestWriter(ctx), true
+		around.Writer, around.Rival = a.rival(ctx, at, mine, others)
+		if others.Continued {
+			around.Writer = a.newestWriter(ctx)
+			around.Rival = true
 		}
 		return around
 	})

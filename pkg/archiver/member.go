@@ -106,10 +106,12 @@ func (e *etcd) attach(ctx context.Context, chosen etcdclient.MemberStatus) (m *e
 	if m.revision, now, err = m.caughtUp(ctx); err != nil {
 		return m, c, err
 	}
-	c.Revision, c.Term = m.revision, now.Term
+	c.Revision = m.revision
+	c.Term = now.Term
 	c.Log.Cluster, c.Ahead = logOf(now)
 	c.Log.Ahead = int64(chosen.AppliedIndex) - c.Revision // the index was read before the revision, so this is the lowest possible difference
-	m.begun, m.status.Term = c.Log, now.Term
+	m.begun = c.Log
+	m.status.Term = now.Term
 	m.proxied, err = m.behindProxy(ctx)
 	c.Proxied = m.proxied
 	return m, c, err
@@ -134,7 +136,8 @@ func best(members []etcdclient.MemberStatus, after int64, other uint64) (best et
 		serves := s.Err == nil && !s.Learner && s.Leader != 0
 		better := !found || rank(s) > rank(best)
 		if serves && s.Revision >= after && better {
-			best, found = s, true
+			best = s
+			found = true
 		}
 	}
 	return best, found

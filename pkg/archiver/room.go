@@ -31,7 +31,8 @@ type reserveWriter struct {
 
 func (s *reserveWriter) Write(p []byte) (int, error) {
 	if s.copied += int64(len(p)); s.copied > reserveStep {
-		if s.copied = 0; durable.Spare(s.dir) < reserveStep {
+		s.copied = 0
+		if durable.Spare(s.dir) < reserveStep {
 			return 0, noRoom(s.dir)
 		}
 	}

@@ -36,7 +36,8 @@ func checkServed(ctx context.Context, m member, file *snapshot.File) error {
 	changed := int64(0)
 	err = view.History(ctx, 0, nil, func(c keyspace.Change) error {
 		if c.Live && len(c.Key) > len(longest) {
-			longest, changed = bytes.Clone(c.Key), c.Mod
+			longest = bytes.Clone(c.Key)
+			changed = c.Mod
 		}
 		return nil
 	})

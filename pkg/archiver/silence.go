@@ -47,7 +47,8 @@ func (w watchedBucket) List(ctx context.Context, folder, after string) iter.Seq2
 		timer := w.watch()
 		defer timer.Stop()
 		for entry, err := range w.Bucket.List(ctx, folder, after) {
-			if timer.Stop(); !yield(entry, err) {
+			timer.Stop()
+			if !yield(entry, err) {
 				return
 			}
 			timer.Reset(silenceTimeout)

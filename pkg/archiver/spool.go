@@ -219,7 +219,9 @@ func (s *spool) flush(ctx context.Context) error {
 		}
 		if errors.Is(err, bucket.ErrGone) { // another directory is mounted now: the objects belong to the archive in the last one
 			s.mu.Lock()
-			s.lost, s.waiting, s.inMemory = true, nil, nil
+			s.lost = true
+			s.waiting = nil
+			s.inMemory = nil
 			s.mu.Unlock()
 			return errors.Join(err, os.RemoveAll(s.dir))
 		}

@@ -99,12 +99,14 @@ func (e *events) renew() error {
 	if e.since.IsZero() || e.proxied {
 		return nil
 	}
-	if e.messages++; e.messages < busy {
+	e.messages++
+	if e.messages < busy {
 		return nil
 	}
 	now := time.Now()
 	fast := now.Sub(e.since) < e.within
-	e.messages, e.since = 0, now
+	e.messages = 0
+	e.since = now
 	if !fast {
 		return nil
 	}
@@ -152,7 +154,8 @@ func (e *events) read(ctx context.Context, out chan<- transaction) error {
 		}
 		select {
 		case out <- t:
-			e.after, t = t.revision, transaction{}
+			e.after = t.revision
+			t = transaction{}
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()
@@ -200,7 +203,8 @@ func (e *events) read(ctx context.Context, out chan<- transaction) error {
 
 // add appends an event in the format in which etcd stores it.
 func (t *transaction) add(e *mvccpb.Event) error {
-	kv, gone := e.GetKv(), e.GetType() == mvccpb.DELETE
+	kv := e.GetKv()
+	gone := e.GetType() == mvccpb.DELETE
 	if gone {
 		kv = &mvccpb.KeyValue{Key: kv.GetKey()}
 	}

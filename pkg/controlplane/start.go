@@ -80,7 +80,8 @@ func (n *Node) waitContainer(ctx context.Context, p Pod, before folders, timeout
 	for {
 		busy, unread := n.atWork(before) // must be called before Find: otherwise a sandbox that is finished in between would be missed
 		found, err := n.Find(ctx, p)
-		s, waited := containerState(found, p), time.Since(begun)
+		s := containerState(found, p)
+		waited := time.Since(begun)
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()

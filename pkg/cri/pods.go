@@ -118,8 +118,12 @@ func (r *Runtime) container(ctx context.Context, c *runtime.Container) Container
 	}
 	answer, err := r.client.ContainerStatus(ctx, &runtime.ContainerStatusRequest{ContainerId: out.ID})
 	if s := answer.GetStatus(); err == nil && s != nil {
-		out.State, out.ExitCode, out.Reason = stateOf(s.GetState()), s.GetExitCode(), s.GetReason()
-		out.Started, out.Finished, out.Log = moment(s.GetStartedAt()), moment(s.GetFinishedAt()), s.GetLogPath()
+		out.State = stateOf(s.GetState())
+		out.ExitCode = s.GetExitCode()
+		out.Reason = s.GetReason()
+		out.Started = moment(s.GetStartedAt())
+		out.Finished = moment(s.GetFinishedAt())
+		out.Log = s.GetLogPath()
 	}
 	return out
 }

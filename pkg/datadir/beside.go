@@ -61,9 +61,11 @@ func Beside(old, suffix string) (path string, inside bool, err error) {
 	}
 	switch {
 	case own:
-		path, inside = filepath.Join(old, "restored-"+suffix), true
+		path = filepath.Join(old, "restored-"+suffix)
+		inside = true
 	case parentMounted:
-		path, inside = filepath.Join(parent, "restored-"+suffix), true
+		path = filepath.Join(parent, "restored-"+suffix)
+		inside = true
 	default:
 		path = filepath.Join(parent, restoredSuffix.ReplaceAllString(base, "")+"-restored-"+suffix)
 	}

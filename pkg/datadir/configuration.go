@@ -106,7 +106,8 @@ func (c Configuration) change(e *raftpb.Entry) (Configuration, error) {
 	without := func(ids []uint64) []uint64 {
 		return slices.DeleteFunc(slices.Clone(ids), func(other uint64) bool { return other == id })
 	}
-	voters, learners := c.Voters, c.Learners
+	voters := c.Voters
+	learners := c.Learners
 	switch cc.GetType() {
 	case raftpb.ConfChangeAddNode: // or the promotion of a learner
 		voters, learners = append(without(voters), id), without(learners)
@@ -231,7 +232,8 @@ func readSnap(path string) (*raftpb.Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	outer, inner := &snappb.Snapshot{}, &raftpb.Snapshot{}
+	outer := &snappb.Snapshot{}
+	inner := &raftpb.Snapshot{}
 	if err := proto.Unmarshal(b, outer); err != nil {
 		return nil, fmt.Errorf("%w: raft snapshot %s: %w", ErrCorrupt, path, err)
 	}

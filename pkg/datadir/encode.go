@@ -69,7 +69,8 @@ func encodeV2Store(c *membership.Cluster) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		index, id := uint64(i+1), strconv.FormatUint(m.ID, 16)
+		index := uint64(i + 1)
+		id := strconv.FormatUint(m.ID, 16)
 		dir := members.add(id, newV2Dir(path.Join(members.Path, id), index))
 		dir.add("raftAttributes", newV2Key(path.Join(dir.Path, "raftAttributes"), attributes, index))
 	}

@@ -54,7 +54,8 @@ func (o *ordered) next() (Record, error) {
 	if !ok || o.moved[snap.Pos] {
 		return rec, nil
 	}
-	o.held, o.moved[snap.Pos] = new(rec), true
+	o.held = new(rec)
+	o.moved[snap.Pos] = true
 	return Record{Pos: rec.Pos, Snapshot: snap.Snapshot}, nil
 }
 

@@ -114,7 +114,9 @@ func (r *Reader) Resume() bool {
 		return false
 	}
 	_ = r.closeSegment() // ignore the error, because the file was only read
-	r.err, r.crc, r.opened = nil, 0, nil
+	r.err = nil
+	r.crc = 0
+	r.opened = nil
 	return true
 }
 
@@ -197,7 +199,8 @@ func (r *Reader) openNext() error {
 	if len(r.rest) == 0 {
 		return io.EOF
 	}
-	name, before := r.rest[0], r.opened
+	name := r.rest[0]
+	before := r.opened
 	r.pos = Position{File: name.file}
 	if before != nil && name.seq != before.seq+1 {
 		return fmt.Errorf("%w: segment %s does not follow %s: files are missing or duplicated", ErrCorrupt, name.file, before.file)
@@ -206,7 +209,9 @@ func (r *Reader) openNext() error {
 	if err != nil {
 		return err
 	}
-	r.current, r.opened, r.rest = s, &name, r.rest[1:]
+	r.current = s
+	r.opened = &name
+	r.rest = r.rest[1:]
 	r.short = s.short(name)
 	if _, err := fs.Stat(r.fsys, name.file+".broken"); err == nil {
 		r.short = false // etcd has repaired the segment, and stored a copy of the damaged file

@@ -194,7 +194,8 @@ func (s *segment) neverWritten(body []byte) bool {
 		if allZero(body[:n]) {
 			return true
 		}
-		body, off = body[n:], off+int64(n)
+		body = body[n:]
+		off = off + int64(n)
 	}
 	return false
 }
@@ -283,7 +284,8 @@ func nonzero(r *counted, at int64) (int64, error) {
 // It returns the offset after them, and whether there are entries, a state and then entries again.
 func chainedWrites(r *counted, at int64) (end int64, later bool) {
 	var before *walpb.Record
-	entries, state := false, false
+	entries := false
+	state := false
 	for {
 		rec, next := recordAt(r, at)
 		if rec == nil || before != nil && rec.GetCrc() != crc32.Update(before.GetCrc(), castagnoli(), rec.Data) {
@@ -297,7 +299,8 @@ func chainedWrites(r *counted, at int64) (end int64, later bool) {
 		case rec.GetType() == recordState:
 			state = entries
 		}
-		before, at = rec, next
+		before = rec
+		at = next
 	}
 }
 

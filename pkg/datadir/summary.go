@@ -33,9 +33,12 @@ func (s *summary) add(rec Record) error {
 	switch {
 	case rec.Metadata != nil:
 		s.owned = true
-		s.info.MemberID, s.info.ClusterID = rec.Metadata.MemberID, rec.Metadata.ClusterID
+		s.info.MemberID = rec.Metadata.MemberID
+		s.info.ClusterID = rec.Metadata.ClusterID
 	case rec.State != nil:
-		s.info.Term, s.info.Vote, s.info.Commit = rec.State.GetTerm(), rec.State.GetVote(), rec.State.GetCommit()
+		s.info.Term = rec.State.GetTerm()
+		s.info.Vote = rec.State.GetVote()
+		s.info.Commit = rec.State.GetCommit()
 		s.replace()
 	case rec.Snapshot != nil:
 		s.snapshots = append(s.snapshots, rec.Snapshot)
@@ -53,7 +56,8 @@ func (s *summary) add(rec Record) error {
 }
 
 func (s *summary) entry(pos Position, e *raftpb.Entry) error {
-	row, index := &s.info.entries, e.GetIndex()
+	row := &s.info.entries
+	index := e.GetIndex()
 	switch {
 	case !s.begun, index < row.first:
 		// This is the oldest entry that etcd has not removed, or it replaces all previous entries.
@@ -90,7 +94,8 @@ func (s *summary) entry(pos Position, e *raftpb.Entry) error {
 // isReceived reports whether the leader has sent a snapshot. Otherwise the member has created it itself, at
 // an entry that it has, or that it has already removed.
 func (s *summary) isReceived(snap *walpb.Snapshot) bool {
-	row, index := &s.info.entries, snap.GetIndex()
+	row := &s.info.entries
+	index := snap.GetIndex()
 	if !s.begun || index < row.first {
 		return false
 	}
@@ -142,7 +147,8 @@ func (s *summary) cutShort() bool { return s.info.Damage != nil && s.info.Damage
 // missing.
 func (s *summary) beyond(e *raftpb.Entry) {
 	if e.GetIndex()-1 <= s.db {
-		s.info.Damage.CutShort, s.behind = false, nil
+		s.info.Damage.CutShort = false
+		s.behind = nil
 		s.restart(e.GetIndex())
 		_ = s.entry(Position{}, e) // cannot fail for the first entry
 		return
@@ -255,7 +261,8 @@ func (r *row) add(e *raftpb.Entry) {
 }
 
 func (r *row) push(term uint64, sum uint32, request bool) {
-	n, at := uint64(len(r.sums)), r.next()
+	n := uint64(len(r.sums))
+	at := r.next()
 	if n%64 == 0 {
 		r.requests = append(r.requests, 0)
 	}

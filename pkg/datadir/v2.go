@@ -56,7 +56,8 @@ func storedV2(snapDir string) (index uint64, root storedNode, skipped error) {
 			continue
 		}
 		snap, store, err := readV2(filepath.Join(snapDir, file.Name()))
-		if skipped = cmp.Or(skipped, err); err == nil && len(snap.Data) > 0 {
+		skipped = cmp.Or(skipped, err)
+		if err == nil && len(snap.Data) > 0 {
 			return snap.GetMetadata().GetIndex(), store, skipped
 		}
 	}

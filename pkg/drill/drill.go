@@ -99,7 +99,8 @@ func Run(ctx context.Context, cfg Config) (out Outcome, err error) {
 	if err != nil {
 		return out, err
 	}
-	out.Started, out.Version = time.Since(begun), status.Version
+	out.Started = time.Since(begun)
+	out.Version = status.Version
 	got, err := server.client.HashKV(ctx, server.endpoint, want.Revision)
 	if err != nil {
 		return out, err
@@ -107,7 +108,9 @@ func Run(ctx context.Context, cfg Config) (out Outcome, err error) {
 	if got.Hash != want.Hash {
 		return out, fmt.Errorf("%w: at revision %d its hash is %08x, not %08x", ErrDiffers, want.Revision, got.Hash, want.Hash)
 	}
-	out.Revision, out.HashKV, out.Keys = want.Revision, want.Hash, keys
+	out.Revision = want.Revision
+	out.HashKV = want.Hash
+	out.Keys = keys
 	return out, nil
 }
 
@@ -132,7 +135,8 @@ func start(ctx context.Context, program, dir, data string) (*server, error) {
 	s.cmd = exec.CommandContext(ctx, program, "--name", member, "--data-dir", data, "--initial-cluster", member+"="+peerURL,
 		"--listen-client-urls", s.endpoint, "--advertise-client-urls", "http://localhost:2379", "--listen-peer-urls", socket("p"),
 		"--log-level", "error")
-	s.cmd.Stdout, s.cmd.Stderr = s.output, s.output
+	s.cmd.Stdout = s.output
+	s.cmd.Stderr = s.output
 	s.cmd.Env = []string{} // etcd does not start if both a variable and a flag set the same option
 	if err := s.cmd.Start(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrEtcd, err)

@@ -50,7 +50,8 @@ func Parse(value []byte) (Stored, bool) {
 			}
 			return s, true
 		}
-		*field, rest = string(name), rest[len(name)+1:]
+		*field = string(name)
+		rest = rest[len(name)+1:]
 	}
 	if s.Provider == "kms" && s.Version == "v2" {
 		s.KeyID = keyID(rest)

@@ -202,8 +202,10 @@ func (g *Group) try(c *encryption.Config, resource string, etcdKey, value []byte
 	if err == nil {
 		return
 	}
-	if g.Failed++; g.Err == nil {
-		g.Err, g.Key = err, string(etcdKey)
+	g.Failed++
+	if g.Err == nil {
+		g.Err = err
+		g.Key = string(etcdKey)
 	}
 }
 
@@ -275,15 +277,19 @@ func (s *sampler) add(resource string, key, value []byte) {
 		g = &sampledGroup{}
 		s.groups[groupKey{resource, stored}] = g
 	}
-	if g.seen++; !encrypted {
+	g.seen++
+	if !encrypted {
 		value = value[:min(len(value), 16)]
 	}
-	size, at := len(key)+len(value), len(s.values)
+	size := len(key) + len(value)
+	at := len(s.values)
 	switch {
 	case g.shrinks && size < s.values[g.first].size():
 		at = g.first
 	case !g.sampled && s.size+size <= maxSamples:
-		g.sampled, g.first, g.shrinks = true, at, s.size+size > usualSamples
+		g.sampled = true
+		g.first = at
+		g.shrinks = s.size+size > usualSamples
 	case !encrypted || bits.OnesCount(uint(g.seen)) != 1 || s.size+size > usualSamples:
 		return
 	}

@@ -79,7 +79,8 @@ func (c *Client) v2Keys(ctx context.Context, s MemberStatus) string {
 	if !ok {
 		return ""
 	}
-	url, curl := "http://"+address+"/v2/keys/", "curl -o v2.json"
+	url := "http://" + address + "/v2/keys/"
+	curl := "curl -o v2.json"
 	if secure {
 		url = "https://" + address + "/v2/keys/"
 		for _, flag := range [][2]string{{"cacert", m.cfg.CAFile}, {"cert", m.cfg.CertFile}, {"key", m.cfg.KeyFile}} {

@@ -119,7 +119,8 @@ func (m *member) connect(ctx context.Context, login time.Duration) (*clientv3.Cl
 // before it checks the user.
 func (m *member) hasLeader(ctx context.Context) bool {
 	cfg := m.cfg
-	cfg.Username, cfg.Password = "", ""
+	cfg.Username = ""
+	cfg.Password = ""
 	anonymous := dial(ctx, cfg, m.endpoint, m.tlsConfig)
 	if anonymous.err != nil {
 		return false
@@ -147,7 +148,9 @@ func (m *member) dialOptions() []grpc.DialOption {
 
 // answers reports whether a member answers a client that does not log in, even if it refuses the request.
 func answers(ctx context.Context, cfg Config, endpoint string) bool {
-	cfg.Endpoints, cfg.Username, cfg.Password = []string{endpoint}, "", ""
+	cfg.Endpoints = []string{endpoint}
+	cfg.Username = ""
+	cfg.Password = ""
 	c, err := Dial(ctx, cfg)
 	if err != nil {
 		return false
@@ -342,7 +345,8 @@ func (c Config) readPair(now time.Time) (tls.Certificate, error) {
 
 // explainPair adds the reason and the next step to the error for a certificate and a key that do not match.
 func (c Config) explainPair(cert, key []byte, err error) error {
-	certFile, keyFile := nameOf(c.CertFile), nameOf(c.KeyFile)
+	certFile := nameOf(c.CertFile)
+	keyFile := nameOf(c.KeyFile)
 	has := func(text []byte, what string) bool { return bytes.Contains(text, []byte(what)) }
 	switch {
 	case has(key, "ENCRYPTED"):

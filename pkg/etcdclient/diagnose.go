@@ -117,7 +117,8 @@ func (m *member) address() (address string, secure, ok bool) {
 
 // noConnection adds the next step to the error of a dialer.
 func (m *member) noConnection(err error) error {
-	explained, unknown := fmt.Errorf("%w: %w", ErrUnreachable, err), new(net.DNSError)
+	explained := fmt.Errorf("%w: %w", ErrUnreachable, err)
+	unknown := new(net.DNSError)
 	switch {
 	case errors.As(err, &unknown), errors.As(err, new(*net.AddrError)):
 		return m.cfg.advise(explained, "correct the name, or use an address", "--endpoints https://ADDRESS:"+clientPort)
@@ -176,7 +177,8 @@ func (m *member) unverified() *tls.Config {
 	if cfg == nil {
 		cfg = &tls.Config{}
 	}
-	cfg.InsecureSkipVerify, cfg.VerifyConnection = true, nil
+	cfg.InsecureSkipVerify = true
+	cfg.VerifyConnection = nil
 	return cfg
 }
 

@@ -59,9 +59,11 @@ func parseEndpoint(text string) (string, error) {
 	if strings.HasPrefix(text, "unix:") || strings.HasPrefix(text, "unixs:") {
 		return text, nil
 	}
-	scheme, address := "", text
+	scheme := ""
+	address := text
 	if begin := withScheme.FindStringSubmatch(text); begin != nil {
-		scheme, address = strings.ToLower(begin[1])+"://", text[len(begin[0]):]
+		scheme = strings.ToLower(begin[1]) + "://"
+		address = text[len(begin[0]):]
 	}
 	if scheme != "" && scheme != "http://" && scheme != "https://" {
 		return "", hint.New(fmt.Errorf("%w: it begins with %s", ErrEndpoint, scheme), "write https://HOST:PORT, or http:// if etcd serves without TLS")

@@ -54,7 +54,8 @@ func (c *Client) KeysBetween(ctx context.Context, endpoint, from, end string, vi
 		if err != nil {
 			return 0, err
 		}
-		revision, limit = cmp.Or(revision, r.Header.Revision), min(4*limit, keysPage)
+		revision = cmp.Or(revision, r.Header.Revision)
+		limit = min(4*limit, keysPage)
 		for _, kv := range r.Kvs {
 			if string(kv.Key) < from {
 				limit = firstPage
@@ -133,7 +134,8 @@ func (c *Client) Values(ctx context.Context, endpoint string, keys []string, rev
 		}
 		short, cancel := c.short(ctx)
 		answer, err := m.client.Txn(short).Then(reads...).Commit()
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			return m.explain(ctx, err)
 		}
 		for i, r := range answer.Responses {

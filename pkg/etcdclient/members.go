@@ -226,7 +226,8 @@ func Best(members []MemberStatus) (best MemberStatus, why string, err error) {
 	}
 	but := ""
 	if sound := slices.DeleteFunc(slices.Clone(voters), MemberStatus.Corrupt); len(sound) > 0 && len(sound) < len(voters) {
-		voters, but = sound, ", of those without the alarm CORRUPT"
+		voters = sound
+		but = ", of those without the alarm CORRUPT"
 	}
 
 	// The sort is stable, so that the first given endpoint is chosen if members are equal.

@@ -224,7 +224,8 @@ func (s *stream) run(maintenance pb.MaintenanceClient, sink Sink, progress Progr
 	progress.Start("receive snapshot", size)
 	defer progress.Finish()
 
-	received, hashed := make(chan []byte, queueLength), make(chan []byte, queueLength)
+	received := make(chan []byte, queueLength)
+	hashed := make(chan []byte, queueLength)
 	go s.receive(first, size, received)
 	go s.hash(received, hashed)
 	for blob := range hashed {

@@ -215,15 +215,21 @@ func FromDataDir(ctx context.Context, dir, walDir string) (Source, error) {
 	if s.Members, err = d.Members(log, s.Members, s.ConsistentIndex); err != nil {
 		return Source{}, fmt.Errorf("data directory %s: %w", dir, err)
 	}
-	s.Kind, s.Name, s.Open = DataDir, dir, ""
+	s.Kind = DataDir
+	s.Name = dir
+	s.Open = ""
 	if log.Torn {
-		s.Open, s.Torn = OpenTorn, log.TornAt.String()
+		s.Open = OpenTorn
+		s.Torn = log.TornAt.String()
 	}
 	if s.ConsistentIndex > log.LastIndex && s.Open == "" { // the log was copied before the db, and the member continued to write meanwhile
 		s.Open = OpenCopy
 	}
-	s.MemberID, s.ClusterID = log.MemberID, log.ClusterID
-	s.LastTerm, s.LastIndex, s.Commit = log.LastTerm, log.LastIndex, log.Commit
+	s.MemberID = log.MemberID
+	s.ClusterID = log.ClusterID
+	s.LastTerm = log.LastTerm
+	s.LastIndex = log.LastIndex
+	s.Commit = log.Commit
 	s.MemberName = nameOf(s.Members, s.MemberID)
 	s.V2Keys = d.V2Keys(log)
 	s.Forgotten, err = datadir.Forgotten(dir, walDir)
@@ -262,7 +268,9 @@ func FromRunning(ctx context.Context, dir, walDir string) (Source, error) {
 	if err != nil {
 		return Source{}, err
 	}
-	s.Kind, s.Name, s.Open = DataDir, dir, OpenCopy
+	s.Kind = DataDir
+	s.Name = dir
+	s.Open = OpenCopy
 	s.Members = datadir.RunningMembers(dir, s.Members)
 	if walDir == "" {
 		walDir = datadir.WALDir(dir)
@@ -271,7 +279,8 @@ func FromRunning(ctx context.Context, dir, walDir string) (Source, error) {
 	if err != nil {
 		return s, fmt.Errorf("data directory %s: %w", dir, err)
 	}
-	s.MemberID, s.ClusterID = owner.MemberID, owner.ClusterID
+	s.MemberID = owner.MemberID
+	s.ClusterID = owner.ClusterID
 	s.MemberName = nameOf(s.Members, s.MemberID)
 	s.Forgotten, err = datadir.Forgotten(dir, walDir)
 	// Other errors can have their cause in etcd, which is appending to the log, and removes old segments.

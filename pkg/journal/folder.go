@@ -174,7 +174,9 @@ func List(path string) ([]Summary, error) {
 		if content, err := readRun(filepath.Join(path, e.Name())); err != nil {
 			s.Err = err
 		} else {
-			s.State, s.Records, s.Plan = content.state, content.records, content.plan
+			s.State = content.state
+			s.Records = content.records
+			s.Plan = content.plan
 		}
 		runs = append(runs, s)
 	}

@@ -19,7 +19,9 @@ const pollInterval = 100 * time.Millisecond
 // when no process uses the directory anymore, when pass fails, or when ctx ends. It takes no lock. It
 // returns the last state of the run, and whether a process still uses the directory.
 func Follow(ctx context.Context, path, name string, pass func(Record) error) (s Summary, busy bool, err error) {
-	s, passed, size := Summary{Name: name}, 0, int64(-1)
+	s = Summary{Name: name}
+	passed := 0
+	size := int64(-1)
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for {
@@ -30,7 +32,10 @@ func Follow(ctx context.Context, path, name string, pass func(Record) error) (s 
 				s.Err = err
 				return s, busy, err
 			}
-			s.State, s.Records, s.Plan, size = content.state, content.records, content.plan, now
+			s.State = content.state
+			s.Records = content.records
+			s.Plan = content.plan
+			size = now
 		}
 		for ; passed < len(s.Records); passed++ {
 			if err := pass(s.Records[passed]); err != nil {

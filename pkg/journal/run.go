@@ -90,7 +90,8 @@ func readContent(text []byte, plan func() ([]byte, error)) (c content, err error
 	if len(records) == 0 {
 		return c, fmt.Errorf("%w: its journal is empty", ErrCorrupt)
 	}
-	c.records, c.size = records, int64(good)
+	c.records = records
+	c.size = int64(good)
 	for _, r := range records {
 		if err := c.state.apply(r); err != nil {
 			return c, fmt.Errorf("%w: line %d of its journal: %w", ErrCorrupt, r.Seq, err)
@@ -174,7 +175,8 @@ func (r *Run) Finish(o Outcome) error { return r.append(Record{Event: Finished, 
 
 // append writes a record and syncs it. If that fails, the record is ignored, and the next one overwrites it.
 func (r *Run) append(rec Record) error {
-	rec.Seq, rec.Time = len(r.records)+1, r.folder.now().UTC()
+	rec.Seq = len(r.records) + 1
+	rec.Time = r.folder.now().UTC()
 	next := r.state
 	next.Steps = append([]Step(nil), r.state.Steps...)
 	if err := next.apply(rec); err != nil {
@@ -192,7 +194,9 @@ func (r *Run) append(rec Record) error {
 	if err != nil {
 		return fmt.Errorf("journal of run %s: %w", r.Name, err)
 	}
-	r.records, r.state, r.size = append(r.records, rec), next, r.size+int64(len(text))
+	r.records = append(r.records, rec)
+	r.state = next
+	r.size = r.size + int64(len(text))
 	return nil
 }
 

@@ -75,7 +75,8 @@ func (v *View) superseded(ctx context.Context, at, compacted int64) (ordinals, e
 		return ordinals{}, nil
 	}
 	var out ordinals
-	live, seen := false, keyset.New()
+	live := false
+	seen := keyset.New()
 	err := v.records(ctx, boltfile.Scan{Reverse: true}, func(r record) error {
 		kv, err := schema.ParseKeyValue(r.value)
 		if err != nil {

@@ -58,7 +58,8 @@ func (v *View) After(ctx context.Context, revision int64, visit func(schema.Revi
 // Resolve returns the revision that at specifies: 0 is the current one. If the state at that revision is not
 // known, it returns ErrCompacted or ErrFuture.
 func (v *View) Resolve(at int64) (int64, error) {
-	current, compacted := v.Revision(), v.Compacted()
+	current := v.Revision()
+	compacted := v.Compacted()
 	switch {
 	case at < 0:
 		return 0, fmt.Errorf("%w: %d", schema.ErrMalformed, at)

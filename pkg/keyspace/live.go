@@ -72,17 +72,20 @@ func (v *View) Any(ctx context.Context, match func(schema.KeyValue) bool) (bool,
 // key means reading all records.
 func (v *View) First(ctx context.Context, key []byte, most int) ([]byte, bool, error) {
 	var value []byte
-	n, found := 0, false
+	n := 0
+	found := false
 	err := v.records(ctx, boltfile.Scan{}, func(r record) error {
 		kv, err := schema.ParseKeyValue(r.value)
 		if err != nil {
 			return fmt.Errorf("revision %d_%d: %w", r.rev.Main, r.rev.Sub, err)
 		}
 		if !r.rev.Tombstone && bytes.Equal(kv.Key, key) {
-			value, found = bytes.Clone(kv.Value), true
+			value = bytes.Clone(kv.Value)
+			found = true
 			return errEnough
 		}
-		if n++; n == most {
+		n++
+		if n == most {
 			return errEnough
 		}
 		return nil

@@ -70,7 +70,8 @@ func (n Node) ReadCertificate(f Files) (*Certificate, error) {
 		return nil, fmt.Errorf("%w: %s contains no certificate", ErrCertificate, f.CA)
 	}
 	if authority, err := n.Authority(f.CA); err == nil {
-		c.caNotBefore, c.caNotAfter = authority.NotBefore, authority.NotAfter
+		c.caNotBefore = authority.NotBefore
+		c.caNotAfter = authority.NotAfter
 	}
 	for _, der := range pair.Certificate[1:] {
 		intermediate, err := x509.ParseCertificate(der)

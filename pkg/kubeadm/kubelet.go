@@ -34,7 +34,8 @@ func (n Node) Kubelet() (Kubelet, error) {
 	if err != nil {
 		return Kubelet{}, fmt.Errorf("flags of the kubelet: %w", err)
 	}
-	main, files := "", []string(nil)
+	main := ""
+	files := []string(nil)
 	if file := c.flags["config"]; file != "" {
 		main = n.Path(path.Join(c.directory, file))
 		files = append(files, main)
@@ -177,7 +178,8 @@ func (c *kubeletConfig) fail(format string, args ...any) {
 
 // healthz returns the address of the health port, "" if port 0 disables it.
 func (c *kubeletConfig) healthz() string {
-	host, port := cmp.Or(c.text("healthzBindAddress", "healthz-bind-address"), "127.0.0.1"), int64(10248)
+	host := cmp.Or(c.text("healthzBindAddress", "healthz-bind-address"), "127.0.0.1")
+	port := int64(10248)
 	if text, given := c.flags["healthz-port"]; given {
 		n, err := strconv.ParseInt(text, 0, 32)
 		if err != nil {

@@ -165,12 +165,14 @@ func (c *Change) compare(will, was *unstructured.Unstructured, o Options) {
 	if o.Spec {
 		written := func() bool { return kubeobject.IsWritten(will) || kubeobject.IsWritten(was) }
 		c.Noise = c.Noise || !o.Made && !written()
-		will, was = kubeobject.Written(will), kubeobject.Written(was)
+		will = kubeobject.Written(will)
+		was = kubeobject.Written(was)
 	}
 	fields := Fields(will, was, o.Secret)
 	c.Noise = c.Noise || o.Spec && len(fields) == 0
 	if o.Spec && c.Volume.Path != "" { // a controller sets the volume, but another volume has other data
-		c.Noise, fields = false, append(fields, c.Volume)
+		c.Noise = false
+		fields = append(fields, c.Volume)
 	}
 	c.Noise = c.Noise || hasNoisyFields(c.Resource) && onlyNoise(c.Resource, fields)
 	c.LoadBalancer = isLoadBalancer(will) || isLoadBalancer(was)
@@ -193,7 +195,8 @@ func (c comparison) sameBytes(a, b kubeobject.Entry) (same, encrypted bool, err 
 		return c.other.Value(b, func(y []byte) error {
 			_, ex := encryption.Parse(x)
 			_, ey := encryption.Parse(y)
-			same, encrypted = bytes.Equal(x, y), ex || ey
+			same = bytes.Equal(x, y)
+			encrypted = ex || ey
 			return nil
 		})
 	})

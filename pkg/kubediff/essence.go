@@ -50,7 +50,10 @@ func nodeEssence(value []byte) *unstructured.Unstructured {
 	if !is {
 		return nil
 	}
-	node.ManagedFields, node.ResourceVersion, node.Generation, node.Status.Images = nil, "", 0, nil
+	node.ManagedFields = nil
+	node.ResourceVersion = ""
+	node.Generation = 0
+	node.Status.Images = nil
 	for i := range node.Status.Conditions {
 		node.Status.Conditions[i].LastHeartbeatTime.Reset()
 	}

@@ -47,7 +47,8 @@ func (c *liveComparison) namespace() string {
 }
 
 func (c *liveComparison) compare(ctx context.Context) (_ []Change, err error) {
-	c.left, c.changes = map[object]kubeobject.Entry{}, nil
+	c.left = map[object]kubeobject.Entry{}
+	c.changes = nil
 	for e := range c.index.Of(c.resource) {
 		if c.wants(e.Path) {
 			c.left[object{e.Namespace, e.Name}] = e
@@ -183,7 +184,8 @@ func (c *liveComparison) path(id object) kubeobject.Path {
 // add adds the change for an object of the cluster.
 func (c *liveComparison) add(ctx context.Context, id object, o *unstructured.Unstructured) error {
 	e, found := c.left[id]
-	if delete(c.left, id); !found {
+	delete(c.left, id)
+	if !found {
 		change := Change{Op: Remove, Path: c.path(id), Noise: IsNoise(c.path(id))}
 		change.judge(o, c.Options)
 		c.changes = append(c.changes, change)
@@ -230,7 +232,8 @@ func (c *liveComparison) both(ctx context.Context, e kubeobject.Entry, was *unst
 			return change, nil
 		}
 	}
-	if change.compare(will, was, c.Options); len(Fields(will, was, true)) == 0 {
+	change.compare(will, was, c.Options)
+	if len(Fields(will, was, true)) == 0 {
 		return nil, nil
 	}
 	return change, nil

@@ -28,7 +28,8 @@ func (l *Log) compare(was *version, now version) (c Change, selected bool) {
 		}
 		newest = *was
 	case now.first:
-		c.Op, was = Created, nil
+		c.Op = Created
+		was = nil
 	case was == nil:
 		c.Err = errUnknown
 	case bytes.Equal(was.value, now.value):
@@ -122,7 +123,8 @@ func manager(was, now []metav1.ManagedFieldsEntry, received time.Time) string {
 			return e.Time == nil || received.Sub(e.Time.Time).Abs() > 2*time.Second
 		})
 	}
-	name, last := "", time.Time{}
+	name := ""
+	last := time.Time{}
 	for _, e := range fresh {
 		at := time.Time{}
 		if e.Time != nil {
@@ -130,7 +132,8 @@ func manager(was, now []metav1.ManagedFieldsEntry, received time.Time) string {
 		}
 		switch {
 		case name == "" || at.After(last):
-			name, last = e.Manager, at
+			name = e.Manager
+			last = at
 		case at.Equal(last) && name != e.Manager: // it could be either
 			return ""
 		}

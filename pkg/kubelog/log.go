@@ -179,7 +179,8 @@ func (l *Log) until(ctx context.Context, lines []*archive.Line) ([]*archive.Line
 func (l *Log) divide(ctx context.Context, lines []*archive.Line, since time.Time) (parts []*part, err error) {
 	var before time.Time
 	for n, line := range lines {
-		stretches, after := line.Stretches(), int64(0)
+		stretches := line.Stretches()
+		after := int64(0)
 		for i, s := range stretches {
 			begin, end := s.Ends()
 			newest := n == len(lines)-1 && i == len(stretches)-1
@@ -188,7 +189,8 @@ func (l *Log) divide(ctx context.Context, lines []*archive.Line, since time.Time
 			if overlaps || watched {
 				p := newPart(s, since)
 				if !begin.Before(since) {
-					p.gap, p.after = &Gap{After: before, Before: begin}, after
+					p.gap = &Gap{After: before, Before: begin}
+					p.after = after
 				}
 				if p.gap != nil && i == 0 && !before.IsZero() {
 					if err := l.explain(ctx, p.gap, s.Bases[0]); err != nil {
@@ -197,7 +199,8 @@ func (l *Log) divide(ctx context.Context, lines []*archive.Line, since time.Time
 				}
 				parts = append(parts, p)
 			}
-			before, after = end, s.Reach()
+			before = end
+			after = s.Reach()
 		}
 	}
 	return parts, nil

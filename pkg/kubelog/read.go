@@ -42,7 +42,8 @@ func (l *Log) newReader(p *part) (*reader, error) {
 	s, err := newSpool()
 	r := &reader{Log: l, part: p, spool: s, last: map[string]int64{}, gaps: map[int64]Gap{}, folder: p.base, until: l.Since}
 	if n := len(p.back); n > 0 {
-		r.folder, r.newest = p.back[n-1].Folder, p.back[n-1].Name
+		r.folder = p.back[n-1].Folder
+		r.newest = p.back[n-1].Name
 	}
 	return r, err
 }
@@ -81,7 +82,8 @@ var (
 // take copies the requested changes to the spool.
 func (r *reader) take(ctx context.Context, steps []archive.Step) error {
 	err := r.readSteps(ctx, "reading changes", steps, func(step archive.Step, c archive.Changes, revisions []archive.Revision) error {
-		r.folder, r.newest = step.Folder, step.Name
+		r.folder = step.Folder
+		r.newest = step.Name
 		if err := r.findPrefix(ctx, revisions); err != nil {
 			return err
 		}
@@ -147,7 +149,8 @@ func (r *reader) findPrefix(ctx context.Context, revisions []archive.Revision) e
 	if r.layout != nil || len(revisions) == 0 {
 		return nil
 	}
-	usual, other := false, false
+	usual := false
+	other := false
 	for _, rev := range revisions {
 		for _, rec := range rev.Records {
 			kv, err := schema.ParseKeyValue(rec.Value)

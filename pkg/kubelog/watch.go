@@ -78,6 +78,7 @@ func (r *reader) shrink() error {
 		}
 	}
 	r.spool.close()
-	r.spool, r.kept = s, s.size
+	r.spool = s
+	r.kept = s.size
 	return s.out.Flush()
 }

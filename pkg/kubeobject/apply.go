@@ -17,7 +17,8 @@ import (
 // sets, and those that the API server refuses in a new object. It keeps an owner reference if owned returns
 // true for it.
 func ForApply(o *unstructured.Unstructured, owned func(metav1.OwnerReference) bool) {
-	uid, byHand := o.GetUID(), isPlaced(o)
+	uid := o.GetUID()
+	byHand := isPlaced(o)
 	for _, field := range []string{
 		"uid", "resourceVersion", "creationTimestamp", "generation", "managedFields", "selfLink",
 		"deletionTimestamp", "deletionGracePeriodSeconds",

@@ -248,7 +248,8 @@ func protobufMetadata(b []byte, m *metav1.PartialObjectMetadata) error {
 		case 1:
 			var t runtime.TypeMeta
 			err := t.Unmarshal(v)
-			m.APIVersion, m.Kind = t.APIVersion, t.Kind
+			m.APIVersion = t.APIVersion
+			m.Kind = t.Kind
 			return err
 		case 2:
 			raw = v

@@ -55,7 +55,8 @@ func (r rest) path(resource schema.GroupResource, foreign bool) Path {
 	p := Path{Resource: resource, Name: string(r), Foreign: foreign}
 	if !foreign {
 		if namespace, name, found := strings.Cut(string(r), "/"); found {
-			p.Namespace, p.Name = namespace, name
+			p.Namespace = namespace
+			p.Name = name
 		}
 	}
 	return p

@@ -153,7 +153,8 @@ type Kind struct {
 // builtinKinds returns the kinds of client-go's scheme, and the two other built-in kinds:
 // CustomResourceDefinition and APIService.
 func builtinKinds() []Kind {
-	groups, short := builtinGroups(), shortNames()
+	groups := builtinGroups()
+	short := shortNames()
 	var kinds []Kind
 	seen := map[schema.GroupKind]bool{}
 	for gvk, plural := range storable() {

@@ -79,7 +79,8 @@ func upgradeIngress(spec map[string]any) {
 
 func upgradeBackend(old any) any {
 	backend, _ := old.(map[string]any)
-	name, port := backend["serviceName"], map[string]any{"number": backend["servicePort"]}
+	name := backend["serviceName"]
+	port := map[string]any{"number": backend["servicePort"]}
 	if _, named := backend["servicePort"].(string); named {
 		port = map[string]any{"name": backend["servicePort"]}
 	}

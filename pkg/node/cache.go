@@ -110,7 +110,8 @@ func (c cacheComparison) sample(ctx context.Context, resource string) (string, e
 	if err != nil || len(versions) == 0 {
 		return "", err
 	}
-	kind, names := path.Base(resource), slices.Sorted(maps.Keys(versions))
+	kind := path.Base(resource)
+	names := slices.Sorted(maps.Keys(versions))
 	var reads []clientv3.Op
 	for _, name := range names[:min(len(names), cacheSample)] {
 		reads = append(reads, clientv3.OpGet(path.Join("/", c.prefix, kind, name), clientv3.WithRev(revision), clientv3.WithKeysOnly()))

@@ -181,7 +181,8 @@ func (l *inspector) findDataDirs(ctx context.Context) (all []Found) {
 		part := partOf(r)
 		for _, p := range [][2]string{{part.OldDataDir, part.OldWALDir}, {part.NewDataDir, part.NewWALDir}} {
 			if p[0] != "" {
-				places[p[0]], parents[filepath.Dir(p[0])] = p[1], true
+				places[p[0]] = p[1]
+				parents[filepath.Dir(p[0])] = true
 			}
 		}
 		if part.NewDataDir != "" && r.State.Outcome != journal.Complete && !r.State.Committed {

@@ -50,7 +50,8 @@ const enoughKeys = 1000
 func (l *inspector) storesEvents(ctx context.Context, dir string) bool {
 	var events, all int
 	err := snapshot.Peek(ctx, datadir.DBPath(l.node.Path(dir)), func(f *snapshot.File) error {
-		events, all = 0, 0
+		events = 0
+		all = 0
 		keys, err := f.Keyspace()
 		if err != nil {
 			return err

@@ -209,7 +209,8 @@ type Backups struct {
 // changed. It returns "" if the configuration decides, as in all clusters that use only kubeadm's own
 // settings. noted is the directory in the configuration, or "" if that is not known.
 func (e *Etcd) Pinned(noted string) string {
-	data, wal := e.Storage.Data, e.Storage.WAL
+	data := e.Storage.Data
+	wal := e.Storage.WAL
 	switch path := data.HostPath(); {
 	case e.Err != nil || e.StorageErr != nil:
 		return ""

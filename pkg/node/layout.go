@@ -41,7 +41,8 @@ func (l *inspector) distribution() {
 		f.Etcd = *f.running
 	} else if _, err := os.Stat(l.node.Path(d.Config)); d.Config != "" && err == nil {
 		pod, err := unitfile.Configured(l.node, d.Config)
-		if f.Etcd.Err = err; err == nil {
+		f.Etcd.Err = err
+		if err == nil {
 			f.Etcd = EtcdOf(staticpod.File{Name: d.Config, Path: d.Config, Manifest: pod}).InUnit("", nil)
 		}
 	}

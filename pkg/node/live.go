@@ -36,7 +36,8 @@ func (f *Facts) EtcdClient(node kubeadm.Node) (etcdclient.Config, error) {
 	if f.usesOtherHosts() {
 		return f.Manifests.otherHosts(node)
 	}
-	endpoint, files := defaultEndpoint, f.Etcd.Files
+	endpoint := defaultEndpoint
+	files := f.Etcd.Files
 	if f.Etcd.Err == nil {
 		endpoint = nearest(f.Etcd.ListenClientURLs, f.Etcd.ClientURLs)
 	}
@@ -55,7 +56,9 @@ func (f *Facts) EtcdClient(node kubeadm.Node) (etcdclient.Config, error) {
 	case !strings.HasPrefix(endpoint, "https:"):
 	case len(files) > 0:
 		client := files[len(files)-1]
-		cfg.CAFile, cfg.CertFile, cfg.KeyFile = node.Path(client.CA), node.Path(client.Cert), node.Path(client.Key)
+		cfg.CAFile = node.Path(client.CA)
+		cfg.CertFile = node.Path(client.Cert)
+		cfg.KeyFile = node.Path(client.Key)
 	default:
 		cfg.CAFile = own
 		cfg.CertFile, cfg.KeyFile = clientCertificate(node)
@@ -104,7 +107,8 @@ func reachable(u *url.URL) string {
 func clientCertificate(node kubeadm.Node) (cert, key string) {
 	names := []string{"etcd/healthcheck-client", "apiserver-etcd-client", "etcd/peer", "etcd/server"}
 	for _, name := range names {
-		cert, key = node.PKI(name+".crt"), node.PKI(name+".key")
+		cert = node.PKI(name + ".crt")
+		key = node.PKI(name + ".key")
 		_, err := os.Stat(cert)
 		_, keyErr := os.Stat(key)
 		if err == nil && keyErr == nil {
@@ -120,7 +124,8 @@ func (l *inspector) live(ctx context.Context) (live Live) {
 		return Live{Err: err}
 	}
 	live.Endpoint = cfg.Endpoints[0]
-	cfg.DialTimeout, cfg.RequestTimeout = l.cfg.Timeout, l.cfg.Timeout
+	cfg.DialTimeout = l.cfg.Timeout
+	cfg.RequestTimeout = l.cfg.Timeout
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.Timeout)
 	defer cancel()
 	client, err := etcdclient.Dial(ctx, cfg)
@@ -132,7 +137,8 @@ func (l *inspector) live(ctx context.Context) (live Live) {
 	statuses := client.Members(ctx)
 	serving := slices.IndexFunc(statuses, func(s etcdclient.MemberStatus) bool { return s.Err == nil && s.Leader != 0 })
 	live.Status = statuses[max(serving, 0)]
-	live.Endpoint, live.Err = live.Status.Endpoint, live.Status.Err
+	live.Endpoint = live.Status.Endpoint
+	live.Err = live.Status.Err
 	if live.Err == nil && live.Status.Leader != 0 {
 		reading, cancel := context.WithTimeout(context.WithoutCancel(ctx), l.cfg.Timeout)
 		defer cancel()

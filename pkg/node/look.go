@@ -110,7 +110,8 @@ func (l *inspector) readStarts(ctx context.Context) {
 	}.Kind()
 	needsNoManifests := !f.Etcd.Runner().HasManifest() && !distribution && !l.hasServer()
 	if errors.Is(f.Manifests.Err, fs.ErrNotExist) && needsNoManifests {
-		f.Manifests.Folder, f.Manifests.Err = &staticpod.Folder{Path: f.Manifests.Path}, nil
+		f.Manifests.Folder = &staticpod.Folder{Path: f.Manifests.Path}
+		f.Manifests.Err = nil
 	}
 }
 
@@ -139,13 +140,15 @@ func (l *inspector) inspect(ctx context.Context) {
 	f.Unmounted = l.unmounted(ctx)
 	f.Kubelet.FormerHostname = l.formerHostname()
 	f.Reset = l.reset()
-	f.System, f.Authorities = f.Live.system, l.authorities()
+	f.System = f.Live.system
+	f.Authorities = l.authorities()
 	f.Layout = l.layout()
 	f.Live.OtherCA = f.trustsOtherCA()
 	f.Readiness = l.readiness(ctx)
 	if f.Etcd.VersionErr != nil && f.Live.Err == nil { // images from a private registry may have other tags
 		if v, err := semver.NewVersion(f.Live.Status.Version); err == nil {
-			f.Etcd.Version, f.Etcd.VersionErr = v, nil
+			f.Etcd.Version = v
+			f.Etcd.VersionErr = nil
 		}
 	}
 }
@@ -168,7 +171,8 @@ func lastArchive(spools string) (url string) {
 			continue
 		}
 		if text, err := os.ReadFile(note); err == nil && len(text) > 0 {
-			last, url = info.ModTime(), string(text)
+			last = info.ModTime()
+			url = string(text)
 		}
 	}
 	return url
@@ -190,7 +194,8 @@ func (l *inspector) certificates(of []kubeadm.Files) []Certificate {
 // those that etcd's unit or process uses. A host without etcd needs the API server's certificate for etcd. Its serving
 // certificate is included, because nothing else there shows that kubeadm's certificates have expired.
 func (l *inspector) files() (all []kubeadm.Files) {
-	usual, e := l.node.Certificates(), &l.facts.Etcd
+	usual := l.node.Certificates()
+	e := &l.facts.Etcd
 	usual, kubelet := usual[:len(usual)-1], usual[len(usual)-1:]
 	client := func(f kubeadm.Files) bool { return f.Name == "apiserver-etcd-client" }
 	if !l.hasServer() {
@@ -215,7 +220,9 @@ func (l *inspector) files() (all []kubeadm.Files) {
 		}
 	case !e.Runner().LikeKubeadm():
 		for _, f := range e.Files {
-			f.Cert, f.Key, f.CA = l.node.Path(f.Cert), l.node.Path(f.Key), l.node.Path(f.CA)
+			f.Cert = l.node.Path(f.Cert)
+			f.Key = l.node.Path(f.Key)
+			f.CA = l.node.Path(f.CA)
 			all = append(all, f)
 		}
 	case errors.Is(err, fs.ErrNotExist) && l.facts.running != nil: // kubeadm was configured with another directory for certificates

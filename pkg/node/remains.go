@@ -36,10 +36,12 @@ func (l *inspector) remains(ctx context.Context) *Remains {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	db := datadir.DBPath(d.Dir.Local)
-	r, damaged := &Remains{}, isDamage(err)
+	r := &Remains{}
+	damaged := isDamage(err)
 	if !damaged && d.SourceErr != nil {
 		if err := checkStructure(ctx, db); isDamage(err) {
-			r.Damage, damaged = err, true
+			r.Damage = err
+			damaged = true
 		}
 	}
 	if !damaged && d.SourceErr == nil {
@@ -80,7 +82,8 @@ func (r *Remains) readLog(ctx context.Context, d *Data) {
 	if err != nil || log.LastIndex == 0 {
 		return
 	}
-	r.Log, r.SinceEmpty = log, logcheck.SinceEmpty(log)
+	r.Log = log
+	r.SinceEmpty = logcheck.SinceEmpty(log)
 	if list, err := dir.Configurations(log, d.Source.Members, d.Source.ConsistentIndex, log.LastIndex, log.LastIndex); err == nil {
 		r.Voters = len(list[0].Voters)
 	}

@@ -40,7 +40,8 @@ func (l *inspector) running(ctx context.Context) *Etcd {
 			continue
 		}
 		if rank > highest {
-			best, highest = &e, rank
+			best = &e
+			highest = rank
 		}
 	}
 	return best
@@ -65,7 +66,9 @@ func startedAs(p *process.Process) Etcd {
 	e := EtcdOf(staticpod.File{Name: name, Path: name, Manifest: pod}).InUnit(p.Unit, nil)
 	for i := range e.Files {
 		f := &e.Files[i]
-		f.Cert, f.Key, f.CA = p.File(f.Cert), p.File(f.Key), p.File(f.CA)
+		f.Cert = p.File(f.Cert)
+		f.Key = p.File(f.Key)
+		f.CA = p.File(f.CA)
 	}
 	if e.StorageErr != nil {
 		return e
@@ -91,9 +94,13 @@ func (e *Etcd) complete(running *Etcd) {
 	if running == nil || e.FlagsErr == nil {
 		return
 	}
-	e.Name, e.InitialCluster, e.Quota = running.Name, running.InitialCluster, running.Quota
-	e.PeerURLs, e.ListenPeerURLs = running.PeerURLs, running.ListenPeerURLs
-	e.ClientURLs, e.ListenClientURLs = running.ClientURLs, running.ListenClientURLs
+	e.Name = running.Name
+	e.InitialCluster = running.InitialCluster
+	e.Quota = running.Quota
+	e.PeerURLs = running.PeerURLs
+	e.ListenPeerURLs = running.ListenPeerURLs
+	e.ClientURLs = running.ClientURLs
+	e.ListenClientURLs = running.ListenClientURLs
 	if len(e.Files) == 0 && !e.Runner().LikeKubeadm() {
 		e.Files = running.Files
 	}

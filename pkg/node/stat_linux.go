@@ -20,7 +20,9 @@ func (d *Directory) stat() error {
 	if st.Mode&unix.S_IFMT != unix.S_IFDIR {
 		return unix.ENOTDIR
 	}
-	d.UID, d.GID, d.Mode = int(st.Uid), int(st.Gid), fs.FileMode(st.Mode).Perm()
+	d.UID = int(st.Uid)
+	d.GID = int(st.Gid)
+	d.Mode = fs.FileMode(st.Mode).Perm()
 	d.Device = unix.Mkdev(st.Dev_major, st.Dev_minor)
 	var err error
 	if d.MountPoint, err = isMountPoint(d.Local, &st); err != nil {
@@ -35,7 +37,8 @@ func (d *Directory) stat() error {
 }
 
 func (d *Directory) setSpace(space *unix.Statfs_t) {
-	d.Free, d.Unsized = int64(space.Bavail)*space.Frsize, space.Blocks == 0
+	d.Free = int64(space.Bavail) * space.Frsize
+	d.Unsized = space.Blocks == 0
 	d.NoFiles = space.Files > 0 && space.Ffree < filesToStart // some file systems have no limit
 }
 

@@ -66,7 +66,8 @@ func (l *inspector) services(ctx context.Context, m *Manifests) {
 		}
 	}
 	if len(m.Services) > 0 {
-		m.Folder, m.Err = folder, nil
+		m.Folder = folder
+		m.Err = nil
 	}
 }
 
@@ -103,7 +104,8 @@ type etcdUnit struct {
 // yieldsTo reports whether the node uses another unit instead of u. A unit with other ports is another etcd, which must
 // not be mistaken for u while u is down.
 func (u etcdUnit) yieldsTo(other etcdUnit) bool {
-	ours, theirs := portsOf(u.etcd.ListenClientURLs), portsOf(other.etcd.ListenClientURLs)
+	ours := portsOf(u.etcd.ListenClientURLs)
+	theirs := portsOf(other.etcd.ListenClientURLs)
 	unknown := len(ours) == 0 || len(theirs) == 0
 	return other.use > u.use && (overlap(ours, theirs) || unknown && u.use == unitfile.Installed)
 }
@@ -198,6 +200,7 @@ func (e Etcd) InUnit(name string, server *staticpod.Manifest) Etcd {
 		}
 		all = append(all, kubeadm.Files{Name: "apiserver-etcd-client", Cert: path("etcd-certfile"), Key: path("etcd-keyfile"), CA: path("etcd-cafile")})
 	}
-	e.Unit, e.Files = name, slices.DeleteFunc(all, func(f kubeadm.Files) bool { return f.Cert == "" })
+	e.Unit = name
+	e.Files = slices.DeleteFunc(all, func(f kubeadm.Files) bool { return f.Cert == "" })
 	return e
 }

@@ -22,8 +22,11 @@ import (
 // inspectMember inspects the member of a StatefulSet from its work pod. The member is like a host that only runs etcd.
 func (l *inspector) inspectMember(ctx context.Context, m *podmember.Member) {
 	f := l.facts
-	f.member, f.Hostname, f.Layout = m, m.Pod, layout.Layout{Name: layout.EtcdOnly}
-	f.Root, f.Manifests.Folder = true, &staticpod.Folder{}
+	f.member = m
+	f.Hostname = m.Pod
+	f.Layout = layout.Layout{Name: layout.EtcdOnly}
+	f.Root = true
+	f.Manifests.Folder = &staticpod.Folder{}
 	f.Kubelet.ConfigErr = fmt.Errorf("a work pod does not see the kubelet: %w", fs.ErrNotExist)
 	f.Etcd = etcdOfMember(m)
 	settled := time.Now().Add(crashTime)
@@ -35,7 +38,8 @@ func (l *inspector) inspectMember(ctx context.Context, m *podmember.Member) {
 	parts.Go(func() { f.Runs = restoresOn(m.Data) })
 	parts.Wait()
 	for f.Data.Running && f.Live.Err != nil && ctx.Err() == nil { // does it hang, or is it in a crash loop?
-		if f.Data = l.data(ctx); time.Now().After(settled) {
+		f.Data = l.data(ctx)
+		if time.Now().After(settled) {
 			break
 		}
 		time.Sleep(crashTime / 20)
@@ -56,7 +60,9 @@ func etcdOfMember(m *podmember.Member) Etcd {
 	}
 	e.readFlags()
 	if m.Unknown && !m.Advertises() { // its script sets them
-		e.Name, e.PeerURLs, e.InitialCluster = "", nil, ""
+		e.Name = ""
+		e.PeerURLs = nil
+		e.InitialCluster = ""
 	}
 	e = e.InUnit("", nil)
 	e.Files = slices.DeleteFunc(e.Files, func(f kubeadm.Files) bool { return f.CA == "" })

@@ -100,9 +100,12 @@ func (f *finder) read(s journal.Summary) {
 	var part *noderestore.Part
 	aside := ""
 	if plan, err := noderejoin.Decode(s.Plan); err == nil {
-		k.id, part, aside = plan.ID, &plan.Node, plan.Aside
+		k.id = plan.ID
+		part = &plan.Node
+		aside = plan.Aside
 	} else if plan, err := noderestore.Decode(s.Plan); err == nil {
-		k.id, part = plan.Decision.ID, &plan.Node
+		k.id = plan.Decision.ID
+		part = &plan.Node
 	} else if plan, err := noderebuild.Decode(s.Plan); err == nil {
 		k.id, k.isRebuild, part = plan.ID, true, &noderestore.Part{NewData: plan.DataDir} // a rebuild replaces no data
 	}
@@ -124,7 +127,8 @@ func (f *finder) read(s journal.Summary) {
 func (f *finder) replaced(part *noderestore.Part, id string) (dirs []Item) {
 	left := []barrier.Path{{Dir: part.OldData, Run: id}, {Dir: part.OldWAL, Log: true, Run: id}}
 	if part.Mode == noderestore.ModeSwap {
-		dirs, left = []Item{{Kind: Data, Path: part.NewData}, {Kind: Log, Path: part.NewWAL}}, nil
+		dirs = []Item{{Kind: Data, Path: part.NewData}, {Kind: Log, Path: part.NewWAL}}
+		left = nil
 	}
 	for _, p := range f.history.Earlier {
 		if p.Run == id && !slices.Contains(left, p) && f.locate(p) != p.Dir {
@@ -155,7 +159,8 @@ func (f *finder) find(k known) error {
 			continue
 		}
 		barred, _ := barrier.Path{Dir: item.Path, Log: item.Kind == Log}.Stands() // reason reports a path that cannot be read
-		item.Run, item.Path = k.Name, f.inside(item.Path)
+		item.Run = k.Name
+		item.Path = f.inside(item.Path)
 		switch {
 		case f.has(item.Path), barred && !isData(item.Path, item.Kind):
 			continue

@@ -30,7 +30,8 @@ func RemoveSpool(ctx context.Context, folder string) (left int64, err error) {
 			continue
 		}
 		waiting, spoolErr := removeSpool(ctx, path)
-		left, err = left+waiting, errors.Join(err, spoolErr)
+		left = left + waiting
+		err = errors.Join(err, spoolErr)
 	}
 	if left == 0 && err == nil {
 		err = os.Remove(folder)

@@ -173,7 +173,8 @@ func failed(err error) (checks []string, why string) {
 		if found == nil {
 			return checks, strings.Join(all, "; ")
 		}
-		checks, all = append(checks, text[found[2]:found[3]]), append(all, text[found[4]:found[5]])
+		checks = append(checks, text[found[2]:found[3]])
+		all = append(all, text[found[4]:found[5]])
 		text = text[found[5]:]
 	}
 }

@@ -50,7 +50,8 @@ func (m *machine) waitControllers(ctx context.Context) error {
 		return err
 	}
 	defer runtime.Close()
-	n, deadline := &controlplane.Node{Runtime: runtime}, time.Now().Add(m.Timeout)
+	n := &controlplane.Node{Runtime: runtime}
+	deadline := time.Now().Add(m.Timeout)
 	for _, p := range podsOf(components.ControllerManager, components.Scheduler) {
 		for {
 			found, err := n.Find(ctx, p)

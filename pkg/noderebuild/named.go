@@ -46,7 +46,8 @@ func configuredPods(cluster map[string]any, replaced manualedits.Manifests) (pod
 	} {
 		found, _, _ := unstructured.NestedFieldNoCopy(cluster, strings.Split(c.section, ".")...)
 		section, _ := found.(map[string]any)
-		m, container := new(staticpod.Manifest), staticpod.Container{Name: c.name}
+		m := new(staticpod.Manifest)
+		container := staticpod.Container{Name: c.name}
 		for _, flag := range pairs(section["extraArgs"], "name", "value") {
 			if replaced.Flag(c.name, flag[0]) == "" {
 				container.Args = append(container.Args, "--"+flag[0]+"="+flag[1])

@@ -62,7 +62,8 @@ func (p *Plan) ask(ctx context.Context, facts *node.Facts, host kubeadm.Node, do
 // report returns the facts for the rules, with the advice for a host.
 func report(ctx context.Context, v replace.View, facts *node.Facts, host kubeadm.Node, dir string) *rules.Rejoin {
 	r := v.Report(ctx, &facts.Etcd, host.Path(dir))
-	r.Settings, r.MakeRoom = hint.Path(facts.Etcd.File.Path), "free some space there: df -h "+hint.Path(r.Dir)
+	r.Settings = hint.Path(facts.Etcd.File.Path)
+	r.MakeRoom = "free some space there: df -h " + hint.Path(r.Dir)
 	r.Etcdctl = func(args string) string {
 		return "crictl exec $(crictl ps -q --name '^etcd$') " + kubeadm.Etcdctl(args)
 	}

@@ -152,7 +152,8 @@ func (m *machine) allowForData(ctx context.Context) {
 		return
 	}
 	_ = m.plan.cluster(m.Etcd).Ask(ctx, func(_ context.Context, v replace.View) error {
-		m.Timeout, m.sized = m.TimeoutFor(v.Via.DBSize), true
+		m.Timeout = m.TimeoutFor(v.Via.DBSize)
+		m.sized = true
 		return nil
 	})
 }

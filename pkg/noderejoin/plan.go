@@ -177,7 +177,8 @@ func (p *Plan) findCluster(ctx context.Context, facts *node.Facts, host kubeadm.
 		}
 		old := v.OldMember(ctx, facts, moves)
 		r := report(ctx, v, facts, host, facts.Data.Dir.Path)
-		if r.Old = old; old == rules.Silent {
+		r.Old = old
+		if old == rules.Silent {
 			p.Notes = append(p.Notes, "this node's etcd is running, but has not answered with a leader: its data may be intact")
 		}
 		if live := facts.Live.Status; facts.Live.Err == nil && live.Leader != 0 && (live.ClusterID != s.ClusterID || len(facts.Data.Source.Members) == 1) {
@@ -202,7 +203,8 @@ func (p *Plan) place(ctx context.Context, facts *node.Facts, request Request) (e
 		p.Node, err = noderun.NewPart(ctx, facts, noderun.ModeSwap, p.ID, "")
 		if err == nil || request.Mode != "" || !errors.Is(err, noderun.ErrSwap) {
 			// In this mode, the old data is moved to these directories.
-			p.Node.NewData, p.Node.NewWAL = replaced(p.Node.NewData, p.ID), replaced(p.Node.NewWAL, p.ID)
+			p.Node.NewData = replaced(p.Node.NewData, p.ID)
+			p.Node.NewWAL = replaced(p.Node.NewWAL, p.ID)
 			return err
 		}
 	} else if misplaced(facts, request.DataDir) {

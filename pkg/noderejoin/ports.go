@@ -71,7 +71,8 @@ func Reach(ctx context.Context, peerURLs []string) error {
 func checkOutbound(ctx context.Context, e *node.Etcd, host kubeadm.Node, peers []rules.Member) error {
 	files := rendezvous.Files{Cert: flagFile(e, host, "peer-cert-file"), Key: flagFile(e, host, "peer-key-file"), CA: flagFile(e, host, "peer-trusted-ca-file")}
 	if cert := flagFile(e, host, "peer-client-cert-file"); cert != "" {
-		files.Cert, files.Key = cert, flagFile(e, host, "peer-client-key-file")
+		files.Cert = cert
+		files.Key = flagFile(e, host, "peer-client-key-file")
 	}
 	var client *rendezvous.Client
 	if files.Cert != "" && files.Key != "" && files.CA != "" {

@@ -125,7 +125,8 @@ func (m *machine) dialNew(ctx context.Context, endpoint string) (*etcdclient.Cli
 			user.Close()
 		} else {
 			client.Close()
-			client, s = user, status
+			client = user
+			s = status
 		}
 	}
 	if err = s.Err; err == nil && jsonfield.ID(s.ClusterID) != m.plan.Decision.ClusterID {
@@ -142,7 +143,9 @@ func (m *machine) dialNew(ctx context.Context, endpoint string) (*etcdclient.Cli
 // after that, too.
 func (m *machine) loggedIn(endpoints ...string) etcdclient.Config {
 	cfg := m.Etcd
-	cfg.Endpoints, cfg.Username, cfg.Password = endpoints, datalock.User, datalock.Password
+	cfg.Endpoints = endpoints
+	cfg.Username = datalock.User
+	cfg.Password = datalock.Password
 	return cfg
 }
 
@@ -212,7 +215,9 @@ func (m *machine) claimInLog() (loggedClaim, error) {
 		return loggedClaim{}, err
 	}
 	defer r.Close()
-	value, at, commit := "", uint64(0), uint64(0)
+	value := ""
+	at := uint64(0)
+	commit := uint64(0)
 	for {
 		record, err := r.Next()
 		switch {
@@ -227,10 +232,12 @@ func (m *machine) claimInLog() (loggedClaim, error) {
 			continue
 		}
 		if record.Entry.GetIndex() <= at {
-			value, at = "", 0
+			value = ""
+			at = 0
 		}
 		if v := m.written(record.Entry.GetData()); value == "" && v != "" {
-			value, at = v, record.Entry.GetIndex()
+			value = v
+			at = record.Entry.GetIndex()
 		}
 	}
 }

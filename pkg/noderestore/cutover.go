@@ -36,7 +36,8 @@ func (m *machine) swapBack(context.Context) error { return m.exchange(false) }
 // interruption can leave the old database with the new log. Until both are exchanged, the new log is marked
 // so that etcd cannot start with it.
 func (m *machine) exchange(swapped bool) error {
-	data, log := m.dataPair(), [2]string{m.Part.OldWAL, m.Part.NewWAL}
+	data := m.dataPair()
+	log := [2]string{m.Part.OldWAL, m.Part.NewWAL}
 	if m.Part.OldWAL == "" {
 		return m.exchangePair(data, swapped)
 	}
@@ -47,9 +48,11 @@ func (m *machine) exchange(swapped bool) error {
 	if err := datadir.Bar(m.FS, newLog); err != nil {
 		return err
 	}
-	pairs, newLog := [][2]string{data, log}, log[1]
+	pairs := [][2]string{data, log}
+	newLog = log[1]
 	if swapped {
-		pairs, newLog = [][2]string{log, data}, log[0]
+		pairs = [][2]string{log, data}
+		newLog = log[0]
 	}
 	for _, pair := range pairs {
 		if err := m.exchangePair(pair, swapped); err != nil {

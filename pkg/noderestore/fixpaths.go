@@ -45,14 +45,16 @@ func FixPaths(ctx context.Context, facts *node.Facts, dryRun bool) (fixes []Path
 	}
 	history := barrier.Read(facts.Runs.Runs)
 	now := topology.NewReport(facts, nil).Data
-	data, log := now.Path, now.WALPath
+	data := now.Path
+	log := now.WALPath
 	var manifest []byte
 	if now.Barrier != "" {
 		if manifest, err = repointed(facts, now, history); err != nil {
 			return nil, err
 		}
 		fixes = append(fixes, PathFix{Path: now.Path, Data: history.Data})
-		data, log = history.Data, history.Log
+		data = history.Data
+		log = history.Log
 	}
 	state := history.State("", data, log)
 	if state.Err != nil {

@@ -205,7 +205,8 @@ func (s *Snapshot) compare(b Basis) error {
 	if err != nil {
 		return err
 	}
-	changed, highest := cmp.Or(view.RaisedFrom(), view.Revision()), int64(0)
+	changed := cmp.Or(view.RaisedFrom(), view.Revision())
+	highest := int64(0)
 	for _, e := range b.Seen {
 		highest = max(highest, e.Revision)
 	}

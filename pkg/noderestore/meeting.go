@@ -50,10 +50,12 @@ func (m *machine) openMeeting(ctx context.Context, state rendezvous.State) (*mee
 	}
 	e := &meeting{client: client, digest: digest, readBy: map[string]bool{}}
 	for _, member := range m.others() {
-		e.peers, e.names = append(e.peers, member.PeerURLs[0]), append(e.names, member.Name)
+		e.peers = append(e.peers, member.PeerURLs[0])
+		e.names = append(e.names, member.Name)
 	}
 	listener.Heard = e.noteRead
-	state.PlanSHA256, state.Member = digest, m.Part.Member
+	state.PlanSHA256 = digest
+	state.Member = m.Part.Member
 	serving, stop := context.WithCancel(ctx)
 	var server sync.WaitGroup
 	server.Go(func() { // the other nodes notice an error because this node does not answer

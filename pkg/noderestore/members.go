@@ -46,7 +46,8 @@ func (m *machine) findMissing(ctx context.Context) (missing []string, err error)
 	var last error
 	for i, s := range statuses {
 		if err := m.isRestored(s, jsonfield.ID(others[i].ID)); err != nil {
-			missing, last = append(missing, others[i].Name), err
+			missing = append(missing, others[i].Name)
+			last = err
 		}
 	}
 	if len(others)+1-len(missing) < m.newQuorum() {

@@ -79,7 +79,8 @@ func (m *machine) listNodes(ctx context.Context) (registered, error) {
 	err := m.AskAPI(ctx, func(client *apiserver.Client, _ context.Context) error {
 		nodes, err := client.Nodes(ctx) // each page has its own time limit
 		for _, n := range nodes {
-			r.names[n.Name], r.ranges = true, append(r.ranges, parseRanges(n.PodCIDRs)...)
+			r.names[n.Name] = true
+			r.ranges = append(r.ranges, parseRanges(n.PodCIDRs)...)
 		}
 		return err
 	})
@@ -128,7 +129,8 @@ func (j *joined) create(ctx context.Context, client *apiserver.Client) error {
 // longer exist. It may omit machines whose Node exists, so that it only has to read the changes after the
 // snapshot if no machine has joined.
 func (m *machine) joined(ctx context.Context, exists func(name string) bool) []*joined {
-	own, found := m.nodeName(), map[string]*joined{}
+	own := m.nodeName()
+	found := map[string]*joined{}
 	if kubelet, err := (kubeadm.Node{}).Kubelet(); err == nil || m.Part.Static() { // otherwise this machine has no kubelet, and so no Node
 		found[own] = &joined{node: controlPlaneNode(own, cmp.Or(kubelet.RuntimeEndpoint, cri.DefaultEndpoint))}
 	}
@@ -156,7 +158,8 @@ func (m *machine) joined(ctx context.Context, exists func(name string) bool) []*
 			if found[name] == nil {
 				found[name] = &joined{}
 			}
-			node, drivers := &corev1.Node{}, &storagev1.CSINode{}
+			node := &corev1.Node{}
+			drivers := &storagev1.CSINode{}
 			switch {
 			case resource == "/minions/" && decode(c, node):
 				found[name].node = recreated(node)

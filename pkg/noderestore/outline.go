@@ -29,7 +29,8 @@ func (o *Outline) Read(ctx context.Context, f *snapshot.File, forDowngrade bool)
 	if err != nil {
 		return err
 	}
-	o.Taken, o.Modified = taken.At(f, info), info.ModTime()
+	o.Taken = taken.At(f, info)
+	o.Modified = info.ModTime()
 	if o.Members, err = machines.Members(ctx, f); err != nil {
 		return err
 	}

@@ -195,7 +195,8 @@ func (d *Decision) Gone() []string {
 // snapshot can differ between them, so it is not included.
 func (d *Decision) Digest() (string, error) {
 	same := *d
-	same.Snapshot.Path, same.Snapshot.Taken = "", time.Time{}
+	same.Snapshot.Path = ""
+	same.Snapshot.Taken = time.Time{}
 	text, err := json.Marshal(same)
 	if err != nil {
 		return "", err

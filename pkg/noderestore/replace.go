@@ -97,7 +97,8 @@ func (r replacer) find(ctx context.Context) (all []noderun.Replacement, err erro
 func (r replacer) node() (downgrade.Node, error) {
 	n := downgrade.Node{Name: r.part.Member, Dir: filepath.Dir(r.part.Folder), Current: map[string]*staticpod.Manifest{}, Data: r.part.NewData, WAL: r.part.NewWAL}
 	if r.part.Mode == ModeSwap {
-		n.Data, n.WAL = r.part.OldData, r.part.OldWAL
+		n.Data = r.part.OldData
+		n.WAL = r.part.OldWAL
 	}
 	for _, pod := range r.part.Pods() {
 		switch {

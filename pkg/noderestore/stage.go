@@ -59,7 +59,8 @@ func (m *machine) tryExchange() error {
 		return nil
 	}
 	probe := filepath.Join(m.Part.NewData, member, "probe")
-	a, b := filepath.Join(probe, "a"), filepath.Join(probe, "b")
+	a := filepath.Join(probe, "a")
+	b := filepath.Join(probe, "b")
 	err := errors.Join(m.FS.Mkdir(probe), m.FS.Mkdir(a), m.FS.Mkdir(b))
 	if err == nil {
 		err = m.FS.Exchange(a, b)

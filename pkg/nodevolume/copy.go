@@ -19,7 +19,8 @@ var ErrWritten = errors.New("etcd has written to its database while it was copie
 // quorum does not answer, and changes nothing. The copy equals the files after a power failure, because the log is copied
 // after the database, and etcd only appends to it.
 func Copy(m *podmember.Member, into string) error {
-	data, log := m.Data.Path, datadir.WALDir(m.Data.Path)
+	data := m.Data.Path
+	log := datadir.WALDir(m.Data.Path)
 	if m.WAL != nil {
 		log = m.WAL.Path
 	}

@@ -110,7 +110,8 @@ func (r *Run) SetAside(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	into, blocked := "old", live == file
+	into := "old"
+	blocked := live == file
 	if !blocked {
 		if into, err = r.freeName(); err != nil {
 			return err

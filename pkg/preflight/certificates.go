@@ -23,7 +23,8 @@ const soon = 7 * 24 * time.Hour
 // signed by etcd's CA. A cluster with systemd units may need fewer certificates than kubeadm's, and an API server that
 // uses the etcds of other hosts may need none.
 func (s *subject) etcdCertificates(context.Context) (found []Finding) {
-	role, names := s.role(), []string(nil)
+	role := s.role()
+	names := []string(nil)
 	if role.Etcd {
 		names = append(names, "etcd-server", "etcd-peer", "etcd-healthcheck-client")
 	}

@@ -58,7 +58,8 @@ func Evaluate(ctx context.Context, checks []Check, ignore []string) (*Report, er
 func (c Check) result(f Finding, ignored bool, hints hint.Target) Result {
 	r := Result{Check: c.Name, Severity: f.Severity, What: f.Err.Error(), Hint: hints.Hint(f.Err), err: f.Err, ignorable: !c.Vital}
 	if r.Severity == Error && ignored {
-		r.Severity, r.Ignored = Warning, true
+		r.Severity = Warning
+		r.Ignored = true
 	}
 	return r
 }

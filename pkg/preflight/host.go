@@ -35,7 +35,8 @@ func (s *subject) noRunInProgress(context.Context) []Finding {
 	working := false
 	if !s.HoldsLock {
 		if err := busy(runs.Path); err != nil {
-			found, working = bad(hint.Default(err, look, hint.Path(runs.Path))), errors.Is(err, journal.ErrLocked)
+			found = bad(hint.Default(err, look, hint.Path(runs.Path)))
+			working = errors.Is(err, journal.ErrLocked)
 		}
 	}
 	for _, r := range runs.Runs {

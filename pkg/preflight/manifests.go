@@ -123,7 +123,8 @@ func (s *subject) manifestParking(context.Context) []Finding {
 	if !s.Facts.Static() {
 		return nil
 	}
-	from, to := s.Facts.Manifests.Path, s.Node.Path(s.Parking)
+	from := s.Facts.Manifests.Path
+	to := s.Node.Path(s.Parking)
 	if !filepath.IsAbs(s.Parking) || inside(to, from) {
 		return bad(hint.New(fmt.Errorf("%w: %s is not a place to keep manifests away from the kubelet", ErrNode, to),
 			"choose a directory next to %s", from))
@@ -205,7 +206,8 @@ func (s *subject) cutover() []Finding {
 
 // oldData checks the current data, which proves the highest revision and is needed for a rollback.
 func (s *subject) oldData() []Finding {
-	e, d := s.Facts.Etcd, s.Facts.Data
+	e := s.Facts.Etcd
+	d := s.Facts.Data
 	switch now := s.report().Data; {
 	case now.MovedTo != "":
 		return bad(hint.New(fmt.Errorf("%w: etcd is configured with %s, which has a barrier, but its data is in %s: a restore would not see the writes there", ErrNode, now.Barrier, now.MovedTo),

@@ -60,7 +60,8 @@ type memberList struct {
 
 // oldMembers returns the list in the old data, and the list in the snapshot if the old data is lost or older.
 func (s *subject) oldMembers(ctx context.Context) (lists []memberList) {
-	report, data := s.report(), s.Facts.Data.Source
+	report := s.report()
+	data := s.Facts.Data.Source
 	if len(report.OldMembers()) > 0 {
 		lists = append(lists, memberList{members: data.Members, source: data.String(), own: true})
 	}
@@ -179,7 +180,9 @@ func (v OldVoters) MayGoBack() int { return rules.MayGoBack(v.Planned, v.Members
 
 // Check returns ErrTwoQuorums if the old voters can form a quorum next to the new cluster.
 func (v OldVoters) Check() error {
-	enough, back, names := rules.Majority(v.All), v.MayGoBack(), strings.Join(v.Running, ", ")
+	enough := rules.Majority(v.All)
+	back := v.MayGoBack()
+	names := strings.Join(v.Running, ", ")
 	switch {
 	case len(v.Running) == 0 && back < enough: // all are stopped before any new member starts
 		return nil

@@ -41,7 +41,9 @@ func (s *subject) contents(ctx context.Context) *contents {
 	if s.file == nil {
 		s.file = &contents{}
 		if s.Snapshot.Elsewhere {
-			s.file.size, s.file.whole, s.file.err = s.Snapshot.Size, true, errElsewhere
+			s.file.size = s.Snapshot.Size
+			s.file.whole = true
+			s.file.err = errElsewhere
 			s.file.encrypted, s.file.encryptedErr = s.tryExcerpt()
 		} else {
 			s.file.err = s.read(ctx)
@@ -54,7 +56,8 @@ func (s *subject) contents(ctx context.Context) *contents {
 var errElsewhere = errors.New("the snapshot is not on this node yet")
 
 func (s *subject) read(ctx context.Context) error {
-	c, from := s.file, s.Snapshot
+	c := s.file
+	from := s.Snapshot
 	f, err := snapshot.OpenContext(ctx, from.Path)
 	if err != nil {
 		return err

@@ -46,8 +46,10 @@ func (e *evaluation) controllers(f *finding) {
 	}
 	for _, l := range n.API.Controllers {
 		holder, _, _ := strings.Cut(l.Holder, "_") // the host name precedes it
-		renewed, served := e.by(n, moment{l.Renewed, holder}), e.by(n, e.served)
-		age, look := n.Time.Sub(renewed), "check its log: crictl ps -a --name "+l.Name
+		renewed := e.by(n, moment{l.Renewed, holder})
+		served := e.by(n, e.served)
+		age := n.Time.Sub(renewed)
+		look := "check its log: crictl ps -a --name " + l.Name
 		switch {
 		case l.Renewed.IsZero():
 			f.fail("the lease %s has no holder", l.Name)
@@ -85,7 +87,8 @@ func (e *evaluation) witness(f *finding, errorOf func(API) string) (Facts, bool)
 // dataDir checks that the next kubeadm upgrade will find etcd's data. The upgrade writes new manifests,
 // so the directory has to be in kubeadm's configuration or in a patch.
 func (e *evaluation) dataDir(f *finding) {
-	noted, patched := "", false
+	noted := ""
+	patched := false
 	if n, ok := e.witness(f, func(a API) string { return a.DataDirError }); ok {
 		if n.API.NoConfig {
 			f.see("no configuration of kubeadm names a data directory")

@@ -125,7 +125,8 @@ func wordsOf(members []Member) string {
 
 // leader checks that every etcd answers, and that all have the same leader.
 func (e *evaluation) leader(f *finding) {
-	leader, term := "", uint64(0)
+	leader := ""
+	term := uint64(0)
 	for _, n := range e.etcds {
 		switch {
 		case n.Etcd.Error != "" && !reason.Stored(n.Etcd.Reason, n.Etcd.Error).Is(reason.NoAnswer):
@@ -139,7 +140,8 @@ func (e *evaluation) leader(f *finding) {
 		case leader != "" && n.Etcd.Leader != leader:
 			f.fail("%s follows %s in term %d, another node follows %s in term %d", n.Node, n.Etcd.Leader, n.Etcd.Term, leader, term)
 		default:
-			leader, term = n.Etcd.Leader, n.Etcd.Term
+			leader = n.Etcd.Leader
+			term = n.Etcd.Term
 		}
 	}
 	if leader != "" {

@@ -37,7 +37,8 @@ func Evaluate(facts []Facts, scope Scope) *Report {
 		for _, f := range e.facts {
 			newer := func() bool { return e.run == nil || f.Run.Decision > e.run.Decision }
 			if f.Run != nil && (f.serves(f.Run) || !serving) && newer() {
-				e.run, e.served = f.Run, moment{f.Run.Served, f.Node}
+				e.run = f.Run
+				e.served = moment{f.Run.Served, f.Node}
 			}
 		}
 		if e.run != nil {
@@ -113,7 +114,8 @@ func (e *evaluation) assign() {
 		}
 	}
 	unknown := len(e.silent) > 0 || len(e.facts) == 0
-	e.hasEtcds, e.hasServers = unknown || len(e.etcds) > 0, unknown || len(e.apis) > 0
+	e.hasEtcds = unknown || len(e.etcds) > 0
+	e.hasServers = unknown || len(e.apis) > 0
 	if len(e.etcds) == 0 {
 		e.etcds = e.facts
 	}
@@ -298,7 +300,9 @@ type Report struct {
 
 // Err returns ErrFailed if a check failed, ErrUnknown if a check could not be made, and otherwise nil.
 func (r *Report) Err() error {
-	failed, unknown, next := r.names(Failed), r.names(Unknown), ""
+	failed := r.names(Failed)
+	unknown := r.names(Unknown)
+	next := ""
 	for _, worst := range []State{Failed, Unknown} {
 		for _, result := range r.Results {
 			if next == "" && result.State == worst {
@@ -357,11 +361,14 @@ func (f *finding) result(check string) Result {
 	r := Result{Check: check, State: OK, Evidence: strings.Join(f.good, "; "), Next: f.next}
 	switch {
 	case len(f.failed) > 0:
-		r.State, r.Evidence = Failed, strings.Join(append(f.failed, f.unknown...), "; ")
+		r.State = Failed
+		r.Evidence = strings.Join(append(f.failed, f.unknown...), "; ")
 	case len(f.unknown) > 0:
-		r.State, r.Evidence = Unknown, strings.Join(f.unknown, "; ")
+		r.State = Unknown
+		r.Evidence = strings.Join(f.unknown, "; ")
 	case len(f.good)+len(f.notes) == 0:
-		r.State, r.Evidence = Unknown, "no node was asked"
+		r.State = Unknown
+		r.Evidence = "no node was asked"
 	default:
 		r.Next = ""
 	}

@@ -76,13 +76,15 @@ func Gather(ctx context.Context, r Request) (Facts, error) {
 	parts.Go(func() { f.Etcd, f.Hashes = gatherEtcd(ctx, r, f.Run) })
 	switch {
 	case !role.APIServer:
-		f.API.Error, f.API.Reason = "no API server runs here", reason.NoAPIServer
+		f.API.Error = "no API server runs here"
+		f.API.Reason = reason.NoAPIServer
 	case r.HashRevision == 0: // otherwise the other facts are known already
 		parts.Go(func() { f.API = gatherAPI(ctx, r, f.Run) })
 	}
 	parts.Wait()
 	if noted := f.API.DataDir; noted != "" && f.DataDir != "" {
-		f.Patched, f.Other = noted != f.DataDir && !datadir.Strays(noted, f.DataDir), r.Facts.OtherData(r.Node, noted)
+		f.Patched = noted != f.DataDir && !datadir.Strays(noted, f.DataDir)
+		f.Other = r.Facts.OtherData(r.Node, noted)
 	}
 	if f.Rejoin != nil && f.Rejoin.ClusterID == f.Etcd.ClusterID {
 		f.Rejoin.MemberID = f.Etcd.MemberID
@@ -100,10 +102,12 @@ func (f *Facts) restoredSince() bool {
 }
 
 func gatherEtcd(ctx context.Context, r Request, run *Run) (Etcd, []Hash) {
-	e, hashes := Etcd{Alarms: []string{}, Members: []Member{}}, []Hash{}
+	e := Etcd{Alarms: []string{}, Members: []Member{}}
+	hashes := []Hash{}
 	client, err := dialEtcd(ctx, r)
 	if err != nil {
-		e.Error, e.Reason = err.Error(), reason.OfRequest(err)
+		e.Error = err.Error()
+		e.Reason = reason.OfRequest(err)
 		return e, hashes
 	}
 	defer client.Close()
@@ -112,11 +116,17 @@ func gatherEtcd(ctx context.Context, r Request, run *Run) (Etcd, []Hash) {
 	s := statuses[max(serving, 0)]
 	endpoint := s.Endpoint
 	if s.Err != nil {
-		e.Error, e.Reason = s.Err.Error(), reason.OfRequest(s.Err)
+		e.Error = s.Err.Error()
+		e.Reason = reason.OfRequest(s.Err)
 		return e, hashes
 	}
-	e.MemberID, e.ClusterID, e.Leader = jsonfield.ID(s.MemberID), jsonfield.ID(s.ClusterID), jsonfield.ID(s.Leader)
-	e.Term, e.RaftIndex, e.Revision, e.Learner = s.Term, s.RaftIndex, s.Revision, s.Learner
+	e.MemberID = jsonfield.ID(s.MemberID)
+	e.ClusterID = jsonfield.ID(s.ClusterID)
+	e.Leader = jsonfield.ID(s.Leader)
+	e.Term = s.Term
+	e.RaftIndex = s.RaftIndex
+	e.Revision = s.Revision
+	e.Learner = s.Learner
 	e.Alarms = append(e.Alarms, s.Alarms...)
 	members, err := client.MemberList(ctx, endpoint)
 	e.MembersError = jsonfield.Error(err)
@@ -153,7 +163,8 @@ func hashAll(ctx context.Context, r Request, e Etcd) []Hash {
 	var endpoints, ids []string
 	for _, m := range e.Members {
 		if len(m.Clients) > 0 && !m.Learner {
-			endpoints, ids = append(endpoints, m.Clients[0]), append(ids, m.ID)
+			endpoints = append(endpoints, m.Clients[0])
+			ids = append(ids, m.ID)
 		}
 	}
 	if len(endpoints) == 0 {
@@ -176,7 +187,9 @@ func gatherAPI(ctx context.Context, r Request, run *Run) API {
 	a := emptyAPI()
 	client, err := dialAPI(ctx, r, &a)
 	if err != nil {
-		a.Error, a.Reason, a.Next = err.Error(), reason.OfRequest(err), hint.TargetOf(ctx).Hint(err)
+		a.Error = err.Error()
+		a.Reason = reason.OfRequest(err)
+		a.Next = hint.TargetOf(ctx).Hint(err)
 		return a
 	}
 	defer client.Close()
@@ -185,11 +198,14 @@ func gatherAPI(ctx context.Context, r Request, run *Run) API {
 	a.RevisionError = jsonfield.Error(err)
 	if run != nil && run.Highest > 0 {
 		err = client.Canary(ctx, run.Highest)
-		a.Expired, a.ExpiredError, a.ExpiredReason = err == nil, jsonfield.Error(err), reason.Of(err)
+		a.Expired = err == nil
+		a.ExpiredError = jsonfield.Error(err)
+		a.ExpiredReason = reason.Of(err)
 	}
 	a.Controllers, err = client.Controllers(ctx)
 	a.ControllersError = jsonfield.Error(err)
-	if a.NodesError = "it was not asked for the Nodes"; !r.SkipNodes {
+	a.NodesError = "it was not asked for the Nodes"
+	if !r.SkipNodes {
 		a.Nodes, err = client.Nodes(ctx)
 		if err == nil {
 			a.Kubelets, err = client.NodeLeases(ctx)
@@ -200,7 +216,8 @@ func gatherAPI(ctx context.Context, r Request, run *Run) API {
 	a.HelpersError = jsonfield.Error(err)
 	a.DataDir, err = client.DataDir(ctx)
 	if a.NoConfig = errors.Is(err, apiserver.ErrNoConfig) || errors.Is(err, kubeadm.ErrExternal); !a.NoConfig {
-		a.DataDirError, a.DataDirNext = jsonfield.Error(err), hint.TargetOf(ctx).Hint(err)
+		a.DataDirError = jsonfield.Error(err)
+		a.DataDirNext = hint.TargetOf(ctx).Hint(err)
 	}
 	return a
 }

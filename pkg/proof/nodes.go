@@ -49,7 +49,8 @@ func (e *evaluation) nodes(f *finding) {
 			ready++
 		default:
 			if before := e.scope.Before.Of(node.Name, node.Since); p.Worker && before != absentnodes.Expected {
-				p.State, p.Before = OK, before
+				p.State = OK
+				p.Before = before
 			}
 			e.problems = append(e.problems, p)
 		}
@@ -93,7 +94,8 @@ func summarize(f *finding, problems []NodeProblem) {
 			if p.State != kind.state {
 				continue
 			}
-			if f.next = cmp.Or(f.next, kind.next); p.Worker {
+			f.next = cmp.Or(f.next, kind.next)
+			if p.Worker {
 				workers++
 			}
 			if !p.Worker || workers <= shownWorkers {

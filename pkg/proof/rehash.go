@@ -27,7 +27,8 @@ func (m *HashMemory) Hashes(members []string, compute func() []Hash) []Hash {
 		m.left--
 	default:
 		m.pause = min(4*m.pause+3, maxPause)
-		m.hashes, m.left = compute(), m.pause
+		m.hashes = compute()
+		m.left = m.pause
 	}
 	return m.hashes
 }

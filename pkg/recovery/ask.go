@@ -69,7 +69,8 @@ func (p *Plan) Ask(ctx context.Context, nodes Nodes, o AskOptions) error {
 	}
 	var err error
 	if o.Remote != nil {
-		o.Excerpt, o.past = o.Remote.Excerpt, o.Remote.Past
+		o.Excerpt = o.Remote.Excerpt
+		o.past = o.Remote.Past
 	} else if o.past, err = p.readPast(ctx, o.File); err != nil {
 		return err
 	}

@@ -43,7 +43,8 @@ func (p *Plan) settleVersions() error {
 	if !p.Decision.Replaces() {
 		return nil
 	}
-	oldest, replacements := "", 0
+	oldest := ""
+	replacements := 0
 	for name, part := range p.Nodes {
 		replacements += len(part.Replacements)
 		if p.hasEtcd(name) {

@@ -37,7 +37,8 @@ func Find(ctx context.Context, nodes []transport.Node, run string) (*Found, Node
 	if err := errors.Join(errs...); err != nil {
 		return nil, nil, err
 	}
-	all, nodesOf := map[string]*Found{}, map[string]Nodes{}
+	all := map[string]*Found{}
+	nodesOf := map[string]Nodes{}
 	for i, list := range lists {
 		for j, r := range list.Items {
 			selected := run == "" || r.Name == run
@@ -55,9 +56,11 @@ func Find(ctx context.Context, nodes []transport.Node, run string) (*Found, Node
 			f := all[id]
 			if f == nil {
 				f = &Found{Run: id, Nodes: map[string]NodeRun{}}
-				all[id], nodesOf[id] = f, Nodes{}
+				all[id] = f
+				nodesOf[id] = Nodes{}
 			}
-			f.Nodes[r.Member], nodesOf[id][r.Member] = newNodeRun(r), nodes[i]
+			f.Nodes[r.Member] = newNodeRun(r)
+			nodesOf[id][r.Member] = nodes[i]
 			f.Members = r.Members
 		}
 	}

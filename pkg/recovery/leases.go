@@ -119,7 +119,8 @@ func (d *driver) dueRelease() (names []string) {
 			return nil
 		}
 	}
-	names, d.release.to = d.release.to, nil
+	names = d.release.to
+	d.release.to = nil
 	return names
 }
 

@@ -80,14 +80,16 @@ func Make(ctx context.Context, req Request) (*Plan, error) {
 		Versions: map[string]string{}, Notes: append([]string{}, notes...),
 	}
 	for name, r := range req.Nodes {
-		p.Nodes[name], p.Versions[name] = noderestore.Part{}, r.Etcd.Version
+		p.Nodes[name] = noderestore.Part{}
+		p.Versions[name] = r.Etcd.Version
 	}
 	warnings, err := req.oldQuorum(&d, inSnapshot)
 	if err != nil {
 		return nil, err
 	}
 	p.Notes = append(p.Notes, warnings...)
-	p.Loss, p.Estimates = req.loss(&d), req.estimates(&d)
+	p.Loss = req.loss(&d)
+	p.Estimates = req.estimates(&d)
 	return p, nil
 }
 
@@ -137,7 +139,8 @@ func (req *Request) initialCluster() (string, error) {
 // targetVersion returns the minor version of etcd. It must be the same on all nodes, because
 // they all get the same data. If the restore exchanges manifests, it is the oldest one.
 func (req *Request) targetVersion() (string, error) {
-	version, from := "", ""
+	version := ""
+	from := ""
 	for _, name := range req.members() {
 		minor := minorOf(req.Nodes[name].Etcd.Version)
 		if minor == "" {
@@ -147,7 +150,8 @@ func (req *Request) targetVersion() (string, error) {
 			return "", hint.New(fmt.Errorf("%w: %s runs etcd %s, and %s runs %s", ErrNodes, from, version, name, minor),
 				"finish the upgrade first, so that all etcd manifests have the same version; or undo it with a snapshot from before: --downgrade")
 		}
-		version, from = noderun.OlderEtcd(version, minor), name
+		version = noderun.OlderEtcd(version, minor)
+		from = name
 	}
 	return version, nil
 }
@@ -330,7 +334,8 @@ func (req *Request) oldQuorum(d *noderestore.Decision, inSnapshot []schema.Membe
 			how = " with --ssh, but only if the snapshot is from this cluster"
 		}
 		if req.reports()[0].Etcd.Runner().ByController() { // no pod of a StatefulSet is rolled back alone
-			voters.Planned, how = 0, ""
+			voters.Planned = 0
+			how = ""
 		}
 		err := voters.Check()
 		if len(voters.Running) > 0 {

@@ -181,7 +181,8 @@ func (f *Found) driver(nodes Nodes, o Options) *driver {
 	d.begun = true
 	for _, name := range d.names {
 		d.jobs[name] = nodeapi.Resume{Run: f.Run, Quiet: true, Settings: o}.Job(jobName(f.Run))
-		d.Status[name].Phase, d.downgrade = "run", f.Nodes[name].Downgrade
+		d.Status[name].Phase = "run"
+		d.downgrade = f.Nodes[name].Downgrade
 		if changed := f.Nodes[name].Changed; changed != nil {
 			d.old[name] = *changed
 		}

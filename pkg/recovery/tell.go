@@ -45,7 +45,8 @@ func (d *driver) tell(ctx context.Context, name string, signal journal.Signal) e
 // trying to reach a node that reports that the run does not exist.
 func (d *driver) tellAll(ctx context.Context, names []string, signal journal.Signal) map[string]error {
 	answers := make(chan map[string]error, 1)
-	limits, stop := map[string]context.Context{}, map[string]context.CancelFunc{}
+	limits := map[string]context.Context{}
+	stop := map[string]context.CancelFunc{}
 	for _, name := range names {
 		limits[name], stop[name] = context.WithCancel(ctx)
 		defer stop[name]()

@@ -112,7 +112,9 @@ func (w *batchWriter) commit() error {
 	}
 	w.begin()
 	tx := w.tx
-	w.tx, w.bytes, w.entries = nil, 0, 0
+	w.tx = nil
+	w.bytes = 0
+	w.entries = 0
 	return tx.Commit()
 }
 

@@ -214,7 +214,8 @@ func (r *run) hash(ctx context.Context, f *snapshot.File) error {
 
 // acceptDigest records the digest. It returns an error if the digest is not accepted.
 func (r *run) acceptDigest(d digest) error {
-	r.plan.Snapshot.SHA256, r.plan.Snapshot.Trailer = d.sum, d.state
+	r.plan.Snapshot.SHA256 = d.sum
+	r.plan.Snapshot.Trailer = d.state
 	if err := r.acceptSum(d.sum); err != nil {
 		return err
 	}

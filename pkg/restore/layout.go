@@ -151,7 +151,8 @@ func (r *run) layOut(root *part) error {
 
 // checkPaths returns an error if directories conflict. It only compares their paths.
 func (r *run) checkPaths(t Target) error {
-	data, wal := absolute(t.DataDir), absolute(t.WALDir)
+	data := absolute(t.DataDir)
+	wal := absolute(t.WALDir)
 	switch {
 	case r.Parent != "" && filepath.Dir(data) != absolute(r.Parent): // a name like ../m1
 		return hint.New(fmt.Errorf("%w: the data directory %s of member %q is not in %s", ErrConfig, data, t.Member, absolute(r.Parent)),

@@ -103,7 +103,8 @@ func (c *Config) decide(f *snapshot.File, now time.Time, kubernetes kubernetesCh
 	}
 	mode := c.Bump.Mode
 	if mode == BumpDefault && d.kubernetes {
-		mode, d.mark = BumpAuto, true
+		mode = BumpAuto
+		d.mark = true
 		d.notes = append(d.notes, "the snapshot contains Kubernetes data: the revision is raised, and everything up to it is marked as compacted, "+
 			"so that all informers list again (to switch this off: --bump-revision=0 --mark-compacted=false)")
 	}
@@ -113,7 +114,8 @@ func (c *Config) decide(f *snapshot.File, now time.Time, kubernetes kubernetesCh
 	case mode == BumpShort, mode == BumpByData:
 		d.proof, err = evidence.Short(base, c.Seen, now)
 	default:
-		if d.proof, err = evidence.Fixed(base, c.Bump.By, c.Seen); !d.kubernetes {
+		d.proof, err = evidence.Fixed(base, c.Bump.By, c.Seen)
+		if !d.kubernetes {
 			err = hint.New(err, "let the program choose the bump: --bump-revision=short")
 		}
 	}
@@ -156,7 +158,9 @@ func plannedMember(m membership.Member, t Target) Member {
 
 // setDecision sets the fields that depend on the content of the snapshot f.
 func (p *Plan) setDecision(f *snapshot.File, d decision) {
-	p.Snapshot.Size, p.Snapshot.Kubernetes, p.Snapshot.Locked = f.Size(), d.kubernetes, d.locked
+	p.Snapshot.Size = f.Size()
+	p.Snapshot.Kubernetes = d.kubernetes
+	p.Snapshot.Locked = d.locked
 	p.Revision = Revision{Proof: d.proof, Restored: d.restored(), Compacted: d.compacted}
 	p.Notes = append([]string{}, d.notes...)
 }

@@ -69,7 +69,8 @@ func (r *run) decideRaise(path string) (decision, error) {
 		return decision{}, err
 	}
 	if p := &d.proof; r.Bump.Mode != BumpBy && p.First < p.Highest+revision.Margin {
-		p.First, p.Floor = p.Highest+revision.Margin, false
+		p.First = p.Highest + revision.Margin
+		p.Floor = false
 		p.Bump = uint64(p.First - p.Snapshot)
 		d.compacted = p.First
 	}
@@ -88,7 +89,8 @@ func (r *run) seal(ctx context.Context, file *os.File) error {
 	if err != nil {
 		return err
 	}
-	r.plan.Snapshot.SHA256, r.plan.Snapshot.Trailer = sum, snapshot.TrailerMatched
+	r.plan.Snapshot.SHA256 = sum
+	r.plan.Snapshot.Trailer = snapshot.TrailerMatched
 	trailer, err := hex.DecodeString(sum)
 	if err != nil {
 		return err

@@ -52,7 +52,8 @@ func examine(path string) (place, error) {
 			if err := datadir.InUse(abs); err != nil { // do not recommend to move the directory, because this would stop the etcd that uses it
 				return place{}, hint.New(fmt.Errorf("%w: %s: %w", ErrTarget, abs, err), "choose another directory, so that this etcd can continue to run")
 			}
-			err, aside := fmt.Errorf("%w: %s holds %q", ErrTarget, abs, name), hint.Path(hint.Aside(abs))
+			err := fmt.Errorf("%w: %s holds %q", ErrTarget, abs, name)
+			aside := hint.Path(hint.Aside(abs))
 			if mounted, _ := datadir.MountPoint(abs); mounted { // a mount point cannot be moved, but its content can
 				return place{}, hint.New(err, "nothing is overwritten: choose a directory in it, or move its content away: mkdir %s && mv %s %s",
 					aside, hint.Path(filepath.Join(abs, name)), aside)

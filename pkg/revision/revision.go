@@ -134,7 +134,8 @@ func choose(snapshotRev int64, seen []Evidence, missing []string, now time.Time,
 	clock := revisionAt(now)
 	preferred := clock < p.First || len(missing) > 0
 	if err == nil && Clears(clock, p.Highest) && preferred {
-		p.First, p.Floor = clock, true
+		p.First = clock
+		p.Floor = true
 	}
 	p.Bump = uint64(p.First - p.Snapshot)
 	return p, nil
@@ -175,7 +176,8 @@ func weigh(snapshotRev int64, seen []Evidence) (Proof, error) {
 			return Proof{}, fmt.Errorf("%w: %s is at revision %d", ErrOverflow, e.Source, e.Revision)
 		}
 		if e.Revision > p.Highest || e.Revision == p.Highest && p.HighestFrom == fromSnapshot {
-			p.Highest, p.HighestFrom = e.Revision, e.Source
+			p.Highest = e.Revision
+			p.HighestFrom = e.Source
 		}
 	}
 	return p, nil

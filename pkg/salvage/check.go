@@ -116,7 +116,8 @@ func (m *member) hasPages() bool {
 // rejectDB makes the member's own db unusable. Its consistent index still shows how far the log must reach, so that
 // damage in a db never gives a vote to a log that has lost its end.
 func (m *member) rejectDB(ctx context.Context, why error) error {
-	m.reachedIndex, m.own = m.own.applied(), database{db: m.own.db, dbErr: why}
+	m.reachedIndex = m.own.applied()
+	m.own = database{db: m.own.db, dbErr: why}
 	log := m.pieces[0]
 	if log.Damage != nil { // without the db, the entries before the damage are needed, too
 		var err error
@@ -149,7 +150,8 @@ func (e *election) compareContents(ctx context.Context) error {
 	if len(members) < 2 {
 		return nil
 	}
-	seed, sums := maphash.MakeSeed(), make([]uint64, len(members))
+	seed := maphash.MakeSeed()
+	sums := make([]uint64, len(members))
 	var g errgroup.Group
 	for i, m := range members {
 		g.Go(func() (err error) {
@@ -163,7 +165,8 @@ func (e *election) compareContents(ctx context.Context) error {
 	var all, most []string
 	groups := map[uint64][]string{}
 	for i, m := range members {
-		all, groups[sums[i]] = append(all, m.Dir), append(groups[sums[i]], m.Dir)
+		all = append(all, m.Dir)
+		groups[sums[i]] = append(groups[sums[i]], m.Dir)
 		if len(groups[sums[i]]) > len(most) {
 			most = groups[sums[i]]
 		}
@@ -196,7 +199,8 @@ func (e *election) comparable() (members []*member, at int64) {
 	}
 	for _, m := range e.members {
 		if m.own.dbErr == nil && m.own.revision >= compacted {
-			if members = append(members, m); at == 0 || m.own.revision < at {
+			members = append(members, m)
+			if at == 0 || m.own.revision < at {
 				at = m.own.revision
 			}
 		}

@@ -76,7 +76,8 @@ func (s *store) change(e *raftpb.Entry) error {
 	if err := proto.Unmarshal(e.Data, cc); err != nil {
 		return fmt.Errorf("%w: it is not a configuration change: %w", datadir.ErrCorrupt, err)
 	}
-	added, updated := &membership.ConfigChangeContext{}, &membership.Member{}
+	added := &membership.ConfigChangeContext{}
+	updated := &membership.Member{}
 	var err error
 	switch cc.GetType() {
 	case raftpb.ConfChangeAddNode, raftpb.ConfChangeAddLearnerNode:

@@ -67,7 +67,9 @@ func (d *database) read() error {
 	if err != nil {
 		return err
 	}
-	d.revision, d.compacted, d.lastKey = view.Revision(), view.Compacted(), view.LastKey()
+	d.revision = view.Revision()
+	d.compacted = view.Compacted()
+	d.lastKey = view.LastKey()
 	if d.facts, err = f.Facts(); err != nil {
 		return err
 	}

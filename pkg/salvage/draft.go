@@ -42,7 +42,8 @@ func (d *draft) discard() {
 
 // publish makes the output of the draft.
 func (d *draft) publish(ctx context.Context, cfg Config, r *Report) error {
-	r.Notes, r.Keys = append(r.Notes, d.notes...), d.keys
+	r.Notes = append(r.Notes, d.notes...)
+	r.Keys = d.keys
 	if err := seal(ctx, d.out, r, cfg.Progress); err != nil {
 		return d.out.Explain(err)
 	}

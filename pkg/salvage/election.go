@@ -208,18 +208,21 @@ func (m *member) whyNot(d database) error {
 // extend adds the entries to the log of m that other logs have before its first entry.
 func (e *election) extend(m *member) {
 	for {
-		longer, dir := m.log, ""
+		longer := m.log
+		dir := ""
 		for _, other := range e.members {
 			for _, piece := range other.pieces {
 				if joined := m.log.Join(piece); joined != nil && joined.FirstIndex < longer.FirstIndex {
-					longer, dir = joined, other.dir.WALDir
+					longer = joined
+					dir = other.dir.WALDir
 				}
 			}
 		}
 		if dir == "" {
 			return
 		}
-		m.log, m.walDirs = longer, slices.Insert(m.walDirs, 0, dir)
+		m.log = longer
+		m.walDirs = slices.Insert(m.walDirs, 0, dir)
 	}
 }
 

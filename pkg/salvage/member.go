@@ -121,7 +121,9 @@ func (m *member) setLog(log *datadir.Info) {
 
 // reset removes everything that was taken from other members.
 func (m *member) reset() {
-	m.log, m.walDirs, m.database = m.pieces[len(m.pieces)-1], []string{m.dir.WALDir}, m.own
+	m.log = m.pieces[len(m.pieces)-1]
+	m.walDirs = []string{m.dir.WALDir}
+	m.database = m.own
 	m.noVote = m.whyNoVote()
 }
 
@@ -189,7 +191,8 @@ func withoutLog(ctx context.Context, cfg Config, src Source, err error) error {
 		return hint.New(err, "give its log as DIR,WAL-DIR; if that is lost, restore the database, which may lack the last writes; "+
 			"add your --name, --initial-cluster and --initial-advertise-peer-urls to: %s", restoreCommand(path))
 	}
-	cfg.Sources, cfg.Base = others, cmp.Or(cfg.Base, path)
+	cfg.Sources = others
+	cfg.Base = cmp.Or(cfg.Base, path)
 	return hint.New(err, "give its log as DIR,WAL-DIR; if that is lost, use only the database: %s", command(cfg, nil))
 }
 

@@ -39,7 +39,8 @@ func (e *election) needsRepair() bool {
 // repair rebuilds the winner's database from the pages of all members. If they have no keys, it asks for a snapshot
 // first, because the log alone only has the recent keys.
 func (e *election) repair(ctx context.Context, cfg Config) error {
-	w, remains := e.winner, repair.New()
+	w := e.winner
+	remains := repair.New()
 	defer remains.Close()
 	cfg.Progress.Start("searching all pages", -1)
 	defer cfg.Progress.Finish()
@@ -187,6 +188,7 @@ func (m *member) tryPlan(ctx context.Context, cfg Config, plan *repair.Plan, to 
 		return err
 	}
 	result, err := plan.Finish(ctx, path)
-	r.loss, r.keys = result.Loss, r.keys-result.Removed
+	r.loss = result.Loss
+	r.keys = r.keys - result.Removed
 	return err
 }

@@ -149,7 +149,8 @@ func (e *election) report(cfg Config) *Report {
 	r.Needs = e.needs(cfg, r)
 	for _, m := range append([]*member{e.winner}, e.members...) { // check the winner first, because it has the newest data
 		if how := m.dir.V2Keys(m.log); how != "" && e.winner.mayServeV2() {
-			r.V2Keys, r.Notes = true, append(r.Notes, how)
+			r.V2Keys = true
+			r.Notes = append(r.Notes, how)
 			break
 		}
 	}
@@ -176,7 +177,8 @@ func (r *Report) setRepair(done *repaired) {
 	if done == nil {
 		return
 	}
-	if r.Loss = cmp.Or(done.loss, r.Loss); done.damage != nil {
+	r.Loss = cmp.Or(done.loss, r.Loss)
+	if done.damage != nil {
 		r.Repair = &Repair{Damage: done.damage.Error(), Keys: done.keys}
 	}
 }

@@ -23,7 +23,8 @@ import (
 // Examine returns the result of the election, and leaves no file. It checks the databases as [Run] does. If they need a
 // repair, or if a page is ahead of the chosen one, it tries the replay in a temporary file.
 func Examine(ctx context.Context, cfg Config) (*Report, error) {
-	cfg.Progress, cfg.Output = noProgress{}, ""
+	cfg.Progress = noProgress{}
+	cfg.Output = ""
 	if isFile(cfg) {
 		return salvageFile(ctx, cfg)
 	}

@@ -56,7 +56,8 @@ func salvageFile(ctx context.Context, cfg Config) (*Report, error) {
 	}
 	doubt := ""
 	if damage != nil {
-		if doubt = "no hash confirms the values, and no log adds later writes"; !remains.HasRecords() {
+		doubt = "no hash confirms the values, and no log adds later writes"
+		if !remains.HasRecords() {
 			return nil, nothingLeft(damage)
 		}
 	}
@@ -74,7 +75,8 @@ func salvageFile(ctx context.Context, cfg Config) (*Report, error) {
 		CommittedIndex: m.applied(), LastIndex: m.applied(), AppliedIndex: m.applied(),
 		Base: Base{m.own.db, m.applied(), m.revision, true}, Loss: m.facts.Loss,
 	}
-	if r.setRepair(done); done.loss != nil && !cfg.AllowDataLoss {
+	r.setRepair(done)
+	if done.loss != nil && !cfg.AllowDataLoss {
 		r.Needs = append(r.Needs, NeedDataLoss)
 	}
 	switch {

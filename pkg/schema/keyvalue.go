@@ -212,7 +212,8 @@ const ObjectHead = 512
 // isTyped reports whether a JSON object begins with its kind or its apiVersion, and contains the other one.
 // API servers write these two fields first.
 func isTyped(members []byte) bool {
-	kind, version := []byte(`"kind"`), []byte(`"apiVersion"`)
+	kind := []byte(`"kind"`)
+	version := []byte(`"apiVersion"`)
 	members = bytes.TrimLeft(members, " \t\r\n")
 	kindFirst := bytes.HasPrefix(members, kind) && bytes.Contains(members, version)
 	versionFirst := bytes.HasPrefix(members, version) && bytes.Contains(members, kind)

@@ -93,7 +93,8 @@ func decompress(name string, r io.Reader) (io.ReadCloser, error) {
 		if err != nil {
 			return nil, err
 		}
-		d.decoded, d.close = z, z.Close
+		d.decoded = z
+		d.close = z.Close
 	}
 	out := bufio.NewReader(d)
 	if head, _ := out.Peek(headSize); unpacker(head) != "" { // ignore the error, because the next read returns it again

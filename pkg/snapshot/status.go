@@ -78,7 +78,8 @@ func (s *File) readStatus(ctx context.Context, o StatusOptions) (*Status, error)
 		if err := digest.wait(); err != nil {
 			return nil, err
 		}
-		st.SHA256, st.Trailer = digest.sum, digest.state
+		st.SHA256 = digest.sum
+		st.Trailer = digest.state
 	}
 	return st, s.Unchanged()
 }

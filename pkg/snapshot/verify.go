@@ -97,7 +97,8 @@ func (s *File) Verify(ctx context.Context, p Progress) (*Report, error) {
 	if err := digest.wait(); err != nil {
 		return nil, err
 	}
-	report.SHA256, report.Trailer = digest.sum, digest.state
+	report.SHA256 = digest.sum
+	report.Trailer = digest.state
 	report.trailer = s.TrailerError(digest.sum, digest.state)
 	switch digest.state {
 	case TrailerMismatched:
@@ -293,7 +294,8 @@ func (c *checker) follows(main int64) error {
 	if before == 0 || c.count[Error] > 0 {
 		return nil
 	}
-	if c.reached = max(before, main); main-before > 1 {
+	c.reached = max(before, main)
+	if main-before > 1 {
 		return fmt.Errorf("revisions %d to %d are missing, although they are not compacted", before+1, main-1)
 	}
 	return nil

@@ -151,7 +151,8 @@ func (m *Manifest) flagItem(c *Container, name string) (found yamledit.Value, ok
 		for _, key := range []string{"command", "args"} {
 			for _, item := range v.Get(key).Items() {
 				if text, _ := item.Text(); strings.HasPrefix(text, "--"+name+"=") {
-					found, ok = item, true
+					found = item
+					ok = true
 				}
 			}
 		}

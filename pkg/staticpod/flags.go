@@ -54,7 +54,8 @@ func (c *Container) EtcdFlags() (Flags, error) {
 	if err != nil {
 		return Flags{}, err
 	}
-	f.etcd, f.envFrom = true, c.EnvFrom
+	f.etcd = true
+	f.envFrom = c.EnvFrom
 	switch file, err := f.Get("config-file"); {
 	case err != nil:
 		return Flags{}, err
@@ -179,7 +180,8 @@ func (f Flags) fallback(name string) (value string, known bool) {
 		member := f.lookup("name")
 		return member.Value + ".etcd", member.known
 	case "initial-cluster":
-		member, urls := f.lookup("name"), f.lookup("initial-advertise-peer-urls")
+		member := f.lookup("name")
+		urls := f.lookup("initial-advertise-peer-urls")
 		var pairs []string
 		for url := range strings.SplitSeq(urls.Value, ",") {
 			pairs = append(pairs, cmp.Or(member.Value, "default")+"="+strings.TrimSpace(url))

@@ -129,7 +129,8 @@ func (f *Folder) used(etcds []File) (best []File) {
 	}
 	highest := 1
 	for _, etcd := range etcds {
-		own, rank := etcd.Manifest.clientPorts(), 0
+		own := etcd.Manifest.clientPorts()
+		rank := 0
 		switch {
 		case overlap(own, servers):
 			rank = 3
@@ -140,7 +141,8 @@ func (f *Folder) used(etcds []File) (best []File) {
 			rank = 1
 		}
 		if rank > highest {
-			best, highest = nil, rank
+			best = nil
+			highest = rank
 		}
 		if rank == highest {
 			best = append(best, etcd)
@@ -279,7 +281,8 @@ func (f *Folder) Findings() []Finding {
 		}
 		finding := Finding{File: file.Name, Problem: ProblemDuplicate, Idle: bytes.Equal(other.Manifest.text, file.Manifest.text), Other: other.Name}
 		if file.isNamed(file.Manifest.Pod.Name) { // kubeadm uses this name and would write the file again, so the other one has to go
-			finding.File, finding.Other = other.Name, file.Name
+			finding.File = other.Name
+			finding.Other = file.Name
 		}
 		finding.Detail = fmt.Sprintf("it contains the pod %s, like %s", pod, finding.Other)
 		if !finding.Idle {

@@ -94,7 +94,8 @@ func (r *reader) pod(root yamledit.Value) Pod {
 	if version, kind := r.text(ofAnyCase(root, "apiVersion")), r.text(ofAnyCase(root, "kind")); version != "v1" || kind != "Pod" {
 		r.fail(root, "it is %q of %q, not a Pod of v1", kind, version)
 	}
-	meta, spec := root.Get("metadata"), root.Get("spec")
+	meta := root.Get("metadata")
+	spec := root.Get("spec")
 	p := Pod{
 		Name:           r.text(meta.Get("name")),
 		Namespace:      r.text(meta.Get("namespace")),

@@ -19,7 +19,9 @@ func (s *Data) addBarriers(f *node.Facts) {
 	}
 	root := strings.TrimSuffix(d.Dir.Local, d.Dir.Path)
 	state := barrier.Read(f.Runs.Runs).State(root, s.Path, s.WALPath)
-	s.Barrier, s.MovedTo, s.NoBarrier = state.Blocked, state.Data, state.Open
+	s.Barrier = state.Blocked
+	s.MovedTo = state.Data
+	s.NoBarrier = state.Open
 	if state.Shared { // otherwise nothing shows that a job saves files in etcd's pod
 		for _, m := range state.Stale {
 			for _, name := range m.Names {
@@ -42,9 +44,11 @@ func (s *Data) addBarriers(f *node.Facts) {
 // if the node has no data to return to.
 func (r *Report) atBarrier() string {
 	d := r.Data
-	where, settings := "etcd.yaml", "etcd.local.dataDir for kubeadm, etcd_data_dir for kubespray"
+	where := "etcd.yaml"
+	settings := "etcd.local.dataDir for kubeadm, etcd_data_dir for kubespray"
 	if by := r.Etcd.Runner(); !by.HasManifest() {
-		where, settings = by.Name(), "etcd_data_dir for kubespray"
+		where = by.Name()
+		settings = "etcd_data_dir for kubespray"
 	}
 	text := fmt.Sprintf("%s names %s, an earlier path at which a barrier keeps etcd from serving old data.", where, d.Barrier)
 	switch {

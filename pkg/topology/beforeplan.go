@@ -143,7 +143,8 @@ func (c *ControlPlane) knowsMembers() bool {
 
 // oldQuorum returns the old voters that are neither planned nor gone, if they could form a quorum.
 func oldQuorum(old, planned []Member, gone []string) (left []string) {
-	voters, restored := 0, 0
+	voters := 0
+	restored := 0
 	for _, m := range old {
 		if m.Learner {
 			continue
@@ -166,7 +167,8 @@ func oldQuorum(old, planned []Member, gone []string) (left []string) {
 // kubeadm reset was run cannot be restored: equip returns false if there are no other nodes.
 func (c *ControlPlane) equip() bool {
 	excluded, _ := c.ToLeaveOut()
-	reset, able := 0, 0
+	reset := 0
+	able := 0
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
 		switch {

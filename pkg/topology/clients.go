@@ -68,7 +68,8 @@ func (c *ControlPlane) setClientsApart() {
 		if !n.isClient() && !known(&n) {
 			return false
 		}
-		if n.Name = cmp.Or(n.Name, n.Host); n.Report != nil {
+		n.Name = cmp.Or(n.Name, n.Host)
+		if n.Report != nil {
 			n.Name = cmp.Or(n.Report.Hostname, n.Host)
 		}
 		c.clients = append(c.clients, n)
@@ -147,12 +148,14 @@ func (c *ControlPlane) clientsOnly() {
 		return
 	}
 	if c.allNew() {
-		v.State, v.Message = StateLost, "The hosts of etcd answer, but have neither etcd nor its data. Install etcd there again, and restore an archive or a snapshot."
+		v.State = StateLost
+		v.Message = "The hosts of etcd answer, but have neither etcd nor its data. Install etcd there again, and restore an archive or a snapshot."
 		c.step(DoNote, "", "install etcd on "+english.List(c.names())+", with its certificates, then")
 		c.step(DoStatus, "", "")
 		return
 	}
-	v.State, v.Message = StateUnknown, "No host of etcd answered."+c.findOut(c.hiddenNodes(false))
+	v.State = StateUnknown
+	v.Message = "No host of etcd answered." + c.findOut(c.hiddenNodes(false))
 }
 
 // addClients adds the clients to Nodes after the members have been judged.

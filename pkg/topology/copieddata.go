@@ -52,7 +52,8 @@ func (c *ControlPlane) nameTaken() bool {
 	if at < 0 || by == nil { // the user has named other members
 		return false
 	}
-	member, v := &c.Nodes[at], &c.Verdict
+	member := &c.Nodes[at]
+	v := &c.Verdict
 	v.State = StateDegraded
 	v.Message = fmt.Sprintf("%s has started with a copy of the data of %s, and has replaced its name in the member list.", by.Name, member.Name)
 	if by.State == Foreign {

@@ -9,7 +9,8 @@ import (
 
 // Copy returns the facts about the current data of a node with a report. A running member may have changed it until the report.
 func (n *Node) Copy() history.Copy {
-	r, d := n.Report, n.Report.Data
+	r := n.Report
+	d := n.Report.Data
 	c := history.Copy{
 		Place: history.InMember, Damage: n.damage(), ClusterID: d.ClusterID,
 		Revision: r.Revision(), LastIndex: r.Health.RaftIndex, Written: r.Time,

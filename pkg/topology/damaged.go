@@ -29,9 +29,12 @@ func (d *Data) addRemains(left *node.Remains) {
 		d.DatabaseError = jsonfield.Error(left.Damage) + "; also, " + d.DatabaseError
 	}
 	if log := left.Log; log != nil {
-		d.Log, d.Remains.FirstIndex = &Log{log.LastTerm, log.LastIndex, log.Commit}, log.FirstIndex
-		d.MemberID, d.ClusterID = jsonfield.ID(log.MemberID), jsonfield.ID(log.ClusterID)
-		d.Missing, d.Forgotten = false, left.Forgotten
+		d.Log = &Log{log.LastTerm, log.LastIndex, log.Commit}
+		d.Remains.FirstIndex = log.FirstIndex
+		d.MemberID = jsonfield.ID(log.MemberID)
+		d.ClusterID = jsonfield.ID(log.ClusterID)
+		d.Missing = false
+		d.Forgotten = left.Forgotten
 	}
 }
 
@@ -69,7 +72,8 @@ func (c *ControlPlane) baseSnapshot(damaged *Report) (path string, reached bool)
 		ours := l.Err == nil && l.Partial == "" && slices.Contains(l.Members, damaged.Data.MemberID)
 		reaches := damaged.reaches(l.Index)
 		if better := reaches && !reached || reaches == reached && l.Revision > best.Revision; ours && better {
-			best, reached = l.Snapshot, reaches
+			best = l.Snapshot
+			reached = reaches
 		}
 	}
 	return best.Path, reached
@@ -133,7 +137,8 @@ func (c *ControlPlane) protect() (clauses []string) {
 // repairClause describes the salvage of a member whose database is damaged.
 func (c *ControlPlane) repairClause() string {
 	s := c.Verdict.Salvage
-	r, text := c.Node(s.From).Report, "the database of "+s.From+" is damaged, "
+	r := c.Node(s.From).Report
+	text := "the database of " + s.From + " is damaged, "
 	switch {
 	case !s.Repair:
 		text += "and so is its log: "

@@ -57,7 +57,8 @@ func (c *ControlPlane) lost() bool {
 	if len(emptied) == 0 || c.quorate() {
 		return false
 	}
-	v, first := &c.Verdict, emptied[0].Report
+	v := &c.Verdict
+	first := emptied[0].Report
 	v.State = StateLost
 	if d := first.Data; !first.Etcd.Runner().ByKubelet() && !d.InUse && d.ConsistentIndex > 0 { // a kubelet would have restarted etcd
 		v.Message = fmt.Sprintf("etcd on %s serves an empty cluster, and does not use %s, where its data is, at revision %d. Restart it.", english.List(names(emptied)), d.Path, max(d.Revision, d.HighestRevision))
@@ -93,7 +94,8 @@ func (c *ControlPlane) otherSources() (all []source) {
 		all = append(all, source{"the archive has it: " + url, []Step{{Do: DoPlan, Arg: url}}})
 	}
 	best := bestSpare(slices.Concat(c.snapshots(), c.directories()))
-	n, old := best.node, best.dir
+	n := best.node
+	old := best.dir
 	if n == nil {
 		return all
 	}
@@ -102,7 +104,8 @@ func (c *ControlPlane) otherSources() (all []source) {
 		saved := nodepath.Path{Node: n.Name, File: old.Path + ".db"}
 		return append(all, source{text, []Step{{DoSalvage, n.Name, old.Path}, {Do: DoPlan, Arg: saved.String()}}})
 	}
-	dir, file := path.Base(old.Path), path.Base(old.Path)+".db"
+	dir := path.Base(old.Path)
+	file := path.Base(old.Path) + ".db"
 	return append(all, source{text, []Step{
 		{DoFetch, n.Name, old.Path},
 		{Do: DoElsewhere, Arg: "etcdctl-snapshot-x salvage " + hint.Path(dir) + " --tail include -o " + hint.Path(file)},
@@ -112,7 +115,8 @@ func (c *ControlPlane) otherSources() (all []source) {
 
 // remains adds the steps that restore the best data which is not on any member. It returns a description of all sources.
 func (c *ControlPlane) remains() (texts []string) {
-	sources, best := c.otherSources(), c.BestSnapshot()
+	sources := c.otherSources()
+	best := c.BestSnapshot()
 	for _, s := range sources {
 		texts = append(texts, s.text)
 	}

@@ -238,7 +238,8 @@ func (c *ControlPlane) findServing(n *Node) {
 		return
 	}
 	const server = "kube-apiserver"
-	stop, running := "move the manifests out of "+n.Report.Manifests.Path+" there", "but its API server is running: it would keep serving the old data next to the new cluster"
+	stop := "move the manifests out of " + n.Report.Manifests.Path + " there"
+	running := "but its API server is running: it would keep serving the old data next to the new cluster"
 	if disable := n.Report.runner(server).Command(runner.Disable); disable != "" {
 		stop = "stop it there, also for the next boot: " + disable
 	}
@@ -321,7 +322,8 @@ func (c *ControlPlane) findNames(n *Node) {
 	if n.Report == nil || n.Member == nil {
 		return
 	}
-	e, m := n.Report.Etcd, n.Member
+	e := n.Report.Etcd
+	m := n.Member
 	members := "name the right members with --members"
 	if e.Name != "" && m.Name != "" && e.Name != m.Name {
 		c.add(NameDiffers, n, true, members, "the etcd on %s names its member %s, but the cluster lists it as %s", cmp.Or(n.Report.Hostname, n.Host), e.Name, m.Name)
@@ -349,7 +351,9 @@ func (c *ControlPlane) findNames(n *Node) {
 // other members have their data in the configured directory, the data of this node moves there, which
 // requires a quorum without it.
 func (c *ControlPlane) agree(n *Node) []Step {
-	voters, others, right := 0, 0, false
+	voters := 0
+	others := 0
+	right := false
 	for i := range c.Nodes {
 		o := &c.Nodes[i]
 		if !o.Voter() {
@@ -379,7 +383,8 @@ func (c *ControlPlane) agree(n *Node) []Step {
 func (c *ControlPlane) findSameMember() {
 	for i := range c.Nodes {
 		for j := range i {
-			a, b := &c.Nodes[j], &c.Nodes[i]
+			a := &c.Nodes[j]
+			b := &c.Nodes[i]
 			if a.Report == nil || b.Report == nil || a.Excluded || b.Excluded {
 				continue
 			}
@@ -390,9 +395,11 @@ func (c *ControlPlane) findSameMember() {
 			ownFlags := a.hasFlagsOfMember() && b.hasFlagsOfMember() && !a.Report.isCloneOf(b.Report)
 			copied := a.State == Foreign || b.State == Foreign || empty || ownFlags // a restore gives each one its own member
 			if id := a.Report.Data.MemberID; id != "" && id == b.Report.Data.MemberID {
-				first, second := a.Name, b.Name
+				first := a.Name
+				second := b.Name
 				if first == second { // a clone has the same name
-					first, second = a.Host, b.Host
+					first = a.Host
+					second = b.Host
 				}
 				resolve := fmt.Sprintf("leave one out with --exclude-node %s or --exclude-node %s", first, second)
 				if copied {

@@ -26,7 +26,8 @@ func (c *ControlPlane) findForgotten() {
 	}
 	quorum := rules.Majority(voters)
 	for i := range len(forgot) - quorum + 1 {
-		first, last := forgot[i].Report.Data.Began, forgot[i+quorum-1].Report.Data.Began
+		first := forgot[i].Report.Data.Began
+		last := forgot[i+quorum-1].Report.Data.Began
 		if last.Sub(*first) > outage {
 			continue
 		}

@@ -51,7 +51,8 @@ func (c *ControlPlane) hasQuorum() bool {
 	case c.hasProblems():
 		v.Message = healthy + ": no restore needed." + c.versionSentences() + " " + c.suggestCommands()
 	default:
-		v.State, v.Message = StateHealthy, healthy+"."+c.knownFromKubernetes()+c.uncompared()+c.versionSentences()+c.readinessUnknown()
+		v.State = StateHealthy
+		v.Message = healthy + "." + c.knownFromKubernetes() + c.uncompared() + c.versionSentences() + c.readinessUnknown()
 		v.Message += c.cacheUnknown() + c.unreadyWorkers()
 		v.Message += c.neverWritten()
 		if v.Voters == 2 {

@@ -35,13 +35,16 @@ const (
 // relate compares an API server with the nodes. Only different UIDs of the namespace kube-system prove
 // that the clusters differ: a load balancer may have a certificate of its own, and CAs are replaced.
 func (c *ControlPlane) relate(k *Kubernetes) relation {
-	same, differ, shared := false, false, false
+	same := false
+	differ := false
+	shared := false
 	for _, n := range c.Nodes {
 		if n.Report == nil {
 			continue
 		}
 		if s := n.Report.System; s != "" && k.System != "" {
-			same, differ = same || s == k.System, differ || s != k.System
+			same = same || s == k.System
+			differ = differ || s != k.System
 		}
 		shared = shared || slices.ContainsFunc(n.Report.Authorities, func(a string) bool { return slices.Contains(k.Authorities, a) })
 	}

@@ -251,7 +251,8 @@ func etcdPod(p *corev1.Pod) EtcdPod {
 		name, nameErr := flags.Get("name")
 		peer, peerErr := flags.Get("initial-advertise-peer-urls")
 		if nameErr == nil && peerErr == nil {
-			e.Member, e.PeerURL = name.Value, peer.Value
+			e.Member = name.Value
+			e.PeerURL = peer.Value
 		}
 	}
 	return e
@@ -270,7 +271,9 @@ func (k *Kubernetes) readConfig(text string) error {
 	if err := yaml.Unmarshal([]byte(text), &config); err != nil {
 		return fmt.Errorf("%w: %s", kubeadm.ErrConfig, firstLine(err.Error()))
 	}
-	k.Cluster, k.DataDir, k.External = config.ClusterName, config.Etcd.Local.DataDir, config.Etcd.External.Endpoints
+	k.Cluster = config.ClusterName
+	k.DataDir = config.Etcd.Local.DataDir
+	k.External = config.Etcd.External.Endpoints
 	k.Version = config.KubernetesVersion
 	return nil
 }

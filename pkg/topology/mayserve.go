@@ -72,7 +72,8 @@ func (c *ControlPlane) elsewhere() string {
 // nodes, and the other nodes do not know about it.
 func (c *ControlPlane) undetermined() bool {
 	v := &c.Verdict
-	sign, unasked := c.elsewhere(), c.unasked()
+	sign := c.elsewhere()
+	unasked := c.unasked()
 	if c.lastRestored() != nil && len(c.hiddenNodes(true)) == 0 { // all members answer, so an etcd on another node serves another cluster
 		unasked = nil
 	}
@@ -257,7 +258,8 @@ func (c *ControlPlane) hiddenNonMembers() []*Node {
 // wereAsked reports whether the members without a node may all be on machines that were asked at other
 // addresses and did not send a report.
 func (c *ControlPlane) wereAsked() bool {
-	members, machines := 0, 0
+	members := 0
+	machines := 0
 	sameAddresses := len(c.unmatchedSilentNodes()) == 0 && slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.Report != nil })
 	for _, n := range c.Nodes {
 		switch {
@@ -283,7 +285,8 @@ func (c *ControlPlane) whereabouts(n *Node) string {
 
 // powerOn adds the steps for nodes at whose address nothing answers, and returns a description.
 func (c *ControlPlane) powerOn(silent []*Node) string {
-	is, it := plural(len(silent), "it is", "they are"), plural(len(silent), "it", "them")
+	is := plural(len(silent), "it is", "they are")
+	it := plural(len(silent), "it", "them")
 	disks := ""
 	if c.Verdict.Serving < c.Verdict.Quorum { // with new disks they would serve again, without the last writes
 		disks = " with " + plural(len(silent), "its old disk", "their old disks")

@@ -138,7 +138,8 @@ func (c *ControlPlane) join(list []Member) {
 			}
 			for j := range c.Nodes {
 				if n := &c.Nodes[j]; n.Member == nil && match(n, *m) {
-					n.Member, joined[i] = m, true
+					n.Member = m
+					joined[i] = true
 					n.correctURL()
 					break
 				}
@@ -187,7 +188,8 @@ func (c *ControlPlane) joinByElimination(list []Member, joined []bool) {
 		return
 	}
 	for k, i := range missing {
-		silent[k].Member, joined[i] = &list[i], true
+		silent[k].Member = &list[i]
+		joined[i] = true
 	}
 }
 
@@ -236,7 +238,8 @@ func (n *Node) correctURL() {
 	if n.Report == nil || len(n.Report.Etcd.PeerURLs) == 0 {
 		return
 	}
-	stored, flags := n.Member.PeerURLs, n.Report.Etcd.PeerURLs
+	stored := n.Member.PeerURLs
+	flags := n.Report.Etcd.PeerURLs
 	unreachable := onLoopback(stored) && !onLoopback(flags)
 	if unreachable || slices.Equal(stored, []string{defaultPeerURL}) {
 		n.Member.PeerURLs = flags

@@ -49,7 +49,8 @@ func (r *Report) misplacement() string {
 // beforeRestore reports whether etcd's manifest names a directory that is empty or older than the last
 // restore, although the restored data still exists.
 func (r *Report) beforeRestore() bool {
-	last, d := r.Restored, r.Data
+	last := r.Restored
+	d := r.Data
 	otherPath := last != nil && last.DataDir != "" && last.DataDir != d.Path
 	pathKnown := r.Etcd.Error == "" && !d.Assumed
 	olderData := func() bool {

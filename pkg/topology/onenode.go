@@ -191,9 +191,11 @@ func (j nodeJudge) expired() (Advice, bool) {
 		return Advice{}, false
 	}
 	old := j.old()
-	state, is := StateDown, "etcd is"
+	state := StateDown
+	is := "etcd is"
 	if j.Health.Serves {
-		state, is = StateDegraded, "etcd is serving, but the API server is"
+		state = StateDegraded
+		is = "etcd is serving, but the API server is"
 	}
 	remedy := "renew, "
 	if caExpired(old) {
@@ -204,7 +206,8 @@ func (j nodeJudge) expired() (Advice, bool) {
 
 func (j nodeJudge) etcdDown() (Advice, bool) {
 	down := func(message string, steps ...Step) (Advice, bool) { return advise(StateDown, message, steps...) }
-	d, restore := j.Data, []Step{{Do: DoPlan}, {Do: DoRun}}
+	d := j.Data
+	restore := []Step{{Do: DoPlan}, {Do: DoRun}}
 	if j.ran(layout.EtcdOnly) && !j.Etcd.Runner().LikeKubeadm() { // only kubeadm's static pod shows that Kubernetes uses this etcd
 		restore = append(restore, Step{Do: DoNote, Arg: "or, for an etcd without Kubernetes"}, Step{Do: DoElsewhere, Arg: restoreByHand(j.Etcd.InitialCluster)})
 	}

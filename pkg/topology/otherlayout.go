@@ -104,7 +104,8 @@ func (c *ControlPlane) otherLayout() bool {
 		return false
 	}
 	a, _ := nodeJudge{first.Report, nil}.otherLayout()
-	c.Verdict.State, c.Verdict.Message = a.State, a.Message
+	c.Verdict.State = a.State
+	c.Verdict.Message = a.Message
 	if first.Report.Health.Serves && len(silent) > 0 {
 		c.Verdict.State = StateDegraded
 		c.Verdict.Message += fmt.Sprintf(" %s %s not serve.", english.List(silent), plural(len(silent), "does", "do"))

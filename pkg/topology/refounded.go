@@ -59,7 +59,8 @@ func (c *ControlPlane) refounded(r *Report) bool {
 
 // isBehindFormerPeer reports whether the data of another node shows that this one was a member of its cluster, and reaches further.
 func (r *Report) isBehindFormerPeer(other *Report) bool {
-	d, peer := &r.Data, &other.Data
+	d := &r.Data
+	peer := &other.Data
 	if other.onlyDatabaseDamaged() {
 		return peer.Remains.Voters > 1 && peer.ClusterID == d.ClusterID && peer.Log.Commit > d.ConsistentIndex
 	}

@@ -316,7 +316,8 @@ func NewReport(f *node.Facts, evidence []revision.Evidence) Report {
 	role := f.Role()
 	r.Role = &role
 	if !role.Etcd {
-		r.Etcd.Error, r.Etcd.Reason = "no etcd runs here: the API server uses the etcds of other hosts", reason.Other
+		r.Etcd.Error = "no etcd runs here: the API server uses the etcds of other hosts"
+		r.Etcd.Reason = reason.Other
 		// Without the API server's URLs, only kubeadm's default address was asked, where no etcd of this cluster listens.
 		if r.APIServer.Error != "" {
 			r.Health = Health{Error: "the etcds of the other hosts are not known: " + r.APIServer.Error, Reason: reason.Other, Alarms: []string{}}
@@ -329,7 +330,10 @@ func NewReport(f *node.Facts, evidence []revision.Evidence) Report {
 	r.Archive = f.Archiver.Last
 	r.PKIDigest = f.PKIDigest
 	r.PKIContent = f.PKIContent
-	r.Unmounted, r.Reset, r.System, r.Authorities = unmountedOf(f), f.Reset, f.System, f.Authorities
+	r.Unmounted = unmountedOf(f)
+	r.Reset = f.Reset
+	r.System = f.System
+	r.Authorities = f.Authorities
 	for _, c := range f.Certificates {
 		reported := certificateOf(c, f.Time)
 		reported.LacksHost = lackedHost(c, r.Etcd)
@@ -390,7 +394,8 @@ func apiServerOf(f *node.Facts) APIServer {
 	urls, err := f.Manifests.EtcdServers()
 	s := APIServer{EtcdServers: jsonfield.List(urls), Error: jsonfield.Error(err), ReadyError: jsonfield.Error(f.Readiness.Err)}
 	s.Version = serverVersion(f)
-	s.Stale, s.StaleError = f.Readiness.Stale, jsonfield.Error(f.Readiness.StaleErr)
+	s.Stale = f.Readiness.Stale
+	s.StaleError = jsonfield.Error(f.Readiness.StaleErr)
 	if f.Readiness.Known {
 		s.Ready = new(f.Readiness.Err == nil)
 	}
@@ -480,7 +485,8 @@ func manifestsOf(f *node.Facts) Manifests {
 		c := Component{Name: name, Container: ContainerOf(f.Runtime.Pods, name)}
 		if state, service := f.Manifests.Services[name]; service {
 			file, _, _ := f.Component(name) // it was found
-			c.Unit, c.Container = file.Name, inContainer(state)
+			c.Unit = file.Name
+			c.Container = inContainer(state)
 		} else if f.Manifests.Folder != nil {
 			file, err := f.Manifests.Folder.Component(name)
 			if !managed { // the folder cannot always distinguish etcd from one for events
@@ -489,10 +495,12 @@ func manifestsOf(f *node.Facts) Manifests {
 			if err == nil {
 				c.Container = ContainerOf(slices.DeleteFunc(slices.Clone(f.Runtime.Pods), func(p cri.Pod) bool { return !f.Manifests.Folder.Has(file, p.Name) }), name)
 			}
-			c.File, c.Error = file.Name, jsonfield.Error(err)
+			c.File = file.Name
+			c.Error = jsonfield.Error(err)
 			c.Changed = jsonfield.Time(file.Changed)
 			if errors.Is(err, fs.ErrNotExist) || errors.Is(err, staticpod.ErrNoEtcd) {
-				c.Container, c.Error = ContainerOf(withoutManifest(f), name), "no manifest"
+				c.Container = ContainerOf(withoutManifest(f), name)
+				c.Error = "no manifest"
 			}
 		}
 		m.Components = append(m.Components, c)
@@ -571,7 +579,8 @@ func dataOf(f *node.Facts) Data {
 	s.FreeUnknown = !known
 	if d.WAL != nil {
 		s.WALFree, known = d.WAL.FreeSpace()
-		s.WALPath, s.WALFreeUnknown = d.WAL.Path, !known
+		s.WALPath = d.WAL.Path
+		s.WALFreeUnknown = !known
 		s.NoFiles = d.WAL.NoFiles
 	}
 	s.NoFiles = s.NoFiles || d.Dir.NoFiles

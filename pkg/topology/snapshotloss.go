@@ -38,15 +38,18 @@ func (c *ControlPlane) compareSnapshots(snapshots []Snapshot) {
 		}
 		switch {
 		case s.Err != nil:
-			l.Error, l.Lost = s.Err.Error(), 0
+			l.Error = s.Err.Error()
+			l.Lost = 0
 		case c.isOtherCluster(s):
-			l.Error, l.Lost = "it is from another cluster, or from before its last restore", 0
+			l.Error = "it is from another cluster, or from before its last restore"
+			l.Lost = 0
 		case c.Highest() == 0:
 			l.Error = "no node has data to compare it with"
 		case s.Revision > c.Highest(): // the data that followed the snapshot is missing
 			l.Error = "it is newer than the data on the nodes, so the writes after it are unknown"
 		case l.Lost >= revision.Margin: // no cluster writes as much
-			l.Error, l.Lost = "a restore has raised the revision since then", 0
+			l.Error = "a restore has raised the revision since then"
+			l.Lost = 0
 		}
 		c.Verdict.Snapshots = append(c.Verdict.Snapshots, l)
 	}

@@ -39,7 +39,8 @@ const beforePods = 2 * time.Minute
 // unmade returns how long the kubelet has had time to create a container of etcd. ok is false if the
 // container exists, or if that is not known.
 func (r *Report) unmade() (waiting time.Duration, ok bool) {
-	c, since := r.component("etcd"), r.Kubelet.Started
+	c := r.component("etcd")
+	since := r.Kubelet.Started
 	unknown := r.Runtime.Error != "" || r.Etcd.Error != "" || since == nil
 	if unknown || !r.Etcd.Runner().ByKubelet() {
 		return 0, false

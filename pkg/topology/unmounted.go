@@ -52,7 +52,8 @@ func (r *Report) hidden() bool {
 // determined. No file may be written below their mount points.
 func (c *ControlPlane) mountFirst() bool {
 	var nodes []*Node
-	emptied, known := false, false
+	emptied := false
+	known := false
 	for i := range c.Nodes {
 		if n := &c.Nodes[i]; n.State == NotMounted && !n.Excluded {
 			nodes = append(nodes, n)

@@ -134,7 +134,8 @@ func (c *ControlPlane) unfinished() bool {
 		damaged = damaged || r.State == runDamaged
 		staging = staging && strings.HasPrefix(r.Step, "stage/")
 	}
-	id, where := last.ID(), english.List(stopped)
+	id := last.ID()
+	where := english.List(stopped)
 	at := ""
 	if last.Step != "" {
 		at = fmt.Sprintf(", at step %q", last.Step)
@@ -180,7 +181,8 @@ func (c *ControlPlane) unfinished() bool {
 // unseen is the verdict if no node sent a useful report.
 func (c *ControlPlane) unseen() bool {
 	v := &c.Verdict
-	reports, seen := 0, 0
+	reports := 0
+	seen := 0
 	for _, n := range c.Nodes {
 		if n.Report != nil {
 			reports++
@@ -193,21 +195,25 @@ func (c *ControlPlane) unseen() bool {
 	case reports == 0 && c.apart && len(c.Nodes) > 0:
 		c.clientsOnly()
 	case reports == 0 && c.Kubernetes != nil && c.Kubernetes.emptied:
-		v.State, v.Message = StateLost, "The API server answers, but its cluster has neither a control-plane node nor a configuration of kubeadm: the data may be lost. Ask the nodes over ssh."
+		v.State = StateLost
+		v.Message = "The API server answers, but its cluster has neither a control-plane node nor a configuration of kubeadm: the data may be lost. Ask the nodes over ssh."
 		c.step(DoAsk, "", "")
 	case reports == 0 && c.Kubernetes != nil && c.Kubernetes.outside:
-		v.State, v.Message = StateUnknown, "The API server answers, but does not run on a node of the cluster: ask its machines over ssh."
+		v.State = StateUnknown
+		v.Message = "The API server answers, but does not run on a node of the cluster: ask its machines over ssh."
 		c.step(DoAsk, "", "")
 	case reports == 0 && len(c.newMachines()) > 0:
 		c.onlyNewMachines()
 	case reports == 0:
-		v.State, v.Message = StateUnknown, "No node answered"
+		v.State = StateUnknown
+		v.Message = "No node answered"
 		if c.noAnswers != nil {
 			v.Message += ": " + c.noAnswers.Error()
 		}
 		v.Message += "."
 	case seen == 0:
-		v.State, v.Message = StateUnknown, "Too little is visible without root: log in as root, or add --ssh-sudo."
+		v.State = StateUnknown
+		v.Message = "Too little is visible without root: log in as root, or add --ssh-sudo."
 	default:
 		return false
 	}
@@ -223,7 +229,8 @@ func (c *ControlPlane) memberless() bool {
 		c.onlyNewMachines()
 		return true
 	}
-	c.Verdict.State, c.Verdict.Message = StateDown, "etcd is down, and its members are unknown."
+	c.Verdict.State = StateDown
+	c.Verdict.Message = "etcd is down, and its members are unknown."
 	c.step(DoPlan, "", c.BestSnapshot())
 	return true
 }

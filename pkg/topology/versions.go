@@ -34,7 +34,8 @@ func (k *Kubernetes) AskKubelets(ctx context.Context, client kubernetes.Interfac
 		k.Errors = append(k.Errors, fmt.Sprintf("list the versions of the kubelets: %v", err))
 		return
 	}
-	k.kubelets, k.unreadyWorkers = map[string]string{}, 0
+	k.kubelets = map[string]string{}
+	k.unreadyWorkers = 0
 	for _, kubelet := range all {
 		k.kubelets[kubelet.Node] = kubelet.Version
 		if !kubelet.Ready && !slices.ContainsFunc(k.Nodes, func(n KubeNode) bool { return n.Name == kubelet.Node }) {
@@ -85,7 +86,9 @@ func (c *ControlPlane) findVersions() {
 	if len(c.Runs) > 0 { // a downgrade may be exchanging the manifests
 		return
 	}
-	plane, servers, etcds := versions{}, versions{}, versions{}
+	plane := versions{}
+	servers := versions{}
+	etcds := versions{}
 	for _, n := range slices.Concat(c.Nodes, c.clients) {
 		if n.Report == nil || n.Excluded {
 			continue
@@ -117,7 +120,8 @@ func (c *ControlPlane) findPlaneVersions(plane versions) {
 	if len(plane) == 0 {
 		return
 	}
-	all, message := maps.Clone(plane), "the control plane runs "+plane.words("v")
+	all := maps.Clone(plane)
+	message := "the control plane runs " + plane.words("v")
 	if k := c.Kubernetes; k != nil && k.Version != "" {
 		all.add(k.Version, "")
 		message += ", and kubeadm-config has " + k.Version
@@ -126,7 +130,9 @@ func (c *ControlPlane) findPlaneVersions(plane versions) {
 	if len(sorted) == 1 {
 		return
 	}
-	oldest, newest, kind := sorted[0], sorted[len(sorted)-1], versionsDiffer
+	oldest := sorted[0]
+	newest := sorted[len(sorted)-1]
+	kind := versionsDiffer
 	if minors(newest, oldest) == 0 {
 		kind = patchesDiffer
 	}
@@ -141,8 +147,10 @@ func (c *ControlPlane) findKubeletVersions(servers []*version.Version) {
 	if c.Kubernetes == nil || len(servers) == 0 {
 		return
 	}
-	oldest, newest := servers[0], servers[len(servers)-1]
-	newer, older := versions{}, versions{}
+	oldest := servers[0]
+	newest := servers[len(servers)-1]
+	newer := versions{}
+	older := versions{}
 	for name, text := range c.Kubernetes.kubelets {
 		v, err := version.ParseGeneric(text)
 		switch n := c.Node(name); {

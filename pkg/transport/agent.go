@@ -196,7 +196,8 @@ func (o *Outcome) Write(p []byte) (int, error) {
 		if err := o.take(); err != nil {
 			return 0, err
 		}
-		if p = after; !whole {
+		p = after
+		if !whole {
 			return n, nil
 		}
 	}

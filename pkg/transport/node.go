@@ -106,7 +106,8 @@ func (p Program) Set() (*nodeprogram.Set, error) {
 	if err != nil {
 		return nil, err
 	}
-	b.SHA256, b.Machine = cmp.Or(p.SHA256, b.SHA256), cmp.Or(p.Machine, b.Machine)
+	b.SHA256 = cmp.Or(p.SHA256, b.SHA256)
+	b.Machine = cmp.Or(p.Machine, b.Machine)
 	return &nodeprogram.Set{Given: b}, nil
 }
 

@@ -237,7 +237,8 @@ func (a *answers) take() error {
 	if err := json.Unmarshal(a.line, &now); err != nil || now.Have < 0 {
 		return fmt.Errorf("%w: it answered %q", ErrProgram, a.line)
 	}
-	a.line, a.last = nil, now
+	a.line = nil
+	a.last = now
 	a.report(now.Have)
 	if !a.begun {
 		a.begun = true
@@ -288,7 +289,8 @@ func Fetch(ctx context.Context, n Node, path string, size int64, sha256hex strin
 // fetch is one attempt. It returns nil if all bytes have arrived.
 func fetch(ctx context.Context, n Node, path string, s *sink) error {
 	r, w := io.Pipe()
-	command, written := sendCommand(path, s.have, w, s.flags...), make(chan struct{})
+	command := sendCommand(path, s.have, w, s.flags...)
+	written := make(chan struct{})
 	go func() {
 		defer close(written)
 		// The error is ignored, because the size shows whether the stream was complete.

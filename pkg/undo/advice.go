@@ -76,6 +76,9 @@ func (p *Plan) warn(format string, args ...any) {
 func (p *Plan) withholdCommands() {
 	if p.unchecked || len(p.Doomed)+len(p.Rescue) > 0 {
 		p.Stuck = p.Stuck || len(p.Unblock) > 0
-		p.Unblock, p.Afterwards, p.Volumes, p.bypasses = nil, nil, nil, 0
+		p.Unblock = nil
+		p.Afterwards = nil
+		p.Volumes = nil
+		p.bypasses = 0
 	}
 }

@@ -15,7 +15,8 @@ func (p *Plan) Apply(ctx context.Context, tell func(done, total int)) error {
 	if err := p.inspectEnding(ctx); err != nil {
 		return err
 	}
-	done, total := 0, len(only(p.Items, (*Item).pending))
+	done := 0
+	total := len(only(p.Items, (*Item).pending))
 	for turn := range turns(p.Items) {
 		if err := p.tryOwners(ctx, turn); err != nil {
 			return err
@@ -49,7 +50,8 @@ func (p *Plan) inspectEnding(ctx context.Context) error {
 	}
 	for _, i := range ending {
 		if i.Ending = i.live != nil; i.Ending && i.Action != Fail { // its namespace or CRD is being deleted
-			i.Action, i.Fields = Create, nil
+			i.Action = Create
+			i.Fields = nil
 		}
 	}
 	p.propagate()
@@ -114,10 +116,15 @@ func (p *Plan) put(ctx context.Context, i *Item) error {
 func (p *Plan) overtaken(ctx context.Context, i *Item) error {
 	home := p.byPath[namespaceOf(i.Namespace)]
 	ours := home != nil && home.Done && home.Action == Create
-	needed, dependent := i.Needed, i.Dependent
-	i.Needed, i.Dependent, i.Notes = false, false, nil
+	needed := i.Needed
+	dependent := i.Dependent
+	i.Needed = false
+	i.Dependent = false
+	i.Notes = nil
 	err := p.cluster.inspect(ctx, []*Item{i}, p.force || ours, nil)
-	if i.Needed, i.Dependent = needed, dependent; err != nil {
+	i.Needed = needed
+	i.Dependent = dependent
+	if err != nil {
 		return err
 	}
 	if i.Path != pathOf("serviceaccounts", i.Namespace, "default") { // a controller creates it in every namespace

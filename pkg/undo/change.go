@@ -52,7 +52,8 @@ func (s Snapshot) Changes(ctx context.Context, want Selection) (changes []Change
 		if deleted || known && after.Mod <= s.Index.Compacted { // versions between them may have been compacted
 			return nil
 		}
-		if next[e.Key] = e; !known {
+		next[e.Key] = e
+		if !known {
 			return nil
 		}
 		var states [2]*unstructured.Unstructured
@@ -130,8 +131,11 @@ func (c *Cluster) PlanChange(ctx context.Context, s Snapshot, change Change, for
 	if err != nil {
 		return nil, err
 	}
-	i.object, i.packed = i.whole(), nil
-	i.Action, i.Reason, i.owners = Create, "", nil
+	i.object = i.whole()
+	i.packed = nil
+	i.Action = Create
+	i.Reason = ""
+	i.owners = nil
 	i.change = &reversal{was: was, is: is, force: force}
 	return c.plan(ctx, s, []*Item{i}, force, nil)
 }

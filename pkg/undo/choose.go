@@ -56,7 +56,8 @@ func (s Snapshot) choose(ctx context.Context, want Selection) (items []*Item, er
 			return nil, err
 		}
 		if _, unread := s.Index.Metadata(e); unread != nil && want.byLabels() {
-			i.selector, i.Reason = want.Labels, "it is unknown whether it has the labels: "+i.Reason
+			i.selector = want.Labels
+			i.Reason = "it is unknown whether it has the labels: " + i.Reason
 		}
 		items = append(items, i)
 	}
@@ -101,9 +102,11 @@ func (s Snapshot) item(ctx context.Context, e kubeobject.Entry) (*Item, error) {
 		}
 	}
 	if crd, ok := s.Names.Definition(o.GroupVersionKind().GroupKind()); ok {
-		i.crd, i.step = crd, stepOf(e.Resource, true)
+		i.crd = crd
+		i.step = stepOf(e.Resource, true)
 	}
-	i.was, i.going = o.GetUID(), o.GetDeletionTimestamp() != nil
+	i.was = o.GetUID()
+	i.going = o.GetDeletionTimestamp() != nil
 	if reason := leftOut(o); reason != "" {
 		i.skip(reason)
 	}
@@ -113,7 +116,8 @@ func (s Snapshot) item(ctx context.Context, e kubeobject.Entry) (*Item, error) {
 	if volume := text(o, "spec", "volumeName"); volume != "" && i.isA(claimResource) {
 		i.claim = &claim{volume: volume, wasBound: isBound(o)}
 	}
-	i.anew, i.issued = append(i.anew, lossesOf(o)...), issuedTo(o)
+	i.anew = append(i.anew, lossesOf(o)...)
+	i.issued = issuedTo(o)
 	// The snapshot controller derives the status of its objects from the driver.
 	i.status.had, i.status.generation = i.crd.Name != "" && e.Resource.Group != snapshotGroup && len(statusIn(o)) > 0, o.GetGeneration()
 	// The managers of the status are not restored. That of the subresource "scale" is, because it owns the replicas.
@@ -133,7 +137,9 @@ func (s Snapshot) item(ctx context.Context, e kubeobject.Entry) (*Item, error) {
 // revive plans to restore an object that was being deleted, because it is wanted or needed.
 func (i *Item) revive() {
 	defer i.unpack()()
-	i.Action, i.Reason, i.going = Create, "", false
+	i.Action = Create
+	i.Reason = ""
+	i.going = false
 	i.anew = append(i.anew, "it was already being deleted")
 	ofDeletion := []string{metav1.FinalizerDeleteDependents, metav1.FinalizerOrphanDependents, "customresourcecleanup.apiextensions.k8s.io"}
 	kept := slices.DeleteFunc(i.object.GetFinalizers(), func(f string) bool { return slices.Contains(ofDeletion, f) })

@@ -58,7 +58,8 @@ func NewCluster(d discovery.DiscoveryInterface, client dynamic.Interface) *Clust
 // learn asks the API server which resources it serves.
 func (c *Cluster) learn() error {
 	groups, lists, err := c.discovery.ServerGroupsAndResources()
-	c.down, c.resources = map[string]bool{}, nil
+	c.down = map[string]bool{}
+	c.resources = nil
 	c.answers.Clear()
 	if failed := (*discovery.ErrGroupDiscoveryFailed)(nil); errors.As(err, &failed) {
 		for gv := range failed.Groups {

@@ -62,7 +62,10 @@ func (i *Item) compareUnread() {
 	case i.selector != nil && !i.selector.Matches(labels.Set(i.live.GetLabels())):
 		i.skip("it is not selected")
 	default:
-		i.Action, i.Reason, i.Cause, i.was = Same, "", nil, i.is
+		i.Action = Same
+		i.Reason = ""
+		i.Cause = nil
+		i.was = i.is
 	}
 }
 
@@ -88,9 +91,12 @@ func (i *Item) compare(force bool, kubectlFlags string) {
 		i.Action = Replace
 		i.note("helm uninstall has marked this record, so Helm could not upgrade the release")
 	case len(i.Fields) == 0 && i.lacksManagers():
-		i.Action, i.Fields, patches = Replace, []string{"metadata.managedFields"}, false
+		i.Action = Replace
+		i.Fields = []string{"metadata.managedFields"}
+		patches = false
 	case i.Needed, len(i.Fields) == 0:
-		i.Action, i.Fields = Same, nil
+		i.Action = Same
+		i.Fields = nil
 	case force && !i.Dependent, i.change != nil && len(i.change.conflicts) == 0:
 		i.Action = Replace
 	default:
@@ -99,7 +105,8 @@ func (i *Item) compare(force bool, kubectlFlags string) {
 	if i.Namespace == metav1.NamespaceSystem && i.Name == "kubeadm-config" && len(i.Fields) > 0 {
 		i.note("a restore of etcd changes its dataDir, and kubeadm upgrade fails with the old one: check that with the command status afterwards")
 	}
-	if i.patches = patches && i.Action == Replace; i.packed == nil {
+	i.patches = patches && i.Action == Replace
+	if i.packed == nil {
 		i.want = kubeobject.Written(i.live)
 	}
 	if !i.Needed && i.change == nil && !i.untouched() {

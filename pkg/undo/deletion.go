@@ -139,7 +139,8 @@ func (i *Item) dropsRetain() bool {
 
 // keepRetain leaves a volume retained unless its claim is known to stay, because the data would be deleted at once.
 func (p *Plan) keepRetain(ctx context.Context, i *Item) error {
-	at, uid := claimOf(i.live), text(i.live, "spec", "claimRef", "uid")
+	at := claimOf(i.live)
+	uid := text(i.live, "spec", "claimRef", "uid")
 	if uid == "" {
 		return nil
 	}
@@ -181,7 +182,8 @@ func (g *gatherer) findDoomed(ctx context.Context, deletions []deletion) error {
 	}
 	var doomed []string
 	for _, v := range only(volumes, func(v *Item) bool { return v.Reason != "" }) {
-		g.Doomed, doomed = append(g.Doomed, v.Name), append(doomed, v.Reason)
+		g.Doomed = append(g.Doomed, v.Name)
+		doomed = append(doomed, v.Reason)
 	}
 	if len(doomed) > 0 {
 		g.warn("a deletion in progress destroys the data in %s, unless the reclaim policy is set to Retain first", cut(strings.Join(doomed, ", "), 300))
@@ -197,7 +199,8 @@ func (g *gatherer) findDoomed(ctx context.Context, deletions []deletion) error {
 // volumesOf returns items for the volumes among some objects, and for those of the claims and namespaces among them. It
 // reads the claims in the cluster and in the snapshot, because no selector finds the volumes of a namespace.
 func (g *gatherer) volumesOf(ctx context.Context, objects map[kubeobject.Path]bool) (volumes []*Item, err error) {
-	names, namespaces := map[string]bool{}, map[string]bool{}
+	names := map[string]bool{}
+	namespaces := map[string]bool{}
 	for path := range objects {
 		switch path.Resource.String() {
 		case volumeResource:

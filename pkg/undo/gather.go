@@ -28,7 +28,8 @@ func (g *gatherer) gather(ctx context.Context, selected []*Item, tell func(done,
 			}
 		}
 		wave := g.fresh
-		g.Items, g.fresh = append(g.Items, wave...), nil
+		g.Items = append(g.Items, wave...)
+		g.fresh = nil
 		if err := g.cluster.inspect(ctx, wave, g.force, tell); err != nil {
 			return err
 		}
@@ -115,7 +116,8 @@ func (g *gatherer) add(ctx context.Context, path kubeobject.Path, needed bool) (
 		return nil, err
 	}
 	i.Needed = needed
-	g.byPath[path], g.fresh = i, append(g.fresh, i)
+	g.byPath[path] = i
+	g.fresh = append(g.fresh, i)
 	return i, nil
 }
 

@@ -125,7 +125,11 @@ func (i *Item) active() bool { return i.Action != Leave && i.Action != Fail }
 // deleted reports whether the object of the snapshot no longer exists. Another one may have its name.
 func (i *Item) deleted() bool { return i.live == nil || i.live.GetUID() != i.was }
 
-func (i *Item) fail(reason string) { i.Action, i.Reason, i.Done = Fail, reason, false }
+func (i *Item) fail(reason string) {
+	i.Action = Fail
+	i.Reason = reason
+	i.Done = false
+}
 
 // block fails an item because of an obstacle. If it has failed already, the obstacle becomes a note.
 func (i *Item) block(obstacle string) {
@@ -153,12 +157,20 @@ func (i *Item) note(text string) {
 	}
 }
 
-func (i *Item) skip(reason string) { i.Action, i.Reason = Leave, reason }
+func (i *Item) skip(reason string) {
+	i.Action = Leave
+	i.Reason = reason
+}
 
 // again plans to create an item although the object still exists, because it is being deleted.
 func (i *Item) again() {
 	i.Recreated = false
-	i.Action, i.Reason, i.Fields, i.live, i.is, i.Ending = Create, "", nil, nil, "", true
+	i.Action = Create
+	i.Reason = ""
+	i.Fields = nil
+	i.live = nil
+	i.is = ""
+	i.Ending = true
 }
 
 // only returns the items for which keep returns true.

@@ -113,7 +113,8 @@ func (s Snapshot) Before(ctx context.Context, want Selection) (Moment, error) {
 	}
 	earlier := slices.DeleteFunc(missing, func(p *past) bool { return !p.whole || p.until > m.Revision })
 	if p := last(earlier); p != nil && m.Deleted {
-		m.Earlier, m.Before = len(earlier), ops.before(Moment{Revision: p.until - 1}, earlier, s.Index.Compacted).Revision
+		m.Earlier = len(earlier)
+		m.Before = ops.before(Moment{Revision: p.until - 1}, earlier, s.Index.Compacted).Revision
 	}
 	return m, nil
 }
@@ -160,7 +161,8 @@ func (s Snapshot) events(ctx context.Context, want Selection) (events []*past, o
 		mayBeSelected := p.unread && p.deleted // its labels cannot be read
 		return !want.byLabels() || want.Labels.Matches(p.labels) || mayBeSelected
 	}
-	known, releases := false, map[release]bool{}
+	known := false
+	releases := map[release]bool{}
 	for path, p := range pasts {
 		if !p.wanted || path != p.Path {
 			continue
@@ -171,12 +173,16 @@ func (s Snapshot) events(ctx context.Context, want Selection) (events []*past, o
 		} else if !selected(p) {
 			continue
 		}
-		if known = true; p.release != (release{}) {
+		known = true
+		if p.release != (release{}) {
 			releases[p.release] = true
 		}
 		s.blame(pasts, p)
 		if n := pasts[namespaceOf(p.Namespace)]; n != nil && (p.went(n) || n.missing && !p.missing) {
-			p.within, p.until, p.deleted, p.missing = n, n.until, true, p.missing || n.missing
+			p.within = n
+			p.until = n.until
+			p.deleted = true
+			p.missing = p.missing || n.missing
 		}
 		if p.deleted {
 			events = append(events, p)
@@ -234,7 +240,8 @@ func (s Snapshot) momentOf(want Selection, ops operations, ends []*past) (Moment
 	if whole := namespacesOf(ends); len(whole) > 0 {
 		first = last(whole)
 	} else if p := ops.lastChange(ends); p != nil {
-		first, ends = p, []*past{p}
+		first = p
+		ends = []*past{p}
 	}
 	if first == nil || first.until <= s.Index.Compacted {
 		return Moment{}, ErrForgotten
@@ -265,7 +272,8 @@ func last(ends []*past) (at *past) {
 	var from, until []int64
 	for _, p := range ends {
 		if p.whole {
-			from, until = append(from, p.from), append(until, p.until)
+			from = append(from, p.from)
+			until = append(until, p.until)
 		}
 	}
 	slices.Sort(from)
@@ -279,7 +287,8 @@ func last(ends []*past) (at *past) {
 		n := begun - ended
 		later := func() bool { return n == most && p.until > at.until }
 		if at == nil || n > most || later() {
-			at, most = p, n
+			at = p
+			most = n
 		}
 	}
 	return at

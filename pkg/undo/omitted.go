@@ -23,7 +23,8 @@ type candidates struct {
 func (c *candidates) add(origin kubeobject.Path, paths ...kubeobject.Path) {
 	for _, path := range paths {
 		if _, known := c.origin[path]; !known {
-			c.paths, c.origin[path] = append(c.paths, path), origin
+			c.paths = append(c.paths, path)
+			c.origin[path] = origin
 		}
 	}
 }
@@ -93,7 +94,8 @@ func (g *gatherer) checkCandidates(ctx context.Context, c *candidates) error {
 		if origin == (kubeobject.Path{}) {
 			origin = i.Path
 		}
-		if g.Omitted = append(g.Omitted, i.Path); origin == i.Path || !slices.Contains(g.Origins, origin) {
+		g.Omitted = append(g.Omitted, i.Path)
+		if origin == i.Path || !slices.Contains(g.Origins, origin) {
 			g.Origins = append(g.Origins, origin)
 		}
 	}

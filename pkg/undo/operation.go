@@ -53,7 +53,8 @@ func (s Snapshot) operations(ctx context.Context, wanted map[release]bool) (oper
 			return nil
 		}
 		op, rewritten := later[e.Key]
-		if op.status = ""; !rewritten {
+		op.status = ""
+		if !rewritten {
 			op.end = math.MaxInt64
 		}
 		busy := false
@@ -70,7 +71,8 @@ func (s Snapshot) operations(ctx context.Context, wanted map[release]bool) (oper
 			later[e.Key] = operation{end: e.Mod, result: op.status}
 			return nil
 		}
-		if op.begin = e.Create; op.status == "uninstalling" {
+		op.begin = e.Create
+		if op.status == "uninstalling" {
 			op.begin = e.Mod
 			later[e.Key] = operation{end: e.Mod}
 		}
@@ -92,7 +94,8 @@ func joined(parts []operation) (ops []operation) {
 			before := &ops[len(ops)-1]
 			continued := before.end == op.begin && before.status == op.status
 			if continued || before.result == "failed" && before.status == "pending-upgrade" && op.status == "pending-rollback" {
-				before.end, before.result = op.end, op.result
+				before.end = op.end
+				before.result = op.result
 				continue
 			}
 			before.end = min(before.end, op.begin)
@@ -157,7 +160,9 @@ func (all operations) before(m Moment, ends []*past, compacted int64) Moment {
 				return p.created >= op.begin || p.release != r && p.written >= op.begin
 			}
 			if inside && op.begin > compacted && !slices.ContainsFunc(ends, lacks) {
-				m.Revision, m.Release, moved = op.begin-1, r.String(), true
+				m.Revision = op.begin - 1
+				m.Release = r.String()
+				moved = true
 			}
 		}
 	}

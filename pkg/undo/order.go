@@ -75,8 +75,10 @@ func sort(items []*Item) {
 		}
 		placed[i] = true // set before the recursion, because owners may refer to each other in a circle
 		for _, earlier := range i.before() {
-			if place(earlier); compareTurns(earlier, i) >= 0 {
-				i.step, i.depth = earlier.step, earlier.depth+1
+			place(earlier)
+			if compareTurns(earlier, i) >= 0 {
+				i.step = earlier.step
+				i.depth = earlier.depth + 1
 			}
 		}
 	}

@@ -81,7 +81,8 @@ func (c *Cluster) findOwner(ctx context.Context, i *Item, o *owner, living map[o
 		if err := ofConnection(err); err != nil {
 			return err
 		}
-		if state.err = err; live != nil && live.GetDeletionTimestamp() == nil {
+		state.err = err
+		if live != nil && live.GetDeletionTimestamp() == nil {
 			state.uid = live.GetUID()
 		}
 		living[name] = state
@@ -111,7 +112,8 @@ func (i *Item) planAdoption(force bool) {
 
 // refresh copies the state of an owner's item into the reference.
 func (i *Item) refresh(o *owner) {
-	o.uid, o.awaited = o.item.is, o.item.is == "" && o.item.Action == Create
+	o.uid = o.item.is
+	o.awaited = o.item.is == "" && o.item.Action == Create
 	if o.item.Ending && !o.item.Done { // the garbage collector would delete what it owns
 		o.uid = ""
 	}

@@ -76,7 +76,8 @@ func (i *Item) unpack() (pack func()) {
 	if i.packed == nil {
 		return func() {}
 	}
-	i.object, i.packed = i.whole(), nil
+	i.object = i.whole()
+	i.packed = nil
 	return i.pack
 }
 

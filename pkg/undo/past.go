@@ -61,8 +61,10 @@ func (s Snapshot) blame(pasts map[kubeobject.Path]*past, p *past) {
 		if cause == nil || !cause.whole || !p.went(cause) {
 			continue
 		}
-		if s.blame(pasts, cause); cause.until > s.Index.Compacted && p.went(cause) {
-			p.until, p.origin = cause.until, cmp.Or(cause.origin, cause.Path)
+		s.blame(pasts, cause)
+		if cause.until > s.Index.Compacted && p.went(cause) {
+			p.until = cause.until
+			p.origin = cmp.Or(cause.origin, cause.Path)
 		}
 	}
 }
@@ -83,7 +85,8 @@ func (s Snapshot) pasts(ctx context.Context, want Selection) (map[kubeobject.Pat
 				asked[path] = true
 			}
 		}
-		if maps.DeleteFunc(causes, func(_ kubeobject.Path, fresh bool) bool { return !fresh }); len(causes) == 0 {
+		maps.DeleteFunc(causes, func(_ kubeobject.Path, fresh bool) bool { return !fresh })
+		if len(causes) == 0 {
 			break
 		}
 		known := maps.Clone(pasts)
@@ -120,13 +123,15 @@ func (s Snapshot) trace(ctx context.Context, pasts map[kubeobject.Path]*past, tr
 		case deleted:
 			p.missing = p.missing || p.until == 0
 			p.done = p.deleted // this is an earlier deletion, and no state between the two is known
-			p.until, p.deleted = e.Mod, true
+			p.until = e.Mod
+			p.deleted = true
 			return nil
 		case !p.deleted && (p.disposable || p.change != nil && e.Mod != e.Create): // search on for a deletion
 			return nil
 		}
 		o, err := s.stateOf(e)
-		if p.follow(e, o); p.whole && p.deleted && o != nil {
+		p.follow(e, o)
+		if p.whole && p.deleted && o != nil {
 			p.causes = append(p.causes, pathOf(crdResource, "", e.Resource.String()))
 			for _, ref := range o.GetOwnerReferences() {
 				p.causes = append(p.causes, s.ownerPath(e.Namespace, ref), s.ownerPath("", ref))
@@ -154,26 +159,38 @@ func (s Snapshot) stateOf(e kubeobject.Entry) (*unstructured.Unstructured, error
 // follow adds an older state of the object. o is nil if it cannot be read.
 func (p *past) follow(e kubeobject.Entry, o *unstructured.Unstructured) {
 	var written digest
-	if p.unread = o == nil; o != nil {
-		written, p.labels, p.hook = sha256.Sum256([]byte(asJSON(kubeobject.Written(o).Object))), o.GetLabels(), isHook(o)
-		p.made, p.disposable = !isWorthRestoring(o), isDisposable(o)
+	p.unread = o == nil
+	if o != nil {
+		written = sha256.Sum256([]byte(asJSON(kubeobject.Written(o).Object)))
+		p.labels = o.GetLabels()
+		p.hook = isHook(o)
+		p.made = !isWorthRestoring(o)
+		p.disposable = isDisposable(o)
 	}
-	p.release, p.created, p.written = cmp.Or(p.release, releaseAt(e.Path, o)), e.Create, e.Mod
+	p.release = cmp.Or(p.release, releaseAt(e.Path, o))
+	p.created = e.Create
+	p.written = e.Mod
 	same := o != nil && written == p.now
 	switch {
 	case o != nil && o.GetDeletionTimestamp() != nil:
 		p.missing = p.missing || p.until == 0
-		p.until, p.deleted = e.Mod, true
+		p.until = e.Mod
+		p.deleted = true
 	case o != nil && isRecord(e.Path) && isUninstalled(o):
-		p.until, p.deleted, p.marked = e.Mod, true, e.Mod
+		p.until = e.Mod
+		p.deleted = true
+		p.marked = e.Mod
 	case p.deleted:
-		p.whole, p.from, p.done = true, e.Create, true
+		p.whole = true
+		p.from = e.Create
+		p.done = true
 		hasContent := p.Path == namespaceOf(p.Name) || p.Resource.String() == claimResource || p.Resource.String() == crdResource // outside of the object
 		p.replaced = !p.missing && !p.disposable && (hasContent || !same)
 	case p.change != nil:
 		p.now = written
 	case p.until == 0, same:
-		p.until, p.now = e.Mod, written
+		p.until = e.Mod
+		p.now = written
 	default:
 		p.now = written
 		p.change = &past{

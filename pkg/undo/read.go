@@ -44,7 +44,8 @@ func each[T any](ctx context.Context, items []T, tell func(done, total int), do 
 			err := do(working, i)
 			mu.Lock()
 			defer mu.Unlock()
-			if done++; tell != nil && err == nil {
+			done++
+			if tell != nil && err == nil {
 				tell(done, len(items))
 			}
 			return err

@@ -80,10 +80,12 @@ func (p *Plan) adviseQuota(ctx context.Context, at kubeobject.Path, named string
 		return false, err
 	}
 	hard, _, _ := unstructured.NestedMap(quota.Object, "spec", "hard")
-	lifted, was := tree{}, tree{}
+	lifted := tree{}
+	was := tree{}
 	for word := range strings.FieldsFuncSeq(named, func(r rune) bool { return strings.ContainsRune("=,; ", r) }) {
 		if limit, found := hard[word]; found {
-			lifted[word], was[word] = nil, limit
+			lifted[word] = nil
+			was[word] = limit
 		}
 	}
 	if len(lifted) == 0 {

@@ -42,7 +42,8 @@ func (g *gatherer) installed(ctx context.Context, r release) (installation, erro
 				continue
 			}
 			if in.records[version] = o.GetUID(); version > in.newest {
-				in.newest, in.status = version, statusOf(o)
+				in.newest = version
+				in.status = statusOf(o)
 			}
 		}
 		return in, nil
@@ -74,14 +75,16 @@ func (g *gatherer) needRecords(ctx context.Context, i *Item) error {
 // checkReleases leaves out the records that would give a release two current versions, or make it pending. It returns
 // warnings about the releases whose records do not match their objects afterwards.
 func (g *gatherer) checkReleases(ctx context.Context) (warnings []string, err error) {
-	members, wanted := map[release][]*Item{}, map[release]bool{}
+	members := map[release][]*Item{}
+	wanted := map[release]bool{}
 	var releases []release
 	for _, i := range only(g.Items, func(i *Item) bool { return i.change == nil && (i.puts() || i.Action == Conflict) }) {
 		if r := releaseAt(i.Path, i.object); r != (release{}) {
 			if !wanted[r] {
 				releases = append(releases, r)
 			}
-			members[r], wanted[r] = append(members[r], i), true
+			members[r] = append(members[r], i)
+			wanted[r] = true
 		}
 	}
 	ops, err := g.from.operations(ctx, wanted)
@@ -122,7 +125,8 @@ func (g *gatherer) checkRelease(ctx context.Context, r release, records []*Item)
 	if err != nil {
 		return "", err
 	}
-	was, busy := versionOf(last.Path), last.object != nil && isBusy(statusOf(last.object))
+	was := versionOf(last.Path)
+	busy := last.object != nil && isBusy(statusOf(last.object))
 	uid, kept := now.records[was]
 	switch {
 	case !now.known, g.isEnding(r.namespace), now.isGone() && now.newest <= was:

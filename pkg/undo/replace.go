@@ -87,14 +87,18 @@ func (i *Item) replace(ctx context.Context, client dynamic.ResourceInterface, dr
 
 // restore restores the fields of a live object that are compared, and no others.
 func (i *Item) restore(live *unstructured.Unstructured) error {
-	written, annotations := kubeobject.Written(i.object), i.object.GetAnnotations()
+	written := kubeobject.Written(i.object)
+	annotations := i.object.GetAnnotations()
 	if i.change != nil {
-		written, annotations, i.managed = i.change.apply(live), i.change.applied(live), i.change.managers(live)
+		written = i.change.apply(live)
+		annotations = i.change.applied(live)
+		i.managed = i.change.managers(live)
 		if len(i.change.conflicts) > 0 && !i.change.force {
 			return errChangedAgain
 		}
 	}
-	i.want, live.Object = written, merge(live, kubeobject.Written(live), written, restored)
+	i.want = written
+	live.Object = merge(live, kubeobject.Written(live), written, restored)
 	if i.claim != nil && i.claim.volume != "" && i.change == nil && volumeOf(live) == "" {
 		if err := unstructured.SetNestedField(live.Object, i.claim.volume, "spec", "volumeName"); err != nil {
 			return err

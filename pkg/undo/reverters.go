@@ -13,7 +13,8 @@ import (
 
 // revertersOf returns the tools that apply an object again from their own sources, as text for the user.
 func revertersOf(o *unstructured.Unstructured, managed []metav1.ManagedFieldsEntry) (tools []string) {
-	labels, annotations := o.GetLabels(), o.GetAnnotations()
+	labels := o.GetLabels()
+	annotations := o.GetAnnotations()
 	manages := func(names ...string) bool {
 		return slices.ContainsFunc(managed, func(m metav1.ManagedFieldsEntry) bool { return slices.Contains(names, m.Manager) })
 	}

@@ -52,7 +52,8 @@ func (c *Cluster) send(ctx context.Context, i *Item, dry bool) error {
 	case err != nil:
 		return err
 	case !dry:
-		i.is, i.written = actual.GetUID(), actual
+		i.is = actual.GetUID()
+		i.written = actual
 	case i.Action == Create || i.patches:
 		i.noteAltered(actual)
 		// The port of a dry run is not the one that the Service will get.
@@ -64,7 +65,8 @@ func (c *Cluster) send(ctx context.Context, i *Item, dry bool) error {
 	if actual, err = i.writeStatus(ctx, client, actual, modes); isAnswer(err) {
 		i.note("it exists, but without its old status")
 	} else if err == nil && !dry {
-		i.written, i.status.lost = actual, false
+		i.written = actual
+		i.status.lost = false
 	}
 	return err
 }

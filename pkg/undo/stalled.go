@@ -35,7 +35,8 @@ func isOverdue(o *unstructured.Unstructured) bool {
 func kubeletOf(o *unstructured.Unstructured) string {
 	grace, found, _ := unstructured.NestedInt64(o.Object, "spec", "terminationGracePeriodSeconds")
 	if given := o.GetDeletionGracePeriodSeconds(); given != nil {
-		grace, found = *given, true
+		grace = *given
+		found = true
 	}
 	if groupKind(o) != "Pod" || finishedJob(o) || found && grace == 0 {
 		return ""

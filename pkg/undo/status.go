@@ -54,11 +54,15 @@ func (g *gatherer) planStatus(i *Item) {
 
 // compareStatus plans the status of an existing custom resource. Only force replaces a status that is not empty.
 func (i *Item) compareStatus(restore, force bool) {
-	if i.status.lost, i.status.restores = false, false; !i.status.had || i.Needed || i.change != nil || !i.active() || i.untouched() {
+	i.status.lost = false
+	i.status.restores = false
+	if !i.status.had || i.Needed || i.change != nil || !i.active() || i.untouched() {
 		return
 	}
-	fields, empty := statusDiffers(i.object, i.live), len(statusIn(i.live)) == 0
-	if i.status.lost = empty && i.deleted(); empty {
+	fields := statusDiffers(i.object, i.live)
+	empty := len(statusIn(i.live)) == 0
+	i.status.lost = empty && i.deleted()
+	if empty {
 		fields = []string{"status"}
 	}
 	switch {
@@ -68,9 +72,12 @@ func (i *Item) compareStatus(restore, force bool) {
 	case !restore:
 		i.note("it differs in " + cut(strings.Join(fields, ", "), 100) + "; to replace the status, add --restore-status --force")
 	case i.Action != Conflict && (empty || force && !i.Dependent):
-		i.Action, i.Fields, i.status.restores = Replace, append(i.Fields, fields...), true
+		i.Action = Replace
+		i.Fields = append(i.Fields, fields...)
+		i.status.restores = true
 	default:
-		i.Action, i.Fields = Conflict, append(i.Fields, fields...)
+		i.Action = Conflict
+		i.Fields = append(i.Fields, fields...)
 	}
 }
 
@@ -117,7 +124,8 @@ func (i *Item) awaitStatus(o *owner) {
 	switch {
 	case !i.isA(claimResource) || !o.item.status.lost || hasOwner:
 	case o.item.status.restores && o.item.pending():
-		o.uid, o.awaited = "", true
+		o.uid = ""
+		o.awaited = true
 	default:
 		o.withheld = true
 		i.note("it does not get its owner " + o.String() + " in ownerReferences while that has no status, so that the operator can adopt it. " +

@@ -145,7 +145,9 @@ func (g *gatherer) addDependents(ctx context.Context, i *Item) error {
 			return err
 		}
 		if d != nil && (known == nil || d.Needed) {
-			d.Needed, d.Dependent, d.anew = false, true, append(d.anew, "it belongs to "+i.Resource.String()+"/"+i.Name)
+			d.Needed = false
+			d.Dependent = true
+			d.anew = append(d.anew, "it belongs to "+i.Resource.String()+"/"+i.Name)
 		}
 	}
 	return nil

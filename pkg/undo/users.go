@@ -106,21 +106,27 @@ func (p *Plan) scaleDown(ctx context.Context, claim *Item, pod *unstructured.Uns
 	if workload == nil {
 		return false, err
 	}
-	stop, start, why := tree{"replicas": 0}, tree{}, "start another pod that uses it"
+	stop := tree{"replicas": 0}
+	start := tree{}
+	why := "start another pod that uses it"
 	if workload.GetKind() == "StatefulSet" {
 		const policy = "persistentVolumeClaimRetentionPolicy"
-		if why = "create an empty claim"; text(workload, "spec", policy, "whenScaled") == "Delete" { // it would delete its other claims
-			stop[policy], start[policy] = tree{"whenScaled": "Retain"}, tree{"whenScaled": "Delete"}
+		why = "create an empty claim"
+		if text(workload, "spec", policy, "whenScaled") == "Delete" { // it would delete its other claims
+			stop[policy] = tree{"whenScaled": "Retain"}
+			start[policy] = tree{"whenScaled": "Delete"}
 		}
 	} else if text(workload, "spec", "template", "spec", "nodeName") == "" {
 		return false, nil
 	} else if deployment, path, err := p.cluster.controllerOf(ctx, workload); err != nil {
 		return false, err
 	} else if deployment != nil {
-		workload, at = deployment, path
+		workload = deployment
+		at = path
 	}
 	replicas, _, _ := unstructured.NestedInt64(workload.Object, "spec", "replicas")
-	if start["replicas"] = replicas; replicas == 0 || workload.GetDeletionTimestamp() != nil {
+	start["replicas"] = replicas
+	if replicas == 0 || workload.GetDeletionTimestamp() != nil {
 		return false, nil
 	}
 	note := "the " + workload.GetKind() + " " + at.Name + " would " + why + ", so it has to be scaled to zero"

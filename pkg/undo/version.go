@@ -63,7 +63,8 @@ func (c *Cluster) serve(ctx context.Context, i *Item) error {
 		i.oldCRD = true
 		i.note("it was created before Kubernetes 1.22 and kept unknown fields: its schema now does that with x-kubernetes-preserve-unknown-fields")
 	}
-	stored, served := i.object.GroupVersionKind(), c.kindOf(i)
+	stored := i.object.GroupVersionKind()
+	served := c.kindOf(i)
 	if served == stored {
 		return nil
 	}

@@ -44,7 +44,8 @@ func storageDeleted(o *unstructured.Unstructured) bool {
 
 // findVolume plans how a claim gets its old volume back, and fails the claim if it would not.
 func (p *Plan) findVolume(ctx context.Context, i *Item) error {
-	name, has := i.claim.volume, volumeOf(i.live)
+	name := i.claim.volume
+	has := volumeOf(i.live)
 	if i.change != nil || has == name && isBound(i.live) {
 		return nil
 	}
@@ -61,7 +62,8 @@ func (p *Plan) findVolume(ctx context.Context, i *Item) error {
 	case !exists:
 		return p.cluster.findNewVolume(ctx, i, old)
 	case has != "" && has != name:
-		if i.claim.elsewhere = true; live != nil { // deleting the claim does not help if the old volume is taken
+		i.claim.elsewhere = true
+		if live != nil { // deleting the claim does not help if the old volume is taken
 			i.checkVolume(live, old, p.cluster.KubectlFlags)
 		}
 		if i.Action != Fail || i.Doomed != "" {
@@ -96,7 +98,8 @@ func (i *Item) noteLostVolume(has string) {
 }
 
 func (i *Item) failOnOtherVolume(has string) {
-	i.Fields, i.claim.elsewhere = append(i.Fields, "spec.volumeName"), true
+	i.Fields = append(i.Fields, "spec.volumeName")
+	i.claim.elsewhere = true
 	i.fail(fmt.Sprintf("it has the volume %s, and had %s. To get %[2]s back, stop the pods that use the claim and any tool that applies it, "+
 		"delete the claim, and run undo again. The data that was written since then stays in %[1]s, if that is retained", has, i.claim.volume))
 }
@@ -106,13 +109,16 @@ func (i *Item) planBinding(force bool) {
 	switch name := i.claim.volume; {
 	case i.live == nil:
 	case volumeOf(i.live) == name && i.Action != Conflict:
-		i.Action, i.Fields = Replace, append(i.Fields, "status.phase")
+		i.Action = Replace
+		i.Fields = append(i.Fields, "status.phase")
 	case !force:
 		i.claim.elsewhere = true
 		i.fail("it exists, but is not bound to its volume " + name + "; --force binds it")
 		return
 	default:
-		i.Action, i.patches, i.Fields = Replace, true, append(i.Fields, "spec.volumeName")
+		i.Action = Replace
+		i.patches = true
+		i.Fields = append(i.Fields, "spec.volumeName")
 	}
 	if i.claim.reserves {
 		i.note("its volume " + i.claim.volume + " is kept, and bound to it again")
@@ -127,7 +133,8 @@ func (i *Item) checkVolume(live *unstructured.Unstructured, old *Item, kubectlFl
 	case why != "" && !doomed && isBound(live) && other != i.Path:
 		i.fail(why + ". The pods of the other claim may have changed the data, and would lose it. To see them: " + kubectl("describe", other) + kubectlFlags)
 	case why != "":
-		if i.fail(why); doomed {
+		i.fail(why)
+		if doomed {
 			i.Doomed = live.GetName()
 		}
 	case replaced && !reflect.DeepEqual(storageOf(old.object), storageOf(live)):
@@ -150,7 +157,9 @@ func storageOf(volume *unstructured.Unstructured) map[string]any {
 func (i *Item) obstacle(volume *unstructured.Unstructured) (why string, doomed bool) {
 	its := "its volume " + volume.GetName()
 	phase := corev1.PersistentVolumePhase(text(volume, "status", "phase"))
-	namespace, name, uid := text(volume, "spec", "claimRef", "namespace"), text(volume, "spec", "claimRef", "name"), text(volume, "spec", "claimRef", "uid")
+	namespace := text(volume, "spec", "claimRef", "namespace")
+	name := text(volume, "spec", "claimRef", "name")
+	uid := text(volume, "spec", "claimRef", "uid")
 	reclaimed := func() bool {
 		return (phase == corev1.VolumeReleased || phase == corev1.VolumeFailed) && !isRetained(volume)
 	}

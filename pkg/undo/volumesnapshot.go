@@ -118,7 +118,8 @@ func (g *gatherer) addImport(content *unstructured.Unstructured) kubeobject.Path
 	content.SetName(i.Name)
 	content.SetFinalizers(nil)
 	if g.byPath[i.Path] == nil {
-		g.byPath[i.Path], g.fresh = i, append(g.fresh, i)
+		g.byPath[i.Path] = i
+		g.fresh = append(g.fresh, i)
 	}
 	return i.Path
 }
@@ -153,7 +154,8 @@ func (i *Item) acceptBinding(live *unstructured.Unstructured) {
 	if !i.holdsSnapshot() {
 		return
 	}
-	was, is := contentOf(i.object), contentOf(live)
+	was := contentOf(i.object)
+	is := contentOf(live)
 	if is != was && is != was+importSuffix || handleOf(live) != handleOf(i.object) {
 		i.note("it does not refer to its old data, which was in " + cmp.Or(was, handleOf(i.object)))
 		return

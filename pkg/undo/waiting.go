@@ -31,8 +31,10 @@ func (s *finalizerSearch) search(ctx context.Context, namespace string, wanted f
 	var scopes, fresh []scope
 	for _, r := range s.cluster.resources {
 		if at := (scope{r.GroupResource, namespace}); (r.namespaced || namespace == "") && wanted(at.resource) {
-			if scopes = append(scopes, at); s.found[at] == nil {
-				s.found[at], fresh = new(listing), append(fresh, at)
+			scopes = append(scopes, at)
+			if s.found[at] == nil {
+				s.found[at] = new(listing)
+				fresh = append(fresh, at)
 			}
 		}
 	}
@@ -86,7 +88,8 @@ func (s *finalizerSearch) list(ctx context.Context, at scope) error {
 		if !isAnswer(err) || apierrors.IsNotFound(err) {
 			return ofConnection(err)
 		}
-		l.waiting, l.refused = nil, cmp.Or(l.refused, err)
+		l.waiting = nil
+		l.refused = cmp.Or(l.refused, err)
 	}
 	l.partial = l.refused != nil
 	for _, i := range s.Items {
@@ -130,7 +133,8 @@ func dependentsOf(owner types.UID, all []deletion) (found []deletion) {
 	}
 	for next := []types.UID{owner}; len(next) > 0; next = next[1:] {
 		for _, d := range owned[next[0]] {
-			found, next = append(found, d), append(next, d.live.GetUID())
+			found = append(found, d)
+			next = append(next, d.live.GetUID())
 		}
 		delete(owned, next[0])
 	}

@@ -90,7 +90,8 @@ func (p *Plan) adviseDeadWebhook(ctx context.Context, name string) (found bool, 
 		found = true
 		p.warn("the webhook %s in %s blocks the undo: %s. Otherwise the commands below let the API server ignore it. "+
 			"Until you revert that, it neither checks nor completes the objects of any user", name, dead.configuration.Name, p.describe(ctx, dead.server))
-		ignore, fail := map[kubeobject.Path][]tree{}, map[kubeobject.Path][]tree{}
+		ignore := map[kubeobject.Path][]tree{}
+		fail := map[kubeobject.Path][]tree{}
 		affected := slices.DeleteFunc(slices.Clone(all), func(h webhook) bool { return h.server != dead.server || h.ignored })
 		for _, h := range affected {
 			ignore[h.configuration] = append(ignore[h.configuration], tree{"name": h.name, "failurePolicy": "Ignore"})
@@ -122,10 +123,12 @@ func (p *Plan) adviseDenial(ctx context.Context, name string, at kubeobject.Path
 // exempt excludes the namespace of an object from a webhook or a policy, or its resource if it has no namespace. place
 // returns the patch that sets the fields of that webhook or policy.
 func (p *Plan) exempt(guard, at kubeobject.Path, place func(tree) tree) {
-	name, scope := at.Namespace, "the whole namespace"
+	name := at.Namespace
+	scope := "the whole namespace"
 	expression := fmt.Sprintf("!has(request.namespace) || request.namespace != %q", name)
 	if name == "" {
-		name, scope = at.Resource.Resource, "all "+at.Resource.Resource
+		name = at.Resource.Resource
+		scope = "all " + at.Resource.Resource
 		expression = fmt.Sprintf("request.resource.resource != %q", name)
 	}
 	name = "etcd-restore/" + name

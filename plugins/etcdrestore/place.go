@@ -59,7 +59,9 @@ func (o lookout) look(ctx context.Context) (place, error) {
 	all := &cli.ClusterOptions{Options: o.Options, Streams: o.Streams}
 	config, err := all.RESTConfig()
 	if noNode == nil && (!here.Planeless || err != nil) {
-		p.Node, p.planeless, p.Verdict = here.Name, here.Planeless, here.Verdict
+		p.Node = here.Name
+		p.planeless = here.Planeless
+		p.Verdict = here.Verdict
 		return p, nil
 	}
 	if err != nil {

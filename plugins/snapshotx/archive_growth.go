@@ -16,9 +16,11 @@ type growthMeter struct {
 // follow continues the measurement at the end of the archive. The changes after the newest snapshot replace the
 // sample if they cover a longer period.
 func (m *growthMeter) follow(h *archive.Head) {
-	m.sample.SnapshotBytes, m.until = h.Size, h.Until
+	m.sample.SnapshotBytes = h.Size
+	m.until = h.Until
 	if period := h.Until.Sub(h.Taken).Seconds(); period > m.sample.ChangeSeconds {
-		m.sample.ChangeBytes, m.sample.ChangeSeconds = h.Since, period
+		m.sample.ChangeBytes = h.Since
+		m.sample.ChangeSeconds = period
 	}
 }
 

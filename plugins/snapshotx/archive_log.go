@@ -156,15 +156,20 @@ func (l *archiveLog) logLine(event string, text string, facts map[string]any) {
 
 // Follow is called when the archiver has connected to a member: at the start, and again after each error.
 func (l *archiveLog) Follow(endpoint string, h *archive.Head) {
-	text, revision := "following "+endpoint, int64(0)
+	text := "following " + endpoint
+	revision := int64(0)
 	if h != nil {
 		revision = h.At.Revision
 		text += fmt.Sprintf(", archived up to revision %d", revision)
 	}
 	l.change(func(s *archiverstatus.Status) {
-		s.Writing, s.Trouble, l.reported = true, "", ""
+		s.Writing = true
+		s.Trouble = ""
+		l.reported = ""
 		if h != nil {
-			s.Revision, s.Until, s.Taken = revision, new(h.Until), new(h.Taken)
+			s.Revision = revision
+			s.Until = new(h.Until)
+			s.Taken = new(h.Taken)
 			l.meter.follow(h)
 		}
 	})
@@ -184,7 +189,8 @@ func (l *archiveLog) Line(name string, origin *archive.Origin) {
 // Base is called when a snapshot is in the archive.
 func (l *archiveLog) Base(b archive.Base) {
 	l.change(func(s *archiverstatus.Status) {
-		s.Taken, l.meter.sample.SnapshotBytes = &b.Taken, b.Snapshot.Size
+		s.Taken = &b.Taken
+		l.meter.sample.SnapshotBytes = b.Snapshot.Size
 		if !b.Proven || s.Revision < b.At.Revision { // a new timeline can start at a lower revision than the previous one
 			s.Revision = b.At.Revision
 		}
@@ -208,11 +214,14 @@ func (l *archiveLog) Base(b archive.Base) {
 func (l *archiveLog) Archived(revision int64, until time.Time) {
 	again := false
 	l.change(func(s *archiverstatus.Status) {
-		again, l.refused = l.refused, false
-		s.Revision, s.Until = revision, &until
+		again = l.refused
+		l.refused = false
+		s.Revision = revision
+		s.Until = &until
 		l.meter.archived(until)
 		if again {
-			s.Trouble, l.reported = "", ""
+			s.Trouble = ""
+			l.reported = ""
 		}
 	})
 	if again {
@@ -225,7 +234,10 @@ func (l *archiveLog) Archived(revision int64, until time.Time) {
 func (l *archiveLog) refresh(ctx context.Context, a *archive.Archive) {
 	if all, err := a.PKIs(ctx); err == nil && len(all) > 0 {
 		last := all[len(all)-1]
-		l.change(func(s *archiverstatus.Status) { s.PKI, s.PKIDigest = &last.Time, last.Digest })
+		l.change(func(s *archiverstatus.Status) {
+			s.PKI = &last.Time
+			s.PKIDigest = last.Digest
+		})
 	}
 	if last, err := a.LastDrill(ctx); err == nil && !last.IsZero() {
 		l.change(func(s *archiverstatus.Status) { s.Drilled = &last })
@@ -275,7 +287,10 @@ func (l *archiveLog) examine(ctx context.Context, a *archive.Archive) {
 // warn logs the risks that are new. It does not log what is unknown, because that may be intended.
 func (l *archiveLog) warn(found []bucket.Risk) {
 	var before []bucket.Risk
-	l.change(func(s *archiverstatus.Status) { before, s.Risks = s.Risks, found })
+	l.change(func(s *archiverstatus.Status) {
+		before = s.Risks
+		s.Risks = found
+	})
 	for _, r := range found {
 		if r.Text == "" || slices.Contains(before, r) {
 			continue
@@ -301,7 +316,8 @@ func (l *archiveLog) refreshNow(ctx context.Context, a *archive.Archive) {
 	l.mu.Lock()
 	again := l.refreshing || time.Since(l.refreshed) < time.Second
 	if !again {
-		l.refreshed, l.refreshing = time.Now(), true
+		l.refreshed = time.Now()
+		l.refreshing = true
 	}
 	l.mu.Unlock()
 	if again {
@@ -336,7 +352,8 @@ func (l *archiveLog) StandBy(h *archive.Head) {
 	first := false
 	l.change(func(s *archiverstatus.Status) {
 		first = s.Writing || s.Until == nil
-		s.Writing, s.Trouble = false, ""
+		s.Writing = false
+		s.Trouble = ""
 		s.Revision, s.Until, s.Taken = h.At.Revision, new(h.Until), new(h.Taken) // copies, because h changes later
 	})
 	if first {
@@ -358,7 +375,8 @@ func (l *archiveLog) Trouble(err error) {
 	again := false
 	l.change(func(s *archiverstatus.Status) {
 		again = l.reported == text
-		s.Trouble, l.reported = text, text
+		s.Trouble = text
+		l.reported = text
 		if errors.Is(err, archiver.ErrOther) {
 			s.Writing, s.Revision, s.Until = false, 0, nil // the archive contains nothing of this cluster
 		}

@@ -47,7 +47,8 @@ func silences(l *archive.Line) []silence {
 		usual = max(minSilence, 3*pauses[len(pauses)/2])
 	}
 	for i := 1; i < len(heard); i++ {
-		from, to := heard[i-1], heard[i]
+		from := heard[i-1]
+		to := heard[i]
 		next, _ := slices.BinarySearchFunc(changes, to, time.Time.Compare)
 		if to.Sub(from) > minSilence && (next == len(changes) || changes[next].Sub(from) > usual) {
 			all = append(all, silence{from, to})

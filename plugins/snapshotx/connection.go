@@ -212,6 +212,9 @@ func (c *Connection) useKubeadm(cfg *etcdclient.Config, streams Streams) {
 		}
 	}
 	cfg.Endpoints = []string{"https://localhost:2379"} // 127.0.0.1, or ::1 if there is only IPv6
-	cfg.CAFile, cfg.CertFile, cfg.KeyFile, cfg.Found = ca, cert, key, true
+	cfg.CAFile = ca
+	cfg.CertFile = cert
+	cfg.KeyFile = key
+	cfg.Found = true
 	fmt.Fprintf(streams.ErrOut, "kubeadm node: using %s with the certificates in %s\n", cfg.Endpoints[0], c.kubeadmPKI)
 }

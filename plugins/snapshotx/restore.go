@@ -208,7 +208,8 @@ func (o *RestoreOptions) config(ctx context.Context) (restore.Config, error) {
 		TargetVersion: o.TargetVersion,
 	}
 	if o.File == stdin {
-		cfg.Path, cfg.Stream = "standard input", o.streams.In
+		cfg.Path = "standard input"
+		cfg.Stream = o.streams.In
 	}
 	if o.AllMembers {
 		cfg.Parent = o.OutputDir

@@ -351,9 +351,11 @@ func verdict(r *salvage.Report) string {
 		return "The snapshot is intact, and needs no salvage"
 	}
 	claim := "It is not proven that every acknowledged write " + is + " included:"
-	every, limit := "Every acknowledged write ", "if each directory is as its member left it\n  and no disk has lost the end of its log"
+	every := "Every acknowledged write "
+	limit := "if each directory is as its member left it\n  and no disk has lost the end of its log"
 	if needsDamaged(r) {
-		every, limit = "Every write in the logs ", "a disk that has damaged a file may also have lost the last acknowledged writes"
+		every = "Every write in the logs "
+		limit = "a disk that has damaged a file may also have lost the last acknowledged writes"
 	}
 	switch {
 	case r.Complete:

@@ -68,7 +68,8 @@ func (o *Options) later(path string) []evidence.Source {
 
 // askMembers returns the status of the members at endpoints, in this order. It asks no other members.
 func askMembers(ctx context.Context, conn Connection, streams Streams, endpoints []string) ([]etcdclient.MemberStatus, error) {
-	conn.Endpoints, conn.DiscoverySRV = endpoints, ""
+	conn.Endpoints = endpoints
+	conn.DiscoverySRV = ""
 	cfg, err := conn.Config(ctx, streams)
 	if err != nil {
 		return nil, err

@@ -115,7 +115,8 @@ func lineStatus(ctx context.Context, a *archive.Archive, l *archive.Line) archiv
 }
 
 func (s archiveStatus) result() output.Result {
-	first, last := s.Lines[0], s.Lines[len(s.Lines)-1]
+	first := s.Lines[0]
+	last := s.Lines[len(s.Lines)-1]
 	var all archiveLineOf
 	for _, l := range s.Lines {
 		all.Bases += l.Bases

@@ -189,9 +189,11 @@ func (o *VerifyOptions) verifyArchive(ctx context.Context, url string) error {
 		}
 		switch b.Result {
 		case baseDamaged:
-			report.OK, report.Damaged = false, true
+			report.OK = false
+			report.Damaged = true
 		case baseUnchecked:
-			report.OK, unchecked = false, cmp.Or(unchecked, v.Err)
+			report.OK = false
+			unchecked = cmp.Or(unchecked, v.Err)
 		}
 		report.Bases = append(report.Bases, b)
 	})
@@ -228,7 +230,9 @@ func (o *VerifyOptions) staleWarning(ctx context.Context, url string) string {
 
 func (r verifiedArchive) result() output.Result {
 	t := &factSheet{}
-	bad, snapshots, unread := 0, 0, 0
+	bad := 0
+	snapshots := 0
+	unread := 0
 	for _, b := range r.Bases {
 		if b.Base != "" {
 			snapshots++

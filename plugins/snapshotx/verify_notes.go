@@ -68,7 +68,8 @@ func (n *verifyNotes) add(v archive.Verdict) {
 	if _, known := n.done[v.Content]; known || v.Err != nil || n.path == "" {
 		return
 	}
-	if n.pending = append(n.pending, verifyNote{time.Now(), v.Content, v}); time.Now().Before(n.from) {
+	n.pending = append(n.pending, verifyNote{time.Now(), v.Content, v})
+	if time.Now().Before(n.from) {
 		return
 	}
 	n.write()
@@ -85,7 +86,8 @@ func (n *verifyNotes) write() {
 
 // remove deletes the file after a run that has checked everything.
 func (n *verifyNotes) remove() {
-	if n.pending = nil; n.file != nil || len(n.done) > 0 {
+	n.pending = nil
+	if n.file != nil || len(n.done) > 0 {
 		_ = os.Remove(n.path)
 	}
 }

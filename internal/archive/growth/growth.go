@@ -30,7 +30,8 @@ const (
 func (s Sample) Add(bytes int64, period time.Duration) Sample {
 	s.ChangeBytes += bytes
 	if s.ChangeSeconds += period.Seconds(); s.ChangeSeconds > longest.Seconds() {
-		s.ChangeBytes, s.ChangeSeconds = s.ChangeBytes/2, s.ChangeSeconds/2
+		s.ChangeBytes = s.ChangeBytes / 2
+		s.ChangeSeconds = s.ChangeSeconds / 2
 	}
 	return s
 }

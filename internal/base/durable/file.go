@@ -60,7 +60,8 @@ func (f *File) wrote(n int64) error {
 			return nil
 		}
 	}
-	f.unsynced, f.syncing = 0, make(chan error, 1)
+	f.unsynced = 0
+	f.syncing = make(chan error, 1)
 	go func(done chan<- error) { done <- f.File.Sync() }(f.syncing)
 	return nil
 }
@@ -84,7 +85,8 @@ func (f *File) Close() error { return errors.Join(f.synced(), f.File.Close()) }
 // only to one sync.
 func (f *File) synced() (err error) {
 	if f.syncing != nil {
-		err, f.syncing = <-f.syncing, nil
+		err = <-f.syncing
+		f.syncing = nil
 	}
 	return err
 }

@@ -81,7 +81,8 @@ func Disjoint(a, b []string) bool {
 
 // SameHistory reports whether all known facts of two copies fit into one history.
 func (c Copy) SameHistory(other Copy) bool {
-	p, q := c.Database, other.Database
+	p := c.Database
+	q := other.Database
 	if p.Index > 0 && q.Index > 0 && !p.leadsTo(q) && !q.leadsTo(p) {
 		return false
 	}

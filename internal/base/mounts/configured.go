@@ -69,7 +69,8 @@ func (h host) units() (all []Mount) {
 			if err != nil || len(text) == 0 { // an empty unit, such as a link to /dev/null, is masked
 				continue
 			}
-			what, bind := setting(string(text), "What"), strings.Contains(setting(string(text), "Options"), "bind")
+			what := setting(string(text), "What")
+			bind := strings.Contains(setting(string(text), "Options"), "bind")
 			if !kept(setting(string(text), "Type")) && !bind {
 				continue
 			}

@@ -59,7 +59,8 @@ func Check(ctx context.Context, root string, paths ...string) error {
 
 // CheckOwn is Check for a path of this process, even in a container. Entries of any type in fstab count.
 func CheckOwn(ctx context.Context, root, dir string) error {
-	h, paths := host{root: root, anyType: true}, []string{dir}
+	h := host{root: root, anyType: true}
+	paths := []string{dir}
 	entries, _ := h.fstab() // an unknown state is no error
 	mounted, _ := mounttable.Mounted(mounttable.Mountinfo)
 	target := last(h.resolve(dir))

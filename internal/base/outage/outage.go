@@ -26,7 +26,8 @@ const (
 // returns the last error. An attempt must be safe to repeat after it was cut off at any point. If it gets further than
 // all earlier attempts, it calls advanced, and the limit begins again.
 func Bridge(ctx context.Context, node string, attempt func(advanced func()) error) error {
-	links, limit := linksOf(ctx), limitOf(ctx)
+	links := linksOf(ctx)
+	limit := limitOf(ctx)
 	links.forgetOld(node)
 	var last error // of the last dropped attempt
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {
@@ -126,7 +127,8 @@ func (l *links) down(node string) (length time.Duration, begins bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	f, known := l.outages[node]
-	if f.last = time.Now(); !known {
+	f.last = time.Now()
+	if !known {
 		f.first = f.last
 	}
 	l.outages[node] = f

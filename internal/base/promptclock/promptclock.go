@@ -24,7 +24,8 @@ func (c *clock) update(questions int) time.Duration {
 	if c.open == 0 {
 		c.elapsed += now.Sub(c.read)
 	}
-	c.read, c.open = now, c.open+questions
+	c.read = now
+	c.open = c.open + questions
 	return c.elapsed
 }
 

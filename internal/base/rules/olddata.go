@@ -35,7 +35,9 @@ func ChooseOldData(all []OldData) (int, error) {
 	best := slices.MaxFunc(all, func(a, b OldData) int {
 		return cmp.Or(cmp.Compare(members[a.ClusterID], members[b.ClusterID]), a.Log.Compare(b.Log))
 	})
-	at, have, need := slices.Index(all, best), members[best.ClusterID], Majority(best.Voters)
+	at := slices.Index(all, best)
+	have := members[best.ClusterID]
+	need := Majority(best.Voters)
 	if have < need {
 		return at, fmt.Errorf("there is old data of %d members, but %d are needed to prove that no write is missing", have, need)
 	}

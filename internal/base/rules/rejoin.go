@@ -110,7 +110,8 @@ func (r *Rejoin) Where(matches func(Member) bool) []Member {
 // sameMember requires that the name and the address identify the same member, or none. Otherwise the rejoin would remove
 // another member, or leave the old one as a voter. Several members may have etcd's default name.
 func (r *Rejoin) sameMember() error {
-	own, named := r.Where(func(m Member) bool { return m.Own && m.Name != "" }), r.Where(func(m Member) bool { return m.Name == r.Name })
+	own := r.Where(func(m Member) bool { return m.Own && m.Name != "" })
+	named := r.Where(func(m Member) bool { return m.Name == r.Name })
 	switch {
 	case len(own) > 0 && own[0].Name != r.Name:
 		return hint.New(fmt.Errorf("%w: %s is the address of member %s, but its etcd has the name %s", ErrNode, own[0].urls(), own[0].Name, r.Name),
@@ -135,7 +136,8 @@ func (r *Rejoin) needsRepair() error {
 // keepsQuorum requires that the other members can commit the removal. The old member stops first, but remains a
 // voter until its removal. If the old member has no vote, the existing leader proves the quorum.
 func (r *Rejoin) keepsQuorum() error {
-	voters, serving := r.Where(func(m Member) bool { return !m.Learner }), r.Where(func(m Member) bool { return m.Serves })
+	voters := r.Where(func(m Member) bool { return !m.Learner })
+	serving := r.Where(func(m Member) bool { return m.Serves })
 	if r.Old == NoVote || len(serving) >= Majority(len(voters)) {
 		return nil
 	}

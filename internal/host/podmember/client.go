@@ -45,7 +45,8 @@ func (m *Member) endpoint() string {
 	}
 	for _, advertised := range m.URLs("advertise-client-urls") {
 		u := parse(advertised)
-		h, alone := u.Hostname(), !m.Advertises() && !m.Unknown
+		h := u.Hostname()
+		alone := !m.Advertises() && !m.Unknown
 		certified := alone && u.Scheme == "https" && h != AnyAddress && !isLoopback(h) // its certificate lacks the address
 		if h == host || strings.HasPrefix(h, m.Pod+".") || certified {
 			return advertised

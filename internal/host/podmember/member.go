@@ -44,7 +44,8 @@ func Read(environ []string) (*Member, error) {
 		name, value, _ := strings.Cut(pair, "=")
 		m.env[name] = value
 	}
-	m.Pod, m.Scripts = m.env[VarPod], m.env[VarScripts] != ""
+	m.Pod = m.env[VarPod]
+	m.Scripts = m.env[VarScripts] != ""
 	var err error
 	if m.Container, err = m.container(); err != nil {
 		return nil, err
@@ -195,7 +196,8 @@ func (m *Member) place(flag string) (Place, error) {
 		}
 		p.Path = path.Join(m.env[VarWorkDir], p.Path)
 	}
-	claims, innermost := m.list(VarClaims), ""
+	claims := m.list(VarClaims)
+	innermost := ""
 	for _, mount := range slices.Concat(claims, m.list(VarMounts)) {
 		if strings.HasPrefix(p.Path+"/", mount+"/") && len(mount) > len(innermost) {
 			innermost = mount

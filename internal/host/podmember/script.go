@@ -69,7 +69,8 @@ func (s *script) call(c *syntax.CallExpr) {
 		if last := len(words) - 1; err != nil && last > 0 && strings.HasPrefix(words[last], "-") && !strings.Contains(words[last], "=") {
 			words = words[:last] // the flag of this value
 		}
-		words, s.doubtful = append(words, fields...), s.doubtful || err != nil
+		words = append(words, fields...)
+		s.doubtful = s.doubtful || err != nil
 	}
 	if len(words) > 0 && words[0] == "exec" {
 		words = words[1:]
@@ -79,7 +80,8 @@ func (s *script) call(c *syntax.CallExpr) {
 		s.assign(c.Assigns, false)
 	case path.Base(words[0]) == "etcd":
 		s.assign(c.Assigns, true)
-		s.arguments, s.starts = words[1:], s.starts+1
+		s.arguments = words[1:]
+		s.starts = s.starts + 1
 	case words[0] != "echo" && !onlyOptions.MatchString(strings.Join(words, " ")):
 		s.doubtful = true
 	}

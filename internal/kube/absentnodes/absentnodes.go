@@ -66,7 +66,8 @@ func Read(ctx context.Context, view *keyspace.View) (States, error) {
 	if err != nil {
 		return nil, err
 	}
-	states, running := States{}, false
+	states := States{}
+	running := false
 	for name, at := range renewed {
 		if end.Sub(at) <= maxLeaseAge { // even if its Node was deleted
 			states[name] = Expected
@@ -80,7 +81,8 @@ func Read(ctx context.Context, view *keyspace.View) (States, error) {
 		if at, known := renewed[e.Name]; unready || known && end.Sub(at) > maxLeaseAge {
 			states[e.Name] = Off
 		} else {
-			states[e.Name], running = Expected, true
+			states[e.Name] = Expected
+			running = true
 		}
 	}
 	if !running {

@@ -29,9 +29,11 @@ type Etcd struct {
 
 // Answer compares the ranges in their order. If a request fails or ctx ends, it returns what it has found until then.
 func (e Etcd) Answer(ctx context.Context, q Question) Answer {
-	a, r := Answer{Differ: map[int][]Key{}}, reader{Etcd: e, layout: kubeobject.NewLayout(q.Prefix), since: q.Revision}
+	a := Answer{Differ: map[int][]Key{}}
+	r := reader{Etcd: e, layout: kubeobject.NewLayout(q.Prefix), since: q.Revision}
 	for ranges := range slices.Chunk(q.Ranges, simultaneous) {
-		keys, errs := make([][]Key, len(ranges)), make([]error, len(ranges))
+		keys := make([][]Key, len(ranges))
+		errs := make([]error, len(ranges))
 		var all sync.WaitGroup
 		for i := range ranges {
 			all.Go(func() { keys[i], errs[i] = r.differing(ctx, ranges[i]) })
@@ -62,11 +64,15 @@ var errTooMany = errors.New("too many objects differ")
 
 // differing returns the keys in a range, or nil if they have its checksum.
 func (r *reader) differing(ctx context.Context, in Range) ([]Key, error) {
-	keys, total, size := []Key{}, uint64(0), int64(0)
+	keys := []Key{}
+	total := uint64(0)
+	size := int64(0)
 	revision, err := r.Client.KeysBetween(ctx, r.Endpoint, in.From, in.End, func(k etcdclient.Key) (string, error) {
 		key := string(k.Key)
 		if p := r.layout.Path(key); isObject(key, p) && !kubediff.IsNoise(p) {
-			keys, total, size = append(keys, Key{Key: key, Mod: k.Mod}), total+sum(key, k.Mod), size+int64(len(key))
+			keys = append(keys, Key{Key: key, Mod: k.Mod})
+			total = total + sum(key, k.Mod)
+			size = size + int64(len(key))
 		}
 		if r.size.Load()+size > maxAnswer {
 			return "", errTooMany
@@ -85,7 +91,8 @@ func (r *reader) addEssences(ctx context.Context, keys []Key, revision int64) er
 	var changed []*Key
 	for i, k := range keys {
 		if k.Mod > r.since && kubediff.ContentMatters(r.layout.Path(k.Key).Resource) {
-			names, changed = append(names, k.Key), append(changed, &keys[i])
+			names = append(names, k.Key)
+			changed = append(changed, &keys[i])
 		}
 	}
 	return r.Client.Values(ctx, r.Endpoint, names, revision, func(i int, value []byte) {

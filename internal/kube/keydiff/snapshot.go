@@ -18,7 +18,8 @@ const rangeSize = 128
 
 // Compare compares a snapshot with the etcd that ask reaches.
 func Compare(ctx context.Context, index *kubeobject.Index, ask func(context.Context, Question) (Answer, error)) (*Summary, error) {
-	parts, q := divide(index), Question{Prefix: index.Prefix}
+	parts := divide(index)
+	q := Question{Prefix: index.Prefix}
 	for _, p := range parts {
 		q.Ranges = append(q.Ranges, p.Range)
 		for _, e := range p.entries {
@@ -59,7 +60,8 @@ func divide(index *kubeobject.Index) []part {
 	var namespaces, others []part
 	current := part{Range: Range{From: index.Prefix + "/"}}
 	cut := func(end, next string) {
-		if current.End = end; len(current.entries) > 0 && isNamespace(current.entries[0].Path) {
+		current.End = end
+		if len(current.entries) > 0 && isNamespace(current.entries[0].Path) {
 			namespaces = append(namespaces, current)
 		} else if current.From < end {
 			others = append(others, current)
@@ -79,7 +81,8 @@ func divide(index *kubeobject.Index) []part {
 			cut(e.Key, e.Key)
 		}
 		if !kubediff.IsNoise(e.Path) {
-			current.entries, current.Sum = append(current.entries, e), current.Sum+sum(e.Key, e.Mod)
+			current.entries = append(current.entries, e)
+			current.Sum = current.Sum + sum(e.Key, e.Mod)
 		}
 	}
 	cut(index.Prefix+"0", "") // the character after the slash
@@ -107,7 +110,8 @@ func (j *judge) compare(stored []kubeobject.Entry, live []Key) (err error) {
 	for len(stored)+len(live) > 0 && err == nil {
 		switch {
 		case len(live) == 0 || len(stored) > 0 && stored[0].Key < live[0].Key:
-			err, stored = j.add(kubediff.Restore, stored[0], nil), stored[1:]
+			err = j.add(kubediff.Restore, stored[0], nil)
+			stored = stored[1:]
 		case len(stored) == 0 || live[0].Key < stored[0].Key:
 			j.Add(kubediff.Judge(j.layout.Path(live[0].Key), nil, cmp.Or(live[0].Essence, &unstructured.Unstructured{}), kubediff.Options{}))
 			live = live[1:]
@@ -115,7 +119,8 @@ func (j *judge) compare(stored []kubeobject.Entry, live []Key) (err error) {
 			if stored[0].Mod != live[0].Mod {
 				err = j.add(kubediff.Alter, stored[0], live[0].Essence)
 			}
-			stored, live = stored[1:], live[1:]
+			stored = stored[1:]
+			live = live[1:]
 		}
 	}
 	return err

@@ -30,7 +30,8 @@ type Counter struct {
 
 // Add counts a change.
 func (c *Counter) Add(change kubediff.Change) {
-	if c.tally.Add(change); change.Op == kubediff.Remove && isNamespace(change.Path) {
+	c.tally.Add(change)
+	if change.Op == kubediff.Remove && isNamespace(change.Path) {
 		c.namespaces = append(c.namespaces, change.Name)
 	}
 }

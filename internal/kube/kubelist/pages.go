@@ -34,7 +34,8 @@ func Pages[L metav1.ListInterface](
 			if err := visit(page); err != nil || page.GetContinue() == "" {
 				return err
 			}
-			o.Continue, failed = page.GetContinue(), 0
+			o.Continue = page.GetContinue()
+			failed = 0
 			continue
 		}
 		var status apierrors.APIStatus

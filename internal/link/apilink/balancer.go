@@ -39,7 +39,8 @@ type result struct {
 // hedge sends a request on further connections until one has a result, and returns the channel for the results. It cancels no
 // attempt, because the API server may only be slow.
 func (b bridge) hedge(r *http.Request) <-chan result {
-	results, arrived := make(chan result, detours+1), make(chan struct{}, detours+1)
+	results := make(chan result, detours+1)
+	arrived := make(chan struct{}, detours+1)
 	for n := 0; ; n++ {
 		go func() {
 			answer, err := b.attempt(r)
@@ -63,7 +64,8 @@ func (b bridge) retire(like *http.Request) {
 	ctx, cancel := context.WithTimeout(like.Context(), patience/10)
 	defer cancel()
 	r := like.Clone(ctx)
-	r.URL, r.Close = &url.URL{Scheme: r.URL.Scheme, Host: r.URL.Host, Path: "/version"}, true
+	r.URL = &url.URL{Scheme: r.URL.Scheme, Host: r.URL.Host, Path: "/version"}
+	r.Close = true
 	if answer, err := b.next.RoundTrip(r); err == nil {
 		answer.Body.Close()
 	}
@@ -73,10 +75,12 @@ func (b bridge) retire(like *http.Request) {
 // one. The command has got no input by then.
 func (b bridge) upgrade(r *http.Request) (*http.Response, error) {
 	for n := 0; n < 2*detours && r.Method == http.MethodGet; n++ {
-		begun, limit := time.Now(), max(patience, 3*time.Duration(b.link.handshake.Load()))<<(n/2)
+		begun := time.Now()
+		limit := max(patience, 3*time.Duration(b.link.handshake.Load())) << (n / 2)
 		ctx, cancel := context.WithTimeout(r.Context(), limit)
 		answer, err := b.next.RoundTrip(r.Clone(ctx))
-		if cancel(); err == nil {
+		cancel()
+		if err == nil {
 			b.link.handshake.Store(int64(time.Since(begun)))
 		}
 		if err == nil || time.Since(begun) < limit {

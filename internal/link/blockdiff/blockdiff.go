@@ -52,7 +52,8 @@ func Compare(file io.ReaderAt, s Sums) (c Changes, err error) {
 			return c, err
 		}
 		differs := !bytes.Equal(ours, theirs)
-		if c.Differs = append(c.Differs, differs); differs {
+		c.Differs = append(c.Differs, differs)
+		if differs {
 			changed.Write(block)
 		}
 		if changed.Len() == maxChanged*blockSize {

@@ -127,7 +127,8 @@ func Decompress(w io.Writer, r *bufio.Reader, file io.ReaderAt, offset int64) er
 		return err
 	}
 	defer z.Close()
-	records, block := bufio.NewReader(z), make([]byte, blockSize)
+	records := bufio.NewReader(z)
+	block := make([]byte, blockSize)
 	for {
 		if _, err := records.Peek(1); err == io.EOF {
 			return nil
@@ -150,11 +151,13 @@ func readBlock(block []byte, records *bufio.Reader, file io.ReaderAt, at int64) 
 	}
 	for _, r := range repeats {
 		read, err := io.ReadFull(records, block[n:][:r.gap])
-		if n += read; err != nil {
+		n += read
+		if err != nil {
 			return n, err
 		}
 		read, err = file.ReadAt(block[n:][:r.length], at-int64(r.distance))
-		if n += read; err != nil {
+		n += read
+		if err != nil {
 			return n, err
 		}
 	}
@@ -181,7 +184,8 @@ func readRepeats(records *bufio.Reader, at int64) (repeats []repeat, rest uint64
 		if r.gap > rest || r.length < shortest || r.length > min(free, r.distance) || r.distance > uint64(at) {
 			return nil, 0, errFormat
 		}
-		rest, free = rest-r.gap, free-r.length
+		rest = rest - r.gap
+		free = free - r.length
 	}
 	return repeats, rest, nil
 }

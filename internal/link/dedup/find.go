@@ -55,7 +55,8 @@ func (f *finder) remember(block []byte, at int64) {
 	}
 	for i := range f.anchors { // in a loop of its own, the cache misses overlap
 		a := &f.anchors[i]
-		entry, check := &f.index[a.hash>>32&uint64(len(f.index)-1)], a.hash>>8<<offsetBits
+		entry := &f.index[a.hash>>32&uint64(len(f.index)-1)]
+		check := a.hash >> 8 << offsetBits
 		if earlier := *entry ^ check; earlier>>offsetBits == 0 {
 			a.earlier = int64(earlier)
 		}
@@ -66,7 +67,8 @@ func (f *finder) remember(block []byte, at int64) {
 // split returns the repeats of a block, and its other bytes. It leaves repeats within the block to zstd.
 func (f *finder) split(block []byte, at int64) (repeats []repeat, fresh []byte, err error) {
 	f.remember(block, at)
-	fresh, done := f.fresh[:0], 0
+	fresh = f.fresh[:0]
+	done := 0
 	for _, a := range f.anchors {
 		if a.at <= done || a.earlier == 0 || a.earlier > at {
 			continue
@@ -82,7 +84,8 @@ func (f *finder) split(block []byte, at int64) (repeats []repeat, fresh []byte, 
 		}
 		if begin := a.at - before; before+after >= shortest {
 			repeats = append(repeats, repeat{uint64(begin - done), uint64(before + after), uint64(at - a.earlier + int64(before))})
-			fresh, done = append(fresh, block[done:begin]...), a.at+after
+			fresh = append(fresh, block[done:begin]...)
+			done = a.at + after
 		}
 	}
 	f.fresh = append(fresh, block[done:]...)

@@ -42,7 +42,8 @@ func FailureOf(code int, stderr string) Failure {
 	for line := range strings.Lines(stderr) {
 		if text, ours := strings.CutPrefix(strings.TrimSpace(line), linePrefix); ours {
 			cause, subject, _ := strings.Cut(text, " ")
-			f.Cause, f.Subject = Cause(cause), subject
+			f.Cause = Cause(cause)
+			f.Subject = subject
 		} else if text != "" {
 			f.Last = text
 		}

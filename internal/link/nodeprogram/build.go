@@ -50,7 +50,8 @@ func Open(file string) (*Build, error) {
 	if err != nil {
 		return nil, wrongFile(fmt.Errorf("%s is not a program for Linux, or is incomplete", file))
 	}
-	b, hash := &Build{File: file, Machine: machineOf(program), streams: map[Encoding][]byte{}}, sha256.New()
+	b := &Build{File: file, Machine: machineOf(program), streams: map[Encoding][]byte{}}
+	hash := sha256.New()
 	if b.Size, err = io.Copy(hash, f); err != nil {
 		return nil, wrongFile(err)
 	}

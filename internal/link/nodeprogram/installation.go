@@ -41,7 +41,9 @@ func Running(getenv func(string) string) (*Installation, error) {
 		GoPathBin: resolved(filepath.Join(goPath, "bin")), GoBin: getenv("GOBIN"),
 	}
 	if info, ok := debug.ReadBuildInfo(); ok {
-		in.Package, in.Version, in.Downloaded = info.Path, info.Main.Version, info.Main.Sum != ""
+		in.Package = info.Path
+		in.Version = info.Main.Version
+		in.Downloaded = info.Main.Sum != ""
 	}
 	return in, nil
 }
@@ -97,7 +99,8 @@ func (in *Installation) find(p processor) (*Build, error) {
 // withCommand adds the command that builds a static program in one of the places.
 func (in *Installation) withCommand(err error, arch string) error {
 	env := []string{"CGO_ENABLED=0", "GOOS=linux", "GOARCH=" + arch}
-	where, command := "", "go install -ldflags=-s "+in.Package+"@"+in.Version
+	where := ""
+	command := "go install -ldflags=-s " + in.Package + "@" + in.Version
 	if in.Downloaded && !in.isFor(arch) {
 		env = append(in.withoutGoBin(), env...)
 	}

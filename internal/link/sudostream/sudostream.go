@@ -42,7 +42,8 @@ func Streams(in io.Reader, out io.Writer) (io.Reader, io.WriteCloser, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	ours, theirs := private.PublicKey().Bytes(), make([]byte, keySize)
+	ours := private.PublicKey().Bytes()
+	theirs := make([]byte, keySize)
 	if _, err := out.Write(ours); err != nil {
 		return nil, nil, err
 	}

@@ -142,7 +142,8 @@ func (s *spreading) address(n transport.Node) string {
 // inspect finds out how much of the file a node has.
 func (s *spreading) inspect(ctx context.Context, r *receiver) error {
 	a, err := transport.Stored(ctx, r.node, s.source.File)
-	if r.have = a.Have; a.Complete {
+	r.have = a.Have
+	if a.Complete {
 		r.path = a.Path
 		r.Sent(r.name, a.Have, s.source.File.Size)
 	}

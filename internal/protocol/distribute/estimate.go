@@ -66,12 +66,14 @@ func EstimateUpload(ctx context.Context, sample func() (Sizes, error), receivers
 		limited, cancel := context.WithTimeout(ctx, probeTimeout)
 		defer cancel()
 		if rate, err := nodeapi.MeasureRate(limited, n, budget); err == nil {
-			e.LinkRate, e.Measured = math.Ceil(rate), true
+			e.LinkRate = math.Ceil(rate)
+			e.Measured = true
 		}
 	}
 	pass := float64(size.Plain) / fileRate
 	upload := max(pass, float64(size.Compressed)/e.LinkRate)
-	e.Seconds, e.BlockedSeconds = math.Ceil(upload+float64(receivers-1)*pass), math.Ceil(float64(receivers)*upload)
+	e.Seconds = math.Ceil(upload + float64(receivers-1)*pass)
+	e.BlockedSeconds = math.Ceil(float64(receivers) * upload)
 	return e, ctx.Err()
 }
 

@@ -35,7 +35,8 @@ func On(n transport.Node) Client { return Client{n} }
 
 // All sends a request to all nodes concurrently. The answers and errors are in the order of the nodes.
 func All[T any](ctx context.Context, nodes []transport.Node, request func(Client, context.Context) (T, error)) (answers []T, errs []error) {
-	answers, errs = make([]T, len(nodes)), make([]error, len(nodes))
+	answers = make([]T, len(nodes))
+	errs = make([]error, len(nodes))
 	var all sync.WaitGroup
 	for i, n := range nodes {
 		all.Go(func() { answers[i], errs[i] = request(On(n), ctx) })

@@ -91,7 +91,8 @@ func (o *lines) Write(p []byte) (int, error) {
 			return n, nil
 		}
 		o.line(o.rest)
-		o.rest, p = nil, after
+		o.rest = nil
+		p = after
 	}
 }
 
@@ -102,9 +103,11 @@ func (o *lines) line(text []byte) {
 	}
 	switch {
 	case l.State != nil:
-		o.ended, o.finished = true, l.State.Finished()
+		o.ended = true
+		o.finished = l.State.Finished()
 	case l.Absent != "":
-		o.ended, o.finished = true, true
+		o.ended = true
+		o.finished = true
 	case l.Record == nil:
 		return
 	}

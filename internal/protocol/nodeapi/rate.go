@@ -19,7 +19,8 @@ func MeasureRate(ctx context.Context, n transport.Node, budget int64) (rate floa
 	err = outage.Bridge(ctx, n.Name(), func(func()) error {
 		running, end := context.WithCancel(ctx)
 		r, w := io.Pipe()
-		p, measured := &probe{w: w, arrived: make(chan int64), ended: running.Done()}, make(chan float64)
+		p := &probe{w: w, arrived: make(chan int64), ended: running.Done()}
+		measured := make(chan float64)
 		go func() {
 			rate := p.rate(budget)
 			end()
@@ -78,7 +79,8 @@ func (p *probe) rate(budget int64) (rate float64) {
 			return 0
 		}
 		took = max(took-latency, took/10, time.Microsecond)
-		if rate = float64(size) / took.Seconds(); took > time.Second {
+		rate = float64(size) / took.Seconds()
+		if took > time.Second {
 			break
 		}
 	}

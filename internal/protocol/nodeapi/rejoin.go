@@ -46,7 +46,8 @@ func (c Client) ListenAsPeer(ctx context.Context, probe func()) error {
 	return c.repeat(ctx, "peer-port", checkTimeout, func(ctx context.Context) error {
 		input, open := io.Pipe()
 		defer open.Close()
-		ready, ended := make(chan struct{}), make(chan error, 1)
+		ready := make(chan struct{})
+		ended := make(chan error, 1)
 		go func() {
 			ended <- c.node.Run(ctx, transport.Command{Args: commandLine(command("peer-port")), Stdin: input, Stdout: onWrite(sync.OnceFunc(func() { close(ready) }))})
 		}()

@@ -85,11 +85,13 @@ type keptFile struct {
 
 // apply updates the state of a step with its next event. If a step was repeated, only its last attempt is shown.
 func (s *step) apply(r journal.Record) {
-	s.Event, s.Error = string(r.Event), r.Error
+	s.Event = string(r.Event)
+	s.Error = r.Error
 	t := r.Time.UTC()
 	switch r.Event {
 	case journal.Intent, journal.Undoing:
-		s.Begun, s.Ended = &t, nil
+		s.Begun = &t
+		s.Ended = nil
 	default:
 		s.Ended = &t
 	}

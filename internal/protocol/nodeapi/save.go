@@ -99,10 +99,12 @@ func NewSalvage(dir string, r *salvage.Report) *Salvage {
 		Dir: dir, Complete: r.Complete, V2Keys: r.V2Keys, Replayed: r.Replayed, Unproven: r.Unproven, Tail: string(r.Tail), Notes: jsonfield.List(r.Notes),
 	}
 	if len(r.Directories) > 0 {
-		s.Term, s.Index = r.Directories[0].Term, r.Directories[0].LastIndex
+		s.Term = r.Directories[0].Term
+		s.Index = r.Directories[0].LastIndex
 	}
 	if n := len(r.Configurations); n > 0 {
-		s.Voters, s.Given = len(r.Configurations[n-1].Voters), r.Configurations[n-1].Given
+		s.Voters = len(r.Configurations[n-1].Voters)
+		s.Given = r.Configurations[n-1].Given
 	}
 	if r.Repair != nil {
 		s.Damage = r.Repair.Damage

@@ -87,7 +87,8 @@ func NewPlan(text []byte) *Plan {
 	if err != nil { // the plan is from another version of the program
 		return nil
 	}
-	d, p := &plan.Decision, &plan.Node
+	d := &plan.Decision
+	p := &plan.Node
 	members := []string{}
 	if cluster, err := d.Cluster(); err == nil { // Decode has already checked it
 		for _, m := range cluster.Members {

@@ -54,7 +54,10 @@ type Event struct {
 // Apply updates the status of the node. It ignores records that the status already contains.
 func (e Event) Apply(s *Status) {
 	if e.Lost == nil {
-		s.Lost, s.LostSince, s.Refused, s.Remedy = "", time.Time{}, false, ""
+		s.Lost = ""
+		s.LostSince = time.Time{}
+		s.Refused = false
+		s.Remedy = ""
 	}
 	switch {
 	case e.Record != nil:
@@ -73,23 +76,29 @@ func (s *Status) take(r journal.Record) {
 	if r.Seq <= s.seen {
 		return
 	}
-	s.seen, s.Still = r.Seq, false
+	s.seen = r.Seq
+	s.Still = false
 	if r.Step != "" {
 		s.Phase, s.Step, _ = strings.Cut(r.Step, "/")
-		s.Event, s.Since = string(r.Event), r.Time
+		s.Event = string(r.Event)
+		s.Since = r.Time
 	}
 	switch r.Event {
 	case journal.Intent:
 		s.Held = r.Step == noderestore.StepGo
 		s.Gone = s.Gone || !strings.HasPrefix(r.Step, "stage/")
-		s.Error, s.Reason = "", ""
+		s.Error = ""
+		s.Reason = ""
 	case journal.Done:
 		s.Held = false
 		s.Gone = s.Gone || r.Step == noderestore.StepGo
 	case journal.Failed:
-		s.Held, s.Error, s.Reason = false, r.Error, r.Reason
+		s.Held = false
+		s.Error = r.Error
+		s.Reason = r.Reason
 	case journal.Undoing:
-		s.Held, s.GoingBack = false, true
+		s.Held = false
+		s.GoingBack = true
 	case journal.Committed:
 		s.Committed = true
 	case journal.Finished:
@@ -97,14 +106,18 @@ func (s *Status) take(r journal.Record) {
 	}
 	down := noderestore.Downtime{Stopped: s.Stopped, Ready: s.Ready}
 	down.Take(r.Step, r.Event, r.Time)
-	s.Stopped, s.Ready = down.Stopped, down.Ready
+	s.Stopped = down.Stopped
+	s.Ready = down.Ready
 }
 
 // end applies the state of the run after its last record.
 func (s *Status) end(r *Run) {
-	s.Run, s.Committed, s.GoingBack = r.Name, r.Committed, r.GoingBack
+	s.Run = r.Name
+	s.Committed = r.Committed
+	s.GoingBack = r.GoingBack
 	if r.Error != "" {
-		s.Error, s.Reason = r.Error, r.Reason
+		s.Error = r.Error
+		s.Reason = r.Reason
 	}
 	if r.Finished() {
 		s.Outcome = r.State
@@ -119,7 +132,8 @@ func (s *Status) lose(why error) {
 	if s.Lost == "" || s.Refused != refused {
 		s.LostSince = time.Now()
 	}
-	s.Lost, s.Refused = why.Error(), refused
+	s.Lost = why.Error()
+	s.Refused = refused
 	var hinted interface{ Hint() string }
 	if refused && errors.As(why, &hinted) {
 		s.Remedy = hinted.Hint()

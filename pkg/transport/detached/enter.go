@@ -174,10 +174,12 @@ func lastWords(log string) string {
 		line = strings.TrimRight(line, "\n")
 		switch text, failed := strings.CutPrefix(line, "error: "); {
 		case strings.HasPrefix(line, noteMark) && strings.Contains(line, " "+noteBegin):
-			words, isError = nil, false
+			words = nil
+			isError = false
 		case strings.HasPrefix(line, noteMark), strings.HasPrefix(line, "hint: "), line == "":
 		case failed:
-			words, isError = []string{text}, true
+			words = []string{text}
+			isError = true
 		case isError: // an error can have several lines
 			words = append(words, line)
 		default:

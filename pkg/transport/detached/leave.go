@@ -56,8 +56,10 @@ func (h Host) Leave(ctx context.Context, j transport.Job) (Left, error) {
 	defer cancel()
 	args := append([]string{Verb, h.Folder, j.Name}, j.Args...)
 	left.Started, left.Unit, err = h.start(ctx, p, args)
-	if left.PID = p.pid(); err != nil && p.runs() { // another process has started it
-		left.Started, err = false, nil
+	left.PID = p.pid()
+	if err != nil && p.runs() { // another process has started it
+		left.Started = false
+		err = nil
 	}
 	return left, err
 }
@@ -128,7 +130,8 @@ func (h Host) startProcess(ctx context.Context, p place, args []string) error {
 	defer listener.Close()
 	cmd := exec.Command(h.Program, args...)
 	cmd.Dir = "/"
-	cmd.Stdout, cmd.Stderr = log, log
+	cmd.Stdout = log
+	cmd.Stderr = log
 	cmd.Env = append(slices.Clone(h.Env), NotifySocket+"="+socket.Name)
 	cmd.SysProcAttr = procattr.Process()
 	if err := cmd.Start(); err != nil {

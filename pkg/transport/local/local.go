@@ -34,7 +34,8 @@ func (n *Node) Run(ctx context.Context, c transport.Command) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w: %w", n.name, transport.ErrProgram, err)
 	}
-	cmd.Stdout, cmd.Stderr = c.Stdout, out
+	cmd.Stdout = c.Stdout
+	cmd.Stderr = out
 	cmd.Cancel = stdin.Close // tells the agent to stop
 	cmd.WaitDelay = transport.StopTime
 	cmd.SysProcAttr = procattr.Process()

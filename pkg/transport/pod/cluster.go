@@ -139,7 +139,8 @@ func (c *Cluster) reason(ctx context.Context, what string, err error) error {
 func (c *Cluster) reclaim(ctx context.Context) hint.Advice {
 	request, cancel := short(ctx)
 	defer cancel()
-	members, revision := []string{"etcd-NODE"}, "REVISION"
+	members := []string{"etcd-NODE"}
+	revision := "REVISION"
 	if pods, err := c.kube.CoreV1().Pods(namespace).List(request, metav1.ListOptions{LabelSelector: "component=etcd"}); err == nil && len(pods.Items) > 0 {
 		members, revision = nil, pods.ResourceVersion // the resource version of a list is etcd's revision
 		for i := range pods.Items {
@@ -178,7 +179,8 @@ func expired(config *rest.Config, now time.Time) string {
 	if config == nil {
 		return ""
 	}
-	cert, key := config.CertData, config.KeyData
+	cert := config.CertData
+	key := config.KeyData
 	if len(cert) == 0 && config.CertFile != "" {
 		cert, _ = os.ReadFile(config.CertFile)
 		key, _ = os.ReadFile(config.KeyFile)

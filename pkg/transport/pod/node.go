@@ -86,7 +86,9 @@ func (n *Node) ensurePod(ctx context.Context) error {
 		n.more = true
 		return err
 	}
-	n.name, n.uid, n.bare = p.Name, p.UID, true
+	n.name = p.Name
+	n.uid = p.UID
+	n.bare = true
 	return nil
 }
 
@@ -104,7 +106,8 @@ func (n *Node) Run(ctx context.Context, c transport.Command) error {
 	if err != nil {
 		return err
 	}
-	program, out := n.opts.Program.Path(), transport.NewOutcome(n.Name(), c.Stderr)
+	program := n.opts.Program.Path()
+	out := transport.NewOutcome(n.Name(), c.Stderr)
 	code, err := n.cluster.container(pod).Agent(ctx, program, c, out)
 	switch err = n.cluster.notRun(ctx, program, code, err); {
 	case err == nil && code == 0:

@@ -43,7 +43,8 @@ func (c *Cluster) helper(t Target, o Options) *corev1.Pod {
 	p.Spec.TerminationGracePeriodSeconds = new(int64(0))
 	container := &p.Spec.Containers[0]
 	container.Command = []string{"cat"}
-	container.Stdin, container.TTY = true, true
+	container.Stdin = true
+	container.TTY = true
 	if !p.Spec.HostPID || t.nodeShell { // the image may have no tool that unpacks the program
 		mountReadOnly(p, "/usr", delivery.NodeTools+"/usr", corev1.HostPathDirectory)
 	}

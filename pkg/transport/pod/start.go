@@ -149,12 +149,16 @@ func trouble(p *corev1.Pod) error {
 		if i < 0 {
 			continue
 		}
-		image, policy := p.Spec.Containers[i].Image, p.Spec.Containers[i].ImagePullPolicy
-		reason, message := "", ""
+		image := p.Spec.Containers[i].Image
+		policy := p.Spec.Containers[i].ImagePullPolicy
+		reason := ""
+		message := ""
 		if s.State.Waiting != nil {
-			reason, message = s.State.Waiting.Reason, s.State.Waiting.Message
+			reason = s.State.Waiting.Reason
+			message = s.State.Waiting.Message
 		} else if s.State.Terminated != nil {
-			reason, message = s.State.Terminated.Reason, s.State.Terminated.Message
+			reason = s.State.Terminated.Reason
+			message = s.State.Terminated.Message
 		}
 		if podspec.LacksImage(reason) {
 			if policy == corev1.PullAlways {

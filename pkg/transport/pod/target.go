@@ -65,7 +65,8 @@ func (c *Cluster) Targets(ctx context.Context, o Options) ([]Target, error) {
 	stacked := false
 	for i := range pods {
 		if showsEtcd(&pods[i]) {
-			names[pods[i].Spec.NodeName], stacked = true, true
+			names[pods[i].Spec.NodeName] = true
+			stacked = true
 		}
 	}
 	if !stacked {
@@ -97,14 +98,17 @@ func (c *Cluster) target(ctx context.Context, name string, node *corev1.Node, al
 		return t
 	}
 	listed, err := c.pods(ctx, metav1.ListOptions{FieldSelector: fields.OneTermEqualSelector("spec.nodeName", name).String()})
-	if t.Err = err; err != nil {
+	t.Err = err
+	if err != nil {
 		return t
 	}
 	pods := on(listed, name)
-	t.static, t.server = staticImage(pods), serverOf(pods)
+	t.static = staticImage(pods)
+	t.server = serverOf(pods)
 	t.podless = !slices.ContainsFunc(pods, func(p *corev1.Pod) bool { return isComponent(p, "etcd") })
 	if t.Image = o.Image; t.Image == "" {
-		if t.others = c.images(ctx, name, pods); !t.next() {
+		t.others = c.images(ctx, name, pods)
+		if !t.next() {
 			t.Err = hint.New(fmt.Errorf("%w: neither a static pod, kube-proxy nor a known network plugin runs on %s", ErrImage, name), "%s", t.withoutImage())
 		}
 	}

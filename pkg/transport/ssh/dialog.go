@@ -58,7 +58,8 @@ func (d *dialog) listen(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.program, d.socket = program, d.link.newSocket()
+	d.program = program
+	d.socket = d.link.newSocket()
 	ctx, d.stop = context.WithCancel(context.WithoutCancel(ctx))
 	d.listener, err = askpass.Listen(d.socket, func(q askpass.Question) (string, error) {
 		text, err := d.answer(ctx, q)

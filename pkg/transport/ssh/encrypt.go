@@ -15,10 +15,12 @@ var errCannotEncrypt = errors.New("the program cannot encrypt")
 
 // runEncrypted is run for an agent that encrypts its standard input and output.
 func (n *Node) runEncrypted(ctx context.Context, c call) error {
-	input, output := c.in, orDiscard(c.stdout)
+	input := c.in
+	output := orDiscard(c.stdout)
 	sent, send := io.Pipe()
 	received, receive := io.Pipe()
-	c.in, c.stdout = sent, receive
+	c.in = sent
+	c.stdout = receive
 	var exchanged bool // valid after decrypted has a value
 	decrypted := make(chan error, 1)
 	go func() {

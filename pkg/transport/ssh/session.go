@@ -63,7 +63,8 @@ func (n *Node) reach(ctx context.Context, c call) (s session, err error) {
 	first := time.Now()
 	quiet := outage.Shared(ctx, func(error) {}) // no connection was lost
 	err = outage.Bridge(quiet, n.Name(), func(func()) error {
-		begun, wasOnline := time.Now(), n.link.group.online()
+		begun := time.Now()
+		wasOnline := n.link.group.online()
 		s, err = n.beginAsRoot(ctx, c)
 		off := n.link.group.online() && (causeOf(err) == silent || causeOf(err) == absent && wasOnline)
 		late := time.Since(first)+time.Since(begun) > firstLoginTime // the next attempt may take as long as this one
@@ -116,7 +117,8 @@ func (n *Node) beginWith(ctx context.Context, m *master, c call, sudo *sudoCall)
 		n.reached.Store(true)
 	}
 	cmd := command(ctx, l.ssh, append(l.args(slices.Concat(l.settings().options(), d.options, options)...), "exec "+sudo.launcher()+" "+c.remote)...)
-	stdout, stderr := &marked{to: orDiscard(c.stdout)}, &marked{to: orDiscard(c.stderr)}
+	stdout := &marked{to: orDiscard(c.stdout)}
+	stderr := &marked{to: orDiscard(c.stderr)}
 	cmd.Stdout = io.MultiWriter(pulse{m}, stdout)
 	cmd.Stderr = io.MultiWriter(pulse{m}, &d.unseen, stderr)
 	cmd.Env = d.environment(cmd.Environ())

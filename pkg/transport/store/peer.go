@@ -56,7 +56,8 @@ func (s *Store) Pull(ctx context.Context, f transport.File, host string, in io.R
 	had := int64(-1)
 	return s.Receive(ctx, f, r, func(a transport.Arrived) error {
 		if had < 0 {
-			had, a.Fingerprint = a.Have, key.Fingerprint()
+			had = a.Have
+			a.Fingerprint = key.Fingerprint()
 		}
 		a.PeerFailed = a.Broken != "" && a.Have == had && ended.Load()
 		return report(a)

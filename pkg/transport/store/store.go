@@ -86,7 +86,8 @@ func (u *upload) begin() error {
 			return err
 		}
 	}
-	u.synced, u.reported = u.have, u.have
+	u.synced = u.have
+	u.reported = u.have
 	if u.have == 0 {
 		u.hash = sha256.New()
 	}

@@ -46,7 +46,8 @@ func Age(text string) (age time.Duration, ok bool) {
 		for i, number := range form.FindStringSubmatch(strings.ToLower(strings.TrimSpace(text))) {
 			if i > 0 && number != "" {
 				n, _ := strconv.ParseFloat(number, 64) // infinite if it is too large
-				sum, ok = sum+n*float64(units[form.SubexpNames()[i]]), true
+				sum = sum + n*float64(units[form.SubexpNames()[i]])
+				ok = true
 			}
 		}
 		if ok {

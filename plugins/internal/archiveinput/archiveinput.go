@@ -52,13 +52,15 @@ func Named(arg string) (url, moment string, ok bool) {
 		return url, moment, true
 	}
 	if _, err := os.Lstat(arg); err == nil {
-		url, moment = arg, ""
+		url = arg
+		moment = ""
 	} else if bucket.IsMisspelled(arg) { // the error of Open has the right URL
 		return url, moment, true
 	} else if isOtherURL(arg) { // Open refuses it
 		return arg, "", true
 	} else if i := strings.LastIndexByte(arg, '@'); i > 0 && moment == "" { // an invalid moment, not a part of the path
-		url, moment = arg[:i], arg[i+1:]
+		url = arg[:i]
+		moment = arg[i+1:]
 	}
 	return url, moment, isArchive(url)
 }

@@ -17,7 +17,8 @@ func (a *Access) Bucket(ctx context.Context, url string, getenv func(string) str
 	if err != nil {
 		return nil, err
 	}
-	store.Getenv, store.Unencrypted = getenv, nil
+	store.Getenv = getenv
+	store.Unencrypted = nil
 	return bucket.Open(ctx, url, store)
 }
 

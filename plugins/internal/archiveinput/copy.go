@@ -71,7 +71,8 @@ func (c *Copy) SetArgs(args []string) error {
 			return fmt.Errorf("%s is a point in time of an archive: give %s", arg, url)
 		}
 	}
-	c.From, c.To = args[0], args[1]
+	c.From = args[0]
+	c.To = args[1]
 	return nil
 }
 

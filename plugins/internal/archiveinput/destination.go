@@ -66,7 +66,8 @@ func (v *variables) setDefault(name, value string) { v.values[name] = cmp.Or(v.v
 func (v *variables) isolate(url string) {
 	names := bucket.NamesFor(url)
 	v.hidden = names.Prefix
-	otherEndpoint, profile := v.hasAny("AWS_ENDPOINT_URL"), v.hasAny("AWS_PROFILE", "AWS_DEFAULT_PROFILE")
+	otherEndpoint := v.hasAny("AWS_ENDPOINT_URL")
+	profile := v.hasAny("AWS_PROFILE", "AWS_DEFAULT_PROFILE")
 	if !v.hasAny(names.Elsewhere...) {
 		shared, _ := bucket.SettingsFor(url, os.Getenv) // after an error, the destination reports what it lacks
 		for _, name := range slices.Concat(names.Endpoint, names.Shared) {
@@ -88,10 +89,12 @@ func (v *variables) isolate(url string) {
 
 // forCopy returns the settings for the source and for the destination of a copy.
 func (a *Access) forCopy(from, to string) (source, destination *Access) {
-	source, destination = new(*a), new(*a)
+	source = new(*a)
+	destination = new(*a)
 	source.Writing = Writing{}
 	source.variables = &variables{values: map[string]string{sseVariable: "", sseKeyVariable: ""}}
-	own, kind := &variables{values: ownVariables()}, bucket.NamesFor(to).Prefix
+	own := &variables{values: ownVariables()}
+	kind := bucket.NamesFor(to).Prefix
 	destination.variables = own
 	if kind != "" && own.hasAny(kind) {
 		own.isolate(to)
@@ -106,7 +109,8 @@ func (a *Access) forCopy(from, to string) (source, destination *Access) {
 		destination.CustomerKeyFile = ""
 	}
 	if !fromS3 && kind == s3Prefix {
-		source.CustomerKeyFile, source.variables.values[CustomerKeyVariable] = "", ""
+		source.CustomerKeyFile = ""
+		source.variables.values[CustomerKeyVariable] = ""
 	}
 	return source, destination
 }

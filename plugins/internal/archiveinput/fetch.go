@@ -73,7 +73,8 @@ type Fetcher struct {
 func NewFetcher(streams iostreams.Streams) (*Fetcher, iostreams.Streams) {
 	f := &Fetcher{streams: streams}
 	named := streams
-	named.Out, named.ErrOut = iostreams.Filter(streams.Out, f.rename), iostreams.Filter(streams.ErrOut, f.rename)
+	named.Out = iostreams.Filter(streams.Out, f.rename)
+	named.ErrOut = iostreams.Filter(streams.ErrOut, f.rename)
 	return f, named
 }
 
@@ -82,9 +83,11 @@ func (f *Fetcher) Close() {
 	warnings := map[string]string{} // by URL
 	for a, url := range f.opened {
 		root, _ := archive.SplitLine(url)
-		n, result := len(a.Lost()), "earlier versions were read instead"
+		n := len(a.Lost())
+		result := "earlier versions were read instead"
 		if soft := len(a.SoftDeleted()); soft > 0 {
-			n, result = n+soft, fmt.Sprintf("soft delete keeps %d of them, and they cannot be read yet", soft)
+			n = n + soft
+			result = fmt.Sprintf("soft delete keeps %d of them, and they cannot be read yet", soft)
 		}
 		if warning := fmt.Sprintf("warning: somebody has overwritten or deleted %s of the archive; %s. Find out who did this, then bring them back: etcdctl-snapshot-x archive repair %s",
 			output.Count(n, "object"), result, output.Quote(output.Clean(root))); n > 0 {
@@ -382,7 +385,8 @@ func (f *Fetcher) reserve(past *archive.Past, url string) (path string, err erro
 		return "", fmt.Errorf("%s: %w", url, err)
 	}
 	path = filepath.Join(f.dir.Path, fmt.Sprintf("%d.db", len(f.pasts)))
-	f.pasts[path], f.urls[path] = past, url
+	f.pasts[path] = past
+	f.urls[path] = url
 	return path, nil
 }
 
@@ -393,7 +397,8 @@ func (f *Fetcher) makeDir() (err error) {
 	if f.dir, err = scratch.New(""); err != nil {
 		return output.WithHint(fmt.Errorf("create a temporary directory: %w", err), "set TMPDIR to a directory that you may write to")
 	}
-	f.pasts, f.urls = map[string]*archive.Past{}, map[string]string{}
+	f.pasts = map[string]*archive.Past{}
+	f.urls = map[string]string{}
 	return nil
 }
 

@@ -82,7 +82,8 @@ func (a *Access) pkiAt(ctx context.Context, url string, at time.Time) (*PKI, err
 	if !at.IsZero() { // if the first version is later, use it anyway
 		i = max(0, slices.IndexFunc(append(all, archive.PKI{Time: time.Now()}), func(v archive.PKI) bool { return v.Time.After(at) })-1)
 	}
-	got.Time, got.Digest = all[i].Time, all[i].Digest
+	got.Time = all[i].Time
+	got.Digest = all[i].Digest
 	got.Files, err = place.GetPKI(ctx, all[i])
 	return got, err
 }

@@ -122,7 +122,8 @@ func (p *Policy) retention() (r retention) {
 	}
 	for tier, f := range p.flags() {
 		age, _ := Age(*f.value)
-		if r[tier] = seconds(age); isForever(*f.value) {
+		r[tier] = seconds(age)
+		if isForever(*f.value) {
 			r[tier] = endless
 		}
 	}

@@ -89,8 +89,10 @@ func (p *Prune) Run(ctx context.Context, access *Access, url string) (pruned Pru
 
 // run is Run for the archive of a guard, which is open for writing.
 func (p *Prune) run(ctx context.Context, guard *policyGuard) (pruned Pruned, listErr, err error) {
-	access, a := guard.access, guard.archive
-	now, progress := time.Now(), access.progress()
+	access := guard.access
+	a := guard.archive
+	now := time.Now()
+	progress := access.progress()
 	policy := p.at(now)
 	a.Admit(ctx) // the records of what is deleted need the secret of the archive
 	given, keyErr := *a, a.CheckKey(ctx)

@@ -59,7 +59,8 @@ func (r *Repair) Run(ctx context.Context, access *Access, url string) (Repaired,
 	done := Repaired{Repaired: r.Yes, Objects: []string{}}
 	repair := (*archive.Archive).UndoPrune
 	if !r.UndoPrune {
-		repair, done.except = (*archive.Archive).RepairWith, ". To include what archive prune has deleted, add --undo-prune"
+		repair = (*archive.Archive).RepairWith
+		done.except = ". To include what archive prune has deleted, add --undo-prune"
 	}
 	names, err := repair(a, ctx, !r.Yes, access.progress())
 	if errors.Is(err, archive.ErrKey) && len(names) > 0 && !a.Key.Encrypts() {

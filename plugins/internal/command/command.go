@@ -21,7 +21,8 @@ import (
 
 // Prepare configures the root command. All other commands inherit these settings.
 func Prepare(root *cobra.Command) {
-	root.SilenceUsage, root.SilenceErrors = true, true
+	root.SilenceUsage = true
+	root.SilenceErrors = true
 	root.SetFlagErrorFunc(flagError)
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.SetUsageFunc(usage(root.UsageFunc()))
@@ -31,7 +32,8 @@ func Prepare(root *cobra.Command) {
 // templates can call any method by name, so the linker would have to keep all methods in the binary.
 func usage(original func(*cobra.Command) error) func(*cobra.Command) error {
 	return func(cmd *cobra.Command) error {
-		out, page := cmd.OutOrStderr(), &strings.Builder{}
+		out := cmd.OutOrStderr()
+		page := &strings.Builder{}
 		cmd.SetOut(page)
 		defer cmd.SetOut(out)
 		if err := original(cmd); err != nil {

@@ -21,7 +21,8 @@ type endpoints struct {
 // Set adds endpoints to those that were given before.
 func (e *endpoints) Set(text string) error {
 	if !e.given {
-		*e.list, e.given = nil, true
+		*e.list = nil
+		e.given = true
 	}
 	*e.list = append(*e.list, text)
 	return nil

@@ -27,16 +27,19 @@ func (known Instead) Redirect(root *cobra.Command, args []string) error {
 		return nil
 	}
 	words := wordsIn(root, line)
-	typed, used := "", 0
+	typed := ""
+	used := 0
 	switch {
 	case len(words) == 0:
 		if err := group.ParseFlags(line); group != root || err == nil || errors.Is(err, pflag.ErrHelp) {
 			return nil
 		}
 	case len(words) > 1 && known[line[words[0]]+" "+line[words[1]]] != nil:
-		typed, used = line[words[0]]+" "+line[words[1]], 2
+		typed = line[words[0]] + " " + line[words[1]]
+		used = 2
 	default:
-		typed, used = line[words[0]], 1
+		typed = line[words[0]]
+		used = 1
 	}
 	err := fmt.Errorf("unknown command %q", typed)
 	if used == 0 {
@@ -178,14 +181,16 @@ func takesValue(cmd *cobra.Command, arg string) bool {
 // Nearest returns the word that the user probably meant, or "": a word that begins with typed, or else a
 // word with at most two different letters.
 func Nearest(typed string, words []string) string {
-	nearest, least := "", min(3, len(typed))
+	nearest := ""
+	least := min(3, len(typed))
 	for _, w := range words {
 		d := distance(typed, w)
 		if len(typed) > 1 && strings.HasPrefix(w, typed) {
 			d = 0
 		}
 		if d < least {
-			nearest, least = w, d
+			nearest = w
+			least = d
 		}
 	}
 	return nearest
@@ -194,7 +199,8 @@ func Nearest(typed string, words []string) string {
 // distance returns the number of different letters, as the Levenshtein distance. Two swapped letters count
 // as one.
 func distance(a, b string) int {
-	before, last := []int(nil), make([]int, len(b)+1)
+	before := []int(nil)
+	last := make([]int, len(b)+1)
 	for j := range last {
 		last[j] = j
 	}
@@ -210,7 +216,8 @@ func distance(a, b string) int {
 				row[j+1] = min(row[j+1], before[j-1]+1)
 			}
 		}
-		before, last = last, row
+		before = last
+		last = row
 	}
 	return last[len(b)]
 }

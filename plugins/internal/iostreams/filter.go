@@ -37,7 +37,8 @@ func forData(w io.Writer, data bool) io.Writer {
 		return w
 	}
 	f := outer.outermost()
-	f.w, f.data = forData(f.w, data), data && f.mask != nil
+	f.w = forData(f.w, data)
+	f.data = data && f.mask != nil
 	return keep(w, f)
 }
 

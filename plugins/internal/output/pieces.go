@@ -33,7 +33,8 @@ type piece struct {
 // part of a command cannot be run.
 func pieces(text string) (all []piece) {
 	for words := quotedWords(text); len(words) > 0; {
-		n, pasted := 1, true
+		n := 1
+		pasted := true
 		switch {
 		case commandStart.MatchString(strings.Join(words[:min(len(words), 4)], " ")):
 			n = untilClause(words)
@@ -43,7 +44,8 @@ func pieces(text string) (all []piece) {
 		default:
 			pasted = false
 		}
-		all, words = append(all, piece{strings.Join(words[:n], " "), pasted}), words[n:]
+		all = append(all, piece{strings.Join(words[:n], " "), pasted})
+		words = words[n:]
 	}
 	return all
 }
@@ -83,7 +85,8 @@ func quotedWords(text string) (words []string) {
 	var word strings.Builder
 	var ends []rune // closing characters of the open quotes
 	var before rune
-	escaped, escapes := false, false
+	escaped := false
+	escapes := false
 	for _, r := range text {
 		inside := len(ends) > 0
 		literal := inside && !escapes && ends[len(ends)-1] == '\''
@@ -93,12 +96,14 @@ func quotedWords(text string) (words []string) {
 		case r == '\\' && !literal:
 			escaped = true
 		case inside && r == ends[len(ends)-1]:
-			ends, escapes = ends[:len(ends)-1], false
+			ends = ends[:len(ends)-1]
+			escapes = false
 		case inside && ends[len(ends)-1] == '\'':
 		case r == '(' && before == '$':
 			ends = append(ends, ')')
 		case r == '\'' && !unicode.IsLetter(before) && !unicode.IsDigit(before), r == '"':
-			ends, escapes = append(ends, r), before == '$'
+			ends = append(ends, r)
+			escapes = before == '$'
 		case !inside && unicode.IsSpace(r):
 			if word.Len() > 0 {
 				words = append(words, word.String())
@@ -125,7 +130,9 @@ func Wrap(s string, width int) []string { return wrap(s, width, width) }
 
 // wrap is Wrap with different widths for the first line and the following ones.
 func wrap(s string, first, next int) []string {
-	lines, last, width := []string{""}, piece{}, first
+	lines := []string{""}
+	last := piece{}
+	width := first
 	for _, p := range pieces(s) {
 		line := &lines[len(lines)-1]
 		switch {
@@ -137,7 +144,8 @@ func wrap(s string, first, next int) []string {
 			if last.pasted { // a shell would take the comma as part of the command
 				*line = strings.TrimSuffix(*line, ",")
 			}
-			lines, width = append(lines, p.text), next
+			lines = append(lines, p.text)
+			width = next
 		}
 		last = p
 	}

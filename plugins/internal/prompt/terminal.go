@@ -87,7 +87,8 @@ func (t *Terminal) Ask(ctx context.Context, question string, echo bool) (string,
 	if t.midLine {
 		question = "\n" + question
 	}
-	t.asking, t.midLine = true, false
+	t.asking = true
+	t.midLine = false
 	t.mu.Unlock()
 	defer t.resume()
 	return askConsole(ctx, t.streams, question, echo)
@@ -98,7 +99,8 @@ func (t *Terminal) resume() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	_, _ = t.streams.ErrOut.Write(t.delayed) // like other messages, they are optional
-	t.asking, t.delayed = false, nil
+	t.asking = false
+	t.delayed = nil
 }
 
 // endLine ends the line of a question, unless the echo of the answer has done that.

@@ -52,7 +52,8 @@ func (m *Mask) HideInJSON(document []byte) []byte {
 		if !m.resembles(s.value) {
 			continue
 		}
-		if suspects = append(suspects, s); contentOf(s.field, s.value) == identifier {
+		suspects = append(suspects, s)
+		if contentOf(s.field, s.value) == identifier {
 			m.publish(s.value)
 		}
 	}
@@ -98,7 +99,8 @@ func scalars(document []byte) (all []scalar) {
 		if err != nil { // the end, because the document is valid
 			return all
 		}
-		to, last := int(d.InputOffset()), len(fields)-1
+		to := int(d.InputOffset())
+		last := len(fields) - 1
 		switch token := token.(type) {
 		case json.Delim:
 			if token == '{' || token == '[' {

@@ -166,13 +166,15 @@ func containsAny(text string, parts []string) bool {
 
 // hideWord hides a word unless it is part of a longer one, or of a public name.
 func (m *Mask) hideWord(text []byte, word string) (clean []byte) {
-	public, rest := m.publicBytes(text), 0
+	public := m.publicBytes(text)
+	rest := 0
 	for _, from := range occurrences(text, word) {
 		to := from + len(word)
 		before, _ := utf8.DecodeLastRune(text[:from])
 		after, _ := utf8.DecodeRune(text[to:])
 		if !inWord(before) && !inWord(after) && slices.Contains(public[from:to], false) {
-			clean, rest = append(append(clean, text[rest:from]...), stars...), to
+			clean = append(append(clean, text[rest:from]...), stars...)
+			rest = to
 		}
 	}
 	return append(clean, text[rest:]...)
@@ -183,13 +185,15 @@ func inWord(r rune) bool { return r != utf8.RuneError && (unicode.IsLetter(r) ||
 // squeeze removes the characters that tables and wrapped lines can insert into a word. at contains the
 // original position of each byte.
 func squeeze(text []byte) (squeezed []byte, at []int) {
-	squeezed, at = make([]byte, 0, len(text)), make([]int, 0, len(text))
+	squeezed = make([]byte, 0, len(text))
+	at = make([]int, 0, len(text))
 	for i := 0; i < len(text); {
 		r, width := utf8.DecodeRune(text[i:])
 		printable := unicode.IsPrint(r) || r == utf8.RuneError
 		if line := r >= '─' && r <= '╿'; !line && !unicode.IsSpace(r) && printable {
 			for j := range width {
-				squeezed, at = append(squeezed, text[i+j]), append(at, i+j)
+				squeezed = append(squeezed, text[i+j])
+				at = append(at, i+j)
 			}
 		}
 		i += width

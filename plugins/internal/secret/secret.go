@@ -81,7 +81,9 @@ func separate(root *cobra.Command, line []string) (secrets, open []string) {
 		name, value, has := strings.Cut(name, "=")
 		f := known[name]
 		if f == nil && !strings.HasPrefix(arg, "--") && known["-"+name[:1]] != nil {
-			f, value, has = known["-"+name[:1]], arg[2:], len(arg) > 2
+			f = known["-"+name[:1]]
+			value = arg[2:]
+			has = len(arg) > 2
 		}
 		hasValue := f != nil && f.NoOptDefVal == "" || f == nil && secretFlagPattern.MatchString(name)
 		if !has && i+1 < len(line) && hasValue {
@@ -90,7 +92,8 @@ func separate(root *cobra.Command, line []string) (secrets, open []string) {
 		}
 		switch {
 		case f != nil:
-			secrets, open = append(secrets, inFlag(f, value)...), append(open, openInFlag(f, value)...)
+			secrets = append(secrets, inFlag(f, value)...)
+			open = append(open, openInFlag(f, value)...)
 		case has || secretFlagPattern.MatchString(name):
 			secrets = append(secrets, value)
 		}
@@ -201,7 +204,8 @@ func inEnvironment(root *cobra.Command, environment []string) (secrets, open []s
 		flag := strings.TrimPrefix(strings.TrimPrefix(name, "ETCDCTL_"), "ETCD_RESTORE_")
 		switch f := known[strings.ToLower(strings.ReplaceAll(flag, "_", "-"))]; {
 		case f != nil && flag != name:
-			secrets, open = append(secrets, inFlag(f, value)...), append(open, openInFlag(f, value)...)
+			secrets = append(secrets, inFlag(f, value)...)
+			open = append(open, openInFlag(f, value)...)
 		case name == "KUBECONFIG" && !strings.Contains(value, "\n"):
 			for _, path := range filepath.SplitList(value) {
 				secrets = append(secrets, nonFilePart(path))

@@ -90,7 +90,8 @@ func (m *Machine) Begin() []Action {
 // Step processes an event, and returns the actions that follow from it.
 func (m *Machine) Step(now time.Time, e Event) []Action {
 	slept := m.Slept(now)
-	m.now, m.actions = now, nil
+	m.now = now
+	m.actions = nil
 	if slept {
 		m.lost(errSlept)
 	}
@@ -107,7 +108,9 @@ func (m *Machine) Step(now time.Time, e Event) []Action {
 		return m.actions
 	case Written:
 		if m.end != nil {
-			m.end.Newest, m.end.Writer, m.end.Until = e.Name, m.Me, m.until
+			m.end.Newest = e.Name
+			m.end.Writer = m.Me
+			m.end.Until = m.until
 			m.end.Since += e.Size
 			m.end.Remains = &e.Remains
 		}
@@ -138,7 +141,11 @@ func (m *Machine) Slept(now time.Time) bool {
 
 func (m *Machine) do(actions ...Action) { m.actions = append(m.actions, actions...) }
 
-func (m *Machine) enter(s State) { m.State, m.ticks, m.waiting = s, 0, false }
+func (m *Machine) enter(s State) {
+	m.State = s
+	m.ticks = 0
+	m.waiting = false
+}
 
 // retry reports an error, and tries again with the next tick. With Once, it ends the archiver.
 func (m *Machine) retry(err error) {
@@ -153,7 +160,8 @@ func (m *Machine) retry(err error) {
 // restart forgets all facts about the archive, and reads its end again.
 func (m *Machine) restart() {
 	m.enter(Looking)
-	m.base, m.followed = none, nil
+	m.base = none
+	m.followed = nil
 	m.do(Disconnect{}, StopRecording{}, FindEnd{})
 }
 
@@ -174,7 +182,9 @@ func (m *Machine) looking(e Event) {
 			m.retry(e.Err)
 		}
 	case Found:
-		m.end, m.since, m.Known = e.End, nil, m.Known || e.Known
+		m.end = e.End
+		m.since = nil
+		m.Known = m.Known || e.Known
 		if e.End != nil && e.End.Gone {
 			m.newLine("the objects of the previous timeline were deleted")
 		} else if e.End != nil {
@@ -193,7 +203,10 @@ func (m *Machine) newLine(why string) {
 // connect connects to the cluster again. Answers and snapshots from the last connection no longer count.
 func (m *Machine) connect() {
 	m.enter(Comparing)
-	m.asking, m.answer, m.examined, m.until = false, nil, nil, time.Time{}
+	m.asking = false
+	m.answer = nil
+	m.examined = nil
+	m.until = time.Time{}
 	m.do(Connect{})
 }
 
@@ -207,7 +220,8 @@ func (m *Machine) comparing(e Event) {
 		m.do(Disconnect{})
 		m.retry(e.Err)
 	case Connected:
-		m.connected, m.compacted = e, 0
+		m.connected = e
+		m.compacted = 0
 		if m.end == nil {
 			m.startWithBase()
 		} else if why := m.otherCluster(); why != "" {
@@ -280,7 +294,8 @@ func (m *Machine) compare() {
 // uninterrupted reports whether the cluster still has the Raft log that was followed up to the end. This is
 // certain if there was no election since. Then no records need to be compared.
 func (m *Machine) uninterrupted() bool {
-	f, c := m.followed, m.connected
+	f := m.followed
+	c := m.connected
 	if f == nil || c.Proxied {
 		return false
 	}
@@ -385,7 +400,9 @@ func (m *Machine) standingBy(e Event) {
 			m.restart()
 			return
 		}
-		m.end.Newest, m.end.At.Revision, m.end.Until = e.Newest, e.Revision, e.Until
+		m.end.Newest = e.Newest
+		m.end.At.Revision = e.Revision
+		m.end.Until = e.Until
 		m.do(StandBy{*m.end})
 	case Failed: // this does not mean that the other archiver has stopped
 		m.do(Trouble(e))
@@ -395,7 +412,10 @@ func (m *Machine) standingBy(e Event) {
 // startWithBase takes a base, and records the changes that will follow it.
 func (m *Machine) startWithBase() {
 	m.enter(Recording)
-	m.last, m.until, m.live, m.watching = m.connected.Revision, m.connected.At, false, false
+	m.last = m.connected.Revision
+	m.until = m.connected.At
+	m.live = false
+	m.watching = false
 	m.do(StopRecording{})
 	if !m.Once {
 		m.do(Watch{archive.Link{Revision: m.last}})
@@ -404,7 +424,8 @@ func (m *Machine) startWithBase() {
 }
 
 func (m *Machine) takeBase() {
-	m.base, m.baseUntil = taking, m.until
+	m.base = taking
+	m.baseUntil = m.until
 	m.do(TakeBase{m.last})
 }
 
@@ -415,7 +436,8 @@ func (m *Machine) recording(e Event) {
 			m.cut()
 		}
 		if !m.asking && m.watching {
-			m.asking, m.asked = true, m.last
+			m.asking = true
+			m.asked = m.last
 			m.do(Ask{})
 		}
 	case Watching:
@@ -426,7 +448,8 @@ func (m *Machine) recording(e Event) {
 			m.lost(wentBack(m.asked, e.Revision))
 			return
 		}
-		m.asking, m.answer = false, &e
+		m.asking = false
+		m.answer = &e
 		m.confirm()
 	case Received:
 		m.last = e.At.Revision
@@ -486,7 +509,8 @@ func (m *Machine) lost(err error) {
 
 // advance moves the end to a recorded revision.
 func (m *Machine) advance(at archive.Link) {
-	m.end.At, m.end.Remains = at, nil
+	m.end.At = at
+	m.end.Remains = nil
 	if len(m.trail) >= trailLength {
 		m.trail = append(m.trail[:0], m.trail[trailLength/2:]...)
 	}
@@ -511,7 +535,8 @@ func (m *Machine) cut() {
 		return
 	}
 	m.do(Cut{m.until})
-	if m.cuts++; m.cuts%inspectEvery == 0 {
+	m.cuts++
+	if m.cuts%inspectEvery == 0 {
 		m.do(Inspect{})
 	}
 	old := m.now.Sub(m.end.Taken).Abs() > m.BaseEvery || m.end.Since > max(minChanges, 2*m.end.Size)
@@ -552,13 +577,16 @@ func (m *Machine) join() {
 		t.Base.Continues = m.since
 	}
 	log := m.connected.Log // a copy, because the next connection replaces m.connected
-	t.Base.Writer, t.Base.Log, t.Base.Until = m.Me, &log, m.baseUntil
+	t.Base.Writer = m.Me
+	t.Base.Log = &log
+	t.Base.Until = m.baseUntil
 	m.do(Join{t.Base})
 }
 
 // postpone discards the new base, and takes another one later. The recording continues.
 func (m *Machine) postpone(err error) {
-	m.base, m.nextBase = none, m.now.Add(10*m.Interval)
+	m.base = none
+	m.nextBase = m.now.Add(10 * m.Interval)
 	m.do(Discard{}, Trouble{err})
 }
 
@@ -577,9 +605,14 @@ func (m *Machine) joined(j Joined) {
 
 // stored replaces the current base with a new one that is in the archive.
 func (m *Machine) stored(b archive.Base) {
-	m.live, m.base = true, none
-	m.end.Folder, m.end.Taken, m.end.Users, m.end.Log = b.Name, b.Taken, b.Users, b.Log
-	m.end.Size, m.end.Since = b.Snapshot.Size, 0
+	m.live = true
+	m.base = none
+	m.end.Folder = b.Name
+	m.end.Taken = b.Taken
+	m.end.Users = b.Users
+	m.end.Log = b.Log
+	m.end.Size = b.Snapshot.Size
+	m.end.Since = 0
 	m.do(Remember{})
 	if m.Once {
 		m.do(Finish{})
@@ -597,6 +630,8 @@ func (m *Machine) inspected(a Inspected) {
 		m.end.Writer = a.Writer
 		m.standBy()
 	case a.Users != 0 && a.Users != m.end.Users:
-		m.end.Users, m.end.Taken, m.nextBase = a.Users, time.Time{}, time.Time{}
+		m.end.Users = a.Users
+		m.end.Taken = time.Time{}
+		m.nextBase = time.Time{}
 	}
 }

@@ -62,7 +62,9 @@ func (b *bucket) explain(ctx context.Context, name string, err error) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	}
-	at, a, account := b.objectURL(name), answerOf(err), b.settings.account
+	at := b.objectURL(name)
+	a := answerOf(err)
+	account := b.settings.account
 	denied := fmt.Errorf("%s: %w: %s", at, store.ErrDenied, a.text)
 	switch a.code {
 	case bloberror.BlobNotFound:

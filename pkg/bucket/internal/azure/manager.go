@@ -31,7 +31,8 @@ const (
 // findAccount finds the storage account in its subscription, or returns why that is not possible.
 func (b *bucket) findAccount(ctx context.Context) (m managed, unknown string) {
 	const only = "only Azure Resource Manager has the lifecycle rules"
-	s, manager := b.settings, b.settings.manager
+	s := b.settings
+	manager := b.settings.manager
 	if manager == "" && strings.HasSuffix(s.endpoint, ".core.windows.net") {
 		manager = publicManager
 	}
@@ -58,7 +59,8 @@ func (b *bucket) findAccount(ctx context.Context) (m managed, unknown string) {
 		for _, a := range page.Value {
 			// The ID begins with /subscriptions/ID/resourceGroups/NAME.
 			if parts := strings.Split(a.ID, "/"); a.Name == s.account && len(parts) > 4 && parts[0] == "" {
-				m.url, m.group = manager+a.ID, parts[4]
+				m.url = manager + a.ID
+				m.group = parts[4]
 				return m, ""
 			}
 		}
@@ -180,14 +182,16 @@ func (b *bucket) expiry(ctx context.Context, m managed, names []string, p protec
 			continue
 		}
 		found := b.ruleRisks(r, p)
-		if risks = append(risks, found...); slices.ContainsFunc(found, func(r store.Risk) bool { return r.Fix == "" }) {
+		risks = append(risks, found...)
+		if slices.ContainsFunc(found, func(r store.Risk) bool { return r.Fix == "" }) {
 			harmful++
 			remove = append([]string{"--remove", "policy.rules", strconv.Itoa(i)}, remove...)
 		}
 	}
 	action := "update"
 	if harmful == len(rules) { // a policy cannot be empty
-		action, remove = "delete", nil
+		action = "delete"
+		remove = nil
 	}
 	for i := range risks {
 		if risks[i].Fix == "" {
@@ -202,7 +206,8 @@ func (b *bucket) expiry(ctx context.Context, m managed, names []string, p protec
 // Azure counts the age of a version from its creation, and not from the deletion of the blob. So no age in a rule leaves
 // time to notice that an old object was deleted. Only soft delete does, which also keeps the versions that a rule removes.
 func (b *bucket) ruleRisks(r rule, p protection) (risks []store.Risk) {
-	do, rule := r.Definition.Actions, fmt.Sprintf("the lifecycle rule %q", r.Name)
+	do := r.Definition.Actions
+	rule := fmt.Sprintf("the lifecycle rule %q", r.Name)
 	if when := do.BaseBlob.Delete; when != nil {
 		risks = append(risks, store.Risk{Kind: store.RiskExpiry, Text: fmt.Sprintf("%s deletes objects of the archive %s", rule, when)})
 	} else if when := do.BaseBlob.TierToArchive; when != nil {

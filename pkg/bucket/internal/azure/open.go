@@ -140,7 +140,8 @@ func retries() policy.RetryOptions {
 // newTransport returns a transport that trusts the CA certificates in caFile in addition to the system's.
 func newTransport(caFile string) (*http.Transport, error) {
 	t := http.DefaultTransport.(*http.Transport).Clone()
-	t.ResponseHeaderTimeout, t.MaxIdleConnsPerHost = time.Minute, store.IdleConnections
+	t.ResponseHeaderTimeout = time.Minute
+	t.MaxIdleConnsPerHost = store.IdleConnections
 	t.DisableCompression = true // the length of an object must be that in its header
 	if caFile == "" {
 		return t, nil

@@ -71,7 +71,8 @@ func putBlocks(ctx context.Context, o *blockblob.Client, body io.ReaderAt, size 
 	var ids []string
 	all := md5.New()
 	for at := int64(0); at < size; at += blockSize {
-		n, sum := min(blockSize, size-at), md5.New()
+		n := min(blockSize, size-at)
+		sum := md5.New()
 		if _, err := io.Copy(io.MultiWriter(sum, all), io.NewSectionReader(body, at, n)); err != nil {
 			return err
 		}

@@ -111,7 +111,9 @@ func (s *settings) useConnectionString(text string) error {
 		name, value, _ := strings.Cut(strings.TrimSpace(part), "=")
 		parts[strings.ToLower(name)] = value
 	}
-	s.account, s.key, s.sas = cmp.Or(parts["accountname"], s.account), parts["accountkey"], parts["sharedaccesssignature"]
+	s.account = cmp.Or(parts["accountname"], s.account)
+	s.key = parts["accountkey"]
+	s.sas = parts["sharedaccesssignature"]
 	s.fromString = true
 	hasSecret := s.key != "" || s.sas != ""
 	hasAccount := s.account != "" || parts["blobendpoint"] != ""
@@ -277,7 +279,8 @@ func identity(_ context.Context, getenv func(string) string) (is store.Identity,
 	if err != nil {
 		return is, err
 	}
-	is.Variables, is.Files = map[string]string{}, map[string][]byte{}
+	is.Variables = map[string]string{}
+	is.Files = map[string][]byte{}
 	if s.caFile != "" {
 		if is.Files[caName], err = os.ReadFile(s.caFile); err != nil {
 			return is, err

@@ -155,7 +155,8 @@ func (d *directory) List(ctx context.Context, folder, after string) iter.Seq2[st
 			if f.IsDir() {
 				entry.Name += "/"
 			} else if info, err := f.Info(); err == nil {
-				entry.Size, entry.Written = info.Size(), info.ModTime()
+				entry.Size = info.Size()
+				entry.Written = info.ModTime()
 			} else if errors.Is(err, fs.ErrNotExist) { // deleted since ReadDir
 				continue
 			} else {

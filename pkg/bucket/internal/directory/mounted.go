@@ -63,7 +63,8 @@ func (d *disk) check(ctx context.Context, needsConfigured func() bool) error {
 	if lost {
 		return hint.New(fmt.Errorf("%s is not mounted, and it contains the archive", d.last), "mount it again")
 	}
-	path, d.last = resolve(path)+"/", ""
+	path = resolve(path) + "/"
+	d.last = ""
 	for _, at := range mounted {
 		if strings.HasPrefix(path, strings.TrimSuffix(at, "/")+"/") && len(at) > len(d.last) {
 			d.last = at

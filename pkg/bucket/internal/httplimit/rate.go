@@ -46,7 +46,8 @@ func (l *Rate) RoundTrip(r *http.Request) (*http.Response, error) {
 func (l *Rate) sent(n int) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	now, takes := time.Now(), time.Duration(float64(n)/float64(l.PerSecond)*float64(time.Second))
+	now := time.Now()
+	takes := time.Duration(float64(n) / float64(l.PerSecond) * float64(time.Second))
 	if l.free.Before(now) {
 		l.free = now
 	}

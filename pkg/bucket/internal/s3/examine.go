@@ -18,7 +18,8 @@ import (
 // Examine implements store.Examined.
 func (b *bucket) Examine(ctx context.Context, e store.Examination) []store.Risk {
 	versioning, err := b.client.GetBucketVersioning(ctx, b.name)
-	state, versioningUnknown := versioning.Status, b.reason(ctx, err)
+	state := versioning.Status
+	versioningUnknown := b.reason(ctx, err)
 	risks := b.expiry(ctx, e.Names, state == "" && versioningUnknown == "")
 	risks = append(risks, b.coldRisk(ctx)...)
 	switch {

@@ -52,7 +52,8 @@ func (b *bucket) open(ctx context.Context, name, version string) (*reader, error
 		}
 		r.body = body
 		if r.at == 0 {
-			r.size, r.tag = info.Size, info.ETag
+			r.size = info.Size
+			r.tag = info.ETag
 			return nil
 		}
 		if info.ETag != r.tag {
@@ -81,7 +82,8 @@ func (r *reader) Read(p []byte) (int, error) {
 		}
 		for cause := err; ; {
 			// cause is not wrapped, because callers take io.ErrUnexpectedEOF for a truncated object.
-			if r.failed++; r.failed > maxFailed {
+			r.failed++
+			if r.failed > maxFailed {
 				return 0, fmt.Errorf("%s: the connection was cut after %d of %d bytes: %v", r.url, r.at, r.size, cause)
 			}
 			r.body.Close()

@@ -46,7 +46,8 @@ func (b *bucket) googleExpiry(text []byte, names []string, unversioned bool) (ri
 		if risk.Kind == "" || risk.Kind == store.RiskVersionExpiry && unversioned {
 			continue
 		}
-		if risks = append(risks, risk); risk.Text != "" {
+		risks = append(risks, risk)
+		if risk.Text != "" {
 			harmful++
 		}
 	}
@@ -68,7 +69,8 @@ func (b *bucket) googleDeletes(r googleRule, names []string) bool {
 
 // risk returns the risk from a rule that deletes, or the zero value if it leaves enough time to notice a loss.
 func (r googleRule) risk(name string) store.Risk {
-	c, when := r.Condition, ""
+	c := r.Condition
+	when := ""
 	switch {
 	case c.DaysSinceNoncurrentTime != nil && *c.DaysSinceNoncurrentTime >= store.NoticeDays:
 		return store.Risk{}

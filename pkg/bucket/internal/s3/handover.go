@@ -62,7 +62,8 @@ func identity(ctx context.Context, getenv func(string) string) (is store.Identit
 	if config != "" {
 		is.Files[configName] = []byte(config)
 	}
-	is.Variables, is.Own = variables, len(variables) == 0 && config == ""
+	is.Variables = variables
+	is.Own = len(variables) == 0 && config == ""
 	is.Temporary = variables["AWS_SESSION_TOKEN"] != "" || strings.Contains(config, "aws_session_token")
 	if is.Own && strings.EqualFold(getenv("AWS_EC2_METADATA_DISABLED"), "true") {
 		err = hint.New(fmt.Errorf("%w: %w", store.ErrDenied, awsconfig.ErrNoCredentials), "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE")

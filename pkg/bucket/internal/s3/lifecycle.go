@@ -44,7 +44,8 @@ func (b *bucket) expiry(ctx context.Context, names []string, unversioned bool) (
 	var harmful []string // IDs
 	for i, r := range config.Rules {
 		found := b.ruleRisks(r, moves.Rule[i], names, unversioned)
-		if risks = append(risks, found...); slices.ContainsFunc(found, func(r store.Risk) bool { return r.Text != "" }) {
+		risks = append(risks, found...)
+		if slices.ContainsFunc(found, func(r store.Risk) bool { return r.Text != "" }) {
 			harmful = append(harmful, r.ID)
 		}
 	}
@@ -97,7 +98,8 @@ func (b *bucket) ruleRisks(r lifecycle.Rule, moves transitions, names []string, 
 // applies reports whether a rule applies to some of the names, and returns to which objects.
 func (b *bucket) applies(r lifecycle.Rule, names []string) (which string, applies bool) {
 	f := r.RuleFilter
-	larger, smaller := max(f.ObjectSizeGreaterThan, f.And.ObjectSizeGreaterThan), max(f.ObjectSizeLessThan, f.And.ObjectSizeLessThan)
+	larger := max(f.ObjectSizeGreaterThan, f.And.ObjectSizeGreaterThan)
+	smaller := max(f.ObjectSizeLessThan, f.And.ObjectSizeLessThan)
 	if r.Status != "Enabled" || !f.Tag.IsEmpty() || len(f.And.Tags) > 0 { // objects of an archive have no tags
 		return "", false
 	}
@@ -136,7 +138,8 @@ func expires(r lifecycle.Rule) string {
 
 // versionsExpire returns when a rule removes versions that were overwritten or deleted, or "" if that is late enough.
 func versionsExpire(r lifecycle.Rule) string {
-	days, newer := int(r.NoncurrentVersionExpiration.NoncurrentDays), r.NoncurrentVersionExpiration.NewerNoncurrentVersions
+	days := int(r.NoncurrentVersionExpiration.NoncurrentDays)
+	newer := r.NoncurrentVersionExpiration.NewerNoncurrentVersions
 	switch deleted := r.DelMarkerExpiration.Days; {
 	case (days > 0 || newer > 0) && days < store.NoticeDays:
 		text := fmt.Sprintf("%d days after a change", days)

@@ -89,7 +89,8 @@ func (r *repeats) add(o minio.ObjectInfo) bool {
 		r.inRow++
 		return false
 	}
-	r.ids[id], r.inRow = true, 0
+	r.ids[id] = true
+	r.inRow = 0
 	return true
 }
 

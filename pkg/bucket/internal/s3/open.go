@@ -155,7 +155,8 @@ func endpointOf(o store.Options, settings *awsconfig.Config, region string) (*ur
 	if !isHTTP || u.Host == "" {
 		return nil, hint.New(fmt.Errorf("%w: the endpoint %q is not a URL", store.ErrURL, text), "give a URL such as https://s3.example.com:9000")
 	}
-	u.Path, u.RawPath = strings.TrimRight(u.Path, "/"), strings.TrimRight(u.RawPath, "/")
+	u.Path = strings.TrimRight(u.Path, "/")
+	u.RawPath = strings.TrimRight(u.RawPath, "/")
 	return u, nil
 }
 
@@ -179,7 +180,8 @@ func newTransport(caFile string) (*http.Transport, error) {
 	if err != nil {
 		return nil, err
 	}
-	if t.MaxIdleConnsPerHost = store.IdleConnections; caFile == "" {
+	t.MaxIdleConnsPerHost = store.IdleConnections
+	if caFile == "" {
 		return t, nil
 	}
 	pem, err := os.ReadFile(caFile)

@@ -95,7 +95,9 @@ func (b *bucket) commit(ctx context.Context, name string, body io.ReaderAt, size
 	plain := b.putOptions()
 	conditional := plain
 	conditional.SetMatchETagExcept("*")
-	begun, conditions, small := time.Now(), b.conditions.Load(), !b.inParts(ctx, size)
+	begun := time.Now()
+	conditions := b.conditions.Load()
+	small := !b.inParts(ctx, size)
 
 	err := error(minio.ErrorResponse{StatusCode: http.StatusNotImplemented})
 	if conditions != unsupported {
@@ -184,7 +186,8 @@ func etag(body io.ReaderAt, size int64) (string, error) {
 		sum, err := partSum(body, 0, size)
 		return hex.EncodeToString(sum), err
 	}
-	all, parts := md5.New(), 0
+	all := md5.New()
+	parts := 0
 	for at := int64(0); at < size; at += partSize {
 		sum, err := partSum(body, at, size)
 		if err != nil {
@@ -238,7 +241,8 @@ func (b *bucket) putParts(ctx context.Context, name string, body io.ReaderAt, si
 
 func (b *bucket) Unfinished(ctx context.Context) iter.Seq2[store.Unfinished, error] {
 	return func(yield func(store.Unfinished, error) bool) {
-		key, id := "", ""
+		key := ""
+		id := ""
 		for more := true; more; {
 			page, err := b.client.ListMultipartUploads(ctx, b.name, b.prefix, key, id, "", 1000)
 			if minio.ToErrorResponse(err).Code == minio.NoSuchUpload { // rclone's response if there are none
@@ -254,7 +258,8 @@ func (b *bucket) Unfinished(ctx context.Context) iter.Seq2[store.Unfinished, err
 				}
 			}
 			more = page.IsTruncated && page.NextKeyMarker != ""
-			key, id = page.NextKeyMarker, page.NextUploadIDMarker
+			key = page.NextKeyMarker
+			id = page.NextUploadIDMarker
 		}
 	}
 }

@@ -117,7 +117,8 @@ func (b *bucket) check(ctx context.Context, name string, c claims) ([]store.Vers
 		sameWithoutID := object.VersionID == "" && !v.Deleted && v.Tag == current.Tag
 		return v.ID == current.ID || sameWithoutID
 	}); i >= 0 {
-		current.ID, current.Written = all[i].ID, all[i].Written
+		current.ID = all[i].ID
+		current.Written = all[i].Written
 		all = slices.Delete(all, i, i+1)
 	}
 	return slices.Insert(all, 0, current), nil

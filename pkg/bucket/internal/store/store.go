@@ -168,7 +168,8 @@ var ErrExistsDiffers = fmt.Errorf("%w, %w", ErrExists, ErrDiffers)
 // Compare always returns an error: ErrExists, together with ErrDiffers if the existing object does not have the
 // content of body.
 func Compare(existing io.Reader, body io.ReaderAt, size int64) error {
-	got, want := sha256.New(), sha256.New()
+	got := sha256.New()
+	want := sha256.New()
 	if _, err := io.Copy(want, io.NewSectionReader(body, 0, size)); err != nil {
 		return err
 	}

@@ -98,7 +98,8 @@ func (f *File) Last(b Bucket) (key, value []byte, err error) {
 			return err
 		}
 		e, err := p.leaf(p.count - 1)
-		key, value = e.key, e.value
+		key = e.key
+		value = e.value
 		return err
 	})
 	return key, value, err

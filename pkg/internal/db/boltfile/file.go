@@ -137,19 +137,22 @@ func (f *File) readMeta() error {
 		one, err1 := f.metaAt(int64(zero.PageSize), 1)
 		switch {
 		case err1 != nil:
-			f.meta, f.stale = zero, err1
+			f.meta = zero
+			f.stale = err1
 		case one.TxID > zero.TxID:
 			f.meta = one
 		default:
 			f.meta = zero
 		}
-		one.TxID, one.Slot = one.TxID+1, 0
+		one.TxID = one.TxID + 1
+		one.Slot = 0
 		f.copied = err1 == nil && one == zero
 		return f.checkMeta()
 	}
 	for size := int64(minPageSize); size <= MaxPageSize; size <<= 1 {
 		if one, err := f.metaAt(size, 1); err == nil && int64(one.PageSize) == size {
-			f.meta, f.stale = one, err0
+			f.meta = one
+			f.stale = err0
 			return f.checkMeta()
 		}
 	}
@@ -243,7 +246,8 @@ func (m *mapping) bytes(off, n int64) ([]byte, error) {
 	if off < 0 || n < 0 || off > int64(len(m.data))-n {
 		return nil, io.ErrUnexpectedEOF
 	}
-	cost, region := n, off>>regionBits+1
+	cost := n
+	region := off>>regionBits + 1
 	if m.regions[region%int64(len(m.regions))].Swap(region) != region {
 		cost += window / maxRegions
 	}

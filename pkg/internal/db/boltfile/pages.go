@@ -79,7 +79,8 @@ func (p *Pages) findPageSize() error {
 		p.setPageSize(p.Metas[0].PageSize)
 		return nil
 	}
-	best, most := 0, -1
+	best := 0
+	most := -1
 	for size := minPageSize; size <= MaxPageSize; size <<= 1 {
 		p.setPageSize(size)
 		found := 0
@@ -89,7 +90,8 @@ func (p *Pages) findPageSize() error {
 			}
 		}
 		if found > most {
-			best, most = size, found
+			best = size
+			most = found
 		}
 	}
 	p.setPageSize(best)
@@ -159,7 +161,8 @@ func (p page) node() Node {
 	if p.fits() != nil {
 		return Node{}
 	}
-	n, read := Node{Branch: p.flags == flagBranch, Elements: make([]Element, 0, p.count)}, p.leaf
+	n := Node{Branch: p.flags == flagBranch, Elements: make([]Element, 0, p.count)}
+	read := p.leaf
 	if n.Branch {
 		read = p.branch
 	}

@@ -58,7 +58,8 @@ func (r *Remover) inspect(b []byte) {
 	r.buffered = append(r.buffered, b...)
 	if r.pageSize == 0 {
 		meta, err := (&File{m: &mapping{data: r.buffered}}).metaAt(0, 0)
-		if r.pageSize = meta.PageSize; err != nil {
+		r.pageSize = meta.PageSize
+		if err != nil {
 			r.pageSize = MaxPageSize // a guess: if it is wrong, pages do not have the expected numbers, and Remove reads all of them
 		}
 	}
@@ -105,7 +106,8 @@ func (r *Remover) Remove(ctx context.Context, f *os.File, size int64, bucket str
 	if err != nil || !found {
 		return err
 	}
-	r.f, r.meta = f, db.Meta()
+	r.f = f
+	r.meta = db.Meta()
 	err = db.NewScan(ctx, Scan{known: r.unchanged}).walk(b, func(p page, e element) error {
 		if err := r.nextPage(p); err != nil {
 			return err
@@ -153,7 +155,8 @@ func (r *Remover) nextPage(next page) error {
 		r.level = append(r.level, c)
 	}
 	r.changed = r.changed || len(r.kept) < r.leaf.count
-	r.leaf, r.kept = next, r.kept[:0]
+	r.leaf = next
+	r.kept = r.kept[:0]
 	return nil
 }
 

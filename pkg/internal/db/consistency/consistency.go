@@ -84,7 +84,8 @@ func Odd(hashes []Hash, voters int) (odd []string, differ bool) {
 			case h.Hash == other.Hash:
 				same++
 			default:
-				odd, differ = append(odd, other.Member), true
+				odd = append(odd, other.Member)
+				differ = true
 			}
 		}
 		if same >= rules.Majority(voters) {

@@ -45,7 +45,8 @@ func (s *Set) Remove(key []byte) {
 }
 
 func (s *Set) locate(key []byte) (*table, tag) {
-	a, b := maphash.Bytes(s.seeds[0], key), maphash.Bytes(s.seeds[1], key)
+	a := maphash.Bytes(s.seeds[0], key)
+	b := maphash.Bytes(s.seeds[1], key)
 	var t tag
 	binary.LittleEndian.PutUint64(t[:], a)
 	binary.LittleEndian.PutUint16(t[8:], uint16(b))

@@ -62,7 +62,8 @@ func membership(name, role string) property { return property{account: user(name
 
 // checkAuth returns an error if the last entry about a property, up to the entry applied, would still change it.
 func (c *comparison) checkAuth(applied uint64) error {
-	later, enabled := map[property]bool{}, c.refusals.auth.Enabled
+	later := map[property]bool{}
+	enabled := c.refusals.auth.Enabled
 	for _, e := range slices.Backward(c.authChanges) {
 		if e.index > applied && !c.ahead {
 			continue
@@ -70,7 +71,8 @@ func (c *comparison) checkAuth(applied uint64) error {
 		enabled = enabled || e.request.AuthDisable != nil
 		about, lacks := c.refusals.lacks(e.request)
 		last := !later[about] && !later[property{account: about.account}] && !later[role(about.role)]
-		if later[about] = true; e.request.AuthEnable != nil { // it fails without the user root
+		later[about] = true
+		if e.request.AuthEnable != nil { // it fails without the user root
 			last = last && !later[membership("root", "root")]
 		}
 		by := e.request.Header.GetUsername()
@@ -104,10 +106,12 @@ func (r *refusals) lacks(req *pb.InternalRaftRequest) (about property, lacks boo
 		about = property{account: user(change.Name).account, password: true}
 		return about, err == nil && len(hash) > 0 && len(has) > 0 && !bytes.Equal(has, hash)
 	case req.AuthUserGrantRole != nil:
-		name, role := req.AuthUserGrantRole.User, req.AuthUserGrantRole.Role
+		name := req.AuthUserGrantRole.User
+		role := req.AuthUserGrantRole.Role
 		return membership(name, role), r.users[name] != nil && r.roles[role] != nil && !slices.Contains(r.users[name].Roles, role)
 	case req.AuthUserRevokeRole != nil:
-		name, role := req.AuthUserRevokeRole.Name, req.AuthUserRevokeRole.Role
+		name := req.AuthUserRevokeRole.Name
+		role := req.AuthUserRevokeRole.Role
 		return membership(name, role), name != "root" && slices.Contains(r.users[name].GetRoles(), role)
 	case req.AuthRoleAdd != nil:
 		return role(req.AuthRoleAdd.Name), r.roles[req.AuthRoleAdd.Name] == nil
@@ -115,7 +119,8 @@ func (r *refusals) lacks(req *pb.InternalRaftRequest) (about property, lacks boo
 		name := req.AuthRoleDelete.Role
 		return role(name), r.roles[name] != nil && name != "root"
 	case req.AuthRoleGrantPermission != nil:
-		name, p := req.AuthRoleGrantPermission.Name, req.AuthRoleGrantPermission.Perm
+		name := req.AuthRoleGrantPermission.Name
+		p := req.AuthRoleGrantPermission.Perm
 		keys := span{string(p.GetKey()), string(p.GetRangeEnd())}
 		possible := r.roles[name] != nil && keys.from != "" && keys.within(keys)
 		return property{account: role(name).account, keys: keys}, possible && !slices.Contains(r.permissions(name, keys), p.PermType)

@@ -80,7 +80,8 @@ func (k *key) after(revision int64) int {
 func (c *comparison) addDeletions(keys []*key) {
 	lastCovering(keys, c.mayDelete, func(k *key, d *demand) {
 		if !k.exists() {
-			k.settled, k.removable = max(k.settled, d.at), true
+			k.settled = max(k.settled, d.at)
+			k.removable = true
 		}
 	})
 	lastCovering(keys, c.wouldDelete, (*key).demandDeletion)
@@ -126,7 +127,8 @@ func lastCovering(keys []*key, spans map[span]*demand, visit func(*key, *demand)
 				visit(keys[i], spans[s])
 				next = i + 1
 			}
-			skip[i], i = max(next, end), next
+			skip[i] = max(next, end)
+			i = next
 		}
 	}
 }

@@ -106,7 +106,8 @@ func (c *comparison) grant(r *pb.LeaseGrantRequest, d *demand) {
 // revoke adds an entry that revokes a lease. d is nil if etcd may have refused it.
 func (c *comparison) revoke(id int64, d *demand) {
 	l := c.lease(id)
-	l.revoked, c.revocation = c.now, c.now
+	l.revoked = c.now
+	c.revocation = c.now
 	if d != nil {
 		l.emptied = d
 	}
@@ -125,7 +126,8 @@ func (c *comparison) mayPut(put *pb.PutRequest, expected int64, later bool) {
 	if later {
 		return
 	}
-	c.written[w], c.shapes[shape{k, len(put.Value), put.IgnoreValue}] = true, true
+	c.written[w] = true
+	c.shapes[shape{k, len(put.Value), put.IgnoreValue}] = true
 	k.removable = k.removable || put.Lease != 0 || put.IgnoreLease
 	if k.exists() && expected < k.last().revision && w.results(len(k.records)-1) {
 		k.settled = c.now
@@ -137,7 +139,8 @@ func (c *comparison) mayRemove(del *pb.DeleteRangeRequest, expected int64) {
 	if len(del.RangeEnd) > 0 {
 		c.mayDelete[span{string(del.Key), string(del.RangeEnd)}] = &demand{at: c.now}
 	} else if k := c.key(del.Key); !k.exists() && expected < max(k.last().revision, c.compacted) {
-		k.settled, k.removable = c.now, true
+		k.settled = c.now
+		k.removable = true
 	}
 }
 
@@ -212,7 +215,8 @@ func (c *comparison) canPut(put *pb.PutRequest, d *demand) bool {
 	can := true
 	if put.Lease != 0 {
 		l := c.lease(put.Lease)
-		can, d.given = l.exists, append(d.given, &l.subject)
+		can = l.exists
+		d.given = append(d.given, &l.subject)
 	}
 	if put.IgnoreValue || put.IgnoreLease {
 		k := c.key(put.Key)

@@ -9,7 +9,8 @@ import (
 // checkHistory returns an error if the next record of a key does not fit the records before it. This finds pages that are
 // older than a compaction, and lost pages below it.
 func (s *state) checkHistory(k *key, rev schema.Revision, version int64) error {
-	before, previous := k.last(), s.previous
+	before := k.last()
+	previous := s.previous
 	s.previous = rev
 	switch {
 	case rev.Main <= s.finished && len(k.records) > 0:

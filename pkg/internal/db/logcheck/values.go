@@ -31,10 +31,12 @@ func (c *comparison) writeOf(k *key, put *pb.PutRequest) write {
 // keeping returns w with etcd's options ignore_value and ignore_lease.
 func (w write) keeping(value, lease bool) write {
 	if value {
-		w.value, w.keepsValue = 0, true
+		w.value = 0
+		w.keepsValue = true
 	}
 	if lease {
-		w.lease, w.keepsLease = 0, true
+		w.lease = 0
+		w.keepsLease = true
 	}
 	return w
 }
@@ -49,7 +51,8 @@ func (w write) results(i int) bool {
 func (k *key) causes(i int) [4]write {
 	r := k.records[i]
 	before := k.records[max(0, i-1)] // if the record before is compacted, it may have been the same
-	value, lease := r.version > 1 && before.value == r.value, r.version > 1 && before.lease == r.lease
+	value := r.version > 1 && before.value == r.value
+	lease := r.version > 1 && before.lease == r.lease
 	w := write{key: k, value: r.value, lease: r.lease}
 	return [4]write{w, w.keeping(value, false), w.keeping(false, lease), w.keeping(value, lease)}
 }
@@ -95,7 +98,8 @@ const witnesses = 4
 // checkValues returns an error if a value differs from the log. Otherwise it returns the first revision that it has
 // compared, or 0. The log has written all revisions from proven on.
 func (c *comparison) checkValues(proven int64, sinceEmpty bool) (from int64, err error) {
-	witnessed, first := c.witnessed(), int64(noRevision)
+	witnessed := c.witnessed()
+	first := int64(noRevision)
 	if sinceEmpty {
 		witnessed = 1
 	}

@@ -70,11 +70,13 @@ func (p *Plan) readBuckets() {
 		for _, other := range p.roots {
 			if !whole && p.sameIn(other, name) {
 				if same, ok := other.bucket(name); ok {
-					b, whole = same, true
+					b = same
+					whole = true
 				}
 			}
 		}
-		if p.buckets[name] = b; !whole {
+		p.buckets[name] = b
+		if !whole {
 			p.damaged = append(p.damaged, name)
 		}
 		if slices.Contains(witnessed(), name) {

@@ -23,7 +23,8 @@ func (r *Remains) compareCommits(roots []*root) {
 		copies[write{rec.key, rec.value}]++
 	}
 	for _, pair := range pairs {
-		newer, older := pair[0], pair[1]
+		newer := pair[0]
+		older := pair[1]
 		lead := copies[write{newer.key, newer.value}] - copies[write{older.key, older.value}]
 		switch {
 		case newer.logged && !older.logged:

@@ -23,10 +23,13 @@ func (r *Remains) guess(ctx context.Context, roots []*root, to uint64, final boo
 		fillers = append([]*root{r.exact}, roots...)
 	}
 	t := r.filled(p.root, fillers)
-	p.guessed, p.kept, p.holes = true, t.records, t.holes
+	p.guessed = true
+	p.kept = t.records
+	p.holes = t.holes
 	p.adoptOrphans()
 	if final || !p.cutForReplay() {
-		p.final, p.keysAt = true, max(to, p.root.index)
+		p.final = true
+		p.keysAt = max(to, p.root.index)
 	}
 	p.setLeases()
 	err := p.compare(ctx)
@@ -66,11 +69,15 @@ func (r *Remains) leastDoubtful(roots []*root, to uint64) (best *Plan) {
 	}
 	none := root{compacted: r.lastGap()}
 	if older := r.olderRoot(); older != nil {
-		if none.file, none.headers = older.file, older.headers; !r.precedesLog(older) {
-			none.index, none.term = older.index, older.term
+		none.file = older.file
+		none.headers = older.headers
+		if !r.precedesLog(older) {
+			none.index = older.index
+			none.term = older.term
 		}
 	}
-	none.finished, none.tree = none.compacted, &tree{holes: spans{everything()}, cutShort: true}
+	none.finished = none.compacted
+	none.tree = &tree{holes: spans{everything()}, cutShort: true}
 	return r.newPlan(roots, &none, to)
 }
 
@@ -280,11 +287,13 @@ func (g *guesser) set(key keyID, revision int64, kv *mvccpb.KeyValue) {
 		kv = &mvccpb.KeyValue{}
 	} else if kv.CreateRevision, kv.ModRevision, kv.Version = revision, revision, 1; g.state[key].isPut() {
 		old := g.state[key].keyValue()
-		kv.CreateRevision, kv.Version = old.Create, old.Version+1
+		kv.CreateRevision = old.Create
+		kv.Version = old.Version + 1
 	}
 	kv.Key = []byte(g.names[key])
 	rec.stored, _ = proto.Marshal(kv) // this message has no invalid values
-	rec.value, rec.lease = maphash.Bytes(g.seed, kv.Value), kv.Lease
+	rec.value = maphash.Bytes(g.seed, kv.Value)
+	rec.lease = kv.Lease
 	g.state[key] = rec
 	g.changed[key] = true
 	g.suspect[key] = !provenDeletion
@@ -294,7 +303,8 @@ func (g *guesser) set(key keyID, revision int64, kv *mvccpb.KeyValue) {
 // revisions would shift, and later transactions would fail, too. txn may be nil.
 func (g *guesser) expect(txn *pb.TxnRequest) {
 	for _, c := range txn.GetCompare() {
-		key, expected := g.key(c.Key), logentry.ExpectedRevision([]*pb.Compare{c}, c.Key)
+		key := g.key(c.Key)
+		expected := logentry.ExpectedRevision([]*pb.Compare{c}, c.Key)
 		lost := g.holes.find(span{position{main: expected}, position{main: expected + 1}}) >= 0
 		if key == 0 || !lost || expected <= g.modified(key) {
 			continue

@@ -71,7 +71,8 @@ func (at *root) foreignTo(before *root, member uint64) bool {
 // lost the oldest records without a compaction. The top page then holds a later part of the tree, which is valid by itself.
 func checkLastCommit(path string) error {
 	return checkCommit(path, func(c lastCommit) string {
-		now, before := c.node(c.now.topPage()), c.node(c.before.topPage())
+		now := c.node(c.now.topPage())
+		before := c.node(c.before.topPage())
 		switch {
 		case now == nil, before == nil:
 			return ""

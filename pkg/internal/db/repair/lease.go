@@ -97,8 +97,11 @@ func (p *Plan) setLeases() {
 			continue
 		}
 		more, ok := p.leasesOf(other)
-		if maps.Copy(leases, more); ok {
-			at, leases, whole = other, more, true
+		maps.Copy(leases, more)
+		if ok {
+			at = other
+			leases = more
+			whole = true
 		}
 	}
 	p.doubtDisputed(at, schema.LeaseBucket, leases)
@@ -110,7 +113,8 @@ func (p *Plan) setLeases() {
 	}
 	for id := range used {
 		if l := p.log.leases[id]; leases[leaseKey(id)] == nil && (l == nil || len(l.events) == 0) {
-			leases[leaseKey(id)], whole = schema.Lease{ID: id, TTL: unknownTTL}.Value(), false
+			leases[leaseKey(id)] = schema.Lease{ID: id, TTL: unknownTTL}.Value()
+			whole = false
 		}
 	}
 	for id, l := range p.log.leases {
@@ -120,18 +124,22 @@ func (p *Plan) setLeases() {
 			leases[leaseKey(id)] = schema.Lease{ID: id, TTL: unknownTTL}.Value()
 		}
 	}
-	if p.buckets[schema.LeaseBucket] = leases; !whole {
+	p.buckets[schema.LeaseBucket] = leases
+	if !whole {
 		p.doubt("leases are lost: those that keys use now have an hour, unless the log has their time")
 	}
 }
 
 // setLease changes a lease of a root to its state after the entry keysAt. used is true if a key has it then.
 func (p *Plan) setLease(leases bucket, at *root, id int64, used bool) {
-	l, key := p.log.leases[id], leaseKey(id)
+	l := p.log.leases[id]
+	key := leaseKey(id)
 	n := l.upTo(p.keysAt)
-	state, certain := leaseEvent{grants: used || !l.events[0].grants, ttl: unknownTTL}, used || l.usedBefore <= p.keysAt
+	state := leaseEvent{grants: used || !l.events[0].grants, ttl: unknownTTL}
+	certain := used || l.usedBefore <= p.keysAt
 	if n > 0 {
-		state, certain = l.events[n-1], p.accepted(l.events[n-1])
+		state = l.events[n-1]
+		certain = p.accepted(l.events[n-1])
 	}
 	switch {
 	case n == 0 && !used && state.grants && l.upTo(at.index) == 0: // a client may revoke a lease that is already gone

@@ -114,7 +114,8 @@ func (s *summary) add(index uint64, r *pb.InternalRaftRequest) {
 			s.lastByUser = index
 		}
 	case r.Alarm.GetAction() != pb.AlarmRequest_GET:
-		s.alarms, s.rules = true, append(s.rules, rule{index: index, alarm: true})
+		s.alarms = true
+		s.rules = append(s.rules, rule{index: index, alarm: true})
 	case logentry.ChangesAuth(r):
 		s.switchesAuth = s.switchesAuth || r.AuthEnable != nil || r.AuthDisable != nil
 		s.rules = append(s.rules, rule{index: index, authRevision: r.Header.GetAuthRevision()})
@@ -131,7 +132,8 @@ func changesKeys(r *pb.InternalRaftRequest) bool {
 func (r *Remains) addPut(all puts, index uint64, put *pb.PutRequest, expected int64, txn *pb.TxnRequest) {
 	w := write{r.id(put.Key), maphash.Bytes(r.seed, put.Value)}
 	if l := r.log.lease(put.Lease); len(l.events) == 0 {
-		if l.usedBefore = index; txn == nil {
+		l.usedBefore = index
+		if txn == nil {
 			l.putBefore = index
 		}
 	}
@@ -185,7 +187,8 @@ func (r *Remains) findAnchors(all puts) {
 			fitting = append(fitting, a)
 		}
 	}
-	if slices.Reverse(fitting); len(fitting) >= minAnchors {
+	slices.Reverse(fitting)
+	if len(fitting) >= minAnchors {
 		r.log.anchors = fitting
 	}
 }
@@ -249,7 +252,8 @@ func (s *summary) revisionsOf(index uint64) span {
 		return span{position{main: s.anchors[n].revision}, position{main: s.anchors[n].revision + 1}}
 	}
 	if n < len(s.anchors) {
-		in.from.main, in.to.main = max(0, s.anchors[n].revision-s.changesIn(index, s.anchors[n].index)), s.anchors[n].revision
+		in.from.main = max(0, s.anchors[n].revision-s.changesIn(index, s.anchors[n].index))
+		in.to.main = s.anchors[n].revision
 	}
 	if n > 0 {
 		in.from.main = max(in.from.main, s.anchors[n-1].revision+1)

@@ -23,7 +23,8 @@ func (p *Plan) mark(path string, done replayed) (result Result, err error) {
 	result.Loss = p.describe(done, highest)
 	err = edit(path, func(db *bbolt.DB) error {
 		return db.Update(func(tx *bbolt.Tx) (err error) {
-			keys, at := tx.Bucket([]byte(schema.KeyBucket)), schema.Revision{Main: highest}.Key()
+			keys := tx.Bucket([]byte(schema.KeyBucket))
+			at := schema.Revision{Main: highest}.Key()
 			for _, rec := range p.placeholders {
 				if keys.Get(rec.revision().Key()) != nil && !done.keys[rec.key] {
 					result.Removed++
@@ -81,9 +82,11 @@ const unknownEnd = "the last revision is not known, and later ones may be lost, 
 
 // highestPossible returns a limit for the revision that the cluster has reached. An entry creates one revision at most.
 func (p *Plan) highestPossible() int64 {
-	seen, last := max(p.highestSeen(), p.revision()), p.log.last
+	seen := max(p.highestSeen(), p.revision())
+	last := p.log.last
 	for _, at := range p.roots {
-		seen, last = max(seen, at.compacted), max(last, at.index)
+		seen = max(seen, at.compacted)
+		last = max(last, at.index)
 	}
 	a, found := p.log.anchorBefore(maxRevision, last)
 	endLost := p.log.Log != nil && (last > p.log.last || p.log.Info.Damage != nil)

@@ -39,7 +39,9 @@ func (r *Remains) olderRoot() *root {
 // sharesHistory reports whether the newest position that both have has the same record. Histories that a restore has
 // separated only differ at their ends. Without a common position, the snapshot must list the member of the log.
 func (r *Remains) sharesHistory(older *root) bool {
-	records, newest, same := r.follow(older).records, position{}, false
+	records := r.follow(older).records
+	newest := position{}
+	same := false
 	for rec := range r.records() {
 		if !rec.isPut() || rec.garbled || rec.before(newest) {
 			continue

@@ -47,7 +47,8 @@ func (r *Remains) emptied(holes spans, revision int64) spans {
 // adoptOrphans fills the holes with records from unreachable leaves and from the older snapshot.
 // Free pages keep a deleted key longer than its deletion. So it leaves out each record whose removal any page shows.
 func (p *Plan) adoptOrphans() {
-	superseded, emptied := p.supersededUpTo(p.root.finished), p.emptied(p.holes, p.root.compacted)
+	superseded := p.supersededUpTo(p.root.finished)
+	emptied := p.emptied(p.holes, p.root.compacted)
 	removed := func(rec record) bool { return superseded(rec) || emptied.has(rec.position) }
 	var fresh, stale []*record
 	for _, n := range p.nodes() {

@@ -175,7 +175,8 @@ func (r *Remains) newPlan(roots []*root, at *root, to uint64) *Plan {
 		p.suspect[key] = true
 		p.doubt("the copies of a revision have different values")
 	}
-	if p.unlock(); p.authLost {
+	p.unlock()
+	if p.authLost {
 		p.doubt("the user root is lost, if there was one")
 	}
 	return p
@@ -203,7 +204,8 @@ func (p *Plan) keepUpToAnchor() bool {
 		return true
 	}
 	t = p.filled(p.root, p.roots)
-	p.kept, p.holes = t.records, t.holes
+	p.kept = t.records
+	p.holes = t.holes
 	return p.cutBefore(t.holes[0])
 }
 
@@ -219,13 +221,17 @@ func (p *Plan) cutBefore(hole span) bool {
 
 func (p *Plan) cut(a anchor) {
 	end := position{main: a.revision + 1}
-	p.kept, p.holes, p.keysAt = within(p.kept, span{to: end}), p.holes.without(spans{{end, everything().to}}), a.index
+	p.kept = within(p.kept, span{to: end})
+	p.holes = p.holes.without(spans{{end, everything().to}})
+	p.keysAt = a.index
 }
 
 // keepWholeTree keeps all records of the root. It returns false if some are unknown.
 func (p *Plan) keepWholeTree() bool {
-	own, t := p.follow(p.root), p.filled(p.root, p.roots)
-	p.kept, p.holes = t.records, t.holes
+	own := p.follow(p.root)
+	t := p.filled(p.root, p.roots)
+	p.kept = t.records
+	p.holes = t.holes
 	return p.cutAtEnd(own) && len(p.holes) == 0
 }
 
@@ -235,7 +241,9 @@ func (p *Plan) cutAtEnd(own tree) bool {
 		return false
 	}
 	tail := own.holes[len(own.holes)-1]
-	p.kept, p.holes, p.keysAt = within(p.kept, span{to: tail.from}), p.holes.without(spans{tail}), p.root.index
+	p.kept = within(p.kept, span{to: tail.from})
+	p.holes = p.holes.without(spans{tail})
+	p.keysAt = p.root.index
 	return true
 }
 

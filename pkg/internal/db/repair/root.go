@@ -51,15 +51,18 @@ func (r *Remains) addRoot(f *file, page uint64) {
 	meta, whole := at.bucket(schema.MetaBucket)
 	at.indexSplit = f.SplitsAfter(page, schema.ConsistentIndexKey, 8)
 	if at.current {
-		f.index, f.indexSplit = meta.number(schema.ConsistentIndexKey), at.indexSplit
+		f.index = meta.number(schema.ConsistentIndexKey)
+		f.indexSplit = at.indexSplit
 	}
 	if !whole {
 		return
 	}
 	scheduled, _ := schema.ParseRevision(meta[schema.ScheduledCompactKey]) // 0 if it is missing
 	finished, _ := schema.ParseRevision(meta[schema.FinishedCompactKey])
-	at.index, at.term = meta.number(schema.ConsistentIndexKey), meta.number(schema.TermKey)
-	at.compacted, at.finished = max(scheduled.Main, finished.Main), finished.Main
+	at.index = meta.number(schema.ConsistentIndexKey)
+	at.term = meta.number(schema.TermKey)
+	at.compacted = max(scheduled.Main, finished.Main)
+	at.finished = finished.Main
 	at.lowerMark = min(scheduled.Main, finished.Main)
 	if i := slices.IndexFunc(f.Metas, func(m boltfile.Meta) bool { return m.Root == page }); i >= 0 {
 		at.txID = f.Metas[i].TxID
@@ -68,7 +71,8 @@ func (r *Remains) addRoot(f *file, page uint64) {
 		return
 	}
 	if top, leaf := boltfile.BucketIn(at.headers[schema.KeyBucket]); top == 0 {
-		at.top, at.none = r.parse(leaf), leaf.Intact && len(leaf.Elements) == 0
+		at.top = r.parse(leaf)
+		at.none = leaf.Intact && len(leaf.Elements) == 0
 		f.nodes[page] = at.top
 	}
 	f.roots = append(f.roots, at)
@@ -130,7 +134,8 @@ func (at *root) authRevision() uint64 {
 // roots returns the roots to try, the most promising first. Free pages can also have roots from before a restore, whose
 // indexes belong to another log.
 func (r *Remains) roots() (all []*root) {
-	rank, doubtful := map[*root]int{}, r.doubtfulIndex()
+	rank := map[*root]int{}
+	doubtful := r.doubtfulIndex()
 	for _, f := range r.files {
 		endLost := r.log.Log != nil && (r.log.Info.Damage != nil || !slices.ContainsFunc(f.roots, r.log.continues))
 		for _, at := range f.roots {
@@ -167,7 +172,8 @@ func (r *Remains) correctMarks(roots []*root) (corrected bool) {
 	for _, at := range roots {
 		a, found := r.log.anchorBefore(maxRevision, at.index)
 		if found && r.log.continues(at) && at.compacted > max(seen, at.lowerMark, a.revision+r.log.changesIn(a.index, at.index)) {
-			at.compacted, at.finished = at.lowerMark, at.lowerMark
+			at.compacted = at.lowerMark
+			at.finished = at.lowerMark
 			at.tree = nil
 			corrected = true
 		}

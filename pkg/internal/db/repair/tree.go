@@ -53,7 +53,8 @@ func union(lists ...spans) (all spans) {
 func (s spans) rest() (rest spans) {
 	var from position
 	for _, in := range s {
-		rest, from = rest.with(span{from, in.from}), in.to
+		rest = rest.with(span{from, in.from})
+		from = in.to
 	}
 	return rest.with(span{from, everything().to})
 }
@@ -110,7 +111,8 @@ func (r *Remains) follow(at *root) tree {
 	t := tree{cutShort: !at.none, stale: len(fresh) < len(leaves)}
 	var known, garbled spans
 	for _, l := range fresh {
-		known, t.cutShort = known.with(l.span), l.to != everything().to
+		known = known.with(l.span)
+		t.cutShort = l.to != everything().to
 		for i := range l.records {
 			if rec := &l.records[i]; rec.garbled && (!rec.deletion || rec.main > at.compacted) {
 				garbled = garbled.with(span{rec.position, rec.next()})

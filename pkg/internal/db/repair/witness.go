@@ -145,7 +145,8 @@ func (s *summary) explains(at *root, bucket, key string, own, other []byte) bool
 	if at.mayBeAhead() && !s.putsWith(bucket, key, at.index) {
 		applied = s.last
 	}
-	has, wants := parts(bucket, key, own), parts(bucket, key, other)
+	has := parts(bucket, key, own)
+	wants := parts(bucket, key, other)
 	for _, part := range slices.AppendSeq(slices.Collect(maps.Keys(has)), maps.Keys(wants)) {
 		p := property{bucket, key, part}
 		if has[part] != wants[part] && !s.sets(p, has[part], 0, applied) && !s.sets(p, wants[part], at.index, s.last) {
@@ -183,7 +184,8 @@ func (s *summary) dispute(at *root, name string, own bucket, witnesses []*root) 
 			if s.explains(at, name, key, own[key], other[key]) {
 				continue
 			}
-			if text = "two commits disagree about " + describeEntry(name, key); own[key] == nil {
+			text = "two commits disagree about " + describeEntry(name, key)
+			if own[key] == nil {
 				own[key] = other[key]
 			}
 		}

@@ -89,7 +89,8 @@ func (p Path) aside(disk *inspector) string { return p.near(disk, "old") }
 // near returns the directory PATH-KIND-ID, or PATH/KIND-ID if the path is a mount point.
 func (p Path) near(disk *inspector, kind string) string {
 	dir := disk.resolve(p.Dir) // the link may be on another file system
-	inside, beside := filepath.Join(dir, kind+"-"+p.Run), dir+"-"+kind+"-"+p.Run
+	inside := filepath.Join(dir, kind+"-"+p.Run)
+	beside := dir + "-" + kind + "-" + p.Run
 	if disk.exists(inside) || !disk.exists(beside) && !disk.renames(dir) {
 		return inside
 	}
@@ -156,7 +157,8 @@ func (p Path) checkUnused() error {
 
 func (p Path) putInData(files durable.FS) error {
 	var disk inspector
-	data, guard := filepath.Join(p.Dir, member), filepath.Join(p.Dir, proxy)
+	data := filepath.Join(p.Dir, member)
+	guard := filepath.Join(p.Dir, proxy)
 	info := disk.lstat(data)
 	if info != nil && info.Mode().IsRegular() {
 		return nil
@@ -186,7 +188,8 @@ func (p Path) putInLog(files durable.FS) error {
 		return err
 	}
 	var disk inspector
-	dir, aside := disk.resolve(p.Dir), p.aside(&disk)
+	dir := disk.resolve(p.Dir)
+	aside := p.aside(&disk)
 	entries := disk.list(dir)
 	// A directory in it may be another one that etcd uses.
 	moves := len(entries) > 0 && !slices.ContainsFunc(entries, fs.DirEntry.IsDir) && disk.renames(dir) && !disk.hasLog(aside)

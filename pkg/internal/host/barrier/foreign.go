@@ -38,7 +38,8 @@ func (h History) Foreign(p Path) (names []string, err error) {
 		layout = foreign.Log
 	}
 	var disk inspector
-	dir, known := disk.resolve(p.Dir), append([]Path{{Dir: h.Data}, {Dir: h.Log}}, h.Earlier...)
+	dir := disk.resolve(p.Dir)
+	known := append([]Path{{Dir: h.Data}, {Dir: h.Log}}, h.Earlier...)
 	content, err := layout.Read(dir)
 	for _, path := range content.Foreign {
 		if !slices.ContainsFunc(known, func(k Path) bool { return within(path, new(inspector).resolve(k.Dir)) }) {

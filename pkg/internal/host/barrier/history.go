@@ -130,7 +130,8 @@ func hidden(dir string) bool {
 func (h History) open(disk *inspector) (paths []Path) {
 	for _, p := range h.Earlier {
 		stands, err := p.Stands()
-		if disk.note(err); err == nil && !stands && !h.leads(disk, p) && !hidden(p.Dir) {
+		disk.note(err)
+		if err == nil && !stands && !h.leads(disk, p) && !hidden(p.Dir) {
 			paths = append(paths, p)
 		}
 	}

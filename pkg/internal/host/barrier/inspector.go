@@ -45,7 +45,8 @@ func (i *inspector) same(a, b string) bool { return os.SameFile(i.stat(a), i.sta
 // resolve returns a path without symbolic links. It returns a missing path unchanged.
 func (i *inspector) resolve(path string) string {
 	resolved, err := filepath.EvalSymlinks(path)
-	if i.note(err); err != nil {
+	i.note(err)
+	if err != nil {
 		return path
 	}
 	return resolved

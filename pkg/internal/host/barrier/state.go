@@ -23,7 +23,8 @@ type State struct {
 // It lists open paths only if the manifest names the data of the last run. Otherwise the user has changed
 // something, and one of these paths may be in use again.
 func (h History) State(root, data, log string) (s State) {
-	local, now := h.below(root), History{Data: data, Log: log}.below(root)
+	local := h.below(root)
+	now := History{Data: data, Log: log}.below(root)
 	if stands, _ := (Path{Dir: now.Data}).Stands(); stands { // other facts report a directory that cannot be read
 		s.Blocked = data
 	} else if stands, _ := (Path{Dir: now.Log, Log: true}).Stands(); stands && log != "" {
@@ -33,14 +34,16 @@ func (h History) State(root, data, log string) (s State) {
 	switch {
 	case h.Data == "" || disk.stat(datadir.DBPath(local.Data)) == nil:
 	case s.Blocked != "":
-		s.Data, s.Log = h.Data, h.Log
+		s.Data = h.Data
+		s.Log = h.Log
 	case disk.same(local.Data, now.Data) && (h.Log == log || disk.same(local.Log, now.Log)):
 		for _, p := range local.open(&disk) {
 			s.Open = append(s.Open, strings.TrimPrefix(p.Dir, root))
 		}
 		for _, p := range local.Earlier {
 			m, err := local.Stale(p)
-			if disk.note(err); err == nil && len(m.Names) > 0 {
+			disk.note(err)
+			if err == nil && len(m.Names) > 0 {
 				s.Stale = append(s.Stale, Move{strings.TrimPrefix(m.From, root), m.Names, strings.TrimPrefix(m.To, root)})
 			}
 		}

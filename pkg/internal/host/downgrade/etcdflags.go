@@ -47,7 +47,8 @@ func withFlagsOf(version string, m *staticpod.Manifest) (*staticpod.Manifest, er
 	if err != nil {
 		return nil, err
 	}
-	command, args := translate(version, etcd.Command), translate(version, etcd.Args)
+	command := translate(version, etcd.Command)
+	args := translate(version, etcd.Args)
 	if err := checkVariables(slices.Concat(command, args), etcd.Env); err != nil {
 		return nil, err
 	}
@@ -59,7 +60,8 @@ func withFlagsOf(version string, m *staticpod.Manifest) (*staticpod.Manifest, er
 		return nil, err
 	}
 	c := container(&pod, etcd.Name)
-	c.Command, c.Args = command, args
+	c.Command = command
+	c.Args = args
 	return marshal(&pod)
 }
 
@@ -73,7 +75,8 @@ func translate(version string, args []string) (translated []string) {
 			name = ""
 		case hasValue:
 		case len(args) > 1 && !strings.HasPrefix(args[1], "-"):
-			value, n = args[1], 2
+			value = args[1]
+			n = 2
 		default:
 			value = "true"
 		}

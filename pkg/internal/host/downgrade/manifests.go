@@ -85,7 +85,8 @@ func (s *search) checkVersions() error {
 	if now != nil && now.LessThan(*cmp.Or(versionOf(server.Image), s.version)) {
 		return hint.New(fmt.Errorf("%w: the snapshot is from Kubernetes v%s, which is newer than v%s on this node", ErrRefused, s.version, now), earlier)
 	}
-	was, now := versionOf(s.image(s.name, components.Etcd)), versionOf(Image(s.node.Current[components.Etcd], components.Etcd))
+	was := versionOf(s.image(s.name, components.Etcd))
+	now = versionOf(Image(s.node.Current[components.Etcd], components.Etcd))
 	if was != nil && now != nil && now.LessThan(*was) && minor(now) != minor(was) {
 		return hint.New(fmt.Errorf("%w: the snapshot is from etcd %s, which is newer than %s on this node", ErrRefused, was, now), earlier)
 	}
@@ -94,8 +95,10 @@ func (s *search) checkVersions() error {
 
 // isOld reports whether a manifest has the version that its component had at the time of the snapshot.
 func (s *search) isOld(component string, m *staticpod.Manifest) bool {
-	image, want := Image(m, component), s.image(s.name, component)
-	has, wanted := versionOf(image), versionOf(want)
+	image := Image(m, component)
+	want := s.image(s.name, component)
+	has := versionOf(image)
+	wanted := versionOf(want)
 	switch {
 	case want != "":
 		sameVersion := has != nil && wanted != nil && has.Equal(*wanted)

@@ -29,7 +29,9 @@ func merge(current, mirror *corev1.Pod) (*corev1.Pod, error) {
 		if name := missingVariable(old, c); name != "" {
 			return nil, fmt.Errorf("has a command with the variable %s, which the current manifest does not set", name)
 		}
-		c.Image, c.Command, c.Args = old.Image, old.Command, old.Args
+		c.Image = old.Image
+		c.Command = old.Command
+		c.Args = old.Args
 		takeProbes(c, old)
 		c.VolumeMounts = mergeMounts(c, old, current, mirror)
 	}
@@ -54,7 +56,9 @@ func missingVariable(old, c *corev1.Container) string {
 
 // takeProbes gives c the probes of a mirror pod's container, and the ports that they name.
 func takeProbes(c, old *corev1.Container) {
-	c.LivenessProbe, c.ReadinessProbe, c.StartupProbe = old.LivenessProbe, old.ReadinessProbe, old.StartupProbe
+	c.LivenessProbe = old.LivenessProbe
+	c.ReadinessProbe = old.ReadinessProbe
+	c.StartupProbe = old.StartupProbe
 	for _, port := range old.Ports {
 		named := slices.ContainsFunc([]*corev1.Probe{c.LivenessProbe, c.ReadinessProbe, c.StartupProbe}, func(p *corev1.Probe) bool {
 			if p == nil {

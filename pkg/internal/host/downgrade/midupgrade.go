@@ -63,7 +63,8 @@ func (s *starts) addObject(c keyspace.Change) {
 			continue
 		}
 		if object, ok := decode[metav1.PartialObjectMetadata](c); ok && isBuiltIn(&object.ObjectMeta) {
-			s.object, s.created = path.Join(resource, object.Name), c.Create
+			s.object = path.Join(resource, object.Name)
+			s.created = c.Create
 		}
 	}
 }

@@ -75,7 +75,8 @@ func addValues(values map[string]string, path string, value any) {
 func keyOf(item map[string]any, position string) (key string, rest any) {
 	for _, name := range []string{"mountPath", "name"} {
 		if key, ok := item[name].(string); ok {
-			if delete(item, name); len(item) == 0 {
+			delete(item, name)
+			if len(item) == 0 {
 				return key, "" // such as a variable without a value
 			}
 			return key, item

@@ -54,7 +54,8 @@ func Read(ctx context.Context, f *snapshot.File) (*Past, error) {
 		p.Etcd = minor(v)
 	}
 	// The keys can have any --etcd-prefix.
-	config, pods := []byte("/configmaps/"+kubeadm.ConfigNamespace+"/"+kubeadm.ConfigMap), []byte("/pods/kube-system/")
+	config := []byte("/configmaps/" + kubeadm.ConfigNamespace + "/" + kubeadm.ConfigMap)
+	pods := []byte("/pods/kube-system/")
 	err = view.History(ctx, 0, nil, func(c keyspace.Change) error {
 		if !c.Live {
 			return nil

@@ -59,7 +59,8 @@ func (c *Content) add(dir, prefix string) (allOwn bool, err error) {
 	}
 	allOwn = true
 	for _, e := range entries {
-		path, own := filepath.Join(dir, e.Name()), ofEtcd.MatchString(prefix+e.Name())
+		path := filepath.Join(dir, e.Name())
+		own := ofEtcd.MatchString(prefix + e.Name())
 		switch {
 		case own && e.IsDir():
 			if own, err = c.add(path, prefix+e.Name()+"/"); err != nil {

@@ -126,9 +126,11 @@ func (d Distribution) SSH(hosts ...string) string {
 	if len(hosts) == 0 {
 		hosts = []string{"HOST"}
 	}
-	user, sudo := "root", ""
+	user := "root"
+	sudo := ""
 	if d.login != "" {
-		user, sudo = d.login, " --ssh-sudo"
+		user = d.login
+		sudo = " --ssh-sudo"
 	}
 	var all []string
 	for _, host := range hosts {

@@ -127,12 +127,16 @@ func (c *component) carryVariables() {
 // always differs.
 func (c *component) loseOthers(sameVersion bool) {
 	for _, one := range []*corev1.Container{&c.was, &c.made} {
-		one.Command, one.Args, one.Env, one.VolumeMounts = nil, nil, nil, nil
+		one.Command = nil
+		one.Args = nil
+		one.Env = nil
+		one.VolumeMounts = nil
 		if !sameVersion {
 			one.Image = ""
 		}
 	}
-	c.wasPod.Spec.Volumes, c.madePod.Spec.Volumes = nil, nil
+	c.wasPod.Spec.Volumes = nil
+	c.madePod.Spec.Volumes = nil
 	c.loseFields(c.was, c.made)
 	c.loseFields(c.wasPod.Spec, c.madePod.Spec)
 	c.loseFields(c.wasPod.ObjectMeta, c.madePod.ObjectMeta)
@@ -140,7 +144,8 @@ func (c *component) loseOthers(sameVersion bool) {
 
 // loseFields reports the fields as lost in which two structs differ, with their names in a manifest.
 func (c *component) loseFields(was, made any) {
-	a, b := reflect.ValueOf(was), reflect.ValueOf(made)
+	a := reflect.ValueOf(was)
+	b := reflect.ValueOf(made)
 	for i := range a.NumField() {
 		if !reflect.DeepEqual(a.Field(i).Interface(), b.Field(i).Interface()) {
 			name, _, _ := strings.Cut(a.Type().Field(i).Tag.Get("json"), ",")

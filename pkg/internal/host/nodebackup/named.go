@@ -43,7 +43,8 @@ func namedBy(c *staticpod.Container) (all []reference) {
 				continue
 			}
 		}
-		all, flag = append(all, inValue(c, flag, word)...), ""
+		all = append(all, inValue(c, flag, word)...)
+		flag = ""
 	}
 	for _, v := range c.Env { // etcd also takes its flags from variables
 		all = append(all, slices.DeleteFunc(inValue(c, v.Name, v.Value), func(r reference) bool { return !r.needed })...)

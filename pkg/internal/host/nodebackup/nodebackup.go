@@ -77,7 +77,8 @@ func Find(node kubeadm.Node, pods *staticpod.Folder) (*Files, error) {
 		if pod.Manifest == nil || pod.Manifest.Pod.Labels["app.kubernetes.io/name"] == "etcd-restore" {
 			continue
 		}
-		text, component := pod.Manifest.Bytes(), componentOf(pods, pod)
+		text := pod.Manifest.Bytes()
+		component := componentOf(pods, pod)
 		switch {
 		case len(text) == 0: // a service of systemd has no manifest
 		case component != "":

@@ -53,7 +53,8 @@ func onHost(mountPoint string, pid int) bool {
 		return err == nil
 	}
 	process := filepath.Join(mountPoint, strconv.Itoa(pid))
-	root, own := filepath.Join(process, "root"), filepath.Join(mountPoint, "self", "root")
+	root := filepath.Join(process, "root")
+	own := filepath.Join(mountPoint, "self", "root")
 	if !readable(root) {
 		return !otherNetwork(mountPoint, process)
 	}

@@ -32,7 +32,8 @@ func flagsOf(prefix string, section map[any]any) (flags []string) {
 		settings[fmt.Sprint(key)] = value
 	}
 	for _, key := range slices.Sorted(maps.Keys(settings)) { // of several, the last one in this order counts
-		value, name := settings[key], strings.ToLower(key)
+		value := settings[key]
+		name := strings.ToLower(key)
 		if inner, is := value.(map[any]any); is {
 			flags = append(flags, flagsOf("--"+strings.TrimPrefix(strings.TrimSuffix(name, "transport-security"), "client-"), inner)...)
 		} else if text := textOf(value); value != nil && (text != "" || name == "name" || name == "auth-token") { // for other settings, an empty text means the default

@@ -45,7 +45,8 @@ var lineEnds = strings.NewReplacer("\r\n", "\n", "\n\r", "\n", "\r", "\n")
 // add reads one file of the unit. Like systemd, it ends at a line with a fatal error: without it, systemd
 // does not load a unit, but ignores the rest of a drop-in.
 func (s *service) add(text string) error {
-	section, line := "", ""
+	section := ""
+	line := ""
 	text = lineEnds.Replace(strings.TrimPrefix(text, "\ufeff"))
 	for next := range strings.SplitSeq(text+"\n", "\n") {
 		if start := strings.Trim(next, blank); strings.HasPrefix(start, "#") || strings.HasPrefix(start, ";") {
@@ -59,7 +60,8 @@ func (s *service) add(text string) error {
 		complete := strings.Trim(line, blank)
 		line = ""
 		key, value, is := strings.Cut(complete, "=")
-		key, value = strings.Trim(key, blank), strings.Trim(value, blank)
+		key = strings.Trim(key, blank)
+		value = strings.Trim(value, blank)
 		switch {
 		case !utf8.ValidString(complete):
 			return errEncoding
@@ -315,7 +317,8 @@ func (s *service) environment() map[string]string {
 			if !assigns { // systemd ignores the word
 				continue
 			}
-			if s.lost[name] = err; err != nil {
+			s.lost[name] = err
+			if err != nil {
 				delete(env, name)
 				if strings.HasPrefix(name, "ETCD_") {
 					s.fail(ErrUnknown, err)

@@ -105,7 +105,8 @@ func names(node Node, program string, used map[string]Use) (all []string) {
 // to the program, such as one that starts a container. It returns an error if the script changes the settings in these
 // files, or what they mean.
 func (s *service) direct(program, started string, env map[string]string) error {
-	script, files := s.script(started), s.files()
+	script := s.script(started)
+	files := s.files()
 	unknown := func(file variableFile) bool { return !strings.Contains(script, file.pattern) }
 	onlyReadsFiles := func() bool {
 		return len(files) > 0 && !slices.ContainsFunc(files, unknown) && !changesSettings(script, env)
@@ -125,7 +126,8 @@ var (
 // container in which a path in env is another file than on the node.
 func changesSettings(script string, env map[string]string) bool {
 	for _, v := range volume.FindAllStringSubmatch(script, -1) {
-		outside, inside := path.Clean(v[1]), path.Clean(v[2])
+		outside := path.Clean(v[1])
+		inside := path.Clean(v[2])
 		for _, value := range env {
 			if outside != inside && strings.HasPrefix(value+"/", inside+"/") {
 				return true

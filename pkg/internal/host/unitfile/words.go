@@ -29,7 +29,8 @@ var (
 // words splits a text into words like systemd. With an error, it returns the words before the mistake.
 func words(line string, mode escapes) (all []string, err error) {
 	var word strings.Builder
-	quote, began := byte(0), false
+	quote := byte(0)
+	began := false
 	for line != "" {
 		c := line[0]
 		if alone := semicolon.FindString(line); alone != "" && mode == ofCommand && !began {
@@ -48,7 +49,8 @@ func words(line string, mode escapes) (all []string, err error) {
 				return all, fmt.Errorf("unknown escape %s", char)
 			}
 			word.WriteString(char)
-			line, began = rest, true
+			line = rest
+			began = true
 			continue
 		case c == '\\' && len(line) == 1: // systemd ignores it, but a word has begun
 			began = true
@@ -59,7 +61,8 @@ func words(line string, mode escapes) (all []string, err error) {
 		case quote != 0 && c == quote:
 			quote = 0
 		case quote == 0 && (c == '"' || c == '\''):
-			quote, began = c, true
+			quote = c
+			began = true
 		case quote == 0 && strings.IndexByte(blank, c) >= 0:
 			if began {
 				all = append(all, word.String())

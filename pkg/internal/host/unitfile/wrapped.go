@@ -24,7 +24,8 @@ func shells() []string { return []string{"sh", "bash", "dash", "ash", "ksh", "zs
 // end, and adds the variables that they set to env. If that program is not known, such as with a container or a
 // script, it returns the command line unchanged.
 func unwrap(node Node, program string, command []string, env map[string]string) []string {
-	inner, set := command, maps.Clone(env)
+	inner := command
+	set := maps.Clone(env)
 	for range 8 { // wrappers
 		if len(inner) == 0 {
 			break

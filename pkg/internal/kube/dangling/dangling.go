@@ -83,7 +83,8 @@ func (s *search) definedResources() map[schema.GroupResource]bool {
 			aggregated[group] = aggregated[group] || service != ""
 		}
 	}
-	defined, builtin := map[schema.GroupResource]bool{}, kubeobject.BuiltinNames()
+	defined := map[schema.GroupResource]bool{}
+	builtin := kubeobject.BuiltinNames()
 	for _, u := range s.Usage {
 		r := u.Resource
 		_, err := builtin.Resolve(r.String())

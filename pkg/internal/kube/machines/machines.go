@@ -108,7 +108,8 @@ func (l *List) AddMember(m schema.Member) {
 	}
 	for _, peer := range m.PeerURLs {
 		if u, err := url.Parse(peer); err == nil && u.Hostname() != "" {
-			member.Hosts, member.Peers = append(member.Hosts, u.Hostname()), append(member.Peers, u.Host)
+			member.Hosts = append(member.Hosts, u.Hostname())
+			member.Peers = append(member.Peers, u.Host)
 		}
 	}
 	l.add(member)

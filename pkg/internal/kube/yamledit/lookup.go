@@ -113,7 +113,8 @@ func below(n *yaml.Node, key string) (found *yaml.Node) {
 		return nil
 	}
 	for i := 0; i+1 < len(n.Content); i += 2 {
-		k, value := follow(n.Content[i]), n.Content[i+1]
+		k := follow(n.Content[i])
+		value := n.Content[i+1]
 		switch {
 		case k.Tag != "!!merge":
 			if k.Value == key {

@@ -99,8 +99,10 @@ func (m *Machine) rollback(ctx context.Context) error {
 
 // explain adds a hint with the next command to an error of the workflow.
 func (m *Machine) explain(err error) error {
-	state, refused := m.Run.State(), errors.Is(err, workflow.ErrCommitted)
-	resume, rollback := hint.OnNode("resume", m.Run.Name), hint.OnNode("rollback", m.Run.Name)
+	state := m.Run.State()
+	refused := errors.Is(err, workflow.ErrCommitted)
+	resume := hint.OnNode("resume", m.Run.Name)
+	rollback := hint.OnNode("rollback", m.Run.Name)
 	remedy := hint.AdviceOf(err).Or(hint.Advise("fix the cause"))
 	wayBack := ""
 	if m.WayBack != "" {

@@ -23,11 +23,13 @@ func WithLogs(ctx context.Context, err error, n *controlplane.Node, pods ...cont
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
-	first, anyExited := "", false
+	first := ""
+	anyExited := false
 	for i, p := range pods {
 		line, exited := logEnd(ctx, n, p)
 		if exited {
-			err, anyExited = withLine(err, p.Component, line), true
+			err = withLine(err, p.Component, line)
+			anyExited = true
 		} else if i == 0 {
 			first = line
 		}

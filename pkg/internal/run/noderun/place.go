@@ -37,7 +37,8 @@ func NewPart(ctx context.Context, facts *node.Facts, mode Mode, id, noted string
 	}
 	role := facts.Role()
 	if !role.Etcd {
-		p.Member, p.Mode = facts.Hostname, ""
+		p.Member = facts.Hostname
+		p.Mode = ""
 	}
 	for _, name := range components.All() {
 		etcdElsewhere := name == controlplane.Etcd && !role.Etcd
@@ -53,7 +54,9 @@ func NewPart(ctx context.Context, facts *node.Facts, mode Mode, id, noted string
 		if pod := f.Manifest.Pod; service {
 			m.SHA256 = argsDigest(f.Manifest)
 		} else {
-			m.Namespace, m.Pod, m.SHA256 = pod.Namespace, pod.Name, Digest(f.Manifest.Bytes())
+			m.Namespace = pod.Namespace
+			m.Pod = pod.Name
+			m.SHA256 = Digest(f.Manifest.Bytes())
 		}
 		p.Manifests = append(p.Manifests, m)
 	}

@@ -114,10 +114,12 @@ func (v View) OldMember(ctx context.Context, facts *node.Facts, moves bool) rule
 
 // differs reports whether the node's member has other data than a majority. etcd itself may not have detected that.
 func (v View) differs(ctx context.Context) bool {
-	cfg, ids := v.Config, []string{jsonfield.ID(v.Own.ID)}
+	cfg := v.Config
+	ids := []string{jsonfield.ID(v.Own.ID)}
 	cfg.Endpoints = []string{cfg.Endpoints[0]}
 	for id, s := range v.otherVoters(ctx) {
-		cfg.Endpoints, ids = append(cfg.Endpoints, s.Endpoint), append(ids, jsonfield.ID(id))
+		cfg.Endpoints = append(cfg.Endpoints, s.Endpoint)
+		ids = append(ids, jsonfield.ID(id))
 	}
 	client, err := etcdclient.Dial(ctx, cfg)
 	if err != nil {

@@ -114,7 +114,8 @@ func listen(host string) (l net.Listener, err error) {
 func admit(ctx context.Context, l net.Listener, config *tls.Config) (io.WriteCloser, error) {
 	ctx, end := context.WithTimeoutCause(ctx, lifetime, errExpired)
 	defer end()
-	admitted, failed := make(chan *tls.Conn), make(chan error, 1)
+	admitted := make(chan *tls.Conn)
+	failed := make(chan error, 1)
 	greet := func(conn *tls.Conn) {
 		if conn.HandshakeContext(ctx) == nil {
 			select {

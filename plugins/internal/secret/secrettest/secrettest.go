@@ -24,7 +24,8 @@ var samples = []string{
 // run returns the output, which must not contain any part of the secret.
 func Demand(t *testing.T, root *cobra.Command, prefix string, try func(cmd *cobra.Command) []string, run func(args ...string) string) {
 	t.Helper()
-	tried, asJSON := 0, "--output=json"
+	tried := 0
+	asJSON := "--output=json"
 	if root.Flag("write-out") != nil {
 		asJSON = "--write-out=json"
 	}

@@ -50,7 +50,8 @@ func Read(getenv func(string) string) (*Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.credentials, c.unread = credentials, all.settings
+	c.credentials = credentials
+	c.unread = all.settings
 	name := cmp.Or(c.variable("AWS_PROFILE", "AWS_DEFAULT_PROFILE"), defaultProfile)
 	for _, quoted := range []string{`"` + name + `"`, "'" + name + "'", strings.ReplaceAll(name, " ", `\ `)} { // AWS's module keeps the quotes of a heading
 		switch {
@@ -63,9 +64,11 @@ func Read(getenv func(string) string) (*Config, error) {
 	}
 	all.add(keys)
 	found, err := config.LoadSharedConfigProfile(context.Background(), name, func(o *config.LoadSharedConfigOptions) {
-		o.ConfigFiles, o.CredentialsFiles = []string{path}, []string{credentials}
+		o.ConfigFiles = []string{path}
+		o.CredentialsFiles = []string{credentials}
 	})
-	if c.profile = &found; err != nil {
+	c.profile = &found
+	if err != nil {
 		found.Profile = name
 		err = c.explain(err, all)
 	}
@@ -233,7 +236,8 @@ func (c *Config) Host(region string) string {
 	service := "s3"
 	switch {
 	case c.belowS3("use_accelerate_endpoint"):
-		service, suffix = "s3-accelerate", "amazonaws.com"
+		service = "s3-accelerate"
+		suffix = "amazonaws.com"
 	case c.fips():
 		service = "s3-fips"
 	}

@@ -120,7 +120,8 @@ func (f *finder) own(ctx context.Context) (aws.Credentials, error) {
 
 // environment returns the key in variables, or an error if one half is missing or has quotes.
 func (f *finder) environment() (aws.Credentials, error) {
-	id, secret := f.variable("AWS_ACCESS_KEY_ID", "AWS_ACCESS_KEY"), f.variable("AWS_SECRET_ACCESS_KEY", "AWS_SECRET_KEY")
+	id := f.variable("AWS_ACCESS_KEY_ID", "AWS_ACCESS_KEY")
+	secret := f.variable("AWS_SECRET_ACCESS_KEY", "AWS_SECRET_KEY")
 	for _, half := range [][2]string{{"AWS_ACCESS_KEY_ID", id}, {"AWS_SECRET_ACCESS_KEY", secret}} {
 		if half[1] == "" {
 			return aws.Credentials{}, fmt.Errorf("%w: %s is missing", store.ErrSetting, half[0])
@@ -189,7 +190,8 @@ func (f *finder) role(ctx context.Context, p *config.SharedConfig) (found aws.Cr
 		return found, fmt.Errorf("for the role of the profile %q: %w", p.Profile, err)
 	}
 	return issued(ctx, p.RoleARN, stscreds.NewAssumeRoleProvider(f.sts(sdk.StaticCredentialsProvider{Value: found}), p.RoleARN, func(o *stscreds.AssumeRoleOptions) {
-		o.RoleSessionName, o.Duration = sessionName(p.RoleSessionName), cmp.Or(aws.ToDuration(p.RoleDurationSeconds), roleDuration)
+		o.RoleSessionName = sessionName(p.RoleSessionName)
+		o.Duration = cmp.Or(aws.ToDuration(p.RoleDurationSeconds), roleDuration)
 		if p.ExternalID != "" {
 			o.ExternalID = &p.ExternalID
 		}
@@ -268,7 +270,9 @@ func run(ctx context.Context, profile, line string) (aws.Credentials, error) {
 	found, err := processcreds.NewProviderCommand(processcreds.NewCommandBuilderFunc(func(ctx context.Context) (*exec.Cmd, error) {
 		cmd, err := processcreds.DefaultNewCommandBuilder{Args: []string{line}}.NewCommand(ctx)
 		if err == nil {
-			cmd.Stdin, cmd.Stderr, cmd.WaitDelay = nil, &stderr, time.Second
+			cmd.Stdin = nil
+			cmd.Stderr = &stderr
+			cmd.WaitDelay = time.Second
 		}
 		return cmd, err
 	})).Retrieve(ctx)
@@ -302,7 +306,10 @@ func (f *finder) container(ctx context.Context) (found aws.Credentials, err erro
 			return found, err
 		}
 	}
-	found, err = endpointcreds.New(agent, func(o *endpointcreds.Options) { o.HTTPClient, o.AuthorizationToken = f.direct, token }).Retrieve(ctx)
+	found, err = endpointcreds.New(agent, func(o *endpointcreds.Options) {
+		o.HTTPClient = f.direct
+		o.AuthorizationToken = token
+	}).Retrieve(ctx)
 	if err != nil {
 		err = fmt.Errorf("%w: %s: %w", ErrNoCredentials, agent, err)
 	}
@@ -350,9 +357,11 @@ func (f *finder) machine(ctx context.Context) (found aws.Credentials, err error)
 // singleSignOn gets credentials with the token that "aws sso login" has saved. For an sso_session, AWS's module renews
 // an expired token.
 func (f *finder) singleSignOn(ctx context.Context, p *config.SharedConfig) (aws.Credentials, error) {
-	key, o := p.SSOStartURL, sso.Options{Region: p.SSORegion, HTTPClient: f.client}
+	key := p.SSOStartURL
+	o := sso.Options{Region: p.SSORegion, HTTPClient: f.client}
 	if p.SSOSession != nil {
-		key, o.Region = p.SSOSession.Name, p.SSOSession.SSORegion
+		key = p.SSOSession.Name
+		o.Region = p.SSOSession.SSORegion
 	}
 	if p.SSOAccountID == "" || p.SSORoleName == "" {
 		return aws.Credentials{}, fmt.Errorf("%w: the profile %q needs sso_account_id and sso_role_name", store.ErrSetting, p.Profile)
@@ -363,7 +372,8 @@ func (f *finder) singleSignOn(ctx context.Context, p *config.SharedConfig) (aws.
 	sum := sha1.Sum([]byte(key))
 	saved := f.path("~/.aws/sso/cache/" + hex.EncodeToString(sum[:]) + ".json") // the module would use the HOME of the process
 	found, err := ssocreds.New(sso.New(o), p.SSOAccountID, p.SSORoleName, p.SSOStartURL, func(c *ssocreds.Options) {
-		if c.CachedTokenFilepath = saved; p.SSOSession == nil {
+		c.CachedTokenFilepath = saved
+		if p.SSOSession == nil {
 			return
 		}
 		renewal := ssooidc.Options{Region: o.Region, HTTPClient: f.client}

@@ -41,7 +41,8 @@ func scan(text []byte, credentials bool) (f file, err error) {
 	if !bytes.Equal(textencoding.Decode(text), text) {
 		return f, errors.New("it is not in UTF-8, or begins with a byte order mark")
 	}
-	section, headings := "", map[string]string{}
+	section := ""
+	headings := map[string]string{}
 	parent, indent := "", 0 // name and indentation of the last setting without a value: others can follow below it
 	for i, line := range strings.Split(strings.ReplaceAll(string(text), "\r\n", "\n"), "\n") {
 		text := strings.TrimSpace(line)
@@ -56,11 +57,13 @@ func scan(text []byte, credentials bool) (f file, err error) {
 			if !strings.HasSuffix(heading, "]") || heading == "[DEFAULT]" {
 				return f, fmt.Errorf("line %d: the section %s is not supported", i+1, text)
 			}
-			section, parent = nameOf(heading[1:len(heading)-1], credentials), ""
+			section = nameOf(heading[1:len(heading)-1], credentials)
+			parent = ""
 			switch {
 			case section == "":
 			case f.settings[section] == nil:
-				f.settings[section], headings[section] = map[string]string{}, heading
+				f.settings[section] = map[string]string{}
+				headings[section] = heading
 			case headings[section] != heading:
 				return f, fmt.Errorf("line %d: the section %s is also there as %s", i+1, heading, headings[section])
 			}
@@ -68,23 +71,29 @@ func scan(text []byte, credentials bool) (f file, err error) {
 		}
 		name, value, ok := strings.Cut(text, "=")
 		if before, after, colon := strings.Cut(text, ":"); colon && len(before) < len(name) {
-			name, value, ok = before, after, true
+			name = before
+			value = after
+			ok = true
 		}
-		name, value = strings.ToLower(strings.TrimSpace(name)), strings.TrimSpace(value)
+		name = strings.ToLower(strings.TrimSpace(name))
+		value = strings.TrimSpace(value)
 		uncommented := strings.TrimSpace(comment.ReplaceAllString(" "+value, ""))
-		problem, advice := "", ""
+		problem := ""
+		advice := ""
 		switch {
 		case !ok || section == "":
 			continue
 		case parent != "" && len(line)-len(strings.TrimLeftFunc(line, unicode.IsSpace)) != spaces:
-			problem, advice = "is indented by other characters than spaces and tabs", "replace them by spaces"
+			problem = "is indented by other characters than spaces and tabs"
+			advice = "replace them by spaces"
 		case parent != "" && spaces > indent:
 			if parent == "s3" {
 				f.settings[section]["s3."+name] = value
 			}
 			continue
 		case parent != "" && spaces > 0:
-			problem, advice = "is indented like "+parent+" above it, and would be ignored", "begin each setting of a profile at the start of its line, and only indent those that belong to "+parent
+			problem = "is indented like " + parent + " above it, and would be ignored"
+			advice = "begin each setting of a profile at the start of its line, and only indent those that belong to " + parent
 		case name == process:
 			f.settings[section][name] = value
 		case slices.Contains(unread, name):
@@ -93,7 +102,9 @@ func scan(text []byte, credentials bool) (f file, err error) {
 		if problem != "" && f.wrong[section] == nil {
 			f.wrong[section] = hint.New(fmt.Errorf("line %d: %s %s", i+1, name, problem), "%s", advice)
 		}
-		if parent, indent = "", spaces; uncommented == "" {
+		parent = ""
+		indent = spaces
+		if uncommented == "" {
 			parent = name
 		}
 	}

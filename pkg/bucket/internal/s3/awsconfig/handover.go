@@ -118,7 +118,8 @@ func (f *finder) writeRole(ctx context.Context, p *config.SharedConfig, depth in
 // unchanged, and does not quote it, because it may be a secret.
 func writeSettings(profile string, settings [][2]string) (text string, err error) {
 	for _, s := range settings {
-		name, value := s[0], s[1]
+		name := s[0]
+		value := s[1]
 		trimmed := value != strings.TrimSpace(value) || isQuoted(value) || comment.MatchString(" "+value)
 		if trimmed || strings.ContainsAny(value, "\r\n") {
 			err := fmt.Errorf("%w: %s of the profile %q cannot be passed on unchanged", store.ErrSetting, name, profile)

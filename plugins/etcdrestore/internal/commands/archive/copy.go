@@ -39,7 +39,8 @@ func NewCmdArchiveCopy(streams cli.Streams, opts *cli.Options) *cobra.Command {
 			if o.From, err = urlOrInstalled(cmd.Context(), streams, opts, args[:last]); err != nil {
 				return err
 			}
-			if o.To = args[last]; last == 0 && !o.Policy.IsZero() {
+			o.To = args[last]
+			if last == 0 && !o.Policy.IsZero() {
 				return deletesOnlyWithURL(o.Program + " archive copy" + quoted(o.From, o.To) + quoted(o.Policy.Args()...))
 			}
 			return command.Run(cmd, o)

@@ -256,7 +256,8 @@ func (o *ArchiveInstallOptions) install(ctx context.Context, in *installation, f
 	if report.Jobs, err = o.applyJobs(ctx, in); err != nil {
 		return err
 	}
-	report.set, report.JobsUnknown = in.set, in.noJobs
+	report.set = in.set
+	report.JobsUnknown = in.noJobs
 	if o.Timeout > 0 {
 		o.finish(ctx, in, f, &report)
 	}

@@ -68,7 +68,8 @@ func (p *jobPlan) environment(archivers archivepods.Config) func(string) string 
 // useCredentials sets the credentials of the job: the Secret or the variables that the user gives, or else the
 // installed ones.
 func (p *jobPlan) useCredentials(ctx context.Context, archivers archivepods.Config) (err error) {
-	f, target := p.flags, p.job.Target()
+	f := p.flags
+	target := p.job.Target()
 	directory, err := bucket.Directory(target)
 	if err != nil {
 		return err
@@ -142,7 +143,9 @@ func (p *jobPlan) useVariables(ctx context.Context, getenv func(string) string, 
 	if identity.Own {
 		return p.flags.noCredentials(p.job.Target())
 	}
-	p.getenv, p.temporary, p.job.Data = getenv, identity.Temporary, map[string][]byte{}
+	p.getenv = getenv
+	p.temporary = identity.Temporary
+	p.job.Data = map[string][]byte{}
 	for name, content := range identity.Files {
 		if p.job.Kind == archivejobs.Copy || !archivejobs.IsCA(name) || archivers.Data[name] == nil { // else the pod gets the archivers' file
 			p.job.Data[name] = content
@@ -161,7 +164,10 @@ func (p *jobPlan) useVariables(ctx context.Context, getenv func(string) string, 
 
 // keepCredentials sets the installed credentials. The job that prunes follows the archivers to a new endpoint.
 func (p *jobPlan) keepCredentials(archivers archivepods.Config) {
-	p.kept, p.job.Settings, p.job.Secret, p.job.Data = true, p.before.Settings, p.before.Secret, p.before.Data
+	p.kept = true
+	p.job.Settings = p.before.Settings
+	p.job.Secret = p.before.Secret
+	p.job.Data = p.before.Data
 	for name, value := range archivers.Settings {
 		if p.job.Kind == archivejobs.Prune && !selectsIdentity(archivers.URL, name) {
 			p.job.Settings[name] = value

@@ -114,6 +114,7 @@ func (f *jobFlags) validateCopy(url string) error {
 
 // overlap reports whether two URLs name the same place in a store, or one inside the other.
 func overlap(a, b string) bool {
-	a, b = archivejobs.NormalURL(a)+"/", archivejobs.NormalURL(b)+"/"
+	a = archivejobs.NormalURL(a) + "/"
+	b = archivejobs.NormalURL(b) + "/"
 	return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
 }

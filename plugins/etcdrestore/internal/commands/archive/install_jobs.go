@@ -74,7 +74,9 @@ func (p *jobPlan) describe(url string) error {
 		return output.WithHint(fmt.Errorf("nothing was changed: a CronJob runs archive %s for the previous archive, %s", f.kind, p.before.URL),
 			"add %s to run it for %s instead, or --no-%s to remove it", f.request(), url, f.kind)
 	default:
-		job.To, job.Policy, job.ID = p.before.To, p.before.Policy, cmp.Or(p.before.ID, jobid.Inherited)
+		job.To = p.before.To
+		job.Policy = p.before.Policy
+		job.ID = cmp.Or(p.before.ID, jobid.Inherited)
 	}
 	if p.before != nil {
 		job.Schedule = p.before.Schedule
@@ -123,7 +125,8 @@ func checkJobs(ctx context.Context, cluster archivejobs.Cluster, plans []*jobPla
 
 // applyJobs installs and removes the jobs, and returns the states that the cluster reports afterwards.
 func (o *ArchiveInstallOptions) applyJobs(ctx context.Context, in *installation) (states []archivejobs.State, err error) {
-	cluster, plans := in.jobs, in.plans
+	cluster := in.jobs
+	plans := in.plans
 	for _, p := range plans {
 		o.recordPolicy(ctx, in, p)
 		if p.job != nil {

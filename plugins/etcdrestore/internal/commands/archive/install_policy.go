@@ -27,7 +27,8 @@ func (o *ArchiveInstallOptions) warnOfPolicies(plans []*jobPlan) {
 	for _, p := range plans {
 		jobs[p.flags.kind] = p.job
 	}
-	prunes, copies := jobs[archivejobs.Prune], jobs[archivejobs.Copy]
+	prunes := jobs[archivejobs.Prune]
+	copies := jobs[archivejobs.Copy]
 	if prunes == nil || copies == nil {
 		return
 	}
@@ -80,7 +81,8 @@ func (o *ArchiveInstallOptions) openTarget(ctx context.Context, in *installation
 	}
 	access := &archiveinput.Access{}
 	if job.Kind == archivejobs.Prune { // --sse and --sse-c-key are for the first store
-		access.Writing, access.CustomerKeyFile = o.Archives.Writing, string(archivers[archiveinput.CustomerKeyVariable])
+		access.Writing = o.Archives.Writing
+		access.CustomerKeyFile = string(archivers[archiveinput.CustomerKeyVariable])
 	}
 	getenv, err := o.targetEnvironment(ctx, in, p, job)
 	if err != nil {

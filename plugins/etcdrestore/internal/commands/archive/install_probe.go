@@ -23,7 +23,8 @@ const probeTimeout = 45 * time.Second
 // probeStores tries the requests of the archivers and of the jobs from this machine, with the credentials that they
 // will get. It skips credentials that are already installed.
 func (o *ArchiveInstallOptions) probeStores(ctx context.Context, cluster *archivepods.Cluster, cfg archivepods.Config, plans []*jobPlan) (err error) {
-	data, getenv := cfg.Data, os.Getenv
+	data := cfg.Data
+	getenv := os.Getenv
 	if o.Secret != "" {
 		if data, err = cluster.Secret(ctx, o.Secret); err != nil {
 			return err

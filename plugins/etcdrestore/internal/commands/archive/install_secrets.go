@@ -113,7 +113,8 @@ func forAllHolders(o *cli.ClusterOptions, given archive.Key, installed map[strin
 	if given.Encrypts() && !given.Reads() {
 		return given, nil
 	}
-	text, here := installed[archivepods.KeyName], false
+	text := installed[archivepods.KeyName]
+	here := false
 	if text == nil {
 		var err error
 		if text, err = os.ReadFile(archiveinput.WriteKeyFile); err != nil {

@@ -231,7 +231,8 @@ func (k *archivePKIKept) table() string {
 			nodes += ", differ"
 		}
 		if path.Dir(f.Path) == oldManifests {
-			f.For, hasManifests = "manual edits", true
+			f.For = "manual edits"
+			hasManifests = true
 		}
 		t.Row(f.Path, nodes, f.For)
 	}

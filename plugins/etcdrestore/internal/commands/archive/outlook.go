@@ -130,9 +130,11 @@ func (a archiveOutlook) describe(p *page.Page, url string, now time.Time) {
 
 // describeJob adds the settings of a job, and a warning if it does not work for the archive at url.
 func describeJob(p *page.Page, j archivejobs.State, url string, now time.Time) {
-	name, what := "retention", strings.Join(j.Policy, " ")
+	name := "retention"
+	what := strings.Join(j.Policy, " ")
 	if j.Kind == archivejobs.Copy {
-		name, what = "copy", fmt.Sprintf("to %s, which keeps %s", j.To, cmp.Or(what, "everything"))
+		name = "copy"
+		what = fmt.Sprintf("to %s, which keeps %s", j.To, cmp.Or(what, "everything"))
 	}
 	last := "no run has succeeded yet"
 	if j.Succeeded != nil {

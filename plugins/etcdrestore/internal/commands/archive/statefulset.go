@@ -33,7 +33,8 @@ func (inSet) validate(o *ArchiveInstallOptions) error {
 const podMetrics = ":9379"
 
 func (inSet) describe(ctx context.Context, o *ArchiveInstallOptions) (archivepods.Config, error) {
-	o.Metrics, o.StatefulSet.Image = podMetrics, o.Image
+	o.Metrics = podMetrics
+	o.StatefulSet.Image = o.Image
 	cfg, err := o.describe()
 	if err == nil && o.Image == "" { // a Deployment cannot wait for a copy of the program
 		o.StatefulSet.Image, err = cli.ReleaseImage()

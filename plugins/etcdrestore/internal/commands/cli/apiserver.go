@@ -182,7 +182,8 @@ func (silentError) Unwrap() error { return context.DeadlineExceeded }
 func ForManyRequests(config *rest.Config) *rest.Config {
 	config = rest.CopyConfig(config)
 	config.WarningHandler = rest.NoWarnings{}
-	config.QPS, config.Burst = 50, 100
+	config.QPS = 50
+	config.Burst = 100
 	return config
 }
 

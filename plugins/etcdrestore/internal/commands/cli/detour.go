@@ -53,7 +53,8 @@ func (o *ClusterOptions) askThrough(ctx context.Context, nodes []transport.Node,
 		answer *topology.Kubernetes
 		err    error
 	}
-	results, asked := make(chan result, len(nodes)), 0
+	results := make(chan result, len(nodes))
+	asked := 0
 	for _, n := range nodes {
 		if node, can := n.(forwarder); can {
 			asked++

@@ -65,7 +65,8 @@ func (o *Options) Print(w io.Writer, result Object) error {
 	if err != nil {
 		return err
 	}
-	if w = iostreams.Data(w); o.Format == YAML {
+	w = iostreams.Data(w)
+	if o.Format == YAML {
 		return WriteYAML(w, text)
 	}
 	var indented bytes.Buffer
@@ -103,7 +104,8 @@ var _ pflag.Value = FormFlag{}
 
 // Set implements pflag.Value.
 func (f FormFlag) Set(s string) error {
-	*f.Form, *f.Format = s, Text
+	*f.Form = s
+	*f.Format = Text
 	if s == string(JSON) || s == string(YAML) {
 		*f.Format = Format(s)
 	}

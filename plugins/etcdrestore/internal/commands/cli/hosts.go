@@ -176,7 +176,8 @@ func (o *ClusterOptions) Way(more ...string) (flags string) {
 			continue
 		}
 		if l.Name == "ssh" {
-			l.Values, more = slices.Concat(l.Values, more), nil
+			l.Values = slices.Concat(l.Values, more)
+			more = nil
 		}
 		flags += l.Words()
 	}

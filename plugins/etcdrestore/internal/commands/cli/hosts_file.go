@@ -147,7 +147,8 @@ func (f *hostsFile) newHostsOf(n *yaml.Node) (hostsOf, error) {
 	known := []string{"context", "authority"}
 	flags.VisitAll(func(f *pflag.Flag) { known = append(known, f.Name) })
 	for i := 0; i+1 < len(n.Content); i += 2 {
-		key, value := n.Content[i], n.Content[i+1]
+		key := n.Content[i]
+		value := n.Content[i+1]
 		if !slices.Contains(known, key.Value) {
 			return h, fmt.Errorf("line %d: unknown field %q; the known fields are %s", key.Line, key.Value, strings.Join(known, ", "))
 		}

@@ -52,7 +52,8 @@ func GuardSnapshots(cmd *cobra.Command, opts *Options) {
 	_, takes := cmd.Annotations[archiveinput.OnNodes]
 	if check := cmd.Args; check != nil && !takes && strings.Contains(cmd.Use, "SNAPSHOT") {
 		cmd.Args = func(cmd *cobra.Command, args []string) error {
-			o, flags := &ClusterOptions{Options: opts}, cmd.Flags()
+			o := &ClusterOptions{Options: opts}
+			flags := cmd.Flags()
 			o.SSH, _ = flags.GetStringArray("ssh") // not all commands have these flags
 			o.SSHConfig, _ = flags.GetString("ssh-config")
 			o.SSHSudo, _ = flags.GetBool("ssh-sudo")

@@ -47,13 +47,15 @@ func (c *programCopies) Sent(node string, done, size int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if size == 0 {
-		if delete(c.parts, node); len(c.parts) == 0 {
+		delete(c.parts, node)
+		if len(c.parts) == 0 {
 			c.reporter.Finish()
 		}
 		return
 	}
 	if len(c.parts) == 0 {
-		c.size, c.shown = size, 0
+		c.size = size
+		c.shown = 0
 		c.reporter.Start("the program to each node", size)
 	}
 	c.parts[node] = float64(done) / float64(size)

@@ -19,7 +19,8 @@ func (o *ClusterOptions) Waiting(what string) (over func()) {
 	stop := make(chan struct{})
 	var reminding sync.WaitGroup
 	reminding.Go(func() {
-		begun, timer := time.Now(), time.NewTimer(display.Silence)
+		begun := time.Now()
+		timer := time.NewTimer(display.Silence)
 		defer timer.Stop()
 		for {
 			select {

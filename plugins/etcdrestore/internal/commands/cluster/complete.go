@@ -151,7 +151,8 @@ func runWords(known map[string]string) []string {
 func runsBySSH(ctx context.Context, o *cli.ClusterOptions, known map[string]string) error {
 	var all sync.WaitGroup
 	hosts := givenHosts(o)
-	plans, errs := make([][]byte, len(hosts)), make([]error, len(hosts))
+	plans := make([][]byte, len(hosts))
+	errs := make([]error, len(hosts))
 	for i, host := range hosts {
 		all.Go(func() {
 			config := ssh.Config{Host: host, ConfigFile: o.SSHConfig, Sudo: o.SSHSudo}

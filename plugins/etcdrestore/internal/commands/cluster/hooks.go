@@ -77,7 +77,8 @@ func (h *hookRunner) do(ctx context.Context, k hook) error {
 	cmd := exec.CommandContext(limited, "sh", "-c", k.command)
 	cmd.Env = append(os.Environ(),
 		"ETCD_RESTORE_RUN="+h.run, "ETCD_RESTORE_PHASE="+k.when, "ETCD_RESTORE_NODES="+strings.Join(h.nodes, ","))
-	cmd.Stdout, cmd.Stderr = h.out, h.out
+	cmd.Stdout = h.out
+	cmd.Stderr = h.out
 	cmd.WaitDelay = time.Second
 	err := cmd.Run()
 	switch {

@@ -124,7 +124,8 @@ func printKubelets(p *page.Page, k *recovery.Kubelets, to string) {
 	for i, kubelet := range k.Newer {
 		with := "its package manager is not known"
 		if at := slices.IndexFunc(managers, func(m packageManager) bool { return m.systems.MatchString(kubelet.OS) }); at >= 0 {
-			with, needed[managers[at].name] = "use "+managers[at].name, true
+			with = "use " + managers[at].name
+			needed[managers[at].name] = true
 		} else {
 			needed[""] = true
 		}

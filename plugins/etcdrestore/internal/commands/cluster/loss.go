@@ -107,7 +107,8 @@ func (r *plannedRestore) compareLocal(ctx context.Context, member *topology.Node
 
 // compareRemote lets the node with the snapshot compare it.
 func (r *plannedRestore) compareRemote(ctx context.Context, member *topology.Node, limit time.Duration) (_ *objectLoss, err error) {
-	l, request := &objectLoss{}, nodeapi.ObjectsRequest{Path: r.Remote.File.Path, Limit: limit}
+	l := &objectLoss{}
+	request := nodeapi.ObjectsRequest{Path: r.Remote.File.Path, Limit: limit}
 	if member.Host != r.Remote.Node.Name() {
 		request.Endpoints = member.Report.Etcd.ClientURLs
 	}
@@ -141,11 +142,13 @@ func (r *plannedRestore) compareWithArchive(ctx context.Context) (*objectLoss, e
 	})
 	l := &objectLoss{Summary: *changes.Summary(), byArchive: true, more: fmt.Sprintf("%s diff %s %s", r.cluster.Program, output.Quote(r.File.Name()), output.Quote(url))}
 	if err != nil {
-		if err = cmp.Or(context.Cause(ctx), err); len(l.Resources) == 0 {
+		err = cmp.Or(context.Cause(ctx), err)
+		if len(l.Resources) == 0 {
 			return nil, err
 		}
 	}
-	l.With, l.Unknown = "the newest state in the archive", jsonfield.Error(err)
+	l.With = "the newest state in the archive"
+	l.Unknown = jsonfield.Error(err)
 	return l, nil
 }
 

@@ -46,7 +46,8 @@ func (r clusterPlanReport) MarshalJSON() ([]byte, error) {
 
 func (r clusterPlanReport) Words() string {
 	var p page.Page
-	plan, d := r.plan, &r.plan.Decision
+	plan := r.plan
+	d := &r.plan.Decision
 	p.Section("Restore of %s on %s", d.Snapshot.Path, english.List(plan.Names()))
 	p.Fact("loses", "%s", r.lost())
 	if r.stored {
@@ -261,7 +262,9 @@ func (r clusterPlanReport) tally(name string) string {
 	case report == nil:
 		return "not run"
 	}
-	passed, repeats, skipped := 0, 0, []string{}
+	passed := 0
+	repeats := 0
+	skipped := []string{}
 	for _, c := range report.Results {
 		switch c.Severity {
 		case preflight.OK:

@@ -152,7 +152,8 @@ func (o *ReadyOptions) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	facts.Commands, facts.NoKubeconfig = o.commands(facts), !o.HasKubeconfig()
+	facts.Commands = o.commands(facts)
+	facts.NoKubeconfig = !o.HasKubeconfig()
 	report := ready.Judge(facts)
 	result := readiness{cli.Kind("Readiness"), report, o.Form == markdownForm, facts.InSet}
 	return cmp.Or(o.Print(o.Streams.Out, result), output.WithHint(report.Err(), "the output shows what is missing; --accept leaves a disaster out of the exit code"))

@@ -142,7 +142,8 @@ func (o *RebuildOptions) readInput(ctx context.Context) ([]byte, error) {
 // confirmAndRun shows the remaining work, and does it. It returns nil for a dry run.
 func (o *RebuildOptions) confirmAndRun(ctx context.Context, plan *rebuild.Plan) (*clusterRebuild, error) {
 	if plan.Begin != nil { // the machine only knows its copies
-		plan.Begin.Snapshot, plan.Begin.PKI = o.Archives.Name(o.Source), cmp.Or(o.Cluster.PKI, "the files in the archive")
+		plan.Begin.Snapshot = o.Archives.Name(o.Source)
+		plan.Begin.PKI = cmp.Or(o.Cluster.PKI, "the files in the archive")
 	}
 	work := clusterRebuildPlan{cli.Kind("ClusterRebuildPlan"), plan.Work}
 	if o.DryRun {

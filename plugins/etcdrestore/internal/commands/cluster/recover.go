@@ -139,10 +139,12 @@ func (o *RecoverOptions) Run(ctx context.Context) error {
 	}
 	cli.BeBrief(o.Options)
 	o.Workers = true
-	o.Pods.Patience, o.SurveyTimeout = fleet.Timeout, fleet.Timeout
+	o.Pods.Patience = fleet.Timeout
+	o.SurveyTimeout = fleet.Timeout
 	over := o.Waiting("the nodes to answer")
 	f, err := cli.OpenAny(ctx, &o.ClusterOptions)
-	if over(); err != nil {
+	over()
+	if err != nil {
 		return err
 	}
 	defer o.Disconnect(f.Nodes)
@@ -242,7 +244,8 @@ var errDryRun = errors.New("dry run")
 
 // confirm shows a remedy, and asks the user. Afterwards it checks that the facts still hold, unless they are fresh.
 func (r *recovering) confirm(ctx context.Context, s *screen, chosen *remedy.Remedy) error {
-	r.report.State, r.report.Message = chosen.Plane.Verdict.State, chosen.Plane.Verdict.Message
+	r.report.State = chosen.Plane.Verdict.State
+	r.report.Message = chosen.Plane.Verdict.Message
 	if r.DryRun {
 		r.report.Outcome = outcomePlanned
 		return errDryRun

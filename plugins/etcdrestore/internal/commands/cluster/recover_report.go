@@ -87,7 +87,8 @@ func printOpenChecks(p *page.Page, report *proof.Report) {
 // afterwards returns the steps after a restore, in short.
 func (r clusterResult) afterwards() (steps []string) {
 	var others page.Page
-	if r.restartOthers(&others); others.String() != "" {
+	r.restartOthers(&others)
+	if others.String() != "" {
 		steps = append(steps, "# restart the clients of etcd on other hosts, which may cache the old data")
 	}
 	if len(r.paused) > 0 {

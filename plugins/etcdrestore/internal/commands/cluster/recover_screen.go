@@ -43,7 +43,8 @@ type screen struct {
 }
 
 func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
-	v, members := chosen.Plane.Verdict, english.List(chosen.Members)
+	v := chosen.Plane.Verdict
+	members := english.List(chosen.Members)
 	s := &screen{
 		Remedy: chosen.Kind, Broken: v.Message, Loses: "nothing", Members: chosen.Members,
 		Risks: append([]remedy.Risk{}, chosen.Risks...), Notes: []string{}, state: v.State, leftOut: r.ExcludeNode,
@@ -56,12 +57,18 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 	}
 	switch chosen.Kind {
 	case remedy.Resume:
-		s.Does, s.Loses, s.Takes = "finish run "+chosen.Run, "what the plan of that run has named", "the rest of the run"
-		s.WayBack, s.Back = "the old data is kept; this undoes the run, or says how to:", r.Command("rollback "+output.Quote(chosen.Run))
+		s.Does = "finish run " + chosen.Run
+		s.Loses = "what the plan of that run has named"
+		s.Takes = "the rest of the run"
+		s.WayBack = "the old data is kept; this undoes the run, or says how to:"
+		s.Back = r.Command("rollback " + output.Quote(chosen.Run))
 	case remedy.Rollback:
-		s.Does, s.Takes, s.WayBack = "roll back run "+chosen.Run+", then look at the nodes again", "usually less than a minute", "start the run again"
+		s.Does = "roll back run " + chosen.Run + ", then look at the nodes again"
+		s.Takes = "usually less than a minute"
+		s.WayBack = "start the run again"
 	case remedy.FixPaths:
-		s.Does, s.Takes = "point etcd at its current data, and block its earlier paths", "up to three minutes, if a kubelet has to start etcd"
+		s.Does = "point etcd at its current data, and block its earlier paths"
+		s.Takes = "up to three minutes, if a kubelet has to start etcd"
 		s.WayBack = "no data is removed; files at earlier paths move aside"
 	case remedy.Compact:
 		s.Broken = fullDatabase(chosen.Plane)
@@ -75,7 +82,8 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 		s.Does = s.before + common.action
 		s.Takes = common.downtime
 		s.WayBack = common.wayBack.text
-		if s.SetAside = chosen.SetAside; s.asideText(remedy.Divergent, remedy.Loss) != "" {
+		s.SetAside = chosen.SetAside
+		if s.asideText(remedy.Divergent, remedy.Loss) != "" {
 			s.Loses = fmt.Sprintf("all that differs in the data of %s; the cluster stays at its revision %d", members, chosen.Served)
 		} else {
 			s.Broken = brokenMembers(chosen.Plane)
@@ -89,7 +97,8 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 	default:
 		s.Broken, s.Does = brokenMembers(chosen.Plane), s.restoreFrom("the newest data")
 		s.Loses = "not known while etcd locks its data: perhaps the last writes. If it is more, you are asked again"
-		s.Takes, s.WayBack = "not known yet; usually a minute or two", "the old data is kept"
+		s.Takes = "not known yet; usually a minute or two"
+		s.WayBack = "the old data is kept"
 	}
 	if r.Backup != "" && chosen.Kind != remedy.Restore {
 		s.Notes = append(s.Notes, "this step does not use "+r.Backup)
@@ -112,7 +121,8 @@ func (s *screen) restoreFrom(data string) string {
 
 // brokenMembers names the nodes that do not serve, by their state.
 func brokenMembers(plane *topology.ControlPlane) string {
-	v, names := plane.Verdict, map[topology.State][]string{}
+	v := plane.Verdict
+	names := map[topology.State][]string{}
 	for _, n := range plane.Nodes {
 		if n.State != topology.Serving && (n.Report == nil || n.Report.Role.HasEtcd()) {
 			names[n.State] = append(names[n.State], n.Name)
@@ -129,7 +139,8 @@ func brokenMembers(plane *topology.ControlPlane) string {
 }
 
 func (s *screen) setSource(from *remedy.Source, search *remedy.Search) {
-	s.Source, s.Risks = from, append([]remedy.Risk{}, search.RisksOf(from)...)
+	s.Source = from
+	s.Risks = append([]remedy.Risk{}, search.RisksOf(from)...)
 	s.SetAside = search.SetAsideBy(from)
 	what := "the data of " + from.Name
 	switch {
@@ -152,7 +163,8 @@ func (s *screen) setSource(from *remedy.Source, search *remedy.Search) {
 		lost = append(lost, "perhaps the last writes before the outage: no majority of the logs shows that "+from.Name+" has them")
 	}
 	if salvage := from.Salvage; from.Partial() {
-		if lost = append(lost, "DATA that cannot be repaired", salvage.Lost); salvage.Loss != nil {
+		lost = append(lost, "DATA that cannot be repaired", salvage.Lost)
+		if salvage.Loss != nil {
 			lost = append(lost, salvage.Loss.Details()...)
 		}
 	}
@@ -200,7 +212,8 @@ func describeAside(a remedy.SetAside) string {
 
 func (s *screen) setPlan(r clusterPlanReport, plane *topology.ControlPlane, command func(string) string) {
 	plan := r.plan
-	if s.Takes = r.downtime(); plan.Estimates.Transfer != nil && plan.Estimates.Transfer.Seconds > 1 {
+	s.Takes = r.downtime()
+	if plan.Estimates.Transfer != nil && plan.Estimates.Transfer.Seconds > 1 {
 		s.Takes += "; transfers: " + plan.Estimates.Transfer.Words()
 	}
 	oneHistory := !slices.Contains(s.Risks, remedy.Divergent)

@@ -75,9 +75,11 @@ func (r *recovering) proceed(ctx context.Context, s *screen, chosen *remedy.Reme
 	if err := r.confirm(ctx, s, chosen); err != nil {
 		return err
 	}
-	o, d := &ResumeOptions{r.ClusterOptions, *withDefaults(&WorkOptions{})}, resuming()
+	o := &ResumeOptions{r.ClusterOptions, *withDefaults(&WorkOptions{})}
+	d := resuming()
 	if chosen.Kind == remedy.Rollback {
-		d, chosen.Rest = rollingBack(), true
+		d = rollingBack()
+		chosen.Rest = true
 	}
 	err := r.own(s, chosen.Run, func() (ending, error) { return targetOf(&r.ClusterOptions).workOn(ctx, o, r.fleet, chosen.Run, d) })
 	if undone := errors.Is(err, recovery.ErrNothingStopped) || errors.Is(err, workflow.ErrRolledBack); undone && ctx.Err() == nil {
@@ -96,7 +98,9 @@ func (r *recovering) rejoin(ctx context.Context, s *screen, chosen *remedy.Remed
 		return err
 	}
 	o := withDefaults(&RejoinOptions{ClusterOptions: &cli.ClusterOptions{Options: r.Options}})
-	o.ClusterOptions, o.IgnorePreflight, o.plane = &r.ClusterOptions, r.IgnorePreflight, r.latest
+	o.ClusterOptions = &r.ClusterOptions
+	o.IgnorePreflight = r.IgnorePreflight
+	o.plane = r.latest
 	var refusal error // the other nodes still rejoin, because their old data could form a quorum with the refused one
 	for _, name := range chosen.Members {
 		plan, err := targetOf(&r.ClusterOptions).planRejoin(ctx, o, r.fleet, name)
@@ -232,7 +236,8 @@ func (r *recovering) withPlan(ctx context.Context, request restore.Request, use 
 			return err
 		}
 		defer dir.Discard()
-		request.Snapshot, request.Loan = filepath.Join(dir.Path, "salvaged.db"), nil
+		request.Snapshot = filepath.Join(dir.Path, "salvaged.db")
+		request.Loan = nil
 		if err := loan.Fetch(ctx, loan.Node.Name(), request.Snapshot, func(string) error { return nil }); err != nil {
 			return err
 		}
@@ -263,7 +268,9 @@ func (r *recovering) record(end ending) {
 	r.report.Check = restored.Check
 	r.report.Outcome = outcomeUnverified
 	if restored.Check != nil && restored.Check.Err() == nil {
-		r.report.Outcome, r.report.State, r.report.Message = outcomeRecovered, "", ""
+		r.report.Outcome = outcomeRecovered
+		r.report.State = ""
+		r.report.Message = ""
 	}
 	r.report.Next = restored.afterwards()
 }

@@ -189,10 +189,12 @@ func finishRejoin(o *cli.ClusterOptions, target transport.Node, s *runstate.Run,
 		DataDir: s.NewData, OldDataDir: cmp.Or(s.Aside, s.OldData),
 	}
 	if s.Mode == string(noderestore.ModeSwap) {
-		report.DataDir, report.OldDataDir = s.OldData, s.NewData
+		report.DataDir = s.OldData
+		report.OldDataDir = s.NewData
 	}
 	if back && s.State == string(journal.RolledBack) {
-		report.DataDir, report.OldDataDir = s.OldData, ""
+		report.DataDir = s.OldData
+		report.OldDataDir = ""
 		return ending{report, "the rejoin is undone"}, nil
 	}
 	if err := fleet.Failure(target, s, o.Command("rejoin "+output.Quote(s.Member)), "; or roll back: "+o.Command("rollback "+s.Name)); err != nil {

@@ -33,9 +33,11 @@ func (r restoreReport) Words() string {
 
 func (r restoreReport) summary(m *markdown) {
 	m.section("Summary")
-	what, nothing := "Control plane", "No API server on these nodes was serving"
+	what := "Control plane"
+	nothing := "No API server on these nodes was serving"
 	if r.StatefulSet != "" {
-		what, nothing = "etcd", "Not all members were seen to serve"
+		what = "etcd"
+		nothing = "Not all members were seen to serve"
 	}
 	m.table("Node", "Outcome", "Started", "Ended", what+" down", "Run on the node")
 	for _, n := range r.Nodes {
@@ -175,11 +177,13 @@ func (r restoreReport) durations(m *markdown) {
 	}
 	m.table(header...)
 	for _, phase := range phases {
-		row, begun := []string{phase}, false
+		row := []string{phase}
+		begun := false
 		for i := range r.Nodes {
 			text := ""
 			if d, is := took[i][phase]; is {
-				text, begun = round(d).String(), true
+				text = round(d).String()
+				begun = true
 			}
 			row = append(row, text)
 		}

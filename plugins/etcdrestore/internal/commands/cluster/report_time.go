@@ -33,7 +33,8 @@ func account(events []nodeapi.Event) []spentTime {
 			spent := activityBetween(open, events[i-1], e)
 			at := slices.IndexFunc(all, spent.isSame)
 			if at < 0 {
-				at, all = len(all), append(all, spent)
+				at = len(all)
+				all = append(all, spent)
 			}
 			all[at].Seconds += e.Time.Sub(events[i-1].Time).Seconds()
 		}

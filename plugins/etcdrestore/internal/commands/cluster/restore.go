@@ -42,7 +42,8 @@ func withRestore(ctx context.Context, o *cli.ClusterOptions, request restore.Req
 	over := o.Waiting("the nodes to report their state")
 	o.SurveyTimeout = fleet.Timeout
 	f, err := cli.Open(ctx, o)
-	if over(); err != nil {
+	over()
+	if err != nil {
 		return err
 	}
 	defer o.Disconnect(f.Nodes)
@@ -63,7 +64,8 @@ func withPlan(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, file *
 	}
 	over := o.Waiting(what)
 	r, err := targetOf(o).plan(ctx, f, file, request)
-	if over(); err != nil {
+	over()
+	if err != nil {
 		return err
 	}
 	if planned := &r.report().plan.Decision.Snapshot; request.Stored == nil {
@@ -72,7 +74,8 @@ func withPlan(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, file *
 	if request.Estimate {
 		over := o.Waiting("the measurement of the link")
 		err := restore.EstimateTransfer(ctx, f, r.report().plan, file, request)
-		if over(); err != nil {
+		over()
+		if err != nil {
 			return err
 		}
 	}
@@ -109,7 +112,8 @@ func (r *plannedRestore) check(ctx context.Context, compare bool) error {
 	}
 	r.checked = true
 	err := r.Check(ctx)
-	if comparing.Wait(); r.loss != nil {
+	comparing.Wait()
+	if r.loss != nil {
 		r.Loss.Objects = &r.loss.Summary
 	}
 	return err

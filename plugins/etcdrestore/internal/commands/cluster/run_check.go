@@ -29,7 +29,9 @@ func prove(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, run strin
 	answered := o.Waiting("the nodes to answer, and the members to compare their data")
 	defer answered()
 	scope := proof.Scope{Excluded: excluded, Hints: o.Hints(), Before: &absentnodes.Evidence{Begun: workBegun}}
-	rounds, begun, printed := f.Rounds(run), time.Now(), ""
+	rounds := f.Rounds(run)
+	begun := time.Now()
+	printed := ""
 	wait := cli.WaitOptions{Wait: proofTimeout, Soon: settlingTime}
 	report, err := wait.Until(ctx, func(ctx context.Context) (*proof.Report, error) {
 		report, err := rounds.Check(ctx, scope)

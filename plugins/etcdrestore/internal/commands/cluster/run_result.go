@@ -28,17 +28,22 @@ func finish(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, result *
 	}
 	var excluded, destroyed []string
 	if plan != nil {
-		excluded, destroyed = plan.Excluded, plan.Decision.Destroyed
+		excluded = plan.Excluded
+		destroyed = plan.Decision.Destroyed
 	}
 	r := newClusterResult(result, excluded, o.Command)
-	r.Downgrade, r.kubelets = result.Downgrade, &recovery.Kubelets{Unknown: "they were not listed before this command"}
+	r.Downgrade = result.Downgrade
+	r.kubelets = &recovery.Kubelets{Unknown: "they were not listed before this command"}
 	if plan != nil {
 		r.kubelets, r.versions = plan.Kubelets, versionWarnings(plan)
 	}
-	r.destroyed, r.plane = destroyed, plane
+	r.destroyed = destroyed
+	r.plane = plane
 	r.onlyEtcd = r.Ready == nil && (plan == nil || plan.Decision.Snapshot.Kubernetes == "")
 	if f.Set != nil {
-		r.onlyEtcd, r.inSet, r.paused = true, true, f.Set.Reconcilers()
+		r.onlyEtcd = true
+		r.inSet = true
+		r.paused = f.Set.Reconcilers()
 	}
 	r.rejoin = func(name string) string { return advice{ClusterOptions: o}.Rejoin(plane, name) }
 	r.change = func(args string) string { return advice{ClusterOptions: o}.changeCluster(plane, args) }

@@ -105,7 +105,8 @@ func (inSet) prune(ctx context.Context, f *fleet.Fleet, r nodeapi.PruneRequest) 
 
 func (o inSet) journals(_ context.Context, nodes *fleet.Nodes, run string) (restoreReport, error) {
 	j, err := setrestore.Journal(nodes.Set, run)
-	r, name := newRestoreReport(j.Name), nodes.Set.String()
+	r := newRestoreReport(j.Name)
+	name := nodes.Set.String()
 	r.Decision, r.StatefulSet, r.Nodes = j.Decision, name, []reportedNode{{name, results.NewRunReport(j), account(j.Events), name}}
 	for i, spent := range r.Nodes[0].Spent {
 		if spent.Step == noderestore.StepReady {

@@ -89,7 +89,8 @@ func (o inSet) command(a advice, plane *topology.ControlPlane, s topology.Step, 
 	case topology.DoLeaveOut:
 		return "# only if a node or a disk is lost permanently, replace its claim: docs/runbooks/statefulset.md"
 	case topology.DoRemove:
-		s.Node, s.Arg = "", "member remove "+s.Arg
+		s.Node = ""
+		s.Arg = "member remove " + s.Arg
 		fallthrough
 	case topology.DoEtcdctl:
 		for _, n := range plane.Nodes {

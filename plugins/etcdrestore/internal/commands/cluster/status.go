@@ -90,7 +90,8 @@ func (o *StatusOptions) Validate() error {
 // Run shows the status.
 func (o *StatusOptions) Run(ctx context.Context) error {
 	o.Workers = true
-	o.Pods.Patience, o.SurveyTimeout = o.Timeout, o.Timeout
+	o.Pods.Patience = o.Timeout
+	o.SurveyTimeout = o.Timeout
 	if o.Watch {
 		return o.watch(ctx)
 	}
@@ -125,7 +126,8 @@ func (o *StatusOptions) diagnose(ctx context.Context, f *fleet.Fleet) (clusterSt
 	status := o.newClusterStatus(plane)
 	status.onlyEtcd = withoutKubernetes(plane) && !o.HasKubeconfig()
 	if f.Set != nil {
-		status.onlyEtcd, status.StatefulSet = true, f.Set.String()
+		status.onlyEtcd = true
+		status.StatefulSet = f.Set.String()
 	}
 	if f.Why != nil {
 		status.Next = append(deniedSteps(f.Why, o.Hints()), status.Next...)

@@ -25,7 +25,8 @@ func (s clusterStatus) Words() string {
 	p.Section("")
 	p.Fold("", "  ", strings.ToUpper(s.Verdict.State)+": "+s.Verdict.Message)
 	if len(s.Next) > 0 {
-		if p.Line("next:"); s.Recover != "" {
+		p.Line("next:")
+		if s.Recover != "" {
 			p.Command(s.Recover)
 			p.Command("# or step by step:")
 		}

@@ -92,7 +92,8 @@ func (c *connection) open(ctx context.Context) (*fleet.Fleet, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.nodes, c.opened = nodes, time.Now()
+	c.nodes = nodes
+	c.opened = time.Now()
 	return nodes, nil
 }
 

@@ -68,7 +68,10 @@ func NewNode(w io.Writer, mode progress.Mode) *RunProgress {
 }
 
 func newRunProgress(c *RunProgress) *RunProgress {
-	c.stop, c.nodes, c.begun, c.block = make(chan struct{}), map[string]*nodeProgress{}, time.Now(), NewBlock(c.w)
+	c.stop = make(chan struct{})
+	c.nodes = map[string]*nodeProgress{}
+	c.begun = time.Now()
+	c.block = NewBlock(c.w)
 	c.announced = map[string]bool{}
 	c.spoken()
 	for _, name := range c.names {
@@ -117,7 +120,8 @@ func (c *RunProgress) remind() {
 			c.say(output.Clean(c.line(name)))
 		}
 	}
-	c.said, c.silence = time.Now(), Reminder
+	c.said = time.Now()
+	c.silence = Reminder
 }
 
 // Close draws the last state and stops.
@@ -148,7 +152,8 @@ func (c *RunProgress) makeRoom(copying bool) {
 func (c *RunProgress) Phase(name string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.phase, c.begun = name, time.Now()
+	c.phase = name
+	c.begun = time.Now()
 	c.spoken()
 	switch c.mode {
 	case progress.JSON:
@@ -180,7 +185,8 @@ func (c *RunProgress) Sent(node string, done, size int64) {
 	if n == nil {
 		return
 	}
-	n.done, n.size = done, size
+	n.done = done
+	n.size = size
 	if c.brief { // the reminders have the figures
 		return
 	}

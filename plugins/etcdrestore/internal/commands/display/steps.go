@@ -53,7 +53,8 @@ func (s *Steps) End(phase, step string, undo bool, err error) {
 	status := runstate.Status{Phase: phase, Step: step, Event: string(journal.Done), Since: time.Now(), GoingBack: undo}
 	switch {
 	case err != nil:
-		status.Event, status.Error = string(journal.Failed), err.Error()
+		status.Event = string(journal.Failed)
+		status.Error = err.Error()
 	case undo:
 		status.Event = string(journal.Undone)
 	}

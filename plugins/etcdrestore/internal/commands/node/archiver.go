@@ -57,7 +57,8 @@ const endTime = 45 * time.Second
 
 // Run copies the program, or removes the copies.
 func (o *NodeArchiverOptions) Run(ctx context.Context) error {
-	dir, path := filepath.Join(o.StateDir, "archiver"), ""
+	dir := filepath.Join(o.StateDir, "archiver")
+	path := ""
 	if o.Remove {
 		ctx, cancel := context.WithTimeout(ctx, endTime)
 		defer cancel()

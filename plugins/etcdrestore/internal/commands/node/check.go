@@ -114,7 +114,8 @@ func (o *NodeCheckOptions) gather(ctx context.Context, run string) (proof.Facts,
 	if err != nil {
 		return proof.Facts{}, proof.Result{}, err
 	}
-	v, next := newNodeStatus(seen, o.Program).Verdict, o.Program+" node status"
+	v := newNodeStatus(seen, o.Program).Verdict
+	next := o.Program + " node status"
 	if len(v.Next) == 1 {
 		next = v.Next[0]
 	}

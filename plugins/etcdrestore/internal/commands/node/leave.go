@@ -25,7 +25,8 @@ func NewCmdNodeLeave(n *NodeOptions) *cobra.Command {
 ended. If a job with this name is running, nothing is done. The output is JSON
 with the location of the job's files.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if o.Job.Args = args; cmd.ArgsLenAtDash() != 0 || len(args) == 0 {
+			o.Job.Args = args
+			if cmd.ArgsLenAtDash() != 0 || len(args) == 0 {
 				return command.UsageError(cmd, errors.New("-- ARGS is missing"))
 			}
 			return o.Run(cmd.Context())

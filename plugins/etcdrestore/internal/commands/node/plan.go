@@ -174,14 +174,16 @@ func (o *NodePlanOptions) plan(ctx context.Context, facts *node.Facts, make make
 	}
 	if plan != nil {
 		d := &plan.Decision
-		request.Snapshot.Path, request.Snapshot.SHA256 = d.Snapshot.Path, d.Snapshot.SHA256
+		request.Snapshot.Path = d.Snapshot.Path
+		request.Snapshot.SHA256 = d.Snapshot.SHA256
 		request.Snapshot.SkipHashCheck = d.Snapshot.SkipHashCheck
 		staged := o.uploaded && plan.Node.Mode != "" // staging hashes it before anything stops
 		if staged || o.decidedHere {
 			ctx = hashed.Assume(ctx, d.Snapshot.Path, hashed.Sums{Database: d.Snapshot.SHA256})
 		}
 		if o.WithoutSnapshot {
-			request.Snapshot.Elsewhere, request.Snapshot.Size = true, d.Snapshot.Size
+			request.Snapshot.Elsewhere = true
+			request.Snapshot.Size = d.Snapshot.Size
 			request.Snapshot.Path = filepath.Join(o.StateDir, "uploads", d.Snapshot.SHA256+".db")
 			if o.Excerpt != "" {
 				if err := json.Unmarshal([]byte(o.Excerpt), &request.Snapshot.Excerpt); err != nil {
@@ -191,15 +193,21 @@ func (o *NodePlanOptions) plan(ctx context.Context, facts *node.Facts, make make
 		}
 	}
 	if request.Unplanned = plan == nil || plan.Node.Empty(); !request.Unplanned {
-		d, p := &plan.Decision, &plan.Node
+		d := &plan.Decision
+		p := &plan.Node
 		cluster, err := d.Cluster()
 		if err != nil {
 			return nil, nil, err
 		}
 		request.Cluster, request.TargetVersion, request.Destroyed = cluster, d.TargetVersion, d.Gone()
-		request.DataDir, request.WALDir, request.Swap, request.Parking = p.NewData, p.NewWAL, p.Mode == noderestore.ModeSwap, p.Parked
-		request.Noted, request.Version = d.Snapshot.DataDir, d.Snapshot.Kubernetes
-		request.Replaces, request.Next = d.Replaces(), map[string]staticpod.File{}
+		request.DataDir = p.NewData
+		request.WALDir = p.NewWAL
+		request.Swap = p.Mode == noderestore.ModeSwap
+		request.Parking = p.Parked
+		request.Noted = d.Snapshot.DataDir
+		request.Version = d.Snapshot.Kubernetes
+		request.Replaces = d.Replaces()
+		request.Next = map[string]staticpod.File{}
 		for _, r := range p.Replacements {
 			request.Next[r.Component] = staticpod.File{Path: r.Component + ".yaml from " + r.Source, Manifest: r.Manifest}
 		}
@@ -329,7 +337,8 @@ func (r planReport) MarshalJSON() ([]byte, error) { return json.Marshal(r.plan) 
 
 func (r planReport) Words() string {
 	var p page.Page
-	d, part := &r.plan.Decision, &r.plan.Node
+	d := &r.plan.Decision
+	part := &r.plan.Node
 	p.Section("Restore of %s", d.Snapshot.Path)
 	p.Fact("snapshot", "%s, from %s (%s ago), db sha256 %.12s", output.Size(d.Snapshot.Size), d.Snapshot.Taken.Format(time.DateTime)+"Z", english.Period(r.now.Sub(d.Snapshot.Taken)), d.Snapshot.SHA256)
 	p.Fact("members", "%s", results.SpacedMembers(d.InitialCluster))

@@ -85,7 +85,8 @@ func (o *NodePruneOptions) Run(ctx context.Context, names []string) error {
 			errs = append(errs, err)
 			continue
 		}
-		report.Items[i].Removed, removed = true, append(removed, item.Path)
+		report.Items[i].Removed = true
+		removed = append(removed, item.Path)
 	}
 	if err := errors.Join(errs...); err != nil {
 		if len(removed) > 0 {

@@ -267,21 +267,27 @@ func newWorkReport(run *journal.Run) workReport {
 		return r
 	}
 	r.plan = plan
-	d, p := &plan.Decision, &plan.Node
-	r.Member, r.ClusterID, r.Revision = p.Member, d.ClusterID, d.Revision
-	r.OldDataDir, r.DataDir = plan.OldDataDir(), p.NewData
+	d := &plan.Decision
+	p := &plan.Node
+	r.Member = p.Member
+	r.ClusterID = d.ClusterID
+	r.Revision = d.Revision
+	r.OldDataDir = plan.OldDataDir()
+	r.DataDir = p.NewData
 	r.Missing = state.Missing
 	if p.Mode == noderestore.ModeSwap {
 		r.DataDir = p.OldData
 	}
 	if state.Outcome == journal.RolledBack {
-		r.DataDir, r.OldDataDir = p.OldData, ""
+		r.DataDir = p.OldData
+		r.OldDataDir = ""
 	}
 	var down noderestore.Downtime
 	for _, rec := range run.Records() {
 		down.Take(rec.Step, rec.Event, rec.Time)
 	}
-	r.Stopped, r.Ready = down.Stopped, down.Ready
+	r.Stopped = down.Stopped
+	r.Ready = down.Ready
 	if r.Ready.After(r.Stopped) {
 		r.DowntimeSeconds = r.Ready.Sub(r.Stopped).Seconds()
 	}

@@ -87,7 +87,9 @@ func (o snapshotOptions) describe(ctx context.Context, r nodeapi.DescribeRequest
 	if err != nil {
 		return d, err
 	}
-	d.File.Path, d.Revision, d.Index = r.Path, source.Changed(), source.ConsistentIndex
+	d.File.Path = r.Path
+	d.Revision = source.Changed()
+	d.Index = source.ConsistentIndex
 	if err := d.Read(ctx, file, r.Downgrade); err != nil {
 		return d, err
 	}
@@ -96,7 +98,9 @@ func (o snapshotOptions) describe(ctx context.Context, r nodeapi.DescribeRequest
 
 func (o snapshotOptions) decide(ctx context.Context, r nodeapi.DecideRequest) (d nodeapi.Decided, err error) {
 	b := r.Basis
-	b.Snapshot, b.File, b.ReadElsewhere = o.locate(b.Snapshot), nil, true
+	b.Snapshot = o.locate(b.Snapshot)
+	b.File = nil
+	b.ReadElsewhere = true
 	d.Decision, d.Notes, err = noderestore.Decide(hashed.Assume(ctx, b.Snapshot, r.Hashed), b)
 	d.NoDowngrade = errors.Is(err, noderestore.ErrDowngrade)
 	for i, note := range d.Notes {

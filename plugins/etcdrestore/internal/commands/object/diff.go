@@ -153,11 +153,14 @@ func (o *DiffOptions) parseArgs(args []string) error {
 	case len(args) == 0:
 		return errors.New("SNAPSHOT is missing")
 	case o.Live || len(o.Endpoints) > 0:
-		o.Snapshot, o.Resources = args[0], args[1:]
+		o.Snapshot = args[0]
+		o.Resources = args[1:]
 	case len(args) == 1:
 		return output.WithHint(errors.New("what to compare it with is missing"), "give another snapshot, --live, or --endpoints")
 	default:
-		o.Snapshot, o.Other, o.Resources = args[0], args[1], args[2:]
+		o.Snapshot = args[0]
+		o.Other = args[1]
+		o.Resources = args[2:]
 	}
 	return nil
 }

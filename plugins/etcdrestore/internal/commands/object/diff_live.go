@@ -73,9 +73,13 @@ func (o *EtcdOptions) config(endpoints []string) etcdclient.Config {
 		return c
 	}
 	node := kubeadm.Node{}
-	ca, cert, key := node.PKI("etcd/ca.crt"), node.PKI("etcd/healthcheck-client.crt"), node.PKI("etcd/healthcheck-client.key")
+	ca := node.PKI("etcd/ca.crt")
+	cert := node.PKI("etcd/healthcheck-client.crt")
+	key := node.PKI("etcd/healthcheck-client.key")
 	if _, err := os.Stat(key); err == nil {
-		c.CAFile, c.CertFile, c.KeyFile = ca, cert, key
+		c.CAFile = ca
+		c.CertFile = cert
+		c.KeyFile = key
 	}
 	return c
 }

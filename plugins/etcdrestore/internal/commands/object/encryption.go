@@ -259,7 +259,9 @@ func reasonWords(err error) string {
 
 func (r encryptionReport) Words() string {
 	var p page.Page
-	rows, plain, values := [][]string{{"RESOURCE", "VALUES", "PROVIDER", "KEY", "READABLE"}}, 0, 0
+	rows := [][]string{{"RESOURCE", "VALUES", "PROVIDER", "KEY", "READABLE"}}
+	plain := 0
+	values := 0
 	for _, g := range r.Groups {
 		if g.Provider == "" && g.Readable == "yes" {
 			plain++

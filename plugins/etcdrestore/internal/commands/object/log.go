@@ -125,7 +125,8 @@ func (o *LogOptions) parseArgs(args []string) error {
 	if len(args) == 0 {
 		return errors.New("URL is missing")
 	}
-	o.URL, o.Chosen = args[0], args[1:]
+	o.URL = args[0]
+	o.Chosen = args[1:]
 	if len(o.Chosen) < 2 || strings.Contains(o.Chosen[0], "/") {
 		return nil
 	}
@@ -264,7 +265,8 @@ func (o *LogOptions) choices(ctx context.Context, log *kubelog.Log, args []strin
 		}
 		namespace := *o.Namespace
 		if in, below, found := strings.Cut(name, "/"); found {
-			namespace, name = in, below
+			namespace = in
+			name = below
 		}
 		for word := range strings.SplitSeq(list, ",") {
 			r, err := names.Resolve(word)
@@ -275,7 +277,8 @@ func (o *LogOptions) choices(ctx context.Context, log *kubelog.Log, args []strin
 				r, err = names.Resolve(word)
 			}
 			if plural, group, _ := strings.Cut(word, "."); err != nil && strings.Contains(group, ".") { // its CRD may be newer than the last snapshot
-				r, err = kubeschema.GroupResource{Group: group, Resource: plural}, nil
+				r = kubeschema.GroupResource{Group: group, Resource: plural}
+				err = nil
 			}
 			if err != nil {
 				return nil, exitcode.Usage(output.WithHint(err, "write PLURAL.GROUP, or list the resources: %s ls %s", o.Program, output.Quote(o.URL)))

@@ -150,7 +150,8 @@ func (r *logReport) trackLoss(c kubelog.Change) {
 		l.ended = c.Op == kubelog.Deleted
 		r.lost[c.Path] = l
 	case c.Op == kubelog.Created && !isNamespace(c.Resource):
-		if isBack(c.Path); !c.Made {
+		isBack(c.Path)
+		if !c.Made {
 			isBack(kubeobject.Path{Resource: kubeschema.GroupResource{Resource: "namespaces"}, Name: c.Namespace})
 		}
 	}
@@ -260,7 +261,8 @@ func (r *logReport) details(row logRow) string {
 	if row.change == nil {
 		return page.Shorten(row.text, room)
 	}
-	width, text := r.object, row.object
+	width := r.object
+	text := row.object
 	if r.by > 0 {
 		width += 2 + r.by
 	}

@@ -65,7 +65,8 @@ a value that is damaged or not an object, it shows the error.
 		},
 		ValidArgsFunction: o.completeArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			o.Snapshot, o.Resources = args[0], strings.Join(args[1:], "")
+			o.Snapshot = args[0]
+			o.Resources = strings.Join(args[1:], "")
 			return command.Run(cmd, o)
 		},
 	}
@@ -387,7 +388,10 @@ func newObjectFact(e kubeobject.Entry, m *metav1.PartialObjectMetadata, err erro
 		f.Encryption = &encrypted.Stored
 	}
 	if err == nil {
-		f.Kind, f.APIVersion, f.Labels, f.Created = m.Kind, m.APIVersion, m.Labels, jsonfield.Time(m.CreationTimestamp.Time)
+		f.Kind = m.Kind
+		f.APIVersion = m.APIVersion
+		f.Labels = m.Labels
+		f.Created = jsonfield.Time(m.CreationTimestamp.Time)
 	}
 	return f
 }
@@ -433,9 +437,11 @@ func (l *objectList) Words() string {
 	if len(l.Items) == 0 {
 		return ""
 	}
-	noted, namespaced := false, false
+	noted := false
+	namespaced := false
 	for _, f := range l.Items {
-		noted, namespaced = noted || f.Error != "", namespaced || f.Namespace != ""
+		noted = noted || f.Error != ""
+		namespaced = namespaced || f.Namespace != ""
 	}
 	// columns omits columns that are empty in all rows.
 	columns := func(resource, namespace, name, age, created, revision, size, note string) (row []string) {
@@ -456,9 +462,11 @@ func (l *objectList) Words() string {
 	}
 	t := page.Table{Head: columns("RESOURCE", "NAMESPACE", "NAME", "AGE", "CREATED", "REVISION", "SIZE", "NOTE")}
 	for _, f := range l.Items {
-		old, created := "?", "?"
+		old := "?"
+		created := "?"
 		if f.Created != nil {
-			old, created = english.Period(l.now.Sub(*f.Created)), f.Created.Format(time.DateTime)+"Z"
+			old = english.Period(l.now.Sub(*f.Created))
+			created = f.Created.Format(time.DateTime) + "Z"
 		}
 		t.Row(columns(f.Resource, f.Namespace, f.Name, old, created, fmt.Sprint(f.Revision), output.Size(f.Bytes), f.note())...)
 	}

@@ -20,7 +20,8 @@ import (
 // of kubectl can call any method by name, so the linker would have to keep all methods in the binary. JSON
 // data has no methods.
 func printerOf(f *genericclioptions.PrintFlags) (printers.ResourcePrinter, error) {
-	form, flags := *f.OutputFormat, f.TemplatePrinterFlags
+	form := *f.OutputFormat
+	flags := f.TemplatePrinterFlags
 	if *flags.TemplateArgument != "" && !f.OutputFlagSpecified() {
 		form = "go-template"
 	}

@@ -103,7 +103,8 @@ restored or read, or if a claim is not on its old volume although that exists.
 			if len(args) == 0 {
 				return command.UsageError(cmd, errors.New("SNAPSHOT is missing"))
 			}
-			o.Snapshot, o.Chosen = args[0], args[1:]
+			o.Snapshot = args[0]
+			o.Chosen = args[1:]
 			return nil
 		},
 		ValidArgsFunction: o.completeArgs,

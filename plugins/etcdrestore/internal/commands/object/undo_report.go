@@ -235,7 +235,9 @@ func (r *undoReport) commandFor(paths []kubeobject.Path) string {
 	if all.Change > 0 {
 		all.Change, all.Revision = 0, all.Change-1
 	}
-	all.Chosen, all.Selector, all.Force = nil, "", false
+	all.Chosen = nil
+	all.Selector = ""
+	all.Force = false
 	for _, path := range paths {
 		all.Chosen = append(all.Chosen, pathWords(path))
 	}
@@ -298,7 +300,8 @@ func (r *undoReport) failure(err error) error {
 		return output.WithHint(err, "run it again to continue: %s --yes", r.command)
 	}
 	n := r.count(undo.Fail)
-	what, next := "failed", "fix the problems marked with x above, then run it again. It continues with the remaining objects"
+	what := "failed"
+	next := "fix the problems marked with x above, then run it again. It continues with the remaining objects"
 	switch {
 	case n == 0:
 		return nil
@@ -306,7 +309,8 @@ func (r *undoReport) failure(err error) error {
 		what = "could not be read"
 		next = "repeat the command as a user with more permissions"
 	case r.DryRun:
-		what, next = "would fail", "fix the problems marked with x above, or select only the other objects"
+		what = "would fail"
+		next = "fix the problems marked with x above, or select only the other objects"
 	}
 	if len(r.Commands) > 0 {
 		next = "read the reasons and warnings above, then run the commands in their order"

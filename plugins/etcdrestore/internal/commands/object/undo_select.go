@@ -64,7 +64,8 @@ func (o *UndoOptions) selection(ix *kubeobject.Index, names *kubeobject.Names) (
 		for _, r := range resources {
 			c := choice{resource: r}
 			if len(words) > 1 {
-				c.namespace, c.name = o.namespace(), words[len(words)-1]
+				c.namespace = o.namespace()
+				c.name = words[len(words)-1]
 			}
 			if len(words) > 2 {
 				c.namespace = words[1]

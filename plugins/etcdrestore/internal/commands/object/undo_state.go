@@ -32,7 +32,8 @@ func (o *UndoOptions) saveLive(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("save the history of etcd: %w", err)
 	}
-	o.Snapshot, o.live = file, true
+	o.Snapshot = file
+	o.live = true
 	o.Nodes.Say("saved %s: it contains the history, which etcd will soon remove, and the cluster's Secrets. Delete it when you no longer need it", o.Snapshot)
 	return nil
 }
@@ -78,7 +79,8 @@ func (o *UndoOptions) findState(ctx context.Context, f *snapshot.File, opts kube
 				o.changes = own
 			}
 		}
-		o.Revision, o.moment = m.Revision, &m
+		o.Revision = m.Revision
+		o.moment = &m
 		return o.stateAt(ctx, f, opts, m.Revision)
 	case lost == nil && missing:
 		return s, want, output.WithHint(err, "the last revision before the deletion is %d: %s", m.Revision, o.command(m.Revision))

@@ -114,9 +114,11 @@ func (r *undoReport) printNext(p *page.Page) {
 	case r.doomed:
 		title = "Run this now to keep the data in the volumes, and to see the next steps:"
 	case len(r.Commands) > 0 && r.count(undo.Fail) > 0:
-		title, flags = "To remove the obstacles, and to restore the objects after that:", " --yes"
+		title = "To remove the obstacles, and to restore the objects after that:"
+		flags = " --yes"
 	case r.DryRun && r.count(undo.Create, undo.Replace) > 0:
-		title, flags = "Nothing was changed. To do it:", " --yes"
+		title = "Nothing was changed. To do it:"
+		flags = " --yes"
 	default:
 		return
 	}
@@ -208,7 +210,8 @@ func (r *undoReport) printSummary(p *page.Page, objects []undoFact) {
 	var examples []*example
 	for sign := range strings.FieldsSeq("x ! - + ~ =") {
 		var resources counter
-		known, turns := map[string]*example{}, map[string]int{}
+		known := map[string]*example{}
+		turns := map[string]int{}
 		for _, f := range objects {
 			if f.sign() != sign {
 				continue
@@ -219,7 +222,8 @@ func (r *undoReport) printSummary(p *page.Page, objects []undoFact) {
 				e.others++
 			} else if details != "" {
 				e = &example{group: group{undoFact: f}, turn: turns[f.Resource]}
-				known[f.Resource+details], examples = e, append(examples, e)
+				known[f.Resource+details] = e
+				examples = append(examples, e)
 				turns[f.Resource]++
 			}
 		}
@@ -309,7 +313,8 @@ func few(words []string) string {
 
 // printTotals prints the numbers of objects, and the reasons for those without a line.
 func (r *undoReport) printTotals(p *page.Page) {
-	left, untried := counter{}, counter{}
+	left := counter{}
+	untried := counter{}
 	var recreated []string
 	generated := 0
 	onlyLeft := r.count(undo.Leave) == len(r.Objects) // the user has selected them, and needs the reasons
@@ -330,9 +335,11 @@ func (r *undoReport) printTotals(p *page.Page) {
 		}
 	}
 	p.Section("")
-	changes, verb := r.count(undo.Create, undo.Replace), "to restore"
+	changes := r.count(undo.Create, undo.Replace)
+	verb := "to restore"
 	if !r.DryRun {
-		changes, verb = r.done(), "restored"
+		changes = r.done()
+		verb = "restored"
 	}
 	earlier := r.changedEarlier()
 	denied := len(r.denied())
@@ -371,7 +378,8 @@ func (c *counter) add(word string) {
 	if c.times == nil {
 		c.times = map[string]int{}
 	}
-	if c.times[word]++; c.times[word] == 1 {
+	c.times[word]++
+	if c.times[word] == 1 {
 		c.words = append(c.words, word)
 	}
 }

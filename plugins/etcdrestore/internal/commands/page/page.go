@@ -38,7 +38,8 @@ func (p *Page) Fact(name, format string, args ...any) {
 	if text == "" {
 		return
 	}
-	name, next := output.Clean(name), strings.Repeat(" ", LabelWidth)
+	name = output.Clean(name)
+	next := strings.Repeat(" ", LabelWidth)
 	first := fmt.Sprintf("  %-*s", LabelWidth-2, name)
 	if utf8.RuneCountInString(name) > LabelWidth-3 { // the name of a node must not be shortened
 		p.Fold("  ", "  ", name)

@@ -76,7 +76,8 @@ func shortenNames(rows [][]string, width int) {
 // enough returns how many labels are needed to distinguish all names.
 func enough(rows [][]string) int {
 	for labels := 1; ; labels++ {
-		short, whole := map[string]bool{}, true
+		short := map[string]bool{}
+		whole := true
 		for _, row := range rows {
 			name := beginning(row[0], labels)
 			short[name] = true

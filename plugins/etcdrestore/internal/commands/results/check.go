@@ -14,7 +14,8 @@ func StatusResult(state, message, next string) proof.Result {
 	r := proof.Result{Check: "Status", State: proof.Failed, Evidence: state + ": " + message, Next: next}
 	switch state {
 	case topology.StateHealthy:
-		r.State, r.Next = proof.OK, ""
+		r.State = proof.OK
+		r.Next = ""
 	case topology.StateUnknown:
 		r.State = proof.Unknown
 	}

@@ -24,14 +24,16 @@ func (r FixPathsReport) Words() string {
 		p.Line("There is nothing to fix.")
 		return p.String()
 	}
-	manifest, state := false, "fixed"
+	manifest := false
+	state := "fixed"
 	if r.DryRun {
 		state = "to fix"
 	}
 	for _, f := range r.Fixes {
 		text := "a barrier at " + f.Path + ", whose old data moves aside"
 		if f.Data != "" {
-			text, manifest = f.Data+" in etcd's manifest, instead of "+f.Path, true
+			text = f.Data + " in etcd's manifest, instead of " + f.Path
+			manifest = true
 		}
 		if f.To != "" {
 			text = f.Path + " moves to " + f.To + ", so that no backup job copies an old file"

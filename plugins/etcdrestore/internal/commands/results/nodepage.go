@@ -85,7 +85,8 @@ func (n nodePage) containerWords(c *topology.Container) string {
 		}
 		return "no container"
 	}
-	text, since := c.State, c.Started
+	text := c.State
+	since := c.Started
 	if c.State == "exited" {
 		text += fmt.Sprintf(" with %d", c.ExitCode)
 		if c.Reason != "" && c.Reason != "Completed" && c.Reason != "Error" {
@@ -107,7 +108,8 @@ func (n nodePage) containerWords(c *topology.Container) string {
 }
 
 func (n nodePage) etcdWords(p *page.Page) {
-	e, d := n.Etcd, n.Data
+	e := n.Etcd
+	d := n.Data
 	p.Section("ETCD")
 	p.Fact("member", "%s", page.Joined(" ", e.Name, page.Parens(page.Joined(", ", d.MemberID, page.Prefixed("cluster ", d.ClusterID)))))
 	p.Fact("unit", "%s", e.Unit)
@@ -196,7 +198,8 @@ func (n nodePage) dataWords(p *page.Page) {
 }
 
 func (n nodePage) kubeletWords(p *page.Page) {
-	k, r := n.Kubelet, n.Runtime
+	k := n.Kubelet
+	r := n.Runtime
 	p.Section("KUBELET AND RUNTIME")
 	switch {
 	case !k.Running:

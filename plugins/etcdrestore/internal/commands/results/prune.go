@@ -23,7 +23,8 @@ func (r PruneReport) Words() string {
 		r.runWords(&p)
 		return p.String()
 	}
-	size, n := int64(0), 0
+	size := int64(0)
+	n := 0
 	for _, i := range r.Items {
 		state := "removable"
 		switch {
@@ -33,7 +34,8 @@ func (r PruneReport) Words() string {
 			state = "kept"
 		}
 		if i.Keep == "" {
-			size, n = size+i.Size, n+1
+			size = size + i.Size
+			n = n + 1
 		}
 		text := page.Joined(": ", i.Node, page.Joined(" ", string(i.Kind), i.Path, page.Parens(output.Size(i.Size))))
 		if i.Keep != "" {

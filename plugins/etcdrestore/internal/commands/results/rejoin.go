@@ -63,10 +63,13 @@ func NewRejoinReport(run *journal.Run) RejoinReport {
 	if err != nil { // a run with an invalid plan cannot be opened
 		return r
 	}
-	r.Member, r.ClusterID = plan.Node.Member, plan.ClusterID
-	r.DataDir, r.OldDataDir = plan.DataDir(), plan.OldDataDir()
+	r.Member = plan.Node.Member
+	r.ClusterID = plan.ClusterID
+	r.DataDir = plan.DataDir()
+	r.OldDataDir = plan.OldDataDir()
 	if r.Outcome == string(journal.RolledBack) {
-		r.DataDir, r.OldDataDir = plan.Node.OldData, ""
+		r.DataDir = plan.Node.OldData
+		r.OldDataDir = ""
 	}
 	return r
 }

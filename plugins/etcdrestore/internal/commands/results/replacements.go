@@ -23,9 +23,11 @@ func PrintReplacements(p *page.Page, node string, part *noderestore.Part) {
 	var changes, flags []string
 	names := map[string][]string{} // of the components, by change
 	for _, r := range part.Replacements {
-		from, to := r.CurrentImage, r.Image
+		from := r.CurrentImage
+		to := r.Image
 		if name := from[:strings.LastIndex(from, ":")+1]; strings.HasPrefix(to, name) { // only the tag differs
-			from, to = from[len(name):], to[len(name):]
+			from = from[len(name):]
+			to = to[len(name):]
 		}
 		change := fmt.Sprintf("%s instead of %s, from %s", to, from, r.Source)
 		if !slices.Contains(changes, change) {

@@ -65,7 +65,8 @@ func unlessNotFound(err error) error {
 
 // settingsOf returns the settings with which a CronJob runs, also if the user has edited it. Data is not set.
 func settingsOf(kind Kind, cron *batchv1.CronJob) Job {
-	j, pod := Job{Kind: kind, Schedule: cron.Spec.Schedule, Settings: map[string]string{}}, &cron.Spec.JobTemplate.Spec.Template.Spec
+	j := Job{Kind: kind, Schedule: cron.Spec.Schedule, Settings: map[string]string{}}
+	pod := &cron.Spec.JobTemplate.Spec.Template.Spec
 	j.readArguments(pod.Containers[0].Args)
 	for _, v := range pod.Containers[0].Env {
 		if v.Name == jobid.Variable {

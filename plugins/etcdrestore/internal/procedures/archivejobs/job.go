@@ -101,9 +101,13 @@ func (j Job) Objects(archivers archivepods.Config) (objects []*unstructured.Unst
 	if err := yaml.UnmarshalStrict(manifest, cron); err != nil {
 		return nil, err
 	}
-	labels, template := map[string]string{nameLabel: j.Kind.Name(), managerLabel: manager}, &cron.Spec.JobTemplate
-	cron.Name, cron.Spec.Schedule = j.Kind.Name(), j.Schedule
-	cron.Labels, template.Labels, template.Spec.Template.Labels = labels, labels, labels
+	labels := map[string]string{nameLabel: j.Kind.Name(), managerLabel: manager}
+	template := &cron.Spec.JobTemplate
+	cron.Name = j.Kind.Name()
+	cron.Spec.Schedule = j.Schedule
+	cron.Labels = labels
+	template.Labels = labels
+	template.Spec.Template.Labels = labels
 	if err := j.complete(&template.Spec.Template.Spec, archivers); err != nil {
 		return nil, err
 	}
@@ -135,7 +139,8 @@ func (j Job) complete(pod *corev1.PodSpec, archivers archivepods.Config) error {
 		return err
 	}
 	c := &pod.Containers[0]
-	c.Image, c.Args = archivers.Image, j.arguments(archivers.Encrypted)
+	c.Image = archivers.Image
+	c.Args = j.arguments(archivers.Encrypted)
 	c.Env = append(c.Env, corev1.EnvVar{Name: jobid.Variable, Value: string(j.ID)})
 	if j.Kind == Copy {
 		readAsArchivers(pod, archivers)
@@ -188,7 +193,8 @@ func (j Job) useCredentials(pod *corev1.PodSpec) {
 
 // readAsArchivers gives the pod the same access to the archive as the archivers have.
 func readAsArchivers(pod *corev1.PodSpec, archivers archivepods.Config) {
-	secret, c := cmp.Or(archivers.Secret, archivepods.Name), &pod.Containers[0]
+	secret := cmp.Or(archivers.Secret, archivepods.Name)
+	c := &pod.Containers[0]
 	if archivers.Directory != "" {
 		podspec.MountDirectory(pod, "archive", archivers.Directory, true)
 	} else {
@@ -203,7 +209,8 @@ const customerKey = "ETCDCTL_SSE_C_KEY"
 
 // useArchiveKeys gives the pod what the archivers' Secret contains for the archive, but not their credentials.
 func useArchiveKeys(pod *corev1.PodSpec, archivers archivepods.Config) {
-	secret, c := cmp.Or(archivers.Secret, archivepods.Name), &pod.Containers[0]
+	secret := cmp.Or(archivers.Secret, archivepods.Name)
+	c := &pod.Containers[0]
 	var items []corev1.KeyToPath
 	if archivers.Encrypted {
 		items = append(items, corev1.KeyToPath{Key: archivepods.KeyName, Path: archivepods.KeyName})

@@ -60,7 +60,8 @@ func longestPause(text string) (pause time.Duration, err error) {
 	// All days with runs have them at the same times, and the calendar repeats after 28 years.
 	for span, end := last.Sub(first), first.AddDate(28, 0, 0); last.Before(end); {
 		next := schedule.Next(last)
-		pause, last = max(pause, next.Sub(last)), next.Add(span)
+		pause = max(pause, next.Sub(last))
+		last = next.Add(span)
 	}
 	return pause, nil
 }

@@ -91,15 +91,19 @@ func (c Cluster) addRun(ctx context.Context, s *State, run *batchv1.Job) {
 		return c.Status == corev1.ConditionTrue && (c.Type == batchv1.JobComplete || c.Type == batchv1.JobFailed)
 	})
 	if i < 0 {
-		s.Running, s.Trouble = true, cmp.Or(c.trouble(ctx, run), s.Trouble)
+		s.Running = true
+		s.Trouble = cmp.Or(c.trouble(ctx, run), s.Trouble)
 		return
 	}
 	switch end := run.Status.Conditions[i]; {
 	case s.Succeeded != nil && end.LastTransitionTime.Time.Before(*s.Succeeded): // a later run has succeeded
 	case end.Type == batchv1.JobComplete:
-		s.Succeeded, s.Failed, s.Trouble = &end.LastTransitionTime.Time, false, ""
+		s.Succeeded = &end.LastTransitionTime.Time
+		s.Failed = false
+		s.Trouble = ""
 	default:
-		s.Failed, s.Trouble = true, cmp.Or(c.trouble(ctx, run), end.Message, end.Reason)
+		s.Failed = true
+		s.Trouble = cmp.Or(c.trouble(ctx, run), end.Message, end.Reason)
 	}
 }
 

@@ -56,7 +56,8 @@ func CollectPKI(ctx context.Context, f *fleet.Fleet, plane *topology.ControlPlan
 		return nil, errors.Join(errs...)
 	}
 	err := out.Close()
-	c.Digest, c.Tar = PKIDigest(plane, c.Nodes), all.Bytes()
+	c.Digest = PKIDigest(plane, c.Nodes)
+	c.Tar = all.Bytes()
 	return c, err
 }
 
@@ -85,7 +86,8 @@ func (c *Collected) add(out *tar.Writer, node string, files []byte) error {
 			return err
 		}
 		c.note(node, "/"+header.Name, header.PAXRecords["comment"], sha256.Sum256(text))
-		header.Name, header.ModTime = path.Join(node, header.Name), c.Time
+		header.Name = path.Join(node, header.Name)
+		header.ModTime = c.Time
 		if err := out.WriteHeader(header); err != nil {
 			return err
 		}
@@ -102,5 +104,6 @@ func (c *Collected) note(node, name, why string, hash [sha256.Size]byte) {
 		return
 	}
 	f := &c.Files[i]
-	f.Nodes, f.Alike = append(f.Nodes, node), f.Alike && f.hash == hash
+	f.Nodes = append(f.Nodes, node)
+	f.Alike = f.Alike && f.hash == hash
 }

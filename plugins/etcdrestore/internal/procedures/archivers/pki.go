@@ -37,7 +37,8 @@ func pkiOf(plane *topology.ControlPlane) *PKIStatus {
 			continue
 		}
 		if MayRunOn(n) { // keep-pki stores no files of hosts that only run etcd
-			known, complete = append(known, n.Name), complete && n.Report.PKIDigest != ""
+			known = append(known, n.Name)
+			complete = complete && n.Report.PKIDigest != ""
 		}
 		a := n.Report.Archiver
 		if a == nil || !a.Encrypted {
@@ -47,7 +48,9 @@ func pkiOf(plane *topology.ControlPlane) *PKIStatus {
 			s = &PKIStatus{State: PKIMissing}
 		}
 		if a.PKI != nil && (s.Time == nil || a.PKI.After(*s.Time)) {
-			s.State, s.Time, digest = PKIKept, a.PKI, a.PKIDigest
+			s.State = PKIKept
+			s.Time = a.PKI
+			digest = a.PKIDigest
 		}
 	}
 	if digest != "" && complete && len(known) > 0 && !IsCurrentPKI(digest, plane, known) {

@@ -92,7 +92,8 @@ func dropEtcdHosts(ctx context.Context, nodes *fleet.Nodes) error {
 			_ = n.Close() // nothing was changed on it
 		}
 	}
-	if nodes.All = kept; len(kept) > 0 {
+	nodes.All = kept
+	if len(kept) > 0 {
 		return nil
 	}
 	causes := []error{errors.New("only hosts of etcd were reached, but archivers run on the control-plane nodes")}
@@ -107,7 +108,9 @@ func inUnits(nodes []nodeapi.Status) (etcd archivepods.External) {
 	for _, n := range nodes {
 		if !n.Etcd.Runner().InPod() {
 			etcd.Endpoints = append(etcd.Endpoints, n.Etcd.ClientURLs...)
-			etcd.CAFile, etcd.CertFile, etcd.KeyFile = n.Etcd.Client["cacert"], n.Etcd.Client["cert"], n.Etcd.Client["key"]
+			etcd.CAFile = n.Etcd.Client["cacert"]
+			etcd.CertFile = n.Etcd.Client["cert"]
+			etcd.KeyFile = n.Etcd.Client["key"]
 		}
 	}
 	return etcd

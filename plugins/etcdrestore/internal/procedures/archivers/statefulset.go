@@ -43,7 +43,8 @@ func awaitWriting(ctx context.Context, a statefulset.Archiver) error {
 		case state.Status.Writing, first != nil && state.Status.Until.After(*first):
 			return nil
 		default:
-			first, why = state.Status.Until, "the archiver waits for another one, which does not write"
+			first = state.Status.Until
+			why = "the archiver waits for another one, which does not write"
 		}
 		select {
 		case <-time.After(time.Second):

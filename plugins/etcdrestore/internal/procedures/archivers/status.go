@@ -56,7 +56,8 @@ func StatusOf(plane *topology.ControlPlane) *Status {
 		}
 		a.URL = cmp.Or(a.URL, s.URL)
 		if a.Until == nil || s.Until != nil && s.Until.After(*a.Until) {
-			a.Until, a.Revision = s.Until, s.Revision
+			a.Until = s.Until
+			a.Revision = s.Revision
 		}
 		if a.Proven == nil || s.Proven != nil && s.Proven.After(*a.Proven) {
 			a.Proven = s.Proven

@@ -67,14 +67,17 @@ func (c *Rounds) addHashes(ctx context.Context, facts []proof.Facts, excluded []
 	)
 	for i, f := range facts {
 		if f.Etcd.Revision > 0 && f.Role.HasEtcd() && !slices.Contains(excluded, f.Node) {
-			answering, nodes, members = append(answering, f), append(nodes, c.nodes.All[i]), append(members, f.Etcd.MemberID)
+			answering = append(answering, f)
+			nodes = append(nodes, c.nodes.All[i])
+			members = append(members, f.Etcd.MemberID)
 		}
 	}
 	c.memory.Hashes(members, func() (all []proof.Hash) {
 		c.hashed = nil
 		for i, n := range nodes {
 			hashes := hashOf(ctx, n, members[i], proof.LowestRevision(answering))
-			all, c.hashed = append(all, hashes...), append(c.hashed, proof.Facts{Node: answering[i].Node, Hashes: hashes})
+			all = append(all, hashes...)
+			c.hashed = append(c.hashed, proof.Facts{Node: answering[i].Node, Hashes: hashes})
 		}
 		return all
 	})
@@ -112,7 +115,9 @@ func (c *Rounds) addNodes(ctx context.Context, facts []proof.Facts, excluded []s
 		}
 		if tried > 0 {
 			again, _ := factsOf(ctx, c.nodes.All[i], nodeapi.FactsRequest{Run: c.run}) // the facts have the error
-			f.API.Nodes, f.API.Kubelets, f.API.NodesError = again.API.Nodes, again.API.Kubelets, cmp.Or(again.Error, again.API.Error, again.API.NodesError)
+			f.API.Nodes = again.API.Nodes
+			f.API.Kubelets = again.API.Kubelets
+			f.API.NodesError = cmp.Or(again.Error, again.API.Error, again.API.NodesError)
 		}
 		if f.API.NodesError == "" {
 			c.lister = i
@@ -145,7 +150,8 @@ const (
 
 // facts asks all nodes simultaneously. Only the node with the index lister lists the Nodes.
 func (n *Nodes) facts(ctx context.Context, run string, lister int) ([]proof.Facts, []error) {
-	facts, errs := make([]proof.Facts, len(n.All)), make([]error, len(n.All))
+	facts := make([]proof.Facts, len(n.All))
+	errs := make([]error, len(n.All))
 	var all sync.WaitGroup
 	for i, node := range n.All {
 		all.Go(func() {

@@ -94,7 +94,8 @@ func (n *Nodes) Clean(ctx context.Context, removePods func() ([]helperpod.Swept,
 		inUse := slices.ContainsFunc(c.Nodes, func(n NodeCleanup) bool { return nodeapi.IsRefused(n.err) })
 		if removePods != nil && !inUse && slices.Contains(checked, nil) { // a workstation is connected to all nodes, so one answer is enough
 			swept, err := removePods()
-			c.HelperPods, errs = append(c.HelperPods, swept...), append(errs, err)
+			c.HelperPods = append(c.HelperPods, swept...)
+			errs = append(errs, err)
 		}
 	}
 	for _, node := range n.Failed {
@@ -102,9 +103,11 @@ func (n *Nodes) Clean(ctx context.Context, removePods func() ([]helperpod.Swept,
 	}
 	for i := range c.Nodes {
 		node := &c.Nodes[i]
-		node.Jobs, node.Files = jsonfield.List(node.Jobs), jsonfield.List(node.Files)
+		node.Jobs = jsonfield.List(node.Jobs)
+		node.Files = jsonfield.List(node.Files)
 		if node.err != nil {
-			node.Error, errs = jsonfield.Error(node.err), append(errs, node.err)
+			node.Error = jsonfield.Error(node.err)
+			errs = append(errs, node.err)
 		}
 	}
 	return c, errors.Join(errs...)

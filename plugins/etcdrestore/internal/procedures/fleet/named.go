@@ -14,7 +14,8 @@ import (
 
 // Holder returns the connection to the node that has a file.
 func (f *Fleet) Holder(plane *topology.ControlPlane, at nodepath.Path) (transport.Node, error) {
-	host, known := at.Node, plane.Node(at.Node)
+	host := at.Node
+	known := plane.Node(at.Node)
 	if known != nil {
 		host = cmp.Or(known.Host, known.Name)
 	}

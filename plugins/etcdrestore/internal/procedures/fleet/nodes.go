@@ -116,7 +116,9 @@ func (n *Nodes) Release() {
 
 // Add takes over other nodes. Close then closes them, too.
 func (n *Nodes) Add(other *Nodes) {
-	n.All, n.Failed, n.releases = append(n.All, other.All...), append(n.Failed, other.Failed...), append(n.releases, other.releases...)
+	n.All = append(n.All, other.All...)
+	n.Failed = append(n.Failed, other.Failed...)
+	n.releases = append(n.releases, other.releases...)
 }
 
 // Named returns the node with a name in the transport, or nil.

@@ -65,7 +65,8 @@ func (s *Solo) Follow(ctx context.Context) (end *runstate.Run, err error) {
 		if reached = s.beginsUntil(e.Record); reached {
 			return
 		}
-		if s.shown = *d.Status[""]; changed {
+		s.shown = *d.Status[""]
+		if changed {
 			show(s.shown)
 		}
 		end, err = s.outcome(e)
@@ -133,7 +134,8 @@ func (n *Nodes) FindSolo(ctx context.Context, run string) (at transport.Node, fo
 		}
 		all = append(all, r.DecisionID)
 		if found == nil && r.OfOneNode() {
-			at, found = n.All[i], r
+			at = n.All[i]
+			found = r
 		}
 	}
 	if found == nil {

@@ -140,7 +140,8 @@ func (f *Fleet) collect(ctx context.Context, requests *HeadStart, r SurveyReques
 	}
 	select {
 	case <-requests.kubernetes.done:
-		in.Kubernetes, in.KubernetesErr = requests.kubernetes.value.Kubernetes, requests.kubernetes.value.err
+		in.Kubernetes = requests.kubernetes.value.Kubernetes
+		in.KubernetesErr = requests.kubernetes.value.err
 		if nodes := f.withAPIServer(in.Answers); in.KubernetesErr != nil && len(nodes) > 0 && f.AskThrough != nil {
 			in.Kubernetes, in.KubernetesErr = f.AskThrough(ctx, nodes, in.KubernetesErr) // perhaps only ssh passes a bastion
 		}
@@ -220,7 +221,8 @@ func Ask(ctx context.Context, n transport.Node, timeout time.Duration) topology.
 	status, err := nodeapi.On(n).Status(limited)
 	switch {
 	case err == nil:
-		a.Report, a.Runs = &status.Report, runstate.Unfinished(status.Runs.Unfinished)
+		a.Report = &status.Report
+		a.Runs = runstate.Unfinished(status.Runs.Unfinished)
 		a.Report.RunsError = status.Runs.Error
 		if inSet {
 			pod.Complete(limited, &a)
@@ -259,7 +261,8 @@ func ReadSnapshots(ctx context.Context, paths ...string) (all []topology.Snapsho
 		s.Modified = info.ModTime()
 		var source evidence.Source
 		source, s.Time, s.Err = readSnapshot(ctx, path, info)
-		s.Revision, s.Index = source.Changed(), source.ConsistentIndex
+		s.Revision = source.Changed()
+		s.Index = source.ConsistentIndex
 		if source.Loss != nil {
 			s.Partial = strings.Join(source.Loss.Details(), "; ")
 		}

@@ -78,7 +78,8 @@ func (f *Facts) origin() Preparation {
 }
 
 func (f *Facts) recent() Preparation {
-	age, status := f.age(f.Backup.Until), f.Commands.Here("archive status")
+	age := f.age(f.Backup.Until)
+	status := f.Commands.Here("archive status")
 	switch {
 	case f.isInstalled() && f.Archive.Late:
 		return no("the archivers do not keep up: the archive ends %s ago", english.Period(age)).next(status)
@@ -139,8 +140,10 @@ func (f *Facts) secondCopy() Preparation {
 
 // readCopy returns the answer for a copy that Gather has tried to read.
 func (f *Facts) readCopy() Preparation {
-	c, again := f.Copy, f.Commands.Plain("archive copy", f.Backup.Name, f.Copy.Name)
-	ours, theirs := bucketOf(f.Backup.Name), bucketOf(c.Name)
+	c := f.Copy
+	again := f.Commands.Plain("archive copy", f.Backup.Name, f.Copy.Name)
+	ours := bucketOf(f.Backup.Name)
+	theirs := bucketOf(c.Name)
 	switch {
 	case reason.Has(c.Err, reason.NoArchive):
 		return f.emptyCopy().next(again)
@@ -199,7 +202,8 @@ func (f *Facts) secondKey() Preparation {
 }
 
 func (f *Facts) retention() Preparation {
-	job, status := f.job(archivejobs.Prune), f.Commands.Here("archive status")
+	job := f.job(archivejobs.Prune)
+	status := f.Commands.Here("archive status")
 	if r := f.risk(string(bucket.RiskExpiry)); r != nil {
 		return no("%s", r.Text).next(status)
 	}
@@ -219,7 +223,8 @@ func (f *Facts) retention() Preparation {
 }
 
 func (f *Facts) drill() Preparation {
-	b, again := f.Backup, f.Commands.Plain("archive drill", f.Backup.Name)
+	b := f.Backup
+	again := f.Commands.Plain("archive drill", f.Backup.Name)
 	switch {
 	case b.DrillErr != nil:
 		return failed(b.DrillErr)

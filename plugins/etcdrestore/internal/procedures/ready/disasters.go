@@ -31,7 +31,9 @@ const (
 func (f *Facts) disasters() []disaster {
 	data := []string{backup, origin, recent}
 	restore := slices.Concat([]string{ssh, workPods, checks}, data)
-	age, read, restoreTime := f.age(f.Backup.Until), f.Backup.Took, f.Backup.Took
+	age := f.age(f.Backup.Until)
+	read := f.Backup.Took
+	restoreTime := f.Backup.Took
 	var upload time.Duration
 	if f.Plan != nil {
 		if t := f.Plan.Estimates.Transfer; t != nil {
@@ -45,7 +47,10 @@ func (f *Facts) disasters() []disaster {
 		quorum.steps = f.restoreSteps
 	}
 	if f.isSmall() {
-		member.needs, member.loss, member.takes, member.steps = quorum.needs, quorum.loss, quorum.takes, quorum.steps
+		member.needs = quorum.needs
+		member.loss = quorum.loss
+		member.takes = quorum.takes
+		member.steps = quorum.steps
 	}
 	machines := slices.Concat(data, []string{elsewhere, authorities, secrets, rebuild})
 	return []disaster{
@@ -73,16 +78,21 @@ func (d disaster) judge(all []Preparation) Disaster {
 	names := map[Answer][]string{}
 	for _, p := range all {
 		if slices.Contains(d.needs, p.Name) {
-			answer.Needs, names[p.Answer] = append(answer.Needs, p.Name), append(names[p.Answer], p.Name)
+			answer.Needs = append(answer.Needs, p.Name)
+			names[p.Answer] = append(names[p.Answer], p.Name)
 		}
 	}
 	switch {
 	case len(names[No]) > 0:
-		answer.Answer, answer.Because = No, names[No]
+		answer.Answer = No
+		answer.Because = names[No]
 	case len(names[Unknown]) > 0:
-		answer.Answer, answer.Because = Unknown, names[Unknown]
+		answer.Answer = Unknown
+		answer.Because = names[Unknown]
 	default:
-		answer.Answer, answer.LossSeconds, answer.Seconds = Yes, new(d.loss.Round(time.Second).Seconds()), d.takes.Round(time.Second).Seconds()
+		answer.Answer = Yes
+		answer.LossSeconds = new(d.loss.Round(time.Second).Seconds())
+		answer.Seconds = d.takes.Round(time.Second).Seconds()
 	}
 	return answer
 }

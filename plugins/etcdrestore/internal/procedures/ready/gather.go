@@ -153,7 +153,8 @@ func (b *Backup) read(ctx context.Context, fetch func() (Stored, error)) *snapsh
 		return nil
 	}
 	file, err := restore.OpenSnapshot(ctx, restore.Request{Snapshot: b.Path}, nil)
-	if b.Err = err; err != nil {
+	b.Err = err
+	if err != nil {
 		return nil
 	}
 	if b.Err = b.describe(file); b.Err != nil {
@@ -190,7 +191,8 @@ func (f *Facts) tryRebuild(ctx context.Context, sources Sources, file *snapshot.
 		return
 	}
 	if file == nil {
-		f.KeysErr, f.RebuildErr = errOnNode, errOnNode
+		f.KeysErr = errOnNode
+		f.RebuildErr = errOnNode
 		return
 	}
 	f.Encrypted, f.KeysErr = noderebuild.CheckKeys(ctx, file, f.PKI.Dir)

@@ -102,7 +102,8 @@ func (f *Facts) isSmall() bool {
 }
 
 func (f *Facts) members() Preparation {
-	v, status := f.Plane.Verdict, f.Commands.Here("status")
+	v := f.Plane.Verdict
+	status := f.Commands.Here("status")
 	switch {
 	case f.nothingAnswered():
 		return unknown("no node has answered, see the preparation %q", ssh)

@@ -24,10 +24,13 @@ func (b *Backup) node() string {
 func (b *Backup) readOnNode(ctx context.Context, nodes *fleet.Fleet, plane *topology.ControlPlane) {
 	begun := time.Now()
 	s, err := restore.OpenRemote(ctx, nodes, plane, restore.Request{Snapshot: b.Name})
-	if b.Err = err; err != nil {
+	b.Err = err
+	if err != nil {
 		return
 	}
-	b.Path, b.Until, b.Took = b.Name, s.Taken, time.Since(begun)
+	b.Path = b.Name
+	b.Until = s.Taken
+	b.Took = time.Since(begun)
 	for _, m := range s.Members {
 		b.Members = append(b.Members, m.ID)
 	}

@@ -56,10 +56,12 @@ func (f *Facts) checkStep() Step {
 const exampleTime = "such as 14:30 in the time zone of this machine, or 2026-01-31T14:30:00Z"
 
 func (f *Facts) undoSteps() []Step {
-	c, when := f.Commands, ""
+	c := f.Commands
+	when := ""
 	text := "Use the backup."
 	if f.Backup.State != nil {
-		when, text = `@"$TIME"`, "Set TIME to a time before the deletion, "+exampleTime+", and use the archive."
+		when = `@"$TIME"`
+		text = "Set TIME to a time before the deletion, " + exampleTime + ", and use the archive."
 	}
 	if f.Encrypted > 0 {
 		text += " For encrypted objects, add --encryption-provider-config with a copy of that file of the API server."
@@ -118,9 +120,11 @@ func (f *Facts) downgradeSteps() []Step {
 	if !f.isKubeadm() {
 		return append([]Step{{Text: "Install the previous versions. You need a backup from before the upgrade."}}, f.restoreSteps()...)
 	}
-	text, source := "Stop kubeadm, and restore the backup from before the upgrade.", f.source()
+	text := "Stop kubeadm, and restore the backup from before the upgrade."
+	source := f.source()
 	if f.Backup.State != nil {
-		text, source = "Stop kubeadm. Set TIME to a time before the upgrade began, "+exampleTime+".", source+`@"$TIME"`
+		text = "Stop kubeadm. Set TIME to a time before the upgrade began, " + exampleTime + "."
+		source = source + `@"$TIME"`
 	}
 	text += " All later changes are lost. The nodes pull the old images if they no longer have them."
 	check := f.checkStep()

@@ -50,7 +50,8 @@ func (f *Facts) onNew() string {
 }
 
 func (f *Facts) rebuildCommand() string {
-	old, pki := f.Needs.Destroyed, ""
+	old := f.Needs.Destroyed
+	pki := ""
 	if len(old) == 0 {
 		for _, n := range f.Plane.Nodes {
 			old = append(old, n.Name)

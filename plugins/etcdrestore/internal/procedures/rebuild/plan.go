@@ -107,7 +107,8 @@ func (p *Plan) planFirst(ctx context.Context, first *machine) (err error) {
 		return hint.New(fmt.Errorf("%w: the cluster had only one API server, and no shared endpoint", noderebuild.ErrMachine),
 			"give a name or address that can refer to all API servers: --endpoint HOST:PORT")
 	}
-	p.Begin, p.first.ID = &begin, begin.ID
+	p.Begin = &begin
+	p.first.ID = begin.ID
 	return nil
 }
 

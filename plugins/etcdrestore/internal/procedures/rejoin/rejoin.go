@@ -87,7 +87,8 @@ func NewPlan(ctx context.Context, f *fleet.Fleet, r Request) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.New, p.job.ID = &plan, plan.ID
+	p.New = &plan
+	p.job.ID = plan.ID
 	return p, checkInbound(ctx, f, facts, p.Node, p.New)
 }
 

@@ -40,7 +40,9 @@ func (s *Search) describe(ctx context.Context, from *Source) error {
 	if err != nil {
 		return err
 	}
-	from.Backup, from.Revision, from.Time = true, found.Revision, found.Time
+	from.Backup = true
+	from.Revision = found.Revision
+	from.Time = found.Time
 	from.data = data{Copy: found.Copy(), name: from.Name}
 	from.OtherCA = history.Disjoint(authorities, s.authorities())
 	from.stranger = len(authorities) == 0 && len(found.Listed) > 0 && !slices.ContainsFunc(found.Listed, s.isHere)
@@ -248,6 +250,7 @@ func (s *Search) archived(ctx context.Context, url string, useful func(history.C
 	if last.Before(from.Time) { // without objects of Kubernetes, the file has the time of its download
 		from.Time = last
 	}
-	from.data.Began, from.data.Written = from.Time, from.Time
+	from.data.Began = from.Time
+	from.data.Written = from.Time
 	return s.offer(from), nil
 }

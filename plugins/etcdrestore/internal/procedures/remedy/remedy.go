@@ -79,13 +79,15 @@ type Remedy struct {
 
 // Choose returns the remedy. argument is true if the user has named a backup.
 func Choose(plane *topology.ControlPlane, argument bool) *Remedy {
-	r, v := &Remedy{Kind: Manual, Plane: plane}, plane.Verdict
+	r := &Remedy{Kind: Manual, Plane: plane}
+	v := plane.Verdict
 	only := func(kinds ...topology.Do) bool {
 		return !slices.ContainsFunc(v.Steps, func(s topology.Step) bool { return !slices.Contains(kinds, s.Do) })
 	}
 	switch {
 	case v.State == topology.StateHealthy && argument && neverWritten(plane):
-		r.Kind, r.Risks = Restore, []Risk{Backup}
+		r.Kind = Restore
+		r.Risks = []Risk{Backup}
 	case v.State == topology.StateHealthy && only(topology.DoSave, topology.DoCheck):
 		r.Kind = Nothing
 	case len(v.Steps) == 0:
@@ -135,11 +137,14 @@ func (r *Remedy) risk(risk Risk, applies bool) {
 func (r *Remedy) chooseDirection() {
 	switch first := r.Plane.Verdict.Steps[0]; first.Do {
 	case topology.DoResume:
-		r.Kind, r.Run = Resume, first.Arg
+		r.Kind = Resume
+		r.Run = first.Arg
 	case topology.DoRollback:
-		r.Kind, r.Run = Rollback, first.Arg
+		r.Kind = Rollback
+		r.Run = first.Arg
 	case topology.DoWatch: // resume follows the nodes that are working
-		r.Kind, r.Run = Resume, slices.MaxFunc(r.Plane.Runs, func(a, b topology.Run) int { return strings.Compare(a.Name, b.Name) }).ID()
+		r.Kind = Resume
+		r.Run = slices.MaxFunc(r.Plane.Runs, func(a, b topology.Run) int { return strings.Compare(a.Name, b.Name) }).ID()
 	default:
 		return
 	}
@@ -158,7 +163,8 @@ func (r *Remedy) chooseMembers() {
 		case r.Plane.EffectOf(s) == effect.KeepsCopy:
 			r.Newer = n.Name
 		case s.Do == topology.DoRejoin && n != nil && n.Report != nil && !n.Excluded:
-			r.Kind, r.Members = Rejoin, append(r.Members, n.Name)
+			r.Kind = Rejoin
+			r.Members = append(r.Members, n.Name)
 		default:
 			r.Rest = true
 			return

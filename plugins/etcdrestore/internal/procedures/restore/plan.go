@@ -191,7 +191,10 @@ func IsDown(plane *topology.ControlPlane) bool {
 // Run carries out a plan that Check has accepted.
 func (p *Plan) Run(ctx context.Context, o recovery.Options) (_ *recovery.Result, err error) {
 	ctx = urgent.If(ctx, IsDown(p.Plane))
-	o.Plane, o.File, o.Remote, o.Ignore = p.Plane, p.File, p.Remote, p.Request.Ignore
+	o.Plane = p.Plane
+	o.File = p.File
+	o.Remote = p.Remote
+	o.Ignore = p.Request.Ignore
 	if p.Remote == nil {
 		if o.Source.File, err = ForUpload(ctx, p.File); err != nil {
 			return nil, err

@@ -162,7 +162,8 @@ func (c chooser) voters(states ...topology.State) (all []*topology.Node) {
 
 // withoutQuorum returns the plan if too few members serve.
 func (c chooser) withoutQuorum() (*Plan, error) {
-	s, v := c.plane.Salvage(), c.plane.Verdict
+	s := c.plane.Salvage()
+	v := c.plane.Verdict
 	switch {
 	case s == nil && (fleet.Managed(c.plane) || v.State == topology.StateUnknown):
 		return nil, hint.New(fmt.Errorf("%w: %s", ErrNoSource, strings.TrimSuffix(v.Message, ".")), "check the status: %s", c.status)
@@ -199,7 +200,8 @@ func (c chooser) longestLog() *topology.Node {
 func (c chooser) salvage(s *topology.Salvage, why, tail string) *Plan {
 	p := c.stopped(c.plane.Node(s.From), why, tail)
 	if s.BaseNode != "" && c.Base == "" {
-		p.baseFrom, p.Why = c.plane.Node(s.BaseNode), why+", and is replayed on the database of "+s.BaseNode
+		p.baseFrom = c.plane.Node(s.BaseNode)
+		p.Why = why + ", and is replayed on the database of " + s.BaseNode
 	}
 	return p
 }

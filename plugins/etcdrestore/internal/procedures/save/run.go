@@ -82,7 +82,8 @@ func (p *Plan) SendsBase() bool { return p.base != "" || p.baseFrom != nil }
 
 // precedesRestore reports whether the cluster has no quorum, and this program can restore it.
 func (p *Plan) precedesRestore() bool {
-	v, r := p.plane.Verdict, p.Node.Report
+	v := p.plane.Verdict
+	r := p.Node.Report
 	return v.Serving < max(v.Quorum, 1) && r != nil && !r.Health.Serves && !fleet.Managed(p.plane)
 }
 

@@ -61,7 +61,8 @@ func (p *Restore) Check(ctx context.Context) error {
 		statefulset.Warning("SnapshotOrigin", p.otherOrigin(facts)),
 	})
 	report, err := preflight.Evaluate(ctx, checks, p.request.Ignore)
-	p.Checks, p.Checked = map[string]*preflight.Report{}, report != nil
+	p.Checks = map[string]*preflight.Report{}
+	p.Checked = report != nil
 	for _, name := range p.Names() {
 		p.Checks[name] = report
 	}

@@ -102,13 +102,15 @@ func Prune(ctx context.Context, f *fleet.Fleet, r nodeapi.PruneRequest) (*nodeap
 	for _, k := range all {
 		newest = max(newest, k.Run) // an ID begins with its time
 	}
-	pruned, errs := &nodeapi.Pruned{DryRun: !r.Yes, Items: []nodeapi.PruneItem{}}, []error{unasked}
+	pruned := &nodeapi.Pruned{DryRun: !r.Yes, Items: []nodeapi.PruneItem{}}
+	errs := []error{unasked}
 	for _, k := range all {
 		item := nodeapi.PruneItem{Node: k.pod.Name(), Item: nodeprune.Item{Kind: nodeprune.Data, Run: k.Run, Path: k.Path, Size: k.Size}}
 		item.Keep = cmp.Or(keep, rules.KeepNewest(k.Run, k.Run == newest, len(r.Runs) > 0))
 		if r.Yes && item.Keep == "" {
 			err := nodeapi.On(k.pod).ChangeVolume(ctx, nodeapi.VolumeRequest{Action: nodeapi.PruneVolume, Run: k.Run})
-			item.Removed, errs = err == nil, append(errs, err)
+			item.Removed = err == nil
+			errs = append(errs, err)
 		}
 		pruned.Items = append(pruned.Items, item)
 	}

@@ -117,8 +117,11 @@ func NewRestore(ctx context.Context, f *fleet.Fleet, file *snapshot.File, r rest
 }
 
 func (p *Restore) takeState() {
-	set, v := p.fleet.Set, p.Plane.Verdict
-	p.StatefulSet, p.ScaledUp, p.Served = set.Facts(), set.Replicas() > 0, v.Serving >= max(v.Quorum, 1)
+	set := p.fleet.Set
+	v := p.Plane.Verdict
+	p.StatefulSet = set.Facts()
+	p.ScaledUp = set.Replicas() > 0
+	p.Served = v.Serving >= max(v.Quorum, 1)
 }
 
 // input returns the reports of all pods. Each pod becomes a member, whatever it is now.

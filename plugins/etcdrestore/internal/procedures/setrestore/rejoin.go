@@ -83,7 +83,8 @@ func NewRejoin(ctx context.Context, f *fleet.Fleet, r RejoinRequest) (*Rejoin, e
 			}
 		}
 	}
-	report.Version, report.Certificate = cmp.Or(f.Set.Version(), target.Report.Etcd.Version), badCertificate(target.Report)
+	report.Version = cmp.Or(f.Set.Version(), target.Report.Etcd.Version)
+	report.Certificate = badCertificate(target.Report)
 	for _, note := range report.Doubts() {
 		f.Say("warning: %s", note)
 	}
@@ -106,7 +107,8 @@ func (p *Rejoin) report(ctx context.Context, f *fleet.Fleet, other *topology.Rep
 		r, err = nodeapi.On(f.Set.Member(p.Pod)).ReportRejoin(ctx, p.request(nodeapi.Report, 2*nodeapi.Timeout))
 		return err
 	})
-	r.Settings, r.MakeRoom = flagPlace, makeRoom(f)
+	r.Settings = flagPlace
+	r.MakeRoom = makeRoom(f)
 	r.Etcdctl = func(args string) string { return f.Set.Etcdctl(other, args)(f.Hints()) }
 	return r, err
 }

@@ -109,7 +109,8 @@ func (d *driver) advise(err error) error {
 	first := cmp.Or(d.Hints().Hint(err), "fix the cause")
 	then := first + "; then "
 	if errors.Is(err, context.Canceled) {
-		first, then = "check the status", ""
+		first = "check the status"
+		then = ""
 	}
 	if d.recorded(journal.Intent, stepStop) {
 		then = "etcd may be down until the run has ended: " + then
@@ -207,7 +208,8 @@ func (d *driver) withHooks(phases []workflow.Phase) []workflow.Phase {
 		return phases
 	}
 	for _, p := range phases {
-		first, last := &p.Steps[0], &p.Steps[len(p.Steps)-1]
+		first := &p.Steps[0]
+		last := &p.Steps[len(p.Steps)-1]
 		first.Do = inOrder(func(ctx context.Context) error { return d.Hooks.Fire(ctx, "before-"+p.Name) }, first.Do)
 		last.Do = inOrder(last.Do, func(ctx context.Context) error { return d.Hooks.Fire(ctx, "after-"+p.Name) })
 	}

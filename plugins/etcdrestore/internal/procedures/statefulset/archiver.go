@@ -27,7 +27,8 @@ const ArchiverLabel = "etcd-restore.io/archives"
 // ArchiverPod returns the pod for an archivepods.Config. It is the work pod of the first member, without any claim.
 func (s *Set) ArchiverPod() *corev1.Pod {
 	p := s.Members[0].manifest(&corev1.Pod{}, nil)
-	p.GenerateName, p.Name = "", s.Archiver().Name()
+	p.GenerateName = ""
+	p.Name = s.Archiver().Name()
 	delete(p.Labels, Label)
 	p.Labels[ArchiverLabel] = s.Name
 	for i, v := range p.Spec.Volumes {
@@ -35,7 +36,9 @@ func (s *Set) ArchiverPod() *corev1.Pod {
 			p.Spec.Volumes[i].VolumeSource = emptyDir()
 		}
 	}
-	p.Spec.RestartPolicy, p.Spec.TerminationGracePeriodSeconds, p.Spec.HostNetwork = corev1.RestartPolicyAlways, nil, false
+	p.Spec.RestartPolicy = corev1.RestartPolicyAlways
+	p.Spec.TerminationGracePeriodSeconds = nil
+	p.Spec.HostNetwork = false
 	p.Spec.Containers[0].Command = []string{Program, podmember.ArchiverVerb, strings.Join(s.Names(), ",")}
 	return p
 }

@@ -157,7 +157,8 @@ func (s *Set) Reconcilers() (errs []error) {
 	if app != "" {
 		namespace, name, elsewhere := strings.Cut(app, "_")
 		if !elsewhere {
-			namespace, name = "argocd", app
+			namespace = "argocd"
+			name = app
 		}
 		annotate := fmt.Sprintf("-n %s annotate applications.argoproj.io %s argocd.argoproj.io/skip-reconcile", hint.Path(namespace), hint.Path(name))
 		found("Argo CD", "the Application "+name, annotate+"=true", annotate+"-")

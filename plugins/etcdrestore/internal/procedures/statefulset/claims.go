@@ -57,7 +57,8 @@ func (w *WorkPod) createClaims(ctx context.Context) error {
 	}
 	for _, volume := range missing {
 		claim := s.template(volume).DeepCopy()
-		claim.Name, claim.Status = w.claimName(volume), corev1.PersistentVolumeClaimStatus{}
+		claim.Name = w.claimName(volume)
+		claim.Status = corev1.PersistentVolumeClaimStatus{}
 		if claim.Labels == nil {
 			claim.Labels = map[string]string{}
 		}

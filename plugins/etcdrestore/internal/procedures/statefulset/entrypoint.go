@@ -68,7 +68,8 @@ func entrypointOf(c *corev1.Container) (e entrypoint, is bool) {
 	case len(words) == 0 && ofBitnami(c):
 		e.scripts = true
 	case len(c.Command) == 0 && (len(words) == 0 || strings.HasPrefix(words[0], "-")):
-		e.arguments, e.assumed = words, !ofEtcdProject(c.Image)
+		e.arguments = words
+		e.assumed = !ofEtcdProject(c.Image)
 	default:
 		return e, false
 	}

@@ -85,7 +85,9 @@ func (r *Record) open(run string, plan []byte, text string) (err error) {
 	if err := json.Unmarshal(plan, &head); err != nil || head.StatefulSet.Replicas < 1 {
 		return fmt.Errorf("%w: it has no plan", journal.ErrCorrupt)
 	}
-	r.Run, r.Plan, r.Facts = run, plan, head.StatefulSet
+	r.Run = run
+	r.Plan = plan
+	r.Facts = head.StatefulSet
 	r.Journal, err = journal.Stored(run, plan, []byte(text), r.add)
 	return err
 }
@@ -214,7 +216,8 @@ func (r *Record) update(data map[string]string) error {
 		}
 		next.Data[keyHolder], next.Data[keyRenewed] = r.holder, time.Now().UTC().Format(time.RFC3339)
 		maps.Copy(next.Data, data)
-		what, err := "update configmaps", error(nil)
+		what := "update configmaps"
+		err := error(nil)
 		if configMaps := s.kube.CoreV1().ConfigMaps(s.Namespace); r.object == nil {
 			what = "create configmaps"
 			next, err = configMaps.Create(ctx, next, metav1.CreateOptions{})

@@ -18,7 +18,8 @@ import (
 
 // Complete adds what only the API server knows to the answer of the work pod.
 func (w *WorkPod) Complete(ctx context.Context, a *topology.Answer) {
-	s, r := w.set, a.Report
+	s := w.set
+	r := a.Report
 	r.Etcd.Image, r.Etcd.Version = s.etcd.Image, cmp.Or(r.Health.Version, s.Version())
 	if run, unfinished := s.Record.state(); unfinished {
 		a.Runs = append(a.Runs, run)
@@ -92,7 +93,8 @@ func (s *Set) ScaleBack(members int) hint.Command {
 
 // Etcdctl returns the command that runs etcdctl in the pod of a member, with the credentials that the pod has.
 func (s *Set) Etcdctl(member *topology.Report, arguments string) hint.Command {
-	client, command := member.Etcd.Client, "etcdctl"
+	client := member.Etcd.Client
+	command := "etcdctl"
 	for _, flag := range []string{"endpoints", "cacert", "cert", "key", "insecure-skip-tls-verify", "user"} {
 		if value := client[flag]; value != "" {
 			command += " --" + flag + "=" + shellword.Quote(value)

@@ -211,7 +211,8 @@ func (s *Set) Replace(ctx context.Context, name string) error {
 		if err != nil || p == nil || old != "" && p.UID != old {
 			return err
 		}
-		if old = p.UID; p.DeletionTimestamp == nil {
+		old = p.UID
+		if p.DeletionTimestamp == nil {
 			if err := s.deletePod(ctx, p); err != nil {
 				return err
 			}

@@ -90,7 +90,10 @@ func Open(ctx context.Context, config *rest.Config, t Target, o Options) (*Set, 
 // connect returns a Set that has not been read.
 func connect(config *rest.Config, t Target, o Options) (*Set, error) {
 	config = rest.CopyConfig(config)
-	config.UserAgent, config.QPS, config.WarningHandler, config.Timeout = manager, -1, rest.NoWarnings{}, 0
+	config.UserAgent = manager
+	config.QPS = -1
+	config.WarningHandler = rest.NoWarnings{}
+	config.Timeout = 0
 	limited := rest.CopyConfig(config)
 	limited.Timeout = requestTimeout
 	kube, err := kubernetes.NewForConfig(limited)

@@ -45,15 +45,28 @@ func (w *WorkPod) manifest(beside *corev1.Pod, missing []string) *corev1.Pod {
 	add(manager, "/var/lib", emptyDir()) // for snapshots on their way, which then need no space on the claim
 	client := &corev1.SecretVolumeSource{SecretName: s.options.ClientSecret}
 	if client.SecretName == "" { // Kamaji's pods do not mount the certificate of root
-		client.SecretName, client.Optional = s.Name+"-root-client-certs", new(true)
+		client.SecretName = s.Name + "-root-client-certs"
+		client.Optional = new(true)
 	}
 	add(manager+"-client", podmember.ClientDir, corev1.VolumeSource{Secret: client})
-	spec.Containers, spec.InitContainers, spec.NodeName = []corev1.Container{c}, nil, beside.Spec.NodeName
-	spec.RestartPolicy, spec.TerminationGracePeriodSeconds, spec.AutomountServiceAccountToken = corev1.RestartPolicyNever, new(int64(2)), new(false)
-	spec.Hostname, spec.Subdomain, spec.HostPID, spec.ShareProcessNamespace = "", "", false, nil
-	spec.TopologySpreadConstraints, spec.ReadinessGates, spec.SchedulingGates, spec.ResourceClaims, spec.Resources = nil, nil, nil, nil, nil
+	spec.Containers = []corev1.Container{c}
+	spec.InitContainers = nil
+	spec.NodeName = beside.Spec.NodeName
+	spec.RestartPolicy = corev1.RestartPolicyNever
+	spec.TerminationGracePeriodSeconds = new(int64(2))
+	spec.AutomountServiceAccountToken = new(false)
+	spec.Hostname = ""
+	spec.Subdomain = ""
+	spec.HostPID = false
+	spec.ShareProcessNamespace = nil
+	spec.TopologySpreadConstraints = nil
+	spec.ReadinessGates = nil
+	spec.SchedulingGates = nil
+	spec.ResourceClaims = nil
+	spec.Resources = nil
 	if spec.Affinity != nil {
-		spec.Affinity.PodAffinity, spec.Affinity.PodAntiAffinity = nil, nil
+		spec.Affinity.PodAffinity = nil
+		spec.Affinity.PodAntiAffinity = nil
 	}
 	labels := s.labels()
 	labels["sidecar.istio.io/inject"] = "false"
@@ -111,7 +124,8 @@ func (w *WorkPod) variables(address string) (all []corev1.EnvVar) {
 			from.ResourceFieldRef.ContainerName = ""
 		} else if from != nil && from.FieldRef != nil {
 			if value, differs := w.field(from.FieldRef.FieldPath); differs {
-				v.Value, v.ValueFrom = strings.ReplaceAll(value, "$", "$$"), nil
+				v.Value = strings.ReplaceAll(value, "$", "$$")
+				v.ValueFrom = nil
 			}
 		}
 		all = append(all, v)
@@ -130,7 +144,8 @@ func (w *WorkPod) variables(address string) (all []corev1.EnvVar) {
 		own[podmember.VarArgument+strconv.Itoa(i)] = argument
 	}
 	for _, m := range e.VolumeMounts {
-		source, list := w.source(m.Name, nil), podmember.VarMounts
+		source := w.source(m.Name, nil)
+		list := podmember.VarMounts
 		shared := w.set.template(m.Name) == nil && len(w.set.Members) > 1 && m.SubPathExpr == ""
 		if source.PersistentVolumeClaim != nil && !shared {
 			list = podmember.VarClaims

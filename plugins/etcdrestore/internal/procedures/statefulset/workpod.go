@@ -147,7 +147,8 @@ func (w *WorkPod) create(ctx context.Context) error {
 	if err != nil {
 		return s.explain("create pods", err)
 	}
-	w.name, w.lacksClaim = p.Name, len(missing) > 0
+	w.name = p.Name
+	w.lacksClaim = len(missing) > 0
 	return nil
 }
 
@@ -225,7 +226,8 @@ func (w *WorkPod) Run(ctx context.Context, c transport.Command) error {
 	if err != nil {
 		return err
 	}
-	s, out := w.set, transport.NewOutcome(w.pod, c.Stderr)
+	s := w.set
+	out := transport.NewOutcome(w.pod, c.Stderr)
 	code, err := s.container(name, manager).Agent(ctx, w.program(), c, out)
 	switch {
 	case err == nil && code == 0:
