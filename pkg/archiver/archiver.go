@@ -103,7 +103,10 @@ func run(ctx context.Context, cfg Config, m statemachine.Machine) error {
 	uploads, stop := context.WithCancel(context.WithoutCancel(ctx))
 	var uploading sync.WaitGroup
 	uploading.Go(func() { a.spool.run(uploads) })
-	defer func() { stop(); uploading.Wait() }()
+	defer func() {
+		stop()
+		uploading.Wait()
+	}()
 	return a.run(ctx)
 }
 

@@ -186,7 +186,8 @@ func (a *archiver) join(b archive.Base) statemachine.Event {
 	a.sending = file
 	at := b.At
 	if a.next != nil {
-		a.next.folder, at = b.Name, a.next.end()
+		a.next.folder = b.Name
+		at = a.next.end()
 	}
 	a.start(a.upload, func(ctx context.Context) statemachine.Event { return a.store(ctx, b, file) })
 	return statemachine.Joined{Base: b, At: at}
@@ -200,12 +201,14 @@ var errFork = errors.New("a snapshot of another member has a different history t
 func (a *archiver) follow(b *archive.Base) (err error) {
 	b.Taken = a.backlog.since
 	begin := func() (err error) {
-		if a.next == nil {
-			if a.next, err = a.newTrack(b.Line, "", b.At, b.Until); err == nil {
-				a.next.recorder.Resume(b.Taken)
-			}
+		if a.next != nil {
+			return nil
 		}
-		return err
+		if a.next, err = a.newTrack(b.Line, "", b.At, b.Until); err != nil {
+			return err
+		}
+		a.next.recorder.Resume(b.Taken)
+		return nil
 	}
 	defer a.discardBacklog()
 	err = a.backlog.replay(a.clock.now(), func(rev archive.Revision) error {
@@ -218,10 +221,13 @@ func (a *archiver) follow(b *archive.Base) (err error) {
 		}
 		return a.next.add(rev.Records, rev.Time)
 	})
-	if err = errors.Join(err, begin()); err == nil && a.live != nil && a.live.end() != a.next.end() {
-		err = errFork
+	if err := errors.Join(err, begin()); err != nil {
+		return err
 	}
-	return err
+	if a.live != nil && a.live.end() != a.next.end() {
+		return errFork
+	}
+	return nil
 }
 
 // store compresses, encrypts and uploads a snapshot.

@@ -36,7 +36,7 @@ type archiver struct {
 	feed       feed
 	start      func(*scope, func(context.Context) statemachine.Event)
 	background func(work func()) // runs work in the background; its end is not awaited
-	sleep      func(context.Context, time.Duration)
+	sleep      func(context.Context, time.Duration) (elapsed bool)
 
 	chainer     *archive.Chainer
 	at          archive.Link // last revision that the watch has delivered
@@ -91,8 +91,24 @@ func newArchiver(cfg Config, name string, m statemachine.Machine) *archiver {
 	m.Interval = cfg.Interval
 	m.BaseEvery = cfg.BaseEvery
 	m.Continue = cfg.Continue
-	a := &archiver{Config: cfg, machine: m, clock: newClock(), events: make(chan event), result: make(chan error, 1), chainer: cfg.Archive.Key.Chainer(), background: func(work func()) { go work() }, sleep: ctxio.Wait}
-	a.spool = &spool{dir: filepath.Join(cfg.Spool, "archive"), disk: cfg.disk, spare: durable.Spare, bucket: cfg.Archive.Bucket, listener: cfg.Listener, wake: make(chan struct{}, 1)}
+	a := &archiver{
+		Config:     cfg,
+		machine:    m,
+		clock:      newClock(),
+		events:     make(chan event),
+		result:     make(chan error, 1),
+		chainer:    cfg.Archive.Key.Chainer(),
+		background: func(work func()) { go work() },
+		sleep:      ctxio.Wait,
+	}
+	a.spool = &spool{
+		dir:      filepath.Join(cfg.Spool, "archive"),
+		disk:     cfg.disk,
+		spare:    durable.Spare,
+		bucket:   cfg.Archive.Bucket,
+		listener: cfg.Listener,
+		wake:     make(chan struct{}, 1),
+	}
 	a.spool.markLate = cfg.Archive.MarkLate
 	return a
 }
@@ -163,8 +179,10 @@ func (a *archiver) handle(ctx context.Context, e statemachine.Event) {
 	}
 	switch came := e.(type) {
 	case connected:
-		a.member, a.leases, e = came.member, newLeases(came.member, a.background), came.is
+		a.member = came.member
+		a.leases = newLeases(came.member, a.background)
 		a.reached = moment{came.is.Revision, a.clock.now()}
+		e = came.is
 	case retry:
 		a.Listener.Trouble(came.err)
 		a.start(a.upload, func(ctx context.Context) statemachine.Event {
@@ -499,7 +517,8 @@ func (a *archiver) remember() error {
 	if err == nil {
 		return os.Rename(path+partial, path)
 	}
-	if err = errors.Join(err, os.RemoveAll(path+partial)); durable.DiskFull(err) {
+	err = errors.Join(err, os.RemoveAll(path+partial))
+	if durable.DiskFull(err) {
 		return nil
 	}
 	return err

@@ -30,7 +30,8 @@ type reserveWriter struct {
 }
 
 func (s *reserveWriter) Write(p []byte) (int, error) {
-	if s.copied += int64(len(p)); s.copied > reserveStep {
+	s.copied += int64(len(p))
+	if s.copied > reserveStep {
 		s.copied = 0
 		if durable.Spare(s.dir) < reserveStep {
 			return 0, noRoom(s.dir)

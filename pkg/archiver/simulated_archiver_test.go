@@ -89,7 +89,8 @@ func (w *world) start(h *host) {
 	}
 	begun := w.now
 	a.source, a.clock = a, &clock{start: begun.Add(h.ahead), machine: func() (time.Time, time.Duration) { return w.now.Add(h.ahead), w.now.Sub(begun) }}
-	a.background, a.sleep = func(work func()) { work() }, func(context.Context, time.Duration) {}
+	a.background = func(work func()) { work() }
+	a.sleep = func(context.Context, time.Duration) bool { return true }
 	a.archiver.start = func(s *scope, work func(context.Context) statemachine.Event) {
 		w.later(a, func() {
 			if s.Err() != nil {

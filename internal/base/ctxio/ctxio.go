@@ -7,13 +7,15 @@ import (
 	"time"
 )
 
-// Wait returns after d, or when ctx ends.
-func Wait(ctx context.Context, d time.Duration) {
+// Wait returns true after d, or false as soon as ctx ends.
+func Wait(ctx context.Context, d time.Duration) (elapsed bool) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
 	case <-ctx.Done():
+		return false
 	case <-timer.C:
+		return true
 	}
 }
 
