@@ -9,12 +9,11 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
 )
 
-var (
-	//go:embed workstation.sh
-	workstationScript []byte
-	//go:embed node.sh
-	nodeScript []byte
-)
+//go:embed workstation.sh
+var workstationScript []byte
+
+//go:embed node.sh
+var nodeScript []byte
 
 // installScript installs the script, configures crictl, and lets the first node log in to the other nodes.
 func (c *cluster) installScript() {
