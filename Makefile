@@ -91,7 +91,8 @@ test-long: servers ## Also run the long tests, with all versions of etcd, S3 and
 
 # Packages in which goroutines share memory, but for those that would have client-go or
 # etcd's server compiled once more: RACE=./... takes them, too. It needs a C compiler.
-RACE ?= ./internal/base/hint ./pkg/controlplane ./pkg/cri ./pkg/etcdclient ./pkg/internal/... ./pkg/rendezvous \
+RACE ?= $(addprefix ./internal/base/,durable hint lowpriority mounts mounttable parallel) \
+	./pkg/controlplane ./pkg/cri ./pkg/etcdclient ./pkg/internal/... ./pkg/rendezvous \
 	./pkg/transport ./pkg/transport/detached ./pkg/transport/ssh ./pkg/transport/store ./plugins/internal/...
 
 .PHONY: race

@@ -21,7 +21,11 @@ func load(t *testing.T) Graph {
 
 func TestImports(t *testing.T) {
 	t.Parallel()
-	for _, finding := range CheckImports(load(t), Module, Table()) {
+	g := load(t)
+	for _, finding := range CheckLevels(g, Module, Levels()) {
+		t.Error(finding)
+	}
+	for _, finding := range CheckRestrictions(g, Module, Restrictions()) {
 		t.Error(finding)
 	}
 }

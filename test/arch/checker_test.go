@@ -18,36 +18,44 @@ func fixture(t *testing.T) Graph {
 	return g
 }
 
-func TestCheckImportsFinds(t *testing.T) {
+func TestCheckLevelsFinds(t *testing.T) {
 	t.Parallel()
-	quiet := []Row{{"pkg/high", nil, nil}, {"pkg/wrong", nil, nil}, {"pkg/correct", nil, nil}, {"pkg/unlisted", nil, nil}}
-	offline := Ban{"net/http/...", "use files"}
+	rest := Level{"rest", Folders{"pkg"}}
+	low := Level{"low", Folders{"pkg/low"}}
 	tests := []struct {
-		name  string
-		table []Row
-		want  []string
+		name   string
+		levels []Level
+		want   []string
 	}{
-		{"nothing", append(quiet, Row{"pkg/low", []string{"pkg/high"}, nil}), nil},
-		{"a package without a row", append(quiet[:3:3], Row{"pkg/low", []string{"pkg/high"}, nil}), []string{
-			"house/pkg/unlisted has no row: add it to the table",
+		{"an import of the same level", []Level{rest}, nil},
+		{"an import of a lower level", []Level{rest, low}, nil},
+		{"an import of a higher level", []Level{low, rest}, []string{
+			"house/pkg/low\n\t-> house/pkg/high\n\tinstead: the level low is below rest",
 		}},
-		{"a row without a package", append(quiet, Row{"pkg/low", []string{"pkg/high"}, nil}, Row{"pkg/gone", nil, nil}), []string{
-			"pkg/gone has a row, but does not exist",
+		{"a package without a level", []Level{{"some", Folders{"pkg/high", "pkg/wrong", "pkg/correct"}}, low}, []string{
+			"house/pkg/unlisted has no level",
 		}},
-		{"an import that the row does not allow", append(quiet, Row{"pkg/low", nil, nil}), []string{
-			"house/pkg/low\n\t-> house/pkg/high\n\tinstead: lower levels never import higher ones",
-		}},
-		{"a ban broken through another package", append(quiet, Row{"pkg/low", []string{"pkg/high"}, []Ban{offline}}), []string{
-			"house/pkg/low\n\t-> house/pkg/high\n\t-> net/http\n\tinstead: use files",
-		}},
+		{"a folder without a package", []Level{{"prefix", Folders{"pkg/lo"}}, rest}, []string{"pkg/lo has no package"}},
 	}
 	g := fixture(t)
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			compare(t, CheckImports(g, "house", tt.table), tt.want)
+			compare(t, CheckLevels(g, "house", tt.levels), tt.want)
 		})
 	}
+}
+
+func TestCheckRestrictionsFinds(t *testing.T) {
+	t.Parallel()
+	findings := CheckRestrictions(fixture(t), "house", []Restriction{
+		{[]Ban{{"net/http/...", "use files"}}, Folders{"pkg"}},
+		{nil, Folders{"pkg/high", "pkg/gone"}},
+	})
+	compare(t, findings, []string{
+		"house/pkg/low\n\t-> house/pkg/high\n\t-> net/http\n\tinstead: use files",
+		"pkg/gone has no package",
+	})
 }
 
 func TestCheckLinksFinds(t *testing.T) {

@@ -77,6 +77,8 @@ func (b Ban) matches(path string) bool {
 		first, _, _ := strings.Cut(path, "/")
 		return strings.Contains(first, ".")
 	}
-	prefix, subtree := strings.CutSuffix(b.Import, "/...")
-	return path == prefix || subtree && strings.HasPrefix(path, prefix+"/")
+	if folder, subtree := strings.CutSuffix(b.Import, "/..."); subtree {
+		return within(path, folder)
+	}
+	return path == b.Import
 }
