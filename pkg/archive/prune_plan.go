@@ -220,7 +220,7 @@ func (p *planner) outdated(l *Line, bases []*Folder) map[*Folder]*Folder {
 	for _, f := range slices.DeleteFunc(slices.Clone(l.Unfinished), l.isLeftEmpty) {
 		// If only the description is lost, an earlier base leads to the changes.
 		by := p.replacement(f, bases)
-		needed := len(f.Changes) > 0 && by == nil && (len(l.Bases) > 0 || !p.isFollowed(l))
+		needed := len(f.Changes) > 0 && by == nil && (len(l.Bases) > 0 || !p.hasFoldersAfter(l))
 		expired := f.Taken.Before(p.since.Add(-unfinishedTimeout)) || !p.keeps(f.Taken) && (l.deleted(f) || f.thinned)
 		if (expired || p.isWrong(f.Taken) && by != nil) && !needed {
 			out[f] = by
