@@ -19,11 +19,15 @@ func splitByClock(folders []*Folder) (parts [][]*Folder) {
 	var written *Folder // the last one with changes in the part
 	for i, f := range folders {
 		tooLate := func(p Piece) bool { return p.To < f.Revision && p.Until.Sub(f.Taken) > clockSkew }
-		if i == 0 || folders[i-1].Taken.Sub(f.Taken) > clockSkew || written != nil && slices.ContainsFunc(written.Changes, tooLate) {
+		contradictsBase := i > 0 && folders[i-1].Taken.Sub(f.Taken) > clockSkew
+		contradictsChanges := written != nil && slices.ContainsFunc(written.Changes, tooLate)
+		if i == 0 || contradictsBase || contradictsChanges {
 			parts = append(parts, nil)
 			written = nil
 		}
-		if parts[len(parts)-1] = append(parts[len(parts)-1], f); len(f.Changes) > 0 {
+		last := len(parts) - 1
+		parts[last] = append(parts[last], f)
+		if len(f.Changes) > 0 {
 			written = f
 		}
 	}
@@ -97,13 +101,16 @@ func agesOf(bases []*Folder, p Policy) ages {
 	a := ages{since: p.Since, behind: map[*Folder]bool{}}
 	future := now.Add(clockSkew)
 	if n := len(bases); n > 0 {
-		if last := bases[n-1].Taken; !last.After(future) && (last.After(p.Since) || now.Sub(last) < agreeWithin) {
+		newest := bases[n-1].Taken
+		isRecent := newest.After(p.Since) || now.Sub(newest) < agreeWithin
+		if isRecent && !newest.After(future) { // the clocks of prune and the archivers agree
 			a.future = future
 		}
 	}
 	var latest time.Time
 	for _, f := range bases {
-		if a.behind[f] = latest.Sub(f.Taken) > clockSkew; !a.isWrong(f.Taken) {
+		a.behind[f] = latest.Sub(f.Taken) > clockSkew
+		if !a.isWrong(f.Taken) {
 			latest = later(latest, f.Taken)
 		}
 	}
@@ -115,5 +122,5 @@ func (a ages) isWrong(t time.Time) bool { return !a.future.IsZero() && t.After(a
 // keeps reports whether the policy keeps every moment of a time.
 func (a ages) keeps(t time.Time) bool { return t.After(a.since) && !a.isWrong(t) }
 
-// isOld reports whether a base is known to be older than these moments.
+// isOld reports whether a base is known to be older than the period of which the policy keeps every moment.
 func (a ages) isOld(f *Folder) bool { return !f.Taken.After(a.since) && !a.behind[f] }

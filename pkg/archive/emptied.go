@@ -43,18 +43,25 @@ func (x emptiedIndex) has(name string) bool {
 	return found
 }
 
-// entry returns the timelines that an object names, or nil if it is no valid entry. lines are sorted by name.
+// entry returns the timelines that an object names, or nil if it is not a valid entry. lines are sorted by name.
 func (x emptiedIndex) entry(name string, lines []*Line) []*Line {
 	parts := strings.Split(strings.TrimSuffix(path.Base(name), path.Ext(name)), "_")
 	if len(parts) != 3 || x.has(name+voidSuffix) || !x.key.hasSeal(strings.TrimPrefix(name, prunedFolder)) {
 		return nil
 	}
 	first, found := slices.BinarySearchFunc(lines, parts[0], func(l *Line, name string) int { return strings.Compare(l.Name, name) })
-	n, err := strconv.Atoi(parts[2])
-	if !found || err != nil || n < 1 || n > len(lines)-first || lines[first+n-1].Name != parts[1] {
+	if !found {
 		return nil
 	}
-	return lines[first : first+n]
+	count, err := strconv.Atoi(parts[2])
+	if err != nil || count < 1 || count > len(lines)-first {
+		return nil
+	}
+	named := lines[first : first+count]
+	if named[count-1].Name != parts[1] {
+		return nil
+	}
+	return named
 }
 
 // replace makes the index name the timelines for which isEmpty returns true. lines are sorted by name.
@@ -77,7 +84,10 @@ func (x emptiedIndex) replace(ctx context.Context, lines []*Line, isEmpty func(*
 		}
 	}
 	for _, name := range x.names { // in this order, an entry goes before the object that makes it void
-		if !wanted[name] && x.store.Delete(ctx, name) != nil {
+		if wanted[name] {
+			continue
+		}
+		if err := x.store.Delete(ctx, name); err != nil {
 			break // the store may lock recent objects, and an earlier entry does no harm
 		}
 	}
@@ -87,16 +97,22 @@ func (x emptiedIndex) replace(ctx context.Context, lines []*Line, isEmpty func(*
 // voidEmptied makes readers list all timelines again, until the next prune. It needs no permission to delete.
 func (a *Archive) voidEmptied(ctx context.Context) error {
 	x, err := a.readEmptied(ctx)
+	if err != nil {
+		return err
+	}
 	for _, name := range x.names {
-		if err == nil && !strings.HasSuffix(name, voidSuffix) && !x.has(name+voidSuffix) {
-			err = putEmpty(ctx, x.store, name+voidSuffix)
+		if strings.HasSuffix(name, voidSuffix) || x.has(name+voidSuffix) {
+			continue
+		}
+		if err := putEmpty(ctx, x.store, name+voidSuffix); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }
 
 // skipEmptied marks the timelines in the index, except for the one that had the moment. Its records explain the hole,
-// and somebody may have brought its objects back with the tools of the store.
+// and the user may have brought its objects back with the tools of the store.
 func (s lister) skipEmptied(ctx context.Context, lines []*Line) error {
 	if len(lines) < 2 {
 		return nil

@@ -80,6 +80,9 @@ func (f *Folder) precedes(m Moment) bool {
 	return byRevision && byTime
 }
 
+// isBefore reports whether f is an earlier folder than other in the same timeline.
+func (f *Folder) isBefore(other *Folder) bool { return f.Line == other.Line && f.Name < other.Name }
+
 // Piece is a segment: an object with changes. It is read from the object's name.
 type Piece struct {
 	Name     string

@@ -32,7 +32,10 @@ func (p Policy) keepers(folders []*Folder) keepers {
 		first := map[time.Time]*Folder{}
 		for _, f := range folders {
 			period := tier.begin(f.Taken)
-			if other := first[period]; !period.Before(tier.begin(tier.from)) && (other == nil || f.Taken.Before(other.Taken)) {
+			if period.Before(tier.begin(tier.from)) {
+				continue
+			}
+			if other := first[period]; other == nil || f.Taken.Before(other.Taken) {
 				first[period] = f
 			}
 		}

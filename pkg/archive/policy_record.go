@@ -53,7 +53,8 @@ func (a *Archive) Policies(ctx context.Context) iter.Seq2[PolicyRecord, error] {
 		key.ignoresSeals = len(numbers) > 0 && !key.Encrypts() && errors.Is(a.CheckKey(ctx), ErrKey)
 		for _, n := range slices.Backward(numbers) {
 			r, err := a.readPolicy(ctx, key, n)
-			if isDamage(err) || err == nil && r.Number != n {
+			misnamed := err == nil && r.Number != n
+			if isDamage(err) || misnamed {
 				r = PolicyRecord{Number: n, Damaged: true}
 				err = nil
 			}
@@ -93,8 +94,11 @@ func (a *Archive) RecordPolicy(ctx context.Context, r PolicyRecord) error {
 // CheckKey returns ErrKey if the key belongs to another archive, or if an encrypted archive has no key. Any key fits an
 // empty archive. Call Admit first.
 func (a *Archive) CheckKey(ctx context.Context) error {
-	if a.Key.unsure != nil || a.Key.Encrypts() && !a.Key.notRecipient {
+	if a.Key.unsure != nil {
 		return a.Key.unsure
+	}
+	if a.Key.Encrypts() && !a.Key.notRecipient {
+		return nil
 	}
 	keyless := &Archive{Bucket: a.Bucket}
 	_, err := keyless.readNext(ctx, nil)
@@ -104,7 +108,9 @@ func (a *Archive) CheckKey(ctx context.Context) error {
 	case err == nil && a.Key.Encrypts():
 		return hint.New(fmt.Errorf("%w is the wrong one: this archive is not encrypted", ErrKey),
 			"check the URL. If it is right, leave out --archive-key, and unset ETCDCTL_ARCHIVE_KEY")
-	case a.Key.Encrypts(), err != nil && keyless.NeedsKey(ctx):
+	case a.Key.Encrypts(): // the key of another archive
+		return a.Key.sealError()
+	case err != nil && keyless.NeedsKey(ctx):
 		return a.Key.sealError()
 	}
 	return nil

@@ -24,11 +24,17 @@ func (a *Archive) Prune(ctx context.Context, plan *Plan, p Progress) (*Plan, err
 	}
 	p.Start("deleting", plan.Size())
 	folders := slices.Concat(plan.Delete, plan.Thin)
-	slices.SortFunc(folders, func(a, b *Folder) int { // a base within the changes of another goes first, or a hole would follow it
-		return cmp.Or(strings.Compare(a.Line, b.Line), cmp.Compare(plan.ends[a], plan.ends[b]), a.segments-b.segments, byName(a, b))
+	// A base within the changes of another one goes first, or a hole would follow it.
+	slices.SortFunc(folders, func(a, b *Folder) int {
+		return cmp.Or(
+			strings.Compare(a.Line, b.Line),
+			cmp.Compare(plan.ends[a], plan.ends[b]),
+			a.segments-b.segments,
+			byName(a, b),
+		)
 	})
 	for _, f := range folders {
-		kind := ""
+		kind := prunedPlain
 		if slices.Contains(plan.Thin, f) {
 			kind = prunedChanges
 		} else if plan.policy.thins() || f.thinned {
@@ -46,7 +52,8 @@ func (a *Archive) Prune(ctx context.Context, plan *Plan, p Progress) (*Plan, err
 
 // updateIndex names the emptied timelines in the index of the archive, after the plan was carried out.
 func (p *Plan) updateIndex(ctx context.Context, a *Archive) error {
-	if a.Line != "" || !slices.ContainsFunc(p.lines, func(l *Line) bool { return p.emptied[l] && !l.emptied }) {
+	newlyEmptied := func(l *Line) bool { return p.emptied[l] && !l.emptied }
+	if a.Line != "" || !slices.ContainsFunc(p.lines, newlyEmptied) {
 		return nil
 	}
 	x, err := a.readEmptied(ctx)
@@ -72,18 +79,18 @@ func (a *Archive) CheckRecords(ctx context.Context, plan *Plan) error {
 // pruneFolder stores the records of a kind for a folder, and deletes its objects. A policy without tiers leaves no holes,
 // so its records are optional: prune also works in a full store, and for a user who may not write.
 func (a *Archive) pruneFolder(ctx context.Context, f *Folder, kind string, to int64, p Progress) error {
-	noteErr := a.note(ctx, f, kind, to)
+	recordErr := a.putRecords(ctx, f, kind, to)
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if noteErr != nil && kind != "" {
-		return recordError(noteErr)
+	if recordErr != nil && kind != prunedPlain {
+		return recordError(recordErr)
 	}
 	if err := a.remove(ctx, f, kind == prunedChanges, p); err != nil {
 		return err
 	}
-	if noteErr != nil && !errors.Is(noteErr, bucket.ErrDenied) {
-		_ = a.note(ctx, f, kind, to) // there may be space now; RecordOutdated reports a missing record where it matters
+	if recordErr != nil && !errors.Is(recordErr, bucket.ErrDenied) {
+		_ = a.putRecords(ctx, f, kind, to) // there may be space now; RecordOutdated reports a missing record where it matters
 	}
 	return nil
 }
@@ -103,17 +110,17 @@ func recordError(cause error) error {
 // Delete removes a base and its changes. It removes the description first, so that readers never find an
 // incomplete base.
 func (a *Archive) Delete(ctx context.Context, f *Folder) error {
-	kind := ""
+	kind := prunedPlain
 	if f.thinned {
 		kind = prunedAll
 	}
 	return a.pruneFolder(ctx, f, kind, 0, silent{})
 }
 
-// remove deletes the objects of a folder. With thin, it only deletes the segments, the last ones first: those that
-// are left can still be read.
-func (a *Archive) remove(ctx context.Context, f *Folder, thin bool, p Progress) error {
-	if !thin {
+// remove deletes the objects of a folder. It deletes the last segments first, so that the remaining ones can still be
+// read after an interruption.
+func (a *Archive) remove(ctx context.Context, f *Folder, onlySegments bool, p Progress) error {
+	if !onlySegments {
 		a.deleted = append(a.deleted, f)
 		if err := a.Bucket.Delete(ctx, f.path(baseName)); err != nil {
 			return err
@@ -124,7 +131,10 @@ func (a *Archive) remove(ctx context.Context, f *Folder, thin bool, p Progress) 
 		if err != nil {
 			return err
 		}
-		if _, _, segment := ParsePiece(path.Base(e.Name)); !e.Folder() && (segment || !thin) {
+		if e.Folder() {
+			continue
+		}
+		if _, _, isSegment := ParsePiece(path.Base(e.Name)); isSegment || !onlySegments {
 			objects = append(objects, e)
 		}
 	}
@@ -158,7 +168,9 @@ func (a *Archive) RecordOutdated(ctx context.Context, p Policy) error {
 	if err != nil {
 		return err
 	}
-	if !sealed { // such readers accept every record, so look for the versions of what was deleted
+	if !sealed {
+		// Without the key, the reader accepts every record, and so finds nothing lost. Readers with the key will, if
+		// the store has kept versions of the deleted folders.
 		for _, f := range a.deleted {
 			if kept, err := store.Versions(ctx, f.path("")); err == nil && len(kept) > 0 {
 				return reader.Key.sealError()
@@ -167,17 +179,20 @@ func (a *Archive) RecordOutdated(ctx context.Context, p Policy) error {
 		return nil
 	}
 	old := slices.DeleteFunc(foldersOf(lines), func(f *Folder) bool { return f.Taken.After(p.Since) || f.thinned })
-	if err := each(ctx, old, reader.listBase); err != nil || len(reader.Lost())+len(reader.SoftDeleted()) == 0 {
+	if err := each(ctx, old, reader.listBase); err != nil {
 		return err
 	}
 	lost := slices.Concat(reader.Lost(), reader.SoftDeleted())
+	if len(lost) == 0 {
+		return nil
+	}
 	plan, err := reader.PlanPrune(ctx, p, nil)
 	if err != nil {
 		return err
 	}
 	for _, f := range plan.Delete {
 		if slices.Contains(lost, f.path(baseName)) && !f.thinned {
-			if err := a.note(ctx, f, "", 0); err != nil {
+			if err := a.putRecords(ctx, f, prunedPlain, 0); err != nil {
 				return err
 			}
 		}

@@ -18,7 +18,7 @@ func (p *planner) planChecked(ctx context.Context, matters func(*Folder) bool, c
 		var size int64
 		for _, f := range fresh {
 			checked[f] = true
-			size = size + f.snapshot
+			size += f.snapshot
 		}
 		p.progress.Finish()
 		p.progress.Start("checking the snapshots to keep", size)
@@ -26,8 +26,9 @@ func (p *planner) planChecked(ctx context.Context, matters func(*Folder) bool, c
 			err := check(ctx, f)
 			if isCopyDamage(err) {
 				f.complete = false
-				err = nil
-			} else if err == nil && !slices.Contains(plan.Thin, f) {
+				continue
+			}
+			if err == nil && !slices.Contains(plan.Thin, f) {
 				err = p.checkOverlap(ctx, plan, f)
 			}
 			if err != nil {
@@ -46,7 +47,8 @@ func (p *Plan) replacements(matters func(*Folder) bool) (all []*Folder) {
 			if f == nil || visited[f] {
 				continue
 			}
-			if visited[f] = true; !slices.Contains(p.Delete, f) {
+			visited[f] = true
+			if !slices.Contains(p.Delete, f) {
 				all = append(all, f)
 			}
 			visit(f)
@@ -65,7 +67,9 @@ func (p *Plan) replacements(matters func(*Folder) bool) (all []*Folder) {
 func (p *planner) checkOverlap(ctx context.Context, plan *Plan, f *Folder) error {
 	end := f.Revision
 	for earlier, by := range plan.reliesOn {
-		if reach, _ := earlier.Reach(); by[0] == f || earlier.Line == f.Line && earlier.Name < f.Name {
+		replacedByF := by[0] == f
+		if replacedByF || earlier.isBefore(f) {
+			reach, _ := earlier.Reach()
 			end = max(end, reach)
 		}
 	}

@@ -86,13 +86,7 @@ func (p *planner) read(ctx context.Context) (err error) {
 	p.ages = agesOf(basesOf(p.lines), p.policy)
 	old := where(foldersOf(p.lines), func(f *Folder) bool { return !p.keeps(f.Taken) })
 	for len(old) > 0 {
-		n := 0
-		for cost := 0; n < len(old) && cost < atOnce; n++ {
-			cost++
-			if !old[n].thinned {
-				cost += atOnce/daysAtOnce - 1
-			}
-		}
+		n := batchSize(old)
 		if err := p.examineSome(ctx, old[:n]); err != nil {
 			return err
 		}
@@ -101,6 +95,20 @@ func (p *planner) read(ctx context.Context) (err error) {
 	return nil
 }
 
+// batchSize returns how many of the first folders are examined together: daysAtOnce with all their segments, atOnce
+// thinned ones, or a mix of both.
+func batchSize(folders []*Folder) (n int) {
+	for cost := 0; n < len(folders) && cost < atOnce; n++ {
+		if folders[n].thinned {
+			cost++
+		} else {
+			cost += atOnce / daysAtOnce
+		}
+	}
+	return n
+}
+
+// examineSome lists folders, finds their damaged objects, and then shortens them unless allChanges is set.
 func (p *planner) examineSome(ctx context.Context, folders []*Folder) error {
 	if err := each(ctx, folders, p.listWhole); err != nil {
 		return err
@@ -130,7 +138,8 @@ func (f *Folder) shorten(since time.Time) {
 	}
 }
 
-// plan applies the policy to what was read.
+// plan decides about each outdated folder: it is thinned if a daily, weekly or monthly tier keeps its snapshot, and
+// otherwise deleted. Call read first.
 func (p *planner) plan() *Plan {
 	var thinned []*Folder
 	for _, l := range p.lines {
@@ -143,23 +152,31 @@ func (p *planner) plan() *Plan {
 	}
 	// A kept snapshot that is damaged stays, because the store may have a version of it. Another one stands in for it.
 	promised := p.policy.keepers(slices.Concat(thinned, intact))
-	plan := &Plan{policy: p.policy, lines: p.lines, emptied: map[*Line]bool{}, ends: map[*Folder]int64{}, reliesOn: map[*Folder][]*Folder{}}
+	plan := &Plan{
+		policy:   p.policy,
+		lines:    p.lines,
+		emptied:  map[*Line]bool{},
+		ends:     map[*Folder]int64{},
+		reliesOn: map[*Folder][]*Folder{},
+	}
 	for l, later := range p.withLaterBases() {
 		replacement := p.outdated(l, later)
 		deleted := map[string]bool{}
 		for _, f := range slices.SortedFunc(maps.Keys(replacement), byName) {
 			plan.ends[f] = l.holeEnd(f)
+			alreadyThinned := f.thinned && f.segments == 0 && !l.deleted(f)
 			switch {
 			case !usable.keeps(f) && !promised.keeps(f):
 				plan.Delete = append(plan.Delete, f)
 				deleted[f.Name] = true
 				plan.reliesOn[f] = append([]*Folder{replacement[f]}, usable[f.Name]...)
-			case !f.thinned || f.segments > 0 || l.deleted(f):
+			case !alreadyThinned:
 				plan.Thin = append(plan.Thin, f)
 				plan.reliesOn[f] = []*Folder{replacement[f], f}
 			}
 		}
-		plan.Damaged = append(plan.Damaged, where(l.Bases, func(f *Folder) bool { return !f.complete && !deleted[f.Name] })...)
+		damaged := where(l.Bases, func(f *Folder) bool { return !f.complete && !deleted[f.Name] })
+		plan.Damaged = append(plan.Damaged, damaged...)
 		plan.emptied[l] = l.emptied || p.empties(l, deleted)
 	}
 	if n := len(intact); n > 0 && !p.keeps(intact[n-1].Taken) {
@@ -172,10 +189,18 @@ func (p *planner) plan() *Plan {
 
 // empties reports whether a timeline is outdated as a whole, and has no objects after these folders are deleted.
 func (p *planner) empties(l *Line, deleted map[string]bool) bool {
+	if !p.endedByCompaction(l) {
+		return false
+	}
+	if ended := p.links[l.Name].Taken; p.keeps(ended) {
+		return false
+	}
+	if len(deleted)+len(l.prunings) == 0 { // if it is empty, prune is not the cause
+		return false
+	}
 	stays := func(f *Folder) bool { return !deleted[f.Name] && !l.isLeftEmpty(f) }
 	promised := func(f *Folder) bool { return !deleted[f.Name] && !l.deleted(f) }
-	return p.endedByCompaction(l) && !p.keeps(p.links[l.Name].Taken) && len(deleted)+len(l.prunings) > 0 &&
-		!slices.ContainsFunc(l.folders(), stays) && !slices.ContainsFunc(l.recorded(), promised)
+	return !slices.ContainsFunc(l.folders(), stays) && !slices.ContainsFunc(l.recorded(), promised)
 }
 
 // isLeftEmpty reports whether prune has emptied a folder. SeaweedFS and MinIO keep listing it.
@@ -218,11 +243,8 @@ func (p *planner) outdated(l *Line, bases []*Folder) map[*Folder]*Folder {
 		}
 	}
 	for _, f := range slices.DeleteFunc(slices.Clone(l.Unfinished), l.isLeftEmpty) {
-		// If only the description is lost, an earlier base leads to the changes.
 		by := p.replacement(f, bases)
-		needed := len(f.Changes) > 0 && by == nil && (len(l.Bases) > 0 || !p.hasFoldersAfter(l))
-		expired := f.Taken.Before(p.since.Add(-unfinishedTimeout)) || !p.keeps(f.Taken) && (l.deleted(f) || f.thinned)
-		if (expired || p.isWrong(f.Taken) && by != nil) && !needed {
+		if p.isUnfinishedOutdated(l, f, by != nil) {
 			out[f] = by
 		}
 	}
@@ -234,6 +256,23 @@ func (p *planner) outdated(l *Line, bases []*Folder) map[*Folder]*Folder {
 	return out
 }
 
+// isUnfinishedOutdated reports whether a folder without a complete base is outdated. replaced is set if a later base
+// replaces it.
+func (p *planner) isUnfinishedOutdated(l *Line, f *Folder, replaced bool) bool {
+	if len(f.Changes) > 0 && !replaced {
+		if len(l.Bases) > 0 { // an earlier base may lead to these changes
+			return false
+		}
+		if !p.hasFoldersAfter(l) { // they may be the newest data in the archive
+			return false
+		}
+	}
+	abandoned := f.Taken.Before(p.since.Add(-unfinishedTimeout))
+	leftByPrune := !p.keeps(f.Taken) && (l.deleted(f) || f.thinned)
+	misdatedAndReplaced := p.isWrong(f.Taken) && replaced // with a time in the future, it would not expire
+	return abandoned || leftByPrune || misdatedAndReplaced
+}
+
 // replacement returns the last of the bases that leads to every state of the policy to which f leads, or nil. The
 // snapshot of a later base alone does not: another archiver may still store changes after f, and some changes after
 // the later base may have been received only after Since.
@@ -242,11 +281,12 @@ func (p *planner) replacement(f *Folder, bases []*Folder) *Folder {
 		return nil
 	}
 	for _, later := range slices.Backward(bases) {
-		if !later.complete || !p.isOld(later) || later.Line == f.Line && later.Name < f.Name {
+		if !later.complete || !p.isOld(later) || later.isBefore(f) {
 			continue
 		}
 		known, _ := later.reachUntil(p.since)
-		if !slices.ContainsFunc(slices.Concat(f.Changes, f.lost), func(s Piece) bool { return s.To > known || p.keeps(s.Until) }) {
+		stillNeeded := func(s Piece) bool { return s.To > known || p.keeps(s.Until) }
+		if !slices.ContainsFunc(slices.Concat(f.Changes, f.lost), stillNeeded) {
 			return later
 		}
 	}

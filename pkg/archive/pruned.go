@@ -16,7 +16,7 @@ import (
 )
 
 // prunedFolder contains empty objects that record what prune has deleted. Their names end with an HMAC, because
-// somebody who deletes objects could also create such names. Without the key of the archive, a name proves nothing.
+// an attacker who deletes objects could also create such names. Without the key of the archive, a name proves nothing.
 //
 //	LINE/BASE.HMAC             prune has deleted objects of this base: all, unless there is a record of the next kind
 //	LINE/BASE.changes-TO.HMAC  it has deleted the changes up to revision TO, and keeps the snapshot
@@ -29,7 +29,9 @@ import (
 // last round of a base counts.
 const prunedFolder = "pruned/"
 
+// The kinds of records, in the order of the table at prunedFolder.
 const (
+	prunedPlain   = ""
 	prunedChanges = "changes"
 	prunedAll     = "all"
 	broughtBack   = "back"
@@ -38,7 +40,7 @@ const (
 // pruning summarizes the records of a base.
 type pruning struct {
 	thinned bool  // prune has deleted the changes
-	all     bool  // there is a record of the third kind
+	all     bool  // there is a record of the kind prunedAll
 	to      int64 // the last revision of the hole; 0: unknown
 }
 
@@ -64,11 +66,11 @@ func (k Key) hasSeal(name string) bool {
 type record struct {
 	name  string
 	round int
-	kind  string // "" for the first kind
-	to    int64
+	kind  string
+	to    int64 // the last revision of the hole; 0: unknown
 }
 
-// records are the records of one folder, in the order in which they must be stored. The one without a kind is the last
+// records are the records of one folder, in the order in which they must be stored. The plain one is the last
 // of its round, because alone it would mean that the snapshot is deleted.
 type records []record
 
@@ -87,7 +89,9 @@ func (all records) inForce() records {
 
 func (all records) merged() (p pruning) {
 	for _, r := range all.inForce() {
-		p = pruning{thinned: p.thinned || r.kind == prunedChanges, all: p.all || r.kind == prunedAll, to: max(p.to, r.to)}
+		p.thinned = p.thinned || r.kind == prunedChanges
+		p.all = p.all || r.kind == prunedAll
+		p.to = max(p.to, r.to)
 	}
 	return p
 }
@@ -101,7 +105,7 @@ func (k Key) sealRecord(f *Folder, r record) record {
 	if r.round > 0 {
 		name += fmt.Sprint("_", r.round)
 	}
-	if r.kind != "" {
+	if r.kind != prunedPlain {
 		name += fmt.Sprintf(".%s-%d", r.kind, r.to)
 	}
 	r.name = prunedFolder + k.prunedName(name)
@@ -111,10 +115,11 @@ func (k Key) sealRecord(f *Folder, r record) record {
 // newRecords returns the records to store for a folder, so that it has one of a kind.
 func (k Key) newRecords(f *Folder, kind string, to int64) (all records) {
 	round := f.records.round()
-	if kind == broughtBack || kind == prunedChanges && f.records.deleted() {
-		round++
+	snapshotIsBack := kind == prunedChanges && f.records.deleted()
+	if kind == broughtBack || snapshotIsBack {
+		round++ // revokes the earlier records
 	}
-	if kind != "" {
+	if kind != prunedPlain {
 		all = append(all, k.sealRecord(f, record{round: round, kind: kind, to: to}))
 	}
 	if kind != broughtBack {
@@ -123,8 +128,8 @@ func (k Key) newRecords(f *Folder, kind string, to int64) (all records) {
 	return all
 }
 
-// note stores the records of newRecords.
-func (a *Archive) note(ctx context.Context, f *Folder, kind string, to int64) error {
+// putRecords stores the records of newRecords.
+func (a *Archive) putRecords(ctx context.Context, f *Folder, kind string, to int64) error {
 	for _, r := range a.Key.newRecords(f, kind, to) {
 		if err := putEmpty(ctx, a.Bucket, r.name); err != nil {
 			return err
@@ -159,7 +164,7 @@ func listRecords(ctx context.Context, store bucket.Bucket, k Key, line, first st
 			all[parts[1]] = append(all[parts[1]], r)
 		}
 	}
-	order := []string{broughtBack, prunedAll, prunedChanges, ""}
+	order := []string{broughtBack, prunedAll, prunedChanges, prunedPlain}
 	for _, some := range all {
 		slices.SortFunc(some, func(a, b record) int {
 			return cmp.Or(a.round-b.round, slices.Index(order, a.kind)-slices.Index(order, b.kind))
@@ -218,7 +223,8 @@ func (l *Line) setRecords(name string, all records) {
 		l.records = map[string]records{}
 		l.prunings = map[string]pruning{}
 	}
-	l.records[name], l.prunings[name] = all, all.merged()
+	l.records[name] = all
+	l.prunings[name] = all.merged()
 	if len(all.inForce()) == 0 {
 		delete(l.prunings, name)
 	}
