@@ -44,7 +44,7 @@ type Copied struct {
 }
 
 // Copy stores the objects that are new in another archive, after it has checked each. It needs no reading key, and
-// uses the key of a for both archives. It never deletes or replaces an object. Damaged objects are no error: they
+// uses the key of a for both archives. It never deletes or replaces an object. Damaged objects are not an error: they
 // are left out, and named in the result of each call until they are fixed or accepted. After an interruption, another
 // call continues.
 func (a *Archive) Copy(ctx context.Context, to *Archive, o CopyOptions) (Copied, error) {
@@ -57,7 +57,8 @@ func (a *Archive) Copy(ctx context.Context, to *Archive, o CopyOptions) (Copied,
 	c := &copier{copyPlan: plan, intact: map[string]bool{}, compared: map[*Folder]bool{}, result: Copied{Sealed: plan.sealed}}
 	err = inTurn(ctx, c.applyPolicy, c.copyLines, c.copyIndex, c.copyPKIs, c.copyDrills, c.audit, c.compareEnds, c.defects.store)
 	c.result.Damaged, c.result.Accepted = c.defects.errors()
-	c.result.Uncompared, c.result.Missed = c.uncompared(), c.countMissed()
+	c.result.Uncompared = c.uncompared()
+	c.result.Missed = c.countMissed()
 	return c.result, err
 }
 
@@ -75,11 +76,11 @@ func inTurn(ctx context.Context, steps ...func(context.Context) error) error {
 type copier struct {
 	*copyPlan
 
-	intact   map[string]bool  // paths of the snapshots that this call has stored or read in the destination
-	outdated map[string]given // what the policy does not keep, by the path of the folder
-	compared map[*Folder]bool // the folders of the source of which all objects were compared
-	missed   []*Folder        // the folders for which the destination has got the records of the source
-	begun    int              // number of new folders, for the progress
+	intact   map[string]bool       // paths of the snapshots that this call has stored or read in the destination
+	outdated map[string]recordSpec // the records for the folders that the policy deletes or thins, by path
+	compared map[*Folder]bool      // the folders of the source of which all objects were compared
+	missed   []*Folder             // the folders for which the destination has got the records of the source
+	begun    int                   // number of new folders, for the progress
 
 	mu     sync.Mutex
 	result Copied
@@ -127,23 +128,33 @@ func (c *copier) copyLine(ctx context.Context, l *linePair) error {
 func (c *copier) copyIndex(ctx context.Context) error {
 	isEmpty := func(l *Line) bool {
 		to := c.line(l.Name).to
+		if to.emptied {
+			return true
+		}
 		recorded := len(to.prunings) > 0 && len(where(to.recorded(), to.deleted)) == len(to.prunings)
 		linked := to.continued || c.line(l.Name).linked
-		return to.emptied || len(to.folders()) == 0 && recorded && linked
+		return len(to.folders()) == 0 && recorded && linked
 	}
 	isNew := func(l *Line) bool { return !c.line(l.Name).to.emptied && isEmpty(l) }
 	if c.Policy != (Policy{}) || c.defects.exist() || !slices.ContainsFunc(c.source, isNew) {
 		return nil
 	}
-	ours, err := c.from.readEmptied(ctx)
-	theirs, failed := c.to.readEmptied(ctx)
-	err = cmp.Or(err, failed)
-	for _, name := range ours.names {
-		if lines := ours.entry(name, c.source); err == nil && lines != nil && len(where(lines, isEmpty)) == len(lines) && !theirs.has(name) {
-			err = c.storeBytes(ctx, name, nil)
+	fromIndex, fromErr := c.from.readEmptied(ctx)
+	toIndex, toErr := c.to.readEmptied(ctx)
+	if err := cmp.Or(fromErr, toErr); err != nil {
+		return err
+	}
+	for _, name := range fromIndex.names {
+		lines := fromIndex.entry(name, c.source)
+		allEmpty := lines != nil && len(where(lines, isEmpty)) == len(lines)
+		if !allEmpty || toIndex.has(name) {
+			continue
+		}
+		if err := c.storeBytes(ctx, name, nil); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }
 
 // uncompared returns the value for [Copied].

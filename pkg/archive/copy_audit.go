@@ -66,7 +66,8 @@ func (c *copier) auditLine(ctx context.Context, l *Line) error {
 		if f.complete {
 			c.defects.addHole(l, before, f)
 		}
-		f.complete, f.Changes = true, nil // a damaged snapshot does not also count as a missing one
+		f.complete = true // a damaged snapshot does not also count as a missing one
+		f.Changes = nil
 	}
 	for _, f := range l.missingSnapshots() {
 		c.defects.add(f.path(baseName), errKept(f))

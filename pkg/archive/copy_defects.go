@@ -28,7 +28,7 @@ type defectNote struct {
 	Accepted []string `json:"accepted"` // the IDs of defects
 }
 
-// defects collects what a copy lacks.
+// defects collects the objects that are missing from a copy, or damaged in it.
 type defects struct {
 	bucket    bucket.Bucket
 	accepting bool
@@ -157,11 +157,12 @@ func (d *defects) put(ctx context.Context, note defectNote) error {
 	if err == nil {
 		err = d.bucket.Put(ctx, noteName(d.number+1), bytes.NewReader(text), int64(len(text)))
 	}
-	if err != nil && (!errors.Is(err, bucket.ErrExists) || errors.Is(err, bucket.ErrDiffers)) {
+	alreadyStored := errors.Is(err, bucket.ErrExists) && !errors.Is(err, bucket.ErrDiffers)
+	if err != nil && !alreadyStored {
 		return err
 	}
 	d.stored = note
-	d.number = d.number + 1
+	d.number++
 	return nil
 }
 
@@ -184,7 +185,8 @@ func (d *defects) within(folder string) bool {
 
 // explain reports whether there is no need to add that a folder ends early.
 func (d *defects) explain(folder string) bool {
-	return d.within(folder) || !d.accepting && len(d.unaccepted()) > 0
+	failsAnyway := !d.accepting && len(d.unaccepted()) > 0
+	return d.within(folder) || failsAnyway
 }
 
 // errors returns the values for [Copied].

@@ -94,10 +94,13 @@ func (c *copyPlan) checkAhead(ctx context.Context, l *linePair) error {
 	} else if err != nil && !isDamage(err) {
 		return err
 	}
+	if c.line(next.Line) != nil {
+		return nil // the source has only lost the link
+	}
 	exists := slices.ContainsFunc(c.existing, func(l *Line) bool { return l.Name == next.Line })
 	ended := !l.from.continued && l.end.revision <= next.Continues.Revision &&
 		!l.end.until.After(later(next.Taken, next.Until))
-	if c.line(next.Line) != nil || exists && ended { // in the first case, the source has only lost the link
+	if exists && ended {
 		return nil
 	}
 	return c.errDiverged("its timeline %s continues with %s, but is the newest one in %s, up to revision %d",

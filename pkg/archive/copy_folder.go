@@ -65,7 +65,9 @@ func (p *folderPair) markLate(ctx context.Context) error {
 	hides := func(b *Folder) bool {
 		return b.Name > f.Name && b.Revision < l.end.revision && l.from.folder(b.Name) == nil
 	}
-	if late := l.from.isLate(f) || f.Name == l.end.folder && slices.ContainsFunc(l.to.Bases, hides); !late || l.to.isLate(f) {
+	hidden := f.Name == l.end.folder && slices.ContainsFunc(l.to.Bases, hides)
+	needsMark := l.from.isLate(f) || hidden
+	if !needsMark || l.to.isLate(f) {
 		return nil
 	}
 	l.to.late = append(l.to.late, f.Name)
@@ -182,7 +184,8 @@ func (p *folderPair) listNews(ctx context.Context) (bool, error) {
 			return false, err
 		}
 		tail := where(end.Changes, func(s Piece) bool { return s.Name >= p.copy.Changes[0].Name })
-		if len(tail) <= len(p.copy.Changes) && !slices.ContainsFunc(end.Changes, func(s Piece) bool { return s.To > reach || s.Until.After(until) }) {
+		isNew := func(s Piece) bool { return s.To > reach || s.Until.After(until) }
+		if len(tail) <= len(p.copy.Changes) && !slices.ContainsFunc(end.Changes, isNew) {
 			p.compared[p.source] = false
 			return false, nil
 		}
@@ -216,7 +219,8 @@ func (p *folderPair) start(what string, segments []Piece, size int64) {
 
 // create copies a folder of which the destination has no base. Readers ignore it until its description is stored.
 func (p *folderPair) create(ctx context.Context) error {
-	complete, given := p.source.complete, p.outdated[p.source.path("")]
+	complete := p.source.complete
+	planned := p.outdated[p.source.path("")]
 	if complete {
 		p.begun++
 	} else if !p.sourceRecords().deleted() {
@@ -226,15 +230,16 @@ func (p *folderPair) create(ctx context.Context) error {
 	}
 	deletedInSource := func() bool { return p.line.from.folder(p.source.Name) == nil || p.sourceRecords().deleted() }
 	switch {
-	case complete && given.kind == prunedAll && !p.copy.thinned:
-		return p.sealRecord(ctx, given)
+	case complete && planned.kind == prunedAll && !p.copy.thinned:
+		return p.sealRecord(ctx, planned)
 	case !complete && (len(p.line.to.Bases) == 0 || deletedInSource()):
 		return p.recordAbsent(ctx)
 	}
 	if err := p.from.listFolder(ctx, p.source, ""); err != nil {
 		return err
 	}
-	thin := p.copy.thinned || complete && given.kind == prunedChanges
+	policyThins := complete && planned.kind == prunedChanges
+	thin := p.copy.thinned || policyThins
 	if err := p.fill(ctx, complete, thin); err != nil {
 		return err
 	}
@@ -242,8 +247,8 @@ func (p *folderPair) create(ctx context.Context) error {
 		return p.recordAbsent(ctx)
 	}
 	var err error
-	if given.kind == prunedChanges {
-		err = p.sealRecord(ctx, given)
+	if planned.kind == prunedChanges {
+		err = p.sealRecord(ctx, planned)
 	} else {
 		err = p.recordLacking(ctx)
 	}
@@ -262,7 +267,8 @@ func (p *folderPair) fill(ctx context.Context, complete, thin bool) error {
 	}
 	if complete {
 		p.start(fmt.Sprintf("copying snapshot %d of %d", p.begun, p.total), missing, p.source.snapshot)
-		if p.description, p.baseErr = p.copySnapshot(ctx, p.source, p.copy); p.baseErr != nil && !isCopyDamage(p.baseErr) {
+		p.description, p.baseErr = p.copySnapshot(ctx, p.source, p.copy)
+		if p.baseErr != nil && !isCopyDamage(p.baseErr) {
 			return p.baseErr
 		}
 	}

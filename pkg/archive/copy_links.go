@@ -25,7 +25,7 @@ func (l link) origin() *Origin {
 }
 
 // readLinks reads the links that the destination lacks. An archiver stores a link before the description of the
-// base, so this finds those of all bases that selectFolders has found.
+// base, so this finds the links to all bases that selectFolders has found.
 func (c *copyPlan) readLinks(ctx context.Context) error {
 	var wanted []link
 	if _, err := c.to.readNext(ctx, nil); errors.Is(err, bucket.ErrNotFound) {

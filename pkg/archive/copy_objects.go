@@ -205,13 +205,15 @@ func (p *folderPair) copyInOrder(ctx context.Context, segments []Piece, untilGap
 	close(turns[0])
 	reach, _ := p.copy.Reach()
 	stopped := false
-	return p.copySegments(ctx, segments, func(i int) error {
+	ready := func(i int) error {
 		<-turns[i]
-		if stopped || untilGap && segments[i].From > reach {
+		endsAtGap := untilGap && segments[i].From > reach
+		if stopped || endsAtGap {
 			return errNotStored
 		}
 		return nil
-	}, func(i int, err error) {
+	}
+	done := func(i int, err error) {
 		<-turns[i]
 		if err == nil {
 			reach = max(reach, segments[i].To)
@@ -219,7 +221,8 @@ func (p *folderPair) copyInOrder(ctx context.Context, segments []Piece, untilGap
 			stopped = true
 		}
 		close(turns[i+1])
-	})
+	}
+	return p.copySegments(ctx, segments, ready, done)
 }
 
 // copySegments copies several segments at the same time, and adds them to the list of the destination. It begins them

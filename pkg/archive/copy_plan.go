@@ -13,7 +13,7 @@ import (
 type copyPlan struct {
 	CopyOptions
 	from, to *Archive
-	sealed   bool // the key is the one of the archive
+	sealed   bool // the key belongs to the archive, so it can check and create HMACs
 	defects  *defects
 
 	source, existing []*Line     // the timelines that both sides had at the beginning
@@ -35,8 +35,11 @@ func (c *copyPlan) listsAll() bool { return c.All || c.Accept || len(c.defects.l
 
 // bringsBack reports whether the destination gets a folder that it has pruned, as far as the policy keeps it.
 func (c *copyPlan) bringsBack(l *linePair, f *Folder) bool {
+	if c.All && c.Policy != (Policy{}) {
+		return true
+	}
 	needed := slices.Contains(l.regrown, f.Name) || slices.Contains(c.defects.last.Open, f.path(""))
-	return c.All && c.Policy != Policy{} || c.sealed && needed
+	return c.sealed && needed
 }
 
 // listerOf returns the lister for one side.
@@ -58,8 +61,16 @@ func (c *copyPlan) line(name string) *linePair {
 // compares reports whether one of the timelines of the destination is compared with the source. A timeline is
 // copied completely before it is marked as continued. Then it only grows if it is among the latest ones, or is marked.
 func (c *copyPlan) compares(l *Line, all []*Line) bool {
-	marked := c.line(l.Name) != nil && len(c.line(l.Name).from.late) > 0
-	return !l.emptied && (c.listsAll() || !l.continued || marked || slices.Contains(all[max(0, len(all)-lastLines):], l))
+	if l.emptied {
+		return false
+	}
+	if c.listsAll() || !l.continued {
+		return true
+	}
+	pair := c.line(l.Name)
+	marked := pair != nil && len(pair.from.late) > 0
+	latest := all[max(0, len(all)-lastLines):]
+	return marked || slices.Contains(latest, l)
 }
 
 // linePair is a timeline in the source and in the destination.
@@ -133,8 +144,11 @@ func (c *copyPlan) selectFolders(ctx context.Context) error {
 }
 
 func (c *copyPlan) selectIn(ctx context.Context, l *linePair) (err error) {
-	nothingKept := func() bool { return l.to.continued && len(l.to.Bases) == 0 }
-	if !c.compares(l.to, c.existing) || !c.listsAll() && nothingKept() {
+	if !c.compares(l.to, c.existing) {
+		return nil
+	}
+	nothingKept := l.to.continued && len(l.to.Bases) == 0
+	if nothingKept && !c.listsAll() {
 		return nil
 	}
 	if len(l.to.folders())+len(l.to.records) == 0 { // an interrupted call may have stored only records
@@ -188,10 +202,12 @@ func (c *copyPlan) findRegrown(ctx context.Context, l *linePair) error {
 
 // wants reports whether a folder of the source is compared with the destination.
 func (c *copyPlan) wants(l *linePair, f *Folder) bool {
-	switch there := l.to.folder(f.Name); {
-	case c.listsAll() || f.Name >= l.last || f.Name == l.end.folder || l.from.isLate(f) || slices.Contains(l.regrown, f.Name):
+	atEnd := f.Name >= l.last || f.Name == l.end.folder
+	grewLater := l.from.isLate(f) || slices.Contains(l.regrown, f.Name)
+	if c.listsAll() || atEnd || grewLater {
 		return true
-	case there != nil:
+	}
+	if there := l.to.folder(f.Name); there != nil {
 		return there.listed != onlyName
 	}
 	return f.Revision >= l.to.Bases[0].Revision // earlier ones were pruned in the destination, perhaps without a record
@@ -204,7 +220,10 @@ func (c *copyPlan) newFolders() (all []*Folder) {
 		for _, f := range l.folders {
 			there := l.to.folder(f.Name)
 			_, pruned := l.to.prunings[f.Name]
-			if (there == nil || !there.complete) && !l.to.deleted(f) || pruned && c.bringsBack(l, f) {
+			hasBase := there != nil && there.complete
+			isNew := !hasBase && !l.to.deleted(f)
+			comesBack := pruned && c.bringsBack(l, f)
+			if isNew || comesBack {
 				all = append(all, f)
 			}
 		}

@@ -7,9 +7,9 @@ import (
 	"slices"
 )
 
-// given is what a policy gives up of a folder.
-type given struct {
-	kind string // of the record: prunedChanges or prunedAll
+// recordSpec describes a record of prune that the destination gets for a folder.
+type recordSpec struct {
+	kind string // prunedChanges, prunedAll or broughtBack
 	to   int64  // the last revision of the hole
 }
 
@@ -17,12 +17,14 @@ type given struct {
 // they get their records, it stores the snapshots that replace them.
 func (c *copier) applyPolicy(ctx context.Context) error {
 	fresh := map[string]bool{}
-	old := false
+	anyOld := false
 	for _, f := range c.newFolders() {
 		fresh[f.path("")] = true
-		old = old || f.complete && f.Taken.Before(c.Policy.Since)
+		if f.complete && f.Taken.Before(c.Policy.Since) {
+			anyOld = true
+		}
 	}
-	if !old {
+	if !anyOld {
 		return nil
 	}
 	p := &planner{Archive: *c.from, policy: c.Policy, progress: c.Progress}
@@ -35,13 +37,13 @@ func (c *copier) applyPolicy(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c.outdated = map[string]given{}
+	c.outdated = map[string]recordSpec{}
 	for _, f := range slices.Concat(plan.Delete, plan.Thin) {
 		kind := prunedAll
 		if slices.Contains(plan.Thin, f) {
 			kind = prunedChanges
 		}
-		c.outdated[f.path("")] = given{kind, plan.ends[f]}
+		c.outdated[f.path("")] = recordSpec{kind, plan.ends[f]}
 	}
 	return nil
 }
@@ -50,7 +52,11 @@ func (c *copier) applyPolicy(ctx context.Context) error {
 // folder, and reads any other one in the destination.
 func (c *copier) provideSnapshot(ctx context.Context, f *Folder, isNew bool) error {
 	lacking := fmt.Errorf("%w: the copy lacks %s", ErrForged, f.path(snapshotName))
-	if l := c.line(f.Line); l == nil || l.to.deleted(f) && !isNew {
+	l := c.line(f.Line)
+	if l == nil {
+		return lacking
+	}
+	if l.to.deleted(f) && !isNew {
 		return lacking
 	}
 	there, _ := parseFolder(f.Line, f.Name)
@@ -92,11 +98,12 @@ func (p *folderPair) bringBack(ctx context.Context) error {
 	}
 	reach, _ := p.copy.Reach()
 	end := p.line.to.holeEnd(p.copy)
-	switch partial := p.source.Name == p.line.end.folder && reach < end; { // the source is an earlier copy
-	case p.whole && !partial:
-		return p.sealRecord(ctx, given{kind: broughtBack})
+	sourceIsEarlierCopy := p.source.Name == p.line.end.folder && reach < end
+	switch {
+	case p.whole && !sourceIsEarlierCopy:
+		return p.sealRecord(ctx, recordSpec{kind: broughtBack})
 	case p.line.to.deleted(p.source):
-		return p.sealRecord(ctx, given{prunedChanges, max(end, p.line.from.holeEnd(p.source))})
+		return p.sealRecord(ctx, recordSpec{prunedChanges, max(end, p.line.from.holeEnd(p.source))})
 	}
 	return nil
 }
@@ -118,6 +125,9 @@ func (c *copier) countMissed() int {
 	}
 	tiers := c.Policy.keepers(all)
 	return len(where(c.missed, func(f *Folder) bool {
-		return f.Taken.After(c.Policy.Since) || tiers.keeps(f) && c.line(f.Line).to.deleted(f)
+		if f.Taken.After(c.Policy.Since) { // the policy keeps its changes, too
+			return true
+		}
+		return tiers.keeps(f) && c.line(f.Line).to.deleted(f)
 	}))
 }

@@ -10,7 +10,7 @@ import (
 
 func (p *folderPair) sourceRecords() records { return p.line.sourceRecords[p.source.Name].inForce() }
 
-// storeRecords stores those of the records that the destination lacks.
+// storeRecords stores the records that the destination lacks.
 func (p *folderPair) storeRecords(ctx context.Context, all records) error {
 	l := p.line.to
 	name := p.source.Name
@@ -39,11 +39,11 @@ func (p *folderPair) copyRecords(ctx context.Context, all records) error {
 }
 
 // sealRecord stores records that the source does not have. It needs the key.
-func (p *folderPair) sealRecord(ctx context.Context, g given) error {
-	return p.storeRecords(ctx, p.to.Key.newRecords(p.copy, g.kind, g.to))
+func (p *folderPair) sealRecord(ctx context.Context, spec recordSpec) error {
+	return p.storeRecords(ctx, p.to.Key.newRecords(p.copy, spec.kind, spec.to))
 }
 
-// completeRecords stores the record without a kind, if an interrupted copy has only stored the one before it.
+// completeRecords stores the plain record, if an interrupted copy has only stored the one before it.
 func (p *folderPair) completeRecords(ctx context.Context) error {
 	if p.source.Name < p.line.last {
 		return nil
@@ -51,7 +51,7 @@ func (p *folderPair) completeRecords(ctx context.Context) error {
 	if !p.copy.complete && p.sourceRecords().deleted() {
 		return p.copyRecords(ctx, p.sourceRecords())
 	}
-	return p.copyRecords(ctx, where(p.sourceRecords(), func(r record) bool { return r.kind == "" }))
+	return p.copyRecords(ctx, where(p.sourceRecords(), func(r record) bool { return r.kind == prunedPlain }))
 }
 
 // recordAbsent copies the records of a folder whose base the destination does not get.
@@ -67,7 +67,7 @@ func (p *folderPair) recordAbsent(ctx context.Context) error {
 	case p.source.Name < p.line.last:
 		return nil
 	case p.copy.thinned && !all.merged().all && p.sealed: // an interrupted copy has promised the snapshot
-		return p.sealRecord(ctx, given{prunedAll, p.line.to.prunings[p.source.Name].to})
+		return p.sealRecord(ctx, recordSpec{prunedAll, p.line.to.prunings[p.source.Name].to})
 	}
 	return p.copyRecords(ctx, p.sourceRecords())
 }
@@ -75,15 +75,18 @@ func (p *folderPair) recordAbsent(ctx context.Context) error {
 // canRecordChanges reports whether the destination can get a record that only the changes of the folder were pruned.
 func (p *folderPair) canRecordChanges() bool {
 	all := p.sourceRecords()
-	return all.merged().thinned || len(all) > 0 && p.sealed
+	if all.merged().thinned { // the source has such a record, so no key is needed
+		return true
+	}
+	return len(all) > 0 && p.sealed
 }
 
 // recordLacking records that changes were pruned, if the destination has the snapshot of a folder, and lacks changes
 // that the source has pruned.
 func (p *folderPair) recordLacking(ctx context.Context) error {
 	all := p.sourceRecords()
-	finished := func() bool { return p.copy.complete && p.source.Name < p.line.last }
-	if len(all) == 0 || p.whole || finished() {
+	finished := p.copy.complete && p.source.Name < p.line.last
+	if len(all) == 0 || p.whole || finished {
 		return nil
 	}
 	end := all.merged().to
@@ -92,15 +95,15 @@ func (p *folderPair) recordLacking(ctx context.Context) error {
 	}
 	reach, _ := p.copy.Reach()
 	gapless := reach >= end && len(p.copy.Gaps()) == 0
-	usable := func() bool { return len(p.copy.Changes) > 0 || !all.merged().thinned }
-	if gapless && usable() {
+	usable := len(p.copy.Changes) > 0 || !all.merged().thinned
+	if gapless && usable {
 		return nil
 	}
 	switch {
 	case all.merged().thinned:
 		return p.copyRecords(ctx, where(all, func(r record) bool { return r.kind != prunedAll }))
 	case p.sealed: // the records of the source would also give up the snapshot
-		return p.sealRecord(ctx, given{prunedChanges, end})
+		return p.sealRecord(ctx, recordSpec{prunedChanges, end})
 	}
 	return p.copyRecords(ctx, all)
 }

@@ -203,7 +203,8 @@ func (d *database) put(at schema.Revision, value []byte) error {
 	if kv.Lease != 0 {
 		d.named[kv.Lease] = true
 	}
-	if d.bytes += len(value); d.bytes >= batchBytes {
+	d.bytes += len(value)
+	if d.bytes >= batchBytes {
 		return d.commit()
 	}
 	return nil

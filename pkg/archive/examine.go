@@ -88,7 +88,9 @@ func (f *Folder) dropDamaged(bad []error) {
 // suspects returns the indexes of the last segment, and of a sample of those that were stored after the next one.
 func (f *Folder) suspects() (indexes []int) {
 	for i, p := range f.Changes {
-		if i+1 == len(f.Changes) || !f.Partial() && !p.written.Before(f.Changes[i+1].written) {
+		isLast := i+1 == len(f.Changes)
+		outOfOrder := !isLast && !f.Partial() && !p.written.Before(f.Changes[i+1].written)
+		if isLast || outOfOrder {
 			indexes = append(indexes, i)
 		}
 	}
@@ -109,8 +111,9 @@ func (x examiner) unreadable(ctx context.Context, f *Folder, selected []bool) ([
 			c, err := x.fetchChanges(ctx, f, p.Name)
 			if isDamage(err) {
 				bad[i] = err
-				err = nil
-			} else if err == nil {
+				return nil
+			}
+			if err == nil {
 				like[i] = c.Like
 			}
 			return err
@@ -127,7 +130,8 @@ func (x examiner) unreadable(ctx context.Context, f *Folder, selected []bool) ([
 		if bad[i] == nil && !intact[like[i]] && p.From <= reach && !f.Partial() {
 			bad[i] = fmt.Errorf("%w: it needs %s, which is missing or damaged", ErrForged, like[i])
 		}
-		if intact[p.Name] = bad[i] == nil; bad[i] == nil && p.From <= reach {
+		intact[p.Name] = bad[i] == nil
+		if intact[p.Name] && p.From <= reach {
 			reach = max(reach, p.To)
 		}
 	}

@@ -34,8 +34,8 @@ func noteFailed(failed map[string]error, err error) bool {
 // withoutDamaged finds the state at the moment without the damaged objects, after once has failed with cause. A
 // survey of a large archive reads few objects, so it is repeated with each one that turns out to be damaged.
 func (r recaller) withoutDamaged(ctx context.Context, cause error) (*Past, error) {
-	lines := r.listed
 	m := r.moment
+	wantsNewest := m == Moment{}
 	failed := map[string]error{}
 	noteFailed(failed, cause)
 	for {
@@ -43,14 +43,18 @@ func (r recaller) withoutDamaged(ctx context.Context, cause error) (*Past, error
 		surveyed.damaged = nil
 		surveyed.failed = failed
 		intact, err := surveyed.surveyAt(ctx, m)
-		if err != nil || m != (Moment{}) && !slices.ContainsFunc(intact, func(l *Line) bool { return l.offers(m) }) {
+		if err != nil {
 			return nil, cause
 		}
-		newest := lines[len(lines)-1]
+		if !wantsNewest && !slices.ContainsFunc(intact, func(l *Line) bool { return l.offers(m) }) {
+			return nil, cause
+		}
+		newest := r.listed[len(r.listed)-1]
 		left := intact[len(intact)-1]
 		_, _, _, to := newest.Ends()
 		_, _, _, end := left.Ends()
-		if m != (Moment{}) || left.Name == newest.Name && end >= to {
+		newestIsIntact := left.Name == newest.Name && end >= to
+		if !wantsNewest || newestIsIntact {
 			again := recaller{finder{surveyed.listerAt(m), intact}, r.progress, r.history}
 			if past, err := again.once(ctx); !noteFailed(failed, err) {
 				return past, err

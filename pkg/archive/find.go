@@ -34,10 +34,13 @@ func (s finder) find(ctx context.Context, prepare func(*Line)) (*Folder, error) 
 		prepare(l)
 	}
 	f, err := s.choose(ctx)
-	if err != nil || !f.precedes(s.moment) || !f.Partial() && !lineOf(s.listed, f).continued {
+	if err != nil || !f.precedes(s.moment) {
 		return f, err
 	}
 	l := lineOf(s.listed, f)
+	if !f.Partial() && !l.continued { // there is nothing more to list
+		return f, nil
+	}
 	if err := s.at(ctx, l); err != nil {
 		return nil, err
 	}
@@ -48,7 +51,7 @@ func (s finder) find(ctx context.Context, prepare func(*Line)) (*Folder, error) 
 	return s.choose(ctx)
 }
 
-// choose selects the base by what was listed.
+// choose selects the base from the folders that are listed so far.
 func (s finder) choose(ctx context.Context) (*Folder, error) {
 	switch {
 	case s.moment.Revision > 0:
@@ -177,17 +180,15 @@ func (s finder) byRevision(ctx context.Context) (*Folder, error) {
 // newest returns the timeline that no other one continues. It does not compare times, because clocks can be
 // wrong.
 func (s finder) newest() (*Line, error) {
-	lines := s.listed
-	m := s.moment
-	open := where(lines, func(l *Line) bool { return l.isNewest() || s.Line != "" })
+	open := where(s.listed, func(l *Line) bool { return l.isNewest() || s.Line != "" })
 	switch len(open) {
 	case 0:
-		last := lines[len(lines)-1]
+		last := s.listed[len(s.listed)-1]
 		if last.nextErr != nil {
 			return nil, last.nextErr
 		}
 		return nil, hint.New(fmt.Errorf("%w: the timeline after %s is missing from %s", ErrForged, last.Name, s.Bucket.URL()),
-			"the last state before it is %s", hint.Path(s.momentURL(last.Name, m)))
+			"the last state before it is %s", hint.Path(s.momentURL(last.Name, s.moment)))
 	case 1:
 		return open[0], nil
 	}
@@ -213,10 +214,14 @@ func (l *Line) covers(t time.Time) bool {
 // offers reports whether a moment lies between the beginning and the end of the timeline, and not in a lost period.
 func (l *Line) offers(m Moment) bool {
 	_, _, _, to := l.Ends()
-	hasRevision := m.Revision >= l.Bases[0].begin() && m.Revision <= to
-	coversTime := !m.Time.IsZero() && l.covers(m.Time)
-	return hasRevision || coversTime &&
-		!slices.ContainsFunc(l.LostPeriods(), func(p [2]time.Time) bool { return m.Time.After(p[0]) && m.Time.Before(p[1]) })
+	if m.Revision >= l.Bases[0].begin() && m.Revision <= to {
+		return true
+	}
+	if m.Time.IsZero() || !l.covers(m.Time) {
+		return false
+	}
+	containsMoment := func(period [2]time.Time) bool { return m.Time.After(period[0]) && m.Time.Before(period[1]) }
+	return !slices.ContainsFunc(l.LostPeriods(), containsMoment)
 }
 
 // base returns the base whose changes lead farthest toward a moment, and the latest of several. That need
@@ -239,7 +244,8 @@ func (l *Line) beyond(m Moment, revision int64, tried []*Folder) (best *Folder) 
 		if m.Revision > 0 {
 			reach = min(reach, m.Revision)
 		}
-		if reach > revision || best != nil && reach == revision {
+		tie := best != nil && reach == revision // the later base wins
+		if reach > revision || tie {
 			best = f
 			revision = reach
 		}
@@ -257,10 +263,8 @@ func (a *Archive) momentURL(line string, m Moment) string {
 }
 
 func (s finder) notCovered() error {
-	lines := s.listed
-	m := s.moment
-	first, last, from, to := lines[0].Ends()
-	for _, l := range lines[1:] {
+	first, last, from, to := s.listed[0].Ends()
+	for _, l := range s.listed[1:] {
 		begun, ended, lowest, highest := l.Ends()
 		if begun.Before(first) {
 			first = begun
@@ -271,10 +275,11 @@ func (s finder) notCovered() error {
 		from = min(from, lowest)
 		to = max(to, highest)
 	}
-	if first = first.Add(time.Second - 1); last.Before(first) { // formatTime rounds down, and the hint must only name covered times
+	first = first.Add(time.Second - 1) // formatTime rounds down, and the hint must only name covered times
+	if last.Before(first) {
 		last = first
 	}
-	return hint.New(fmt.Errorf("%w: %s in %s, which has revisions %d to %d", ErrNotCovered, m, s.Bucket.URL(), from, to),
+	return hint.New(fmt.Errorf("%w: %s in %s, which has revisions %d to %d", ErrNotCovered, s.moment, s.Bucket.URL(), from, to),
 		"it covers %s to %s; see: etcdctl-snapshot-x status %s", formatTime(first), formatTime(last), hint.Path(s.Bucket.URL()))
 }
 

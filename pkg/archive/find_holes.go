@@ -41,15 +41,20 @@ func (s finder) checkHole(ctx context.Context, past *Past) (heard time.Time, err
 // prunedAt reports whether prune has deleted changes between the base f and a moment. With surely, the moment must
 // be before the last base that it has pruned, so that it cannot be in a loss that follows.
 func prunedAt(lines []*Line, f *Folder, m Moment, surely bool) bool {
-	before := f.thinned
-	after := false
+	prunedBefore := f.thinned
+	prunedAfter := false
 	for _, l := range lines {
-		for _, r := range l.recorded() {
-			before = before || r.Taken.After(f.Taken) && r.precedes(m) && !l.resumes(r, m)
-			after = after || r.Line == f.Line && !r.precedes(m)
+		for _, pruned := range l.recorded() {
+			between := pruned.Taken.After(f.Taken) && pruned.precedes(m)
+			if between && !prunedBefore {
+				prunedBefore = !l.resumes(pruned, m)
+			}
+			if pruned.Line == f.Line && !pruned.precedes(m) {
+				prunedAfter = true
+			}
 		}
 	}
-	return before && (after || !surely)
+	return prunedBefore && (prunedAfter || !surely)
 }
 
 // resumes reports whether a whole folder began between a pruned one and a moment. The hole ends there, even if the
@@ -82,7 +87,8 @@ func (s finder) holeError(ctx context.Context) error {
 		}
 		f := l.base(m)
 		reach, until := f.Reach()
-		switch before = (State{Line: l.Name, Revision: reach, Until: until}); {
+		before = State{Line: l.Name, Revision: reach, Until: until}
+		switch {
 		case m.Revision >= to:
 		case prunedAt([]*Line{l}, f, m, false):
 			return s.hintNearest(ctx, s.errPruned(), before)

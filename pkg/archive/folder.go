@@ -24,7 +24,7 @@ type Folder struct {
 	lineage
 }
 
-// lineage is what the description of a base says about the time before it. It is zero until that is read.
+// lineage contains the fields of a base's description that refer to the time before it. It is zero until they are read.
 type lineage struct {
 	compacted int64  // first revision in the history that the snapshot contains
 	follows   string // Base.Follows
@@ -32,7 +32,7 @@ type lineage struct {
 
 func (b *Base) lineage() lineage { return lineage{b.Compacted, b.Follows} }
 
-// contents is what the last list of a folder has shown.
+// contents is the result of the last listing of a folder.
 type contents struct {
 	listed   extent
 	complete bool // it has a snapshot and the description, which is written last; assumed until it is listed
@@ -42,7 +42,7 @@ type contents struct {
 	snapshotWritten, baseWritten time.Time // when they were stored, by the clock of the store
 }
 
-// findings is what Survey has found in the objects of that list.
+// findings is the result of examining the listed objects of a folder.
 type findings struct {
 	snapshotIntact bool // the snapshot was read, and has the digest in its description
 
@@ -92,6 +92,14 @@ type Piece struct {
 
 	written time.Time // when it was stored, by the clock of the store
 	folder  *Folder   // that contains it; nil: the one with this Piece in its Changes
+}
+
+// endsAfter reports whether the segment ends at a later revision, or at the same revision and a later time.
+func (p Piece) endsAfter(revision int64, until time.Time) bool {
+	if p.To == revision {
+		return p.Until.After(until)
+	}
+	return p.To > revision
 }
 
 // step returns the Step for one of the folder's Changes.
@@ -151,7 +159,8 @@ func (f *Folder) stepsBy(at int64, order func(a, b *Piece) int) (steps []Step) {
 		for ; i < len(f.Changes) && f.Changes[i].From <= at; i++ {
 			open = append(open, &f.Changes[i])
 		}
-		if open = slices.DeleteFunc(open, func(p *Piece) bool { return p.To <= at }); len(open) == 0 {
+		open = slices.DeleteFunc(open, func(p *Piece) bool { return p.To <= at })
+		if len(open) == 0 {
 			return steps
 		}
 		best := slices.MinFunc(open, order)

@@ -24,7 +24,7 @@ func (a *Archive) listFolder(ctx context.Context, f *Folder, after string) error
 	f.complete = complete && !a.damaged[f.path(snapshotName)]
 	f.segments = len(f.Changes)
 	f.Changes = slices.DeleteFunc(f.Changes, func(p Piece) bool { return a.damaged[f.path(p.Name)] })
-	if f.thinned { // what an interrupted prune has left after a gap is no loss
+	if f.thinned { // an interrupted prune can leave segments after a gap, which must not count as a loss
 		reach, _ := f.Reach()
 		f.Changes = slices.DeleteFunc(f.Changes, func(p Piece) bool { return p.From > reach })
 	}
@@ -60,7 +60,9 @@ func (a *Archive) listEnd(ctx context.Context, l *Line, f *Folder) error {
 	switch i := slices.Index(l.Bases, f); {
 	case i < 0:
 	case i+1 < len(l.Bases):
-		revisions, period, parts = l.Bases[i+1].Revision-f.Revision, l.Bases[i+1].Taken.Sub(f.Taken)-time.Minute, []float64{1, 0.996, 0.9}
+		revisions = l.Bases[i+1].Revision - f.Revision
+		period = l.Bases[i+1].Taken.Sub(f.Taken) - time.Minute
+		parts = []float64{1, 0.996, 0.9}
 	case i > 0:
 		revisions = f.Revision - l.Bases[i-1].Revision
 		period = f.Taken.Sub(l.Bases[i-1].Taken)
@@ -71,8 +73,11 @@ func (a *Archive) listEnd(ctx context.Context, l *Line, f *Folder) error {
 			break
 		}
 		after := changesFrom(f.Revision+int64(part*float64(revisions)), f.Taken.Add(time.Duration(part*float64(period))))
-		if err := a.listFolder(ctx, f, after); err != nil || f.complete && len(f.Changes) > 0 {
+		if err := a.listFolder(ctx, f, after); err != nil {
 			return err
+		}
+		if f.complete && len(f.Changes) > 0 {
+			return nil
 		}
 	}
 	return a.listWhole(ctx, f)

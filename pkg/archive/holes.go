@@ -57,7 +57,8 @@ func (l *Line) Gaps() (gaps []Gap) {
 	at := l.Bases[0].Revision - 1
 	for _, f := range bases {
 		if begin := f.begin(); begin > at+1 {
-			if at = l.accounted(at, f); begin > at+1 {
+			at = l.accounted(at, f)
+			if begin > at+1 {
 				gaps = append(gaps, Gap{at + 1, begin - 1})
 			}
 		}

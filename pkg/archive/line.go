@@ -21,7 +21,7 @@ type Line struct {
 	late           []string // names of the folders that archivers have marked
 
 	records  map[string]records // of prune, by the name of the folder; nil if they were not read
-	prunings map[string]pruning // what they say, without the folders that were brought back
+	prunings map[string]pruning // the summaries of these records, without the folders that were brought back
 }
 
 // isOpen reports whether readers can take the timeline for the newest one.
@@ -91,7 +91,8 @@ func (l *Line) Ends() (first, last time.Time, from, to int64) {
 	for _, f := range l.Bases {
 		rev, until := f.Reach()
 		to = max(to, rev)
-		if rev >= newest.Revision && !f.Taken.After(future) || !until.After(future) {
+		agreesWithNewest := rev >= newest.Revision && !f.Taken.After(future)
+		if agreesWithNewest || !until.After(future) {
 			last = later(last, until)
 		}
 		if f.Taken.Before(first) {
@@ -124,10 +125,10 @@ func (l *Line) bridge() {
 			end := reach
 			for _, p := range broken.Changes {
 				if p.From > end && l.deleted(broken) {
-					break // what prune has left after a gap is no loss
+					break // an interrupted prune has made this gap, so it must not count as a loss
 				}
 				end = max(end, p.To)
-				if p.To > reach || p.To == reach && p.Until.After(until) {
+				if p.endsAfter(reach, until) {
 					p.folder = broken
 					f.Changes = append(f.Changes, p)
 				}

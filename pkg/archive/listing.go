@@ -50,7 +50,8 @@ func (s lister) newestLines(ctx context.Context) ([]*Line, error) {
 	err = s.listLines(ctx, lines, false, func(s lister, ctx context.Context, lines []*Line) error {
 		return each(ctx, where(lines, (*Line).isOpen), s.at)
 	})
-	if lines = where(lines, (*Line).isOpen); err != nil || len(lines) > 0 {
+	lines = where(lines, (*Line).isOpen)
+	if err != nil || len(lines) > 0 {
 		return lines, err
 	}
 	return s.lines(ctx, lister.toMoment)

@@ -121,7 +121,8 @@ func (t *tally) add(revision int64, at time.Time, change turnover) {
 	before := t.now
 	lost := change.lost + change.older - expired
 	t.now = keyCount{before.keys - lost, revision, at}
-	if lost >= 10 || lost > 1 && lost*20 >= before.keys {
+	largeShare := lost > 1 && lost*20 >= before.keys
+	if lost >= 10 || largeShare {
 		if t.bulk == 0 {
 			t.first = before
 		}
@@ -131,7 +132,9 @@ func (t *tally) add(revision int64, at time.Time, change turnover) {
 		t.least = t.now
 	}
 	switch {
-	case t.now.keys >= t.most, at.Sub(t.least.time) > settleTime && !t.lost(t.now.keys):
+	case t.now.keys >= t.most:
+		t.reset()
+	case at.Sub(t.least.time) > settleTime && !t.lost(t.now.keys): // the lower number is the normal one now
 		t.reset()
 	case lost <= 0 && t.now.keys*100 >= t.most*99:
 		t.full = t.now
@@ -184,7 +187,8 @@ func (r recaller) checkLoss(ctx context.Context, newest *Past) error {
 		return r.newLossError(ctx, newest.State.Line, before, now)
 	}
 	for i, f := range foldersBefore(r.listed, newest.folder) {
-		if i == lookBack || i > 0 && f.Taken.Before(newest.State.Until.Add(-unnoticed)) {
+		tooOld := i > 0 && f.Taken.Before(newest.State.Until.Add(-unnoticed))
+		if i == lookBack || tooOld {
 			break
 		}
 		recount := i == 0 && now.keys < plenty // after that base, the number of keys may have grown a lot
@@ -214,11 +218,17 @@ func (r recaller) checkLoss(ctx context.Context, newest *Past) error {
 // this is not necessary.
 func (r recaller) earlier(ctx context.Context, f *Folder, recount bool, now int64) (*Past, error) {
 	base, err := r.ReadBase(ctx, f)
-	if err != nil || base.Keys == nil && !recount {
+	if err != nil {
 		return nil, err
 	}
-	if err := r.ensureCounted(ctx, f, &base); err != nil || !recount && !lostNearlyAll(*base.Keys, now, half) {
+	if !recount && base.Keys == nil {
+		return nil, nil
+	}
+	if err := r.ensureCounted(ctx, f, &base); err != nil {
 		return nil, err
+	}
+	if !recount && !lostNearlyAll(*base.Keys, now, half) {
+		return nil, nil
 	}
 	if err := r.listWhole(ctx, f); err != nil {
 		return nil, err

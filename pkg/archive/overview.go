@@ -25,7 +25,8 @@ func (s lister) recent(ctx context.Context, lines []*Line) error {
 		if err := s.listWhole(ctx, f); err != nil {
 			return err
 		}
-		if segments += f.segments; segments >= manySegments || s.old {
+		segments += f.segments
+		if segments >= manySegments || s.old {
 			break
 		}
 	}
@@ -39,8 +40,8 @@ func estimateSizes(folders []*Folder) {
 	var bytes, seconds float64
 	for _, f := range folders {
 		if _, until := f.Reach(); !f.Partial() && len(f.Changes) > 0 {
-			bytes = bytes + float64(f.Size-f.snapshot)
-			seconds = seconds + until.Sub(f.Taken).Seconds()
+			bytes += float64(f.Size - f.snapshot)
+			seconds += until.Sub(f.Taken).Seconds()
 		}
 	}
 	for _, f := range folders {

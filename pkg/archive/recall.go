@@ -10,7 +10,7 @@ import (
 )
 
 // Recall finds the state at a moment. The result is as if etcd had been compacted at this revision. Recall
-// reads all changes since the snapshot, and also the snapshot if the archive has others.
+// reads all changes since the snapshot, and also the snapshot if the archive has more than one.
 func (a *Archive) Recall(ctx context.Context, m Moment, p Progress) (*Past, error) {
 	past, err := a.recallMoment(ctx, m, p, false)
 	return past, a.hintReadable(ctx, err)
@@ -51,7 +51,9 @@ func (a *Archive) recallMoment(ctx context.Context, m Moment, p Progress, histor
 	if !isDamage(err) {
 		return past, err
 	}
-	if sealed, _ := a.checksSeals(ctx, basesOf(lines)); !sealed || a.Key.Encrypts() && errors.Is(err, ErrKey) {
+	sealed, _ := a.checksSeals(ctx, basesOf(lines))
+	keyRejected := a.Key.Encrypts() && errors.Is(err, ErrKey)
+	if !sealed || keyRejected {
 		return nil, err
 	}
 	return r.withoutDamaged(ctx, err)
@@ -74,9 +76,10 @@ func (r recaller) once(ctx context.Context) (*Past, error) {
 		}
 		past.Misdated = line.contradicts(past.base, r.moment.Time)
 	}
-	if slices.ContainsFunc(line.Unfinished, func(f *Folder) bool {
+	skippedAsDamaged := func(f *Folder) bool {
 		return r.damaged[f.path(snapshotName)] && f.Revision > past.folder.Revision && f.Revision <= past.State.Revision
-	}) {
+	}
+	if slices.ContainsFunc(line.Unfinished, skippedAsDamaged) {
 		past.Older = past.base.Taken
 	}
 	past.State.Highest = Highest(r.listed)
@@ -115,15 +118,19 @@ func (r recaller) newer(ctx context.Context, past *Past) (string, error) {
 	at := past.State.Revision
 	place := l.unfinishedNext
 	for _, f := range l.folders() {
-		switch later := slices.ContainsFunc(f.Changes, func(p Piece) bool { return p.To > at }); {
-		case later && f.complete:
+		laterChanges := slices.ContainsFunc(f.Changes, func(p Piece) bool { return p.To > at })
+		laterBase := f.Revision > at && f.Size > 0
+		switch {
+		case laterChanges && f.complete:
 			return "", past.hintLastState(fmt.Errorf("%w: in %s, which has later changes than revision %d", ErrGap, f.path(""), at))
-		case later, f.Revision > at && f.Size > 0:
+		case laterChanges || laterBase:
 			place = f.Line + "/" + f.Name
 		}
 	}
 	for _, other := range r.listed { // an archiver can continue a timeline without knowing that another one has ended it
-		if _, last, _, to := other.Ends(); to <= at || len(other.late) == 0 && last.Before(past.State.Until) {
+		_, last, _, to := other.Ends()
+		endedEarlier := len(other.late) == 0 && last.Before(past.State.Until)
+		if to <= at || endedEarlier {
 			continue
 		}
 		if restored, err := r.restoredBetween(ctx, other.Name, l.Name); !restored || err != nil {
@@ -135,12 +142,17 @@ func (r recaller) newer(ctx context.Context, past *Past) (string, error) {
 
 // restoredBetween reports whether the links from one timeline to another show that they may have different histories.
 func (r recaller) restoredBetween(ctx context.Context, from, to string) (bool, error) {
-	for seen := map[string]bool{to: true}; !seen[from]; {
+	seen := map[string]bool{to: true}
+	for !seen[from] {
 		next, err := r.readNext(ctx, &Origin{Line: from})
 		if isDamage(err) {
 			break
-		} else if err != nil || next.Continues.Why != Forgotten && next.Continues.Why != joined {
-			return err == nil, err
+		}
+		if err != nil {
+			return false, err
+		}
+		if why := next.Continues.Why; why != Forgotten && why != joined {
+			return true, nil
 		}
 		seen[from] = true
 		from = next.Line
@@ -155,8 +167,12 @@ func (r recaller) findLater(ctx context.Context, line *Line, found *Past) (*Past
 	tried := []*Folder{found.folder}
 	for found.Last || found.unwatched {
 		folder := line.beyond(r.moment, found.State.Revision, tried)
+		if folder == nil {
+			break
+		}
 		// If segments cover the time, only a later base can show that their clock was ahead.
-		if covered := !r.moment.Time.After(found.State.Until); folder == nil || covered && folder.Name < found.folder.Name {
+		covered := !r.moment.Time.After(found.State.Until)
+		if covered && folder.Name < found.folder.Name {
 			break
 		}
 		tried = append(tried, folder)

@@ -86,7 +86,9 @@ func newRecent(k Key) *recent { return &recent{digester: k.recordDigester(), see
 // records.
 func (r *recent) begin(after int64) {
 	if after != r.end {
-		r.after, r.end, r.records = after, after, nil
+		r.after = after
+		r.end = after
+		r.records = nil
 	}
 }
 

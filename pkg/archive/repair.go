@@ -143,19 +143,20 @@ func (r *repair) find(ctx context.Context, folders []string, undelete bool) erro
 		if err != nil || len(lost)+len(soft) == 0 {
 			return err
 		}
-		store, can := r.store.Versioned.(undeleter)
-		if can = can && undelete && len(soft) > 0; can {
+		store, canUndelete := r.store.Versioned.(undeleter)
+		undeleting := undelete && canUndelete && len(soft) > 0
+		if undeleting {
 			err = each(ctx, soft, store.Undelete)
 		}
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		for _, version := range lost {
 			r.names = append(r.names, version.Name)
-			r.size = r.size + version.Size
+			r.size += version.Size
 		}
 		r.names = append(r.names, soft...)
 		r.harmed = append(r.harmed, folder)
-		r.undeleted = r.undeleted || can
+		r.undeleted = r.undeleted || undeleting
 		return err
 	})
 }

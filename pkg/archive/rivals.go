@@ -36,11 +36,12 @@ func (a *Archive) MarkLate(ctx context.Context, folder string) error {
 			later++
 		}
 	}
-	switch f := (&Folder{Line: path.Dir(folder), Name: path.Base(folder)}); {
-	case later > rivals || continued:
-	case later == 0:
+	if !continued && later == 0 {
 		return nil
-	default: // a copy skips a folder that prune has deleted
+	}
+	if !continued && later <= rivals {
+		// Readers find the folder without a mark. But a copy skips it if prune has deleted its base.
+		f := &Folder{Line: path.Dir(folder), Name: path.Base(folder)}
 		if err := a.listFolder(ctx, f, afterChanges); err != nil || f.complete {
 			return err
 		}
@@ -85,7 +86,9 @@ func (s lister) untilChanges(ctx context.Context, l *Line, folders []*Folder, li
 	first := -1 // index of the first complete one
 	for n < len(folders) {
 		some := folders[n:min(len(folders), n+1+n/4)] // several at once if there are many without changes
-		if err := each(ctx, where(some, func(f *Folder) bool { return first < 0 || !f.thinned || n <= first+s.rivals || l.isLate(f) }), list); err != nil {
+		near := first < 0 || n <= first+s.rivals
+		mayHaveChanges := func(f *Folder) bool { return near || !f.thinned || l.isLate(f) }
+		if err := each(ctx, where(some, mayHaveChanges), list); err != nil {
 			return n, false, err
 		}
 		for _, f := range some {
@@ -127,7 +130,8 @@ func (s lister) listFarther(ctx context.Context, passed, earlier []*Folder, m Mo
 		}
 	}
 	farther := func(p Piece) bool {
-		return p.To > reach || p.To == reach && p.Until.After(until) || !m.Time.IsZero() && p.Until.After(m.Time)
+		passesMoment := !m.Time.IsZero() && p.Until.After(m.Time)
+		return p.endsAfter(reach, until) || passesMoment
 	}
 	needsBase := false
 	for _, rival := range earlier {

@@ -16,7 +16,7 @@ const (
 	fewBytes    = 16 << 20 // also the size above which a restore keeps its snapshot in a file, and not in memory
 )
 
-// If more objects than these were written again, somebody has copied or repaired the archive. Survey then reads a
+// If more objects than these were written again, the archive was copied or repaired. Survey then reads a
 // sample of the segments of each folder, and no snapshots of partial folders.
 const (
 	fewRewritten = 3
@@ -96,7 +96,10 @@ func (a *Archive) examineListed(ctx context.Context, lines []*Line) ([]error, er
 	for _, l := range lines {
 		l.separate()
 	}
-	broken := slices.DeleteFunc(fresh, func(f *Folder) bool { return f.complete && len(f.lost) == 0 || !f.Partial() })
+	broken := where(fresh, func(f *Folder) bool {
+		hasDamage := !f.complete || len(f.lost) > 0
+		return hasDamage && f.Partial()
+	})
 	if err := eachLimited(ctx, daysAtOnce, broken, a.listWhole); err != nil || len(broken) == 0 {
 		return damaged, err
 	}
@@ -118,12 +121,11 @@ func (a *Archive) examineAll(ctx context.Context, lines []*Line, folders []*Fold
 	if err != nil {
 		return nil, err
 	}
-	segments := 0
-	size := int64(0)
-	rewritten := 0
+	var segments, rewritten int
+	var size int64
 	for _, f := range folders {
-		segments = segments + len(f.Changes)
-		size = size + f.Size
+		segments += len(f.Changes)
+		size += f.Size
 		if f.rewritten() {
 			rewritten++
 		}
@@ -141,7 +143,8 @@ func (a *Archive) examineAll(ctx context.Context, lines []*Line, folders []*Fold
 			if errors.Is(why, ErrKey) { // another key would not help
 				why = fmt.Errorf("%w: its seal is wrong", ErrForged)
 			}
-			if names[f.path(name)] = true; name == baseName { // the snapshot is of no use without it
+			names[f.path(name)] = true
+			if name == baseName { // the snapshot is of no use without it
 				names[f.path(snapshotName)] = true
 			}
 			damaged = append(damaged, withName(f.path(name), why))

@@ -123,7 +123,9 @@ func (v *verifier) line(ctx context.Context, l *Line) error {
 func (v *verifier) again(ctx context.Context, l *Line, at int64, f, next *Folder, found []Verdict) ([]Verdict, error) {
 	before := l.prunings
 	err := v.readRecords(ctx, l, true)
-	if _, pruned := l.prunings[f.Name]; err != nil || !pruned && maps.Equal(before, l.prunings) {
+	_, pruned := l.prunings[f.Name]
+	untouched := !pruned && maps.Equal(before, l.prunings)
+	if err != nil || untouched {
 		return found, nil
 	}
 	f.listed = onlyName

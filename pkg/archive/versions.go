@@ -18,9 +18,9 @@ import (
 
 // UseVersions makes the archive readable after its objects were overwritten or deleted in the store, provided that
 // the store keeps earlier versions. Archivers write each object once, and only prune deletes any. So other
-// changes were made by somebody else, and the newest authentic version is the right one.
+// changes were made by another program, and the newest authentic version is the right one.
 //
-// It is for readers. Archivers must see the same objects as all others.
+// It is for readers. All archivers must see the same objects.
 func (a *Archive) UseVersions() {
 	if b, is := a.Bucket.(bucket.Versioned); is {
 		a.Bucket = &versions{Versioned: b, archive: a, folders: map[string]*folderVersions{}, records: map[string]map[string]records{}}
@@ -264,9 +264,12 @@ func (v *versions) decide(ctx context.Context, objects [][]bucket.Version) error
 	var now, segments []bucket.Version
 	for _, same := range objects {
 		kept := readable(same)
-		alike := !v.strict && !same[0].Deleted && !hasSoftDeleted(same) && !slices.ContainsFunc(kept, func(k bucket.Version) bool { return k.Size != same[0].Size })
+		otherSize := func(k bucket.Version) bool { return k.Size != same[0].Size }
+		deleted := same[0].Deleted || hasSoftDeleted(same)
+		alike := !v.strict && !deleted && !slices.ContainsFunc(kept, otherSize)
 		switch file := path.Base(same[0].Name); {
-		case len(kept) < 2 && !hasSoftDeleted(same), alike && file == snapshotName:
+		case len(kept) < 2 && !hasSoftDeleted(same): // there is no choice
+		case alike && file == snapshotName: // Get chooses
 		case alike && changePattern.MatchString(file):
 			segments = append(segments, same[0])
 		default:
