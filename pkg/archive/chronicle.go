@@ -123,7 +123,7 @@ func (c chronicle) historyContinuesAfter(l *Line) bool {
 		// timeline does not separate its neighbors.
 		return len(l.Bases) == 0 && len(l.prunings) == 0
 	case c.links[l.Name].Continues == nil:
-		// The link is damaged, so the reason is unknown. But if an earlier prune has deleted the changes of the last
+		// The link is unreadable, so the reason is unknown. But if an earlier prune has deleted the changes of the last
 		// base ("thinned" it), it must have found a replacement in a later timeline.
 		return len(l.Bases) > 0 && l.Bases[len(l.Bases)-1].thinned
 	default:

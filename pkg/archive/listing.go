@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/parallel"
 )
 
 // An archive of a year has three million segments, and a task needs those of a day or two. The functions here choose
@@ -27,7 +29,7 @@ func (a *Archive) ListPeriod(ctx context.Context, lines []*Line, from, to time.T
 			continue
 		}
 		inside := where(l.Bases, func(f *Folder) bool { return !f.Taken.Before(from) && f.precedes(Moment{Time: to}) })
-		if err := eachLimited(ctx, daysAtOnce, inside, a.listWhole); err != nil {
+		if err := parallel.UntilError(ctx, daysAtOnce, inside, a.listWhole); err != nil {
 			return err
 		}
 		if err := a.listerAt(Moment{Time: from}).at(ctx, l); err != nil {
@@ -110,7 +112,9 @@ func (s lister) at(ctx context.Context, l *Line) error {
 	if s.moment.Time.IsZero() {
 		return s.back(ctx, l, s.moment, s.listWhole)
 	}
-	return eachLimited(ctx, 1, l.clocks(), func(ctx context.Context, part *Line) error { return s.back(ctx, part, s.moment, s.listWhole) })
+	return parallel.UntilError(ctx, 1, l.clocks(), func(ctx context.Context, part *Line) error {
+		return s.back(ctx, part, s.moment, s.listWhole)
+	})
 }
 
 // baseAfter returns the first complete base of a timeline that follows the moment and the folder with a name, or nil.

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/parallel"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 )
 
@@ -138,7 +139,7 @@ func (r *repair) look(ctx context.Context, folder string, count func(bytes int64
 func (r *repair) find(ctx context.Context, folders []string, undelete bool) error {
 	r.progress.Start("looking for lost objects", 0)
 	defer r.progress.Finish()
-	return eachLimited(ctx, daysAtOnce, folders, func(ctx context.Context, folder string) error {
+	return parallel.UntilError(ctx, daysAtOnce, folders, func(ctx context.Context, folder string) error {
 		lost, soft, err := r.look(ctx, folder, r.progress.Add)
 		if err != nil || len(lost)+len(soft) == 0 {
 			return err

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/parallel"
 )
 
 // Survey reads all objects of an archive that has at most this many segments and bytes.
@@ -100,7 +102,7 @@ func (a *Archive) examineListed(ctx context.Context, lines []*Line) ([]error, er
 		hasDamage := !f.complete || len(f.lost) > 0
 		return hasDamage && f.Partial()
 	})
-	if err := eachLimited(ctx, daysAtOnce, broken, a.listWhole); err != nil || len(broken) == 0 {
+	if err := parallel.UntilError(ctx, daysAtOnce, broken, a.listWhole); err != nil || len(broken) == 0 {
 		return damaged, err
 	}
 	more, err := a.examineAll(ctx, lines, broken)
