@@ -38,8 +38,8 @@ func (o *UndoOptions) saveLive(ctx context.Context) error {
 	return nil
 }
 
-// stateAt returns the state at a revision, and the selected objects. If the error is ErrNotFound, both are
-// valid anyway.
+// stateAt returns the state at a revision, and the selected objects. Revision 0 is the snapshot's latest one. If an
+// argument names an object that this state lacks, the error is ErrNotFound, and both results are valid anyway.
 func (o *UndoOptions) stateAt(ctx context.Context, f *snapshot.File, opts kubeobject.Options, revision int64) (s undo.Snapshot, want undo.Selection, err error) {
 	opts.Revision = revision
 	if s.Index, s.Names, err = cli.IndexOf(ctx, f, opts); err == nil {
@@ -48,56 +48,118 @@ func (o *UndoOptions) stateAt(ctx context.Context, f *snapshot.File, opts kubeob
 	return s, want, err
 }
 
-// findState returns the state to restore from: the one at --revision, or the last one in which the selected
-// objects are complete.
+// findState returns the state to restore from, and the selected objects. A snapshot contains etcd's history since the
+// last compaction, so it has many states:
+//
+//   - With --revision, it is always the state at that revision. A better one is only suggested.
+//   - With "live", it is the state before the selected objects were deleted, or else before their last change.
+//   - Otherwise it is the snapshot's latest state, unless the selected objects are already deleted in it. Then it is
+//     the state before that deletion.
+//
+// If findState chooses an earlier state, it sets o.Revision and o.moment for the report and the suggested commands.
 func (o *UndoOptions) findState(ctx context.Context, f *snapshot.File, opts kubeobject.Options) (undo.Snapshot, undo.Selection, error) {
 	s, want, err := o.stateAt(ctx, f, opts, o.Revision)
-	missing := errors.Is(err, kubeobject.ErrNotFound)
-	if err != nil && !missing {
+	var earlier *undo.Moment
+	switch {
+	case err == nil:
+		earlier, err = o.searchIfNeeded(ctx, f, opts, s, want)
+	case errors.Is(err, kubeobject.ErrNotFound):
+		earlier, err = o.searchForMissing(ctx, f, opts, s, want, err)
+	}
+	if err != nil || earlier == nil {
 		return s, want, err
 	}
-	chosen := o.Revision > 0
-	if !missing && (chosen || !o.live) {
-		broad := o.namespace() == "" && !strings.Contains(strings.Join(o.Chosen, ""), "/") && s.Has(want)
-		if whole, err := s.Whole(want); err != nil || whole || broad {
+
+	// If the objects still exist, the report lists their changes, so that the user can choose another one.
+	if !earlier.Deleted || earlier.Recreated {
+		if o.changes, err = s.Changes(ctx, want); err != nil {
 			return s, want, err
 		}
-	}
-	m, lost := s.Before(ctx, want)
-	switch {
-	case lost != nil && !isLost(lost):
-		return s, want, lost
-	case lost == nil && missing && !m.Deleted:
-		return s, want, err
-	case lost == nil && !missing && m.Recreated && (chosen || !o.live): // warnOfReplacement names the deletion
-	case lost == nil && !chosen && (m.Deleted || o.live):
-		if !m.Deleted || m.Recreated {
-			if o.changes, err = s.Changes(ctx, want); err != nil {
-				return s, want, err
-			}
-			if own := withoutGenerated(s.Index, o.changes); len(own) > 0 {
-				o.changes = own
-			}
+		if byUsers := withoutGenerated(s.Index, o.changes); len(byUsers) > 0 {
+			o.changes = byUsers
 		}
-		o.Revision = m.Revision
-		o.moment = &m
-		return o.stateAt(ctx, f, opts, m.Revision)
-	case lost == nil && missing:
-		return s, want, output.WithHint(err, "the last revision before the deletion is %d: %s", m.Revision, o.command(m.Revision))
-	case lost == nil && m.Deleted:
+	}
+	o.Revision = earlier.Revision
+	o.moment = earlier
+	return o.stateAt(ctx, f, opts, earlier.Revision)
+}
+
+// searchForMissing handles a state s that lacks an object which an argument names; notFound is the error for that
+// object. It returns the last moment before the deletion, or else an error, because undo cannot restore from s.
+func (o *UndoOptions) searchForMissing(ctx context.Context, f *snapshot.File, opts kubeobject.Options, s undo.Snapshot, want undo.Selection, notFound error) (*undo.Moment, error) {
+	m, err := s.Before(ctx, want)
+	switch {
+	case isNotInHistory(err):
+		if o.live || errors.Is(err, undo.ErrForgotten) { // an older backup may have the object
+			return nil, o.errNotInHistory(ctx, f, opts, s, err)
+		}
+		return nil, notFound
+	case err != nil:
+		return nil, err
+	case !m.Deleted: // a change does not explain why the object is missing
+		return nil, notFound
+	case o.Revision > 0:
+		return nil, output.WithHint(notFound, "the last revision before the deletion is %d: %s", m.Revision, o.command(m.Revision))
+	}
+	return &m, nil
+}
+
+// searchIfNeeded handles a state s that has every object which an argument names. Their deletion may have begun,
+// though, and objects that are selected by resource, namespace or label may be gone. It returns the earlier moment to
+// restore from, or nil to restore from s. It adds a warning if it keeps s despite a deletion.
+func (o *UndoOptions) searchIfNeeded(ctx context.Context, f *snapshot.File, opts kubeobject.Options, s undo.Snapshot, want undo.Selection) (*undo.Moment, error) {
+	revisionGiven := o.Revision > 0
+	equalsCluster := o.live && !revisionGiven // s was just saved, so it contains the mistake that is to be undone
+	if !equalsCluster {
+		if usable, err := o.isUsable(s, want); err != nil || usable {
+			return nil, err
+		}
+	}
+
+	m, err := s.Before(ctx, want)
+	if isNotInHistory(err) {
+		compacted := errors.Is(err, undo.ErrForgotten)
+		switch {
+		case compacted && o.namesObject() && !s.Has(want): // the deletion is stuck, so s still has the named object
+			o.warn("the deletion began before the history, and has not ended; for objects that are already gone, use an older snapshot, or an archive (URL@MOMENT)")
+		case equalsCluster:
+			return nil, o.errNotInHistory(ctx, f, opts, s, err)
+		case compacted:
+			o.warn("the deletion had already started, so some objects may be missing; the history does not go back further")
+		}
+		return nil, nil
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case equalsCluster:
+		return &m, nil
+	case !m.Deleted: // a mere change is no reason to leave the state that the user has chosen
+		return nil, nil
+	case m.Recreated: // the objects exist again in s; warnOfReplacement reports their deletion
+		return nil, nil
+	case revisionGiven:
 		o.warn("at revision %d, the deletion of %s had already started, so some objects may be missing; for the last revision before that: %s",
 			s.Index.Revision, pathWords(m.Path), o.command(m.Revision))
 		o.offered = m.Revision
-	case missing && !o.live && !errors.Is(lost, undo.ErrForgotten):
-		return s, want, err
-	case !missing && errors.Is(lost, undo.ErrForgotten) && strings.Contains(strings.Join(o.Chosen, ""), "/") && !s.Has(want):
-		o.warn("the deletion began before the history, and has not ended; for objects that are already gone, use an older snapshot, or an archive (URL@MOMENT)")
-	case missing || o.live && !chosen:
-		return s, want, o.errForgotten(ctx, f, opts, s, lost)
-	case errors.Is(lost, undo.ErrForgotten):
-		o.warn("the deletion had already started, so some objects may be missing; the history does not go back further")
+		return nil, nil
 	}
-	return s, want, nil
+	return &m, nil
+}
+
+// isUsable reports whether undo can restore from s without searching the history: s has a selected object that is
+// worth restoring, and no selected object is in a namespace that is being deleted. A selection across the whole cluster
+// tolerates such namespaces, because their deletion may be unrelated.
+func (o *UndoOptions) isUsable(s undo.Snapshot, want undo.Selection) (bool, error) {
+	clusterWide := o.namespace() == "" && !o.namesObject()
+	foundAnywhere := clusterWide && s.Has(want)
+	complete, err := s.Whole(want)
+	return complete || foundAnywhere, err
+}
+
+// namesObject reports whether an argument names an object, as RESOURCE/NAME does.
+func (o *UndoOptions) namesObject() bool {
+	return strings.Contains(strings.Join(o.Chosen, ""), "/")
 }
 
 // findEarlier finds the mistakes that the state to restore from may already contain: if it is a state in the history, or
@@ -132,7 +194,7 @@ func (o *UndoOptions) warnOfDeletion(ctx context.Context, s undo.Snapshot, want 
 	if err == nil && m.Missing > 0 && m.Revision != o.offered {
 		o.warn("this state is from after the deletion of %s that you have selected; to restore from before that: %s", page.Count(m.Missing, "object"), o.command(m.Revision))
 	}
-	if isLost(err) {
+	if isNotInHistory(err) {
 		return nil
 	}
 	return err
@@ -149,19 +211,21 @@ func (o *UndoOptions) warnOfReplacement(ctx context.Context, s undo.Snapshot, wa
 	case errors.Is(err, undo.ErrForgotten):
 		o.warn("selected objects were deleted and created again, and the history lacks their old state: " +
 			"use an older snapshot, or an archive (URL@MOMENT)")
-	case !isLost(err):
+	case !isNotInHistory(err):
 		return err
 	}
 	return nil
 }
 
-// isLost reports whether the error means that the history contains no state to restore from.
-func isLost(err error) bool {
+// isNotInHistory reports whether an error of Snapshot.Before means that the history has no earlier state to restore
+// from: the selected objects were neither deleted nor changed (ErrUntouched), the state before that was compacted
+// (ErrForgotten), or they do not appear at all (ErrNotFound).
+func isNotInHistory(err error) bool {
 	return errors.Is(err, undo.ErrUntouched) || errors.Is(err, undo.ErrForgotten) || errors.Is(err, kubeobject.ErrNotFound)
 }
 
-// errForgotten returns the error if the history contains no complete state. The hint names other sources.
-func (o *UndoOptions) errForgotten(ctx context.Context, f *snapshot.File, opts kubeobject.Options, s undo.Snapshot, why error) error {
+// errNotInHistory returns the error if the history contains no complete state. The hint names other sources.
+func (o *UndoOptions) errNotInHistory(ctx context.Context, f *snapshot.File, opts kubeobject.Options, s undo.Snapshot, why error) error {
 	first := max(1, s.Index.Compacted)
 	oldest, want, err := o.stateAt(ctx, f, opts, first)
 	if oldest.Index == nil {
