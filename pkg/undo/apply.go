@@ -49,7 +49,8 @@ func (p *Plan) inspectEnding(ctx context.Context) error {
 		return err
 	}
 	for _, i := range ending {
-		if i.Ending = i.live != nil; i.Ending && i.Action != Fail { // its namespace or CRD is being deleted
+		i.Ending = i.live != nil
+		if i.Ending && i.Action != Fail { // its namespace or CRD is being deleted
 			i.Action = Create
 			i.Fields = nil
 		}
@@ -64,8 +65,8 @@ func (p *Plan) tryOwners(ctx context.Context, turn []*Item) error {
 	var untried []*Item
 	for _, i := range turn {
 		for _, o := range i.owners {
-			ownerUntried := func() bool { return o.item.pending() && o.item.Untried != "" }
-			if i.step >= custom && i.pending() && ownerUntried() && p.tooEarly(o.item) == "" {
+			ownerUntried := o.item.pending() && o.item.Untried != ""
+			if i.step >= custom && i.pending() && ownerUntried && p.tooEarly(o.item) == "" {
 				o.item.Untried = ""
 				untried = append(untried, o.item)
 			}
@@ -96,7 +97,8 @@ func (p *Plan) put(ctx context.Context, i *Item) error {
 	if apierrors.IsAlreadyExists(err) {
 		err = p.overtaken(ctx, i)
 	}
-	if i.Done = err == nil && i.puts(); i.Done {
+	i.Done = err == nil && i.puts()
+	if i.Done {
 		i.Untried = ""
 	}
 	if err == nil && i.completable() {
@@ -116,6 +118,7 @@ func (p *Plan) put(ctx context.Context, i *Item) error {
 func (p *Plan) overtaken(ctx context.Context, i *Item) error {
 	home := p.byPath[namespaceOf(i.Namespace)]
 	ours := home != nil && home.Done && home.Action == Create
+	// Inspect it like a selected object, because force does not apply to needed and dependent objects.
 	needed := i.Needed
 	dependent := i.Dependent
 	i.Needed = false
@@ -140,7 +143,8 @@ func (p *Plan) overtaken(ctx context.Context, i *Item) error {
 	case i.Action == Create:
 		i.fail("it no longer exists")
 	case i.Action == Same:
-		i.written, i.managed = i.live, nil // it may lack its owners
+		i.written = i.live // it may lack its owners
+		i.managed = nil
 	}
 	return nil
 }

@@ -8,6 +8,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 )
 
 // reserve reserves the old volume for a claim. A volume whose claim was deleted still has the UID of that claim, and is
@@ -24,16 +26,19 @@ func (c *Cluster) reserve(ctx context.Context, i *Item, dry []string) error {
 	_, err = update(ctx, client, volume, dry, func(volume *unstructured.Unstructured) error {
 		// The claim is read after the volume, so that the patch cannot undo a binding that was made in between.
 		live, err := c.get(ctx, i.object.GroupVersionKind(), i.Namespace, i.Name)
-		has := volumeOf(live)
-		boundElsewhere := func() bool { return isBound(live) || has != "" && has != volume.GetName() }
-		if err != nil || live != nil && boundElsewhere() {
+		if err != nil {
 			return err
+		}
+		has := volumeOf(live)
+		hasOtherVolume := has != "" && has != volume.GetName()
+		if isBound(live) || hasOtherVolume {
+			return nil
 		}
 		if why, _ := i.obstacle(volume); why != "" {
 			return refusal(why)
 		}
 		ref := map[string]any{"apiVersion": "v1", "kind": "PersistentVolumeClaim", "namespace": i.Namespace, "name": i.Name}
-		if volumeOf(live) != "" {
+		if has != "" {
 			ref["uid"] = string(live.GetUID())
 		}
 		return unstructured.SetNestedMap(volume.Object, ref, "spec", "claimRef")
@@ -74,16 +79,15 @@ func (c *Cluster) awaitVolumes(ctx context.Context, items []*Item) error {
 			return nil
 		})
 		before := len(waiting)
-		if waiting = only(waiting, func(i *Item) bool { return i.claim.waits }); err != nil || len(waiting) == 0 {
+		waiting = only(waiting, func(i *Item) bool { return i.claim.waits })
+		if err != nil || len(waiting) == 0 {
 			return err
 		}
 		if len(waiting) < before {
 			limit = time.Now().Add(bindWait)
 		}
-		select {
-		case <-ctx.Done():
+		if !ctxio.Wait(ctx, bindPoll) {
 			return ctx.Err()
-		case <-time.After(bindPoll):
 		}
 	}
 	return nil

@@ -44,12 +44,16 @@ func (s Snapshot) Changes(ctx context.Context, want Selection) (changes []Change
 		if e.Resource.Resource == "leases" && strings.HasPrefix(e.Namespace, "kube-") && !deleted {
 			leases = append(leases, e)
 		}
-		if e.Mod > s.Index.Revision || e.Foreign || !want.Wanted(e.Path) || isFleeting(e.Resource) || isRecord(e.Path) { // an earlier record may be pending
+		if e.Mod > s.Index.Revision || e.Foreign || !want.Wanted(e.Path) || isFleeting(e.Resource) {
+			return nil
+		}
+		if isRecord(e.Path) { // reverting a change of Helm's record could make the release pending again
 			return nil
 		}
 		after, known := next[e.Key]
 		delete(next, e.Key)
-		if deleted || known && after.Mod <= s.Index.Compacted { // versions between them may have been compacted
+		mayHaveGap := known && after.Mod <= s.Index.Compacted // versions between e and after may have been compacted
+		if deleted || mayHaveGap {
 			return nil
 		}
 		next[e.Key] = e
@@ -59,8 +63,11 @@ func (s Snapshot) Changes(ctx context.Context, want Selection) (changes []Change
 		var states [2]*unstructured.Unstructured
 		for n, at := range []kubeobject.Entry{e, after} {
 			o, err := s.Index.Object(at)
-			if err != nil || want.byLabels() && !want.Labels.Matches(labels.Set(o.GetLabels())) {
+			if err != nil {
 				return ofDatabase(err)
+			}
+			if want.byLabels() && !want.Labels.Matches(labels.Set(o.GetLabels())) {
+				return nil
 			}
 			states[n] = o
 		}

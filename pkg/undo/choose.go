@@ -119,8 +119,9 @@ func (s Snapshot) item(ctx context.Context, e kubeobject.Entry) (*Item, error) {
 	i.anew = append(i.anew, lossesOf(o)...)
 	i.issued = issuedTo(o)
 	// The snapshot controller derives the status of its objects from the driver.
-	i.status.had, i.status.generation = i.crd.Name != "" && e.Resource.Group != snapshotGroup && len(statusIn(o)) > 0, o.GetGeneration()
-	// The managers of the status are not restored. That of the subresource "scale" is, because it owns the replicas.
+	i.status.had = i.crd.Name != "" && e.Resource.Group != snapshotGroup && len(statusIn(o)) > 0
+	i.status.generation = o.GetGeneration()
+	// The managers of the status are not restored. The manager of "scale" is, because it owns the replicas.
 	if !i.isControlledPod() {
 		i.managed = slices.DeleteFunc(o.GetManagedFields(), func(m metav1.ManagedFieldsEntry) bool { return m.Subresource == "status" })
 	}

@@ -94,8 +94,9 @@ func (c *Cluster) learn() error {
 // client returns a client for the objects of a kind, in the version of gvk.
 func (c *Cluster) client(gvk schema.GroupVersionKind, namespace string) (dynamic.ResourceInterface, error) {
 	mapping, err := c.mapper.RESTMapping(gvk.GroupKind(), gvk.Version)
+	otherVersion := err == nil && mapping.GroupVersionKind.Version != gvk.Version
 	switch {
-	case meta.IsNoMatchError(err), err == nil && mapping.GroupVersionKind.Version != gvk.Version:
+	case meta.IsNoMatchError(err), otherVersion:
 		return nil, fmt.Errorf("%s: %w", gvk.GroupVersion().WithKind(gvk.Kind), errNotServed)
 	case err != nil:
 		return nil, err

@@ -21,8 +21,12 @@ func (c *Cluster) inspect(ctx context.Context, items []*Item, force bool, tell f
 	items = only(items, func(i *Item) bool { return i.Action != Leave || !i.isA("events") })
 	return c.read(ctx, items, tell, func(i *Item, live *unstructured.Unstructured, err error) error {
 		defer i.trimLive()
-		if i.live, i.is = live, ""; live != nil {
-			i.is, i.kubelet, i.Recreated = live.GetUID(), kubeletOf(live), i.was != "" && i.deleted()
+		i.live = live
+		i.is = ""
+		if live != nil {
+			i.is = live.GetUID()
+			i.kubelet = kubeletOf(live)
+			i.Recreated = i.was != "" && i.deleted()
 		}
 		skipped := i.object == nil || i.Action == Leave
 		changed := func() bool { return !i.Needed && !i.untouched() }
@@ -31,7 +35,7 @@ func (c *Cluster) inspect(ctx context.Context, items []*Item, force bool, tell f
 		}
 		switch {
 		case i.Action == Leave:
-		case err != nil && i.Needed && i.claim == nil: // if it is missing, the API server or the kubelet will say so
+		case err != nil && i.Needed && i.claim == nil: // if it is missing, the API server or the kubelet reports that
 			i.unseen = err
 			i.skip("it could not be checked")
 		case i.object == nil:
@@ -58,7 +62,8 @@ func (c *Cluster) inspect(ctx context.Context, items []*Item, force bool, tell f
 // at the same revision, it is the same.
 func (i *Item) compareUnread() {
 	switch {
-	case i.live == nil || !i.Needed && i.live.GetResourceVersion() != i.mod:
+	case i.live == nil: // it is missing, so the item remains failed
+	case !i.Needed && i.live.GetResourceVersion() != i.mod: // it may differ, so the item remains failed
 	case i.selector != nil && !i.selector.Matches(labels.Set(i.live.GetLabels())):
 		i.skip("it is not selected")
 	default:
@@ -71,7 +76,8 @@ func (i *Item) compareUnread() {
 
 // compare sets the action of an item whose object exists.
 func (i *Item) compare(force bool, kubectlFlags string) {
-	if i.Ending = i.live.GetDeletionTimestamp() != nil; i.Ending {
+	i.Ending = i.live.GetDeletionTimestamp() != nil
+	if i.Ending {
 		i.fail("it is being deleted, and can only be created again after that")
 		if finalizers := i.live.GetFinalizers(); len(finalizers) > 0 {
 			i.Reason += ". Its finalizers are " + strings.Join(finalizers, ", ")
@@ -97,7 +103,9 @@ func (i *Item) compare(force bool, kubectlFlags string) {
 	case i.Needed, len(i.Fields) == 0:
 		i.Action = Same
 		i.Fields = nil
-	case force && !i.Dependent, i.change != nil && len(i.change.conflicts) == 0:
+	case force && !i.Dependent:
+		i.Action = Replace
+	case i.change != nil && len(i.change.conflicts) == 0: // reverting it overwrites no later change
 		i.Action = Replace
 	default:
 		i.Action = Conflict
@@ -145,7 +153,9 @@ func paths(a, b *unstructured.Unstructured) (fields []string) {
 // noteAssigned adds notes about values that the cluster assigns, and that undo does not change in an existing object.
 func (i *Item) noteAssigned(live *unstructured.Unstructured, kubectlFlags string) {
 	differs := func(what string, field ...string) {
-		if was, is := text(i.object, field...), text(live, field...); was != is && was != "" && is != "" {
+		was := text(i.object, field...)
+		is := text(live, field...)
+		if was != is && was != "" && is != "" {
 			i.note(fmt.Sprintf("its %s is %s now, and was %s", what, is, was))
 		}
 	}

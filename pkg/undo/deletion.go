@@ -188,7 +188,8 @@ func (g *gatherer) findDoomed(ctx context.Context, deletions []deletion) error {
 	if len(doomed) > 0 {
 		g.warn("a deletion in progress destroys the data in %s, unless the reclaim policy is set to Retain first", cut(strings.Join(doomed, ", "), 300))
 	}
-	if g.unchecked = err != nil; g.unchecked {
+	g.unchecked = err != nil
+	if g.unchecked {
 		g.warn("it is unknown whether a deletion in progress destroys the data in volumes, so no command ends it. "+
 			"Repeat this command as an administrator: %s", reason(err))
 	}
@@ -196,7 +197,7 @@ func (g *gatherer) findDoomed(ctx context.Context, deletions []deletion) error {
 	return ofConnection(err)
 }
 
-// volumesOf returns items for the volumes among some objects, and for those of the claims and namespaces among them. It
+// volumesOf returns items for the volumes that are in objects, or that belong to a claim or namespace in objects. It
 // reads the claims in the cluster and in the snapshot, because no selector finds the volumes of a namespace.
 func (g *gatherer) volumesOf(ctx context.Context, objects map[kubeobject.Path]bool) (volumes []*Item, err error) {
 	names := map[string]bool{}

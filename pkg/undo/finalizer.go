@@ -37,8 +37,8 @@ func ofOperators(all []deletion) []deletion {
 	return slices.DeleteFunc(slices.Clone(all), func(d deletion) bool { return !d.waitsForOperator() })
 }
 
-// finalizers returns the finalizers of operators for which the deletion waits, as text, or "". Those of a retained
-// volume do not count, because they destroy nothing.
+// finalizers returns the finalizers of operators for which the deletion waits, as text, or "". A retained volume's
+// finalizers do not count, because they destroy nothing.
 func (d deletion) finalizers() string {
 	if d.Resource.String() == volumeResource && isRetained(d.live) {
 		return ""
@@ -70,7 +70,11 @@ func (g *gatherer) checkFinalizers(ctx context.Context) ([]deletion, error) {
 		}
 	}
 	blocking := map[kubeobject.Path]deletion{}
-	for _, i := range only(g.Items, func(i *Item) bool { return i.puts() || i.Ending && i.Action == Fail }) {
+	affected := only(g.Items, func(i *Item) bool {
+		awaitsDeletion := i.Ending && i.Action == Fail
+		return i.puts() || awaitsDeletion
+	})
+	for _, i := range affected {
 		deletions, err := s.check(ctx, i, grants)
 		if err != nil {
 			return nil, err
@@ -135,8 +139,11 @@ func (s *finalizerSearch) completedWith(ctx context.Context, g grant) ([]deletio
 	}
 	found, err := s.search(ctx, g.binding.Namespace, func(r schema.GroupResource) bool {
 		allPods := r.String() == "pods" && g.binding.Namespace == ""
+		if !g.allows(r) || allPods {
+			return false
+		}
 		builtIn := scheme.Scheme.IsGroupRegistered(r.Group) || r.String() == crdResource || r.String() == apiServiceResource
-		return g.allows(r) && !allPods && (s.kin.finalized[r] || s.finalized[r] || !builtIn)
+		return s.kin.finalized[r] || s.finalized[r] || !builtIn
 	})
 	s.granted[g.binding] = ofOperators(found)
 	return s.granted[g.binding], err

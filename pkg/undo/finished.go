@@ -57,7 +57,7 @@ func condition(o *unstructured.Unstructured, name string) string {
 	return ""
 }
 
-// outcome is what the status of a custom resource says about its work.
+// outcome is whether a custom resource has finished its work, according to its status.
 type outcome int
 
 const (
@@ -95,8 +95,8 @@ func hasEnded(o *unstructured.Unstructured) bool {
 	})
 }
 
-// outcome returns the outcome of a custom resource. One that is ready, or owns a workload that does not end, is a service
-// whatever its status says: the Operator Lifecycle Manager gives a running operator the phase Succeeded.
+// outcome returns the outcome of a custom resource. If it is ready, or owns a long-running workload, it may be a service
+// despite its status: the Operator Lifecycle Manager gives a running operator the phase Succeeded.
 func (g *gatherer) outcome(ctx context.Context, i *Item) (outcome, error) {
 	if i.crd.Name == "" || i.holdsSnapshot() {
 		return continues, nil
@@ -108,7 +108,9 @@ func (g *gatherer) outcome(ctx context.Context, i *Item) (outcome, error) {
 	if err := g.readKin(ctx); err != nil {
 		return continues, err
 	}
-	if has(o, "Ready", "Available") && !hasEnded(o) || slices.ContainsFunc(g.kin.owned[i.was], func(p kubeobject.Path) bool { return p.Resource.Group == "apps" }) {
+	serving := has(o, "Ready", "Available") && !hasEnded(o)
+	isLongRunning := func(p kubeobject.Path) bool { return p.Resource.Group == "apps" }
+	if serving || slices.ContainsFunc(g.kin.owned[i.was], isLongRunning) {
 		return perhaps, nil
 	}
 	return outcomeOf(o), nil
@@ -123,8 +125,8 @@ func (g *gatherer) checkFinished(ctx context.Context, i *Item) error {
 		return g.planSnapshot(ctx, i)
 	}
 	result, err := g.outcome(ctx, i)
-	switch crd := g.byPath[i.crd]; {
-	case result == continues, crd != nil && keepsStatus(crd, i.object.GroupVersionKind().Version):
+	switch {
+	case result == continues, g.keepsStatus(i):
 	case result == finished:
 		i.skip(runsAgain)
 		i.Missed = true
@@ -134,14 +136,21 @@ func (g *gatherer) checkFinished(ctx context.Context, i *Item) error {
 	return err
 }
 
-// keepsStatus reports whether a new object of a CRD can have a status.
-func keepsStatus(crd *Item, version string) bool {
+// keepsStatus reports whether a custom resource keeps its status when it is created, because its CRD has no
+// subresource for the status.
+func (g *gatherer) keepsStatus(i *Item) bool {
+	crd := g.byPath[i.crd]
+	if crd == nil {
+		return false
+	}
+	version := i.object.GroupVersionKind().Version
 	definition := crd.live
 	if definition == nil {
 		definition = crd.object
 	}
 	for _, v := range versionsOf(definition) {
-		if _, separate, _ := unstructured.NestedMap(v, "subresources", "status"); v["name"] == version {
+		if v["name"] == version {
+			_, separate, _ := unstructured.NestedMap(v, "subresources", "status")
 			return !separate
 		}
 	}

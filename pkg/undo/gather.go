@@ -173,5 +173,8 @@ func (p *Plan) dropUnneeded() {
 
 // returns reports whether the object will exist: through the plan, or through a controller that was deleted, too.
 func (i *Item) returns() bool {
-	return i.active() || i.recreated && slices.ContainsFunc(i.owners, func(o owner) bool { return o.item != nil && o.item.deleted() })
+	if i.active() {
+		return true
+	}
+	return i.recreated && slices.ContainsFunc(i.owners, func(o owner) bool { return o.item != nil && o.item.deleted() })
 }

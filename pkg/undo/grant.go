@@ -94,15 +94,18 @@ func (g grant) allows(r schema.GroupResource) bool {
 }
 
 // enabledBy reports whether restoring an item starts pods with this grant, or gives it back to running pods. account is
-// that of the item.
+// the item's service account.
 func (g grant) enabledBy(i *Item, account kubeobject.Path) bool {
 	if i.Action == Replace && !i.patches {
 		return false
 	}
+	if i.Path == g.binding || i.Path == g.role {
+		return true
+	}
 	includes := func(a kubeobject.Path) bool {
 		return (a.Namespace == "" || a.Namespace == account.Namespace) && (a.Name == "" || a.Name == account.Name)
 	}
-	return i.Path == g.binding || i.Path == g.role || account.Name != "" && slices.ContainsFunc(g.accounts, includes)
+	return account.Name != "" && slices.ContainsFunc(g.accounts, includes)
 }
 
 // account returns the service account that an item is, or with which it starts pods. It is zero for other items.

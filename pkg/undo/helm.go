@@ -83,7 +83,8 @@ func (s Snapshot) beforeUninstall(ctx context.Context, i *Item, e kubeobject.Ent
 			if err != nil || isUninstalled(o) {
 				return ofDatabase(err)
 			}
-			record, i.mod = o, o.GetResourceVersion()
+			record = o
+			i.mod = o.GetResourceVersion()
 			i.anew = append(i.anew, "it is restored from before helm uninstall had marked it")
 			return errFound
 		})

@@ -44,8 +44,10 @@ func (s Snapshot) Has(want Selection) bool {
 			continue
 		}
 		o, err := s.stateOf(e)
-		maybeSelected := err != nil && !want.byLabels()
-		if maybeSelected || err == nil && isWorthRestoring(o) {
+		if err != nil && !want.byLabels() { // it is selected, and may be worth restoring
+			return true
+		}
+		if err == nil && isWorthRestoring(o) {
 			return true
 		}
 	}
@@ -55,8 +57,14 @@ func (s Snapshot) Has(want Selection) bool {
 // isWorthRestoring reports whether a user would miss an object. A StatefulSet recreates a claim that it owns, but not
 // the data in it.
 func isWorthRestoring(o *unstructured.Unstructured) bool {
+	if leftOut(o) != "" {
+		return false
+	}
+	if kubeobject.IsWritten(o) {
+		return true
+	}
 	ofPod := slices.ContainsFunc(o.GetOwnerReferences(), func(r metav1.OwnerReference) bool { return r.Kind == "Pod" })
-	return leftOut(o) == "" && (kubeobject.IsWritten(o) || groupKind(o) == "PersistentVolumeClaim" && !ofPod)
+	return groupKind(o) == "PersistentVolumeClaim" && !ofPod
 }
 
 // Whole reports whether the snapshot has selected objects, and none of their namespaces was being deleted.
@@ -120,7 +128,7 @@ func (s Snapshot) Before(ctx context.Context, want Selection) (Moment, error) {
 }
 
 // BeforeReplacement returns the last moment before a deletion that the state of the index hides: of selected objects
-// that were created again, or of Secrets that a controller will generate again. Its errors are those of Before.
+// that were created again, or of Secrets that a controller will generate again. It returns the same errors as Before.
 func (s Snapshot) BeforeReplacement(ctx context.Context, want Selection) (Moment, error) {
 	later := map[kubeobject.Path]bool{}    // objects that were written after the visited revision
 	replaced := map[kubeobject.Path]bool{} // false for a deleted Secret that was not created again
@@ -146,7 +154,8 @@ func (s Snapshot) BeforeReplacement(ctx context.Context, want Selection) (Moment
 		return Moment{}, err
 	}
 	return s.momentOf(want, ops, slices.DeleteFunc(events, func(p *past) bool {
-		hidden := replaced[p.Path] || p.made && p.whole
+		generatedAgain := p.made && p.whole
+		hidden := replaced[p.Path] || generatedAgain
 		return !p.deleted || p.disposable || p.incidental || !hidden
 	}))
 }
@@ -178,11 +187,8 @@ func (s Snapshot) events(ctx context.Context, want Selection) (events []*past, o
 			releases[p.release] = true
 		}
 		s.blame(pasts, p)
-		if n := pasts[namespaceOf(p.Namespace)]; n != nil && (p.went(n) || n.missing && !p.missing) {
-			p.within = n
-			p.until = n.until
-			p.deleted = true
-			p.missing = p.missing || n.missing
+		if n := pasts[namespaceOf(p.Namespace)]; n != nil {
+			p.blameNamespace(n)
 		}
 		if p.deleted {
 			events = append(events, p)
@@ -285,8 +291,8 @@ func last(ends []*past) (at *past) {
 		begun, _ := slices.BinarySearch(from, p.until) // before it
 		ended, _ := slices.BinarySearch(until, p.until)
 		n := begun - ended
-		later := func() bool { return n == most && p.until > at.until }
-		if at == nil || n > most || later() {
+		winsTie := at != nil && n == most && p.until > at.until
+		if at == nil || n > most || winsTie {
 			at = p
 			most = n
 		}

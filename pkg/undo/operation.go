@@ -22,6 +22,10 @@ type operation struct {
 // contains reports whether the operation was in progress at a revision.
 func (op operation) contains(revision int64) bool { return op.begin <= revision && revision < op.end }
 
+func (op operation) isFailedUpgrade() bool {
+	return op.status == "pending-upgrade" && op.result == "failed"
+}
+
 // isBusy reports whether a record with this status belongs to an operation in progress.
 func isBusy(status string) bool {
 	return status == "uninstalling" || strings.HasPrefix(status, "pending-")
@@ -65,7 +69,8 @@ func (s Snapshot) operations(ctx context.Context, wanted map[release]bool) (oper
 			} else if ofDatabase(err) != nil {
 				return err
 			}
-			busy = isBusy(op.status) || err != nil && rewritten && e.Mod == e.Create // Helm creates each record as pending
+			presumedPending := err != nil && rewritten && e.Mod == e.Create // Helm creates each record as pending
+			busy = isBusy(op.status) || presumedPending
 		}
 		if !busy {
 			later[e.Key] = operation{end: e.Mod, result: op.status}
@@ -93,7 +98,8 @@ func joined(parts []operation) (ops []operation) {
 		if len(ops) > 0 {
 			before := &ops[len(ops)-1]
 			continued := before.end == op.begin && before.status == op.status
-			if continued || before.result == "failed" && before.status == "pending-upgrade" && op.status == "pending-rollback" {
+			rolledBack := before.isFailedUpgrade() && op.status == "pending-rollback"
+			if continued || rolledBack {
 				before.end = op.end
 				before.result = op.result
 				continue
@@ -118,10 +124,11 @@ func (all operations) withoutBookkeeping(events []*past) []*past {
 			p.incidental = p.marked == 0 && (inOne || p.labels["status"] == "superseded" || p.labels["status"] == "failed")
 		case p.hook: // it does not name its release
 			for r := range all {
-				_, inside := all.at(r, p.until)
-				p.incidental = p.incidental || inside && p.missing
+				if _, inside := all.at(r, p.until); inside && p.missing {
+					p.incidental = true
+				}
 			}
-		case born && op.status == "pending-upgrade" && op.result == "failed": // --cleanup-on-fail deletes it later
+		case born && op.isFailedUpgrade(): // --cleanup-on-fail deletes it later
 			p.incidental = p.deleted || inOne
 		case inOne && op.result != "":
 			p.incidental = true
@@ -146,7 +153,7 @@ func (all operations) lastChange(ends []*past) *past {
 }
 
 // before moves a moment in front of the operations that were in progress at it. It stops if the history does not
-// reach back that far, or if the earlier state lacks what the events in ends have destroyed.
+// reach back that far, or if the earlier state lacks an object or a version that an event in ends has destroyed.
 func (all operations) before(m Moment, ends []*past, compacted int64) Moment {
 	releases := slices.SortedFunc(maps.Keys(all), func(a, b release) int { return cmp.Compare(a.String(), b.String()) })
 	for moved := true; moved; {
@@ -157,7 +164,9 @@ func (all operations) before(m Moment, ends []*past, compacted int64) Moment {
 				if !p.whole || p.until <= m.Revision || p.from > m.Revision {
 					return false
 				}
-				return p.created >= op.begin || p.release != r && p.written >= op.begin
+				createdSince := p.created >= op.begin
+				changedOutsideRelease := p.release != r && p.written >= op.begin
+				return createdSince || changedOutsideRelease
 			}
 			if inside && op.begin > compacted && !slices.ContainsFunc(ends, lacks) {
 				m.Revision = op.begin - 1

@@ -44,7 +44,8 @@ func (p *Plan) link(ctx context.Context) error {
 	for _, i := range only(p.Items, (*Item).active) {
 		for n := range i.owners {
 			o := &i.owners[n]
-			if o.item = chosen[o.UID]; o.item != nil {
+			o.item = chosen[o.UID]
+			if o.item != nil {
 				o.item.owned = append(o.item.owned, i)
 				i.refresh(o)
 			} else if err := p.cluster.findOwner(ctx, i, o, living); err != nil {
@@ -87,7 +88,8 @@ func (c *Cluster) findOwner(ctx context.Context, i *Item, o *owner, living map[o
 		}
 		living[name] = state
 	}
-	switch o.uid = state.uid; {
+	o.uid = state.uid
+	switch {
 	case state.err != nil:
 		i.note("its owner " + o.String() + " could not be checked: it is restored without this owner")
 	case state.uid == "":
@@ -114,7 +116,7 @@ func (i *Item) planAdoption(force bool) {
 func (i *Item) refresh(o *owner) {
 	o.uid = o.item.is
 	o.awaited = o.item.is == "" && o.item.Action == Create
-	if o.item.Ending && !o.item.Done { // the garbage collector would delete what it owns
+	if o.item.Ending && !o.item.Done { // the garbage collector would delete this owner's dependents
 		o.uid = ""
 	}
 	i.awaitStatus(o)
@@ -184,7 +186,8 @@ func (i *Item) withOwners(refs []metav1.OwnerReference) []metav1.OwnerReference 
 	refs = slices.Clone(refs)
 	for _, o := range i.owners {
 		ref := o.OwnerReference
-		switch ref.UID = o.uid; {
+		ref.UID = o.uid
+		switch {
 		case o.uid == "" || o.withheld:
 		case slices.ContainsFunc(refs, o.names):
 			refs[slices.IndexFunc(refs, o.names)].UID = o.uid
@@ -203,8 +206,11 @@ func (i *Item) awaitsOwner() bool {
 
 // lacksOwner reports whether a live object lacks the reference to an owner that exists or will be created.
 func (i *Item) lacksOwner(live *unstructured.Unstructured) bool {
+	if i.awaitsOwner() {
+		return true
+	}
 	refs := live.GetOwnerReferences()
-	return i.awaitsOwner() || len(i.owners) > 0 && !reflect.DeepEqual(i.withOwners(refs), refs)
+	return len(i.owners) > 0 && !reflect.DeepEqual(i.withOwners(refs), refs)
 }
 
 // completable reports whether an object has been written, and its owners exist, but it has not been completed.
@@ -223,7 +229,7 @@ func (c *Cluster) complete(ctx context.Context, i *Item) error {
 		})
 	}
 	switch {
-	case isGone(err): // readBack reports what has become of it
+	case isGone(err): // readBack reports that it was deleted or replaced
 	case isAnswer(err):
 		i.fail("it exists, but its owner cannot be set: " + reason(err))
 		i.Cause = err

@@ -57,7 +57,9 @@ func (i *Item) pack() {
 		return
 	}
 	if packed, err := json.Marshal(i.object.Object); err == nil { // otherwise it stays decoded, and sending it fails
-		i.packed, i.object, i.want = packed, i.outline(i.object), nil
+		i.packed = packed
+		i.object = i.outline(i.object)
+		i.want = nil
 	}
 }
 
@@ -85,7 +87,8 @@ func (i *Item) unpack() (pack func()) {
 // left to their controllers.
 func (i *Item) trimLive() {
 	differs := i.Action == Replace || i.Action == Conflict
-	if i.trimmed = i.packed != nil && (!differs || i.isControlledPod()); i.trimmed {
+	i.trimmed = i.packed != nil && (!differs || i.isControlledPod())
+	if i.trimmed {
 		i.live = i.outline(i.live)
 	}
 }

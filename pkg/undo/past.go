@@ -44,25 +44,37 @@ type past struct {
 	incidental       bool    // it was deleted or changed as a side effect of Helm's procedure
 }
 
-// went reports whether an object was deleted with the namespace n, or will be.
-func (p *past) went(n *past) bool {
+// deletedWith reports whether an object was deleted with n, or will be. n is its namespace, CRD, owner or release.
+func (p *past) deletedWith(n *past) bool {
 	if !n.deleted || !p.deleted {
 		return n.deleted && n.missing
 	}
 	return n.until <= p.until && (!p.whole || p.from < n.until)
 }
 
-// blame moves the beginning of a deletion to that of the CRD, owner or release with which the object was deleted.
+// blameNamespace dates an object's deletion from the deletion of its namespace n, if that has deleted the object or
+// will delete it.
+func (p *past) blameNamespace(n *past) {
+	doomed := n.missing && !p.missing
+	if p.deletedWith(n) || doomed {
+		p.within = n
+		p.until = n.until
+		p.deleted = true
+		p.missing = p.missing || n.missing
+	}
+}
+
+// blame dates an object's deletion from the deletion of its CRD, owner or release, if that has caused it.
 func (s Snapshot) blame(pasts map[kubeobject.Path]*past, p *past) {
 	causes := p.causes
 	p.causes = nil // owners may refer to each other in a circle
 	for _, path := range causes {
 		cause := pasts[path]
-		if cause == nil || !cause.whole || !p.went(cause) {
+		if cause == nil || !cause.whole || !p.deletedWith(cause) {
 			continue
 		}
 		s.blame(pasts, cause)
-		if cause.until > s.Index.Compacted && p.went(cause) {
+		if cause.until > s.Index.Compacted && p.deletedWith(cause) {
 			p.until = cause.until
 			p.origin = cmp.Or(cause.origin, cause.Path)
 		}
@@ -126,7 +138,10 @@ func (s Snapshot) trace(ctx context.Context, pasts map[kubeobject.Path]*past, tr
 			p.until = e.Mod
 			p.deleted = true
 			return nil
-		case !p.deleted && (p.disposable || p.change != nil && e.Mod != e.Create): // search on for a deletion
+		case p.deleted: // every state matters, until the one before the deletion is found
+		case p.disposable: // its changes do not matter; keep searching for a deletion
+			return nil
+		case p.change != nil && e.Mod != e.Create: // its last change is known; only its first state still matters
 			return nil
 		}
 		o, err := s.stateOf(e)
@@ -205,7 +220,10 @@ type digest [sha256.Size]byte
 
 // isDisposable reports whether nothing is lost with an object.
 func isDisposable(o *unstructured.Unstructured) bool {
-	return finishedJob(o) || derived.Is(o) || isHook(o) && (groupKind(o) == "Pod" || groupKind(o) == "Job.batch")
+	if finishedJob(o) || derived.Is(o) {
+		return true
+	}
+	return isHook(o) && (groupKind(o) == "Pod" || groupKind(o) == "Job.batch")
 }
 
 // isHook reports whether Helm creates an object for one operation, and may delete it afterwards.

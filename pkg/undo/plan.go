@@ -116,11 +116,19 @@ func (p *Plan) prepare(ctx context.Context, i *Item) error {
 		return p.cluster.findRange(ctx, i)
 	case i.Action == Create && i.isA("pods"):
 		return p.findNode(ctx, i)
-	case i.patches && (i.isA("secrets") || i.isA("configmaps")) && !isRecord(i.Path) &&
-		slices.ContainsFunc(i.Fields, func(f string) bool { return !strings.HasPrefix(f, "metadata") }):
+	case i.changesConfiguration():
 		i.note("restart the pods that have read its other content")
 	}
 	return nil
+}
+
+// changesConfiguration reports whether an item changes the content of a Secret or a ConfigMap that pods may have read.
+func (i *Item) changesConfiguration() bool {
+	if !i.patches || isRecord(i.Path) {
+		return false
+	}
+	isContent := func(field string) bool { return !strings.HasPrefix(field, "metadata") }
+	return (i.isA("secrets") || i.isA("configmaps")) && slices.ContainsFunc(i.Fields, isContent)
 }
 
 // rehearse sends all items to the API server as a dry run, except those that it cannot check yet.

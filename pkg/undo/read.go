@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/validate/content"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -18,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/parallel"
 	"github.com/etcd-restore/etcd-restore/internal/kube/kubelist"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 )
@@ -29,32 +29,21 @@ const (
 	listShare = 5   // a list ends after this many objects for each wanted one
 )
 
-// each calls do for several items at a time, until it returns an error. do may only change its own item. tell may be
-// nil.
+// each calls do for several items at a time, until it returns an error. do may only change its own item. tell receives
+// the progress, and may be nil.
 func each[T any](ctx context.Context, items []T, tell func(done, total int), do func(context.Context, T) error) error {
-	group, working := errgroup.WithContext(ctx)
-	group.SetLimit(workers)
 	var mu sync.Mutex
 	done := 0
-	for _, i := range items {
-		if working.Err() != nil {
-			break
+	return parallel.UntilError(ctx, workers, items, func(ctx context.Context, item T) error {
+		err := do(ctx, item)
+		mu.Lock()
+		defer mu.Unlock()
+		done++
+		if tell != nil && err == nil {
+			tell(done, len(items))
 		}
-		group.Go(func() error {
-			err := do(working, i)
-			mu.Lock()
-			defer mu.Unlock()
-			done++
-			if tell != nil && err == nil {
-				tell(done, len(items))
-			}
-			return err
-		})
-	}
-	if err := group.Wait(); err != nil {
 		return err
-	}
-	return ctx.Err()
+	})
 }
 
 // shelf identifies the objects that one list returns.

@@ -15,10 +15,13 @@ func (i *Item) noteAltered(actual *unstructured.Unstructured) {
 	i.Altered = kubediff.Fields(kubeobject.Written(actual), i.want, false)
 }
 
-// readBack compares the objects that should be as they were with the cluster. Admission and the schemas of CRDs change
-// what is written, and other clients act on it.
+// readBack compares the restored and the unchanged objects with the cluster, because admission, the schemas of CRDs
+// and other clients may have changed them.
 func (p *Plan) readBack(ctx context.Context) error {
-	items := only(p.Items, func(i *Item) bool { return i.Done || i.Action == Same && i.object != nil })
+	items := only(p.Items, func(i *Item) bool {
+		unchanged := i.Action == Same && i.object != nil
+		return i.Done || unchanged
+	})
 	if err := p.cluster.awaitVolumes(ctx, items); err != nil {
 		return err
 	}
@@ -30,36 +33,41 @@ func (p *Plan) readBack(ctx context.Context) error {
 			i.Ending = live != nil
 			i.fail("another client or the garbage collector has deleted it in the meantime")
 		default:
-			if i.Done && live.GetUID() != i.is {
-				i.note(string(errRecreated))
-			}
-			if i.packed != nil && !i.Done && live.GetResourceVersion() == i.mod {
-				return nil
-			}
-			defer i.unpack()()
-			if i.Done && i.Action == Create && i.isA(contentResource) { // the snapshot controller binds it
-				i.acceptBinding(live)
-				i.want = nil
-			}
-			if i.want == nil && !i.untouched() { // an untouched object may be stored without newer defaults
-				i.want = kubeobject.Written(i.object)
-			}
-			if i.want != nil {
-				i.noteAltered(live)
-			}
-			if i.status.restores {
-				if fields := statusDiffers(i.object, live); len(fields) > 0 {
-					i.note("its controller or its schema has changed " + cut(strings.Join(fields, ", "), 100))
-				}
-			}
-			if i.change == nil {
-				i.noteAssigned(live, p.cluster.KubectlFlags)
-				i.checkBound(live)
-			}
-			if i.Done && i.lacksOwner(live) {
-				i.note("another client has removed an owner from its ownerReferences")
-			}
+			i.checkResult(live, p.cluster.KubectlFlags)
 		}
 		return nil
 	})
+}
+
+// checkResult records how the live object differs from the planned one. It fails a claim that lacks its old volume.
+func (i *Item) checkResult(live *unstructured.Unstructured, kubectlFlags string) {
+	if i.Done && live.GetUID() != i.is {
+		i.note(string(errRecreated))
+	}
+	if i.packed != nil && !i.Done && live.GetResourceVersion() == i.mod {
+		return
+	}
+	defer i.unpack()()
+	if i.Done && i.Action == Create && i.isA(contentResource) { // the snapshot controller binds it
+		i.acceptBinding(live)
+		i.want = nil
+	}
+	if i.want == nil && !i.untouched() { // an untouched object may be stored without newer defaults
+		i.want = kubeobject.Written(i.object)
+	}
+	if i.want != nil {
+		i.noteAltered(live)
+	}
+	if i.status.restores {
+		if fields := statusDiffers(i.object, live); len(fields) > 0 {
+			i.note("its controller or its schema has changed " + cut(strings.Join(fields, ", "), 100))
+		}
+	}
+	if i.change == nil {
+		i.noteAssigned(live, kubectlFlags)
+		i.checkBound(live)
+	}
+	if i.Done && i.lacksOwner(live) {
+		i.note("another client has removed an owner from its ownerReferences")
+	}
 }

@@ -58,12 +58,14 @@ func (p *Plan) explainFailures(ctx context.Context) error {
 	}
 	for _, i := range only(p.Items, func(i *Item) bool { return i.Action == Fail && isAnswer(i.Cause) && !i.Explained }) {
 		var err error
-		switch i.Explained, err = p.explain(ctx, i.Cause.Error(), i.Path); {
+		i.Explained, err = p.explain(ctx, i.Cause.Error(), i.Path)
+		switch {
 		case err != nil || i.Explained:
 		case errors.Is(i.Cause, errNotServed) || errors.Is(i.Cause, ErrOldVersion):
 			err = p.adviseUnserved(ctx, i)
 		case apierrors.IsInvalid(i.Cause) && i.patches:
-			i.Explained, err = true, p.adviseImmutable(ctx, i)
+			err = p.adviseImmutable(ctx, i)
+			i.Explained = true
 		}
 		if err := ofConnection(err); err != nil {
 			return err
@@ -123,11 +125,22 @@ func (p *Plan) adviseUnserved(ctx context.Context, i *Item) error {
 	return err
 }
 
+// isSafeToDelete reports whether the user can delete an item's live object, so that undo creates it again.
+func (i *Item) isSafeToDelete() bool {
+	switch {
+	case staysDecoded(i.Resource), i.isA("nodes"): // other objects or stored data are deleted with it
+		return false
+	case i.crd.Name != "", len(i.live.GetFinalizers()) > 0: // its controller may delete the things that it manages
+		return false
+	}
+	return i.change == nil // reverting a change creates no object
+}
+
 // adviseImmutable advises to delete an object that cannot be changed, if that destroys nothing else, and if the API
 // server would accept the old object.
 func (p *Plan) adviseImmutable(ctx context.Context, i *Item) error {
 	byHand := ". Repeating this cannot succeed; to change the other fields: " + kubectl("edit", i.Path) + p.cluster.KubectlFlags
-	if staysDecoded(i.Resource) || i.isA("nodes") || i.crd.Name != "" || len(i.live.GetFinalizers()) > 0 || i.change != nil {
+	if !i.isSafeToDelete() {
 		i.Reason += ". Do not delete it, because that can destroy data" + byHand
 		return nil
 	}

@@ -41,7 +41,8 @@ func (g *gatherer) installed(ctx context.Context, r release) (installation, erro
 			if !is || o.GetDeletionTimestamp() != nil {
 				continue
 			}
-			if in.records[version] = o.GetUID(); version > in.newest {
+			in.records[version] = o.GetUID()
+			if version > in.newest {
 				in.newest = version
 				in.status = statusOf(o)
 			}
@@ -128,8 +129,9 @@ func (g *gatherer) checkRelease(ctx context.Context, r release, records []*Item)
 	was := versionOf(last.Path)
 	busy := last.object != nil && isBusy(statusOf(last.object))
 	uid, kept := now.records[was]
+	onlyUninstalled := now.isGone() && now.newest <= was // it has no newer version
 	switch {
-	case !now.known, g.isEnding(r.namespace), now.isGone() && now.newest <= was:
+	case !now.known, g.isEnding(r.namespace), onlyUninstalled:
 		if busy && len(records) > 0 {
 			warning = "Helm cannot upgrade a release with the status " + statusOf(last.object) + "; afterwards, run: " + g.rollback(last.Path)
 		}

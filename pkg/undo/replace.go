@@ -55,7 +55,9 @@ func swap(value, from, to any) any {
 
 // merge calls a function that merges three versions of an object, and keeps their explicit nulls.
 func merge(a, b, c *unstructured.Unstructured, of func(a, b, c any) any) map[string]any {
-	merged, _ := swap(of(swap(a.Object, nil, null{}), swap(b.Object, nil, null{}), swap(c.Object, nil, null{})), null{}, nil).(map[string]any)
+	markNulls := func(o *unstructured.Unstructured) any { return swap(o.Object, nil, null{}) }
+	marked := of(markNulls(a), markNulls(b), markNulls(c))
+	merged, _ := swap(marked, null{}, nil).(map[string]any)
 	return merged
 }
 
@@ -81,11 +83,13 @@ func (i *Item) replace(ctx context.Context, client dynamic.ResourceInterface, dr
 		if len(taken) == 0 {
 			return written, err
 		}
-		refusals, i.taken, i.Notes = append(refusals, err), append(i.taken, taken...), append(i.Notes, taken...)
+		refusals = append(refusals, err)
+		i.taken = append(i.taken, taken...)
+		i.Notes = append(i.Notes, taken...)
 	}
 }
 
-// restore restores the fields of a live object that are compared, and no others.
+// restore restores the fields of a live object that users write. It keeps the fields that the cluster has set.
 func (i *Item) restore(live *unstructured.Unstructured) error {
 	written := kubeobject.Written(i.object)
 	annotations := i.object.GetAnnotations()
@@ -123,7 +127,8 @@ func restored(live, written, was any) any {
 		all := map[string]any{}
 		maps.Copy(all, old)
 		for field, value := range live {
-			if all[field] = restored(value, users[field], old[field]); all[field] == nil {
+			all[field] = restored(value, users[field], old[field])
+			if all[field] == nil {
 				delete(all, field)
 			}
 		}
@@ -134,7 +139,9 @@ func restored(live, written, was any) any {
 	case []any:
 		users, _ := written.([]any)
 		old, ok := was.([]any)
-		if !ok && was != nil || len(users) == len(live) {
+		typeChanged := !ok && was != nil
+		allByUsers := len(users) == len(live)
+		if typeChanged || allByUsers {
 			return was
 		}
 		return slices.Concat(old, slices.DeleteFunc(slices.Clone(live), func(value any) bool {

@@ -33,11 +33,12 @@ func revertersOf(o *unstructured.Unstructured, managed []metav1.ManagedFieldsEnt
 	return tools
 }
 
-// revertWarnings returns a warning for each tool that may revert what the items change.
+// revertWarnings returns a warning for each tool that may revert the restored objects.
 func revertWarnings(items []*Item) (warnings []string) {
 	managed := map[string][]*Item{}
 	for _, i := range items {
-		if !i.puts() && i.Action != Conflict || len(i.owners) > 0 { // owned objects copy the labels of their owners
+		differs := i.puts() || i.Action == Conflict
+		if !differs || len(i.owners) > 0 { // owned objects copy the labels of their owners
 			continue
 		}
 		tools := revertersOf(i.object, i.managed)

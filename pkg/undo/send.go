@@ -59,7 +59,8 @@ func (c *Cluster) send(ctx context.Context, i *Item, dry bool) error {
 		// The port of a dry run is not the one that the Service will get.
 		i.Altered = slices.DeleteFunc(i.Altered, func(f kubediff.Field) bool { return len(i.taken) > 0 && strings.HasSuffix(f.Path, ".nodePort") })
 	}
-	if !i.status.restores || dry && i.Action == Create {
+	notCreated := dry && i.Action == Create
+	if !i.status.restores || notCreated {
 		return nil
 	}
 	if actual, err = i.writeStatus(ctx, client, actual, modes); isAnswer(err) {
@@ -88,7 +89,8 @@ func (c *Cluster) create(ctx context.Context, i *Item, client dynamic.ResourceIn
 		created, err := client.Create(ctx, o, metav1.CreateOptions{DryRun: dry, FieldManager: i.creator()})
 		switch taken := dropAddress(o, err); {
 		case len(taken) > 0:
-			i.taken, i.Notes = append(i.taken, taken...), append(i.Notes, taken...)
+			i.taken = append(i.taken, taken...)
+			i.Notes = append(i.Notes, taken...)
 		case i.dropSchemas(err):
 			o.Object["spec"] = i.object.Object["spec"]
 		default:
@@ -105,8 +107,11 @@ func (r refusal) Error() string { return string(r) }
 // isAnswer reports whether an error concerns one object, rather than the connection to the API server.
 func isAnswer(err error) bool {
 	var status apierrors.APIStatus
+	if errors.As(err, &status) && !apierrors.IsUnauthorized(err) {
+		return true
+	}
 	var own refusal
-	return errors.As(err, &status) && !apierrors.IsUnauthorized(err) || errors.As(err, &own)
+	return errors.As(err, &own)
 }
 
 // ofConnection returns err unless it concerns only one object.

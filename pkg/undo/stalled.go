@@ -38,7 +38,8 @@ func kubeletOf(o *unstructured.Unstructured) string {
 		grace = *given
 		found = true
 	}
-	if groupKind(o) != "Pod" || finishedJob(o) || found && grace == 0 {
+	immediate := found && grace == 0
+	if groupKind(o) != "Pod" || finishedJob(o) || immediate {
 		return ""
 	}
 	return text(o, "spec", "nodeName")
@@ -51,15 +52,17 @@ func (c *Cluster) strandedPods(ctx context.Context, all []deletion) (stranded []
 		_, err := c.node(ctx, d.node)
 		return ofConnection(err)
 	})
+	if err != nil {
+		return nil, err
+	}
 	for _, d := range all {
-		if err != nil {
-			break
-		}
-		if node, unknown := c.node(ctx, d.node); unknown == nil && !node.ready || isOverdue(d.live) {
+		node, err := c.node(ctx, d.node)
+		nodeDown := err == nil && !node.ready
+		if nodeDown || isOverdue(d.live) {
 			stranded = append(stranded, d)
 		}
 	}
-	return stranded, err
+	return stranded, nil
 }
 
 // adviseForce removes pods without their kubelets.

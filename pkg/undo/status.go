@@ -43,10 +43,12 @@ func statusDiffers(a, b *unstructured.Unstructured) []string {
 
 // planStatus plans the status of a custom resource that is created.
 func (g *gatherer) planStatus(i *Item) {
-	if crd := g.byPath[i.crd]; !i.status.had || i.Action != Create || crd != nil && keepsStatus(crd, i.object.GroupVersionKind().Version) {
+	if !i.status.had || i.Action != Create || g.keepsStatus(i) {
 		return
 	}
-	if i.status.lost, i.status.restores = true, g.cluster.RestoreStatus; !i.status.restores {
+	i.status.lost = true
+	i.status.restores = g.cluster.RestoreStatus
+	if !i.status.restores {
 		fields := slices.Sorted(maps.Keys(statusIn(i.whole())))
 		i.anew = append(i.anew, "it loses its status ("+cut(strings.Join(fields, ", "), 100)+"); if its controller cannot derive that again, add --restore-status")
 	}
@@ -56,7 +58,8 @@ func (g *gatherer) planStatus(i *Item) {
 func (i *Item) compareStatus(restore, force bool) {
 	i.status.lost = false
 	i.status.restores = false
-	if !i.status.had || i.Needed || i.change != nil || !i.active() || i.untouched() {
+	restoresWhole := !i.Needed && i.change == nil && i.active()
+	if !i.status.had || !restoresWhole || i.untouched() {
 		return
 	}
 	fields := statusDiffers(i.object, i.live)
@@ -65,13 +68,15 @@ func (i *Item) compareStatus(restore, force bool) {
 	if empty {
 		fields = []string{"status"}
 	}
+	forced := force && !i.Dependent
 	switch {
-	case len(fields) == 0, !restore && !i.deleted():
+	case len(fields) == 0:
+	case !restore && !i.deleted(): // it is normal that the status of the same object changes
 	case !restore && empty:
 		i.note("it has lost its status; if its controller cannot derive that again, add --restore-status")
 	case !restore:
 		i.note("it differs in " + cut(strings.Join(fields, ", "), 100) + "; to replace the status, add --restore-status --force")
-	case i.Action != Conflict && (empty || force && !i.Dependent):
+	case i.Action != Conflict && (empty || forced):
 		i.Action = Replace
 		i.Fields = append(i.Fields, fields...)
 		i.status.restores = true

@@ -13,7 +13,7 @@ import (
 
 // claim describes the volume that a PersistentVolumeClaim had.
 type claim struct {
-	volume    string // name of the PersistentVolume; "": the claim cannot get it back, and the user is told
+	volume    string // name of the PersistentVolume; "": the claim cannot get it back, which the plan reports
 	wasBound  bool
 	reserves  bool // the volume must be reserved for the claim before it is written
 	elsewhere bool // the claim exists, but not on this volume
@@ -46,7 +46,8 @@ func storageDeleted(o *unstructured.Unstructured) bool {
 func (p *Plan) findVolume(ctx context.Context, i *Item) error {
 	name := i.claim.volume
 	has := volumeOf(i.live)
-	if i.change != nil || has == name && isBound(i.live) {
+	onOldVolume := has == name && isBound(i.live)
+	if i.change != nil || onOldVolume {
 		return nil
 	}
 	old := p.byPath[pathOf(volumeResource, "", name)]
@@ -144,7 +145,7 @@ func (i *Item) checkVolume(live *unstructured.Unstructured, old *Item, kubectlFl
 	}
 }
 
-// storageOf returns the fields of a volume that say where its data is.
+// storageOf returns the fields of a volume that specify the location of its data.
 func storageOf(volume *unstructured.Unstructured) map[string]any {
 	spec, _, _ := unstructured.NestedMap(volume.Object, "spec")
 	for _, field := range strings.Fields("accessModes capacity claimRef mountOptions persistentVolumeReclaimPolicy storageClassName volumeAttributesClassName volumeMode") {
@@ -160,13 +161,12 @@ func (i *Item) obstacle(volume *unstructured.Unstructured) (why string, doomed b
 	namespace := text(volume, "spec", "claimRef", "namespace")
 	name := text(volume, "spec", "claimRef", "name")
 	uid := text(volume, "spec", "claimRef", "uid")
-	reclaimed := func() bool {
-		return (phase == corev1.VolumeReleased || phase == corev1.VolumeFailed) && !isRetained(volume)
-	}
+	released := phase == corev1.VolumeReleased || phase == corev1.VolumeFailed
+	reclaimed := released && !isRetained(volume)
 	switch {
 	case volume.GetDeletionTimestamp() != nil && isRetained(volume):
 		return its + " is being deleted, and has to be restored first", false
-	case volume.GetDeletionTimestamp() != nil || reclaimed():
+	case volume.GetDeletionTimestamp() != nil || reclaimed:
 		return its + " is being deleted with its data: set its reclaim policy to Retain immediately", true
 	case name != "" && (namespace != i.Namespace || name != i.Name):
 		return its + " belongs to another claim now: " + namespace + "/" + name, false
@@ -189,13 +189,14 @@ func (c *Cluster) findNewVolume(ctx context.Context, i *Item, old *Item) error {
 	}
 	provisioner := text(class, "provisioner")
 	provisions := provisioner != "" && provisioner != "kubernetes.io/no-provisioner"
-	getsOtherVolume := func() bool { return provisions || old != nil && storageDeleted(old.object) }
+	oldStorageDeleted := old != nil && storageDeleted(old.object)
+	getsOtherVolume := provisions || oldStorageDeleted
 	switch {
 	case err != nil:
 		i.note(lost + ": it gets another one, and it is unknown which: " + reason(err))
-	case len(free) > 0 && getsOtherVolume():
+	case len(free) > 0 && getsOtherVolume:
 		i.note(lost + ": it may get one of the free volumes of its class, with the data that is on it: " + cut(strings.Join(free, ", "), 200))
-	case getsOtherVolume():
+	case getsOtherVolume:
 		note := lost + ": it gets a new, empty one"
 		if source := text(i.object, "spec", "dataSource", "name"); source != "" {
 			note = lost + ": it gets a new one, with the data of its source " + source

@@ -60,7 +60,10 @@ func isReservedFor(content *unstructured.Unstructured, i *Item) bool {
 
 // holdsSnapshot reports whether an item is a VolumeSnapshot or a content that had data.
 func (i *Item) holdsSnapshot() bool {
-	return i.isA(snapshotResource) && contentOf(i.object) != "" || i.isA(contentResource) && handleOf(i.object) != ""
+	if i.isA(snapshotResource) {
+		return contentOf(i.object) != ""
+	}
+	return i.isA(contentResource) && handleOf(i.object) != ""
 }
 
 // planSnapshot plans to create a VolumeSnapshot or a content for its old data, or leaves it out if that is gone.
@@ -156,7 +159,8 @@ func (i *Item) acceptBinding(live *unstructured.Unstructured) {
 	}
 	was := contentOf(i.object)
 	is := contentOf(live)
-	if is != was && is != was+importSuffix || handleOf(live) != handleOf(i.object) {
+	sameContent := is == was || is == was+importSuffix
+	if !sameContent || handleOf(live) != handleOf(i.object) {
 		i.note("it does not refer to its old data, which was in " + cmp.Or(was, handleOf(i.object)))
 		return
 	}
