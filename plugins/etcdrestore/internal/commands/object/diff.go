@@ -137,7 +137,8 @@ func (o *DiffOptions) AddFlags(fs *pflag.FlagSet) {
 // completeArgs completes the snapshots, and then resources.
 func (o *DiffOptions) completeArgs(cmd *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	comparesLive := o.Live || len(o.Endpoints) > 0
-	if len(args) == 0 || len(args) == 1 && !comparesLive {
+	needsSecondSnapshot := len(args) == 1 && !comparesLive
+	if len(args) == 0 || needsSecondSnapshot {
 		return nil, cobra.ShellCompDirectiveDefault
 	}
 	return o.objects().completeResources(args[0])(cmd, args, begun)
@@ -282,7 +283,8 @@ func definedLater(crds func() ([]string, error), name string, missing error) (ku
 	if err != nil {
 		return kubeschema.GroupResource{}, fmt.Errorf("%w in the snapshot; it is unknown whether the cluster has it: %s", missing, err.Error())
 	}
-	switch names = slices.DeleteFunc(names, func(crd string) bool { return !strings.HasPrefix(crd+".", name+".") }); len(names) {
+	names = slices.DeleteFunc(names, func(crd string) bool { return !strings.HasPrefix(crd+".", name+".") })
+	switch len(names) {
 	case 0:
 		return kubeschema.GroupResource{}, missing
 	case 1:
@@ -306,7 +308,7 @@ func (i *indexed) has(namespace string) bool {
 		return true
 	}
 	for e := range i.index.All() {
-		if e.Namespace == namespace || isNamespace(e.Resource) && e.Name == namespace {
+		if isPartOfNamespace(e.Path, namespace) {
 			return true
 		}
 	}

@@ -73,12 +73,10 @@ func (o *EtcdOptions) config(endpoints []string) etcdclient.Config {
 		return c
 	}
 	node := kubeadm.Node{}
-	ca := node.PKI("etcd/ca.crt")
-	cert := node.PKI("etcd/healthcheck-client.crt")
 	key := node.PKI("etcd/healthcheck-client.key")
 	if _, err := os.Stat(key); err == nil {
-		c.CAFile = ca
-		c.CertFile = cert
+		c.CAFile = node.PKI("etcd/ca.crt")
+		c.CertFile = node.PKI("etcd/healthcheck-client.crt")
 		c.KeyFile = key
 	}
 	return c

@@ -78,7 +78,8 @@ func (d *diffReport) add(c kubediff.Change) error {
 	}
 	change := diffChange{Op: c.Op, Resource: c.Resource.String(), Namespace: c.Namespace, Name: c.Name, Noise: c.Noise, Error: jsonfield.Error(c.Err)}
 	if len(c.Fields) > 0 {
-		if change.dropped = d.fields >= maxFields; !change.dropped {
+		change.dropped = d.fields >= maxFields
+		if !change.dropped {
 			change.fields = shortened(c.Fields)
 			d.fields++
 		}

@@ -260,8 +260,7 @@ func reasonWords(err error) string {
 func (r encryptionReport) Words() string {
 	var p page.Page
 	rows := [][]string{{"RESOURCE", "VALUES", "PROVIDER", "KEY", "READABLE"}}
-	plain := 0
-	values := 0
+	var plain, values int
 	for _, g := range r.Groups {
 		if g.Provider == "" && g.Readable == "yes" {
 			plain++

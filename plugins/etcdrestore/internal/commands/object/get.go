@@ -125,11 +125,14 @@ func (o *GetOptions) parseArgs(args []string) error {
 		return errors.New("RESOURCE is missing")
 	case 2:
 		named := false
-		if o.Resource, o.Name, named = strings.Cut(args[1], "/"); named && o.Name == "" {
+		o.Resource, o.Name, named = strings.Cut(args[1], "/")
+		if named && o.Name == "" {
 			return fmt.Errorf("NAME is missing in %q", args[1])
 		}
 	case 3:
-		if o.Resource, o.Name = args[1], args[2]; o.Name == "" {
+		o.Resource = args[1]
+		o.Name = args[2]
+		if o.Name == "" {
 			return errors.New("NAME is empty")
 		}
 	default:
@@ -232,7 +235,8 @@ func (g *getter) raw(e kubeobject.Entry) error {
 		return err
 	}
 	encrypted := errors.Is(err, kubeobject.ErrEncrypted)
-	secret := e.Resource.String() == "secrets" || err == nil && m.Kind == "Secret"
+	secretByKind := err == nil && m.Kind == "Secret"
+	secret := e.Resource.String() == "secrets" || secretByKind
 	if secret && !encrypted && !g.ShowSecrets {
 		return output.WithHint(ErrSecret, "add --show-secrets to print it")
 	}

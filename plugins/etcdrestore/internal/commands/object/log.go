@@ -248,7 +248,7 @@ func (o *LogOptions) wanted(ctx context.Context, log *kubelog.Log) (func(kubeobj
 			return false
 		}
 		if namespace := *o.Namespace; len(chosen) == 0 && namespace != "" {
-			return p.Namespace == namespace || isNamespace(p.Resource) && p.Name == namespace
+			return isPartOfNamespace(p, namespace)
 		}
 		return len(chosen) == 0 || slices.ContainsFunc(chosen, is)
 	}, nil

@@ -136,7 +136,7 @@ func (r *logReport) trackLoss(c kubelog.Change) {
 	if edited && oneObject() && rank(c.Fields[0]) == 0 {
 		r.last = &kubelog.Change{Path: c.Path, Revision: c.Revision, Line: c.Line}
 	}
-	isBack := func(path kubeobject.Path) {
+	markBack := func(path kubeobject.Path) {
 		if l, known := r.lost[path]; known {
 			l.back = true
 			r.lost[path] = l
@@ -144,15 +144,16 @@ func (r *logReport) trackLoss(c kubelog.Change) {
 	}
 	switch l, known := r.lost[c.Path]; {
 	case gone && (!c.Made || c.Generated):
-		if !known || l.ended && l.back {
+		deletedAgain := l.ended && l.back
+		if !known || deletedAgain {
 			l = loss{Change: kubelog.Change{Path: c.Path, Revision: c.Revision, Line: c.Line, Time: c.Time}, back: c.Made}
 		}
 		l.ended = c.Op == kubelog.Deleted
 		r.lost[c.Path] = l
 	case c.Op == kubelog.Created && !isNamespace(c.Resource):
-		isBack(c.Path)
+		markBack(c.Path)
 		if !c.Made {
-			isBack(kubeobject.Path{Resource: kubeschema.GroupResource{Resource: "namespaces"}, Name: c.Namespace})
+			markBack(kubeobject.Path{Resource: kubeschema.GroupResource{Resource: "namespaces"}, Name: c.Namespace})
 		}
 	}
 }
@@ -218,7 +219,8 @@ func (r *logReport) nameOf(p kubeobject.Path) string {
 // add adds a row. It prints the rows when there are enough to choose the width of the columns.
 func (r *logReport) add(row logRow) error {
 	const enough = 1000
-	if r.rows = append(r.rows, row); len(r.rows) < enough {
+	r.rows = append(r.rows, row)
+	if len(r.rows) < enough {
 		return nil
 	}
 	return r.print()

@@ -437,8 +437,7 @@ func (l *objectList) Words() string {
 	if len(l.Items) == 0 {
 		return ""
 	}
-	noted := false
-	namespaced := false
+	var noted, namespaced bool
 	for _, f := range l.Items {
 		noted = noted || f.Error != ""
 		namespaced = namespaced || f.Namespace != ""

@@ -168,7 +168,8 @@ func (o *UndoOptions) Validate() (err error) {
 		return output.WithHint(errors.New("name the objects to restore"),
 			"for a namespace and everything in it: %s undo %s namespaces/NAME", o.Program, output.Quote(o.Snapshot))
 	}
-	if o.Change < 0 || o.Change > 0 && o.Revision > 0 {
+	changeAndRevision := o.Change > 0 && o.Revision > 0
+	if o.Change < 0 || changeAndRevision {
 		return errors.New("--change must be the revision of a change, and cannot be combined with --revision")
 	}
 	if o.Change > 0 && o.Status {
@@ -269,7 +270,9 @@ func (o *UndoOptions) undo(ctx context.Context, config *rest.Config, s undo.Snap
 		return err
 	}
 	cluster := undo.NewCluster(clients.Discovery, clients.Dynamic)
-	cluster.RestoreStatus, cluster.KubectlFlags, cluster.HelmFlags = o.Status, o.Connection(), o.helmFlags()
+	cluster.RestoreStatus = o.Status
+	cluster.KubectlFlags = o.Connection()
+	cluster.HelmFlags = o.helmFlags()
 	plan, err := find(ctx, cluster)
 	if err != nil {
 		return o.explainForbidden(explainRequest(config.Host, err))

@@ -155,8 +155,9 @@ func newUndoReport(o *UndoOptions, server string, state *kubeobject.Index) (*und
 // setPlan adds the objects and warnings of the plan.
 func (r *undoReport) setPlan(p *undo.Plan) {
 	for _, i := range p.Items {
-		needsNothing := i.Action == undo.Leave && !i.Missed || i.Action == undo.Same && len(i.Notes)+len(i.Altered) == 0
-		if i.Dependent && needsNothing {
+		notMissed := i.Action == undo.Leave && !i.Missed
+		identical := i.Action == undo.Same && len(i.Notes)+len(i.Altered) == 0
+		if i.Dependent && (notMissed || identical) {
 			continue
 		}
 		r.Objects = append(r.Objects, undoFact{
@@ -193,7 +194,8 @@ func (r *undoReport) advise(i *undo.Item) {
 		r.advice = append(r.advice, advice)
 	}
 	refused := apierrors.IsInvalid(i.Cause) || apierrors.IsBadRequest(i.Cause) || forbidden
-	needsEdit := refused && i.Fields == nil || errors.Is(i.Cause, undo.ErrOldVersion)
+	creationRefused := refused && i.Fields == nil // only an existing object has fields that differ
+	needsEdit := creationRefused || errors.Is(i.Cause, undo.ErrOldVersion)
 	if !r.editable && needsEdit && !isDenied(i) {
 		r.editable = true
 		r.advice = append(r.advice, "to correct an object by hand, print it, edit it and pass it to kubectl create: "+r.options.getCommand(i.Path, r.Revision))
@@ -218,7 +220,7 @@ func (o *UndoOptions) getCommand(p kubeobject.Path, revision int64) string {
 	return strings.Join(words, " ")
 }
 
-// setOmitted adds the objects that were deleted together with those of the plan, and the command for them.
+// setOmitted adds the objects that were deleted together with the plan's objects, and the command that restores them.
 func (r *undoReport) setOmitted(p *undo.Plan) {
 	if len(p.Omitted) == 0 {
 		return
@@ -233,7 +235,8 @@ func (r *undoReport) setOmitted(p *undo.Plan) {
 func (r *undoReport) commandFor(paths []kubeobject.Path) string {
 	all := *r.options
 	if all.Change > 0 {
-		all.Change, all.Revision = 0, all.Change-1
+		all.Revision = all.Change - 1
+		all.Change = 0
 	}
 	all.Chosen = nil
 	all.Selector = ""
@@ -254,7 +257,8 @@ func (r *undoReport) setCommands(p *undo.Plan) {
 	for _, command := range p.Rescue {
 		r.Commands = append(r.Commands, command+r.connection)
 	}
-	if r.doomed = len(r.Commands) > 0; r.doomed {
+	r.doomed = len(r.Commands) > 0
+	if r.doomed {
 		return
 	}
 	for _, command := range p.Afterwards {
@@ -275,15 +279,16 @@ func (r *undoReport) setCommands(p *undo.Plan) {
 // it is enough to wait for that.
 func waitCommands(p *undo.Plan, connection string) (commands []string) {
 	const most = 5
-	gone := map[string]bool{}
-	for _, i := range p.Items { // CRDs and namespaces come first
-		blocks := i.Ending && !i.Done
-		ofCRD := i.Resource.Group != "" && gone[i.Resource.String()]
-		if !blocks || gone[i.Namespace] || ofCRD || i.Action == undo.Leave || len(commands) == most {
+	awaited := map[string]bool{} // names of namespaces and CRDs
+	for _, i := range p.Items {  // CRDs and namespaces come first
+		blocks := i.Ending && !i.Done && i.Action != undo.Leave
+		crdAwaited := i.Resource.Group != "" && awaited[i.Resource.String()]
+		covered := awaited[i.Namespace] || crdAwaited
+		if !blocks || covered || len(commands) == most {
 			continue
 		}
 		if isNamespace(i.Resource) || i.Resource.Resource == "customresourcedefinitions" {
-			gone[i.Name] = true
+			awaited[i.Name] = true
 		}
 		command := "kubectl wait --for=delete --timeout=5m " + output.Quote(i.Resource.String()+"/"+i.Name)
 		if i.Namespace != "" {

@@ -39,6 +39,14 @@ func (c choice) is(p kubeobject.Path) bool {
 
 func isNamespace(r kubeschema.GroupResource) bool { return r.String() == "namespaces" }
 
+// isPartOfNamespace reports whether an object is in a namespace, or is that namespace itself.
+func isPartOfNamespace(p kubeobject.Path, namespace string) bool {
+	if p.Namespace == namespace {
+		return true
+	}
+	return isNamespace(p.Resource) && p.Name == namespace
+}
+
 // selection returns the objects that the arguments and flags select. If some of them do not exist, it
 // returns both the selection and the error.
 func (o *UndoOptions) selection(ix *kubeobject.Index, names *kubeobject.Names) (undo.Selection, error) {

@@ -233,10 +233,10 @@ func (r *undoReport) printSummary(p *page.Page, objects []undoFact) {
 	p.Section("")
 	hidden := 0
 	for n, e := range examples {
-		switch {
-		case n >= mostDetails, e.turn > 0 && strings.Count(p.String(), "\n") > mostObjects:
+		repeatsOnFullPage := func() bool { return e.turn > 0 && strings.Count(p.String(), "\n") > mostObjects }
+		if n >= mostDetails || repeatsOnFullPage() {
 			hidden += 1 + e.others
-		default:
+		} else {
 			e.print(p, r, e.suffix())
 		}
 	}
@@ -313,8 +313,7 @@ func few(words []string) string {
 
 // printTotals prints the numbers of objects, and the reasons for those without a line.
 func (r *undoReport) printTotals(p *page.Page) {
-	left := counter{}
-	untried := counter{}
+	var left, untried counter
 	var recreated []string
 	generated := 0
 	onlyLeft := r.count(undo.Leave) == len(r.Objects) // the user has selected them, and needs the reasons
