@@ -10,6 +10,15 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logentry"
 )
 
+// This file finds changes that the log has and the database lacks. A subject is a key or a lease, and its final state is
+// its state in the database. While the log was read, each subject has got two entries:
+//
+//   - settled is the last entry that may have given it its final state.
+//   - demand is the last entry that would change it, if that entry ran on the final state.
+//
+// All entries after settled did run on the final state. So if the demand is one of them, the database has lost a change.
+// For example, the log has "put a=1" and then "put a=2", and the database has a=1.
+
 // noRevision is above all revisions.
 const noRevision = math.MaxInt64
 
@@ -27,7 +36,8 @@ func (c *comparison) checkChanges() (proven int64, err error) {
 		proven = min(proven, from)
 	}
 	for _, id := range slices.Sorted(maps.Keys(c.leases)) {
-		if l := c.leases[id]; c.binds(l.demand, &l.subject) && l.demand.at > l.settled {
+		l := c.leases[id]
+		if c.hasCertainDemand(&l.subject) && l.demand.at > l.settled {
 			return noRevision, fmt.Errorf("it lacks the change of the lease %016x in entry %d", id, l.demand.index)
 		}
 	}
@@ -37,29 +47,46 @@ func (c *comparison) checkChanges() (proven int64, err error) {
 // checkKey is checkChanges for one key.
 func (c *comparison) checkKey(k *key) (proven int64, err error) {
 	proven = noRevision
-	if c.binds(k.demand, &k.subject) {
+	if c.hasCertainDemand(&k.subject) {
 		if k.demand.at > k.settled {
 			return 0, fmt.Errorf("it lacks the change of the key %.200q in entry %d", k.name, k.demand.index)
 		}
-		proven = cmp.Or(k.last().revision, c.compacted) // the key got its final state in that entry, or later
+		// The key cannot have kept its final state through that entry, so the log has written its last record. Without a
+		// record, the log has written a deletion that is compacted.
+		proven = cmp.Or(k.last().revision, c.compacted)
 	}
-	// Only their number shows that one of several equal puts is missing.
-	if puts, have := k.putsAfter(max(c.reopened, c.compaction)), len(k.records)-k.after(c.compacted); puts > have {
-		return 0, fmt.Errorf("it has %d changes of the key %.200q, and the log at least %d", have, k.name, puts)
+
+	// If several puts are equal, only the number of records shows that one is missing. Each certain put since the last
+	// compaction must have left a record. Before c.reopened, an alarm or a missing permission may have stopped it.
+	puts := k.putsAfter(max(c.reopened, c.compaction))
+	uncompacted := len(k.records) - k.after(c.compacted)
+	if puts > uncompacted {
+		return 0, fmt.Errorf("it has %d changes of the key %.200q, and the log at least %d", uncompacted, k.name, puts)
 	}
+
+	// If the log has n certain puts, it has written at least the last n records.
 	if n := min(k.putsAfter(c.reopened), len(k.records)); n > 0 {
 		proven = min(proven, k.records[len(k.records)-n].revision)
 	}
 	return proven, nil
 }
 
-// binds reports whether the entry of d has changed s, if s was in its final state: etcd has not refused it, and all
-// other subjects that it depends on were in their final state.
-func (c *comparison) binds(d *demand, s *subject) bool {
-	if d == nil || d.at < c.reopened {
+// hasCertainDemand reports whether s has a demand that etcd must have executed, provided that s itself was already in its
+// final state.
+func (c *comparison) hasCertainDemand(s *subject) bool {
+	d := s.demand
+	if d == nil {
 		return false
 	}
-	return !slices.ContainsFunc(d.given, func(other *subject) bool { return other != s && other.settled >= d.at })
+	if d.at < c.reopened { // an alarm or the authentication has ended later, so etcd may have refused the entry
+		return false
+	}
+	for _, needed := range d.given { // the keys and leases on which the result of the entry depends
+		if needed != s && needed.settled >= d.at { // it may still have had another state
+			return false
+		}
+	}
+	return true
 }
 
 // putsAfter returns how many entries after at have certainly written the key.
@@ -71,12 +98,13 @@ func (k *key) putsAfter(at position) int {
 // after returns the index of the first record above a revision.
 func (k *key) after(revision int64) int {
 	i, _ := slices.BinarySearchFunc(k.records, revision, func(r record, revision int64) int {
-		return cmp.Or(cmp.Compare(r.revision, revision), -1)
+		return cmp.Or(cmp.Compare(r.revision, revision), -1) // an equal revision counts as lower
 	})
 	return i
 }
 
-// addDeletions adds the entries that delete keys without naming them: by a range, or by their lease. keys is sorted.
+// addDeletions updates settled and demand with the entries that delete keys without naming them: by a range, or by
+// revoking their lease. Such an entry may have settled a missing key, and is a demand for an existing one. keys is sorted.
 func (c *comparison) addDeletions(keys []*key) {
 	lastCovering(keys, c.mayDelete, func(k *key, d *demand) {
 		if !k.exists() {
@@ -91,11 +119,11 @@ func (c *comparison) addDeletions(keys []*key) {
 			if id := k.last().lease; id != 0 {
 				k.demandDeletion(c.lease(id).emptied)
 			}
-		case n == 0: // a deletion after the last compaction would have left a record
+		case n == 0: // any revocation may have deleted it, but a deletion after the last compaction would have left a record
 			k.settled = min(max(k.settled, c.revocation), c.compaction)
-		case n == 1: // its lease is not known
+		case n == 1: // only the deletion is left, so the key may have had any lease
 			k.settled = max(k.settled, c.revocation)
-		default:
+		default: // the put before the deletion names the lease
 			k.settled = max(k.settled, c.lease(k.records[n-2].lease).revoked)
 		}
 	}
@@ -109,12 +137,13 @@ func (k *key) demandDeletion(d *demand) {
 }
 
 // lastCovering visits each of the sorted keys that is in any of the spans, once, with the last entry that covers it.
+// It begins with the newest span, and jumps over visited keys, because many spans can cover the same ones.
 func lastCovering(keys []*key, spans map[span]*demand, visit func(*key, *demand)) {
 	find := func(name string) int {
 		i, _ := slices.BinarySearchFunc(keys, name, func(k *key, name string) int { return cmp.Compare(k.name, name) })
 		return i
 	}
-	skip := make([]int, len(keys)) // by key: all keys from it up to this index are visited; 0: it is not visited
+	skip := make([]int, len(keys)) // keys[i:skip[i]] need no further visit; 0: keys[i] is not visited yet
 	newestFirst := func(a, b span) int { return cmp.Compare(spans[b].at, spans[a].at) }
 	for _, s := range slices.SortedFunc(maps.Keys(spans), newestFirst) {
 		end := find(s.to)

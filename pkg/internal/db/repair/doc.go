@@ -10,5 +10,6 @@
 //  4. It keeps the records up to an anchor before the first hole, with the leases of that moment (plan.go, lease.go).
 //  5. The caller replays the log on them, and the result must have every later record in the file (result.go).
 //
-// If no root passes these steps, the package guesses (orphans.go, guess.go), and describes the loss (loss.go).
+// If no root passes these steps, the package guesses (orphans.go, guess.go, guesser.go), and describes the
+// loss (loss.go).
 package repair
