@@ -212,7 +212,9 @@ func inline(parent uint64, b []byte) (page, error) {
 	if p.flags != flagLeaf {
 		return page{}, p.damage("inline bucket has page flags %#x, not those of a leaf", p.flags)
 	}
-	if id, overflow := le.Uint64(b), le.Uint32(b[12:]); id != 0 || overflow != 0 {
+	id := le.Uint64(b)
+	overflow := le.Uint32(b[12:])
+	if id != 0 || overflow != 0 {
 		return page{}, p.damage("inline bucket has the page number %d and %d overflow pages", id, overflow)
 	}
 	return p, nil

@@ -144,7 +144,8 @@ func (f *File) readMeta() error {
 		default:
 			f.meta = zero
 		}
-		one.TxID = one.TxID + 1
+		// In a copy that bbolt has streamed, page 1 repeats page 0 with the previous transaction ID.
+		one.TxID++
 		one.Slot = 0
 		f.copied = err1 == nil && one == zero
 		return f.checkMeta()

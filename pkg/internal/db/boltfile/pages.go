@@ -125,7 +125,8 @@ func (p *Pages) Release() { p.f.m.forget() }
 // Node returns the node that begins at a page. It has no elements if there is none.
 func (p *Pages) Node(id uint64) Node {
 	at, err := p.f.page(id)
-	if err != nil || at.flags != flagBranch && at.flags != flagLeaf || at.count == 0 {
+	isNode := at.flags == flagBranch || at.flags == flagLeaf
+	if err != nil || !isNode || at.count == 0 {
 		return Node{}
 	}
 	for n := 1; n < len(at.data)/at.unit; n++ {

@@ -122,8 +122,11 @@ func (r *Remover) Remove(ctx context.Context, f *os.File, size int64, bucket str
 		}
 		return err
 	})
-	if err != nil || !r.changed && len(r.kept) == r.leaf.count {
+	if err != nil {
 		return err
+	}
+	if !r.changed && len(r.kept) == r.leaf.count { // neither an earlier leaf nor the last one has lost an element
+		return nil
 	}
 	if err := r.nextPage(page{}); err != nil {
 		return err

@@ -28,7 +28,9 @@ type Scan struct {
 // NewScan prepares a scan with the options in opts. The scan ends with the error of ctx when ctx ends.
 func (f *File) NewScan(ctx context.Context, opts Scan) *Scan {
 	s := opts
-	s.f, s.ctx, s.seen = f, ctx, newBitmap(f.meta.Pages)
+	s.f = f
+	s.ctx = ctx
+	s.seen = newBitmap(f.meta.Pages)
 	return &s
 }
 

@@ -62,7 +62,7 @@ func membership(name, role string) property { return property{account: user(name
 
 // checkAuth returns an error if the last entry about a property, up to the entry applied, would still change it.
 func (c *comparison) checkAuth(applied uint64) error {
-	later := map[property]bool{}
+	later := map[property]bool{} // a later entry sets the property
 	enabled := c.refusals.auth.Enabled
 	for _, e := range slices.Backward(c.authChanges) {
 		if e.index > applied && !c.ahead {
@@ -75,9 +75,13 @@ func (c *comparison) checkAuth(applied uint64) error {
 		if e.request.AuthEnable != nil { // it fails without the user root
 			last = last && !later[membership("root", "root")]
 		}
+		if !lacks || !last || about.name == "" {
+			continue
+		}
 		by := e.request.Header.GetUsername()
-		isAdmin := by == "root" || slices.Contains(c.refusals.users[by].GetRoles(), "root") && !later[membership(by, "root")]
-		if lacks && last && about.name != "" && e.certain && e.index <= applied && (!enabled || isAdmin) {
+		hadRootRole := slices.Contains(c.refusals.users[by].GetRoles(), "root") && !later[membership(by, "root")]
+		permitted := !enabled || by == "root" || hadRootRole
+		if permitted && e.certain && e.index <= applied {
 			return fmt.Errorf("it lacks the change of the %s %.200q in entry %d", about.kind, about.name, e.index)
 		}
 	}

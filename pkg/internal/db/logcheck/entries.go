@@ -151,7 +151,9 @@ func (c *comparison) demandChanges(ops []*pb.RequestOp, d *demand) {
 		return
 	}
 	for _, op := range changes {
-		switch put, del := op.GetRequestPut(), op.GetRequestDeleteRange(); {
+		put := op.GetRequestPut()
+		del := op.GetRequestDeleteRange()
+		switch {
 		case put != nil:
 			k := c.key(put.Key)
 			k.demand = d
@@ -220,7 +222,8 @@ func (c *comparison) canPut(put *pb.PutRequest, d *demand) bool {
 	}
 	if put.IgnoreValue || put.IgnoreLease {
 		k := c.key(put.Key)
-		can, d.given = can && k.exists(), append(d.given, &k.subject)
+		can = can && k.exists()
+		d.given = append(d.given, &k.subject)
 	}
 	return can
 }

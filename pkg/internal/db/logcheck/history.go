@@ -12,6 +12,8 @@ func (s *state) checkHistory(k *key, rev schema.Revision, version int64) error {
 	before := k.last()
 	previous := s.previous
 	s.previous = rev
+	deletesMissingKey := rev.Tombstone && before.deletion
+	wrongVersion := !rev.Tombstone && version != before.version+1
 	switch {
 	case rev.Main <= s.finished && len(k.records) > 0:
 		return fmt.Errorf("it has revision %d of the key %.200q, which a compaction has removed", before.revision, k.name)
@@ -21,7 +23,7 @@ func (s *state) checkHistory(k *key, rev schema.Revision, version int64) error {
 		return nil
 	case rev.Sub > 0 && (previous.Main != rev.Main || previous.Sub != rev.Sub-1):
 		return fmt.Errorf("it lacks a part of revision %d", rev.Main)
-	case rev.Tombstone && before.deletion, !rev.Tombstone && version != before.version+1:
+	case deletesMissingKey, wrongVersion:
 		return fmt.Errorf("it lacks the change of the key %.200q before revision %d", k.name, rev.Main)
 	}
 	return nil

@@ -137,7 +137,8 @@ func read(ctx context.Context, walDir string, log *datadir.Info, applied uint64,
 			continue
 		}
 		// An entry that cannot be decoded has changed nothing. A replay reports it.
-		if e.request, _ = logentry.Decode(rec.Entry.Data); e.request != nil {
+		e.request, _ = logentry.Decode(rec.Entry.Data)
+		if e.request != nil {
 			visit(e)
 		}
 	}

@@ -6,7 +6,7 @@ import "fmt"
 // that is too high gives wrong revisions to all replayed entries. The log has written the revisions that begin at
 // from; 0 means that none is known.
 //
-// A mark needs no request if it is older than the log, as that of a restore is. Then it is below all revisions that the
+// A mark needs no request if it is older than the log, like the mark of a restore. Then it is below all revisions that the
 // log has written. It can only be above the last record if its compaction has finished.
 func (c *comparison) checkMarks(db Database, from int64) error {
 	if db.Guessed {

@@ -60,7 +60,8 @@ func (r *refusals) addEntry(bucket string, k, v []byte) (err error) {
 // current unless an earlier request has a higher one.
 func (r *refusals) addPeriod(e entry) {
 	revision := e.request.Header.GetAuthRevision()
-	if r.highest = max(r.highest, revision); revision < r.highest {
+	r.highest = max(r.highest, revision)
+	if revision < r.highest {
 		revision = 0
 	}
 	if logentry.ChangesAuth(e.request) {
@@ -73,7 +74,9 @@ func (r *refusals) addPeriod(e entry) {
 func (r *refusals) accepts(request *pb.InternalRaftRequest, ops []*pb.RequestOp, period int) bool {
 	roles := r.users[request.Header.GetUsername()].GetRoles()
 	switch {
-	case r.corrupt, r.full && request.DeleteRange == nil && request.LeaseRevoke == nil:
+	case r.corrupt:
+		return false
+	case r.full && request.DeleteRange == nil && request.LeaseRevoke == nil:
 		return false
 	case !r.auth.Enabled:
 		return true

@@ -71,7 +71,7 @@ func MayBeAhead(term uint64, clusterVersion string) bool {
 	return term == 0 || strings.HasPrefix(clusterVersion, "3.4.")
 }
 
-// addEntry adds an entry of any bucket other than that of the keys.
+// addEntry adds an entry of any bucket except the key bucket.
 func (s *state) addEntry(bucket string, k, v []byte) error {
 	if bucket != schema.LeaseBucket {
 		return s.refusals.addEntry(bucket, k, v)

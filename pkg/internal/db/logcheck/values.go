@@ -106,7 +106,8 @@ func (c *comparison) checkValues(proven int64, sinceEmpty bool) (from int64, err
 	for _, k := range c.keys {
 		for i, r := range k.records {
 			fits := r.claimed || c.shapes[shape{key: k, size: int(r.size)}] || c.keepsValue(k)
-			covered := r.revision >= proven || fits && r.revision > witnessed
+			witnessedWrite := fits && r.revision > witnessed
+			covered := r.revision >= proven || witnessedWrite
 			if covered && !r.deletion && r.revision < first && !c.explains(k, i) {
 				first = r.revision
 				err = fmt.Errorf("no entry has the value of the key %.200q at revision %d", k.name, r.revision)

@@ -78,7 +78,7 @@ func byteFields(b []byte) (fields v2Fields, ok bool) {
 }
 
 // upgrade converts a request that changes the cluster, like v2ToV3Request in etcd 3.6. It returns nil for
-// others.
+// all other requests.
 func (r v2Request) upgrade() (*pb.InternalRaftRequest, error) {
 	attributes := regexp.MustCompile(`^/0/members/[[:xdigit:]]{1,16}/attributes$`)
 	switch {

@@ -42,8 +42,9 @@ func ExpectedRevision(conditions []*pb.Compare, name []byte) int64 {
 		case c.Result != pb.Compare_EQUAL, len(c.RangeEnd) > 0, !bytes.Equal(c.Key, name):
 		case c.Target == pb.Compare_MOD:
 			return c.GetModRevision()
-		case c.Target == pb.Compare_CREATE && c.GetCreateRevision() == 0,
-			c.Target == pb.Compare_VERSION && c.GetVersion() == 0:
+		case c.Target == pb.Compare_CREATE && c.GetCreateRevision() == 0:
+			return 0
+		case c.Target == pb.Compare_VERSION && c.GetVersion() == 0:
 			return 0
 		}
 	}
@@ -58,9 +59,10 @@ const MaxLeaseTTL = 9_000_000_000
 
 // ChangesAuth reports whether a request changes users or roles, or turns the authentication on or off.
 func ChangesAuth(r *pb.InternalRaftRequest) bool {
-	users := r.AuthUserAdd != nil || r.AuthUserDelete != nil || r.AuthUserChangePassword != nil ||
-		r.AuthUserGrantRole != nil || r.AuthUserRevokeRole != nil
-	roles := r.AuthRoleAdd != nil || r.AuthRoleDelete != nil ||
+	users := r.AuthUserAdd != nil || r.AuthUserDelete != nil || r.AuthUserChangePassword != nil
+	roles := r.AuthRoleAdd != nil || r.AuthRoleDelete != nil
+	grants := r.AuthUserGrantRole != nil || r.AuthUserRevokeRole != nil ||
 		r.AuthRoleGrantPermission != nil || r.AuthRoleRevokePermission != nil
-	return users || roles || r.AuthEnable != nil || r.AuthDisable != nil
+	switches := r.AuthEnable != nil || r.AuthDisable != nil
+	return users || roles || grants || switches
 }

@@ -104,7 +104,9 @@ func (p *Plan) authEnabled() bool {
 func (p *Plan) unlock() {
 	user, err := logcheck.ParseUser([]byte("root"), p.buckets[schema.AuthUsersBucket]["root"])
 	locked := p.authEnabled() && (err != nil || !slices.Contains(user.Roles, "root"))
-	if p.authLost = locked || !p.authEnabled() && slices.Contains(p.damaged, schema.AuthBucket); p.authLost {
+	settingLost := !p.authEnabled() && slices.Contains(p.damaged, schema.AuthBucket)
+	p.authLost = locked || settingLost
+	if p.authLost {
 		p.buckets[schema.AuthBucket][schema.AuthEnabledKey] = []byte{0}
 	}
 }

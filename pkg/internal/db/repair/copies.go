@@ -2,13 +2,13 @@ package repair
 
 import (
 	"bytes"
-	"cmp"
 	"slices"
 )
 
 // rivals reports whether another record is a copy of the same put with another value.
 func (r *record) rivals(other record) bool {
-	return r.position == other.position && r.key == other.key && r.isPut() && other.isPut() && r.value != other.value
+	samePut := r.position == other.position && r.key == other.key && r.isPut() && other.isPut()
+	return samePut && r.value != other.value
 }
 
 // compareCommits gives the two newest trees of each file the same values. bbolt copies all records of a leaf that it
@@ -33,8 +33,10 @@ func (r *Remains) compareCommits(roots []*root) {
 			lead = -1
 		case lead == 0:
 			r.disputed = append(r.disputed, newer.key)
+			// A torn write often leaves zeros, so prefer the copy with fewer of them.
+			lead = bytes.Count(older.stored, zeros[:32]) - bytes.Count(newer.stored, zeros[:32])
 		}
-		if cmp.Or(lead, bytes.Count(older.stored, zeros[:32])-bytes.Count(newer.stored, zeros[:32])) > 0 {
+		if lead > 0 {
 			*older = *newer
 		} else {
 			*newer = *older
@@ -112,7 +114,8 @@ func votes(trees [][]*record, rec *record) (lead int) {
 // contradicted reports whether other pages contradict the plan at or below the compaction. There, only branches show
 // which records exist, and a branch may be stale.
 func (p *Plan) contradicted() bool {
-	at, own := p.root, p.follow(p.root)
+	at := p.root
+	own := p.follow(at)
 	superseded := p.supersededUpTo(at.finished)
 	if own.stale || slices.ContainsFunc(p.kept, func(rec *record) bool { return rec.isPut() && superseded(*rec) }) {
 		return true
@@ -122,13 +125,17 @@ func (p *Plan) contradicted() bool {
 		doubtful.to = p.kept[0].position
 	}
 	planned := tree{records: p.kept, holes: p.holes}
+	missingInPlan := func(rec *record) bool { return planned.lacks(rec) && !superseded(*rec) }
 	return slices.ContainsFunc(p.roots, func(other *root) bool {
 		t := p.follow(other)
 		if other.finished != at.compacted || t.stale {
 			return false
 		}
-		return slices.ContainsFunc(within(t.records, doubtful), func(rec *record) bool { return planned.lacks(rec) && !superseded(*rec) }) ||
-			other.finished == at.finished && other.compacted == at.compacted && slices.ContainsFunc(within(p.kept, doubtful), t.lacks)
+		if slices.ContainsFunc(within(t.records, doubtful), missingInPlan) {
+			return true
+		}
+		sameCompaction := other.finished == at.finished && other.compacted == at.compacted
+		return sameCompaction && slices.ContainsFunc(within(p.kept, doubtful), t.lacks)
 	})
 }
 

@@ -83,7 +83,7 @@ func (p *Plan) knowsLastRules() bool {
 	if !p.log.endsBefore(p.root) || p.log.changesIn(p.confirmedUpTo(), p.to) == 0 {
 		return true
 	}
-	if p.log.alarms || len(p.buckets[schema.AlarmBucket]) > 0 {
+	if p.hasAlarms() {
 		return false
 	}
 	return !p.usesAuth() || p.log.lastByUser <= p.confirmedUpTo()

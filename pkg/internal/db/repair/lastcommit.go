@@ -56,7 +56,9 @@ func (at *root) foreignTo(before *root, member uint64) bool {
 		return false
 	case at.index > before.index && at.compacted < before.compacted:
 		return true
-	case !whole, len(members) == 0 && at.index <= before.index: // etcd rewrites the members in two commits
+	case !whole:
+		return false
+	case len(members) == 0 && at.index <= before.index: // etcd rewrites the members in two commits
 		return false
 	}
 	for id := range members {

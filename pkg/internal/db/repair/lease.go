@@ -58,7 +58,12 @@ func (l *leaseLog) upTo(index uint64) int {
 
 // accepted reports whether etcd has certainly not refused an event.
 func (p *Plan) accepted(e leaseEvent) bool {
-	return !p.log.alarms && len(p.buckets[schema.AlarmBucket]) == 0 && (e.grants || e.byRoot || !p.usesAuth())
+	return !p.hasAlarms() && (e.grants || e.byRoot || !p.usesAuth())
+}
+
+// hasAlarms reports whether the root has an alarm, or the log raises or ends one.
+func (p *Plan) hasAlarms() bool {
+	return p.log.alarms || len(p.buckets[schema.AlarmBucket]) > 0
 }
 
 func leaseKey(id int64) string { return string(schema.Lease{ID: id}.Key()) }
@@ -69,7 +74,9 @@ func (p *Plan) leasesOf(at *root) (bucket, bool) {
 	leases, whole := at.bucket(schema.LeaseBucket)
 	page, _ := boltfile.BucketIn(at.headers[schema.LeaseBucket])
 	for _, later := range p.roots {
-		if same, _ := boltfile.BucketIn(later.headers[schema.LeaseBucket]); page != 0 && same == page && later.file == at.file && later.index > at.index {
+		laterPage, _ := boltfile.BucketIn(later.headers[schema.LeaseBucket])
+		samePage := page != 0 && laterPage == page && later.file == at.file
+		if samePage && later.index > at.index {
 			whole = whole && p.agree(leases, later.index)
 		}
 	}

@@ -124,8 +124,12 @@ func (s *summary) add(index uint64, r *pb.InternalRaftRequest) {
 
 // changesKeys reports whether a request concerns keys, their history or leases. r may be nil.
 func changesKeys(r *pb.InternalRaftRequest) bool {
-	return r != nil && (r.Put != nil || r.DeleteRange != nil || r.Txn != nil || r.Compaction != nil ||
-		r.LeaseGrant != nil || r.LeaseRevoke != nil || r.LeaseCheckpoint != nil)
+	if r == nil {
+		return false
+	}
+	keys := r.Put != nil || r.DeleteRange != nil || r.Txn != nil
+	leases := r.LeaseGrant != nil || r.LeaseRevoke != nil || r.LeaseCheckpoint != nil
+	return keys || leases || r.Compaction != nil
 }
 
 // addPut adds a put that runs if its key has the revision expected. txn is its request, or nil.
@@ -205,7 +209,8 @@ func (s *summary) changesIn(after, to uint64) int64 {
 	return int64(max(0, end-from))
 }
 
-// findGarbled marks the records that the log must have written, and has not. A deletion only has the name of its key.
+// findGarbled marks the records in the log's range of revisions that no entry can have written. A deletion has no value to
+// compare, so it is garbled if neither the log nor any page has a put of its key.
 func (r *Remains) findGarbled(all puts) {
 	if len(r.log.anchors) == 0 {
 		return
@@ -217,14 +222,20 @@ func (r *Remains) findGarbled(all puts) {
 	for rec := range r.records() {
 		written[rec.key] = written[rec.key] || !rec.deletion
 	}
-	from, to := r.log.anchors[0].revision, r.log.highest()
+	from := r.log.anchors[0].revision
+	to := r.log.highest()
 	ahead := slices.ContainsFunc(r.files, func(f *file) bool { return f.index > r.log.last })
 	if ahead || r.highestSeen() > to { // entries that the log has lost may have written the revisions after the last anchor
 		to = r.log.anchors[len(r.log.anchors)-1].revision
 	}
 	for rec := range r.records() {
-		if rec.main >= from && rec.main <= to {
-			rec.garbled = rec.isPut() && !rec.logged && !all.keepsValue[rec.key] || rec.deletion && !written[rec.key]
+		if rec.main < from || rec.main > to {
+			continue
+		}
+		if rec.deletion {
+			rec.garbled = !written[rec.key]
+		} else {
+			rec.garbled = rec.isPut() && !rec.logged && !all.keepsValue[rec.key]
 		}
 	}
 }
@@ -264,7 +275,10 @@ func (s *summary) revisionsOf(index uint64) span {
 
 // continues reports whether the log has all entries after a root.
 func (s *summary) continues(at *root) bool {
-	return s.Log != nil && at.file != nil && s.Info.Continues(at.index) && at.index <= s.last && s.owns(at)
+	if s.Log == nil || at.file == nil {
+		return false
+	}
+	return s.Info.Continues(at.index) && at.index <= s.last && s.owns(at)
 }
 
 // owns reports whether a root may belong to the cluster of the log.

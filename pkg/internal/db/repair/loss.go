@@ -90,7 +90,9 @@ func (p *Plan) highestPossible() int64 {
 	}
 	a, found := p.log.anchorBefore(maxRevision, last)
 	endLost := p.log.Log != nil && (last > p.log.last || p.log.Info.Damage != nil)
-	if endLost || !found && len(p.roots) == 0 || p.log.Log == nil && !p.root.current {
+	noRootOrAnchor := !found && len(p.roots) == 0
+	oldRootWithoutLog := p.log.Log == nil && !p.root.current
+	if endLost || noRootOrAnchor || oldRootWithoutLog {
 		p.doubt(unknownEnd)
 	}
 	if found {
@@ -151,32 +153,40 @@ func (p *Plan) affected(done replayed) (missing, stale, revived schema.LostKeys)
 		latest[rec.key] = nil
 	}
 	for rec := range p.records() {
-		if rec.garbled && rec.isPut() && (latest[rec.key] == nil || latest[rec.key].before(rec.position)) && p.holes.has(rec.position) {
+		if !rec.garbled || !rec.isPut() {
+			continue
+		}
+		newerThanKept := latest[rec.key] == nil || latest[rec.key].before(rec.position)
+		if newerThanKept && p.holes.has(rec.position) {
 			p.suspect[rec.key] = true
 		}
 	}
-	var lists [3][]string
+	var missingNames, staleNames, revivedNames []string
 	for id, rec := range latest {
 		switch key := keyID(id); {
-		case key == 0, done.keys[key] && !p.suspect[key]:
+		case key == 0: // not a real key
+		case done.keys[key] && !p.suspect[key]: // the replay has written its last state
 		case !rec.isPut() && !done.keys[key]:
 			if p.suspect[key] {
-				lists[0] = append(lists[0], p.names[key])
+				missingNames = append(missingNames, p.names[key])
 			}
 		case p.suspect[key], p.mayBeTorn(rec):
-			lists[1] = append(lists[1], p.names[key])
+			staleNames = append(staleNames, p.names[key])
 		case p.holes.has(rec.position):
-			lists[2] = append(lists[2], p.names[key])
+			revivedNames = append(revivedNames, p.names[key])
 		}
 	}
-	return lostKeys(lists[0]), lostKeys(lists[1]), lostKeys(lists[2])
+	return lostKeys(missingNames), lostKeys(staleNames), lostKeys(revivedNames)
 }
 
 // mayBeTorn reports whether a value that the log does not confirm is in a damaged leaf, or has a sector of zeros. Such a
 // sector can also begin within the last value of a leaf.
 func (p *Plan) mayBeTorn(rec *record) bool {
-	confirmed := rec.logged || p.ComparedFrom > 0 && rec.main >= p.ComparedFrom
-	return !confirmed && (rec.torn || bytes.Contains(rec.stored, zeros[:]) || bytes.HasSuffix(rec.stored, zeros[:8]))
+	compared := p.ComparedFrom > 0 && rec.main >= p.ComparedFrom
+	if rec.logged || compared {
+		return false
+	}
+	return rec.torn || bytes.Contains(rec.stored, zeros[:]) || bytes.HasSuffix(rec.stored, zeros[:8])
 }
 
 // lostKeys returns a list of keys. It quotes those that JSON cannot hold.

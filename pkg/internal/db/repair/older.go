@@ -40,15 +40,20 @@ func (r *Remains) olderRoot() *root {
 // separated only differ at their ends. Without a common position, the snapshot must list the member of the log.
 func (r *Remains) sharesHistory(older *root) bool {
 	records := r.follow(older).records
-	newest := position{}
-	same := false
+	var newest position
+	same := false // any copy of the record at newest equals the record in the snapshot
 	for rec := range r.records() {
 		if !rec.isPut() || rec.garbled || rec.before(newest) {
 			continue
 		}
 		for _, other := range within(records, span{rec.position, rec.next()}) {
-			same = same && rec.position == newest || other.key == rec.key && other.value == rec.value
-			newest = rec.position
+			if rec.position != newest {
+				newest = rec.position
+				same = false
+			}
+			if other.key == rec.key && other.value == rec.value {
+				same = true
+			}
 		}
 	}
 	if newest == (position{}) && r.log.Log != nil {

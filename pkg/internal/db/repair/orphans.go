@@ -18,7 +18,8 @@ func (r *Remains) supersededUpTo(revision int64) func(record) bool {
 		return latest
 	})
 	return func(rec record) bool {
-		return rec.main < revision && !rec.isPut() || rec.before(latest()[rec.key])
+		compactedDeletion := rec.main < revision && !rec.isPut()
+		return compactedDeletion || rec.before(latest()[rec.key])
 	}
 }
 
@@ -68,7 +69,10 @@ func (p *Plan) adoptOrphans() {
 		older = p.follow(at).records
 	}
 	adopted := slices.DeleteFunc(slices.Concat(older, fresh, stale), func(rec *record) bool {
-		return !p.holes.has(rec.position) || rec.garbled || !rec.deletion && removed(*rec)
+		if !p.holes.has(rec.position) || rec.garbled {
+			return true
+		}
+		return !rec.deletion && removed(*rec)
 	})
 	intact := slices.DeleteFunc(slices.Clone(adopted), func(rec *record) bool { return rec.torn })
 	p.kept = sorted(p.kept, intact, adopted)

@@ -164,7 +164,7 @@ func (r *Remains) newPlan(roots []*root, at *root, to uint64) *Plan {
 		p.lose("no root page is left: users, roles and members are lost, unless the log has them")
 	case len(p.damaged) > 0:
 		p.lose("entries of these buckets are lost: %s", strings.Join(p.damaged, ", "))
-	case !r.log.continues(at) && (!at.current || at.index < r.log.last), len(roots) > 0 && roots[0].index > max(to, at.index):
+	case p.missesLaterEntries():
 		p.doubt("users, roles and leases are those of entry %d, and may have changed later", at.index)
 	}
 	next := slices.IndexFunc(r.log.rules, func(r rule) bool { return r.index > at.index && !r.alarm })
@@ -180,6 +180,16 @@ func (r *Remains) newPlan(roots []*root, at *root, to uint64) *Plan {
 		p.doubt("the user root is lost, if there was one")
 	}
 	return p
+}
+
+// missesLaterEntries reports whether etcd may have applied entries after the root that the replay does not apply.
+func (p *Plan) missesLaterEntries() bool {
+	at := p.root
+	isNewest := at.current && at.index >= p.log.last
+	if !p.log.continues(at) && !isNewest {
+		return true
+	}
+	return len(p.roots) > 0 && p.roots[0].index > max(p.to, at.index)
 }
 
 func (p *Plan) doubt(format string, args ...any) {
@@ -200,7 +210,9 @@ func (p *Plan) keepUpToAnchor() bool {
 		return false
 	}
 	t := p.follow(p.root)
-	if p.kept, p.holes = t.records, t.holes; p.cutBefore(t.holes[0]) {
+	p.kept = t.records
+	p.holes = t.holes
+	if p.cutBefore(t.holes[0]) {
 		return true
 	}
 	t = p.filled(p.root, p.roots)

@@ -148,7 +148,9 @@ func checkEnd(ctx context.Context, path string, log *Log, applied uint64, lastKe
 		if beginsWithTransfer(log.Info) && f.commitsInOrder(applied) { // the leader has committed while it sent its free pages
 			later = nil
 		}
-		if len(later) > 1 || len(later) == 1 && r.endsBefore(later[0], lastKey) {
+		// An unfinished commit leaves one later root at most, whose tree does not end before the current one.
+		laterEndsEarly := len(later) == 1 && r.endsBefore(later[0], lastKey)
+		if len(later) > 1 || laterEndsEarly {
 			return fmt.Errorf("%.0w%s has a stale root page, and %d later ones", snapshot.ErrCorrupt, path, len(later))
 		}
 		// A single later root may be an unfinished commit. Then its writes are not in the tree.
@@ -212,7 +214,8 @@ func (r *Remains) hasLaterPage(ctx context.Context, f *file, index uint64, revis
 	return !f.commitsInOrder(index) && slices.ContainsFunc(f.roots, func(at *root) bool { return at.index > index })
 }
 
-// commitsInOrder reports whether the root of the older meta page is not after index, that of the current root.
+// commitsInOrder reports whether the root of the older meta page has applied no entry after index, which is the
+// consistent index of the current root.
 func (f *file) commitsInOrder(index uint64) bool {
 	if f.isSnapshot() {
 		return true

@@ -168,20 +168,48 @@ func (p *Plan) confirm(done replayed) error {
 	}
 	from := p.revision()
 	for rec := range p.records() {
-		uncompacted := (rec.main > p.root.compacted || rec.main == p.root.compacted && rec.isPut()) && rec.main <= from && !rec.garbled
-		if uncompacted && !p.guessed && len(within(p.kept, span{rec.position, rec.next()})) == 0 {
+		if rec.main > from {
+			if err := p.confirmReplayed(rec, &done); err != nil {
+				return err
+			}
+		} else if p.mustKeep(rec) && len(within(p.kept, span{rec.position, rec.next()})) == 0 {
 			return fmt.Errorf("%w: it lacks a part of revision %d", ErrRefuted, rec.main)
 		}
-		got, found := done.records[rec.position]
-		if rec.deletion && !found && !p.guessed && rec.main > max(from, done.compacted) && rec.main <= done.revision {
-			return fmt.Errorf("%w: it lacks a deletion at revision %d", ErrRefuted, rec.main) // the name of an old key is damaged
-		}
-		if !rec.isPut() || rec.main <= from || rec.main > done.revision || !found && rec.main <= done.compacted {
-			continue
-		}
-		if kv := rec.keyValue(); got.key != rec.key || !p.guessed && got != (change{rec.key, kv.Create, kv.Version}) {
-			return fmt.Errorf("%w: at revision %d", ErrRefuted, rec.main)
-		}
+	}
+	return nil
+}
+
+// mustKeep reports whether the plan must contain a record from before the replay.
+func (p *Plan) mustKeep(rec *record) bool {
+	if p.guessed || rec.garbled {
+		return false
+	}
+	if rec.main == p.root.compacted { // a compaction may remove the deletions at its own revision
+		return rec.isPut()
+	}
+	return rec.main > p.root.compacted
+}
+
+// confirmReplayed is confirm for one record above the revision at which the replay has begun.
+func (p *Plan) confirmReplayed(rec *record, done *replayed) error {
+	got, found := done.records[rec.position]
+	switch {
+	case rec.main > done.revision: // the replay ends before it
+		return nil
+	case !found && rec.main <= done.compacted: // a compaction may have removed it
+		return nil
+	case !found && rec.deletion && !p.guessed: // the name of an old key is damaged
+		return fmt.Errorf("%w: it lacks a deletion at revision %d", ErrRefuted, rec.main)
+	case !rec.isPut():
+		return nil
+	}
+	same := got.key == rec.key
+	if !p.guessed { // otherwise lost records can change the creation and the version
+		kv := rec.keyValue()
+		same = got == change{rec.key, kv.Create, kv.Version}
+	}
+	if !same {
+		return fmt.Errorf("%w: at revision %d", ErrRefuted, rec.main)
 	}
 	return nil
 }

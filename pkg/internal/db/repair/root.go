@@ -39,7 +39,14 @@ const maxDepth = 16
 
 // looksLikeRoot reports whether a node begins like the list of etcd's buckets.
 func looksLikeRoot(n boltfile.Node) bool {
-	return n.Intact && (n.Elements[0].Bucket || n.Branch && string(n.Elements[0].Key) == schema.AlarmBucket)
+	if !n.Intact {
+		return false
+	}
+	first := &n.Elements[0]
+	if first.Bucket {
+		return true
+	}
+	return n.Branch && string(first.Key) == schema.AlarmBucket // the first name in etcd's list
 }
 
 // addRoot adds the root at a page to f, if its meta bucket can be read.
@@ -98,9 +105,14 @@ func (f *file) read(n boltfile.Node, b bucket, levels int) (whole bool) {
 			continue
 		}
 		below := f.Node(e.Child)
-		fits := below.Intact && bytes.Equal(below.Elements[0].Key, e.Key) && b[string(e.Key)] == nil &&
-			(i+1 == len(n.Elements) || bytes.Compare(below.Elements[len(below.Elements)-1].Key, n.Elements[i+1].Key) < 0)
-		whole = fits && f.read(below, b, levels-1) && whole
+		fits := below.Intact && bytes.Equal(below.Elements[0].Key, e.Key) && b[string(e.Key)] == nil
+		if fits && i+1 < len(n.Elements) { // the child must end before the next one begins
+			lastKey := below.Elements[len(below.Elements)-1].Key
+			fits = bytes.Compare(lastKey, n.Elements[i+1].Key) < 0
+		}
+		if !fits || !f.read(below, b, levels-1) {
+			whole = false
+		}
 	}
 	return whole
 }
@@ -140,7 +152,9 @@ func (r *Remains) roots() (all []*root) {
 		endLost := r.log.Log != nil && (r.log.Info.Damage != nil || !slices.ContainsFunc(f.roots, r.log.continues))
 		for _, at := range f.roots {
 			switch {
-			case doubtful != 0 && at.index == doubtful, r.foreign(at):
+			case doubtful != 0 && at.index == doubtful:
+				continue
+			case r.foreign(at):
 				continue
 			case (at.current || endLost) && at.index > r.log.last && r.log.owns(at):
 				rank[at] = 3 // there is no log, or it has lost its end

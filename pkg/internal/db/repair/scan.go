@@ -170,7 +170,9 @@ func (r *Remains) parse(n boltfile.Node) *node {
 			}
 		}
 	}
-	if len(parsed.children)+len(parsed.records) == 0 || n.Branch && !parsed.intact {
+	empty := len(parsed.children)+len(parsed.records) == 0
+	damagedBranch := n.Branch && !parsed.intact
+	if empty || damagedBranch {
 		return nil
 	}
 	for i := range parsed.records {

@@ -27,8 +27,9 @@ type restart struct {
 	unlogged      []record // puts between the anchors that no entry explains
 }
 
-// AppliedFrom returns the first entry that etcd has provably applied after it has skipped some, or 0 if the database at path does
-// not show that it has. The sign is a put at a restart that is not in the log, and is no damaged copy of one that is.
+// AppliedFrom returns the first entry that etcd has provably applied after it has skipped some. It returns 0 if the database
+// at path shows no skipped entries. Their sign is a put at a restart that is neither in the log nor a damaged copy of a
+// logged put.
 func AppliedFrom(ctx context.Context, path string, log *Log) (index uint64, err error) {
 	if firstTerm, _ := log.Info.TermOf(log.Info.FirstIndex); firstTerm == log.Info.LastTerm {
 		return 0, nil

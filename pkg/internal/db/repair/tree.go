@@ -176,7 +176,8 @@ func (r *Remains) withoutStale(leaves []leaf, finished int64) (fresh []leaf) {
 		stale := false
 		for _, rec := range l.records {
 			if rec.main <= finished && rec.key != 0 {
-				stale = stale || later[rec.key] || rec.deletion && rec.main < finished
+				compactedDeletion := rec.deletion && rec.main < finished
+				stale = stale || later[rec.key] || compactedDeletion
 				later[rec.key] = true
 			}
 		}
@@ -209,9 +210,12 @@ func (f *file) hasLeftSibling(top *node, removed func(record) bool) bool {
 		if n == nil || !n.intact || !n.first().before(top.first()) {
 			continue
 		}
-		// A stale top can overlap with its sibling, because a compaction moves children. An earlier top overlaps with more.
 		h := f.height(n)
-		if h < height || h == height && !n.middle().before(top.first()) {
+		if h < height {
+			continue
+		}
+		// A stale top can overlap with its sibling, because a compaction moves children. An earlier top overlaps with more.
+		if h == height && !n.middle().before(top.first()) {
 			continue
 		}
 		if slices.ContainsFunc(f.leaves(nil, n, everything(), maxDepth), func(l leaf) bool {

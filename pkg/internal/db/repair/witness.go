@@ -120,6 +120,18 @@ func parts(bucket, key string, v []byte) map[string]string {
 	return all
 }
 
+// canStore reports whether the setting can result in a value.
+func (e setting) canStore(value string) bool {
+	switch {
+	case e.value == value:
+		return true
+	case e.value == absent, value == absent:
+		return false
+	}
+	// A user without a password stores none, whatever a request has.
+	return e.value == anyValue || value == present
+}
+
 // sets reports whether an entry after one index, up to another, can have given a property a value.
 func (s *summary) sets(p property, value string, after, to uint64) bool {
 	causes := []property{p}
@@ -128,9 +140,7 @@ func (s *summary) sets(p property, value string, after, to uint64) bool {
 	}
 	return slices.ContainsFunc(causes, func(cause property) bool {
 		return slices.ContainsFunc(s.settings[cause], func(e setting) bool {
-			// A user without a password stores none, whatever a request has.
-			fits := e.value == value || value != absent && e.value != absent && (e.value == anyValue || value == present)
-			return fits && e.index > after && e.index <= to
+			return e.canStore(value) && e.index > after && e.index <= to
 		})
 	})
 }
@@ -172,8 +182,8 @@ func (s *summary) putsWith(bucket, key string, after uint64) bool {
 	return l != nil && l.putBefore > after
 }
 
-// dispute compares own, a bucket of a root, with that of each witness. It describes a difference that the log does not explain,
-// or returns "". It adds the entries to own that are missing without a reason.
+// dispute compares own, a bucket of a root, with the same bucket of each witness. It describes a difference that the log does
+// not explain, or returns "". It adds the entries to own that are missing without a reason.
 func (s *summary) dispute(at *root, name string, own bucket, witnesses []*root) (text string) {
 	for _, witness := range witnesses {
 		if witness == at || witness.file != at.file || !s.continues(at) || !s.continues(witness) {
