@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"github.com/coreos/go-semver/semver"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -80,7 +81,9 @@ func (d *database) read() error {
 // would give wrong revisions to all replayed entries.
 func (d *database) checkCompaction(scheduled, finished int64) error {
 	unexplained := scheduled - max(d.lastKey, finished) // deletes that the compaction has removed; each needs an entry
-	if scheduled > 0 && finished > max(scheduled, d.lastKey) || finished > 0 && d.applied() > 0 && unexplained > int64(d.applied()) {
+	finishedTooHigh := scheduled > 0 && finished > max(scheduled, d.lastKey)
+	scheduledTooHigh := finished > 0 && d.applied() > 0 && unexplained > int64(d.applied())
+	if finishedTooHigh || scheduledTooHigh {
 		err := fmt.Errorf("%.0wthe database has impossible marks of a compaction: scheduled at revision %d, and finished at %d", snapshot.ErrCorrupt, scheduled, finished)
 		return hint.New(err, "add the data directory of another member, or give an older snapshot as --base")
 	}
@@ -101,7 +104,7 @@ func (d *database) checkVersions() error {
 func checkVersion(text string) error {
 	newest := semver.New(version.Version)
 	v, err := semver.NewVersion(text)
-	isLater := err == nil && (v.Major > newest.Major || v.Major == newest.Major && v.Minor > newest.Minor)
+	isLater := err == nil && slices.Compare([]int64{v.Major, v.Minor}, []int64{newest.Major, newest.Minor}) > 0
 	if !isLater {
 		return nil // an empty text is not a version
 	}

@@ -107,9 +107,13 @@ func (e *election) decide() error {
 func furthest(members []*member) *member {
 	return slices.MaxFunc(members, func(a, b *member) int {
 		switch {
-		case a.ahead(b), a.intact() && !b.intact() && !b.ahead(a):
+		case a.ahead(b):
 			return 1
-		case b.ahead(a), b.intact() && !a.intact():
+		case b.ahead(a):
+			return -1
+		case a.intact() && !b.intact():
+			return 1
+		case b.intact() && !a.intact():
 			return -1
 		}
 		return cmp.Compare(a.applied(), b.applied())
@@ -158,7 +162,8 @@ func (e *election) fillGaps(m *member) {
 	}
 	e.extend(m)
 	for _, d := range e.databases(m) {
-		if m.dbErr = m.whyNot(d); m.dbErr == nil {
+		m.dbErr = m.whyNot(d)
+		if m.dbErr == nil {
 			m.database = d
 			return
 		}
@@ -168,8 +173,8 @@ func (e *election) fillGaps(m *member) {
 	}
 }
 
-// databases returns the databases on which the log of m may be replayed: its own, and then the others, the
-// newest first.
+// databases returns the databases on which the log of m may be replayed: its own, and then the other members'
+// databases, the newest first.
 func (e *election) databases(m *member) []database {
 	if e.base != nil {
 		return []database{*e.base}

@@ -34,10 +34,13 @@ func compareSnapshots(a, b *member, committed uint64) (overlap bool, err error) 
 		i := snap.GetIndex()
 		termA, inA := a.log.TermOf(i)
 		termB, inB := b.log.TermOf(i)
-		if inA && inB && termA != termB && i <= committed {
+		if !inA || !inB {
+			continue
+		}
+		if termA != termB && i <= committed {
 			return true, conflict("%s and %s have entry %d in different terms, %d and %d", a.Dir, b.Dir, i, termA, termB)
 		}
-		overlap = overlap || inA && inB
+		overlap = true
 	}
 	return overlap, nil
 }
@@ -53,7 +56,8 @@ func compareDBs(a, b *member) error {
 	if a.own.applied() > b.own.applied() {
 		a, b = b, a
 	}
-	ahead, entries := b.own.revision-a.own.revision, b.own.applied()-a.own.applied()
+	ahead := b.own.revision - a.own.revision
+	entries := b.own.applied() - a.own.applied()
 	if ahead < 0 || uint64(ahead) > entries {
 		return conflict("the database of %s is at revision %d with entry %d, but the database of %s is at revision %d with entry %d",
 			a.Dir, a.own.revision, a.own.applied(), b.Dir, b.own.revision, b.own.applied())

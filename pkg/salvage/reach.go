@@ -42,14 +42,16 @@ func (e *election) witness() *member {
 // That is not known of a log that begins without data, because etcd may have begun it next to older pages.
 func (e *election) endsAtLostEntries() bool {
 	w := e.winner
-	ownHistory := w.comparedFrom > 0 && w.log.Damage != nil || !logcheck.SinceEmpty(w.log)
+	damagedLogMatchesDB := w.comparedFrom > 0 && w.log.Damage != nil
+	ownHistory := damagedLogMatchesDB || !logcheck.SinceEmpty(w.log)
 	return e.lost() != nil && (e.base != nil || ownHistory)
 }
 
 // checkReach replays the log if a page is ahead of the chosen database. If the replay ends before that page, checkReach
 // notes the writes that the log has lost, or else rejects the database, so that a repair follows.
 func (e *election) checkReach(ctx context.Context, cfg Config) error {
-	w, witness := e.winner, e.witness()
+	w := e.winner
+	witness := e.witness()
 	if w.dbErr != nil || witness.reach.Revision <= w.revision {
 		return nil
 	}
@@ -60,7 +62,8 @@ func (e *election) checkReach(ctx context.Context, cfg Config) error {
 		return err
 	}
 	_, last := w.last()
-	revision, omitted := e.draft.revision, int64(last-e.target(cfg))
+	revision := e.draft.revision
+	omitted := int64(last - e.target(cfg))
 	if witness.reach.Revision <= revision+omitted { // an entry creates one revision at most
 		return nil
 	}
@@ -69,7 +72,9 @@ func (e *election) checkReach(ctx context.Context, cfg Config) error {
 	}
 	e.draft.discard()
 	e.draft = draft{}
-	if w.db == "" && witness.own.dbErr != nil && witness.reachedIndex <= last && witness.reachedRevision > revision && !cfg.AllowDataLoss {
+	fromLogAlone := w.db == "" && witness.own.dbErr != nil
+	dbHasUnloggedWrites := witness.reachedIndex <= last && witness.reachedRevision > revision
+	if fromLogAlone && dbHasUnloggedWrites && !cfg.AllowDataLoss {
 		// For example, etcd was started on a copied db without a log, and has begun a new one.
 		return hint.New(fmt.Errorf("%w; the log alone only leads to revision %d, and the database has %d",
 			witness.own.dbErr, revision, witness.reachedRevision),

@@ -189,6 +189,6 @@ func (m *member) tryPlan(ctx context.Context, cfg Config, plan *repair.Plan, to 
 	}
 	result, err := plan.Finish(ctx, path)
 	r.loss = result.Loss
-	r.keys = r.keys - result.Removed
+	r.keys -= result.Removed
 	return err
 }

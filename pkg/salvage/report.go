@@ -154,7 +154,9 @@ func (e *election) report(cfg Config) *Report {
 			break
 		}
 	}
-	r.Complete = r.Majority && r.AppliedIndex == last && e.winner.dbErr == nil && !r.V2Keys && e.dispute == "" && r.Loss == nil
+	hasAllEntries := r.Majority && r.AppliedIndex == last
+	trustedDB := e.winner.dbErr == nil && e.dispute == ""
+	r.Complete = hasAllEntries && trustedDB && !r.V2Keys && r.Loss == nil
 	for _, m := range e.members {
 		r.Directories = append(r.Directories, e.directory(m))
 	}
