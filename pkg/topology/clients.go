@@ -2,6 +2,7 @@ package topology
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -201,10 +202,16 @@ func (c *ControlPlane) findClients() {
 		switch {
 		case n.Excluded:
 		case n.Report != nil && n.Ready != nil && !*n.Ready:
-			c.add(NodeNotReady, n, false, "", "Kubernetes reports that %s is not ready", n.Name)
+			c.addFor(n, Finding{
+				Kind:    NodeNotReady,
+				Message: fmt.Sprintf("Kubernetes reports that %s is not ready", n.Name),
+			})
 		case n.Report == nil:
-			c.add(NodeNotAsked, n, false, "add --ssh "+cmp.Or(n.Host, n.Name)+"; or restart the API server there after a restore",
-				"a restore does not restart the API server on %s, which was not asked%s", n.Name, because(n.why()))
+			c.addFor(n, Finding{
+				Kind:    NodeNotAsked,
+				Message: fmt.Sprintf("a restore does not restart the API server on %s, which was not asked%s", n.Name, because(n.why())),
+				Resolve: "add --ssh " + cmp.Or(n.Host, n.Name) + "; or restart the API server there after a restore",
+			})
 		}
 	}
 }

@@ -57,16 +57,18 @@ type Finding struct {
 	remedy string // see problem.remedy
 }
 
-func (c *ControlPlane) add(k Kind, n *Node, blocks bool, resolve, format string, args ...any) {
-	f := Finding{Kind: k, Message: fmt.Sprintf(format, args...), Resolve: resolve, Blocks: blocks}
-	if n != nil {
-		f.Node = n.Name
-		f.Blocks = blocks && !n.Excluded
-		if blocks && n.State != NoReport && c.inPods() {
-			f.Resolve = ""
-		}
+func (c *ControlPlane) add(f Finding) { c.Findings = append(c.Findings, f) }
+
+// addFor adds a finding about a node. It does not block a restore that leaves the node out.
+func (c *ControlPlane) addFor(n *Node, f Finding) {
+	f.Node = n.Name
+	if f.Blocks && n.State != NoReport && c.inPods() { // the advice is for machines
+		f.Resolve = ""
 	}
-	c.Findings = append(c.Findings, f)
+	if n.Excluded {
+		f.Blocks = false
+	}
+	c.add(f)
 }
 
 // find collects the findings, the worst first.
@@ -89,10 +91,17 @@ func (c *ControlPlane) find(input Input) {
 	c.findVersions()
 	c.findOther(input)
 	if apierrors.IsUnauthorized(input.KubernetesErr) {
-		c.add(KubernetesPartly, nil, false, "take a new one from a control-plane node: /etc/kubernetes/admin.conf", "the API server does not accept your kubeconfig")
+		c.add(Finding{
+			Kind:    KubernetesPartly,
+			Message: "the API server does not accept your kubeconfig",
+			Resolve: "take a new one from a control-plane node: /etc/kubernetes/admin.conf",
+		})
 	}
 	if k := c.Kubernetes; k != nil && len(k.Errors) > 0 {
-		c.add(KubernetesPartly, nil, false, "", "%s did not answer everything: %s", k.Server, strings.Join(k.Errors, "; "))
+		c.add(Finding{
+			Kind:    KubernetesPartly,
+			Message: fmt.Sprintf("%s did not answer everything: %s", k.Server, strings.Join(k.Errors, "; ")),
+		})
 	}
 }
 
@@ -110,26 +119,41 @@ func (c *ControlPlane) findAbout(n *Node) {
 	}
 	c.findNames(n)
 	if n.Member != nil && n.Member.Learner {
-		c.add(MemberLearner, n, false, "", "%s is a learner: it has no vote, and may not have caught up", n.Name)
+		c.addFor(n, Finding{
+			Kind:    MemberLearner,
+			Message: fmt.Sprintf("%s is a learner: it has no vote, and may not have caught up", n.Name),
+		})
 	}
 	if n.Report != nil && !n.Report.Bare() && c.stale(n) {
-		c.add(NodeUnregistered, n, false, "", "%s is not registered as a node in Kubernetes: its kubelet registers it when it starts", n.Name)
-		f := &c.Findings[len(c.Findings)-1]
-		f.Command = restartKubelet
-		f.steps = []Step{c.kubectlUntil("label node " + hint.Path(n.Name) + " " + controlPlaneLabel + "= --overwrite")} // the kubelet is not allowed to set this label
+		c.addFor(n, Finding{
+			Kind:    NodeUnregistered,
+			Message: fmt.Sprintf("%s is not registered as a node in Kubernetes: its kubelet registers it when it starts", n.Name),
+			Command: restartKubelet,
+			// The kubelet is not allowed to set this label.
+			steps: []Step{c.kubectlUntil("label node " + hint.Path(n.Name) + " " + controlPlaneLabel + "= --overwrite")},
+		})
 	}
 	if n.Ready != nil && !*n.Ready && n.State != Unreached && n.State != NoReport {
-		c.add(NodeNotReady, n, false, "", "Kubernetes reports that %s is not ready", n.Name)
+		c.addFor(n, Finding{
+			Kind:    NodeNotReady,
+			Message: fmt.Sprintf("Kubernetes reports that %s is not ready", n.Name),
+		})
 	}
 }
 
 // findLeftOut adds the findings about a node that the restore leaves out.
 func (c *ControlPlane) findLeftOut(n *Node) {
 	if n.Report.ran(layout.Worker) {
-		c.add(Excluded, n, false, "", "%s is a worker, and left out: nothing of the control plane runs there", n.Name)
+		c.addFor(n, Finding{
+			Kind:    Excluded,
+			Message: fmt.Sprintf("%s is a worker, and left out: nothing of the control plane runs there", n.Name),
+		})
 		return
 	}
-	c.add(Excluded, n, false, "", "%s is left out: it must not boot with its old data", n.Name)
+	c.addFor(n, Finding{
+		Kind:    Excluded,
+		Message: fmt.Sprintf("%s is left out: it must not boot with its old data", n.Name),
+	})
 	c.findServing(n)
 	c.findHidden(n)
 }
@@ -142,7 +166,12 @@ func (c *ControlPlane) findUnmounted(n *Node) bool {
 	if n.State != NotMounted {
 		return false
 	}
-	c.add(NodeNotMounted, n, true, "mount it there; or "+without(n), "on %s, %s", n.Name, n.Report.unmountedClause())
+	c.addFor(n, Finding{
+		Kind:    NodeNotMounted,
+		Message: fmt.Sprintf("on %s, %s", n.Name, n.Report.unmountedClause()),
+		Resolve: "mount it there; or " + without(n),
+		Blocks:  true,
+	})
 	return true
 }
 
@@ -150,21 +179,49 @@ func (c *ControlPlane) findUnmounted(n *Node) bool {
 func (c *ControlPlane) findSilent(n *Node) bool {
 	switch {
 	case n.State == Unreached:
-		c.add(NodeUnreachable, n, true, "power it on; or, if it is off and stays off, "+without(n), "%s does not answer: %s", n.Name, n.why())
+		c.addFor(n, Finding{
+			Kind:    NodeUnreachable,
+			Message: fmt.Sprintf("%s does not answer: %s", n.Name, n.why()),
+			Resolve: "power it on; or, if it is off and stays off, " + without(n),
+			Blocks:  true,
+		})
 	case n.State == NoReport:
-		c.add(NodeNoReport, n, true, n.remedy, "%s could not be asked: %s", n.Name, n.why())
+		c.addFor(n, Finding{
+			Kind:    NodeNoReport,
+			Message: fmt.Sprintf("%s could not be asked: %s", n.Name, n.why()),
+			Resolve: n.remedy,
+			Blocks:  true,
+		})
 	case n.State != NotAsked:
 		return false
 	case c.unstarted(n):
-		c.add(MemberWithout, n, true, "start its etcd, or remove the member, or "+without(n), "%s was added as a member (%s), and was never started", n.Name, n.Member.ID)
+		c.addFor(n, Finding{
+			Kind:    MemberWithout,
+			Message: fmt.Sprintf("%s was added as a member (%s), and was never started", n.Name, n.Member.ID),
+			Resolve: "start its etcd, or remove the member, or " + without(n),
+			Blocks:  true,
+		})
 	case c.stale(n):
-		c.add(MemberWithout, n, true, "restart its kubelet, which registers it; or remove the member, or "+without(n), "member %s (%s) is on no node of this cluster", n.Name, n.Member.ID)
+		c.addFor(n, Finding{
+			Kind:    MemberWithout,
+			Message: fmt.Sprintf("member %s (%s) is on no node of this cluster", n.Name, n.Member.ID),
+			Resolve: "restart its kubelet, which registers it; or remove the member, or " + without(n),
+			Blocks:  true,
+		})
 	case n.Member != nil:
-		c.add(NodeNotAsked, n, true, fmt.Sprintf("add --ssh %s, or %s", hint.Path(cmp.Or(address(n.Member), n.Name)), without(n)),
-			"member %s is on none of the nodes asked; its peer URL is %s", n.Name, strings.Join(n.Member.PeerURLs, ","))
+		c.addFor(n, Finding{
+			Kind:    NodeNotAsked,
+			Message: fmt.Sprintf("member %s is on none of the nodes asked; its peer URL is %s", n.Name, strings.Join(n.Member.PeerURLs, ",")),
+			Resolve: fmt.Sprintf("add --ssh %s, or %s", hint.Path(cmp.Or(address(n.Member), n.Name)), without(n)),
+			Blocks:  true,
+		})
 	default:
-		c.add(NodeNotAsked, n, true, fmt.Sprintf("add --ssh %s, or %s", hint.Path(n.Name), without(n)),
-			"%s is a control-plane node that was not asked%s", n.Name, c.unlisted())
+		c.addFor(n, Finding{
+			Kind:    NodeNotAsked,
+			Message: fmt.Sprintf("%s is a control-plane node that was not asked%s", n.Name, c.unlisted()),
+			Resolve: fmt.Sprintf("add --ssh %s, or %s", hint.Path(n.Name), without(n)),
+			Blocks:  true,
+		})
 	}
 	return true
 }
@@ -173,11 +230,26 @@ func (c *ControlPlane) findSilent(n *Node) bool {
 func (c *ControlPlane) findReset(n *Node) bool {
 	switch {
 	case c.onOwnHost(n) && n.wiped():
-		c.add(NodeWithout, n, true, "install etcd there again; or "+without(n), "%s was reinstalled or reset: it has no etcd", n.Name)
+		c.addFor(n, Finding{
+			Kind:    NodeWithout,
+			Message: fmt.Sprintf("%s was reinstalled or reset: it has no etcd", n.Name),
+			Resolve: "install etcd there again; or " + without(n),
+			Blocks:  true,
+		})
 	case n.State == Bare:
-		c.add(NodeUnreachable, n, true, "remove its member, and join it with kubeadm; or "+without(n), "%s was reinstalled: %s", n.Name, n.why())
+		c.addFor(n, Finding{
+			Kind:    NodeUnreachable,
+			Message: fmt.Sprintf("%s was reinstalled: %s", n.Name, n.why()),
+			Resolve: "remove its member, and join it with kubeadm; or " + without(n),
+			Blocks:  true,
+		})
 	case n.Report.cleared() && !n.Report.Health.Serves:
-		c.add(NodeWithout, n, true, "join it with kubeadm when the other nodes serve; until then, "+without(n), "%s was reset: it has neither manifests nor a kubelet", n.Name)
+		c.addFor(n, Finding{
+			Kind:    NodeWithout,
+			Message: fmt.Sprintf("%s was reset: it has neither manifests nor a kubelet", n.Name),
+			Resolve: "join it with kubeadm when the other nodes serve; until then, " + without(n),
+			Blocks:  true,
+		})
 	default:
 		return false
 	}
@@ -199,24 +271,64 @@ func (c *ControlPlane) findOutside(n *Node) bool {
 	}
 	switch {
 	case n.State == Foreign && c.standsApart(n.Report):
-		c.add(ClusterOther, n, true, rejoin+"stop its etcd and move that data aside", "the data on %s is a separate cluster of one member", n.Name)
+		c.addFor(n, Finding{
+			Kind:    ClusterOther,
+			Message: fmt.Sprintf("the data on %s is a separate cluster of one member", n.Name),
+			Resolve: rejoin + "stop its etcd and move that data aside",
+			Blocks:  true,
+		})
 	case n.Member == nil && n.State == Foreign:
-		c.add(ClusterOther, n, true, rejoin+without(n), other, n.Name, n.Report.Data.ClusterID, c.ClusterID, cause)
+		c.addFor(n, Finding{
+			Kind:    ClusterOther,
+			Message: fmt.Sprintf(other, n.Name, n.Report.Data.ClusterID, c.ClusterID, cause),
+			Resolve: rejoin + without(n),
+			Blocks:  true,
+		})
 	case n.Member == nil && n.isEtcdHost():
-		c.add(NodeWithout, n, true, rejoin+without(n)+", or name it in --members", "%s is a host of etcd, but not a member", n.Name)
+		c.addFor(n, Finding{
+			Kind:    NodeWithout,
+			Message: fmt.Sprintf("%s is a host of etcd, but not a member", n.Name),
+			Resolve: rejoin + without(n) + ", or name it in --members",
+			Blocks:  true,
+		})
 	case n.Member == nil && n.State != NoEtcd:
-		c.add(NodeWithout, n, true, rejoin+without(n)+", or name it in --members", "%s is a control-plane node, but not an etcd member", n.Name)
+		c.addFor(n, Finding{
+			Kind:    NodeWithout,
+			Message: fmt.Sprintf("%s is a control-plane node, but not an etcd member", n.Name),
+			Resolve: rejoin + without(n) + ", or name it in --members",
+			Blocks:  true,
+		})
 	case n.Member == nil && n.Report.worker():
-		c.add(NodeWithout, n, true, "do not name it with --ssh; or "+without(n), "%s runs no part of a control plane: it is a worker", n.Name)
+		c.addFor(n, Finding{
+			Kind:    NodeWithout,
+			Message: fmt.Sprintf("%s runs no part of a control plane: it is a worker", n.Name),
+			Resolve: "do not name it with --ssh; or " + without(n),
+			Blocks:  true,
+		})
 	case n.Member == nil:
-		c.add(NodeWithout, n, true, without(n)+", or name it in --members", "%s is a control-plane node, but not an etcd member", n.Name)
+		c.addFor(n, Finding{
+			Kind:    NodeWithout,
+			Message: fmt.Sprintf("%s is a control-plane node, but not an etcd member", n.Name),
+			Resolve: without(n) + ", or name it in --members",
+			Blocks:  true,
+		})
 	case foreign && !n.Report.Health.Serves && !c.quorate() && byFlags(n, *n.Member): // a restore replaces that data, too
-		c.add(ClusterOther, n, false, "", other, n.Name, n.Report.Data.ClusterID, c.ClusterID, cause)
+		c.addFor(n, Finding{
+			Kind:    ClusterOther,
+			Message: fmt.Sprintf(other, n.Name, n.Report.Data.ClusterID, c.ClusterID, cause),
+		})
 	case foreign:
-		c.add(ClusterOther, n, true, without(n)+" and bring it back with rejoin "+n.Name, other, n.Name, n.Report.Data.ClusterID, c.ClusterID, cause)
+		c.addFor(n, Finding{
+			Kind:    ClusterOther,
+			Message: fmt.Sprintf(other, n.Name, n.Report.Data.ClusterID, c.ClusterID, cause),
+			Resolve: without(n) + " and bring it back with rejoin " + n.Name,
+			Blocks:  true,
+		})
 	case n.State == Foreign:
-		c.add(MemberRemoved, n, false, "",
-			"the data on %s is from member %s, but the cluster lists it as %s: it was removed and added again, or the data was copied", n.Name, n.Report.Data.MemberID, n.Member.ID)
+		c.addFor(n, Finding{
+			Kind:    MemberRemoved,
+			Message: fmt.Sprintf("the data on %s is from member %s, but the cluster lists it as %s: it was removed and added again, or the data was copied", n.Name, n.Report.Data.MemberID, n.Member.ID),
+		})
 	default:
 		return false
 	}
@@ -246,8 +358,10 @@ func (c *ControlPlane) findServing(n *Node) {
 	if k := n.Report.container(server); k.IsUnknown() {
 		running = "and its API server may keep serving the old data next to the new cluster: the containers cannot be listed: " + k.Why()
 	}
-	c.Findings = append(c.Findings, Finding{
-		Kind: Excluded, Node: n.Name, Blocks: true,
+	c.add(Finding{
+		Kind:    Excluded,
+		Node:    n.Name,
+		Blocks:  true,
 		Message: fmt.Sprintf("%s is left out, %s", n.Name, running),
 		Resolve: fmt.Sprintf("power %s off, or %s; or do not leave it out", n.Name, stop),
 	})
@@ -278,14 +392,22 @@ func (c *ControlPlane) findHidden(n *Node) {
 		if c.onOwnHost(n) {
 			server = "etcd"
 		}
-		c.add(Excluded, nil, true, remedy, "%s is left out, but it may run, and its %s would keep serving the old data: %s", n.Name, server, n.why())
+		c.add(Finding{
+			Kind:    Excluded,
+			Node:    n.Name,
+			Message: fmt.Sprintf("%s is left out, but it may run, and its %s would keep serving the old data: %s", n.Name, server, n.why()),
+			Resolve: remedy,
+			Blocks:  true,
+		})
 	case sign != "":
-		c.add(Excluded, nil, true, "let it take part, or power it off; see how etcd serves: "+hint.Plugin("status")(c.hints),
-			"%s is left out, but etcd may serve with it: %s", n.Name, sign)
-	default:
-		return
+		c.add(Finding{
+			Kind:    Excluded,
+			Node:    n.Name,
+			Message: fmt.Sprintf("%s is left out, but etcd may serve with it: %s", n.Name, sign),
+			Resolve: "let it take part, or power it off; see how etcd serves: " + hint.Plugin("status")(c.hints),
+			Blocks:  true,
+		})
 	}
-	c.Findings[len(c.Findings)-1].Node = n.Name
 }
 
 // worker reports whether a node has a kubelet, and nothing of a control plane.
@@ -326,19 +448,31 @@ func (c *ControlPlane) findNames(n *Node) {
 	m := n.Member
 	members := "name the right members with --members"
 	if e.Name != "" && m.Name != "" && e.Name != m.Name {
-		c.add(NameDiffers, n, true, members, "the etcd on %s names its member %s, but the cluster lists it as %s", cmp.Or(n.Report.Hostname, n.Host), e.Name, m.Name)
+		c.addFor(n, Finding{
+			Kind:    NameDiffers,
+			Message: fmt.Sprintf("the etcd on %s names its member %s, but the cluster lists it as %s", cmp.Or(n.Report.Hostname, n.Host), e.Name, m.Name),
+			Resolve: members,
+			Blocks:  true,
+		})
 	}
 	chosenByEtcd := c.inPods() && slices.Equal(e.PeerURLs, []string{defaultPeerURL}) // it may take the address of the pod
 	if !chosenByEtcd && len(e.PeerURLs) > 0 && len(m.PeerURLs) > 0 && !schema.SharesURL(e.PeerURLs, m.PeerURLs) {
-		c.add(URLDiffers, n, c.MembersFrom != "--members", members, "the etcd on %s has the peer URL %s, but the cluster lists %s",
-			n.Name, strings.Join(e.PeerURLs, ","), strings.Join(m.PeerURLs, ","))
+		c.addFor(n, Finding{
+			Kind:    URLDiffers,
+			Message: fmt.Sprintf("the etcd on %s has the peer URL %s, but the cluster lists %s", n.Name, strings.Join(e.PeerURLs, ","), strings.Join(m.PeerURLs, ",")),
+			Resolve: members,
+			Blocks:  c.MembersFrom != "--members",
+		})
 	}
 	k := c.Kubernetes
 	configured := k != nil && k.DataDir != ""
 	known := n.Report.Data.Path != "" && !n.Report.Data.Assumed
 	reported := n.Report.Data.UpgradeData != "" // by olderAtUpgrade
 	if configured && known && !reported && n.Report.Data.Path != k.DataDir {
-		c.add(DataDirDiffers, n, false, "", "kubeadm's configuration has etcd's data in %s, but the manifest on %s has it in %s", k.DataDir, n.Name, n.Report.Data.Path)
+		c.addFor(n, Finding{
+			Kind:    DataDirDiffers,
+			Message: fmt.Sprintf("kubeadm's configuration has etcd's data in %s, but the manifest on %s has it in %s", k.DataDir, n.Name, n.Report.Data.Path),
+		})
 		if datadir.Origin(k.DataDir) == datadir.Origin(n.Report.Data.Path) { // Strays would follow the links of this machine
 			c.Findings[len(c.Findings)-1].steps = c.agree(n)
 		} else {
@@ -405,7 +539,12 @@ func (c *ControlPlane) findSameMember() {
 				if copied {
 					resolve = ""
 				}
-				c.add(MemberTwice, b, !copied, resolve, "%s and %s have the data of the same member, %s: only one may run", first, second, id)
+				c.addFor(b, Finding{
+					Kind:    MemberTwice,
+					Message: fmt.Sprintf("%s and %s have the data of the same member, %s: only one may run", first, second, id),
+					Resolve: resolve,
+					Blocks:  !copied,
+				})
 			}
 		}
 	}

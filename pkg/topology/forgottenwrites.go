@@ -31,8 +31,11 @@ func (c *ControlPlane) findForgotten() {
 		if last.Sub(*first) > outage {
 			continue
 		}
-		c.add(MembersForgot, nil, false, "compare the cluster with a snapshot or an archive from before that: diff SNAPSHOT --live",
-			"%s began on empty disks at %s, and are a majority: if they were members before, writes that only they had acknowledged are lost", english.List(names(forgot[i:])), c.clock(*first))
+		c.add(Finding{
+			Kind:    MembersForgot,
+			Message: fmt.Sprintf("%s began on empty disks at %s, and are a majority: if they were members before, writes that only they had acknowledged are lost", english.List(names(forgot[i:])), c.clock(*first)),
+			Resolve: "compare the cluster with a snapshot or an archive from before that: diff SNAPSHOT --live",
+		})
 		return
 	}
 }

@@ -2,6 +2,7 @@ package topology
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -113,10 +114,21 @@ func (c *ControlPlane) findOther(input Input) {
 	switch k := input.Kubernetes; {
 	case k == nil:
 	case c.other:
-		c.add(KubernetesOther, nil, false, way, "the API server %s belongs to another cluster: its answers are ignored", k.Server)
+		c.add(Finding{
+			Kind:    KubernetesOther,
+			Message: fmt.Sprintf("the API server %s belongs to another cluster: its answers are ignored", k.Server),
+			Resolve: way,
+		})
 	case c.Kubernetes == nil:
-		c.add(KubernetesOther, nil, false, way, "the API server %s does not know any of these nodes: its answers are ignored", k.Server)
+		c.add(Finding{
+			Kind:    KubernetesOther,
+			Message: fmt.Sprintf("the API server %s does not know any of these nodes: its answers are ignored", k.Server),
+			Resolve: way,
+		})
 	case c.Kubernetes.Unproven && !k.outside:
-		c.add(KubernetesPartly, nil, false, "", "nothing shows that the API server %s belongs to these nodes: no command depends on it", k.Server)
+		c.add(Finding{
+			Kind:    KubernetesPartly,
+			Message: fmt.Sprintf("nothing shows that the API server %s belongs to these nodes: no command depends on it", k.Server),
+		})
 	}
 }

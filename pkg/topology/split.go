@@ -299,7 +299,10 @@ func (c *ControlPlane) findExternal() {
 	if len(urls) == 0 {
 		return
 	}
-	c.add(EtcdExternal, nil, true,
-		"connect to these hosts, too: add --ssh "+strings.Join(hostsOf(urls), ","),
-		"%s: the API servers use %s", ErrExternal, strings.Join(urls, ","))
+	c.add(Finding{
+		Kind:    EtcdExternal,
+		Message: fmt.Sprintf("%s: the API servers use %s", ErrExternal, strings.Join(urls, ",")),
+		Resolve: "connect to these hosts, too: add --ssh " + strings.Join(hostsOf(urls), ","),
+		Blocks:  true,
+	})
 }

@@ -111,7 +111,11 @@ func (c *ControlPlane) findVersions() {
 	c.findPlaneVersions(plane)
 	c.findKubeletVersions(servers.sorted())
 	if all := etcds.sorted(); len(all) > 1 && minors(all[0], all[len(all)-1]) != 0 {
-		c.add(versionsDiffer, nil, false, "finish the upgrade of etcd, or undo it with a snapshot from before it", "the members run etcd %s", etcds.words(""))
+		c.add(Finding{
+			Kind:    versionsDiffer,
+			Message: fmt.Sprintf("the members run etcd %s", etcds.words("")),
+			Resolve: "finish the upgrade of etcd, or undo it with a snapshot from before it",
+		})
 	}
 }
 
@@ -136,7 +140,11 @@ func (c *ControlPlane) findPlaneVersions(plane versions) {
 	if minors(newest, oldest) == 0 {
 		kind = patchesDiffer
 	}
-	c.add(kind, nil, false, fmt.Sprintf("finish the upgrade to v%s with kubeadm, or return to v%s: restore a snapshot from before the upgrade with --downgrade", newest, oldest), "%s", message)
+	c.add(Finding{
+		Kind:    kind,
+		Message: message,
+		Resolve: fmt.Sprintf("finish the upgrade to v%s with kubeadm, or return to v%s: restore a snapshot from before the upgrade with --downgrade", newest, oldest),
+	})
 }
 
 // oldestKubelet is the number of minor versions by which a kubelet may be older than an API server.
@@ -162,12 +170,18 @@ func (c *ControlPlane) findKubeletVersions(servers []*version.Version) {
 		}
 	}
 	if len(newer) > 0 {
-		c.add(versionsDiffer, nil, false, "Kubernetes does not support this: downgrade these kubelets, as in docs/downgrade.md, or upgrade all API servers",
-			"kubelets are newer than an API server with v%s: %s", oldest, newer.words("v"))
+		c.add(Finding{
+			Kind:    versionsDiffer,
+			Message: fmt.Sprintf("kubelets are newer than an API server with v%s: %s", oldest, newer.words("v")),
+			Resolve: "Kubernetes does not support this: downgrade these kubelets, as in docs/downgrade.md, or upgrade all API servers",
+		})
 	}
 	if len(older) > 0 {
-		c.add(versionsDiffer, nil, false, "Kubernetes does not support this: upgrade these kubelets",
-			"kubelets are more than %d minor versions older than an API server with v%s: %s", oldestKubelet, newest, older.words("v"))
+		c.add(Finding{
+			Kind:    versionsDiffer,
+			Message: fmt.Sprintf("kubelets are more than %d minor versions older than an API server with v%s: %s", oldestKubelet, newest, older.words("v")),
+			Resolve: "Kubernetes does not support this: upgrade these kubelets",
+		})
 	}
 }
 

@@ -1,0 +1,58 @@
+package topology
+
+import (
+	"cmp"
+	"errors"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/reason"
+	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
+	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
+	"github.com/etcd-restore/etcd-restore/pkg/node"
+)
+
+// Certificate is a certificate that the control plane needs.
+type Certificate struct {
+	Name    string     `json:"name"`
+	File    string     `json:"file"`
+	State   string     `json:"state"` // good, bad, unreadable
+	Expires *time.Time `json:"expires,omitempty"`
+	Error   string     `json:"error,omitempty"` // why State is not "good"
+	Renew   string     `json:"renew,omitempty"` // command that renews it
+
+	// RenewNote is what the user has to do besides that command, because the key of the CA is on another host.
+	RenewNote   string      `json:"renewNote,omitempty"`
+	RenewReason reason.Code `json:"renewReason,omitempty"` // why there is a RenewNote
+
+	ValidFrom *time.Time `json:"validFrom,omitempty"` // only if it is not valid yet, by the clock of the node
+
+	AuthorityExpired bool `json:"authorityExpired,omitempty"` // the CA certificate has expired, so renewing this certificate does not help
+
+	LacksHost string `json:"lacksHost,omitempty"` // host that etcd advertises with this certificate, if it is not valid for that host
+}
+
+const renewOne = "kubeadm certs renew "
+
+func certificateOf(c node.Certificate, now time.Time) Certificate {
+	s := Certificate{Name: c.Name, File: c.Cert, State: "good", Error: jsonfield.Error(cmp.Or(c.Err, c.Bad))}
+	if c.Certificate != nil {
+		s.Expires = jsonfield.Time(c.Certificate.Leaf.NotAfter)
+		s.AuthorityExpired = c.Certificate.Outlived(now)
+		if from := c.Certificate.Leaf.NotBefore; now.Before(from) {
+			s.ValidFrom = jsonfield.Time(from)
+		}
+	}
+	switch {
+	case errors.Is(c.Err, kubeadm.ErrCertificate), c.Bad != nil:
+		s.State = "bad"
+	case c.Err != nil:
+		s.State = "unreadable"
+	}
+	var renewable interface {
+		Renewal() (command, note string, why reason.Code)
+	}
+	if errors.As(cmp.Or(c.Err, c.Bad), &renewable) {
+		s.Renew, s.RenewNote, s.RenewReason = renewable.Renewal()
+	}
+	return s
+}
