@@ -143,8 +143,7 @@ func (c *ControlPlane) knowsMembers() bool {
 
 // oldQuorum returns the old voters that are neither planned nor gone, if they could form a quorum.
 func oldQuorum(old, planned []Member, gone []string) (left []string) {
-	voters := 0
-	restored := 0
+	var voters, restored int
 	for _, m := range old {
 		if m.Learner {
 			continue
@@ -167,8 +166,7 @@ func oldQuorum(old, planned []Member, gone []string) (left []string) {
 // kubeadm reset was run cannot be restored: equip returns false if there are no other nodes.
 func (c *ControlPlane) equip() bool {
 	excluded, _ := c.ToLeaveOut()
-	reset := 0
-	able := 0
+	var reset, able int
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
 		switch {

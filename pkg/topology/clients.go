@@ -55,8 +55,11 @@ func (c *ControlPlane) deleteNode(n *Node) bool {
 // setClientsApart moves the clients from Nodes to clients. If all nodes with a report are clients or hosts of
 // etcd, so are the nodes that only Kubernetes knows.
 func (c *ControlPlane) setClientsApart() {
-	c.apart = slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.isClient() }) ||
-		slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.isEtcdHost() }) && !slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.showsRole() && !n.isEtcdHost() })
+	hasClient := slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.isClient() })
+	hasEtcdHost := slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.isEtcdHost() })
+	hasOtherRole := slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.showsRole() && !n.isEtcdHost() })
+	onlyEtcdHosts := hasEtcdHost && !hasOtherRole
+	c.apart = hasClient || onlyEtcdHosts
 	if !c.apart {
 		return
 	}
@@ -217,7 +220,8 @@ func (c *ControlPlane) findClients() {
 }
 
 func because(why string) string {
-	if why = strings.TrimSpace(why); why == "" {
+	why = strings.TrimSpace(why)
+	if why == "" {
 		return ""
 	}
 	return ": " + why

@@ -20,7 +20,8 @@ func (r *Report) componentsDown() (all []problem) {
 			all = append(all, problem{message: c.Name + " is running, but does not serve: " + r.APIServer.ReadyError, steps: commands(r.logs(c.Name)), component: true})
 			continue
 		}
-		if c.Name == "etcd" || k != nil && k.State == "running" {
+		running := k != nil && k.State == "running"
+		if c.Name == "etcd" || running {
 			continue
 		}
 		if r.lacksManifest(c) {

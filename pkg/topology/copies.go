@@ -10,7 +10,7 @@ import (
 // Copy returns the facts about the current data of a node with a report. A running member may have changed it until the report.
 func (n *Node) Copy() history.Copy {
 	r := n.Report
-	d := n.Report.Data
+	d := r.Data
 	c := history.Copy{
 		Place: history.InMember, Damage: n.damage(), ClusterID: d.ClusterID,
 		Revision: r.Revision(), LastIndex: r.Health.RaftIndex, Written: r.Time,

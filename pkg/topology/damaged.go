@@ -29,7 +29,7 @@ func (d *Data) addRemains(left *node.Remains) {
 		d.DatabaseError = jsonfield.Error(left.Damage) + "; also, " + d.DatabaseError
 	}
 	if log := left.Log; log != nil {
-		d.Log = &Log{log.LastTerm, log.LastIndex, log.Commit}
+		d.Log = &Log{LastTerm: log.LastTerm, LastIndex: log.LastIndex, Commit: log.Commit}
 		d.Remains.FirstIndex = log.FirstIndex
 		d.MemberID = jsonfield.ID(log.MemberID)
 		d.ClusterID = jsonfield.ID(log.ClusterID)
@@ -71,7 +71,11 @@ func (c *ControlPlane) baseSnapshot(damaged *Report) (path string, reached bool)
 	for _, l := range c.Verdict.Snapshots {
 		ours := l.Err == nil && l.Partial == "" && slices.Contains(l.Members, damaged.Data.MemberID)
 		reaches := damaged.reaches(l.Index)
-		if better := reaches && !reached || reaches == reached && l.Revision > best.Revision; ours && better {
+		better := l.Revision > best.Revision
+		if reaches != reached { // this counts more than the revision
+			better = reaches
+		}
+		if ours && better {
 			best = l.Snapshot
 			reached = reaches
 		}
@@ -115,7 +119,10 @@ func (c *ControlPlane) behindDamaged() bool {
 // protect puts the steps first that stop the restarts on all damaged databases, if the salvage uses one.
 func (c *ControlPlane) protect() (clauses []string) {
 	v := &c.Verdict
-	if v.Salvage == nil || !v.Salvage.Damaged && !c.behindDamaged() {
+	if v.Salvage == nil {
+		return nil
+	}
+	if !v.Salvage.Damaged && !c.behindDamaged() {
 		return nil
 	}
 	var steps []Step

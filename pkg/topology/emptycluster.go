@@ -105,7 +105,7 @@ func (c *ControlPlane) otherSources() (all []source) {
 		return append(all, source{text, []Step{{DoSalvage, n.Name, old.Path}, {Do: DoPlan, Arg: saved.String()}}})
 	}
 	dir := path.Base(old.Path)
-	file := path.Base(old.Path) + ".db"
+	file := dir + ".db"
 	return append(all, source{text, []Step{
 		{DoFetch, n.Name, old.Path},
 		{Do: DoElsewhere, Arg: "etcdctl-snapshot-x salvage " + hint.Path(dir) + " --tail include -o " + hint.Path(file)},
@@ -124,8 +124,11 @@ func (c *ControlPlane) remains() (texts []string) {
 		for _, s := range sources[0].steps {
 			c.act(effect.Restores, s)
 		}
-	} else if c.step(DoPlan, "", best); best == "" {
-		texts = append(texts, "take the newest snapshot that you have")
+	} else {
+		c.step(DoPlan, "", best)
+		if best == "" {
+			texts = append(texts, "take the newest snapshot that you have")
+		}
 	}
 	for _, n := range c.votersIn(Damaged) {
 		if n.Report.onlyDatabaseDamaged() {

@@ -9,7 +9,7 @@ import (
 // A Report has an error field for each value that could not be determined. The functions below combine
 // the two into a fact, so that the conditions do not mistake an unknown value for a missing one.
 
-// translate sets what a report of an older version of the program only has in the text of its errors.
+// translate sets the fields that a report of an older version lacks, from the text of its errors.
 func (r *Report) translate() {
 	if d := &r.Data; r.Layout == nil && reason.WasUnread(d.Error+d.DatabaseError) {
 		d.Unread = true
@@ -55,6 +55,9 @@ func (r *Report) container(component string) fact.Of[Container] {
 
 // mayRun reports whether a component of the node runs, or whether that is unknown.
 func (r *Report) mayRun(component string) bool {
-	k, known := r.container(component).Get()
-	return known && k.State == string(cri.Running) || r.container(component).IsUnknown()
+	container := r.container(component)
+	if k, known := container.Get(); known {
+		return k.State == string(cri.Running)
+	}
+	return container.IsUnknown()
 }

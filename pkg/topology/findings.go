@@ -10,9 +10,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/rules"
-	"github.com/etcd-restore/etcd-restore/internal/base/runner"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
 
@@ -139,23 +137,6 @@ func (c *ControlPlane) findAbout(n *Node) {
 			Message: fmt.Sprintf("Kubernetes reports that %s is not ready", n.Name),
 		})
 	}
-}
-
-// findLeftOut adds the findings about a node that the restore leaves out.
-func (c *ControlPlane) findLeftOut(n *Node) {
-	if n.Report.ran(layout.Worker) {
-		c.addFor(n, Finding{
-			Kind:    Excluded,
-			Message: fmt.Sprintf("%s is a worker, and left out: nothing of the control plane runs there", n.Name),
-		})
-		return
-	}
-	c.addFor(n, Finding{
-		Kind:    Excluded,
-		Message: fmt.Sprintf("%s is left out: it must not boot with its old data", n.Name),
-	})
-	c.findServing(n)
-	c.findHidden(n)
 }
 
 // without returns the flag that leaves the node out of the restore.
@@ -343,73 +324,6 @@ func (c *ControlPlane) inRun(n *Node) bool {
 	return slices.ContainsFunc(c.Runs, func(r Run) bool { return r.Node == n.Name })
 }
 
-// findServing finds a running API server on a node that the restore leaves out. The restore does not
-// stop this API server, so it would serve old data next to the new cluster (I7).
-func (c *ControlPlane) findServing(n *Node) {
-	if !n.mayServeClients() {
-		return
-	}
-	const server = "kube-apiserver"
-	stop := "move the manifests out of " + n.Report.Manifests.Path + " there"
-	running := "but its API server is running: it would keep serving the old data next to the new cluster"
-	if disable := n.Report.runner(server).Command(runner.Disable); disable != "" {
-		stop = "stop it there, also for the next boot: " + disable
-	}
-	if k := n.Report.container(server); k.IsUnknown() {
-		running = "and its API server may keep serving the old data next to the new cluster: the containers cannot be listed: " + k.Why()
-	}
-	c.add(Finding{
-		Kind:    Excluded,
-		Node:    n.Name,
-		Blocks:  true,
-		Message: fmt.Sprintf("%s is left out, %s", n.Name, running),
-		Resolve: fmt.Sprintf("power %s off, or %s; or do not leave it out", n.Name, stop),
-	})
-}
-
-// mayServeClients reports whether the node has an API server that may be running, and has data to serve.
-func (n *Node) mayServeClients() bool {
-	if n.Report == nil || n.isEtcdHost() {
-		return false
-	}
-	noData := n.Report.barren() && onLoopback(n.Report.APIServer.EtcdServers)
-	return !noData && n.Report.mayRun("kube-apiserver")
-}
-
-// findHidden finds a reason not to leave out a node that could not be asked. If the node is running,
-// the restore does not stop its API server (I7), and etcd may serve with it (I6).
-func (c *ControlPlane) findHidden(n *Node) {
-	sign := c.elsewhere()
-	switch {
-	case !c.hidden(n):
-		return
-	case n.State == NoReport:
-		remedy := "power it off, and try again; or let it take part"
-		if n.remedy != "" {
-			remedy += ": " + n.remedy
-		}
-		server := "API server"
-		if c.onOwnHost(n) {
-			server = "etcd"
-		}
-		c.add(Finding{
-			Kind:    Excluded,
-			Node:    n.Name,
-			Message: fmt.Sprintf("%s is left out, but it may run, and its %s would keep serving the old data: %s", n.Name, server, n.why()),
-			Resolve: remedy,
-			Blocks:  true,
-		})
-	case sign != "":
-		c.add(Finding{
-			Kind:    Excluded,
-			Node:    n.Name,
-			Message: fmt.Sprintf("%s is left out, but etcd may serve with it: %s", n.Name, sign),
-			Resolve: "let it take part, or power it off; see how etcd serves: " + hint.Plugin("status")(c.hints),
-			Blocks:  true,
-		})
-	}
-}
-
 // worker reports whether a node has a kubelet, and nothing of a control plane.
 func (r *Report) worker() bool {
 	hasKubelet := r.Kubelet.Running && r.Kubelet.ConfigError == ""
@@ -485,8 +399,7 @@ func (c *ControlPlane) findNames(n *Node) {
 // other members have their data in the configured directory, the data of this node moves there, which
 // requires a quorum without it.
 func (c *ControlPlane) agree(n *Node) []Step {
-	voters := 0
-	others := 0
+	var voters, others int
 	right := false
 	for i := range c.Nodes {
 		o := &c.Nodes[i]
@@ -598,4 +511,9 @@ func (c *ControlPlane) Check() error {
 }
 
 // wiped reports whether the node was reinstalled or reset, and no longer serves.
-func (n *Node) wiped() bool { return n.State == Bare || n.Report.cleared() && !n.Report.Health.Serves }
+func (n *Node) wiped() bool {
+	if n.State == Bare {
+		return true
+	}
+	return n.Report.cleared() && !n.Report.Health.Serves
+}

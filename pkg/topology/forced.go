@@ -62,7 +62,8 @@ func (c *ControlPlane) CheckNotForced() error {
 // unforceFirst replaces the steps of the verdict by the removal of the flag, because almost all steps start an etcd or add a
 // member. The only node of a cluster has no member to lose, and a run has checked the flag at its beginning.
 func (c *ControlPlane) unforceFirst() {
-	v, nodes := &c.Verdict, c.forcedNodes()
+	v := &c.Verdict
+	nodes := c.forcedNodes()
 	if len(nodes) == 0 || len(c.Nodes) == 1 || v.State == StateUnfinished {
 		return
 	}

@@ -36,9 +36,7 @@ const (
 // relate compares an API server with the nodes. Only different UIDs of the namespace kube-system prove
 // that the clusters differ: a load balancer may have a certificate of its own, and CAs are replaced.
 func (c *ControlPlane) relate(k *Kubernetes) relation {
-	same := false
-	differ := false
-	shared := false
+	var same, differ, sharesCA bool
 	for _, n := range c.Nodes {
 		if n.Report == nil {
 			continue
@@ -47,14 +45,14 @@ func (c *ControlPlane) relate(k *Kubernetes) relation {
 			same = same || s == k.System
 			differ = differ || s != k.System
 		}
-		shared = shared || slices.ContainsFunc(n.Report.Authorities, func(a string) bool { return slices.Contains(k.Authorities, a) })
+		sharesCA = sharesCA || slices.ContainsFunc(n.Report.Authorities, func(a string) bool { return slices.Contains(k.Authorities, a) })
 	}
 	switch {
 	case same && differ: // the nodes belong to different clusters
 		return unproven
 	case differ:
 		return another
-	case same, shared:
+	case same, sharesCA:
 		return theirs
 	}
 	return unproven

@@ -92,13 +92,17 @@ func (c *ControlPlane) undetermined() bool {
 		return true
 	}
 	switch {
-	case c.quorate(), len(anew) < len(c.emptied()): // in the second case, a quorum has deleted the data
+	case c.quorate():
+		return false
+	case len(anew) < len(c.emptied()): // a quorum has deleted the data
 		return false
 	case sign != "":
 		nodes = c.mayServe(false)
 	case len(unasked) > 0:
 		nodes = c.hiddenNodes(false)
-	case len(hidden) == 0, len(anew) == 0 && len(nodes) < v.Quorum:
+	case len(hidden) == 0:
+		return false
+	case len(anew) == 0 && len(nodes) < v.Quorum:
 		return false
 	}
 	v.State = StateUnknown
@@ -135,7 +139,10 @@ func (c *ControlPlane) undetermined() bool {
 // answer. It may serve: an etcd that is started on other nodes would then be a second cluster. The
 // result is empty if the last restore left these nodes out, or if a known cluster serves.
 func (c *ControlPlane) runningOthers() (nodes []*Node) {
-	if c.lastRestored() != nil || !c.quorate() && len(c.sides())+len(c.emptied()) > 0 {
+	if c.lastRestored() != nil {
+		return nil
+	}
+	if !c.quorate() && len(c.sides())+len(c.emptied()) > 0 {
 		return nil
 	}
 	for i := range c.Nodes {
@@ -166,7 +173,10 @@ func (c *ControlPlane) stopWaiting(others []*Node) {
 
 // findOut adds the steps after which these hidden nodes can be asked, and returns a description.
 func (c *ControlPlane) findOut(nodes []*Node) (text string) {
-	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n *Node) bool { return c.isLeftOut(n) || n.State == NotAsked && c.wereAsked() })
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n *Node) bool {
+		askedAtOtherAddress := n.State == NotAsked && c.wereAsked()
+		return c.isLeftOut(n) || askedAtOtherAddress
+	})
 	on := c.elsewhere() != "" && !c.quorate() // some of the nodes at whose address nothing answers must be running
 	otherCA := take(&nodes, func(n *Node) bool { return n.State == NoAnswer && n.Report.Health.OtherCA })
 	mute := take(&nodes, func(n *Node) bool { return n.State == NoAnswer || n.State == Hanging })
@@ -258,8 +268,7 @@ func (c *ControlPlane) hiddenNonMembers() []*Node {
 // wereAsked reports whether the members without a node may all be on machines that were asked at other
 // addresses and did not send a report.
 func (c *ControlPlane) wereAsked() bool {
-	members := 0
-	machines := 0
+	var members, machines int
 	sameAddresses := len(c.unmatchedSilentNodes()) == 0 && slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.Report != nil })
 	for _, n := range c.Nodes {
 		switch {

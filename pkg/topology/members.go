@@ -55,7 +55,7 @@ func (c *ControlPlane) listed() []Member {
 	if best == nil {
 		return addMissing(c.fromManifests(), append(c.unaskedPeers(), c.inBackup()...))
 	}
-	if best.blank() { // its list is that of its flags, which lack the members that have joined later
+	if best.blank() { // its member list comes from its flags, which lack the members that have joined later
 		return addMissing(c.fromManifests(), slices.Concat(best.Data.Members, c.inBackup()))
 	}
 	c.witness = best
@@ -72,7 +72,7 @@ func (c *ControlPlane) inBackup() []Member {
 	return c.backup.Listed
 }
 
-// addMissing returns list with those of the other members whose names and addresses it lacks.
+// addMissing returns list plus the other members whose names and addresses it lacks.
 func addMissing(list, others []Member) []Member {
 	for _, m := range others {
 		if !slices.ContainsFunc(list, m.isAt) {
@@ -184,7 +184,10 @@ func (c *ControlPlane) joinByElimination(list []Member, joined []bool) {
 	if !serves && len(silent) != len(missing) { // a node that is off may come back
 		silent = slices.DeleteFunc(silent, bare)
 	}
-	if len(silent) != len(missing) || serves && slices.ContainsFunc(silent, bare) { // a member must not be removed because of a guess
+	if len(silent) != len(missing) {
+		return
+	}
+	if serves && slices.ContainsFunc(silent, bare) { // a member must not be removed because of a guess
 		return
 	}
 	for k, i := range missing {
@@ -291,8 +294,11 @@ func byHost(n *Node, m Member) bool {
 	if n.Report != nil && n.Report.Hostname == m.Name {
 		return true
 	}
-	byName := n.Host == m.Name || n.Name != "" && n.Name == m.Name
-	return byName || slices.ContainsFunc(m.PeerURLs, func(u string) bool { return hostOf(u) == n.Host })
+	sameName := n.Name != "" && n.Name == m.Name
+	if sameName || n.Host == m.Name {
+		return true
+	}
+	return slices.ContainsFunc(m.PeerURLs, func(u string) bool { return hostOf(u) == n.Host })
 }
 
 // byAddress compares nodes that do not answer and whose addresses are known from Kubernetes.

@@ -11,7 +11,13 @@ import (
 
 // isNew reports whether a machine was reinstalled or reset, and has no data of etcd.
 func (n *Node) isNew() bool {
-	return n.wiped() && (n.Report == nil || n.Report.barren() && len(n.Report.Data.Others) == 0)
+	if !n.wiped() {
+		return false
+	}
+	if n.Report == nil {
+		return true
+	}
+	return n.Report.barren() && len(n.Report.Data.Others) == 0
 }
 
 // newMachines returns the nodes for which isNew is true.
@@ -30,7 +36,8 @@ func (c *ControlPlane) allNew() bool { return len(c.Nodes) > 0 && len(c.newMachi
 // onlyNewMachines is the verdict if all machines that have answered are new. They know nothing about the cluster, which
 // may still run on other machines.
 func (c *ControlPlane) onlyNewMachines() {
-	v, fresh := &c.Verdict, names(c.newMachines())
+	v := &c.Verdict
+	fresh := names(c.newMachines())
 	v.State = StateUnknown
 	v.Message = fmt.Sprintf("%s %s no control plane, and no other node answered."+
 		" The cluster may still run on other machines: ask them with --ssh.",

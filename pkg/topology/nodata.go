@@ -17,7 +17,8 @@ const firstRevision = 1
 func (r *Report) blank() bool {
 	d := &r.Data
 	intact := d.DatabaseError == "" || d.ConsistentIndex == 0 // etcd creates its database before its log
-	serves := r.Health.Serves || d.InUse && r.solitary()      // the only member does not wait, even if it could not be asked
+	runsAlone := d.InUse && r.solitary()                      // the only member does not wait, even if it could not be asked
+	serves := r.Health.Serves || runsAlone
 	inspected := d.Error == "" && !d.Unread
 	hasOldLog := d.Remains != nil && d.Log != nil && d.Log.LastTerm > 1 // only the database was deleted
 	unwritten := r.Revision() == firstRevision && !hasOldLog
@@ -63,7 +64,7 @@ func (r *Report) MayLackMembers(inSnapshot []schema.Member, revision int64) bool
 }
 
 // lostData reports whether a node is blank, and will not get the data from the other members. A leader remembers how much of
-// the log each member had, so one that has lost it crashes instead of catching up.
+// the log each member had, so a member that has lost its log crashes instead of catching up.
 func (c *ControlPlane) lostData(n *Node) bool {
 	if !n.Report.blank() {
 		return false
@@ -117,7 +118,7 @@ func (c *ControlPlane) blankClause() []string {
 	return clauses
 }
 
-// stopBlankVoters adds the steps that keep members without data from electing one that lacks the last writes.
+// stopBlankVoters adds the steps that keep members without data from electing a leader that lacks the last writes.
 func (c *ControlPlane) stopBlankVoters() {
 	for _, n := range c.votersIn(NoData) {
 		r := n.Report

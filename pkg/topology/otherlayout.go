@@ -83,24 +83,25 @@ func (c *ControlPlane) excludeWorkers() {
 func (c *ControlPlane) otherLayout() bool {
 	var first *Node
 	var silent []string
-	reports := 0
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
 		if n.Report == nil {
 			continue
 		}
-		reports++
 		if _, managed := n.Report.distribution(); !managed && !n.Report.ran(layout.Worker) && !n.Report.ran(layout.Unknown) {
 			return false
 		}
 		if !n.Report.Health.Serves {
 			silent = append(silent, n.Name)
 		}
-		if first == nil || n.Report.Health.Serves && !first.Report.Health.Serves {
+		switch {
+		case first == nil:
+			first = n
+		case n.Report.Health.Serves && !first.Report.Health.Serves: // prefer a node that serves
 			first = n
 		}
 	}
-	if reports == 0 {
+	if first == nil {
 		return false
 	}
 	a, _ := nodeJudge{first.Report, nil}.otherLayout()
@@ -122,11 +123,14 @@ func (c *ControlPlane) otherLayout() bool {
 func (c *ControlPlane) careful(steps []Step) (rest []Step) {
 	for _, s := range steps {
 		n := c.Node(s.Node)
-		if n == nil || !n.Report.ran(layout.Unknown) || s.Do == DoSave || s.Do == DoFetch || s.Do == DoSalvage {
+		unknownLayout := n != nil && n.Report.ran(layout.Unknown)
+		onlyCopies := s.Do == DoSave || s.Do == DoFetch || s.Do == DoSalvage
+		if !unknownLayout || onlyCopies {
 			rest = append(rest, s)
 			continue
 		}
-		if note := (Step{Do: DoNote, Arg: "find out which program runs the control plane on " + n.Name + ": " + n.Report.Layout.Sign + " shows it"}); !slices.Contains(rest, note) {
+		note := Step{Do: DoNote, Arg: "find out which program runs the control plane on " + n.Name + ": " + n.Report.Layout.Sign + " shows it"}
+		if !slices.Contains(rest, note) {
 			rest = append(rest, note)
 		}
 	}

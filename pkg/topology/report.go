@@ -116,6 +116,14 @@ func NewReport(f *node.Facts, evidence []revision.Evidence) Report {
 		BackupData:   othersOf(f.Backups.Found, ""),
 		Evidence:     evidence,
 		RunsError:    jsonfield.Error(f.Runs.Err),
+		Archiver:     archiverOf(f),
+		Archive:      f.Archiver.Last,
+		PKIDigest:    f.PKIDigest,
+		PKIContent:   f.PKIContent,
+		Unmounted:    unmountedOf(f),
+		Reset:        f.Reset,
+		System:       f.System,
+		Authorities:  f.Authorities,
 	}
 	if r.Evidence == nil {
 		r.Evidence = []revision.Evidence{}
@@ -133,14 +141,6 @@ func NewReport(f *node.Facts, evidence []revision.Evidence) Report {
 	if f.Layout.Name != "" {
 		r.Layout = &f.Layout
 	}
-	r.Archiver = archiverOf(f)
-	r.Archive = f.Archiver.Last
-	r.PKIDigest = f.PKIDigest
-	r.PKIContent = f.PKIContent
-	r.Unmounted = unmountedOf(f)
-	r.Reset = f.Reset
-	r.System = f.System
-	r.Authorities = f.Authorities
 	for _, c := range f.Certificates {
 		reported := certificateOf(c, f.Time)
 		reported.LacksHost = lackedHost(c, r.Etcd)
@@ -173,10 +173,14 @@ func archiverOf(f *node.Facts) *archiverstatus.Status {
 
 func apiServerOf(f *node.Facts) APIServer {
 	urls, err := f.Manifests.EtcdServers()
-	s := APIServer{EtcdServers: jsonfield.List(urls), Error: jsonfield.Error(err), ReadyError: jsonfield.Error(f.Readiness.Err)}
-	s.Version = serverVersion(f)
-	s.Stale = f.Readiness.Stale
-	s.StaleError = jsonfield.Error(f.Readiness.StaleErr)
+	s := APIServer{
+		EtcdServers: jsonfield.List(urls),
+		Error:       jsonfield.Error(err),
+		ReadyError:  jsonfield.Error(f.Readiness.Err),
+		Version:     serverVersion(f),
+		Stale:       f.Readiness.Stale,
+		StaleError:  jsonfield.Error(f.Readiness.StaleErr),
+	}
 	if f.Readiness.Known {
 		s.Ready = new(f.Readiness.Err == nil)
 	}

@@ -113,9 +113,10 @@ func dataOf(f *node.Facts) Data {
 		Forgotten:       d.Source.Forgotten,
 		UpgradeData:     f.Readiness.UpgradeData,
 	}
-	empty := errors.Is(d.SourceErr, datadir.ErrNotDataDir)
-	s.Missing = errors.Is(d.Err, fs.ErrNotExist) || empty && d.DBSize == 0
-	s.NoLog = empty && d.Source.ConsistentIndex > 0
+	notDataDir := errors.Is(d.SourceErr, datadir.ErrNotDataDir)
+	empty := notDataDir && d.DBSize == 0
+	s.Missing = errors.Is(d.Err, fs.ErrNotExist) || empty
+	s.NoLog = notDataDir && d.Source.ConsistentIndex > 0
 	if d.Err == nil {
 		s.Mode = fmt.Sprintf("%04o", d.Dir.Mode)
 		s.DatabaseError = jsonfield.Error(d.SourceErr)
@@ -150,7 +151,7 @@ func dataOf(f *node.Facts) Data {
 		s.Removed = append(s.Removed, jsonfield.ID(id))
 	}
 	if d.Source.LastIndex > 0 {
-		s.Log = &Log{d.Source.LastTerm, d.Source.LastIndex, d.Source.Commit}
+		s.Log = &Log{LastTerm: d.Source.LastTerm, LastIndex: d.Source.LastIndex, Commit: d.Source.Commit}
 	}
 	s.addRemains(d.Remains)
 	return s
@@ -159,5 +160,8 @@ func dataOf(f *node.Facts) Data {
 // isSystemError reports whether an error comes from the operating system and not from the content of the
 // data.
 func isSystemError(err error) bool {
-	return errors.As(err, new(syscall.Errno)) && !errors.Is(err, fs.ErrNotExist) || errors.Is(err, context.DeadlineExceeded)
+	if errors.Is(err, context.DeadlineExceeded) {
+		return true
+	}
+	return errors.As(err, new(syscall.Errno)) && !errors.Is(err, fs.ErrNotExist)
 }

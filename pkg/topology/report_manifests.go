@@ -72,16 +72,13 @@ func manifestsOf(f *node.Facts) Manifests {
 	}
 	_, managed := layout.Named(f.Layout.Name)
 	role := f.Role()
-	components := slices.DeleteFunc(Components(), func(name string) bool {
+	names := slices.DeleteFunc(Components(), func(name string) bool {
 		if name == "etcd" {
-			return !role.Etcd
+			return !role.Etcd || !f.Etcd.Runner().HasManifest()
 		}
 		return !role.APIServer || managed
 	})
-	for _, name := range components {
-		if name == "etcd" && !f.Etcd.Runner().HasManifest() {
-			continue
-		}
+	for _, name := range names {
 		c := Component{Name: name, Container: ContainerOf(f.Runtime.Pods, name)}
 		if state, service := f.Manifests.Services[name]; service {
 			file, _, _ := f.Component(name) // it was found
@@ -93,7 +90,8 @@ func manifestsOf(f *node.Facts) Manifests {
 				file, _, err = f.Component(name)
 			}
 			if err == nil {
-				c.Container = ContainerOf(slices.DeleteFunc(slices.Clone(f.Runtime.Pods), func(p cri.Pod) bool { return !f.Manifests.Folder.Has(file, p.Name) }), name)
+				pods := slices.DeleteFunc(slices.Clone(f.Runtime.Pods), func(p cri.Pod) bool { return !f.Manifests.Folder.Has(file, p.Name) })
+				c.Container = ContainerOf(pods, name)
 			}
 			c.File = file.Name
 			c.Error = jsonfield.Error(err)
@@ -118,14 +116,13 @@ func withoutManifest(f *node.Facts) []cri.Pod {
 
 // inContainer returns the state of a service in the form of a container.
 func inContainer(s systemd.State) *Container {
-	c := &Container{State: "running", Restarts: s.Restarts, Started: jsonfield.Time(s.Since), LastWords: s.Error}
 	switch {
 	case s.Active == "":
 		return &Container{State: "unknown"}
 	case s.PID == 0:
-		c.State, c.Started, c.Finished, c.ExitCode = "exited", nil, c.Started, s.ExitCode
+		return &Container{State: "exited", Restarts: s.Restarts, Finished: jsonfield.Time(s.Since), ExitCode: s.ExitCode, LastWords: s.Error}
 	}
-	return c
+	return &Container{State: "running", Restarts: s.Restarts, Started: jsonfield.Time(s.Since), LastWords: s.Error}
 }
 
 // ContainerOf returns the newest container of a component, even if its pod was deleted, or nil.

@@ -107,7 +107,8 @@ func (c *ControlPlane) salvageOf(from *Node, compared []*Node) *Salvage {
 		}
 	}
 	if left := r.Data.Remains; left != nil && !left.SinceEmpty {
-		if s.BaseNode = c.baseNode(r); s.BaseNode == "" {
+		s.BaseNode = c.baseNode(r)
+		if s.BaseNode == "" {
 			s.Base, _ = c.baseSnapshot(r)
 		}
 	}

@@ -45,15 +45,15 @@ func (r *Report) hidden() bool {
 		return r.emptied()
 	}
 	atBoot := func(m Unmounted) bool { return !m.Manual && m.Unknown == "" }
-	return r.Role.HasEtcd() && r.Data.ConsistentIndex == 0 || slices.ContainsFunc(r.Unmounted, atBoot) // else the data may have been moved away from there
+	lacksData := r.Role.HasEtcd() && r.Data.ConsistentIndex == 0
+	return lacksData || slices.ContainsFunc(r.Unmounted, atBoot) // else the data may have been moved away from there
 }
 
 // mountFirst is the verdict if file systems have to be mounted before the state of the data can be
 // determined. No file may be written below their mount points.
 func (c *ControlPlane) mountFirst() bool {
 	var nodes []*Node
-	emptied := false
-	known := false
+	var emptied, known bool
 	for i := range c.Nodes {
 		if n := &c.Nodes[i]; n.State == NotMounted && !n.Excluded {
 			nodes = append(nodes, n)
@@ -65,11 +65,17 @@ func (c *ControlPlane) mountFirst() bool {
 		return false
 	}
 	v := &c.Verdict
-	strangers := c.ClusterID != "" && slices.ContainsFunc(c.sides(), func(side []*Node) bool { return side[0].Report.Data.ClusterID != c.ClusterID })
+	otherClusterServes := c.ClusterID != "" && slices.ContainsFunc(c.sides(), func(side []*Node) bool { return side[0].Report.Data.ClusterID != c.ClusterID })
 	switch {
-	case !c.knowsLast(), len(c.unreadRuns()) > 0 && c.severalClusters(), !known && !c.quorate():
+	case !c.knowsLast():
 		v.State = StateUnknown
-	case strangers, c.quorate() && emptied:
+	case len(c.unreadRuns()) > 0 && c.severalClusters():
+		v.State = StateUnknown
+	case !known && !c.quorate():
+		v.State = StateUnknown
+	case otherClusterServes:
+		v.State = StateSplit
+	case c.quorate() && emptied:
 		v.State = StateSplit
 	case c.quorate():
 		v.State = StateDegraded

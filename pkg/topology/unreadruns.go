@@ -22,7 +22,10 @@ func (c *ControlPlane) unreadRuns() (nodes []*Node) {
 // on them: a restore may be unfinished, and the last restore determines which cluster is the right one.
 func (c *ControlPlane) runsUnknown() bool {
 	nodes := c.unreadRuns()
-	if len(nodes) == 0 || c.quorate() && !c.severalClusters() {
+	if len(nodes) == 0 {
+		return false
+	}
+	if c.quorate() && !c.severalClusters() { // the advice does not depend on the records
 		return false
 	}
 	c.Verdict.State = StateUnknown

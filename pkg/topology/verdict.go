@@ -181,8 +181,7 @@ func (c *ControlPlane) unfinished() bool {
 // unseen is the verdict if no node sent a useful report.
 func (c *ControlPlane) unseen() bool {
 	v := &c.Verdict
-	reports := 0
-	seen := 0
+	var reports, seen int
 	for _, n := range c.Nodes {
 		if n.Report != nil {
 			reports++

@@ -161,8 +161,13 @@ func (c *ControlPlane) findKubeletVersions(servers []*version.Version) {
 	older := versions{}
 	for name, text := range c.Kubernetes.kubelets {
 		v, err := version.ParseGeneric(text)
-		switch n := c.Node(name); {
-		case err != nil, n != nil && n.Excluded:
+		if err != nil {
+			continue
+		}
+		if n := c.Node(name); n != nil && n.Excluded {
+			continue
+		}
+		switch {
 		case minors(v, oldest) > 0:
 			newer.add(text, name)
 		case minors(newest, v) > oldestKubelet:
