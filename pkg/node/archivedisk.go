@@ -9,7 +9,11 @@ import (
 // archiver cannot find this out, because its pod has no access to these.
 func (f *Facts) addDiskRisk(sysfs string) {
 	s := &f.Archiver.Status
-	if disk.Shared(sysfs, s.Device, f.Data.Dir.Device) || f.Data.WAL != nil && disk.Shared(sysfs, s.Device, f.Data.WAL.Device) {
+	shared := disk.Shared(sysfs, s.Device, f.Data.Dir.Device)
+	if !shared && f.Data.WAL != nil {
+		shared = disk.Shared(sysfs, s.Device, f.Data.WAL.Device)
+	}
+	if shared {
 		s.Risks = append(s.Risks, bucket.Risk{
 			Kind: disk.RiskShared,
 			Text: "the archive is on the disk that etcd uses, so both are lost with that disk, and the archive can fill it: use a bucket, or a directory on a network file system",

@@ -179,10 +179,10 @@ func (l *inspector) findDataDirs(ctx context.Context) (all []Found) {
 	unused := map[string]bool{}
 	for _, r := range l.runs().Runs {
 		part := partOf(r)
-		for _, p := range [][2]string{{part.OldDataDir, part.OldWALDir}, {part.NewDataDir, part.NewWALDir}} {
-			if p[0] != "" {
-				places[p[0]] = p[1]
-				parents[filepath.Dir(p[0])] = true
+		for _, dirs := range []struct{ data, wal string }{{part.OldDataDir, part.OldWALDir}, {part.NewDataDir, part.NewWALDir}} {
+			if dirs.data != "" {
+				places[dirs.data] = dirs.wal
+				parents[filepath.Dir(dirs.data)] = true
 			}
 		}
 		if part.NewDataDir != "" && r.State.Outcome != journal.Complete && !r.State.Committed {

@@ -68,10 +68,12 @@ func (l *inspector) storesEvents(ctx context.Context, dir string) bool {
 		})
 		return err
 	})
-	if err != nil || events == all && all < enoughKeys {
+	onlyEvents := events == all
+	tooFewKeys := onlyEvents && all < enoughKeys
+	if err != nil || tooFewKeys {
 		return strings.Contains(dir, "events")
 	}
-	return events == all
+	return onlyEvents
 }
 
 // staticEtcd returns the manifest of the main etcd.

@@ -95,7 +95,7 @@ type Etcd struct {
 	ListenClientURLs []string
 	InitialCluster   string
 	Quota            int64 // in bytes; the default if the flag is not set
-	ForceNewCluster  bool  // each start removes all other members; if the settings cannot be read, also with Err, that of the running process
+	ForceNewCluster  bool  // each start removes all other members; if Err or FlagsErr is set, the flag of the running process also counts
 	FlagsErr         error // why some of the fields from the flags are missing
 
 	Storage    staticpod.Storage

@@ -90,8 +90,11 @@ func nearest(listen, advertise []string) string {
 }
 
 func isLoopback(host string) bool {
+	if host == "localhost" {
+		return true
+	}
 	ip, err := netip.ParseAddr(host)
-	return host == "localhost" || err == nil && ip.IsLoopback()
+	return err == nil && ip.IsLoopback()
 }
 
 // reachable replaces an unspecified address, such as 0.0.0.0, by a loopback address.
@@ -156,7 +159,9 @@ func (l *inspector) live(ctx context.Context) (live Live) {
 // but the CA certificate only when it starts.
 func (f *Facts) trustsOtherCA() bool {
 	alert := new(net.OpError)
-	refused := errors.As(f.Live.Err, &alert) && alert.Op == "remote error" || errors.As(f.Live.Err, new(x509.UnknownAuthorityError))
+	refusedByEtcd := errors.As(f.Live.Err, &alert) && alert.Op == "remote error"
+	refusedByClient := errors.As(f.Live.Err, new(x509.UnknownAuthorityError))
+	refused := refusedByEtcd || refusedByClient
 	invalid := func(c Certificate) bool { return c.Bad != nil && c.Name != "kubelet-client" }
 	return refused && f.Data.Running && !slices.ContainsFunc(f.Certificates, invalid)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 )
 
@@ -35,10 +36,7 @@ func (l *inspector) load(ctx context.Context) load {
 		return load{}
 	}
 	if metrics(first).waiting() > 0 {
-		select {
-		case <-ctx.Done():
-		case <-time.After(loadWindow):
-		}
+		ctxio.Wait(ctx, loadWindow)
 		if second, err := client.Metrics(ctx, cfg.Endpoints[0]); err == nil {
 			return metrics(second).since(first)
 		}

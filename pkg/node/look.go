@@ -194,8 +194,8 @@ func (l *inspector) certificates(of []kubeadm.Files) []Certificate {
 // those that etcd's unit or process uses. A host without etcd needs the API server's certificate for etcd. Its serving
 // certificate is included, because nothing else there shows that kubeadm's certificates have expired.
 func (l *inspector) files() (all []kubeadm.Files) {
-	usual := l.node.Certificates()
 	e := &l.facts.Etcd
+	usual := l.node.Certificates()
 	usual, kubelet := usual[:len(usual)-1], usual[len(usual)-1:]
 	client := func(f kubeadm.Files) bool { return f.Name == "apiserver-etcd-client" }
 	if !l.hasServer() {
@@ -306,8 +306,10 @@ func (e *Etcd) readFlags() {
 		return all
 	}
 	e.Name = get("name")
-	e.PeerURLs, e.ListenPeerURLs = urls("initial-advertise-peer-urls"), urls("listen-peer-urls")
-	e.ClientURLs, e.ListenClientURLs = urls("advertise-client-urls"), urls("listen-client-urls")
+	e.PeerURLs = urls("initial-advertise-peer-urls")
+	e.ListenPeerURLs = urls("listen-peer-urls")
+	e.ClientURLs = urls("advertise-client-urls")
+	e.ListenClientURLs = urls("listen-client-urls")
 	e.InitialCluster = get("initial-cluster")
 	e.ForceNewCluster = e.Flags.IsTrue("force-new-cluster")
 	quota, err := parseQuota(get("quota-backend-bytes"))

@@ -13,7 +13,7 @@ import (
 )
 
 // Role returns the role of this host. A part that is missing belongs to the role, unless something shows that
-// it runs on other hosts. During a restore, which moves manifests away, the role is that of its plan.
+// it runs on other hosts. During a restore, which moves manifests away, its plan determines the role.
 func (f *Facts) Role() layout.Role {
 	if role, known := f.Runs.role(); known {
 		return role

@@ -104,10 +104,16 @@ type etcdUnit struct {
 // yieldsTo reports whether the node uses another unit instead of u. A unit with other ports is another etcd, which must
 // not be mistaken for u while u is down.
 func (u etcdUnit) yieldsTo(other etcdUnit) bool {
+	if other.use <= u.use {
+		return false
+	}
 	ours := portsOf(u.etcd.ListenClientURLs)
 	theirs := portsOf(other.etcd.ListenClientURLs)
-	unknown := len(ours) == 0 || len(theirs) == 0
-	return other.use > u.use && (overlap(ours, theirs) || unknown && u.use == unitfile.Installed)
+	if overlap(ours, theirs) {
+		return true
+	}
+	portsUnknown := len(ours) == 0 || len(theirs) == 0
+	return portsUnknown && u.use == unitfile.Installed
 }
 
 // etcdUnits returns the units that may run the etcd of the control plane. Those with unknown flags come last.

@@ -83,7 +83,8 @@ func restoresOn(data podmember.Place) Runs {
 			continue
 		}
 		plan, readErr := os.ReadFile(path)
-		if r.Err = errors.Join(err, readErr); r.Err != nil {
+		r.Err = errors.Join(err, readErr)
+		if r.Err != nil {
 			return r
 		}
 		state := journal.State{Begun: info.ModTime(), Changed: info.ModTime(), Committed: true, Outcome: journal.Complete}

@@ -107,7 +107,9 @@ func (f *finder) read(s journal.Summary) {
 		k.id = plan.Decision.ID
 		part = &plan.Node
 	} else if plan, err := noderebuild.Decode(s.Plan); err == nil {
-		k.id, k.isRebuild, part = plan.ID, true, &noderestore.Part{NewData: plan.DataDir} // a rebuild replaces no data
+		k.id = plan.ID
+		k.isRebuild = true
+		part = &noderestore.Part{NewData: plan.DataDir} // a rebuild replaces no data
 	}
 	switch { // a run that was rolled back has only left its own files
 	case s.Unfinished() != nil:
@@ -125,10 +127,11 @@ func (f *finder) read(s journal.Summary) {
 
 // replaced returns the directories with the data that a committed run has replaced.
 func (f *finder) replaced(part *noderestore.Part, id string) (dirs []Item) {
-	left := []barrier.Path{{Dir: part.OldData, Run: id}, {Dir: part.OldWAL, Log: true, Run: id}}
+	var left []barrier.Path
 	if part.Mode == noderestore.ModeSwap {
 		dirs = []Item{{Kind: Data, Path: part.NewData}, {Kind: Log, Path: part.NewWAL}}
-		left = nil
+	} else {
+		left = []barrier.Path{{Dir: part.OldData, Run: id}, {Dir: part.OldWAL, Log: true, Run: id}}
 	}
 	for _, p := range f.history.Earlier {
 		if p.Run == id && !slices.Contains(left, p) && f.locate(p) != p.Dir {
@@ -162,7 +165,9 @@ func (f *finder) find(k known) error {
 		item.Run = k.Name
 		item.Path = f.inside(item.Path)
 		switch {
-		case f.has(item.Path), barred && !isData(item.Path, item.Kind):
+		case f.has(item.Path):
+			continue
+		case barred && !isData(item.Path, item.Kind):
 			continue
 		case barred:
 			item.Keep = "it cannot be moved from behind its barrier"

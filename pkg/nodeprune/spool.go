@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 )
 
@@ -30,7 +31,7 @@ func RemoveSpool(ctx context.Context, folder string) (left int64, err error) {
 			continue
 		}
 		waiting, spoolErr := removeSpool(ctx, path)
-		left = left + waiting
+		left += waiting
 		err = errors.Join(err, spoolErr)
 	}
 	if left == 0 && err == nil {
@@ -80,9 +81,7 @@ func lockSpool(ctx context.Context, spool string) (end func(), err error) {
 			writer.Close()
 			return nil, fmt.Errorf("lock %s to find out whether an archiver uses it: %w", spool, err)
 		}
-		select {
-		case <-time.After(200 * time.Millisecond):
-		case <-ctx.Done():
+		if !ctxio.Wait(ctx, 200*time.Millisecond) {
 			writer.Close()
 			return nil, fmt.Errorf("%w: an archiver still uses %s: %w", ErrInUse, spool, err)
 		}

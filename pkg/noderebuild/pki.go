@@ -35,7 +35,7 @@ func CheckPKI(dir string) error {
 }
 
 // hasAuthority checks that the files of all CAs are on the machine or come with the plan, that they match, and that
-// they are those of the cluster: nodes, pods and users trust no others. root has the CA certificates that the pods of
+// they belong to the cluster: nodes, pods and users trust no other CA. root has the CA certificates that the pods of
 // the cluster trust, "" if they are not known.
 func (p *Plan) hasAuthority(host kubeadm.Node, root string) error {
 	wrong := func(why string, args ...any) error {

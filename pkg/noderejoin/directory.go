@@ -135,10 +135,12 @@ func (m *machine) moveBack(aside, path string) error {
 func (m *machine) moveAside(dir, aside string) error {
 	entries, err := os.ReadDir(dir)
 	switch {
-	case errors.Is(err, fs.ErrNotExist) || err == nil && len(entries) == 0:
+	case errors.Is(err, fs.ErrNotExist):
 		return nil
 	case err != nil:
 		return err
+	case len(entries) == 0:
+		return nil
 	}
 	return m.FS.Rename(dir, aside)
 }

@@ -199,9 +199,11 @@ func (p *Plan) place(ctx context.Context, facts *node.Facts, request Request) (e
 	fixed := !facts.Etcd.Runner().HasManifest() || facts.Etcd.Pinned(request.DataDir) != ""
 	reliedOn := noderun.PathSign(facts) != "" && !misplaced(facts, request.DataDir)
 	stays := request.DataDir == current || fixed || reliedOn
-	if request.Mode == noderun.ModeSwap || request.Mode == "" && stays {
+	swapsByDefault := request.Mode == "" && stays
+	if request.Mode == noderun.ModeSwap || swapsByDefault {
 		p.Node, err = noderun.NewPart(ctx, facts, noderun.ModeSwap, p.ID, "")
-		if err == nil || request.Mode != "" || !errors.Is(err, noderun.ErrSwap) {
+		fallsBack := swapsByDefault && errors.Is(err, noderun.ErrSwap)
+		if !fallsBack {
 			// In this mode, the old data is moved to these directories.
 			p.Node.NewData = replaced(p.Node.NewData, p.ID)
 			p.Node.NewWAL = replaced(p.Node.NewWAL, p.ID)

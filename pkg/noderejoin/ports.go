@@ -1,6 +1,7 @@
 package noderejoin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/parallel"
 	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/process"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
@@ -51,7 +53,8 @@ func Reach(ctx context.Context, peerURLs []string) error {
 		return nil
 	}
 	var last error
-	for end := time.Now().Add(portTimeout); time.Now().Before(end) && ctx.Err() == nil; ctxio.Wait(ctx, portInterval) {
+	end := time.Now().Add(portTimeout)
+	for time.Now().Before(end) && ctx.Err() == nil {
 		for _, address := range all {
 			conn, err := (&net.Dialer{Timeout: portTimeout}).DialContext(ctx, "tcp", address)
 			if err == nil {
@@ -59,6 +62,7 @@ func Reach(ctx context.Context, peerURLs []string) error {
 			}
 			last = err
 		}
+		ctxio.Wait(ctx, portInterval)
 	}
 	if err := ctx.Err(); err != nil {
 		return err
@@ -81,25 +85,19 @@ func checkOutbound(ctx context.Context, e *node.Etcd, host kubeadm.Node, peers [
 			return fmt.Errorf("%w: %w", ErrNode, err)
 		}
 	}
-	errs := make([]error, len(peers))
-	var all sync.WaitGroup
-	for i, other := range peers {
-		all.Go(func() {
-			if errs[i] = Reach(ctx, other.PeerURLs); errs[i] != nil || client == nil {
-				return
-			}
-			if _, err := client.Ask(ctx, other.PeerURLs[0]); errors.Is(err, rendezvous.ErrUntrusted) {
-				errs[i] = fmt.Errorf("%w: %w", ErrNode, err)
-			}
-		})
-	}
-	all.Wait()
-	for _, err := range errs { // the other members usually fail for the same reason
-		if err != nil {
+	errs := parallel.Map(peers, func(other rules.Member) error {
+		if err := Reach(ctx, other.PeerURLs); err != nil {
 			return err
 		}
-	}
-	return nil
+		if client == nil {
+			return nil
+		}
+		if _, err := client.Ask(ctx, other.PeerURLs[0]); errors.Is(err, rendezvous.ErrUntrusted) {
+			return fmt.Errorf("%w: %w", ErrNode, err)
+		}
+		return nil
+	})
+	return cmp.Or(errs...) // only the first error, because the other members usually fail for the same reason
 }
 
 // errEtcdListens is returned if an etcd has a port. Before the run, that is the old etcd.
@@ -148,7 +146,8 @@ func checkPorts(ctx context.Context, e *node.Etcd, isMember bool) error {
 
 // listen listens at an address of etcd, as soon as it is free.
 func listen(ctx context.Context, address string) (net.Listener, error) {
-	for end := time.Now().Add(portTimeout); ; ctxio.Wait(ctx, portInterval) {
+	end := time.Now().Add(portTimeout)
+	for {
 		l, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 		switch {
 		case err == nil:
@@ -158,6 +157,7 @@ func listen(ctx context.Context, address string) (net.Listener, error) {
 		case !errors.Is(err, syscall.EADDRINUSE):
 			return nil, hint.New(fmt.Errorf("%w: etcd could not listen: %w", ErrNode, err), "compare --listen-peer-urls and --listen-client-urls of etcd with the addresses of this node: ip address")
 		case time.Now().Before(end):
+			ctxio.Wait(ctx, portInterval)
 		case isEtcdAt(address):
 			return nil, hint.New(fmt.Errorf("%w %s", errEtcdListens, address), "stop it; to find it: ss -ltnp")
 		default:
@@ -167,7 +167,7 @@ func listen(ctx context.Context, address string) (net.Listener, error) {
 	}
 }
 
-// isEtcdAt reports whether an etcd process on this machine was told to listen at an address. It may hang before it
+// isEtcdAt reports whether an etcd process on this machine is configured to listen at an address. It may hang before it
 // has opened its data.
 func isEtcdAt(address string) bool {
 	return slices.ContainsFunc(process.Find("etcd", ""), func(p process.Process) bool {
@@ -189,7 +189,8 @@ func Listen(ctx context.Context, e *node.Etcd, ready func()) {
 		tried.Add(1)
 		all.Go(func() {
 			l, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
-			for tried.Done(); err != nil && ctx.Err() == nil; {
+			tried.Done()
+			for err != nil && ctx.Err() == nil {
 				ctxio.Wait(ctx, portInterval)
 				l, err = new(net.ListenConfig).Listen(ctx, "tcp", address)
 			}

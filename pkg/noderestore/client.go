@@ -47,7 +47,8 @@ func (m *machine) awaitCommit(ctx context.Context) error {
 	}
 	limited, cancel := context.WithTimeout(ctx, m.options.Meet+m.Timeout+m.options.Straggler)
 	defer cancel()
-	stopped, next := map[string]bool{}, time.Now() // peers whose old etcd has stopped
+	stopped := map[string]bool{} // peers whose old etcd has stopped
+	next := time.Now()
 	return client.Wait(limited, peers, func(answers []rendezvous.Answer) (bool, error) {
 		for _, a := range answers {
 			follows := a.Err == nil && a.State.PlanSHA256 == digest
@@ -72,7 +73,7 @@ func (m *machine) awaitCommit(ctx context.Context) error {
 const commitInterval = 300 * time.Millisecond
 
 // clientFiles returns the certificates with which the API server connects to etcd. They are from the same CA
-// as those of the members.
+// as the members' certificates.
 func (m *machine) clientFiles() (string, rendezvous.Files, error) {
 	return "", rendezvous.Files{Cert: m.Etcd.CertFile, Key: m.Etcd.KeyFile, CA: m.Etcd.CAFile}, nil
 }

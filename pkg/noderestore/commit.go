@@ -129,12 +129,13 @@ func (m *machine) dialNew(ctx context.Context, endpoint string) (*etcdclient.Cli
 			s = status
 		}
 	}
-	if err = s.Err; err == nil && jsonfield.ID(s.ClusterID) != m.plan.Decision.ClusterID {
-		err = fmt.Errorf("%w: %s is in cluster %x", ErrEtcd, endpoint, s.ClusterID)
-	}
-	if err != nil {
+	if s.Err != nil {
 		client.Close()
-		return nil, err
+		return nil, s.Err
+	}
+	if jsonfield.ID(s.ClusterID) != m.plan.Decision.ClusterID {
+		client.Close()
+		return nil, fmt.Errorf("%w: %s is in cluster %x", ErrEtcd, endpoint, s.ClusterID)
 	}
 	return client, nil
 }
@@ -215,9 +216,11 @@ func (m *machine) claimInLog() (loggedClaim, error) {
 		return loggedClaim{}, err
 	}
 	defer r.Close()
-	value := ""
-	at := uint64(0)
-	commit := uint64(0)
+	var (
+		value  string
+		at     uint64 // index of the entry that has written value
+		commit uint64
+	)
 	for {
 		record, err := r.Next()
 		switch {
@@ -318,7 +321,9 @@ func (m *machine) vote(ctx context.Context, noCommit bool) error {
 				if value == "" {
 					value = m.claimAt(limited, m.clientURLs()[i:i+1], aborted)
 				}
-			case slices.Contains(m.options.RolledBack, e.names[i]), m.inOldCluster(a), e.follows(a) && a.State.Aborted && a.State.NoCommit:
+			case slices.Contains(m.options.RolledBack, e.names[i]), m.inOldCluster(a): // it has rolled back already
+				votes++
+			case e.follows(a) && a.State.Aborted && a.State.NoCommit:
 				votes++
 			}
 		}

@@ -49,17 +49,17 @@ func (m *machine) exchange(swapped bool) error {
 		return err
 	}
 	pairs := [][2]string{data, log}
-	newLog = log[1]
+	movedLog := log[1] // path of the new log after the exchange
 	if swapped {
 		pairs = [][2]string{log, data}
-		newLog = log[0]
+		movedLog = log[0]
 	}
 	for _, pair := range pairs {
 		if err := m.exchangePair(pair, swapped); err != nil {
 			return err
 		}
 	}
-	return datadir.Unbar(m.FS, newLog)
+	return datadir.Unbar(m.FS, movedLog)
 }
 
 // findNew inspects a pair of directories to find the new one, because an earlier process may have been

@@ -55,7 +55,8 @@ func Seen(facts *node.Facts) []revision.Evidence {
 	if s := facts.Live.Status; facts.Live.Err == nil && s.Err == nil {
 		live := revision.Evidence{Source: "status of " + s.Endpoint, Revision: s.Revision, MemberID: s.MemberID, Voters: facts.Data.Source.Voters()}
 		// If its data was replaced, or if that is not known, the member may have reached a higher revision before.
-		if d := facts.Data; d.Source.Forgotten || d.Running && d.SourceErr != nil {
+		unknown := facts.Data.Running && facts.Data.SourceErr != nil
+		if facts.Data.Source.Forgotten || unknown {
 			live.MemberID = 0
 		}
 		all = append(all, live)

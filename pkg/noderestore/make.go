@@ -187,7 +187,9 @@ func (d *Decision) chooseRevision(b Basis) (notes []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	d.Proof, d.Revision, d.Compacted = r.Revision.Proof, r.Revision.Restored, r.Revision.Compacted
+	d.Proof = r.Revision.Proof
+	d.Revision = r.Revision.Restored
+	d.Compacted = r.Revision.Compacted
 	if len(d.Proof.Missing) > 0 && d.Revision < revision.ShortEnd {
 		how := "etcdctl-snapshot-x save safe.db --from " + hint.Path(d.Snapshot.Path) + " --bump-revision=auto"
 		if b.ReadElsewhere {
@@ -206,7 +208,7 @@ func (s *Snapshot) compare(b Basis) error {
 		return err
 	}
 	changed := cmp.Or(view.RaisedFrom(), view.Revision())
-	highest := int64(0)
+	var highest int64
 	for _, e := range b.Seen {
 		highest = max(highest, e.Revision)
 	}

@@ -12,7 +12,8 @@ import (
 // package restore already list the loss.
 func (s *Snapshot) describeLoss(ctx context.Context, f *snapshot.File) ([]string, error) {
 	source, err := evidence.Of(f)
-	if s.Partial = source.Loss != nil; !s.Partial {
+	s.Partial = source.Loss != nil
+	if !s.Partial {
 		return nil, err
 	}
 	if kubernetes, err := f.Kubernetes(); !kubernetes {

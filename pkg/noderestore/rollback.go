@@ -122,7 +122,8 @@ func (m *machine) announce(ctx context.Context, enough func(context.Context, []r
 		}
 		for i, a := range answers {
 			switch {
-			case m.rollingBack[e.names[i]], e.hasRead(e.names[i]) && !m.inNewCluster(a):
+			case m.rollingBack[e.names[i]]:
+			case e.hasRead(e.names[i]) && !m.inNewCluster(a):
 			case m.resumedRollback && m.inOldCluster(a): // that node has rolled back earlier
 			default:
 				return false, nil

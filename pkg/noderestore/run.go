@@ -167,7 +167,9 @@ func (d *Downtime) Take(step string, event journal.Event, at time.Time) {
 	switch {
 	case (step == StepManifests || step == "stop/pods") && event == journal.Intent && d.Stopped.IsZero():
 		d.Stopped = at
-	case step == StepReady && event == journal.Done, step == StepManifests && event == journal.Undone:
+	case step == StepReady && event == journal.Done:
+		d.Ready = at
+	case step == StepManifests && event == journal.Undone: // a rollback
 		d.Ready = at
 	}
 }

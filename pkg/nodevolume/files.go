@@ -10,7 +10,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 )
 
-// entry is what a path leads to.
+// entry is the kind of file at a path.
 type entry int
 
 const (
@@ -19,7 +19,8 @@ const (
 	file
 )
 
-// inspect returns what a path leads to. Any request to a volume on a network can fail, and that says nothing about the path.
+// inspect returns the kind of file at a path. An error does not mean that the file is missing, because any request
+// to a network volume can fail.
 func (r *Run) inspect(path string) (entry, error) {
 	info, err := r.stat(path)
 	switch {
@@ -41,7 +42,7 @@ func (r *Run) expect(path string, want entry, otherwise error) error {
 	return otherwise
 }
 
-// exchange gives live the content of other, and other that of live. At most one of them is a directory.
+// exchange swaps the contents of the paths other and live. At most one of them is a directory.
 func (r *Run) exchange(other, live string) error {
 	is, err := r.inspect(live)
 	if err != nil {

@@ -96,7 +96,9 @@ func (r *Run) Unstage() error {
 // removeEmpty removes the directories of the run if they are empty.
 func (r *Run) removeEmpty() {
 	for _, dir := range r.dirs() {
-		_, _ = os.Remove(dir), os.Remove(filepath.Dir(dir)) // they fail for other directories
+		// Remove fails for a directory that is not empty.
+		_ = os.Remove(dir)
+		_ = os.Remove(filepath.Dir(dir))
 	}
 }
 

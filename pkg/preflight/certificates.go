@@ -24,15 +24,16 @@ const soon = 7 * 24 * time.Hour
 // uses the etcds of other hosts may need none.
 func (s *subject) etcdCertificates(context.Context) (found []Finding) {
 	role := s.role()
-	names := []string(nil)
+	var names []string
 	if role.Etcd {
 		names = append(names, "etcd-server", "etcd-peer", "etcd-healthcheck-client")
 	}
 	if role.APIServer {
 		names = append(names, "apiserver-etcd-client")
 	}
+	needsAll := role.Etcd && s.Facts.Etcd.Runner().LikeKubeadm()
 	for _, name := range names {
-		if _, ok := s.find(name); ok || role.Etcd && s.Facts.Etcd.Runner().LikeKubeadm() {
+		if _, ok := s.find(name); ok || needsAll {
 			found = append(found, s.certificate(name)...)
 		}
 	}
@@ -42,7 +43,9 @@ func (s *subject) etcdCertificates(context.Context) (found []Finding) {
 // peerTLS checks that a member can authenticate itself to the other nodes of a restore, see package rendezvous.
 func (s *subject) peerTLS() []Finding {
 	e := s.Facts.Etcd
-	if !s.role().Etcd || e.Err != nil || e.FlagsErr != nil || s.Cluster == nil || len(s.Cluster.Members) < 2 {
+	flagsKnown := e.Err == nil && e.FlagsErr == nil
+	hasPeers := s.Cluster != nil && len(s.Cluster.Members) > 1
+	if !s.role().Etcd || !flagsKnown || !hasPeers {
 		return nil
 	}
 	for _, flag := range []string{"peer-cert-file", "peer-key-file", "peer-trusted-ca-file"} {

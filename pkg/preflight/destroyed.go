@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/parallel"
 	"github.com/etcd-restore/etcd-restore/pkg/rendezvous"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
@@ -19,23 +19,18 @@ func (s *subject) answering(ctx context.Context, old []schema.Member) []Finding 
 	if err != nil {
 		return nil // EtcdCertificates reports it
 	}
-	errs := make([]error, len(old))
-	var asked sync.WaitGroup
-	for i, m := range old {
+	errs := parallel.Map(old, func(m schema.Member) error {
 		if m.IsLearner || isPlanned(s.Cluster, m) || !slices.ContainsFunc(s.Destroyed, m.Is) {
-			continue
+			return nil
 		}
-		asked.Go(func() {
-			for _, u := range m.PeerURLs {
-				if state, err := client.Ask(ctx, u); err == nil && s.isOld(state.ClusterID) {
-					errs[i] = hint.New(fmt.Errorf("%w: member %q was named as destroyed, but its etcd answers at %s", ErrTwoQuorums, m.Label(), u),
-						"if the cluster still works, nothing has to be restored; else let that member take part:%s", flags([]schema.Member{m}))
-					return
-				}
+		for _, u := range m.PeerURLs {
+			if state, err := client.Ask(ctx, u); err == nil && s.isOld(state.ClusterID) {
+				return hint.New(fmt.Errorf("%w: member %q was named as destroyed, but its etcd answers at %s", ErrTwoQuorums, m.Label(), u),
+					"if the cluster still works, nothing has to be restored; else let that member take part:%s", flags([]schema.Member{m}))
 			}
-		})
-	}
-	asked.Wait()
+		}
+		return nil
+	})
 	return bad(errs...)
 }
 

@@ -111,7 +111,9 @@ func existing(path string) (string, error) {
 			return path, nil
 		case err == nil:
 			return "", hint.New(fmt.Errorf("%w: %s is not a directory", ErrNode, path), "choose another directory")
-		case !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR), parent == path:
+		case !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR):
+			return "", err
+		case parent == path: // the root
 			return "", err
 		default:
 			path = parent

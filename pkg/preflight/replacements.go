@@ -10,10 +10,10 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/parallel"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
@@ -69,13 +69,8 @@ func (s *subject) replacementImages(ctx context.Context) []Finding {
 			}
 		}
 	}
-	found := make([][]Finding, len(images))
-	var pulling sync.WaitGroup
-	for i, image := range images {
-		pulling.Go(func() { found[i] = bad(provide(ctx, runtime, image)) })
-	}
-	pulling.Wait()
-	return slices.Concat(found...)
+	errs := parallel.Map(images, func(image string) error { return provide(ctx, runtime, image) })
+	return bad(errs...)
 }
 
 // provide pulls an image unless the node has it.

@@ -62,9 +62,16 @@ const (
 // has reports whether this host has a part.
 func (s *subject) has(p part) bool {
 	role := s.role()
-	byRole := p == etcd && role.Etcd || p == server && role.APIServer
-	byReplacement := p == replaced && len(s.Next) > 0
-	return p == host || byRole || byReplacement
+	switch p {
+	case etcd:
+		return role.Etcd
+	case server:
+		return role.APIServer
+	case replaced:
+		return len(s.Next) > 0
+	default:
+		return p == host
+	}
 }
 
 // Checks returns all checks of a restore, in the order in which they run. Run is nil for the checks of a part that

@@ -65,7 +65,8 @@ func (s *subject) read(ctx context.Context) error {
 	defer f.Close()
 	c.size = f.Size()
 	if info, err := os.Stat(from.Path); err == nil {
-		c.whole = info.Size() == c.size || f.HasTrailer() && info.Size() == c.size+snapshot.TrailerSize
+		onlyTrailerFollows := f.HasTrailer() && info.Size() == c.size+snapshot.TrailerSize
+		c.whole = info.Size() == c.size || onlyTrailerFollows
 	}
 	if c.report, err = f.Verify(ctx, from.Progress); err != nil {
 		return err
@@ -87,8 +88,11 @@ func (s *subject) read(ctx context.Context) error {
 			return err
 		}
 	}
-	if c.facts, err = f.Facts(); err != nil || len(s.report().OldMembers()) > 0 {
+	if c.facts, err = f.Facts(); err != nil {
 		return err
+	}
+	if len(s.report().OldMembers()) > 0 {
+		return nil
 	}
 	c.facts.Members, err = machines.Members(ctx, f) // no other data here contains the members
 	return err
@@ -238,7 +242,7 @@ func tooNew(what, version string, server *semver.Version) error {
 	if err != nil {
 		return hint.New(fmt.Errorf("%w: %s %q, which is not a version", ErrVersion, what, version), "inspect it: etcdctl-snapshot-x status -w json")
 	}
-	if v.Major < server.Major || v.Major == server.Major && v.Minor <= server.Minor {
+	if cmp.Or(cmp.Compare(v.Major, server.Major), cmp.Compare(v.Minor, server.Minor)) <= 0 {
 		return nil
 	}
 	return hint.New(fmt.Errorf("%w: %s %s, and etcd %s would not start on it", ErrVersion, what, minorOf(v), server),

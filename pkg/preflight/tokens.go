@@ -66,7 +66,9 @@ func (s *subject) whyNoTokens(e *node.Etcd, value string) string {
 	if err != nil { // the key may be in the image, or in another kind of volume
 		return ""
 	}
-	if info, err := os.Stat(s.Node.Path(path)); errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
+	info, err := os.Stat(s.Node.Path(path))
+	empty := err == nil && info.Size() == 0
+	if errors.Is(err, fs.ErrNotExist) || empty {
 		return fmt.Sprintf("has the priv-key %q, which is missing or empty", path)
 	}
 	return ""

@@ -125,8 +125,8 @@ func wordsOf(members []Member) string {
 
 // leader checks that every etcd answers, and that all have the same leader.
 func (e *evaluation) leader(f *finding) {
-	leader := ""
-	term := uint64(0)
+	var leader string
+	var term uint64
 	for _, n := range e.etcds {
 		switch {
 		case n.Etcd.Error != "" && !reason.Stored(n.Etcd.Reason, n.Etcd.Error).Is(reason.NoAnswer):

@@ -33,17 +33,9 @@ func Evaluate(facts []Facts, scope Scope) *Report {
 			e.silent = append(e.silent, f)
 		}
 	}
-	for _, serving := range []bool{true, false} { // a machine may have records of restores of another cluster
-		for _, f := range e.facts {
-			newer := func() bool { return e.run == nil || f.Run.Decision > e.run.Decision }
-			if f.Run != nil && (f.serves(f.Run) || !serving) && newer() {
-				e.run = f.Run
-				e.served = moment{f.Run.Served, f.Node}
-			}
-		}
-		if e.run != nil {
-			break
-		}
+	e.chooseRun(func(f Facts) bool { return f.serves(f.Run) }) // a machine may have records of restores of another cluster
+	if e.run == nil {
+		e.chooseRun(func(Facts) bool { return true })
 	}
 	e.assign()
 	type check struct {
@@ -84,6 +76,19 @@ func Evaluate(facts []Facts, scope Scope) *Report {
 	}
 	report.NodeProblems = e.problems
 	return report
+}
+
+// chooseRun sets the restore to check: the newest restore of the nodes for which counts returns true.
+func (e *evaluation) chooseRun(counts func(Facts) bool) {
+	for _, f := range e.facts {
+		if f.Run == nil || !counts(f) {
+			continue
+		}
+		if e.run == nil || f.Run.Decision > e.run.Decision {
+			e.run = f.Run
+			e.served = moment{f.Run.Served, f.Node}
+		}
+	}
 }
 
 type evaluation struct {
@@ -151,6 +156,14 @@ func (e *evaluation) open() []string {
 	return open
 }
 
+// rejoinedLast reports whether the node has rejoined, and was not restored after that.
+func (f *Facts) rejoinedLast() bool {
+	if f.Rejoin == nil {
+		return false
+	}
+	return f.Run == nil || f.Rejoin.Name > f.Run.Name
+}
+
 // finished checks that every node has completed the same restore.
 func (e *evaluation) finished(f *finding) {
 	for _, text := range e.open() {
@@ -162,10 +175,10 @@ func (e *evaluation) finished(f *finding) {
 	}
 	for _, n := range e.facts {
 		switch {
-		case n.Run == nil && n.Rejoin == nil:
-			f.see("%s has none", n.Node)
-		case n.Run == nil || n.Rejoin != nil && n.Rejoin.Name > n.Run.Name:
+		case n.rejoinedLast():
 			f.see("%s rejoined", n.Node)
+		case n.Run == nil:
+			f.see("%s has none", n.Node)
 		case n.Run.Decision != e.run.Decision && n.Etcd.ClusterID == e.run.ClusterID:
 			f.see("%s joined since", n.Node)
 		case n.Run.Decision != e.run.Decision:

@@ -68,7 +68,8 @@ func Gather(ctx context.Context, r Request) (Facts, error) {
 	role := r.Facts.Role()
 	f.Role = &role
 	if d := &r.Facts.Data; role.Etcd {
-		if f.Disk = d.Dir.Shortage(); f.Disk == "" && d.WAL != nil {
+		f.Disk = d.Dir.Shortage()
+		if f.Disk == "" && d.WAL != nil {
 			f.Disk = d.WAL.Shortage()
 		}
 	}
@@ -204,8 +205,9 @@ func gatherAPI(ctx context.Context, r Request, run *Run) API {
 	}
 	a.Controllers, err = client.Controllers(ctx)
 	a.ControllersError = jsonfield.Error(err)
-	a.NodesError = "it was not asked for the Nodes"
-	if !r.SkipNodes {
+	if r.SkipNodes {
+		a.NodesError = "it was not asked for the Nodes"
+	} else {
 		a.Nodes, err = client.Nodes(ctx)
 		if err == nil {
 			a.Kubelets, err = client.NodeLeases(ctx)
@@ -215,7 +217,8 @@ func gatherAPI(ctx context.Context, r Request, run *Run) API {
 	a.Helpers, err = client.SystemPods(ctx, Selector)
 	a.HelpersError = jsonfield.Error(err)
 	a.DataDir, err = client.DataDir(ctx)
-	if a.NoConfig = errors.Is(err, apiserver.ErrNoConfig) || errors.Is(err, kubeadm.ErrExternal); !a.NoConfig {
+	a.NoConfig = errors.Is(err, apiserver.ErrNoConfig) || errors.Is(err, kubeadm.ErrExternal)
+	if !a.NoConfig {
 		a.DataDirError = jsonfield.Error(err)
 		a.DataDirNext = hint.TargetOf(ctx).Hint(err)
 	}
@@ -331,7 +334,8 @@ func (f *Facts) history(r Request) error {
 		asked := r.Run == s.Name || r.Run == plan.Decision.ID
 		known = known || asked
 		// A run that was rolled back has restored nothing.
-		if asked || r.Run == "" && s.State.Committed {
+		byDefault := r.Run == "" && s.State.Committed
+		if asked || byDefault {
 			if f.Run, err = runOf(s, plan); err != nil {
 				return err
 			}

@@ -12,8 +12,9 @@ type HashMemory struct {
 // maxPause is the largest number of rounds between two attempts.
 const maxPause = 60
 
-// Hashes returns the result of compute, or that of an earlier call with the same members. It keeps equal hashes. Otherwise
-// it tries again in the next round, because a compaction may have interfered, and then less and less often. m may be nil.
+// Hashes returns the result of compute, or an earlier result for the same members. If the hashes are equal, it does
+// not compute them again. Otherwise it tries again in the next round, because a compaction may have interfered, and
+// then less and less often. m may be nil.
 func (m *HashMemory) Hashes(members []string, compute func() []Hash) []Hash {
 	if m == nil {
 		return compute()

@@ -41,7 +41,7 @@ func WithLogs(ctx context.Context, err error, n *controlplane.Node, pods ...cont
 }
 
 // logEnd returns the end of the newest log of a pod, and whether that container has exited. A container that has just
-// been restarted has not logged the cause yet, so one that has exited with an error comes first.
+// been restarted has not logged the cause yet, so logEnd prefers a container that has exited with an error.
 func logEnd(ctx context.Context, n *controlplane.Node, p controlplane.Pod) (line string, exited bool) {
 	found, _ := n.Find(ctx, p) // without the runtime, the log is unknown
 	if len(found) == 0 {

@@ -94,7 +94,8 @@ func (p *Part) place(ctx context.Context, facts *node.Facts, id, noted string) e
 		p.Mode = ModeSwap
 	case p.Mode == "":
 		p.Mode = ModeManifest
-		if p.Why = cmp.Or(facts.Etcd.Pinned(noted), PathSign(facts)); p.Why != "" {
+		p.Why = cmp.Or(facts.Etcd.Pinned(noted), PathSign(facts))
+		if p.Why != "" {
 			p.Mode = ModeSwap
 		}
 	}

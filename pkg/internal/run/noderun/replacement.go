@@ -74,9 +74,12 @@ func (p *Part) NextEtcd() string {
 	return ""
 }
 
-// OlderEtcd returns the older one of two minor versions. It ignores one that is "".
+// OlderEtcd returns the older of two minor versions. It ignores an empty version.
 func OlderEtcd(a, b string) string {
-	if a == "" || b != "" && cmp.Or(cmp.Compare(len(b), len(a)), cmp.Compare(b, a)) < 0 { // 3.9 is older than 3.10
+	if a == "" || b == "" {
+		return cmp.Or(a, b)
+	}
+	if cmp.Or(cmp.Compare(len(b), len(a)), cmp.Compare(b, a)) < 0 { // 3.9 is older than 3.10
 		return b
 	}
 	return a

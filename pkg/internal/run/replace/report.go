@@ -95,14 +95,18 @@ func (v View) OldMember(ctx context.Context, facts *node.Facts, moves bool) rule
 	isOwn := func() bool { return live.Err == nil && live.MemberID == v.Own.ID && live.ClusterID == v.Via.ClusterID }
 	unsettled := func() bool {
 		late := errors.Is(live.Err, etcdclient.ErrUnreachable) || errors.Is(live.Err, context.DeadlineExceeded)
-		return late && facts.Data.Running || isOwn() && live.Leader == 0
+		hangs := late && facts.Data.Running
+		leaderless := isOwn() && live.Leader == 0
+		return hangs || leaderless
 	}
 	for begun := time.Now(); unsettled() && time.Since(begun) < settleTime && ctx.Err() == nil; {
 		ctxio.Wait(ctx, 200*time.Millisecond)
 		live = v.statuses(ctx, v.Config.Endpoints)[0]
 	}
 	switch {
-	case unsettled(), live.Err != nil && facts.Data.Running:
+	case unsettled():
+		return rules.Silent
+	case live.Err != nil && facts.Data.Running:
 		return rules.Silent
 	case !isOwn() || live.Learner:
 		return rules.NoVote
