@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/pkg/proof"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
@@ -43,10 +44,9 @@ func (o *WaitOptions) Until(ctx context.Context, ask func(context.Context) (*pro
 		if !mayPass || time.Since(begun) >= o.Wait {
 			return report, err
 		}
-		select {
-		case <-ctx.Done():
+		pause := min(o.pause(report, time.Since(begun)), o.Wait-time.Since(begun))
+		if !ctxio.Wait(ctx, pause) {
 			return nil, ctx.Err()
-		case <-time.After(min(o.pause(report, time.Since(begun)), o.Wait-time.Since(begun))):
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
@@ -83,10 +84,8 @@ func (o *NodeFollowOptions) await(ctx context.Context, name string) (journal.Sum
 		if why := o.absent(name); why != nil {
 			return journal.Summary{}, why
 		}
-		select {
-		case <-ctx.Done():
+		if !ctxio.Wait(ctx, 100*time.Millisecond) {
 			return journal.Summary{}, ctx.Err()
-		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }

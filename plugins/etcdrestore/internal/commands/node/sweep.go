@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
@@ -87,13 +88,8 @@ func (o *NodeSweepOptions) hold(ctx context.Context) {
 	ctx, stop := context.WithCancel(ctx)
 	var beating sync.WaitGroup
 	beating.Go(func() {
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-time.After(time.Second):
-				fmt.Fprintln(o.Streams.Out)
-			}
+		for ctxio.Wait(ctx, time.Second) {
+			fmt.Fprintln(o.Streams.Out)
 		}
 	})
 	sweep.Hold(ctx, o.StateDir, o.Streams.In)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/archivepods"
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
@@ -46,9 +47,7 @@ func awaitWriting(ctx context.Context, a statefulset.Archiver) error {
 			first = state.Status.Until
 			why = "the archiver waits for another one, which does not write"
 		}
-		select {
-		case <-time.After(time.Second):
-		case <-ctx.Done():
+		if !ctxio.Wait(ctx, time.Second) {
 			if errors.Is(ctx.Err(), context.Canceled) {
 				return ctx.Err()
 			}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	helperpod "github.com/etcd-restore/etcd-restore/pkg/transport/pod"
@@ -54,10 +55,8 @@ func sweepWhenFree(ctx context.Context, c nodeapi.Client) (sweep.Swept, error) {
 		if !nodeapi.IsRefused(err) {
 			return swept, err
 		}
-		select {
-		case <-ctx.Done():
+		if !ctxio.Wait(ctx, sweepInterval) {
 			return swept, err
-		case <-time.After(sweepInterval):
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
@@ -163,10 +164,8 @@ func (r *Record) awaitExpiry(ctx context.Context) error {
 		if now == nil || now.ResourceVersion != r.object.ResourceVersion {
 			return r.taken()
 		}
-		select {
-		case <-ctx.Done():
+		if !ctxio.Wait(ctx, interval) {
 			return ctx.Err()
-		case <-time.After(interval):
 		}
 	}
 	return nil

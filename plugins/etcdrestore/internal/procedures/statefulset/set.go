@@ -18,7 +18,9 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/parallel"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
@@ -245,13 +247,7 @@ func (s *Set) Names() (names []string) {
 
 // Each calls do for all members concurrently. The errors are in the order of the members.
 func (s *Set) Each(ctx context.Context, do func(context.Context, *WorkPod) error) []error {
-	errs := make([]error, len(s.Members))
-	var all sync.WaitGroup
-	for i, w := range s.Members {
-		all.Go(func() { errs[i] = do(ctx, w) })
-	}
-	all.Wait()
-	return errs
+	return parallel.Map(s.Members, func(w *WorkPod) error { return do(ctx, w) })
 }
 
 // explain adds the request to an error of the API server. what is a verb and a resource, as for kubectl auth can-i.
@@ -292,10 +288,8 @@ func Await(ctx context.Context, limit time.Duration, condition func(context.Cont
 		if time.Now().After(end) {
 			return hint.New(fmt.Errorf("after %s: %s", limit, err.Error()), "%s", hint.AdviceOf(err)) // no outer Await repeats it
 		}
-		select {
-		case <-ctx.Done():
+		if !ctxio.Wait(ctx, interval) {
 			return ctx.Err()
-		case <-time.After(interval):
 		}
 	}
 }
