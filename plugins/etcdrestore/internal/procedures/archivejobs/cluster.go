@@ -150,7 +150,8 @@ func (c Cluster) Remove(ctx context.Context, kind Kind) (removed []string, err e
 	// A deletion that is repeated after a lost answer finds nothing.
 	_, getErr := c.Kube.BatchV1().CronJobs(namespace).Get(ctx, kind.Name(), metav1.GetOptions{})
 	err = c.Kube.BatchV1().CronJobs(namespace).Delete(ctx, kind.Name(), metav1.DeleteOptions{PropagationPolicy: new(metav1.DeletePropagationBackground)})
-	if err == nil || getErr == nil && apierrors.IsNotFound(err) {
+	goneSinceGet := getErr == nil && apierrors.IsNotFound(err)
+	if err == nil || goneSinceGet {
 		removed = append(removed, "cronjob/"+kind.Name())
 	} else if !apierrors.IsNotFound(err) {
 		return nil, err

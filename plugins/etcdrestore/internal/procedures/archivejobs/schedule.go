@@ -53,12 +53,16 @@ func longestPause(text string) (pause time.Duration, err error) {
 	if first.IsZero() {
 		return 0, errors.New("no year has this date")
 	}
-	last, midnight := first, first.Truncate(day).Add(day)
-	for next := schedule.Next(last); next.Before(midnight); last, next = next, schedule.Next(next) {
+	last := first
+	midnight := first.Truncate(day).Add(day)
+	for next := schedule.Next(last); next.Before(midnight); next = schedule.Next(last) {
 		pause = max(pause, next.Sub(last))
+		last = next
 	}
 	// All days with runs have them at the same times, and the calendar repeats after 28 years.
-	for span, end := last.Sub(first), first.AddDate(28, 0, 0); last.Before(end); {
+	span := last.Sub(first) // from the first run of a day to its last
+	end := first.AddDate(28, 0, 0)
+	for last.Before(end) {
 		next := schedule.Next(last)
 		pause = max(pause, next.Sub(last))
 		last = next.Add(span)

@@ -72,7 +72,7 @@ func PKIDigest(plane *topology.ControlPlane, nodes []string) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-// IsCurrentPKI reports whether the stored files with a digest are those of some nodes. The files of one node are enough
+// IsCurrentPKI reports whether the stored files with a digest match the files of some nodes. The files of one node are enough
 // if they have the same content on all nodes.
 func IsCurrentPKI(digest string, plane *topology.ControlPlane, nodes []string) bool {
 	if digest == PKIDigest(plane, nodes) {

@@ -34,7 +34,8 @@ func (in *Installation) CopyProgram(ctx context.Context, nodes *fleet.Nodes) (er
 		if err := errors.Join(errs...); err != nil {
 			return err
 		}
-		if cfg.Etcd = inUnits(reports); len(cfg.Etcd.Endpoints) == 0 {
+		cfg.Etcd = inUnits(reports)
+		if len(cfg.Etcd.Endpoints) == 0 {
 			if err := refuseManaged(reports); err != nil {
 				return err
 			}

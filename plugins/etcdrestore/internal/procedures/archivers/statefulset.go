@@ -41,7 +41,9 @@ func awaitWriting(ctx context.Context, a statefulset.Archiver) error {
 			why = state.Status.Trouble
 		case state.Status.Until == nil:
 			why = "the first snapshot is not stored yet"
-		case state.Status.Writing, first != nil && state.Status.Until.After(*first):
+		case state.Status.Writing:
+			return nil
+		case first != nil && state.Status.Until.After(*first): // another archiver writes
 			return nil
 		default:
 			first = state.Status.Until

@@ -39,10 +39,10 @@ type Archiver struct {
 // StatusOf returns the state of the cluster's archive, or nil if there is no archiver. The archivers
 // can have different information, so the newest is used.
 func StatusOf(plane *topology.ControlPlane) *Status {
-	var a *Status
 	if plane == nil {
 		return nil
 	}
+	var a *Status
 	for _, n := range plane.Nodes {
 		if n.Report == nil || n.Report.Archiver == nil {
 			continue
@@ -55,14 +55,14 @@ func StatusOf(plane *topology.ControlPlane) *Status {
 			a = &Status{Time: plane.Time}
 		}
 		a.URL = cmp.Or(a.URL, s.URL)
-		if a.Until == nil || s.Until != nil && s.Until.After(*a.Until) {
+		if supersedes(s.Until, a.Until) {
 			a.Until = s.Until
 			a.Revision = s.Revision
 		}
-		if a.Proven == nil || s.Proven != nil && s.Proven.After(*a.Proven) {
+		if supersedes(s.Proven, a.Proven) {
 			a.Proven = s.Proven
 		}
-		if a.Drilled == nil || s.Drilled != nil && s.Drilled.After(*a.Drilled) {
+		if supersedes(s.Drilled, a.Drilled) {
 			a.Drilled = s.Drilled
 		}
 		for _, r := range s.Risks {
@@ -72,17 +72,26 @@ func StatusOf(plane *topology.ControlPlane) *Status {
 		}
 		a.Nodes = append(a.Nodes, Archiver{n.Name, s})
 	}
-	if a != nil {
-		for _, n := range plane.Nodes {
-			answers := func() bool { return n.Report.Archiver != nil && n.Report.Archiver.URL != "" }
-			if a.Nodes[0].Pod && MayRunOn(n) && !answers() {
-				a.Missing = append(a.Missing, n.Name)
-			}
-		}
-		a.Late = archiverstatus.Status{Until: a.Until}.Late(a.Time)
-		a.PKI = pkiOf(plane)
+	if a == nil {
+		return nil
 	}
+	for _, n := range plane.Nodes {
+		answers := n.Report != nil && n.Report.Archiver != nil && n.Report.Archiver.URL != ""
+		if a.Nodes[0].Pod && MayRunOn(n) && !answers {
+			a.Missing = append(a.Missing, n.Name)
+		}
+	}
+	a.Late = archiverstatus.Status{Until: a.Until}.Late(a.Time)
+	a.PKI = pkiOf(plane)
 	return a
+}
+
+// supersedes reports whether a reported time replaces the known time, because it is later or no time is known yet.
+func supersedes(reported, known *time.Time) bool {
+	if known == nil {
+		return true
+	}
+	return reported != nil && reported.After(*known)
 }
 
 // EndedURL returns the URL of the last archive if no archiver runs any more. It returns "" if an

@@ -101,11 +101,12 @@ func (c *Rounds) Evaluate(ctx context.Context, facts []proof.Facts, scope proof.
 	if scope.Before == nil || c.run == "" || c.readOld || !slices.ContainsFunc(report.NodeProblems, func(p proof.NodeProblem) bool { return p.Worker }) {
 		return report
 	}
-	c.readOld, scope.Before.States = true, c.nodesBefore(ctx)
+	scope.Before.States = c.nodesBefore(ctx)
+	c.readOld = true
 	return proof.Evaluate(facts, scope)
 }
 
-// addNodes asks other nodes for the Nodes, if the one that was asked has no valid list.
+// addNodes asks other nodes for the Node objects, if the node that was asked first has no valid list.
 func (c *Rounds) addNodes(ctx context.Context, facts []proof.Facts, excluded []string) {
 	for tried := range c.nodes.All {
 		i := (c.lister + tried) % len(c.nodes.All)

@@ -143,7 +143,8 @@ func (n *Nodes) removeLeftovers(ctx context.Context) []NodeCleanup {
 		return NodeCleanup{Jobs: agents.Jobs, Files: files.Removed}, err
 	})
 	for i := range all {
-		all[i].Node, all[i].err = n.All[i].Name(), errs[i]
+		all[i].Node = n.All[i].Name()
+		all[i].err = errs[i]
 	}
 	return all
 }

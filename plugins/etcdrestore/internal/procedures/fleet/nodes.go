@@ -67,7 +67,7 @@ func Unstarted(set *statefulset.Set) *Nodes {
 func (n *Nodes) Close() error {
 	n.HeadStart.Stop()
 	n.Release()
-	if n.Set != nil { // a run may have started the work pod of a node in Failed. One that is left ends by itself
+	if n.Set != nil { // a run may have started the work pod of a node in Failed. A leftover pod ends by itself
 		n.Set.Each(context.Background(), func(_ context.Context, w *statefulset.WorkPod) error { return w.Close() })
 		return nil
 	}

@@ -129,7 +129,10 @@ func (n *Nodes) FindSolo(ctx context.Context, run string) (at transport.Node, fo
 	var all []string
 	for i, list := range lists {
 		r := runstate.Find(list.Items, run)
-		if r == nil || r.Plan == nil || run == "" && r.Finished() {
+		if r == nil || r.Plan == nil {
+			continue
+		}
+		if run == "" && r.Finished() {
 			continue
 		}
 		all = append(all, r.DecisionID)

@@ -118,8 +118,12 @@ func (f *Fleet) collect(ctx context.Context, requests *HeadStart, r SurveyReques
 	if err := linkLost(errs); err != nil && !r.OnlyShown {
 		return in, err
 	}
-	if state, at := archiver.wait(), slices.IndexFunc(in.Answers, func(a topology.Answer) bool { return a.Report != nil }); state != nil && at >= 0 {
-		in.Answers[at].Report.Archiver, in.Answers[at].Report.Archive = &state.Status, state.URL
+	state := archiver.wait()
+	first := slices.IndexFunc(in.Answers, func(a topology.Answer) bool { return a.Report != nil })
+	if state != nil && first >= 0 {
+		report := in.Answers[first].Report
+		report.Archiver = &state.Status
+		report.Archive = state.URL
 	}
 	for _, n := range f.Failed {
 		switch {
@@ -152,7 +156,7 @@ func (f *Fleet) collect(ctx context.Context, requests *HeadStart, r SurveyReques
 	return in, ctx.Err()
 }
 
-// withAPIServer returns the nodes whose API server is ready, or may be. answers begins with those of All.
+// withAPIServer returns the nodes whose API server is ready, or may be. answers[i] is the answer of f.All[i].
 func (f *Fleet) withAPIServer(answers []topology.Answer) (nodes []transport.Node) {
 	for i, n := range f.All {
 		if r := answers[i].Report; r != nil && !r.APIServer.Unready() && (r.APIServer.Ready != nil || r.APIServer.ReadyError != "") {
@@ -193,7 +197,7 @@ func provesNoQuorum(in topology.Input) bool {
 	mayServe := 0
 	for _, n := range plane.Nodes {
 		beganEmpty := n.State == topology.Emptied && n.Report.Health.Began != nil
-		if beganEmpty && plane.Verdict.Voters > 2 { // a shorter list may only be that of the first members' manifests
+		if beganEmpty && plane.Verdict.Voters > 2 { // a shorter list of voters may only come from the first members' manifests
 			continue
 		}
 		if n.Report != nil && n.Report.Health.Serves {
@@ -212,7 +216,8 @@ func Ask(ctx context.Context, n transport.Node, timeout time.Duration) topology.
 	a := topology.Answer{Host: n.Name()}
 	pod, inSet := n.(*statefulset.WorkPod)
 	if inSet { // on a slow link, the copy of the program takes longer than the timeout
-		if a.Err = pod.Start(ctx); a.Err != nil {
+		a.Err = pod.Start(ctx)
+		if a.Err != nil {
 			return a
 		}
 	}

@@ -28,8 +28,12 @@ func (f *Facts) newSnapshot(p Preparation) Preparation {
 
 // newBackup returns p with the command that makes a backup of this cluster.
 func (f *Facts) newBackup(p Preparation) Preparation {
+	isSnapshot := f.Backup.State == nil && f.Backup.Name != ""
+	setHasBackup := f.InSet && f.Backup.Name != ""
 	switch {
-	case f.Backup.State == nil && f.Backup.Name != "", !f.isKubeadm() && (!f.InSet || f.Backup.Name == ""):
+	case isSnapshot:
+		return f.newSnapshot(p)
+	case !f.isKubeadm() && !setHasBackup:
 		return f.newSnapshot(p)
 	case f.installedURL() != "" && !f.isInstalled():
 		return p.next(f.Commands.Here("ready", f.installedURL()))

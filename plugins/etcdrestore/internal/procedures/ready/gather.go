@@ -157,7 +157,8 @@ func (b *Backup) read(ctx context.Context, fetch func() (Stored, error)) *snapsh
 	if err != nil {
 		return nil
 	}
-	if b.Err = b.describe(file); b.Err != nil {
+	b.Err = b.describe(file)
+	if b.Err != nil {
 		file.Close()
 		return nil
 	}

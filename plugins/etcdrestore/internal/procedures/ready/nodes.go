@@ -111,7 +111,9 @@ func (f *Facts) members() Preparation {
 		return failed(f.Plane.Check())
 	case v.State == topology.StateUnknown || v.State == topology.StateExternal:
 		return unknown("%s", v.Message).next(status)
-	case v.State != topology.StateHealthy && v.State != topology.StateDegraded, f.Plane.Divergent:
+	case v.State != topology.StateHealthy && v.State != topology.StateDegraded:
+		return f.broken()
+	case f.Plane.Divergent:
 		return f.broken()
 	case v.Serving > v.Quorum:
 		return yes("%d of %d members serve, and %d are a quorum", v.Serving, v.Voters, v.Quorum)

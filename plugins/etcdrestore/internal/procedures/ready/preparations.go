@@ -43,7 +43,8 @@ type preparation struct {
 // preparations returns the table of preparations. No disaster needs the last four. If the backup cannot be read, the rows
 // that need it are left out: every disaster that needs one of them needs the backup, too.
 func (f *Facts) preparations() []preparation {
-	read, kubernetes := f.Backup.Name != "" && f.Backup.Err == nil, f.hasKubernetes()
+	read := f.Backup.Name != "" && f.Backup.Err == nil
+	kubernetes := f.hasKubernetes()
 	archived := read && f.Backup.State != nil
 	return []preparation{
 		{apiServer, kubernetes, f.apiServer},

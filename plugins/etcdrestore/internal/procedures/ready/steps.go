@@ -124,7 +124,7 @@ func (f *Facts) downgradeSteps() []Step {
 	source := f.source()
 	if f.Backup.State != nil {
 		text = "Stop kubeadm. Set TIME to a time before the upgrade began, " + exampleTime + "."
-		source = source + `@"$TIME"`
+		source += `@"$TIME"`
 	}
 	text += " All later changes are lost. The nodes pull the old images if they no longer have them."
 	check := f.checkStep()

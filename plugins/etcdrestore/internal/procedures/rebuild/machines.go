@@ -30,7 +30,7 @@ func (m *machine) leads() bool {
 	return m.isTaken() && (m.run.State == string(journal.Complete) || m.run.Snapshot.Path != "")
 }
 
-// leader returns the machine that the other machines join: one that leads, or else the first one.
+// leader returns the machine that the other machines join: a machine that leads, or else the first machine.
 func leader(machines []*machine) (first *machine, others []*machine) {
 	at := max(0, slices.IndexFunc(machines, (*machine).leads))
 	return machines[at], slices.Delete(slices.Clone(machines), at, at+1)

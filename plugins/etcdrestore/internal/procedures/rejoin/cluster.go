@@ -41,8 +41,8 @@ func isImpostor(plane *topology.ControlPlane, name string) bool {
 	return n != nil && (n.State == topology.Foreign || n.State == topology.Emptied) && n.Report.Data.ClusterID == plane.ClusterID
 }
 
-// otherMembers returns the facts without those of impostors, and those about the member at an index. A node without etcd
-// reports a member that its API server uses, which may be that one.
+// otherMembers returns the facts about all members except impostors and the member at an index. A node without etcd
+// reports the member that its API server uses, so it is also left out if it reports the member at that index.
 func otherMembers(plane *topology.ControlPlane, facts []proof.Facts, at int) (others []proof.Facts) {
 	own := facts[at].Etcd
 	for i, f := range facts {

@@ -40,7 +40,10 @@ func (s *Search) readableMember(ctx context.Context) (*Source, error) {
 		return own, ctx.Err()
 	}
 	other = s.extend(ctx, other)
-	if own.covers(other.Revision) || own != nil && s.outweighs(own, other) {
+	if own.covers(other.Revision) {
+		return own, nil
+	}
+	if own != nil && s.outweighs(own, other) {
 		return own, nil
 	}
 	return other, nil

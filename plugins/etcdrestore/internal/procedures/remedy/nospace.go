@@ -44,7 +44,7 @@ func (r *Remedy) chooseCompaction() {
 		}
 	}
 	members := slices.Concat(followers, leaders)
-	if len(members) < r.Plane.Verdict.Serving { // only Kubernetes knows the others
+	if len(members) < r.Plane.Verdict.Serving { // only Kubernetes reports that the other members serve
 		return
 	}
 	r.Kind = Compact

@@ -100,7 +100,8 @@ func Choose(plane *topology.ControlPlane, argument bool) *Remedy {
 	case only(topology.DoStatus, topology.DoWatch):
 		r.Kind = Wait
 	case v.Steps[0].Do == topology.DoFixPaths:
-		r.Kind, r.Rest = FixPaths, !only(topology.DoFixPaths, topology.DoStatus)
+		r.Kind = FixPaths
+		r.Rest = !only(topology.DoFixPaths, topology.DoStatus)
 	case plane.EffectOf(v.Steps[0]) == effect.FreesSpace:
 		r.chooseCompaction()
 	case v.State == topology.StateDegraded && only(topology.DoSave, topology.DoEtcdctl) && isNearlyFull(plane):
@@ -114,7 +115,9 @@ func Choose(plane *topology.ControlPlane, argument bool) *Remedy {
 	if r.Kind == Manual && plane.Booting() {
 		r.Kind = Wait
 	}
-	r.risk(OtherSource, argument && (r.Kind == Rejoin || r.Kind == FixPaths || r.Kind == Restore && v.Salvage != nil))
+	restoresSalvage := r.Kind == Restore && v.Salvage != nil
+	usesMemberData := r.Kind == Rejoin || r.Kind == FixPaths || restoresSalvage
+	r.risk(OtherSource, argument && usesMemberData)
 	return r
 }
 
@@ -128,6 +131,7 @@ func (r *Remedy) EmptyAndAlone() bool {
 	return r.Kind == Nothing && len(r.Plane.Nodes) == 1 && neverWritten(r.Plane)
 }
 
+// risk adds a risk if it applies, and is not listed yet.
 func (r *Remedy) risk(risk Risk, applies bool) {
 	if applies && !slices.Contains(r.Risks, risk) {
 		r.Risks = append(r.Risks, risk)
@@ -157,8 +161,9 @@ func (r *Remedy) chooseMembers() {
 	steps := r.Plane.Verdict.Steps
 	for i, s := range steps {
 		n := r.Plane.Node(s.Node)
+		rejoinsNext := i+1 < len(steps) && steps[i+1] == topology.Step{Do: topology.DoRejoin, Node: s.Node}
 		switch {
-		case r.Plane.EffectOf(s) == effect.StartsKubelet && i+1 < len(steps) && steps[i+1] == topology.Step{Do: topology.DoRejoin, Node: s.Node}:
+		case r.Plane.EffectOf(s) == effect.StartsKubelet && rejoinsNext:
 			r.Start = append(r.Start, n.Name)
 		case r.Plane.EffectOf(s) == effect.KeepsCopy:
 			r.Newer = n.Name
@@ -196,7 +201,8 @@ func (r *Remedy) chooseRestore(argument bool) {
 			r.Rest = r.Plane.CheckNotForced() != nil
 			r.risk(Backup, v.Salvage == nil)
 			r.risk(Unproven, v.Salvage != nil && !v.Salvage.Majority)
-			r.risk(Repair, len(r.Protect) > 0 || v.Salvage != nil && v.Salvage.Repair)
+			r.risk(Repair, len(r.Protect) > 0)
+			r.risk(Repair, v.Salvage != nil && v.Salvage.Repair)
 			return
 		case does != effect.Restores:
 			return
@@ -220,7 +226,7 @@ func (r *Remedy) MayBeCrashing() bool {
 // Same reports whether two remedies do the same, for the same facts.
 func (r *Remedy) Same(other *Remedy) bool { return r.facts() == other.facts() }
 
-// StillFits reports whether an accepted remedy may begin, given that of a later survey. A restore that stops members first
+// StillFits reports whether an accepted remedy may begin, given the remedy of a later survey. A restore that stops members first
 // chooses its source only afterwards, and asks again if that has other risks.
 func (r *Remedy) StillFits(now *Remedy) bool {
 	if len(r.Stop) == 0 {

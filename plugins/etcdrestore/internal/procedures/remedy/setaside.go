@@ -38,8 +38,11 @@ func hasWrites(n *topology.Node) bool {
 	if n.Report == nil || !n.Report.Role.HasEtcd() || n.Report.StartedEmpty() || n.State == topology.Emptied {
 		return false
 	}
+	if n.Report.Revision() > 1 {
+		return true
+	}
 	log := n.Report.Data.Log
-	return n.Report.Revision() > 1 || log != nil && log.LastTerm > 1 // the first leader has term 2
+	return log != nil && log.LastTerm > 1 // the first leader has term 2
 }
 
 func directoryData(node string, f topology.Found) data {
@@ -116,15 +119,23 @@ func (r *Remedy) wasPartOf(n, serving *topology.Node) bool {
 	if serving == nil {
 		return false
 	}
-	if log, h := d.Log, serving.Report.Health; log != nil && (log.LastTerm > h.Term || h.RaftIndex > 0 && log.Commit > h.RaftIndex) {
-		return false // a quorum has all committed entries of its history
+	if d.Log != nil {
+		health := serving.Report.Health
+		laterTerm := d.Log.LastTerm > health.Term
+		laterCommit := health.RaftIndex > 0 && d.Log.Commit > health.RaftIndex
+		if laterTerm || laterCommit {
+			return false // a quorum has all committed entries of its history
+		}
+	}
+	if n.Member != nil {
+		return true
 	}
 	voters := len(d.Members)
 	if d.Remains != nil {
 		voters = max(voters, d.Remains.Voters)
 	}
 	byQuorum := voters > 0 && r.Plane.Verdict.Voters >= rules.Majority(voters)
-	return n.Member != nil || byQuorum && slices.Contains(serving.Report.Data.Removed, d.MemberID)
+	return byQuorum && slices.Contains(serving.Report.Data.Removed, d.MemberID)
 }
 
 // compareRejoining sets the risks of a rejoin. Intact data always counts as another history, because the member could

@@ -130,7 +130,9 @@ func NoSource(f *fleet.Fleet) error {
 func (s *Search) RisksOf(from *Source) []Risk {
 	var r Remedy
 	r.risk(Backup, from.Backup)
-	r.risk(Repair, from.Base != "" || from.Salvage != nil && from.Salvage.Damage != "" || !from.Backup && slices.Contains(s.Risks, Repair))
+	r.risk(Repair, from.Base != "")
+	r.risk(Repair, from.Salvage != nil && from.Salvage.Damage != "")
+	r.risk(Repair, !from.Backup && slices.Contains(s.Risks, Repair))
 	r.risk(Loss, from.Partial())
 	r.risk(Unproven, !from.Backup && !from.Complete && (!from.Partial() || slices.Contains(s.Risks, Unproven)))
 	r.risk(OtherSource, s.Argument != "" && !from.argument)

@@ -27,7 +27,7 @@ import (
 // Request contains the choices of the user.
 type Request struct {
 	Snapshot      string          // local path, or NODE:PATH
-	Loan          *fleet.Loan     // instead of Snapshot: one that a node has just made. The caller has to drop it
+	Loan          *fleet.Loan     // instead of Snapshot: a snapshot that a node has just made. The caller has to drop it
 	Described     *nodeapi.Remote // the result of OpenRemote for that snapshot; nil: its node is asked
 	Stored        *recovery.Plan  // a plan from a file; nil: a new plan is made
 	Text          []byte          // of that file, as JSON

@@ -49,14 +49,18 @@ func OpenRemote(ctx context.Context, f *fleet.Fleet, plane *topology.ControlPlan
 	s = &nodeapi.Remote{}
 	at, _ := nodepath.Parse(r.Snapshot)
 	if r.Loan != nil {
-		s.Node, at = r.Loan.Node, nodepath.Path{Node: r.Loan.Node.Name(), File: r.Loan.File.Path}
+		s.Node = r.Loan.Node
+		at = nodepath.Path{Node: r.Loan.Node.Name(), File: r.Loan.File.Path}
 	} else if s.Node, err = f.Holder(plane, at); err != nil {
 		return nil, err
 	}
 	s.Name = at.String()
+	plannedDowngrade := r.Stored != nil && r.Stored.Decision.Downgrade != ""
 	s.Description, err = nodeapi.On(s.Node).Describe(ctx, nodeapi.DescribeRequest{
-		Path: at.File, SkipHashCheck: r.skipsHashCheck(), Downgrade: r.Downgrade || r.Stored != nil && r.Stored.Decision.Downgrade != "",
-		Hashed: r.Loan.Sums(),
+		Path:          at.File,
+		SkipHashCheck: r.skipsHashCheck(),
+		Downgrade:     r.Downgrade || plannedDowngrade,
+		Hashed:        r.Loan.Sums(),
 	})
 	if !errors.Is(err, snapshot.ErrNoTrailer) { // its hint is a flag of this command
 		err = fleet.HintOnNode(err)
@@ -69,7 +73,8 @@ func OpenRemote(ctx context.Context, f *fleet.Fleet, plane *topology.ControlPlan
 }
 
 func (r *Request) skipsHashCheck() bool {
-	return r.SkipHashCheck || r.Stored != nil && r.Stored.Decision.Snapshot.SkipHashCheck
+	skippedInPlan := r.Stored != nil && r.Stored.Decision.Snapshot.SkipHashCheck
+	return r.SkipHashCheck || skippedInPlan
 }
 
 // explainMissing improves the hint for a snapshot that does not exist.

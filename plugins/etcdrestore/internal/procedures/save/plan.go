@@ -143,7 +143,9 @@ func (c chooser) newestServing() (best *topology.Node) {
 		if best == nil {
 			best = n
 		}
-		if order := cmp.Compare(n.Report.Health.Revision, best.Report.Health.Revision); order > 0 || order == 0 && n.Report.Health.IsLeader {
+		order := cmp.Compare(n.Report.Health.Revision, best.Report.Health.Revision)
+		winsTie := order == 0 && n.Report.Health.IsLeader
+		if order > 0 || winsTie {
 			best = n
 		}
 	}

@@ -39,7 +39,9 @@ func (p *Plan) Run(ctx context.Context, f *fleet.Fleet, file string) (*Result, e
 	}
 	r := &Result{}
 	defer func() {
-		if uploaded := p.SendsBase() || onNode && to != f.Named(p.Node.Host); uploaded && !r.Kept {
+		toOtherNode := onNode && to != f.Named(p.Node.Host)
+		uploaded := p.SendsBase() || toOtherNode
+		if uploaded && !r.Kept {
 			f.Sweep(context.WithoutCancel(ctx))
 		}
 	}()
@@ -109,9 +111,13 @@ func (p *Plan) Make(ctx context.Context, f *fleet.Fleet) (_ *fleet.Loan, err err
 		return nil, err
 	}
 	if s := loan.Salvage; s != nil { // the node has only seen its own log
-		s.Complete = s.Complete || p.complete && !s.V2Keys && s.Loss == nil && s.Lost == ""
-		if s.Named = p.Request.Path != ""; s.Named {
+		s.Named = p.Request.Path != ""
+		lostNothing := !s.V2Keys && s.Loss == nil && s.Lost == ""
+		switch {
+		case s.Named:
 			s.Complete = false
+		case p.complete && lostNothing:
+			s.Complete = true
 		}
 		loan.Complete = s.Complete
 	}

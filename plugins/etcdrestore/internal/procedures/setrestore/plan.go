@@ -98,7 +98,9 @@ func NewRestore(ctx context.Context, f *fleet.Fleet, file *snapshot.File, r rest
 	}
 	if r.Stored != nil {
 		p.Plan, _ = Decode(r.Text) // r.Stored is a part of it
-		if was, now := p.StatefulSet, f.Set.Facts(); was.Target != now.Target || was.Template != now.Template {
+		was := p.StatefulSet
+		now := f.Set.Facts()
+		if was.Target != now.Target || was.Template != now.Template {
 			return nil, hint.New(fmt.Errorf("%w: the plan is for another pod template, that of %s", statefulset.ErrChanged, was.Target), "make a new plan")
 		}
 		p.takeState()

@@ -101,7 +101,7 @@ func NewRejoin(ctx context.Context, f *fleet.Fleet, r RejoinRequest) (*Rejoin, e
 	return p, err
 }
 
-// report returns the facts for the rules, with the advice for a pod. other is that of another member.
+// report returns the facts for the rules, with the advice for a pod. The advice runs etcdctl in the pod of other.
 func (p *Rejoin) report(ctx context.Context, f *fleet.Fleet, other *topology.Report) (r rules.Rejoin, err error) {
 	err = statefulset.Await(ctx, reconnectTime, func(ctx context.Context) (err error) {
 		r, err = nodeapi.On(f.Set.Member(p.Pod)).ReportRejoin(ctx, p.request(nodeapi.Report, 2*nodeapi.Timeout))
@@ -120,19 +120,27 @@ func (p *Rejoin) request(action nodeapi.VolumeAction, limit time.Duration) nodea
 // others returns the other voters that serve the cluster of the plan.
 func (p *Rejoin) others(plane *topology.ControlPlane) []topology.Node {
 	return slices.DeleteFunc(slices.Clone(plane.Nodes), func(n topology.Node) bool {
-		return n.Host == p.Pod || n.Report == nil || !n.Report.Health.Serves || n.Report.Health.Learner || n.Report.Data.ClusterID != p.ClusterID
+		if n.Host == p.Pod || n.Report == nil {
+			return true
+		}
+		servesAsVoter := n.Report.Health.Serves && !n.Report.Health.Learner
+		return !servesAsVoter || n.Report.Data.ClusterID != p.ClusterID
 	})
 }
 
 // newerData returns an error if the pod has writes that the cluster lacks. Pods without data may have formed an empty
 // cluster with the ID of the old one.
 func (p *Rejoin) newerData(f *fleet.Fleet, target *topology.Node, others []topology.Node) error {
-	served := int64(0)
+	if len(others) == 0 {
+		return nil
+	}
+	var served int64
 	for _, n := range others {
 		served = max(served, n.Report.Revision())
 	}
 	own := target.Report
-	if len(others) == 0 || own.Health.Serves && own.Data.ClusterID == p.ClusterID || own.Data.Revision <= served {
+	servesThisCluster := own.Health.Serves && own.Data.ClusterID == p.ClusterID
+	if servesThisCluster || own.Data.Revision <= served {
 		return nil
 	}
 	return hint.New(fmt.Errorf("%s has revision %d, but the cluster only has %d: the other members may have lost their data", p.Pod, own.Data.Revision, served),

@@ -162,8 +162,10 @@ func Proceed(ctx context.Context, f *fleet.Fleet, id string, o Options, back boo
 // refuseOther returns an error unless the record has an unfinished run with this ID, which may be "".
 func (d *driver) refuseOther(id string) error {
 	status := "check the status: " + d.Command("status")
-	switch r := d.record; {
-	case r.Journal == nil, id != "" && id != r.Run:
+	r := d.record
+	otherRun := id != "" && id != r.Run
+	switch {
+	case r.Journal == nil || otherRun:
 		return hint.New(fmt.Errorf("%w: %s has no unfinished run %s", journal.ErrNoRun, d.Set, id), "%s", status)
 	case r.Unfinished():
 		return nil
@@ -255,10 +257,13 @@ func (d *driver) awaitServing(ctx context.Context, cluster string, pods ...strin
 			return nil
 		}
 		return statefulset.Await(ctx, d.Serve, func(ctx context.Context) error {
-			switch a := fleet.Ask(ctx, w, fleet.Timeout); {
-			case a.Err != nil:
+			a := fleet.Ask(ctx, w, fleet.Timeout)
+			if a.Err != nil {
 				return statefulset.Waiting(a.Err)
-			case !a.Report.Health.Serves && !statefulset.Denied(a.Report), cluster != "" && a.Report.Data.ClusterID != cluster:
+			}
+			mayServe := a.Report.Health.Serves || statefulset.Denied(a.Report)
+			inOtherCluster := cluster != "" && a.Report.Data.ClusterID != cluster
+			if !mayServe || inOtherCluster {
 				why := cmp.Or(a.Report.Etcd.Ended, a.Report.Health.Error, "it has no leader, or is in cluster "+a.Report.Data.ClusterID)
 				return statefulset.Waiting(hint.New(fmt.Errorf("%s does not serve: %s", w.Name(), why), "see why: %s", d.Set.Kubectl("logs %s", w.Name())))
 			}

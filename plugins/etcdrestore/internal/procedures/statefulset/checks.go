@@ -15,7 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 )
 
-// Check returns a preflight check whose findings are errors. Nil errors are no findings.
+// Check returns a preflight check whose findings are errors. It ignores nil errors.
 func Check(name string, vital bool, errs ...error) preflight.Check {
 	return newCheck(name, vital, preflight.Error, errs)
 }

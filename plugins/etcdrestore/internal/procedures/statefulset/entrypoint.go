@@ -36,7 +36,8 @@ func findEtcd(spec *corev1.PodSpec) (entrypoint, error) {
 			found = append(found, e)
 		}
 		words := slices.Concat(c.Command, c.Args)
-		if c.Name == "etcd" || len(spec.Containers) == 1 && strings.Contains(c.Name+path.Base(c.Image), "etcd") {
+		aloneAndLikeEtcd := len(spec.Containers) == 1 && strings.Contains(c.Name+path.Base(c.Image), "etcd")
+		if c.Name == "etcd" || aloneAndLikeEtcd {
 			possible = append(possible, entrypoint{Container: c, arguments: words, scripts: ofBitnami(c), command: true})
 		}
 		others = append(others, fmt.Sprintf("%s runs %.60q", c.Name, strings.Join(words[:min(len(words), 2)], " ")))
@@ -79,7 +80,8 @@ func entrypointOf(c *corev1.Container) (e entrypoint, is bool) {
 // ofBitnami reports whether a container has an image of Bitnami, or the variables that its charts set for a fork.
 func ofBitnami(c *corev1.Container) bool {
 	marks := func(v corev1.EnvVar) bool { return v.Name == "BITNAMI_DEBUG" || v.Name == "ETCD_ON_K8S" }
-	return strings.Contains(c.Image, "bitnami") && strings.Contains(c.Image, "/etcd") || slices.ContainsFunc(c.Env, marks)
+	hasImage := strings.Contains(c.Image, "bitnami") && strings.Contains(c.Image, "/etcd")
+	return hasImage || slices.ContainsFunc(c.Env, marks)
 }
 
 // ofEtcdProject reports whether an image is one of those that etcd and Kubernetes publish, which start etcd directly.

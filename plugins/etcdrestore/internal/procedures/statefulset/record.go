@@ -213,11 +213,13 @@ func (r *Record) update(data map[string]string) error {
 		if r.object != nil {
 			next = r.object.DeepCopy()
 		}
-		next.Data[keyHolder], next.Data[keyRenewed] = r.holder, time.Now().UTC().Format(time.RFC3339)
+		next.Data[keyHolder] = r.holder
+		next.Data[keyRenewed] = time.Now().UTC().Format(time.RFC3339)
 		maps.Copy(next.Data, data)
 		what := "update configmaps"
-		err := error(nil)
-		if configMaps := s.kube.CoreV1().ConfigMaps(s.Namespace); r.object == nil {
+		configMaps := s.kube.CoreV1().ConfigMaps(s.Namespace)
+		var err error
+		if r.object == nil {
 			what = "create configmaps"
 			next, err = configMaps.Create(ctx, next, metav1.CreateOptions{})
 		} else {

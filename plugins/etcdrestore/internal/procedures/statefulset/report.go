@@ -20,7 +20,8 @@ import (
 func (w *WorkPod) Complete(ctx context.Context, a *topology.Answer) {
 	s := w.set
 	r := a.Report
-	r.Etcd.Image, r.Etcd.Version = s.etcd.Image, cmp.Or(r.Health.Version, s.Version())
+	r.Etcd.Image = s.etcd.Image
+	r.Etcd.Version = cmp.Or(r.Health.Version, s.Version())
 	if run, unfinished := s.Record.state(); unfinished {
 		a.Runs = append(a.Runs, run)
 	}

@@ -68,7 +68,7 @@ func (s *Set) compare(now *appsv1.StatefulSet, template string, replicas []int) 
 	return hint.New(fmt.Errorf("%w: %s has set the replicas of %s to %d", ErrChanged, by, s, replicasOf(now)), "pause the program that manages the StatefulSet")
 }
 
-// scale sets the replicas, if the StatefulSet has no replicas or those of its members.
+// scale sets the replicas, provided that their current number is zero or the number of members.
 func (s *Set) scale(ctx context.Context, replicas int) error {
 	return s.patch(ctx, func(now *appsv1.StatefulSet) ([]operation, error) {
 		if err := s.compare(now, "", []int{0, len(s.Members)}); err != nil || replicasOf(now) == replicas {
@@ -170,7 +170,7 @@ func (s *Set) Start(ctx context.Context, limit time.Duration) error {
 	return s.awaitPods(ctx, limit, "has no node", func(p *corev1.Pod) bool { return p.Spec.NodeName != "" }, s.Names())
 }
 
-// Wake deletes those of the pods whose container waits for its next start, which can take five minutes. No hook runs for
+// Wake deletes the given pods whose container waits for its next start, which can take five minutes. No hook runs for
 // such a container.
 func (s *Set) Wake(ctx context.Context, names ...string) error {
 	pods, err := s.pods(ctx)
@@ -207,9 +207,15 @@ func (s *Set) Replace(ctx context.Context, name string) error {
 	var old types.UID
 	return Await(ctx, s.StopTime(), func(ctx context.Context) error {
 		pods, err := s.pods(ctx)
-		p := pods[name]
-		if err != nil || p == nil || old != "" && p.UID != old {
+		if err != nil {
 			return err
+		}
+		p := pods[name]
+		if p == nil {
+			return nil
+		}
+		if old != "" && p.UID != old { // the controller has already created the next pod
+			return nil
 		}
 		old = p.UID
 		if p.DeletionTimestamp == nil {

@@ -166,7 +166,9 @@ func (w *WorkPod) field(path string) (value string, differs bool) {
 	meta := w.set.Object.Spec.Template.ObjectMeta
 	name, key, _ := strings.Cut(strings.TrimSuffix(path, "']"), "['")
 	switch {
-	case name == "metadata.name", name == "metadata.labels" && key == appsv1.StatefulSetPodNameLabel:
+	case name == "metadata.name":
+		return w.pod, true
+	case name == "metadata.labels" && key == appsv1.StatefulSetPodNameLabel:
 		return w.pod, true
 	case name == "metadata.labels" && key == appsv1.PodIndexLabel:
 		return strconv.Itoa(w.ordinal), true

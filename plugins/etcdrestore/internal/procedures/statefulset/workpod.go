@@ -176,10 +176,12 @@ func (w *WorkPod) state(ctx context.Context) error {
 	s := w.set
 	p, err := s.kube.CoreV1().Pods(s.Namespace).Get(ctx, w.name, metav1.GetOptions{})
 	switch {
-	case apierrors.IsNotFound(err), err == nil && p.DeletionTimestamp != nil:
+	case apierrors.IsNotFound(err):
 		return errDeleted
 	case err != nil:
 		return s.explain("get pods", err)
+	case p.DeletionTimestamp != nil:
+		return errDeleted
 	}
 	why := cmp.Or(p.Status.Message, unscheduled(p), "the kubelet has not started it")
 	if at := slices.IndexFunc(p.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.Name == manager }); at >= 0 {
@@ -270,7 +272,8 @@ func (w *WorkPod) Close() error {
 
 func (w *WorkPod) delete() error {
 	name := w.name
-	if w.name = ""; name == "" {
+	w.name = ""
+	if name == "" {
 		return nil
 	}
 	return w.set.deletePod(context.Background(), &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name}})
