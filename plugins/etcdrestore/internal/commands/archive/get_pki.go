@@ -54,7 +54,8 @@ contain the private keys of the cluster, and only you can read them.
 func isSource(arg string) bool {
 	_, _, archived := archiveinput.Named(arg)
 	info, err := os.Stat(arg)
-	return archived || err == nil && !info.IsDir()
+	isFile := err == nil && !info.IsDir()
+	return archived || isFile
 }
 
 // ArchiveGetPKIOptions contains the arguments of archive get-pki.

@@ -302,7 +302,9 @@ func (o *ArchiveInstallOptions) sayNew(warnings []string) {
 // hasCurrentPKI reports whether keep-pki need not run again: the archive has the current files, and the installation has not
 // changed the key, which could have a new holder. status and the keys are nil if they are not known.
 func hasCurrentPKI(status *archiveStatus, keyBefore, key []byte) bool {
-	return status != nil && status.PKI != nil && status.PKI.State == archivers.PKIKept && key != nil && bytes.Equal(key, keyBefore)
+	filesCurrent := status != nil && status.PKI != nil && status.PKI.State == archivers.PKIKept
+	sameKey := key != nil && bytes.Equal(key, keyBefore)
+	return filesCurrent && sameKey
 }
 
 // withoutKubernetes is the end of a hint for a user whose etcd may have no API servers.

@@ -81,7 +81,9 @@ func (p *jobPlan) useCredentials(ctx context.Context, archivers archivepods.Conf
 	case directory != "":
 		return nil
 	case f.secret != "":
-		p.getenv, p.job.Secret, err = getenv, f.secret, p.useSettings(getenv, archivers)
+		err = p.useSettings(getenv, archivers)
+		p.getenv = getenv
+		p.job.Secret = f.secret
 	case hasCredentials(target, getenv):
 		err = p.useVariables(ctx, getenv, archivers)
 	case p.before != nil && archivejobs.NormalURL(p.before.Target()) == archivejobs.NormalURL(target):

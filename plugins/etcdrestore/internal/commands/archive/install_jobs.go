@@ -62,12 +62,17 @@ func (o *ArchiveInstallOptions) planJobs(ctx context.Context, cluster *archivejo
 
 // describe sets the job without its credentials: the requested one, or else the installed one.
 func (p *jobPlan) describe(url string) error {
-	f, job := p.flags, archivejobs.Job{Kind: p.flags.kind, URL: url, Schedule: p.flags.kind.DefaultSchedule()}
+	f := p.flags
+	job := archivejobs.Job{Kind: f.kind, URL: url, Schedule: f.kind.DefaultSchedule()}
 	switch {
-	case f.remove, p.before == nil && !f.given():
+	case f.remove:
+		return nil
+	case p.before == nil && !f.given():
 		return nil
 	case f.requested():
-		job.To, job.Policy, job.ID = f.to, f.policy.Args(), jobid.Manifest // recordPolicy replaces the ID
+		job.To = f.to
+		job.Policy = f.policy.Args()
+		job.ID = jobid.Manifest // recordPolicy replaces the ID
 	case p.before == nil:
 		return fmt.Errorf("%s is missing: --%s and --%s only configure its CronJob", f.request(), f.flag("schedule"), f.flag("secret"))
 	case archivejobs.NormalURL(p.before.URL) != archivejobs.NormalURL(url): // its policy was not meant for this archive
@@ -125,24 +130,22 @@ func checkJobs(ctx context.Context, cluster archivejobs.Cluster, plans []*jobPla
 
 // applyJobs installs and removes the jobs, and returns the states that the cluster reports afterwards.
 func (o *ArchiveInstallOptions) applyJobs(ctx context.Context, in *installation) (states []archivejobs.State, err error) {
-	cluster := in.jobs
-	plans := in.plans
-	for _, p := range plans {
+	for _, p := range in.plans {
 		o.recordPolicy(ctx, in, p)
 		if p.job != nil {
-			err = cluster.Apply(ctx, *p.job, in.Config)
+			err = in.jobs.Apply(ctx, *p.job, in.Config)
 		} else {
-			_, err = cluster.Remove(ctx, p.flags.kind)
+			_, err = in.jobs.Remove(ctx, p.flags.kind)
 		}
 		if err != nil {
 			return nil, output.WithHint(fmt.Errorf("the archivers are %w %w", archivers.ErrUnwell, err), "fix that, and install again")
 		}
 		o.Say("%s", p.change())
 	}
-	if !slices.ContainsFunc(plans, func(p *jobPlan) bool { return p.job != nil }) {
+	if !slices.ContainsFunc(in.plans, func(p *jobPlan) bool { return p.job != nil }) {
 		return nil, nil
 	}
-	if states, err = cluster.States(ctx, time.Now()); err != nil {
+	if states, err = in.jobs.States(ctx, time.Now()); err != nil {
 		return nil, output.WithHint(fmt.Errorf("the archivers and CronJobs are %w the state of the CronJobs cannot be read: %w", archivers.ErrUnwell, err), "try again: %s", o.Command("archive status"))
 	}
 	return states, nil

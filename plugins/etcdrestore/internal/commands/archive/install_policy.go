@@ -56,11 +56,14 @@ func (o *ArchiveInstallOptions) recordPolicy(ctx context.Context, in *installati
 	if p.job != nil {
 		p.job.ID = id
 	}
+	if err == nil {
+		return
+	}
+	previousJobDeletes := p.before != nil && p.before.Deletes()
 	switch {
-	case err == nil:
 	case endsPruning:
 		o.Say("warning: if a restore brings the CronJob back, it prunes again, because its removal was not recorded in %s: %v", job.Target(), err)
-	case job.Deletes() || p.before != nil && p.before.Deletes():
+	case job.Deletes() || previousJobDeletes:
 		o.Say("the first run of the CronJob %s records its policy in %s, which this machine could not do: %v", job.Kind.Name(), job.Target(), err)
 	}
 }

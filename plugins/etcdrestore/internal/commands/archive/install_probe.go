@@ -54,7 +54,8 @@ func (o *ArchiveInstallOptions) probeStores(ctx context.Context, cluster *archiv
 
 // probeJob tries the requests of a job, and warns about its credentials. archivers is the data of their Secret.
 func (o *ArchiveInstallOptions) probeJob(ctx context.Context, cluster *archivepods.Cluster, p *jobPlan, access *archiveinput.Access, archivers map[string][]byte) (err error) {
-	data, use := p.job.Data, storeUse{"archive " + string(p.job.Kind), access, p.job.Target(), p.getenv, p.job.Deletes()}
+	data := p.job.Data
+	use := storeUse{"archive " + string(p.job.Kind), access, p.job.Target(), p.getenv, p.job.Deletes()}
 	if p.job.Kind == archivejobs.Copy {
 		use.access = &archiveinput.Access{} // --sse and --sse-c-key are for the first store
 	}

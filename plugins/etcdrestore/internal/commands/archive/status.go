@@ -59,7 +59,8 @@ func (o *ArchiveStatusOptions) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.program, s.flags = o.Program, o.Way()
+	s.program = o.Program
+	s.flags = o.Way()
 	s.estimate(s.URL, s.sample())
 	return o.Print(o.Streams.Out, s)
 }

@@ -40,7 +40,8 @@ func (o *WaitOptions) pause(last *proof.Report, waited time.Duration) time.Durat
 func (o *WaitOptions) Until(ctx context.Context, ask func(context.Context) (*proof.Report, error)) (*proof.Report, error) {
 	for begun := time.Now(); ; {
 		report, err := ask(ctx)
-		mayPass := errors.Is(err, transport.ErrConnection) || err == nil && report.Err() != nil
+		checksFailed := err == nil && report.Err() != nil
+		mayPass := checksFailed || errors.Is(err, transport.ErrConnection)
 		if !mayPass || time.Since(begun) >= o.Wait {
 			return report, err
 		}

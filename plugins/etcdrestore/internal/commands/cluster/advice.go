@@ -77,17 +77,7 @@ func (o advice) command(plane *topology.ControlPlane, s topology.Step, saved str
 	case topology.DoResume, topology.DoRollback:
 		return ours(string(s.Do), output.Quote(s.Arg))
 	case topology.DoSave:
-		from := ""
-		if s.Node != "" {
-			from = " --node " + output.Quote(s.Node)
-		}
-		if n := plane.Node(s.Node); n != nil && n.Report != nil && n.Report.Health.Error != "" && plane.Verdict.Salvage == nil { // from its disk
-			from += " --tail include"
-		}
-		if s.Arg != "" {
-			saved = strings.TrimSuffix(saved, ".db") + "-" + output.Quote(s.Arg) + ".db"
-		}
-		return ours("save", saved+from+salvageFlags(plane))
+		return ours("save", saveArguments(plane, s, saved))
 	case topology.DoPlan:
 		members := ""
 		if o.members != "" {
@@ -117,23 +107,44 @@ func (o advice) command(plane *topology.ControlPlane, s topology.Step, saved str
 	case topology.DoNote:
 		return "# " + s.Arg + ":"
 	case topology.DoAsk:
-		hosts := strings.Fields(s.Arg)
-		if len(o.SSH) == 0 && !o.Local {
-			if plane.Kubernetes != nil && len(plane.External()) > 0 { // helper pods reach the control-plane nodes
-				plane = &topology.ControlPlane{}
-			}
-			return o.look() + overSSH(plane, hosts...)
-		}
-		for i := range hosts {
-			hosts[i] = userOf(o.ClusterOptions) + hosts[i]
-		}
-		return o.status(plane, hosts...)
+		return o.askHosts(plane, strings.Fields(s.Arg))
 	case topology.DoRemove:
 		return o.etcdctl(plane, "", "member remove "+output.Quote(s.Arg))
 	case topology.DoEtcdctl:
 		return o.etcdctl(plane, s.Node, s.Arg)
 	}
 	return s.Arg
+}
+
+// saveArguments returns the file and the flags for a step that saves a snapshot.
+func saveArguments(plane *topology.ControlPlane, s topology.Step, file string) string {
+	flags := ""
+	if s.Node != "" {
+		flags = " --node " + output.Quote(s.Node)
+	}
+	n := plane.Node(s.Node)
+	fromDisk := n != nil && n.Report != nil && n.Report.Health.Error != ""
+	if fromDisk && plane.Verdict.Salvage == nil {
+		flags += " --tail include"
+	}
+	if s.Arg != "" {
+		file = strings.TrimSuffix(file, ".db") + "-" + output.Quote(s.Arg) + ".db"
+	}
+	return file + flags + salvageFlags(plane)
+}
+
+// askHosts returns the command that repeats the diagnosis with additional hosts.
+func (o advice) askHosts(plane *topology.ControlPlane, hosts []string) string {
+	if len(o.SSH) == 0 && !o.Local {
+		if plane.Kubernetes != nil && len(plane.External()) > 0 { // helper pods reach the control-plane nodes
+			plane = &topology.ControlPlane{}
+		}
+		return o.look() + overSSH(plane, hosts...)
+	}
+	for i := range hosts {
+		hosts[i] = userOf(o.ClusterOptions) + hosts[i]
+	}
+	return o.status(plane, hosts...)
 }
 
 // login returns the command that shows why a node cannot be asked, or "" if only --ssh-sudo is missing.
@@ -185,7 +196,10 @@ func (o advice) planned(plane *topology.ControlPlane, given, saved string) strin
 // salvageFlags returns the flags that save needs for a salvage.
 func salvageFlags(plane *topology.ControlPlane) (flags string) {
 	s := plane.Verdict.Salvage
-	if s == nil || s.Running && plane.Node(s.From).State != topology.Hanging { // an earlier step stops a hanging etcd
+	if s == nil {
+		return ""
+	}
+	if s.Running && plane.Node(s.From).State != topology.Hanging { // an earlier step stops a hanging etcd
 		return ""
 	}
 	if !s.Majority {
@@ -298,7 +312,7 @@ func (o advice) changeCluster(plane *topology.ControlPlane, args string) string 
 // nodes including this one.
 func (o advice) Rejoin(plane *topology.ControlPlane, name string) string {
 	if plane != nil {
-		if n := plane.Node(name); n != nil { // the name may be that of its member
+		if n := plane.Node(name); n != nil { // name may be the name of the node's etcd member
 			name = n.Name
 		}
 	}
@@ -413,5 +427,9 @@ func deniedSteps(why error, hints hint.Target) (steps []string) {
 // opensEditor reports whether a command needs a terminal.
 func opensEditor(command string) bool {
 	args := strings.Fields(command)
-	return len(args) > 0 && (args[0] == "vi" || args[0] == "kubectl" && slices.Contains(args, "edit"))
+	if len(args) == 0 {
+		return false
+	}
+	kubectlEdit := args[0] == "kubectl" && slices.Contains(args, "edit")
+	return args[0] == "vi" || kubectlEdit
 }

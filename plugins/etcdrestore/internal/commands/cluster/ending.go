@@ -6,7 +6,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 )
 
-// ending is the result of a restore or a rejoin. The zero value means that an error says all that is known.
+// ending is the result of a restore or a rejoin. The zero value means that there is only an error to report.
 type ending struct {
 	report cli.Object
 	done   string // what the run has done, for the error if the report cannot be printed

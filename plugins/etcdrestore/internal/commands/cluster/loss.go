@@ -31,7 +31,7 @@ type objectLoss struct {
 	keydiff.Summary
 	more string // command that shows the details
 
-	byArchive bool // the current objects are those of an archive, not of etcd
+	byArchive bool // the current objects were read from an archive, not from etcd
 }
 
 // compareObjects compares the snapshot with etcd. If that fails and the snapshot is a point in time of an archive, it compares it
@@ -56,8 +56,9 @@ func (r *plannedRestore) servingMember() (chosen *topology.Node, err error) {
 		return nil, errors.New("they are missing in etcd, and the API server may answer from its cache")
 	}
 	for i, n := range r.Plane.Nodes {
+		usable := n.Voter() && n.State == topology.Serving && !n.Excluded && n.Report != nil
 		hasFile := r.Remote != nil && r.Remote.Node.Name() == n.Host
-		if n.Voter() && n.State == topology.Serving && !n.Excluded && n.Report != nil && (chosen == nil || hasFile) {
+		if usable && (chosen == nil || hasFile) {
 			chosen = &r.Plane.Nodes[i]
 		}
 	}

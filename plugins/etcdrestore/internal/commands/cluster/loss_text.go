@@ -44,7 +44,7 @@ func (l *objectLoss) namespaces() string {
 	return "the whole namespaces " + english.Some(l.Namespaces, 10)
 }
 
-// most is like counted, but says so if there is nothing to count.
+// most is like counted, but returns "none" or "unknown" if there is nothing to count.
 func (l *objectLoss) most(of func(keydiff.Counts) int) string {
 	if l.Unknown != "" {
 		return cmp.Or(l.counted(of), "unknown")

@@ -128,7 +128,10 @@ func (o *PlanOptions) Run(ctx context.Context) error {
 	o.estimate = true
 	return o.prepare(ctx, func(r restoration) error {
 		err := r.check(ctx, true)
-		if nothingPlanned(ctx, r, err) || err != nil && o.Format != cli.Text {
+		if nothingPlanned(ctx, r, err) {
+			return err
+		}
+		if err != nil && o.Format != cli.Text {
 			return err
 		}
 		report := r.report()

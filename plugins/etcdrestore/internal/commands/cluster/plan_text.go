@@ -262,9 +262,8 @@ func (r clusterPlanReport) tally(name string) string {
 	case report == nil:
 		return "not run"
 	}
-	passed := 0
-	repeats := 0
-	skipped := []string{}
+	var passed, repeats int
+	var skipped []string
 	for _, c := range report.Results {
 		switch c.Severity {
 		case preflight.OK:

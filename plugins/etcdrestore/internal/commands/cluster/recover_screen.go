@@ -46,8 +46,14 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 	v := chosen.Plane.Verdict
 	members := english.List(chosen.Members)
 	s := &screen{
-		Remedy: chosen.Kind, Broken: v.Message, Loses: "nothing", Members: chosen.Members,
-		Risks: append([]remedy.Risk{}, chosen.Risks...), Notes: []string{}, state: v.State, leftOut: r.ExcludeNode,
+		Remedy:  chosen.Kind,
+		Broken:  v.Message,
+		Loses:   "nothing",
+		Members: chosen.Members,
+		Risks:   append([]remedy.Risk{}, chosen.Risks...),
+		Notes:   []string{},
+		state:   v.State,
+		leftOut: r.ExcludeNode,
 	}
 	if len(chosen.Stop) > 0 {
 		s.before = "stop etcd on " + english.List(chosen.Stop) + ", then "
@@ -95,7 +101,8 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 			s.Notes = append(s.Notes, "status prints the command that saves the data of "+chosen.Newer+"; run can restore that snapshot afterwards")
 		}
 	default:
-		s.Broken, s.Does = brokenMembers(chosen.Plane), s.restoreFrom("the newest data")
+		s.Broken = brokenMembers(chosen.Plane)
+		s.Does = s.restoreFrom("the newest data")
 		s.Loses = "not known while etcd locks its data: perhaps the last writes. If it is more, you are asked again"
 		s.Takes = "not known yet; usually a minute or two"
 		s.WayBack = "the old data is kept"
@@ -217,7 +224,9 @@ func (s *screen) setPlan(r clusterPlanReport, plane *topology.ControlPlane, comm
 		s.Takes += "; transfers: " + plan.Estimates.Transfer.Words()
 	}
 	oneHistory := !slices.Contains(s.Risks, remedy.Divergent)
-	if n, known := plan.Decision.Lost(); s.Source.Backup && (oneHistory && known && n > 0 || plan.Decision.Snapshot.Partial) {
+	lost, known := plan.Decision.Lost()
+	losesRevisions := oneHistory && known && lost > 0
+	if s.Source.Backup && (losesRevisions || plan.Decision.Snapshot.Partial) {
 		s.Loses = r.lost()
 	}
 	back := wayBackFrom(plan.ID(), s.leftOut, hasOldData(plane) || !s.Source.Backup, command)

@@ -113,7 +113,7 @@ type plannedRejoin struct {
 	run       func() (ending, error)
 }
 
-// rejoinConfirmation returns what is the same for each rejoin. takes is the estimate for one host, or 0 for a pod.
+// rejoinConfirmation returns the texts that all rejoins share. takes is the estimate for one host, or 0 for a pod.
 func rejoinConfirmation(members string, takes time.Duration) confirmation {
 	duration := "a minute"
 	if takes > 0 {

@@ -51,9 +51,10 @@ func account(events []nodeapi.Event) []spentTime {
 // activityBetween returns the activity between two events, without its time. open is the beginning of the current step.
 func activityBetween(open, from, to nodeapi.Event) spentTime {
 	begins := to.Event == string(journal.Intent) || to.Event == string(journal.Undoing)
+	abandoned := open.Step != "" && begins
 	repeated := to.Event == string(journal.Intent) && from.Event == string(journal.Failed)
 	switch a := runstate.ActivityOf(open.Step); {
-	case open.Step != "" && begins, repeated:
+	case abandoned || repeated:
 		return spentTime{Activity: "interrupted, until the run was resumed", Waiting: true}
 	case open.Step == "":
 		return spentTime{Activity: "between the steps"}
@@ -78,12 +79,14 @@ func (r restoreReport) timeSpent(m *markdown) {
 			}
 		}
 	}
-	position := func(s spentTime) uint { return uint(slices.Index(noderestore.Steps(), s.Step)) } // other rows come last
-	if r.StatefulSet == "" {                                                                      // its only journal is in order
+	if r.StatefulSet == "" { // a StatefulSet has only one journal, which is already in order
+		position := func(s spentTime) uint { return uint(slices.Index(noderestore.Steps(), s.Step)) } // other rows come last
 		slices.SortStableFunc(rows, func(a, b spentTime) int { return cmp.Compare(position(a), position(b)) })
 	}
 	m.section("Time")
-	if planned, begun := r.planned(), r.begun(); !planned.IsZero() && begun.After(planned) {
+	planned := r.planned()
+	begun := r.begun()
+	if !planned.IsZero() && begun.After(planned) {
 		m.line("The plan was made at %s, about %s before the first job began. That time includes the confirmation and the upload.",
 			stamp(planned), begun.Sub(planned).Round(time.Second))
 	}

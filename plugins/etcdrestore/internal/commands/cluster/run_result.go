@@ -26,18 +26,18 @@ func finish(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, result *
 	if result == nil {
 		return ending{}, err
 	}
-	var excluded, destroyed []string
+	var excluded []string
 	if plan != nil {
 		excluded = plan.Excluded
-		destroyed = plan.Decision.Destroyed
 	}
 	r := newClusterResult(result, excluded, o.Command)
 	r.Downgrade = result.Downgrade
 	r.kubelets = &recovery.Kubelets{Unknown: "they were not listed before this command"}
 	if plan != nil {
-		r.kubelets, r.versions = plan.Kubelets, versionWarnings(plan)
+		r.kubelets = plan.Kubelets
+		r.versions = versionWarnings(plan)
+		r.destroyed = plan.Decision.Destroyed
 	}
-	r.destroyed = destroyed
 	r.plane = plane
 	r.onlyEtcd = r.Ready == nil && (plan == nil || plan.Decision.Snapshot.Kubernetes == "")
 	if f.Set != nil {

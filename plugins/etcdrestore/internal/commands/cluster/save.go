@@ -245,7 +245,12 @@ func (o onHosts) afterSave(plane *topology.ControlPlane, file string) string {
 func (o *SaveOptions) startKubelets(plane *topology.ControlPlane) (commands []string) {
 	for i := range plane.Nodes {
 		n := &plane.Nodes[i]
-		if r := n.Report; r != nil && r.Data.Remains != nil && r.Etcd.Runner().ByKubelet() && !r.Kubelet.Running && !fleet.Managed(plane) {
+		r := n.Report
+		if r == nil || r.Data.Remains == nil {
+			continue
+		}
+		needsKubelet := r.Etcd.Runner().ByKubelet() && !r.Kubelet.Running
+		if needsKubelet && !fleet.Managed(plane) {
 			commands = append(commands, advice{ClusterOptions: &o.ClusterOptions}.on(n, "systemctl start kubelet"))
 		}
 	}

@@ -48,7 +48,8 @@ func (p plannedSet) question() string {
 
 func (p plannedSet) run(ctx context.Context, flags any, hooks []hook) (ending, error) {
 	options := setOptions(flags)
-	announce, warn := func(when string) { p.cluster.Note("hook " + when) }, func(err error) { p.cluster.Say("warning: %v", err) }
+	announce := func(when string) { p.cluster.Note("hook " + when) }
+	warn := func(err error) { p.cluster.Say("warning: %v", err) }
 	options.Hooks = &hookRunner{hooks, p.ID(), p.Names(), p.cluster.Streams.ErrOut, announce, warn}
 	result, err := p.Run(ctx, options)
 	return finishSet(ctx, p.cluster, p.fleet, result, err)
@@ -62,10 +63,12 @@ func setOptions(flags any) setrestore.Options {
 // finishSet returns the result of a run. If a restore is complete, it checks the members.
 func finishSet(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, result *setrestore.Result, err error) (ending, error) {
 	switch {
-	case result == nil, err != nil && result.Rejoin != nil:
+	case result == nil:
 		return ending{}, err
 	case result.Rejoin == nil:
 		return finish(ctx, o, f, &result.Result, nil, nil, err)
+	case err != nil:
+		return ending{}, err
 	}
 	p := result.Rejoin
 	report := results.RejoinReport{
@@ -107,7 +110,9 @@ func (o inSet) journals(_ context.Context, nodes *fleet.Nodes, run string) (rest
 	j, err := setrestore.Journal(nodes.Set, run)
 	r := newRestoreReport(j.Name)
 	name := nodes.Set.String()
-	r.Decision, r.StatefulSet, r.Nodes = j.Decision, name, []reportedNode{{name, results.NewRunReport(j), account(j.Events), name}}
+	r.Decision = j.Decision
+	r.StatefulSet = name
+	r.Nodes = []reportedNode{{Node: name, RunReport: results.NewRunReport(j), Spent: account(j.Events), host: name}}
 	for i, spent := range r.Nodes[0].Spent {
 		if spent.Step == noderestore.StepReady {
 			r.Nodes[0].Spent[i].Activity = "waiting for the members to serve"

@@ -89,18 +89,23 @@ func (o inSet) command(a advice, plane *topology.ControlPlane, s topology.Step, 
 	case topology.DoLeaveOut:
 		return "# only if a node or a disk is lost permanently, replace its claim: docs/runbooks/statefulset.md"
 	case topology.DoRemove:
-		s.Node = ""
-		s.Arg = "member remove " + s.Arg
-		fallthrough
+		return o.etcdctl(plane, "", "member remove "+s.Arg)
 	case topology.DoEtcdctl:
-		for _, n := range plane.Nodes {
-			if n.Name == s.Node || s.Node == "" && n.State == topology.Serving {
-				return set.Etcdctl(n.Report, s.Arg)(o.Hints())
-			}
-		}
-		return ""
+		return o.etcdctl(plane, s.Node, s.Arg)
 	}
 	return a.command(plane, s, saved)
+}
+
+// etcdctl returns the command that runs etcdctl in a pod, or "" if there is no such pod. If pod is "", it uses the first
+// pod that serves.
+func (o inSet) etcdctl(plane *topology.ControlPlane, pod, args string) string {
+	for _, n := range plane.Nodes {
+		isDefault := pod == "" && n.State == topology.Serving
+		if n.Name == pod || isDefault {
+			return o.StatefulSet.Set().Etcdctl(n.Report, args)(o.Hints())
+		}
+	}
+	return ""
 }
 
 func (o inSet) afterSave(_ *topology.ControlPlane, file string) string {

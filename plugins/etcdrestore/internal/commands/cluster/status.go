@@ -159,7 +159,8 @@ func (o *StatusOptions) Commands(plane *topology.ControlPlane) []string {
 
 // recoverCommand returns the command recover, or "" if it would only print the same steps.
 func (o *StatusOptions) recoverCommand(plane *topology.ControlPlane) string {
-	v, chosen := plane.Verdict, remedy.Choose(plane, len(o.Snapshots) > 0)
+	v := plane.Verdict
+	chosen := remedy.Choose(plane, len(o.Snapshots) > 0)
 	switch {
 	case !chosen.Kind.Acts(), o.Members != "", len(o.ExcludeNode) > 0:
 		return ""

@@ -81,8 +81,9 @@ const podsInterval = 30 * time.Second
 
 func (c *connection) open(ctx context.Context) (*fleet.Fleet, error) {
 	if c.nodes != nil {
-		again := c.broken || len(c.nodes.Failed) > 0 || c.nodes.Why != nil
-		if !again || len(c.options.SSH) == 0 && time.Since(c.opened) < podsInterval {
+		allConnected := !c.broken && len(c.nodes.Failed) == 0 && c.nodes.Why == nil
+		tooSoonForPods := len(c.options.SSH) == 0 && time.Since(c.opened) < podsInterval
+		if allConnected || tooSoonForPods {
 			return c.nodes, nil
 		}
 		c.close()

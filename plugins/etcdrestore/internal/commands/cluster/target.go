@@ -12,7 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
 )
 
-// target is what the commands do differently for hosts and for a StatefulSet.
+// target contains the operations that differ between hosts and a StatefulSet.
 type target interface {
 	// decode reads a plan of this kind.
 	decode(plan []byte) (*recovery.Plan, error)

@@ -192,24 +192,10 @@ func (o *NodePlanOptions) plan(ctx context.Context, facts *node.Facts, make make
 			}
 		}
 	}
-	if request.Unplanned = plan == nil || plan.Node.Empty(); !request.Unplanned {
-		d := &plan.Decision
-		p := &plan.Node
-		cluster, err := d.Cluster()
-		if err != nil {
+	request.Unplanned = plan == nil || plan.Node.Empty()
+	if !request.Unplanned {
+		if err := addPlannedChanges(&request, plan); err != nil {
 			return nil, nil, err
-		}
-		request.Cluster, request.TargetVersion, request.Destroyed = cluster, d.TargetVersion, d.Gone()
-		request.DataDir = p.NewData
-		request.WALDir = p.NewWAL
-		request.Swap = p.Mode == noderestore.ModeSwap
-		request.Parking = p.Parked
-		request.Noted = d.Snapshot.DataDir
-		request.Version = d.Snapshot.Kubernetes
-		request.Replaces = d.Replaces()
-		request.Next = map[string]staticpod.File{}
-		for _, r := range p.Replacements {
-			request.Next[r.Component] = staticpod.File{Path: r.Component + ".yaml from " + r.Source, Manifest: r.Manifest}
 		}
 	}
 	checks := preflight.Checks(request)
@@ -227,6 +213,31 @@ func (o *NodePlanOptions) plan(ctx context.Context, facts *node.Facts, make make
 		plan.Checks = report
 	}
 	return plan, report, err
+}
+
+// addPlannedChanges adds the new cluster, directories and manifests of a plan to the request for the checks.
+func addPlannedChanges(request *preflight.Request, plan *noderestore.Plan) error {
+	d := &plan.Decision
+	p := &plan.Node
+	cluster, err := d.Cluster()
+	if err != nil {
+		return err
+	}
+	request.Cluster = cluster
+	request.TargetVersion = d.TargetVersion
+	request.Destroyed = d.Gone()
+	request.DataDir = p.NewData
+	request.WALDir = p.NewWAL
+	request.Swap = p.Mode == noderestore.ModeSwap
+	request.Parking = p.Parked
+	request.Noted = d.Snapshot.DataDir
+	request.Version = d.Snapshot.Kubernetes
+	request.Replaces = d.Replaces()
+	request.Next = map[string]staticpod.File{}
+	for _, r := range p.Replacements {
+		request.Next[r.Component] = staticpod.File{Path: r.Component + ".yaml from " + r.Source, Manifest: r.Manifest}
+	}
+	return nil
 }
 
 // warn prints the warnings of the checks.

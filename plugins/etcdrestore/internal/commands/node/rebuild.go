@@ -170,7 +170,10 @@ func newRebuildReport(run *journal.Run) rebuildReport {
 	if err != nil { // a run with an invalid plan cannot be opened
 		return r
 	}
-	r.plan, r.Member, r.ClusterID, r.Endpoint = plan, plan.Member, plan.ClusterID, plan.Endpoint
+	r.plan = plan
+	r.Member = plan.Member
+	r.ClusterID = plan.ClusterID
+	r.Endpoint = plan.Endpoint
 	return r
 }
 

@@ -175,10 +175,11 @@ func (o *NodeSaveOptions) save(ctx context.Context) error {
 		return err
 	}
 	o.managed = facts.Managed() != nil
+	liveByDefault := o.From == "" && facts.Live.Err == nil
 	switch {
 	case facts.Layout.Database != "":
 		return output.WithHint(fmt.Errorf("there is nothing to save: %w", facts.Etcd.Err), "%s", output.HintOf(facts.Managed()))
-	case o.From == nodeapi.FromLive, o.From == "" && facts.Live.Err == nil:
+	case o.From == nodeapi.FromLive || liveByDefault:
 		return o.saveLive(ctx, facts)
 	case !facts.Role().Etcd && (o.From == "" || facts.Data.DBSize == 0): // data on this node is from before etcd was moved
 		err := o.needsEtcd(facts, "save "+output.Quote(o.File))

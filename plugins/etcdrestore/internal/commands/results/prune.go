@@ -23,7 +23,7 @@ func (r PruneReport) Words() string {
 		r.runWords(&p)
 		return p.String()
 	}
-	size := int64(0)
+	var size int64
 	n := 0
 	for _, i := range r.Items {
 		state := "removable"
@@ -34,8 +34,8 @@ func (r PruneReport) Words() string {
 			state = "kept"
 		}
 		if i.Keep == "" {
-			size = size + i.Size
-			n = n + 1
+			size += i.Size
+			n++
 		}
 		text := page.Joined(": ", i.Node, page.Joined(" ", string(i.Kind), i.Path, page.Parens(output.Size(i.Size))))
 		if i.Keep != "" {
