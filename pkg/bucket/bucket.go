@@ -153,9 +153,9 @@ func Sweep(ctx context.Context, b Bucket, before time.Time, remove bool) (n int,
 // RiskExpiry is the kind of a [Risk] that objects are deleted because of their age.
 const RiskExpiry = store.RiskExpiry
 
-// Examine returns the settings of the store with which the objects and folders in names can be lost, and why others
-// are not known. The names of folders end in a slash. With credentials, it also finds out whether the credentials
-// allow deleting: other people may steal them from the host of an archiver. It changes nothing.
+// Examine returns the settings of the store with which the objects and folders in names can be lost, and the reason
+// for each setting that it cannot read. The names of folders end in a slash. With credentials, it also finds out
+// whether the credentials allow deleting, because they can be stolen from the host of an archiver. It changes nothing.
 func Examine(ctx context.Context, b Bucket, names []string, credentials bool) []Risk {
 	if e, is := b.(store.Examined); is {
 		return e.Examine(ctx, store.Examination{Names: names, Credentials: credentials})

@@ -22,7 +22,7 @@ import (
 )
 
 type bucket struct {
-	url, name, prefix string // name is that of the container
+	url, name, prefix string // name is the container's name
 	settings          settings
 	service           *service.Client
 	client            *container.Client

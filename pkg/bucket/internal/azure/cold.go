@@ -30,7 +30,7 @@ func (b *bucket) noteCold(items []*container.BlobItem) {
 	}
 }
 
-// coldRisk returns the risk that objects are in the archive tier, if a list has shown one that still is. Unlike the
+// coldRisk returns the risk that objects are in the archive tier, if a listed object is still there. Unlike the
 // lifecycle rules, this can also be read with a key or a SAS token.
 func (b *bucket) coldRisk(ctx context.Context) []store.Risk {
 	name := b.cold.Load()

@@ -32,7 +32,7 @@ const (
 func (b *bucket) findAccount(ctx context.Context) (m managed, unknown string) {
 	const only = "only Azure Resource Manager has the lifecycle rules"
 	s := b.settings
-	manager := b.settings.manager
+	manager := s.manager
 	if manager == "" && strings.HasSuffix(s.endpoint, ".core.windows.net") {
 		manager = publicManager
 	}
@@ -64,7 +64,8 @@ func (b *bucket) findAccount(ctx context.Context) (m managed, unknown string) {
 				return m, ""
 			}
 		}
-		if next = page.NextLink; next != "" && !sameHost(next, manager) { // the request would contain the token
+		next = page.NextLink
+		if next != "" && !sameHost(next, manager) { // the request would contain the token
 			return m, "the list of storage accounts continues on another host"
 		}
 	}
@@ -155,10 +156,7 @@ func (b *bucket) applies(r rule, names []string) bool {
 		return false // objects of an archive are block blobs without tags
 	}
 	return len(f.PrefixMatch) == 0 || slices.ContainsFunc(f.PrefixMatch, func(prefix string) bool {
-		return slices.ContainsFunc(names, func(name string) bool {
-			name = b.name + "/" + b.prefix + name
-			return strings.HasPrefix(name, prefix) || isFolder(name) && strings.HasPrefix(prefix, name)
-		})
+		return store.RuleSelects(prefix, b.name+"/"+b.prefix, names)
 	})
 }
 

@@ -58,7 +58,12 @@ func (b *bucket) VersionsAfter(ctx context.Context, folder, after string) ([]sto
 func (b *bucket) versionsOf(folder string, folders []string, items []*container.BlobItem) (all []store.Version) {
 	newest := map[string]string{} // ID, by name
 	for _, o := range items {
-		v := store.Version{Entry: b.entryOf(o), ID: blobID, Tag: hex.EncodeToString(o.Properties.ContentMD5), SoftDeleted: valueOf(o.Deleted) || o.Properties.DeletedTime != nil}
+		v := store.Version{
+			Entry:       b.entryOf(o),
+			ID:          blobID,
+			Tag:         hex.EncodeToString(o.Properties.ContentMD5),
+			SoftDeleted: valueOf(o.Deleted) || o.Properties.DeletedTime != nil,
+		}
 		switch {
 		case v.Name == folder:
 			continue
@@ -67,7 +72,8 @@ func (b *bucket) versionsOf(folder string, folders []string, items []*container.
 		case valueOf(o.VersionID) != "":
 			v.ID = *o.VersionID + versionKind
 		}
-		isCurrent := v.ID == blobID || valueOf(o.Snapshot) == "" && valueOf(o.IsCurrentVersion)
+		currentVersion := valueOf(o.Snapshot) == "" && valueOf(o.IsCurrentVersion)
+		isCurrent := v.ID == blobID || currentVersion
 		if !v.SoftDeleted && isCurrent {
 			newest[v.Name] = v.ID
 		}

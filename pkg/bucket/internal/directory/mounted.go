@@ -52,7 +52,8 @@ func (d *disk) check(ctx context.Context, needsConfigured func() bool) error {
 		return nil
 	}
 	lost := d.last != "" && !slices.Contains(mounted, d.last)
-	if lost || !d.checked && needsConfigured() {
+	firstCheck := func() bool { return !d.checked && needsConfigured() }
+	if lost || firstCheck() {
 		ctx, cancel := context.WithTimeout(ctx, configurationTimeout)
 		defer cancel()
 		if err := mounts.CheckOwn(ctx, d.root, path); err != nil {

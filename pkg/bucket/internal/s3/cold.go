@@ -32,7 +32,7 @@ func (b *bucket) explainCold(name, id string, err error) error {
 		"this object is in a cold storage class such as Glacier: request a copy, and wait until it is ready, which takes hours: %s", b.command("restore-object", arguments...))
 }
 
-// coldRisk returns the risk that objects are in cold storage, if a list has shown one that still is. No rule shows
+// coldRisk returns the risk that objects are in cold storage, if a listed object is still there. No rule shows
 // objects that were moved by a user, by a rule that was removed since, or by the default class of the bucket.
 func (b *bucket) coldRisk(ctx context.Context) []store.Risk {
 	name := b.cold.Load()

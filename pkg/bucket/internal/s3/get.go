@@ -71,19 +71,22 @@ func (r *reader) Read(p []byte) (int, error) {
 	for {
 		n, err := r.body.Read(p)
 		r.at += int64(n)
+		mayEnd := r.at == r.size || r.size < 0
 		switch {
 		case n > 0:
 			r.failed = 0
 			return n, nil // the next read returns the error again
-		case err == nil, errors.Is(err, io.EOF) && (r.at == r.size || r.size < 0):
+		case err == nil:
+			return 0, nil
+		case errors.Is(err, io.EOF) && mayEnd:
 			return 0, err
 		case r.ctx.Err() != nil:
 			return 0, r.ctx.Err()
 		}
 		for cause := err; ; {
-			// cause is not wrapped, because callers take io.ErrUnexpectedEOF for a truncated object.
 			r.failed++
 			if r.failed > maxFailed {
+				// cause is not wrapped, because callers take io.ErrUnexpectedEOF for a truncated object.
 				return 0, fmt.Errorf("%s: the connection was cut after %d of %d bytes: %v", r.url, r.at, r.size, cause)
 			}
 			r.body.Close()

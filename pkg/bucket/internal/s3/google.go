@@ -25,7 +25,7 @@ type googleRule struct {
 		NoncurrentTimeBefore    string
 		NumberOfNewerVersions   int
 
-		// For objects with a custom time, which those of an archive do not have:
+		// For objects with a custom time, which an archive's objects do not have:
 		DaysSinceCustomTime *int
 		CustomTimeBefore    string
 	}
@@ -43,7 +43,8 @@ func (b *bucket) googleExpiry(text []byte, names []string, unversioned bool) (ri
 			continue
 		}
 		risk := r.risk(fmt.Sprint("lifecycle rule ", i+1))
-		if risk.Kind == "" || risk.Kind == store.RiskVersionExpiry && unversioned {
+		noEffect := risk.Kind == store.RiskVersionExpiry && unversioned
+		if risk.Kind == "" || noEffect {
 			continue
 		}
 		risks = append(risks, risk)
@@ -63,7 +64,9 @@ func (b *bucket) googleExpiry(text []byte, names []string, unversioned bool) (ri
 func (b *bucket) googleDeletes(r googleRule, names []string) bool {
 	c := r.Condition
 	usesCustomTime := c.DaysSinceCustomTime != nil || c.CustomTimeBefore != ""
-	applies := len(c.MatchesPrefix) == 0 || slices.ContainsFunc(c.MatchesPrefix, func(prefix string) bool { return b.matches(prefix, names) })
+	applies := len(c.MatchesPrefix) == 0 || slices.ContainsFunc(c.MatchesPrefix, func(prefix string) bool {
+		return store.RuleSelects(prefix, b.prefix, names)
+	})
 	return r.Action.Delete != nil && !usesCustomTime && applies
 }
 

@@ -35,10 +35,11 @@ func (b *bucket) expiry(ctx context.Context, names []string, unversioned bool) (
 	if err == nil {
 		err = xml.Unmarshal(text, &moves)
 	}
-	switch {
-	case err != nil:
+	if err != nil {
 		return rulesUnknown(b.reason(ctx, err))
-	case len(moves.Rule) != len(config.Rules), slices.ContainsFunc(config.Rules, func(r lifecycle.Rule) bool { return r.Status != "Enabled" && r.Status != "Disabled" }):
+	}
+	unknownStatus := func(r lifecycle.Rule) bool { return r.Status != "Enabled" && r.Status != "Disabled" }
+	if len(moves.Rule) != len(config.Rules) || slices.ContainsFunc(config.Rules, unknownStatus) { // not the format of S3
 		return b.googleExpiry(text, names, unversioned)
 	}
 	var harmful []string // IDs
@@ -72,7 +73,8 @@ func (b *bucket) ruleRisks(r lifecycle.Rule, moves transitions, names []string, 
 	for _, to := range moves.Current {
 		classes = append(classes, to.StorageClass)
 	}
-	switch when, cold := expires(r), slices.IndexFunc(classes, isCold); {
+	cold := slices.IndexFunc(classes, isCold)
+	switch when := expires(r); {
 	case when != "":
 		risks = append(risks, store.Risk{Kind: store.RiskExpiry, Text: fmt.Sprintf("%s deletes %s %s", rule, which, when)})
 	case cold >= 0:
@@ -110,15 +112,7 @@ func (b *bucket) applies(r lifecycle.Rule, names []string) (which string, applie
 	if smaller > 0 {
 		which += fmt.Sprintf(" with less than %d bytes", smaller)
 	}
-	return which, b.matches(cmp.Or(r.Prefix, f.Prefix, f.And.Prefix), names)
-}
-
-// matches reports whether the prefix of a rule selects some of the names, or objects in them.
-func (b *bucket) matches(prefix string, names []string) bool {
-	return slices.ContainsFunc(names, func(name string) bool {
-		name = b.prefix + name
-		return strings.HasPrefix(name, prefix) || strings.HasSuffix(name, "/") && strings.HasPrefix(prefix, name)
-	})
+	return which, store.RuleSelects(cmp.Or(r.Prefix, f.Prefix, f.And.Prefix), b.prefix, names)
 }
 
 // expires returns when a rule deletes objects, or "" if it does not.
@@ -153,7 +147,7 @@ func versionsExpire(r lifecycle.Rule) string {
 	return ""
 }
 
-// withoutRules returns the command that removes lifecycle rules, and leaves the others of the bucket unchanged.
+// withoutRules returns the command that removes lifecycle rules, and leaves the bucket's other rules unchanged.
 func (b *bucket) withoutRules(ids []string, all int) string {
 	if len(ids) == all {
 		return b.command("delete-bucket-lifecycle")

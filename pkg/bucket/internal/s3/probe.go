@@ -13,7 +13,9 @@ import (
 
 // PutInParts implements store.Prober.
 func (b *bucket) PutInParts(ctx context.Context, name string, body io.ReaderAt, size int64) error {
-	b.limited, ctx = true, httplimit.Unhurried(ctx) // so that inParts is true for a small object
+	// With these two settings, inParts is true for a small object.
+	b.limited = true
+	ctx = httplimit.Unhurried(ctx)
 	for try := 1; ; try++ {
 		if err := b.putParts(ctx, name, body, size); statusOf(err) != http.StatusConflict || try == maxConflicts {
 			return b.explain(ctx, name, err)

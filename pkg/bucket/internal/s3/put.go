@@ -74,7 +74,8 @@ func (b *bucket) put(ctx context.Context, name string, body io.ReaderAt, size in
 // inParts reports whether an object is uploaded in parts. Slow uploads are, too, because then only the last request,
 // which is quick, creates the object: see commitTime.
 func (b *bucket) inParts(ctx context.Context, size int64) bool {
-	return size >= partSize || b.limited && httplimit.IsUnhurried(ctx)
+	slow := b.limited && httplimit.IsUnhurried(ctx)
+	return size >= partSize || slow
 }
 
 // Support of a store for a feature, such as conditional writes ("only if the object does not exist").
@@ -97,7 +98,7 @@ func (b *bucket) commit(ctx context.Context, name string, body io.ReaderAt, size
 	conditional.SetMatchETagExcept("*")
 	begun := time.Now()
 	conditions := b.conditions.Load()
-	small := !b.inParts(ctx, size)
+	testsStore := !b.inParts(ctx, size) // this write shows whether the store supports conditions
 
 	err := error(minio.ErrorResponse{StatusCode: http.StatusNotImplemented})
 	if conditions != unsupported {
@@ -105,23 +106,28 @@ func (b *bucket) commit(ctx context.Context, name string, body io.ReaderAt, size
 	}
 	switch {
 	case statusOf(err) == http.StatusNotImplemented:
-		conditions, err = unsupported, write(plain)
+		conditions = unsupported
+		err = write(plain)
 	case statusOf(err) == http.StatusPreconditionFailed:
 		if existing := b.compare(ctx, name, body, size); !errors.Is(existing, store.ErrNotFound) {
 			return existing
 		}
 		// The object was deleted, and a store that keeps its versions refuses the condition for its name.
-		conditions, small, err = unsupported, false, write(plain)
+		conditions = unsupported
+		testsStore = false
+		err = write(plain)
 	case minio.ToErrorResponse(err).Code == minio.NoSuchUpload: // an earlier try succeeded, but its response was lost
 		return b.requireSame(ctx, name, body, size)
-	case err == nil && conditions == unknown && small:
+	case err == nil && conditions == unknown && testsStore:
 		// Writing the same content again changes nothing, and shows whether the store obeys the condition.
-		conditions = supported
-		if again := write(conditional); again == nil {
+		switch again := write(conditional); {
+		case again == nil:
 			conditions = unsupported
-		} else if statusOf(again) == http.StatusForbidden { // these credentials, or a retention, only allow new objects
+		case statusOf(again) == http.StatusForbidden: // these credentials, or a retention, only allow new objects
 			conditions = unsupported
-		} else if statusOf(again) != http.StatusPreconditionFailed {
+		case statusOf(again) == http.StatusPreconditionFailed:
+			conditions = supported
+		default:
 			return again
 		}
 	}
@@ -133,7 +139,7 @@ func (b *bucket) commit(ctx context.Context, name string, body io.ReaderAt, size
 	if err != nil {
 		return err
 	}
-	if small {
+	if testsStore {
 		b.conditions.Store(conditions)
 	}
 	if conditions == supported {
@@ -241,8 +247,7 @@ func (b *bucket) putParts(ctx context.Context, name string, body io.ReaderAt, si
 
 func (b *bucket) Unfinished(ctx context.Context) iter.Seq2[store.Unfinished, error] {
 	return func(yield func(store.Unfinished, error) bool) {
-		key := ""
-		id := ""
+		var key, id string // the next page begins after this upload
 		for more := true; more; {
 			page, err := b.client.ListMultipartUploads(ctx, b.name, b.prefix, key, id, "", 1000)
 			if minio.ToErrorResponse(err).Code == minio.NoSuchUpload { // rclone's response if there are none

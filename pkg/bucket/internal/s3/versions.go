@@ -47,12 +47,13 @@ func (b *bucket) VersionsAfter(ctx context.Context, folder, after string) ([]sto
 // listVersions returns the list of versions, or store.ErrNoVersions if the store has none that can be used.
 func (b *bucket) listVersions(ctx context.Context, folder, after string) ([]listed, error) {
 	versions, err := b.list(ctx, folder, after, true)
-	switch answer := minio.ToErrorResponse(err); {
+	answer := minio.ToErrorResponse(err)
+	serverFailed := answer.StatusCode >= http.StatusInternalServerError && answer.StatusCode != http.StatusNotImplemented
+	switch {
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	case err == nil:
-	case answer.Code == minio.NoSuchBucket, answer.StatusCode >= http.StatusInternalServerError && answer.StatusCode != http.StatusNotImplemented,
-		errors.As(err, new(*url.Error)):
+	case answer.Code == minio.NoSuchBucket, serverFailed, errors.As(err, new(*url.Error)):
 		return nil, b.explain(ctx, folder, err)
 	case answer.Code == minio.AccessDenied:
 		return nil, hint.New(fmt.Errorf("%w: %s: %w: %w", store.ErrNoVersions, b.objectURL(folder), store.ErrDenied, err), needVersions)

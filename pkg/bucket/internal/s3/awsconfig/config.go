@@ -224,7 +224,8 @@ func (c *Config) extra(name string) string { return c.unread[c.profile.Profile][
 
 // Host returns Amazon's host for S3. Without a region, it is the global host.
 func (c *Config) Host(region string) string {
-	if region == "" && !c.fips() || region == "aws-global" {
+	globalByDefault := region == "" && !c.fips() // FIPS hosts are regional
+	if globalByDefault || region == "aws-global" {
 		return "s3.amazonaws.com"
 	}
 	region = cmp.Or(region, "us-east-1")

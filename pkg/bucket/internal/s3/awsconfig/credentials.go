@@ -83,7 +83,7 @@ func (w *Credentials) RetrieveWithCredContext(cc *credentials.CredContext) (cred
 // Retrieve returns the current credentials.
 func (w *Credentials) Retrieve() (credentials.Value, error) { return w.RetrieveWithCredContext(nil) }
 
-// finder searches for credentials in the order of the aws command, which is not that of AWS's module.
+// finder searches for credentials in the order of the aws command. AWS's module has another order.
 type finder struct {
 	*Config
 	client, direct *http.Client // see Credentials

@@ -28,8 +28,8 @@ const (
 	secretKey = "aws_secret_access_key"
 )
 
-// file contains the settings and errors that this package finds in a file, by section. Names of sections are those of
-// the module: without "profile", but with quotes.
+// file contains the settings and errors that this package finds in a file, by section. Sections are named as in
+// AWS's module: without "profile", but with quotes.
 type file struct {
 	settings map[string]map[string]string // the unread settings, and those below s3 with names such as "s3.addressing_style"
 	wrong    map[string]error             // the first line that the module would read differently than the aws command
@@ -41,71 +41,10 @@ func scan(text []byte, credentials bool) (f file, err error) {
 	if !bytes.Equal(textencoding.Decode(text), text) {
 		return f, errors.New("it is not in UTF-8, or begins with a byte order mark")
 	}
-	section := ""
-	headings := map[string]string{}
-	parent, indent := "", 0 // name and indentation of the last setting without a value: others can follow below it
-	for i, line := range strings.Split(strings.ReplaceAll(string(text), "\r\n", "\n"), "\n") {
-		text := strings.TrimSpace(line)
-		spaces := len(line) - len(strings.TrimLeft(line, " \t"))
-		switch {
-		case strings.Contains(text, "\r"):
-			return f, fmt.Errorf("line %d contains a carriage return", i+1)
-		case text == "" || text[0] == '#' || text[0] == ';':
-			continue
-		case text[0] == '[':
-			heading := strings.TrimSpace(text[:strings.IndexAny(text+"#", "#;")])
-			if !strings.HasSuffix(heading, "]") || heading == "[DEFAULT]" {
-				return f, fmt.Errorf("line %d: the section %s is not supported", i+1, text)
-			}
-			section = nameOf(heading[1:len(heading)-1], credentials)
-			parent = ""
-			switch {
-			case section == "":
-			case f.settings[section] == nil:
-				f.settings[section] = map[string]string{}
-				headings[section] = heading
-			case headings[section] != heading:
-				return f, fmt.Errorf("line %d: the section %s is also there as %s", i+1, heading, headings[section])
-			}
-			continue
-		}
-		name, value, ok := strings.Cut(text, "=")
-		if before, after, colon := strings.Cut(text, ":"); colon && len(before) < len(name) {
-			name = before
-			value = after
-			ok = true
-		}
-		name = strings.ToLower(strings.TrimSpace(name))
-		value = strings.TrimSpace(value)
-		uncommented := strings.TrimSpace(comment.ReplaceAllString(" "+value, ""))
-		problem := ""
-		advice := ""
-		switch {
-		case !ok || section == "":
-			continue
-		case parent != "" && len(line)-len(strings.TrimLeftFunc(line, unicode.IsSpace)) != spaces:
-			problem = "is indented by other characters than spaces and tabs"
-			advice = "replace them by spaces"
-		case parent != "" && spaces > indent:
-			if parent == "s3" {
-				f.settings[section]["s3."+name] = value
-			}
-			continue
-		case parent != "" && spaces > 0:
-			problem = "is indented like " + parent + " above it, and would be ignored"
-			advice = "begin each setting of a profile at the start of its line, and only indent those that belong to " + parent
-		case name == process:
-			f.settings[section][name] = value
-		case slices.Contains(unread, name):
-			f.settings[section][name] = uncommented
-		}
-		if problem != "" && f.wrong[section] == nil {
-			f.wrong[section] = hint.New(fmt.Errorf("line %d: %s %s", i+1, name, problem), "%s", advice)
-		}
-		parent = ""
-		indent = spaces
-		if uncommented == "" {
-			parent = name
+	lines := scanner{file: f, credentials: credentials, headings: map[string]string{}}
+	for line := range strings.SplitSeq(strings.ReplaceAll(string(text), "\r\n", "\n"), "\n") {
+		if err := lines.read(line); err != nil {
+			return f, err
 		}
 	}
 	for name, s := range f.settings {
@@ -114,6 +53,94 @@ func scan(text []byte, credentials bool) (f file, err error) {
 		}
 	}
 	return f, nil
+}
+
+// scanner fills a file line by line.
+type scanner struct {
+	file
+	credentials bool              // it reads the credentials file, not the config file
+	headings    map[string]string // the first heading of each section
+
+	number  int    // of the current line, from 1
+	section string // the current section; "": its settings are ignored
+	parent  string // the last setting, if it has no value, so that indented settings belong to it
+	indent  int    // indentation of parent
+}
+
+// read processes the next line.
+func (s *scanner) read(line string) error {
+	s.number++
+	text := strings.TrimSpace(line)
+	switch {
+	case strings.Contains(text, "\r"):
+		return fmt.Errorf("line %d contains a carriage return", s.number)
+	case text == "" || text[0] == '#' || text[0] == ';':
+		return nil
+	case text[0] == '[':
+		return s.beginSection(text)
+	}
+	s.readSetting(line)
+	return nil
+}
+
+// beginSection processes a heading, which a comment may follow.
+func (s *scanner) beginSection(text string) error {
+	heading := strings.TrimSpace(text[:strings.IndexAny(text+"#", "#;")])
+	if !strings.HasSuffix(heading, "]") || heading == "[DEFAULT]" {
+		return fmt.Errorf("line %d: the section %s is not supported", s.number, text)
+	}
+	s.section = nameOf(heading[1:len(heading)-1], s.credentials)
+	s.parent = ""
+	switch {
+	case s.section == "":
+	case s.settings[s.section] == nil:
+		s.settings[s.section] = map[string]string{}
+		s.headings[s.section] = heading
+	case s.headings[s.section] != heading:
+		return fmt.Errorf("line %d: the section %s is also there as %s", s.number, heading, s.headings[s.section])
+	}
+	return nil
+}
+
+// readSetting processes a line of the form "name = value" or "name: value", and ignores other lines.
+func (s *scanner) readSetting(line string) {
+	separator := strings.IndexAny(line, "=:")
+	if separator < 0 || s.section == "" {
+		return
+	}
+	name := strings.ToLower(strings.TrimSpace(line[:separator]))
+	value := strings.TrimSpace(line[separator+1:])
+	uncommented := strings.TrimSpace(comment.ReplaceAllString(" "+value, ""))
+	indent := len(line) - len(strings.TrimLeft(line, " \t"))
+	unicodeIndent := len(line) - len(strings.TrimLeftFunc(line, unicode.IsSpace))
+	switch {
+	case s.parent != "" && unicodeIndent != indent:
+		s.markWrong(name+" is indented by other characters than spaces and tabs", "replace them by spaces")
+	case s.parent != "" && indent > s.indent:
+		if s.parent == "s3" {
+			s.settings[s.section]["s3."+name] = value
+		}
+		return
+	case s.parent != "" && indent > 0:
+		s.markWrong(name+" is indented like "+s.parent+" above it, and would be ignored",
+			"begin each setting of a profile at the start of its line, and only indent those that belong to "+s.parent)
+	case name == process:
+		s.settings[s.section][name] = value
+	case slices.Contains(unread, name):
+		s.settings[s.section][name] = uncommented
+	}
+	s.parent = ""
+	s.indent = indent
+	if uncommented == "" {
+		s.parent = name
+	}
+}
+
+// markWrong records a problem of the current line, unless its section already has one.
+func (s *scanner) markWrong(problem, advice string) {
+	if s.wrong[s.section] == nil {
+		s.wrong[s.section] = hint.New(fmt.Errorf("line %d: %s", s.number, problem), "%s", advice)
+	}
 }
 
 // comment matches a comment after a value.

@@ -55,8 +55,11 @@ func (c *Config) Identity(ctx context.Context, client *http.Client) (variables m
 	if errors.Is(err, errUnset) {
 		err = nil
 	}
-	if err != nil || own == "" && key.AccessKeyID == "" {
+	if err != nil {
 		return nil, "", err
+	}
+	if own == "" && key.AccessKeyID == "" { // neither a role nor a key
+		return nil, "", nil
 	}
 	below := ""
 	for _, name := range slices.Sorted(maps.Keys(c.unread[c.profile.Profile])) {
@@ -118,8 +121,7 @@ func (f *finder) writeRole(ctx context.Context, p *config.SharedConfig, depth in
 // unchanged, and does not quote it, because it may be a secret.
 func writeSettings(profile string, settings [][2]string) (text string, err error) {
 	for _, s := range settings {
-		name := s[0]
-		value := s[1]
+		name, value := s[0], s[1]
 		trimmed := value != strings.TrimSpace(value) || isQuoted(value) || comment.MatchString(" "+value)
 		if trimmed || strings.ContainsAny(value, "\r\n") {
 			err := fmt.Errorf("%w: %s of the profile %q cannot be passed on unchanged", store.ErrSetting, name, profile)
