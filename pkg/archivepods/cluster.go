@@ -245,14 +245,17 @@ func (c *Cluster) Remove(ctx context.Context) (removed []string, err error) {
 		remove = c.kube.AppsV1().Deployments(c.namespace()).Delete
 	}
 	existed, _ := c.Installed(ctx) // a deletion that is repeated after a lost answer finds nothing
-	if err = remove(ctx, c.name(), metav1.DeleteOptions{}); err == nil || existed && apierrors.IsNotFound(err) {
-		removed = append(removed, kind+c.name())
-	} else if !apierrors.IsNotFound(err) {
+	err = remove(ctx, c.name(), metav1.DeleteOptions{})
+	if err != nil && !apierrors.IsNotFound(err) {
 		return nil, err
+	}
+	if err == nil || existed {
+		removed = append(removed, kind+c.name())
 	}
 	secret, err := c.kube.CoreV1().Secrets(c.namespace()).Get(ctx, c.name(), metav1.GetOptions{})
 	if err == nil && secret.Labels["app.kubernetes.io/managed-by"] == manager { // keep a Secret that the user has created
-		if err = c.kube.CoreV1().Secrets(c.namespace()).Delete(ctx, c.name(), metav1.DeleteOptions{}); err == nil || apierrors.IsNotFound(err) {
+		err = c.kube.CoreV1().Secrets(c.namespace()).Delete(ctx, c.name(), metav1.DeleteOptions{})
+		if err == nil || apierrors.IsNotFound(err) {
 			removed = append(removed, "secret/"+c.name())
 		}
 	}

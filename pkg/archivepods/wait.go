@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/etcd-restore/etcd-restore/internal/archive/podspec"
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 )
@@ -48,9 +49,7 @@ func (c *Cluster) Wait(ctx context.Context, tell func(Progress)) error {
 				return nil
 			}
 		}
-		select {
-		case <-time.After(time.Second):
-		case <-ctx.Done():
+		if !ctxio.Wait(ctx, time.Second) {
 			if errors.Is(context.Cause(ctx), context.Canceled) {
 				return ctx.Err()
 			}

@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// InDeployment returns a client for the archiver of a Config with a Pod, instead of those of the control plane.
+// InDeployment returns a client for the archiver of a Config with a Pod, instead of the control plane's archivers.
 func (c *Cluster) InDeployment(namespace, name string) *Cluster {
 	return &Cluster{c.kube, c.objects, types.NamespacedName{Namespace: namespace, Name: name}}
 }

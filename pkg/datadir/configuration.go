@@ -110,13 +110,15 @@ func (c Configuration) change(e *raftpb.Entry) (Configuration, error) {
 	learners := c.Learners
 	switch cc.GetType() {
 	case raftpb.ConfChangeAddNode: // or the promotion of a learner
-		voters, learners = append(without(voters), id), without(learners)
+		voters = append(without(voters), id)
+		learners = without(learners)
 	case raftpb.ConfChangeAddLearnerNode:
 		if !slices.Contains(voters, id) { // etcd never demotes a voter to a learner
 			learners = append(without(learners), id)
 		}
 	case raftpb.ConfChangeRemoveNode:
-		voters, learners = without(voters), without(learners)
+		voters = without(voters)
+		learners = without(learners)
 	}
 	return newConfiguration(e.GetIndex(), voters, learners), nil
 }

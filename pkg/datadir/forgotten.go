@@ -38,8 +38,10 @@ func Forgotten(dir, walDir string) (bool, error) {
 	if r.rest[0].seq != 0 {
 		return false, nil
 	}
-	first, records := r.rest[0].file, inOrder(r)
-	var member, began uint64 // the term in which the log begins
+	first := r.rest[0].file
+	records := inOrder(r)
+	var member uint64
+	var began uint64 // the term in which the log begins
 	for {
 		record, err := records.next()
 		if errors.Is(err, io.EOF) {

@@ -37,7 +37,9 @@ func Open(dir string, opts Options) (*Dir, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
-	if d.lock, err = lockShared(d.DB); err != nil && !(opts.LogOnly && errors.Is(err, fs.ErrNotExist)) {
+	d.lock, err = lockShared(d.DB)
+	logWithoutDB := opts.LogOnly && errors.Is(err, fs.ErrNotExist)
+	if err != nil && !logWithoutDB {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
 	if err := logLocked(d.WALDir); err != nil { // the log may belong to another member than the db
@@ -218,7 +220,9 @@ func Bar(files durable.FS, walDir string) error {
 	if walDir == "" {
 		return nil
 	}
-	if found, err := segments(os.DirFS(walDir)); errors.Is(err, fs.ErrNotExist) || err == nil && len(found) == 0 {
+	found, err := segments(os.DirFS(walDir))
+	empty := err == nil && len(found) == 0
+	if empty || errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if err := files.Mkdir(barPath(walDir)); err != nil && !errors.Is(err, fs.ErrExist) {

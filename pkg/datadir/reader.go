@@ -187,10 +187,14 @@ func (r *Reader) next() (Record, error) {
 			continue
 		}
 		rec, err := r.decode(r.pos, raw)
-		if err == nil && (head && rec.Metadata == nil || rec.mistaken()) {
+		if err != nil {
+			return rec, err
+		}
+		lacksMetadata := head && rec.Metadata == nil
+		if lacksMetadata || rec.mistaken() {
 			return Record{}, fmt.Errorf("%w: %s: %w", ErrCorrupt, r.pos, errWrongType)
 		}
-		return rec, err
+		return rec, nil
 	}
 }
 

@@ -195,7 +195,7 @@ func (s *segment) neverWritten(body []byte) bool {
 			return true
 		}
 		body = body[n:]
-		off = off + int64(n)
+		off += int64(n)
 	}
 	return false
 }
@@ -203,7 +203,10 @@ func (s *segment) neverWritten(body []byte) bool {
 // allZero reports whether b only contains zeros. It is fast, because it compares b with itself, shifted by
 // one byte.
 func allZero(b []byte) bool {
-	return len(b) == 0 || b[0] == 0 && bytes.Equal(b[:len(b)-1], b[1:])
+	if len(b) == 0 {
+		return true
+	}
+	return b[0] == 0 && bytes.Equal(b[:len(b)-1], b[1:])
 }
 
 func (s *segment) pos() Position { return Position{s.name, s.off} }
@@ -284,20 +287,22 @@ func nonzero(r *counted, at int64) (int64, error) {
 // It returns the offset after them, and whether there are entries, a state and then entries again.
 func chainedWrites(r *counted, at int64) (end int64, later bool) {
 	var before *walpb.Record
-	entries := false
-	state := false
+	var sawEntry, stateAfterEntry bool
 	for {
 		rec, next := recordAt(r, at)
-		if rec == nil || before != nil && rec.GetCrc() != crc32.Update(before.GetCrc(), castagnoli(), rec.Data) {
+		if rec == nil {
+			return at, false
+		}
+		if before != nil && rec.GetCrc() != crc32.Update(before.GetCrc(), castagnoli(), rec.Data) {
 			return at, false
 		}
 		switch {
-		case rec.GetType() == recordEntry && state:
+		case rec.GetType() == recordEntry && stateAfterEntry:
 			return next, true
 		case rec.GetType() == recordEntry:
-			entries = true
+			sawEntry = true
 		case rec.GetType() == recordState:
-			state = entries
+			stateAfterEntry = sawEntry
 		}
 		before = rec
 		at = next

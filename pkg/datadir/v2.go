@@ -67,8 +67,11 @@ func storedV2(snapDir string) (index uint64, root storedNode, skipped error) {
 // readV2 returns a raft snapshot and its v2 store, which is empty if an intact snapshot has none.
 func readV2(path string) (*raftpb.Snapshot, storedNode, error) {
 	snap, err := readSnap(path)
-	if err != nil || len(snap.Data) == 0 && snap.GetMetadata().GetIndex() > 0 {
+	if err != nil {
 		return snap, storedNode{}, err
+	}
+	if len(snap.Data) == 0 && snap.GetMetadata().GetIndex() > 0 {
+		return snap, storedNode{}, nil
 	}
 	var store struct{ Root storedNode }
 	if err := json.Unmarshal(snap.Data, &store); err != nil {

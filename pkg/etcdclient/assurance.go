@@ -72,7 +72,8 @@ func (c *Client) catchUp(ctx context.Context, s MemberStatus) error {
 // 3.4 and 3.5 can have that API.
 func (c *Client) v2Keys(ctx context.Context, s MemberStatus) string {
 	m, err := c.member(s.Endpoint)
-	if err != nil || !strings.HasPrefix(s.Version, "3.4.") && !strings.HasPrefix(s.Version, "3.5.") {
+	mayHaveV2 := strings.HasPrefix(s.Version, "3.4.") || strings.HasPrefix(s.Version, "3.5.")
+	if err != nil || !mayHaveV2 {
 		return ""
 	}
 	address, secure, ok := m.address()

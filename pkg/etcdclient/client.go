@@ -11,7 +11,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -21,6 +20,7 @@ import (
 	"google.golang.org/grpc/backoff"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/parallel"
 	"github.com/etcd-restore/etcd-restore/internal/base/textencoding"
 )
 
@@ -62,13 +62,8 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{cfg: cfg, members: make([]*member, len(cfg.Endpoints))}
-	var dialing sync.WaitGroup
-	for i, endpoint := range cfg.Endpoints {
-		dialing.Go(func() { c.members[i] = dial(ctx, cfg, endpoint, tlsConfig) })
-	}
-	dialing.Wait()
-	return c, nil
+	members := parallel.Map(cfg.Endpoints, func(endpoint string) *member { return dial(ctx, cfg, endpoint, tlsConfig) })
+	return &Client{cfg: cfg, members: members}, nil
 }
 
 // dial connects to an endpoint if it has to log in. Otherwise the first call connects.
@@ -90,7 +85,8 @@ func dial(ctx context.Context, cfg Config, endpoint string, tlsConfig *tls.Confi
 		}
 		return m
 	}
-	m.client, m.maintenance = client, pb.NewMaintenanceClient(client.ActiveConnection())
+	m.client = client
+	m.maintenance = pb.NewMaintenanceClient(client.ActiveConnection())
 	return m
 }
 

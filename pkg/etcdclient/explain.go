@@ -95,7 +95,8 @@ func (m *member) denied(why string) error {
 	has := func(texts ...string) bool {
 		return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(why, text) })
 	}
-	err, rights := fmt.Errorf("%w: %s", ErrDenied, why), has("user name is empty", "user name not found", "permission denied")
+	err := fmt.Errorf("%w: %s", ErrDenied, why)
+	lacksRights := has("user name is empty", "user name not found", "permission denied")
 	switch {
 	case has("authentication failed"):
 		return m.cfg.advise(reason.With(err, reason.WrongPassword), "check the user and the password", "--user NAME --password PASSWORD")
@@ -103,9 +104,9 @@ func (m *member) denied(why string) error {
 		return m.cfg.advise(err, "get a new token", "--auth-jwt-token TOKEN")
 	case has("auth token"):
 		return hint.New(err, "try again: it logs in once more")
-	case rights && m.cfg.Found:
+	case lacksRights && m.cfg.Found:
 		return hint.New(err, "save a snapshot as a user with the role root: etcdctl-snapshot-x save snapshot.db --user root:PASSWORD")
-	case rights:
+	case lacksRights:
 		return m.cfg.advise(err, "log in as a user with the role root", "--user root:PASSWORD")
 	}
 	return nil
@@ -138,8 +139,9 @@ func (c Config) notEtcd() error {
 
 // disconnected reports whether err is an error of the connection, or comes from a server that is not an etcd.
 func disconnected(err error) bool {
-	code, late := status.Code(err), messageOf(err) == context.DeadlineExceeded.Error() // etcd 3.4 returns its own timeout without a code
-	timedOut := code == codes.DeadlineExceeded || late || errors.Is(err, context.DeadlineExceeded)
+	code := status.Code(err)
+	serverTimeout := messageOf(err) == context.DeadlineExceeded.Error() // etcd 3.4 returns its own timeout without a code
+	timedOut := code == codes.DeadlineExceeded || serverTimeout || errors.Is(err, context.DeadlineExceeded)
 	return code == codes.Unavailable || timedOut || !speaksGRPC(err)
 }
 

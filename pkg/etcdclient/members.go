@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/parallel"
 )
 
 // MemberStatus is the status that one member reports, also without a quorum. If Err is set, only Endpoint
@@ -43,13 +43,7 @@ func (s MemberStatus) IsLeader() bool {
 // Members requests the status of all endpoints simultaneously, and returns the results in the order of the
 // endpoints.
 func (c *Client) Members(ctx context.Context) []MemberStatus {
-	statuses := make([]MemberStatus, len(c.members))
-	var asking sync.WaitGroup
-	for i, m := range c.members {
-		asking.Go(func() { statuses[i] = c.status(ctx, m) })
-	}
-	asking.Wait()
-	return statuses
+	return parallel.Map(c.members, func(m *member) MemberStatus { return c.status(ctx, m) })
 }
 
 // Status requests the status of one endpoint.

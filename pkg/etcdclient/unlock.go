@@ -18,11 +18,14 @@ func (c *Client) DisableAuth(ctx context.Context, endpoint, user, role string) e
 	request, cancel := c.short(ctx)
 	defer cancel()
 	found, err := m.client.UserGet(request, user)
-	if errors.Is(err, rpctypes.ErrUserNotFound) || err == nil && !slices.Contains(found.Roles, role) {
+	if errors.Is(err, rpctypes.ErrUserNotFound) {
 		return nil
 	}
 	if err != nil {
 		return m.explain(ctx, err)
+	}
+	if !slices.Contains(found.Roles, role) {
+		return nil
 	}
 	if _, err := m.client.AuthDisable(request); err != nil {
 		return m.explain(ctx, err)

@@ -89,7 +89,7 @@ func (s Source) Highest() int64 {
 }
 
 // Changed returns the revision of the last change that the source proves. Use it to find the newest of several
-// sources: if the revision of one was raised for a restore, it is not newer because of that.
+// sources: a revision that was raised for a restore does not make a source newer.
 func (s Source) Changed() int64 { return cmp.Or(s.RaisedFrom, s.Proven) }
 
 // Raised returns a note if the revision of a snapshot was raised after its last change. Otherwise it returns "".

@@ -67,8 +67,11 @@ func (v *View) readMarks() (err error) {
 	if v.scheduled, err = v.mark(meta, schema.ScheduledCompactKey); err != nil {
 		return err
 	}
-	if v.finished, err = v.mark(meta, schema.FinishedCompactKey); err != nil || !raised || v.lastKey < v.Revision() {
+	if v.finished, err = v.mark(meta, schema.FinishedCompactKey); err != nil {
 		return err
+	}
+	if !raised || v.lastKey < v.Revision() {
+		return nil
 	}
 	return v.readRaisedFrom()
 }

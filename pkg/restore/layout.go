@@ -122,9 +122,11 @@ func (r *run) layOut(root *part) error {
 		data := place{path: absolute(t.DataDir)}
 		if root == nil {
 			var err error
-			if data, err = examine(t.DataDir); errors.Is(err, ErrTarget) && r.Parent != "" { // the directories of the other members are probably not empty either
+			data, err = examine(t.DataDir)
+			if errors.Is(err, ErrTarget) && r.Parent != "" { // the directories of the other members are probably not empty either
 				return hint.New(err, "nothing is overwritten: choose another directory for all of them")
-			} else if err != nil {
+			}
+			if err != nil {
 				return err
 			}
 			b.fs.Owner = data.owner

@@ -92,11 +92,13 @@ func (c *Config) decide(f *snapshot.File, now time.Time, kubernetes kubernetesCh
 	if err != nil {
 		return decision{}, err
 	}
-	if d.locked = facts.Auth.Lock; d.locked {
+	d.locked = facts.Auth.Lock
+	if d.locked {
 		d.notes = append(d.notes, datalock.Removed)
 	}
 	if facts.Loss != nil {
-		d.notes = append(append(d.notes, facts.Loss.Warning()), facts.Loss.Details()...)
+		d.notes = append(d.notes, facts.Loss.Warning())
+		d.notes = append(d.notes, facts.Loss.Details()...)
 	}
 	if n := len(c.Cluster.Learners()); n > 1 && !isBefore(c.TargetVersion, "3.6") {
 		d.notes = append(d.notes, fmt.Sprintf("there are %d learners: etcd 3.6 and later do not start with more than one, unless every member has --max-learners=%d", n, n))
@@ -108,10 +110,13 @@ func (c *Config) decide(f *snapshot.File, now time.Time, kubernetes kubernetesCh
 		d.notes = append(d.notes, "the snapshot contains Kubernetes data: the revision is raised, and everything up to it is marked as compacted, "+
 			"so that all informers list again (to switch this off: --bump-revision=0 --mark-compacted=false)")
 	}
-	switch {
-	case mode == BumpAuto, mode == BumpByData && d.kubernetes:
+	if mode == BumpByData && d.kubernetes {
+		mode = BumpAuto
+	}
+	switch mode {
+	case BumpAuto:
 		d.proof, err = evidence.Auto(base, c.Seen, now)
-	case mode == BumpShort, mode == BumpByData:
+	case BumpShort, BumpByData:
 		d.proof, err = evidence.Short(base, c.Seen, now)
 	default:
 		d.proof, err = evidence.Fixed(base, c.Bump.By, c.Seen)

@@ -39,8 +39,11 @@ func (r *run) raise(file *os.File) error {
 	if err != nil {
 		return err
 	}
-	if err := file.Truncate(r.plan.Snapshot.Size); err != nil || !d.mark && !d.locked {
+	if err := file.Truncate(r.plan.Snapshot.Size); err != nil {
 		return err
+	}
+	if !d.mark && !d.locked { // nothing to edit
+		return nil
 	}
 	if err := r.editWith(file.Name(), d, r.lock, r.bump); err != nil {
 		return err

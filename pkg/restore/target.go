@@ -74,10 +74,11 @@ func (p place) examineAbsent() error {
 	}
 	parent := filepath.Dir(p.path)
 	info, err := os.Stat(parent)
+	isFile := err == nil && !info.IsDir()
 	switch {
 	case errors.Is(err, os.ErrNotExist):
 		return hint.New(err, "create it: mkdir -p %s", hint.Path(parent))
-	case errors.Is(err, syscall.ENOTDIR), err == nil && !info.IsDir():
+	case errors.Is(err, syscall.ENOTDIR), isFile:
 		return hint.New(fmt.Errorf("%s is not a directory", parent), "give a path in a directory")
 	case err != nil:
 		return err

@@ -175,7 +175,8 @@ func weigh(snapshotRev int64, seen []Evidence) (Proof, error) {
 		if e.Revision < 0 {
 			return Proof{}, fmt.Errorf("%w: %s is at revision %d", ErrOverflow, e.Source, e.Revision)
 		}
-		if e.Revision > p.Highest || e.Revision == p.Highest && p.HighestFrom == fromSnapshot {
+		tiesWithSnapshot := e.Revision == p.Highest && p.HighestFrom == fromSnapshot
+		if e.Revision > p.Highest || tiesWithSnapshot {
 			p.Highest = e.Revision
 			p.HighestFrom = e.Source
 		}
