@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/internal/base/disk"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
@@ -150,14 +151,15 @@ func (l *archiveLog) logLine(event string, text string, facts map[string]any) {
 		fmt.Fprintf(l.w, "%s  %s\n", now.Format(time.DateTime), output.Clean(strings.ReplaceAll(text, "\n", "; ")))
 		return
 	}
-	facts["event"], facts["time"] = event, now.UTC()
+	facts["event"] = event
+	facts["time"] = now.UTC()
 	_ = output.WriteJSON(l.w, facts) // the archiver continues without its log
 }
 
 // Follow is called when the archiver has connected to a member: at the start, and again after each error.
 func (l *archiveLog) Follow(endpoint string, h *archive.Head) {
 	text := "following " + endpoint
-	revision := int64(0)
+	var revision int64
 	if h != nil {
 		revision = h.At.Revision
 		text += fmt.Sprintf(", archived up to revision %d", revision)
@@ -250,9 +252,7 @@ const refreshInterval = 6 * time.Hour
 func (l *archiveLog) refreshRegularly(ctx context.Context, a *archive.Archive) {
 	for {
 		l.refresh(ctx, a)
-		select {
-		case <-time.After(refreshInterval):
-		case <-ctx.Done():
+		if !ctxio.Wait(ctx, refreshInterval) {
 			return
 		}
 	}
@@ -354,7 +354,10 @@ func (l *archiveLog) StandBy(h *archive.Head) {
 		first = s.Writing || s.Until == nil
 		s.Writing = false
 		s.Trouble = ""
-		s.Revision, s.Until, s.Taken = h.At.Revision, new(h.Until), new(h.Taken) // copies, because h changes later
+		s.Revision = h.At.Revision
+		// The times are copied, because h changes later.
+		s.Until = new(h.Until)
+		s.Taken = new(h.Taken)
 	})
 	if first {
 		l.logLine("standby", "another archiver is writing: standing by", map[string]any{"writer": h.Writer})
@@ -377,8 +380,10 @@ func (l *archiveLog) Trouble(err error) {
 		again = l.reported == text
 		s.Trouble = text
 		l.reported = text
-		if errors.Is(err, archiver.ErrOther) {
-			s.Writing, s.Revision, s.Until = false, 0, nil // the archive contains nothing of this cluster
+		if errors.Is(err, archiver.ErrOther) { // the archive contains nothing of this cluster
+			s.Writing = false
+			s.Revision = 0
+			s.Until = nil
 		}
 		l.refused = l.refused || errors.Is(err, archiver.ErrStore)
 	})

@@ -94,7 +94,8 @@ func bumpFlag(kubernetes bool) string {
 // digitsWarning returns a warning if a revision that the program has chosen is too long for some clients of this data,
 // or may be lower than one from an earlier restore. Otherwise it returns "".
 func digitsWarning(mode restore.BumpMode, kubernetes bool, p revision.Proof) string {
-	short := mode == restore.BumpShort || mode == restore.BumpByData && !kubernetes
+	shortByData := mode == restore.BumpByData && !kubernetes
+	short := mode == restore.BumpShort || shortByData
 	switch long := p.First >= revision.ShortEnd; {
 	case !chooses(mode):
 		return ""

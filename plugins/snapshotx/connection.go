@@ -102,7 +102,8 @@ func (c *Connection) Config(ctx context.Context, streams Streams) (etcdclient.Co
 	if c.DiscoverySRV != "" && !c.InsecureDiscovery {
 		cfg.ServerName = c.DiscoverySRV
 	}
-	if cfg.Token = c.AuthJWTToken; cfg.Token == "" {
+	cfg.Token = c.AuthJWTToken
+	if cfg.Token == "" {
 		if cfg.Username, cfg.Password, err = c.login(streams); err != nil {
 			return cfg, err
 		}

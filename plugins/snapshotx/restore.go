@@ -185,8 +185,14 @@ func (o *RestoreOptions) owners(plan *restore.Plan) (notes []string) {
 // Otherwise it is written to a file first, which can be read several times and has a SHA-256.
 func (o *RestoreOptions) direct(cfg restore.Config) bool {
 	readsFirst := o.DryRun || o.Compact || o.ExpectSHA256 != ""
-	membersKnown := o.AllMembers && o.InitialCluster != "" || !o.AllMembers && len(cfg.Cluster.Members) == 1
-	return !readsFirst && membersKnown
+	if readsFirst {
+		return false
+	}
+	// The members must be known without reading the snapshot.
+	if o.AllMembers {
+		return o.InitialCluster != ""
+	}
+	return len(cfg.Cluster.Members) == 1
 }
 
 // config returns the configuration for pkg/restore.
@@ -453,7 +459,10 @@ func (o *RestoreOptions) oneOfSeveral(cfg restore.Config) bool {
 
 // chosenHere reports whether the same command line can result in another token or revision on another host.
 func (o *RestoreOptions) chosenHere(cfg restore.Config, plan *restore.Plan) bool {
-	return o.Token == "" || cfg.Bump.Mode != restore.BumpBy && plan.Revision.Bump > 0
+	if o.Token == "" {
+		return true
+	}
+	return cfg.Bump.Mode != restore.BumpBy && plan.Revision.Bump > 0
 }
 
 // attempt returns the commands for all members, with a token that no other attempt has. With only the user's token,

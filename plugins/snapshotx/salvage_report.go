@@ -316,7 +316,7 @@ func repairWords(r *salvage.Report) string {
 		fmt.Sprintf("The database %s rebuilt, with %s\n", isOrWouldBe(r), output.Count(r.Repair.Keys, "key"))
 }
 
-// checkWords returns with what the values of the database were compared, or "" if it has none.
+// checkWords describes how the values of the database were checked. It returns "" if there are none.
 func checkWords(r *salvage.Report) string {
 	switch {
 	case r.Base.Revision <= 1:

@@ -230,9 +230,7 @@ func (o *VerifyOptions) staleWarning(ctx context.Context, url string) string {
 
 func (r verifiedArchive) result() output.Result {
 	t := &factSheet{}
-	bad := 0
-	snapshots := 0
-	unread := 0
+	var bad, snapshots, unread int
 	for _, b := range r.Bases {
 		if b.Base != "" {
 			snapshots++

@@ -59,7 +59,8 @@ func openVerifyNotes(url string, key archive.Key) *verifyNotes {
 		if len(n.done) == 0 {
 			n.began = note.Time
 		}
-		n.done[note.Content], n.pending = note.Verdict, append(n.pending, note)
+		n.done[note.Content] = note.Verdict
+		n.pending = append(n.pending, note)
 	}
 }
 

@@ -25,7 +25,8 @@ func agePatterns() []string {
 	}
 	optional := func(unit, spellings string) string { return part(unit, spellings) + "?" }
 	date := optional("y", "y|yrs?|years?") + optional("mo", "mos?|mons?|months?") + optional("w", "w|wks?|weeks?") + optional("d", "d|days?")
-	hours, seconds := part("h", "h|hrs?|hours?"), optional("s", "s|secs?|seconds?")
+	hours := part("h", "h|hrs?|hours?")
+	seconds := optional("s", "s|secs?|seconds?")
 	return []string{
 		date + hours + "?" + optional("m", "mins?|minutes?") + seconds,
 		date + hours + part("m", "m") + seconds,
@@ -46,7 +47,7 @@ func Age(text string) (age time.Duration, ok bool) {
 		for i, number := range form.FindStringSubmatch(strings.ToLower(strings.TrimSpace(text))) {
 			if i > 0 && number != "" {
 				n, _ := strconv.ParseFloat(number, 64) // infinite if it is too large
-				sum = sum + n*float64(units[form.SubexpNames()[i]])
+				sum += n * float64(units[form.SubexpNames()[i]])
 				ok = true
 			}
 		}

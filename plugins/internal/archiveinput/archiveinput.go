@@ -220,7 +220,7 @@ func (a *Access) logOnce(text string) {
 	}
 }
 
-// progress returns what shows the progress of a task, or nil.
+// progress returns the progress display for a task, or nil.
 func (a *Access) progress() archive.Progress {
 	if a.fetcher == nil {
 		return nil

@@ -28,7 +28,8 @@ func cacheDir() string {
 // useCache lets an archive keep its downloads, if the command is Cached. An unencrypted archive in a directory is not
 // cached, because a second copy of its Secrets would save no download.
 func (f *Fetcher) useCache(a *archive.Archive, url string) {
-	if a.Key.Encrypts() || bucket.IsURL(url) && !strings.HasPrefix(url, "file:") {
+	remote := bucket.IsURL(url) && !strings.HasPrefix(url, "file:")
+	if a.Key.Encrypts() || remote {
 		a.Cache = f.cache
 	}
 }

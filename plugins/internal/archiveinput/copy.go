@@ -106,7 +106,7 @@ type Copied struct {
 	stale string // result of StaleWarning
 }
 
-// Run copies the archive, and prunes the copy if there is a policy. Damage is no error: see [Copy.Failure].
+// Run copies the archive, and prunes the copy if there is a policy. Damage is not an error: see [Copy.Failure].
 func (c *Copy) Run(ctx context.Context, access *Access) (Copied, error) {
 	source, destination := access.forCopy(c.From, c.To)
 	if err := checkApart(source, destination, c.From, c.To); err != nil {

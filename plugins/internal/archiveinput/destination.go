@@ -26,8 +26,11 @@ type variables struct {
 // getenv returns an environment variable for a store.
 func (a *Access) getenv(name string) string {
 	if v := a.variables; v != nil {
-		if value, is := v.values[name]; is || v.hidden != "" && strings.HasPrefix(name, v.hidden) {
+		if value, ok := v.values[name]; ok {
 			return value
+		}
+		if v.hidden != "" && strings.HasPrefix(name, v.hidden) {
+			return ""
 		}
 	}
 	return os.Getenv(name)

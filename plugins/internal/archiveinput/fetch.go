@@ -86,7 +86,7 @@ func (f *Fetcher) Close() {
 		n := len(a.Lost())
 		result := "earlier versions were read instead"
 		if soft := len(a.SoftDeleted()); soft > 0 {
-			n = n + soft
+			n += soft
 			result = fmt.Sprintf("soft delete keeps %d of them, and they cannot be read yet", soft)
 		}
 		if warning := fmt.Sprintf("warning: somebody has overwritten or deleted %s of the archive; %s. Find out who did this, then bring them back: etcdctl-snapshot-x archive repair %s",
@@ -119,7 +119,9 @@ func (f *Fetcher) noteOpened(a *archive.Archive, url string) {
 
 // Serve adds the Fetcher to all commands below root. access contains the settings for opening archives.
 func (f *Fetcher) Serve(root *cobra.Command, access *Access, progress func() archive.Progress) {
-	f.access, f.progress, access.fetcher = access, progress, f
+	f.access = access
+	f.progress = progress
+	access.fetcher = f
 	f.serve(root)
 }
 
@@ -165,7 +167,8 @@ func (f *Fetcher) replace(cmd *cobra.Command, args []string) (fetched bool, err 
 			}
 			return false, CheckURL(arg)
 		}
-		if !ok || itself || whole && moment == "" {
+		wholeArchive := whole && moment == ""
+		if !ok || itself || wholeArchive {
 			continue
 		}
 		if cmd.Name() == "save" {
@@ -359,7 +362,9 @@ func Warn(w io.Writer, past *archive.Past, moment archive.Moment) {
 	if !past.Older.IsZero() {
 		fmt.Fprintf(w, "warning: the last snapshot before this state is missing or damaged, so the one of %s was used: all keys are complete, but users, roles and members are those of that time\n", past.Older.Local().Format(layout))
 	}
-	switch s, until := past.State, past.State.Until.Local().Format(layout); {
+	s := past.State
+	until := s.Until.Local().Format(layout)
+	switch {
 	case past.Misdated:
 		fmt.Fprintln(w, "warning: an earlier snapshot has a later time, so the clock of an archiver was wrong: this state may be of another time than the requested one")
 	case past.Newer != "":

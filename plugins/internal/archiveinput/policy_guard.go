@@ -73,7 +73,8 @@ func (g *policyGuard) readHistory(ctx context.Context) (h policyHistory, err err
 		if h.last == nil {
 			h.last = new(retentionOf(r))
 		}
-		if h.known = r.Job == string(g.job) && retentionOf(r) == g.keeps; h.known || g.job == "" {
+		h.known = r.Job == string(g.job) && retentionOf(r) == g.keeps
+		if h.known || g.job == "" {
 			break
 		}
 		h.replaced = h.replaced || r.Job != ""
@@ -101,17 +102,21 @@ func (g *policyGuard) check(ctx context.Context) (next int64, err error) {
 		return 0, nil
 	}
 	h, err := g.readHistory(ctx)
-	switch {
-	case err != nil && (ctx.Err() != nil || g.job != "" && g.keeps.deletes()):
-		return 0, err
-	case err != nil:
+	if err != nil {
+		deletingJob := g.job != "" && g.keeps.deletes()
+		if ctx.Err() != nil || deletingJob {
+			return 0, err
+		}
 		g.warn("it is not known whether this run keeps less than the last one: %v", err)
 		return 0, nil
+	}
+	currentJob := h.known && !h.replaced
+	switch {
 	case !g.keeps.deletes() && (h.last == nil || g.superseded(h)): // such a job does no harm
 		return 0, nil
 	case g.superseded(h):
 		return 0, g.refusal(h)
-	case h.has(g.keeps) && (g.job == "" || h.known && !h.replaced):
+	case h.has(g.keeps) && (g.job == "" || currentJob): // the policy is already recorded
 		return 0, nil
 	}
 	g.warnOfChange(h)
@@ -143,7 +148,7 @@ func (g *policyGuard) warnOfChange(h policyHistory) {
 	g.warn("this policy keeps less than the last one of %s. Before: %s. Now: %s. To bring deleted data back %s", url, h.last, g.keeps, back)
 }
 
-// adopt is check, and then records the policy. A record that cannot be stored is no error, because prune
+// adopt is check, and then records the policy. A record that cannot be stored is not an error, because prune
 // must work on a full disk, and without the permission to write.
 func (g *policyGuard) adopt(ctx context.Context) error {
 	for tried := int64(0); ; {
@@ -180,8 +185,10 @@ func (p *Policy) Install(ctx context.Context, access *Access, a *archive.Archive
 	g := &policyGuard{access: access, archive: a, keeps: p.retention()}
 	h, err := g.readHistory(ctx)
 	switch {
-	case err != nil, h.last == nil && p.IsZero():
+	case err != nil:
 		return id, err
+	case h.last == nil && p.IsZero():
+		return id, nil
 	case h.has(g.keeps) && h.newest.Job != "":
 		return jobid.ID(h.newest.Job), nil
 	}

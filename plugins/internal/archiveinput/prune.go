@@ -95,7 +95,8 @@ func (p *Prune) run(ctx context.Context, guard *policyGuard) (pruned Pruned, lis
 	progress := access.progress()
 	policy := p.at(now)
 	a.Admit(ctx) // the records of what is deleted need the secret of the archive
-	given, keyErr := *a, a.CheckKey(ctx)
+	keyErr := a.CheckKey(ctx)
+	given := *a // keeps the given key
 	keyless := errors.Is(keyErr, archive.ErrKey) && !a.Key.Encrypts()
 	needlessKey := errors.Is(keyErr, archive.ErrKey) && !keyless && isUnencrypted(ctx, a)
 	if needlessKey {

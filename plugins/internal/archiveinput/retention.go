@@ -82,9 +82,12 @@ func howLong(age int64) string {
 
 // flags returns the flags for the policy, each after a space.
 func (r retention) flags() (text string) {
+	if !r.deletes() {
+		return ""
+	}
 	for tier, f := range new(Policy).flags() {
 		switch age := r[tier]; {
-		case !r.deletes(), age == 0 && tier != everyMoment:
+		case age == 0 && tier != everyMoment:
 		case age == endless:
 			text += fmt.Sprintf(" --%s %s", f.name, forever)
 		case age%seconds(day) == 0:

@@ -199,7 +199,7 @@ func Nearest(typed string, words []string) string {
 // distance returns the number of different letters, as the Levenshtein distance. Two swapped letters count
 // as one.
 func distance(a, b string) int {
-	before := []int(nil)
+	var before []int
 	last := make([]int, len(b)+1)
 	for j := range last {
 		last[j] = j

@@ -85,11 +85,12 @@ func quotedWords(text string) (words []string) {
 	var word strings.Builder
 	var ends []rune // closing characters of the open quotes
 	var before rune
-	escaped := false
-	escapes := false
+	var escaped bool     // the previous character is a backslash that escapes this one
+	var dollarQuote bool // in $'...', where a backslash escapes
 	for _, r := range text {
 		inside := len(ends) > 0
-		literal := inside && !escapes && ends[len(ends)-1] == '\''
+		literal := inside && !dollarQuote && ends[len(ends)-1] == '\''
+		singleQuote := r == '\'' && !unicode.IsLetter(before) && !unicode.IsDigit(before)
 		switch {
 		case escaped:
 			escaped = false
@@ -97,13 +98,13 @@ func quotedWords(text string) (words []string) {
 			escaped = true
 		case inside && r == ends[len(ends)-1]:
 			ends = ends[:len(ends)-1]
-			escapes = false
+			dollarQuote = false
 		case inside && ends[len(ends)-1] == '\'':
 		case r == '(' && before == '$':
 			ends = append(ends, ')')
-		case r == '\'' && !unicode.IsLetter(before) && !unicode.IsDigit(before), r == '"':
+		case singleQuote, r == '"':
 			ends = append(ends, r)
-			escapes = before == '$'
+			dollarQuote = before == '$'
 		case !inside && unicode.IsSpace(r):
 			if word.Len() > 0 {
 				words = append(words, word.String())
@@ -131,7 +132,7 @@ func Wrap(s string, width int) []string { return wrap(s, width, width) }
 // wrap is Wrap with different widths for the first line and the following ones.
 func wrap(s string, first, next int) []string {
 	lines := []string{""}
-	last := piece{}
+	var last piece
 	width := first
 	for _, p := range pieces(s) {
 		line := &lines[len(lines)-1]

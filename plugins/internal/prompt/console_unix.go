@@ -66,7 +66,8 @@ func readLine(ctx context.Context, fd int) (string, error) {
 		var readable unix.FdSet
 		readable.Set(fd)
 		n, err := unix.Select(fd+1, &readable, nil, nil, new(unix.NsecToTimeval(int64(50*time.Millisecond))))
-		if errors.Is(err, unix.EINTR) || err == nil && n == 0 {
+		timedOut := err == nil && n == 0
+		if timedOut || errors.Is(err, unix.EINTR) {
 			continue
 		}
 		if err == nil {

@@ -132,7 +132,11 @@ func (m *Mask) reveals(match string, at []int, public []bool) bool {
 			private++
 		}
 	}
-	secret := private >= size && !m.inPublicName(match) || private > 0 && m.hasWhole(match)
+	if private == 0 {
+		return false
+	}
+	longPart := private >= size && !m.inPublicName(match)
+	secret := longPart || m.hasWhole(match)
 	return secret && !strings.Contains(m.manual, strings.ToLower(match))
 }
 
@@ -173,7 +177,8 @@ func (m *Mask) hideWord(text []byte, word string) (clean []byte) {
 		before, _ := utf8.DecodeLastRune(text[:from])
 		after, _ := utf8.DecodeRune(text[to:])
 		if !inWord(before) && !inWord(after) && slices.Contains(public[from:to], false) {
-			clean = append(append(clean, text[rest:from]...), stars...)
+			clean = append(clean, text[rest:from]...)
+			clean = append(clean, stars...)
 			rest = to
 		}
 	}

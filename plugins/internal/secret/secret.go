@@ -67,6 +67,15 @@ func In(root *cobra.Command, line []string) (secrets []string) {
 	return secrets
 }
 
+// takesValue reports whether a flag needs a value. f is nil for an unknown flag, which is assumed to need one if its
+// name suggests a secret.
+func takesValue(f *pflag.Flag, name string) bool {
+	if f == nil {
+		return secretFlagPattern.MatchString(name)
+	}
+	return f.NoOptDefVal == ""
+}
+
 // separate returns the secrets in a command line, and the arguments that are not secret.
 func separate(root *cobra.Command, line []string) (secrets, open []string) {
 	known := flags(root)
@@ -85,8 +94,7 @@ func separate(root *cobra.Command, line []string) (secrets, open []string) {
 			value = arg[2:]
 			has = len(arg) > 2
 		}
-		hasValue := f != nil && f.NoOptDefVal == "" || f == nil && secretFlagPattern.MatchString(name)
-		if !has && i+1 < len(line) && hasValue {
+		if !has && i+1 < len(line) && takesValue(f, name) {
 			i++
 			value = line[i]
 		}
