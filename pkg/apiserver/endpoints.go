@@ -11,7 +11,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"sync"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -20,6 +19,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/parallel"
 )
 
 // Endpoint is an address of the kubernetes Service. Err is nil if an API server of this cluster answers
@@ -70,13 +70,9 @@ func addresses(ips []string, ports []discoveryv1.EndpointPort) []netip.AddrPort 
 // there, which have a certificate that the cluster's CA has signed. It sends no request, so that an API
 // server counts even if it is not ready yet.
 func (c *Client) Probe(ctx context.Context, addresses []netip.AddrPort) []Endpoint {
-	endpoints := make([]Endpoint, len(addresses))
-	var probing sync.WaitGroup
-	for i, address := range addresses {
-		probing.Go(func() { endpoints[i] = Endpoint{address, c.probe(ctx, address)} })
-	}
-	probing.Wait()
-	return endpoints
+	return parallel.Map(addresses, func(address netip.AddrPort) Endpoint {
+		return Endpoint{address, c.probe(ctx, address)}
+	})
 }
 
 // errListens is returned if a server accepts connections, but does not complete a TLS handshake.

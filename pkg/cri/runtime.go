@@ -12,7 +12,6 @@ import (
 	"fmt"
 	"net"
 	"strings"
-	"sync"
 	"time"
 
 	"google.golang.org/grpc"
@@ -22,6 +21,7 @@ import (
 	runtime "k8s.io/cri-api/pkg/apis/runtime/v1"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/parallel"
 )
 
 // DefaultEndpoint is kubeadm's default endpoint of containerd.
@@ -138,20 +138,14 @@ func (r *Runtime) explain(what string, err error) error {
 func (r *Runtime) Stop(ctx context.Context, p Pod, grace time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, grace+30*time.Second)
 	defer cancel()
-	errs := make([]error, len(p.Containers))
-	var stopping sync.WaitGroup
-	for i, c := range p.Containers {
+	seconds := int64((grace + time.Second - 1) / time.Second)
+	errs := parallel.Map(p.Containers, func(c Container) error {
 		if c.State == Exited {
-			continue
+			return nil
 		}
-		stopping.Go(func() {
-			_, err := r.client.StopContainer(ctx, &runtime.StopContainerRequest{
-				ContainerId: c.ID, Timeout: int64((grace + time.Second - 1) / time.Second),
-			})
-			errs[i] = r.unlessGone("stop container "+c.Name+" of pod "+p.Name, err)
-		})
-	}
-	stopping.Wait()
+		_, err := r.client.StopContainer(ctx, &runtime.StopContainerRequest{ContainerId: c.ID, Timeout: seconds})
+		return r.unlessGone("stop container "+c.Name+" of pod "+p.Name, err)
+	})
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}

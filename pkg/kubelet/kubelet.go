@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/process"
@@ -53,22 +54,13 @@ func inspect(ctx context.Context, proc, healthz string) (State, error) {
 		return State{}, err
 	}
 	s := State{PID: p.PID, Started: p.Started, Healthy: checkHealth(ctx, healthz)}
-	for s.Healthy != nil && time.Since(p.Started) < startupTime && pause(ctx) {
+	for s.Healthy != nil && time.Since(p.Started) < startupTime {
+		if !ctxio.Wait(ctx, 100*time.Millisecond) {
+			break
+		}
 		s.Healthy = checkHealth(ctx, healthz)
 	}
 	return s, nil
-}
-
-// pause waits before the next check. It returns false if the context has ended.
-func pause(ctx context.Context) bool {
-	timer := time.NewTimer(100 * time.Millisecond)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C:
-		return true
-	}
 }
 
 // checkHealth reads /healthz. There, the kubelet also checks that its sync loop, which

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 )
 
@@ -15,10 +16,8 @@ const patience = 10
 // waitForMore waits for new changes, calls v for them, and returns the reader for the following ones.
 func (l *Log) waitForMore(ctx context.Context, r *reader, v Visitor) (*reader, error) {
 	for range patience {
-		select {
-		case <-ctx.Done():
+		if !ctxio.Wait(ctx, l.pause) {
 			return r, ctx.Err()
-		case <-time.After(l.pause):
 		}
 		segments, err := l.archive.After(ctx, &archive.Head{Line: r.folder.Line, Folder: r.folder.Name}, r.newest)
 		if err != nil {

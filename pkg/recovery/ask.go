@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/parallel"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
@@ -21,19 +22,12 @@ type Nodes map[string]transport.Node
 
 // each calls do for all nodes at the same time, and returns the errors by name.
 func each(names []string, do func(name string) error) map[string]error {
-	var mu sync.Mutex
-	var all sync.WaitGroup
 	failed := map[string]error{}
-	for _, name := range names {
-		all.Go(func() {
-			if err := do(name); err != nil {
-				mu.Lock()
-				defer mu.Unlock()
-				failed[name] = err
-			}
-		})
+	for i, err := range parallel.Map(names, do) {
+		if err != nil {
+			failed[names[i]] = err
+		}
 	}
-	all.Wait()
 	return failed
 }
 

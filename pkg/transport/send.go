@@ -18,6 +18,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
 	"github.com/etcd-restore/etcd-restore/internal/base/unpacked"
@@ -177,10 +178,7 @@ func (d delivery) attempt(ctx context.Context) (Arrived, error) {
 		Stdout: answers,
 	})
 	if answers.latest().PeerFailed {
-		select {
-		case <-attempt.Done():
-		case <-time.After(senderGrace):
-		}
+		ctxio.Wait(attempt, senderGrace)
 	}
 	end()
 	r.Close() // ends feed, which may still be writing

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 )
@@ -50,10 +51,8 @@ func Bridge(ctx context.Context, node string, attempt func(advanced func()) erro
 			pause = firstPause
 			links.notify(err)
 		}
-		select {
-		case <-ctx.Done():
+		if !ctxio.Wait(ctx, min(pause, limit-length)) {
 			return links.ended(ctx, node, last, ctx.Err())
-		case <-time.After(min(pause, limit-length)):
 		}
 	}
 }

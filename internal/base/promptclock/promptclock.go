@@ -6,6 +6,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 )
 
 // clock only runs while no question is open.
@@ -57,10 +59,8 @@ func WithTimeout(ctx context.Context, limit time.Duration) (context.Context, con
 	go func() {
 		defer cancel()
 		for left := limit; left > 0; left = end - c.update(0) {
-			select {
-			case <-ctx.Done():
+			if !ctxio.Wait(ctx, max(left, 10*time.Millisecond)) {
 				return
-			case <-time.After(max(left, 10*time.Millisecond)):
 			}
 		}
 	}()

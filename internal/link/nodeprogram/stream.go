@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"sync"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/parallel"
 )
 
 // Encoding is the name of the tool with which a node unpacks the program. With any other name, it is not compressed.
@@ -53,12 +53,8 @@ func (b *Build) Stream(e Encoding) ([]byte, error) {
 // inFrames compresses parts of the data simultaneously. Both tools read a series of frames as one file. Compression cannot
 // fail, because its options are valid, and it writes to memory.
 func inFrames(data []byte, compress func([]byte) []byte) []byte {
-	frames := slices.Collect(slices.Chunk(data, 16<<20))
-	var all sync.WaitGroup
-	for i, frame := range frames {
-		all.Go(func() { frames[i] = compress(frame) })
-	}
-	all.Wait()
+	parts := slices.Collect(slices.Chunk(data, 16<<20))
+	frames := parallel.Map(parts, compress)
 	return slices.Concat(frames...)
 }
 

@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/parallel"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
@@ -74,14 +75,12 @@ type receiver struct {
 
 // eachLacking calls do concurrently for the receivers that lack the file.
 func eachLacking(all []*receiver, do func(*receiver) error) error {
-	errs := make([]error, len(all))
-	var running sync.WaitGroup
-	for i, r := range all {
-		if r.path == "" {
-			running.Go(func() { errs[i] = do(r) })
+	errs := parallel.Map(all, func(r *receiver) error {
+		if r.path != "" {
+			return nil
 		}
-	}
-	running.Wait()
+		return do(r)
+	})
 	return errors.Join(errs...)
 }
 

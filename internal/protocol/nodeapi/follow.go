@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/internal/base/outage"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
@@ -48,10 +49,7 @@ func (c Client) Follow(ctx context.Context, run, job string, take func(runstate.
 		if errors.Is(err, transport.ErrConnection) { // a login was rejected, and hosts ban clients that try too often
 			pause = 10 * Reconnect
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
+		ctxio.Wait(ctx, pause)
 	}
 }
 

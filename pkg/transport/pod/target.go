@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/parallel"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
 )
 
@@ -74,13 +75,10 @@ func (c *Cluster) Targets(ctx context.Context, o Options) ([]Target, error) {
 			return nil, err
 		}
 	}
-	targets := make([]Target, len(names))
-	var asking sync.WaitGroup // each kubelet may be slow
 	all := slices.Sorted(maps.Keys(names))
-	for i, name := range all {
-		asking.Go(func() { targets[i] = c.target(ctx, name, byName[name], all, o) })
-	}
-	asking.Wait()
+	targets := parallel.Map(all, func(name string) Target { // each kubelet may be slow
+		return c.target(ctx, name, byName[name], all, o)
+	})
 	return targets, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 )
@@ -78,12 +79,10 @@ func (w *watched) Read(p []byte) (int, error) {
 func (w *watched) watch(ctx context.Context, part *os.File) error {
 	var before fs.FileInfo
 	for idle := time.Duration(0); idle < idleTimeout; {
-		select {
-		case <-ctx.Done():
+		if !ctxio.Wait(ctx, yieldTimeout) {
 			return context.Cause(ctx)
-		case <-time.After(yieldTimeout):
-			idle += yieldTimeout
 		}
+		idle += yieldTimeout
 		now, err := part.Stat()
 		known := err == nil && before != nil
 		if w.active.Swap(false) || known && now.Size() != before.Size() {
