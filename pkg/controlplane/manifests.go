@@ -103,11 +103,14 @@ func (n *Node) removeCopy(p Pod) error {
 		return err
 	}
 	in, err := os.ReadFile(n.in(p))
-	if errors.Is(err, fs.ErrNotExist) || err == nil && !bytes.Equal(in, out) {
+	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
 		return err
+	}
+	if !bytes.Equal(in, out) {
+		return nil
 	}
 	return errors.Join(n.FS.RemoveAll(n.in(p)), n.FS.SyncDir(n.Folder))
 }

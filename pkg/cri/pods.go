@@ -79,13 +79,22 @@ func (r *Runtime) Pods(ctx context.Context, f Filter) ([]Pod, error) {
 	var pods []Pod
 	for _, s := range sandboxes.GetItems() {
 		m := s.GetMetadata()
+		if !f.fits(m) {
+			continue
+		}
 		static := s.GetAnnotations()[sourceAnnotation] == "file"
-		if !f.fits(m) || f.Static && !static {
+		if f.Static && !static {
 			continue
 		}
 		p := Pod{
-			ID: s.GetId(), Name: m.GetName(), Namespace: m.GetNamespace(), UID: m.GetUid(), Attempt: m.GetAttempt(),
-			Static: static, Ready: s.GetState() == runtime.PodSandboxState_SANDBOX_READY, Created: moment(s.GetCreatedAt()),
+			ID:        s.GetId(),
+			Name:      m.GetName(),
+			Namespace: m.GetNamespace(),
+			UID:       m.GetUid(),
+			Attempt:   m.GetAttempt(),
+			Static:    static,
+			Ready:     s.GetState() == runtime.PodSandboxState_SANDBOX_READY,
+			Created:   moment(s.GetCreatedAt()),
 		}
 		for _, c := range containers.GetContainers() {
 			if c.GetPodSandboxId() == p.ID {

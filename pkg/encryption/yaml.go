@@ -74,7 +74,10 @@ func (v value) resolved() value {
 // absent reports whether the node is missing or null. The API server treats both alike.
 func (v value) absent() bool {
 	n := v.resolved().node
-	return n == nil || n.Kind == yaml.ScalarNode && n.Tag == "!!null"
+	if n == nil {
+		return true
+	}
+	return n.Kind == yaml.ScalarNode && n.Tag == "!!null"
 }
 
 // object returns the fields of an object. It refuses fields that are not in known.
@@ -134,13 +137,15 @@ func (o object) present() (names []string) {
 // list returns the elements of a field. At least one is required.
 func (o object) list(field string) (items []value, err error) {
 	v := o.at(field).resolved()
-	if v.absent() || v.node.Kind == yaml.SequenceNode && len(v.node.Content) == 0 {
+	emptyList := v.node != nil && v.node.Kind == yaml.SequenceNode && len(v.node.Content) == 0
+	if v.absent() || emptyList {
 		return nil, value{v.path, o.node, v.left}.bad("at least one is required")
 	}
 	if v.node.Kind != yaml.SequenceNode {
 		return nil, v.bad("a list is expected here")
 	}
-	if *v.left -= len(v.node.Content); *v.left < 0 {
+	*v.left -= len(v.node.Content)
+	if *v.left < 0 {
 		return nil, v.bad("all lists together have more than %d elements", maxElements)
 	}
 	for i, n := range v.node.Content {
@@ -172,10 +177,12 @@ func (v value) text() (string, error) {
 	if v.node == nil || v.node.Kind != yaml.ScalarNode {
 		return "", v.bad("a string is expected here")
 	}
-	switch {
-	case v.node.Tag == "!!null":
+	if v.node.Tag == "!!null" {
 		return "", nil
-	case v.node.Tag != "!!str" && v.node.Tag != "!!timestamp", v.node.Style == 0 && slices.Contains(booleans(), strings.ToLower(v.node.Value)):
+	}
+	otherType := v.node.Tag != "!!str" && v.node.Tag != "!!timestamp"
+	unquotedBoolean := v.node.Style == 0 && slices.Contains(booleans(), strings.ToLower(v.node.Value))
+	if otherType || unquotedBoolean {
 		return "", v.bad("a string is expected here, write it in quotes")
 	}
 	return v.node.Value, nil

@@ -196,7 +196,7 @@ func (r *Run) append(rec Record) error {
 	}
 	r.records = append(r.records, rec)
 	r.state = next
-	r.size = r.size + int64(len(text))
+	r.size += int64(len(text))
 	return nil
 }
 

@@ -110,60 +110,97 @@ func (s *State) set(step Step) {
 	s.Steps = append(s.Steps, step)
 }
 
+// check returns an error if the record is invalid, or cannot follow the earlier ones.
 func (s *State) check(r Record) error {
-	current, inFlight := s.InFlight()
-	step, begun := s.Step(r.Step)
-	endsStep := r.Event == Done || r.Event == Failed && !s.GoingBack
-	switch {
-	case (r.Event == Created) != s.Begun.IsZero():
+	isFirst := s.Begun.IsZero()
+	if (r.Event == Created) != isFirst {
 		return fmt.Errorf("the first event must be \"created\", and no other")
-	case s.Outcome != "":
-		return fmt.Errorf("the run is finished")
-	case r.Event == Undoing && s.Committed:
-		return fmt.Errorf("the run is committed")
-	case r.Event == Undoing && !begun:
-		return fmt.Errorf("the step was never begun")
-	case r.Event == Undoing && current.Event == Undoing && current.Name != r.Step:
-		return fmt.Errorf("step %s is being undone", current.Name)
-	case r.Event == Intent && s.GoingBack, r.Event == Committed && s.GoingBack:
-		return fmt.Errorf("the run is rolling back")
-	case r.Event == Intent && inFlight && current.Name != r.Step:
-		return fmt.Errorf("step %s is not finished", current.Name)
-	case endsStep && step.Event != Intent:
-		return fmt.Errorf("the step was not begun")
-	case r.Event == Failed && s.GoingBack && step.Event != Undoing, r.Event == Undone && step.Event != Undoing:
-		return fmt.Errorf("the step is not being undone")
-	case r.Event == Missing && r.Member == "":
-		return fmt.Errorf("there is no member")
-	case r.Event == Kept && r.File == nil:
-		return fmt.Errorf("there is no file")
-	case r.Event == Finished && r.Outcome == Complete && !s.allDone():
-		return fmt.Errorf("there is something left to do")
-	case r.Event == Finished && r.Outcome == RolledBack && len(s.ToUndo()) > 0:
-		return fmt.Errorf("there is something left to undo")
-	case r.Event == Finished && r.Outcome == Abandoned && !s.Committed:
-		return fmt.Errorf("it can be rolled back")
 	}
-	return s.checkEvent(r)
-}
-
-func (s *State) checkEvent(r Record) error {
+	if s.Outcome != "" {
+		return fmt.Errorf("the run is finished")
+	}
 	switch r.Event {
-	case Created, Kept, Missing, Committed:
-		return nil
+	case Created:
 	case Intent, Done, Failed, Undoing, Undone:
-		if r.Step == "" {
-			return fmt.Errorf("there is no step")
+		return s.checkStep(r)
+	case Committed:
+		if s.GoingBack {
+			return fmt.Errorf("the run is rolling back")
 		}
-		return nil
+	case Missing:
+		if r.Member == "" {
+			return fmt.Errorf("there is no member")
+		}
+	case Kept:
+		if r.File == nil {
+			return fmt.Errorf("there is no file")
+		}
 	case Finished:
-		if r.Outcome != Complete && r.Outcome != RolledBack && r.Outcome != Abandoned {
-			return fmt.Errorf("unknown outcome %q", r.Outcome)
-		}
-		return nil
+		return s.checkOutcome(r.Outcome)
 	default:
 		return fmt.Errorf("unknown event")
 	}
+	return nil
+}
+
+// checkStep checks a record that begins or ends a step, or the rollback of a step.
+func (s *State) checkStep(r Record) error {
+	current, inFlight := s.InFlight()
+	otherInFlight := inFlight && current.Name != r.Step
+	step, begun := s.Step(r.Step)
+	undoFailed := r.Event == Failed && s.GoingBack
+	switch {
+	case r.Event == Intent:
+		if s.GoingBack {
+			return fmt.Errorf("the run is rolling back")
+		}
+		if otherInFlight {
+			return fmt.Errorf("step %s is not finished", current.Name)
+		}
+	case r.Event == Undoing:
+		if s.Committed {
+			return fmt.Errorf("the run is committed")
+		}
+		if !begun {
+			return fmt.Errorf("the step was never begun")
+		}
+		if otherInFlight && current.Event == Undoing {
+			return fmt.Errorf("step %s is being undone", current.Name)
+		}
+	case r.Event == Undone || undoFailed:
+		if step.Event != Undoing {
+			return fmt.Errorf("the step is not being undone")
+		}
+	default: // the step is done, or has failed
+		if step.Event != Intent {
+			return fmt.Errorf("the step was not begun")
+		}
+	}
+	if r.Step == "" {
+		return fmt.Errorf("there is no step")
+	}
+	return nil
+}
+
+// checkOutcome checks that the run can finish with this outcome.
+func (s *State) checkOutcome(outcome Outcome) error {
+	switch outcome {
+	case Complete:
+		if !s.allDone() {
+			return fmt.Errorf("there is something left to do")
+		}
+	case RolledBack:
+		if len(s.ToUndo()) > 0 {
+			return fmt.Errorf("there is something left to undo")
+		}
+	case Abandoned:
+		if !s.Committed {
+			return fmt.Errorf("it can be rolled back")
+		}
+	default:
+		return fmt.Errorf("unknown outcome %q", outcome)
+	}
+	return nil
 }
 
 // Event is the kind of a journal line.

@@ -34,8 +34,8 @@ func (n Node) Kubelet() (Kubelet, error) {
 	if err != nil {
 		return Kubelet{}, fmt.Errorf("flags of the kubelet: %w", err)
 	}
-	main := ""
-	files := []string(nil)
+	var main string
+	var files []string
 	if file := c.flags["config"]; file != "" {
 		main = n.Path(path.Join(c.directory, file))
 		files = append(files, main)

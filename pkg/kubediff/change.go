@@ -161,7 +161,9 @@ func (t *Tally) Warnings() (list []string) {
 			list = append(list, fmt.Sprintf("%d %s: %s", n, what, text))
 		}
 	}
-	volumes, nodes, requests := of("", "persistentvolumes"), of("", "nodes"), of("certificates.k8s.io", "certificatesigningrequests")
+	volumes := of("", "persistentvolumes")
+	nodes := of("", "nodes")
+	requests := of("certificates.k8s.io", "certificatesigningrequests")
 	warn(volumes.Restore+volumes.Remove+volumes.Alter, "PersistentVolume", "the storage itself does not change: deleted data does not come back, and storage created since has no PersistentVolume")
 	warn(nodes.Restore, "Node", "restored even if the machine no longer exists: delete the Node in that case")
 	warn(nodes.Remove, "Node", "missing in the snapshot: a restore recreates it from the cluster's previous data if that can be read; otherwise, restart its kubelet")

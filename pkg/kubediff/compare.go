@@ -39,13 +39,19 @@ func Compare(ctx context.Context, snapshot, other State, o Options, visit func(C
 				return err
 			}
 		}
+		onlyInSnapshot := !moreB
+		onlyInOther := !moreA
+		if moreA && moreB { // only one state has the smaller key
+			onlyInSnapshot = a.Key < b.Key
+			onlyInOther = b.Key < a.Key
+		}
 		var change *Change
 		var err error
 		switch {
-		case !moreB || moreA && a.Key < b.Key:
+		case onlyInSnapshot:
 			change, err = c.onlyIn(Restore, snapshot, a)
 			a, moreA = nextA()
-		case !moreA || b.Key < a.Key:
+		case onlyInOther:
 			change, err = c.onlyIn(Remove, other, b)
 			b, moreB = nextB()
 		default:
@@ -108,25 +114,26 @@ func (c comparison) both(a, b kubeobject.Entry) (*Change, error) {
 	change := &Change{Op: Alter, Path: a.Path, Key: a.Key, Noise: IsNoise(a.Path)}
 	hiddenNoise := change.Noise && !c.Noise
 	wantsFields := c.Fields || c.Spec
-	needsContent := encrypted || ContentMatters(a.Resource)
-	if a.Foreign || hiddenNoise || !wantsFields && !needsContent {
+	needsContent := wantsFields || encrypted || ContentMatters(a.Resource)
+	if a.Foreign || hiddenNoise || !needsContent {
 		return change, nil
 	}
+	var will *unstructured.Unstructured
 	was, err := c.other.Object(b)
 	if err == nil {
-		var will *unstructured.Unstructured
-		if will, err = c.snapshot.Object(a); err == nil {
-			if encrypted && len(Fields(will, was, true)) == 0 { // the same object, encrypted again
-				return nil, nil
-			}
-			change.compare(will, was, c.Options)
-			return change, nil
+		will, err = c.snapshot.Object(a)
+	}
+	if err != nil {
+		if !kubeobject.IsOfValue(err) {
+			return nil, err
 		}
+		change.Err = err
+		return change, nil
 	}
-	if !kubeobject.IsOfValue(err) {
-		return nil, err
+	if encrypted && len(Fields(will, was, true)) == 0 { // the same object, encrypted again
+		return nil, nil
 	}
-	change.Err = err
+	change.compare(will, was, c.Options)
 	return change, nil
 }
 
@@ -156,25 +163,32 @@ func Judge(p kubeobject.Path, will, was *unstructured.Unstructured, o Options) C
 func (c *Change) judge(o *unstructured.Unstructured, options Options) {
 	c.LoadBalancer = isLoadBalancer(o)
 	onlyWritten := options.Spec && !options.Made
-	c.Noise = c.Noise || onlyWritten && !kubeobject.IsWritten(o) && c.Resource != claims()
+	if !c.Noise && onlyWritten {
+		c.Noise = !kubeobject.IsWritten(o) && c.Resource != claims()
+	}
 }
 
 // compare sets the differences between two versions of the object, and whether they are noise.
 func (c *Change) compare(will, was *unstructured.Unstructured, o Options) {
 	c.Volume = otherVolume(will, was)
 	if o.Spec {
-		written := func() bool { return kubeobject.IsWritten(will) || kubeobject.IsWritten(was) }
-		c.Noise = c.Noise || !o.Made && !written()
+		if !c.Noise && !o.Made {
+			c.Noise = !kubeobject.IsWritten(will) && !kubeobject.IsWritten(was)
+		}
 		will = kubeobject.Written(will)
 		was = kubeobject.Written(was)
 	}
 	fields := Fields(will, was, o.Secret)
-	c.Noise = c.Noise || o.Spec && len(fields) == 0
+	if o.Spec && len(fields) == 0 {
+		c.Noise = true
+	}
 	if o.Spec && c.Volume.Path != "" { // a controller sets the volume, but another volume has other data
 		c.Noise = false
 		fields = append(fields, c.Volume)
 	}
-	c.Noise = c.Noise || hasNoisyFields(c.Resource) && onlyNoise(c.Resource, fields)
+	if !c.Noise && hasNoisyFields(c.Resource) {
+		c.Noise = onlyNoise(c.Resource, fields)
+	}
 	c.LoadBalancer = isLoadBalancer(will) || isLoadBalancer(was)
 	if o.Fields {
 		c.Fields = fields

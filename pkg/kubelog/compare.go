@@ -107,7 +107,8 @@ func (l *Log) compareFields(c Change, was, now version, m *metav1.PartialObjectM
 		Fields: true, Secret: l.Secret, Noise: l.All, Spec: !l.All && !l.Status, Made: l.Made,
 	})
 	c.Fields = diff.Fields
-	return c, l.All || !diff.Noise && len(diff.Fields) > 0
+	matters := !diff.Noise && len(diff.Fields) > 0
+	return c, l.All || matters
 }
 
 // manager returns the field manager that made the last change to an object: the one whose entry in the
@@ -123,8 +124,8 @@ func manager(was, now []metav1.ManagedFieldsEntry, received time.Time) string {
 			return e.Time == nil || received.Sub(e.Time.Time).Abs() > 2*time.Second
 		})
 	}
-	name := ""
-	last := time.Time{}
+	var name string
+	var last time.Time
 	for _, e := range fresh {
 		at := time.Time{}
 		if e.Time != nil {

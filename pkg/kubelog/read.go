@@ -149,17 +149,21 @@ func (r *reader) findPrefix(ctx context.Context, revisions []archive.Revision) e
 	if r.layout != nil || len(revisions) == 0 {
 		return nil
 	}
-	usual := false
-	other := false
+	var usesDefault, usesOther bool
 	for _, rev := range revisions {
 		for _, rec := range rev.Records {
 			kv, err := schema.ParseKeyValue(rec.Value)
-			below := err == nil && strings.HasPrefix(string(kv.Key), kubeobject.DefaultPrefix+"/")
-			elsewhere := func() bool { return err == nil && !below && schema.IsObject(kv.Value) }
-			usual, other = usual || below, other || elsewhere()
+			if err != nil {
+				continue
+			}
+			if strings.HasPrefix(string(kv.Key), kubeobject.DefaultPrefix+"/") {
+				usesDefault = true
+			} else if !usesOther {
+				usesOther = schema.IsObject(kv.Value)
+			}
 		}
 	}
-	if usual && !other {
+	if usesDefault && !usesOther {
 		r.setPrefix(kubeobject.DefaultPrefix)
 		return nil
 	}
@@ -213,7 +217,10 @@ func (r *reader) keep(rev archive.Revision) error {
 // wants calls noise.
 func (r *reader) wants(key string, noise func()) bool {
 	p := r.layout.Path(key)
-	if p.Foreign || r.Wanted != nil && !r.Wanted(p) {
+	if p.Foreign {
+		return false
+	}
+	if r.Wanted != nil && !r.Wanted(p) {
 		return false
 	}
 	showsNoise := r.All || r.Made

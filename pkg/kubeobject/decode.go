@@ -190,7 +190,10 @@ func (e *EncryptedError) Error() string {
 
 // Is reports whether target is ErrEncrypted, or encryption.ErrPlugin for a value that a KMS plugin has encrypted.
 func (e *EncryptedError) Is(target error) bool {
-	return target == ErrEncrypted || target == encryption.ErrPlugin && e.Provider == "kms"
+	if target == ErrEncrypted {
+		return true
+	}
+	return target == encryption.ErrPlugin && e.Provider == "kms"
 }
 
 // IsOfValue reports whether err concerns a single value, and not the whole database.

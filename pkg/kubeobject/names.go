@@ -1,6 +1,7 @@
 package kubeobject
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -199,8 +200,8 @@ func builtinGroups() map[string]string {
 	groups := map[string]string{}
 	for gvk, plural := range storable() {
 		group, found := groups[plural]
-		precedes := rank(gvk.Group) < rank(group) || rank(gvk.Group) == rank(group) && gvk.Group < group
-		if !found || precedes {
+		order := cmp.Or(cmp.Compare(rank(gvk.Group), rank(group)), cmp.Compare(gvk.Group, group))
+		if !found || order < 0 {
 			groups[plural] = gvk.Group
 		}
 	}

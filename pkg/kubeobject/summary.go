@@ -159,7 +159,8 @@ func (c *counter) place(dir string) int {
 		return i
 	}
 	resource, foreign := c.layout.resource(dir)
-	if foreign && c.foreignCount >= maxForeign || resource.Resource == "" {
+	tooManyForeign := foreign && c.foreignCount >= maxForeign
+	if tooManyForeign || resource.Resource == "" {
 		resource.Resource = other
 	}
 	i, known := c.places[usageKey{resource, foreign}]

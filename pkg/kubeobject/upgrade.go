@@ -161,7 +161,8 @@ func keepUnknown(value any) {
 	if schema["items"] != nil {
 		setDefault(schema, "type", "array")
 	}
-	if schema["type"] == "object" || schema["type"] == nil && schema["x-kubernetes-int-or-string"] == nil {
+	anyType := schema["type"] == nil && schema["x-kubernetes-int-or-string"] == nil
+	if schema["type"] == "object" || anyType {
 		schema["x-kubernetes-preserve-unknown-fields"] = true
 	}
 	for _, property := range properties {

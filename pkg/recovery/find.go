@@ -120,8 +120,11 @@ func isBack(r NodeRun) bool { return r.GoingBack || r.State == string(journal.Ro
 
 // isReleased reports whether a node has received the signal to continue.
 func isReleased(r NodeRun) bool {
+	if isCommitted(r) {
+		return true
+	}
 	isStaging := strings.HasPrefix(r.Step, "stage/") || r.Step == ""
-	return isCommitted(r) || !isBack(r) && !isStaging
+	return !isBack(r) && !isStaging
 }
 
 // Names returns the names of the nodes that know the run, sorted.

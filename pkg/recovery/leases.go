@@ -81,8 +81,11 @@ func (p *Plan) knowsAllHosts(plane *topology.ControlPlane) bool {
 	if len(p.Decision.Old) == 0 { // no member has data
 		return false
 	}
+	if len(p.clientHosts()) == 0 { // with stacked etcd, each host is a member
+		return true
+	}
 	lost, known := p.Decision.Lost()
-	return len(p.clientHosts()) == 0 || known && lost == 0 // with stacked etcd, each host is a member
+	return known && lost == 0
 }
 
 // controllerHosts returns the names of the nodes that run a controller manager or a scheduler.

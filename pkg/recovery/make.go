@@ -139,8 +139,7 @@ func (req *Request) initialCluster() (string, error) {
 // targetVersion returns the minor version of etcd. It must be the same on all nodes, because
 // they all get the same data. If the restore exchanges manifests, it is the oldest one.
 func (req *Request) targetVersion() (string, error) {
-	version := ""
-	from := ""
+	var version, from string
 	for _, name := range req.members() {
 		minor := minorOf(req.Nodes[name].Etcd.Version)
 		if minor == "" {
@@ -347,7 +346,8 @@ func (req *Request) oldQuorum(d *noderestore.Decision, inSnapshot []schema.Membe
 		left = append(left, voters.Running...)
 	}
 	slices.Sort(left)
-	if left = slices.Compact(left); len(left) > 0 {
+	left = slices.Compact(left)
+	if len(left) > 0 {
 		warnings = append(warnings, req.bringBack(left))
 	}
 	return warnings, nil

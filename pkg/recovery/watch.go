@@ -115,7 +115,10 @@ func (d *driver) isRestarting(name string) bool {
 // hasEnded reports whether the run on a node has ended, or will not continue without the user.
 func (d *driver) hasEnded(name string) bool {
 	s := d.Status[name]
-	return s.Done() || s.Still && d.needsPerson(name)
+	if s.Done() {
+		return true
+	}
+	return s.Still && d.needsPerson(name)
 }
 
 // ended reports whether no node is worth waiting for any more.
@@ -171,10 +174,11 @@ func Phases() (all []string) {
 func (d *driver) fireReached(ctx context.Context) {
 	through := len(Phases())
 	for _, s := range d.Status {
-		switch {
-		case s.GoingBack, s.Outcome != "" && s.Outcome != string(journal.Complete):
+		endedEarly := s.Outcome != "" && s.Outcome != string(journal.Complete)
+		if s.GoingBack || endedEarly {
 			return // later phases will not be reached
-		case s.Outcome == "":
+		}
+		if s.Outcome == "" {
 			through = min(through, max(0, slices.Index(Phases(), s.Phase)))
 		}
 	}

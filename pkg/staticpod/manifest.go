@@ -91,7 +91,9 @@ func (r *reader) fail(v yamledit.Value, format string, args ...any) {
 }
 
 func (r *reader) pod(root yamledit.Value) Pod {
-	if version, kind := r.text(ofAnyCase(root, "apiVersion")), r.text(ofAnyCase(root, "kind")); version != "v1" || kind != "Pod" {
+	version := r.text(ofAnyCase(root, "apiVersion"))
+	kind := r.text(ofAnyCase(root, "kind"))
+	if version != "v1" || kind != "Pod" {
 		r.fail(root, "it is %q of %q, not a Pod of v1", kind, version)
 	}
 	meta := root.Get("metadata")

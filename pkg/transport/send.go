@@ -217,7 +217,8 @@ func (a *answers) Write(p []byte) (int, error) {
 	n := len(p)
 	for {
 		before, after, whole := bytes.Cut(p, []byte("\n"))
-		if a.line = append(a.line, before...); len(a.line) > maxLine {
+		a.line = append(a.line, before...)
+		if len(a.line) > maxLine {
 			return 0, fmt.Errorf("%w: an answer of more than %d bytes", ErrProgram, maxLine)
 		}
 		if !whole {

@@ -29,9 +29,10 @@ const (
 // Add returns the sample with more changes, and a longer period.
 func (s Sample) Add(bytes int64, period time.Duration) Sample {
 	s.ChangeBytes += bytes
-	if s.ChangeSeconds += period.Seconds(); s.ChangeSeconds > longest.Seconds() {
-		s.ChangeBytes = s.ChangeBytes / 2
-		s.ChangeSeconds = s.ChangeSeconds / 2
+	s.ChangeSeconds += period.Seconds()
+	if s.ChangeSeconds > longest.Seconds() {
+		s.ChangeBytes /= 2
+		s.ChangeSeconds /= 2
 	}
 	return s
 }

@@ -112,7 +112,10 @@ func (c Copy) EndsBefore(t time.Time) bool {
 
 // Ahead reports whether c has writes that another copy of the same history lacks.
 func (c Copy) Ahead(other Copy) bool {
-	return c.Revision > other.Revision || other.LastIndex > 0 && c.Committed > other.LastIndex
+	if c.Revision > other.Revision {
+		return true
+	}
+	return other.LastIndex > 0 && c.Committed > other.LastIndex
 }
 
 // abandonTime is how long a cluster has to continue without a directory until that counts as given up. A directory that is

@@ -39,7 +39,10 @@ func (h host) fstab() (all []Mount, err error) {
 	}
 	for _, e := range entries {
 		bind := slices.Contains(e.Options, "bind") || slices.Contains(e.Options, "rbind")
-		storesData := e.Type != "" && (kept(e.Type) || bind) || h.anyType && e.Type != "swap"
+		storesData := e.Type != "" && (kept(e.Type) || bind)
+		if h.anyType && e.Type != "swap" {
+			storesData = true
+		}
 		if !path.IsAbs(e.Path) || e.Path == "/" || !storesData {
 			continue
 		}
@@ -100,7 +103,8 @@ func setting(text, name string) (value string) {
 // datasets returns the ZFS file systems that have their own mount point. Only the zfs command can list
 // them.
 func (h host) datasets(ctx context.Context) ([]Mount, error) {
-	if _, err := os.Stat("/sys/module/zfs"); err != nil || h.root != "" && h.root != initRoot {
+	otherRoot := h.root != "" && h.root != initRoot
+	if _, err := os.Stat("/sys/module/zfs"); err != nil || otherRoot {
 		return nil, nil
 	}
 	out, err := exec.CommandContext(ctx, "zfs", "list", "-H", "-t", "filesystem", "-o", "name,canmount,mountpoint").Output()

@@ -108,7 +108,11 @@ func (h host) allMissing(ctx context.Context, paths []string) (missing []Mount) 
 			found = append(found, m)
 		}
 		for _, m := range found {
-			if !slices.ContainsFunc(missing, func(known Mount) bool { return known.Path == m.Path || m.Unknown != "" && known.From == m.From }) {
+			listed := slices.ContainsFunc(missing, func(known Mount) bool {
+				sameUnreadSource := m.Unknown != "" && known.From == m.From
+				return known.Path == m.Path || sameUnreadSource
+			})
+			if !listed {
 				missing = append(missing, m)
 			}
 		}

@@ -24,7 +24,10 @@ var (
 // Parse reports whether an argument names a file on a node. A local directory with the name NODE: has precedence.
 func Parse(arg string) (Path, bool) {
 	parts := form.FindStringSubmatch(arg)
-	if parts == nil || scheme.MatchString(arg) || runtime.GOOS == "windows" && arg[1] == ':' {
+	if parts == nil || scheme.MatchString(arg) {
+		return Path{}, false
+	}
+	if runtime.GOOS == "windows" && arg[1] == ':' { // a drive letter
 		return Path{}, false
 	}
 	if _, err := os.Lstat(strings.TrimSuffix(arg, parts[2])); err == nil {

@@ -27,7 +27,7 @@ func (c *clock) update(questions int) time.Duration {
 		c.elapsed += now.Sub(c.read)
 	}
 	c.read = now
-	c.open = c.open + questions
+	c.open += questions
 	return c.elapsed
 }
 

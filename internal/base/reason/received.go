@@ -34,7 +34,10 @@ func IsLocal(err, sentinel error) bool {
 		if _, remote := wrapped.(*received); remote {
 			continue
 		}
-		if e, ok := wrapped.(interface{ Is(error) bool }); wrapped == sentinel || ok && e.Is(sentinel) {
+		if wrapped == sentinel {
+			return true
+		}
+		if e, ok := wrapped.(interface{ Is(error) bool }); ok && e.Is(sentinel) {
 			return true
 		}
 	}

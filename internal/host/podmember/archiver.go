@@ -20,7 +20,8 @@ const (
 // Endpoints returns the client URLs of the members in these pods. They differ from this member's URL in the pod's name.
 func (m *Member) Endpoints(pods []string) (all []string, err error) {
 	own := m.endpoint()
-	if !strings.Contains(own, m.Pod) && len(pods) > 1 || parse(own).Hostname() == AnyAddress {
+	sameForAllPods := !strings.Contains(own, m.Pod) && len(pods) > 1
+	if sameForAllPods || parse(own).Hostname() == AnyAddress {
 		return nil, hint.New(fmt.Errorf("%w: the client URL of %s does not contain the name of its pod: %s", ErrSettings, m.Pod, own),
 			"advertise the pod's name in the headless Service")
 	}

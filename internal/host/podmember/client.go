@@ -24,7 +24,9 @@ func (m *Member) Client() etcdclient.Config {
 	}
 	cfg.CAFile = cmp.Or(given("ca.crt"), m.authority())
 	cfg.InsecureSkipVerify = cfg.CAFile == "" // with --auto-tls, etcd signs its own certificate
-	if cfg.CertFile, cfg.KeyFile = given("tls.crt"), given("tls.key"); cfg.CertFile == "" {
+	cfg.CertFile = given("tls.crt")
+	cfg.KeyFile = given("tls.key")
+	if cfg.CertFile == "" {
 		cfg.CertFile, cfg.KeyFile = m.certificate()
 	}
 	return cfg

@@ -81,7 +81,7 @@ func (s *script) call(c *syntax.CallExpr) {
 	case path.Base(words[0]) == "etcd":
 		s.assign(c.Assigns, true)
 		s.arguments = words[1:]
-		s.starts = s.starts + 1
+		s.starts++
 	case words[0] != "echo" && !onlyOptions.MatchString(strings.Join(words, " ")):
 		s.doubtful = true
 	}

@@ -67,18 +67,20 @@ func Read(ctx context.Context, view *keyspace.View) (States, error) {
 		return nil, err
 	}
 	states := States{}
-	running := false
 	for name, at := range renewed {
 		if end.Sub(at) <= maxLeaseAge { // even if its Node was deleted
 			states[name] = Expected
 		}
 	}
+	running := false
 	for e := range index.Of(schema.GroupResource{Resource: "nodes"}) {
 		unready, err := isUnready(index, e)
 		if err := errors.Join(err, ctx.Err()); err != nil {
 			return nil, err
 		}
-		if at, known := renewed[e.Name]; unready || known && end.Sub(at) > maxLeaseAge {
+		at, hasLease := renewed[e.Name]
+		leaseExpired := hasLease && end.Sub(at) > maxLeaseAge
+		if unready || leaseExpired {
 			states[e.Name] = Off
 		} else {
 			states[e.Name] = Expected

@@ -65,14 +65,14 @@ var errTooMany = errors.New("too many objects differ")
 // differing returns the keys in a range, or nil if they have its checksum.
 func (r *reader) differing(ctx context.Context, in Range) ([]Key, error) {
 	keys := []Key{}
-	total := uint64(0)
-	size := int64(0)
+	var total uint64
+	var size int64
 	revision, err := r.Client.KeysBetween(ctx, r.Endpoint, in.From, in.End, func(k etcdclient.Key) (string, error) {
 		key := string(k.Key)
 		if p := r.layout.Path(key); isObject(key, p) && !kubediff.IsNoise(p) {
 			keys = append(keys, Key{Key: key, Mod: k.Mod})
-			total = total + sum(key, k.Mod)
-			size = size + int64(len(key))
+			total += sum(key, k.Mod)
+			size += int64(len(key))
 		}
 		if r.size.Load()+size > maxAnswer {
 			return "", errTooMany

@@ -82,7 +82,7 @@ func divide(index *kubeobject.Index) []part {
 		}
 		if !kubediff.IsNoise(e.Path) {
 			current.entries = append(current.entries, e)
-			current.Sum = current.Sum + sum(e.Key, e.Mod)
+			current.Sum += sum(e.Key, e.Mod)
 		}
 	}
 	cut(index.Prefix+"0", "") // the character after the slash
@@ -108,12 +108,19 @@ type judge struct {
 // compare merges the sorted keys of both sides of a range.
 func (j *judge) compare(stored []kubeobject.Entry, live []Key) (err error) {
 	for len(stored)+len(live) > 0 && err == nil {
+		onlyStored := len(live) == 0
+		onlyLive := len(stored) == 0
+		if len(stored) > 0 && len(live) > 0 { // the other side lacks the smaller key
+			onlyStored = stored[0].Key < live[0].Key
+			onlyLive = live[0].Key < stored[0].Key
+		}
 		switch {
-		case len(live) == 0 || len(stored) > 0 && stored[0].Key < live[0].Key:
+		case onlyStored:
 			err = j.add(kubediff.Restore, stored[0], nil)
 			stored = stored[1:]
-		case len(stored) == 0 || live[0].Key < stored[0].Key:
-			j.Add(kubediff.Judge(j.layout.Path(live[0].Key), nil, cmp.Or(live[0].Essence, &unstructured.Unstructured{}), kubediff.Options{}))
+		case onlyLive:
+			was := cmp.Or(live[0].Essence, &unstructured.Unstructured{})
+			j.Add(kubediff.Judge(j.layout.Path(live[0].Key), nil, was, kubediff.Options{}))
 			live = live[1:]
 		default:
 			if stored[0].Mod != live[0].Mod {
@@ -129,7 +136,8 @@ func (j *judge) compare(stored []kubeobject.Entry, live []Key) (err error) {
 // add counts the change of an object of the snapshot. was is the essence of the live object, or nil.
 func (j *judge) add(op kubediff.Op, e kubeobject.Entry, was *unstructured.Unstructured) error {
 	change := kubediff.Change{Op: op, Path: e.Path}
-	if !kubediff.ContentMatters(e.Resource) || op == kubediff.Alter && was == nil {
+	liveContentUnknown := op == kubediff.Alter && was == nil
+	if !kubediff.ContentMatters(e.Resource) || liveContentUnknown {
 		j.Add(change)
 		return nil
 	}

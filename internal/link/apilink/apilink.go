@@ -114,6 +114,9 @@ func (b bridge) attempt(r *http.Request) (_ *http.Response, err error) {
 // mayRepeat reports whether a request has the same effect if it arrives twice. The callers of other requests have to find out
 // what the first attempt has done.
 func mayRepeat(r *http.Request) bool {
+	if r.Body != nil && r.GetBody == nil { // the body cannot be read again
+		return false
+	}
 	applies := r.Header.Get("Content-Type") == string(types.ApplyPatchType)
-	return (r.Body == nil || r.GetBody != nil) && (r.Method == http.MethodGet || r.Method == http.MethodDelete || applies)
+	return r.Method == http.MethodGet || r.Method == http.MethodDelete || applies
 }

@@ -184,8 +184,8 @@ func readRepeats(records *bufio.Reader, at int64) (repeats []repeat, rest uint64
 		if r.gap > rest || r.length < shortest || r.length > min(free, r.distance) || r.distance > uint64(at) {
 			return nil, 0, errFormat
 		}
-		rest = rest - r.gap
-		free = free - r.length
+		rest -= r.gap
+		free -= r.length
 	}
 	return repeats, rest, nil
 }

@@ -49,7 +49,8 @@ func (f *finder) remember(block []byte, at int64) {
 	f.anchors = f.anchors[:0]
 	var hash uint64
 	for i, b := range block {
-		if hash = hash<<1 + f.gear[b]; hash>>(64-anchorBits) == 0 {
+		hash = hash<<1 + f.gear[b]
+		if hash>>(64-anchorBits) == 0 {
 			f.anchors = append(f.anchors, anchor{at: i + 1, hash: hash})
 		}
 	}

@@ -79,7 +79,8 @@ func (d *Delivery) attempt(advanced func()) (string, error) {
 	ended := make(chan error, 1)
 	go func() {
 		ended <- d.Session(stdin, stdout)
-		_, _ = stdin.Close(), stdout.Close()
+		_ = stdin.Close()
+		_ = stdout.Close()
 	}()
 	talk := &dialog{Delivery: d, script: toScript, advanced: advanced}
 	path, err := talk.follow(fromScript)
@@ -154,7 +155,8 @@ func (d *dialog) offer(encoding string) (err error) {
 // send starts to write the stream from an offset, and then ends the input. The script may answer before it has read all.
 func (d *dialog) send(offset int64) {
 	size := int64(len(d.stream))
-	if offset = min(offset, size); offset > d.arrived {
+	offset = min(offset, size)
+	if offset > d.arrived {
 		d.arrived = offset
 		d.advanced()
 	}

@@ -105,7 +105,8 @@ func (in *Installation) withCommand(err error, arch string) error {
 		env = append(in.withoutGoBin(), env...)
 	}
 	if !in.Downloaded {
-		where, command = " in a clone at "+in.Version, "go build -ldflags=-s -o "+in.destination(arch)+" ./cmd/"+Name
+		where = " in a clone at " + in.Version
+		command = "go build -ldflags=-s -o " + in.destination(arch) + " ./cmd/" + Name
 	}
 	if in.OS == "windows" { // works in cmd and in PowerShell
 		command = `cmd /c "set ` + strings.Join(env, "&& set ") + "&& " + command + `"`

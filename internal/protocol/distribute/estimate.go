@@ -106,7 +106,8 @@ func compressedSize(ctx context.Context, f transport.File) (int64, error) {
 	}
 	defer file.Close()
 	var total float64
-	for at, step := int64(0), max(sampleSize, f.Size/samples+1); at < f.Size; at += step {
+	step := max(sampleSize, f.Size/samples+1)
+	for at := int64(0); at < f.Size; at += step {
 		part := min(step, f.Size-at)
 		length := min(sampleSize, part)
 		begin := at + (part-length)/2

@@ -64,7 +64,8 @@ type buffer struct {
 func (b *buffer) Write(p []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.full = b.full || len(b.text)+len(p) > maxAnswer; b.full {
+	if b.full || len(b.text)+len(p) > maxAnswer {
+		b.full = true
 		b.stop()
 		return 0, errTooLong
 	}

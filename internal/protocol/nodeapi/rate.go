@@ -37,7 +37,8 @@ func MeasureRate(ctx context.Context, n transport.Node, budget int64) (rate floa
 		err := n.Run(ctx, transport.Command{Args: []string{"node", "receive", "--discard"}, Stdin: r, Stdout: stdout})
 		end()
 		r.Close()
-		if rate = <-measured; rate == 0 && err == nil {
+		rate = <-measured
+		if rate == 0 && err == nil {
 			err = fmt.Errorf("%s: %w: it has not confirmed the data", n.Name(), transport.ErrProgram)
 		}
 		return err

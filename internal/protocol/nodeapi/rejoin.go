@@ -49,7 +49,11 @@ func (c Client) ListenAsPeer(ctx context.Context, probe func()) error {
 		ready := make(chan struct{})
 		ended := make(chan error, 1)
 		go func() {
-			ended <- c.node.Run(ctx, transport.Command{Args: commandLine(command("peer-port")), Stdin: input, Stdout: onWrite(sync.OnceFunc(func() { close(ready) }))})
+			ended <- c.node.Run(ctx, transport.Command{
+				Args:   commandLine(command("peer-port")),
+				Stdin:  input,
+				Stdout: onWrite(sync.OnceFunc(func() { close(ready) })),
+			})
 		}()
 		select {
 		case <-ready:

@@ -31,10 +31,14 @@ func (c Client) Save(ctx context.Context, r SaveRequest, warnings io.Writer) (Sa
 		args = args.flag("snapshot", r.Path).root(c.node)
 	}
 	saved, err := ask[Saved](ctx, c, request{args: args, stderr: warnings, timeout: workTimeout, repeat: replayOrRestart})
-	if incomplete := saved.File == nil || r.OldDataOf != "" && saved.Salvage == nil; err == nil && incomplete {
-		err = fmt.Errorf("%s: invalid report about the saved snapshot: %w", c.node.Name(), transport.ErrProgram)
+	if err != nil {
+		return saved, err
 	}
-	return saved, err
+	lacksSalvage := r.OldDataOf != "" && saved.Salvage == nil
+	if saved.File == nil || lacksSalvage {
+		return saved, fmt.Errorf("%s: invalid report about the saved snapshot: %w", c.node.Name(), transport.ErrProgram)
+	}
+	return saved, nil
 }
 
 // Drop removes a snapshot that Save has made.
@@ -103,8 +107,9 @@ func NewSalvage(dir string, r *salvage.Report) *Salvage {
 		s.Index = r.Directories[0].LastIndex
 	}
 	if n := len(r.Configurations); n > 0 {
-		s.Voters = len(r.Configurations[n-1].Voters)
-		s.Given = r.Configurations[n-1].Given
+		last := r.Configurations[n-1]
+		s.Voters = len(last.Voters)
+		s.Given = last.Given
 	}
 	if r.Repair != nil {
 		s.Damage = r.Repair.Damage

@@ -142,9 +142,15 @@ func New(s journal.Summary, busy bool) Run {
 func Find(runs []Run, name string) (found *Run) {
 	for i := range runs {
 		r := &runs[i]
-		matches := name == "" || r.Name == name || r.Plan != nil && r.DecisionID == name
-		better := found == nil || found.Finished() && !r.Finished()
-		if matches && better {
+		hasDecision := r.Plan != nil && r.DecisionID == name
+		matches := name == "" || r.Name == name || hasDecision
+		if !matches {
+			continue
+		}
+		if !r.Finished() {
+			return r
+		}
+		if found == nil {
 			found = r
 		}
 	}

@@ -59,7 +59,7 @@ func (h Host) Leave(ctx context.Context, j transport.Job) (Left, error) {
 	left.PID = p.pid()
 	if err != nil && p.runs() { // another process has started it
 		left.Started = false
-		err = nil
+		return left, nil
 	}
 	return left, err
 }

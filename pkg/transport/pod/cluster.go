@@ -142,7 +142,8 @@ func (c *Cluster) reclaim(ctx context.Context) hint.Advice {
 	members := []string{"etcd-NODE"}
 	revision := "REVISION"
 	if pods, err := c.kube.CoreV1().Pods(namespace).List(request, metav1.ListOptions{LabelSelector: "component=etcd"}); err == nil && len(pods.Items) > 0 {
-		members, revision = nil, pods.ResourceVersion // the resource version of a list is etcd's revision
+		members = nil
+		revision = pods.ResourceVersion // the resource version of a list is etcd's revision
 		for i := range pods.Items {
 			members = append(members, pods.Items[i].Name)
 		}

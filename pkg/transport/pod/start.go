@@ -151,8 +151,7 @@ func trouble(p *corev1.Pod) error {
 		}
 		image := p.Spec.Containers[i].Image
 		policy := p.Spec.Containers[i].ImagePullPolicy
-		reason := ""
-		message := ""
+		var reason, message string
 		if s.State.Waiting != nil {
 			reason = s.State.Waiting.Reason
 			message = s.State.Waiting.Message

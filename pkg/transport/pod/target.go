@@ -96,15 +96,16 @@ func (c *Cluster) target(ctx context.Context, name string, node *corev1.Node, al
 		return t
 	}
 	listed, err := c.pods(ctx, metav1.ListOptions{FieldSelector: fields.OneTermEqualSelector("spec.nodeName", name).String()})
-	t.Err = err
 	if err != nil {
+		t.Err = err
 		return t
 	}
 	pods := on(listed, name)
 	t.static = staticImage(pods)
 	t.server = serverOf(pods)
 	t.podless = !slices.ContainsFunc(pods, func(p *corev1.Pod) bool { return isComponent(p, "etcd") })
-	if t.Image = o.Image; t.Image == "" {
+	t.Image = o.Image
+	if t.Image == "" {
 		t.others = c.images(ctx, name, pods)
 		if !t.next() {
 			t.Err = hint.New(fmt.Errorf("%w: neither a static pod, kube-proxy nor a known network plugin runs on %s", ErrImage, name), "%s", t.withoutImage())
@@ -259,7 +260,8 @@ func podless(nodes []corev1.Node) error {
 		if server {
 			servers++
 		}
-		if etcd || server && d.Role == "" {
+		etcdImplied := server && d.Role == "" // the distribution has no label for etcd
+		if etcd || etcdImplied {
 			hosts = append(hosts, n.Name)
 		}
 	}

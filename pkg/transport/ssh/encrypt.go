@@ -25,25 +25,29 @@ func (n *Node) runEncrypted(ctx context.Context, c call) error {
 	decrypted := make(chan error, 1)
 	go func() {
 		from, to, err := sudostream.Streams(received, send)
-		if exchanged = err == nil; exchanged {
+		if err == nil {
+			exchanged = true
 			go func() {
 				_, err := io.Copy(to, input)
 				send.CloseWithError(err)
 			}()
 			_, err = io.Copy(output, from)
 		}
-		_, _ = send.Close(), received.CloseWithError(err) // the agent waits for this
+		_ = send.Close() // the agent waits for this
+		_ = received.CloseWithError(err)
 		decrypted <- err
 	}()
 	err := n.run(ctx, c)
-	_, _ = sent.Close(), receive.Close()
-	ofStream := <-decrypted
+	_ = sent.Close()
+	_ = receive.Close()
+	streamErr := <-decrypted
 	const unknownCommand = 2
 	if exit, is := errors.AsType[*transport.ExitError](err); is && exit.Code == unknownCommand && !exchanged {
 		return errCannotEncrypt
 	}
-	if errors.Is(ofStream, sudostream.ErrDamaged) || err == nil && ofStream != nil {
-		return fmt.Errorf("%s: %w: %w", n.Name(), transport.ErrConnection, ofStream)
+	onlyStreamFailed := err == nil && streamErr != nil
+	if errors.Is(streamErr, sudostream.ErrDamaged) || onlyStreamFailed {
+		return fmt.Errorf("%s: %w: %w", n.Name(), transport.ErrConnection, streamErr)
 	}
 	return err
 }

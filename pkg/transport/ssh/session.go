@@ -66,9 +66,12 @@ func (n *Node) reach(ctx context.Context, c call) (s session, err error) {
 		begun := time.Now()
 		wasOnline := n.link.group.online()
 		s, err = n.beginAsRoot(ctx, c)
-		off := n.link.group.online() && (causeOf(err) == silent || causeOf(err) == absent && wasOnline)
+		// A failure only shows that the host is off if the network of this machine works.
+		absentWhileOnline := wasOnline && causeOf(err) == absent
+		off := n.link.group.online() && (causeOf(err) == silent || absentWhileOnline)
 		late := time.Since(first)+time.Since(begun) > firstLoginTime // the next attempt may take as long as this one
-		if err = n.explain(ctx, err); outage.IsDrop(err) && !n.reached.Load() && (off || late) {
+		err = n.explain(ctx, err)
+		if outage.IsDrop(err) && !n.reached.Load() && (off || late) {
 			return outage.Lasting(err)
 		}
 		return err

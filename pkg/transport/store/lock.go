@@ -85,9 +85,11 @@ func (w *watched) watch(ctx context.Context, part *os.File) error {
 		idle += yieldTimeout
 		now, err := part.Stat()
 		known := err == nil && before != nil
-		if w.active.Swap(false) || known && now.Size() != before.Size() {
+		resized := known && now.Size() != before.Size()
+		touched := known && !now.ModTime().Equal(before.ModTime())
+		if w.active.Swap(false) || resized {
 			idle = 0
-		} else if known && !now.ModTime().Equal(before.ModTime()) {
+		} else if touched { // by another upload, which waits in openPart
 			return errReplaced
 		}
 		before = now

@@ -80,7 +80,8 @@ func (u *upload) begin() error {
 	if err != nil {
 		return err
 	}
-	if u.have = info.Size(); u.have > u.size { // cannot be from an upload of this file
+	u.have = info.Size()
+	if u.have > u.size { // cannot be from an upload of this file
 		u.have = 0
 		if err := u.Truncate(0); err != nil {
 			return err
@@ -156,10 +157,12 @@ func (u *upload) Write(p []byte) (int, error) {
 		u.hash.Write(p[:n])
 	}
 	if err == nil && u.have-u.synced >= syncEvery {
-		u.synced, err = u.have, u.Sync()
+		err = u.Sync()
+		u.synced = u.have
 	}
 	if err == nil && u.have-u.reported >= max(reportEvery, u.size/maxReports) {
-		u.reported, err = u.have, u.report(u.arrived())
+		err = u.report(u.arrived())
+		u.reported = u.have
 	}
 	u.err = err
 	return n, err
@@ -242,9 +245,11 @@ func (s *Store) Drop(name string) error {
 	if err != nil {
 		return err
 	}
+	base := filepath.Base(path)
 	var errs []error
 	for _, e := range entries {
-		if base := filepath.Base(path); e.Name() == base || strings.HasPrefix(e.Name(), base+".") && strings.HasSuffix(e.Name(), ".part") {
+		isPart := strings.HasPrefix(e.Name(), base+".") && strings.HasSuffix(e.Name(), ".part")
+		if e.Name() == base || isPart {
 			if err := s.root.Remove(e.Name()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				errs = append(errs, err)
 			}

@@ -91,10 +91,13 @@ func (p Path) near(disk *inspector, kind string) string {
 	dir := disk.resolve(p.Dir) // the link may be on another file system
 	inside := filepath.Join(dir, kind+"-"+p.Run)
 	beside := dir + "-" + kind + "-" + p.Run
-	if disk.exists(inside) || !disk.exists(beside) && !disk.renames(dir) {
+	if disk.exists(inside) {
 		return inside
 	}
-	return beside
+	if disk.exists(beside) || disk.renames(dir) {
+		return beside
+	}
+	return inside
 }
 
 // Locate returns the directory with the old data or log of the path: Aside if Put has moved it, or else the path itself.

@@ -91,7 +91,13 @@ func (i *inspector) inUse(root string, since time.Time) (found bool) {
 		}
 		info := i.lstat(path)
 		written := info != nil && !since.IsZero() && info.ModTime().After(since)
-		if found = written || e.IsDir() && (!i.renames(path) || i.stat(datadir.DBPath(path)) != nil); found {
+		switch {
+		case written:
+			found = true
+		case e.IsDir(): // it may be a mount point or a data directory
+			found = !i.renames(path) || i.stat(datadir.DBPath(path)) != nil
+		}
+		if found {
 			return fs.SkipAll
 		}
 		return nil

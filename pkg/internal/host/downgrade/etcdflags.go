@@ -114,8 +114,10 @@ func translateFlag(version, name, value string) (flags []string, changed bool) {
 		return flags, true
 	case slices.Contains(renamedIn36, name):
 		return []string{"--experimental-" + name + "=" + value}, true
+	case name == "v2-deprecation" && value == "write-only-skip-check": // the value is new in 3.6
+		return nil, true
 	}
-	return nil, slices.Contains(newIn36, name) || name == "v2-deprecation" && value == "write-only-skip-check"
+	return nil, slices.Contains(newIn36, name)
 }
 
 // checkVariables checks that no setting of etcd is both a flag and a variable, because etcd does not start then.

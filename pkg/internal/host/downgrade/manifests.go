@@ -85,8 +85,13 @@ func (s *search) checkVersions() error {
 	if now != nil && now.LessThan(*cmp.Or(versionOf(server.Image), s.version)) {
 		return hint.New(fmt.Errorf("%w: the snapshot is from Kubernetes v%s, which is newer than v%s on this node", ErrRefused, s.version, now), earlier)
 	}
+	return s.checkEtcdVersion()
+}
+
+// checkEtcdVersion checks that the snapshot is not from a newer minor version of etcd than the node runs.
+func (s *search) checkEtcdVersion() error {
 	was := versionOf(s.image(s.name, components.Etcd))
-	now = versionOf(Image(s.node.Current[components.Etcd], components.Etcd))
+	now := versionOf(Image(s.node.Current[components.Etcd], components.Etcd))
 	if was != nil && now != nil && now.LessThan(*was) && minor(now) != minor(was) {
 		return hint.New(fmt.Errorf("%w: the snapshot is from etcd %s, which is newer than %s on this node", ErrRefused, was, now), earlier)
 	}
@@ -107,7 +112,10 @@ func (s *search) isOld(component string, m *staticpod.Manifest) bool {
 		return s.Etcd == "" || minor(has) == s.Etcd
 	}
 	tag := ":v" + strings.ReplaceAll(s.version.String(), "+", "_") // as kubeadm writes it
-	return strings.HasSuffix(image, tag) || has != nil && has.Equal(*s.version)
+	if strings.HasSuffix(image, tag) {
+		return true
+	}
+	return has != nil && has.Equal(*s.version)
 }
 
 // find returns the old manifest of a component from the first source that has a usable one.

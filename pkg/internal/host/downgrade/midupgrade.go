@@ -71,7 +71,11 @@ func (s *starts) addObject(c keyspace.Change) {
 
 // isBuiltIn reports whether an API server has created an object at its start. Add-ons also use the label of its roles.
 func isBuiltIn(object *metav1.ObjectMeta) bool {
-	return object.Labels["kube-aggregator.kubernetes.io/automanaged"] == "onstart" ||
-		object.Labels["kubernetes.io/bootstrapping"] == "rbac-defaults" &&
-			slices.ContainsFunc(object.ManagedFields, func(f metav1.ManagedFieldsEntry) bool { return f.Manager == components.APIServer })
+	if object.Labels["kube-aggregator.kubernetes.io/automanaged"] == "onstart" {
+		return true
+	}
+	if object.Labels["kubernetes.io/bootstrapping"] != "rbac-defaults" {
+		return false
+	}
+	return slices.ContainsFunc(object.ManagedFields, func(f metav1.ManagedFieldsEntry) bool { return f.Manager == components.APIServer })
 }

@@ -63,7 +63,12 @@ func manifestOf(name string, mirror *corev1.Pod) ([]byte, error) {
 	maps.DeleteFunc(pod.Annotations, func(key, _ string) bool { return strings.HasPrefix(key, "kubernetes.io/config.") })
 	maps.DeleteFunc(pod.Labels, func(key, _ string) bool { return strings.HasPrefix(key, "topology.kubernetes.io/") })
 	spec := &pod.Spec
-	spec.NodeName, spec.Tolerations, spec.PreemptionPolicy = "", nil, nil // they only matter for scheduling
+
+	// These fields only matter for scheduling.
+	spec.NodeName = ""
+	spec.Tolerations = nil
+	spec.PreemptionPolicy = nil
+
 	unset(&spec.RestartPolicy, corev1.RestartPolicyAlways)
 	unset(&spec.DNSPolicy, corev1.DNSClusterFirst)
 	unset(&spec.SchedulerName, corev1.DefaultSchedulerName)

@@ -45,7 +45,9 @@ func (n Node) Adapt(component string, m *staticpod.Manifest) (*staticpod.Manifes
 		return nil, err
 	}
 	for _, name := range identity(component) {
-		if was, is := flag(m, component, name), flag(now, component, name); was != is {
+		was := flag(m, component, name)
+		is := flag(now, component, name)
+		if was != is {
 			return nil, fmt.Errorf("it has --%s=%s instead of %q", name, was, is)
 		}
 	}

@@ -55,7 +55,8 @@ func Reason(output string) string {
 	var lines []string
 	for line := range strings.Lines(output) {
 		line = strings.TrimSpace(line)
-		warning := strings.HasPrefix(line, "W") && strings.Contains(line, "]") || strings.Contains(line, "[WARNING")
+		klogWarning := strings.HasPrefix(line, "W") && strings.Contains(line, "]")
+		warning := klogWarning || strings.Contains(line, "[WARNING")
 		if line == "" || warning || strings.HasPrefix(line, "To see the stack trace") {
 			continue
 		}

@@ -65,9 +65,16 @@ func Inputs(c *staticpod.Container) (paths []string) {
 // mountedBy returns the mounts of a container, because a volume can be a file.
 func mountedBy(m *staticpod.Manifest, c *staticpod.Container) (all []reference) {
 	for _, mount := range c.Mounts {
-		all = append(all, reference{mount.Path, slices.ContainsFunc(m.Pod.Volumes, func(v staticpod.Volume) bool {
-			return v.Name == mount.Volume && (v.Type == "File" || v.Type == "" && inputExt.MatchString(mount.Path))
-		})})
+		isFile := slices.ContainsFunc(m.Pod.Volumes, func(v staticpod.Volume) bool {
+			if v.Name != mount.Volume {
+				return false
+			}
+			if v.Type == "" {
+				return inputExt.MatchString(mount.Path)
+			}
+			return v.Type == "File"
+		})
+		all = append(all, reference{path: mount.Path, needed: isFile})
 	}
 	return all
 }

@@ -71,7 +71,11 @@ func (r reader) read(named reference) error {
 		return err
 	}
 	for _, inner := range namedIn(named.path, data) {
-		if below, err := r.pod.HostPath(r.c, inner.path); err != nil || !inner.needed && !exists(r.locate(below)) {
+		innerHost, err := r.pod.HostPath(r.c, inner.path)
+		if err != nil {
+			continue
+		}
+		if !inner.needed && !exists(r.locate(innerHost)) {
 			continue
 		}
 		if err := r.read(inner); err != nil {
@@ -105,5 +109,8 @@ var public = regexp.MustCompile(`^/(etc/(ssl|pki|ca-certificates)|usr/(local/)?s
 
 // isMounted reports whether a helper pod can read the file as well.
 func (r reader) isMounted(host string) bool {
-	return strings.HasPrefix(host, "/etc/kubernetes/") || r.server && !public.MatchString(host)
+	if strings.HasPrefix(host, "/etc/kubernetes/") {
+		return true
+	}
+	return r.server && !public.MatchString(host)
 }

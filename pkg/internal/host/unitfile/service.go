@@ -45,8 +45,7 @@ var lineEnds = strings.NewReplacer("\r\n", "\n", "\n\r", "\n", "\r", "\n")
 // add reads one file of the unit. Like systemd, it ends at a line with a fatal error: without it, systemd
 // does not load a unit, but ignores the rest of a drop-in.
 func (s *service) add(text string) error {
-	section := ""
-	line := ""
+	var section, line string
 	text = lineEnds.Replace(strings.TrimPrefix(text, "\ufeff"))
 	for next := range strings.SplitSeq(text+"\n", "\n") {
 		if start := strings.Trim(next, blank); strings.HasPrefix(start, "#") || strings.HasPrefix(start, ";") {
@@ -66,7 +65,8 @@ func (s *service) add(text string) error {
 		case !utf8.ValidString(complete):
 			return errEncoding
 		case strings.HasPrefix(complete, "["):
-			if section = complete; !strings.HasSuffix(section, "]") {
+			section = complete
+			if !strings.HasSuffix(section, "]") {
 				return fmt.Errorf("%s does not end with ]", section)
 			}
 		case !is || section != "[Service]":

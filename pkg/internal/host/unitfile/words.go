@@ -20,6 +20,21 @@ const (
 	plain                    // the next character is literal; in this mode, the last quote need not be closed
 )
 
+// cut decodes the escape at the start of line, which begins with a backslash, and also returns the text after it.
+func (mode escapes) cut(line string) (char, rest string, err error) {
+	if len(line) == 1 { // systemd ignores a backslash at the end
+		return "", "", nil
+	}
+	if mode == plain {
+		return line[1:2], line[2:], nil
+	}
+	char, rest, known := unescape(line)
+	if !known && mode == strict {
+		return "", "", fmt.Errorf("unknown escape %s", char)
+	}
+	return char, rest, nil
+}
+
 var (
 	errQuote   = errors.New("a quote in ExecStart is not closed")
 	errSeveral = errors.New("ExecStart has several commands: write the semicolon in quotes")
@@ -29,8 +44,8 @@ var (
 // words splits a text into words like systemd. With an error, it returns the words before the mistake.
 func words(line string, mode escapes) (all []string, err error) {
 	var word strings.Builder
-	quote := byte(0)
-	began := false
+	var quote byte // the open quote, or 0
+	began := false // a word has begun, even if it is still empty
 	for line != "" {
 		c := line[0]
 		if alone := semicolon.FindString(line); alone != "" && mode == ofCommand && !began {
@@ -43,21 +58,15 @@ func words(line string, mode escapes) (all []string, err error) {
 			continue
 		}
 		switch {
-		case c == '\\' && len(line) > 1 && mode != plain:
-			char, rest, known := unescape(line)
-			if !known && mode == strict {
-				return all, fmt.Errorf("unknown escape %s", char)
+		case c == '\\':
+			char, rest, err := mode.cut(line)
+			if err != nil {
+				return all, err
 			}
 			word.WriteString(char)
 			line = rest
 			began = true
 			continue
-		case c == '\\' && len(line) == 1: // systemd ignores it, but a word has begun
-			began = true
-		case c == '\\':
-			line = line[1:]
-			word.WriteByte(line[0])
-			began = true
 		case quote != 0 && c == quote:
 			quote = 0
 		case quote == 0 && (c == '"' || c == '\''):

@@ -84,7 +84,9 @@ func inShell(node Node, words []string, env map[string]string) []string {
 	variable := func(name string) string {
 		// The module asks for "HOME" at ~, and for "HOME USER" at ~USER. Without a value, it would keep the ~, or look
 		// for the user on this machine.
-		if name == "HOME" && env[name] == "" || strings.HasPrefix(name, "HOME ") && !isOwn(node) {
+		homeUnset := name == "HOME" && env[name] == ""
+		userOfOtherHost := strings.HasPrefix(name, "HOME ") && !isOwn(node)
+		if homeUnset || userOfOtherHost {
 			unknownHome = true
 			return "/"
 		}

@@ -116,9 +116,15 @@ func (s *search) checkValue(e kubeobject.Entry) error {
 // mayExist returns false if the garbage collector finds that an owner is absent. It leaves unknown kinds alone.
 func (s *search) mayExist(namespace string, ref metav1.OwnerReference) bool {
 	resource, known := s.names.Stored(schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind).GroupKind())
-	return !known || slices.ContainsFunc(s.Find(resource, namespace, ref.Name), func(e kubeobject.Entry) bool {
+	if !known {
+		return true
+	}
+	return slices.ContainsFunc(s.Find(resource, namespace, ref.Name), func(e kubeobject.Entry) bool {
 		m, err := s.Metadata(e)
-		return errors.Is(err, kubeobject.ErrEncrypted) || err == nil && m.UID == ref.UID
+		if err != nil {
+			return errors.Is(err, kubeobject.ErrEncrypted) // an encrypted object may have this UID
+		}
+		return m.UID == ref.UID
 	})
 }
 

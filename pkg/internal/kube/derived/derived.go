@@ -17,6 +17,13 @@ func Is(o *unstructured.Unstructured) bool {
 	case "Pod", "ReplicaSet.apps", "ControllerRevision.apps", "Job.batch", "EndpointSlice.discovery.k8s.io":
 		return kubeobject.IsMade(o)
 	}
+	if kubeobject.MadeBy(o) != "" {
+		return true
+	}
 	ofPod := slices.ContainsFunc(o.GetOwnerReferences(), func(r metav1.OwnerReference) bool { return r.Kind == "Pod" })
-	return kubeobject.MadeBy(o) != "" || ofPod && kubeobject.IsMade(o) && !kubeobject.IsSecret(o) && o.GetKind() != "PersistentVolumeClaim"
+	if !ofPod || !kubeobject.IsMade(o) {
+		return false
+	}
+	hasOwnData := kubeobject.IsSecret(o) || o.GetKind() == "PersistentVolumeClaim"
+	return !hasOwnData
 }

@@ -151,8 +151,11 @@ func (m Machine) same(other Machine) bool {
 }
 
 func isLoopback(host string) bool {
+	if host == "localhost" {
+		return true
+	}
 	ip, err := netip.ParseAddr(host)
-	return err == nil && ip.IsLoopback() || host == "localhost"
+	return err == nil && ip.IsLoopback()
 }
 
 func hasFold(all []string, word string) bool {

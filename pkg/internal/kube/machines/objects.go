@@ -107,10 +107,12 @@ func (l *List) addPod(name string, pod *unstructured.Unstructured) {
 	if pod.Object == nil { // encrypted: take the node from the pod's name, but only for API servers, because other pods also begin with "etcd-"
 		node, _ = strings.CutPrefix(name, apiServer)
 	}
-	if node == "" || name != "etcd-"+node && name != apiServer+node {
+	isEtcd := name == "etcd-"+node
+	ofControlPlane := isEtcd || name == apiServer+node
+	if node == "" || !ofControlPlane {
 		return
 	}
-	m := Machine{Names: []string{node}, Etcd: name == "etcd-"+node}
+	m := Machine{Names: []string{node}, Etcd: isEtcd}
 	if ip, _, _ := unstructured.NestedString(pod.Object, "status", "hostIP"); ip != "" {
 		m.Hosts = []string{ip}
 	}

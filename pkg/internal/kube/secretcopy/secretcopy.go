@@ -60,7 +60,8 @@ func valuesOf(secret map[string]any) (forms []string) {
 			if decoded, err := base64.StdEncoding.DecodeString(stored); err == nil && field == "data" {
 				plain = string(decoded)
 			}
-			if plain = strings.TrimSpace(plain); plain == "" {
+			plain = strings.TrimSpace(plain)
+			if plain == "" {
 				continue
 			}
 			quoted, _ := json.Marshal(plain) // a string always has a JSON form
@@ -74,12 +75,16 @@ func valuesOf(secret map[string]any) (forms []string) {
 func isCopy(text string, values []string) bool {
 	for range 3 { // the longest chain in use is base64 of gzip of JSON
 		contains := func(value string) bool {
-			return text == value || len(value) >= minValue && strings.Contains(text, value)
+			if len(value) < minValue { // it could be a part of the text by chance
+				return text == value
+			}
+			return strings.Contains(text, value)
 		}
 		if len(text) > maxUnpacked || dataField.MatchString(text) || slices.ContainsFunc(values, contains) {
 			return true
 		}
-		if text = decode(text); text == "" {
+		text = decode(text)
+		if text == "" {
 			break
 		}
 	}

@@ -213,7 +213,10 @@ func quoted(text []byte) int {
 // blockLine returns the offset of the only line of a block scalar, below its header.
 func blockLine(text []byte, value string) (int, bool) {
 	header := bytes.IndexAny(text, "\r\n")
-	if header < 0 || text[0] != '|' && text[0] != '>' {
+	if header < 0 {
+		return 0, false
+	}
+	if style := text[0]; style != '|' && style != '>' {
 		return 0, false
 	}
 	at := header
