@@ -116,7 +116,8 @@ func (c *liveComparison) read(ctx context.Context, r schema.GroupVersionResource
 	})
 }
 
-// readMetadata compares the objects whose metadata is enough for that. It returns the others, and the number of all.
+// readMetadata compares the objects whose metadata is enough for that. It returns the objects that must be read in
+// full, and the total number of objects.
 func (c *liveComparison) readMetadata(ctx context.Context, r schema.GroupVersionResource) (needed map[object]bool, total int64, err error) {
 	list := func(ctx context.Context, o metav1.ListOptions) (listing, error) {
 		if client := c.Discovery.RESTClient(); client != nil {

@@ -98,8 +98,8 @@ func podDirs(proc string) string {
 	if p, err := find(proc); err == nil {
 		for i, word := range p.Args {
 			name, value, ok := strings.Cut(word, "=")
-			name = strings.ReplaceAll(name, "_", "-")
-			if name != "--root-dir" { // the kubelet accepts both
+			name = strings.ReplaceAll(name, "_", "-") // the kubelet accepts both
+			if name != "--root-dir" {
 				continue
 			}
 			if !ok && i+1 < len(p.Args) {

@@ -241,8 +241,8 @@ func (r *reader) isMade(kv schema.KeyValue) bool {
 	return err == nil && derived.Is(kubeobject.Stub(m))
 }
 
-// seek searches for the missing previous versions. A watch will need those of other keys later, so it reads
-// all changes between the base snapshot and the first requested step.
+// seek searches for the missing previous versions. A watch will later need the previous versions of other keys, so
+// for a watch, seek reads all changes between the base snapshot and the first requested step.
 func (r *reader) seek(ctx context.Context) error {
 	if (r.missingCount > 0 || r.Watch) && len(r.back) > 0 {
 		back := slices.Clone(r.back)

@@ -9,7 +9,7 @@ import (
 // Place is where a copy is.
 type Place int
 
-// The places. If histories differ, the later place is more likely to have the one that the user wants.
+// The places. If histories differ, a place later in this list is more likely to have the history that the user wants.
 const (
 	InDirectory Place = iota // that etcd does not use; the user may have abandoned it
 	InBackup                 // a snapshot or an archive

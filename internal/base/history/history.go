@@ -39,8 +39,9 @@ type Copy struct {
 // time in a snapshot of a restored cluster counts, and not the time of its file.
 const firstEntries = 1000
 
-// OfBackup returns the copy for a snapshot. taken is the last time in its content, and modified that of its file. Right after a
-// restore, the content still has the time of the restored snapshot, so only the file shows how late it may have been taken.
+// OfBackup returns the copy for a snapshot. taken is the latest time in its content, and modified is the modification
+// time of its file. Right after a restore, the content still has the time of the restored snapshot, so only the file
+// shows how late it may have been taken.
 func OfBackup(members []string, at Point, taken, modified time.Time) Copy {
 	c := Copy{Place: InBackup, Members: members, Revision: at.Revision, Committed: at.Index, Began: taken, Written: taken}
 	justRestored := at.Index < firstEntries && at.Revision > int64(at.Index)
@@ -118,9 +119,9 @@ func (c Copy) Ahead(other Copy) bool {
 	return other.LastIndex > 0 && c.Committed > other.LastIndex
 }
 
-// abandonTime is how long a cluster has to continue without a directory until that counts as given up. A directory that is
-// moved aside during an outage may have the newest writes. After this time, it is no risk that "recover" sets the
-// directory aside.
+// abandonTime is how long a cluster has to run without a directory until the directory counts as abandoned. A directory
+// that is moved aside during an outage may have the newest writes. After this time, "recover" can set it aside without
+// a risk.
 const abandonTime = 24 * time.Hour
 
 // AbandonedFor reports whether the other copy was still written long after the last change of c.

@@ -61,7 +61,7 @@ func Check(ctx context.Context, root string, paths ...string) error {
 func CheckOwn(ctx context.Context, root, dir string) error {
 	h := host{root: root, anyType: true}
 	paths := []string{dir}
-	entries, _ := h.fstab() // an unknown state is no error
+	entries, _ := h.fstab() // an unknown state is not an error
 	mounted, _ := mounttable.Mounted(mounttable.Mountinfo)
 	target := last(h.resolve(dir))
 	for _, m := range entries {

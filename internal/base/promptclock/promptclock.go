@@ -33,15 +33,15 @@ func (c *clock) update(questions int) time.Duration {
 
 type clockKey struct{}
 
-// Possible returns the context for a command that can ask questions.
+// Possible returns a context with a new clock, for a command that can ask questions.
 func Possible(ctx context.Context) context.Context {
 	return context.WithValue(ctx, clockKey{}, &clock{read: time.Now()})
 }
 
 // Begin pauses the time limits of the command until end is called.
 func Begin(ctx context.Context) (end func()) {
-	c, possible := ctx.Value(clockKey{}).(*clock)
-	if !possible {
+	c, hasClock := ctx.Value(clockKey{}).(*clock)
+	if !hasClock {
 		return func() {}
 	}
 	c.update(1)
@@ -50,8 +50,8 @@ func Begin(ctx context.Context) (end func()) {
 
 // WithTimeout is like context.WithTimeout, but its error at the limit may be context.Canceled.
 func WithTimeout(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
-	c, possible := ctx.Value(clockKey{}).(*clock)
-	if !possible {
+	c, hasClock := ctx.Value(clockKey{}).(*clock)
+	if !hasClock {
 		return context.WithTimeout(ctx, limit)
 	}
 	ctx, cancel := context.WithCancel(ctx)

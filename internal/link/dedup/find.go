@@ -12,7 +12,7 @@ const (
 	history  = 64 << 20 // bytes of distinct data for which the index has room
 
 	anchorBits = 6  // one position in 64 is an anchor
-	offsetBits = 40 // of an entry in the index; the others are from the anchor's hash
+	offsetBits = 40 // the low bits of an index entry are an offset; the high bits are from the anchor's hash
 	pieceSize  = 2048
 )
 

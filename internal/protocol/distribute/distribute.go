@@ -38,7 +38,7 @@ func To(ctx context.Context, nodes map[string]transport.Node, s Source, o Option
 	for _, name := range slices.Sorted(maps.Keys(nodes)) {
 		all = append(all, &receiver{node: nodes[name], named: named{name, o.Progress}})
 	}
-	if err := (&spreading{Options: o, source: s}).run(ctx, all); err != nil {
+	if err := (&distribution{Options: o, source: s}).run(ctx, all); err != nil {
 		return nil, s.explain(ctx, err)
 	}
 	paths := map[string]string{}
@@ -84,89 +84,89 @@ func eachLacking(all []*receiver, do func(*receiver) error) error {
 	return errors.Join(errs...)
 }
 
-// spreading is one call of To.
-type spreading struct {
+// distribution is one call of To.
+type distribution struct {
 	Options
 	source  Source
 	warning sync.Mutex
 }
 
-func (s *spreading) run(ctx context.Context, all []*receiver) error {
-	if s.source.Node != nil {
-		s.skipHolder(all)
-		if host := s.address(s.source.Node); host != "" {
-			return s.pass(ctx, s.source, host, all)
+func (d *distribution) run(ctx context.Context, all []*receiver) error {
+	if d.source.Node != nil {
+		d.skipHolder(all)
+		if host := d.address(d.source.Node); host != "" {
+			return d.pass(ctx, d.source, host, all)
 		}
 	}
 	hosts := map[*receiver]string{}
 	candidates := slices.DeleteFunc(slices.Clone(all), func(r *receiver) bool {
-		hosts[r] = s.address(r.node)
+		hosts[r] = d.address(r.node)
 		return hosts[r] == ""
 	})
 	if len(all) == 1 || len(candidates) == 0 {
-		return eachLacking(all, func(r *receiver) error { return s.upload(ctx, r) })
+		return eachLacking(all, func(r *receiver) error { return d.upload(ctx, r) })
 	}
-	if err := eachLacking(all, func(r *receiver) error { return s.inspect(ctx, r) }); err != nil {
+	if err := eachLacking(all, func(r *receiver) error { return d.inspect(ctx, r) }); err != nil {
 		return err
 	}
 	first := slices.MaxFunc(candidates, func(a, b *receiver) int { return cmp.Compare(a.have, b.have) })
 	if first.path == "" {
-		if err := s.upload(ctx, first); err != nil {
+		if err := d.upload(ctx, first); err != nil {
 			return err
 		}
 	}
-	holder := Source{File: s.source.File, Node: first.node}
+	holder := Source{File: d.source.File, Node: first.node}
 	holder.File.Path = first.path
-	return s.pass(ctx, holder, hosts[first], all)
+	return d.pass(ctx, holder, hosts[first], all)
 }
 
 // skipHolder marks the node that has imported the file as complete, so that it does not hash the file again.
-func (s *spreading) skipHolder(all []*receiver) {
-	file := s.source.File
+func (d *distribution) skipHolder(all []*receiver) {
+	file := d.source.File
 	for _, r := range all {
-		if r.node.Name() == s.source.Node.Name() && s.source.isImported() {
+		if r.node.Name() == d.source.Node.Name() && d.source.isImported() {
 			r.path = file.Path
 			r.Sent(r.name, file.Size, file.Size)
 		}
 	}
 }
 
-func (s *spreading) address(n transport.Node) string {
-	if s.Address == nil {
+func (d *distribution) address(n transport.Node) string {
+	if d.Address == nil {
 		return ""
 	}
-	return s.Address(n)
+	return d.Address(n)
 }
 
 // inspect finds out how much of the file a node has.
-func (s *spreading) inspect(ctx context.Context, r *receiver) error {
-	a, err := transport.Stored(ctx, r.node, s.source.File)
+func (d *distribution) inspect(ctx context.Context, r *receiver) error {
+	a, err := transport.Stored(ctx, r.node, d.source.File)
 	r.have = a.Have
 	if a.Complete {
 		r.path = a.Path
-		r.Sent(r.name, a.Have, s.source.File.Size)
+		r.Sent(r.name, a.Have, d.source.File.Size)
 	}
 	return err
 }
 
-func (s *spreading) upload(ctx context.Context, r *receiver) (err error) {
-	r.path, err = s.source.Send(ctx, r.node, r)
+func (d *distribution) upload(ctx context.Context, r *receiver) (err error) {
+	r.path, err = d.source.Send(ctx, r.node, r)
 	return err
 }
 
 // pass lets the nodes get the file from the holder, whose address is host. If a node cannot, pass uploads the rest.
-func (s *spreading) pass(ctx context.Context, holder Source, host string, all []*receiver) error {
+func (d *distribution) pass(ctx context.Context, holder Source, host string, all []*receiver) error {
 	return eachLacking(all, func(r *receiver) (err error) {
 		r.path, err = transport.Pass(ctx, holder.Node, host, r.node, holder.File, r)
 		if err == nil || ctx.Err() != nil || errors.Is(err, transport.ErrConnection) || errors.Is(err, newfile.ErrNoSpace) {
 			return err
 		}
-		if s.Warn != nil {
-			s.warning.Lock()
-			s.Warn(fmt.Errorf("%s cannot get the snapshot from %s, so this machine sends it: %w", r.name, holder.Node.Name(), err))
-			s.warning.Unlock()
+		if d.Warn != nil {
+			d.warning.Lock()
+			d.Warn(fmt.Errorf("%s cannot get the snapshot from %s, so this machine sends it: %w", r.name, holder.Node.Name(), err))
+			d.warning.Unlock()
 		}
-		return s.upload(ctx, r)
+		return d.upload(ctx, r)
 	})
 }
 

@@ -16,7 +16,7 @@ func (c Client) PKI(ctx context.Context) (PKI, error) {
 // ArchiverRequest configures InstallArchiver.
 type ArchiverRequest struct {
 	Needs string // file that must exist on the node; "" for none
-	Name  string // of the directory; "" for one that depends on the build
+	Name  string // of the directory; "" selects a name that depends on the build
 	Only  bool   // also remove the programs of other versions
 }
 

@@ -70,7 +70,7 @@ func (n *Node) helper(ctx context.Context) (string, error) {
 }
 
 // ensurePod creates a helper pod if there is none, or if it is known to have ended. An error of the API server says
-// nothing about the pod: one that has just started refuses all requests.
+// nothing about the pod, because an API server that has just started refuses all requests.
 func (n *Node) ensurePod(ctx context.Context) error {
 	if n.name != "" {
 		switch p, err := n.cluster.get(ctx, n.name, n.uid); {

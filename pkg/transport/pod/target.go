@@ -203,8 +203,8 @@ func etcdHosts(p *corev1.Pod) (hosts []string) {
 }
 
 // noEtcd returns an error that explains why the cluster has no etcd to restore. If there is no pod of a control
-// plane, but labeled nodes, it returns nil, because systemd may run the whole control plane there. With clients, API
-// servers that use etcd on other hosts are no reason, either.
+// plane, but labeled nodes, it returns nil, because systemd may run the whole control plane there. If clients is set,
+// it also accepts API servers that use etcd on other hosts.
 func noEtcd(nodes []corev1.Node, pods []corev1.Pod, labeled int, clients bool) error {
 	if err := podless(nodes); err != nil {
 		return err

@@ -116,7 +116,7 @@ func (p Path) Locate() (string, error) {
 	return p.Dir, disk.err
 }
 
-// Old is Locate for callers to whom a guess is enough.
+// Old is like Locate, but ignores errors, so its result may be a guess.
 func (p Path) Old() string {
 	dir, _ := p.Locate()
 	return dir
@@ -194,7 +194,7 @@ func (p Path) putInLog(files durable.FS) error {
 	dir := disk.resolve(p.Dir)
 	aside := p.aside(&disk)
 	entries := disk.list(dir)
-	// A directory in it may be another one that etcd uses.
+	// A directory with subdirectories is not moved, because etcd may also use one of them.
 	moves := len(entries) > 0 && !slices.ContainsFunc(entries, fs.DirEntry.IsDir) && disk.renames(dir) && !disk.hasLog(aside)
 	if disk.err != nil {
 		return disk.err

@@ -30,7 +30,7 @@ type Distribution struct {
 
 	program, command string // process on machines with a control plane, and the argument that it must have; "" if there is none
 	sign             string // path that exists only on machines with a control plane of the distribution
-	line             string // if sign exists on all machines: the word that it contains on those of the distribution
+	line             string // if sign exists on all machines: the word that it contains on the distribution's machines
 	shared           bool   // it uses the same directories as kubeadm, for static pods or certificates
 
 	database, file, other string // a database that it can use instead of etcd, the file that shows it, and the URL of the documentation; "" if there is none
