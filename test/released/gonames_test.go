@@ -6,10 +6,7 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
-	"io/fs"
-	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -26,8 +23,9 @@ func importsOfToday(t *testing.T, packages ...string) *imports {
 	return today
 }
 
-// brokenGoNames compiles the program in a directory with the current packages, and returns the errors.
-func brokenGoNames(t *testing.T, folder string, today *imports) (broken []string) {
+// compile compiles the program in a directory with the current packages. It returns the declarations that the program
+// uses, and the errors.
+func compile(t *testing.T, folder string, today *imports) (used map[types.Object]bool, broken []string) {
 	t.Helper()
 	paths, err := filepath.Glob(folder + "/*.go")
 	if err != nil || len(paths) == 0 {
@@ -55,33 +53,13 @@ func brokenGoNames(t *testing.T, folder string, today *imports) (broken []string
 		}
 		lines[at] = true
 	}}
-	_, _ = compiler.Check("released", fset, files, nil) // Error has received the errors
-	return broken
-}
-
-// newGoNames returns the packages and exported names that the program in a directory does not use, without fields
-// and methods.
-func newGoNames(t *testing.T, folder string, today *imports) (found []string) {
-	t.Helper()
-	for _, path := range today.ours {
-		name := strings.TrimPrefix(path, module)
-		program, err := os.ReadFile(filepath.Join(folder, fileOf(path)))
-		if errors.Is(err, fs.ErrNotExist) {
-			found = append(found, name+": new")
-			continue
-		}
-		pkg, importErr := today.Import(path)
-		if err := errors.Join(err, importErr); err != nil {
-			t.Fatal(err)
-		}
-		for _, n := range pkg.Scope().Names() {
-			used := regexp.MustCompile(`\b` + pkg.Name() + `\.` + n + `\b`)
-			if token.IsExported(n) && !used.Match(program) {
-				found = append(found, name+"."+n+": new")
-			}
-		}
+	info := &types.Info{Uses: map[*ast.Ident]types.Object{}}
+	_, _ = compiler.Check("released", fset, files, info) // Error has received the errors
+	used = map[types.Object]bool{}
+	for _, o := range info.Uses {
+		used[o] = true
 	}
-	return found
+	return used, broken
 }
 
 // TestBrokenGoNames checks that uses of missing or changed names are found.
@@ -96,26 +74,10 @@ func TestBrokenGoNames(t *testing.T) {
 		"pkg/journal: cannot use &File.UID (value of type *int) as *string value in argument to is[string]",
 		"pkg/gone: could not import github.com/etcd-restore/etcd-restore/pkg/gone (no such package)",
 	}
-	got := brokenGoNames(t, "testdata/broken", importsOfToday(t, "./pkg/journal"))
+	_, got := compile(t, "testdata/broken", importsOfToday(t, "./pkg/journal"))
 	slices.Sort(want)
 	slices.Sort(got)
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
-	}
-}
-
-// TestNewGoNames checks that exported names are found that the program does not use.
-func TestNewGoNames(t *testing.T) {
-	t.Parallel()
-	found := newGoNames(t, "testdata/broken", importsOfToday(t, "./pkg/journal", "./pkg/workflow"))
-	for name, want := range map[string]bool{
-		"pkg/workflow: new":       true,
-		"pkg/journal.Open: new":   true,
-		"pkg/journal.Run: new":    false,
-		"pkg/journal.digest: new": false,
-	} {
-		if slices.Contains(found, name) != want {
-			t.Errorf("%s: %v, want %v", name, !want, want)
-		}
 	}
 }

@@ -11,12 +11,13 @@ import (
 var root = filepath.Join("..", "..")
 
 // TestReleased checks that all interfaces of the release are still compatible, and that there are no new exported Go
-// names, which later releases would have to keep. The exceptions are intended changes.
+// names, methods or fields, which later releases would have to keep. The exceptions are intended changes.
 func TestReleased(t *testing.T) {
 	t.Parallel()
 	readSources(t)
 	today := importsOfToday(t, "./pkg/...", "./plugins/...")
-	broken := slices.Concat(brokenPromises(t), brokenGoNames(t, "testdata/gonames", today), newGoNames(t, "testdata/gonames", today))
+	used, brokenNames := compile(t, "testdata/gonames", today)
+	broken := slices.Concat(brokenPromises(t), brokenNames, newGoNames(t, used, today))
 	known := slices.Concat(slices.Collect(maps.Values(exceptions()))...)
 	for _, finding := range broken {
 		if !slices.Contains(known, finding) {
