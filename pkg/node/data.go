@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/disk"
-	"github.com/etcd-restore/etcd-restore/internal/base/history"
+	"github.com/etcd-restore/etcd-restore/internal/db/history"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"

@@ -13,7 +13,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/runid"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/taken"
+	"github.com/etcd-restore/etcd-restore/internal/kube/snapshottime"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/run/noderun"
@@ -236,7 +236,7 @@ func identify(ctx context.Context, f *snapshot.File, skipHashCheck bool) (Snapsh
 	}
 	s := Snapshot{
 		Path: path, Size: f.Size(), SHA256: sum,
-		Taken: taken.At(f, info), SkipHashCheck: skipHashCheck && !f.HasTrailer(),
+		Taken: snapshottime.Of(f, info), SkipHashCheck: skipHashCheck && !f.HasTrailer(),
 	}
 	s.DataDir, s.Kubernetes = noted(ctx, f)
 	if facts, err := f.Facts(); err == nil { // callers that need the facts report the error
@@ -255,7 +255,7 @@ func TakenAt(path string, info fs.FileInfo) time.Time {
 		return info.ModTime().UTC().Truncate(time.Second)
 	}
 	defer f.Close()
-	return taken.At(f, info)
+	return snapshottime.Of(f, info)
 }
 
 // minRaise is the minimum by which a restore raises the revision: a million for each second since the

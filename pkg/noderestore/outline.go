@@ -5,7 +5,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/taken"
+	"github.com/etcd-restore/etcd-restore/internal/kube/snapshottime"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/machines"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
@@ -29,7 +29,7 @@ func (o *Outline) Read(ctx context.Context, f *snapshot.File, forDowngrade bool)
 	if err != nil {
 		return err
 	}
-	o.Taken = taken.At(f, info)
+	o.Taken = snapshottime.Of(f, info)
 	o.Modified = info.ModTime()
 	if o.Members, err = machines.Members(ctx, f); err != nil {
 		return err

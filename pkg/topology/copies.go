@@ -1,8 +1,8 @@
 package topology
 
 import (
-	"github.com/etcd-restore/etcd-restore/internal/base/history"
 	"github.com/etcd-restore/etcd-restore/internal/base/rules"
+	"github.com/etcd-restore/etcd-restore/internal/db/history"
 )
 
 // This file describes each copy of the data in the terms by which history.Best chooses.

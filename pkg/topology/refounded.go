@@ -3,7 +3,7 @@ package topology
 import (
 	"slices"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/history"
+	"github.com/etcd-restore/etcd-restore/internal/db/history"
 )
 
 // Without its data, the first member begins a new cluster. With Kubernetes, the missing keys show the loss. This file

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
-	"github.com/etcd-restore/etcd-restore/internal/base/history"
 	"github.com/etcd-restore/etcd-restore/internal/base/rules"
+	"github.com/etcd-restore/etcd-restore/internal/db/history"
 )
 
 // Salvage describes the data that can be recovered from the remaining members.

@@ -103,7 +103,7 @@ func anchors(t *testing.T, path string) (all []string) {
 // TestMap checks that the map in docs/dev/development.md has every public package.
 func TestMap(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../../docs/dev/development.md")
+	text, err := os.ReadFile("../../docs/dev/architecture.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -112,8 +112,8 @@ func TestMap(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, p := range packages {
-		if p.Name() != "internal" && !strings.Contains(string(text), "`"+p.Name()+"`") {
-			t.Errorf("add pkg/%s to the section Packages of docs/dev/development.md", p.Name())
+		if p.IsDir() && p.Name() != "internal" && !strings.Contains(string(text), "`"+p.Name()+"`") {
+			t.Errorf("add pkg/%s to its level in docs/dev/architecture.md", p.Name())
 		}
 	}
 }

@@ -33,13 +33,13 @@ func (c *clock) update(questions int) time.Duration {
 
 type clockKey struct{}
 
-// Possible returns a context with a new clock, for a command that can ask questions.
-func Possible(ctx context.Context) context.Context {
+// WithClock returns a context with a new clock, for a command that can ask questions.
+func WithClock(ctx context.Context) context.Context {
 	return context.WithValue(ctx, clockKey{}, &clock{read: time.Now()})
 }
 
-// Begin pauses the time limits of the command until end is called.
-func Begin(ctx context.Context) (end func()) {
+// Pause pauses the time limits of the command until end is called.
+func Pause(ctx context.Context) (end func()) {
 	c, hasClock := ctx.Value(clockKey{}).(*clock)
 	if !hasClock {
 		return func() {}

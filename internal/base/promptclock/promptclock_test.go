@@ -9,11 +9,11 @@ import (
 func TestQuestionPausesLimit(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		command, begun := Possible(t.Context()), time.Now()
+		command, begun := WithClock(t.Context()), time.Now()
 		ctx, cancel := WithTimeout(command, time.Minute)
 		defer cancel()
 		time.Sleep(time.Second)
-		time.AfterFunc(time.Hour, Begin(command))
+		time.AfterFunc(time.Hour, Pause(command))
 		<-ctx.Done()
 		if took := time.Since(begun); took != time.Hour+time.Minute {
 			t.Errorf("it ended after %s", took)

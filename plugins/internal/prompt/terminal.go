@@ -30,7 +30,7 @@ func WithTerminal(ctx context.Context, streams iostreams.Streams) (context.Conte
 	if TerminalOf(ctx) != nil || !hasConsole(streams) {
 		return ctx, streams
 	}
-	ctx = promptclock.Possible(ctx)
+	ctx = promptclock.WithClock(ctx)
 	t := &Terminal{command: ctx, streams: streams, turn: make(chan struct{}, 1)}
 	streams.ErrOut = iostreams.Filter(streams.ErrOut, t.delay)
 	return context.WithValue(ctx, terminalKey{}, t), streams
@@ -74,7 +74,7 @@ func (t *Terminal) Ask(ctx context.Context, question string, echo bool) (string,
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(t.command, cancel)()
-	defer promptclock.Begin(t.command)()
+	defer promptclock.Pause(t.command)()
 	if err := t.command.Err(); err != nil {
 		return "", err
 	}

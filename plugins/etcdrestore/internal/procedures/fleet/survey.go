@@ -13,9 +13,9 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/promptclock"
+	"github.com/etcd-restore/etcd-restore/internal/kube/snapshottime"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/taken"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/proof"
@@ -291,7 +291,7 @@ func readSnapshot(ctx context.Context, path string, info os.FileInfo) (evidence.
 	}
 	defer file.Close()
 	source, err := evidence.Of(file)
-	return source, taken.At(file, info), err
+	return source, snapshottime.Of(file, info), err
 }
 
 // Managed reports whether a distribution manages etcd, so that its own command restores snapshots.

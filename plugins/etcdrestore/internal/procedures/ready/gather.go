@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/taken"
+	"github.com/etcd-restore/etcd-restore/internal/kube/snapshottime"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
@@ -181,7 +181,7 @@ func (b *Backup) describe(file *snapshot.File) error {
 	}
 	info, err := os.Stat(b.Path)
 	if err == nil {
-		b.Until = taken.At(file, info)
+		b.Until = snapshottime.Of(file, info)
 	}
 	return err
 }

@@ -1,5 +1,5 @@
-// Package taken dates a snapshot, in the same way on a workstation and on a node.
-package taken
+// Package snapshottime dates a snapshot, in the same way on a workstation and on a node.
+package snapshottime
 
 import (
 	"io/fs"
@@ -9,8 +9,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
-// At returns when a snapshot was taken, according to its content, or else the time of its file.
-func At(f *snapshot.File, info fs.FileInfo) time.Time {
+// Of returns when a snapshot was taken, according to its content, or else the time of its file.
+func Of(f *snapshot.File, info fs.FileInfo) time.Time {
 	if view, err := f.Keyspace(); err == nil {
 		if at := kubeobject.LastSign(view); !at.IsZero() {
 			return at
