@@ -89,8 +89,8 @@ func separate(root *cobra.Command, line []string) (secrets, open []string) {
 		}
 		name, value, has := strings.Cut(name, "=")
 		f := known[name]
-		if f == nil && !strings.HasPrefix(arg, "--") && known["-"+name[:1]] != nil {
-			f = known["-"+name[:1]]
+		if short := known[arg[:2]]; f == nil && short != nil {
+			f = short
 			value = arg[2:]
 			has = len(arg) > 2
 		}

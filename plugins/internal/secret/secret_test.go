@@ -72,6 +72,25 @@ func TestHide(t *testing.T) {
 	}
 }
 
+// TestOddArguments puts every short mixture of dashes, equal signs and letters after a secret.
+func TestOddArguments(t *testing.T) {
+	t.Parallel()
+	const hidden = "tested-with-care"
+	args := []string{""}
+	for i := 0; len(args[i]) < 4; i++ {
+		args = append(args, args[i]+"-", args[i]+"=", args[i]+"n", args[i]+"x")
+	}
+	for _, arg := range args {
+		var stderr bytes.Buffer
+		mask, streams := secret.Guard(iostreams.Streams{Out: io.Discard, ErrOut: &stderr})
+		mask.Learn(tree(), []string{"--password", hidden, arg})
+		fmt.Fprint(streams.ErrOut, hidden)
+		if secrettest.Tells(stderr.String(), hidden) {
+			t.Errorf("%q reveals the secret: %s", arg, &stderr)
+		}
+	}
+}
+
 // TestIn checks the secrets in valid and invalid command lines.
 func TestIn(t *testing.T) {
 	t.Parallel()
