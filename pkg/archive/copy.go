@@ -76,11 +76,11 @@ func inTurn(ctx context.Context, steps ...func(context.Context) error) error {
 type copier struct {
 	*copyPlan
 
-	intact   map[string]bool       // paths of the snapshots that this call has stored or read in the destination
-	outdated map[string]recordSpec // the records for the folders that the policy deletes or thins, by path
-	compared map[*Folder]bool      // the folders of the source of which all objects were compared
-	missed   []*Folder             // the folders for which the destination has got the records of the source
-	begun    int                   // number of new folders, for the progress
+	intact        map[string]bool       // paths of the snapshots that this call has stored or read in the destination
+	policyRecords map[string]recordSpec // the records for the folders that the policy deletes or thins, by path
+	compared      map[*Folder]bool      // the folders of the source of which all objects were compared
+	missed        []*Folder             // the folders for which the destination has got the records of the source
+	begun         int                   // number of new folders, for the progress
 
 	mu     sync.Mutex
 	result Copied
@@ -136,7 +136,7 @@ func (c *copier) copyIndex(ctx context.Context) error {
 		return len(to.folders()) == 0 && recorded && linked
 	}
 	isNew := func(l *Line) bool { return !c.line(l.Name).to.emptied && isEmpty(l) }
-	if c.Policy != (Policy{}) || c.defects.exist() || !slices.ContainsFunc(c.source, isNew) {
+	if c.Policy != (Policy{}) || c.defects.exist() || !slices.ContainsFunc(c.fromLines, isNew) {
 		return nil
 	}
 	fromIndex, fromErr := c.from.readEmptied(ctx)
@@ -145,7 +145,7 @@ func (c *copier) copyIndex(ctx context.Context) error {
 		return err
 	}
 	for _, name := range fromIndex.names {
-		lines := fromIndex.entry(name, c.source)
+		lines := fromIndex.entry(name, c.fromLines)
 		allEmpty := lines != nil && len(where(lines, isEmpty)) == len(lines)
 		if !allEmpty || toIndex.has(name) {
 			continue
@@ -159,7 +159,7 @@ func (c *copier) copyIndex(ctx context.Context) error {
 
 // uncompared returns the value for [Copied].
 func (c *copier) uncompared() (folders []string) {
-	for _, f := range basesOf(c.source) {
+	for _, f := range basesOf(c.fromLines) {
 		if f.complete && !c.compared[f] {
 			folders = append(folders, f.Line+"/"+f.Name)
 		}

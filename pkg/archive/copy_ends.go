@@ -55,25 +55,25 @@ func (c *copyPlan) readEnds(ctx context.Context) error {
 	})
 }
 
-// ownNewest returns an open timeline that only the destination has, or nil.
-func (c *copyPlan) ownNewest() *Line {
-	if i := slices.IndexFunc(c.existing, func(l *Line) bool { return l.isOpen() && c.line(l.Name) == nil }); i >= 0 {
-		return c.existing[i]
+// extraNewest returns an open timeline that only the destination has, or nil.
+func (c *copyPlan) extraNewest() *Line {
+	if i := slices.IndexFunc(c.toLines, func(l *Line) bool { return l.isOpen() && c.line(l.Name) == nil }); i >= 0 {
+		return c.toLines[i]
 	}
 	return nil
 }
 
 // checkSameNewest returns ErrOtherArchive if a timeline of the destination would hide the newest state of the source.
 func (c *copyPlan) checkSameNewest(ctx context.Context) error {
-	own := c.ownNewest()
+	extra := c.extraNewest()
 	for _, l := range c.newest {
 		switch {
 		case l.to.continued:
 			if err := c.checkAhead(ctx, l); err != nil {
 				return err
 			}
-		case own != nil:
-			return c.errDiverged("its newest timeline is %s, but %s ends with %s", own.Name, c.from.Bucket.URL(), l.from.Name)
+		case extra != nil:
+			return c.errDiverged("its newest timeline is %s, but %s ends with %s", extra.Name, c.from.Bucket.URL(), l.from.Name)
 		}
 	}
 	return nil
@@ -97,7 +97,7 @@ func (c *copyPlan) checkAhead(ctx context.Context, l *linePair) error {
 	if c.line(next.Line) != nil {
 		return nil // the source has only lost the link
 	}
-	exists := slices.ContainsFunc(c.existing, func(l *Line) bool { return l.Name == next.Line })
+	exists := slices.ContainsFunc(c.toLines, func(l *Line) bool { return l.Name == next.Line })
 	ended := !l.from.continued && l.end.revision <= next.Continues.Revision &&
 		!l.end.until.After(later(next.Taken, next.Until))
 	if exists && ended {
@@ -113,8 +113,8 @@ func (c *copyPlan) errDiverged(format string, args ...any) error {
 	return hint.New(err, "archivers have written to both: copy into an empty place")
 }
 
-// compareEnds sets the end in the result to the state that readers of the destination find, and reports if the source
-// had a later one.
+// compareEnds sets the end in the result to the state that readers of the destination find, and adds a defect if the
+// source had a later one.
 func (c *copier) compareEnds(ctx context.Context) error {
 	for _, l := range c.newest {
 		if l.to.continued {
@@ -128,13 +128,13 @@ func (c *copier) compareEnds(ctx context.Context) error {
 			c.defects.addGap(l.to.Name, end.revision, fmt.Errorf("%w: it ends at revision %d in the copy, and at revision %d in the source",
 				ErrGap, end.revision, l.end.revision))
 		}
-		if err := c.checkSuccessor(ctx, l.from); err != nil {
+		if err := c.noteLostSuccessor(ctx, l.from); err != nil {
 			return err
 		}
 	}
-	c.checkOneNewest()
-	if own := c.ownNewest(); own != nil {
-		_, err := c.noteEnd(ctx, own)
+	c.noteMissingLinks()
+	if extra := c.extraNewest(); extra != nil {
+		_, err := c.noteEnd(ctx, extra)
 		return err
 	}
 	for _, l := range slices.Backward(c.lines) { // if the destination lacks the newest timeline
@@ -158,9 +158,9 @@ func (c *copier) noteEnd(ctx context.Context, l *Line) (lineEnd, error) {
 	return end, err
 }
 
-// checkSuccessor reports if the source has lost the timeline after l. The destination gets no link to a missing
-// timeline, so its readers take l for the newest one.
-func (c *copier) checkSuccessor(ctx context.Context, l *Line) error {
+// noteLostSuccessor adds a defect to the result if the source links l to a next timeline that has no objects. The
+// destination gets no link to a missing timeline, so its readers take l for the newest one.
+func (c *copier) noteLostSuccessor(ctx context.Context, l *Line) error {
 	i := slices.IndexFunc(c.links, func(k link) bool { return k.after == l.Name })
 	if i < 0 {
 		return nil
@@ -173,8 +173,8 @@ func (c *copier) checkSuccessor(ctx context.Context, l *Line) error {
 	return err
 }
 
-// checkOneNewest reports if readers of the destination cannot know which timeline is the newest one.
-func (c *copier) checkOneNewest() {
+// noteMissingLinks adds defects if readers of the destination cannot know which timeline is the newest one.
+func (c *copier) noteMissingLinks() {
 	open := where(c.lines, func(l *linePair) bool { return l.to.isOpen() && !l.linked })
 	for _, l := range open {
 		if len(open) > 1 && l != c.newest[len(c.newest)-1] {

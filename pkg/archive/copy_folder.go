@@ -11,6 +11,10 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 )
 
+// A record is an empty object that says what prune has deleted of a folder: everything, or only the segments, which
+// leaves the folder "thinned". Readers need it to distinguish pruned objects from lost ones. A defect is a lost or
+// damaged object. It is named in the result, and does not stop the copy.
+
 // folderPair is a folder in the source and in the destination, while it is copied. Either may have no objects.
 type folderPair struct {
 	*copier
@@ -123,18 +127,18 @@ func (p *folderPair) extend(ctx context.Context) error {
 		}
 	}
 	if !news && p.next > 0 && p.source.Name >= p.line.last { // prune may have just deleted the new segments
-		if _, err := p.prunedMeanwhile(ctx, false); err != nil {
+		if err := p.rereadSourceRecords(ctx); err != nil {
 			return err
 		}
 	}
-	err = p.recordLacking(ctx)
+	err = p.recordPrunedChanges(ctx)
 	if !news && !p.copy.thinned {
 		p.report(nil)
 	}
 	return err
 }
 
-// checkSnapshot copies the snapshot again if the destination has lost it, and reports if it has another size there.
+// checkSnapshot copies the snapshot again if the destination has lost it, and adds a defect if its size is wrong.
 func (p *folderPair) checkSnapshot(ctx context.Context) error {
 	b, err := p.to.readComplete(ctx, p.copy)
 	if isDamage(err) && blamed(b) == snapshotName && p.copy.snapshot == 0 {
@@ -219,43 +223,56 @@ func (p *folderPair) start(what string, segments []Piece, size int64) {
 
 // create copies a folder of which the destination has no base. Readers ignore it until its description is stored.
 func (p *folderPair) create(ctx context.Context) error {
-	complete := p.source.complete
-	planned := p.outdated[p.source.path("")]
-	if complete {
-		p.begun++
-	} else if !p.sourceRecords().deleted() {
-		if _, err := p.prunedMeanwhile(ctx, false); err != nil {
-			return err
-		}
+	if !p.source.complete {
+		return p.copyWithoutBase(ctx)
 	}
-	deletedInSource := func() bool { return p.line.from.folder(p.source.Name) == nil || p.sourceRecords().deleted() }
-	switch {
-	case complete && planned.kind == prunedAll && !p.copy.thinned:
-		return p.sealRecord(ctx, planned)
-	case !complete && (len(p.line.to.Bases) == 0 || deletedInSource()):
-		return p.recordAbsent(ctx)
+	p.begun++
+	policyRecord := p.policyRecords[p.source.path("")] // zero if the policy of the copy keeps the whole folder
+	// A folder that is recorded as thinned must get its snapshot, even if the policy would delete it.
+	if policyRecord.kind == prunedAll && !p.copy.thinned {
+		return p.storeNewRecords(ctx, policyRecord)
 	}
 	if err := p.from.listFolder(ctx, p.source, ""); err != nil {
 		return err
 	}
-	policyThins := complete && planned.kind == prunedChanges
-	thin := p.copy.thinned || policyThins
-	if err := p.fill(ctx, complete, thin); err != nil {
+	policyThins := policyRecord.kind == prunedChanges
+	if err := p.fill(ctx, true, p.copy.thinned || policyThins); err != nil {
 		return err
 	}
-	if p.description == nil {
-		return p.recordAbsent(ctx)
+	if p.description == nil { // the base is damaged, or the source has pruned it meanwhile
+		return p.accountForMissingBase(ctx)
 	}
 	var err error
-	if planned.kind == prunedChanges {
-		err = p.sealRecord(ctx, planned)
+	if policyThins {
+		err = p.storeNewRecords(ctx, policyRecord)
 	} else {
-		err = p.recordLacking(ctx)
+		err = p.recordPrunedChanges(ctx)
 	}
 	if err != nil {
 		return err
 	}
 	return p.completeBase(ctx)
+}
+
+// copyWithoutBase copies a folder of which neither side has a complete base. Its segments are only useful if they can
+// continue another base in the destination.
+func (p *folderPair) copyWithoutBase(ctx context.Context) error {
+	if !p.sourceRecords().deleted() { // prune may have deleted the base since the records were read
+		if err := p.rereadSourceRecords(ctx); err != nil {
+			return err
+		}
+	}
+	deletedInSource := p.line.from.folder(p.source.Name) == nil || p.sourceRecords().deleted()
+	if len(p.line.to.Bases) == 0 || deletedInSource {
+		return p.accountForMissingBase(ctx)
+	}
+	if err := p.from.listFolder(ctx, p.source, ""); err != nil {
+		return err
+	}
+	if err := p.fill(ctx, false, p.copy.thinned); err != nil {
+		return err
+	}
+	return p.accountForMissingBase(ctx)
 }
 
 // fill copies the snapshot if the base is complete, and the segments unless thin is set. It also copies segments
@@ -284,7 +301,7 @@ func (p *folderPair) fill(ctx context.Context, complete, thin bool) error {
 	}
 	if p.baseErr != nil && !p.sourceRecords().deleted() && !errors.Is(p.baseErr, errDeleting) {
 		p.defects.add(p.source.path(""), p.baseErr)
-		p.outdated = nil // the policy needs another snapshot instead of this one
+		p.policyRecords = nil // the policy needs another snapshot instead of this one
 	}
 	if !pruned && complete && !thin {
 		p.report(damaged)
@@ -296,14 +313,22 @@ func (p *folderPair) fill(ctx context.Context, complete, thin bool) error {
 	return nil
 }
 
+// rereadSourceRecords updates the source's records of the folder, because prune can run during a copy.
+func (p *folderPair) rereadSourceRecords(ctx context.Context) error {
+	all, err := listRecords(ctx, p.from.Bucket, p.from.Key, p.source.Line, p.source.Name)
+	if err != nil {
+		return err
+	}
+	p.line.sourceRecords[p.source.Name] = all[p.source.Name]
+	return nil
+}
+
 // prunedMeanwhile reads the records of the source again, and reports whether prune has begun to delete objects of
 // the folder. With suspect, it also checks whether the description was deleted, which prune may do without a record.
 func (p *folderPair) prunedMeanwhile(ctx context.Context, suspect bool) (bool, error) {
-	all, err := listRecords(ctx, p.from.Bucket, p.from.Key, p.source.Line, p.source.Name)
-	if err != nil {
+	if err := p.rereadSourceRecords(ctx); err != nil {
 		return false, err
 	}
-	p.line.sourceRecords[p.source.Name] = all[p.source.Name]
 	if recorded := len(p.sourceRecords()) > 0; recorded || !suspect {
 		return recorded, nil
 	}
@@ -333,7 +358,7 @@ func (p *folderPair) report(damaged map[string]error) {
 	}
 }
 
-// completeBase stores the description of a new base, and reports if changes before it are missing.
+// completeBase stores the description of a new base, and adds a defect if changes before it are missing.
 func (p *folderPair) completeBase(ctx context.Context) error {
 	l := p.line
 	if p.copy.Name > l.last && !p.listsAll() { // otherwise audit does that

@@ -84,15 +84,16 @@ func (c *copier) storeLinks(ctx context.Context, line string) error {
 	return nil
 }
 
-// checkSameArchive returns ErrOtherArchive unless the destination is empty, or was copied from this archive.
+// checkSameArchive returns ErrOtherArchive unless the destination is empty, or was copied from this archive. If the
+// destination has extra timelines, both sides must share a timeline, and their readable links must agree.
 func (c *copyPlan) checkSameArchive(ctx context.Context) error {
-	own := slices.DeleteFunc(slices.Clone(c.existing), func(l *Line) bool { return c.line(l.Name) != nil })
+	shared := where(c.toLines, func(l *Line) bool { return c.line(l.Name) != nil })
 	from := c.from.Bucket.URL()
 	to := c.to.Bucket.URL()
 	switch {
-	case len(own) == 0:
+	case len(shared) == len(c.toLines): // the source has every timeline of the destination
 		return nil
-	case len(own) == len(c.existing):
+	case len(shared) == 0:
 		return hint.New(fmt.Errorf("%s contains %w: it has no timeline in common with %s", to, ErrOtherArchive, from),
 			"copy into an empty place. If the source was emptied and begun again, keep this copy: it has the earlier history")
 	}
@@ -100,16 +101,16 @@ func (c *copyPlan) checkSameArchive(ctx context.Context) error {
 		if !l.from.continued || !l.to.continued {
 			continue
 		}
-		ours, err := c.from.readNext(ctx, &Origin{Line: l.from.Name})
-		theirs, failed := c.to.readNext(ctx, &Origin{Line: l.from.Name})
-		for _, err := range []error{err, failed} {
+		fromNext, fromErr := c.from.readNext(ctx, &Origin{Line: l.from.Name})
+		toNext, toErr := c.to.readNext(ctx, &Origin{Line: l.from.Name})
+		for _, err := range []error{fromErr, toErr} {
 			if err != nil && !isDamage(err) {
 				return err
 			}
 		}
-		if err == nil && failed == nil && ours.Line != theirs.Line {
+		if fromErr == nil && toErr == nil && fromNext.Line != toNext.Line {
 			return c.errDiverged("its timeline %s continues with %s, but in %s with %s",
-				l.from.Name, theirs.Line, from, ours.Line)
+				l.from.Name, toNext.Line, from, fromNext.Line)
 		}
 	}
 	return nil

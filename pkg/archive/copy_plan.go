@@ -16,11 +16,12 @@ type copyPlan struct {
 	sealed   bool // the key belongs to the archive, so it can check and create HMACs
 	defects  *defects
 
-	source, existing []*Line     // the timelines that both sides had at the beginning
-	lines            []*linePair // one for each timeline of the source, sorted by name
-	newest           []*linePair // the timelines with which the source ends; one, unless it has lost a link
-	links            []link      // that the destination lacks
-	total            int         // number of new folders, for the progress
+	fromLines []*Line     // the timelines of the source at the beginning
+	toLines   []*Line     // the timelines of the destination at the beginning
+	lines     []*linePair // one for each timeline of the source, sorted by name
+	newest    []*linePair // the timelines with which the source ends; one, unless it has lost a link
+	links     []link      // that the destination lacks
+	total     int         // number of new folders, for the progress
 }
 
 // planCopy reads both archives. It changes nothing.
@@ -105,7 +106,7 @@ func (c *copyPlan) readSource(ctx context.Context) error {
 	}
 	c.from.Key.ignoresSeals = !c.sealed
 	c.to.Key.ignoresSeals = !c.sealed
-	c.source = lines
+	c.fromLines = lines
 	for _, l := range lines {
 		c.lines = append(c.lines, &linePair{from: l, to: &Line{Name: l.Name}})
 	}
@@ -114,16 +115,16 @@ func (c *copyPlan) readSource(ctx context.Context) error {
 
 // readDestination lists the timelines and folders of the destination, and the ends of those that can still grow.
 func (c *copyPlan) readDestination(ctx context.Context) (err error) {
-	c.existing, err = c.listerOf(c.to).list(ctx, func(s lister, ctx context.Context, lines []*Line) error {
+	c.toLines, err = c.listerOf(c.to).list(ctx, func(s lister, ctx context.Context, lines []*Line) error {
 		return s.ends(ctx, where(lines, func(l *Line) bool { return c.compares(l, lines) }))
 	})
 	if err != nil {
 		return err
 	}
-	if len(c.existing) == 0 {
+	if len(c.toLines) == 0 {
 		return checkPrefix(c.to.Bucket.URL())
 	}
-	for _, l := range c.existing {
+	for _, l := range c.toLines {
 		if pair := c.line(l.Name); pair != nil {
 			pair.to = l
 		}
@@ -144,7 +145,7 @@ func (c *copyPlan) selectFolders(ctx context.Context) error {
 }
 
 func (c *copyPlan) selectIn(ctx context.Context, l *linePair) (err error) {
-	if !c.compares(l.to, c.existing) {
+	if !c.compares(l.to, c.toLines) {
 		return nil
 	}
 	nothingKept := l.to.continued && len(l.to.Bases) == 0

@@ -37,13 +37,13 @@ func (c *copier) applyPolicy(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c.outdated = map[string]recordSpec{}
+	c.policyRecords = map[string]recordSpec{}
 	for _, f := range slices.Concat(plan.Delete, plan.Thin) {
 		kind := prunedAll
 		if slices.Contains(plan.Thin, f) {
 			kind = prunedChanges
 		}
-		c.outdated[f.path("")] = recordSpec{kind, plan.ends[f]}
+		c.policyRecords[f.path("")] = recordSpec{kind, plan.ends[f]}
 	}
 	return nil
 }
@@ -76,7 +76,7 @@ func (c *copier) provideSnapshot(ctx context.Context, f *Folder, isNew bool) err
 
 // bringBack copies what the policy keeps of a folder that the destination has pruned, and takes the records back.
 func (p *folderPair) bringBack(ctx context.Context) error {
-	kind := p.outdated[p.source.path("")].kind
+	kind := p.policyRecords[p.source.path("")].kind
 	thin := kind == prunedChanges
 	p.compared[p.source] = true
 	if kind == prunedAll {
@@ -101,22 +101,22 @@ func (p *folderPair) bringBack(ctx context.Context) error {
 	sourceIsEarlierCopy := p.source.Name == p.line.end.folder && reach < end
 	switch {
 	case p.whole && !sourceIsEarlierCopy:
-		return p.sealRecord(ctx, recordSpec{kind: broughtBack})
+		return p.storeNewRecords(ctx, recordSpec{kind: broughtBack})
 	case p.line.to.deleted(p.source):
-		return p.sealRecord(ctx, recordSpec{prunedChanges, max(end, p.line.from.holeEnd(p.source))})
+		return p.storeNewRecords(ctx, recordSpec{prunedChanges, max(end, p.line.from.holeEnd(p.source))})
 	}
 	return nil
 }
 
 // wantsBack reports whether the source has objects of the folder that the destination has pruned, and should get again.
 func (p *folderPair) wantsBack() bool {
-	wantsChanges := p.copy.thinned && p.outdated[p.source.path("")].kind == ""
+	wantsChanges := p.copy.thinned && p.policyRecords[p.source.path("")].kind == ""
 	return p.bringsBack(p.line, p.source) && p.source.complete && (p.line.to.deleted(p.source) || wantsChanges)
 }
 
 // countMissed returns the value for [Copied]. Before the first copy, nothing was promised.
 func (c *copier) countMissed() int {
-	if len(basesOf(c.existing)) == 0 {
+	if len(basesOf(c.toLines)) == 0 {
 		return 0
 	}
 	all := slices.Clone(c.missed)

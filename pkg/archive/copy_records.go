@@ -38,8 +38,8 @@ func (p *folderPair) copyRecords(ctx context.Context, all records) error {
 	return p.storeRecords(ctx, all)
 }
 
-// sealRecord stores records that the source does not have. It needs the key.
-func (p *folderPair) sealRecord(ctx context.Context, spec recordSpec) error {
+// storeNewRecords stores records that the source does not have. It needs the key.
+func (p *folderPair) storeNewRecords(ctx context.Context, spec recordSpec) error {
 	return p.storeRecords(ctx, p.to.Key.newRecords(p.copy, spec.kind, spec.to))
 }
 
@@ -54,8 +54,9 @@ func (p *folderPair) completeRecords(ctx context.Context) error {
 	return p.copyRecords(ctx, where(p.sourceRecords(), func(r record) bool { return r.kind == prunedPlain }))
 }
 
-// recordAbsent copies the records of a folder whose base the destination does not get.
-func (p *folderPair) recordAbsent(ctx context.Context) error {
+// accountForMissingBase copies the records of a folder whose base the destination does not get. If they say that
+// prune has kept the snapshot, the source has lost it, which is a defect.
+func (p *folderPair) accountForMissingBase(ctx context.Context) error {
 	switch all := p.sourceRecords(); {
 	case len(all) == 0:
 		return nil
@@ -67,7 +68,7 @@ func (p *folderPair) recordAbsent(ctx context.Context) error {
 	case p.source.Name < p.line.last:
 		return nil
 	case p.copy.thinned && !all.merged().all && p.sealed: // an interrupted copy has promised the snapshot
-		return p.sealRecord(ctx, recordSpec{prunedAll, p.line.to.prunings[p.source.Name].to})
+		return p.storeNewRecords(ctx, recordSpec{prunedAll, p.line.to.prunings[p.source.Name].to})
 	}
 	return p.copyRecords(ctx, p.sourceRecords())
 }
@@ -81,9 +82,9 @@ func (p *folderPair) canRecordChanges() bool {
 	return len(all) > 0 && p.sealed
 }
 
-// recordLacking records that changes were pruned, if the destination has the snapshot of a folder, and lacks changes
-// that the source has pruned.
-func (p *folderPair) recordLacking(ctx context.Context) error {
+// recordPrunedChanges records that changes were pruned, if the destination has the snapshot of a folder, and lacks
+// changes that the source has pruned.
+func (p *folderPair) recordPrunedChanges(ctx context.Context) error {
 	all := p.sourceRecords()
 	finished := p.copy.complete && p.source.Name < p.line.last
 	if len(all) == 0 || p.whole || finished {
@@ -103,7 +104,7 @@ func (p *folderPair) recordLacking(ctx context.Context) error {
 	case all.merged().thinned:
 		return p.copyRecords(ctx, where(all, func(r record) bool { return r.kind != prunedAll }))
 	case p.sealed: // the records of the source would also give up the snapshot
-		return p.sealRecord(ctx, recordSpec{prunedChanges, end})
+		return p.storeNewRecords(ctx, recordSpec{prunedChanges, end})
 	}
 	return p.copyRecords(ctx, all)
 }
