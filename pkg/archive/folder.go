@@ -144,9 +144,9 @@ func (f *Folder) steps(at int64) []Step {
 	return f.stepsBy(at, func(a, b *Piece) int { return cmp.Compare(b.To, a.To) })
 }
 
-// stepsTo is steps for a moment. For a time, it takes the segment that ends first: an archiver that takes over gives a
+// stepsFor is steps for a moment. For a time, it takes the segment that ends first: an archiver that takes over gives a
 // later time to changes which another one has received before.
-func (f *Folder) stepsTo(m Moment, at int64) []Step {
+func (f *Folder) stepsFor(m Moment, at int64) []Step {
 	if m.Time.IsZero() {
 		return f.steps(at)
 	}

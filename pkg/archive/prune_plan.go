@@ -161,23 +161,23 @@ func (p *planner) plan() *Plan {
 	}
 	for l, later := range p.withLaterBases() {
 		replacement := p.outdated(l, later)
-		deleted := map[string]bool{}
+		toDelete := map[string]bool{}
 		for _, f := range slices.SortedFunc(maps.Keys(replacement), byName) {
 			plan.ends[f] = l.holeEnd(f)
 			alreadyThinned := f.thinned && f.segments == 0 && !l.deleted(f)
 			switch {
 			case !usable.keeps(f) && !promised.keeps(f):
 				plan.Delete = append(plan.Delete, f)
-				deleted[f.Name] = true
+				toDelete[f.Name] = true
 				plan.reliesOn[f] = append([]*Folder{replacement[f]}, usable[f.Name]...)
 			case !alreadyThinned:
 				plan.Thin = append(plan.Thin, f)
 				plan.reliesOn[f] = []*Folder{replacement[f], f}
 			}
 		}
-		damaged := where(l.Bases, func(f *Folder) bool { return !f.complete && !deleted[f.Name] })
+		damaged := where(l.Bases, func(f *Folder) bool { return !f.complete && !toDelete[f.Name] })
 		plan.Damaged = append(plan.Damaged, damaged...)
-		plan.emptied[l] = l.emptied || p.empties(l, deleted)
+		plan.emptied[l] = l.emptied || p.empties(l, toDelete)
 	}
 	if n := len(intact); n > 0 && !p.keeps(intact[n-1].Taken) {
 		if _, last, _, _ := p.byName[intact[n-1].Line].Ends(); last.Before(p.since) {
@@ -187,20 +187,25 @@ func (p *planner) plan() *Plan {
 	return plan
 }
 
-// empties reports whether a timeline is outdated as a whole, and has no objects after these folders are deleted.
-func (p *planner) empties(l *Line, deleted map[string]bool) bool {
+// empties reports whether a timeline is outdated as a whole, and has no folders left after those in toDelete are
+// deleted. Prune adds such a timeline to an index, and most readers then skip it, so they would not notice a loss in it.
+func (p *planner) empties(l *Line, toDelete map[string]bool) bool {
 	if !p.endedByCompaction(l) {
 		return false
 	}
-	if ended := p.links[l.Name].Taken; p.keeps(ended) {
+	if successorBegan := p.links[l.Name].Taken; p.keeps(successorBegan) {
 		return false
 	}
-	if len(deleted)+len(l.prunings) == 0 { // if it is empty, prune is not the cause
+	if len(toDelete) == 0 && len(l.prunings) == 0 { // if it is empty, prune is not the cause
 		return false
 	}
-	stays := func(f *Folder) bool { return !deleted[f.Name] && !l.isLeftEmpty(f) }
-	promised := func(f *Folder) bool { return !deleted[f.Name] && !l.deleted(f) }
-	return !slices.ContainsFunc(l.folders(), stays) && !slices.ContainsFunc(l.recorded(), promised)
+	stays := func(f *Folder) bool { return !toDelete[f.Name] && !l.isLeftEmpty(f) }
+	if slices.ContainsFunc(l.folders(), stays) {
+		return false
+	}
+	// If an earlier prune has recorded that it keeps a snapshot, that snapshot counts even if it is missing.
+	shouldExist := func(f *Folder) bool { return !toDelete[f.Name] && !l.deleted(f) }
+	return !slices.ContainsFunc(l.recorded(), shouldExist)
 }
 
 // isLeftEmpty reports whether prune has emptied a folder. SeaweedFS and MinIO keep listing it.
