@@ -63,7 +63,7 @@ func copyAll(ctx context.Context, src io.Reader, dst []*durable.File, p Progress
 		return 0, digest{}, err
 	}
 	d := h.finish(size)
-	d.objects = objects.found
+	d.mayBeKubernetes = objects.found
 	if d.state != snapshot.TrailerMissing {
 		size -= snapshot.TrailerSize
 	}
@@ -138,7 +138,8 @@ type digest struct {
 	sum     string // in hexadecimal
 	claimed string // SHA-256 in the trailer, if that is another one
 	state   snapshot.Trailer
-	objects bool // the database may contain objects of Kubernetes; false: it does not
+
+	mayBeKubernetes bool // the database may contain objects of Kubernetes; false: it does not
 }
 
 // objectFinder checks whether a stream may contain objects of Kubernetes.

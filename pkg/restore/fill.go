@@ -32,7 +32,7 @@ func (r *run) fill(ctx context.Context, dbs []*durable.File) error {
 	var from int64 // up to this offset, the copies already have their content
 	switch {
 	case r.Make != nil:
-		err = r.fillMade(ctx, dbs[0])
+		err = r.fillWithMake(ctx, dbs[0])
 	case r.Compact:
 		err = r.fillCompact(ctx)
 	default:
@@ -84,7 +84,7 @@ func (r *run) fillCopy(ctx context.Context, dbs []*durable.File) (appended int64
 	if err := r.acceptDigest(d); err != nil {
 		return 0, err
 	}
-	decided, err := r.inspect(ctx, dbs[0].Name(), d)
+	decided, err := r.inspect(ctx, dbs[0].Name(), d.mayBeKubernetes)
 	if err != nil {
 		return 0, err
 	}
@@ -103,12 +103,13 @@ func (r *run) checkReadable(path string) error {
 	return f.Close()
 }
 
-// fillMade calls Make to write the first db, and edits it.
-func (r *run) fillMade(ctx context.Context, db *durable.File) error {
+// fillWithMake lets [Config.Make] write the first db, and then checks and edits it. There is no snapshot, and so no hash to check.
+func (r *run) fillWithMake(ctx context.Context, db *durable.File) error {
 	if err := r.Make(ctx, db, db.File); err != nil {
 		return err
 	}
-	decided, err := r.inspect(ctx, db.Name(), digest{objects: true})
+	const mayBeKubernetes = true // unlike a copied snapshot, this content was not searched for objects
+	decided, err := r.inspect(ctx, db.Name(), mayBeKubernetes)
 	if err != nil {
 		return err
 	}
@@ -248,7 +249,7 @@ func (r *run) acceptTrailer(d digest) error {
 
 // inspect opens the copy of the snapshot, and makes the decisions for it. It first checks all pages, even
 // if the hash is correct: etcd computes the hash while it sends a snapshot, so the hash includes earlier damage.
-func (r *run) inspect(ctx context.Context, path string, seen digest) (decision, error) {
+func (r *run) inspect(ctx context.Context, path string, mayBeKubernetes bool) (decision, error) {
 	f, err := snapshot.OpenAs(r.Path, path)
 	if err != nil {
 		return decision{}, err
@@ -258,7 +259,7 @@ func (r *run) inspect(ctx context.Context, path string, seen digest) (decision, 
 		return decision{}, err
 	}
 	kubernetes := (*snapshot.File).BeginsAsKubernetes
-	if seen.objects {
+	if mayBeKubernetes {
 		kubernetes = (*snapshot.File).Kubernetes
 	}
 	d, err := r.decide(f, r.now, kubernetes)
