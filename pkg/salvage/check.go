@@ -97,7 +97,7 @@ func (m *member) compareDB(ctx context.Context) error {
 // firstPiece returns the piece of the log that continues the db.
 func (m *member) firstPiece() *repair.Log {
 	first := member{dir: m.dir, walDirs: m.walDirs, log: m.pieces[0], appliedFrom: m.appliedFrom}
-	return first.repairLog()
+	return first.logForRepair()
 }
 
 // findSkipped sets m.appliedFrom.
@@ -125,7 +125,7 @@ func (m *member) rejectDB(ctx context.Context, why error) error {
 			return err
 		}
 	}
-	m.setLog(log)
+	m.resetWithLog(log)
 	return nil
 }
 

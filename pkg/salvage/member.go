@@ -33,7 +33,7 @@ type member struct {
 	pieces []*datadir.Info // readable parts of its log; more than one if the log is damaged in the middle
 	own    database        // the database that etcd would use
 
-	emptied     *schema.Loss // its db has replaced a deleted one, see [repair.Emptied]; nil: nothing shows that
+	recreated   *schema.Loss // its db has replaced a deleted one, see [repair.LossIfRecreated]; nil: nothing shows that
 	appliedFrom uint64       // etcd has skipped entries before this one, see [repair.AppliedFrom]; 0: none
 
 	reachedIndex    uint64       // consistent index of its db, if that was rejected
@@ -105,12 +105,12 @@ func (m *member) read(ctx context.Context) (err error) {
 			}
 		}
 	}
-	m.setLog(log)
+	m.resetWithLog(log)
 	return nil
 }
 
-// setLog sets the member's own log.
-func (m *member) setLog(log *datadir.Info) {
+// resetWithLog splits the member's own log into its readable pieces, and then resets the member.
+func (m *member) resetWithLog(log *datadir.Info) {
 	m.pieces = []*datadir.Info{log}
 	for log.Damage != nil && log.Damage.Behind != nil {
 		log = log.Damage.Behind
@@ -119,7 +119,8 @@ func (m *member) setLog(log *datadir.Info) {
 	m.reset()
 }
 
-// reset removes everything that was taken from other members.
+// reset removes everything that was taken from other members. It selects the last piece of the log and the member's own
+// database, and determines again whether the member has a vote.
 func (m *member) reset() {
 	m.log = m.pieces[len(m.pieces)-1]
 	m.walDirs = []string{m.dir.WALDir}

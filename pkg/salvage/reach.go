@@ -16,26 +16,29 @@ func (m *member) readReach(ctx context.Context) (err error) {
 	if !m.hasPages() {
 		return nil
 	}
-	m.reach, err = repair.ReadReach(ctx, m.own.db, m.repairLog(), m.own.applied(), m.own.revision)
+	m.reach, err = repair.ReadReach(ctx, m.own.db, m.logForRepair(), m.own.applied(), m.own.revision)
 	if err == nil && m.own.dbErr == nil {
-		m.emptied, err = repair.Emptied(ctx, m.repairLog(), m.own.applied(), m.own.revision)
+		m.recreated, err = repair.LossIfRecreated(ctx, m.logForRepair(), m.own.applied(), m.own.revision)
 	}
 	return err
 }
 
-// witness returns the member whose pages have the highest revision that the result must reach. Without a majority, the
-// report already says that other members may have more than the chosen database and log.
-func (e *election) witness() *member {
-	witness := e.winner
-	if !e.majority && e.winner.db != "" {
-		return witness
+// furthestMember returns the member whose pages have the highest revision. The result must reach that revision.
+//
+// Without a majority, only the winner counts, because the report already says that other members may have more than its
+// database and log. But if the log is replayed on an empty database, the pages of all members count.
+func (e *election) furthestMember() *member {
+	startsEmpty := e.winner.db == ""
+	if !e.majority && !startsEmpty {
+		return e.winner
 	}
+	furthest := e.winner
 	for _, m := range e.members {
-		if m.reach.Revision > witness.reach.Revision {
-			witness = m
+		if m.reach.Revision > furthest.reach.Revision {
+			furthest = m
 		}
 	}
-	return witness
+	return furthest
 }
 
 // endsAtLostEntries reports whether the result is the exact state before the entries that the report lists as lost.
@@ -51,8 +54,8 @@ func (e *election) endsAtLostEntries() bool {
 // notes the writes that the log has lost, or else rejects the database, so that a repair follows.
 func (e *election) checkReach(ctx context.Context, cfg Config) error {
 	w := e.winner
-	witness := e.witness()
-	if w.dbErr != nil || witness.reach.Revision <= w.revision {
+	furthest := e.furthestMember()
+	if w.dbErr != nil || furthest.reach.Revision <= w.revision {
 		return nil
 	}
 	if err := w.checkVersions(); err != nil {
@@ -64,24 +67,24 @@ func (e *election) checkReach(ctx context.Context, cfg Config) error {
 	_, last := w.last()
 	revision := e.draft.revision
 	omitted := int64(last - e.target(cfg))
-	if witness.reach.Revision <= revision+omitted { // an entry creates one revision at most
+	if furthest.reach.Revision <= revision+omitted { // an entry creates one revision at most
 		return nil
 	}
 	if e.endsAtLostEntries() {
-		return e.noteLaterWrites(ctx, witness)
+		return e.noteLaterWrites(ctx, furthest)
 	}
 	e.draft.discard()
 	e.draft = draft{}
-	fromLogAlone := w.db == "" && witness.own.dbErr != nil
-	dbHasUnloggedWrites := witness.reachedIndex <= last && witness.reachedRevision > revision
+	fromLogAlone := w.db == "" && furthest.own.dbErr != nil
+	dbHasUnloggedWrites := furthest.reachedIndex <= last && furthest.reachedRevision > revision
 	if fromLogAlone && dbHasUnloggedWrites && !cfg.AllowDataLoss {
 		// For example, etcd was started on a copied db without a log, and has begun a new one.
 		return hint.New(fmt.Errorf("%w; the log alone only leads to revision %d, and the database has %d",
-			witness.own.dbErr, revision, witness.reachedRevision),
-			"if etcd has served this database, restore it without the log: %s", restoreCommand(witness.own.db))
+			furthest.own.dbErr, revision, furthest.reachedRevision),
+			"if etcd has served this database, restore it without the log: %s", restoreCommand(furthest.own.db))
 	}
 	why := fmt.Errorf("%.0wthe replay ends at revision %d, but a page of %s has %d",
-		snapshot.ErrCorrupt, revision, witness.own.db, witness.reach.Revision)
+		snapshot.ErrCorrupt, revision, furthest.own.db, furthest.reach.Revision)
 	if w.own.dbErr == nil {
 		return w.rejectDB(ctx, why)
 	}
@@ -90,8 +93,8 @@ func (e *election) checkReach(ctx context.Context, cfg Config) error {
 }
 
 // noteLaterWrites sets e.later to the writes on the pages of a member that the draft lacks.
-func (e *election) noteLaterWrites(ctx context.Context, witness *member) (err error) {
-	if e.later, err = repair.LossAfter(ctx, witness.own.db, e.draft.revision); err != nil {
+func (e *election) noteLaterWrites(ctx context.Context, furthest *member) (err error) {
+	if e.later, err = repair.LossAfter(ctx, furthest.own.db, e.draft.revision); err != nil {
 		return err
 	}
 	e.later.Exact = !e.unproven && e.dispute == ""
@@ -114,8 +117,8 @@ func (e *election) uncompared() *schema.Loss {
 	switch {
 	case e.repaired != nil:
 		return nil
-	case w.emptied != nil && w.db == w.own.db:
-		return w.emptied
+	case w.recreated != nil && w.db == w.own.db:
+		return w.recreated
 	case e.equalDBs > 0, w.applied() <= w.log.LastIndex:
 		return nil
 	}

@@ -53,9 +53,9 @@ func (e *election) repair(ctx context.Context, cfg Config) error {
 		return nil
 	}
 	damage := cmp.Or(w.own.dbErr, w.dbErr)
-	w.setLog(w.pieces[0]) // with its end, if the log is damaged in the middle
+	w.resetWithLog(w.pieces[0]) // includes the dropped pieces again, if the log is damaged in the middle
 	e.extend(w)
-	if err := remains.ReadLog(ctx, w.repairLog()); err != nil {
+	if err := remains.ReadLog(ctx, w.logForRepair()); err != nil {
 		return addHint(err)
 	}
 	if err := addOlder(ctx, remains, cfg.Base); err != nil {
@@ -121,10 +121,13 @@ func addOlder(ctx context.Context, remains *repair.Remains, path string) error {
 	return err
 }
 
-func (m *member) repairLog() *repair.Log {
+// logForRepair returns m.log in the form that package repair reads. If etcd has skipped entries, it begins after them,
+// because only that part describes the database.
+func (m *member) logForRepair() *repair.Log {
 	info := repair.Since(m.log, m.appliedFrom)
 	log := &repair.Log{Dir: m.dir.WALDir, Info: info, Each: m.requestsFrom(info.FirstIndex)}
 	if info.FirstIndex > m.log.FirstIndex {
+		// A guess can take lost keys from the earlier requests. They prove nothing, so Info still excludes them.
 		log.Longer = &repair.Log{Dir: log.Dir, Info: info, Each: m.requestsFrom(m.log.FirstIndex)}
 	}
 	return log

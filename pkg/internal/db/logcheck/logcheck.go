@@ -33,7 +33,8 @@ import (
 
 // Compare returns an error that wraps [snapshot.ErrCorrupt] if db contradicts the log in walDir, of which log is the
 // summary. Otherwise it returns the revision from which on it has compared the values, or 0 if the log provably covers
-// none. It needs memory for each key and each record, but not for the values.
+// none. Callers treat these values as confirmed, and skip other checks of them.
+// Compare needs memory for each key and each record, but not for the values.
 //
 // If the log lacks the last entry that db has applied, Compare only checks that the records fit each other.
 func Compare(ctx context.Context, db *snapshot.File, walDir string, log *datadir.Info) (from int64, err error) {

@@ -52,7 +52,7 @@ func (p *Plan) prepareEarlier() bool {
 	if !p.keepUpToAnchor() || p.contradicted() {
 		return false
 	}
-	p.rewind()
+	p.prepareReplay()
 	return p.knowsRefusals() && p.knowsLastLeases() && p.knowsLastRules()
 }
 

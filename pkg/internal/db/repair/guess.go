@@ -50,7 +50,7 @@ func (r *Remains) guess(ctx context.Context, roots []*root, to uint64, final boo
 			return nil, err
 		}
 	}
-	p.rewind()
+	p.prepareReplay()
 	return p, nil
 }
 
@@ -121,14 +121,15 @@ func (r *Remains) estimateCompaction() (compacted int64) {
 // It prefers the last anchor (a revision whose entry is known) before the first hole that the replay can fill.
 // Otherwise it cuts at the end of the root's tree.
 func (p *Plan) cutForReplay() bool {
-	limit := p.root.index
-	if !p.log.continues(p.root) {
-		limit = p.to
+	latestCut := p.root.index
+	if !p.log.continues(p.root) { // the replay cannot begin at the root, but it may at a later anchor
+		latestCut = p.to
 	}
 	for _, hole := range p.holes {
-		a, found := p.log.anchorBefore(hole.from.main, limit)
+		a, found := p.log.anchorBefore(hole.from.main, latestCut)
 		replayable := found && a.index >= p.log.first && a.revision >= p.root.compacted
-		if replayable && p.root.index <= p.to && !p.holes.has(position{main: a.revision}) {
+		replayReachesRoot := p.root.index <= p.to
+		if replayable && replayReachesRoot && !p.holes.has(position{main: a.revision}) {
 			p.cut(a)
 			return true
 		}

@@ -60,7 +60,8 @@ func (p *Plan) guessFromLog(ctx context.Context, mayLackChanges bool) error {
 func (r *Remains) revisionsOf(index uint64) span {
 	in := r.log.revisionsOf(index)
 	if r.exact != nil { // a replay has shown at which revision the log ends
-		in.to.main = min(in.to.main, r.exact.tree.holes[0].from.main)
+		afterLog := r.exact.tree.holes[0] // its only hole
+		in.to.main = min(in.to.main, afterLog.from.main)
 	}
 	return in
 }

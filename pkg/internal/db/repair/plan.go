@@ -127,7 +127,7 @@ func (p *Plan) prove(keep func() bool) bool {
 	if len(p.doubts) > 0 || !keep() || p.contradicted() {
 		return false
 	}
-	p.rewind()
+	p.prepareReplay()
 	return len(p.doubts) == 0
 }
 
@@ -261,9 +261,9 @@ func (p *Plan) cutAtEnd(own tree) bool {
 
 func (p *Plan) usesAuth() bool { return p.authEnabled() || p.log.switchesAuth }
 
-// rewind prepares a replay that begins before the root. Users and alarms cannot be rewound, so the replay may accept other
-// entries than etcd did. A later anchor shows whether it has.
-func (p *Plan) rewind() {
+// prepareReplay sets the leases and lastRule for a replay that may begin before the root. Users and alarms cannot be rewound,
+// so the replay may accept other entries than etcd did. A later anchor shows whether it has; without one, the plan gets a doubt.
+func (p *Plan) prepareReplay() {
 	p.setLeases()
 	for _, r := range p.log.rules {
 		if r.index > p.keysAt && r.index <= p.root.index && (r.alarm || p.usesAuth()) {

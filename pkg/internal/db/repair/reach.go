@@ -97,7 +97,7 @@ func (r *Remains) highestWritten() (written, highest int64) {
 	case beginsWithTransfer(r.log.Info):
 	case beginsWithRestore(r.log.Info):
 		for f, n := range r.nodes() {
-			written = max(written, r.log.continuedTo(f.leaves(nil, n, everything(), 2)))
+			written = max(written, r.log.continuedTo(f.directLeaves(n)))
 		}
 	default:
 		written = max(written, highest)

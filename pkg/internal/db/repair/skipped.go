@@ -22,6 +22,7 @@ func Since(log *datadir.Info, first uint64) *datadir.Info {
 }
 
 // restart is the part of a history between the last anchor of one term and the first anchor of the next one.
+// An anchor is a revision whose log entry is known.
 type restart struct {
 	before, after anchor
 	unlogged      []record // puts between the anchors that no entry explains
@@ -42,7 +43,7 @@ func AppliedFrom(ctx context.Context, path string, log *Log) (index uint64, err 
 			if err := ctx.Err(); err != nil {
 				return err
 			}
-			at.unlogged = r.unloggedIn(at)
+			at.unlogged = r.unloggedPuts(at)
 			if err := r.dropDamagedCopies(ctx, &at); err != nil {
 				return err
 			}
@@ -69,29 +70,35 @@ func (r *Remains) restarts() (all []restart) {
 	return all
 }
 
-// unloggedIn returns the puts of a restart that the log lacks. Their leaf, or its parent, must also have a write of the log,
-// because the free pages of a snapshot can have another history.
-func (r *Remains) unloggedIn(at restart) (unlogged []record) {
+// unloggedPuts returns the puts between the anchors of a restart that the log lacks. It searches all pages, also free ones,
+// and can return a put several times.
+//
+// Free pages that came with a snapshot can have another history. So a put only counts if its leaf, or a leaf with the same
+// parent, also has a write of the log.
+func (r *Remains) unloggedPuts(at restart) (unlogged []record) {
 	for f, n := range r.nodes() {
 		if !n.intact || n.first().main >= at.after.revision {
 			continue
 		}
 		var found []record
-		continued := false
-		for _, l := range f.leaves(nil, n, everything(), 2) {
+		sameHistory := false
+		for _, l := range f.directLeaves(n) {
 			if l.last().main < at.before.revision {
 				continue
 			}
 			for _, rec := range l.records {
-				continued = continued || rec.logged
+				if rec.logged {
+					sameHistory = true
+					continue
+				}
 				between := rec.main > at.before.revision && rec.main < at.after.revision
-				inLog := rec.logged || r.log.puts.keepsValue[rec.key]
-				if between && rec.isPut() && !inLog {
+				mayBeLogged := r.log.puts.keepsValue[rec.key] // a put with ignore_value can explain any value
+				if between && rec.isPut() && !mayBeLogged {
 					found = append(found, rec)
 				}
 			}
 		}
-		if continued {
+		if sameHistory {
 			unlogged = append(unlogged, found...)
 		}
 	}

@@ -147,7 +147,10 @@ func (r *Remains) dropStaleTops(roots []*root) {
 	}
 }
 
-// leaves appends the leaves below n that fit their parents.
+// directLeaves returns n if it is a leaf, and otherwise the leaves among its children that fit it.
+func (f *file) directLeaves(n *node) []leaf { return f.leaves(nil, n, everything(), 2) }
+
+// leaves appends the leaves below n that fit their parents. levels limits the depth, and includes n.
 func (f *file) leaves(all []leaf, n *node, in span, levels int) []leaf {
 	switch {
 	case n == nil, levels == 0, !n.last().before(in.to):
