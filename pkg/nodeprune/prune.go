@@ -422,16 +422,18 @@ func removeData(files durable.FS, item Item) error {
 	return item.layout().Remove(files, dir)
 }
 
-// removeAll removes an item that only runs write to.
+// removeAll removes a run, a snapshot or keys with all their content. Unlike a data directory, these contain no files of
+// other programs. It renames the item first, so that an interruption leaves nothing incomplete under the original name.
 func removeAll(files durable.FS, item Item) error {
-	renamed := strings.TrimSuffix(item.Path, removed) + removed
-	if renamed != item.Path {
-		if err := files.RemoveAll(renamed); err != nil {
-			return err
-		}
-		if err := files.Rename(item.Path, renamed); err != nil {
-			return err
-		}
+	if strings.HasSuffix(item.Path, removed) { // an interrupted removal has already renamed it
+		return files.RemoveAll(item.Path)
+	}
+	renamed := item.Path + removed
+	if err := files.RemoveAll(renamed); err != nil { // a leftover would block the rename
+		return err
+	}
+	if err := files.Rename(item.Path, renamed); err != nil {
+		return err
 	}
 	return files.RemoveAll(renamed)
 }
