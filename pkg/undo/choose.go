@@ -55,7 +55,7 @@ func (s Snapshot) choose(ctx context.Context, want Selection) (items []*Item, er
 		if err != nil {
 			return nil, err
 		}
-		if _, unread := s.Index.Metadata(e); unread != nil && want.byLabels() {
+		if _, err := s.Index.Metadata(e); err != nil && want.byLabels() {
 			i.selector = want.Labels
 			i.Reason = "it is unknown whether it has the labels: " + i.Reason
 		}
@@ -107,7 +107,7 @@ func (s Snapshot) item(ctx context.Context, e kubeobject.Entry) (*Item, error) {
 	}
 	i.was = o.GetUID()
 	i.going = o.GetDeletionTimestamp() != nil
-	if reason := leftOut(o); reason != "" {
+	if reason := reasonToSkip(o); reason != "" {
 		i.skip(reason)
 	}
 	for _, ref := range o.GetOwnerReferences() {
@@ -150,9 +150,9 @@ func (i *Item) revive() {
 	i.object.SetFinalizers(kept)
 }
 
-// leftOut returns why an object is not restored, or "". Either a controller recreates it, or restoring it
+// reasonToSkip returns why an object is not restored, or "". Either a controller recreates it, or restoring it
 // would do harm.
-func leftOut(o *unstructured.Unstructured) string {
+func reasonToSkip(o *unstructured.Unstructured) string {
 	if o.GetDeletionTimestamp() != nil {
 		return "it was already being deleted"
 	}

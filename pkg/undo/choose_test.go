@@ -47,7 +47,7 @@ func TestLeftOut(t *testing.T) {
 		"was being deleted":      {object("v1", "ConfigMap", map[string]any{"name": "x", "deletionTimestamp": "2026-01-02T00:00:00Z"}), true},
 		"a Job of another group": {object("example.com/v1", "Job", named("x"), condition("Complete", "True")), false},
 	} {
-		if got := leftOut(tc.o); (got != "") != tc.left {
+		if got := reasonToSkip(tc.o); (got != "") != tc.left {
 			t.Errorf("%s: %q", name, got)
 		}
 	}

@@ -39,7 +39,7 @@ func (c *Cluster) inspect(ctx context.Context, items []*Item, force bool, tell f
 			i.unseen = err
 			i.skip("it could not be checked")
 		case i.object == nil:
-			i.compareUnread()
+			i.compareUndecodable()
 		case apierrors.IsForbidden(err):
 			i.fail(reason(err))
 			i.Cause = fmt.Errorf("%w: %w", fs.ErrPermission, err)
@@ -58,20 +58,25 @@ func (c *Cluster) inspect(ctx context.Context, items []*Item, force bool, tell f
 	})
 }
 
-// compareUnread sets the action of an item that cannot be read from the snapshot. If the live object was last written
-// at the same revision, it is the same.
-func (i *Item) compareUnread() {
-	switch {
-	case i.live == nil: // it is missing, so the item remains failed
-	case !i.Needed && i.live.GetResourceVersion() != i.mod: // it may differ, so the item remains failed
-	case i.selector != nil && !i.selector.Matches(labels.Set(i.live.GetLabels())):
-		i.skip("it is not selected")
-	default:
-		i.Action = Same
-		i.Reason = ""
-		i.Cause = nil
-		i.was = i.is
+// compareUndecodable handles an item that has failed because its object cannot be decoded from the snapshot. It clears
+// the failure if the live object shows that there is nothing to restore.
+func (i *Item) compareUndecodable() {
+	if i.live == nil {
+		return
 	}
+	mayDiffer := i.live.GetResourceVersion() != i.mod
+	if mayDiffer && !i.Needed { // a mere dependency of a selected object only has to exist
+		return
+	}
+	// The labels in the snapshot are unknown, so the live ones decide.
+	if i.selector != nil && !i.selector.Matches(labels.Set(i.live.GetLabels())) {
+		i.skip("it is not selected")
+		return
+	}
+	i.Action = Same
+	i.Reason = ""
+	i.Cause = nil
+	i.was = i.is // adopt the live UID, so that the object does not count as deleted
 }
 
 // compare sets the action of an item whose object exists.

@@ -191,7 +191,7 @@ func (g *gatherer) mayOwn(d deletion) bool {
 		return true
 	}
 	m, err := g.from.Index.Metadata(e)
-	return err != nil || m.UID != d.live.GetUID() || len(g.kin.owned[m.UID])+len(g.kin.unread[d.Namespace]) > 0
+	return err != nil || m.UID != d.live.GetUID() || len(g.kin.owned[m.UID])+len(g.kin.undecodable[d.Namespace]) > 0
 }
 
 // removalPatch returns a JSON patch that removes the finalizers of operators. It fails if their positions have changed.

@@ -19,7 +19,7 @@ const runsAgain = "it has finished, and would run again"
 func finishedJob(o *unstructured.Unstructured) bool {
 	switch groupKind(o) {
 	case "Job.batch":
-		return has(o, "Complete", "SuccessCriteriaMet", "Failed", "FailureTarget")
+		return hasCondition(o, "Complete", "SuccessCriteriaMet", "Failed", "FailureTarget")
 	case "Pod":
 		phase := corev1.PodPhase(text(o, "status", "phase"))
 		return phase == corev1.PodSucceeded || phase == corev1.PodFailed
@@ -40,8 +40,8 @@ func restarts(o *unstructured.Unstructured) bool {
 	return false
 }
 
-// has reports whether one of these conditions of an object is true.
-func has(o *unstructured.Unstructured, types ...string) bool {
+// hasCondition reports whether one of these conditions of an object is true.
+func hasCondition(o *unstructured.Unstructured, types ...string) bool {
 	return slices.ContainsFunc(types, func(t string) bool { return condition(o, t) == "True" })
 }
 
@@ -61,27 +61,31 @@ func condition(o *unstructured.Unstructured, name string) string {
 type outcome int
 
 const (
-	continues outcome = iota
-	perhaps           // it has failed, which a service can do as well as a job
+	unfinished    outcome = iota
+	maybeFinished         // the status fits both a job that has ended and a service that keeps running
 	finished
 )
 
 // outcomeOf reads the status of a custom resource. There is no standard for it, so it looks for the usual fields and
 // values of jobs, workflows, backups and restores.
-func outcomeOf(o *unstructured.Unstructured) (result outcome) {
-	if has(o, "Complete", "Completed", "Finished", "Succeeded") || condition(o, "Succeeded") == "False" || hasEnded(o) {
+func outcomeOf(o *unstructured.Unstructured) outcome {
+	if hasCondition(o, "Complete", "Completed", "Finished", "Succeeded") || hasEnded(o) {
 		return finished
 	}
+	if condition(o, "Succeeded") == "False" { // it has failed: by convention, this condition is Unknown while the work runs
+		return finished
+	}
+	result := unfinished
 	for _, field := range []string{"phase", "state", "status", "stage", "result"} {
 		switch strings.ToLower(text(o, "status", field)) {
 		case "succeeded", "successful", "completed", "complete", "finished", "done", "partiallyfailed":
 			return finished
-		case "failed", "error", "aborted", "canceled", "cancelled", "success":
-			result = perhaps
+		case "failed", "error", "aborted", "canceled", "cancelled", "success": // a service may report these for its last reconciliation
+			result = maybeFinished
 		}
 	}
-	if has(o, "Failed") {
-		return perhaps
+	if hasCondition(o, "Failed") {
+		return maybeFinished
 	}
 	return result
 }
@@ -99,19 +103,19 @@ func hasEnded(o *unstructured.Unstructured) bool {
 // despite its status: the Operator Lifecycle Manager gives a running operator the phase Succeeded.
 func (g *gatherer) outcome(ctx context.Context, i *Item) (outcome, error) {
 	if i.crd.Name == "" || i.holdsSnapshot() {
-		return continues, nil
+		return unfinished, nil
 	}
 	o := i.whole()
-	if outcomeOf(o) == continues {
-		return continues, nil
+	if outcomeOf(o) == unfinished {
+		return unfinished, nil
 	}
 	if err := g.readKin(ctx); err != nil {
-		return continues, err
+		return unfinished, err
 	}
-	serving := has(o, "Ready", "Available") && !hasEnded(o)
+	serving := hasCondition(o, "Ready", "Available") && !hasEnded(o)
 	isLongRunning := func(p kubeobject.Path) bool { return p.Resource.Group == "apps" }
 	if serving || slices.ContainsFunc(g.kin.owned[i.was], isLongRunning) {
-		return perhaps, nil
+		return maybeFinished, nil
 	}
 	return outcomeOf(o), nil
 }
@@ -126,7 +130,7 @@ func (g *gatherer) checkFinished(ctx context.Context, i *Item) error {
 	}
 	result, err := g.outcome(ctx, i)
 	switch {
-	case result == continues, g.keepsStatus(i):
+	case result == unfinished, g.keepsStatus(i):
 	case result == finished:
 		i.skip(runsAgain)
 		i.Missed = true

@@ -54,17 +54,19 @@ func (s Snapshot) Has(want Selection) bool {
 	return false
 }
 
-// isWorthRestoring reports whether a user would miss an object. A StatefulSet recreates a claim that it owns, but not
-// the data in it.
+// isWorthRestoring reports whether a user would miss an object. That is the case if undo does not skip it, and either
+// a user has written it, or it is a PVC with lasting data.
 func isWorthRestoring(o *unstructured.Unstructured) bool {
-	if leftOut(o) != "" {
+	if reasonToSkip(o) != "" {
 		return false
 	}
 	if kubeobject.IsWritten(o) {
 		return true
 	}
-	ofPod := slices.ContainsFunc(o.GetOwnerReferences(), func(r metav1.OwnerReference) bool { return r.Kind == "Pod" })
-	return groupKind(o) == "PersistentVolumeClaim" && !ofPod
+	// A controller such as a StatefulSet recreates its PVC, but not the data. A PVC that a pod owns is an ephemeral
+	// volume, whose data is meant to be deleted with the pod.
+	ephemeral := slices.ContainsFunc(o.GetOwnerReferences(), func(r metav1.OwnerReference) bool { return r.Kind == "Pod" })
+	return groupKind(o) == "PersistentVolumeClaim" && !ephemeral
 }
 
 // Whole reports whether the snapshot has selected objects, and none of their namespaces was being deleted.
@@ -167,7 +169,7 @@ func (s Snapshot) events(ctx context.Context, want Selection) (events []*past, o
 		return nil, nil, err
 	}
 	selected := func(p *past) bool {
-		mayBeSelected := p.unread && p.deleted // its labels cannot be read
+		mayBeSelected := p.undecodable && p.deleted // its labels cannot be read
 		return !want.byLabels() || want.Labels.Matches(p.labels) || mayBeSelected
 	}
 	known := false

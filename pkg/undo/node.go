@@ -46,7 +46,7 @@ func (c *Cluster) node(ctx context.Context, name string) (nodeState, error) {
 	type key string
 	return once(c, key(name), func() (nodeState, error) {
 		live, err := c.get(ctx, corev1.SchemeGroupVersion.WithKind("Node"), "", name)
-		return nodeState{live != nil, live != nil && has(live, "Ready")}, err
+		return nodeState{live != nil, live != nil && hasCondition(live, "Ready")}, err
 	})
 }
 

@@ -67,7 +67,7 @@ func (g *gatherer) findOmitted(ctx context.Context) error {
 			return err
 		}
 	}
-	return g.warnOfUnread(ctx, restored, c)
+	return g.warnOfUndecodable(ctx, restored, c)
 }
 
 func (g *gatherer) addOwners(c *candidates, i *Item) {
@@ -138,13 +138,15 @@ func (g *gatherer) missing(ctx context.Context, paths []kubeobject.Path) ([]*Ite
 	return only(items, func(i *Item) bool { return i.Action != Leave }), err
 }
 
-// warnOfUnread adds a warning about missing objects that cannot be read. A restored workload or custom resource in the
-// same namespace may have owned them.
-func (g *gatherer) warnOfUnread(ctx context.Context, restored []*Item, c *candidates) error {
+// warnOfUndecodable adds a warning about objects that are missing in the cluster, and cannot be decoded from the
+// snapshot, for example because they are encrypted. Their owners are unknown, so a restored item in the same namespace
+// may have owned them. It skips the candidates in c, all of which must have been checked.
+func (g *gatherer) warnOfUndecodable(ctx context.Context, restored []*Item, c *candidates) error {
 	for _, i := range restored {
-		if i.step >= custom {
-			c.add(kubeobject.Path{}, g.kin.unread[i.Namespace]...)
-			delete(g.kin.unread, i.Namespace)
+		mayBeOwner := i.step >= custom // custom resources, workloads, and guards such as quotas and autoscalers
+		if mayBeOwner {
+			c.add(kubeobject.Path{}, g.kin.undecodable[i.Namespace]...)
+			delete(g.kin.undecodable, i.Namespace) // add each namespace only once
 		}
 	}
 	missing, err := g.missing(ctx, c.paths)
@@ -156,7 +158,8 @@ func (g *gatherer) warnOfUnread(ctx context.Context, restored []*Item, c *candid
 	return err
 }
 
-// warnOfUnseen adds a warning about related objects that may be missing, if the plan restores any object.
+// warnOfUnseen adds a warning about related objects that the API server forbids the user to read, if the plan restores
+// any object.
 func (g *gatherer) warnOfUnseen() {
 	// If the namespace is missing, the API server says so.
 	unseen := only(g.unseen, func(i *Item) bool { return i.Path != namespaceOf(i.Name) && apierrors.IsForbidden(i.unseen) })

@@ -26,13 +26,13 @@ type past struct {
 	until   int64
 	within  *past // the namespace with which it was deleted
 
-	causes []kubeobject.Path // its CRD, its owners and its release, with which it may have been deleted
-	origin kubeobject.Path   // the object whose deletion has caused this one; zero: none
-	marked int64             // revision at which helm uninstall has marked this record; 0: it has not
-	unread bool              // a state cannot be read
-	labels labels.Set
-	now    digest // the content of the oldest state that was read of the existing object
-	done   bool
+	causes      []kubeobject.Path // its CRD, its owners and its release, with which it may have been deleted
+	origin      kubeobject.Path   // the object whose deletion has caused this one; zero: none
+	marked      int64             // revision at which helm uninstall has marked this record; 0: it has not
+	undecodable bool              // a state cannot be decoded
+	labels      labels.Set
+	now         digest // the content of the oldest state that was read of the existing object
+	done        bool
 
 	change     *past // the last change of the existing object; nil: it has none
 	disposable bool  // nothing is lost if its controller recreates it
@@ -174,7 +174,7 @@ func (s Snapshot) stateOf(e kubeobject.Entry) (*unstructured.Unstructured, error
 // follow adds an older state of the object. o is nil if it cannot be read.
 func (p *past) follow(e kubeobject.Entry, o *unstructured.Unstructured) {
 	var written digest
-	p.unread = o == nil
+	p.undecodable = o == nil
 	if o != nil {
 		written = sha256.Sum256([]byte(asJSON(kubeobject.Written(o).Object)))
 		p.labels = o.GetLabels()

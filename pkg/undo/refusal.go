@@ -125,10 +125,20 @@ func (p *Plan) adviseUnserved(ctx context.Context, i *Item) error {
 	return err
 }
 
+// holdsObjectsOrData reports whether the objects of a resource contain other objects, as namespaces and CRDs do, or
+// stand for stored data, as PVCs, volumes and volume snapshots do.
+func holdsObjectsOrData(r schema.GroupResource) bool {
+	switch r.String() {
+	case "namespaces", crdResource, claimResource, volumeResource:
+		return true
+	}
+	return r.Group == snapshotGroup
+}
+
 // isSafeToDelete reports whether the user can delete an item's live object, so that undo creates it again.
 func (i *Item) isSafeToDelete() bool {
 	switch {
-	case staysDecoded(i.Resource), i.isA("nodes"): // other objects or stored data are deleted with it
+	case holdsObjectsOrData(i.Resource), i.isA("nodes"): // other objects or stored data are deleted with it
 		return false
 	case i.crd.Name != "", len(i.live.GetFinalizers()) > 0: // its controller may delete the things that it manages
 		return false

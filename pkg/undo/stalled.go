@@ -65,7 +65,7 @@ func (c *Cluster) strandedPods(ctx context.Context, all []deletion) (stranded []
 	return stranded, nil
 }
 
-// adviseForce removes pods without their kubelets.
+// adviseForce adds the commands that remove pods without their kubelets.
 func (p *Plan) adviseForce(ctx context.Context, pods []deletion) error {
 	for _, d := range pods {
 		p.warn("the commands below remove pods whose kubelets do not confirm that they have stopped. " +
@@ -78,8 +78,8 @@ func (p *Plan) adviseForce(ctx context.Context, pods []deletion) error {
 	return nil
 }
 
-// checkStalled fails an item whose deletion waits for a kubelet or for the control plane in vain. awaited are the
-// deletions that have to end first.
+// checkStalled fails an item if a kubelet or the control plane does not complete its deletion, and adds the commands
+// that end the deletion to the plan. awaited are the deletions that have to end before the item can be created again.
 func (p *Plan) checkStalled(ctx context.Context, i *Item, awaited []deletion) error {
 	stranded, err := p.cluster.strandedPods(ctx, awaited)
 	if err != nil {
@@ -90,10 +90,13 @@ func (p *Plan) checkStalled(ctx context.Context, i *Item, awaited []deletion) er
 		return p.adviseForce(ctx, stranded)
 	}
 	if slices.ContainsFunc(awaited, deletion.waitsForOperator) {
-		return nil
+		return nil // the operator's finalizer explains the delay, and the caller reports it
 	}
 	for _, d := range awaited {
-		if finalizers := d.live.GetFinalizers(); isOverdue(d.live) && len(finalizers) > 0 && !staysDecoded(d.Resource) {
+		if holdsObjectsOrData(d.Resource) {
+			continue // its finalizers protect or clean up that content, so do not advise removing them
+		}
+		if isOverdue(d.live) && len(d.live.GetFinalizers()) > 0 {
 			if err := p.adviseOverdue(ctx, i, d); err != nil {
 				return err
 			}
@@ -102,7 +105,8 @@ func (p *Plan) checkStalled(ctx context.Context, i *Item, awaited []deletion) er
 	return nil
 }
 
-// adviseOverdue fails an item, and removes the finalizers that the control plane should have removed long ago.
+// adviseOverdue fails an item, and adds the command that removes the finalizers which the control plane should have
+// removed long ago.
 func (p *Plan) adviseOverdue(ctx context.Context, i *Item, d deletion) error {
 	if i.active() {
 		i.fail(fmt.Sprintf("it is being deleted, and the control plane has not removed the finalizer %s of %s for minutes", strings.Join(d.live.GetFinalizers(), ", "), d))
@@ -143,7 +147,7 @@ func (p *Plan) checkAPIServices(ctx context.Context, i *Item) error {
 	client := p.cluster.dynamic.Resource(schema.ParseGroupResource(apiServiceResource).WithVersion("v1"))
 	for o, err := range pages(ctx, client, metav1.ListOptions{LabelSelector: "!kube-aggregator.kubernetes.io/automanaged"}) {
 		if err != nil {
-			if has(i.ending, string(corev1.NamespaceDeletionDiscoveryFailure)) {
+			if hasCondition(i.ending, string(corev1.NamespaceDeletionDiscoveryFailure)) {
 				p.Stuck = true
 				i.block("its deletion cannot end while an aggregated API server is down, and it is unknown which one: " + reason(err))
 			}

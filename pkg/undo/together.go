@@ -16,12 +16,12 @@ import (
 
 // kin lists the objects of a snapshot by the object or release with which they are deleted.
 type kin struct {
-	owned    map[types.UID][]kubeobject.Path
-	within   map[string][]kubeobject.Path // by namespace
-	claims   map[string][]kubeobject.Path // by namespace
-	released map[release][]kubeobject.Path
-	records  map[release][]kubeobject.Path // Helm's records of each release
-	unread   map[string][]kubeobject.Path  // objects whose owners cannot be read, by namespace
+	owned       map[types.UID][]kubeobject.Path
+	within      map[string][]kubeobject.Path // by namespace
+	claims      map[string][]kubeobject.Path // by namespace
+	released    map[release][]kubeobject.Path
+	records     map[release][]kubeobject.Path // Helm's records of each release
+	undecodable map[string][]kubeobject.Path  // by namespace; their owners are unknown
 
 	finalized  map[schema.GroupResource]bool // resources with an object that has the finalizer of an operator
 	unreadPods map[string]bool               // namespaces whose pods readPods has yet to add
@@ -33,8 +33,9 @@ func (g *gatherer) readKin(ctx context.Context) error {
 		return nil
 	}
 	k := &kin{
-		owned: map[types.UID][]kubeobject.Path{}, within: map[string][]kubeobject.Path{}, claims: map[string][]kubeobject.Path{}, unread: map[string][]kubeobject.Path{},
-		released: map[release][]kubeobject.Path{}, records: map[release][]kubeobject.Path{},
+		owned: map[types.UID][]kubeobject.Path{}, within: map[string][]kubeobject.Path{}, claims: map[string][]kubeobject.Path{},
+		undecodable: map[string][]kubeobject.Path{},
+		released:    map[release][]kubeobject.Path{}, records: map[release][]kubeobject.Path{},
 		finalized: map[schema.GroupResource]bool{}, unreadPods: map[string]bool{},
 	}
 	for e := range g.from.Index.All() {
@@ -68,7 +69,7 @@ func (k *kin) add(s Snapshot, e kubeobject.Entry) error {
 		return err
 	}
 	if err != nil {
-		k.unread[e.Namespace] = append(k.unread[e.Namespace], e.Path)
+		k.undecodable[e.Namespace] = append(k.undecodable[e.Namespace], e.Path)
 		return nil
 	}
 	if slices.ContainsFunc(m.Finalizers, isOfOperator) {

@@ -40,9 +40,9 @@ func update(ctx context.Context, client dynamic.ResourceInterface, o *unstructur
 		if err == nil {
 			o = written
 		} else if apierrors.IsConflict(err) {
-			live, unread := reread(ctx, client, o)
-			if unread != nil {
-				return unread
+			live, readErr := reread(ctx, client, o)
+			if readErr != nil {
+				return readErr
 			}
 			o = live
 		}
