@@ -79,7 +79,7 @@ func (p *Plan) checkStored(cluster map[string]any) (err error) {
 		return err
 	}
 	p.Config = string(config)
-	was, err := p.oldManifests(p.PKI)
+	manifests, err := p.oldManifests(p.PKI)
 	if err != nil {
 		return err
 	}
@@ -87,14 +87,14 @@ func (p *Plan) checkStored(cluster map[string]any) (err error) {
 	if err != nil {
 		return err
 	}
-	missing, err := p.missingFor(empty, append(pods, configuredPods(cluster, was)...))
+	missing, err := p.missingFor(empty, append(pods, configuredPods(cluster, manifests)...))
 	if err != nil {
 		return err
 	}
 	if len(missing) > 0 {
 		return missingError{p.Member, missing}
 	}
-	return checkEtcdMounts(was[components.Etcd])
+	return checkEtcdMounts(manifests[components.Etcd])
 }
 
 // CheckKeys decrypts all values of a snapshot as the API server of a new machine would, and returns how many are

@@ -56,7 +56,7 @@ func TestCarry(t *testing.T) {
 		var cluster map[string]any
 		text, err := os.ReadFile(testdata + "kubeadm-config.yaml")
 		kit.Must(t, err, yaml.Unmarshal(text, &cluster))
-		kit.Must(t, w.plan.carry(cluster, func(address string) (manualedits.Manifests, error) {
+		kit.Must(t, w.plan.carryEdits(cluster, func(address string) (manualedits.Manifests, error) {
 			if address != "198.51.100.11" || w.plan.port() != 7443 {
 				t.Errorf("the old machine is at %s, port %d", address, w.plan.port())
 			}
@@ -87,7 +87,7 @@ func TestCarryNothingOld(t *testing.T) {
 	arg := func(name, value string) any { return map[string]any{"name": name, "value": value} }
 	quota := arg("quota-backend-bytes", "8589934592")
 	local := map[string]any{"extraArgs": []any{arg("wal-dir", "/var/lib/etcd/wal"), arg("initial-cluster-state", "existing"), quota}}
-	kit.Must(t, w.plan.carry(map[string]any{"etcd": map[string]any{"local": local}}, nil))
+	kit.Must(t, w.plan.carryEdits(map[string]any{"etcd": map[string]any{"local": local}}, nil))
 	if diff := cmp.Diff([]any{quota}, local["extraArgs"]); diff != "" {
 		t.Errorf("-want +got\n%s", diff)
 	}
@@ -96,8 +96,8 @@ func TestCarryNothingOld(t *testing.T) {
 	}
 }
 
-// TestRemoved checks that only values with the address of a removed machine are recognized, not similar ones.
-func TestRemoved(t *testing.T) {
+// TestOldHostMatcher checks that only values with the address of a removed machine are recognized, not similar ones.
+func TestOldHostMatcher(t *testing.T) {
 	t.Parallel()
 	machine := func(host string) machines.Machine {
 		return machines.Machine{Names: []string{"cp"}, Hosts: []string{host}}
@@ -107,12 +107,12 @@ func TestRemoved(t *testing.T) {
 		"http://127.0.0.1:2381,http://198.51.100.1:2381": true, "198.51.100.1": true, "https://[2001:db8::1]:2381": true, "https://cp2.example.org:2379": true,
 		"198.51.100.11": false, "198.51.100.8": false, "8.198.51.100.1": false, "0.0.0.0": false, "/etc/kubernetes/cp2": false, "https://acp2.example.org": false,
 	} {
-		if got := p.removed()(value); got != want {
+		if got := p.oldHostMatcher()(value); got != want {
 			t.Errorf("%s: %t", value, got)
 		}
 	}
 	p.old = p.old[:1]
-	if p.removed()("198.51.100.1") {
+	if p.oldHostMatcher()("198.51.100.1") {
 		t.Error("the new machine has the address of the only old one, which counts as removed")
 	}
 }

@@ -45,7 +45,8 @@ func (p *Plan) configure(ctx context.Context, r Request) error {
 		return err
 	}
 	p.Version, _, _ = unstructured.NestedString(cluster, "kubernetesVersion")
-	err = p.carry(cluster, func(address string) (manualedits.Manifests, error) { return p.generateManifests(ctx, cluster, address) })
+	generate := func(address string) (manualedits.Manifests, error) { return p.generateManifests(ctx, cluster, address) }
+	err = p.carryEdits(cluster, generate)
 	if err != nil {
 		return err
 	}

@@ -78,13 +78,16 @@ func (m *machine) makeDirectory(context.Context) error {
 	return datadir.Unbar(m.FS, aside)
 }
 
-// member is the directory inside a data directory that contains all of etcd's data.
-const member = "member"
+// Entries of a data directory. An earlier run may have left a barrier there: a file that keeps etcd from starting.
+const (
+	member = "member" // the directory with all of etcd's data, or a barrier in its place
+	proxy  = "proxy"  // a barrier next to the data: etcd refuses a data directory with both names
+)
 
 // moveData moves etcd's data and barriers from one data directory to another. The directory itself stays, because it
 // may be a mount point or a link, and other programs may keep files in it.
 func (m *machine) moveData(from, to string) error {
-	for _, name := range []string{member, "proxy"} {
+	for _, name := range []string{member, proxy} { // proxy is last, so that etcd cannot start with the old data meanwhile
 		if !noderun.IsThere(filepath.Join(from, name)) {
 			continue
 		}

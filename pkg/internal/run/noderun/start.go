@@ -85,8 +85,8 @@ func (m *Machine) SeeEtcd() string {
 	return "check its log: crictl ps -a --name etcd"
 }
 
-// WaitEtcd calls ask until it succeeds. It gives up if the error is final, after timeout, or if etcd's
-// container keeps crashing.
+// WaitEtcd calls ask until it succeeds. It gives up if the error is marked by Final, after timeout, or if this
+// node's etcd keeps crashing.
 func (m *Machine) WaitEtcd(ctx context.Context, timeout time.Duration, ask func(context.Context) error) error {
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -99,6 +99,7 @@ func (m *Machine) WaitEtcd(ctx context.Context, timeout time.Duration, ask func(
 			return ctx.Err()
 		}
 		if m.Part.Runs(controlplane.Etcd) {
+			// This also covers the new etcd, because its pod or systemd unit has the same name as the old one.
 			if crash := m.OldEtcd().Crashed(limited); crash != nil {
 				return fmt.Errorf("%w: %w", ErrEtcd, crash)
 			}
