@@ -180,7 +180,7 @@ func (r *Remedy) chooseMembers() {
 // chooseRestore takes a restore, unless the advice has a step for the user before it. The advice for machines that may bring
 // the quorum back always has one. Only the user can leave out a node.
 func (r *Remedy) chooseRestore(argument bool) {
-	if len(undecided(r.Plane)) > 0 {
+	if len(stillToExclude(r.Plane)) > 0 {
 		return
 	}
 	v := r.Plane.Verdict

@@ -127,15 +127,17 @@ func (r *Remedy) wasPartOf(n, serving *topology.Node) bool {
 			return false // a quorum has all committed entries of its history
 		}
 	}
-	if n.Member != nil {
+	if n.Member != nil { // the cluster still lists it
 		return true
 	}
-	voters := len(d.Members)
-	if d.Remains != nil {
-		voters = max(voters, d.Remains.Voters)
+	formerVoters := len(d.Members) // according to the damaged node; 0 if unknown
+	if d.Remains != nil {          // its database is unusable, but its log may name the voters
+		formerVoters = max(formerVoters, d.Remains.Voters)
 	}
-	byQuorum := voters > 0 && r.Plane.Verdict.Voters >= rules.Majority(voters)
-	return byQuorum && slices.Contains(serving.Report.Data.Removed, d.MemberID)
+	// A removal counts as the decision of a quorum if the cluster is still as large as a majority of the former voters.
+	// --force-new-cluster leaves only one.
+	majorityRemains := formerVoters > 0 && r.Plane.Verdict.Voters >= rules.Majority(formerVoters)
+	return majorityRemains && slices.Contains(serving.Report.Data.Removed, d.MemberID)
 }
 
 // compareRejoining sets the risks of a rejoin. Intact data always counts as another history, because the member could

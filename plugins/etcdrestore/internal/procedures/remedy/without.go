@@ -7,37 +7,45 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 )
 
-// Without is a restore that is possible if the user gives up some nodes.
+// Without describes a restore that is only possible if the user gives up some nodes.
 type Without struct {
-	First     []topology.Step // the advice that comes before that restore
-	Exclude   []string        // nodes, apart from those that the user has excluded
-	Destroyed []string        // members with which the old cluster could continue
+	First     []topology.Step // the advice to follow before that restore
+	Exclude   []string        // nodes that the user still has to exclude
+	Destroyed []string        // members that the user has to assert as destroyed, because the old cluster could continue with them
 }
 
-// RestoreWithout returns the restore in the advice for a control plane, if it needs such a decision. Otherwise it returns nil.
+// RestoreWithout returns what the user has to give up for the restore that the diagnosis advises. It returns nil for a
+// split brain, if no restore is advised, or if nothing has to be given up.
 func RestoreWithout(plane *topology.ControlPlane) *Without {
 	steps := plane.Verdict.Steps
-	plans := func(s topology.Step) bool { return s.Do == topology.DoPlan || s.Do == topology.DoLeaveOut }
-	w := &Without{Exclude: undecided(plane), Destroyed: plane.MayContinue()}
-	switch {
-	case plane.Verdict.State == topology.StateSplit, !slices.ContainsFunc(steps, plans):
-		return nil
-	case len(w.Exclude)+len(w.Destroyed) == 0:
+	exclude := stillToExclude(plane)
+	destroyed := plane.MayContinue()
+	if plane.Verdict.State == topology.StateSplit || !slices.ContainsFunc(steps, plansRestore) {
 		return nil
 	}
-	begin := slices.IndexFunc(steps, func(s topology.Step) bool {
+	if len(exclude) == 0 && len(destroyed) == 0 {
+		return nil
+	}
+	restoreStart := slices.IndexFunc(steps, func(s topology.Step) bool {
 		does := plane.EffectOf(s)
-		return plans(s) || does == effect.Restores || does == effect.StopsEtcd
+		return plansRestore(s) || does == effect.Restores || does == effect.StopsEtcd
 	})
-	w.First = slices.Clone(steps[:begin])
-	if len(w.Destroyed) > 0 { // that is a stronger condition
-		w.First = slices.DeleteFunc(w.First, func(s topology.Step) bool { return plane.EffectOf(s) == effect.LastResort })
+	first := slices.Clone(steps[:restoreStart])
+	if len(destroyed) > 0 {
+		// Drop the note with the condition for the restore, such as "only if cp2 is off, and stays off". The caller
+		// prints a stricter one: the members must be gone permanently.
+		first = slices.DeleteFunc(first, func(s topology.Step) bool { return plane.EffectOf(s) == effect.LastResort })
 	}
-	return w
+	return &Without{First: first, Exclude: exclude, Destroyed: destroyed}
 }
 
-// undecided returns the nodes that block a restore, and that the user has not excluded.
-func undecided(plane *topology.ControlPlane) []string {
+// plansRestore reports whether a step tells the user to plan a restore, with all nodes or without some.
+func plansRestore(s topology.Step) bool {
+	return s.Do == topology.DoPlan || s.Do == topology.DoLeaveOut
+}
+
+// stillToExclude returns the nodes that block a restore, and that the user has not excluded.
+func stillToExclude(plane *topology.ControlPlane) []string {
 	nodes, _ := plane.ToLeaveOut()
 	return slices.DeleteFunc(nodes, func(name string) bool { return plane.Node(name).Excluded })
 }

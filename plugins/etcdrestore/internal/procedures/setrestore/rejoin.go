@@ -103,7 +103,7 @@ func NewRejoin(ctx context.Context, f *fleet.Fleet, r RejoinRequest) (*Rejoin, e
 
 // report returns the facts for the rules, with the advice for a pod. The advice runs etcdctl in the pod of other.
 func (p *Rejoin) report(ctx context.Context, f *fleet.Fleet, other *topology.Report) (r rules.Rejoin, err error) {
-	err = statefulset.Await(ctx, reconnectTime, func(ctx context.Context) (err error) {
+	err = retryIfDisconnected(ctx, func(ctx context.Context) (err error) {
 		r, err = nodeapi.On(f.Set.Member(p.Pod)).ReportRejoin(ctx, p.request(nodeapi.Report, 2*nodeapi.Timeout))
 		return err
 	})
@@ -186,11 +186,11 @@ func (d *driver) rejoinPhases(p *Rejoin) ([]workflow.Phase, error) {
 			}
 		}
 	}
-	wake := func(ctx context.Context) error { return d.wake(ctx, w) }
+	startEtcd := func(ctx context.Context) error { return d.startEtcd(ctx, w) }
 	serves := func(ctx context.Context) error { return d.awaitServing(ctx, p.ClusterID, p.Pod) }
 	return []workflow.Phase{
 		{Name: "stop", Steps: []workflow.Step{commit, {Name: "pod", Do: inOrder(w.CreateClaims, replacePod)}}},
-		{Name: "start", Steps: []workflow.Step{{Name: "member", Do: inOrder(do(nodeapi.AddLearner, d.Serve), wake, do(nodeapi.Promote, d.Sync))}}},
+		{Name: "start", Steps: []workflow.Step{{Name: "member", Do: inOrder(do(nodeapi.AddLearner, d.Serve), startEtcd, do(nodeapi.Promote, d.Sync))}}},
 		{Name: "verify", Steps: []workflow.Step{{Name: "ready", Do: serves}}},
 	}, nil
 }
@@ -198,19 +198,24 @@ func (d *driver) rejoinPhases(p *Rejoin) ([]workflow.Phase, error) {
 // asideTime is how long a work pod may take to set the data aside after the end of the old pod.
 const asideTime = 15 * time.Second
 
-// scriptTime is how long a pod may take to start etcd with its new data.
-const scriptTime = 45 * time.Second
+// etcdStartTimeout is how long a pod may take to start etcd with its new data.
+const etcdStartTimeout = 45 * time.Second
 
-// wake lets the pod start etcd. A script may wait forever for an etcd that has ended at the barrier, so such a pod is
-// replaced, unless its hook would remove the new member.
-func (d *driver) wake(ctx context.Context, w *statefulset.WorkPod) error {
-	if err := d.Set.Wake(ctx, w.Name()); err != nil || d.Set.Dismantles() {
+// startEtcd gets the member's pod to start etcd with the new data. Until now, a file in place of the data has made etcd
+// exit. So the pod may be crash-looping, or its entrypoint script may wait forever for the etcd that has exited.
+func (d *driver) startEtcd(ctx context.Context, w *statefulset.WorkPod) error {
+	if err := d.Set.Wake(ctx, w.Name()); err != nil { // replaces the pod if it is crash-looping
 		return err
 	}
-	for begun := time.Now(); time.Since(begun) < scriptTime; time.Sleep(time.Second) {
-		if r := fleet.Ask(ctx, w, fleet.Timeout).Report; r == nil || r.Data.InUse {
-			return ctx.Err()
+	if d.Set.Dismantles() { // a running pod must stay, because its preStop hook would remove the new member
+		return nil
+	}
+	for begun := time.Now(); time.Since(begun) < etcdStartTimeout; time.Sleep(time.Second) {
+		report := fleet.Ask(ctx, w, fleet.Timeout).Report
+		knownStopped := report != nil && !report.Data.InUse
+		if !knownStopped {
+			return ctx.Err() // nil unless the run was interrupted
 		}
 	}
-	return d.Set.Replace(ctx, w.Name())
+	return d.Set.Replace(ctx, w.Name()) // the script hangs
 }

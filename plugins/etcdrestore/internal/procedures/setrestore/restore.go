@@ -108,22 +108,32 @@ func (t *total) Sent(node string, done, size int64) {
 	t.to.Sent(node, t.sum, size)
 }
 
+// stage writes the new data next to the old data of each member. It fails in a resumed run, which has no snapshot.
 func (r *restoring) stage(ctx context.Context) error {
 	if r.snapshot == nil {
 		return hint.New(errors.New("the run was interrupted before the new data was written"), "nothing was stopped")
 	}
-	return errors.Join(r.Set.Each(ctx, func(ctx context.Context, w *statefulset.WorkPod) error {
-		return statefulset.Await(ctx, reconnectTime, func(ctx context.Context) error {
-			if err := w.CreateClaims(ctx); err != nil {
-				return err
-			}
-			path, err := r.ensureUploaded(ctx, w)
-			if err != nil {
-				return err
-			}
-			return nodeapi.On(w).ChangeVolume(ctx, nodeapi.VolumeRequest{Action: nodeapi.Stage, Run: r.plan.ID(), Plan: *r.plan.forMember(), Snapshot: path, Urgent: urgent.Is(ctx)})
-		})
-	})...)
+	errs := r.Set.Each(ctx, func(ctx context.Context, w *statefulset.WorkPod) error {
+		return retryIfDisconnected(ctx, func(ctx context.Context) error { return r.stageMember(ctx, w) })
+	})
+	return errors.Join(errs...)
+}
+
+func (r *restoring) stageMember(ctx context.Context, w *statefulset.WorkPod) error {
+	if err := w.CreateClaims(ctx); err != nil {
+		return err
+	}
+	path, err := r.ensureUploaded(ctx, w)
+	if err != nil {
+		return err
+	}
+	return nodeapi.On(w).ChangeVolume(ctx, nodeapi.VolumeRequest{
+		Action:   nodeapi.Stage,
+		Run:      r.plan.ID(),
+		Plan:     *r.plan.forMember(),
+		Snapshot: path,
+		Urgent:   urgent.Is(ctx),
+	})
 }
 
 // ensureUploaded returns the path of the snapshot in a work pod. A pod that was replaced gets the snapshot again.

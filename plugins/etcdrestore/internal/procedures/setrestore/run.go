@@ -233,9 +233,15 @@ func inOrder(all ...func(context.Context) error) func(context.Context) error {
 // reconnectTime is how long a request is repeated if its work pod or the API server is lost.
 const reconnectTime = 2 * time.Minute
 
+// retryIfDisconnected calls request again while the connection is lost or the work pod has not started yet. It returns
+// other errors immediately, and does not limit the duration of a call.
+func retryIfDisconnected(ctx context.Context, request func(context.Context) error) error {
+	return statefulset.Await(ctx, reconnectTime, request)
+}
+
 // send sends a request to a work pod, and repeats it if the connection is lost.
 func send(ctx context.Context, w *statefulset.WorkPod, r nodeapi.VolumeRequest) error {
-	return statefulset.Await(ctx, reconnectTime, func(ctx context.Context) error { return nodeapi.On(w).ChangeVolume(ctx, r) })
+	return retryIfDisconnected(ctx, func(ctx context.Context) error { return nodeapi.On(w).ChangeVolume(ctx, r) })
 }
 
 // onAll returns a step that lets all work pods carry out an action.
