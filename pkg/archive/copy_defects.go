@@ -185,8 +185,10 @@ func (d *defects) within(folder string) bool {
 
 // explain reports whether there is no need to add that a folder ends early.
 func (d *defects) explain(folder string) bool {
-	failsAnyway := !d.accepting && len(d.unaccepted()) > 0
-	return d.within(folder) || failsAnyway
+	if d.within(folder) {
+		return true
+	}
+	return !d.accepting && len(d.unaccepted()) > 0 // the copy fails anyway
 }
 
 // errors returns the values for [Copied].

@@ -174,8 +174,8 @@ func (c *ControlPlane) stopWaiting(others []*Node) {
 // findOut adds the steps after which these hidden nodes can be asked, and returns a description.
 func (c *ControlPlane) findOut(nodes []*Node) (text string) {
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n *Node) bool {
-		askedAtOtherAddress := n.State == NotAsked && c.wereAsked()
-		return c.isLeftOut(n) || askedAtOtherAddress
+		maybeAskedElsewhere := n.State == NotAsked && c.wereAsked()
+		return c.isLeftOut(n) || maybeAskedElsewhere
 	})
 	on := c.elsewhere() != "" && !c.quorate() // some of the nodes at whose address nothing answers must be running
 	otherCA := take(&nodes, func(n *Node) bool { return n.State == NoAnswer && n.Report.Health.OtherCA })

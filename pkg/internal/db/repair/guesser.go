@@ -208,7 +208,7 @@ func (g *guesser) keysOf(del *pb.DeleteRangeRequest) (keys []keyID) {
 	return keys
 }
 
-// addValue makes up a put, at a revision or as soon after it as possible. kv has the value and the lease.
+// addValue makes up a put, as close to a revision as possible. kv has the value and the lease.
 func (g *guesser) addValue(key keyID, revision int64, kv *mvccpb.KeyValue) {
 	at := g.allotPosition(key, revision)
 	kv.ModRevision = at.main
@@ -223,7 +223,7 @@ func (g *guesser) addValue(key keyID, revision int64, kv *mvccpb.KeyValue) {
 	g.store(&record{position: at, key: key}, kv)
 }
 
-// addDeletion makes up a deletion, at a revision or as soon after it as possible. If that revision is above the last
+// addDeletion makes up a deletion, as close to a revision as possible. If that revision is above the last
 // record, the key is provably deleted, and the report does not list it as missing.
 func (g *guesser) addDeletion(key keyID, revision int64) {
 	g.suspect[key] = revision <= g.modified(key)
@@ -231,7 +231,8 @@ func (g *guesser) addDeletion(key keyID, revision int64) {
 	g.store(&record{position: at, key: key, deletion: true}, &mvccpb.KeyValue{})
 }
 
-// allotPosition reserves a position after the last record of a key, as close to a revision as possible.
+// allotPosition reserves a position after the last record of a key, as close to a revision as possible, but not
+// above g.end.
 func (g *guesser) allotPosition(key keyID, revision int64) position {
 	const firstWrite = 2 // an empty etcd is at revision 1
 	earliest := max(revision, g.modified(key)+1, firstWrite)

@@ -18,8 +18,8 @@ func (r *Remains) supersededUpTo(revision int64) func(record) bool {
 		return latest
 	})
 	return func(rec record) bool {
-		compactedDeletion := rec.main < revision && !rec.isPut()
-		return compactedDeletion || rec.before(latest()[rec.key])
+		compactedNonPut := rec.main < revision && !rec.isPut()
+		return compactedNonPut || rec.before(latest()[rec.key])
 	}
 }
 
