@@ -189,8 +189,9 @@ func withoutLog(ctx context.Context, cfg Config, src Source, err error) error {
 	case dbErr != nil || db.dbErr != nil:
 		return addHint(err)
 	case len(others) == 0:
-		return hint.New(err, "give its log as DIR,WAL-DIR; if that is lost, restore the database, which may lack the last writes; "+
-			"add your --name, --initial-cluster and --initial-advertise-peer-urls to: %s", restoreCommand(path))
+		return hint.New(err, "give its log as DIR,WAL-DIR; if that is lost, restore the database,\n"+
+			"which may lack the last writes; add your --name, --initial-cluster and\n"+
+			"--initial-advertise-peer-urls to: %s", restoreCommand(path))
 	}
 	cfg.Sources = others
 	cfg.Base = cmp.Or(cfg.Base, path)

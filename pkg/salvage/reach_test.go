@@ -131,14 +131,16 @@ func (r *recording) testNewLog(t *testing.T) {
 func TestLaterPages(t *testing.T) {
 	t.Parallel()
 	need.Long(t)
-	at := func(voters ...uint64) *walpb.Snapshot {
-		return &walpb.Snapshot{Index: new(uint64(3)), Term: new(uint64(1)), ConfState: &raftpb.ConfState{Voters: voters}}
+	// A restore writes its snapshot in term 1. A leader sends what it has applied, and its term is at least 2.
+	inTerm := func(term uint64) *walpb.Snapshot {
+		return &walpb.Snapshot{Index: new(uint64(3)), Term: &term, ConfState: &raftpb.ConfState{Voters: []uint64{1, 2, 3}}}
 	}
 	for past, begin := range map[string][]any{
-		"new":      fresh(1, 2, 3),
-		"old":      founded(1, 2, 3),
-		"restored": log(fresh(1, 2, 3), one(at(1, 2, 3))),
-		"received": one(purge{}, at(1, 2, 3), state(1, 3)),
+		"new":                 fresh(1, 2, 3),
+		"old":                 founded(1, 2, 3),
+		"restored by etcdutl": log(fresh(1, 2, 3), one(inTerm(1))),
+		"restored by us":      one(purge{}, inTerm(1), state(1, 3)),
+		"received":            one(purge{}, inTerm(2), state(2, 3)),
 	} {
 		member := func(id, applied, last uint64, value string) string {
 			c := three(id)
@@ -155,7 +157,7 @@ func TestLaterPages(t *testing.T) {
 		}{
 			"unfinished commit": {12, "a", true},
 			"lost entry":        {11, "a", past == "received"},
-			"other history":     {11, "b", past == "received" || past == "restored"},
+			"other history":     {11, "b", past == "received" || strings.HasPrefix(past, "restored")},
 		} {
 			t.Run(past+", "+name, func(t *testing.T) {
 				dir := member(1, 10, c.last, "a")
