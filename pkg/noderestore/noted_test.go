@@ -2,8 +2,10 @@ package noderestore
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
@@ -32,6 +34,23 @@ func TestNotedDataDir(t *testing.T) {
 		kit.Must(t, err)
 		if s.DataDir != want {
 			t.Errorf("got %q, want %q", s.DataDir, want)
+		}
+	}
+}
+
+// A Lease in the snapshot dates it. The time of the file only counts without one.
+func TestTakenAt(t *testing.T) {
+	t.Parallel()
+	renewed := time.Date(2026, 11, 26, 12, 0, 0, 0, time.UTC)
+	copied := renewed.Add(time.Hour)
+	for want, last := range map[time.Time][]fixture.Value{renewed: {fixture.Lease(renewed)}, copied: nil} {
+		path := filepath.Join(t.TempDir(), "s.db")
+		kit.Must(t, fixture.Write(path, fixture.Options{Keys: 10, Bytes: 1 << 16, Last: last}))
+		kit.Must(t, os.Chtimes(path, copied, copied))
+		info, err := os.Stat(path)
+		kit.Must(t, err)
+		if got := TakenAt(path, info); !got.Equal(want) {
+			t.Errorf("got %s, want %s", got, want)
 		}
 	}
 }

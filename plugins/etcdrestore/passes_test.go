@@ -50,10 +50,13 @@ func requirePasses(t *testing.T, counter string, size, want int, step func()) {
 	}
 }
 
+// someSnapshot ends with a renewed Lease, like that of any cluster. Without one, the search for its date would read up to
+// 5,000 revisions, which is all of such a small file.
 func someSnapshot(t *testing.T) (path string, content []byte) {
 	t.Helper()
 	path = filepath.Join(t.TempDir(), "s.db")
-	kit.Must(t, fixture.Write(path, fixture.Options{Keys: 200, Bytes: 4 << 20}))
+	lease := fixture.Lease(time.Now())
+	kit.Must(t, fixture.Write(path, fixture.Options{Keys: 200, Bytes: 4 << 20, Last: []fixture.Value{lease}}))
 	content, err := os.ReadFile(path)
 	kit.Must(t, err)
 	return path, content

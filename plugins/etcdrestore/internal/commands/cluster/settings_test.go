@@ -26,11 +26,13 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/proof"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/node"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet/fleettest"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
+	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
@@ -140,6 +142,12 @@ func TestSettingsArrive(t *testing.T) {
 	}
 	rebuild := &noderebuild.Plan{APIVersion: noderebuild.APIVersion, Kind: noderebuild.Kind, ID: id, Member: "cp1", DataDir: "/nonexistent"}
 
+	path := filepath.Join(t.TempDir(), "s.db")
+	kit.Must(t, fixture.Write(path, fixture.Options{Keys: 10, Bytes: 1 << 16}))
+	file, err := snapshot.Open(path)
+	kit.Must(t, err)
+	t.Cleanup(func() { file.Close() })
+
 	options := func() *cli.ClusterOptions {
 		o, _ := saver(t, "")
 		return &o.ClusterOptions
@@ -156,7 +164,7 @@ func TestSettingsArrive(t *testing.T) {
 	}{
 		"run": {settings.Run, run, encoded(nodePlan), false, func(ctx context.Context, w *realNode) error {
 			plan := &recovery.Plan{APIVersion: recovery.APIVersion, Kind: recovery.Kind, Decision: d, Nodes: map[string]noderestore.Part{"cp1": nodePlan.Node}}
-			planned := &restore.Plan{Plan: plan, Members: recovery.Nodes{"cp1": w}, Request: restore.Request{Snapshot: w.plan}, File: new(snapshot.File)}
+			planned := &restore.Plan{Plan: plan, Members: recovery.Nodes{"cp1": w}, File: file, Plane: new(topology.ControlPlane)}
 			_, err := (&plannedRestore{Plan: planned, cluster: &run.ClusterOptions, fleet: fleettest.New(w)}).run(ctx, run, nil)
 			return err
 		}},
