@@ -118,5 +118,5 @@ func LeftInLog(path string) string {
 	if !isDB {
 		return ""
 	}
-	return fmt.Sprintf("%s is the db of a member: newer changes may be only in the member's log, and are not restored (they count for the revision if its data directory %s is given as evidence)", path, dir)
+	return fmt.Sprintf("%s is the db of a member: newer changes may be only in the member's log, and are not restored (they count for the revision if that log still exists, and its data directory %s is given as evidence)", path, dir)
 }

@@ -9,6 +9,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/urgent"
 )
 
 // nicenesses returns the niceness values of all threads.
@@ -43,6 +45,22 @@ func TestBegin(t *testing.T) {
 	}
 	if !equal(during, want) || !equal(after, before) {
 		t.Errorf("before %v, during %v, after %v", before, during, after)
+	}
+}
+
+func TestUnlessUrgent(t *testing.T) {
+	before := nicenesses(t)
+	for _, down := range []bool{false, true} {
+		end := UnlessUrgent(urgent.If(t.Context(), down))
+		during := nicenesses(t)
+		end()
+		want := before
+		if !down && mayRaisePriority() {
+			want = map[int]bool{niceness: true}
+		}
+		if !equal(during, want) {
+			t.Errorf("cluster down: %v; niceness %v, want %v", down, during, want)
+		}
 	}
 }
 
