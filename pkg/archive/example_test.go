@@ -36,7 +36,7 @@ func Example() {
 
 	// A Moment is a revision or a time. Its zero value selects the newest state.
 	a := &archive.Archive{Bucket: store, Key: key}
-	state, err := a.Rebuild(ctx, archive.Moment{Revision: 10}, out, nil)
+	state, err := a.Rebuild(ctx, archive.Moment{Revision: 10}, out, nil) // no progress reports
 	if err != nil {
 		panic(err)
 	}

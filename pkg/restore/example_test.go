@@ -21,7 +21,7 @@ func Example() {
 		panic(err)
 	}
 	const initialCluster = "m1=https://192.0.2.1:2380,m2=https://192.0.2.2:2380,m3=https://192.0.2.3:2380"
-	cluster, err := membership.New(initialCluster, token, nil)
+	cluster, err := membership.New(initialCluster, token, nil) // no learners
 	if err != nil {
 		panic(err)
 	}

@@ -21,7 +21,7 @@ func Example() {
 	defer file.Close()
 
 	// Verify lists damage in report.Findings. An error means that it could not read the file.
-	report, err := file.Verify(ctx, nil)
+	report, err := file.Verify(ctx, nil) // no progress reports
 	if err != nil {
 		panic(err)
 	}
