@@ -131,7 +131,7 @@ func (r *recording) testNewLog(t *testing.T) {
 func TestLaterPages(t *testing.T) {
 	t.Parallel()
 	need.Long(t)
-	// A restore writes its snapshot in term 1. A leader sends what it has applied, and its term is at least 2.
+	// A restore writes its snapshot in term 1. A leader's snapshot has at least term 2.
 	inTerm := func(term uint64) *walpb.Snapshot {
 		return &walpb.Snapshot{Index: new(uint64(3)), Term: &term, ConfState: &raftpb.ConfState{Voters: []uint64{1, 2, 3}}}
 	}

@@ -50,7 +50,7 @@ func requirePasses(t *testing.T, counter string, size, want int, step func()) {
 	}
 }
 
-// someSnapshot ends with a renewed Lease, like that of any cluster. Without one, the search for its date would read up to
+// someSnapshot ends with a renewed Lease, like any cluster's snapshot. Without one, the search for its date would read up to
 // 5,000 revisions, which is all of such a small file.
 func someSnapshot(t *testing.T) (path string, content []byte) {
 	t.Helper()
