@@ -80,9 +80,9 @@ nfpms:
     license: Apache-2.0
     section: admin
     description: |-
-      restore the etcd of a kubeadm cluster
-      A plugin of kubectl that brings back the etcd of a kubeadm control plane, with its
-      API servers up or down, so that no client ever sees a revision go back.
+      back up, restore and recover the etcd of a kubeadm cluster
+      A kubectl plugin that restores the etcd of a kubeadm control plane, with its
+      API servers up or down. It bumps the revision, and keeps the old data.
     bindir: /usr/bin
     mtime: '{{ .CommitDate }}'
     rpm: { buildhost: localhost }
@@ -155,13 +155,13 @@ krews:
     ids: [kubectl-etcd_restore]
     url_template: https://github.com/etcd-restore/etcd-restore/releases/download/{{ .Tag }}/{{ .ArtifactName }}
     homepage: https://github.com/etcd-restore/etcd-restore
-    short_description: Restore the etcd of a kubeadm cluster
+    short_description: Back up, restore and recover etcd
     description: |
-      Brings back the etcd of a kubeadm control plane, through the API server while it
-      answers and over ssh when it does not: looks at what is broken, saves a snapshot,
-      plans a restore, runs it on all nodes, proves the result, and goes back if it fails.
-      No client ever sees a revision go back. It also lists, shows and compares the
-      objects in a snapshot, and puts chosen ones back into a living cluster.
+      Backs up and restores the etcd of a kubeadm control plane or a StatefulSet. If the
+      API server is down, it connects over ssh. In an outage, recover finds the cause
+      and applies the fix that loses the least data. A restore bumps the revision, keeps
+      the old data, and can be resumed or rolled back. The plugin also restores single
+      deleted objects, and keeps a continuous backup for point-in-time recovery.
     caveats: |
       To complete arguments, put the program that kubectl asks on your PATH:
 

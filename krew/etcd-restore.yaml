@@ -41,7 +41,7 @@ spec:
         matchLabels:
           os: darwin
           arch: amd64
-  shortDescription: Restore the etcd of a kubeadm cluster
+  shortDescription: Back up, restore and recover etcd
   homepage: https://github.com/etcd-restore/etcd-restore
   caveats: |
     To complete arguments, put the program that kubectl asks on your PATH:
@@ -49,8 +49,8 @@ spec:
       kubectl etcd-restore completion kubectl > kubectl_complete-etcd_restore
       sudo install -m 755 kubectl_complete-etcd_restore /usr/local/bin
   description: |
-    Brings back the etcd of a kubeadm control plane, through the API server while it
-    answers and over ssh when it does not: looks at what is broken, saves a snapshot,
-    plans a restore, runs it on all nodes, proves the result, and goes back if it fails.
-    No client ever sees a revision go back. It also lists, shows and compares the
-    objects in a snapshot, and puts chosen ones back into a living cluster.
+    Backs up and restores the etcd of a kubeadm control plane or a StatefulSet. If the
+    API server is down, it connects over ssh. In an outage, recover finds the cause
+    and applies the fix that loses the least data. A restore bumps the revision, keeps
+    the old data, and can be resumed or rolled back. The plugin also restores single
+    deleted objects, and keeps a continuous backup for point-in-time recovery.

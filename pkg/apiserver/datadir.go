@@ -89,7 +89,7 @@ func (c *Client) kubeadmConfig(ctx context.Context) (*corev1.ConfigMap, string, 
 		err = fmt.Errorf("it has no key %s", kubeadm.ConfigKey)
 	}
 	return nil, "", hint.New(fmt.Errorf("%w: %s: configmap %s/%s: %w", ErrNoConfig, c.server, kubeadm.ConfigNamespace, kubeadm.ConfigMap, err),
-		"if kubeadm made this cluster: kubeadm init phase upload-config kubeadm --config FILE, with etcd's data directory set in it")
+		"if kubeadm created this cluster: kubeadm init phase upload-config kubeadm --config FILE, with etcd's data directory set in it")
 }
 
 // about adds to an error which configuration it concerns.

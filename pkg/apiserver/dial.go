@@ -108,7 +108,7 @@ func checkCredentials(kubeconfig string, cfg *rest.Config, now time.Time) error 
 	case now.After(leaf.NotAfter):
 		return unusable(kubeconfig, fmt.Errorf("its certificate expired on %s", leaf.NotAfter.UTC().Format(day)))
 	case now.Before(leaf.NotBefore):
-		return hint.New(fmt.Errorf("%w: %s: its certificate is valid from %s on", ErrCredentials, kubeconfig, leaf.NotBefore.UTC().Format(day)),
+		return hint.New(fmt.Errorf("%w: %s: its certificate is not valid before %s", ErrCredentials, kubeconfig, leaf.NotBefore.UTC().Format(day)),
 			"set the clock of the node")
 	}
 	return nil

@@ -36,7 +36,7 @@ func TestUnusableKubeconfigs(t *testing.T) {
 		"other document":      {write(t, "s3cret"), "not a kubeconfig"},
 		"no credentials":      {writeKubeconfig(t, cluster, &clientcmdapi.AuthInfo{}), "contains none"},
 		"expired":             {writeKubeconfig(t, cluster, user(a.Issue(t, now.Add(-2*time.Hour), now.Add(-time.Hour)))), "expired on"},
-		"not yet valid":       {writeKubeconfig(t, cluster, user(a.Issue(t, now.Add(time.Hour), now.Add(2*time.Hour)))), "valid from"},
+		"not yet valid":       {writeKubeconfig(t, cluster, user(a.Issue(t, now.Add(time.Hour), now.Add(2*time.Hour)))), "not valid before"},
 		"wrong key":           {writeKubeconfig(t, cluster, user(cert, other)), "private key"},
 		"certificate alone":   {writeKubeconfig(t, cluster, user(cert, nil)), "key"},
 		"garbage certificate": {writeKubeconfig(t, cluster, user([]byte("x"), key)), "certificate"},

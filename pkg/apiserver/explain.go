@@ -39,9 +39,9 @@ var (
 	// ErrNotCompacted is returned if a revision of the old cluster can still be read or watched.
 	ErrNotCompacted = reason.New(reason.NotCompacted, "revision is not compacted")
 	// ErrRevision is returned if a revision is not from before the restore. Checking it would prove nothing.
-	ErrRevision = reason.New(reason.RevisionNotOld, "revision is not one before the restore")
+	ErrRevision = reason.New(reason.RevisionNotOld, "revision is not from before the restore")
 	// ErrNoConfig is returned if the cluster does not contain kubeadm's configuration.
-	ErrNoConfig = errors.New("no configuration of kubeadm in the cluster")
+	ErrNoConfig = errors.New("no kubeadm configuration in the cluster")
 	// ErrConflict is returned if other clients change an object repeatedly.
 	ErrConflict = errors.New("object keeps changing")
 	// ErrStale is returned if there are addresses of the kubernetes Service at which no API server answers.
@@ -76,7 +76,7 @@ func (c *Client) classify(ctx context.Context, err error) error {
 	case apierrors.IsUnauthorized(err):
 		return hint.New(fmt.Errorf("%w: %w", ErrCredentials, err), "%s", renewal)
 	case apierrors.IsForbidden(err):
-		return hint.New(fmt.Errorf("%w: %w", ErrForbidden, err), "try again in a few seconds, because an API server that has just started allows nothing; after that, use a kubeconfig of the group system:masters, such as /etc/kubernetes/super-admin.conf")
+		return hint.New(fmt.Errorf("%w: %w", ErrForbidden, err), "try again in a few seconds, because an API server that has just started denies all requests; after that, use a kubeconfig of the group system:masters, such as /etc/kubernetes/super-admin.conf")
 	case errors.As(err, &answer):
 		if pass := PassWebhook(quiet(ctx), c.kube, err); pass != "" {
 			return hint.New(err, "its pods may only be starting; to let requests pass without it: %s", pass)
@@ -105,7 +105,7 @@ func disconnected(err error) error {
 		received *net.OpError
 	)
 	kind := ErrUnreachable
-	next := "check that its container is running, and its log: crictl ps -a --name kube-apiserver"
+	next := "check that its container is running, and read its log: crictl ps -a --name kube-apiserver"
 	switch {
 	case errors.As(err, &expired):
 		kind = ErrCertificate

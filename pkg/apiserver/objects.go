@@ -138,7 +138,7 @@ func nodeOf(n *corev1.Node) Node {
 	if node.Ready {
 		return node
 	}
-	node.Message = "it has no condition Ready"
+	node.Message = "it has no Ready condition"
 	for _, condition := range n.Status.Conditions {
 		if condition.Type == corev1.NodeReady {
 			node.Message = condition.Message
@@ -170,7 +170,7 @@ func (c *Client) CreateNode(ctx context.Context, node *corev1.Node) error {
 	if apierrors.IsConflict(err) { // the kubelet has changed it in the meantime
 		return nil
 	}
-	return c.explain(ctx, "owners of the fields of node "+node.Name, err)
+	return c.explain(ctx, "managed fields of node "+node.Name, err)
 }
 
 // RemoveNode deletes a node whose machine no longer exists.

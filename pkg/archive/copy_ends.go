@@ -110,7 +110,7 @@ func (c *copyPlan) checkAhead(ctx context.Context, l *linePair) error {
 // errDiverged returns ErrOtherArchive for a destination to which an archiver has written.
 func (c *copyPlan) errDiverged(format string, args ...any) error {
 	err := fmt.Errorf("%s has become %w: %s", c.to.Bucket.URL(), ErrOtherArchive, fmt.Sprintf(format, args...))
-	return hint.New(err, "archivers have written to both: copy into an empty place")
+	return hint.New(err, "archivers have written to both: copy to an empty location")
 }
 
 // compareEnds sets the end in the result to the state that readers of the destination find, and adds a defect if the

@@ -95,7 +95,7 @@ func (c *copyPlan) checkSameArchive(ctx context.Context) error {
 		return nil
 	case len(shared) == 0:
 		return hint.New(fmt.Errorf("%s contains %w: it has no timeline in common with %s", to, ErrOtherArchive, from),
-			"copy into an empty place. If the source was emptied and begun again, keep this copy: it has the earlier history")
+			"copy to an empty location. If the source was emptied and begun again, keep this copy: it has the earlier history")
 	}
 	for _, l := range c.lines {
 		if !l.from.continued || !l.to.continued {

@@ -317,7 +317,7 @@ func fetchPKI(ctx context.Context, a *Archive, v PKI) ([]byte, error) {
 		return nil, err
 	}
 	if len(object) > limit || !bytes.HasPrefix(object, []byte(ageHeader)) {
-		return nil, fmt.Errorf("%w: it is not an encrypted file with certificate authorities", ErrForged)
+		return nil, fmt.Errorf("%w: it is not an encrypted file with CAs", ErrForged)
 	}
 	if a.Key.Reads() {
 		reader := &Archive{Bucket: fetched{a.Bucket, object}, Key: a.Key}

@@ -130,8 +130,8 @@ func (s finder) hintNearest(ctx context.Context, err error, before State) error 
 			continue
 		}
 		if next, failed := s.baseAfter(ctx, l, ""); failed == nil && next != nil {
-			return hint.New(err, "the nearest moments are %s and %s", name(before.Line, before.Revision, before.Until), name(l.Name, next.Revision, next.firstSecond()))
+			return hint.New(err, "the nearest points in time are %s and %s", name(before.Line, before.Revision, before.Until), name(l.Name, next.Revision, next.firstSecond()))
 		}
 	}
-	return hint.New(err, "the nearest moment is %s", name(before.Line, before.Revision, before.Until))
+	return hint.New(err, "the nearest point in time is %s", name(before.Line, before.Revision, before.Until))
 }

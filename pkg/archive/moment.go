@@ -12,7 +12,7 @@ import (
 )
 
 // ErrMoment is returned for a text that is not a moment, and for a local time that occurred twice or never.
-var ErrMoment = errors.New("not a moment")
+var ErrMoment = errors.New("not a point in time")
 
 // Moment selects a state of a cluster. The zero value selects the newest one.
 type Moment struct {

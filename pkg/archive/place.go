@@ -43,7 +43,7 @@ func checkPrefix(url string) error {
 		why = "has . or .. in its prefix"
 		next = "give " + hint.Path(scheme+"://"+name+"/"+clean)
 	}
-	return hint.New(fmt.Errorf("%w: %q %s, and many stores would not find the archive again", bucket.ErrURL, url, why), "%s", next)
+	return hint.New(fmt.Errorf("%w: %q %s, and many object storage services would not find the archive again", bucket.ErrURL, url, why), "%s", next)
 }
 
 // cleanPrefix returns the prefix as a store that keeps objects as files would change it.

@@ -100,9 +100,9 @@ func recordError(cause error) error {
 	err := fmt.Errorf("store a record of prune: %w", cause)
 	switch {
 	case errors.Is(err, bucket.ErrDenied):
-		return hint.New(err, "to thin out an archive, these credentials must be allowed to write into its folder %s", prunedFolder)
+		return hint.New(err, "to thin out an archive, these credentials must be allowed to write into its directory %s", prunedFolder)
 	case hint.Of(err) == "":
-		return hint.New(err, "if the store is full, raise its quota or free a little space outside the archive, and run this command again")
+		return hint.New(err, "if the backup storage is full, raise its quota or free a little space outside the archive, and run this command again")
 	}
 	return err
 }

@@ -130,7 +130,7 @@ func (c *Cluster) message(ctx context.Context, set *workload) (string, reason.Co
 			if c.isDeployment() {
 				next = "give an image of this version of the program that the node can pull, such as one from make image in docs/install.md: --image IMAGE"
 			}
-			return "", "", hint.New(fmt.Errorf("%w: %s cannot get the image: %s", ErrNotArchiving, pod.Spec.NodeName, waits.Message), "%s", next)
+			return "", "", hint.New(fmt.Errorf("%w: %s cannot pull the image: %s", ErrNotArchiving, pod.Spec.NodeName, waits.Message), "%s", next)
 		case waits != nil && waits.Reason == "CrashLoopBackOff":
 			return "", "", c.endedError(&pod, archiver.LastTerminationState.Terminated)
 		case archiver.State.Running != nil:
@@ -148,7 +148,7 @@ const container = "archiver"
 
 // endedError returns the error of an archiver that has ended several times.
 func (c *Cluster) endedError(pod *corev1.Pod, how *corev1.ContainerStateTerminated) error {
-	message := "it ends immediately"
+	message := "the container exits immediately"
 	if how != nil && how.Message != "" {
 		message = how.Message
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // errRoom is returned instead of using disk space that etcd may need.
-var errRoom = errors.New("too little room is left on the disk")
+var errRoom = errors.New("too little space is left on the disk")
 
 func noRoom(dir string) error {
 	return hint.New(fmt.Errorf("%w of %s, which etcd may need", errRoom, dir), "free some space, or choose another disk")

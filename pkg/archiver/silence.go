@@ -25,8 +25,8 @@ type watchedBucket struct {
 // watch returns a timer that reports the request, unless it is stopped or reset in time.
 func (w watchedBucket) watch() *time.Timer {
 	return time.AfterFunc(silenceTimeout, func() {
-		w.listener.Trouble(hint.New(fmt.Errorf("%w: the store of %s has not answered for more than %s", ErrStore, w.URL(), silenceTimeout),
-			"check the store, and the network between it and this host"))
+		w.listener.Trouble(hint.New(fmt.Errorf("%w: the backup storage of %s has not answered for more than %s", ErrStore, w.URL(), silenceTimeout),
+			"check the backup storage, and the network between it and this host"))
 	})
 }
 

@@ -82,11 +82,11 @@ func TestNetworks(t *testing.T) {
 	}
 }
 
-// TestEverySetting checks that docs/dev/object-stores.md lists each setting that AWS documents, unless it has no effect, and that
+// TestEverySetting checks that docs/stores.md lists each setting that AWS documents, unless it has no effect, and that
 // each listed one is in a test.
 func TestEverySetting(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/dev/object-stores.md")
+	page, err := os.ReadFile("../../docs/stores.md")
 	kit.Must(t, err)
 	tests := ""
 	for _, file := range []string{"settings_test.go", "internal/s3/hosts_test.go"} {
@@ -94,7 +94,7 @@ func TestEverySetting(t *testing.T) {
 		kit.Must(t, err)
 		tests += strings.ToLower(string(text))
 	}
-	rows := regexp.MustCompile(`(?m)^\| (obeyed|refused) \|.*$`).FindAllStringSubmatch(string(page), -1)
+	rows := regexp.MustCompile(`(?m)^\| (supported|refused) \|.*$`).FindAllStringSubmatch(string(page), -1)
 	found := map[string]bool{}
 	for _, row := range rows {
 		for _, name := range regexp.MustCompile("`([a-z0-9_]+)`").FindAllStringSubmatch(row[0], -1) {
@@ -106,7 +106,7 @@ func TestEverySetting(t *testing.T) {
 	}
 	for _, name := range strings.Fields(documented) {
 		if !found[name] && !slices.Contains(strings.Fields(withoutEffect), name) {
-			t.Errorf("%s is not in docs/dev/object-stores.md", name)
+			t.Errorf("%s is not in docs/stores.md", name)
 		}
 	}
 }

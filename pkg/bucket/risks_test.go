@@ -49,7 +49,7 @@ const (
 	expiry       = "<Expiration><Days>7</Days></Expiration>"
 	expires      = `the lifecycle rule "x" deletes objects of the archive 7 days after they were written`
 	removeAll    = "aws s3api delete-bucket-lifecycle --bucket backups --endpoint-url STORE"
-	versionsLost = "the bucket does not keep earlier versions, so objects that are overwritten or deleted are lost"
+	versionsLost = "the bucket is not versioned, so objects that are overwritten or deleted are lost"
 	noRetention  = "the bucket has no default retention, so all versions of its objects can be deleted at any time"
 	mayDelete    = "the credentials of the archiver allow deleting the archive permanently: see Required permissions in docs/stores.md"
 	versioning   = "aws s3api put-bucket-versioning --bucket backups --endpoint-url STORE --versioning-configuration Status=Enabled"
@@ -150,9 +150,9 @@ func examine(t *testing.T, b bucket.Bucket) []bucket.Risk {
 func TestRisksUnknown(t *testing.T) {
 	t.Parallel()
 	for answer, why := range map[string]string{
-		"NotImplemented":                        "the store does not support this request",
-		"<ListBucketResult></ListBucketResult>": "the store does not support this request",
-		"InternalFailure":                       "the store answers InternalFailure",
+		"NotImplemented":                        "the object storage does not support this request",
+		"<ListBucketResult></ListBucketResult>": "the object storage does not support this request",
+		"InternalFailure":                       "the object storage answers InternalFailure",
 	} {
 		b, s := store(t, s3test.Habits{})
 		settings := recommended()
@@ -165,7 +165,7 @@ func TestRisksUnknown(t *testing.T) {
 			{Kind: "versionExpiry", Unknown: why},
 			{Kind: "noVersions", Unknown: why},
 			{Kind: "noRetention", Unknown: why},
-			{Kind: "mayDelete", Unknown: "it is not known whether the bucket keeps versions"},
+			{Kind: "mayDelete", Unknown: "it is not known whether the bucket is versioned"},
 		}
 		if got := examine(t, b); !slices.Equal(got, want) {
 			t.Errorf("%s: %+v\nnot %+v", answer, got, want)
@@ -175,7 +175,7 @@ func TestRisksUnknown(t *testing.T) {
 	settings := recommended()
 	settings["lifecycle"] = "<LifecycleConfiguration><Rule><Purge>30</Purge></Rule></LifecycleConfiguration>"
 	s.Configure(settings, "delete")
-	if got := examine(t, b); len(got) != 2 || got[0].Unknown != "the store describes its rules in a format of its own" || got[1].Unknown != got[0].Unknown {
+	if got := examine(t, b); len(got) != 2 || got[0].Unknown != "the object storage describes its rules in a format of its own" || got[1].Unknown != got[0].Unknown {
 		t.Errorf("%+v", got)
 	}
 }
@@ -198,7 +198,7 @@ func TestRisksOfServer(t *testing.T) {
 		put(t, b, "line/object", "content")
 		var got []string
 		for _, risk := range examine(t, b) {
-			if got = append(got, risk.Text); risk.Text == "" && risk.Unknown != "the store does not support this request" {
+			if got = append(got, risk.Text); risk.Text == "" && risk.Unknown != "the object storage does not support this request" {
 				t.Errorf("%+v", risk)
 			}
 		}

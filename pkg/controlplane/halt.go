@@ -115,7 +115,7 @@ func (n *Node) stop(ctx context.Context, pods []Pod) error {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case err == nil:
-			err = fmt.Errorf("pod %s is started again and again", found[0].Name)
+			err = fmt.Errorf("pod %s keeps restarting", found[0].Name)
 		}
 		return hint.New(fmt.Errorf("%w: %w", ErrRunning, err), "inspect it: crictl pods; crictl ps -a")
 	}

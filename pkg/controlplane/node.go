@@ -22,7 +22,7 @@ var (
 	// ErrRunning is returned if a pod cannot be stopped and removed.
 	ErrRunning = errors.New("still running")
 	// ErrNotStopped is returned if the old etcd may still be running.
-	ErrNotStopped = errors.New("the old etcd is not proved to have stopped")
+	ErrNotStopped = errors.New("cannot verify that the old etcd has stopped")
 	// ErrNotStarted is returned if the kubelet does not start a pod.
 	ErrNotStarted = errors.New("did not start")
 )
@@ -131,7 +131,7 @@ func (n *Node) Alive(ctx context.Context, pods ...Pod) ([]cri.Pod, error) {
 }
 
 // ErrCrashed is returned for a pod that keeps crashing, so that waiting for it is pointless.
-var ErrCrashed = errors.New("it keeps ending by itself")
+var ErrCrashed = errors.New("it is crash-looping")
 
 // maxExits is the number of times that a container may exit before its pod counts as crashing.
 const maxExits = 3

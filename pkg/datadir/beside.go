@@ -116,7 +116,7 @@ func resolve(dir string) (string, error) {
 	resolved, err := filepath.EvalSymlinks(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		if _, err := os.Lstat(dir); err == nil {
-			return "", hint.New(fmt.Errorf("%w: %s is a symbolic link to nothing", ErrNoPlace, dir), "create the directory that it points to, or mount its file system")
+			return "", hint.New(fmt.Errorf("%w: %s is a broken symbolic link", ErrNoPlace, dir), "create the directory that it points to, or mount its file system")
 		}
 		parent, err := filepath.EvalSymlinks(filepath.Dir(dir))
 		if err != nil {

@@ -173,7 +173,7 @@ type walEncoder struct {
 func (w *walEncoder) message(kind int64, m proto.Message) {
 	data, err := marshal(m)
 	if err != nil && w.err == nil {
-		w.err = fmt.Errorf("encode a log record of type %d: %w", kind, err)
+		w.err = fmt.Errorf("encode a WAL record of type %d: %w", kind, err)
 	}
 	w.record(kind, data)
 }
@@ -182,7 +182,7 @@ func (w *walEncoder) record(kind int64, data []byte) {
 	w.crc = crc32.Update(w.crc, castagnoli(), data)
 	rec, err := marshal(&walpb.Record{Type: &kind, Crc: &w.crc, Data: data})
 	if err != nil && w.err == nil {
-		w.err = fmt.Errorf("encode a log record of type %d: %w", kind, err)
+		w.err = fmt.Errorf("encode a WAL record of type %d: %w", kind, err)
 	}
 	w.buf = appendFrame(w.buf, rec)
 }

@@ -128,7 +128,7 @@ func Survey(ctx context.Context, walDir string, db uint64) (*Info, error) {
 	s.ended(r)
 	info, err := s.finish()
 	if err != nil {
-		return nil, fmt.Errorf("read log %s: %w", walDir, err)
+		return nil, fmt.Errorf("read WAL %s: %w", walDir, err)
 	}
 	return info, nil
 }
@@ -138,7 +138,7 @@ func (s *summary) read(ctx context.Context, r *Reader) error {
 	records := inOrder(r)
 	for {
 		if err := ctx.Err(); err != nil {
-			return fmt.Errorf("read log %s: %w", r.dir, err)
+			return fmt.Errorf("read WAL %s: %w", r.dir, err)
 		}
 		rec, err := records.next()
 		if errors.Is(err, io.EOF) {
@@ -148,7 +148,7 @@ func (s *summary) read(ctx context.Context, r *Reader) error {
 			return err
 		}
 		if err := s.add(rec); err != nil {
-			return fmt.Errorf("read log %s: %w", r.dir, err)
+			return fmt.Errorf("read WAL %s: %w", r.dir, err)
 		}
 	}
 }
@@ -161,11 +161,11 @@ var (
 	ErrInUse = reason.New(reason.DataInUse, "data directory in use by a running etcd")
 
 	// ErrCorrupt is returned if a log is damaged, but not if only its last write was interrupted.
-	ErrCorrupt = reason.New(reason.LogCorrupt, "log corrupt")
+	ErrCorrupt = reason.New(reason.LogCorrupt, "WAL corrupt")
 
 	// ErrIncomplete is returned if a log is intact, but entries between the db and the beginning of the log
 	// are missing.
-	ErrIncomplete = errors.New("log incomplete")
+	ErrIncomplete = errors.New("WAL incomplete")
 )
 
 // Position is a place in the log.

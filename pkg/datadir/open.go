@@ -132,7 +132,7 @@ func findMember(dir string) (string, error) {
 	case len(names) == 0:
 		return "", fmt.Errorf("%w: it is empty", ErrNotDataDir)
 	default:
-		return "", hint.New(fmt.Errorf("%w: it has no directory member", ErrNotDataDir),
+		return "", hint.New(fmt.Errorf("%w: it has no member directory", ErrNotDataDir),
 			"give the value of etcd's --data-dir")
 	}
 }

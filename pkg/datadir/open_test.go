@@ -120,7 +120,7 @@ func TestOpenRefuses(t *testing.T) {
 		{name: "nothing", make: func(_ *testing.T, dir string) string { return dir + "/absent" }, want: fs.ErrNotExist, text: "absent"},
 		{name: "a file", make: func(_ *testing.T, dir string) string { return datadir.DBPath(dir) }, want: datadir.ErrNotDataDir, text: "is not a directory"},
 		{name: "an empty directory", make: func(t *testing.T, _ string) string { return t.TempDir() }, want: datadir.ErrNotDataDir, text: "it is empty"},
-		{name: "the directory snap", make: func(_ *testing.T, dir string) string { return filepath.Dir(datadir.DBPath(dir)) }, want: datadir.ErrNotDataDir, text: "no directory member"},
+		{name: "the directory snap", make: func(_ *testing.T, dir string) string { return filepath.Dir(datadir.DBPath(dir)) }, want: datadir.ErrNotDataDir, text: "no member directory"},
 		{name: "no db", make: remove(datadir.DBPath), want: fs.ErrNotExist, text: "snap/db"},
 		{name: "no log", make: remove(datadir.WALDir), want: datadir.ErrNotDataDir, text: "member/wal"},
 		{name: "no log in --wal-dir", opts: datadir.Options{WALDir: "/absent"}, want: datadir.ErrNotDataDir, text: "/absent"},

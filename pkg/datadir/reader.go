@@ -60,7 +60,7 @@ type Reader struct {
 func NewReader(walDir string) (*Reader, error) {
 	r, err := newReader(os.DirFS(walDir))
 	if err != nil {
-		return nil, fmt.Errorf("read log %s: %w", walDir, err)
+		return nil, fmt.Errorf("read WAL %s: %w", walDir, err)
 	}
 	r.dir = walDir
 	return r, nil
@@ -72,8 +72,8 @@ func newReader(fsys fs.FS) (*Reader, error) {
 		return nil, err
 	}
 	if len(found) == 0 {
-		return nil, hint.New(fmt.Errorf("%w: it has no segment", ErrNotDataDir),
-			"if etcd ran with --wal-dir, the log is in that directory")
+		return nil, hint.New(fmt.Errorf("%w: it has no WAL segment", ErrNotDataDir),
+			"if etcd ran with --wal-dir, the WAL is in that directory")
 	}
 	return &Reader{fsys: fsys, rest: found}, nil
 }
@@ -98,7 +98,7 @@ func (r *Reader) Next() (Record, error) {
 	}
 	rec, err := r.next()
 	if err != nil && !errors.Is(err, io.EOF) {
-		err = fmt.Errorf("read log %s: %w", r.dir, err)
+		err = fmt.Errorf("read WAL %s: %w", r.dir, err)
 	}
 	r.err = err
 	return rec, err
@@ -147,7 +147,7 @@ func (r *Reader) Close() error {
 func (r *Reader) fork() (*Reader, error) {
 	s, err := r.current.reopen(r.fsys)
 	if err != nil {
-		return nil, fmt.Errorf("read log %s: %w", r.dir, err)
+		return nil, fmt.Errorf("read WAL %s: %w", r.dir, err)
 	}
 	second := *r
 	second.current = s
@@ -293,7 +293,7 @@ func (r *Reader) checkEnd() error {
 var errEmpty = errors.New("the segment is empty, but etcd never creates an empty one")
 
 // errHole is the cause if the log has zeros between its records.
-var errHole = errors.New("there are zeros, but the log continues after them")
+var errHole = errors.New("there are zeros, but the WAL continues after them")
 
 // errNotChained is returned for a segment whose first checksum does not match the previous records. Some of them are
 // missing or damaged.
@@ -353,7 +353,7 @@ func (r *Reader) decodeMetadata(data []byte) (*Metadata, error) {
 		return nil, err
 	}
 	if r.metadata != nil && *r.metadata != m {
-		return nil, fmt.Errorf("the log belongs to member %x in cluster %x, but continues as the log of member %x in cluster %x",
+		return nil, fmt.Errorf("the WAL belongs to member %x in cluster %x, but continues as the WAL of member %x in cluster %x",
 			r.metadata.MemberID, r.metadata.ClusterID, m.MemberID, m.ClusterID)
 	}
 	r.metadata = &m

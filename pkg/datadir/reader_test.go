@@ -253,7 +253,7 @@ func TestReaderRefusesForeignRecords(t *testing.T) {
 		text string
 	}{
 		{"unknown type", func(w *walEncoder) { w.record(6, nil) }, "unknown type 6"},
-		{"other member", func(w *walEncoder) { w.record(recordMetadata, Metadata{8, 9}.encode()) }, "continues as the log of member 8"},
+		{"other member", func(w *walEncoder) { w.record(recordMetadata, Metadata{8, 9}.encode()) }, "continues as the WAL of member 8"},
 		{"change of the configuration as a state", func(w *walEncoder) {
 			w.message(recordState, &raftpb.Entry{Type: raftpb.EntryConfChange.Enum(), Data: []byte{1}})
 		}, "unexpected type"},

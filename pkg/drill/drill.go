@@ -25,7 +25,7 @@ import (
 
 var (
 	// ErrEtcd is returned if the separate etcd is missing or does not start.
-	ErrEtcd = errors.New("the separate etcd")
+	ErrEtcd = errors.New("the temporary etcd")
 	// ErrDiffers is returned if the separate etcd has other data than the snapshot.
 	ErrDiffers = errors.New("the restored etcd does not hold the same data as the snapshot")
 )
@@ -55,7 +55,7 @@ func Run(ctx context.Context, cfg Config) (out Outcome, err error) {
 	}
 	program, err := exec.LookPath(cfg.Etcd)
 	if errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist) {
-		return out, hint.New(fmt.Errorf("%w is missing: %w", ErrEtcd, err), "install etcd, or give its program: --etcd FILE")
+		return out, hint.New(fmt.Errorf("%w is missing: %w", ErrEtcd, err), "install etcd, or give the path of its binary: --etcd FILE")
 	} else if err != nil {
 		return out, fmt.Errorf("%w: %w", ErrEtcd, err)
 	}
@@ -159,7 +159,7 @@ func (s *server) await(ctx context.Context) (etcdclient.MemberStatus, error) {
 		select {
 		case <-s.ended:
 			output, _, _ := strings.Cut(strings.TrimSpace(s.output.String()), "\n") // a usage text may follow
-			return etcdclient.MemberStatus{}, hint.New(fmt.Errorf("%w ended: %w: %s", ErrEtcd, s.err, output), "use etcd 3.5 or later: --etcd FILE")
+			return etcdclient.MemberStatus{}, hint.New(fmt.Errorf("%w exited: %w: %s", ErrEtcd, s.err, output), "use etcd 3.5 or later: --etcd FILE")
 		case <-ctx.Done():
 			return etcdclient.MemberStatus{}, ctx.Err()
 		case <-time.After(50 * time.Millisecond):

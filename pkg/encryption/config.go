@@ -50,7 +50,7 @@ func Load(path string) (*Config, error) {
 	}
 	c, err := Read(text)
 	if err != nil {
-		return nil, hint.New(fmt.Errorf("%s: %w", path, err), "give the file that --encryption-provider-config of the kube-apiserver names")
+		return nil, hint.New(fmt.Errorf("%s: %w", path, err), "use the file from the kube-apiserver's --encryption-provider-config flag")
 	}
 	return c, nil
 }

@@ -96,10 +96,10 @@ func TestRefused(t *testing.T) {
 		"kms v3":                   {with("secrets", "kms: {apiVersion: v3, name: p, endpoint: 'unix:///x'}"), "neither v1 nor v2"},
 		"kms with a colon":         {with("secrets", "kms: {apiVersion: v2, name: 'p:q', endpoint: 'unix:///x'}"), "must not have a colon"},
 		"kms twice":                {with("secrets", "kms: {apiVersion: v2, name: p, endpoint: 'unix:///x'}", "kms: {apiVersion: v2, name: p, endpoint: 'unix:///y'}"), "is given twice"},
-		"kms with a cache":         {with("secrets", "kms: {apiVersion: v2, name: p, endpoint: 'unix:///x', cachesize: 3}"), "a plugin of v2 has no cachesize"},
+		"kms with a cache":         {with("secrets", "kms: {apiVersion: v2, name: p, endpoint: 'unix:///x', cachesize: 3}"), "a KMS v2 plugin has no cachesize"},
 		"kms without a cache":      {with("secrets", "kms: {name: p, endpoint: 'unix:///x', cachesize: 0}"), "must not be 0"},
 		"kms with a large cache":   {with("secrets", "kms: {name: p, endpoint: 'unix:///x', cachesize: 3000000000}"), "not a 32-bit integer"},
-		"kms with timeout 0":       {with("secrets", "kms: {name: p, endpoint: 'unix:///x', timeout: 0s}"), "not a duration above zero"},
+		"kms with timeout 0":       {with("secrets", "kms: {name: p, endpoint: 'unix:///x', timeout: 0s}"), "not a positive duration"},
 		"an alias of itself":       {head + "- &a\n  resources: [secrets]\n  providers: [*a]", "unknown field resources"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -273,7 +273,7 @@ func overlap(names []string) string {
 func (o object) plugin(version, name string, used bool) error {
 	switch {
 	case version == "v2" && strings.Contains(name, ":"):
-		return o.at("name").bad("a plugin of v2 must not have a colon in its name")
+		return o.at("name").bad("a KMS v2 plugin must not have a colon in its name")
 	case version == "v2" && used:
 		return o.at("name").bad("plugin %q is given twice", name)
 	}
@@ -289,7 +289,7 @@ func (o object) plugin(version, name string, used bool) error {
 		return err
 	}
 	if d, err := time.ParseDuration(orDefault(timeout, "3s")); err != nil || d <= 0 {
-		return o.at("timeout").bad("it is not a duration above zero")
+		return o.at("timeout").bad("it is not a positive duration")
 	}
 	if size := o.at("cachesize").resolved(); !size.absent() {
 		n, err := strconv.ParseInt(size.node.Value, 0, 64)
@@ -299,7 +299,7 @@ func (o object) plugin(version, name string, used bool) error {
 		case !isInteger || !fits:
 			return size.bad("it is not a 32-bit integer")
 		case version == "v2":
-			return size.bad("a plugin of v2 has no cachesize")
+			return size.bad("a KMS v2 plugin has no cachesize")
 		case n == 0:
 			return size.bad("it must not be 0")
 		}

@@ -23,7 +23,7 @@ var (
 
 	// ErrPlugin is returned if only a KMS plugin can decrypt the value. Whether it can is only known where
 	// the plugin runs.
-	ErrPlugin = errors.New("this program cannot ask a KMS plugin")
+	ErrPlugin = errors.New("this program cannot call a KMS plugin")
 
 	// ErrUnreadable is returned if the API server cannot read a value. The error also wraps one of the
 	// following reasons.
@@ -39,8 +39,8 @@ var (
 	// given to another key, or the value was copied from another object.
 	ErrWrongKey = errors.New("authentication failed, it was encrypted with another key of that name")
 	// ErrDamaged is returned if a value is truncated, so that no key can decrypt it.
-	ErrDamaged = errors.New("the value is cut short")
+	ErrDamaged = errors.New("the value is truncated")
 	// ErrPlain is returned if a value is not encrypted, but the providers of its resource do not include
 	// identity.
-	ErrPlain = errors.New("it is not encrypted, and the resource has no provider identity")
+	ErrPlain = errors.New(`it is not encrypted, and the providers of the resource do not include "identity"`)
 )

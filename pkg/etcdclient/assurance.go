@@ -106,7 +106,7 @@ func behind(m MemberStatus) string {
 	if m.RaftIndex <= m.AppliedIndex {
 		return ""
 	}
-	return fmt.Sprintf(", %d log entries behind", m.RaftIndex-m.AppliedIndex)
+	return fmt.Sprintf(", %d Raft log entries behind", m.RaftIndex-m.AppliedIndex)
 }
 
 // Corrupt reports whether the member has the alarm CORRUPT: its data differs from that of a majority.

@@ -137,6 +137,6 @@ func (r route) greet(ctx context.Context, address string, within time.Duration) 
 func (r route) noConnection(address string, err error) error {
 	host, _, _ := net.SplitHostPort(address)
 	why := strings.TrimPrefix(err.Error(), errProxy.Error()+": ")
-	return hint.New(fmt.Errorf("%w: the proxy %s does not lead there: %w", ErrUnreachable, r.proxy.Redacted(), reason.Relayed(errors.New(why))),
+	return hint.New(fmt.Errorf("%w: the proxy %s does not reach it: %w", ErrUnreachable, r.proxy.Redacted(), reason.Relayed(errors.New(why))),
 		"correct HTTPS_PROXY or, if etcd can be reached without a proxy: export NO_PROXY=$NO_PROXY,$no_proxy,%s", shellword.Quote(host))
 }

@@ -29,7 +29,7 @@ func Short(base Source, seen []revision.Evidence, now time.Time) (revision.Proof
 // withHint adds a hint to the error of choosing a bump.
 func withHint(p revision.Proof, err error) (revision.Proof, error) {
 	if errors.Is(err, revision.ErrOverflow) {
-		return p, hint.New(err, "no cluster reaches such a revision: check the evidence, or use another snapshot")
+		return p, hint.New(err, "no cluster reaches such a revision: check the known revisions, or use another snapshot")
 	}
 	return p, hint.New(err, "set the clock, or give the data directory or endpoint of every voting member")
 }
@@ -118,5 +118,5 @@ func LeftInLog(path string) string {
 	if !isDB {
 		return ""
 	}
-	return fmt.Sprintf("%s is the db of a member: newer changes may be only in the member's log, and are not restored (they count for the revision if that log still exists, and its data directory %s is given as evidence)", path, dir)
+	return fmt.Sprintf("%s is the database of a member: newer changes may be only in the member's WAL, and are not restored (if that WAL still exists, etcdctl-snapshot-x restore counts them for the new revision with --seen-data-dir %s)", path, dir)
 }

@@ -310,7 +310,7 @@ func readOwner(walDir string) (datadir.Metadata, error) {
 	for {
 		record, err := r.Next()
 		if err != nil {
-			return datadir.Metadata{}, fmt.Errorf("no member ID in the log %s: %w", walDir, err)
+			return datadir.Metadata{}, fmt.Errorf("no member ID in the WAL %s: %w", walDir, err)
 		}
 		if record.Metadata != nil {
 			return *record.Metadata, nil

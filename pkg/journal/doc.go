@@ -27,15 +27,15 @@ import (
 
 var (
 	// ErrLocked is returned while another process uses the directory.
-	ErrLocked = reason.New(reason.RunLocked, "another process is at work")
+	ErrLocked = reason.New(reason.RunLocked, "another process is already running")
 	// ErrUnfinished is returned by Create if an earlier run is not finished.
-	ErrUnfinished = reason.New(reason.RunUnfinished, "a run is not finished")
+	ErrUnfinished = reason.New(reason.RunUnfinished, "a restore, rejoin or rebuild is not finished")
 	// ErrNoRun is returned if there is no run with this name, or no unfinished run.
-	ErrNoRun = reason.New(reason.NoSuchRun, "no such run")
+	ErrNoRun = reason.New(reason.NoSuchRun, "no such restore or rejoin")
 	// ErrCorrupt is returned if files of a run are missing, changed or damaged.
-	ErrCorrupt = reason.New(reason.RunDamaged, "run is damaged")
+	ErrCorrupt = reason.New(reason.RunDamaged, "the restore record is damaged")
 	// ErrFolder is returned for a directory that other users can write to.
-	ErrFolder = errors.New("folder is not safe")
+	ErrFolder = errors.New("directory is not safe")
 	// ErrOrder is returned for an event that cannot follow the earlier ones. This is a bug in the caller.
 	ErrOrder = errors.New("event out of order")
 )

@@ -42,7 +42,7 @@ func Open(path string, o Options) (*Folder, error) {
 			return nil, err
 		}
 	} else if !errors.Is(err, fs.ErrExist) {
-		return nil, fmt.Errorf("create the directory for runs: %w", err)
+		return nil, fmt.Errorf("create the directory for restore records: %w", err)
 	}
 	var err error
 	if f.lock, err = openSafe(path); err != nil {
@@ -69,7 +69,7 @@ func locked(path string) error {
 	if runs, listErr := List(path); listErr == nil {
 		for _, r := range runs {
 			if r.Err == nil && r.State.Outcome == "" {
-				return hint.New(fmt.Errorf("%w: run %s", err, r.Name), "let it finish; to see how far it is: %s", hint.OnNode("runs"))
+				return hint.New(fmt.Errorf("%w: run %s", err, r.Name), "let it finish; to see its progress: %s", hint.OnNode("runs"))
 			}
 		}
 	}
@@ -200,10 +200,10 @@ func (f *Folder) Create(plan []byte) (*Run, error) {
 	}
 	name := f.newName()
 	if err := f.build(filepath.Join(f.Path, partial+name), plan); err != nil {
-		return nil, errors.Join(fmt.Errorf("create a run: %w", err), f.fs.RemoveAll(filepath.Join(f.Path, partial+name)))
+		return nil, errors.Join(fmt.Errorf("create a restore record: %w", err), f.fs.RemoveAll(filepath.Join(f.Path, partial+name)))
 	}
 	if err := f.fs.Rename(filepath.Join(f.Path, partial+name), filepath.Join(f.Path, name)); err != nil {
-		return nil, errors.Join(fmt.Errorf("create a run: %w", err), f.fs.RemoveAll(filepath.Join(f.Path, partial+name)))
+		return nil, errors.Join(fmt.Errorf("create a restore record: %w", err), f.fs.RemoveAll(filepath.Join(f.Path, partial+name)))
 	}
 	return f.Resume(name)
 }
@@ -221,7 +221,7 @@ func (f *Folder) Resume(name string) (*Run, error) {
 			}
 		}
 		if name == "" {
-			return nil, fmt.Errorf("%w: all runs in %s are finished", ErrNoRun, f.Path)
+			return nil, fmt.Errorf("%w: all operations in %s are finished", ErrNoRun, f.Path)
 		}
 	}
 	if !isRun(name) {

@@ -170,7 +170,7 @@ func (t *Tally) Warnings() (list []string) {
 	warn(requests.Restore+requests.Remove+requests.Alter, "CertificateSigningRequest", "signed certificates stay valid, even if a restore removes or changes the request")
 	warn(t.balancers, "LoadBalancer Service", "the external load balancer may no longer exist, or may remain without a Service")
 	for _, c := range t.moved {
-		list = append(list, fmt.Sprintf("the claim %s/%s has the volume %s, and in the snapshot %s", c.Namespace, c.Name, cmp.Or(c.Volume.Was, "(none)"), cmp.Or(c.Volume.Will, "(none)")))
+		list = append(list, fmt.Sprintf("the PVC %s/%s has the volume %s now, but %s in the snapshot", c.Namespace, c.Name, cmp.Or(c.Volume.Was, "(none)"), cmp.Or(c.Volume.Will, "(none)")))
 	}
 	return list
 }

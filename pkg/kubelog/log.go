@@ -143,7 +143,7 @@ func Open(ctx context.Context, a *archive.Archive, o Options) (*Log, error) {
 	if l.Since.After(l.Ends) && !l.Watch {
 		const full = "2006-01-02 15:04:05 -07:00"
 		return nil, hint.New(fmt.Errorf("%w: %s in %s", archive.ErrNotCovered, l.Since.Local().Format(full), a.Bucket.URL()),
-			"it ends at %s; leave out --since for the hour before", l.Ends.Local().Format(full))
+			"it ends at %s; omit --since to see its last hour", l.Ends.Local().Format(full))
 	}
 	if err := a.ListPeriod(ctx, lines, l.Since, l.Until.Time); err != nil {
 		return nil, err

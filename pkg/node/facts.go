@@ -221,9 +221,9 @@ func (e *Etcd) Pinned(noted string) string {
 	case len(data.Others) > 0:
 		return fmt.Sprintf("the volume of etcd's data is also used by %s", strings.Join(data.Others, ", "))
 	case !datadir.SameOrigin(data.Path, path):
-		return fmt.Sprintf("only a patch of kubeadm keeps --data-dir=%s in %s", data.Path, path)
+		return fmt.Sprintf("only a kubeadm patch keeps --data-dir=%s in %s", data.Path, path)
 	case noted != "" && !datadir.SameOrigin(noted, path):
-		return fmt.Sprintf("kubeadm-config has %s, so only a patch of kubeadm keeps etcd's data in %s", noted, path)
+		return fmt.Sprintf("kubeadm-config has %s, so only a kubeadm patch keeps etcd's data in %s", noted, path)
 	}
 	return ""
 }

@@ -350,7 +350,7 @@ func (l *inspector) kubelet(ctx context.Context) (kubelet.State, error) {
 		}
 	}
 	if k.ConfigErr == nil && k.Config.Healthz == "" {
-		state.Healthy = hint.New(fmt.Errorf("%w: its configuration switches its health port off", kubelet.ErrUnhealthy),
+		state.Healthy = hint.New(fmt.Errorf("%w: its health port is disabled in its configuration", kubelet.ErrUnhealthy),
 			"remove healthzPort: 0 from /var/lib/kubelet/config.yaml and restart the kubelet")
 	}
 	return state, err

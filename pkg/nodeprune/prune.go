@@ -194,7 +194,7 @@ func (f *finder) find(k known) error {
 	item := Item{Kind: Run, Run: k.Name, Path: filepath.Join(f.Folder, k.Name)}
 	switch {
 	case open:
-		item.Keep = "the run is not finished"
+		item.Keep = "its restore or rejoin is not finished"
 	case k.Name == f.newest:
 		item.Keep = "it records the highest known revision"
 	}
@@ -256,7 +256,7 @@ func (f *finder) addData(item Item) error {
 		if slices.ContainsFunc(f.history.Earlier, func(p barrier.Path) bool { return p.Dir == path }) {
 			continue // a log in the data directory is an item of its own
 		}
-		if err := f.add(Item{Kind: other, Run: item.Run, Path: path, Keep: "it is not a file of etcd"}); err != nil {
+		if err := f.add(Item{Kind: other, Run: item.Run, Path: path, Keep: "it is not an etcd file"}); err != nil {
 			return err
 		}
 	}
@@ -306,14 +306,14 @@ func (f *finder) reason(path string, kind Kind) string {
 	}
 	for _, needed := range f.needed {
 		if needed != "" && (within(path, needed) || within(needed, path)) {
-			return "an unfinished run needs it"
+			return "an unfinished restore or rejoin needs it"
 		}
 	}
 	if info, err := os.Lstat(path); err != nil || !info.IsDir() {
 		return "it is not a directory"
 	}
 	if !isData(path, kind) {
-		return "it does not contain data of etcd"
+		return "it does not contain etcd data"
 	}
 	if err := checkUnlocked(path); errors.Is(err, durable.ErrLocked) {
 		return "a process has it open"

@@ -87,7 +87,7 @@ func TestFind(t *testing.T) {
 			h.run(t, 1, noderestore.ModeManifest, "etcd", "etcd-1", journal.Complete)
 			h.run(t, 2, noderestore.ModeManifest, "etcd-1", "etcd-2", journal.Complete)
 			return "etcd-2", nil
-		}, removable: []string{"etcd"}, stays: "etcd-1: a rollback of the newest run"},
+		}, removable: []string{"etcd"}, stays: "etcd-1: a rollback of the newest restore"},
 		"the newest is named": {make: func(t *testing.T, h *host) (string, []string) {
 			h.run(t, 1, noderestore.ModeManifest, "etcd", "etcd-1", journal.Complete)
 			return "etcd-2", []string{h.run(t, 2, noderestore.ModeManifest, "etcd-1", "etcd-2", journal.Complete)}
@@ -104,7 +104,7 @@ func TestFind(t *testing.T) {
 			h.run(t, 1, noderestore.ModeSwap, "etcd", "etcd-1", journal.Complete)
 			h.run(t, 2, noderestore.ModeSwap, "etcd", "etcd-2", journal.Complete)
 			return "etcd", nil
-		}, removable: []string{"etcd-1"}, stays: "etcd-2: a rollback of the newest run"},
+		}, removable: []string{"etcd-1"}, stays: "etcd-2: a rollback of the newest restore"},
 		"etcd uses it": {make: func(t *testing.T, h *host) (string, []string) { // the manifest was changed back manually
 			return "etcd", []string{h.run(t, 1, noderestore.ModeManifest, "etcd", "etcd-1", journal.Complete)}
 		}, stays: "etcd: etcd uses it"},
@@ -115,7 +115,7 @@ func TestFind(t *testing.T) {
 			first := h.run(t, 1, noderestore.ModeManifest, "etcd-1", "etcd", journal.Complete)
 			h.run(t, 2, noderestore.ModeManifest, "etcd-1", "etcd-2", "")
 			return "etcd", []string{first}
-		}, stays: "etcd-1: an unfinished run"},
+		}, stays: "etcd-1: an unfinished restore"},
 		"rolled back": {make: func(t *testing.T, h *host) (string, []string) {
 			return "etcd", []string{h.run(t, 1, noderestore.ModeManifest, "etcd-1", "etcd-2", journal.RolledBack)}
 		}},
@@ -130,7 +130,7 @@ func TestFind(t *testing.T) {
 		"no data of etcd": {make: func(t *testing.T, h *host) (string, []string) {
 			kit.Must(t, os.MkdirAll(h.path("home", "precious"), 0o700))
 			return "etcd", []string{h.run(t, 1, noderestore.ModeManifest, "home", "etcd", journal.Complete)}
-		}, stays: "home: it does not contain data of etcd"},
+		}, stays: "home: it does not contain etcd data"},
 		"a link": {make: func(t *testing.T, h *host) (string, []string) {
 			kit.Must(t, os.Symlink(h.path("etcd-1"), h.path("link")))
 			return "etcd", []string{h.run(t, 1, noderestore.ModeManifest, "link", "etcd", journal.Complete)}
@@ -145,7 +145,7 @@ func TestFind(t *testing.T) {
 			h.run(t, 3, noderestore.ModeManifest, "gone", "etcd", journal.Complete)
 			h.run(t, 4, noderestore.ModeManifest, "etcd", "etcd-2", "")
 			return "etcd", nil
-		}, removable: []string{"runs/20261121T120001Z-aaaaaa", "runs/20261122T120001Z-aaaaaa"}, stays: "runs/20261123T120001Z-aaaaaa: it records, runs/20261124T120001Z-aaaaaa: the run is not finished"},
+		}, removable: []string{"runs/20261121T120001Z-aaaaaa", "runs/20261122T120001Z-aaaaaa"}, stays: "runs/20261123T120001Z-aaaaaa: it records, runs/20261124T120001Z-aaaaaa: its restore or rejoin is not finished"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

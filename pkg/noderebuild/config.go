@@ -105,7 +105,7 @@ func clusterConfiguration(text string) (map[string]any, error) {
 	etcd, _, err := unstructured.NestedMap(cluster, "etcd")
 	if err != nil || etcd["external"] != nil {
 		return nil, hint.New(fmt.Errorf("%w: the cluster has an external etcd", ErrMachine),
-			"set up the hosts of etcd and the control-plane nodes again, with the old CAs, and restore the data there: kubectl etcd-restore run SNAPSHOT --ssh HOST,HOST,HOST")
+			"set up the etcd hosts and the control-plane nodes again, with the old CAs, and restore the data there: kubectl etcd-restore run SNAPSHOT --ssh HOST,HOST,HOST")
 	}
 	return cluster, nil
 }

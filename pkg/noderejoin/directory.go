@@ -234,7 +234,7 @@ func (m *machine) removeDirectory(context.Context) error {
 func (m *machine) removeFetched() error {
 	state := m.Run.State()
 	if step, ok := state.Step(stepDirectory); !ok || step.Event != journal.Done {
-		return fmt.Errorf("%w: %s was not created by this run", ErrNode, m.plan.DataDir())
+		return fmt.Errorf("%w: %s was not created by this rejoin", ErrNode, m.plan.DataDir())
 	}
 	if err := datadir.Bar(m.FS, m.plan.wal()); err != nil {
 		return err

@@ -182,7 +182,7 @@ func (p *Plan) findCluster(ctx context.Context, facts *node.Facts, host kubeadm.
 			p.Notes = append(p.Notes, "this node's etcd is running, but has not answered with a leader: its data may be intact")
 		}
 		if live := facts.Live.Status; facts.Live.Err == nil && live.Leader != 0 && (live.ClusterID != s.ClusterID || len(facts.Data.Source.Members) == 1) {
-			p.Notes = append(p.Notes, fmt.Sprintf("this node's etcd is serving another cluster, %x, at revision %d: what was written there is not in the cluster it joins", live.ClusterID, live.Revision))
+			p.Notes = append(p.Notes, fmt.Sprintf("this node's etcd is serving another cluster, %x, at revision %d: its writes are not in the cluster it joins", live.ClusterID, live.Revision))
 		}
 		return rules.First(r.MayRemove())
 	})

@@ -227,7 +227,7 @@ func (m *machine) claimInLog() (loggedClaim, error) {
 		case errors.Is(err, io.EOF):
 			return loggedClaim{value, value != "" && at <= commit}, nil
 		case err != nil:
-			return loggedClaim{}, fmt.Errorf("find the commit point in the log: %w", err)
+			return loggedClaim{}, fmt.Errorf("find the commit point in the WAL: %w", err)
 		case record.State != nil:
 			commit = record.State.GetCommit()
 			continue
@@ -259,7 +259,7 @@ func (m *machine) written(request []byte) string {
 
 // ErrUnsettled is returned if a node can neither continue nor roll back, because it cannot determine
 // whether another node has committed.
-var ErrUnsettled = errors.New("unknown whether the restore was finished")
+var ErrUnsettled = errors.New("it is unknown whether the restore was finished")
 
 // voteTimeout is how long a node waits until a majority confirms that the restore was not committed.
 const voteTimeout = time.Minute
@@ -338,7 +338,7 @@ func (m *machine) vote(ctx context.Context, noCommit bool) error {
 		return ctx.Err()
 	}
 	return hint.New(fmt.Errorf("%w: no majority of the members answers: %w", ErrUnsettled, err),
-		"start the other nodes again and resume the run on all of them; or roll back on a majority of them at the same time, with --assert-rolled-back NAME for each node that has already rolled back or is destroyed")
+		"start the other nodes again and resume the restore on all of them; or roll back on a majority of them at the same time, with --assert-rolled-back NAME for each node that has already rolled back or is destroyed")
 }
 
 // claimAt claims the key at the first endpoint that has a quorum. It returns the key's value afterwards, or

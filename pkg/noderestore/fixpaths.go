@@ -117,7 +117,7 @@ func repointed(facts *node.Facts, now topology.Data, h barrier.History) ([]byte,
 	case !e.Runner().HasManifest():
 		return nil, refuse(e.Runner().Name() + " names it")
 	case (e.Storage.WAL != nil) != (h.Log != ""):
-		return nil, refuse("--wal-dir has changed since the last run")
+		return nil, refuse("--wal-dir has changed since the last restore or rejoin")
 	}
 	edits, err := e.File.Manifest.Edits(e.Storage, h.Data, h.Log)
 	if err != nil {

@@ -20,9 +20,9 @@ import (
 
 var (
 	// ErrHeld is returned if a run does not receive the signal to continue in time.
-	ErrHeld = errors.New("this node was not told to continue")
+	ErrHeld = errors.New("this node received no signal to continue")
 	// ErrToldBack is returned if a run receives the signal to abort.
-	ErrToldBack = reason.New(reason.AbortedOnRequest, "told to give the restore up")
+	ErrToldBack = reason.New(reason.AbortedOnRequest, "received the signal to abort the restore")
 )
 
 // signalInterval is the interval at which a run checks for signals.

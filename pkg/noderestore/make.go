@@ -195,8 +195,8 @@ func (d *Decision) chooseRevision(b Basis) (notes []string, err error) {
 		if b.ReadElsewhere {
 			how = "see docs/revisions.md"
 		}
-		r.Notes = append(r.Notes, "the data is not that of Kubernetes, so the new revision is kept at 14 digits or fewer, for clients in Lua. "+
-			"If this cluster ever had a revision of 16 digits, restore a copy with such a revision instead: "+how)
+		r.Notes = append(r.Notes, "the data is not from Kubernetes, so the new revision is kept at 14 digits or fewer, for clients in Lua. If this "+
+			"cluster ever had a revision of 16 digits, restore a copy with such a revision instead: "+how)
 	}
 	return r.Notes, d.Snapshot.compare(b)
 }

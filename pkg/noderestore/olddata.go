@@ -18,7 +18,7 @@ import (
 
 // ErrNotCommitted is returned if the old data of a run that is not committed is requested: etcd uses that
 // data, or will use it again after a rollback.
-var ErrNotCommitted = errors.New("the run is not committed")
+var ErrNotCommitted = errors.New("the restore is not committed")
 
 // ErrNoOldData is returned if a host has no old data because etcd runs on other hosts.
 var ErrNoOldData = errors.New("this host runs no etcd, and so has no old data")
@@ -76,7 +76,7 @@ func OldDataOf(run *journal.Run) (OldData, error) {
 		return OldData{}, hint.New(fmt.Errorf("%w: run %s", ErrNoOldData, run.Name), "restore the old data of the whole cluster: %s", wayBack(plan, run.Name))
 	}
 	if state := run.State(); !state.Committed {
-		return OldData{}, hint.New(fmt.Errorf("%w: run %s", ErrNotCommitted, run.Name), "roll the run back to use the old data again: %s", hint.OnNode("rollback", run.Name))
+		return OldData{}, hint.New(fmt.Errorf("%w: run %s", ErrNotCommitted, run.Name), "roll the restore back to use the old data again: %s", hint.OnNode("rollback", run.Name))
 	}
 	old := OldData{Mode: plan.Node.Mode, file: filepath.Join(filepath.Dir(run.Dir()), "old-data-"+run.Name+".db")}
 	old.dir, old.wal = noderun.OldDirs(&plan.Node, plan.Decision.ID)

@@ -136,7 +136,7 @@ func Decode(text []byte) (*Plan, error) {
 		return nil, fmt.Errorf("%w: %w", ErrPlan, err)
 	}
 	if !runid.Valid(p.Decision.ID) { // the ID becomes part of paths
-		return nil, fmt.Errorf("%w: %q is not the ID of a decision", ErrPlan, p.Decision.ID)
+		return nil, fmt.Errorf("%w: %q is not a run ID", ErrPlan, p.Decision.ID)
 	}
 	m := p.Node.Mode
 	knownMode := m == ModeManifest || m == ModeSwap

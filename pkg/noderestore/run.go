@@ -46,7 +46,7 @@ func checkTargets(p *Part) error {
 		}
 		switch _, err := os.Lstat(dir); {
 		case err == nil:
-			return hint.New(fmt.Errorf("%w: %s exists", restore.ErrTarget, dir), "a plan is carried out once: make a new one")
+			return hint.New(fmt.Errorf("%w: %s exists", restore.ErrTarget, dir), "a plan can only be used once: make a new one")
 		case !errors.Is(err, fs.ErrNotExist):
 			return err
 		}

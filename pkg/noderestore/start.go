@@ -19,7 +19,7 @@ var (
 	// ErrEtcd is returned if etcd does not become ready as planned.
 	ErrEtcd = noderun.ErrEtcd
 	// ErrAborted is returned if another node rolls back.
-	ErrAborted = reason.New(reason.AbortedByPeer, "the restore was given up by another node")
+	ErrAborted = reason.New(reason.AbortedByPeer, "the restore was aborted by another node")
 )
 
 // startEtcd starts etcd with the new directory and waits until it is ready in the new cluster, at the

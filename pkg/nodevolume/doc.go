@@ -16,4 +16,4 @@ package nodevolume
 import "errors"
 
 // ErrVolume is returned if the files on a claim are not those that a run has left.
-var ErrVolume = errors.New("the volume is not as the run has left it")
+var ErrVolume = errors.New("the volume is not in the expected state")

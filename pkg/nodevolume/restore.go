@@ -21,7 +21,7 @@ const stagedFile = "staged.json"
 
 // Stage writes the new data of the member from a snapshot. etcd may be running.
 func (r *Run) Stage(ctx context.Context, plan *noderestore.Plan, snapshot string) error {
-	used := hint.New(fmt.Errorf("%w: %s exists", restore.ErrTarget, r.file()), "a plan is carried out once: make a new one")
+	used := hint.New(fmt.Errorf("%w: %s exists", restore.ErrTarget, r.file()), "a plan can only be used once: make a new one")
 	if err := r.expect(r.file(podmember.PlanFile), missing, used); err != nil {
 		return err
 	}

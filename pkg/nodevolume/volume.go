@@ -30,7 +30,7 @@ type Run struct {
 // Open returns a run. It changes nothing.
 func Open(m *podmember.Member, id string) (*Run, error) {
 	if !runid.Valid(id) { // the ID becomes part of paths
-		return nil, fmt.Errorf("%w: %q is not the ID of a run", ErrVolume, id)
+		return nil, fmt.Errorf("%w: %q is not a run ID", ErrVolume, id)
 	}
 	r := &Run{ID: id, member: m, stat: os.Stat}
 	if os.Geteuid() != 0 {

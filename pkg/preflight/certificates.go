@@ -106,7 +106,7 @@ func (s *subject) anew(f kubeadm.Files) string {
 	first, _ := etcdca.Elsewhere(s.Node.PKI(""), f.Cert, f.CA)
 	switch {
 	case first != "" && !s.role().Etcd:
-		return "copy it and its key from another control-plane node, or from a host of etcd"
+		return "copy it and its key from another control-plane node, or from an etcd host"
 	case first != "":
 		return first + ": " + away + s.certs(f.Name)
 	}

@@ -142,7 +142,7 @@ func TestClock(t *testing.T) {
 	try(t, "Clock", map[string]wrong{
 		"before the certificates are valid": {
 			change: func(t *testing.T, w *world) { w.now = w.now.Add(-2 * time.Hour) },
-			want:   warnings("server.crt begins", "peer.crt begins", "healthcheck-client.crt begins", "apiserver-etcd-client.crt begins", "kubelet-client-current.pem begins", "snapshot.db is from"),
+			want:   warnings("server.crt is not valid before", "peer.crt is not valid before", "healthcheck-client.crt is not valid before", "apiserver-etcd-client.crt is not valid before", "kubelet-client-current.pem is not valid before", "snapshot.db is from"),
 			also:   []string{"EtcdCertificates", "KubeletClientCertificate"},
 		},
 		"before the time of the snapshot": {

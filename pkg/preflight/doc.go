@@ -27,10 +27,10 @@ var (
 	ErrNode = errors.New("node is not ready")
 	// ErrMembers is returned, within ErrPreflight, if the members in the manifest, in the plan and in
 	// the old cluster contradict each other.
-	ErrMembers = errors.New("members do not fit together")
+	ErrMembers = errors.New("the members do not match")
 	// ErrTwoQuorums is returned, within ErrPreflight, if the old cluster could continue next to the new
 	// one (invariant I6).
-	ErrTwoQuorums = errors.New("the old cluster could go on")
+	ErrTwoQuorums = errors.New("risk of split brain")
 	// ErrVersion is returned, within ErrPreflight, if the version of etcd cannot serve the restored
 	// data.
 	ErrVersion = rules.ErrVersion

@@ -116,7 +116,7 @@ func (s *subject) apiServer() (staticpod.File, error) {
 		return next, nil
 	}
 	if s.Facts.Manifests.Err != nil {
-		return staticpod.File{}, errors.New("the folder of manifests cannot be read, see ManifestFolder")
+		return staticpod.File{}, errors.New("the manifest directory cannot be read, see ManifestFolder")
 	}
 	file, err := s.Facts.Manifests.Folder.Component("kube-apiserver")
 	if err != nil {

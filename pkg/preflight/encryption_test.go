@@ -44,7 +44,7 @@ func TestEncryption(t *testing.T) {
 		"no identity":                      {change: with(encryptiontest.Config("secrets", aesgcm), fixture.Value{Key: secret, Value: []byte(object)}), want: fails("it is not encrypted, and")},
 		"everything": {change: with(encryptiontest.Config("'*.*'", aesgcm, "identity: {}"), gcm(key, secret, object),
 			fixture.Value{Key: "/registry/masterleases/10.0.0.1", Value: []byte(object)})},
-		"a plugin":               {change: with(encryptiontest.Config("secrets", kms), fixture.Value{Key: secret, Value: []byte("k8s:enc:kms:v2:vault:x")}), want: warnings("this program cannot ask a KMS plugin")},
+		"a plugin":               {change: with(encryptiontest.Config("secrets", kms), fixture.Value{Key: secret, Value: []byte("k8s:enc:kms:v2:vault:x")}), want: warnings("this program cannot call a KMS plugin")},
 		"no such plugin":         {change: with(encryptiontest.Config("secrets", kms), fixture.Value{Key: secret, Value: []byte("k8s:enc:kms:v2:fault:x")}), want: fails(`kms v2, plugin "fault": there is no key`)},
 		"a broken configuration": {change: with("kind: x", gcm(key, secret, object)), want: skips("see EncryptionConfig"), also: []string{"EncryptionConfig"}},
 	})

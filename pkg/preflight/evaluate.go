@@ -77,9 +77,9 @@ func resolve(checks []Check, ignore []string) (map[string]bool, error) {
 		i := slices.IndexFunc(checks, func(c Check) bool { return strings.EqualFold(c.Name, name) })
 		switch {
 		case i < 0:
-			return nil, hint.New(fmt.Errorf("%w: there is no check %q", ErrIgnore, name), "they are %s, or %s", strings.Join(ignorable(checks), ", "), All)
+			return nil, hint.New(fmt.Errorf("%w: there is no check %q", ErrIgnore, name), "valid names are %s, or %s", strings.Join(ignorable(checks), ", "), All)
 		case checks[i].Vital:
-			return nil, hint.New(fmt.Errorf("%w: %s cannot be ignored", ErrIgnore, checks[i].Name), "fix what it finds: without it a restore could do harm")
+			return nil, hint.New(fmt.Errorf("%w: %s cannot be ignored", ErrIgnore, checks[i].Name), "fix the reported problem, because a restore without this check could cause damage")
 		}
 		ignored[checks[i].Name] = true
 	}
@@ -115,7 +115,7 @@ type failure []Result
 // Error returns one line for each error, and its hint below.
 func (f failure) Error() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%v, and nothing was touched:", ErrPreflight)
+	fmt.Fprintf(&b, "%v, and nothing was changed:", ErrPreflight)
 	for _, r := range f {
 		fmt.Fprintf(&b, "\n  %s: %s", r.Check, strings.ReplaceAll(r.What, "\n", "\n    "))
 		if r.Hint != "" {
@@ -130,13 +130,13 @@ func (f failure) Hint() string {
 	var names []string
 	for _, r := range f {
 		if !r.ignorable {
-			return "fix what is wrong and run it again"
+			return "fix these errors and run it again"
 		}
 		if !slices.Contains(names, r.Check) {
 			names = append(names, r.Check)
 		}
 	}
-	return "fix what is wrong and run it again; if you know better, --ignore-preflight-errors=" + strings.Join(names, ",")
+	return "fix these errors and run it again; to ignore them at your own risk, add --ignore-preflight-errors=" + strings.Join(names, ",")
 }
 
 // Unwrap returns all errors, so that errors.Is finds a corrupt snapshot, for example.

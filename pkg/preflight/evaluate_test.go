@@ -37,7 +37,7 @@ func some() []preflight.Check {
 func TestEvaluateListsAll(t *testing.T) {
 	t.Parallel()
 	report, err := preflight.Evaluate(t.Context(), some(), nil)
-	const want = `preflight checks failed, and nothing was touched:
+	const want = `preflight checks failed, and nothing was changed:
   Disk: sda: disk is on fire
     hint: put it out
   Disk: sdb: gone
@@ -68,12 +68,12 @@ func TestIgnore(t *testing.T) {
 		left   []string // errors
 		hint   string
 	}{
-		"nothing":                  {nil, []string{"Disk", "Disk", "Vital"}, "fix what is wrong and run it again"},
-		"one":                      {[]string{"Disk"}, []string{"Vital"}, "fix what is wrong and run it again"},
-		"in another case":          {[]string{"dISK"}, []string{"Vital"}, "fix what is wrong and run it again"},
-		"a check without findings": {[]string{"Fine"}, []string{"Disk", "Disk", "Vital"}, "fix what is wrong and run it again"},
-		"all":                      {[]string{"all"}, []string{"Vital"}, "fix what is wrong and run it again"},
-		"all and one":              {[]string{"ALL", "Odd"}, []string{"Vital"}, "fix what is wrong and run it again"},
+		"nothing":                  {nil, []string{"Disk", "Disk", "Vital"}, "fix these errors and run it again"},
+		"one":                      {[]string{"Disk"}, []string{"Vital"}, "fix these errors and run it again"},
+		"in another case":          {[]string{"dISK"}, []string{"Vital"}, "fix these errors and run it again"},
+		"a check without findings": {[]string{"Fine"}, []string{"Disk", "Disk", "Vital"}, "fix these errors and run it again"},
+		"all":                      {[]string{"all"}, []string{"Vital"}, "fix these errors and run it again"},
+		"all and one":              {[]string{"ALL", "Odd"}, []string{"Vital"}, "fix these errors and run it again"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

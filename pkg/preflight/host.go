@@ -83,10 +83,10 @@ const leeway = 5 * time.Minute
 // snapshot from the future. The new revision may be computed from the time.
 func (s *subject) clock(context.Context) (found []Finding) {
 	now := s.Facts.Time
-	const remedy = "compare with another machine: date -u; then chronyc makestep, or whatever sets the clock"
+	const remedy = "compare with another machine: date -u; then set the clock, for example with chronyc makestep"
 	for _, c := range s.Facts.Certificates {
 		if c.Certificate != nil && now.Before(c.Certificate.Leaf.NotBefore) {
-			found = append(found, warn(hint.New(fmt.Errorf("the clock says %s, and certificate %s begins on %s", stamp(now), c.Cert, stamp(c.Certificate.Leaf.NotBefore)), remedy))...)
+			found = append(found, warn(hint.New(fmt.Errorf("the clock says %s, and certificate %s is not valid before %s", stamp(now), c.Cert, stamp(c.Certificate.Leaf.NotBefore)), remedy))...)
 		}
 	}
 	if s.Snapshot.Elsewhere {
@@ -175,7 +175,7 @@ func (s *subject) images(context.Context) (found []Finding) {
 			continue
 		}
 		found = append(found, bad(hint.New(fmt.Errorf("%w: the image %s of a static pod is not on this node", ErrNode, image),
-			"fetch it while you can: crictl pull %s", hint.Path(image)))...)
+			"pull it before the restore: crictl pull %s", hint.Path(image)))...)
 	}
 	return found
 }

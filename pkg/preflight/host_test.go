@@ -46,7 +46,7 @@ func TestNoRunInProgress(t *testing.T) {
 		})},
 		"an unfinished run": {
 			change: in(func(_ *testing.T, f *journal.Folder, r *journal.Run) { r.Close(); f.Close() }),
-			want:   fails("a run is not finished"),
+			want:   fails("a restore, rejoin or rebuild is not finished"),
 		},
 		"a run that is rolled back": {
 			change: in(func(t *testing.T, f *journal.Folder, r *journal.Run) {
@@ -54,7 +54,7 @@ func TestNoRunInProgress(t *testing.T) {
 				r.Close()
 				f.Close()
 			}),
-			want: fails("a run is not finished"),
+			want: fails("a restore, rejoin or rebuild is not finished"),
 		},
 		"one at work": {
 			change: in(func(t *testing.T, f *journal.Folder, r *journal.Run) {
@@ -63,14 +63,14 @@ func TestNoRunInProgress(t *testing.T) {
 				r.Close()
 				t.Cleanup(f.Close)
 			}),
-			want: fails("another process is at work"),
+			want: fails("another process is already running"),
 		},
 		"a colleague at work": {
 			change: in(func(t *testing.T, f *journal.Folder, r *journal.Run) {
 				r.Close()
 				t.Cleanup(f.Close)
 			}),
-			want: fails("another process is at work: run 2"),
+			want: fails("another process is already running: run 2"),
 		},
 		"ourselves": {change: func(t *testing.T, w *world) {
 			w.mkdir(t, filepath.Dir(node.DefaultRuns))
@@ -87,7 +87,7 @@ func TestNoRunInProgress(t *testing.T) {
 					f.Close()
 				})(t, w)
 			},
-			want: fails("run is damaged"),
+			want: fails("the restore record is damaged"),
 		},
 		"a folder that is none": {
 			change: func(t *testing.T, w *world) { w.write(t, node.DefaultRuns, "x") },

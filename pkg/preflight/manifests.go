@@ -26,7 +26,7 @@ func (s *subject) etcdManifest(context.Context) []Finding {
 		return bad(hint.Default(e.Err, "run the restore on a host on which kubeadm has installed etcd, with etcd.yaml in %s", s.Facts.Manifests.Path))
 	}
 	if !e.File.Mode.IsRegular() {
-		return bad(hint.New(fmt.Errorf("%w: %s is not a plain file, so that it cannot be moved out and in", ErrNode, e.File.Path), "%s", unlink(e.File.Path)))
+		return bad(hint.New(fmt.Errorf("%w: %s is not a regular file, so the restore cannot move it out of the manifest directory and back", ErrNode, e.File.Path), "%s", unlink(e.File.Path)))
 	}
 	return nil
 }
@@ -42,7 +42,7 @@ func (s *subject) inRun() bool {
 func (s *subject) manifestFolder(ctx context.Context) []Finding {
 	m := s.Facts.Manifests
 	if m.Err != nil {
-		return bad(hint.Default(m.Err, "inspect the folder: ls -la %s", hint.Path(m.Path)))
+		return bad(hint.Default(m.Err, "inspect the directory: ls -la %s", hint.Path(m.Path)))
 	}
 	var found []Finding
 	for _, f := range m.Findings {
@@ -59,7 +59,7 @@ func (s *subject) manifestFolder(ctx context.Context) []Finding {
 			}
 			found = append(found, bad(err)...)
 		case err != nil:
-			found = append(found, bad(hint.Default(err, "inspect the folder: ls -la %s", hint.Path(m.Path)))...)
+			found = append(found, bad(hint.Default(err, "inspect the directory: ls -la %s", hint.Path(m.Path)))...)
 		}
 	}
 	if server, err := m.Folder.Component("kube-apiserver"); err == nil { // a restore ends when the API server is ready
@@ -118,7 +118,7 @@ func (s *subject) manifestParking(context.Context) []Finding {
 		return noPlan()
 	}
 	if s.Facts.Manifests.Err != nil {
-		return skip("the folder of manifests cannot be read, see ManifestFolder")
+		return skip("the manifest directory cannot be read, see ManifestFolder")
 	}
 	if !s.Facts.Static() {
 		return nil
@@ -126,7 +126,7 @@ func (s *subject) manifestParking(context.Context) []Finding {
 	from := s.Facts.Manifests.Path
 	to := s.Node.Path(s.Parking)
 	if !filepath.IsAbs(s.Parking) || inside(to, from) {
-		return bad(hint.New(fmt.Errorf("%w: %s is not a place to keep manifests away from the kubelet", ErrNode, to),
+		return bad(hint.New(fmt.Errorf("%w: %s cannot be used to hide manifests from the kubelet", ErrNode, to),
 			"choose a directory next to %s", from))
 	}
 	if err := writable(from); err != nil {
@@ -144,7 +144,7 @@ func (s *subject) manifestParking(context.Context) []Finding {
 		return bad(hint.Default(err, "choose a directory next to %s", from))
 	case !same:
 		return bad(hint.New(fmt.Errorf("%w: nothing can be renamed from %s to %s: they are on different mounts", ErrNode, from, to),
-			"name a place for the manifests on the file system of %s", from))
+			"choose a directory for the manifests on the file system of %s", from))
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ func TestEtcdManifest(t *testing.T) {
 				kit.Must(t, os.Rename(w.node.Path(folder+"etcd.yaml"), w.node.Path("/etc/kubernetes/etcd.yaml")))
 				kit.Must(t, os.Symlink("../etcd.yaml", w.node.Path(folder+"etcd.yaml")))
 			},
-			want: fails("is not a plain file"), also: []string{"ManifestFolder"},
+			want: fails("is not a regular file"), also: []string{"ManifestFolder"},
 		},
 	})
 }
@@ -130,9 +130,9 @@ func TestManifestParking(t *testing.T) {
 	}
 	cases := map[string]wrong{
 		"two missing directories":       {change: parking("/etc/kubernetes/a/b")},
-		"in the directory of manifests": {change: parking("/etc/kubernetes/manifests/parked"), want: fails("is not a place to keep manifests")},
-		"not set":                       {change: parking(""), want: fails("is not a place to keep manifests")},
-		"relative":                      {change: parking("parked"), want: fails("is not a place to keep manifests")},
+		"in the directory of manifests": {change: parking("/etc/kubernetes/manifests/parked"), want: fails("cannot be used to hide manifests")},
+		"not set":                       {change: parking(""), want: fails("cannot be used to hide manifests")},
+		"relative":                      {change: parking("parked"), want: fails("cannot be used to hide manifests")},
 		"below a file":                  {change: parking("/root/snapshot.db/parked"), want: fails("snapshot.db")},
 		"the directory of manifests cannot be read": {change: fact(func(f *node.Facts) { f.Manifests.Err = errors.New("gone") }), want: skips("ManifestFolder"), also: []string{"ManifestFolder", "EncryptionConfig", "KubernetesVersion", "Encryption"}},
 		"another file system": {
@@ -240,7 +240,7 @@ func TestEtcdStorage(t *testing.T) {
 				w.mkdir(t, "/srv")
 				kit.Must(t, os.Rename(w.node.Path("/var/lib/etcd"), w.node.Path("/srv/etcd")))
 			},
-			want: fails("the next kubeadm upgrade would not find the restored data: only a patch"),
+			want: fails("the next kubeadm upgrade would not find the restored data: only a kubeadm patch"),
 		},
 		"another directory in kubeadm-config": {
 			change: asked(func(r *preflight.Request) { r.Noted = "/srv/etcd" }),

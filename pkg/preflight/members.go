@@ -35,7 +35,7 @@ func (s *subject) members(context.Context) []Finding {
 	}
 	if err := s.Cluster.CheckAdvertised(e.Name, e.PeerURLs); err != nil {
 		return bad(hint.New(fmt.Errorf("%w: %s and the plan disagree about this member: %w", ErrMembers, e.File.Path, err),
-			"--name and --initial-advertise-peer-urls in the manifest decide: make the plan with --member %s=%s", e.Name, strings.Join(e.PeerURLs, ",")))
+			"--name and --initial-advertise-peer-urls in the manifest must match the plan: make the plan with --member %s=%s", e.Name, strings.Join(e.PeerURLs, ",")))
 	}
 	var found []Finding
 	for _, was := range s.Facts.Data.Source.Members {
@@ -88,7 +88,7 @@ func (s *subject) oldQuorum(ctx context.Context) []Finding {
 	}
 	lists := s.oldMembers(ctx)
 	if len(lists) == 0 {
-		return warn(errors.New("the members of the old cluster are not known: switch off all that are not in the plan"))
+		return warn(errors.New("the members of the old cluster are not known: power off any member that is not part of this restore"))
 	}
 	var found []Finding
 	for _, list := range lists {
@@ -120,7 +120,7 @@ func (s *subject) quorumOf(ctx context.Context, list memberList) []Finding {
 		return bad(hint.New(err,
 			"make one plan for all, and run it on every node: kubectl etcd-restore node plan %s%s -o json > plan.json; for a machine that is gone permanently, add --assert-destroyed NAME", hint.Path(s.Snapshot.Path), flags(left)))
 	}
-	return warn(fmt.Errorf("%s of the old cluster, as %s has it, is not in the plan: it must not boot with its old data", strings.Join(voters.Running, ", "), list.source))
+	return warn(fmt.Errorf("%s of the old cluster, according to %s, is not in the plan: it must not boot with its old data", strings.Join(voters.Running, ", "), list.source))
 }
 
 // flags returns the flags that add members of the old cluster to a plan. If the database has no name

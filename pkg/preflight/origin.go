@@ -57,7 +57,7 @@ func (s *subject) snapshotOrigin(ctx context.Context) []Finding {
 	}
 	if ours != theirs {
 		return bad(hint.New(fmt.Errorf("%w: in %s the UID of namespace kube-system is %s, in the old data %s", ErrOrigin, file, theirs, ours),
-			"use a snapshot of this cluster: nodes, certificates and tokens of another would not match"))
+			"use a snapshot of this cluster: nodes, certificates and tokens of another cluster would not match"))
 	}
 	return nil
 }
@@ -140,7 +140,7 @@ func (s *subject) clusterUID(ctx context.Context, f *snapshot.File) (string, err
 // uidAt returns the UID in the value of a namespace, which may be encrypted.
 func (s *subject) uidAt(key, value []byte, found bool) (string, error) {
 	if !found {
-		return "", errors.New("it has no namespace kube-system, so it is not of Kubernetes")
+		return "", errors.New("it has no namespace kube-system, so it is not from Kubernetes")
 	}
 	if config, err := s.configured(); err == nil {
 		if plain, err := config.Decrypt("namespaces", key, value); err == nil {

@@ -89,7 +89,7 @@ func (s *subject) compare(old, target string) []Finding {
 		return bad(err)
 	case was != will:
 		return bad(hint.New(fmt.Errorf("%w: %s would not be on the file system of %s", ErrNode, target, old),
-			"etcd needs its fast disk: name a directory on that; if it is meant to move, ignore SameFilesystem"))
+			"etcd needs its fast disk: choose a directory on that disk; to move the data on purpose, ignore SameFilesystem"))
 	case !s.Swap:
 		return nil
 	}
@@ -97,7 +97,7 @@ func (s *subject) compare(old, target string) []Finding {
 	case err != nil:
 		return bad(err)
 	case !same:
-		return bad(hint.New(fmt.Errorf("%w: %s and %s are on different mounts, and cannot exchange their names", ErrNode, target, old), "leave out --data-dir-mode=swap"))
+		return bad(hint.New(fmt.Errorf("%w: %s and %s are on different mounts, and cannot exchange their names", ErrNode, target, old), "omit --data-dir-mode=swap"))
 	}
 	return nil
 }

@@ -187,7 +187,7 @@ func TestHintsWithoutKey(t *testing.T) {
 	}{
 		{"etcd-server", (*world).onlyEtcd, "copy etcd/ca.key from the host that has it"},
 		{"etcd-peer", (*world).onlyEtcd, "copy etcd/ca.key from the host that has it"},
-		{"apiserver-etcd-client", client, "on the host of etcd that has etcd/ca.key"},
+		{"apiserver-etcd-client", client, "on the etcd host that has etcd/ca.key"},
 	} {
 		for fault, l := range map[string]leaf{"expired": {from: -48 * time.Hour, to: -time.Hour}, "expires soon": {to: time.Hour}, "missing": {}} {
 			t.Run(tc.name+" "+fault, func(t *testing.T) {

@@ -189,7 +189,7 @@ func (s *subject) etcdVersion(context.Context) []Finding {
 	versions := restore.Versions()
 	switch unsafe := rules.KeepsRevision(v, hint.Path(e.File.Path)); {
 	case v.Major != 3 || v.Minor < 4:
-		return bad(hint.New(fmt.Errorf("%w: the node runs etcd %s; restores are made for %s to %s", ErrVersion, v, versions[0], versions[len(versions)-1]),
+		return bad(hint.New(fmt.Errorf("%w: the node runs etcd %s; the supported versions are %s to %s", ErrVersion, v, versions[0], versions[len(versions)-1]),
 			"change the image in %s first", hint.Path(e.File.Path)))
 	case s.Bump && unsafe != nil:
 		return bad(unsafe)

@@ -40,7 +40,7 @@ func (s *subject) kubernetesVersion(context.Context) []Finding {
 	case was.LessThan(*server):
 		return append(warn(hint.New(fmt.Errorf("the snapshot is from Kubernetes %s, before the upgrade of this API server to %s: the restore brings back the old objects, "+
 			"but the control plane keeps the new version, and kubeadm-config no longer matches it", was, server),
-			"to take the control plane back to %s, too, add this flag: --downgrade", was)), s.kubeletAccess()...)
+			"to downgrade the control plane to %s, too, add this flag: --downgrade", was)), s.kubeletAccess()...)
 	case !sameMinor:
 		return warn(hint.New(fmt.Errorf("the snapshot is from Kubernetes %s, and this API server has version %s: it may not be able to read all objects", was, server),
 			"run the version of the snapshot: write it into the manifests of the control plane"))

@@ -55,7 +55,7 @@ func (e *evaluation) controllers(f *finding) {
 			f.fail("the lease %s has no holder", l.Name)
 		case e.run != nil && renewed.Before(served):
 			f.fail("%s was last renewed %s before the restore", l.Name, round(served.Sub(renewed)))
-			look = "this can take half a minute after a restore: add --wait 1m; if it stays, " + look
+			look = "this can take half a minute after a restore: add --wait 1m; if it persists, " + look
 		case age > patience:
 			f.fail("%s was last renewed %s ago, by %s", l.Name, round(age), l.Holder)
 		default:

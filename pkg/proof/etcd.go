@@ -151,7 +151,7 @@ func (e *evaluation) leader(f *finding) {
 	for _, n := range e.etcds {
 		for _, m := range n.Etcd.Members {
 			if m.Name != "" && !e.isAsked(m.ID) {
-				f.doubt("member %s was not asked", m.Name)
+				f.doubt("member %s was not queried", m.Name)
 				f.next = cmp.Or(f.next, "add its node as well")
 			}
 		}
@@ -208,7 +208,7 @@ func (e *evaluation) hashes(f *finding) {
 		for _, m := range n.Etcd.Members {
 			if !asked[m.ID] && len(all) > 0 {
 				asked[m.ID] = true
-				f.doubt("%s was not asked", cmp.Or(m.Name, m.ID))
+				f.doubt("%s was not queried", cmp.Or(m.Name, m.ID))
 			}
 		}
 	}

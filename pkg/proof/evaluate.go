@@ -243,14 +243,14 @@ func (e *evaluation) leftovers(f *finding) {
 			continue
 		}
 		for _, path := range n.Files.Agents {
-			f.fail("%s: %s is in the kubelet's folder", n.Node, path)
+			f.fail("%s: %s is in the manifest directory", n.Node, path)
 		}
 		for _, path := range n.Files.Parked {
-			f.fail("%s: %s is left", n.Node, path)
+			f.fail("%s: %s is left over", n.Node, path)
 		}
 		switch {
 		case len(n.Files.Agents)+len(n.Files.Parked) > 0:
-			f.next = "compare them with those in the kubelet's folder and remove them; or, if a run is unfinished: " + hint.Plugin("resume")(e.scope.Hints)
+			f.next = "compare them with the files in the manifest directory and remove them; or, if a restore is unfinished: " + hint.Plugin("resume")(e.scope.Hints)
 		case n.Files.Uploads == 1:
 			f.see("%s none but 1 upload, which cleanup removes", n.Node)
 		case n.Files.Uploads > 0:
@@ -381,7 +381,7 @@ func (f *finding) result(check string) Result {
 		r.Evidence = strings.Join(f.unknown, "; ")
 	case len(f.good)+len(f.notes) == 0:
 		r.State = Unknown
-		r.Evidence = "no node was asked"
+		r.Evidence = "no node was queried"
 	default:
 		r.Next = ""
 	}

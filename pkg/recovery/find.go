@@ -27,7 +27,7 @@ type Found struct {
 }
 
 // ErrWhich is returned if it is not clear which run to continue.
-var ErrWhich = errors.New("it is not clear which run is meant")
+var ErrWhich = errors.New("cannot determine which operation to continue")
 
 // Find finds a run on the nodes by its ID; "" is the unfinished run. If there is none, Find returns
 // journal.ErrNoRun, and the last run that is complete. It returns an error if a node does not answer,
@@ -84,7 +84,7 @@ func which(all map[string]*Found, run string) (string, error) {
 	case len(open) == 1:
 		return open[0], nil
 	case len(open) == 0 && run != "":
-		return "", fmt.Errorf("%w: no node knows a restore %s", journal.ErrNoRun, run)
+		return "", fmt.Errorf("%w: no node has a record of restore %s", journal.ErrNoRun, run)
 	case len(open) == 0:
 		return "", fmt.Errorf("%w: all are finished on all nodes", journal.ErrNoRun)
 	}

@@ -323,7 +323,7 @@ func (req *Request) oldQuorum(d *noderestore.Decision, inSnapshot []schema.Membe
 	}
 	all := req.configurations(inSnapshot)
 	if len(all) == 0 {
-		warnings = append(warnings, "the members of the old cluster are not known: switch off all that are not in the plan")
+		warnings = append(warnings, "the members of the old cluster are not known: power off any member that is not part of this restore")
 	}
 	var left []string
 	for _, c := range all {
@@ -355,7 +355,7 @@ func (req *Request) oldQuorum(d *noderestore.Decision, inSnapshot []schema.Membe
 
 // bringBack returns the note about old members that are not in the plan, with a line for each step.
 func (req *Request) bringBack(names []string) string {
-	lines := []string{"not in the plan: " + strings.Join(names, ", ") + ". Such a node must not boot with its old data, unless it rejoins immediately:"}
+	lines := []string{"not in the plan: " + strings.Join(names, ", ") + ". An excluded node must not boot with its old data, unless it rejoins immediately:"}
 	for _, s := range topology.BringBack(names...) {
 		if s.Do == topology.DoRejoin {
 			lines = append(lines, req.rejoin(s.Node))

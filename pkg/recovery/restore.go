@@ -113,7 +113,7 @@ func (d *driver) staged() (bool, error) {
 		case s.Absent != "":
 			return false, hint.New(fmt.Errorf("%s: %s", name, s.Absent), "check the state of the nodes: %s; then run it again", d.Command("status"))
 		case s.Done(), s.GoingBack:
-			return false, fmt.Errorf("%s has given up: %s", name, cmp.Or(s.Error, "the reason is unknown"))
+			return false, fmt.Errorf("%s has aborted the restore: %s", name, cmp.Or(s.Error, "the reason is unknown"))
 		case s.Still:
 			return false, fmt.Errorf("%s has stopped at %s/%s: %s", name, s.Phase, s.Step, cmp.Or(s.Error, "its process has ended"))
 		case s.Lost != "" && time.Since(s.LostSince) > d.Reach:
@@ -142,7 +142,7 @@ func Resume(ctx context.Context, f *Found, nodes Nodes, o Options) (*Result, err
 	case !committed && f.any(isBack):
 		return d.back(ctx, f, errors.New("a node has rolled back"))
 	case !f.any(isReleased) && !f.allHeld():
-		return d.back(ctx, f, fmt.Errorf("not all of %s had staged", strings.Join(f.Members, ", ")))
+		return d.back(ctx, f, fmt.Errorf("not all of %s had prepared the new data", strings.Join(f.Members, ", ")))
 	}
 	failed := each(f.Names(), func(name string) error {
 		r := f.Nodes[name]
@@ -194,7 +194,7 @@ func (f *Found) driver(nodes Nodes, o Options) *driver {
 // returns workflow.ErrCommitted.
 func Rollback(ctx context.Context, f *Found, nodes Nodes, o Options) (*Result, error) {
 	if f.any(isCommitted) {
-		next := "to restore the old data on top of that: " + o.Command("rollback "+f.Run+" --to-old-data")
+		next := "to restore the old data: " + o.Command("rollback "+f.Run+" --to-old-data")
 		if !f.Finished() {
 			next = "finish it: " + o.Command("resume "+f.Run) + "; then, " + next
 		}

@@ -421,15 +421,15 @@ func TestSnapshotOnlyForMembers(t *testing.T) {
 // the node, and does not report it as rolled back.
 func TestNoRun(t *testing.T) {
 	t.Parallel()
-	const busy = "another process is at work"
+	const busy = "another process is already running"
 	for name, tc := range map[string]struct {
 		set      func(*world)
 		says     string
 		next     string
 		outcomes string
 	}{
-		"on one":            {func(w *world) { w.node("cp1").busy = busy }, "cp1: no run was made: " + busy, "etcd-restore status", "none, rolled back, rolled back"},
-		"on two":            {func(w *world) { w.node("cp2").busy, w.node("cp3").busy = busy, busy }, ": no run was made: " + busy, "etcd-restore status", "rolled back, none, none"},
+		"on one":            {func(w *world) { w.node("cp1").busy = busy }, "cp1: nothing was started: " + busy, "etcd-restore status", "none, rolled back, rolled back"},
+		"on two":            {func(w *world) { w.node("cp2").busy, w.node("cp3").busy = busy, busy }, ": nothing was started: " + busy, "etcd-restore status", "rolled back, none, none"},
 		"on two, one later": {func(w *world) { w.node("cp2").busy, w.node("cp3").busy, w.node("cp3").late = busy, busy, 5*time.Second }, busy, "etcd-restore status", "rolled back, none, none"},
 		"it does not start": {func(w *world) {
 			w.node("cp2").dead = &transport.ExitError{Node: "cp2", Code: 1, Message: "it ended immediately"}

@@ -101,7 +101,7 @@ func (r *Result) words() string {
 		switch {
 		case s.Outcome != "" || s.Lost == "":
 		case s.Refused:
-			word = "out of reach since " + s.Phase + "/" + s.Step
+			word = "unreachable since " + s.Phase + "/" + s.Step
 		default:
 			word += ", and not responding"
 		}

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
@@ -144,7 +145,7 @@ func (n *node) work(ctx context.Context, back bool) {
 			n.w.change(func() { n.working = false })
 			return
 		case err != nil:
-			n.write(journal.Record{Event: journal.Failed, Step: step, Error: err.Error()})
+			n.write(journal.Record{Event: journal.Failed, Step: step, Error: err.Error(), Reason: reason.Of(err)})
 			if n.commit {
 				n.w.change(func() { n.working = false })
 				return
@@ -445,10 +446,10 @@ func (n *node) follow(ctx context.Context, c transport.Command) error {
 	forJob := slices.ContainsFunc(c.Args, func(arg string) bool { return strings.HasPrefix(arg, "--job=") })
 	if n.busy != "" && forJob && slices.Contains(c.Args, "--job="+n.jobs[0].Name) {
 		<-time.After(n.late)
-		return n.say(c, map[string]string{"absent": "no run was made: " + n.busy})
+		return n.say(c, map[string]string{"absent": "nothing was started: " + n.busy})
 	}
 	if forJob && len(n.runs()) == 0 {
-		return n.say(c, map[string]string{"absent": "no run was made"})
+		return n.say(c, map[string]string{"absent": "nothing was started"})
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

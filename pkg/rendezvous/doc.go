@@ -20,7 +20,7 @@ import "errors"
 
 var (
 	// ErrCertificate is returned if the certificate files cannot be used.
-	ErrCertificate = errors.New("certificates of etcd not usable")
+	ErrCertificate = errors.New("the etcd certificates are not usable")
 	// ErrListen is returned if the address is in use or does not belong to this node.
 	ErrListen = errors.New("cannot listen for the other nodes")
 	// ErrAddress is returned for an invalid peer URL.
@@ -32,5 +32,5 @@ var (
 	// ErrStranger is returned if an answer is neither a state nor from etcd.
 	ErrStranger = errors.New("neither a restore nor etcd answers")
 	// ErrBarrier is returned if Wait ends before its condition is true.
-	ErrBarrier = errors.New("the nodes have not met")
+	ErrBarrier = errors.New("the nodes could not synchronize with each other")
 )

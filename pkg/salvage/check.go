@@ -172,7 +172,7 @@ func (e *election) compareContents(ctx context.Context) error {
 		}
 	}
 	if len(most) < rules.Majority(len(all)) {
-		e.dispute = fmt.Sprintf("the databases of %s differ at revision %d, and the logs do not show which one is right: "+
+		e.dispute = fmt.Sprintf("the databases of %s differ at revision %d, and the WALs do not show which one is right: "+
 			"add the directory of another member, or give a snapshot as --base", strings.Join(all, ", "), at)
 		return nil
 	}

@@ -37,7 +37,7 @@ func (m *member) checkOwn() error {
 	if len(known) == 0 || slices.ContainsFunc(m.facts.Members, func(of schema.Member) bool { return slices.Contains(known, of.ID) }) {
 		return nil
 	}
-	return conflict("%s lists other members than the log of %s: it belongs to another cluster", m.db, m.Dir)
+	return conflict("%s lists other members than the WAL of %s: it belongs to another cluster", m.db, m.Dir)
 }
 
 // isUnstartedRestore reports whether the db and the log end with the entries that a restore writes for its members. etcdctl 3.4

@@ -109,7 +109,7 @@ func checkVersion(text string) error {
 		return nil // an empty text is not a version
 	}
 	return hint.New(fmt.Errorf("%w: %s", ErrVersion, v),
-		"this program can read logs of etcd up to %d.%d: use a later version of it", newest.Major, newest.Minor)
+		"this program can read WALs of etcd up to %d.%d: use a later version of it", newest.Major, newest.Minor)
 }
 
 // useBase reads the snapshot on which the user wants to replay the log.
@@ -122,7 +122,7 @@ func (e *election) useBase(ctx context.Context, path string) error {
 		err = d.checkStructure(ctx)
 	}
 	if err == nil && d.applied() == 0 && d.revision > 1 { // it can still fill holes
-		d.dbErr = fmt.Errorf("%w: %s does not contain the index of its last log entry: a snapshot from an archive never does", ErrConfig, path)
+		d.dbErr = fmt.Errorf("%w: %s does not contain the index of its last WAL entry: a snapshot from an archive never does", ErrConfig, path)
 	}
 	if err != nil {
 		return badBase(err)
@@ -178,7 +178,7 @@ func (e *election) checkOverlap(ctx context.Context) error {
 	}
 	found, err := m.holds(ctx, m.revision-int64(m.applied()-from+1), written)
 	if err == nil && !found {
-		return conflict("%s ends at entry %d, but contains nothing that entries %d to %d in the log of %s have written", m.db, m.applied(), from, m.applied(), m.Dir)
+		return conflict("%s ends at entry %d, but contains nothing that entries %d to %d in the WAL of %s have written", m.db, m.applied(), from, m.applied(), m.Dir)
 	}
 	return err
 }

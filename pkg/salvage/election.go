@@ -199,13 +199,13 @@ func (m *member) whyNot(d database) error {
 	case d.dbErr != nil:
 		return d.dbErr
 	case !m.log.Continues(d.applied()):
-		return fmt.Errorf("%w: the log begins at entry %d, but %s ends at %d", datadir.ErrIncomplete, m.log.FirstIndex, d.db, d.applied())
+		return fmt.Errorf("%w: the WAL begins at entry %d, but %s ends at %d", datadir.ErrIncomplete, m.log.FirstIndex, d.db, d.applied())
 	case d.db != m.own.db && d.applied()+1 < m.appliedFrom:
-		return fmt.Errorf("%w: the log is only usable from entry %d on, but %s ends at %d", datadir.ErrIncomplete, m.appliedFrom, d.db, d.applied())
+		return fmt.Errorf("%w: the WAL is only usable from entry %d on, but %s ends at %d", datadir.ErrIncomplete, m.appliedFrom, d.db, d.applied())
 	case d.db != m.own.db && d.applied() > m.log.LastIndex:
-		return fmt.Errorf("%w: the log ends at entry %d, before %s at %d", datadir.ErrIncomplete, m.log.LastIndex, d.db, d.applied())
+		return fmt.Errorf("%w: the WAL ends at entry %d, before %s at %d", datadir.ErrIncomplete, m.log.LastIndex, d.db, d.applied())
 	case known && d.term() > 0 && d.term() != term:
-		return conflict("%s has entry %d in term %d, the log of %s in term %d", d.db, d.applied(), d.facts.Term, m.Dir, term)
+		return conflict("%s has entry %d in term %d, the WAL of %s in term %d", d.db, d.applied(), d.facts.Term, m.Dir, term)
 	}
 	return nil
 }
@@ -268,8 +268,8 @@ func (e *election) missingDecision(cfg Config, r *Report) error {
 	command := command(cfg, r.Needs)
 	switch r.Needs[0] {
 	case NeedBase:
-		return hint.New(fmt.Errorf("no database matches the log of %s: %w", e.winner.Dir, e.winner.dbErr),
-			"give a snapshot of this cluster that the log reaches back to: %s", command)
+		return hint.New(fmt.Errorf("no database matches the WAL of %s: %w", e.winner.Dir, e.winner.dbErr),
+			"give a snapshot of this cluster that the WAL reaches back to: %s", command)
 	case NeedDataLoss:
 		return e.repaired.needsConsent(command)
 	case NeedPartial:
@@ -315,13 +315,13 @@ func command(cfg Config, needs []Need) string {
 func (e *election) partial(r *Report) error {
 	beyond := ""
 	if r.Lost.Beyond > 0 {
-		beyond = fmt.Sprintf(", but the log continued at least to entry %d", r.Lost.Beyond)
+		beyond = fmt.Sprintf(", but the WAL continued at least to entry %d", r.Lost.Beyond)
 	}
 	err := fmt.Errorf("%w: %s", datadir.ErrIncomplete, e.winner.noVote)
 	if d := e.winner.log.Damage; d != nil && d.CutShort {
 		err = d.Err
 	}
-	return fmt.Errorf("%s: entries up to %d can be read from the log or the database%s: %w", e.winner.Dir, r.Lost.After, beyond, err)
+	return fmt.Errorf("%s: entries up to %d can be read from the WAL or the database%s: %w", e.winner.Dir, r.Lost.After, beyond, err)
 }
 
 // noMajority returns an error that contains how many entries are known to be committed.
@@ -331,10 +331,10 @@ func (e *election) noMajority(r *Report) error {
 			continue
 		}
 		proven := int64(r.CommittedIndex) - int64(e.winner.applied())
-		return fmt.Errorf("%w: %d of %d given; entries that the log adds to the database: %d, known to be committed: %d",
+		return fmt.Errorf("%w: %d of %d given; entries that the WAL adds to the database: %d, known to be committed: %d",
 			ErrNoMajority, c.Given, len(c.Voters), proven+int64(r.Unproven), proven)
 	}
-	return fmt.Errorf("%w: the most recent log is damaged and has no vote", ErrNoMajority)
+	return fmt.Errorf("%w: the most recent WAL is damaged and has no vote", ErrNoMajority)
 }
 
 // checkUsable returns an error if nothing can be replayed, whatever the user decides.

@@ -104,9 +104,9 @@ func follow(winner *member, others []*member) error {
 		switch {
 		case m.noVote != "":
 		case m.commit() > end:
-			return conflict("%s knows that entry %d is committed, but the log of %s, which is from a later term, ends at %d", m.Dir, m.commit(), winner.Dir, end)
+			return conflict("%s knows that entry %d is committed, but the WAL of %s, which is from a later term, ends at %d", m.Dir, m.commit(), winner.Dir, end)
 		case !overlap:
-			m.noVote = fmt.Sprintf("its log (entries %d to %d) cannot be compared with the winner's log: they do not overlap", m.log.FirstIndex, m.log.LastIndex)
+			m.noVote = fmt.Sprintf("its WAL (entries %d to %d) cannot be compared with the chosen WAL: they do not overlap", m.log.FirstIndex, m.log.LastIndex)
 		}
 	}
 	return nil

@@ -67,7 +67,7 @@ func examine(ctx context.Context, cfg Config, src Source) (*member, error) {
 	} else if err = m.checkOwn(); err == nil {
 		err = m.checkDB(ctx)
 	} else if len(cfg.Sources) == 1 {
-		err = hint.New(fmt.Errorf("%w%.0w", err, errOnlyDatabase), "if etcd has replaced a lost log, use only the database: %s", command(cfg, []Need{NeedDataLoss}))
+		err = hint.New(fmt.Errorf("%w%.0w", err, errOnlyDatabase), "if etcd has replaced a lost WAL, use only the database: %s", command(cfg, []Need{NeedDataLoss}))
 	}
 	if err == nil {
 		err = m.readReach(ctx)
@@ -151,7 +151,7 @@ func addHint(err error) error {
 	case errors.Is(err, datadir.ErrNotDataDir):
 		return hint.New(err, "give the --data-dir of a stopped member, or omit the member if its data is lost")
 	case errors.Is(err, datadir.ErrCorrupt):
-		return hint.New(err, "this log cannot be used: omit the directory, or restore the last snapshot")
+		return hint.New(err, "this WAL cannot be used: omit the directory, or restore the last snapshot")
 	}
 	return err
 }
@@ -169,7 +169,7 @@ func withoutLog(ctx context.Context, cfg Config, src Source, err error) error {
 	}
 	if dir := filepath.Join(src.Dir, "..", "..", ".."); len(cfg.Sources) == 1 && datadir.DBPath(dir) == filepath.Clean(src.Dir) {
 		cfg.Sources = []Source{{Dir: dir, WALDir: src.WALDir}}
-		return hint.New(err, "give the data directory, so that its log is used, too: %s", command(cfg, nil))
+		return hint.New(err, "give the data directory, so that its WAL is used, too: %s", command(cfg, nil))
 	}
 	path := datadir.DBPath(src.Dir)
 	others := slices.DeleteFunc(slices.Clone(cfg.Sources), func(other Source) bool { return other == src })
@@ -183,19 +183,19 @@ func withoutLog(ctx context.Context, cfg Config, src Source, err error) error {
 	}
 	switch damaged := isDamage(db.dbErr) && len(others) == 0 && keysErr == nil; {
 	case damaged && hasKeys:
-		return hint.New(err, "give its log as DIR,WAL-DIR; if that is lost, search the damaged database: %s", command(cfg, []Need{NeedDataLoss}))
+		return hint.New(err, "give the WAL as DIR,WAL-DIR; if it is lost, search the damaged database: %s", command(cfg, []Need{NeedDataLoss}))
 	case damaged:
 		return nothingLeft(err)
 	case dbErr != nil || db.dbErr != nil:
 		return addHint(err)
 	case len(others) == 0:
-		return hint.New(err, "give its log as DIR,WAL-DIR; if that is lost, restore the database,\n"+
+		return hint.New(err, "give the WAL as DIR,WAL-DIR; if it is lost, restore the database,\n"+
 			"which may lack the last writes; add your --name, --initial-cluster and\n"+
 			"--initial-advertise-peer-urls to: %s", restoreCommand(path))
 	}
 	cfg.Sources = others
 	cfg.Base = cmp.Or(cfg.Base, path)
-	return hint.New(err, "give its log as DIR,WAL-DIR; if that is lost, use only the database: %s", command(cfg, nil))
+	return hint.New(err, "give the WAL as DIR,WAL-DIR; if it is lost, use only the database: %s", command(cfg, nil))
 }
 
 // restoreCommand returns the command that restores the db of a member without its log.
@@ -222,13 +222,13 @@ func (m *member) close() { _ = m.dir.Close() } // ignore the error, because the 
 func (m *member) whyNoVote() string {
 	switch applied := max(m.applied(), m.reachedIndex); {
 	case m.log.Damage != nil && m.log.Damage.CutShort:
-		return fmt.Sprintf("its log is damaged: %s", m.log.Damage.At)
+		return fmt.Sprintf("its WAL is damaged: %s", m.log.Damage.At)
 	case m.log.Torn && m.log.Short:
-		return fmt.Sprintf("its log ends within a write (%s), in a file that is shorter than usual: its disk was full, or a copy of it was interrupted", m.log.TornAt)
+		return fmt.Sprintf("its WAL ends within a write (%s), in a file that is shorter than usual: its disk was full, or a copy of it was interrupted", m.log.TornAt)
 	case m.log.LastIndex < applied:
-		return fmt.Sprintf("its log ends at entry %d, but its db at entry %d", m.log.LastIndex, applied)
+		return fmt.Sprintf("its WAL ends at entry %d, but its db at entry %d", m.log.LastIndex, applied)
 	case m.log.LastIndex < m.log.Commit:
-		return fmt.Sprintf("its log ends at entry %d, but records that entry %d is committed", m.log.LastIndex, m.log.Commit)
+		return fmt.Sprintf("its WAL ends at entry %d, but records that entry %d is committed", m.log.LastIndex, m.log.Commit)
 	}
 	return m.reach.BeyondLog
 }
@@ -294,7 +294,7 @@ func (m *member) sendSteps(ctx context.Context, next, to uint64, steps chan<- st
 		}
 	}
 	if next <= to {
-		return fmt.Errorf("%w: log %s: entry %d is missing", datadir.ErrCorrupt, m.dir.WALDir, next)
+		return fmt.Errorf("%w: WAL %s: entry %d is missing", datadir.ErrCorrupt, m.dir.WALDir, next)
 	}
 	return nil
 }
@@ -321,7 +321,7 @@ func (m *member) sendFrom(ctx context.Context, dir string, next, to uint64, step
 		}
 		st, err := newStep(rec.Entry)
 		if err != nil {
-			return next, fmt.Errorf("log %s: entry %d: %w", dir, next, err)
+			return next, fmt.Errorf("WAL %s: entry %d: %w", dir, next, err)
 		}
 		select {
 		case steps <- st:

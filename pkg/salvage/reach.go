@@ -79,9 +79,9 @@ func (e *election) checkReach(ctx context.Context, cfg Config) error {
 	dbHasUnloggedWrites := furthest.reachedIndex <= last && furthest.reachedRevision > revision
 	if fromLogAlone && dbHasUnloggedWrites && !cfg.AllowDataLoss {
 		// For example, etcd was started on a copied db without a log, and has begun a new one.
-		return hint.New(fmt.Errorf("%w; the log alone only leads to revision %d, and the database has %d",
+		return hint.New(fmt.Errorf("%w; the WAL alone only leads to revision %d, and the database has %d",
 			furthest.own.dbErr, revision, furthest.reachedRevision),
-			"if etcd has served this database, restore it without the log: %s", restoreCommand(furthest.own.db))
+			"if etcd has served this database, restore it without the WAL: %s", restoreCommand(furthest.own.db))
 	}
 	why := fmt.Errorf("%.0wthe replay ends at revision %d, but a page of %s has %d",
 		snapshot.ErrCorrupt, revision, furthest.own.db, furthest.reach.Revision)
@@ -133,7 +133,7 @@ func (e *election) laterPages(revision int64) (notes []string) {
 			notes = append(notes, fmt.Sprintf("%s: a page of its database has revision %d, which the result lacks", m.Dir, m.reach.Revision))
 		case m.reach.Highest > revision:
 			notes = append(notes, fmt.Sprintf("%s: a free page has revision %d, which the result lacks: "+
-				"the page came with the snapshot from which the member started, or the log has lost entries", m.Dir, m.reach.Highest))
+				"the page came with the snapshot from which the member started, or the WAL has lost entries", m.Dir, m.reach.Highest))
 		}
 	}
 	return notes

@@ -73,7 +73,7 @@ func (e *election) repair(ctx context.Context, cfg Config) error {
 	}
 	e.repaired.damage = damage
 	if e.repaired.isExact() && w.whyNoVote() == "" {
-		w.reach.BeyondLog = fmt.Sprintf("its log ends at revision %d, before the pages of its db", e.repaired.revision)
+		w.reach.BeyondLog = fmt.Sprintf("its WAL ends at revision %d, before the pages of its db", e.repaired.revision)
 	}
 	if e.repaired.loss != nil && e.repaired.keys == 0 && !remains.HasRecords() {
 		return nothingLeft(damage)

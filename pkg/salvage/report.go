@@ -210,21 +210,21 @@ func (e *election) why(m *member) string {
 	topTerm, topIndex := e.winner.last()
 	switch {
 	case m == e.winner && m.noVote != "":
-		return "it has the most recent log, although " + m.noVote
+		return "it has the most recent WAL, although " + m.noVote
 	case m == e.winner && len(e.members) == 1:
 		return "it is the only one"
 	case m == e.winner:
-		return "it has the most recent log"
+		return "it has the most recent WAL"
 	case m.noVote != "":
 		return "no vote: " + m.noVote
 	case !e.voter(m):
 		return "no vote: it was a learner, or not a member"
 	case term < topTerm:
-		return fmt.Sprintf("its log ends in term %d, before term %d", term, topTerm)
+		return fmt.Sprintf("its WAL ends in term %d, before term %d", term, topTerm)
 	case index < topIndex:
-		return fmt.Sprintf("its log ends %d entries earlier", topIndex-index)
+		return fmt.Sprintf("its WAL ends %d entries earlier", topIndex-index)
 	}
-	return "its log ends at the same entry as the winner's log"
+	return "its WAL ends at the same entry as the chosen WAL"
 }
 
 // voter reports whether m votes in any of the configurations.
@@ -259,32 +259,32 @@ func (e *election) notes() []string {
 	notes := []string{}
 	for _, m := range e.members {
 		if m.log.Torn {
-			notes = append(notes, fmt.Sprintf("%s: the log ends with an incomplete write (%s), as after a crash", m.Dir, m.log.TornAt))
+			notes = append(notes, fmt.Sprintf("%s: the WAL ends with an incomplete write (%s), as after a crash", m.Dir, m.log.TornAt))
 		}
 		if d := m.pieces[0].Damage; d != nil && !d.CutShort {
-			notes = append(notes, fmt.Sprintf("%s: the log is damaged at %s, but the database contains these entries", m.Dir, d.At))
+			notes = append(notes, fmt.Sprintf("%s: the WAL is damaged at %s, but the database contains these entries", m.Dir, d.At))
 		} else if d != nil && m.noVote == "" {
-			notes = append(notes, fmt.Sprintf("%s: the log is damaged at %s, but its end can be read%s", m.Dir, d.At,
-				map[bool]string{true: ", and the missing entries were read from other logs"}[m == e.winner]))
+			notes = append(notes, fmt.Sprintf("%s: the WAL is damaged at %s, but its end can be read%s", m.Dir, d.At,
+				map[bool]string{true: ", and the missing entries were read from other WALs"}[m == e.winner]))
 		}
 		if m.appliedFrom > 0 {
-			notes = append(notes, fmt.Sprintf("%s: the log has lost entries in an earlier crash, so it is only used from entry %d on", m.Dir, m.appliedFrom))
+			notes = append(notes, fmt.Sprintf("%s: the WAL has lost entries in an earlier crash, so it is only used from entry %d on", m.Dir, m.appliedFrom))
 		}
 		if at := m.forced(); at > 0 {
-			notes = append(notes, fmt.Sprintf("%s: etcd was started there with --force-new-cluster (entry %d): this has removed the end of its log", m.Dir, at))
+			notes = append(notes, fmt.Sprintf("%s: etcd was started there with --force-new-cluster (entry %d): this has removed the end of its WAL", m.Dir, at))
 		}
 		if m.own.dbErr != nil && (e.repaired == nil || m != e.winner) {
-			notes = append(notes, fmt.Sprintf("%s: its database cannot be used, only its log: %v", m.Dir, m.own.dbErr))
+			notes = append(notes, fmt.Sprintf("%s: its database cannot be used, only its WAL: %v", m.Dir, m.own.dbErr))
 		}
 	}
 	if e.dispute != "" {
 		notes = append(notes, e.dispute)
 	}
 	if e.unproven {
-		notes = append(notes, fmt.Sprintf("the log has no changes that are also in %s, so that they cannot be compared: make sure that this snapshot is from this cluster, and was taken after its last restore", e.base.db))
+		notes = append(notes, fmt.Sprintf("the WAL has no changes that are also in %s, so that they cannot be compared: make sure that this snapshot is from this cluster, and was taken after its last restore", e.base.db))
 	}
 	if _, last := e.winner.last(); e.knownBeyond(last) > 0 && e.winner.noVote == "" {
-		notes = append(notes, fmt.Sprintf("entry %d is known to have been committed, but no readable log contains it", e.knownBeyond(last)))
+		notes = append(notes, fmt.Sprintf("entry %d is known to have been committed, but no readable WAL contains it", e.knownBeyond(last)))
 	}
 	return notes
 }

@@ -173,7 +173,7 @@ var (
 	// ErrVersion is returned for data that a later etcd has written.
 	ErrVersion = errors.New("written by a later etcd")
 	// ErrReplay is returned if etcd's own packages cannot apply the log.
-	ErrReplay = errors.New("the log cannot be replayed")
+	ErrReplay = errors.New("the WAL cannot be replayed")
 )
 
 // Config describes a salvage.

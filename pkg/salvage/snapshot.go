@@ -56,7 +56,7 @@ func salvageFile(ctx context.Context, cfg Config) (*Report, error) {
 	}
 	doubt := ""
 	if damage != nil {
-		doubt = "no hash confirms the values, and no log adds later writes"
+		doubt = "no hash confirms the values, and no WAL adds later writes"
 		if !remains.HasRecords() {
 			return nil, nothingLeft(damage)
 		}
@@ -110,7 +110,7 @@ func isDamage(err error) bool {
 
 // nothingLeft returns the error for inputs without any key.
 func nothingLeft(damage error) error {
-	return hint.New(fmt.Errorf("no page and no log entry has a key: %w", damage),
+	return hint.New(fmt.Errorf("no page and no WAL entry has a key: %w", damage),
 		"look for other members, snapshots, and kubeadm's copy in /etc/kubernetes/tmp")
 }
 

@@ -266,7 +266,7 @@ func (m *member) applyLog(ctx context.Context, s *store, to uint64, plan *repair
 			continue
 		}
 		if err := s.step(next); err != nil {
-			return fmt.Errorf("log %s: entry %d: %w", m.dir.WALDir, next.entry.GetIndex(), err)
+			return fmt.Errorf("WAL %s: entry %d: %w", m.dir.WALDir, next.entry.GetIndex(), err)
 		}
 		p.Add(int64(len(next.entry.Data)))
 		if batch += len(next.entry.Data); batch >= batchBytes {

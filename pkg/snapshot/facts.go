@@ -219,7 +219,7 @@ func peek(path string, inspect func(*File) error) (consistent bool, err error) {
 	defer s.Close()
 	err = inspect(s)
 	if latest, changed := s.db.Latest(); changed != nil || latest != s.db.Meta().TxID || errors.Is(err, ErrChanged) {
-		return false, hint.New(fmt.Errorf("%w: an etcd writes to %s all the time", ErrChanged, path), "ask that etcd instead, or try again")
+		return false, hint.New(fmt.Errorf("%w: an etcd keeps writing to %s", ErrChanged, path), "ask that etcd instead, or try again")
 	}
 	return true, err
 }

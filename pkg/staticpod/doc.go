@@ -23,7 +23,7 @@ import (
 var (
 	// ErrManifest is returned if the kubelet cannot run a file, or might understand it differently than this
 	// package.
-	ErrManifest = errors.New("not a manifest of a pod")
+	ErrManifest = errors.New("not a pod manifest")
 	// ErrNoEtcd is returned if no pod runs etcd.
 	ErrNoEtcd = errors.New("no etcd found")
 	// ErrSeveral is returned if several files or containers run the same program of the control plane.

@@ -157,7 +157,7 @@ func (m *Manifest) findOthers(s *Storage, etcd *Container, flags Flags) error {
 		for _, l := range s.locations() {
 			if _, inside := below(l.Path, path.Clean(mount.Path)); inside && !own[mount] {
 				return hint.New(fmt.Errorf("%w: volume %q is mounted at %s, inside %s", ErrShared, mount.Volume, mount.Path, l.Path),
-					"a restored directory would get the old files of that volume: give etcd its log with --wal-dir, or remove the mount")
+					"a restored directory would get the old files of that volume: give etcd its WAL with --wal-dir, or remove the mount")
 			}
 		}
 	}

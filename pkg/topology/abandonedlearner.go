@@ -39,7 +39,7 @@ func (c *ControlPlane) clearLearners() (text string) {
 			text += c.findOut([]*Node{n})
 		case n.Report != nil && n.Report.Etcd.Error == "":
 			c.rejoin(n)
-			text += " Bring it in with rejoin."
+			text += " Add it again with rejoin."
 		default:
 			c.step(DoNote, "", "unless "+n.Name+" is just joining")
 			c.step(DoRemove, n.Name, n.Member.ID)

@@ -21,7 +21,7 @@ func (c *ControlPlane) ahead() []*Node {
 func (c *ControlPlane) replaceAhead() string {
 	ahead := c.ahead()
 	best := newest(ahead)
-	text := ", but the leader lacks writes of " + english.List(names(ahead)) + ": a majority has gone back to older data."
+	text := ", but the leader is missing writes from " + english.List(names(ahead)) + ": a majority of the members has reverted to older data."
 	if best.State == Serving { // rejoin refuses such a member
 		c.step(DoSave, best.Name, "")
 		c.step(DoPlan, "", "")

@@ -50,7 +50,7 @@ func (r *Report) atBarrier() string {
 		where = by.Name()
 		settings = "etcd_data_dir for kubespray"
 	}
-	text := fmt.Sprintf("%s names %s, an earlier path at which a barrier keeps etcd from serving old data.", where, d.Barrier)
+	text := fmt.Sprintf("%s points to %s, an earlier data directory. A barrier file there keeps etcd from serving old data.", where, d.Barrier)
 	switch {
 	case d.Barrier == "":
 		return ""
@@ -79,7 +79,7 @@ func (r *Report) noBarrier() []problem {
 		return nil
 	}
 	return []problem{{
-		message: fmt.Sprintf("there is no barrier at %s, where etcd had its data before: if a tool writes that path into its manifest again, etcd serves old data or an empty cluster",
+		message: fmt.Sprintf("there is no barrier at %s, where etcd had its data before: if a tool sets that path again, etcd starts with old data or none",
 			english.List(r.Data.NoBarrier)),
 		steps: []Step{{Do: DoFixPaths}},
 	}}

@@ -66,7 +66,7 @@ func (c *ControlPlane) powerOffFirst(serving []*Node) {
 	}
 	c.step(DoNote, "", "to restore, power off "+english.List(names(serving))+", then")
 	c.step(DoStatus, "", "") // a node that is off may have another name in the command plan
-	c.Verdict.Message += fmt.Sprintf(" For a restore, %s must be off, because it does not stop the API server there.", english.List(names(serving)))
+	c.Verdict.Message += fmt.Sprintf(" For a restore, %s must be powered off, because the restore does not stop the API server there.", english.List(names(serving)))
 }
 
 // BeforePlan returns the kind of step that has to precede DoPlan, or "". It is DoStatus while nodes that may be running

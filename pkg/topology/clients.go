@@ -148,18 +148,18 @@ func (c *ControlPlane) clientsOnly() {
 	if c.allNew() && serves {
 		v.State = StateUnknown
 		v.Message = "There is no etcd on " + english.List(c.names()) +
-			", but the etcd of the API servers serves: ask its hosts with --ssh."
+			", but the API servers' etcd is up: add its hosts with --ssh."
 		return
 	}
 	if c.allNew() {
 		v.State = StateLost
-		v.Message = "The hosts of etcd answer, but have neither etcd nor its data. Install etcd there again, and restore an archive or a snapshot."
+		v.Message = "The etcd hosts answer, but have neither etcd nor its data. Install etcd there again, and restore an archive or a snapshot."
 		c.step(DoNote, "", "install etcd on "+english.List(c.names())+", with its certificates, then")
 		c.step(DoStatus, "", "")
 		return
 	}
 	v.State = StateUnknown
-	v.Message = "No host of etcd answered." + c.findOut(c.hiddenNodes(false))
+	v.Message = "No etcd host answered." + c.findOut(c.hiddenNodes(false))
 }
 
 // addClients adds the clients to Nodes after the members have been judged.

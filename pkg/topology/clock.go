@@ -43,7 +43,7 @@ func (c *ControlPlane) wrongClock() bool {
 		return false
 	}
 	c.Verdict.State = c.stateWithout(nodes)
-	c.Verdict.Message = fmt.Sprintf("The certificates on %s are not valid at the time there: on %s, %s. Set the clock that is wrong, and keep the certificates and the data.",
+	c.Verdict.Message = fmt.Sprintf("The certificates on %s are not valid according to the local clock: on %s, %s. Set the clock that is wrong, and keep the certificates and the data.",
 		english.List(names(nodes)), nodes[0].Name, c.clockProblem(nodes[0].Report).message)
 	c.step(DoNote, "", "if your own clock is right")
 	for _, n := range nodes {

@@ -17,7 +17,7 @@ func (r *Report) componentsDown() (all []problem) {
 	for _, c := range r.Manifests.Components {
 		k := c.Container
 		if c.Name == "kube-apiserver" && r.APIServer.Unready() {
-			all = append(all, problem{message: c.Name + " is running, but does not serve: " + r.APIServer.ReadyError, steps: commands(r.logs(c.Name)), component: true})
+			all = append(all, problem{message: c.Name + " is running, but is not ready: " + r.APIServer.ReadyError, steps: commands(r.logs(c.Name)), component: true})
 			continue
 		}
 		running := k != nil && k.State == "running"

@@ -104,7 +104,7 @@ func (r *Report) stopRestarts(node string) []Step {
 
 const (
 	stopKubelet  = runner.StopKubelet
-	restartsHarm = "stop etcd's restarts first, because they overwrite what a repair needs"
+	restartsHarm = "stop etcd's crash loop first, because restarts overwrite data that a repair needs"
 )
 
 // behindDamaged reports whether the best member runs, and a log next to a damaged database may have later writes. save
@@ -148,11 +148,11 @@ func (c *ControlPlane) repairClause() string {
 	text := "the database of " + s.From + " is damaged, "
 	switch {
 	case !s.Repair:
-		text += "and so is its log: "
+		text += "and so is its WAL: "
 	case s.Majority:
-		text += "but its log has the latest writes: "
+		text += "but its WAL has the latest writes: "
 	default:
-		text += "and its log may lack writes that only other members had: "
+		text += "and its WAL may lack writes that only other members had: "
 	}
 	switch _, reached := c.baseSnapshot(r); {
 	case s.BaseNode != "":
@@ -174,7 +174,7 @@ func (j nodeJudge) damaged(restore []Step) (Advice, bool) {
 	d := j.Data
 	text := "etcd is down, and its database is damaged: " + d.DatabaseError + "."
 	if len(d.Members) > 1 || d.Remains.Voters > 1 {
-		text += " If the other members serve, let this one rejoin instead of a restore."
+		text += " If the other members are healthy, rejoin this one instead of restoring."
 	}
 	for _, found := range j.BackupData {
 		text += fmt.Sprintf(" kubeadm has left a copy in %s, at revision %d.", found.Path, found.Revision)

@@ -19,7 +19,7 @@ import (
 var (
 	// ErrDisagree is returned if the sources disagree on the nodes and members of the cluster, so that
 	// a restore cannot begin.
-	ErrDisagree = errors.New("it is not clear what belongs to the control plane")
+	ErrDisagree = errors.New("it is not clear which nodes belong to the control plane")
 	// ErrExternal is returned if etcd runs on other hosts, and none of them was asked.
 	ErrExternal = errors.New("etcd runs on other hosts")
 	// ErrBare is returned for a machine that answers and is not a control-plane node, such as a
@@ -30,7 +30,7 @@ var (
 	ErrSilent = errors.New("nothing answers at its address")
 	// ErrNoPod is returned for a node that does not start helper pods. It may be running: if the API
 	// server is down, the kubelet gets no pods.
-	ErrNoPod = errors.New("it starts no helper pod")
+	ErrNoPod = errors.New("its helper pod does not start")
 	// ErrChoice is returned if a Choice does not fit the control plane.
 	ErrChoice = errors.New("invalid choice of nodes")
 )

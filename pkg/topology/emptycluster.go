@@ -61,23 +61,23 @@ func (c *ControlPlane) lost() bool {
 	first := emptied[0].Report
 	v.State = StateLost
 	if d := first.Data; !first.Etcd.Runner().ByKubelet() && !d.InUse && d.ConsistentIndex > 0 { // a kubelet would have restarted etcd
-		v.Message = fmt.Sprintf("etcd on %s serves an empty cluster, and does not use %s, where its data is, at revision %d. Restart it.", english.List(names(emptied)), d.Path, max(d.Revision, d.HighestRevision))
+		v.Message = fmt.Sprintf("etcd on %s serves an empty cluster instead of its data in %s, which has revision %d. Restart it.", english.List(names(emptied)), d.Path, max(d.Revision, d.HighestRevision))
 		for _, n := range emptied {
 			c.step(DoOn, n.Name, cmp.Or(n.Report.Etcd.Runner().Command(runner.Restart), restartKubelet))
 		}
 		return true
 	}
 	if first.anew() {
-		v.Message = fmt.Sprintf("The data of this cluster is gone from etcd on %s, which found none, and began an empty cluster at %s.", english.List(names(emptied)), c.clock(*first.Health.Began))
+		v.Message = fmt.Sprintf("The data of this cluster is gone: etcd on %s found no data, and started an empty cluster at %s.", english.List(names(emptied)), c.clock(*first.Health.Began))
 	} else {
-		v.Message = "The data of this cluster was deleted from etcd while etcd was running. Its history still contains what was deleted in the last minutes: save it now, for undo."
+		v.Message = "The data of this cluster was deleted from etcd while etcd was running. etcd's history still has the keys that were deleted in the last minutes: save a snapshot now, so that undo can restore them."
 		c.step(DoSave, emptied[0].Name, "emptied")
 	}
-	v.Message += " Get it back: " + c.wayBack() + "."
+	v.Message += " " + c.wayBack() + "."
 	if len(c.Nodes) > 1 {
-		v.Message += " Do not use rejoin before that: it would spread the empty cluster."
+		v.Message += " Do not use rejoin until the data is back: it would copy the empty database to other members."
 	} else if first.anew() {
-		v.Message += " If there are other members, add their hosts with --ssh: they may still have it."
+		v.Message += " If there are other members, add their hosts with --ssh: they may still have the data."
 	}
 	return true
 }
@@ -91,7 +91,7 @@ type source struct {
 // otherSources returns the archive and older directories, the best source first.
 func (c *ControlPlane) otherSources() (all []source) {
 	if url := c.archive(); url != "" {
-		all = append(all, source{"the archive has it: " + url, []Step{{Do: DoPlan, Arg: url}}})
+		all = append(all, source{"the archive has the data: " + url, []Step{{Do: DoPlan, Arg: url}}})
 	}
 	best := bestSpare(slices.Concat(c.snapshots(), c.directories()))
 	n := best.node
@@ -99,7 +99,7 @@ func (c *ControlPlane) otherSources() (all []source) {
 	if n == nil {
 		return all
 	}
-	text := fmt.Sprintf("%s has older data of etcd in %s, at revision %d", n.Name, old.Path, old.Revision)
+	text := fmt.Sprintf("%s has older etcd data in %s, at revision %d", n.Name, old.Path, old.Revision)
 	if slices.Contains(n.Report.BackupData, old) { // no etcd uses its parent directory, so the snapshot can be written there
 		saved := nodepath.Path{Node: n.Name, File: old.Path + ".db"}
 		return append(all, source{text, []Step{{DoSalvage, n.Name, old.Path}, {Do: DoPlan, Arg: saved.String()}}})
@@ -127,12 +127,12 @@ func (c *ControlPlane) remains() (texts []string) {
 	} else {
 		c.step(DoPlan, "", best)
 		if best == "" {
-			texts = append(texts, "take the newest snapshot that you have")
+			texts = append(texts, "restore your newest snapshot")
 		}
 	}
 	for _, n := range c.votersIn(Damaged) {
 		if n.Report.onlyDatabaseDamaged() {
-			return append(texts, fmt.Sprintf("the log of %s has later writes, which save --node %[1]s --base adds to a snapshot", n.Name))
+			return append(texts, fmt.Sprintf("the WAL of %s has later writes, which save --node %[1]s --base adds to a snapshot", n.Name))
 		}
 	}
 	return texts

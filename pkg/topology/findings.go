@@ -92,13 +92,13 @@ func (c *ControlPlane) find(input Input) {
 		c.add(Finding{
 			Kind:    KubernetesPartly,
 			Message: "the API server does not accept your kubeconfig",
-			Resolve: "take a new one from a control-plane node: /etc/kubernetes/admin.conf",
+			Resolve: "copy a new one from a control-plane node: /etc/kubernetes/admin.conf",
 		})
 	}
 	if k := c.Kubernetes; k != nil && len(k.Errors) > 0 {
 		c.add(Finding{
 			Kind:    KubernetesPartly,
-			Message: fmt.Sprintf("%s did not answer everything: %s", k.Server, strings.Join(k.Errors, "; ")),
+			Message: fmt.Sprintf("some requests to %s failed: %s", k.Server, strings.Join(k.Errors, "; ")),
 		})
 	}
 }
@@ -228,7 +228,7 @@ func (c *ControlPlane) findReset(n *Node) bool {
 		c.addFor(n, Finding{
 			Kind:    NodeWithout,
 			Message: fmt.Sprintf("%s was reset: it has neither manifests nor a kubelet", n.Name),
-			Resolve: "join it with kubeadm when the other nodes serve; until then, " + without(n),
+			Resolve: "join it with kubeadm when the other nodes are healthy; until then, " + without(n),
 			Blocks:  true,
 		})
 	default:
@@ -268,7 +268,7 @@ func (c *ControlPlane) findOutside(n *Node) bool {
 	case n.Member == nil && n.isEtcdHost():
 		c.addFor(n, Finding{
 			Kind:    NodeWithout,
-			Message: fmt.Sprintf("%s is a host of etcd, but not a member", n.Name),
+			Message: fmt.Sprintf("%s is an etcd host, but not a member", n.Name),
 			Resolve: rejoin + without(n) + ", or name it in --members",
 			Blocks:  true,
 		})
@@ -385,7 +385,7 @@ func (c *ControlPlane) findNames(n *Node) {
 	if configured && known && !reported && n.Report.Data.Path != k.DataDir {
 		c.addFor(n, Finding{
 			Kind:    DataDirDiffers,
-			Message: fmt.Sprintf("kubeadm's configuration has etcd's data in %s, but the manifest on %s has it in %s", k.DataDir, n.Name, n.Report.Data.Path),
+			Message: fmt.Sprintf("kubeadm-config has the etcd data directory %s, but the manifest on %s has %s", k.DataDir, n.Name, n.Report.Data.Path),
 		})
 		if datadir.Origin(k.DataDir) == datadir.Origin(n.Report.Data.Path) { // Strays would follow the links of this machine
 			c.Findings[len(c.Findings)-1].steps = c.agree(n)
@@ -422,7 +422,7 @@ func (c *ControlPlane) agree(n *Node) []Step {
 		return []Step{{Do: DoRejoin, Node: n.Name}}
 	}
 	return []Step{{
-		Do: DoNote, Arg: "join another control-plane node first: with that, rejoin can move the data of " + n.Name,
+		Do: DoNote, Arg: "join another control-plane node first, so that rejoin can move the data of " + n.Name,
 	}}
 }
 

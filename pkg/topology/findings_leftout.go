@@ -13,7 +13,7 @@ func (c *ControlPlane) findLeftOut(n *Node) {
 	if n.Report.ran(layout.Worker) {
 		c.addFor(n, Finding{
 			Kind:    Excluded,
-			Message: fmt.Sprintf("%s is a worker, and left out: nothing of the control plane runs there", n.Name),
+			Message: fmt.Sprintf("%s is a worker, and left out: it runs no control-plane component", n.Name),
 		})
 		return
 	}
@@ -66,7 +66,7 @@ func (c *ControlPlane) findHidden(n *Node) {
 	case !c.hidden(n):
 		return
 	case n.State == NoReport:
-		remedy := "power it off, and try again; or let it take part"
+		remedy := "power it off, and try again; or do not exclude it"
 		if n.remedy != "" {
 			remedy += ": " + n.remedy
 		}
@@ -85,8 +85,8 @@ func (c *ControlPlane) findHidden(n *Node) {
 		c.add(Finding{
 			Kind:    Excluded,
 			Node:    n.Name,
-			Message: fmt.Sprintf("%s is left out, but etcd may serve with it: %s", n.Name, sign),
-			Resolve: "let it take part, or power it off; see how etcd serves: " + hint.Plugin("status")(c.hints),
+			Message: fmt.Sprintf("%s is left out, but it may be part of a working quorum: %s", n.Name, sign),
+			Resolve: "do not exclude it, or power it off; check the status: " + hint.Plugin("status")(c.hints),
 			Blocks:  true,
 		})
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/runner"
 )
 
-const removeForce = "Remove --force-new-cluster from the settings of etcd"
+const removeForce = "Remove --force-new-cluster from the etcd configuration"
 
 // forced returns a problem if etcd has the flag --force-new-cluster.
 func (r *Report) forced() []problem {

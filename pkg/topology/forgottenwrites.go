@@ -33,7 +33,7 @@ func (c *ControlPlane) findForgotten() {
 		}
 		c.add(Finding{
 			Kind:    MembersForgot,
-			Message: fmt.Sprintf("%s began on empty disks at %s, and are a majority: if they were members before, writes that only they had acknowledged are lost", english.List(names(forgot[i:])), c.clock(*first)),
+			Message: fmt.Sprintf("%s started on empty disks at %s, and are a majority: if they were members before, writes that only they had acknowledged are lost", english.List(names(forgot[i:])), c.clock(*first)),
 			Resolve: "compare the cluster with a snapshot or an archive from before that: diff SNAPSHOT --live",
 		})
 		return
@@ -48,6 +48,6 @@ func (c *ControlPlane) rememberFirst(running int, stopped, away []*Node) string 
 	if len(forgot) == 0 || len(away) == 0 || running+len(stopped) >= c.Verdict.Quorum {
 		return ""
 	}
-	return fmt.Sprintf("bring %s back first: %s began without the data that %s had, and may lack the last writes",
+	return fmt.Sprintf("bring %s back first: %s started without the data that %s had, and may lack the last writes",
 		english.List(names(away)), english.List(names(forgot)), plural(len(forgot), "it", "they"))
 }

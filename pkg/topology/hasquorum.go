@@ -21,7 +21,7 @@ func (c *ControlPlane) hasQuorum() bool {
 	v.State = StateDegraded
 	healthy := fmt.Sprintf("%d of %d members healthy", v.Serving, v.Voters)
 	if v.Serving < v.Quorum {
-		healthy = fmt.Sprintf("%d of %d members %s known to serve, with a leader, so there is a quorum", v.Serving, v.Voters, plural(v.Serving, "is", "are"))
+		healthy = fmt.Sprintf("%d of %d members %s known to be healthy, with a leader, so there is a quorum", v.Serving, v.Voters, plural(v.Serving, "is", "are"))
 	}
 	nonMembers := c.nonMembers()
 	switch full := c.full(); {
@@ -131,10 +131,10 @@ func (c *ControlPlane) outdated() bool {
 		v.State = StateDown
 	}
 	first := nodes[0].Report.old()[0]
-	v.Message = fmt.Sprintf("Certificates have expired on %s (%s on %s), and clients no longer trust the servers there. The data is unharmed: renew the certificates, no restore is needed.",
+	v.Message = fmt.Sprintf("Certificates have expired on %s (%s on %s), and clients no longer trust the servers there. The data is not affected, and no restore is needed: renew the certificates.",
 		english.List(names(nodes)), first.Name, formatMinute(*first.Expires))
 	if old := nodes[0].Report.old(); caExpired(old) {
-		v.Message = fmt.Sprintf("The certificates on %s are no longer valid: %s. The data is unharmed, no restore is needed.", english.List(names(nodes)), expiredClause(old))
+		v.Message = fmt.Sprintf("The certificates on %s are no longer valid: %s. The data is not affected, and no restore is needed.", english.List(names(nodes)), expiredClause(old))
 	}
 	v.Message += nodes[0].Report.clockCaveat()
 	c.renew(nodes)
@@ -230,7 +230,7 @@ func (c *ControlPlane) suggestCommands() string {
 		c.step(DoSave, "", "")
 		for _, f := range c.Findings {
 			if f.Kind == NodeUnhealthy || f.Kind == KubernetesOther || f.Kind == MembersForgot {
-				return strings.TrimSuffix("You have to decide: "+f.Message+"; "+f.Resolve, "; ") + "."
+				return strings.TrimSuffix("Manual action required: "+f.Message+"; "+f.Resolve, "; ") + "."
 			}
 		}
 	}
@@ -262,7 +262,7 @@ func (c *ControlPlane) unreadyWorkers() string {
 	if k == nil || k.Unproven || k.unreadyWorkers == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" But %d %s not ready: the command check has the details.", k.unreadyWorkers, plural(k.unreadyWorkers, "worker is", "workers are"))
+	return fmt.Sprintf(" But %d %s not ready: run check for the details.", k.unreadyWorkers, plural(k.unreadyWorkers, "worker is", "workers are"))
 }
 
 // addressOf returns the address of a node in Kubernetes, or "".

@@ -126,7 +126,7 @@ func (c *ControlPlane) findOther(input Input) {
 	case c.Kubernetes.Unproven && !k.outside:
 		c.add(Finding{
 			Kind:    KubernetesPartly,
-			Message: fmt.Sprintf("nothing shows that the API server %s belongs to these nodes: no command depends on it", k.Server),
+			Message: fmt.Sprintf("the API server %s may not belong to these nodes: the next steps do not use it", k.Server),
 		})
 	}
 }

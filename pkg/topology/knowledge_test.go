@@ -43,7 +43,7 @@ func facts() map[string]func(*topology.Report) {
 		},
 		"its log": func(r *topology.Report) {
 			if !r.Data.InUse && r.Data.DBSize > 0 {
-				r.Data.DatabaseError, r.Data.Unread, r.Data.Log = "read log: input/output error", true, nil
+				r.Data.DatabaseError, r.Data.Unread, r.Data.Log = "read WAL: input/output error", true, nil
 			}
 		},
 		"its kubelet": func(r *topology.Report) {

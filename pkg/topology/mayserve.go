@@ -83,7 +83,7 @@ func (c *ControlPlane) undetermined() bool {
 	hidden := existing(c.hiddenNodes(voters))
 	if others := c.runningOthers(); len(others) > 0 {
 		v.State = StateUnknown
-		v.Message = fmt.Sprintf("An etcd with the data of another cluster runs on %s, and it is not known whether it serves.", english.List(names(others)))
+		v.Message = fmt.Sprintf("An etcd with the data of another cluster runs on %s, and it is not known whether it serves clients.", english.List(names(others)))
 		for _, n := range others {
 			v.Message += c.findWhyMute(n)
 		}
@@ -109,11 +109,11 @@ func (c *ControlPlane) undetermined() bool {
 	where := strings.Replace(english.List(names(nodes)), " and ", " or ", 1)
 	switch {
 	case sign != "":
-		v.Message = fmt.Sprintf("%s, so etcd serves, and it must be on %s.", strings.ToUpper(sign[:1])+sign[1:], where)
+		v.Message = fmt.Sprintf("%s, so etcd must be up on %s.", strings.ToUpper(sign[:1])+sign[1:], where)
 	case len(anew) > 0:
 		v.Message = fmt.Sprintf("%s %s an empty cluster, but %s may have the data.", english.List(names(anew)), plural(len(anew), "serves", "serve"), where)
 	default:
-		v.Message = "It is not known whether etcd serves."
+		v.Message = "It is not known whether etcd is up."
 	}
 	if sign != "" || len(unasked) > 0 {
 		v.Message += c.findOut(nodes)
@@ -164,7 +164,7 @@ func (c *ControlPlane) stopWaiting(others []*Node) {
 	if !c.servesWithoutHidden() || c.inPods() || len(c.unasked()) > 0 {
 		return
 	}
-	c.step(DoNote, "", "only if its log shows that etcd cannot reach its peers: stop it before you repair the network, or two clusters serve")
+	c.step(DoNote, "", "only if its log shows that etcd cannot reach its peers: stop it before you repair the network, to avoid a split brain")
 	for _, n := range others {
 		c.step(DoOn, n.Name, n.Report.stopEtcd())
 	}
@@ -195,7 +195,7 @@ func (c *ControlPlane) findOut(nodes []*Node) (text string) {
 		}
 		text += fmt.Sprintf(" %s could not be asked, so the state of etcd there is unknown: fix that first.", english.List(names(nodes)))
 		if last := c.lastRestored(); last != nil && slices.ContainsFunc(nodes, func(n *Node) bool { return n.Member == nil }) {
-			text += " Nodes that restore " + last.Decision + " left out may serve the data from before it."
+			text += " Nodes that were excluded from restore " + last.Decision + " may still serve the old data."
 		}
 	}
 	if len(unasked) > 0 {
@@ -207,7 +207,7 @@ func (c *ControlPlane) findOut(nodes []*Node) (text string) {
 			addresses = append(addresses, c.whereabouts(n))
 		}
 		c.step(DoAsk, strings.Join(names(podless), " "), strings.Join(addresses, " "))
-		text += fmt.Sprintf(" %s %s no helper pod, so the state of etcd there is unknown: ask over ssh.", english.List(names(podless)), plural(len(podless), "starts", "start"))
+		text += fmt.Sprintf(" No helper pod starts on %s, so the state of etcd there is unknown: connect over ssh.", english.List(names(podless)))
 	}
 	switch {
 	case len(silent) > 0 && (!askFirst || c.quorate()):
@@ -225,13 +225,13 @@ func (c *ControlPlane) findWhyMute(n *Node) string {
 	case n.Report.Etcd.Error != "":
 		c.seekManifest(n)
 		c.step(DoStatus, "", "")
-		return fmt.Sprintf(" The etcd on %s does not answer, and no longer has a manifest: put it back.", n.Name)
+		return fmt.Sprintf(" etcd on %s does not answer, and no longer has a manifest: put the manifest back.", n.Name)
 	case n.State == NoAnswer:
 		c.step(DoOn, n.Name, n.Report.logs("etcd"))
-		return fmt.Sprintf(" The etcd on %s runs, and could not be asked: %s.", n.Name, why)
+		return fmt.Sprintf(" etcd on %s is running, but could not be asked: %s.", n.Name, why)
 	}
 	c.step(DoOn, n.Name, n.Report.logs("etcd"))
-	return fmt.Sprintf(" The etcd on %s runs, and does not answer: %s.", n.Name, why)
+	return fmt.Sprintf(" etcd on %s is running, but does not answer: %s.", n.Name, why)
 }
 
 // unasked returns the hidden nodes that may be running. A restore does not leave them out before they

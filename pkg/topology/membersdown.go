@@ -25,7 +25,7 @@ func (c *ControlPlane) repair() string {
 
 	text := c.replaceLost(lost) + c.startAgain(stopped) + c.correct(crashing) + "."
 	if odd := c.votersIn(NoLeader); len(odd) > 0 {
-		text += fmt.Sprintf(" %s %s not taking part.", english.List(names(odd)), plural(len(odd), "is", "are"))
+		text += fmt.Sprintf(" %s %s not participating in the cluster.", english.List(names(odd)), plural(len(odd), "is", "are"))
 		for _, n := range odd {
 			c.step(DoOn, n.Name, n.Report.logs("etcd"))
 		}
@@ -109,7 +109,7 @@ func (c *ControlPlane) correct(crashing []*Node) string {
 		c.step(DoNote, "", "correct that on "+n.Name+", if it is a flag in "+n.Report.Manifests.Path+"/etcd.yaml, and then")
 	}
 	c.step(DoStatus, "", "")
-	return fmt.Sprintf("; %s %s up: fix the error in the log", english.List(names(crashing)), plural(len(crashing), "does not stay", "do not stay"))
+	return fmt.Sprintf("; etcd is crash-looping on %s: fix the error in the log", english.List(names(crashing)))
 }
 
 // printJoin prints the command with which a machine joins the control plane. It repeats the upload, because kubeadm asks
@@ -162,7 +162,7 @@ func (c *ControlPlane) askToo(others []*Node) (text string) {
 	if len(unknown) > 0 {
 		text = fmt.Sprintf("%s %s not asked: add %s with --ssh.", english.List(names(unknown)), plural(len(unknown), "was", "were"), plural(len(unknown), "it", "them"))
 		if c.inPods() {
-			text = "The StatefulSet has no pod for " + english.List(names(unknown)) + ": if it was scaled down, give it its replicas back."
+			text = "The StatefulSet has no pod for " + english.List(names(unknown)) + ": if it was scaled down, scale it up again."
 		}
 		c.step(DoAsk, strings.Join(names(unknown), " "), strings.Join(addresses, " "))
 	}

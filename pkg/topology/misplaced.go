@@ -22,7 +22,7 @@ func (j nodeJudge) misplaced() (Advice, bool) {
 	if j.Health.Serves {
 		steps = append([]Step{{Do: DoSave}}, steps...)
 	}
-	return advise(j.state(), "Here, "+text, steps...)
+	return advise(j.state(), "On this node, "+text, steps...)
 }
 
 // misplacement returns which directory is wrong and what to do, or "".
@@ -35,12 +35,12 @@ func (r *Report) misplacement() string {
 	case r.Data.Barrier != "":
 		return r.atBarrier()
 	case r.beforeRestore():
-		return fmt.Sprintf("etcd.yaml names %s, but since restore %s the data is in %s.%s Correct the path in etcd.yaml, unless you went back to the old data on purpose.",
+		return fmt.Sprintf("etcd.yaml points to %s, but since restore %s the data is in %s.%s Correct the path in etcd.yaml, unless you went back to the old data on purpose.",
 			r.Data.Path, r.Restored.Run, r.Restored.DataDir, first)
 	case r.Etcd.StorageError == "":
 		return ""
 	case len(others) > 0:
-		return fmt.Sprintf("etcd does not keep its data on the node: %s. There is data of etcd in %s, at revision %d.%s Correct --data-dir or the volume in etcd.yaml.",
+		return fmt.Sprintf("etcd does not keep its data on the node: %s. There is etcd data in %s, at revision %d.%s Correct --data-dir or the volume in etcd.yaml.",
 			r.Etcd.StorageError, others[0].Path, others[0].Revision, first)
 	}
 	return fmt.Sprintf("etcd does not keep its data on the node: %s.%s Correct --data-dir or the volume in etcd.yaml.", r.Etcd.StorageError, first)

@@ -40,7 +40,7 @@ func (c *ControlPlane) onlyNewMachines() {
 	fresh := names(c.newMachines())
 	v.State = StateUnknown
 	v.Message = fmt.Sprintf("%s %s no control plane, and no other node answered."+
-		" The cluster may still run on other machines: ask them with --ssh.",
+		" The cluster may still run on other machines: add them with --ssh.",
 		english.List(fresh), plural(len(fresh), "has", "have"))
 	if c.Kubernetes == nil && c.allNew() {
 		v.Message += " If all control-plane machines are lost, rebuild the control plane from an archive or a snapshot."

@@ -113,7 +113,7 @@ func (c *ControlPlane) blankClause() []string {
 	}
 	clauses := []string{fmt.Sprintf("etcd on %s has started without its data, and contains no keys", english.List(names(blank)))}
 	if len(c.Nodes) == 1 && !c.inPods() {
-		clauses = append(clauses, "if there are other members, add their hosts with --ssh, because they may still serve")
+		clauses = append(clauses, "if there are other members, add their hosts with --ssh, because they may still be healthy")
 	}
 	return clauses
 }

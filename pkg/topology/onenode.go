@@ -53,9 +53,9 @@ func (r *Report) firstAdvice(runs []Run) Advice {
 	if problems := r.problems(); len(problems) > 0 {
 		return problems[0].advice("etcd is serving, but ")
 	}
-	serves := "etcd serves"
+	serves := "etcd is serving"
 	if !r.Role.HasEtcd() {
-		serves = "etcd serves on other hosts"
+		serves = "etcd is serving on other hosts"
 	}
 	return Advice{StateHealthy, serves + ", and all components of this node are running.", []Step{{Do: DoSave}}}
 }
@@ -78,7 +78,7 @@ func (j nodeJudge) unfinished() (Advice, bool) {
 	stopped := fmt.Sprintf("Restore %s stopped %s. ", r.Name, at)
 	switch {
 	case r.Error != "":
-		return advise(StateUnfinished, fmt.Sprintf("Run %s cannot be read: %s", r.Name, r.Error), Step{Do: DoRuns, Arg: r.Name})
+		return advise(StateUnfinished, fmt.Sprintf("Restore %s cannot be read: %s", r.Name, r.Error), Step{Do: DoRuns, Arg: r.Name})
 	case r.Busy:
 		return advise(StateUnfinished, fmt.Sprintf("Restore %s is in progress, %s. Let it finish.", r.Name, at), Step{Do: DoRuns, Arg: r.Name})
 	case r.State == runGoingBack:
@@ -95,7 +95,7 @@ func (j nodeJudge) unseen() (Advice, bool) {
 	if j.Root || seesAll {
 		return Advice{}, false
 	}
-	return advise(StateUnknown, "Too little is visible without root.", Step{Do: DoStatus, Arg: "sudo"})
+	return advise(StateUnknown, "The diagnosis needs root privileges.", Step{Do: DoStatus, Arg: "sudo"})
 }
 
 // state returns the state of a node that has a problem. It depends on whether its etcd serves.
@@ -116,7 +116,7 @@ func (j nodeJudge) noManifest() (Advice, bool) {
 	case why == "":
 		return Advice{}, false
 	case j.Data.InUse || j.etcd().IsKnown():
-		return advise(j.state(), fmt.Sprintf("An etcd is running on %s, but its manifest is unclear: %s", j.Data.Path, why), j.mend()...)
+		return advise(j.state(), fmt.Sprintf("etcd is running with the data in %s, but there is a problem with its manifest: %s", j.Data.Path, why), j.mend()...)
 	case j.Data.Unread:
 		return advise(StateUnknown, fmt.Sprintf("etcd has no manifest: %s. It is not known whether it runs, because its data cannot be read: %s", why, cmp.Or(j.Data.Error, j.Data.DatabaseError)), j.mend()...)
 	case j.Data.ConsistentIndex > 0:
@@ -132,11 +132,11 @@ func (j nodeJudge) lost() (Advice, bool) {
 	if !j.emptied() {
 		return Advice{}, false
 	}
-	how := "The data of this cluster was deleted from etcd while that was running"
+	how := "The data of this cluster was deleted from etcd while etcd was running"
 	if j.anew() {
-		how = "The data of this cluster is gone: etcd found none, and began an empty cluster at " + j.Health.Began.UTC().Format("2006-01-02 15:04 MST")
+		how = "The data of this cluster is gone: etcd found no data, and started an empty cluster at " + j.Health.Began.UTC().Format("2006-01-02 15:04 MST")
 	}
-	return advise(StateLost, how+". See what is left on the other members.", commands("kubectl etcd-restore status")...)
+	return advise(StateLost, how+". Check whether the other members still have the data.", commands("kubectl etcd-restore status")...)
 }
 
 // others lists the other directories that may contain the current data.
@@ -197,11 +197,11 @@ func (j nodeJudge) expired() (Advice, bool) {
 		state = StateDegraded
 		is = "etcd is serving, but the API server is"
 	}
-	remedy := "renew, "
+	remedy := ": renew the certificates"
 	if caExpired(old) {
 		remedy = ""
 	}
-	return advise(state, fmt.Sprintf("%s not trusted: %s. The data is unharmed: %sno restore is needed.", is, expiredClause(old), remedy)+j.clockCaveat(), j.renewal()...)
+	return advise(state, fmt.Sprintf("%s not trusted: %s. The data is not affected, and no restore is needed%s.", is, expiredClause(old), remedy)+j.clockCaveat(), j.renewal()...)
 }
 
 func (j nodeJudge) etcdDown() (Advice, bool) {
@@ -215,15 +215,15 @@ func (j nodeJudge) etcdDown() (Advice, bool) {
 	case j.Health.Serves:
 		return Advice{}, false
 	case j.blank():
-		return down(fmt.Sprintf("etcd has started without its data: %s contains no keys. See what is left on the other members.", d.Path), commands("kubectl etcd-restore status")...)
+		return down(fmt.Sprintf("etcd has started without its data: %s contains no keys. Check whether the other members still have the data.", d.Path), commands("kubectl etcd-restore status")...)
 	case j.Health.OtherCA:
-		return advise(StateUnknown, "etcd is running, and refuses the valid certificates on the disk. "+otherCAAdvice, append([]Step{{Do: DoNote, Arg: otherCANote}}, j.restart()...)...)
+		return advise(StateUnknown, "etcd is running, but refuses the valid certificates on the disk. "+otherCAAdvice, append([]Step{{Do: DoNote, Arg: otherCANote}}, j.restart()...)...)
 	case j.etcd().IsKnown():
 		return down("etcd is running without a leader: too few members are up. Check node status on the others: "+strings.Join(j.peers(), ", "), Step{Do: DoSave})
 	case d.InUse && j.etcd().IsUnknown():
-		return advise(StateUnknown, fmt.Sprintf("An etcd is running on %s, and could not be asked: %s", d.Path, j.Health.Error), commands(j.logs("etcd"))...)
+		return advise(StateUnknown, fmt.Sprintf("etcd is running with the data in %s, but could not be asked: %s", d.Path, j.Health.Error), commands(j.logs("etcd"))...)
 	case d.InUse:
-		return down(fmt.Sprintf("An etcd is running on %s but does not answer: %s", d.Path, j.Health.Error), commands(j.logs("etcd"))...)
+		return down(fmt.Sprintf("etcd is running with the data in %s, but does not answer: %s", d.Path, j.Health.Error), commands(j.logs("etcd"))...)
 	case d.Missing:
 		return down(fmt.Sprintf("etcd is down, and there is no data in %s.", d.Path), restore...)
 	case d.Error != "", d.Unread:
@@ -233,7 +233,7 @@ func (j nodeJudge) etcdDown() (Advice, bool) {
 	case d.DatabaseError != "" && d.ConsistentIndex == 0:
 		return down("etcd is down, and its data cannot be read: "+d.DatabaseError, restore...)
 	case d.NoLog:
-		return down(fmt.Sprintf("etcd is down, and its log is gone: %s. Its database can be read, at revision %d.", d.DatabaseError, d.Revision), restore...)
+		return down(fmt.Sprintf("etcd is down, and its WAL is missing: %s. Its database can be read, at revision %d.", d.DatabaseError, d.Revision), restore...)
 	case d.DatabaseError != "":
 		return down("etcd is down, and its data is damaged: "+d.DatabaseError, salvageHere(" --allow-partial"))
 	case j.fullDisk() != nil:
@@ -253,20 +253,20 @@ func (j nodeJudge) elsewhere() (Advice, bool) {
 	if j.Role.HasEtcd() {
 		return Advice{}, false
 	}
-	see := []Step{{Do: DoNote, Arg: "on the hosts of etcd"}, {Do: DoStatus}}
-	uses := fmt.Sprintf("The API server uses the etcds of other hosts: %s. ", strings.Join(j.APIServer.EtcdServers, ", "))
+	see := []Step{{Do: DoNote, Arg: "on the etcd hosts"}, {Do: DoStatus}}
+	uses := fmt.Sprintf("The API server uses etcd on other hosts: %s. ", strings.Join(j.APIServer.EtcdServers, ", "))
 	bad := j.badCertificates()
 	switch h := j.Health; {
 	case h.Serves && len(h.Alarms) > 0:
-		return advise(StateDegraded, "etcd serves on other hosts, and has raised an alarm: "+strings.Join(h.Alarms, ", "), see...)
+		return advise(StateDegraded, "etcd is serving on other hosts, and has raised an alarm: "+strings.Join(h.Alarms, ", "), see...)
 	case h.Serves:
 		return Advice{}, false
 	case j.etcd().IsKnown():
-		return advise(StateUnknown, uses+"None that answers has a leader.", see...)
+		return advise(StateUnknown, uses+"No reachable member has a leader.", see...)
 	case len(bad) > 0:
-		return advise(StateUnknown, uses+"It is not known whether they serve: "+bad[0].message, slices.Compact(append(bad[0].steps, Step{Do: DoStatus}))...)
+		return advise(StateUnknown, uses+"It is not known whether etcd is up: "+bad[0].message, slices.Compact(append(bad[0].steps, Step{Do: DoStatus}))...)
 	}
-	return advise(StateUnknown, uses+"It is not known whether they serve: "+j.Health.Error, see...)
+	return advise(StateUnknown, uses+"It is not known whether etcd is up: "+j.Health.Error, see...)
 }
 
 // peers returns names and URLs of the other members.

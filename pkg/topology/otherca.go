@@ -20,7 +20,7 @@ func (c *ControlPlane) restartForCA(nodes []*Node) string {
 	if len(nodes) == 0 {
 		return ""
 	}
-	text := fmt.Sprintf(" The etcd on %s runs, and refuses the valid certificates on its disk. %s", english.List(names(nodes)), otherCAAdvice)
+	text := fmt.Sprintf(" etcd on %s is running, but refuses the valid certificates on its disk. %s", english.List(names(nodes)), otherCAAdvice)
 	for _, n := range c.withClients() {
 		if n.isClient() && !n.Report.Health.Serves {
 			nodes = append(nodes, n)

@@ -37,11 +37,11 @@ func (j nodeJudge) managed() (Advice, bool) {
 	case j.Layout.Database != "":
 		return advise(StateUnknown, fmt.Sprintf("%s stores its objects in %s here, not in etcd, so there is no snapshot to save. To back up that database, see %s", d.Name, j.Layout.Database, d.Backup()))
 	case j.Health.Serves:
-		return advise(StateHealthy, fmt.Sprintf("%s manages etcd here, and it serves. To restore it, see %s", d.Name, d.Docs), Step{Do: DoSave})
+		return advise(StateHealthy, fmt.Sprintf("%s manages etcd here, and etcd is healthy. To restore it, see %s", d.Name, d.Docs), Step{Do: DoSave})
 	case d.Save == "":
-		return advise(StateUnknown, fmt.Sprintf("%s manages etcd here, and this program cannot ask it: %s. See %s", d.Name, j.whyNot(), d.Docs))
+		return advise(StateUnknown, fmt.Sprintf("%s manages etcd here, and this program cannot query etcd: %s. See %s", d.Name, j.whyNot(), d.Docs))
 	}
-	return advise(StateUnknown, fmt.Sprintf("%s manages etcd here, and this program cannot ask it: %s. Its own command saves a snapshot; to restore one, see %s", d.Name, j.whyNot(), d.Docs), commands(d.Save)...)
+	return advise(StateUnknown, fmt.Sprintf("%s manages etcd here, and this program cannot query etcd: %s. Its own command saves a snapshot; to restore one, see %s", d.Name, j.whyNot(), d.Docs), commands(d.Save)...)
 }
 
 // whyNot returns why an etcd does not serve.
@@ -60,13 +60,13 @@ func (r *Report) whyNot() string {
 func (j nodeJudge) strange() (Advice, bool) {
 	switch {
 	case j.ran(layout.Worker):
-		return advise(StateUnknown, "This machine has a kubelet, and nothing of a control plane: log in to a control-plane node.")
+		return advise(StateUnknown, "This machine has a kubelet, but no control-plane components: log in to a control-plane node.")
 	case !j.ran(layout.Unknown):
 		return Advice{}, false
 	case j.Health.Serves:
-		return advise(StateUnknown, fmt.Sprintf("An etcd serves here, and what started it is not known: %s shows it.", j.Layout.Sign), Step{Do: DoSave})
+		return advise(StateUnknown, fmt.Sprintf("etcd is serving on this node, but it is not known what started it (found: %s).", j.Layout.Sign), Step{Do: DoSave})
 	}
-	return advise(StateUnknown, fmt.Sprintf("What runs the control plane here is not known: %s shows that there is one.", j.Layout.Sign))
+	return advise(StateUnknown, fmt.Sprintf("This node has a control plane (found: %s), but it is not known what runs it.", j.Layout.Sign))
 }
 
 // excludeWorkers excludes machines that were asked and have no control plane.
@@ -109,7 +109,7 @@ func (c *ControlPlane) otherLayout() bool {
 	c.Verdict.Message = a.Message
 	if first.Report.Health.Serves && len(silent) > 0 {
 		c.Verdict.State = StateDegraded
-		c.Verdict.Message += fmt.Sprintf(" %s %s not serve.", english.List(silent), plural(len(silent), "does", "do"))
+		c.Verdict.Message += fmt.Sprintf(" %s %s not serving.", english.List(silent), plural(len(silent), "is", "are"))
 	}
 	for _, s := range a.Steps {
 		s.Node = first.Name
@@ -129,7 +129,7 @@ func (c *ControlPlane) careful(steps []Step) (rest []Step) {
 			rest = append(rest, s)
 			continue
 		}
-		note := Step{Do: DoNote, Arg: "find out which program runs the control plane on " + n.Name + ": " + n.Report.Layout.Sign + " shows it"}
+		note := Step{Do: DoNote, Arg: "find out which program runs the control plane on " + n.Name + " (found: " + n.Report.Layout.Sign + ")"}
 		if !slices.Contains(rest, note) {
 			rest = append(rest, note)
 		}

@@ -53,7 +53,7 @@ func (c *ControlPlane) wrongPeerCertificates() bool {
 		v.State = StateDegraded
 	}
 	v.Message = "etcd's peer certificate is not valid for the address of " + english.List(hosts) + ", so the members cannot connect. " +
-		"It may be a copy from another node. Create new ones; a restore does not help."
+		"It may be a copy from another node. Create new peer certificates; a restore does not help."
 	return true
 }
 

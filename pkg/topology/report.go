@@ -131,11 +131,11 @@ func NewReport(f *node.Facts, evidence []revision.Evidence) Report {
 	role := f.Role()
 	r.Role = &role
 	if !role.Etcd {
-		r.Etcd.Error = "no etcd runs here: the API server uses the etcds of other hosts"
+		r.Etcd.Error = "no etcd runs here: the API server uses etcd on other hosts"
 		r.Etcd.Reason = reason.Other
 		// Without the API server's URLs, only kubeadm's default address was asked, where no etcd of this cluster listens.
 		if r.APIServer.Error != "" {
-			r.Health = Health{Error: "the etcds of the other hosts are not known: " + r.APIServer.Error, Reason: reason.Other, Alarms: []string{}}
+			r.Health = Health{Error: "the external etcd endpoints are not known: " + r.APIServer.Error, Reason: reason.Other, Alarms: []string{}}
 		}
 	}
 	if f.Layout.Name != "" {

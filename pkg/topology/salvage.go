@@ -145,13 +145,13 @@ func (c *ControlPlane) salvageClause() string {
 	case from.Report.Data.Remains != nil:
 		return c.repairClause()
 	case s.Damaged:
-		return holds + ", but its data is damaged: a salvage recovers the readable part"
+		return holds + ", but its data is damaged: save can recover the readable part"
 	case c.behindDamaged():
-		return holds + ", and the logs next to the damaged databases may have later writes: with all members stopped, save combines them"
+		return holds + ", and the WALs of the damaged databases may have later writes: with all members stopped, save combines them"
 	case s.Complete:
-		return fmt.Sprintf("%s, and a salvage of %s loses nothing", holds, english.List(s.Nodes))
+		return fmt.Sprintf("%s, and save can recover all writes from the data on %s", holds, english.List(s.Nodes))
 	case s.Majority:
-		return fmt.Sprintf("%s, and no log of a majority reaches further; a salvage shows whether its database is damaged", holds)
+		return fmt.Sprintf("%s, and the WALs of a majority have no later writes; a salvage shows whether its database is damaged", holds)
 	}
 	var others []string
 	for i := range c.Nodes {
@@ -160,7 +160,7 @@ func (c *ControlPlane) salvageClause() string {
 		}
 	}
 	if len(others) == 0 { // some of these members are still running
-		return fmt.Sprintf("%s, and with all stopped, a salvage of %s gets every write, unless it finds damage", holds, english.List(s.Nodes))
+		return fmt.Sprintf("%s, and once all members are stopped, save can recover all writes from the data on %s, unless it finds damage", holds, english.List(s.Nodes))
 	}
-	return fmt.Sprintf("%s, but a salvage of %s may lack writes that only %s had", holds, english.List(s.Nodes), english.List(others))
+	return fmt.Sprintf("%s, but the data on %s may lack writes that only %s had", holds, english.List(s.Nodes), english.List(others))
 }

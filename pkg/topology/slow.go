@@ -16,11 +16,11 @@ const (
 func (h *Health) slowness(node string) string {
 	switch {
 	case h.SyncSeconds >= slowSync:
-		return fmt.Sprintf(" The disk of %s is slow: etcd needs %.0f ms on average to sync its log.", node, 1000*h.SyncSeconds)
+		return fmt.Sprintf(" The disk of %s is slow: etcd needs %.0f ms on average to sync its WAL.", node, 1000*h.SyncSeconds)
 	case h.WaitingWrites >= manyWrites:
-		return fmt.Sprintf(" The etcd on %s is overloaded: %d writes are waiting.", node, h.WaitingWrites)
+		return fmt.Sprintf(" etcd on %s is overloaded: %d writes are waiting.", node, h.WaitingWrites)
 	case h.Stalled:
-		return fmt.Sprintf(" The etcd on %s is overloaded, or waits for a disk: it has applied none of its waiting writes for a second.", node)
+		return fmt.Sprintf(" etcd on %s is overloaded, or waits for a disk: it has applied none of its waiting writes for a second.", node)
 	}
 	return ""
 }
@@ -31,7 +31,7 @@ func slowAdvice(state, sentences string) string {
 	if sentences == "" || !slices.Contains([]string{StateHealthy, StateDegraded, StateDown, StateUnknown}, state) {
 		return ""
 	}
-	return sentences + " That is no reason for a restore: see docs/runbooks/slow.md."
+	return sentences + " A restore does not help: see docs/runbooks/slow.md."
 }
 
 // nameSlow adds the slow members to the verdict, unless other members have lost the quorum.

@@ -114,24 +114,24 @@ func (c *ControlPlane) split() bool {
 	}
 	v.State = StateSplit
 	slices.SortStableFunc(c.Clusters, func(a, b Cluster) int { return cmp.Compare(c.rank(b), c.rank(a)) })
-	other := "other data than " + c.right()
+	other := "different data than " + c.right()
 	if !slices.ContainsFunc(strangers, func(n *Node) bool { return !n.unwritten() }) {
 		other = "an empty cluster instead of the data of " + c.right()
 	}
 	if !c.quorate() { // only nodes of other clusters serve, and it is not known yet whether the right members can
-		v.Message = fmt.Sprintf("%s %s %s, but nothing serves that now. Leave %s on until it is served: %s.",
+		v.Message = fmt.Sprintf("%s %s %s. The correct cluster is down: leave %s running until it is back. %s.",
 			english.List(names(strangers)), plural(len(strangers), "serves", "serve"), other, english.List(names(strangers)), c.wayBack())
 		return true
 	}
 	if missing := c.onlyInFlags(); len(missing) > 0 {
-		v.Message = "Several clusters serve, and etcd's flags name more members. " + c.askToo(missing)
+		v.Message = "Split brain: several clusters are serving, and etcd's flags list more members. " + c.askToo(missing)
 		return true
 	}
 	if len(strangers) == len(c.emptied()) {
-		other = "an empty cluster, since its data was deleted, beside that of " + c.right()
+		other = "an empty cluster after a data loss, separate from the cluster of " + c.right()
 	}
 	replace := c.replaceLost(strangers) // a rejoin stops its node first
-	v.Message = fmt.Sprintf("%s %s %s, and clients get answers from both%s now.", english.List(names(strangers)), plural(len(strangers), "serves", "serve"), other, replace)
+	v.Message = fmt.Sprintf("Split brain: %s %s %s, and clients get answers from both%s now.", english.List(names(strangers)), plural(len(strangers), "serves", "serve"), other, replace)
 	v.Message += c.bringBack(slices.DeleteFunc(c.nonMembers(), func(n *Node) bool { return slices.Contains(strangers, n) }))
 	return true
 }
@@ -140,7 +140,7 @@ func (c *ControlPlane) split() bool {
 func (c *ControlPlane) keepOne(sides [][]*Node, revisions []string) {
 	best := history.Best(slices.Concat(sides...), (*Node).Copy)
 	c.Verdict.State = StateSplit
-	c.Verdict.Message = fmt.Sprintf("%d clusters serve different data: %s. Keep one, such as that of %s: save it, and restore it.", len(sides), strings.Join(revisions, ", "), best.Name)
+	c.Verdict.Message = fmt.Sprintf("Split brain: %d clusters serve different data: %s. Keep one, such as the cluster of %s: save it, and restore it.", len(sides), strings.Join(revisions, ", "), best.Name)
 	c.step(DoSave, best.Name, "")
 	c.step(DoPlan, "", "")
 }
@@ -159,7 +159,7 @@ func (c *ControlPlane) right() string {
 		}
 	}
 	if last := c.lastRestored(); last != nil {
-		return fmt.Sprintf("%s, which restore %s made", english.List(members), last.Decision)
+		return fmt.Sprintf("%s (from restore %s)", english.List(members), last.Decision)
 	}
 	return english.List(members)
 }
@@ -251,7 +251,7 @@ func (c *ControlPlane) warnOfOldData() string {
 		since = "the data from before restore " + last.Decision
 	}
 	if c.inPods() {
-		return " The claims of " + english.List(away) + " may have " + since + ": add one replica at a time, and let it rejoin."
+		return " The PVCs of " + english.List(away) + " may have " + since + ": add one replica at a time, and let it rejoin."
 	}
 	c.comeBackWithRejoin(away)
 	c.replace(away)

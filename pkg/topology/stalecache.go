@@ -73,7 +73,7 @@ func (c *ControlPlane) restartStale() string {
 	}
 	c.step(DoNote, "", otherClientsNote)
 	c.step(DoStatus, "", "")
-	return fmt.Sprintf(" The API server on %s has a cache of data that etcd no longer has, as after a restore by hand: restart it and its clients.", english.List(names(stale)))
+	return fmt.Sprintf(" The API server on %s has a cache of data that etcd no longer has, as after a manual restore: restart it and its clients.", english.List(names(stale)))
 }
 
 // cacheUnknown returns a sentence about the API servers whose cache could not be compared with etcd, or "".

@@ -123,7 +123,7 @@ func (r *Report) mount() (steps []Step) {
 			return commands("findmnt --fstab; findmnt -T " + hint.Path(r.Data.Path)) // these commands only show the configuration
 		}
 		if m.Command == "" {
-			steps = append(steps, Step{Do: DoNote, Arg: "mount what belongs at " + m.Path + " on " + r.Hostname + ", then"})
+			steps = append(steps, Step{Do: DoNote, Arg: "mount the file system for " + m.Path + " on " + r.Hostname + ", then"})
 			continue
 		}
 		steps = append(steps, Step{Do: DoOn, Arg: m.Command})
@@ -153,5 +153,5 @@ func (r *Report) overlaid() []problem {
 		return nil
 	}
 	m := r.Unmounted[i]
-	return onNode(fmt.Sprintf("%s. What etcd writes there now would be hidden once it is: correct %s, or bring the disk back", m, m.From), "lsblk -f; findmnt --fstab")
+	return onNode(fmt.Sprintf("%s. Mounting it would hide the data that etcd writes now: correct %s, or bring the disk back", m, m.From), "lsblk -f; findmnt --fstab")
 }

@@ -29,7 +29,7 @@ func (c *ControlPlane) runsUnknown() bool {
 		return false
 	}
 	c.Verdict.State = StateUnknown
-	c.Verdict.Message = fmt.Sprintf("The records of restores on %s cannot be read: %s. A restore may be unfinished there. Find out why, and check the status again.", english.List(names(nodes)), nodes[0].Report.RunsError)
+	c.Verdict.Message = fmt.Sprintf("The restore journals on %s cannot be read: %s. A restore may be unfinished there. Find out why, and check the status again.", english.List(names(nodes)), nodes[0].Report.RunsError)
 	for _, n := range nodes {
 		c.step(DoOn, n.Name, lookAtRuns)
 	}
@@ -60,5 +60,5 @@ func (j nodeJudge) runsUnread() (Advice, bool) {
 	if j.RunsError == "" {
 		return Advice{}, false
 	}
-	return advise(StateUnknown, fmt.Sprintf("The records of restores on this node cannot be read: %s. A restore may be unfinished: find out why.", j.RunsError), commands(lookAtRuns)...)
+	return advise(StateUnknown, fmt.Sprintf("The restore journals on this node cannot be read: %s. A restore may be unfinished: find out why.", j.RunsError), commands(lookAtRuns)...)
 }

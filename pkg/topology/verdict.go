@@ -106,7 +106,7 @@ func (c *ControlPlane) external() bool {
 		return false
 	}
 	c.Verdict.State = StateExternal
-	c.Verdict.Message = fmt.Sprintf("etcd runs on other hosts: the API servers use %s. Ask these hosts, too.", strings.Join(c.External(), ", "))
+	c.Verdict.Message = fmt.Sprintf("etcd runs on other hosts: the API servers use %s. Connect to these hosts, too.", strings.Join(c.External(), ", "))
 	c.step(DoAsk, "", strings.Join(hostsOf(c.External()), " "))
 	return true
 }
@@ -153,7 +153,7 @@ func (c *ControlPlane) unfinished() bool {
 		}
 		c.step(DoWatch, "", "")
 	case damaged:
-		v.Message = fmt.Sprintf("Restore %s on %s cannot be read, so that nothing can finish it. See what it keeps, and move it away.", id, where)
+		v.Message = fmt.Sprintf("Restore %s on %s cannot be read, so it cannot be resumed. Inspect its directory, and move it away.", id, where)
 		for _, r := range c.Runs {
 			if r.ID() == id && r.State == runDamaged {
 				dir := hint.Path(node.DefaultRuns + "/" + r.Name)
@@ -195,11 +195,11 @@ func (c *ControlPlane) unseen() bool {
 		c.clientsOnly()
 	case reports == 0 && c.Kubernetes != nil && c.Kubernetes.emptied:
 		v.State = StateLost
-		v.Message = "The API server answers, but its cluster has neither a control-plane node nor a configuration of kubeadm: the data may be lost. Ask the nodes over ssh."
+		v.Message = "The API server answers, but its cluster has neither a control-plane node nor a kubeadm configuration: the data may be lost. Connect to the nodes over ssh."
 		c.step(DoAsk, "", "")
 	case reports == 0 && c.Kubernetes != nil && c.Kubernetes.outside:
 		v.State = StateUnknown
-		v.Message = "The API server answers, but does not run on a node of the cluster: ask its machines over ssh."
+		v.Message = "The API server answers, but does not run on a node of the cluster: connect to its machines over ssh."
 		c.step(DoAsk, "", "")
 	case reports == 0 && len(c.newMachines()) > 0:
 		c.onlyNewMachines()
@@ -212,7 +212,7 @@ func (c *ControlPlane) unseen() bool {
 		v.Message += "."
 	case seen == 0:
 		v.State = StateUnknown
-		v.Message = "Too little is visible without root: log in as root, or add --ssh-sudo."
+		v.Message = "The diagnosis needs root privileges: log in as root, or add --ssh-sudo."
 	default:
 		return false
 	}

@@ -61,7 +61,7 @@ func TestVerdict(t *testing.T) {
 			[]topology.Step{{Do: topology.DoOn, Node: "cp2", Arg: "crictl logs --tail 30 $(crictl ps -lq --name etcd)"}},
 		},
 		"one hangs": {
-			three(on(1, func(r *topology.Report) { r.Health = topology.Health{Error: "deadline exceeded"} })), topology.StateDegraded, "The etcd on cp2 runs, and does not answer",
+			three(on(1, func(r *topology.Report) { r.Health = topology.Health{Error: "deadline exceeded"} })), topology.StateDegraded, "etcd on cp2 is running, but does not answer",
 			[]topology.Step{{Do: topology.DoOn, Node: "cp2", Arg: "crictl logs --tail 30 $(crictl ps -lq --name etcd)"}},
 		},
 		"left out by a restore, and back": {
@@ -103,7 +103,7 @@ func TestVerdict(t *testing.T) {
 				on(1, func(r *topology.Report) { r.Data.Path = "/var/lib/etcd-restored-20200101T000000Z-aaaa" })(&input)
 				return input
 			}(), topology.StateDegraded, "Fix the remaining problems.",
-			[]topology.Step{{Do: topology.DoNote, Arg: "join another control-plane node first: with that, rejoin can move the data of cp2"}},
+			[]topology.Step{{Do: topology.DoNote, Arg: "join another control-plane node first, so that rejoin can move the data of cp2"}},
 		},
 		"a patch of kubeadm has another directory": {
 			three(func(input *topology.Input) { input.Kubernetes.DataDir = "/srv/etcd" }), topology.StateHealthy, "3 of 3 members healthy.",
@@ -115,7 +115,7 @@ func TestVerdict(t *testing.T) {
 		},
 		"two stopped nodes bring it back": {
 			three(apiDown, on(0, stopped(4, 900), topologytest.NoKubelet), on(1, stopped(4, 890), topologytest.NoKubelet), on(2, topologytest.Leaderless)),
-			topology.StateDown, "1 of 3 members running: quorum lost; start cp1 and cp2 first: their data is intact, so the quorum comes back and nothing is lost.",
+			topology.StateDown, "1 of 3 members running: quorum lost. Start cp1 and cp2 first: their data is intact, so the quorum comes back and nothing is lost.",
 			[]topology.Step{{topology.DoOn, "cp1", "systemctl start kubelet"}, {topology.DoOn, "cp2", "systemctl start kubelet"}, {Do: topology.DoStatus}},
 		},
 		"two that are away may bring it back": {
@@ -131,33 +131,33 @@ func TestVerdict(t *testing.T) {
 		},
 		"a majority of logs, that fail to start": {
 			three(apiDown, on(0, stopped(4, 890)), on(1, topologytest.Destroyed), on(2, stopped(4, 900)), snapshot), topology.StateDown,
-			"cp3 has revision 48211, and a salvage of cp3 and cp1 loses nothing. Snapshot X from 09:12 would lose 1,934 revisions.", nil,
+			"cp3 has revision 48211, and save can recover all writes from the data on cp3 and cp1. Snapshot X from 09:12 would lose 1,934 revisions.", nil,
 		},
 		"a later term wins over a longer log": {
 			three(apiDown, on(0, stopped(5, 890)), on(1, topologytest.Destroyed), on(2, stopped(4, 900))), topology.StateDown,
-			"a salvage of cp1 and cp3 loses nothing", nil,
+			"save can recover all writes from the data on cp1 and cp3", nil,
 		},
 		"a log that ends before what it knows is committed has no vote": {
 			three(apiDown, on(0, stopped(5, 890), func(r *topology.Report) { r.Data.Log.Commit = 891 }), on(1, topologytest.Destroyed), on(2, stopped(4, 900))),
-			topology.StateDown, "cp3 has revision 48211, but a salvage of cp3 may lack writes that only cp1 and cp2 had", nil,
+			topology.StateDown, "cp3 has revision 48211, but the data on cp3 may lack writes that only cp1 and cp2 had", nil,
 		},
 		"one left": {
 			three(apiDown, on(0, topologytest.Destroyed), on(1, topologytest.Destroyed), on(2, topologytest.Leaderless)), topology.StateDown,
-			"1 of 3 members running: quorum lost; cp3 has revision 48211, but a salvage of cp3 may lack writes that only cp1 and cp2 had.",
+			"1 of 3 members running: quorum lost. cp3 has revision 48211, but the data on cp3 may lack writes that only cp1 and cp2 had.",
 			[]topology.Step{{Do: topology.DoSave}, {Do: topology.DoPlan}},
 		},
 		"one left, without the kubelet that a restore needs": {
 			three(apiDown, on(0, topologytest.Destroyed), on(1, topologytest.Destroyed), on(2, stopped(4, 900), func(r *topology.Report) { r.Kubelet.Running = false })),
-			topology.StateDown, "a salvage of cp3 may lack writes",
+			topology.StateDown, "the data on cp3 may lack writes",
 			[]topology.Step{{Do: topology.DoSave}, {Do: topology.DoOn, Node: "cp3", Arg: "systemctl start kubelet"}, {Do: topology.DoPlan}},
 		},
 		"one damaged left": {
 			three(apiDown, on(0, topologytest.Destroyed), on(1, topologytest.Destroyed), on(2, topologytest.Damaged)), topology.StateDown,
-			"but its data is damaged: a salvage recovers the readable part", nil,
+			"but its data is damaged: save can recover the readable part", nil,
 		},
 		"none left": {
 			three(apiDown, on(0, topologytest.Destroyed), on(1, topologytest.Destroyed), on(2, topologytest.Destroyed), snapshot), topology.StateDown,
-			"no member has readable data. Snapshot X from 09:12 has revision 46277: no node has data to compare it with.",
+			"No member has readable data. Snapshot X from 09:12 has revision 46277: no node has data to compare it with.",
 			[]topology.Step{{Do: topology.DoPlan, Arg: "X"}},
 		},
 		"all run, none leads": {

@@ -114,7 +114,7 @@ func (c *ControlPlane) findVersions() {
 		c.add(Finding{
 			Kind:    versionsDiffer,
 			Message: fmt.Sprintf("the members run etcd %s", etcds.words("")),
-			Resolve: "finish the upgrade of etcd, or undo it with a snapshot from before it",
+			Resolve: "finish the etcd upgrade, or restore a snapshot from before the upgrade",
 		})
 	}
 }

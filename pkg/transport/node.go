@@ -121,7 +121,7 @@ func Detach(ctx context.Context, n Node, j Job) error {
 }
 
 // ErrFolder is returned if other users can write to a directory.
-var ErrFolder = errors.New("folder is not safe")
+var ErrFolder = errors.New("the directory is not safe")
 
 // MakeFolder creates a directory in Dir on this node, and Dir itself. If they exist, it
 // checks that they belong to this user, and that no other user can write to them.

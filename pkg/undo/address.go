@@ -9,7 +9,7 @@ import (
 )
 
 // isTaken ends the note for an address or a port that a Service cannot get back.
-const isTaken = " is taken now: it gets another one, so clients that know the old one reach the wrong Service or none"
+const isTaken = " is taken now: the Service gets a new one, so clients that use the old one reach the wrong Service or none"
 
 // dropAddress removes the address or the ports from a Service that the API server has refused with err. They
 // are in use, or belong to the range of another cluster. dropAddress returns a note for each.

@@ -105,6 +105,6 @@ func (i *Item) checkBound(live *unstructured.Unstructured) {
 	case has != "" && has != i.claim.volume:
 		i.failOnOtherVolume(has)
 	case i.mustBind() && !isBound(live):
-		i.fail(fmt.Sprintf("it exists, but was not bound to its volume %s within %s: check its events, and that kube-controller-manager runs", i.claim.volume, bindWait))
+		i.fail(fmt.Sprintf("it exists, but was not bound to its volume %s within %s: check its events, and that kube-controller-manager is running", i.claim.volume, bindWait))
 	}
 }

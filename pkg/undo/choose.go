@@ -57,7 +57,7 @@ func (s Snapshot) choose(ctx context.Context, want Selection) (items []*Item, er
 		}
 		if _, err := s.Index.Metadata(e); err != nil && want.byLabels() {
 			i.selector = want.Labels
-			i.Reason = "it is unknown whether it has the labels: " + i.Reason
+			i.Reason = "it is unknown whether it matches the label selector: " + i.Reason
 		}
 		items = append(items, i)
 	}

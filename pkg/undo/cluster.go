@@ -25,7 +25,7 @@ import (
 
 const (
 	errNotServed = refusal("not served by the API server")
-	errName      = refusal("not a valid name of an object") // it cannot be part of a URL
+	errName      = refusal("not a valid object name") // it cannot be part of a URL
 )
 
 // Cluster is the cluster in which objects are restored.

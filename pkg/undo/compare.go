@@ -100,7 +100,7 @@ func (i *Item) compare(force bool, kubectlFlags string) {
 	switch {
 	case uninstalled: // this is how Helm deletes with --keep-history
 		i.Action = Replace
-		i.note("helm uninstall has marked this record, so Helm could not upgrade the release")
+		i.note("helm uninstall has marked this release record, which would block helm upgrade")
 	case len(i.Fields) == 0 && i.lacksManagers():
 		i.Action = Replace
 		i.Fields = []string{"metadata.managedFields"}
@@ -116,7 +116,7 @@ func (i *Item) compare(force bool, kubectlFlags string) {
 		i.Action = Conflict
 	}
 	if i.Namespace == metav1.NamespaceSystem && i.Name == "kubeadm-config" && len(i.Fields) > 0 {
-		i.note("a restore of etcd changes its dataDir, and kubeadm upgrade fails with the old one: check that with the command status afterwards")
+		i.note("an etcd restore changes dataDir, and kubeadm upgrade fails with an outdated value: run status afterwards to check it")
 	}
 	i.patches = patches && i.Action == Replace
 	if i.packed == nil {
@@ -168,15 +168,15 @@ func (i *Item) noteAssigned(live *unstructured.Unstructured, kubectlFlags string
 	case "Service":
 		differs("clusterIP", "spec", "clusterIP")
 		if (text(i.object, "spec", "clusterIP") == "None") != (text(live, "spec", "clusterIP") == "None") {
-			i.note("only one of them is headless, which cannot be changed. Its name does not resolve from this command until the next undo: " +
+			i.note("a Service cannot be changed to or from headless. Delete it, and run undo again; its DNS name does not resolve in between: " +
 				kubectl("delete", i.Path) + kubectlFlags)
 		}
 	case "Node":
 		differs("podCIDR", "spec", "podCIDR")
 		differs("providerID", "spec", "providerID")
 	case "PersistentVolume":
-		differs("claim", "spec", "claimRef", "name")
-		differs("claim's namespace", "spec", "claimRef", "namespace")
+		differs("PVC", "spec", "claimRef", "name")
+		differs("PVC's namespace", "spec", "claimRef", "namespace")
 	}
 	for _, ref := range live.GetOwnerReferences() {
 		if !slices.ContainsFunc(i.owners, func(o owner) bool { return o.names(ref) }) {

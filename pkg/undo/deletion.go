@@ -108,20 +108,20 @@ func claimOf(volume *unstructured.Unstructured) kubeobject.Path {
 func (p *Plan) checkEndingVolume(i *Item) {
 	if !isRetained(i.ending) {
 		i.Doomed = i.Name
-		i.fail("it is being deleted, and loses its data as soon as it has no claim. " +
-			"Do not delete the claim, and set the reclaim policy to Retain first")
+		i.fail("it is being deleted, and loses its data as soon as its PVC is gone. " +
+			"Do not delete the PVC, and set the reclaim policy to Retain first")
 		return
 	}
 	if i.object == nil || i.going || i.change != nil { // undo would not create it again
 		return
 	}
-	waits := "it is being deleted, which waits for the finalizers " + strings.Join(i.ending.GetFinalizers(), ", ")
+	waits := "its deletion is waiting for the finalizers " + strings.Join(i.ending.GetFinalizers(), ", ")
 	if isBound(i.ending) {
-		waits += ", and so for its claim " + claimOf(i.ending).Name
+		waits += ", and therefore for its PVC " + claimOf(i.ending).Name
 	}
 	if !reflect.DeepEqual(storageOf(i.object), storageOf(i.ending)) {
 		i.Ending = false // waiting does not help
-		i.fail(waits + ". It refers to other storage than in the snapshot: use a newer one")
+		i.fail(waits + ". It refers to different storage than in the snapshot: use a newer snapshot")
 		return
 	}
 	if i.Needed {
@@ -152,7 +152,7 @@ func (p *Plan) keepRetain(ctx context.Context, i *Item) error {
 	if stays && !p.isEnding(at.Namespace) {
 		return nil
 	}
-	const why = "its reclaim policy stays Retain until its claim is back, because its data would be deleted"
+	const why = "its reclaim policy stays Retain until its PVC is restored, because its data would otherwise be deleted"
 	if i.change != nil {
 		i.fail(why)
 		return nil
@@ -175,7 +175,7 @@ func (g *gatherer) findDoomed(ctx context.Context, deletions []deletion) error {
 		err = g.cluster.read(ctx, volumes, nil, func(v *Item, live *unstructured.Unstructured, err error) error {
 			claim := claimOf(live)
 			if affected := ending[v.Path] || ending[claim] || ending[namespaceOf(claim.Namespace)]; live != nil && affected && !isRetained(live) {
-				v.Reason = fmt.Sprintf("the volume %s of the claim %s/%s", v.Name, claim.Namespace, claim.Name)
+				v.Reason = fmt.Sprintf("the volume %s of the PVC %s/%s", v.Name, claim.Namespace, claim.Name)
 			}
 			return err
 		})
@@ -186,11 +186,11 @@ func (g *gatherer) findDoomed(ctx context.Context, deletions []deletion) error {
 		doomed = append(doomed, v.Reason)
 	}
 	if len(doomed) > 0 {
-		g.warn("a deletion in progress destroys the data in %s, unless the reclaim policy is set to Retain first", cut(strings.Join(doomed, ", "), 300))
+		g.warn("a deletion in progress destroys the data in %s, unless the reclaim policy is set to Retain first", shortList(doomed, 300))
 	}
 	g.unchecked = err != nil
 	if g.unchecked {
-		g.warn("it is unknown whether a deletion in progress destroys the data in volumes, so no command ends it. "+
+		g.warn("it is unknown whether a deletion in progress destroys the data in volumes, so undo suggests no command to complete it. "+
 			"Repeat this command as an administrator: %s", reason(err))
 	}
 	g.Doomed = slices.Compact(slices.Sorted(slices.Values(g.Doomed)))

@@ -84,8 +84,8 @@ func (g *gatherer) checkFinalizers(ctx context.Context) ([]deletion, error) {
 		}
 	}
 	if len(s.unknown) > 0 {
-		g.warn("it is unknown whether objects wait for a finalizer, so that a restored controller would complete "+
-			"their deletion, because resources cannot be listed (%d), such as %s", len(s.unknown), s.unknown[0])
+		g.warn("it is unknown whether objects are waiting for a finalizer. A restored controller would complete "+
+			"their deletion. Some resources cannot be listed (%d), such as %s", len(s.unknown), s.unknown[0])
 	}
 	all := slices.Collect(maps.Values(blocking))
 	slices.SortFunc(all, func(a, b deletion) int { return cmp.Compare(a.String(), b.String()) })
@@ -102,7 +102,7 @@ func (s *finalizerSearch) check(ctx context.Context, i *Item, grants []grant) ([
 		return nil, err
 	}
 	if awaited = ofOperators(awaited); len(awaited) > 0 {
-		i.block(fmt.Sprintf("it is being deleted, which waits for the finalizer %s of %s",
+		i.block(fmt.Sprintf("its deletion is waiting for the finalizer %s of %s",
 			awaited[0].finalizers(), awaited[0]))
 	}
 	for _, owned := range i.owned {
@@ -123,7 +123,7 @@ func (s *finalizerSearch) check(ctx context.Context, i *Item, grants []grant) ([
 	}
 	if len(i.completes) > 0 && i.puts() {
 		i.fail(fmt.Sprintf("it is held back, because it may let a controller complete the deletion of %s, "+
-			"which waits for the finalizer %s", i.completes[0], i.completes[0].finalizers()))
+			"which is waiting for the finalizer %s", i.completes[0], i.completes[0].finalizers()))
 	}
 	return append(awaited, i.completes...), nil
 }
@@ -154,8 +154,8 @@ func (g *gatherer) adviseRemoval(ctx context.Context, deletions []deletion) erro
 	if len(deletions) == 0 {
 		return nil
 	}
-	g.warn("objects wait for a finalizer (%d), such as %s for %s. Its controller may delete all that they manage: "+
-		"do not start it, and stop it if it runs. Removing the finalizer ends the deletion without that cleanup",
+	g.warn("objects wait for a finalizer (%d), such as %s for %s. The finalizer's controller may delete everything that these objects manage: "+
+		"do not start it, and stop it if it is running. Removing the finalizer completes the deletion without that cleanup",
 		len(deletions), deletions[0], deletions[0].finalizers())
 	var others []string
 	for _, d := range deletions {
@@ -177,7 +177,7 @@ func (g *gatherer) adviseRemoval(ctx context.Context, deletions []deletion) erro
 		g.unblock(kubectl("patch", d.target(), "--type=json", "-p", removalPatch(finalizers)))
 	}
 	if len(others) > 0 {
-		g.warn("objects that this command does not restore (%d) disappear with their finalizers. "+
+		g.warn("objects that this command does not restore (%d) disappear when their finalizers are removed. "+
 			"Select them too, or save them first: %s", len(others), cut(strings.Join(others, " "), 300))
 	}
 	return nil

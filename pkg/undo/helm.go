@@ -85,7 +85,7 @@ func (s Snapshot) beforeUninstall(ctx context.Context, i *Item, e kubeobject.Ent
 			}
 			record = o
 			i.mod = o.GetResourceVersion()
-			i.anew = append(i.anew, "it is restored from before helm uninstall had marked it")
+			i.anew = append(i.anew, "it is restored to its state before helm uninstall")
 			return errFound
 		})
 		if err != nil && !errors.Is(err, errFound) {

@@ -53,12 +53,12 @@ func lossesOf(o *unstructured.Unstructured) (notes []string) {
 	add(restarts(o), "it had not finished, and starts again")
 	switch groupKind(o) {
 	case "ServiceAccount":
-		add(true, "it gets a new UID, so its old tokens are invalid, also those of running pods")
+		add(true, "it gets a new UID, so its old tokens are invalid, including those of running pods")
 	case "Pod":
 		add(set("spec", "ephemeralContainers"), "its ephemeral containers are not restored")
-		add(set("status", "podIP"), "it may get another address, and its emptyDir volumes are empty")
+		add(set("status", "podIP"), "it may get a new IP address, and its emptyDir volumes are empty")
 	case "CronJob.batch":
-		add(set("status", "lastScheduleTime"), "it loses the time of its last run, and does not make up for the runs that it has missed")
+		add(set("status", "lastScheduleTime"), "it loses the time of its last run, and does not catch up on missed runs")
 	case "StatefulSet.apps":
 		add(text(o, "status", "currentRevision") != text(o, "status", "updateRevision"), "its rollout had not finished: all new pods get the newest template")
 	case "ResourceClaim.resource.k8s.io":
@@ -71,10 +71,10 @@ func lossesOf(o *unstructured.Unstructured) (notes []string) {
 func (i *Item) noteIssued() {
 	switch now := issuedTo(i.live); {
 	case i.isA("serviceaccounts") && i.deleted():
-		i.note("it has another UID now, so its old tokens are invalid, also those of running pods")
+		i.note("it has a new UID, so its old tokens are invalid, including those of running pods")
 	case i.issued == "" || i.issued == now:
 	case i.isA("secrets"):
-		i.note("it has another token now, and the old one is invalid: replace it in the clients that have a copy")
+		i.note("it has a new token, and the old one is invalid: replace it in the clients that have a copy")
 	default:
 		i.note("its load balancer had the address " + i.issued + ", and has " + cmp.Or(now, "none") + " now")
 	}

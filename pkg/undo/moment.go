@@ -15,7 +15,7 @@ import (
 var (
 	// ErrUntouched is returned if none of the selected objects was deleted or changed in the available
 	// history.
-	ErrUntouched = errors.New("nothing of it was deleted or changed")
+	ErrUntouched = errors.New("no deletion or change was found")
 	// ErrForgotten is returned if the objects were deleted before the available history begins.
 	ErrForgotten = errors.New("it was deleted too long ago")
 )

@@ -29,9 +29,9 @@ func (c *Cluster) findRange(ctx context.Context, i *Item) error {
 	})
 	switch {
 	case err != nil:
-		i.note("it is unknown whether another node uses its range of pod addresses now: it gets a new one")
+		i.note("it is unknown whether another node uses its pod CIDR now: it gets a new one")
 	case slices.ContainsFunc(ranges, func(r string) bool { return taken[r] }):
-		i.note("another node uses its range of pod addresses now: it gets a new one")
+		i.note("another node uses its pod CIDR now: it gets a new one")
 	default:
 		return nil
 	}

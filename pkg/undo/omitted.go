@@ -130,7 +130,7 @@ func (g *gatherer) missing(ctx context.Context, paths []kubeobject.Path) ([]*Ite
 		exists := live != nil && live.GetDeletionTimestamp() == nil && (home == nil || !home.Ending)
 		if err != nil || exists {
 			i.unseen = err
-			i.skip("it exists, or that is unknown")
+			i.skip("it exists, or could not be checked")
 		}
 		return nil
 	})
@@ -171,6 +171,6 @@ func (g *gatherer) warnOfUnseen() {
 		names = append(names, i.Resource.String()+"/"+i.Name)
 	}
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	g.Warnings = append(g.Warnings, fmt.Sprintf("it is unknown whether related objects are missing, because you may not read them (%d), such as %s",
+	g.Warnings = append(g.Warnings, fmt.Sprintf("it is unknown whether related objects are missing, because you lack permission to read them (%d), such as %s",
 		len(names), strings.Join(names[:min(3, len(names))], ", ")))
 }

@@ -117,7 +117,7 @@ func (p *Plan) prepare(ctx context.Context, i *Item) error {
 	case i.Action == Create && i.isA("pods"):
 		return p.findNode(ctx, i)
 	case i.changesConfiguration():
-		i.note("restart the pods that have read its other content")
+		i.note("restart the pods that use it, so that they read the restored content")
 	}
 	return nil
 }
@@ -175,7 +175,7 @@ func (p *Plan) propagate() {
 			i.fail("its CRD: " + d.Reason)
 		}
 		if c := p.byPath[pathOf(contentResource, "", i.content)]; i.pending() && c != nil && c.Action == Fail {
-			i.fail("its content: " + c.Reason)
+			i.fail("its VolumeSnapshotContent: " + c.Reason)
 		}
 		p.checkData(i)
 	}

@@ -2,7 +2,6 @@ package undo
 
 import (
 	"context"
-	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
@@ -60,7 +59,7 @@ func (i *Item) checkResult(live *unstructured.Unstructured, kubectlFlags string)
 	}
 	if i.status.restores {
 		if fields := statusDiffers(i.object, live); len(fields) > 0 {
-			i.note("its controller or its schema has changed " + cut(strings.Join(fields, ", "), 100))
+			i.note("its controller or its schema has changed " + shortList(fields, 100))
 		}
 	}
 	if i.change == nil {

@@ -53,7 +53,7 @@ func (p *Plan) explain(ctx context.Context, answer string, at kubeobject.Path) (
 func (p *Plan) explainFailures(ctx context.Context) error {
 	defer p.withholdCommands()
 	if slices.ContainsFunc(p.Items, func(i *Item) bool { return len(i.taken) > 0 }) {
-		p.warn("to give a Service its old address or port back, free that, delete the Service, and run undo again. "+
+		p.warn("to give a Service its old address or port back, free the address or port, delete the Service, and run undo again. "+
 			"To find the Service that has it now: kubectl get services --all-namespaces%s", p.cluster.KubectlFlags)
 	}
 	for _, i := range only(p.Items, func(i *Item) bool { return i.Action == Fail && isAnswer(i.Cause) && !i.Explained }) {
@@ -93,7 +93,7 @@ func (p *Plan) adviseQuota(ctx context.Context, at kubeobject.Path, named string
 	if len(lifted) == 0 {
 		return false, nil
 	}
-	p.warn("the quota %s/%s refuses objects. Delete others, or lift its limits with the commands below. "+
+	p.warn("the quota %s/%s refuses objects. Delete other objects, or lift its limits with the commands below. "+
 		"The namespace then exceeds its quota, so that later objects are refused", at.Namespace, at.Name)
 	p.bypass(kubectl("patch", at, "-p", asJSON(tree{"spec": tree{"hard": lifted}})))
 	p.bypass(kubectl("patch", at, "--subresource=status", "-p", asJSON(tree{"status": tree{"hard": lifted}}))) // admission reads this copy
@@ -149,7 +149,7 @@ func (i *Item) isSafeToDelete() bool {
 // adviseImmutable advises to delete an object that cannot be changed, if that destroys nothing else, and if the API
 // server would accept the old object.
 func (p *Plan) adviseImmutable(ctx context.Context, i *Item) error {
-	byHand := ". Repeating this cannot succeed; to change the other fields: " + kubectl("edit", i.Path) + p.cluster.KubectlFlags
+	byHand := ". Retrying will not help; to change the other fields: " + kubectl("edit", i.Path) + p.cluster.KubectlFlags
 	if !i.isSafeToDelete() {
 		i.Reason += ". Do not delete it, because that can destroy data" + byHand
 		return nil
@@ -169,7 +169,7 @@ func (p *Plan) adviseImmutable(ctx context.Context, i *Item) error {
 	i.Reason += ". The field is immutable, so the object has to be deleted first. That loses its current content"
 	switch {
 	case i.isA("statefulsets.apps"):
-		i.Reason += ", but keeps its pods and claims"
+		i.Reason += ", but keeps its pods and PVCs"
 		p.unblock(kubectl("delete", i.Path, "--cascade=orphan"))
 		return nil
 	case stepOf(i.Resource, false) == workloads:

@@ -98,7 +98,7 @@ func (g *gatherer) checkReleases(ctx context.Context) (warnings []string, err er
 			if op.begin > g.from.Index.Compacted {
 				way = fmt.Sprint("give --revision ", op.begin-1)
 			}
-			warnings = append(warnings, fmt.Sprintf("this state is from the middle of an operation of Helm on the release %s, "+
+			warnings = append(warnings, fmt.Sprintf("this state is from the middle of a Helm operation on the release %s, "+
 				"so its objects may not match each other; for the state before that, %s", r.name, way))
 		}
 		warning, err := g.checkRelease(ctx, r, only(members[r], func(i *Item) bool { return isRecord(i.Path) }))
@@ -139,7 +139,7 @@ func (g *gatherer) checkRelease(ctx context.Context, r release, records []*Item)
 	case now.newest == was && !busy:
 		return "", nil
 	case now.newest == was && isBusy(now.status):
-		warning = "Helm cannot upgrade a release with the status " + now.status + "; unless Helm is still at work, run: " + g.rollback(last.Path)
+		warning = "Helm cannot upgrade a release with the status " + now.status + "; unless Helm is still running, run: " + g.rollback(last.Path)
 	case now.newest != was:
 		warning = fmt.Sprintf("the Helm release %s had the version %d, and has %d (%s) now; undo leaves its records unchanged. ", r.name, was, now.newest, now.status)
 		if kept && (uid == last.was || last.was == "") {

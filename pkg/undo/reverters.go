@@ -55,7 +55,7 @@ func revertWarnings(items []*Item) (warnings []string) {
 		if more := len(managed[tool]) - 1; more > 0 {
 			objects += fmt.Sprintf(" and %d more", more)
 		}
-		warnings = append(warnings, tool+" manages "+objects+", and may revert the undo the next time it applies its sources: correct them, too")
+		warnings = append(warnings, tool+" manages "+objects+", and may revert the undo the next time it applies its sources: correct the sources, too")
 	}
 	return warnings
 }

@@ -153,3 +153,19 @@ func cut(s string, most int) string {
 	}
 	return s
 }
+
+// shortList joins the first names that fit into most bytes, and counts the others. It only cuts a name that is too long by itself.
+func shortList(names []string, most int) string {
+	if len(names) == 0 {
+		return ""
+	}
+	n := 1
+	for n < len(names) && len(strings.Join(names[:n+1], ", ")) <= most {
+		n++
+	}
+	list := cut(strings.Join(names[:n], ", "), most)
+	if n < len(names) {
+		list += fmt.Sprintf(" and %d more", len(names)-n)
+	}
+	return list
+}

@@ -86,7 +86,7 @@ func (p *Plan) checkStalled(ctx context.Context, i *Item, awaited []deletion) er
 		return err
 	}
 	if len(stranded) > 0 {
-		i.block(fmt.Sprintf("it is being deleted, which waits for the kubelet of %s to stop %s", stranded[0].node, stranded[0]))
+		i.block(fmt.Sprintf("its deletion is waiting for the kubelet of %s to stop %s", stranded[0].node, stranded[0]))
 		return p.adviseForce(ctx, stranded)
 	}
 	if slices.ContainsFunc(awaited, deletion.waitsForOperator) {
@@ -111,7 +111,7 @@ func (p *Plan) adviseOverdue(ctx context.Context, i *Item, d deletion) error {
 	if i.active() {
 		i.fail(fmt.Sprintf("it is being deleted, and the control plane has not removed the finalizer %s of %s for minutes", strings.Join(d.live.GetFinalizers(), ", "), d))
 	}
-	p.warn("check that kube-controller-manager runs. The commands below remove its finalizers without their cleanup, " +
+	p.warn("check that kube-controller-manager is running. The commands below remove its finalizers without their cleanup, " +
 		"and the garbage collector then deletes the objects that were to be orphaned")
 	p.unblock(kubectl("patch", d.Path, "--type=merge", "-p", noFinalizers))
 	return p.probe(ctx, d, `[{"op":"remove","path":"/metadata/finalizers"}]`)
@@ -135,7 +135,7 @@ func (p *Plan) checkEndingHome(ctx context.Context, i *Item) error {
 		}
 	}
 	if i.active() && isOverdue(i.ending) {
-		i.note("its deletion began minutes ago, and no obstacle was found. Check that kube-controller-manager runs, and read its conditions: " +
+		i.note("its deletion began minutes ago, and no obstacle was found. Check that kube-controller-manager is running, and read its conditions: " +
 			kubectl("describe", i.Path) + p.cluster.KubectlFlags)
 	}
 	return nil
@@ -149,14 +149,14 @@ func (p *Plan) checkAPIServices(ctx context.Context, i *Item) error {
 		if err != nil {
 			if hasCondition(i.ending, string(corev1.NamespaceDeletionDiscoveryFailure)) {
 				p.Stuck = true
-				i.block("its deletion cannot end while an aggregated API server is down, and it is unknown which one: " + reason(err))
+				i.block("its deletion cannot finish while an aggregated API server is down, and it is unknown which one: " + reason(err))
 			}
 			return ofConnection(err)
 		}
 		if condition(o, "Available") == "False" || text(o, "spec", "service", "namespace") == i.Name {
-			i.block("it is being deleted, which cannot end while the APIService " + o.GetName() + " is not available")
+			i.block("its deletion cannot finish while the APIService " + o.GetName() + " is not available")
 			p.warn("repair the server of the APIService %s if you can. Otherwise the commands below delete the APIService. "+
-				"Its API is then missing until you restore it, for which you select apiservices/%[1]s", o.GetName())
+				"Its API is then missing until you restore it by running undo for apiservices/%[1]s", o.GetName())
 			p.unblock(kubectl("delete", pathOf(apiServiceResource, "", o.GetName())))
 		}
 	}
@@ -171,8 +171,8 @@ func (p *Plan) checkSpecFinalizers(i *Item) {
 	if len(others) == 0 {
 		return
 	}
-	i.block("it is being deleted, which waits for the finalizer " + strings.Join(others, ", ") + " in its spec")
-	p.warn("removing the finalizer of the namespace %s ends its deletion without the cleanup of that controller", i.Name)
+	i.block("its deletion is waiting for the finalizer " + strings.Join(others, ", ") + " in its spec")
+	p.warn("removing the finalizer of the namespace %s completes its deletion, but skips the controller's cleanup", i.Name)
 	body := asJSON(tree{
 		"apiVersion": "v1", "kind": "Namespace", "spec": tree{"finalizers": []string{own}},
 		"metadata": tree{"name": i.Name, "uid": i.ending.GetUID(), "labels": i.ending.GetLabels()},

@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -50,7 +49,7 @@ func (g *gatherer) planStatus(i *Item) {
 	i.status.restores = g.cluster.RestoreStatus
 	if !i.status.restores {
 		fields := slices.Sorted(maps.Keys(statusIn(i.whole())))
-		i.anew = append(i.anew, "it loses its status ("+cut(strings.Join(fields, ", "), 100)+"); if its controller cannot derive that again, add --restore-status")
+		i.anew = append(i.anew, "it loses its status ("+shortList(fields, 100)+"); if its controller cannot rebuild the status, add --restore-status")
 	}
 }
 
@@ -73,9 +72,9 @@ func (i *Item) compareStatus(restore, force bool) {
 	case len(fields) == 0:
 	case !restore && !i.deleted(): // it is normal that the status of the same object changes
 	case !restore && empty:
-		i.note("it has lost its status; if its controller cannot derive that again, add --restore-status")
+		i.note("it has lost its status; if its controller cannot rebuild the status, add --restore-status")
 	case !restore:
-		i.note("it differs in " + cut(strings.Join(fields, ", "), 100) + "; to replace the status, add --restore-status --force")
+		i.note("it differs in " + shortList(fields, 100) + "; to replace the status, add --restore-status --force")
 	case i.Action != Conflict && (empty || forced):
 		i.Action = Replace
 		i.Fields = append(i.Fields, fields...)
@@ -133,7 +132,7 @@ func (i *Item) awaitStatus(o *owner) {
 		o.awaited = true
 	default:
 		o.withheld = true
-		i.note("it does not get its owner " + o.String() + " in ownerReferences while that has no status, so that the operator can adopt it. " +
+		i.note("its owner " + o.String() + " has no status, and is left out of ownerReferences so that the operator can adopt the PVC. " +
 			"If the operator only writes a status, run undo again")
 	}
 }

@@ -111,7 +111,7 @@ func (p *Plan) scaleDown(ctx context.Context, claim *Item, pod *unstructured.Uns
 	why := "start another pod that uses it"
 	if workload.GetKind() == "StatefulSet" {
 		const policy = "persistentVolumeClaimRetentionPolicy"
-		why = "create an empty claim"
+		why = "create an empty PVC"
 		if text(workload, "spec", policy, "whenScaled") == "Delete" { // it would delete its other claims
 			stop[policy] = tree{"whenScaled": "Retain"}
 			start[policy] = tree{"whenScaled": "Delete"}
@@ -143,7 +143,7 @@ func (p *Plan) scaleDown(ctx context.Context, claim *Item, pod *unstructured.Uns
 func (g *gatherer) checkEndingClaim(ctx context.Context, i *Item) error {
 	names, used, err := g.stopUsers(ctx, i)
 	if len(names) > 0 {
-		i.block("it is being deleted, which only ends after these pods have stopped: " + cut(strings.Join(names, ", "), 200))
+		i.block("its deletion is waiting for these pods to stop: " + shortList(names, 200))
 	}
 	if !used && i.active() && isOverdue(i.ending) && len(i.ending.GetFinalizers()) > 0 {
 		return g.adviseOverdue(ctx, i, deletionOf(i.Resource, i.ending))

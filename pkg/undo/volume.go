@@ -101,8 +101,8 @@ func (i *Item) noteLostVolume(has string) {
 func (i *Item) failOnOtherVolume(has string) {
 	i.Fields = append(i.Fields, "spec.volumeName")
 	i.claim.elsewhere = true
-	i.fail(fmt.Sprintf("it has the volume %s, and had %s. To get %[2]s back, stop the pods that use the claim and any tool that applies it, "+
-		"delete the claim, and run undo again. The data that was written since then stays in %[1]s, if that is retained", has, i.claim.volume))
+	i.fail(fmt.Sprintf("it has the volume %s, and had %s. To get %[2]s back, stop the pods that use the PVC and any tool that applies it, "+
+		"delete the PVC, and run undo again. The data that was written since then stays in %[1]s, if that volume is retained", has, i.claim.volume))
 }
 
 // planBinding sets the action of a claim whose volume is free for it.
@@ -132,14 +132,14 @@ func (i *Item) checkVolume(live *unstructured.Unstructured, old *Item, kubectlFl
 	why, doomed := i.obstacle(live)
 	switch other := claimOf(live); {
 	case why != "" && !doomed && isBound(live) && other != i.Path:
-		i.fail(why + ". The pods of the other claim may have changed the data, and would lose it. To see them: " + kubectl("describe", other) + kubectlFlags)
+		i.fail(why + ". The pods of the other PVC may have changed the data, and would lose it. To see them: " + kubectl("describe", other) + kubectlFlags)
 	case why != "":
 		i.fail(why)
 		if doomed {
 			i.Doomed = live.GetName()
 		}
 	case replaced && !reflect.DeepEqual(storageOf(old.object), storageOf(live)):
-		i.fail("its volume " + live.GetName() + " was deleted, and the one that has this name now refers to other storage")
+		i.fail("its volume " + live.GetName() + " was deleted, and the one that has this name now refers to different storage")
 	case replaced && storageDeleted(old.object):
 		i.note("its volume " + live.GetName() + " was deleted and created again, so it may be empty")
 	}
@@ -169,9 +169,9 @@ func (i *Item) obstacle(volume *unstructured.Unstructured) (why string, doomed b
 	case volume.GetDeletionTimestamp() != nil || reclaimed:
 		return its + " is being deleted with its data: set its reclaim policy to Retain immediately", true
 	case name != "" && (namespace != i.Namespace || name != i.Name):
-		return its + " belongs to another claim now: " + namespace + "/" + name, false
+		return its + " belongs to another PVC now: " + namespace + "/" + name, false
 	case uid != "" && uid != string(i.is) && !isRetained(volume):
-		return its + " will be deleted with the old claim, whose deletion has begun: to keep its data, set its reclaim policy to Retain immediately", true
+		return its + " will be deleted with the old PVC, whose deletion has begun: to keep its data, set its reclaim policy to Retain immediately", true
 	}
 	return "", false
 }
@@ -195,18 +195,18 @@ func (c *Cluster) findNewVolume(ctx context.Context, i *Item, old *Item) error {
 	case err != nil:
 		i.note(lost + ": it gets another one, and it is unknown which: " + reason(err))
 	case len(free) > 0 && getsOtherVolume:
-		i.note(lost + ": it may get one of the free volumes of its class, with the data that is on it: " + cut(strings.Join(free, ", "), 200))
+		i.note(lost + ": it may get one of the free volumes of its StorageClass, with the data that is on it: " + shortList(free, 200))
 	case getsOtherVolume:
 		note := lost + ": it gets a new, empty one"
 		if source := text(i.object, "spec", "dataSource", "name"); source != "" {
 			note = lost + ": it gets a new one, with the data of its source " + source
 		}
 		if !all {
-			note += ", unless its class has a free volume"
+			note += ", unless its StorageClass has a free volume"
 		}
 		i.note(note)
 	default:
-		i.fail(lost + ", and its class has no provisioner, so the claim would take any free volume: create a volume with that name, and run undo again")
+		i.fail(lost + ", and its StorageClass has no provisioner, so the PVC would bind to any free volume: create a volume with that name, and run undo again")
 	}
 	dropFields(i.object, "volumeName")
 	i.claim.volume = ""
@@ -258,7 +258,7 @@ func (p *Plan) checkData(i *Item) {
 	if i.dataless == nil || !i.pending() || recreated {
 		return
 	}
-	why := "it would start without the data of the claim " + i.dataless.Name
+	why := "it would start without the data of the PVC " + i.dataless.Name
 	if i.dataless.claim != nil && i.dataless.claim.elsewhere {
 		why += "; --force restores it anyway"
 	}

@@ -95,12 +95,12 @@ func (g *gatherer) findContent(ctx context.Context, i *Item) error {
 	}
 	switch {
 	case live != nil && !isReservedFor(live, i):
-		return refusal("its content " + at.Name + " belongs to another VolumeSnapshot now")
+		return refusal("its VolumeSnapshotContent " + at.Name + " belongs to another VolumeSnapshot now")
 	case live != nil && !retainsData(live):
 		g.Rescue = append(g.Rescue, kubectl("patch", at, "--type=merge", "-p", `{"spec":{"deletionPolicy":"Retain"}}`))
-		return refusal("the data of its content " + at.Name + " is deleted with the old VolumeSnapshot: set the deletion policy to Retain immediately")
+		return refusal("the data of its VolumeSnapshotContent " + at.Name + " is deleted with the old VolumeSnapshot: set the deletion policy to Retain immediately")
 	case !retainsData(content) || handleOf(content) == "":
-		i.skip("its content " + at.Name + " has no retained data. Creating it from a claim would take a new snapshot, of the current data")
+		i.skip("its VolumeSnapshotContent " + at.Name + " has no retained data. Creating it from a PVC would take a new snapshot, of the current data")
 		i.Missed = true
 		return nil
 	case live != nil && (live.GetDeletionTimestamp() != nil || text(live, "spec", "source", "snapshotHandle") == ""):
@@ -140,7 +140,7 @@ func (c *Cluster) freeContent(ctx context.Context, i *Item, dry []string) error 
 	}
 	_, err = update(ctx, client, content, dry, func(content *unstructured.Unstructured) error {
 		if !isReservedFor(content, i) {
-			return refusal("its content " + i.content + " belongs to another VolumeSnapshot now")
+			return refusal("its VolumeSnapshotContent " + i.content + " belongs to another VolumeSnapshot now")
 		}
 		live, err := c.get(ctx, kind, i.Namespace, i.Name)
 		if err == nil && live == nil {

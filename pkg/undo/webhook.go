@@ -89,7 +89,7 @@ func (p *Plan) adviseDeadWebhook(ctx context.Context, name string) (found bool, 
 		}
 		found = true
 		p.warn("the webhook %s in %s blocks the undo: %s. Otherwise the commands below let the API server ignore it. "+
-			"Until you revert that, it neither checks nor completes the objects of any user", name, dead.configuration.Name, p.describe(ctx, dead.server))
+			"Until you revert that, the webhook neither validates nor mutates any user's objects", name, dead.configuration.Name, p.describe(ctx, dead.server))
 		ignore := map[kubeobject.Path][]tree{}
 		fail := map[kubeobject.Path][]tree{}
 		affected := slices.DeleteFunc(slices.Clone(all), func(h webhook) bool { return h.server != dead.server || h.ignored })

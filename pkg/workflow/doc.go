@@ -26,9 +26,9 @@ var (
 	// ErrStuck is returned if a run stopped half-way and the user has to decide how to continue.
 	ErrStuck = errors.New("stopped half-way")
 	// ErrCommitted is returned by a rollback after the commit point.
-	ErrCommitted = errors.New("the run is committed")
+	ErrCommitted = errors.New("the commit point has been passed")
 	// ErrPhases is returned if the phases are invalid, or do not contain all steps of the run.
-	ErrPhases = errors.New("steps do not fit the run")
+	ErrPhases = errors.New("the steps do not match the journal")
 
 	errNotDone = errors.New("it ended without an error, but had no effect")
 )

@@ -196,14 +196,14 @@ func TestJobsRun(t *testing.T) {
 	store.fill(t, filepath.Join(old, "archive"))
 	setCredentials(t, "PRUNE_", "PRUNER")
 	key := filepath.Join(old, "archive-read.key")
-	if got := install("--archive-key", key); got.code != 0 || !says(got, "no CronJob deletes old data") || !says(got, "in a year about 6.2 GB larger") {
+	if got := install("--archive-key", key); got.code != 0 || !says(got, "no CronJob deletes old data") || !says(got, "Growth: about 6.2 GB a year") {
 		t.Errorf("without a policy: %+v", got)
 	}
 	if used := store.requests(); strings.Contains(used, "DELETE") || strings.Contains(used, "PRUNER") {
 		t.Errorf("without a policy: %s", used)
 	}
 	got := install("--archive-key", key, "--keep", "14d", "--keep-monthly", "forever")
-	if got.code != 0 || !says(got, "retention --keep=14d --keep-monthly=forever, at \"17 3 * * *\"") || says(got, "in a year") {
+	if got.code != 0 || !says(got, "Retention: --keep=14d --keep-monthly=forever, schedule \"17 3 * * *\"") || says(got, "Growth:") {
 		t.Fatalf("%+v", got)
 	}
 	if used := store.requests(); !strings.Contains(used, "PRUNER DELETE") || strings.Contains(p.spec(), "UFJVTkVS") { // its base64
@@ -381,7 +381,7 @@ func TestInstallWarnsOfDeletion(t *testing.T) {
 		protected bool // the credentials cannot delete versions
 		want      string
 	}{
-		{nil, "", true, "permanently, and so can anyone who controls this cluster: the bucket does not keep earlier versions"},
+		{nil, "", true, "permanently, and so can anyone who controls this cluster: the bucket is not versioned"},
 		{versions, "", false, "the credentials also allow deleting earlier versions"},
 		{versions, "versioning", true, "archive prune cannot delete: the credentials do not allow reading this"},
 		{versions, "", true, ""},
@@ -424,7 +424,7 @@ func TestJobsForGitOps(t *testing.T) {
 	p, install := installing(t)
 	store := watchStore(t, "AWS_ENDPOINT_URL_S3")
 	got := install("--secret", "a", "--keep", "14d", "--prune-secret", "b", "--copy-to", "s3://second", "--copy-secret", "c", "--dry-run", "-o", "yaml")
-	if got.code != 0 || strings.Count(got.out, "kind: CronJob") != 2 || strings.Contains(got.out, "kind: Secret") || !says(got, "a dry run does not contact the store") {
+	if got.code != 0 || strings.Count(got.out, "kind: CronJob") != 2 || strings.Contains(got.out, "kind: Secret") || !says(got, "a dry run does not contact the backup storage") {
 		t.Errorf("%+v", got)
 	}
 	if used := store.requests(); used != "" || p.writes > 0 {

@@ -180,7 +180,7 @@ spec:
 		t.Errorf("%+v", got)
 	}
 	manifest(", --encryption-provider-config=/etc/enc/config.yaml, --etcd-prefix=/elsewhere")
-	if got := run(t, "check-encryption", snapshot, "--rootfs", root); got.code != 4 || !strings.Contains(got.out, "Nothing found below the prefix") ||
+	if got := run(t, "check-encryption", snapshot, "--rootfs", root); got.code != 4 || !strings.Contains(got.out, "No keys found under the API server's etcd prefix") ||
 		!strings.Contains(got.err, "it reads only keys below /elsewhere") {
 		t.Errorf("%+v", got)
 	}

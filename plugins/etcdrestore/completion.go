@@ -30,8 +30,8 @@ func newCmdCompletionKubectl(streams cli.Streams) *cobra.Command {
 	return &cobra.Command{
 		Use:   "kubectl",
 		Short: "Generate the helper that kubectl uses to complete its plugin",
-		Long: `Generate the helper that kubectl 1.26 and later runs to complete the arguments
-of kubectl etcd-restore. It has to be on PATH, and the shell must have loaded
+		Long: `kubectl 1.26 and later runs this script to complete the arguments of
+kubectl etcd-restore. The script must be on PATH, and the shell must have loaded
 kubectl's own completion.`,
 		Example: `  kubectl etcd-restore completion kubectl > kubectl_complete-etcd_restore
   sudo install -m 755 kubectl_complete-etcd_restore /usr/local/bin`,

@@ -93,7 +93,7 @@ func TestDiff(t *testing.T) {
 		got := run(t, "diff", before, after)
 		checkPage(t, strings.NewReplacer(before, "before.db", after, "after.db").Replace(got.out))
 		rows := strings.Join(squeezed(got.out), "\n")
-		for _, want := range []string{"deployments.apps - - 1", "widgets.example.com 1 - -", "persistentvolumes - 1 -", "note: 1 routine change left out", "warning: 1 PersistentVolume: "} {
+		for _, want := range []string{"deployments.apps - - 1", "widgets.example.com 1 - -", "persistentvolumes - 1 -", "note: 1 routine change hidden", "warning: 1 PersistentVolume: "} {
 			if !strings.Contains(rows, want) {
 				t.Errorf("no %q in\n%s", want, got.out)
 			}
@@ -224,7 +224,7 @@ func TestDiff(t *testing.T) {
 			args []string
 		}{
 			{2, "SNAPSHOT is missing", nil},
-			{2, "what to compare it with is missing", []string{before}},
+			{2, "nothing to compare the snapshot with", []string{before}},
 			{2, "--output must be one of", []string{before, after, "-o", "wide"}},
 			{2, "no such resource", []string{before, after, "unheard-of"}},
 			{2, "--spec and --all exclude each other", []string{before, after, "--spec", "--all"}},

@@ -77,7 +77,7 @@ func TestSaveFromDistribution(t *testing.T) {
 			kit.Must(t, os.RemoveAll(n.Path("/etc/kubernetes")), os.RemoveAll(n.Path("/var/lib/kubelet")))
 			startRancher(t, n, program)
 			got := run(t, "node", "status", "--rootfs", n.Root)
-			if got.code != 0 || !strings.Contains(got.out, "HEALTHY: "+name+" manages etcd here, and it serves.") {
+			if got.code != 0 || !strings.Contains(got.out, "HEALTHY: "+name+" manages etcd here, and etcd is healthy.") {
 				t.Errorf("status: %+v", got)
 			}
 			file := filepath.Join(t.TempDir(), "snap.db")

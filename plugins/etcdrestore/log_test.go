@@ -113,7 +113,7 @@ func TestLogMistakes(t *testing.T) {
 		"two ways to write":  {[]string{dir, "pods", "deploy/web"}, 2, "write either RESOURCE NAME, or RESOURCE/NAME", "--help"},
 		"two ends":           {[]string{dir + "@14:00", "--until", "14:00"}, 2, "both set the end", ""},
 		"an end of a watch":  {[]string{dir + "@14:00", "-w"}, 2, "--watch cannot be combined with --until or URL@MOMENT", ""},
-		"no time":            {[]string{dir, "--since", "yesterday"}, 2, `not a moment: "yesterday"`, ""},
+		"no time":            {[]string{dir, "--since", "yesterday"}, 2, `not a point in time: "yesterday"`, ""},
 		"a revision":         {[]string{dir, "--since", "rev:7"}, 2, `--since takes a time, not "rev:7"`, "--since 2h"},
 		"the wrong way":      {[]string{dir, "--since", at + "14:00:00", "--until", at + "13:00:00"}, 2, "is after the end", ""},
 		"after it ended":     {[]string{dir, "--since", at + "23:00:00"}, 1, "this was not archived", "it ends at"},

@@ -94,7 +94,7 @@ func TestFollowByDecision(t *testing.T) {
 			t.Errorf("%v: %+v", args, report)
 		}
 	}
-	if got := run(t, "node", "follow", "20261126T120000Z-0000", "--state-dir", path, "--appear-timeout", "1ms"); got.code != 2 || !strings.Contains(got.err, "no such run") {
+	if got := run(t, "node", "follow", "20261126T120000Z-0000", "--state-dir", path, "--appear-timeout", "1ms"); got.code != 2 || !strings.Contains(got.err, "no such restore or rejoin") {
 		t.Errorf("%+v", got)
 	}
 }
@@ -110,7 +110,7 @@ func TestFollowWithoutRun(t *testing.T) {
 	follow := func(more ...string) transcript {
 		return run(t, append([]string{"node", "follow", "20261126T120000Z-4f2a", "--state-dir", dir}, more...)...)
 	}
-	want := `{"absent":"no run was made: another process is at work"}` + "\n"
+	want := `{"absent":"nothing was started: another process is at work"}` + "\n"
 	if got := follow("--job", "restore-x", "--appear-timeout", "10m"); got.code != 0 || got.out != want {
 		t.Errorf("%+v", got)
 	}
@@ -118,7 +118,7 @@ func TestFollowWithoutRun(t *testing.T) {
 	kit.Must(t, err)
 	defer lock.Close()
 	kit.Must(t, unix.Flock(int(lock.Fd()), unix.LOCK_EX))
-	if got := follow("--job", "restore-x", "--appear-timeout", "1ms"); got.code != 2 || !strings.Contains(got.err, "no such run") {
+	if got := follow("--job", "restore-x", "--appear-timeout", "1ms"); got.code != 2 || !strings.Contains(got.err, "no such restore or rejoin") {
 		t.Errorf("while the job runs: %+v", got)
 	}
 }
@@ -128,7 +128,7 @@ func TestTell(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "runs")
 	name, decision := carriesOut(t, path, func(r *journal.Run) error { return r.Intent("stage/go") })
 	for _, args := range [][]string{{"go"}, {"go", decision}, {"abort", name}, {"abort"}} {
-		if got := run(t, append([]string{"node", "tell", "--state-dir", path}, args...)...); got.code != 0 || !strings.Contains(got.out, name) || !strings.Contains(got.out, "No process works on it") {
+		if got := run(t, append([]string{"node", "tell", "--state-dir", path}, args...)...); got.code != 0 || !strings.Contains(got.out, name) || !strings.Contains(got.out, "No process is working on the restore") {
 			t.Errorf("%v: %+v", args, got)
 		}
 		if _, err := os.Stat(filepath.Join(path, name, args[0])); err != nil {
@@ -183,9 +183,9 @@ func TestPlanFromStdin(t *testing.T) {
 		want string
 	}{
 		"it is none":            {[]string{"-"}, 2, "not a plan"},
-		"a snapshot elsewhere":  {[]string{"/nonexistent", "--without-snapshot"}, 2, "--without-snapshot is for a plan"},
+		"a snapshot elsewhere":  {[]string{"/nonexistent", "--without-snapshot"}, 2, "--without-snapshot can only be used with a plan"},
 		"here and elsewhere":    {[]string{"-", "--without-snapshot", "--snapshot", "x"}, 2, "exclude each other"},
-		"what is decided there": {[]string{"-", "--member", "a=b"}, 2, "are decided"},
+		"what is decided there": {[]string{"-", "--member", "a=b"}, 2, "cannot change a plan"},
 	} {
 		if got := run(t, append([]string{"node", "plan"}, tc.args...)...); got.code != tc.code || !strings.Contains(got.err, tc.want) {
 			t.Errorf("%s: %+v", name, got)

@@ -83,7 +83,7 @@ func TestUsageErrors(t *testing.T) {
 		"tail of a live one":   {[]string{"node", "save", "f", "--from", "live", "--tail", "include"}, "for a salvage", "--help"},
 		"too many runs":        {[]string{"node", "runs", "a", "b"}, "one RUN expected", "--help"},
 		"save into a folder":   {[]string{"node", "save", "."}, "", ""},
-		"run that never was":   {[]string{"node", "runs", "x", "--rootfs", t.TempDir()}, "no such run", "node runs"},
+		"run that never was":   {[]string{"node", "runs", "x", "--rootfs", t.TempDir()}, "no such restore or rejoin", "node runs"},
 		"no such directory":    {[]string{"node", "status", "--rootfs", "/nonexistent"}, "/nonexistent: no such file or directory", "--help"},
 		"a file as directory":  {[]string{"node", "status", "--rootfs", "/etc/hostname"}, "/etc/hostname is not a directory", "--help"},
 		"variable is not set":  {[]string{"node", "save", ""}, "argument 1 is empty", "--help"},
@@ -158,11 +158,11 @@ func TestHelp(t *testing.T) {
 		args        []string
 		has, hasNot []string
 	}{
-		"root":   {[]string{"--help"}, []string{"node", "version", "EXIT STATUS", "130  interrupted", "--output"}, []string{"--kubeconfig"}},
+		"root":   {[]string{"--help"}, []string{"node", "version", "Exit codes:", "130  interrupted", "--output"}, []string{"--kubeconfig"}},
 		"node":   {[]string{"node"}, []string{"status", "save", "runs", "--rootfs"}, []string{"--kubeconfig"}},
-		"status": {[]string{"node", "status", "--help"}, []string{"EXIT STATUS", "Examples:", "-o json"}, []string{"--context"}},
-		"save":   {[]string{"node", "save", "-h"}, []string{"--source SOURCE", "--tail MODE", "--force", "EXIT STATUS"}, []string{"--context"}},
-		"runs":   {[]string{"node", "runs", "-h"}, []string{"Examples:", "EXIT STATUS"}, []string{"--context"}},
+		"status": {[]string{"node", "status", "--help"}, []string{"Usage:", "Examples:", "-o json"}, []string{"--context"}},
+		"save":   {[]string{"node", "save", "-h"}, []string{"--source SOURCE", "--tail MODE", "--force", "Usage:"}, []string{"--context"}},
+		"runs":   {[]string{"node", "runs", "-h"}, []string{"Examples:", "Usage:"}, []string{"--context"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -16,7 +16,7 @@ func TestRuns(t *testing.T) {
 	t.Parallel()
 	n := nodetest.New(t)
 	path := n.Path("/var/lib/etcd-restore")
-	if got := run(t, "node", "runs", "--rootfs", n.Root); got.code != 0 || !strings.HasPrefix(got.out, "No runs in ") {
+	if got := run(t, "node", "runs", "--rootfs", n.Root); got.code != 0 || !strings.HasPrefix(got.out, "No restores or rejoins are recorded in") {
 		t.Errorf("none: %+v", got)
 	}
 	old := begin(t, path, func(r *journal.Run) error {

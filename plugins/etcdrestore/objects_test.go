@@ -374,7 +374,7 @@ func testObjectMistakes(t *testing.T, file string) {
 		{"get FILE masterleases/10.0.0.1", 5, "the object is damaged"},
 		{"get FILE po/web-1-a -n shop -o fancy", 2, `unable to match a printer`},
 		{"get FILE po -o raw", 2, "NAME is missing"},
-		{"get FILE po/x -o raw --for-apply", 2, "--for-apply changes"},
+		{"get FILE po/x -o raw --for-apply", 2, "--for-apply cannot be combined"},
 		{"get FILE po,svc x", 2, "only one RESOURCE is allowed"},
 		{"ls /nowhere/snapshot.db", 1, "no such file"},
 	} {

@@ -56,7 +56,7 @@ func TestFirstAttempts(t *testing.T) {
 		"save --exclude-nod cp1":       "see kubectl etcd-restore save --help",
 		"plan x.db --excludenode cp1":  "did you mean --exclude-node? See kubectl etcd-restore plan --help",
 		"status --ssh cp1,cp1":         "see kubectl etcd-restore status --help", // the same host twice
-		"status --ssh root@-x":         "give [USER@]HOST, or a name from the configuration of ssh",
+		"status --ssh root@-x":         "give [USER@]HOST, or a name from the ssh configuration",
 		"status --kubeconfig /no/such": "check the path: ls -l /no",
 	} {
 		args := words(line)

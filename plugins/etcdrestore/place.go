@@ -143,7 +143,7 @@ func (o lookout) answered(kube *topology.Kubernetes) results.Verdict {
 	next := []string{o.Program + " status" + o.Connection(), o.Program + " save" + o.Connection()}
 	switch {
 	case len(kube.Errors) > 0:
-		return results.Verdict{State: topology.StateUnknown, Message: fmt.Sprintf("The API server answers, but not everything: %s.", strings.Join(kube.Errors, "; ")), Next: next[:1]}
+		return results.Verdict{State: topology.StateUnknown, Message: fmt.Sprintf("The API server answers, but some requests failed: %s.", strings.Join(kube.Errors, "; ")), Next: next[:1]}
 	case len(unready) > 0:
 		return results.Verdict{State: topology.StateDegraded, Message: fmt.Sprintf("The API server answers; of its %s, these are not ready: %s.",
 			page.Count(len(kube.Nodes), "control-plane node"), strings.Join(unready, ", ")), Next: next[:1]}

@@ -58,7 +58,7 @@ func TestPlace(t *testing.T) {
 		},
 		"a proxy that is down": {
 			false, strings.Replace(dead, "'https://127.0.0.1:1'", "'https://127.0.0.1:2', proxy-url: 'http://127.0.0.1:1'", 1),
-			topology.StateUnknown, "not reached: no way through the proxy to https://127.0.0.1:2, which is in $HTTPS_PROXY or the kubeconfig: dial tcp 127.0.0.1:1", "status --ssh root@HOST",
+			topology.StateUnknown, "not reached: no connection through the proxy to https://127.0.0.1:2, which is in $HTTPS_PROXY or the kubeconfig: dial tcp 127.0.0.1:1", "status --ssh root@HOST",
 		},
 		"a dead API server": {false, dead, topology.StateUnknown, "https://127.0.0.1:1: connection refused", "status --ssh root@HOST"},
 	} {
@@ -193,7 +193,7 @@ func TestAnswered(t *testing.T) {
 			State: topology.StateDegraded, Message: "The API server answers; of its 2 control-plane nodes, these are not ready: cp2.", Next: []string{"kubectl etcd-restore status"},
 		}},
 		"not allowed": {topology.Kubernetes{Errors: []string{"list pods: forbidden"}}, results.Verdict{
-			State: topology.StateUnknown, Message: "The API server answers, but not everything: list pods: forbidden.", Next: []string{"kubectl etcd-restore status"},
+			State: topology.StateUnknown, Message: "The API server answers, but some requests failed: list pods: forbidden.", Next: []string{"kubectl etcd-restore status"},
 		}},
 	} {
 		if diff := cmp.Diff(tc.want, lookout{&node.NodeOptions{Options: opts}}.answered(&tc.kube)); diff != "" {

@@ -129,28 +129,20 @@ func newRoot(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	root := &cobra.Command{
 		Use:         "kubectl-etcd_restore",
 		Annotations: map[string]string{cobra.CommandDisplayNameAnnotation: opts.Program},
-		Short:       "Restore the etcd of a kubeadm cluster",
-		Long: `Restore the etcd of a kubeadm cluster, with the API server up or down.
+		Short:       "Back up and restore the etcd of a kubeadm cluster",
+		Long: `Commands reach all control-plane nodes through the API server, or with --ssh.
+With external etcd, always use --ssh, and list the etcd hosts, too. The "node"
+commands run as root on one node, and work only on that node. Without a command,
+the program shows which cluster or node it finds, and what to run next.`,
+		Example: `  # Back up etcd, and restore that backup
+  kubectl etcd-restore save snapshot.db
+  kubectl etcd-restore restore snapshot.db
 
-The commands work on the whole control plane: through the API server if it
-answers, or over ssh, with --ssh HOST for each node. If etcd runs on its own
-hosts, always use --ssh, for these hosts and the control-plane nodes. The
-commands below "node" run as root on a node, and work on this node only. Without
-a command, the program shows where you are and what to run next.
-
-` + exitcode.Help(exitcode.All()...),
-		Example: `  # Something is broken: see what a repair would lose, and confirm it
-  kubectl etcd-restore recover
-
-  # With the API server down: name all control-plane nodes and hosts of etcd
+  # In an outage: see the fix and its data loss, then confirm it
   kubectl etcd-restore recover --ssh root@cp1,root@cp2,root@cp3
 
-  # On the only node, with a backup in case its data is gone
-  sudo kubectl etcd-restore recover snapshot.db --local
-
-  # Take a snapshot, and go back to it
-  kubectl etcd-restore save snapshot.db
-  kubectl etcd-restore restore snapshot.db`,
+  # The same on the only node, with a backup in case its data is gone
+  sudo kubectl etcd-restore recover snapshot.db --local`,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
 			if err := opts.Recall(cmd.Flags()); err != nil {
 				return err
@@ -164,7 +156,6 @@ a command, the program shows where you are and what to run next.
 	}
 	command.Prepare(root)
 	command.Group(root)
-	command.ExamplesFirst(root)
 	showPlace(root, streams, opts)
 	root.SetIn(streams.In)
 	root.SetOut(streams.Out) // help has no secrets, and shells read the completions
@@ -172,16 +163,15 @@ a command, the program shows where you are and what to run next.
 	opts.AddFlags(root.PersistentFlags())
 	command.Must(opts.RegisterCompletion(root))
 	cli.ShowConnectionFlagsOnlyWhereUsed(root)
+	addGroup(root, "Backup and restore:", cluster.NewCmdSave(streams, opts), cluster.NewCmdRun(streams, opts), archivecmd.NewCmdArchive(streams, opts))
 	addGroup(root, "In an outage:", cluster.NewCmdRecover(streams, opts), cluster.NewCmdStatus(streams, opts), NewCmdUndo(streams, opts))
-	addGroup(root, "In an outage, step by step:",
-		cluster.NewCmdPlan(streams, opts), cluster.NewCmdRun(streams, opts), cluster.NewCmdResume(streams, opts), cluster.NewCmdRollback(streams, opts),
+	addGroup(root, "Step by step:",
+		cluster.NewCmdPlan(streams, opts), cluster.NewCmdResume(streams, opts), cluster.NewCmdRollback(streams, opts),
 		cluster.NewCmdRejoin(streams, opts), cluster.NewCmdRebuild(streams, opts), cluster.NewCmdFixPaths(streams, opts), NewCmdNode(streams, opts))
-	addGroup(root, "Afterwards:",
+	addGroup(root, "After a restore:",
 		cluster.NewCmdCheck(streams, opts), cluster.NewCmdReport(streams, opts), cluster.NewCmdPrune(streams, opts), cluster.NewCmdCleanup(streams, opts))
-	addGroup(root, "To prepare:",
-		cluster.NewCmdSave(streams, opts), archivecmd.NewCmdArchive(streams, opts), cluster.NewCmdReady(streams, opts), cluster.NewCmdHosts(streams, opts))
 	addGroup(root, "Objects in a snapshot:", objectVerbs(streams, opts)...)
-	root.AddCommand(NewCmdVersion(streams, opts))
+	addGroup(root, "Setup:", cluster.NewCmdReady(streams, opts), cluster.NewCmdHosts(streams, opts), NewCmdVersion(streams, opts))
 	addAliases(root)
 	addCompletion(root, streams)
 	nameProgram(root, opts.Program)
@@ -240,9 +230,10 @@ func objectVerbs(streams cli.Streams, opts *cli.Options) []*cobra.Command {
 // NewCmdVersion returns the command "version".
 func NewCmdVersion(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	return &cobra.Command{
-		Use:   "version",
-		Short: "Print the version of this program",
-		Args:  command.NoArgs,
+		Use:     "version",
+		Short:   "Print the version of this program",
+		Example: "  kubectl etcd-restore version",
+		Args:    command.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			return opts.Print(streams.Out, versionReport{cli.Kind("Version"), buildinfo.Read()})
 		},

@@ -158,7 +158,7 @@ func TestUndoFindsTheMoment(t *testing.T) {
 	text, _, _ := strings.Cut(got.out, "Nothing was changed.") // commands are not wrapped
 	checkPage(t, strings.ReplaceAll(text, snapshot, "after.db"))
 	for _, want := range []string{
-		fmt.Sprintf("as of revision %d", complete), "The last moment before namespaces/mall was deleted:", "3m ago",
+		fmt.Sprintf("as of revision %d", complete), "The last state before namespaces/mall was deleted:", "3m ago",
 		"+ namespaces/mall\n+ configmaps/mall/a\n+ configmaps/mall/b\n", fmt.Sprintf("namespaces/mall --revision %d --server", complete),
 	} {
 		if got.code != 0 || !strings.Contains(strings.Join(strings.Fields(got.out), " "), strings.Join(strings.Fields(want), " ")) {
@@ -228,7 +228,7 @@ func TestSeveralPrefixes(t *testing.T) {
 		for _, command := range [][]string{{"get"}, {"undo", "--server", empty(t)}} {
 			got := run(t, slices.Concat(command, []string{snapshot, "secret/login", "--etcd-prefix", "/tenant"}, flags)...)
 			text := strings.Join(strings.Fields(got.out+got.err), " ")
-			if got.code == 0 || !strings.Contains(text, "this program cannot ask a KMS plugin") || !strings.Contains(text, "an API server with that plugin can") {
+			if got.code == 0 || !strings.Contains(text, "this program cannot call a KMS plugin") || !strings.Contains(text, "an API server with that plugin can") {
 				t.Errorf("%v %v: %+v", command, flags, got)
 			}
 		}

@@ -26,25 +26,19 @@ func NewCmdArchive(streams Streams, opts *Options, conn *Connection) *cobra.Comm
 	o := &ArchiveOptions{Options: opts, Connection: conn, streams: streams}
 	cmd := &cobra.Command{
 		Use:   "archive URL",
-		Short: "Archive all changes of a cluster continuously",
-		Long: `Archive all changes of a cluster until this command is stopped. From the
-archive, you can restore the state at any point in time: wherever a command
-takes a snapshot FILE, it also takes URL@MOMENT.
+		Short: "Back up a cluster continuously, for point-in-time recovery",
+		Long: `The command writes a continuous backup (the archive) until it is stopped: a
+snapshot, then every change. At most the changes of one --interval can be lost.
+It writes nothing to etcd, and delays no write. If you run it on several hosts,
+one of them writes, and another takes over when that one stops.
 
-URL is a directory, which can be on a network file system, s3://BUCKET/PREFIX in
-any S3-compatible store, or azure://CONTAINER/PREFIX in Azure Blob Storage.
-Credentials and endpoints are configured as for the commands aws and az. The
-archive begins with a snapshot, followed by all changes: at most the changes of
-one --interval can be lost. You can run this command on several hosts: one of
-them writes, and another one takes over when it stops.
+URL is a local or network directory, s3://BUCKET/PREFIX in any S3-compatible
+object storage, or azure://CONTAINER/PREFIX in Azure Blob Storage. Configure
+credentials and endpoints as for the aws and az commands. To select a point in
+time, give URL@MOMENT to any command that takes a snapshot FILE.
 
-The cluster is not affected: nothing is written to it, and no write has to wait.
-
-An archive belongs to one cluster, and still does after a restore of it. The
-data of another cluster is not written there, unless --continue declares that it
-replaces the first one.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
+An archive belongs to one cluster, even after that cluster is restored. Another
+cluster can only write to it with --continue.`,
 		Example: `  # Once: create a key for reading, to be kept safe, and a key for writing
   etcdctl-snapshot-x archive keygen
 
@@ -55,7 +49,7 @@ replaces the first one.
   export ETCDCTL_ARCHIVE_KEY=archive-read.key
   etcdctl-snapshot-x status s3://backups/prod
   etcdctl-snapshot-x restore s3://backups/prod@14:32 --data-dir /var/lib/new`,
-		GroupID:     groupLive,
+		GroupID:     groupBackup,
 		Annotations: map[string]string{annotationDials: "", archiveinput.Whole: ""},
 		Args:        oneArchive,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -78,7 +72,7 @@ func oneArchive(cmd *cobra.Command, args []string) error {
 			"did you mean: %s --help? If it is a directory, write ./%s", name, args[0]))
 	}
 	if url, _, ok := archiveinput.Named(args[0]); ok && url != args[0] {
-		return command.UsageError(cmd, fmt.Errorf("%s is a moment of an archive: give %s", args[0], url))
+		return command.UsageError(cmd, fmt.Errorf("%s is a point in time of an archive: give %s", args[0], url))
 	}
 	return nil
 }
@@ -142,7 +136,7 @@ func (o *ArchiveOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.Int64Var(&o.SpoolSize, "spool-size", 4<<30, "maximum `BYTES` of changes in --spool")
 	fs.BoolVar(&o.Unencrypted, "unencrypted", false, "archive without a key: everyone with access to the archive can read it")
 	fs.BoolVar(&o.Once, "once", false, "store one snapshot and exit, for cron")
-	fs.BoolVar(&o.Cluster, "cluster", false, "also use the other members of the cluster, which those at --endpoints list")
+	fs.BoolVar(&o.Cluster, "cluster", false, "also use the cluster members that are not in --endpoints")
 	fs.StringVar(&o.Continue, "continue", "", "`LINE` (timeline) of another cluster that this cluster replaces")
 	fs.StringVar(&o.Metrics, "metrics", "", "serve metrics for Prometheus at `ADDRESS`, such as :9379")
 	o.Archives.Writing.AddFlags(fs)

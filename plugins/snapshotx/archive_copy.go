@@ -16,7 +16,7 @@ func newCmdArchiveCopy(streams Streams, opts *Options) *cobra.Command {
 	o := &archiveCopyOptions{Options: opts, streams: streams}
 	cmd := &cobra.Command{
 		Use:         "copy FROM TO",
-		Short:       "Copy what is new in an archive to another place",
+		Short:       "Copy an archive incrementally to a second location",
 		Long:        archiveinput.CopyHelp(),
 		Example:     archiveinput.CopyExample("etcdctl-snapshot-x"),
 		Annotations: map[string]string{archiveinput.Itself: ""},

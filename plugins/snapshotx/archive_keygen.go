@@ -8,7 +8,6 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -17,7 +16,7 @@ func newCmdArchiveKeygen(streams Streams, opts *Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "keygen",
 		Short: "Create the keys for an archive",
-		Long: `Create the keys for an archive, as two files in the current directory:
+		Long: `The command writes two files in the current directory:
 
   archive-read.key   can read the archive. Keep it safe and outside the cluster:
                      without it, nothing can be restored
@@ -27,9 +26,7 @@ With access to the archive but no key, an attacker cannot read anything, and can
 delete objects, but not change or forge any. With archive-write.key, an attacker
 can also forge objects.
 
-` + archiveinput.KeygenHelp + `
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused),
+` + archiveinput.KeygenHelp,
 		Example: `  etcdctl-snapshot-x archive keygen
   scp archive-write.key root@10.0.0.1:/etc/etcd/
 

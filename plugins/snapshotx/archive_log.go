@@ -79,7 +79,7 @@ func newArchiveLog(w io.Writer, format output.Format, url string, encrypted bool
 			return seconds(s.PKI)
 		})
 	gauge("spool_bytes", "Size of the changes that are not in the archive yet.", func(s archiverstatus.Status) float64 { return float64(s.Spooled) })
-	gauge("expiring", "1 if a rule of the store deletes objects of the archive because of their age.", func(s archiverstatus.Status) float64 {
+	gauge("expiring", "1 if a lifecycle rule of the bucket deletes objects of the archive because of their age.", func(s archiverstatus.Status) float64 {
 		if slices.ContainsFunc(s.Risks, func(r bucket.Risk) bool { return r.Kind == bucket.RiskExpiry && r.Text != "" }) {
 			return 1
 		}

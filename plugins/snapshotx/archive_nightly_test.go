@@ -92,7 +92,7 @@ func TestMonthOfNights(t *testing.T) {
 	kept := runWith(t.Context(), nil, "archive", "prune", dir, "--keep=14d", "--keep-daily=forever", "--yes").out
 	refused := runWith(t.Context(), nil, "status", dir+"@-500h").err
 	printed := regexp.MustCompile(`(?m)(?:^|\()(\d{4}-\S+ \S+ [+-]\d\d:\d\d)`).FindAllStringSubmatch(kept+refused, -1)
-	if len(printed) < 3 || !strings.Contains(refused, "the nearest moments") {
+	if len(printed) < 3 || !strings.Contains(refused, "the nearest points in time") {
 		t.Fatal(kept, refused)
 	}
 	for _, match := range printed[len(printed)-3:] {

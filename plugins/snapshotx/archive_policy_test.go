@@ -51,11 +51,11 @@ func TestPolicyHistory(t *testing.T) {
 		}{
 			{keep: "21d --keep-monthly forever", records: 1},
 			{keep: "3w --keep-monthly Forever", records: 1},
-			{keep: "20d", records: 2, says: "Before: every moment for 21 days, monthly snapshots forever. Now: every moment for 20 days."},
+			{keep: "20d", records: 2, says: "Before: every point in time for 21 days, monthly snapshots forever. Now: every point in time for 20 days."},
 			{job: "a", keep: "20d", records: 3},
 			{job: "a", keep: "20d", records: 3},
 			{job: "b", keep: "30d", records: 4},
-			{job: "a", keep: "20d", code: 6, records: 4, says: "now keeps every moment for 30 days"},
+			{job: "a", keep: "20d", code: 6, records: 4, says: "now keeps every point in time for 30 days"},
 			{job: "inherited", keep: "1d", code: 6, records: 4, says: "superseded"},
 			{job: "c", keep: "20d", records: 5, says: "--all --keep 30d"},
 			{job: "b", keep: "30d", code: 6, records: 5, says: "superseded"},

@@ -9,7 +9,6 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -18,11 +17,11 @@ func newCmdArchivePrune(streams Streams, opts *Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "prune URL --keep TIME",
 		Short: "Delete snapshots and changes that are no longer needed",
-		Long:  archiveinput.PruneHelp + "\n\n" + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused, exitcode.Interrupted),
+		Long:  archiveinput.PruneHelp,
 		Example: `  etcdctl-snapshot-x archive prune s3://backups/prod --keep 30d
   etcdctl-snapshot-x archive prune s3://backups/prod --keep 30d --yes
 
-  # Every moment of 14 days, a snapshot a day for 90 days, then one a month
+  # Any point in time for 14 days, daily snapshots for 90 days, then monthly
   etcdctl-snapshot-x archive prune s3://backups/prod --yes \
     --keep 14d --keep-daily 90d --keep-monthly forever`,
 		Annotations: map[string]string{archiveinput.Whole: ""},

@@ -39,7 +39,7 @@ func TestThinOut(t *testing.T) {
 	prune := []string{"archive", "prune", c.Dir, "--keep", "2d", "--keep-daily", "forever"}
 	require(2, "could mean months or minutes: give 372d", append(prune, "--keep-monthly", "12m")...)
 	require(2, "--keep-weekly 1d keeps nothing", append(prune, "--keep-weekly", "1d")...)
-	require(0, "Keeps every moment since", "archive", "prune", c.Dir, "--keep", "90m")
+	require(0, "Keeps every point in time since", "archive", "prune", c.Dir, "--keep", "90m")
 	require(0, "Would delete the changes after 8 kept snapshots", prune...)
 	schematest.Require(t, "snapshot-x-archive-prune", require(0, `"thinned"`, append(prune, "--yes", "-w", "json")...).out)
 	require(0, "Nothing is outdated", prune...)

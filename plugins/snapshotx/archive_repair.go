@@ -7,7 +7,6 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -16,7 +15,7 @@ func newCmdArchiveRepair(streams Streams, opts *Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "repair URL",
 		Short: "Bring back objects that were overwritten or deleted",
-		Long:  archiveinput.RepairHelp + "\n\n" + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Interrupted),
+		Long:  archiveinput.RepairHelp,
 		Example: `  export ETCDCTL_ARCHIVE_KEY=archive-read.key
   etcdctl-snapshot-x archive repair s3://backups/prod
   etcdctl-snapshot-x archive repair s3://backups/prod --yes`,

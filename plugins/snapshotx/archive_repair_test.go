@@ -36,7 +36,7 @@ func TestBucketEmptied(t *testing.T) {
 	})
 	const url = "s3://backups/prod"
 	before := runWith(ctx, nil, "status", url)
-	if before.code != 0 || !strings.Contains(before.out, "restorable") || !strings.Contains(before.out, "\n           aws s3api put-object-lock-configuration --bucket backups --endpoint-url "+server.URL) || before.err != "" {
+	if before.code != 0 || !strings.Contains(before.out, "Coverage:") || !strings.Contains(before.out, "\n           aws s3api put-object-lock-configuration --bucket backups --endpoint-url "+server.URL) || before.err != "" {
 		t.Fatalf("%+v", before)
 	}
 	each(func(_, object string) error {
@@ -159,7 +159,7 @@ func TestRepairClaims(t *testing.T) {
 	}{
 		"intact":              {want: [3]answer{{0, allClear}, {0, unknown}, {0, unknown}}},
 		"a day is lost":       {gone: []string{days[1] + "/*"}, want: always(5, "no earlier version of the changes")},
-		"no records":          {flags: "--undo-prune", gone: []string{days[0] + "/*"}, want: [3]answer{{0, allClear}, {1, "does not keep"}, {0, unknown}}},
+		"no records":          {flags: "--undo-prune", gone: []string{days[0] + "/*"}, want: [3]answer{{0, allClear}, {1, "is not versioned"}, {0, unknown}}},
 		"all versions exist":  {prune: "--keep=36h", flags: "--undo-prune", want: always(0, " back ")},
 		"some versions exist": {prune: "--keep=36h", flags: "--undo-prune", gone: []string{days[1] + "/*"}, want: always(0, "Still pruned: 1 snapshot")},
 		"no version exists":   {prune: "--keep=60h", flags: "--undo-prune", gone: []string{days[0] + "/*"}, want: always(1, "1 snapshot")},

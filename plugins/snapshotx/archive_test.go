@@ -208,7 +208,7 @@ func TestArchiveMistakes(t *testing.T) {
 	}{
 		"no key":               {[]string{"status", archived + "@rev:10"}, 2, "the key of the archive is needed", "--archive-key"},
 		"a file without a key": {[]string{"status", archived, "--archive-key", "archive_test.go"}, 2, "malformed", "archive keygen"},
-		"no such moment":       {[]string{"status", archived + "@25:00", "--archive-key", archiveKey}, 2, `not a moment: "25:00"`, "@14:32"},
+		"no such moment":       {[]string{"status", archived + "@25:00", "--archive-key", archiveKey}, 2, `not a point in time: "25:00"`, "@14:32"},
 		"never archived":       {[]string{"status", archived + "@rev:99", "--archive-key", archiveKey}, 1, "this was not archived: rev:99", "revisions 4 to 13"},
 		"in the future":        {[]string{"status", archived + "@2999-01-01T00:00:00Z", "--archive-key", archiveKey}, 2, "is in the future", "newest"},
 		"no bucket":            {[]string{"archive", "s3://", "--unencrypted"}, 2, "not a place for an archive", "s3://BUCKET/PREFIX"},
@@ -217,10 +217,10 @@ func TestArchiveMistakes(t *testing.T) {
 		"too often":            {[]string{"archive", "x", "--unencrypted", "--interval", "1ms"}, 2, "at least 1s", "--help"},
 		"save into one":        {[]string{"save", archived}, 2, "not into the archive", "etcdctl-snapshot-x archive"},
 		"prune without TIME":   {[]string{"archive", "prune", archived}, 2, "--keep is missing", "--help"},
-		"a moment to prune":    {[]string{"archive", "prune", archived + "@rev:5", "--keep", "7d"}, 2, "is a moment of an archive", "--help"},
+		"a moment to prune":    {[]string{"archive", "prune", archived + "@rev:5", "--keep", "7d"}, 2, "is a point in time of an archive", "--help"},
 		"another command":      {[]string{"archive", "status"}, 2, "looks like a command", "etcdctl-snapshot-x status --help"},
 		"a misspelled command": {[]string{"archive", "keygne"}, 2, "looks like a command", "archive keygen --help"},
-		"a word for a time":    {[]string{"status", archived + "@yesterday", "--archive-key", archiveKey}, 2, `not a moment: "yesterday"`, "@14:32"},
+		"a word for a time":    {[]string{"status", archived + "@yesterday", "--archive-key", archiveKey}, 2, `not a point in time: "yesterday"`, "@14:32"},
 		"nothing there":        {[]string{"archive", "prune", t.TempDir(), "--keep", "7d"}, 1, "there is no archive", "etcdctl-snapshot-x archive"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -39,7 +39,7 @@ func TestAzure(t *testing.T) {
 		must("", "archive", place, "--once", "--spool", t.TempDir(), "--endpoints", strings.Join(c.Endpoints(), ","), "--archive-key", "archive-write.key")
 	}
 	t.Setenv("ETCDCTL_ARCHIVE_KEY", "archive-read.key")
-	must("snapshots  2,", "status", place)
+	must("Snapshots: 2,", "status", place)
 	must("", "verify", place)
 	must("", "restore", place+"@rev:101", "--data-dir", "data")
 	db, err := os.ReadFile(filepath.Join("data", "member", "snap", "db"))
@@ -48,7 +48,7 @@ func TestAzure(t *testing.T) {
 		t.Error("this is not the state at revision 101")
 	}
 	must("", "archive", "prune", place, "--keep", "0s", "--yes")
-	must("snapshots  1,", "status", place)
+	must("Snapshots: 1,", "status", place)
 }
 
 // TestAzureEmptied destroys an archive in each way from which Azure can bring it back. Commands either read the earlier

@@ -102,9 +102,9 @@ func digitsWarning(mode restore.BumpMode, kubernetes bool, p revision.Proof) str
 	case long && !kubernetes && p.Highest < revision.ShortEnd:
 		instead := "use --bump-revision=short instead"
 		if short {
-			instead = "check the clock and the evidence"
+			instead = "check the clock and the known revisions"
 		}
-		return fmt.Sprintf("the new revision has %d digits, but clients in Lua, such as APISIX, only work with 14, and a revision can never be lowered again. "+
+		return fmt.Sprintf("the new revision has %d digits, but Lua clients, such as APISIX, only work with 14, and a revision can never be lowered again. "+
 			"If this etcd has such clients, do not start it with this revision: %s", len(strconv.FormatInt(p.First, 10)), instead)
 	case long && short:
 		return "the old cluster already had a revision of more than 14 digits, so the new one has that many, too: a revision can never be lowered"
@@ -113,7 +113,7 @@ func digitsWarning(mode restore.BumpMode, kubernetes bool, p revision.Proof) str
 	case p.AheadOfShort(time.Now()):
 		return "the new revision is ahead of the clock of --bump-revision=short. If you restore this cluster again, give its last revision: --seen-revision N"
 	case len(p.Missing) > 0:
-		return "the new revision is kept at 14 digits or fewer, for clients in Lua. If this cluster ever had a revision of 16 digits, " +
+		return "the new revision is kept at 14 digits or fewer, for Lua clients. If this cluster ever had a revision of 16 digits, " +
 			"that is too low: restore it with --seen-revision N or with --bump-revision=auto instead"
 	}
 	return ""

@@ -11,7 +11,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/progress"
 )
@@ -22,17 +21,14 @@ func NewCmdHashKV(streams Streams, opts *Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "hashkv FILE",
 		Short: "Print the KV history hash of a snapshot",
-		Long: `Print the KV history hash of a snapshot. "etcdctl endpoint hashkv" prints the
-same number for a member with the same revision and compacted revision. FILE is
-never modified.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Interrupted),
+		Long: `"etcdctl endpoint hashkv" prints the same hash for a member with the same
+revision and compacted revision. FILE is never modified.`,
 		Example: `  etcdctl-snapshot-x hashkv snapshot.db
 
   # Compare with a live member at revision 4711
   etcdctl-snapshot-x hashkv snapshot.db --rev 4711
   etcdctl endpoint hashkv --rev 4711`,
-		GroupID:     groupOffline,
+		GroupID:     groupInspect,
 		Annotations: map[string]string{archiveinput.History: ""},
 		Args:        oneFile,
 		RunE: func(cmd *cobra.Command, args []string) error {

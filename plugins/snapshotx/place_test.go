@@ -58,7 +58,7 @@ func TestPlaces(t *testing.T) {
 		for _, url := range sample.Of(t, 15, urls) {
 			written := run(t, "archive", url, "--unencrypted", "--once", "--spool", t.TempDir(), "--endpoints", strings.Join(c.Endpoints(), ","))
 			switch found := run(t, "status", url); {
-			case written.code == 0 && (found.code != 0 || !strings.Contains(found.out, "snapshots  1,")):
+			case written.code == 0 && (found.code != 0 || !strings.Contains(found.out, "Snapshots: 1,")):
 				t.Errorf("%s: %q was archived: %+v\nand is not found: %+v", kind, url, written, found)
 			case written.code == 0:
 				if moment := run(t, "status", url+"@now"); moment.code != 0 {

@@ -30,9 +30,7 @@ func NewCmdRestore(streams Streams, opts *Options, conn *Connection) *cobra.Comm
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
 		Short: "Restore a snapshot into the data directories of a new cluster",
-		Long: `Restore a snapshot into the data directories of a new cluster: for one member,
-or for all members with --all-members. The flags of "etcdutl snapshot restore"
-work the same.
+		Long: `The flags of "etcdutl snapshot restore" work the same.
 
 A data directory is created only when it is complete and synced to disk.
 Existing files are never overwritten. The new cluster gets a random token, so
@@ -43,18 +41,17 @@ one, the command changes nothing and lists the commands for all hosts.
 Clients must never see a revision lower than one they have already seen.
 --bump-revision=auto or short raises the revision above all revisions that
 --seen-data-dir, --seen-endpoint and --seen-revision show for the old cluster.
-If these do not cover every member, the revision comes from the clock. With
-auto, it then has 16 digits: this is the default for the data of Kubernetes.
-Use short for other data, because clients in Lua, such as APISIX, only work with
-14 digits: this is the default for other data from an archive. If the cluster
-ever had a revision of 16 digits, it needs --seen-revision or auto.
+If these do not cover every member, the revision comes from the clock:
+
+  auto   16 digits. The default for Kubernetes data.
+  short  14 digits, the limit of Lua clients such as APISIX. Use it for other
+         data; from an archive, it is the default for such data. If the cluster
+         ever had a 16-digit revision, add --seen-revision, or use auto.
 
 FILE can also be a copy of member/snap/db (with --skip-hash-check), compressed
 with zstd or gzip, or - for standard input. The URL of an archive selects its
 newest state, and URL@MOMENT a point in time, such as @14:32, @-10m or @rev:N.
-The command only uses the network for such a URL, and for --seen-endpoint.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
+The command only uses the network for such a URL, and for --seen-endpoint.`,
 		Example: `  # A single-member cluster
   etcdctl-snapshot-x restore snapshot.db --data-dir /var/lib/etcd-new \
     --name m1 --initial-cluster m1=https://10.0.0.1:2380
@@ -68,7 +65,7 @@ The command only uses the network for such a URL, and for --seen-endpoint.
 
   # Only show what it would do
   etcdctl-snapshot-x restore snapshot.db --data-dir /var/lib/etcd-new --dry-run`,
-		GroupID:     groupOffline,
+		GroupID:     groupBackup,
 		Annotations: map[string]string{annotationDials: "", archiveinput.Late: ""},
 		Args:        command.OneFile,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -305,13 +302,13 @@ type RestoreOptions struct {
 func (o *RestoreOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.Name, "name", defaultName, "`NAME` of the member")
 	fs.StringVar(&o.DataDir, "data-dir", "", "data `DIR` to create (default: NAME.etcd)")
-	fs.StringVar(&o.WALDir, "wal-dir", "", "`DIR` for the write-ahead log (default: member/wal in the data directory)")
+	fs.StringVar(&o.WALDir, "wal-dir", "", "`DIR` for the WAL (default: member/wal in the data directory)")
 	fs.StringVar(&o.InitialCluster, "initial-cluster", "", "all members as `NAME=URL,…` (default: only this one)")
 	fs.StringVar(&o.Token, "initial-cluster-token", "", "`TOKEN` for the new cluster (default: random)")
 	fs.StringSliceVar(&o.AdvertisePeerURLs, "initial-advertise-peer-urls", nil, "peer `URLs` of the member (default: as in --initial-cluster)")
 	fs.BoolVar(&o.SkipHashCheck, "skip-hash-check", false, "accept a file without SHA-256, or with a wrong one, after checking every page")
 	o.BumpRevision.addFlags(fs, &o.MarkCompacted)
-	fs.Uint64("initial-memory-map-size", 0, "no effect, whatever `N` is: accepted for compatibility with etcdutl")
+	fs.Uint64("initial-memory-map-size", 0, "`N` is ignored; accepted for compatibility with etcdutl")
 
 	fs.BoolVar(&o.AllMembers, "all-members", false, "restore every member of --initial-cluster")
 	fs.StringVar(&o.OutputDir, "output-dir", ".", "with --all-members: `DIR` in which to create NAME.etcd for each member")

@@ -404,7 +404,7 @@ func TestRestoreAsInDryRun(t *testing.T) {
 		_, flags, _ := strings.Cut(dry.out, "also add these flags:")
 		got := run(t, append(args, strings.Fields(strings.ReplaceAll(flags, "\\\n", ""))...)...)
 		succeeded(t, got)
-		for _, fact := range []string{"for cluster ", "token ", "starts at revision: "} {
+		for _, fact := range []string{"for cluster ", "Token: ", "starts at revision: "} {
 			_, want, _ := strings.Cut(dry.out, fact)
 			want, _, _ = strings.Cut(want, "\n")
 			if want == "" || !strings.Contains(got.out, fact+want+"\n") {
@@ -442,7 +442,7 @@ func TestRestoreDryRun(t *testing.T) {
 	text := run(t, append([]string{"restore"}, args...)...)
 	succeeded(t, text)
 	for _, want := range []string{
-		"Would restore " + file, filepath.Join(dir, "new", "m2.etcd"), "m3 (learner)", "4321", "space", "free in " + dir, "nothing was changed", "token",
+		"Would restore " + file, filepath.Join(dir, "new", "m2.etcd"), "m3 (learner)", "4321", "Space:", "free in " + dir, "nothing was changed", "Token:",
 	} {
 		if !strings.Contains(text.out, want) {
 			t.Errorf("lacks %q:\n%s", want, text.out)

@@ -58,10 +58,10 @@ func memberNames(p *restore.Plan) []string {
 func planText(p *restore.Plan, dryRun bool) string {
 	t := planFacts(p, dryRun)
 	if dryRun {
-		t.add("next", output.Wrap("nothing was changed: run it again without --dry-run. To get the same token, IDs and revision as shown here, also add these flags:", 68)...)
+		t.add("Next:", output.Wrap("nothing was changed: run it again without --dry-run. To get the same token, IDs and revision as shown here, also add these flags:", 68)...)
 		t.add("", commandLines(reproduce(p), 66)...)
 	} else {
-		t.add("next", output.Wrap("start each member with its previous flags, except for these; --initial-cluster has no effect any more", 68)...)
+		t.add("Next:", output.Wrap("start each member with its previous flags, except for these; --initial-cluster has no effect any more", 68)...)
 		for _, m := range p.Members {
 			t.add("", startCommand(m))
 		}
@@ -76,7 +76,7 @@ const useOneList = "run each of these commands on its host. Take all of them fro
 // attemptText returns the text of a dry run for one member of several, with the commands for all members.
 func attemptText(p *restore.Plan, commands []string) string {
 	t := planFacts(p, true)
-	t.add("next", output.Wrap("nothing was changed: "+useOneList, 68)...)
+	t.add("Next:", output.Wrap("nothing was changed: "+useOneList, 68)...)
 	return t.text.String() + lines(commands)
 }
 
@@ -88,29 +88,29 @@ func planFacts(p *restore.Plan, dryRun bool) *factSheet {
 		verb = "Would restore"
 	}
 	fmt.Fprintf(&t.text, "%s %s for cluster %s\n", verb, p.Snapshot.Path, p.ClusterID)
-	t.add("token", p.Token)
+	t.add("Token:", p.Token)
 	if p.Snapshot.SHA256 != "" {
-		t.add("sha256", p.Snapshot.SHA256)
+		t.add("SHA-256:", p.Snapshot.SHA256)
 	}
 	if p.Snapshot.Trailer != "" {
-		t.add("trailer", string(p.Snapshot.Trailer))
+		t.add("Trailer:", string(p.Snapshot.Trailer))
 	}
 	for _, m := range p.Members {
-		t.add("member", fmt.Sprintf("%s %s  %s", m.ID, role(m), strings.Join(m.PeerURLs, ",")), place(m))
+		t.add("Member:", fmt.Sprintf("%s %s  %s", m.ID, role(m), strings.Join(m.PeerURLs, ",")), place(m))
 	}
 	proof := factLines(p.Revision.Proof)
 	if p.Revision.Compacted > 0 {
 		proof = append(proof, fmt.Sprintf("compacted up to: %d", p.Revision.Compacted))
 	}
-	t.add("revision", proof...)
+	t.add("Revision:", proof...)
 	if dryRun {
 		for _, s := range p.Space {
-			t.add("space", fmt.Sprintf("%s of %s free in %s", output.Size(s.Need), output.Size(s.Free), s.Dir))
+			t.add("Space:", fmt.Sprintf("%s of %s free in %s", output.Size(s.Need), output.Size(s.Free), s.Dir))
 		}
 	}
 	for _, note := range p.Notes {
 		text, command, _ := strings.Cut(note, "\n") // the command must not be wrapped
-		t.add("note", output.Wrap(text, 68)...)
+		t.add("Note:", output.Wrap(text, 68)...)
 		if command != "" {
 			t.add("", command)
 		}
@@ -175,7 +175,7 @@ func startCommand(m restore.Member) string {
 func place(m restore.Member) string {
 	where := m.DataDir
 	if m.WALDir != "" {
-		where += ", log in " + m.WALDir
+		where += ", WAL in " + m.WALDir
 	}
 	if m.Size >= 0 {
 		where += ", " + output.Size(m.Size)

@@ -20,7 +20,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
 
 // NewCmdRevision returns the command "revision".
@@ -29,27 +28,23 @@ func NewCmdRevision(streams Streams, opts *Options, conn *Connection) *cobra.Com
 	cmd := &cobra.Command{
 		Use:   "revision [FILE|DIR|URL]…",
 		Short: "Show the highest revision of a cluster, and the bump for a restore",
-		Long: `Show the highest revision that a cluster has reached. For each source, the
-output shows the revision that it proves, and the highest revision that its
-member can have reached.
+		Long: `For each source, the output shows the revision that it proves, and the highest
+revision that its member can have reached. Nothing is modified.
 
 FILE is a snapshot or a copy of member/snap/db, compressed or not. DIR is the
-data directory of a stopped member, or DIR,WAL-DIR: each request in its log that
-is not in its database yet can have added one revision. URL, or host:port, is a
-live member. Without arguments, the members of --endpoints are asked, if that
-flag is given.
+data directory of a stopped member, or DIR,WAL-DIR: each request in the WAL that
+is not in the database yet can have added one revision. URL, or host:port, is a
+live member. Without arguments, the sources are the members in --endpoints, if
+that flag is given.
 
 If a source has no upper limit, the table shows "open" and the reason: a copy
-was taken before its member stopped, a torn log can have contained more entries,
-or a member is still running.
+was taken before its member stopped, a torn WAL may have had more entries, or a
+member is still running.
 
---for SNAPSHOT also computes how far a restore of that snapshot must raise the
-revision, in the same way as "restore --bump-revision=auto" for the data of
-Kubernetes, and as "restore --bump-revision=short" for other data. Nothing is
-ever modified. If a source cannot be read, the output still shows the other
-ones, but no bump is computed and the command fails.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
+The bump is how far a restore must raise the revision. --for computes it like
+"restore --bump-revision=auto" for Kubernetes data, and like "short" for other
+data. If a source cannot be read, the command shows the other sources, computes
+no bump, and fails.`,
 		Example: `  # The highest revision of a stopped member, and of a snapshot
   etcdctl-snapshot-x revision /var/lib/etcd snapshot.db
 
@@ -60,7 +55,7 @@ ones, but no bump is computed and the command fails.
   # Only the number
   etcdctl-snapshot-x revision /var/lib/etcd --for snapshot.db -w json |
     jq .restore.bump`,
-		GroupID:           groupOffline,
+		GroupID:           groupInspect,
 		Annotations:       map[string]string{annotationDials: "", archiveinput.Schemes: "http https unix unixs"},
 		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: completePaths,

@@ -99,10 +99,15 @@ func proven(s evidence.Source) int64 {
 }
 
 func atMost(s evidence.Source) string {
-	if s.Open != "" {
-		return "open: " + s.Open
+	switch s.Open {
+	case "":
+		return fmt.Sprint(s.Highest())
+	case evidence.OpenTorn:
+		return "open: torn WAL"
+	case evidence.OpenTold:
+		return "open: by user"
 	}
-	return fmt.Sprint(s.Highest())
+	return "open: " + s.Open
 }
 
 // text returns the report as text for the user. Only names of sources, which come last in a line, can make
@@ -114,20 +119,20 @@ func (r revisionReport) text() string {
 	if len(r.failed) > 0 {
 		of = " of the sources that could be read"
 	}
-	fmt.Fprintf(&t.text, "highest%s: %d (%s)\n", of, r.highest().Highest(), r.highest())
+	fmt.Fprintf(&t.text, "Highest%s: %d (%s)\n", of, r.highest().Highest(), r.highest())
 	if r.proof != nil {
-		t.add("for", r.base.Name)
-		t.add("sha256", r.base.sum)
-		t.add("revision", factLines(*r.proof)...)
+		t.add("Snapshot:", r.base.Name)
+		t.add("SHA-256:", r.base.sum)
+		t.add("Revision:", factLines(*r.proof)...)
 	} else if r.restore != "" && len(r.failed) > 0 {
-		t.add("revision", output.Wrap("not computed: a source that could not be read may have a higher revision", 68)...)
+		t.add("Revision:", output.Wrap("not computed: a source that could not be read may have a higher revision", 68)...)
 	}
 	for _, note := range r.notes() {
-		t.add("note", output.Wrap(note, 68)...)
+		t.add("Note:", output.Wrap(note, 68)...)
 	}
 	if r.proof != nil {
 		next := output.Wrap("add --initial-cluster, and either --all-members and --output-dir, or --name and --data-dir. Use the same file and the same bump on every host", 68)
-		t.add("next", append(next, commandLines(r.command(), 66)...)...)
+		t.add("Next:", append(next, commandLines(r.command(), 66)...)...)
 	}
 	return strings.TrimSuffix(t.text.String(), "\n")
 }
@@ -198,7 +203,7 @@ func (r revisionReport) notes() []string {
 				}
 			}
 		case s.Open == evidence.OpenTorn:
-			notes = append(notes, fmt.Sprintf("the log of %s ends with an incomplete entry (%s): its member may have reached a higher revision, and is treated as if its directory were missing", s.Name, s.Torn))
+			notes = append(notes, fmt.Sprintf("the WAL of %s ends with an incomplete entry (%s): its member may have reached a higher revision, and is treated as if its directory were missing", s.Name, s.Torn))
 		case s.Open == evidence.OpenRunning:
 			notes = append(notes, s.Name+" is still running: stop it before the restored cluster starts")
 		}

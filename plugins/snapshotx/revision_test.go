@@ -81,7 +81,7 @@ func TestRevisionText(t *testing.T) {
 		want := `          KIND  PROVEN       AT MOST  SOURCE
       snapshot     125  open: a copy  ` + file + `
 data directory    1125          1125  ` + dir + `
-highest: 1125 (data directory ` + dir + `)
+Highest: 1125 (data directory ` + dir + `)
 `
 		if got := run(t, "revision", file, dir); got.code != 0 || got.err != "" || got.out != want {
 			t.Errorf("%+v\n%s", got, cmp.Diff(want, got.out))
@@ -94,12 +94,12 @@ highest: 1125 (data directory ` + dir + `)
 			t.Fatalf("%+v", got)
 		}
 		for _, want := range []string{
-			"        number    2000  open: as told  --seen-revision\ndata directory    1125           1125  " + dir + "\n" +
-				"highest: 2000 (--seen-revision)\nfor        " + file + "\nsha256     ",
-			"revision   snapshot revision: 125\n           highest revision seen: 2000 (--seen-revision)\n           revision unknown for: m0\n           clock: ",
+			"        number    2000  open: by user  --seen-revision\ndata directory    1125           1125  " + dir + "\n" +
+				"Highest: 2000 (--seen-revision)\nSnapshot:  " + file + "\nSHA-256:   ",
+			"Revision:  snapshot revision: 125\n           highest revision seen: 2000 (--seen-revision)\n           revision unknown for: m0\n           clock: ",
 			"\n           bump: ", "\n           starts at revision: ",
-			"\nnote       data directory ",
-			"\nnext       add --initial-cluster", "\n           etcdctl-snapshot-x restore ",
+			"\nNote:      data directory ",
+			"\nNext:      add --initial-cluster", "\n           etcdctl-snapshot-x restore ",
 		} {
 			if !strings.Contains(got.out, want) {
 				t.Errorf("lacks %q:\n%s", want, got.out)
@@ -327,7 +327,7 @@ func TestRevisionRefusals(t *testing.T) {
 		"--endpoints ,":                   {2, "--endpoints is empty"},
 		"/does/not/exist":                 {1, "/does/not/exist: no such file"},
 		"--for /does/not/exist":           {1, "/does/not/exist: no such file"},
-		scratch:                           {1, "has no directory member"},
+		scratch:                           {1, "has no member directory"},
 		noLog:                             {1, "not an etcd data directory"},
 		dir + "," + noLog + "/no":         {1, "no such file"},
 		"127.0.0.1:1":                     {1, "127.0.0.1:1: unreachable"},
@@ -339,7 +339,7 @@ func TestRevisionRefusals(t *testing.T) {
 		empty:                             {5, "is empty"},
 		foreign:                           {5, "not an etcd snapshot"},
 		malformed:                         {5, "finishedCompactRev"},
-		garbage:                           {5, "log corrupt"},
+		garbage:                           {5, "WAL corrupt"},
 		noKeys:                            {5, "or leave it out"},
 		cut + " /does/not/exist " + empty: {5, "3 sources could not be read"},
 		"/does/not/exist " + cut:          {1, "2 sources could not be read"},
@@ -362,14 +362,14 @@ func TestRevisionWithoutOneSource(t *testing.T) {
 	got := run(t, append([]string{"revision"}, args...)...)
 	for _, want := range []string{
 		"        failed       -             -  /does/not/exist\n        failed       -             -  " + cut + "\n",
-		"highest of the sources that could be read: 1125 (data directory " + dir + ")\n",
-		"revision   not computed: ",
+		"Highest of the sources that could be read: 1125 (data directory " + dir + ")\n",
+		"Revision:  not computed: ",
 	} {
 		if !strings.Contains(got.out, want) {
 			t.Errorf("lacks %q:\n%s", want, got.out)
 		}
 	}
-	if strings.Contains(got.out, "bump") || strings.Contains(got.out, "next") || strings.Contains(got.out, "starts at") {
+	if strings.Contains(got.out, "bump") || strings.Contains(got.out, "Next:") || strings.Contains(got.out, "starts at") {
 		t.Errorf("looks like a proof:\n%s", got.out)
 	}
 	if got.code != 1 || !strings.Contains(got.err, "error: 2 sources could not be read:\n  open snapshot: stat /does/not/exist: ") ||
@@ -458,7 +458,7 @@ func revisionOfRealMembers(t *testing.T, v etcdtest.Version) {
 	}
 	db := datadir.DBPath(c.Members[2].DataDir)
 	lone := surveyed(t, 0, db, "--for", file)
-	if s := lone.Sources[1]; s.Kind != "snapshot" || s.AtMost != 0 || !lone.Restore.Floor || len(lone.Restore.Missing) != 3 || !strings.Contains(strings.Join(lone.Notes, "\n"), c.Members[2].DataDir+" is given as evidence") {
+	if s := lone.Sources[1]; s.Kind != "snapshot" || s.AtMost != 0 || !lone.Restore.Floor || len(lone.Restore.Missing) != 3 || !strings.Contains(strings.Join(lone.Notes, "\n"), "--seen-data-dir "+c.Members[2].DataDir) {
 		t.Errorf("a database without its log: %+v", lone)
 	}
 }

@@ -26,8 +26,8 @@ import (
 )
 
 const (
-	groupLive    = "live"
-	groupOffline = "offline"
+	groupBackup  = "backup"
+	groupInspect = "inspect"
 )
 
 // Streams are the standard streams of a command.
@@ -81,17 +81,16 @@ func newRoot(streams Streams, opts *Options) *cobra.Command {
 	conn := newConnection()
 	root := &cobra.Command{
 		Use:   "etcdctl-snapshot-x",
-		Short: "A better etcdctl snapshot and etcdutl snapshot",
-		Long: `A better "etcdctl snapshot" and "etcdutl snapshot" for etcd 3.4 to 3.7, with the
-same flags and the same file formats. Every global flag can also be set with the
-environment variable ETCDCTL_<FLAG>.
-
-` + exitcode.Help(exitcode.All()...),
-		Example: `  # Save a snapshot from the member that is furthest ahead
+		Short: "Back up, restore and salvage the data of etcd 3.4 to 3.7",
+		Long: `The flags and file formats are the same as in "etcdctl snapshot" and "etcdutl
+snapshot". Every global flag can also be set with the environment variable
+ETCDCTL_<FLAG>.`,
+		Example: `  # Back up etcd
   etcdctl-snapshot-x save snapshot.db --endpoints https://10.0.0.1:2379
 
-  # Show what it contains
-  etcdctl-snapshot-x status snapshot.db -w table`,
+  # Restore that backup into a new data directory
+  etcdctl-snapshot-x restore snapshot.db --data-dir /var/lib/etcd-new \
+    --name m1 --initial-cluster m1=https://10.0.0.1:2380`,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
 			command.SplitLists(cmd.Flags(), "seen-revision", "seen-endpoint")
 			return setFromEnvironment(cmd)
@@ -109,8 +108,8 @@ environment variable ETCDCTL_<FLAG>.
 	showConnectionFlagsOnlyWhereUsed(root)
 
 	root.AddGroup(
-		&cobra.Group{ID: groupLive, Title: "Live members:"},
-		&cobra.Group{ID: groupOffline, Title: "Files, no server needed:"},
+		&cobra.Group{ID: groupBackup, Title: "Backup and restore:"},
+		&cobra.Group{ID: groupInspect, Title: "Inspection:"},
 	)
 	root.AddCommand(
 		NewCmdSave(streams, opts, conn),
@@ -156,9 +155,10 @@ func acceptIgnored(fs *pflag.FlagSet) {
 // NewCmdVersion returns the command "version".
 func NewCmdVersion(streams Streams, opts *Options) *cobra.Command {
 	return &cobra.Command{
-		Use:   "version",
-		Short: "Print the version of this program",
-		Args:  command.NoArgs,
+		Use:     "version",
+		Short:   "Print the version of this program",
+		Example: "  etcdctl-snapshot-x version",
+		Args:    command.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			return versionResult(buildinfo.Read()).Print(streams.Out, opts.Format)
 		},

@@ -10,7 +10,6 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
 
 // NewCmdSalvage returns the command "salvage".
@@ -19,58 +18,53 @@ func NewCmdSalvage(streams Streams, opts *Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "salvage DIR…",
 		Short: "Create a snapshot from the data directories of failed members",
-		Long: `Create a snapshot from the data directories of failed or stopped members. It
-includes the entries of their logs that are not in their databases yet.
+		Long: `The result is an ordinary snapshot for restore, verify and etcdutl. It includes
+the WAL entries that are not in the members' databases yet. No snapshot can
+contain keys of etcd's v2 API: if there are any, the output shows how to save
+them.
 
-The directory with the most recent log is used, by the rule of a Raft election.
-If you give the directories of a majority of the voters, the snapshot contains
-every acknowledged write, unless a disk has lost the end of its log. With fewer
-directories, you must choose what to keep: --tail=include keeps all entries, and
-is the default with a majority; --tail=committed omits entries that are not
-known to be committed. No snapshot can contain keys of etcd's v2 API: if there
-are any, the output shows how to save them.
+Stop etcd first: the directories are only read, but must not change meanwhile.
+Do not modify them beforehand, and copy them only with a tool that verifies the
+copy. If a WAL is in a separate directory, give DIR,WAL-DIR or use --wal-dir.
+Instead of DIR, you can also give one damaged snapshot.
 
-The directories complement each other: the log is replayed on the best intact
-database of any of them, and can be read from several logs. If no database is
-intact, it is repaired from its remaining pages and the log. If that loses data,
-or cannot be proven, the output describes the loss, and you must accept it with
---allow-data-loss. Instead of DIR, you can also give one damaged snapshot.
+The most recent WAL is used, by the rule of a Raft election. With directories
+from a majority of the voters, the snapshot contains every acknowledged write,
+unless a disk has lost the end of its WAL. The default is then --tail=include.
+With fewer directories, you must set --tail.
 
-If the log has lost its end, --allow-partial gives the exact state at its last
+The entries, from several WALs if necessary, are replayed on the best intact
+database. If no database is intact, one is repaired from its remaining pages and
+the WAL. If the repair loses data or cannot be verified, the output describes
+the loss, and you must accept it with --allow-data-loss.
+
+If the WAL has lost its end, --allow-partial gives the exact state at its last
 entry, where that can be proven. With --allow-data-loss, a repair also keeps the
 later writes that it finds, although writes between them may be missing.
 
-If you have a snapshot since the last restore, give it with --base, the newer
-the better. If it was saved from a member, and the log reaches back to it, it
-replaces the database. Otherwise it only fills holes in the damaged one.
+If you have snapshots taken since the last restore, give the newest as --base.
+If it was saved from a member, and the WAL reaches back to it, it replaces the
+database. Otherwise it only fills holes in the damaged database.
 
-If the log of a DIR is in another directory, give DIR,WAL-DIR, or one --wal-dir
-for each DIR, in the same order. The directories are only read. They must not
-change while the command runs, so no etcd may be running on them. Do not modify
-them before, and copy them only with a tool that verifies the copy.
-
-The result is an ordinary snapshot for restore, verify and etcdutl. With
---dry-run, the exit code is 0 even if the output lists flags that are needed.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
+With --dry-run, the exit code is 0 even if the output lists required flags.`,
 		Example: `  # Two of three disks survived: they are a majority
   etcdctl-snapshot-x salvage /mnt/m1/etcd /mnt/m2/etcd -o salvaged.db
 
   # Which directory would be used, and why?
   etcdctl-snapshot-x salvage /mnt/m1/etcd /mnt/m2/etcd --dry-run
 
-  # Only one disk survived: keep all entries of its log
+  # Only one disk survived: keep all entries of its WAL
   etcdctl-snapshot-x salvage /var/lib/etcd -o salvaged.db --tail=include
 
-  # Only its log is intact: replay it on last night's backup
+  # Only its WAL is intact: replay it on last night's backup
   etcdctl-snapshot-x salvage /var/lib/etcd -o salvaged.db --tail=include \
     --base backup.db
 
-  # Then restore it; with the data of Kubernetes, use auto instead of short
+  # Then restore it; with Kubernetes data, use auto instead of short
   etcdctl-snapshot-x restore salvaged.db --data-dir /var/lib/etcd-new \
     --name m1 --initial-cluster m1=https://10.0.0.1:2380 \
     --bump-revision=short --seen-data-dir /var/lib/etcd`,
-		GroupID: groupOffline,
+		GroupID: groupBackup,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return command.UsageError(cmd, errors.New("DIR is missing"))
@@ -114,10 +108,10 @@ type SalvageOptions struct {
 // AddFlags adds the flags to fs.
 func (o *SalvageOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVarP(&o.Output, "output", "o", "", "`FILE` to write the snapshot to")
-	fs.StringVar(&o.Base, "base", "", "snapshot `FILE` to replay the log on, or to fill the holes of a damaged database")
-	fs.StringArrayVar(&o.WALDirs, "wal-dir", nil, "log `DIR`, one for each data directory, in the same order")
-	fs.StringVar(&o.Tail, "tail", "", "`ENTRIES` to keep: include (the whole log) or committed (only entries that are known to be committed)")
-	fs.BoolVar(&o.AllowPartial, "allow-partial", false, "use a damaged log up to the damage")
+	fs.StringVar(&o.Base, "base", "", "snapshot `FILE` to replay the WAL on, or to fill the holes of a damaged database")
+	fs.StringArrayVar(&o.WALDirs, "wal-dir", nil, "WAL `DIR`, one for each data directory, in the same order")
+	fs.StringVar(&o.Tail, "tail", "", "`ENTRIES` to keep: include (the whole WAL) or committed (only entries that are known to be committed)")
+	fs.BoolVar(&o.AllowPartial, "allow-partial", false, "use a damaged WAL up to the damage")
 	fs.BoolVar(&o.AllowDataLoss, "allow-data-loss", false, "use what is left of a database that cannot be repaired completely")
 	fs.BoolVar(&o.KeepAlarms, "keep-alarms", false, "keep active alarms")
 	fs.BoolVar(&o.DryRun, "dry-run", false, "only show which directory would be used, and why")

@@ -52,7 +52,7 @@ func (r salvageReport) Print(w io.Writer, format output.Format) error {
 }
 
 func directoryHeader() []string {
-	return []string{"name", "term", "log to", "committed", "revision", "vote", "directory"}
+	return []string{"name", "term", "WAL to", "committed", "revision", "vote", "directory"}
 }
 
 func (r salvageReport) rows() (rows [][]string) {
@@ -188,10 +188,10 @@ func (r salvageReport) naming(limit int) string {
 		b.WriteString(r.resultWords())
 	}
 	for _, note := range r.Notes {
-		b.WriteString(folded("note: " + note))
+		b.WriteString(folded("Note: " + note))
 	}
 	for _, need := range r.Needs {
-		b.WriteString(folded("needed: " + needWords(r.Report, need)))
+		b.WriteString(folded("Needed: " + needWords(r.Report, need)))
 	}
 	switch {
 	case r.Path != "":
@@ -211,7 +211,7 @@ func (r salvageReport) electionWords() string {
 			mark = "chosen, "
 		}
 		fmt.Fprintf(&b, "%s (%s): %s%s\n", output.Clean(d.Name), output.Clean(d.Dir), mark, d.Why)
-		fmt.Fprintf(&b, "  log up to entry %d of term %d, committed up to %d\n", d.LastIndex, d.Term, d.CommitIndex)
+		fmt.Fprintf(&b, "  WAL up to entry %d of term %d, committed up to %d\n", d.LastIndex, d.Term, d.CommitIndex)
 		if d.Revision == 0 {
 			b.WriteString("  no intact database\n")
 			continue
@@ -231,7 +231,7 @@ func (r salvageReport) resultWords() (text string) {
 		text += tailWords(r.Report) + "\n" + checkWords(r.Report)
 	}
 	if r.Lost != nil {
-		text += folded("lost: " + lostWords(r.Lost))
+		text += folded("Data loss: " + lostWords(r.Lost))
 	}
 	return text
 }
@@ -252,18 +252,18 @@ func (r salvageReport) partialWords(limit int) (text string) {
 	}
 	lost, unproven := loss.Sentences(limit)
 	if r.Lost != nil && isEarlierState(r.Report) {
-		text += folded("damage: the log ends early: " + output.Clean(r.Lost.At))
+		text += folded("Damage: the WAL ends early: " + output.Clean(r.Lost.At))
 	} else if r.Lost != nil {
-		lost = append(lost, fmt.Sprintf("any log entries after entry %d", r.Lost.After))
+		lost = append(lost, fmt.Sprintf("any WAL entries after entry %d", r.Lost.After))
 	}
 	if r.Unchecked > 0 && !isEarlierState(r.Report) {
 		unproven = append(unproven, "the values of "+output.Count(r.Unchecked, "key")+", which have no checksum")
 	}
 	for _, line := range lost {
-		text += folded("lost: " + output.Clean(line))
+		text += folded("Data loss: " + output.Clean(line))
 	}
 	for _, line := range unproven {
-		text += folded("unproven: " + output.Clean(line))
+		text += folded("Unverified: " + output.Clean(line))
 	}
 	if !isEarlierState(r.Report) {
 		return text
@@ -302,9 +302,9 @@ func baseWords(b salvage.Base) string {
 	case b.Own:
 		return ""
 	case b.Path == "":
-		return "The log begins with the first entry of the cluster: no database is needed\n"
+		return "The WAL begins with the first entry of the cluster: no database is needed\n"
 	}
-	return fmt.Sprintf("The log is replayed on another database: %s\n  up to entry %d, revision %d\n", output.Clean(b.Path), b.ConsistentIndex, b.Revision)
+	return fmt.Sprintf("The WAL is replayed on another database: %s\n  up to entry %d, revision %d\n", output.Clean(b.Path), b.ConsistentIndex, b.Revision)
 }
 
 // repairWords returns the damage of a database that was rebuilt, or "".
@@ -312,7 +312,7 @@ func repairWords(r *salvage.Report) string {
 	if r.Repair == nil {
 		return ""
 	}
-	return folded("damage: "+output.Clean(r.Repair.Damage)) +
+	return folded("Damage: "+output.Clean(r.Repair.Damage)) +
 		fmt.Sprintf("The database %s rebuilt, with %s\n", isOrWouldBe(r), output.Count(r.Repair.Keys, "key"))
 }
 
@@ -324,17 +324,17 @@ func checkWords(r *salvage.Report) string {
 	case r.EqualDBs > 0:
 		return fmt.Sprintf("The databases of %d members agree with each other\n", r.EqualDBs)
 	case r.ComparedFrom == 1 && r.Lost != nil:
-		return "The result agrees with the readable part of the log\n"
+		return "The result agrees with the readable part of the WAL\n"
 	case r.ComparedFrom == 1:
-		return "The database agrees with the log\n"
+		return "The database agrees with the WAL\n"
 	case r.Path != "" && r.ComparedFrom > 0:
-		return folded(fmt.Sprintf("The log confirms revisions %d to %d; %s cannot be checked", r.ComparedFrom, r.Revision, output.Count(r.Unchecked, "older key")))
+		return folded(fmt.Sprintf("The WAL confirms revisions %d to %d; %s cannot be checked", r.ComparedFrom, r.Revision, output.Count(r.Unchecked, "older key")))
 	case r.Path != "":
-		return folded(fmt.Sprintf("The log confirms nothing up to revision %d: %s cannot be checked", r.Base.Revision, output.Count(r.Unchecked, "key")))
+		return folded(fmt.Sprintf("The WAL confirms nothing up to revision %d: %s cannot be checked", r.Base.Revision, output.Count(r.Unchecked, "key")))
 	case r.ComparedFrom == 0:
-		return folded("The values in the database cannot be checked: the log does not prove any of them")
+		return folded("The values in the database cannot be checked: the WAL does not prove any of them")
 	}
-	return folded(fmt.Sprintf("The database agrees with the log from revision %d on; older values cannot be checked", r.ComparedFrom))
+	return folded(fmt.Sprintf("The database agrees with the WAL from revision %d on; older values cannot be checked", r.ComparedFrom))
 }
 
 // verdict returns whether the directories are known to contain every acknowledged write.
@@ -342,7 +342,7 @@ func verdict(r *salvage.Report) string {
 	is := isOrWouldBe(r)
 	switch {
 	case slices.Contains(r.Needs, salvage.NeedBase):
-		return "No database in these directories matches the most recent log"
+		return "No database in these directories matches the most recent WAL"
 	case isEarlierState(r):
 		return fmt.Sprintf("The result %s PARTIAL: it has exactly the keys of revision %d", is, r.Loss.Revision)
 	case r.Loss != nil:
@@ -352,9 +352,9 @@ func verdict(r *salvage.Report) string {
 	}
 	claim := "It is not proven that every acknowledged write " + is + " included:"
 	every := "Every acknowledged write "
-	limit := "if each directory is as its member left it\n  and no disk has lost the end of its log"
+	limit := "if each directory is as its member left it\n  and no disk has lost the end of its WAL"
 	if needsDamaged(r) {
-		every = "Every write in the logs "
+		every = "Every write in the WALs "
 		limit = "a disk that has damaged a file may also have lost the last acknowledged writes"
 	}
 	switch {
@@ -392,6 +392,9 @@ func needsDamaged(r *salvage.Report) bool {
 func voterLines(r *salvage.Report) (lines []string) {
 	for i, c := range r.Configurations {
 		line := fmt.Sprintf("%d of the %d voters %s", c.Given, len(c.Voters), strings.Join(c.Voters, ", "))
+		if len(c.Voters) == 1 {
+			line = "the only voter, " + c.Voters[0]
+		}
 		if c.Given == 0 {
 			line = "no directory counts for the voters " + strings.Join(c.Voters, ", ")
 		}
@@ -419,9 +422,9 @@ func absent(r *salvage.Report) (names []string) {
 // tailWords returns how many log entries are not in the database, whether the uncommitted ones are
 // included, and which logs are missing.
 func tailWords(r *salvage.Report) string {
-	text := fmt.Sprintf("Log entries after the database: %d, all known to be committed", r.Replayed)
+	text := fmt.Sprintf("WAL entries after the database: %d, all known to be committed", r.Replayed)
 	if r.Unproven > 0 {
-		text = fmt.Sprintf("Log entries after the database: %d; not known to be committed: %d (%d to %d)",
+		text = fmt.Sprintf("WAL entries after the database: %d; not known to be committed: %d (%d to %d)",
 			r.LastIndex-r.Base.ConsistentIndex, r.Unproven, r.CommittedIndex+1, r.LastIndex)
 		if what := map[salvage.Tail]string{salvage.TailInclude: "included", salvage.TailCommitted: "left out"}[r.Tail]; what != "" {
 			text += ", " + strings.TrimPrefix(isOrWouldBe(r)+" "+what, "is ")
@@ -429,13 +432,13 @@ func tailWords(r *salvage.Report) string {
 	}
 	text = folded(text)
 	if names := absent(r); !r.Majority && len(names) > 0 {
-		text += folded("Entries that only the logs of " + strings.Join(names, ", ") + " contain are missing")
+		text += folded("Entries that only the WALs of " + strings.Join(names, ", ") + " contain are missing")
 	}
 	return strings.TrimSuffix(text, "\n")
 }
 
 func lostWords(l *salvage.Lost) string {
-	return fmt.Sprintf("any log entries after entry %d (%s)", l.After, l.At)
+	return fmt.Sprintf("any WAL entries after entry %d (%s)", l.After, l.At)
 }
 
 // needWords returns the flag that the user has to add, or the directories. If all entries are known to be
@@ -443,8 +446,8 @@ func lostWords(l *salvage.Lost) string {
 func needWords(r *salvage.Report, n salvage.Need) string {
 	switch {
 	case n == salvage.NeedBase:
-		return "--base SNAPSHOT, saved from any member of this cluster, to replay the log on; " +
-			"without one, --allow-data-loss keeps only the keys that the log has"
+		return "--base SNAPSHOT, saved from any member of this cluster, to replay the WAL on; " +
+			"without one, --allow-data-loss keeps only the keys that the WAL has"
 	case n == salvage.NeedDataLoss:
 		return "--allow-data-loss, or the directories of other members, or a snapshot as --base"
 	case n == salvage.NeedPartial:
@@ -454,7 +457,7 @@ func needWords(r *salvage.Report, n salvage.Need) string {
 	case len(absent(r)) > 0:
 		return "--tail=include, to accept that entries of other members may be missing, or the directories of these members"
 	}
-	return "--tail=include, to use the log up to the damage, or the directories of other members"
+	return "--tail=include, to use the WAL up to the damage, or the directories of other members"
 }
 
 // mayBeKubernetes reports whether the snapshot at path has data of Kubernetes, or cannot be read.

@@ -26,7 +26,7 @@ func TestVerdict(t *testing.T) {
 		"majority":             {salvage.Report{Majority: true, Complete: true, Unproven: 3, Tail: salvage.TailInclude}, "Every acknowledged write is included: 2 of the 3 voters m1, m2, m3"},
 		"tail left out":        {salvage.Report{Majority: true, Unproven: 3, Tail: salvage.TailCommitted}, "but some may be in the tail, which is left out:\n  2 of the 3"},
 		"no tail to leave out": {salvage.Report{Majority: true, Complete: true, Tail: salvage.TailCommitted}, "Every acknowledged write is included: 2 of the 3"},
-		"damaged voter":        {salvage.Report{Majority: true, Complete: true, Directories: []salvage.Directory{{Vote: true}}}, "Every write in the logs is included: 2 of the 3 voters m1, m2, m3\n  a disk that"},
+		"damaged voter":        {salvage.Report{Majority: true, Complete: true, Directories: []salvage.Directory{{Vote: true}}}, "Every write in the WALs is included: 2 of the 3 voters m1, m2, m3\n  a disk that"},
 		"minority":             {salvage.Report{Unproven: 3, Tail: salvage.TailInclude}, "It is not proven that every acknowledged write is included:\n  2 of the 3"},
 	} {
 		tc.report.Configurations, tc.report.Path = voters, "salvaged.db"
@@ -90,18 +90,18 @@ func TestNeeds(t *testing.T) {
 		report salvage.Report
 		want   string
 	}{
-		"all committed": {one, `Log entries after the database: 4, all known to be committed
-Entries that only the logs of m1, m3 contain are missing
-needed: --tail=include, to accept that entries of other members may be
+		"all committed": {one, `WAL entries after the database: 4, all known to be committed
+Entries that only the WALs of m1, m3 contain are missing
+Needed: --tail=include, to accept that entries of other members may be
   missing, or the directories of these members`},
-		"some uncommitted": {doubtful, `Log entries after the database: 4; not known to be committed: 2 (8 to 9)
-Entries that only the logs of m1, m3 contain are missing
-needed: --tail=include, to keep all entries, or the directories of other
+		"some uncommitted": {doubtful, `WAL entries after the database: 4; not known to be committed: 2 (8 to 9)
+Entries that only the WALs of m1, m3 contain are missing
+Needed: --tail=include, to keep all entries, or the directories of other
   members`},
-		"the only voter": {damaged, `Log entries after the database: 4, all known to be committed
-lost: any log entries after entry 9 (a.wal at byte 77)
-needed: --allow-partial, or the directories of other members
-needed: --tail=include, to use the log up to the damage, or the directories of
+		"the only voter": {damaged, `WAL entries after the database: 4, all known to be committed
+Data loss: any WAL entries after entry 9 (a.wal at byte 77)
+Needed: --allow-partial, or the directories of other members
+Needed: --tail=include, to use the WAL up to the damage, or the directories of
   other members`},
 	} {
 		if got := (salvageReport{Report: &tc.report, dryRun: true}).words(); !strings.HasSuffix(got, tc.want) {
@@ -119,7 +119,7 @@ func TestSalvageReportForms(t *testing.T) {
 		Report: &salvage.Report{
 			Directories: []salvage.Directory{
 				{Dir: "/mnt/m1/etcd", Name: "m1", Term: 4, LastIndex: 150222, CommitIndex: 150219, Revision: 140502, Vote: true, Winner: true, Sound: true, Why: "its log reaches furthest"},
-				{Dir: "/mnt/m2/etcd", WALDir: "/m2", Name: "m2", Term: 4, LastIndex: 150220, CommitIndex: 150219, Revision: 140497, Why: "no vote: its log is damaged"},
+				{Dir: "/mnt/m2/etcd", WALDir: "/m2", Name: "m2", Term: 4, LastIndex: 150220, CommitIndex: 150219, Revision: 140497, Why: "no vote: its WAL is damaged"},
 			},
 			Configurations: []salvage.Configuration{{Voters: voters, Given: 1}, {From: 150221, Voters: voters[:4], Given: 1}},
 			LastIndex:      150222, CommittedIndex: 150219, Unproven: 3,
@@ -132,10 +132,10 @@ func TestSalvageReportForms(t *testing.T) {
 	for form, want := range map[output.Format][]string{
 		output.Table: {"m1", "/mnt/m2/etcd,/m2", "150222", "140497", "yes", "no", "LOST", "NOTE", "NEEDED", "--allow-partial", "from entry 150221"},
 		output.Fields: {
-			"\"Directory\" : /mnt/m1/etcd\n", "\"Log directory\" : /m2\n", "\"Why\" : no vote: its log is damaged\n", "\"Written\" : false\n",
-			"\"Lost\" : any log entries after entry 150222 (", "\"Note\" : /mnt/m2", "\"Needed\" : --allow-partial", "\"Needed\" : --tail=include, to keep",
+			"\"Directory\" : /mnt/m1/etcd\n", "\"Log directory\" : /m2\n", "\"Why\" : no vote: its WAL is damaged\n", "\"Written\" : false\n",
+			"\"Lost\" : any WAL entries after entry 150222 (", "\"Note\" : /mnt/m2", "\"Needed\" : --allow-partial", "\"Needed\" : --tail=include, to keep",
 		},
-		output.Simple: {"from entry 150221", "lost: ", "note: ", "needed: ", "Nothing was written."},
+		output.Simple: {"from entry 150221", "Data loss: ", "Note: ", "Needed: ", "Nothing was written."},
 	} {
 		var b bytes.Buffer
 		if err := r.Print(&b, form); err != nil {
@@ -182,8 +182,8 @@ func TestPartialReportFitsScreen(t *testing.T) {
 		loss schema.Loss
 		want []string
 	}{
-		{schema.Loss{Exact: true, Doubts: []string{"leases"}}, []string{"exactly the keys of revision 70", "\nlost: keys that were created later", "\nunproven: leases", "12 older keys"}},
-		{schema.Loss{StaleBefore: 60, Certain: []string{damaged}, Doubts: []string{damaged, "a", "b", "c", "d", "e"}}, []string{"\nlost: " + damaged, "\nunproven: keys that may be missing"}},
+		{schema.Loss{Exact: true, Doubts: []string{"leases"}}, []string{"exactly the keys of revision 70", "\nData loss: keys that were created later", "\nUnverified: leases", "12 older keys"}},
+		{schema.Loss{StaleBefore: 60, Certain: []string{damaged}, Doubts: []string{damaged, "a", "b", "c", "d", "e"}}, []string{"\nData loss: " + damaged, "\nUnverified: keys that may be missing"}},
 	} {
 		c.loss.Revision = 70
 		c.loss.Revisions = []schema.LostRevisions{{From: 71, To: 80}}

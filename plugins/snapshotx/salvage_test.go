@@ -136,8 +136,8 @@ func TestSalvageForms(t *testing.T) {
 	if r := salvageReport(t, got); got.code != 0 || !r.DryRun || r.Majority || len(r.Needs) != 1 {
 		t.Errorf("%+v", got)
 	}
-	if got := run(t, "salvage", m2, "--dry-run"); got.code != 0 || !strings.Contains(got.out, "\nEntries that only the logs of m1, m3 contain are missing\n") ||
-		!strings.Contains(got.out, "needed: --tail=include") {
+	if got := run(t, "salvage", m2, "--dry-run"); got.code != 0 || !strings.Contains(got.out, "\nEntries that only the WALs of m1, m3 contain are missing\n") ||
+		!strings.Contains(got.out, "Needed: --tail=include") {
 		t.Errorf("%+v", got)
 	}
 	got = run(t, append(alone, "--tail=include", "-w", "json")...)
@@ -260,11 +260,11 @@ func TestSalvagePartial(t *testing.T) {
 	work := t.TempDir()
 	out := filepath.Join(work, "s.db")
 	got := run(t, "salvage", dir, "-o", out)
-	if got.code != 5 || !strings.Contains(got.err, "can be read") || !strings.Contains(got.err, "--allow-partial") || !strings.Contains(got.out, "lost: ") {
+	if got.code != 5 || !strings.Contains(got.err, "can be read") || !strings.Contains(got.err, "--allow-partial") || !strings.Contains(got.out, "Data loss: ") {
 		t.Errorf("%+v", got)
 	}
 	hasFiles(t, work)
-	if got := run(t, "salvage", dir, "--dry-run"); got.code != 0 || !strings.Contains(got.out, "needed: --allow-partial") {
+	if got := run(t, "salvage", dir, "--dry-run"); got.code != 0 || !strings.Contains(got.out, "Needed: --allow-partial") {
 		t.Errorf("%+v", got)
 	}
 	got = run(t, "salvage", dir, "-o", out, "--allow-partial", "--tail=include")
@@ -282,7 +282,7 @@ func TestSalvagePartial(t *testing.T) {
 func TestSalvageHelp(t *testing.T) {
 	t.Parallel()
 	got := run(t, "salvage", "--help")
-	for _, want := range []string{"--tail", "--allow-partial", "--wal-dir", "--dry-run", "--keep-alarms", "EXIT STATUS", "Examples:"} {
+	for _, want := range []string{"--tail", "--allow-partial", "--wal-dir", "--dry-run", "--keep-alarms", "Usage:", "Examples:"} {
 		if got.code != 0 || !strings.Contains(got.out, want) {
 			t.Errorf("lacks %q", want)
 		}

@@ -28,13 +28,12 @@ func NewCmdSave(streams Streams, opts *Options, conn *Connection) *cobra.Command
 	cmd := &cobra.Command{
 		Use:   "save FILE",
 		Short: "Save a snapshot of a live member to a file",
-		Long: `Save a snapshot of a live member to a file. If you give several endpoints, the
-member with the highest revision is used, but never a learner. The output shows
-which member was used, and why.
+		Long: `With several endpoints, the snapshot comes from the member with the highest
+revision, but never from a learner. The output shows which member, and why.
 
-If the snapshot may lack acknowledged writes, for example because the member has
-no leader, there is a warning. There is also a warning if the cluster has keys
-of etcd's v2 API, because no snapshot can contain them.
+The command warns if the snapshot may lack acknowledged writes, for example
+because the member has no leader. It also warns about keys of etcd's v2 API,
+which no snapshot can contain.
 
 FILE is created only when the snapshot is complete, matches the member's SHA-256
 and is synced to disk. If anything fails before that, nothing is left behind. If
@@ -42,18 +41,15 @@ the name ends in .zst or .gz, the snapshot is compressed. If FILE is -, the
 snapshot is written to standard output: wait for the exit code before you use
 it, because 5 means that its SHA-256 is wrong.
 
---from takes the snapshot from a file or an archive instead. The file is never
-changed. It can be a copy of member/snap/db (with --skip-hash-check), compressed
-with zstd or gzip, or - for standard input.
+The file in --from is never changed. It can be a copy of member/snap/db (with
+--skip-hash-check), compressed with zstd or gzip, or - for standard input.
 
 If another program will restore FILE, such as k3s, RKE2, Talos or etcdutl, add
 --bump-revision=auto: the restored cluster then starts above the revisions that
 clients know, and they list all objects again. This leaves room for at least a
-billion revisions that the old cluster writes until then. For data that is not
-that of Kubernetes, use --bump-revision=short, which keeps the revision at 14
-digits for clients in Lua, unless the cluster ever had a revision of 16 digits.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
+billion more revisions in the old cluster. For non-Kubernetes data, use
+--bump-revision=short, which keeps the revision at 14 digits for Lua clients,
+unless the cluster ever had a 16-digit revision.`,
 		Example: `  # On a kubeadm control-plane node, which needs no flags for the connection
   sudo etcdctl-snapshot-x save snapshot.db
 
@@ -74,7 +70,7 @@ digits for clients in Lua, unless the cluster ever had a revision of 16 digits.
   # In a script, with a user name and password
   export ETCDCTL_PASSWORD=secret
   etcdctl-snapshot-x save snapshot.db --user root -w json`,
-		GroupID:     groupLive,
+		GroupID:     groupBackup,
 		Annotations: map[string]string{annotationDials: ""},
 		Args:        command.OneFile,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -244,15 +240,19 @@ func (f savedFile) result(from string, more ...output.Field) output.Result {
 	if f.RaisedFrom > 0 {
 		raised = fmt.Sprintf(" (raised from %d)", f.RaisedFrom)
 	}
+	size := output.Size(f.TotalSize)
+	if (savefile.Target{Path: f.Path}).Compressed() {
+		size += " before compression"
+	}
 	return output.Result{
 		Simple: fmt.Sprintf("Snapshot saved at %s\nrevision %d%s, %s, %s, hash %x\nsha256 %s\nfrom %s",
-			f.Path, f.Revision, raised, output.Count(f.TotalKey, "key"), output.Size(f.TotalSize), f.Hash, f.SHA256, from),
+			f.Path, f.Revision, raised, output.Count(f.TotalKey, "key"), size, f.Hash, f.SHA256, from),
 		Fields: append([]output.Field{
 			{Name: "Path", Column: "path", Value: f.Path},
 			{Name: "Hash", Column: "hash", Value: f.Hash, Text: fmt.Sprintf("%x", f.Hash)},
 			{Name: "Revision", Column: "revision", Value: f.Revision},
 			{Name: "Keys", Column: "keys", Value: f.TotalKey},
-			{Name: "Size", Column: "size", Value: f.TotalSize, Text: output.Size(f.TotalSize)},
+			{Name: "Size", Column: "size", Value: f.TotalSize, Text: size},
 			{Name: "Version", Column: "version", Value: f.Version},
 			{Name: "SHA256", Column: "sha256", Value: f.SHA256},
 		}, more...),

@@ -156,7 +156,7 @@ func TestRaisedRevision(t *testing.T) {
 		"status FILE -w json":                      {`"revision":1000125,`, `"currentRevision":1000125,`, `"raisedFrom":125,`, `"compactedRevision":1000125,`, `"trailer":"matched"`},
 		"verify FILE":                              {"OK, trailer matched"},
 		"hashkv FILE -w json":                      {`"hashRevision":1000125,`, `"compactRevision":1000125`},
-		"revision FILE":                            {"     125  open: a copy  FILE", "highest: 1000125 (snapshot FILE)", "restore starts at"},
+		"revision FILE":                            {"     125  open: a copy  FILE", "Highest: 1000125 (snapshot FILE)", "restore starts at"},
 		"revision FILE -w json":                    {`"provenRevision":125,`, `"highestRevision":1000125,`, note},
 		"revision ORIGINAL -w json":                {`"provenRevision":125,`, `"highestRevision":125,`, `"notes":[]`},
 		"revision --for FILE":                      {"snapshot revision: 1000125", "starts at revision: "},
@@ -211,5 +211,17 @@ func TestRaiseFromArchive(t *testing.T) {
 	}
 	if got := run(t, "verify", file); got.code != 0 {
 		t.Errorf("%+v", got)
+	}
+}
+
+// TestSizeOfCompressedFile checks that the size of the database cannot be mistaken for the size of a compressed file.
+func TestSizeOfCompressedFile(t *testing.T) {
+	t.Parallel()
+	from := synthetic(t)
+	for name, compressed := range map[string]bool{"s.db": false, "s.db.gz": true, "s.db.zst": true} {
+		got := run(t, "save", filepath.Join(t.TempDir(), name), "--from", from)
+		if got.code != 0 || strings.Contains(got.out, " before compression") != compressed {
+			t.Errorf("%s: %+v", name, got)
+		}
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/progress"
 )
@@ -21,23 +20,20 @@ func NewCmdStatus(streams Streams, opts *Options) *cobra.Command {
 	return &cobra.Command{
 		Use:   "status FILE",
 		Short: "Show revision, hash and size of a snapshot",
-		Long: `Show hash, revision, number of live keys, size and storage version of a
-snapshot, with the same field names and values as etcdutl. All pages are read,
-and the command fails if one is damaged. FILE can also be a copy of
-member/snap/db, compressed with zstd or gzip, or - for standard input. It is
-never modified.
+		Long: `The output has the same fields and values as in etcdutl, including the number of
+live keys and the storage version. All pages are read, and the command fails if
+one is damaged. FILE can also be a copy of member/snap/db, compressed with zstd
+or gzip, or - for standard input. It is never modified.
 
 If the file is larger than 64 MiB, its SHA-256 is only checked with -w json;
 otherwise a message says that it was not checked. -w json also shows the
 SHA-256, members, alarms, authentication, leases, the compacted revision, and
-whether the keys belong to a Kubernetes cluster.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Interrupted),
+whether the keys belong to a Kubernetes cluster.`,
 		Example: `  etcdctl-snapshot-x status snapshot.db -w table
 
   # Does the SHA-256 at the end of the file match?
   etcdctl-snapshot-x status snapshot.db -w json | jq -r .trailer`,
-		GroupID:     groupOffline,
+		GroupID:     groupInspect,
 		Annotations: map[string]string{archiveinput.Whole: ""},
 		Args:        oneFile,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -149,27 +149,27 @@ func (s archiveStatus) text() string {
 			group.describe(t)
 		} else {
 			if len(s.Lines) > 1 {
-				t.add("timeline", l.Line)
+				t.add("Timeline:", l.Line)
 			}
 			l.describe(t)
 		}
 		if l.Continues != nil && !group.beginsAfterCompaction() {
-			t.add("began", output.Wrap(fmt.Sprintf("because %s; %s ends at revision %d", l.Continues.Why, l.Continues.Line, l.Continues.Revision), 68)...)
+			t.add("Origin:", output.Wrap(fmt.Sprintf("a new timeline, because %s; %s ends at revision %d", l.Continues.Why, l.Continues.Line, l.Continues.Revision), 68)...)
 		}
 	}
 	if n := len(s.Damaged); n > 0 {
-		t.add("DAMAGED", output.Wrap(fmt.Sprintf("%s, such as %s", output.Count(n, "object"), s.Damaged[0]), 68)...)
+		t.add("DAMAGED:", output.Wrap(fmt.Sprintf("%s, such as %s", output.Count(n, "object"), s.Damaged[0]), 68)...)
 	}
 	if s.Unchecked > 0 {
-		t.add("not read", fmt.Sprintf("%s without a sign of a change; verify reads everything", output.Count(s.Unchecked, "object")))
+		t.add("Unread:", fmt.Sprintf("%s without a sign of a change; verify reads everything", output.Count(s.Unchecked, "object")))
 	}
 	if s.WriteOnlyKey {
-		t.add("key", "this key can only write: a restore needs "+archiveinput.ReadKeyFile)
+		t.add("Key:", "this key can only write: a restore needs "+archiveinput.ReadKeyFile)
 	}
 	t.text.WriteString(archiveinput.StaleWarning(s.URL, s.end()))
 	for _, r := range s.Risks {
 		if r.Text != "" {
-			t.add("at risk", output.Wrap(r.Text+"; to fix this:", 68)...)
+			t.add("Risk:", output.Wrap(r.Text+"; to fix this:", 68)...)
 			t.add("", r.Fix)
 		}
 	}
@@ -188,36 +188,36 @@ func (l archiveLineOf) describe(t *factSheet) {
 	if last.Before(first) {
 		last = first
 	}
-	t.add("restorable", "from "+first.Local().Format(localTime), "to   "+last.Local().Format(localTime))
-	t.add("revisions", fmt.Sprintf("%d to %d", l.From, l.To))
+	t.add("Coverage:", "from "+first.Local().Format(localTime), "to   "+last.Local().Format(localTime))
+	t.add("Revisions:", fmt.Sprintf("%d to %d", l.From, l.To))
 	for _, g := range l.Gaps {
-		t.add("GAP", fmt.Sprintf("revisions %d to %d are missing", g.From, g.To))
+		t.add("GAP:", fmt.Sprintf("revisions %d to %d are missing", g.From, g.To))
 	}
 	for _, p := range l.LostPeriods {
-		t.add("LOST", "from "+p.From.Local().Format(localTime), "to   "+p.To.Local().Format(localTime), "its changes are missing: no time in between can be restored")
+		t.add("LOST:", "from "+p.From.Local().Format(localTime), "to   "+p.To.Local().Format(localTime), "its changes are missing: no time in between can be restored")
 	}
 	for _, p := range l.Thinned {
-		t.add("thinned", "from "+p.From.Local().Format(localTime), "to   "+p.To.Local().Format(localTime))
+		t.add("Pruned:", "from "+p.From.Local().Format(localTime), "to   "+p.To.Local().Format(localTime))
 	}
 	if n := len(l.Kept); n > 0 {
 		t.add("", "prune has only kept "+output.Count(n, "snapshot")+" of that time; -w json lists them")
 	}
 	if n := len(l.Silences); n > 0 {
-		t.add("inactive", inactiveLines(l.Silences)...)
+		t.add("Pauses:", inactiveLines(l.Silences)...)
 	}
 	if l.Unlisted == 0 {
-		t.add("snapshots", fmt.Sprintf("%d, %s with all changes", l.Bases, output.Size(l.Size)))
+		t.add("Snapshots:", fmt.Sprintf("%d, %s with all changes", l.Bases, output.Size(l.Size)))
 	} else {
-		t.add("snapshots", fmt.Sprintf("%d, about %s with all changes", l.Bases, output.Size(l.Size)))
-		t.add("not listed", output.Wrap(fmt.Sprintf("the changes after %s, except the last ones; verify finds gaps in them", output.Count(l.Unlisted, "older snapshot")), 68)...)
+		t.add("Snapshots:", fmt.Sprintf("%d, about %s with all changes", l.Bases, output.Size(l.Size)))
+		t.add("Unlisted:", output.Wrap(fmt.Sprintf("the changes after %s, except the last ones; verify finds gaps in them", output.Count(l.Unlisted, "older snapshot")), 68)...)
 	}
 	switch {
 	case l.Unread != "":
-		t.add("proof", output.Wrap("not read: "+l.Unread, 68)...)
+		t.add("Check:", output.Wrap("not read: "+l.Unread, 68)...)
 	case l.Proven != nil:
-		t.add("proof", "a snapshot matched all changes on "+l.Proven.Local().Format(localTime))
+		t.add("Check:", "a snapshot matched all changes on "+l.Proven.Local().Format(localTime))
 	default:
-		t.add("proof", "no snapshot was compared with the changes yet; to do this now, run verify")
+		t.add("Check:", "no snapshot was compared with the changes yet; to do this now, run verify")
 	}
 }
 

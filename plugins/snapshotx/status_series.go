@@ -91,11 +91,11 @@ func (g timelineGroup) describe(t *factSheet) {
 		rows = append(rows, fmt.Sprintf("and %d more, from %s on", others, g[0].First.Local().Format(time.DateOnly)))
 	}
 	last := g[len(g)-1]
-	t.add("snapshots", fmt.Sprintf("%d, %s, without the changes between them", count, output.Size(size)))
-	t.add("restorable", rows...)
-	t.add("revisions", fmt.Sprintf("%d to %d", g[0].From, last.To))
+	t.add("Snapshots:", fmt.Sprintf("%d, %s, without the changes between them", count, output.Size(size)))
+	t.add("Coverage:", rows...)
+	t.add("Revisions:", fmt.Sprintf("%d to %d", g[0].From, last.To))
 	if i := slices.IndexFunc(g, func(l archiveLineOf) bool { return l.Unread != "" }); i >= 0 {
-		t.add("proof", output.Wrap("not read: "+g[i].Unread, 68)...)
+		t.add("Check:", output.Wrap("not read: "+g[i].Unread, 68)...)
 	}
 }
 

@@ -13,7 +13,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/progress"
 )
@@ -24,22 +23,19 @@ func NewCmdVerify(streams Streams, opts *Options) *cobra.Command {
 	return &cobra.Command{
 		Use:   "verify FILE",
 		Short: "Check a snapshot for damage, without a server",
-		Long: `Check everything in a snapshot that can be checked without a server: the SHA-256
-at its end, every page, the order and format of the revisions, that each value
-can be decoded and matches its revision, leases, members and other data. The
-output lists all findings, each as an error or a warning. If there is an error,
-do not restore this file.
+		Long: `The checks cover the SHA-256 at the end of the file, every page, the order and
+format of the revisions, leases, members and other data. Each value must be
+decodable and match its revision. The output lists each finding as an error or a
+warning. If there is an error, do not restore the file.
 
 FILE can also be a copy of member/snap/db, which has no SHA-256, compressed with
-zstd or gzip, or - for standard input. It is never modified.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Interrupted),
+zstd or gzip, or - for standard input. It is never modified.`,
 		Example: `  etcdctl-snapshot-x verify snapshot.db
 
   # In a backup job: 5 means damaged, 1 means that it could not be checked
   etcdctl-snapshot-x verify snapshot.db --progress=none ||
     mail -s "snapshot.db: verify ended with exit code $?" ops`,
-		GroupID:     groupOffline,
+		GroupID:     groupInspect,
 		Annotations: map[string]string{archiveinput.Whole: ""},
 		Args:        command.OneFile,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -100,7 +100,7 @@ func anchors(t *testing.T, path string) (all []string) {
 	return all
 }
 
-// TestMap checks that the map in docs/dev/development.md has every public package.
+// TestMap checks that the map in docs/dev/architecture.md has every public package.
 func TestMap(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../../docs/dev/architecture.md")

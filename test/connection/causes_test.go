@@ -27,9 +27,9 @@ func causes() map[string]cause {
 	)
 	all := map[string]cause{
 		// The way there.
-		"dead proxy":          {given: "export HTTPS_PROXY=http://$NOTHING; ", endpoint: "http://$PLAIN_ANYWHERE", error: `the proxy \S+ does not lead there: .*connection refused`},
-		"web server as proxy": {given: "export HTTPS_PROXY=http://$WEB; ", endpoint: "http://$PLAIN_ANYWHERE", error: `the proxy \S+ does not lead there: it answers 404`},
-		"hanging proxy":       {given: "export HTTPS_PROXY=http://$HANGS; ", endpoint: "http://$PLAIN_ANYWHERE", error: `the proxy \S+ does not lead there: it does not answer`},
+		"dead proxy":          {given: "export HTTPS_PROXY=http://$NOTHING; ", endpoint: "http://$PLAIN_ANYWHERE", error: `the proxy \S+ does not reach it: .*connection refused`},
+		"web server as proxy": {given: "export HTTPS_PROXY=http://$WEB; ", endpoint: "http://$PLAIN_ANYWHERE", error: `the proxy \S+ does not reach it: it answers 404`},
+		"hanging proxy":       {given: "export HTTPS_PROXY=http://$HANGS; ", endpoint: "http://$PLAIN_ANYWHERE", error: `the proxy \S+ does not reach it: it does not answer`},
 		"invalid proxy":       {given: "export HTTPS_PROXY=http://%; ", endpoint: "http://$PLAIN_ANYWHERE"},                  // Go ignores it
 		"unknown host":        {endpoint: "http://etcd.onion:2379", error: `address etcd\.onion: no suitable address found`}, // no DNS server is asked for .onion
 		"nothing":             {endpoint: "http://$NOTHING", error: `unreachable: dial tcp \S+ connect: connection refused`},

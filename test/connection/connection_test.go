@@ -240,7 +240,7 @@ func (a attempt) with(endpoint, more string) string {
 func (a attempt) judge(ctx context.Context, env map[string]string, dir string, got result) string {
 	words := strings.Join(strings.Fields(got.out), " ") // pages of a node are folded
 	status := strings.Contains(a.line, "node status")   // which succeeds whatever it finds, and names other problems, too
-	if _, health, found := strings.Cut(words, "health no answer: "); found {
+	if _, health, found := strings.Cut(words, "Health: no answer: "); found {
 		words, _, _ = strings.Cut(health, " data ")
 	}
 	switch {
@@ -248,7 +248,7 @@ func (a attempt) judge(ctx context.Context, env map[string]string, dir string, g
 		return "it panics"
 	case got.took > 30*time.Second:
 		return "it takes too long"
-	case a.error == "" && (got.code != 0 || status && !strings.Contains(words, "health serving")):
+	case a.error == "" && (got.code != 0 || status && !strings.Contains(words, "Health: serving")):
 		return "it should work"
 	case a.error == "":
 		return ""

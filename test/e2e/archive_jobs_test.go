@@ -17,7 +17,7 @@ import (
 // etcd, and is pruned there.
 func (s *scene) testArchiveJobs(t *testing.T) {
 	a := install(t, s)
-	if text := a.must(t, plugin, "archive", "status"); !strings.Contains(text, "in a year") {
+	if text := a.must(t, plugin, "archive", "status"); !strings.Contains(text, "Growth:") {
 		t.Error("archive status does not estimate the growth")
 	}
 	const copied = "s3://backups/copy"

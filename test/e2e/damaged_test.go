@@ -125,7 +125,7 @@ func (r *reader) testSnapshotAndLog(t *testing.T) {
 	requireText(t, r.work.Shell(t, "kubectl etcd-restore status night.db"+r.sshFlags).Stdout, "--base night.db")
 	output := pasteSteps(t, shellOf(r.work), "power-cut.md", 1, 99, "NODES='"+r.sshFlags+"'", "SNAPSHOT=by-runbook.db",
 		"LOGIN='ssh -F "+r.work.Path("ssh_config")+" cp1'", "UNIT=kubelet", "OPTIONS='--base night.db'")
-	requireText(t, output, "yes: it has every write in the log")
+	requireText(t, output, "yes: it has every write in the WAL")
 	r.requireValue(t, "after-the-snapshot")
 }
 

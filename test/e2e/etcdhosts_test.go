@@ -136,7 +136,7 @@ func (e *etcdHosts) testArchives(t *testing.T) {
 // requireArchived checks that archive status finds the archiver, and misses none on the hosts of etcd.
 func (e *etcdHosts) requireArchived(t *testing.T, flags ...string) {
 	t.Helper()
-	if text := e.work.Must(t, append([]string{plugin, "archive", "status"}, flags...)...).Stdout; !strings.Contains(text, "writes") || strings.Contains(text, "no archiver") {
+	if text := e.work.Must(t, append([]string{plugin, "archive", "status"}, flags...)...).Stdout; !strings.Contains(text, "active") || strings.Contains(text, "no archiver") {
 		t.Error(text)
 	}
 }

@@ -58,9 +58,9 @@ func beforeRestore() []row {
 		return enter(line, ends(overSSH|hostsMixed, 6, "it already has"), ends(anyWorkstation, 2, "--ssh HOST is missing"))
 	}
 	healthy := func(line string) row {
-		return enter(line, works(reaching, "Nothing to recover"), ends(anyWorkstation, 4, "the next step is yours"))
+		return enter(line, works(reaching, "Nothing to recover"), ends(anyWorkstation, 4, "manual action required"))
 	}
-	const alone = "none of the other nodes has a serving etcd"
+	const alone = "none of the other nodes has a healthy etcd"
 	return []row{
 		enter("version", works(anyWorkstation, "kubectl etcd-restore ")),
 		enter("help status", works(anyWorkstation, "Usage:")),
@@ -75,8 +75,8 @@ func beforeRestore() []row {
 		healthy("recover --dry-run"),
 		healthy("recover --yes"),
 		onEtcd("report", 2, "no node knows of a restore"),
-		onEtcd("resume", 2, "no such run"),
-		onEtcd("rollback", 2, "no such run"),
+		onEtcd("resume", 2, "no such restore or rejoin"),
+		onEtcd("rollback", 2, "no such restore or rejoin"),
 		enter("save saved.db", noWay(), works(anyWorkstation, "Snapshot saved at saved.db")),
 		enter("get saved.db cm/later -n shop", works(inCluster, "new"), ends(plainSSH, 1, noObjects)),
 		enter("get snap.db cm/kept -n shop", works(inCluster, "old"), ends(plain, 1, noObjects)),
@@ -96,7 +96,7 @@ func beforeRestore() []row {
 
 		enter("node status", works(anyHost, "HEALTHY: ")),
 		enter("node check --wait 2m", works(anyHost, "checks passed")),
-		enter("node runs", works(anyHost, "No runs")),
+		enter("node runs", works(anyHost, "No restores")),
 	}
 }
 
@@ -104,17 +104,17 @@ func beforeRestore() []row {
 func archiving() []row {
 	var (
 		noPods    = ends(plain, 1, "archivers are pods")
-		onlyHosts = ends(plainSSH, 1, "only hosts of etcd were asked")
+		onlyHosts = ends(plainSSH, 1, "only etcd hosts were asked")
 	)
 	return []row{
 		enter("archive keygen", works(anyWorkstation, "archive-read.key")),
 		enter("archive install ARCHIVE --dry-run", works(anyWorkstation, "would be applied")),
 		enter("archive install ARCHIVE --archive-key archive-write.key", works(inCluster, "archiving to "), noPods).that(archives),
 		enter("archive keep-pki ARCHIVE --yes", works(inCluster, "ca.key"), noWay(), ends(plainSSH, 6, "it only runs etcd")),
-		enter("archive status", works(inCluster, "writes"), noWay(), onlyHosts),
+		enter("archive status", works(inCluster, "active"), noWay(), onlyHosts),
 		enter("archive get-pki ARCHIVE kept", works(inCluster, "kept"), ends(plain, 1, "are not stored in")),
 		enter("archive drill ARCHIVE", works(anyWorkstation, "this revision can be restored")),
-		enter("ready ARCHIVE --accept store,machines,upgrade", works(overSSH, "yes: loses"), ends(anyWorkstation&^plainPods, 4, "no ssh connection is given"), ends(plainPods, 1, "UNKNOWN")),
+		enter("ready ARCHIVE --accept store,machines,upgrade", works(overSSH, "yes. Data loss:"), ends(anyWorkstation&^plainPods, 4, "no ssh connection is given"), ends(plainPods, 1, "UNKNOWN")),
 		enter("log ARCHIVE", works(anyWorkstation, "the archive begins here")),
 		enter("archive copy ARCHIVE second-copy", works(anyWorkstation, "The copy ends at revision")),
 		enter("archive repair ARCHIVE", works(anyWorkstation, "Found no earlier version to bring back")),
@@ -206,7 +206,7 @@ func whileStopped() []row {
 
 		enter("node save salvaged.db", works(withEtcd, "SALVAGE"), ends(apiHost, 6, "save salvaged.db --ssh root@")),
 		enter("node check", ends(anyHost, 4, "failed")),
-		enter("node status", works(withEtcd, "DOWN: "), works(apiHost, "on the hosts of etcd")),
+		enter("node status", works(withEtcd, "DOWN: "), works(apiHost, "on the etcd hosts")),
 	}
 }
 

@@ -63,6 +63,6 @@ func TestAdviceOnOneNode(t *testing.T) {
 
 	s.node.Shell(t, `systemd-run --unit slow strace -f -o /dev/null -e trace=fdatasync -e inject=fdatasync:delay_exit=500ms -p "$(pgrep -x etcd)"`)
 	defer s.node.Must(t, "systemctl", "stop", "slow")
-	requireText(t, await("status", "The disk of cp1 is slow"), "no reason for a restore")
+	requireText(t, await("status", "The disk of cp1 is slow"), "A restore does not help")
 	requireText(t, await("recover", `"outcome"`), `"remedies": []`)
 }

@@ -104,7 +104,7 @@ func (o *outages) testArchive(t *testing.T) {
 	}
 	requireText(t, drop("archive install", archiveURL, o.server), "archiving to ")
 	requireText(t, drop("archive keep-pki", archiveURL, "--yes", o.server), "ca.key")
-	requireText(t, drop("archive status", o.server), "writes")
+	requireText(t, drop("archive status", o.server), "active")
 	kit.Must(t, o.objects.Set(t.Context(), "archived", "yes"))
 	a.await(t, o.revision(t))
 	requireText(t, drop("archive remove", "--yes", o.server), "daemonset")

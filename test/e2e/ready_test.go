@@ -83,7 +83,7 @@ func (s *scene) testReady(t *testing.T) {
 		}
 		return nil
 	})
-	if out := u.must(t, drill); !strings.Contains(out, "with the stored keys") {
+	if out := u.must(t, drill); !strings.Contains(out, "with the backed-up keys") {
 		t.Error("drill has not decrypted the Secrets")
 	}
 	page := u.must(t, "kubectl etcd-restore ready -o markdown")

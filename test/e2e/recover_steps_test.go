@@ -48,7 +48,7 @@ func TestRecoverWithSteps(t *testing.T) {
 			n.Shell(t, `mv /var/lib/etcd /var/lib/etcd.bak; etcdutl snapshot restore "$1" --data-dir /var/lib/etcd`, snapshot)
 			n.StartControlPlane(t)
 		}
-		r.enterSteps(t, r.awaitDiagnosis(t, "serve other data"))
+		r.enterSteps(t, r.awaitDiagnosis(t, "serve different data than"))
 		requireRecovered(t, r.recover(t, r.recoverCommand()))
 		r.requireNothingLeft(t)
 	})

@@ -32,7 +32,7 @@ func TestSize(t *testing.T) {
 		{"status", 0, 3000, 100, "HEALTHY"}, // it waits for its pod
 		{"check SSH", 4, 1000, 0, "6 workers in all are not ready"},
 		{"plan s.db SSH", 0, 1000, 0, "the whole namespace payroll"},
-		{"plan cp1:/root/s.db SSH", 0, 100, 0, "brings back 522 pods, 6 nodes"},
+		{"plan cp1:/root/s.db SSH", 0, 100, 0, "Restored: 522 pods, 6 nodes"},
 		{"diff s.db --live -n default", 0, 10, 0, "+ configmaps/default/deleted"},
 		{"diff s.db --live daemonsets", 0, 10, 0, "+ daemonsets.apps/team-9/app27"},
 		{"diff s.db --live pods", 0, 100_000, 170, "-o name lists all"},

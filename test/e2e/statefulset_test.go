@@ -176,7 +176,7 @@ func (s *setScene) testOldData(t *testing.T) {
 	s.must(t, "rollback", s.record(t)["run"], "--to-old-data", "--yes")
 	s.requireRestored(t, old)
 
-	requireText(t, s.must(t, "prune", "--yes").Stdout, "a rollback of the newest run needs it")
+	requireText(t, s.must(t, "prune", "--yes").Stdout, "a rollback of the newest restore needs it")
 	requireEqual(t, "the volumes with old data", etcdset.Members, s.oldDatabases(t))
 	s.must(t, "prune", s.record(t)["run"], "--yes")
 	requireEqual(t, "the volumes with old data", 0, s.oldDatabases(t))

@@ -90,7 +90,7 @@ func TestSuggestionsOnCertificates(t *testing.T) {
 	r := newReader(t, lab.Options{Systemd: true})
 	const away = "rm /etc/kubernetes/super-admin.conf; "
 	plan, check := "kubectl etcd-restore plan snap.db"+r.sshFlags, "kubectl etcd-restore check"+r.sshFlags
-	warns := plan + " >said.log 2>&1; cat said.log; ! grep 'warning  ' said.log"
+	warns := plan + " >said.log 2>&1; cat said.log; ! grep 'Warning:  ' said.log"
 	r.try(t, []problem{
 		{"a certificate expires soon", certificate("", "24h"), warns, []string{"kubeadm certs renew etcd-peer"}, ""},
 		{"a certificate has expired", certificate("", "1s") + "; sleep 2", plan, []string{"kubeadm certs renew etcd-peer"}, ""},

@@ -261,7 +261,7 @@ func TestRequests(t *testing.T) {
 // withoutRisks returns the output of status without the settings of the store, because nothing is printed about those
 // that cannot be read.
 func withoutRisks(printed string) string {
-	printed, _, _ = strings.Cut(printed, "at risk ")
+	printed, _, _ = strings.Cut(printed, "Risk: ")
 	return strings.TrimSpace(printed)
 }
 

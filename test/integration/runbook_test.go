@@ -29,10 +29,20 @@ type runbook struct {
 
 var block = regexp.MustCompile("(?ms)^```sh( setup| check)?\n(.*?)^```$")
 
-// openRunbook reads a page. names must contain a value for each variable that the first block of the page sets.
+// openRunbook is like openPage, for a page in docs/runbooks, which must have variables, steps and checks.
 func openRunbook(t *testing.T, page string, names map[string]string) *runbook {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join("..", "..", "docs", "runbooks", page))
+	r := openPage(t, filepath.Join("..", "..", "docs", "runbooks", page), names)
+	if len(r.steps) == 0 || len(r.check) == 0 || len(r.names) == 0 {
+		t.Fatalf("%s has %d steps, %d checks and sets %d names", page, len(r.steps), len(r.check), len(r.names))
+	}
+	return r
+}
+
+// openPage reads a page. names must contain a value for each variable that the first block of the page sets.
+func openPage(t *testing.T, path string, names map[string]string) *runbook {
+	t.Helper()
+	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,9 +58,6 @@ func openRunbook(t *testing.T, page string, names map[string]string) *runbook {
 			r.steps = append(r.steps, m[2])
 		}
 		r.all = append(r.all, m[2])
-	}
-	if len(r.steps) == 0 || len(r.check) == 0 || len(r.names) == 0 {
-		t.Fatalf("%s has %d steps, %d checks and sets %d names", page, len(r.steps), len(r.check), len(r.names))
 	}
 	wrapper := fmt.Sprintf("#!/bin/sh\n%s=1 exec %s \"$@\"\n", asCommand, os.Args[0])
 	if err := os.WriteFile(filepath.Join(r.bin, "etcdctl-snapshot-x"), []byte(wrapper), 0o700); err != nil {

@@ -81,7 +81,7 @@ func (u *upgraded) goBack(t *testing.T, version etcdtest.Version, snapshot strin
 		"ETCDCTL_ENDPOINTS": c.Endpoints()[0],
 	})
 	r.skip("salvage $OLD -o") // the snapshot exists
-	requireSays(t, r.follow(), snapshot+": OK", "highest: ", "Restored "+snapshot)
+	requireSays(t, r.follow(), snapshot+": OK", "Highest: ", "Restored "+snapshot)
 
 	r.moveTo(c)
 	r.requireBack(c, want, u.revision)

@@ -91,7 +91,7 @@ func (s *scene) commands() []command {
 		{"save", "save saved.db", "Snapshot saved", begun, saved},
 		{"save on a node", "save cp1:/root/saved.db", "Snapshot saved", nil, exported},
 		{"plan", "plan etcd.db", "Restore of ", nil, nil},
-		{"ready", "ready saved.db --accept store,machines,upgrade", "yes: loses", saveNow, saved},
+		{"ready", "ready saved.db --accept store,machines,upgrade", "yes. Data loss:", saveNow, saved},
 		{"run", "run etcd.db --yes", "Restored: ", s.change, s.serves(new("old"))},
 		{"run from a node", "run cp1:/root/etcd.db --yes", "Restored: ", s.change, s.serves(new("old"))},
 		{"check", "check RUN --wait 1m", "checks passed", s.restored, nil},
@@ -190,7 +190,7 @@ func (s *scene) longOutage(t *testing.T, c command, at string) {
 	if len(dropped) == 0 {
 		t.Log("the command has not passed this point again")
 	}
-	if code == 2 || strings.Contains(text, "no such run") {
+	if code == 2 || strings.Contains(text, "no such restore or rejoin") {
 		t.Errorf("exit code %d, as for a wrong command line\n%s", code, text)
 	}
 	if code != 0 {

@@ -23,8 +23,8 @@ var (
 	reminder       = regexp.MustCompile(`(?m)^(waiting|cp\d +\S+ ) [0-9m]+s\b.*\n`) // only a slow machine prints these
 	timestamp      = regexp.MustCompile(`\d{8}T\d{6}Z`)
 	lacksBackup    = regexp.MustCompile(`(?i)snapshot|backup`)
-	lostRestore    = regexp.MustCompile(`No repair is known.*but the restore was to create`)
-	majorityForgot = regexp.MustCompile(`You have to decide: .* began on empty disks`)
+	lostRestore    = regexp.MustCompile(`recover has no fix.*but the restore was to create`)
+	majorityForgot = regexp.MustCompile(`Manual action required: .* started on empty disks`)
 	networkLast    = regexp.MustCompile(`before you repair the network`)
 	blamesNetwork  = regexp.MustCompile(`(?i)network|firewall|partition|peer\s+port|journalctl`) // etcd's log shows a partition, too
 

@@ -225,7 +225,7 @@ func (l *life) prune() {
 	args := []string{"archive", "prune", l.url, "--archive-key", "archive-write.key", "--keep", "1s", "--keep-monthly", "forever", "--yes"}
 	l.succeed(args...)
 	after := l.keys(l.t.Context())
-	if !strings.Contains(l.succeed("status", l.url), "thinned") || len(after) >= len(before) {
+	if !strings.Contains(l.succeed("status", l.url), "Pruned:") || len(after) >= len(before) {
 		l.t.Fatalf("%d of %d objects are left, or status shows no hole", len(after), len(before))
 	}
 	if out := l.succeed(args...); strings.Contains(out, "Deleted") || !slices.Equal(l.keys(l.t.Context()), after) {

@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	nextSteps    = regexp.MustCompile(`(?m)^(?:Run this now|To remove the obstacles|Nothing was changed).*\n((?:.+\n)+)`)
+	nextSteps    = regexp.MustCompile(`(?m)^(?:Run this now|To unblock the restore|Nothing was changed).*\n((?:.+\n)+)`)
 	lastSteps    = regexp.MustCompile(`(?m)^When undo has succeeded.*\n((?:.+\n)+)`)
 	helmRollback = regexp.MustCompile(`(?:HELM_DRIVER=\w+ )?helm rollback .*`)
 )

@@ -228,7 +228,7 @@ func (s *scene) refusedClaim() {
 	s.apply(policy("Validating", "persistentvolumeclaims", `validations: [{expression: "!has(object.spec.volumeName)", message: no static volumes}]`, ", validationActions: [Deny]")...)
 	s.await("create --dry-run=server -f "+s.Write(s.t, "claim.yaml", "---\n"+claim("", "any")), "no static volumes")
 	for _, yes := range []string{"", " --yes"} {
-		s.require(incomplete, "statefulset/db"+yes, "no static volumes", "x statefulsets.apps/NS/db it would start without the data of the claim data-db-")
+		s.require(incomplete, "statefulset/db"+yes, "no static volumes", "x statefulsets.apps/NS/db it would start without the data of the PVC data-db-")
 	}
 	s.equal("get statefulsets,pvc -o name", "")
 }
@@ -244,13 +244,13 @@ func (s *scene) foreignVolume() {
 		s.require(incomplete, "pvc/files"+flags, "it has the volume NS-other, and had NS-own")
 	}
 	for _, flags := range [][]string{{"--live"}, {"--live", "--spec"}, {s.Snapshot(s.t)}} {
-		s.check(s.Run(s.t, "", s.plugin, append([]string{"diff", s.source, "-n", s.namespace}, flags...)...), done, `has the volume "NS-other", and in the snapshot "NS-own"`)
+		s.check(s.Run(s.t, "", s.plugin, append([]string{"diff", s.source, "-n", s.namespace}, flags...)...), done, `has the volume "NS-other" now, but "NS-own" in the snapshot`)
 	}
 
 	s.k("delete pvc/files")
 	s.k("delete pv/NS-own")
 	s.apply(strings.Replace(volume("own", "NS", ""), "volumeHandle: own", "volumeHandle: payroll", 1))
-	s.require(incomplete, "pvc/files --yes", "refers to other storage")
+	s.require(incomplete, "pvc/files --yes", "refers to different storage")
 	s.k("delete pv/NS-own")
 	s.apply(volume("free", "NS", ""))
 	s.require(done, "pvc/files --yes", "+ persistentvolumes/NS-own needed by selected objects")
@@ -269,7 +269,7 @@ func (s *scene) newVolume() {
 	s.k("delete pv/NS-own")
 	s.require(done, "pvc/files", "its volume NS-own no longer exists: it gets a new, empty one")
 	s.apply(volume("free", "NS", ""))
-	s.require(done, "pvc/files", "it may get one of the free volumes of its class", "NS-free")
+	s.require(done, "pvc/files", "it may get one of the free volumes of its StorageClass", "NS-free")
 }
 
 // A claim has lost its volume, or was applied again and waits for one.
@@ -370,7 +370,7 @@ func (s *scene) unreadable() {
 	}
 	s.check(withoutKeys("-l", "app=web"), done, "2 unchanged")
 	s.k("delete secret/login notice/sale --cascade=foreground")
-	s.check(withoutKeys("-l", "app=web"), incomplete, "x secrets/NS/login it is unknown whether it has the labels", "2 cannot be restored", "--encryption-provider-config FILE")
+	s.check(withoutKeys("-l", "app=web"), incomplete, "x secrets/NS/login it is unknown whether it matches the label selector", "2 cannot be restored", "--encryption-provider-config FILE")
 	s.check(withoutKeys("notice/sale"), done, "it is unknown whether missing objects belong to the selected ones")
 }
 
@@ -394,7 +394,7 @@ func (s *scene) namedInDiff() {
 	s.apply(crd("Widget", "served: true, "+anySchema), `{apiVersion: NS.test/v1, kind: Widget, metadata: {name: w}}`,
 		`{apiVersion: coordination.k8s.io/v1, kind: Lease, metadata: {name: leader}}`)
 	diff := []string{"diff", s.source, "--live", "-n", s.namespace, "leases,widgets." + s.namespace}
-	s.check(s.Run(s.t, "", s.plugin, diff...), done, "widgets.NS.test - 1 -", "1 routine change left out")
+	s.check(s.Run(s.t, "", s.plugin, diff...), done, "widgets.NS.test - 1 -", "1 routine change hidden")
 }
 
 // Objects in removed versions come back as the API server had shown them.
@@ -536,5 +536,5 @@ func (s *scene) fewRights() {
 	s.await("auth can-i create deployments --as developer", "yes")
 	s.save()
 	s.k("delete deployment/web secret/login --cascade=foreground")
-	s.require(done, "deployment/web --yes --as developer", "you may not read them (1), such as secrets/login")
+	s.require(done, "deployment/web --yes --as developer", "you lack permission to read them (1), such as secrets/login")
 }

@@ -83,7 +83,7 @@ func (s *scene) stuckNamespace() {
 	s.save()
 	s.k("delete namespace NS --wait=false")
 	s.await("get apps.NS.test -o yaml", "deletionTimestamp")
-	s.require(incomplete, "configmap/settings", "waits for the finalizer lab.test/delete-all of apps.NS.test/NS/shop",
+	s.require(incomplete, "configmap/settings", "is waiting for the finalizer lab.test/delete-all of apps.NS.test/NS/shop",
 		"destroys the data in the volume NS-own", "objects that this command does not restore (1)")
 	s.obey("configmap/settings", 1)
 	s.obey("configmap/settings", 2)
@@ -103,7 +103,7 @@ func (s *scene) stuckVolume() {
 		}
 	}
 	s.obey("pv/NS-own", 1)
-	s.require(incomplete, "pv/NS-own", "and so for its claim files")
+	s.require(incomplete, "pv/NS-own", "and therefore for its PVC files")
 	s.obey("pv/NS-own", 2)
 	s.require(done, "pv/NS-own --yes")
 	s.await(show, before)
@@ -129,7 +129,7 @@ func (s *scene) stuckClaim() {
 	s.save()
 	s.k("delete pvc/files --wait=false")
 	s.obey("pvc/files", 1)
-	s.require(incomplete, "pvc/files", "after these pods have stopped: db-0, lone")
+	s.require(incomplete, "pvc/files", "waiting for these pods to stop: db-0, lone")
 	s.obey("pvc/files", 4)
 	s.require(done, "pvc/files pv/NS-own --force --yes", "its reclaim policy stays Retain")
 	s.equal("get pv/NS-own -o jsonpath={.spec.persistentVolumeReclaimPolicy},{.status.phase}", "Retain,Bound")
@@ -156,7 +156,7 @@ func (s *scene) overwritten() {
 
 	s.k("delete configmap/settings")
 	s.save()
-	s.require(done, "configmap/settings", named, "The last moment before")
+	s.require(done, "configmap/settings", named, "The last state before")
 	r := s.undo(s.t, s.source, "-n", s.namespace, "configmap/settings", "--yes")
 	s.equal(show, "red")
 	s.check(s.paste(s.t, ".", r.EarlierCommand+" --yes"), done)

@@ -91,7 +91,7 @@ func (r *round) playWithNeighbors(t *testing.T) {
 	if r.stuck && first.Code != incomplete {
 		t.Errorf("the dry run does not fail, although a deletion cannot end: %s", first)
 	}
-	if outputs := r.followAdvice(t, dir, first); strings.Contains(outputs, "from the middle of an operation") {
+	if outputs := r.followAdvice(t, dir, first); strings.Contains(outputs, "from the middle of a Helm operation") {
 		t.Error("the moment is inside an operation of Helm")
 	}
 	r.requireWhole(t)

@@ -95,7 +95,7 @@ func (s *scene) immutable() {
 	s.k(`patch configmap/settings -p {"immutable":true,"data":{"color":"red"}}`)
 	s.k("delete statefulset/db --cascade=orphan")
 	s.apply(strings.Replace(database, "replicas: 2", "replicas: 2, serviceName: other", 1))
-	s.overcome("configmap/settings statefulset/db --force", "immutable", "keeps its pods and claims")
+	s.overcome("configmap/settings statefulset/db --force", "immutable", "keeps its pods and PVCs")
 	s.equal("get configmap/settings -o jsonpath={.data.color}", "green")
 	s.equal(claims, before)
 
@@ -182,7 +182,7 @@ func (s *scene) identity() {
 	s.save()
 	s.k("delete " + objects)
 	s.require(done, objects+" --yes", "it gets a new token", "its old tokens are invalid", "address 192.0.2.7", "address web.test")
-	s.require(done, objects, "it has another token now", "it has another UID now", "192.0.2.7, and has none now", "deleted and created again")
+	s.require(done, objects, "it has a new token", "it has a new UID", "192.0.2.7, and has none now", "deleted and created again")
 }
 
 // A claim gets its owner only after that has a status.
@@ -199,7 +199,7 @@ func (s *scene) status() {
 		s.k("delete topic/db")
 		s.await("get pvc", "No resources")
 		if later {
-			s.require(done, "topic/db --yes", "it loses its status (observedGeneration, primary)", "it does not get its owner Topic db")
+			s.require(done, "topic/db --yes", "it loses its status (observedGeneration, primary)", "its owner Topic db has no status, and is left out of ownerReferences")
 			s.require(done, "topic/db --yes", "it has lost its status")
 			s.equal(owner, "")
 		}
@@ -238,7 +238,7 @@ func (s *scene) volumeSnapshots() {
 	s.save()
 	s.k("delete volumesnapshots --all")
 	s.k("delete volumesnapshotcontents missing lost")
-	s.overcome("volumesnapshots", "its content lost has no retained data", "its content doomed is deleted")
+	s.overcome("volumesnapshots", "its VolumeSnapshotContent lost has no retained data", "its VolumeSnapshotContent doomed is deleted")
 	const contents = "doomed-restored dynamic-restored missing static"
 	s.equal("get volumesnapshots -o jsonpath={.items[*].spec.source.*}", contents)
 	s.equal("get volumesnapshotcontents "+contents+" -o jsonpath={.items[*].spec.source.snapshotHandle}{.items[*].spec.volumeSnapshotRef.uid}", "doomed dynamic missing static")

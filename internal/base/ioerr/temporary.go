@@ -24,5 +24,5 @@ func NoRoom(err error) error {
 	if !durable.DiskFull(err) || hint.Of(err) != "" {
 		return err
 	}
-	return hint.New(fmt.Errorf("no room in %s: %w", os.TempDir(), err), "set TMPDIR to a directory with enough space for the database and all changes")
+	return hint.New(fmt.Errorf("no space in %s: %w", os.TempDir(), err), "set TMPDIR to a directory with enough space for the database and all changes")
 }

@@ -39,7 +39,7 @@ func ChooseOldData(all []OldData) (int, error) {
 	have := members[best.ClusterID]
 	need := Majority(best.Voters)
 	if have < need {
-		return at, fmt.Errorf("there is old data of %d members, but %d are needed to prove that no write is missing", have, need)
+		return at, fmt.Errorf("the old data covers only %d of the %d members that are needed to prove that no write is missing", have, need)
 	}
 	return at, nil
 }
@@ -49,5 +49,5 @@ func KeepNewest(run string, newest, named bool) string {
 	if !newest || named {
 		return ""
 	}
-	return fmt.Sprintf("a rollback of the newest run needs it; `prune %s` removes it anyway", run)
+	return fmt.Sprintf("a rollback of the newest restore needs it; `prune %s` removes it anyway", run)
 }

@@ -16,7 +16,7 @@ import (
 var (
 	ErrMember  = errors.New("already a serving member")
 	ErrNode    = errors.New("the node cannot rejoin now")
-	ErrCluster = errors.New("no member of the cluster to rejoin answers")
+	ErrCluster = errors.New("no member of the target cluster answers")
 )
 
 // Rejoin is the report of a node or a pod that is to replace its member.
@@ -96,7 +96,7 @@ func (r *Rejoin) CanJoin() []Result {
 // Doubts returns notes about the other voters that do not answer.
 func (r *Rejoin) Doubts() (notes []string) {
 	for _, m := range r.Where(func(m Member) bool { return !m.Own && !m.Learner && !m.Answers }) {
-		notes = append(notes, "member "+cmp.Or(m.Name, m.ID)+" does not answer. Older versions of etcd add no member then, "+
+		notes = append(notes, "member "+cmp.Or(m.Name, m.ID)+" does not answer. Older etcd versions cannot add a member while one is down, "+
 			"and the rejoin would fail after it has removed the old one: start that member first, or remove it")
 	}
 	return notes
@@ -119,7 +119,7 @@ func (r *Rejoin) sameMember() error {
 	case len(own) == 0 && len(named) > 0, len(named) > 1 && r.Name != "default":
 		other := named[slices.IndexFunc(named, func(m Member) bool { return !m.Own })]
 		return hint.New(fmt.Errorf("%.0wthe member list contains another member %s, at %s", ErrCluster, other.Name, other.urls()),
-			"if that is this one with an earlier address, remove it on another node: %s", r.Etcdctl("member remove "+other.ID))
+			"if that is this node's old address, remove the member on another node: %s", r.Etcdctl("member remove "+other.ID))
 	}
 	return nil
 }

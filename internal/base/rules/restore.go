@@ -12,7 +12,7 @@ import (
 // The refusals of a snapshot. pkg/preflight describes them.
 var (
 	ErrQuota   = errors.New("the snapshot is too large for etcd's quota")
-	ErrVersion = errors.New("version of etcd does not fit")
+	ErrVersion = errors.New("unsuitable etcd version")
 )
 
 // The space that a new member needs besides its database, in bytes. etcd allocates two segments of its log in advance,

@@ -27,4 +27,4 @@ const ClientDir = "/var/lib/etcd-restore-client"
 const AnyAddress = "0.0.0.0"
 
 // ErrSettings is returned if the settings of etcd cannot be determined, or cannot be used.
-var ErrSettings = errors.New("unsupported settings of etcd")
+var ErrSettings = errors.New("unsupported etcd settings")

@@ -83,7 +83,7 @@ func (m *Member) complete() (err error) {
 	if m.Unknown && !path.IsAbs(m.Flag("data-dir")) {
 		found := m.dataOnClaims()
 		if len(found) != 1 {
-			return hint.New(fmt.Errorf("the command of the container does not show the data directory, and its claims have %d", len(found)),
+			return hint.New(fmt.Errorf("the command of the container does not show the data directory, and its PVCs contain %d data directories", len(found)),
 				"set ETCD_DATA_DIR in the container, and remove --data-dir from its script")
 		}
 		m.Container.Args = append(m.Container.Args, "--data-dir="+found[0])
@@ -162,7 +162,7 @@ func (m *Member) container() (*staticpod.Container, error) {
 func argumentsOf(file string) (arguments []string, err error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
-		return nil, hint.New(fmt.Errorf("%w: its configuration file is not in a ConfigMap, a Secret or a claim: %w", ErrSettings, err),
+		return nil, hint.New(fmt.Errorf("%w: its configuration file is not in a ConfigMap, a Secret or a PVC: %w", ErrSettings, err),
 			"mount the file from a ConfigMap or a Secret, or give etcd its settings as flags")
 	}
 	var settings map[string]any

@@ -31,7 +31,7 @@ func Compare(ctx context.Context, index *kubeobject.Index, ask func(context.Cont
 		return nil, err
 	}
 	if a.Compared <= 0 || a.Compared > len(parts) {
-		return nil, errors.New(cmp.Or(a.Stopped, "the answer does not fit the snapshot"))
+		return nil, errors.New(cmp.Or(a.Stopped, "the response does not match the snapshot"))
 	}
 	j := judge{index: index, layout: kubeobject.NewLayout(index.Prefix)}
 	for i, p := range parts[:a.Compared] {

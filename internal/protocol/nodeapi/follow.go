@@ -60,7 +60,7 @@ func (c Client) followOnce(ctx context.Context, args []string, o *lines) error {
 	case o.finished:
 		return nil
 	case err == nil && !o.ended:
-		err = fmt.Errorf("%w: %s reports nothing about its run", transport.ErrConnection, c.node.Name())
+		err = fmt.Errorf("%w: %s reports no progress", transport.ErrConnection, c.node.Name())
 	}
 	if err != nil && ctx.Err() == nil {
 		o.take(runstate.Event{Lost: err})

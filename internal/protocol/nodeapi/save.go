@@ -118,7 +118,7 @@ func NewSalvage(dir string, r *salvage.Report) *Salvage {
 		s.Loss = r.Loss.Short()
 	}
 	if r.Lost != nil {
-		s.Lost = fmt.Sprintf("the log after entry %d: %s, %s", r.Lost.After, r.Lost.At, r.Lost.Why)
+		s.Lost = fmt.Sprintf("the WAL after entry %d: %s, %s", r.Lost.After, r.Lost.At, r.Lost.Why)
 	}
 	return s
 }

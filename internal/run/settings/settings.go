@@ -69,7 +69,7 @@ type Flag struct {
 func Flags(c Command) (flags []Flag) {
 	const ns, s, m = time.Nanosecond, time.Second, time.Minute
 	const nodeWork = NodeRun | NodeResume | NodeRollback
-	const grows = "; from 3m on, each 256 MiB of data add 1m"
+	const grows = "; if it is 3m or more, 1m is added per 256 MiB of data"
 	for _, f := range []Flag{
 		{Run | Resume, "watch", "watch-timeout", 30 * m, "how long to watch the nodes, which continue by themselves", ns},
 
@@ -93,7 +93,7 @@ func Flags(c Command) (flags []Flag) {
 		{NodeRun, "hold", "hold", 0 * s, "how long to wait for node tell after the preparation, before rolling back", 0},
 
 		{Run, "no-rollback", "no-rollback", false, "do not roll back a failed node", 0},
-		{NodeRun | NodeRebuild, "no-rollback", "no-rollback", false, "do not roll back a failed run", 0},
+		{NodeRun | NodeRebuild, "no-rollback", "no-rollback", false, "do not roll back after a failure", 0},
 	} {
 		if f.On&c != 0 {
 			flags = append(flags, f)
@@ -171,7 +171,7 @@ func Validate(c Command, options any) error {
 		case f.Least == time.Nanosecond:
 			return fmt.Errorf("--%s must be positive, not %s", f.Name, d)
 		default:
-			return fmt.Errorf("--%s must be %s at least, not %s", f.Name, f.Least, d)
+			return fmt.Errorf("--%s must be at least %s, not %s", f.Name, f.Least, d)
 		}
 	}
 	return nil

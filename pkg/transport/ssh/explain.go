@@ -66,7 +66,7 @@ type trouble struct {
 const (
 	tryByHand = "try it by hand: %s"
 	checkNode = "check that the node is up and can be reached, and try: %s"
-	checkSlow = "check that the node is up and can be reached; if this command is only slow, raise ConnectTimeout in the configuration of ssh: %s"
+	checkSlow = "check that the node is up and can be reached; if this command is only slow, raise ConnectTimeout in the ssh configuration: %s"
 )
 
 // prohibited is in the message of ssh if the configuration of sshd forbids a forwarding.
@@ -75,7 +75,7 @@ const prohibited = "administratively prohibited"
 // loginTroubles returns the messages of a failed login in order of importance, because ssh can print several
 // of them. For example, it also reports a closed connection when a jump host refuses.
 func loginTroubles(canAsk bool) []trouble {
-	const correct = "correct the configuration of ssh, then try: %s"
+	const correct = "correct the ssh configuration, then try: %s"
 	denied := trouble{"Permission denied (", rejected, "", "check the key or password, or give the right user: --ssh USER@HOST; then try: %s"}
 	if !canAsk {
 		denied.is = "no key of this machine is accepted there, or the login needs a passphrase, password or code, and there is no terminal to ask on"
@@ -89,11 +89,11 @@ func loginTroubles(canAsk bool) []trouble {
 		{"Bad owner or permissions on", misconfigured, "", "let only its owner write to that file, then try: %s"},
 		{"REMOTE HOST IDENTIFICATION HAS CHANGED", rejected, "its host key has changed", "find out why before you continue; ssh prints where the old key is stored: %s"},
 		{"Host key verification failed", rejected, "its host key is not known", "log in once by hand, and compare the key that is shown: %s"},
-		{"Too many authentication failures", rejected, "too many keys or passwords were tried", "set IdentityFile and IdentitiesOnly in the configuration of ssh, then try: %s"},
+		{"Too many authentication failures", rejected, "too many keys or passwords were tried", "set IdentityFile and IdentitiesOnly in the ssh configuration, then try: %s"},
 		denied,
 		{"Unable to negotiate with", rejected, "", correct},
 		{prohibited, rejected, "the jump host does not forward ssh", "check AllowTcpForwarding in its sshd_config, then try: %s"},
-		{"Could not resolve hostname", absent, "", "give the host's name in DNS or in the configuration of ssh, then try: %s"},
+		{"Could not resolve hostname", absent, "", "give the host's name in DNS or in the ssh configuration, then try: %s"},
 		{"Connection refused", absent, "", "check that sshd runs there, and try: %s"},
 		{"timed out during banner exchange", absent, "", checkSlow},
 		{"connect to host", absent, "", checkNode},

@@ -85,7 +85,7 @@ func CheckHost(host string) error {
 	likeFlag := strings.HasPrefix(host, "-") || strings.HasPrefix(name, "-")
 	special := strings.ContainsAny(host, "\"'`$\\;&<>|(){}*?~") || strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || r >= 0x7f })
 	if name == "" || likeFlag || special {
-		return hint.New(fmt.Errorf("%w: %q", ErrHost, host), "give [USER@]HOST, or a name from the configuration of ssh")
+		return hint.New(fmt.Errorf("%w: %q", ErrHost, host), "give [USER@]HOST, or a name from the ssh configuration")
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ import (
 )
 
 // ErrBusy is returned if an upload or a job is running, or if a workstation is connected.
-var ErrBusy = errors.New("another command is at work on this node")
+var ErrBusy = errors.New("another command is running on this node")
 
 // Swept lists the removed files.
 type Swept struct {

@@ -40,7 +40,7 @@ const keyHint = "give " + ReadKeyFile + " or " + WriteKeyFile + ", which `archiv
 // AddFlags adds the flags to fs that are needed to read and to write.
 func (a *Access) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&a.KeyFile, "archive-key", "", "key `FILE` of an encrypted archive (default: $"+keyVariable+")")
-	fs.StringVar(&a.CustomerKeyFile, customerKeyName, "", "`FILE` with a key of 32 bytes with which an S3 store encrypts all objects, and which it needs to return them (default: $"+CustomerKeyVariable+")")
+	fs.StringVar(&a.CustomerKeyFile, customerKeyName, "", "`FILE` with the 32-byte key for S3 server-side encryption (SSE-C), needed to write and to read (default: $"+CustomerKeyVariable+")")
 }
 
 // Named reports whether arg is an archive, and returns its URL and the moment: s3://BUCKET/PREFIX,

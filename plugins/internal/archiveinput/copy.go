@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -23,14 +22,14 @@ type Copy struct {
 
 // CopyHelp returns the description of the command.
 func CopyHelp() string {
-	return `Copy what is new in the archive FROM to TO. Each is s3://BUCKET/PREFIX,
-azure://CONTAINER/PREFIX or a directory. Run it regularly for a second copy, or
-to move an archive. If it is interrupted, the copy is valid: run it again.
+	return `FROM and TO are s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX or directories.
+Run the command regularly for a second copy, or use it to move an archive. If it
+is interrupted, the copy is still valid: run it again.
 
-Each object is checked before it is stored. Damaged objects are left out and
-named, and what is deleted in FROM stays in TO. Give the writing key: without
-a key, copy finds accidental damage, but not forged objects. Damage fails each
-run until it is fixed, or accepted with --accept-damage.
+Each object is checked before it is stored. Damaged objects are skipped and
+listed. Objects that are deleted in FROM stay in TO. Give the writing key:
+without a key, copy detects accidental damage, but not forged objects. The
+command keeps failing until damage is fixed, or accepted with --accept-damage.
 
 With --keep, copy then deletes from TO what archive prune would delete. Without
 --keep, it deletes nothing. With --keep and --all, it also brings back what was
@@ -38,9 +37,7 @@ pruned in TO, as far as this policy keeps it.
 
 For settings of TO alone, put TO_ before the name of an environment variable,
 such as TO_AWS_ENDPOINT_URL and TO_AWS_ACCESS_KEY_ID. TO then gets none of the
-credentials of FROM. --sse and --limit-upload apply to TO.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted)
+credentials of FROM. --sse and --limit-upload apply to TO.`
 }
 
 // CopyExample returns the examples for a program.
@@ -58,7 +55,7 @@ func CopyExample(program string) string {
 func (c *Copy) AddFlags(fs *pflag.FlagSet) {
 	c.Policy.AddFlags(fs)
 	fs.BoolVar(&c.All, "all", false, "compare all days, and read all objects of TO")
-	fs.BoolVar(&c.Accept, "accept-damage", false, "accept what is damaged or missing now, so that later runs succeed")
+	fs.BoolVar(&c.Accept, "accept-damage", false, "accept what is damaged or missing now, so that later copies succeed")
 }
 
 // SetArgs checks and stores the arguments of the command.
@@ -205,7 +202,7 @@ func (c Copied) Words() string {
 			fmt.Fprintf(&text, "%s: %s\n", label, output.Clean(why))
 		}
 		if more := len(all) - shownDamage; more > 0 {
-			fmt.Fprintf(&text, "%s: %d more, which the output in JSON names\n", label, more)
+			fmt.Fprintf(&text, "%s: %d more, which the JSON output lists\n", label, more)
 		}
 	}
 	list("Not copied", c.Damaged)

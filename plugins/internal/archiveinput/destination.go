@@ -163,9 +163,9 @@ func checkApart(source, destination *Access, from, to string) error {
 	if err != nil {
 		return aboutDestination(to, err)
 	}
-	next := "give another place for the copy"
+	next := "give another location for the copy"
 	if bucket.NamesFor(to).Prefix == s3Prefix {
-		next += ". If it is in another store, name that: export " + toPrefix + "AWS_ENDPOINT_URL=https://HOST"
+		next += ". If it is in another object storage, specify that: export " + toPrefix + "AWS_ENDPOINT_URL=https://HOST"
 	}
 	switch {
 	case a == b:

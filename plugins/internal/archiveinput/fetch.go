@@ -252,7 +252,7 @@ func (a *Access) Write(ctx context.Context, path string) error {
 	defer past.Close() // delete the changes now, because they can need as much space as the snapshot
 	err = past.Write(ctx, file)
 	if (errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)) && output.HintOf(err) == "" {
-		err = output.WithHint(fmt.Errorf("no room for a snapshot in %s: %w", os.TempDir(), err), "set TMPDIR to a directory with enough space for the database and all changes")
+		err = output.WithHint(fmt.Errorf("no space for a snapshot in %s: %w", os.TempDir(), err), "set TMPDIR to a directory with enough space for the database and all changes")
 	}
 	return err
 }

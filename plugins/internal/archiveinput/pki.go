@@ -29,7 +29,7 @@ type PKI struct {
 }
 
 // ErrNoPKI is returned for an archive without such files.
-var ErrNoPKI = errors.New("the certificate authorities of the cluster are not stored")
+var ErrNoPKI = errors.New("the CAs of the cluster are not stored")
 
 // PKI reads these files from an archive, URL[@TIME], or from a separate file.
 func (a *Access) PKI(ctx context.Context, from string) (*PKI, error) {

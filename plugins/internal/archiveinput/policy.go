@@ -147,7 +147,7 @@ func (p *Policy) Mistakes() (all []string) {
 				add("is empty, so it is ignored: check whether a variable is not set")
 			}
 		case keeps[tier] == 0:
-			add("%s does not mean unlimited: it keeps no earlier moments", *f.value)
+			add("%s does not mean unlimited: it keeps no earlier points in time", *f.value)
 		case minutes != nil:
 			add("%s means minutes, not months: write %smin or %[2]smo", *f.value, minutes[1])
 		case tier != everyMoment && keeps.finerKeeps(tier, keeps[tier]):

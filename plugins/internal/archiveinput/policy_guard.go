@@ -107,7 +107,7 @@ func (g *policyGuard) check(ctx context.Context) (next int64, err error) {
 		if ctx.Err() != nil || deletingJob {
 			return 0, err
 		}
-		g.warn("it is not known whether this run keeps less than the last one: %v", err)
+		g.warn("it is not known whether this policy keeps less than the last one: %v", err)
 		return 0, nil
 	}
 	currentJob := h.known && !h.replaced
@@ -127,7 +127,7 @@ func (g *policyGuard) refusal(h policyHistory) error {
 	url := g.archive.Bucket.URL()
 	err := fmt.Errorf("nothing was changed: %w. It keeps %s; but %s now keeps %s", errSuperseded, g.keeps, url, h.last)
 	if h.newest.Damaged {
-		err = fmt.Errorf("nothing was changed: it is not known whether %w, because the last record in the folder policies of %s is damaged", errSuperseded, url)
+		err = fmt.Errorf("nothing was changed: it is not known whether %w, because the last record in the directory policies/ of %s is damaged", errSuperseded, url)
 	}
 	return output.WithHint(err, "a restore may have brought back an old CronJob: run archive install with the policy that you want. "+
 		"With GitOps, apply the current manifest. To confirm the policy of this job, run its command once without %s", jobid.Variable)
@@ -143,7 +143,7 @@ func (g *policyGuard) warnOfChange(h policyHistory) {
 	}
 	back := fmt.Sprintf("from a copy: etcdctl-snapshot-x archive copy COPY %s --all%s", output.Quote(url), h.last.flags())
 	if _, versioned := g.archive.Bucket.(bucket.Versioned); versioned {
-		back = fmt.Sprintf("if the store keeps versions: etcdctl-snapshot-x archive repair %s --undo-prune --yes; or %s", output.Quote(url), back)
+		back = fmt.Sprintf("from a versioned bucket: etcdctl-snapshot-x archive repair %s --undo-prune --yes; or %s", output.Quote(url), back)
 	}
 	g.warn("this policy keeps less than the last one of %s. Before: %s. Now: %s. To bring deleted data back %s", url, h.last, g.keeps, back)
 }
@@ -165,7 +165,7 @@ func (g *policyGuard) adopt(ctx context.Context) error {
 		optional := next == 1 && (g.job == "" || g.job == jobid.Inherited)
 		g.unrecorded = optional && errors.Is(err, bucket.ErrDenied)
 		if err != nil && ctx.Err() == nil && !g.unrecorded {
-			g.warn("the policy was not recorded in the folder policies, so a later run that keeps less gets no warning: %v", err)
+			g.warn("the policy was not recorded in the directory policies/, so a later policy that keeps less gets no warning: %v", err)
 		}
 		return ctx.Err()
 	}

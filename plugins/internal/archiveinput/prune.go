@@ -22,11 +22,10 @@ type Prune struct {
 }
 
 // PruneHelp describes the command.
-const PruneHelp = `Delete the snapshots and changes of an archive that are not needed to restore
-any point in time of the last TIME. Without --yes, it only lists them. The last
-snapshot of a timeline is kept with its changes, whatever its age, unless the
-timeline has only ended because of a compaction.
-Uploads that were never finished are deleted, too.
+const PruneHelp = `Without --yes, prune only lists what it would delete: snapshots and changes that
+the retention policy no longer needs, and unfinished uploads. The last snapshot
+of a timeline is kept with its changes, whatever its age, unless only a
+compaction has ended that timeline.
 
 With --keep-daily, --keep-weekly or --keep-monthly, the first snapshot of each
 such period (in UTC) stays longer, without its changes. Give these flags every
@@ -173,7 +172,7 @@ func whyEmpty(ctx context.Context, a archive.Archive, empty error) error {
 		return empty
 	}
 	url := a.Bucket.URL()
-	return output.WithHint(fmt.Errorf("%w in %s: its objects were deleted, and the store still has their versions", archive.ErrEmpty, url),
+	return output.WithHint(fmt.Errorf("%w in %s: its objects were deleted, and the backup storage still has their versions", archive.ErrEmpty, url),
 		"bring them back: etcdctl-snapshot-x archive repair %s --yes", output.Quote(url))
 }
 
@@ -184,7 +183,7 @@ const unfinishedFor = 24 * time.Hour
 func (p Pruned) Words() string {
 	var text strings.Builder
 	if !p.Since.IsZero() {
-		fmt.Fprintf(&text, "Keeps every moment since %s\n", p.Since.Local().Format("2006-01-02 15:04:05 -07:00"))
+		fmt.Fprintf(&text, "Keeps every point in time since %s\n", p.Since.Local().Format("2006-01-02 15:04:05 -07:00"))
 	}
 	if p.unrecorded {
 		text.WriteString("The policy was not recorded: these credentials may not write to policies/\n")

@@ -17,23 +17,22 @@ import (
 type Repair struct{ Yes, UndoPrune bool }
 
 // RepairHelp describes the command.
-const RepairHelp = `Bring back the objects of an archive that were overwritten or deleted in a store
-that keeps earlier versions, or in Azure with soft delete. Without --yes, it
-only counts them.
+const RepairHelp = `A repair needs a versioned bucket, or soft delete in Azure. It adds a new
+version of each affected object, and deletes none. Without --yes, it only counts
+the objects. Give the archive key, which shows which version is authentic. If
+the repair is interrupted, run it again.
 
-Other commands read the earlier versions anyway, and print a warning; only
-soft-deleted objects need the repair first. Archivers do not read them: after a
-loss, they take a new snapshot and begin a new timeline, which the repair
-connects with the old ones. It adds a new version of each object, and deletes
-none. Give the key of the archive: it shows which version is authentic.
-If repair is interrupted, run it again: it brings back the remaining objects.
+Even without a repair, other commands read the earlier versions and print a
+warning; only soft-deleted objects need the repair first. Archivers do not read
+earlier versions: after a loss, they take a new snapshot and begin a new
+timeline, which the repair connects with the old ones.
 
-With --undo-prune, it also brings back all that archive prune has deleted, as
-far as the store still has it. Correct the policy before prune runs again.`
+--undo-prune only works while the backup storage still has the pruned versions.
+Correct the retention policy before prune runs again.`
 
 // AddFlags adds the flags to fs.
 func (r *Repair) AddFlags(fs *pflag.FlagSet) {
-	fs.BoolVar(&r.Yes, "yes", false, "bring them back")
+	fs.BoolVar(&r.Yes, "yes", false, "restore the objects")
 	fs.BoolVar(&r.UndoPrune, "undo-prune", false, "also bring back what archive prune has deleted")
 }
 
@@ -76,7 +75,7 @@ func (r *Repair) Run(ctx context.Context, access *Access, url string) (Repaired,
 		return done, output.WithHint(err, copyBackHint)
 	}
 	if errors.Is(err, bucket.ErrNoVersions) {
-		return done, output.WithHint(err, "if the store keeps deleted objects, bring them back with its own tools. Otherwise enable versioning for the next time: see docs/stores.md")
+		return done, output.WithHint(err, "if the backup storage keeps deleted objects, bring them back with its own tools. Otherwise enable versioning for the next time: see docs/stores.md")
 	}
 	done.Objects = append(done.Objects, names...)
 	if err == nil && (len(names) == 0 || r.Yes) {
@@ -163,9 +162,9 @@ func stillDamaged(ctx context.Context, a *archive.Archive, url string) error {
 	}
 	switch {
 	case len(damaged) > 0:
-		err = fmt.Errorf("%w: the store has no earlier version of %s, such as %w", archive.ErrForged, output.Count(len(damaged), "damaged object"), damaged[0])
+		err = fmt.Errorf("%w: the backup storage has no earlier version of %s, such as %w", archive.ErrForged, output.Count(len(damaged), "damaged object"), damaged[0])
 	case lost > 0:
-		err = fmt.Errorf("%w: the store has no earlier version of the changes in %s", archive.ErrGap, output.Count(lost, "period"))
+		err = fmt.Errorf("%w: the backup storage has no earlier version of the changes in %s", archive.ErrGap, output.Count(lost, "period"))
 	default:
 		return nil
 	}
@@ -176,7 +175,7 @@ func stillDamaged(ctx context.Context, a *archive.Archive, url string) error {
 func (r Repaired) Words() string {
 	text := r.summary()
 	if r.StillPruned > 0 {
-		text += fmt.Sprintf("\nStill pruned: %s, completely or in part, because the store lacks the versions", output.Count(r.StillPruned, "snapshot"))
+		text += fmt.Sprintf("\nStill pruned: %s, completely or in part, because the versions are missing", output.Count(r.StillPruned, "snapshot"))
 	}
 	if r.Unknown != "" {
 		text += "\nIt is not known whether the archive is complete: " + output.Clean(r.Unknown)
@@ -189,7 +188,7 @@ func (r Repaired) summary() string {
 	case n == 0 && r.Unknown != "":
 		return "Found no earlier version to bring back" + r.except
 	case n == 0:
-		return "No object was overwritten or deleted, as far as the versions in the store show" + r.except
+		return "No object was overwritten or deleted, as far as the stored versions show" + r.except
 	case r.Repaired:
 		return fmt.Sprintf("Brought back %s", output.Count(n, "object"))
 	default:

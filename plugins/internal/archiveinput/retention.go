@@ -56,7 +56,7 @@ func (r retention) finerKeeps(tier int, age int64) bool {
 // String returns what the policy keeps, in words.
 func (r retention) String() string {
 	var parts []string
-	for tier, what := range [tiers]string{"every moment", "daily snapshots", "weekly snapshots", "monthly snapshots"} {
+	for tier, what := range [tiers]string{"every point in time", "daily snapshots", "weekly snapshots", "monthly snapshots"} {
 		if tier == everyMoment || r[tier] > 0 {
 			parts = append(parts, what+" "+howLong(r[tier]))
 		}

@@ -39,7 +39,7 @@ const (
 
 // AddFlags adds the flags to fs.
 func (w *Writing) AddFlags(fs *pflag.FlagSet) {
-	fs.StringVar(&w.SSE, "sse", "", "make an S3 store encrypt with its own keys: `AES256` or aws:kms (default: $"+sseVariable+")")
+	fs.StringVar(&w.SSE, "sse", "", "S3 server-side encryption: `AES256` or aws:kms (default: $"+sseVariable+")")
 	fs.StringVar(&w.SSEKeyID, "sse-kms-key-id", "", "`ID` of the key for --sse aws:kms (default: $"+sseKeyVariable+")")
 	fs.StringVar(&w.LimitUpload, "limit-upload", "", "maximum KiB per second for snapshots, or a `RATE` such as 2MiB; changes are never delayed, and snapshots get the rest (default: $"+limitVariable+")")
 }
@@ -62,7 +62,7 @@ func (w *Writing) Arguments() (args []string) {
 func (a *Access) store(url string) (o bucket.S3Options, err error) {
 	if directory, err := bucket.Directory(url); err != nil || directory != "" {
 		if err == nil && a.Writing != (Writing{}) {
-			err = exitcode.Usage(fmt.Errorf("--sse and --limit-upload are for S3 stores, but %s is a directory", url))
+			err = exitcode.Usage(fmt.Errorf("--sse and --limit-upload are for S3 object storage, but %s is a directory", url))
 		}
 		return o, err
 	}
@@ -70,7 +70,7 @@ func (a *Access) store(url string) (o bucket.S3Options, err error) {
 	o.Encryption.Kind = cmp.Or(a.SSE, a.getenv(sseVariable))
 	o.Encryption.KeyID = cmp.Or(a.SSEKeyID, a.getenv(sseKeyVariable))
 	o.Unencrypted = func() {
-		a.warn("warning: the store ignores the request to encrypt: at most, objects in %s are encrypted with the key of the archive", url)
+		a.warn("warning: the object storage ignores the request to encrypt: at most, objects in %s are encrypted with the key of the archive", url)
 	}
 	if o.Encryption.CustomerKey, err = a.CustomerKey(); err != nil {
 		return o, err

@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"unicode"
@@ -25,27 +24,7 @@ func Prepare(root *cobra.Command) {
 	root.SilenceErrors = true
 	root.SetFlagErrorFunc(flagError)
 	root.CompletionOptions.HiddenDefaultCmd = true
-	root.SetUsageFunc(usage(root.UsageFunc()))
-}
-
-// usage wraps cobra's usage function, so that flags fit into 80 columns. It does not use a template:
-// templates can call any method by name, so the linker would have to keep all methods in the binary.
-func usage(original func(*cobra.Command) error) func(*cobra.Command) error {
-	return func(cmd *cobra.Command) error {
-		out := cmd.OutOrStderr()
-		page := &strings.Builder{}
-		cmd.SetOut(page)
-		defer cmd.SetOut(out)
-		if err := original(cmd); err != nil {
-			return err
-		}
-		text := strings.Replace(page.String(), `[command] --help" for more information about`, `COMMAND --help" for more about`, 1)
-		inherited := cmd.InheritedFlags()
-		text = strings.Replace(text, strings.TrimSpace(cmd.LocalFlags().FlagUsages()), strings.TrimSpace(localUsages(cmd)), 1)
-		text = strings.Replace(text, strings.TrimSpace(inherited.FlagUsages()), strings.TrimSpace(inherited.FlagUsagesWrapped(columns)), 1)
-		_, err := io.WriteString(out, text)
-		return err
-	}
+	root.SetHelpFunc(printHelp)
 }
 
 // annotationGroup marks a command that only has subcommands.

@@ -43,9 +43,9 @@ func (c Code) Meaning() string {
 	case RolledBack:
 		return "failed and rolled back"
 	case NeedsPerson:
-		return "failed, needs attention: the error says what to run next"
+		return "manual action required: the error says what to run next"
 	case Integrity:
-		return "integrity: snapshot, log or database corrupt, or hash mismatch"
+		return "damaged data: corrupt snapshot, WAL or database, or hash mismatch"
 	case Refused:
 		return "refused for safety: revision, quorum, existing target, space"
 	case Interrupted:
@@ -55,10 +55,10 @@ func (c Code) Meaning() string {
 	}
 }
 
-// Help returns the EXIT STATUS section of a help text for the given codes.
+// Help returns the table of exit codes for the root page of the help.
 func Help(codes ...Code) string {
 	var b strings.Builder
-	b.WriteString("EXIT STATUS")
+	b.WriteString("Exit codes:")
 	for _, c := range codes {
 		fmt.Fprintf(&b, "\n  %3d  %s", int(c), c.Meaning())
 	}

@@ -54,7 +54,7 @@ func (w *Writer) Begin(size int64) error {
 	}
 	err := w.plain.Begin(size)
 	if w.packed != nil && errors.Is(err, newfile.ErrNoSpace) {
-		return hint.New(err, "the snapshot is checked uncompressed: free some space, or set TMPDIR to a directory with room for it")
+		return hint.New(err, "the snapshot is checked uncompressed: free some space, or set TMPDIR to a directory with enough space for it")
 	}
 	return err
 }

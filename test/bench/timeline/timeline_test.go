@@ -3,7 +3,7 @@ package timeline
 import "testing"
 
 func TestOutput(t *testing.T) {
-	const output = `  2.810   Downtime:     about 20 s without any API server
+	const output = `  2.810   Downtime:     about 20 s for the Kubernetes API
   4.000 cp1          done      stop/etcd     0.3s
   5.100 cp1          done      start/etcd    0.3s
   5.200 cp2          done      stop/etcd     0.3s
@@ -14,7 +14,7 @@ func TestOutput(t *testing.T) {
 	if got := Phases(output); got != "screen@2.8 stop@5.2 etcd@6.3 start@115.9" {
 		t.Errorf("phases: %s", got)
 	}
-	if got := Estimate(output); got != "about 20 s without any API server" {
+	if got := Estimate(output); got != "about 20 s for the Kubernetes API" {
 		t.Errorf("estimate: %s", got)
 	}
 }

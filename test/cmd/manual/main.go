@@ -8,10 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/cobra/doc"
 
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
 	"github.com/etcd-restore/etcd-restore/plugins/snapshotx"
@@ -28,7 +26,8 @@ func main() {
 }
 
 func write(cli, man string) error {
-	for name, text := range pages() {
+	help := pages()
+	for name, text := range help {
 		if err := os.WriteFile(filepath.Join(cli, name), []byte(text), 0o644); err != nil {
 			return err
 		}
@@ -37,13 +36,7 @@ func write(cli, man string) error {
 		return nil
 	}
 	for _, root := range roots(io.Discard) {
-		// Without a date of its own the header would be of the day of the build.
-		date := time.Unix(0, 0).UTC()
-		root.DisableAutoGenTag = true
-		err := doc.GenManTreeFromOpts(root, doc.GenManTreeOptions{
-			Header: &doc.GenManHeader{Section: "1", Source: "etcd-restore", Manual: "etcd-restore", Date: &date}, Path: man, CommandSeparator: "-",
-		})
-		if err != nil {
+		if err := writeMan(man, root, help); err != nil {
 			return err
 		}
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 const indexPage = "# Kinds of JSON output\n\n" +
-	"This page lists the schema of each [result](../json.md#json). `make docs` generates it.\n\n" +
+	"Each [result](../json.md#json) has a schema. `make docs` generates this list.\n\n" +
 	"## kubectl etcd-restore\n\n" +
 	"Every object has `apiVersion: etcd-restore/v1` and a `kind`. `-o yaml` prints the same.\n" +
 	"`get` prints Kubernetes objects in the formats of kubectl.\n\n%s\n" +

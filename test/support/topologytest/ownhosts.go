@@ -15,7 +15,7 @@ const Client = "master"
 func OnOwnHosts(in *topology.Input, size int, units bool) {
 	client := report(0, []topology.Member{{Name: Client}})
 	client.Manifests.Components = client.Manifests.Components[1:]
-	client.Etcd = topology.Etcd{Error: "no etcd runs here: the API server uses the etcds of other hosts"}
+	client.Etcd = topology.Etcd{Error: "no etcd runs here: the API server uses etcd on other hosts"}
 	client.Data = topology.Data{Path: "/var/lib/etcd", Error: "/var/lib/etcd: no such file or directory", Missing: true, Assumed: true}
 	client.Health, client.System = topology.Health{Error: "unreachable: connection refused"}, ""
 	client.Certificates[0].Name = "apiserver-etcd-client"

@@ -101,7 +101,7 @@ func Anew(r *topology.Report) {
 func Damaged(r *topology.Report) {
 	Stopped(r, 0, 0)
 	r.Data.Log = nil
-	r.Data.DatabaseError = "read log /var/lib/etcd/member/wal: corrupt"
+	r.Data.DatabaseError = "read WAL /var/lib/etcd/member/wal: corrupt"
 }
 
 // Leaderless changes a report to that of a running member without a quorum.

@@ -68,7 +68,7 @@ func otherLog(log *archive.Log, cluster string, ahead int64) string {
 	case log != nil && log.Cluster != cluster:
 		return "the cluster was restored, and has another ID"
 	case log != nil && ahead < log.Ahead:
-		return "the cluster was restored: its log is a new one"
+		return "the cluster was restored: its Raft log is new"
 	}
 	return ""
 }

@@ -173,7 +173,7 @@ var errSlept = errors.New("this process was not running for a while")
 
 // errGone is returned if archived changes are missing from the archive.
 var errGone = hint.New(errors.New("objects that this archiver has stored were deleted from the archive"),
-	"archiving continues, with a new snapshot if necessary. Find out who deleted them; if the store keeps versions, archive repair brings them back")
+	"archiving continues, with a new snapshot if necessary. Find out who deleted them; in a versioned bucket, archive repair brings them back")
 
 // errOther returns the error for a cluster that must not write into this archive.
 func errOther(end *archive.Head, why string) error {

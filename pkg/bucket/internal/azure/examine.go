@@ -55,15 +55,15 @@ func (b *bucket) Examine(ctx context.Context, e store.Examination) []store.Risk 
 func reason(ctx context.Context, err error) string {
 	switch a := answerOf(err); {
 	case ctx.Err() != nil:
-		return "the store did not answer in time"
+		return "the object storage did not answer in time"
 	case a.status == http.StatusForbidden:
 		return "the credentials do not allow reading this"
 	case a.status != 0:
-		return "the store answers " + a.text
+		return "the object storage answers " + a.text
 	case errors.Is(err, store.ErrDenied):
 		return "there is no token for these credentials"
 	}
-	return "the store cannot be reached" // the error may contain a URL with a SAS token
+	return "the object storage cannot be reached" // the error may contain a URL with a SAS token
 }
 
 // az returns a command of the Azure CLI.

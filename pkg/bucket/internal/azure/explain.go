@@ -100,7 +100,7 @@ func (b *bucket) explain(ctx context.Context, name string, err error) error {
 		return fmt.Errorf("%s: %s", at, a.text)
 	}
 	if unknown := (x509.UnknownAuthorityError{}); errors.As(err, &unknown) {
-		return hint.New(fmt.Errorf("%s: %w", b.url, unknown), "trust the CA that signed the store's certificate: export %s=FILE", caVariable)
+		return hint.New(fmt.Errorf("%s: %w", b.url, unknown), "trust the CA that signed the storage server's certificate: export %s=FILE", caVariable)
 	}
 	if dns := (*net.DNSError)(nil); errors.As(err, &dns) && dns.IsNotFound {
 		return hint.New(fmt.Errorf("%s: %w", b.url, dns), "is there a storage account %s? Check %s, and the network", account, b.settings.source(accountVariable))

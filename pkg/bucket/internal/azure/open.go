@@ -127,7 +127,7 @@ func prepare(place string, o store.Options) (*bucket, error) {
 }
 
 func notForAzure(flag string) error {
-	return hint.New(fmt.Errorf("%w: %s is for S3 stores", store.ErrSetting, flag), "leave it out: Azure always encrypts, with the key that is configured for the storage account")
+	return hint.New(fmt.Errorf("%w: %s is for S3 object storage", store.ErrSetting, flag), "leave it out: Azure always encrypts, with the key that is configured for the storage account")
 }
 
 // maxRetries is the number of times that a request is repeated if the connection breaks off, or if Azure is busy.
@@ -162,7 +162,7 @@ func newTransport(caFile string) (*http.Transport, error) {
 }
 
 // errPage is returned if another server, such as a proxy with a login page, answers instead of Azure.
-var errPage = errors.New("a web page answers, and not the store")
+var errPage = errors.New("a web page answers instead of the object storage")
 
 // storeOnly returns an error for responses that are not from Azure. Errors of gateways are passed on, so that the
 // request is repeated.

@@ -18,7 +18,7 @@ type Idle struct {
 
 // RoundTrip implements http.RoundTripper.
 func (l Idle) RoundTrip(r *http.Request) (*http.Response, error) {
-	errIdle := fmt.Errorf("the store does not answer: no data was transferred for %s", l.Limit)
+	errIdle := fmt.Errorf("the object storage does not answer: no data was transferred for %s", l.Limit)
 	ctx, cancel := context.WithCancelCause(r.Context())
 	t := &idleTimer{ctx: ctx, errIdle: errIdle, limit: l.Limit, timer: time.AfterFunc(l.Limit, func() { cancel(errIdle) })}
 	r = r.Clone(ctx)

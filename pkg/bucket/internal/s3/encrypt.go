@@ -20,7 +20,7 @@ import (
 func header(e store.Encryption, endpoint *url.URL) (encrypt.ServerSide, error) {
 	switch {
 	case e.CustomerKey != nil && e.Kind != "":
-		return nil, fmt.Errorf("%w: the store encrypts either with a key of its own or with yours: leave out one", store.ErrSetting)
+		return nil, fmt.Errorf("%w: the object storage encrypts either with a key of its own or with yours: leave out one", store.ErrSetting)
 	case e.CustomerKey != nil && endpoint.Scheme != "https":
 		return nil, hint.New(fmt.Errorf("%w: your key would be sent to %s unencrypted", store.ErrSetting, endpoint.Host), "give an endpoint that begins with https")
 	case e.CustomerKey != nil:
@@ -38,7 +38,7 @@ func header(e store.Encryption, endpoint *url.URL) (encrypt.ServerSide, error) {
 	case e.Kind == "":
 		return nil, nil
 	}
-	return nil, fmt.Errorf("%w: the store can encrypt with AES256 or aws:kms, not with %q", store.ErrSetting, e.Kind)
+	return nil, fmt.Errorf("%w: the object storage can encrypt with AES256 or aws:kms, not with %q", store.ErrSetting, e.Kind)
 }
 
 // ParseCustomerKey returns the key in a file that contains its 32 bytes, or their base64 encoding.

@@ -29,7 +29,7 @@ func (b *bucket) Examine(ctx context.Context, e store.Examination) []store.Risk 
 		risks = append(risks, store.Risk{Kind: store.RiskNoVersions, Unknown: softDelete})
 	case state != minio.Enabled:
 		risks = append(risks, store.Risk{
-			Kind: store.RiskNoVersions, Text: "the bucket does not keep earlier versions, so objects that are overwritten or deleted are lost",
+			Kind: store.RiskNoVersions, Text: "the bucket is not versioned, so objects that are overwritten or deleted are lost",
 			Fix: b.command("put-bucket-versioning", "--versioning-configuration", "Status=Enabled"),
 		})
 	}
@@ -40,7 +40,7 @@ func (b *bucket) Examine(ctx context.Context, e store.Examination) []store.Risk 
 	return risks
 }
 
-const softDelete = "the store may keep deleted objects for some time, which this protocol does not show"
+const softDelete = "the object storage may keep deleted objects for some time, which this protocol does not show"
 
 // softDeletes reports whether the store may keep deleted objects that no request for versions returns.
 func (b *bucket) softDeletes() bool {
@@ -54,13 +54,13 @@ func (b *bucket) reason(ctx context.Context, err error) string {
 	case err == nil:
 		return ""
 	case ctx.Err() != nil:
-		return "the store did not answer in time"
+		return "the object storage did not answer in time"
 	case answer.StatusCode == http.StatusForbidden:
 		return "the credentials do not allow reading this"
 	case answer.StatusCode == http.StatusNotImplemented, answer.StatusCode == http.StatusMethodNotAllowed, errors.As(err, new(xml.UnmarshalError)):
-		return "the store does not support this request"
+		return "the object storage does not support this request"
 	case answer.StatusCode != 0 && answer.Code != "":
-		return "the store answers " + answer.Code
+		return "the object storage answers " + answer.Code
 	}
 	return err.Error()
 }
@@ -106,7 +106,7 @@ func (b *bucket) retention(ctx context.Context) []store.Risk {
 // marker. So the request names a version there, for which stores create none.
 func (b *bucket) mayDelete(ctx context.Context, state, versioningUnknown string) []store.Risk {
 	if versioningUnknown != "" {
-		return []store.Risk{{Kind: store.RiskMayDelete, Unknown: "it is not known whether the bucket keeps versions"}}
+		return []store.Risk{{Kind: store.RiskMayDelete, Unknown: "it is not known whether the bucket is versioned"}}
 	}
 	var opts minio.RemoveObjectOptions
 	if state != "" {

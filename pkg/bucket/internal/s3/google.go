@@ -35,7 +35,7 @@ type googleRule struct {
 func (b *bucket) googleExpiry(text []byte, names []string, unversioned bool) (risks []store.Risk) {
 	var config struct{ Rule []googleRule }
 	if xml.Unmarshal(text, &config) != nil || slices.ContainsFunc(config.Rule, func(r googleRule) bool { return r.Action == nil }) {
-		return rulesUnknown("the store describes its rules in a format of its own")
+		return rulesUnknown("the object storage describes its rules in a format of its own")
 	}
 	harmful := 0
 	for i, r := range config.Rule {

@@ -33,7 +33,7 @@ type listed struct {
 }
 
 // errEndless is returned if the pages of a list only repeat earlier ones.
-var errEndless = errors.New("the store repeats the pages of a list without end")
+var errEndless = errors.New("the object storage repeats the pages of a list without end")
 
 // list returns the objects or the versions directly in folder, and the folders, in the order of the store. Each entry
 // occurs once, although MinIO and rclone repeat folders on the next page.

@@ -11,7 +11,7 @@ import (
 )
 
 // errPage is returned if a web server, such as a proxy with a login page, answers instead of a store.
-var errPage = errors.New("a web page answers, and not the store")
+var errPage = errors.New("a web page answers instead of the object storage")
 
 // storeOnly returns an error for web pages. minio-go would treat a page as an empty list, or as the response for
 // a missing object.
@@ -34,7 +34,7 @@ func (s storeOnly) RoundTrip(r *http.Request) (*http.Response, error) {
 	body, err := io.ReadAll(response.Body)
 	response.Body.Close()
 	if err != nil {
-		return nil, fmt.Errorf("the answer of the store broke off: %w", err)
+		return nil, fmt.Errorf("the response of the object storage broke off: %w", err)
 	}
 	if text, wanted := r.Context().Value(bodyKey{}).(*[]byte); wanted {
 		*text = body

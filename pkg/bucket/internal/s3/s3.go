@@ -82,7 +82,7 @@ func (b *bucket) explainFor(ctx context.Context, permissions, name string, err e
 		return hint.New(fmt.Errorf("%s: %w: %w", at, store.ErrDenied, err), "give the key with which it was encrypted: --sse-c-key FILE")
 	}
 	if unknown := (x509.UnknownAuthorityError{}); errors.As(err, &unknown) {
-		return hint.New(fmt.Errorf("%s: %w", b.url, unknown), "trust the CA that signed the store's certificate: export AWS_CA_BUNDLE=FILE")
+		return hint.New(fmt.Errorf("%s: %w", b.url, unknown), "trust the CA that signed the storage server's certificate: export AWS_CA_BUNDLE=FILE")
 	}
 	if refused := (*url.Error)(nil); errors.As(err, &refused) {
 		return hint.New(fmt.Errorf("%s: %w", b.url, refused.Err), "check the network, and AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL")

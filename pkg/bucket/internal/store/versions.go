@@ -7,7 +7,7 @@ import (
 )
 
 // ErrNoVersions is returned if a store keeps no versions of its objects, or does not return them to this user.
-var ErrNoVersions = errors.New("the store returns no earlier versions")
+var ErrNoVersions = errors.New("the backup storage returns no earlier versions")
 
 // Version is a version of an object.
 type Version struct {

@@ -61,7 +61,7 @@ func (c *comparison) checkKey(k *key) (proven int64, err error) {
 	puts := k.putsAfter(max(c.reopened, c.compaction))
 	uncompacted := len(k.records) - k.after(c.compacted)
 	if puts > uncompacted {
-		return 0, fmt.Errorf("it has %d changes of the key %.200q, and the log at least %d", uncompacted, k.name, puts)
+		return 0, fmt.Errorf("it has %d changes of the key %.200q, and the WAL at least %d", uncompacted, k.name, puts)
 	}
 
 	// If the log has n certain puts, it has written at least the last n records.

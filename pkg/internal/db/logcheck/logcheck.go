@@ -92,7 +92,7 @@ func (db Database) Compare(ctx context.Context, walDir string, log *datadir.Info
 	proven, missing := c.checkChanges()
 	from, different := c.checkValues(proven, SinceEmpty(log))
 	if err := cmp.Or(missing, different, c.checkAuth(db.AuthIndex), c.checkMarks(db, from)); err != nil {
-		return 0, fmt.Errorf("%.0w%s contradicts the log: %w", snapshot.ErrCorrupt, db.Name, err)
+		return 0, fmt.Errorf("%.0w%s contradicts the WAL: %w", snapshot.ErrCorrupt, db.Name, err)
 	}
 	if broken != nil {
 		return 0, broken

@@ -96,7 +96,7 @@ func (p *Plan) finishEarlier(path string, done replayed) (Result, error) {
 	omitted := p.log.changesIn(p.to, p.log.last) // by the user
 	laterPages := laterRoot || p.highestSeen() > done.revision+omitted
 	if !laterPages && !p.log.isCutShort() {
-		return Result{}, fmt.Errorf("%w: the log has lost nothing", ErrRefuted)
+		return Result{}, fmt.Errorf("%w: the WAL has lost nothing", ErrRefuted)
 	}
 	if laterPages && p.keepLater {
 		p.keepExact(done)

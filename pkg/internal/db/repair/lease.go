@@ -133,7 +133,7 @@ func (p *Plan) setLeases() {
 	}
 	p.buckets[schema.LeaseBucket] = leases
 	if !whole {
-		p.doubt("leases are lost: those that keys use now have an hour, unless the log has their time")
+		p.doubt("leases are lost: those that keys use get a TTL of one hour, unless the WAL has their TTL")
 	}
 }
 

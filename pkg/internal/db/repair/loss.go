@@ -74,7 +74,7 @@ func Uncompared(db snapshot.Facts, revision int64, logEnd uint64) *schema.Loss {
 }
 
 func uncompared(logEnd, applied uint64) string {
-	return fmt.Sprintf("the log ends at entry %d, so it cannot confirm the database at entry %d", logEnd, applied)
+	return fmt.Sprintf("the WAL ends at entry %d, so it cannot confirm the database at entry %d", logEnd, applied)
 }
 
 // unknownEnd is the doubt after a log has lost its end.
@@ -128,7 +128,7 @@ func (p *Plan) describe(done replayed, highest int64) *schema.Loss {
 		p.doubt("%s", earlier.Warning())
 	}
 	if len(p.doubts)+len(loss.Revisions) == 0 {
-		p.doubt("no tree and no replay of the log confirm each other")
+		p.doubt("the database pages and a replay of the WAL do not confirm each other")
 	}
 	loss.Doubts = append([]string{}, p.doubts...)
 	loss.Certain = p.certain

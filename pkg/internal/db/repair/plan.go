@@ -161,7 +161,7 @@ func (r *Remains) newPlan(roots []*root, at *root, to uint64) *Plan {
 	p.readBuckets()
 	switch {
 	case at.file == nil:
-		p.lose("no root page is left: users, roles and members are lost, unless the log has them")
+		p.lose("no root page is left: users, roles and members are lost, unless the WAL has them")
 	case len(p.damaged) > 0:
 		p.lose("entries of these buckets are lost: %s", strings.Join(p.damaged, ", "))
 	case p.missesLaterEntries():

@@ -160,7 +160,7 @@ func checkEnd(ctx context.Context, path string, log *Log, applied uint64, lastKe
 			}
 		}
 		if applied > log.Info.LastIndex && r.lacksRecords(f, lastKey, compacted) {
-			return fmt.Errorf("%.0w%s has lost records, as its other pages or the log show", snapshot.ErrCorrupt, path)
+			return fmt.Errorf("%.0w%s has lost records, as its other pages or the WAL show", snapshot.ErrCorrupt, path)
 		}
 		return ctx.Err()
 	})

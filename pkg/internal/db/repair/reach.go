@@ -38,7 +38,7 @@ func ReadReach(ctx context.Context, path string, log *Log, applied uint64, revis
 		if written > max(revision, r.log.limit()) {
 			reach.BeyondLog = beyondLog(written)
 		} else if at := f.rootBeyond(log); at != nil && revision > 0 {
-			reach.BeyondLog = fmt.Sprintf("its log ends at entry %d, but a page of its db is from entry %d", r.log.last, at.index)
+			reach.BeyondLog = fmt.Sprintf("its WAL ends at entry %d, but a page of its db is from entry %d", r.log.last, at.index)
 		}
 		return nil
 	})
@@ -46,11 +46,11 @@ func ReadReach(ctx context.Context, path string, log *Log, applied uint64, revis
 }
 
 func beyondLog(revision int64) string {
-	return fmt.Sprintf("its log does not lead to revision %d, which a page of its db has", revision)
+	return fmt.Sprintf("its WAL does not lead to revision %d, which a page of its db has", revision)
 }
 
 // ErrShortLog is returned if the pages of an intact database show writes that its log lacks.
-var ErrShortLog = errors.New("the log has lost its end")
+var ErrShortLog = errors.New("the WAL has lost its end")
 
 // checkReach returns ErrShortLog if the log ends before the intact database at path, or before any of its pages.
 func checkReach(ctx context.Context, path string, log *Log, applied uint64, revision int64) error {

@@ -32,7 +32,7 @@ func LossIfRecreated(ctx context.Context, log *Log, applied uint64, revision int
 	const advice = "it may have been deleted, so look for the old one or a snapshot"
 	if applied == 0 { // a restore stores an index
 		loss.StaleBefore = maxSafeRevision // any key may be missing
-		loss.Doubts = []string{"the log begins with a restore, but the database is new: " + advice}
+		loss.Doubts = []string{"the WAL begins with a restore, but the database is new: " + advice}
 		return loss, nil
 	}
 	unreached := map[int64]bool{}

@@ -223,7 +223,7 @@ func (r *Remains) doubtfulIndex() uint64 {
 }
 
 // indexDoubt describes a doubtful index.
-const indexDoubt = "the root page is torn or stale, or the log has lost its last entries"
+const indexDoubt = "the root page is torn or stale, or the WAL has lost its last entries"
 
 // Reached returns the last entry that one of the databases has applied, as far as their roots show it. known is the index
 // of a database that was rejected, or 0.

@@ -113,13 +113,13 @@ func decode[T any](c keyspace.Change) (object *T, ok bool) {
 }
 
 // earlier is the hint for a snapshot that is not from before the upgrade.
-const earlier = "use a snapshot from before the upgrade, or an earlier time of the archive; " +
-	"on a control-plane node, the names of these directories show when the upgrade began: ls /etc/kubernetes/tmp"
+const earlier = "use a snapshot from before the upgrade, or an earlier point in time in the archive; on a control-plane node, " +
+	"the names of these directories show when the upgrade began: ls /etc/kubernetes/tmp"
 
 // NothingToDo returns the error for a control plane that already has the versions of the snapshot.
 func NothingToDo(version string) error {
 	return hint.New(fmt.Errorf("%w: the manifests already have the version of the snapshot, Kubernetes %s", ErrRefused, version),
-		"to restore only the data, omit --downgrade; to undo an upgrade to %s, use an earlier snapshot, or an earlier time of the archive", version)
+		"to restore only the data, omit --downgrade; to undo an upgrade to %s, use an earlier snapshot, or an earlier point in time in the archive", version)
 }
 
 // Version returns the version of Kubernetes, such as v1.36.3. It refuses a snapshot from the middle of an upgrade.

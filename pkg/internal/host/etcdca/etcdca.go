@@ -22,7 +22,7 @@ func Elsewhere(pki, cert, ca string) (note string, why reason.Code) {
 	switch {
 	case filepath.Clean(ca) != filepath.Join(pki, "etcd/ca.crt"):
 	case filepath.Clean(cert) == filepath.Join(pki, "apiserver-etcd-client.crt") && missing("etcd/server.crt"): // without an etcd, kubeadm ignores the certificate, even with the key
-		return "on the host of etcd that has etcd/ca.key, run this command, and copy apiserver-etcd-client.crt and .key from there", reason.RenewOnEtcdHost
+		return "on the etcd host that has etcd/ca.key, run this command, and copy apiserver-etcd-client.crt and .key from there", reason.RenewOnEtcdHost
 	case missing("etcd/ca.key"):
 		return "copy etcd/ca.key from the host that has it, and remove it after this command", reason.NoCAKey
 	}

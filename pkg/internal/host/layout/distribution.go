@@ -181,7 +181,7 @@ func (d Distribution) Backup() string { return d.other }
 
 // Restore returns the distribution's own way to restore its data, with one step on each line.
 func (d Distribution) Restore() string {
-	text := fmt.Sprintf("restore it with the commands of %s. We have not run these steps, so compare them with its documentation:", d.Name)
+	text := fmt.Sprintf("restore it with the commands of %s. These steps are not tested, so compare them with its documentation:", d.Name)
 	for i, step := range d.restore {
 		text += fmt.Sprintf("\n%d. %s", i+1, step)
 	}

@@ -33,7 +33,7 @@ func TestSteps(t *testing.T) {
 	}
 	for _, d := range Distributions() {
 		lines := strings.Split(d.Restore(), "\n")
-		if !strings.Contains(lines[0], "have not run") || !strings.HasSuffix(lines[len(lines)-1], d.Docs) || len(order[d.Name]) == 0 {
+		if !strings.Contains(lines[0], "are not tested") || !strings.HasSuffix(lines[len(lines)-1], d.Docs) || len(order[d.Name]) == 0 {
 			t.Errorf("%s:\n%s", d.Name, d.Restore())
 		}
 		for _, text := range order[d.Name] {

@@ -199,7 +199,7 @@ func (s *service) last(key string) string {
 
 var (
 	// ErrUnknown is returned if the values that the program receives are not in the files.
-	ErrUnknown = errors.New("the unit alone does not determine what its program receives")
+	ErrUnknown = errors.New("the unit alone does not determine the flags and environment of its program")
 	// ErrRefused is returned for a unit that systemd does not load, or whose program it cannot find.
 	ErrRefused = errors.New("systemd cannot start the unit")
 )

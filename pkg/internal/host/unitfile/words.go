@@ -168,7 +168,7 @@ var errEncoding = errors.New("the text is not UTF-8")
 // Before version 255, systemd took the line after a comment that ends with a backslash for a part of the comment.
 var (
 	continuedComment = regexp.MustCompile(`^[^\\\r\n]*(\\[^\r\n][^\\\r\n]*)*\\\r?\n[ \t]*[^#;\s]`)
-	errComment       = errors.New(`versions of systemd differ in whether the line after a comment counts that ends with \`)
+	errComment       = errors.New(`a comment ends with \, and systemd versions differ in whether they ignore the next line`)
 )
 
 var validName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)

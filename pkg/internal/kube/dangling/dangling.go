@@ -137,7 +137,7 @@ func (s *search) sentences() (all []string) {
 		causes(s.namespaces, "the namespace %s is missing; create it again for these objects: %s"),
 		causes(s.crds, "the CRD %s is missing; until you install it again, these objects are not served: %s"))
 	if len(all) == 0 {
-		all = []string{"no object was found that does not decode, or whose namespace, CRD or owner is missing"}
+		all = []string{"found no undecodable object, and no object with a missing namespace, CRD or owner"}
 	}
 	if s.unchecked > 0 {
 		all = append(all, fmt.Sprintf("values and owners that were not checked, because they are encrypted or of unknown kinds: %d", s.unchecked))

@@ -71,9 +71,9 @@ type Served struct {
 func (p *Part) Differences(now *Part) (changed []string) {
 	for _, fact := range []struct{ name, was, is string }{
 		{"the data directory", p.OldData, now.OldData},
-		{"the log directory", p.OldWAL, now.OldWAL},
+		{"the WAL directory", p.OldWAL, now.OldWAL},
 		{"the new data directory", p.NewData, now.NewData},
-		{"the new log directory", p.NewWAL, now.NewWAL},
+		{"the new WAL directory", p.NewWAL, now.NewWAL},
 		{"the manifest directory", p.Folder, now.Folder},
 		{"the directory for disabled manifests", p.Parked, now.Parked},
 	} {
@@ -123,7 +123,7 @@ func ClusterOfLog(dir string) (string, error) {
 	for {
 		record, err := r.Next()
 		if err != nil {
-			return "", fmt.Errorf("find the cluster of the log in %s: %w", dir, err)
+			return "", fmt.Errorf("find the cluster of the WAL in %s: %w", dir, err)
 		}
 		if record.Metadata != nil {
 			return fmt.Sprintf("%x", record.Metadata.ClusterID), nil

@@ -132,7 +132,7 @@ func TestChooseMode(t *testing.T) {
 		"kubeadm's own":                  {"kubeadm-1.37.yaml", "/var/lib/etcd", nil, ""},
 		"no directory in kubeadm-config": {"kubeadm-1.37.yaml", "", nil, ""},
 		"restored since the snapshot":    {"kubeadm-1.37.yaml", "/var/lib/etcd", []string{"path: /var/lib/etcd\n", "path: /var/lib/etcd-restored-x\n"}, ""},
-		"a patch of the volume":          {"kubeadm-1.37.yaml", "/var/lib/etcd", []string{"path: /var/lib/etcd\n", "path: /mnt/etcd\n"}, "only a patch of kubeadm keeps --data-dir="},
+		"a patch of the volume":          {"kubeadm-1.37.yaml", "/var/lib/etcd", []string{"path: /var/lib/etcd\n", "path: /mnt/etcd\n"}, "only a kubeadm patch keeps --data-dir="},
 		"a patch of volume and flags":    {"kubeadm-1.37.yaml", "/srv/etcd", nil, "kubeadm-config has "},
 		"extraArgs, both in a volume":    {"by-hand.yaml", "/srv/etcd", nil, "kubeadm would not change --wal-dir="},
 		"a patch for the log":            {"patched.yaml", "/var/lib/etcd", nil, "kubeadm would not change --wal-dir="},

@@ -138,7 +138,7 @@ func (p *Part) placeSwapped(id string) (err error) {
 		return err
 	}
 	if p.NewWAL, _, err = datadir.Beside(p.OldWAL, id); err == nil && filepath.Dir(p.NewWAL) == p.OldWAL {
-		return hint.New(fmt.Errorf("%w: %s, the log directory, is a mount point", ErrSwap, p.OldWAL), "change the manifest instead: --data-dir-mode=manifest")
+		return hint.New(fmt.Errorf("%w: %s, the WAL directory, is a mount point", ErrSwap, p.OldWAL), "change the manifest instead: --data-dir-mode=manifest")
 	}
 	return err
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // ErrEtcd is returned if etcd does not become ready as planned.
-var ErrEtcd = errors.New("etcd does not serve")
+var ErrEtcd = errors.New("etcd is unhealthy")
 
 // errEnabled is returned if a component could start too early.
 var errEnabled = errors.New("a component was enabled again, although it must not start yet")

@@ -11,17 +11,16 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
 
 // NewCmdArchive returns the command "archive", and those below it.
 func NewCmdArchive(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "archive",
-		Short: "Archive this cluster continuously",
-		Long: `Archive this cluster continuously, in a bucket or in a network directory. You
-can restore, inspect and compare any point in time, also on new machines: all
-commands that accept a SNAPSHOT also accept URL@TIME.`,
+		Short: "Manage the cluster's continuous backup (the archive)",
+		Long: `The archive is stored in a bucket or a network directory. You can restore,
+inspect and compare any point in time, even on new machines: all commands that
+accept a SNAPSHOT also accept URL@TIME.`,
 		Example: `  kubectl etcd-restore archive install s3://backups/prod
   kubectl etcd-restore archive status
 
@@ -29,7 +28,7 @@ commands that accept a SNAPSHOT also accept URL@TIME.`,
   kubectl etcd-restore log s3://backups/prod
   kubectl etcd-restore diff s3://backups/prod@14:00 s3://backups/prod -n shop
 
-  # All control-plane nodes are lost: the same cluster on new machines
+  # All control-plane nodes are lost: rebuild the cluster on new machines
   kubectl etcd-restore rebuild s3://backups/prod \
     --archive-key archive-read.key --assert-destroyed cp1,cp2,cp3 \
     --ssh root@10.0.0.11,root@10.0.0.12,root@10.0.0.13`,
@@ -57,7 +56,7 @@ func newCmdArchiveKeygen(streams cli.Streams, opts *cli.Options) *cobra.Command 
 	cmd := &cobra.Command{
 		Use:   "keygen",
 		Short: "Create the keys for an archive",
-		Long: `Create the keys for an archive, as two files in the current directory:
+		Long: `Writes two files to the current directory:
 
   archive-read.key   decrypts the archive. Keep it safe, and not in the cluster:
                      without it, nothing can be restored
@@ -66,12 +65,10 @@ func newCmdArchiveKeygen(streams cli.Streams, opts *cli.Options) *cobra.Command 
 
 "archive install" creates these keys if you do not give it one.
 
-` + archiveinput.KeygenHelp + `
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused),
+` + archiveinput.KeygenHelp,
 		Example: `  kubectl etcd-restore archive keygen
 
-  # Another person needs a key. On the machine of that person:
+  # Another person needs a key. On their machine:
   kubectl etcd-restore archive keygen --own
 
   # On this machine, with the output of that command:
@@ -104,7 +101,7 @@ func (k archiveKeys) Words() string {
 		return k.Next(k.program, k.program+" archive install URL --archive-key "+archiveinput.WriteKeyFile)
 	}
 	var p page.Page
-	p.Fact("made", "%s: keep it safe, and not in the cluster. Without it, the archive cannot be restored", k.Read)
+	p.Fact("Keys:", "%s: keep it safe, and not in the cluster. Without it, the archive cannot be restored", k.Read)
 	p.Fact("", "%s: for the cluster. It cannot read the archive", k.Write)
 	return p.String()
 }

@@ -70,11 +70,11 @@ func TestArchiveStatusIsLate(t *testing.T) {
 	now := time.Date(2026, 12, 20, 14, 32, 0, 0, time.UTC)
 	old := new(now.Add(-4 * time.Minute))
 	for want, s := range map[string]archiverstatus.Status{
-		"writes":                            {Until: &now, Spooled: 44000},
-		"the store has not confirmed 44 kB": {Until: old, Spooled: 44000},
-		"cp1: the store refuses":            {Until: old, Trouble: "the store refuses"},
-		"no archiver reports an error":      {Until: old},
-		"the first snapshot is not stored":  {},
+		"active": {Until: &now, Spooled: 44000},
+		"the backup storage has not confirmed 44 kB": {Until: old, Spooled: 44000},
+		"cp1: the store refuses":                     {Until: old, Trouble: "the store refuses"},
+		"no archiver reports an error":               {Until: old},
+		"the first snapshot is not stored":           {},
 	} {
 		s.URL, s.Writing = "s3://backups/prod", true
 		a := archiveOf(archiving(now, &s))
@@ -147,12 +147,12 @@ func TestArchiveStatusWarns(t *testing.T) {
 		{Kind: "noVersions", Text: "nothing is kept", Fix: "aws s3api put"}, {Kind: "expiry", Unknown: "no permission"},
 	}}
 	a := archiveOf(archiving(now, status, status))
-	const risk = "at risk       nothing is kept. To fix this:\n  aws s3api put\n"
+	const risk = "Risk:         nothing is kept. To fix this:\n  aws s3api put\n"
 	if said := a.Words(); strings.Count(said, risk) != 1 || strings.Contains(said, "no permission") || strings.Contains(results.ArchiveSummary(&a.Status), "rule") {
 		t.Errorf("%s\n%s", said, results.ArchiveSummary(&a.Status))
 	}
 	a.Risks = append(a.Risks, bucket.Risk{Kind: bucket.RiskExpiry, Text: "a rule deletes it"})
-	if said := results.ArchiveSummary(&a.Status); !strings.Contains(said, "a rule of the store deletes its objects") {
+	if said := results.ArchiveSummary(&a.Status); !strings.Contains(said, "a lifecycle rule deletes its objects") {
 		t.Error(said)
 	}
 }
@@ -221,7 +221,7 @@ func TestArchiveInstallPrints(t *testing.T) {
 	if err != nil || !strings.Contains(got, "name: AZURE_STORAGE_ACCOUNT\n            value: acme") || !strings.Contains(got, "AZURE_STORAGE_KEY: YTJWNQ==") || strings.Contains(got, "AWS_ACCESS_KEY_ID: ") {
 		t.Errorf("%v: %s", err, got)
 	}
-	if _, err := run("azure://backups/prod", "--image", "etcd-restore:test", "--sse", "AES256"); err == nil || !strings.Contains(err.Error(), "--sse is for S3 stores") {
+	if _, err := run("azure://backups/prod", "--image", "etcd-restore:test", "--sse", "AES256"); err == nil || !strings.Contains(err.Error(), "--sse is for S3 object storage") {
 		t.Errorf("with --sse: %v", err)
 	}
 }

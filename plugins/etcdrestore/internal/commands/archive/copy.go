@@ -21,8 +21,8 @@ func NewCmdArchiveCopy(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	o := &ArchiveCopyOptions{ClusterOptions: &cli.ClusterOptions{Options: opts, Streams: streams}}
 	cmd := &cobra.Command{
 		Use:         "copy [FROM] TO",
-		Short:       "Copy what is new in an archive to another place",
-		Long:        strings.Replace(archiveinput.CopyHelp(), "EXIT STATUS", fromHelp+"\n\nEXIT STATUS", 1),
+		Short:       "Copy an archive incrementally to a second location",
+		Long:        strings.TrimSpace(archiveinput.CopyHelp()) + "\n\n" + fromHelp,
 		Example:     archiveinput.CopyExample("kubectl etcd-restore"),
 		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.Itself: ""},
 		Args: func(cmd *cobra.Command, args []string) error {

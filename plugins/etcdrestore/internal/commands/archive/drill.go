@@ -18,7 +18,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -28,20 +27,15 @@ func NewCmdArchiveDrill(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "drill [URL[@MOMENT]]",
 		Short: "Test whether the archive can be restored",
-		Long: `Test whether the archive can be restored. The command restores the newest state,
-or the given point in time, into a temporary directory, and starts a separate
-etcd with this data. It compares the hash of all data, and removes everything.
-No cluster is changed. A snapshot FILE works, too.
+		Long: `Restores the latest state, a point in time or a snapshot FILE into a temporary
+etcd, compares the hash of all data, and cleans up. That etcd only accepts local
+connections, and no cluster is changed. TMPDIR needs twice the database size.
 
-If the archive has the files of keep-pki, the test also decrypts all Secrets
-with the stored keys, and fails if it cannot. It does not test the nodes: use
-the command ready for that.
+If the archive has a PKI backup from keep-pki, its keys must decrypt all
+Secrets, or the test fails. To test the nodes, use the ready command. For a
+nightly test, see docs/runbooks/drill.md.
 
-The test uses the etcd in your PATH, or --etcd. It must be version 3.5 or later.
-It only accepts local connections. TMPDIR needs space for twice the size of the
-database. To run the test every night, see docs/runbooks/drill.md.
-
-` + installedHelp + "\n\n" + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Integrity, exitcode.Interrupted),
+` + installedHelp,
 		Example: `  kubectl etcd-restore archive drill s3://backups/prod \
     --archive-key archive-read.key`,
 		Annotations: map[string]string{cli.AnnotationCluster: ""},
@@ -75,7 +69,7 @@ type ArchiveDrillOptions struct {
 
 // AddFlags adds the flags to fs.
 func (o *ArchiveDrillOptions) AddFlags(fs *pflag.FlagSet) {
-	fs.StringVar(&o.Etcd, "etcd", "", "etcd `PROGRAM` that serves the restored state (default: the one on the PATH)")
+	fs.StringVar(&o.Etcd, "etcd", "", "etcd `PROGRAM` for the test, 3.5 or later (default: etcd in PATH)")
 }
 
 // Validate implements command.Options.
@@ -124,12 +118,12 @@ func (o *ArchiveDrillOptions) checkSecrets(ctx context.Context) (s drilledSecret
 	s.Encrypted, err = noderebuild.CheckKeys(ctx, file, dir)
 	switch {
 	case dir == "" && s.Encrypted > 0:
-		s.Unknown = "the keys of the API server are not stored with the data"
+		s.Unknown = "the API server's encryption keys are not in the backup"
 	case errors.Is(err, encryptioncheck.ErrUnknown), errors.Is(err, kubeobject.ErrPrefixes):
 		s.Unknown = err.Error()
 	case errors.Is(err, encryptioncheck.ErrUnreadable):
 		return s, output.WithHint(fmt.Errorf("the data can be restored, but not on new machines: %w", err),
-			"store the current keys, and test again a minute later: %s archive keep-pki %s", o.Program, output.Quote(o.Archives.URL(o.Snapshot)))
+			"back up the current keys, and test again a minute later: %s archive keep-pki %s", o.Program, output.Quote(o.Archives.URL(o.Snapshot)))
 	default:
 		return s, err
 	}
@@ -169,16 +163,16 @@ type drilledSecrets struct {
 
 func (d archiveDrill) Words() string {
 	var p page.Page
-	p.Fact("restored", "%s, in %s", d.Snapshot, duration(d.Restored))
-	p.Fact("served", "by etcd %s, after %s", d.Version, duration(d.Started))
-	p.Fact("compared", "all %d keys at revision %d: hash %s in both", d.Keys, d.Revision, d.HashKV)
+	p.Fact("Source:", "%s, restored in %s", d.Snapshot, duration(d.Restored))
+	p.Fact("Server:", "etcd %s, ready after %s", d.Version, duration(d.Started))
+	p.Fact("Data:", "all keys (%d) at revision %d match the backup (hash %s)", d.Keys, d.Revision, d.HashKV)
 	if s := d.Secrets; s.Unknown != "" {
-		p.Fact("NOT TESTED", "whether an API server can decrypt its Secrets: %s", s.Unknown)
+		p.Fact("Secrets:", "decryption is NOT TESTED: %s", s.Unknown)
 	} else if s.Encrypted > 0 {
-		p.Fact("decrypted", "%s, with the stored keys", page.Count(s.Encrypted, "encrypted value"))
+		p.Fact("Secrets:", "%s decrypted with the backed-up keys", page.Count(s.Encrypted, "encrypted value"))
 	}
 	p.Line("The data of this revision can be restored. All files of this test were removed.")
-	p.Line("Other revisions, the nodes and the certificate authorities were not tested.")
+	p.Line("Other revisions, the nodes and the CAs were not tested.")
 	return p.String()
 }
 

@@ -12,7 +12,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -21,16 +20,16 @@ func NewCmdArchiveGetPKI(streams cli.Streams, opts *cli.Options) *cobra.Command 
 	o := &ArchiveGetPKIOptions{Options: opts, streams: streams}
 	return &cobra.Command{
 		Use:   "get-pki [URL[@MOMENT]|FILE] DIRECTORY",
-		Short: "Get the certificates and keys that keep-pki has stored",
-		Long: `Get the files that "archive keep-pki" has stored, in a new directory with a
-subdirectory for each node. Without @MOMENT, these are the newest files. They
-contain the private keys of the cluster, and only you can read them.
+		Short: "Extract the certificates and keys that keep-pki backed up",
+		Long: `Creates DIRECTORY, with a subdirectory for each node. Without @MOMENT, the
+latest files are extracted. They contain the cluster's private keys, and only
+you can read them.
 
-` + installedHelp + "\n\n" + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
+` + installedHelp,
 		Example: `  kubectl etcd-restore archive get-pki s3://backups/prod pki \
     --archive-key archive-read.key
 
-  # On the machine that takes the place of cp1
+  # On the machine that replaces cp1
   sudo cp -rn pki/cp1/. /`,
 		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.Itself: ""},
 		Args: func(cmd *cobra.Command, args []string) error {

@@ -36,44 +36,36 @@ func NewCmdArchiveInstall(streams cli.Streams, opts *cli.Options) *cobra.Command
 	o := &ArchiveInstallOptions{ClusterOptions: &cli.ClusterOptions{Options: opts, Streams: streams, Pods: cli.PodOptions{Clients: true}}}
 	cmd := &cobra.Command{
 		Use:   "install [URL]",
-		Short: "Archive this cluster from now on",
-		Long: `Archive this cluster from now on. A pod on each control-plane node runs an
-archiver: one of them writes, and another one takes over if it stops. The pods
-run in kube-system, and can only access etcd and a certificate for it. They keep
-running while no API server answers. Run the command again to change a setting,
-and after a node has joined. If the new archivers are not ready within
---install-timeout, the previous ones are installed again.
+		Short: "Start a continuous backup of this cluster",
+		Long: `Runs an archiver pod in kube-system on each control-plane node. One is active,
+and another takes over if it stops. The pods can only access etcd and a
+certificate for it, and keep running while the API servers are down. No image is
+pulled: this program is copied to the nodes, and runs in the API server's image.
+For GitOps, use --image.
 
-No image has to be pulled: this program is copied to the nodes, as for all other
-commands, and the pods use the image of the API servers. If you manage the
-objects with GitOps, use --image.
+Run the command again to change a setting, and after a node has joined. Without
+a URL, it keeps the current one. If the new archivers are not ready within
+--install-timeout, it rolls back to the previous ones.
 
-URL is s3://BUCKET/PREFIX for any store with the S3 API, or
-azure://CONTAINER/PREFIX for Azure Blob Storage, or a directory that is shared
-by all control-plane nodes. The credentials and the endpoint of this machine are
-used, as by the commands aws and az, and stored in a Secret. Without
-credentials, the pods use the role of their machines. Without a URL, the
-archivers keep their archive.
+URL is s3://BUCKET/PREFIX (any S3-compatible storage), azure://CONTAINER/PREFIX,
+or a directory that all control-plane nodes share. This machine's credentials
+and endpoint, as aws and az read them, are stored in a Secret. Without
+credentials, the pods use the cloud identity of their nodes. The command first
+tests the permissions, which leaves two small objects in probe/ at each URL.
 
 The archive is encrypted. If you do not give a key, two keys are created in the
-current directory. Keep archive-read.key safe, and not in the cluster.
+current directory. Keep archive-read.key safe, outside the cluster.
 
-With --keep, a CronJob runs "archive prune" once a day. It needs credentials of
-its own, in variables such as PRUNE_AWS_ACCESS_KEY_ID, or in --prune-secret.
-With --copy-to, a CronJob runs "archive copy" once an hour, with variables such
-as TO_AWS_ACCESS_KEY_ID. If you install again without these flags, the CronJobs
-keep their settings. --no-prune and --no-copy remove them. The archive records
-each new policy, so a CronJob that a restore brings back refuses an older one.
+With --keep, a CronJob runs "archive prune" daily, with its own credentials.
+With --copy-to, a CronJob runs "archive copy" hourly, with variables such as
+TO_AWS_ACCESS_KEY_ID. If you install again without these flags, the CronJobs
+keep their settings. The archive records each new retention policy, so a CronJob
+that a restore brings back refuses to apply an outdated one.
 
 With --statefulset, one archiver runs in the Deployment NAME-etcd-archive, in
-the namespace of the StatefulSet, with the variables and Secrets of etcd's pods.
-Run the command again after you have changed those. URL must be a bucket, and
-there are no CronJobs.
-
-First, the command tries each kind of request with the new credentials. This
-leaves two small objects in the folder probe/ of each store.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.RolledBack, exitcode.NeedsPerson, exitcode.Refused, exitcode.Interrupted),
+the StatefulSet's namespace, with the variables and Secrets of the etcd pods.
+Run the command again after you change those. URL must be a bucket, and there
+are no CronJobs.`,
 		Example: `  export AWS_ACCESS_KEY_ID=... AWS_SECRET_ACCESS_KEY=...
   kubectl etcd-restore archive install s3://backups/prod
 
@@ -136,7 +128,7 @@ func (o *ArchiveInstallOptions) AddFlags(fs *pflag.FlagSet) {
 	o.Archives.Writing.AddFlags(fs)
 	o.prune.addFlags(fs, archivejobs.Prune)
 	o.copy.addFlags(fs, archivejobs.Copy)
-	fs.BoolVar(&o.noProbe, "no-probe", false, "do not try each kind of request from this machine, because the store only accepts some of them from the nodes")
+	fs.BoolVar(&o.noProbe, "no-probe", false, "skip the permission test, if the storage only accepts some requests from the nodes")
 	fs.StringVar(&o.DryRun, "dry-run", "none", "client: only list the objects; with -o yaml, print them")
 	fs.Lookup("dry-run").NoOptDefVal = "client"
 	fs.DurationVar(&o.Timeout, "install-timeout", 5*time.Minute, "how long to wait for the first snapshot; 0 does not wait")
@@ -286,7 +278,7 @@ func (o *ArchiveInstallOptions) finish(ctx context.Context, in *installation, no
 	status := o.addOutlook(ctx, nodes, in.Config, report)
 	report.pkiStored = hasCurrentPKI(status, in.Before.Data[archivepods.KeyName], in.Config.Data[archivepods.KeyName])
 	if err := in.RemoveOlderPrograms(ctx, nodes.Nodes); err != nil {
-		o.Say("warning: older programs are left on the nodes: %v", err)
+		o.Say("warning: older versions of this program remain on the nodes: %v", err)
 	}
 }
 
@@ -331,7 +323,7 @@ func (o *ArchiveInstallOptions) checkSecret(ctx context.Context, cluster *archiv
 		return err
 	}
 	return exitcode.Usage(output.WithHint(fmt.Errorf("--secret: there is no Secret %s in %s that has %s", o.Secret, namespace, archivepods.KeyName),
-		"make it first, or leave out --secret to have one made"))
+		"create it first, or omit --secret to have it created"))
 }
 
 // describe returns the configuration without its secrets.

@@ -49,7 +49,7 @@ func (o *ArchiveInstallOptions) dryRun(ctx context.Context, cfg archivepods.Conf
 		}
 		objects = append(objects, more...)
 		if p.job.Deletes() {
-			o.warnOfDeletion(storeUse{who: "archive " + string(p.job.Kind), url: p.job.Target()}, unknownVersions("a dry run does not contact the store"), false)
+			o.warnOfDeletion(storeUse{who: "archive " + string(p.job.Kind), url: p.job.Target()}, unknownVersions("a dry run does not contact the backup storage"), false)
 		}
 	}
 	return o.show(objects)

@@ -128,7 +128,7 @@ func (p *jobPlan) useSettings(getenv func(string) string, archivers archivepods.
 	}
 	differs := func(name string) bool { return p.job.Settings[name] != archivers.Settings[name] }
 	if overlap(p.job.To, p.job.URL) && !slices.ContainsFunc(bucket.NamesFor(target).Endpoint, differs) {
-		return output.WithHint(fmt.Errorf("--copy-to %s is the archive itself, or one is inside the other", target), "give another URL, or another store: export TO_AWS_ENDPOINT_URL=https://HOST")
+		return output.WithHint(fmt.Errorf("--copy-to %s is the archive itself, or one is inside the other", target), "use another URL or endpoint: export TO_AWS_ENDPOINT_URL=https://HOST")
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ type jobFlags struct {
 // addFlags adds the flags for a kind of job to fs.
 func (f *jobFlags) addFlags(fs *pflag.FlagSet, kind archivejobs.Kind) {
 	f.kind = kind
-	fs.StringVar(&f.schedule, f.flag("schedule"), "", fmt.Sprintf("when to %s the archive, as a `SCHEDULE` of cron (default: the installed one, or %q)", kind, kind.DefaultSchedule()))
+	fs.StringVar(&f.schedule, f.flag("schedule"), "", fmt.Sprintf("when to %s the archive, as a cron `SCHEDULE` (default: the installed one, or %q)", kind, kind.DefaultSchedule()))
 	fs.StringVar(&f.secret, f.flag("secret"), "", fmt.Sprintf("`NAME` of a Secret in kube-system with the credentials for %s, instead of the %s variables", f.request(), f.prefix()))
 	fs.BoolVar(&f.remove, "no-"+string(kind), false, fmt.Sprintf("remove the CronJob that runs archive %s", kind))
 	if kind == archivejobs.Prune {
@@ -83,7 +83,7 @@ func (f *jobFlags) validate(url string) error {
 	case f.remove && f.configures():
 		return fmt.Errorf("--no-%s contradicts the other flags for archive %[1]s", f.kind)
 	case f.schedule != "" && scheduleErr != nil:
-		return fmt.Errorf("--%s must be a valid schedule with the five fields of cron, such as %q, not %q: %w", f.flag("schedule"), f.kind.DefaultSchedule(), f.schedule, scheduleErr)
+		return fmt.Errorf("--%s must be a valid cron schedule with five fields, such as %q, not %q: %w", f.flag("schedule"), f.kind.DefaultSchedule(), f.schedule, scheduleErr)
 	case f.kind == archivejobs.Copy && f.requested():
 		return f.validateCopy(url)
 	case f.requested():
@@ -94,7 +94,7 @@ func (f *jobFlags) validate(url string) error {
 
 func (f *jobFlags) validateCopy(url string) error {
 	if f.to == "" {
-		return errors.New("--copy-to is missing: the policy of a copy needs its URL")
+		return errors.New("--copy-to is missing: a retention policy for a copy needs the URL of the copy")
 	}
 	switch directory, err := bucket.Directory(f.to); {
 	case err != nil:

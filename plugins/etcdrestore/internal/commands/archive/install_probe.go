@@ -110,7 +110,7 @@ type storeUse struct {
 // probe tries each kind of request. If the pods delete, it also returns the risks of the store for their credentials.
 // The nodes may have another network than this machine, so network errors are only a warning.
 func (o *ArchiveInstallOptions) probe(ctx context.Context, use storeUse) ([]bucket.Risk, error) {
-	defer o.Waiting("the store")()
+	defer o.Waiting("the backup storage")()
 	limited, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	b, err := use.access.Bucket(limited, use.url, use.getenv)
@@ -121,8 +121,8 @@ func (o *ArchiveInstallOptions) probe(ctx context.Context, use storeUse) ([]buck
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	case errors.As(err, new(net.Error)):
-		o.Say("warning: the requests of %s were not tried, because this machine cannot reach the store: %v", use.who, err)
-		return unknownVersions("this machine cannot reach the store"), nil
+		o.Say("warning: the permissions of %s were not tested, because this machine cannot reach the backup storage: %v", use.who, err)
+		return unknownVersions("this machine cannot reach the backup storage"), nil
 	case err != nil:
 		return nil, output.WithHint(fmt.Errorf("nothing was installed: with the credentials of %s, this machine %w", use.who, err), "%s", probeHint(err))
 	case !use.deletes:
@@ -133,7 +133,7 @@ func (o *ArchiveInstallOptions) probe(ctx context.Context, use storeUse) ([]buck
 
 // probeHint returns the hint for a request that has failed.
 func probeHint(err error) string {
-	hint := "if the store only accepts this request from the nodes, add --no-probe"
+	hint := "if the storage only accepts this request from the nodes, add --no-probe"
 	if errors.Is(err, bucket.ErrDenied) {
 		hint = "see Required permissions in docs/stores.md, or Required roles in docs/azure.md; " + hint
 	}

@@ -56,7 +56,7 @@ func (o *ArchiveInstallOptions) useSecrets(ctx context.Context, cfg *archivepods
 		return nil
 	case key.Encrypts():
 	case o.DryRun == "client":
-		return exitcode.Usage(output.WithHint(errors.New("a key is missing"), "make one: %s archive keygen", o.Program))
+		return exitcode.Usage(output.WithHint(errors.New("the archive key is missing"), "create one: %s archive keygen", o.Program))
 	default:
 		if key, err = archiveinput.MakeKeys(); err != nil {
 			return err
@@ -97,11 +97,11 @@ func (o *ArchiveInstallOptions) useCredentials(ctx context.Context, cfg *archive
 	}
 	switch {
 	case kept:
-		o.Say("there are no credentials for the store on this machine: the archivers keep their credentials")
+		o.Say("this machine has no storage credentials: the archivers keep their credentials")
 	case err != nil:
 		return false, exitcode.Usage(err)
 	default:
-		o.Say("there are no credentials for the store on this machine: the archivers use the role of their machines")
+		o.Say("this machine has no storage credentials: the archivers use the cloud identity of their nodes")
 	}
 	return false, nil
 }
@@ -138,7 +138,7 @@ const storeTimeout = 15 * time.Second
 // tryStore finds wrong settings before they stop working archivers. The nodes may have another network
 // than this machine, so network errors are only a warning.
 func (o *ArchiveInstallOptions) tryStore(ctx context.Context, key archive.Key) error {
-	defer o.Waiting("the store")()
+	defer o.Waiting("the backup storage")()
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	a, err := o.Archives.Place(ctx, o.URL)
@@ -154,7 +154,7 @@ func (o *ArchiveInstallOptions) tryStore(ctx context.Context, key archive.Key) e
 		return exitcode.Usage(output.WithHint(fmt.Errorf("nothing was changed: the archive in %s was created with another key", o.URL),
 			"use the key of that archive: --archive-key %s; or use another URL", archiveinput.WriteKeyFile))
 	case errors.As(err, new(net.Error)):
-		o.Say("warning: the store cannot be reached from this machine, but maybe from the nodes: %v", err)
+		o.Say("warning: this machine cannot reach the backup storage, but the nodes may be able to: %v", err)
 		return nil
 	}
 	return fmt.Errorf("nothing was changed: %w", err)

@@ -31,21 +31,18 @@ func NewCmdArchiveKeepPKI(streams cli.Streams, opts *cli.Options) *cobra.Command
 	o := &ArchiveKeepPKIOptions{ClusterOptions: &cli.ClusterOptions{Options: opts, Streams: streams, Pods: cli.PodOptions{DataOnly: true, Clients: true}}}
 	cmd := &cobra.Command{
 		Use:   "keep-pki [URL]",
-		Short: "Store the certificates and keys that new machines need",
-		Long: `Store the files that new machines need if all control-plane nodes are lost: the
-CAs of the cluster with their keys, static pods, and the files that these pods
-read, such as encryption keys. For kubeadm's own manifests, rebuild restores
-your manual changes. The command lists the files, and asks for a confirmation.
-Earlier versions are kept, because older data needs older keys.
+		Short: "Back up the certificates and keys that new machines need",
+		Long: `You need this backup if all control-plane nodes are lost. It contains the CAs
+with their keys, the static pod manifests, and the files that these pods read,
+such as encryption keys. rebuild reapplies your edits to kubeadm's manifests.
+The command lists the files, and asks for confirmation. Earlier versions are
+kept, because older data needs older keys.
 
-Only holders of a key for the archive can read these files. With them, they have
-full access to the cluster. Run the command again when "archive status"
-recommends it, and after you have added a key holder.
+Only holders of an archive reading key can read the files, which give full
+access to the cluster. Run the command again when "archive status" recommends
+it, and after you add a key holder.
 
-URL is the URL of the archive. By default, the archivers report it. Without an
-archive, --to FILE stores the files next to a snapshot.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused, exitcode.Interrupted),
+Without a URL, the command uses the archive that the archivers report.`,
 		Example: `  kubectl etcd-restore archive keep-pki s3://backups/prod
 
   # Without an archive: create a key once, and keep archive-read.key safe
@@ -75,7 +72,7 @@ type ArchiveKeepPKIOptions struct {
 func (o *ArchiveKeepPKIOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ClusterOptions.AddFlags(fs)
 	fs.StringVar(&o.To, "to", "", "store the files in this new `FILE` instead of the archive")
-	fs.BoolVarP(&o.Yes, "yes", "y", false, "do not ask")
+	fs.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation")
 }
 
 // Validate reports invalid and conflicting flags.
@@ -240,7 +237,7 @@ func (k *archivePKIKept) table() string {
 	if hasManifests {
 		p.Line("The files in %s are copies of kubeadm's manifests, and have this path only in the backup. rebuild carries your manual edits from them into the new manifests.", oldManifests)
 	}
-	p.Section("can only be read with these keys")
+	p.Section("Only these keys can decrypt the files:")
 	for _, who := range k.Holders {
 		p.Raw("  " + output.Clean(who))
 	}
@@ -250,7 +247,7 @@ func (k *archivePKIKept) table() string {
 func (k archivePKIKept) Words() string {
 	var p page.Page
 	p.Line("stored %s of %s in %s", output.Count(len(k.Files), "file"), english.List(k.Nodes), k.Archive+k.File)
-	p.Line("to get them back:")
+	p.Line("to extract them:")
 	p.Command(k.program + " archive get-pki " + output.Quote(k.Archive+k.File) + " DIRECTORY --archive-key " + archiveinput.ReadKeyFile)
 	return p.String()
 }

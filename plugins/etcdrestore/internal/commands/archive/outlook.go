@@ -112,9 +112,9 @@ func (a archiveOutlook) describe(p *page.Page, url string, now time.Time) {
 	}
 	switch {
 	case a.JobsUnknown != "":
-		p.Fact("retention", "not known: %s", a.JobsUnknown)
+		p.Fact("Retention:", "not known: %s", a.JobsUnknown)
 	case !slices.ContainsFunc(a.Jobs, func(j archivejobs.State) bool { return j.Kind == archivejobs.Prune }):
-		p.Fact("retention", "no CronJob deletes old data; archive install adds one with --keep")
+		p.Fact("Retention:", "no CronJob deletes old data; archive install adds one with --keep")
 	}
 	if a.Growth == nil {
 		return
@@ -124,16 +124,16 @@ func (a archiveOutlook) describe(p *page.Page, url string, now time.Time) {
 	if s.Measured() {
 		changes = fmt.Sprintf("%s of changes in %s", output.Size(s.ChangeBytes), english.Period(time.Duration(s.ChangeSeconds)*time.Second))
 	}
-	p.Fact("in a year", "about %s larger, unless it is pruned. This is an estimate from a snapshot of %s and %s",
+	p.Fact("Growth:", "about %s a year without pruning, estimated from a snapshot of %s and %s",
 		output.Size(a.Growth.BytesPerYear), output.Size(s.SnapshotBytes), changes)
 }
 
 // describeJob adds the settings of a job, and a warning if it does not work for the archive at url.
 func describeJob(p *page.Page, j archivejobs.State, url string, now time.Time) {
-	name := "retention"
+	name := "Retention:"
 	what := strings.Join(j.Policy, " ")
 	if j.Kind == archivejobs.Copy {
-		name = "copy"
+		name = "Copy:"
 		what = fmt.Sprintf("to %s, which keeps %s", j.To, cmp.Or(what, "everything"))
 	}
 	last := "no run has succeeded yet"
@@ -144,14 +144,14 @@ func describeJob(p *page.Page, j archivejobs.State, url string, now time.Time) {
 		}
 	}
 	if j.Running {
-		last += ", and one has begun"
+		last += "; a job is unfinished"
 	}
-	p.Fact(name, "%s, at %q; %s", what, j.Schedule, last)
+	p.Fact(name, "%s, schedule %q; %s", what, j.Schedule, last)
 	problem := j.Problem(url)
 	if problem == "" {
 		return
 	}
-	p.Fact("warning", "the CronJob %s %s%s", j.Kind.Name(), problem, page.Prefixed(": ", j.Trouble))
+	p.Fact("Warning:", "the CronJob %s %s%s", j.Kind.Name(), problem, page.Prefixed(": ", j.Trouble))
 	if j.Failed {
 		p.Command("kubectl -n " + archivepods.Namespace + " logs --prefix -l " + j.Kind.Selector())
 	}

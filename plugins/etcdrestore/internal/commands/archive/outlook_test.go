@@ -18,15 +18,15 @@ func oneLine(text string) string { return strings.Join(strings.Fields(text), " "
 func TestArchiveStatusOfJobs(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 12, 20, 14, 32, 0, 0, time.UTC)
-	const url, estimate = "s3://backups/prod", "about 12 GB larger, unless it is pruned. This is an estimate from a snapshot of 9.0 MB and 3.0 MB of changes in 3h"
+	const url, estimate = "s3://backups/prod", "about 12 GB a year without pruning, estimated from a snapshot of 9.0 MB and 3.0 MB of changes in 3h"
 	for want, tc := range map[string]struct {
 		job          archivejobs.State
 		warns, grows bool
 	}{
-		"--keep=14d, at \"@daily\"; the last run succeeded 5h ago": {archivejobs.State{Succeeded: new(now.Add(-5 * time.Hour))}, false, false},
-		"FAILS: the store refuses kubectl -n kube-system logs":     {archivejobs.State{Failed: true, Trouble: "the store refuses"}, true, false},
+		"--keep=14d, schedule \"@daily\"; the last run succeeded 5h ago": {archivejobs.State{Succeeded: new(now.Add(-5 * time.Hour))}, false, false},
+		"FAILS: the store refuses kubectl -n kube-system logs":           {archivejobs.State{Failed: true, Trouble: "the store refuses"}, true, false},
 		"IS OVERDUE": {archivejobs.State{Late: true}, true, false},
-		"one has begun warning the CronJob prune-etcd-archive has a": {archivejobs.State{Running: true, Trouble: "no node"}, true, false},
+		"a job is unfinished Warning: the CronJob prune-etcd-archive has a": {archivejobs.State{Running: true, Trouble: "no node"}, true, false},
 		"is suspended": {archivejobs.State{Suspended: true}, true, true},
 		"is for another archive, s3://backups/old": {archivejobs.State{URL: "s3://backups/old"}, true, true},
 		"to /mnt/copy, which keeps --keep=14d":     {archivejobs.State{Kind: archivejobs.Copy, To: "/mnt/copy"}, false, true},
@@ -37,7 +37,7 @@ func TestArchiveStatusOfJobs(t *testing.T) {
 		a := archiveOf(archiving(now, &archiverstatus.Status{URL: url, Growth: &growth.Sample{}}, &archiverstatus.Status{URL: url, Until: &now, Writing: true, Growth: sample}))
 		a.Jobs = []archivejobs.State{j}
 		a.estimate(a.URL, a.sample())
-		if text := oneLine(a.Words()); !strings.Contains(text, want) || strings.Contains(text, "warning") != tc.warns || strings.Contains(text, estimate) != tc.grows {
+		if text := oneLine(a.Words()); !strings.Contains(text, want) || strings.Contains(text, "Warning:") != tc.warns || strings.Contains(text, estimate) != tc.grows {
 			t.Errorf("want %s:\n%s", want, a.Words())
 		}
 	}

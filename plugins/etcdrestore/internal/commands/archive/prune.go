@@ -9,7 +9,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
 
 // NewCmdArchivePrune returns the command "archive prune".
@@ -18,12 +17,11 @@ func NewCmdArchivePrune(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "prune [URL] --keep TIME",
 		Short: "Delete old data from an archive",
-		Long: archiveinput.PruneHelp + "\n\n" + installedHelp + "\nIt then only lists the data: --yes needs the URL.\n\n" +
-			exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused, exitcode.Interrupted),
+		Long:  archiveinput.PruneHelp + "\n\n" + installedHelp + "\nIt then only lists the data: --yes needs the URL.",
 		Example: `  kubectl etcd-restore archive prune s3://backups/prod --keep 30d
   kubectl etcd-restore archive prune s3://backups/prod --keep 30d --yes
 
-  # Every moment of 14 days, a snapshot a day for 90 days, then one a month
+  # Keep every point in time for 14 days, one a day for 90, then one a month
   kubectl etcd-restore archive prune s3://backups/prod --yes \
     --keep 14d --keep-daily 90d --keep-monthly forever`,
 		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.Whole: ""},
@@ -67,7 +65,7 @@ func (o *ArchivePruneOptions) Run(ctx context.Context) error {
 	if listErr != nil {
 		o.Say("warning: the archive was not checked for unfinished uploads: %v", listErr)
 	}
-	return o.PrintDone(o.Streams, "deleted them", archivePruned{cli.Kind("ArchivePruned"), pruned})
+	return o.PrintDone(o.Streams, "the old data is deleted", archivePruned{cli.Kind("ArchivePruned"), pruned})
 }
 
 // archivePruned is the output of archive prune -o json.

@@ -14,7 +14,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/archivers"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -26,15 +25,12 @@ func NewCmdArchiveRemove(streams cli.Streams, opts *cli.Options) *cobra.Command 
 		Aliases:     []string{"uninstall"},
 		Short:       "Stop archiving this cluster",
 		Annotations: map[string]string{cli.AnnotationCluster: "", cli.AnnotationNeverLocal: ""},
-		Long: `Stop archiving this cluster: remove the archivers, their Secret, their program
-and /var/lib/etcd-archive, and the CronJobs that prune and copy the archive.
-Changes that are not stored in the archive yet stay on the nodes. The archive
-itself is not changed.
+		Long: `Removes the archivers, their Secret, their binary, /var/lib/etcd-archive, and
+the prune and copy CronJobs. Changes that are not uploaded yet stay on the
+nodes. The archive itself is not changed.
 
-With --statefulset, the command removes the archiver of that StatefulSet and its
-Secret. Changes that it cannot store before its pod ends are not archived.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Interrupted),
+With --statefulset, it removes that StatefulSet's archiver and its Secret.
+Changes that are not uploaded before the pod stops are not archived.`,
 		Example: `  kubectl etcd-restore archive remove`,
 		Args:    command.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return command.Run(cmd, o) },
@@ -53,7 +49,7 @@ type ArchiveRemoveOptions struct {
 func (o *ArchiveRemoveOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ClusterOptions.AddFlags(fs)
 	o.StatefulSet.AddFlags(fs)
-	fs.BoolVarP(&o.Yes, "yes", "y", false, "do not ask")
+	fs.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation")
 }
 
 // Run removes the archivers.

@@ -9,7 +9,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
 
 // NewCmdArchiveRepair returns the command "archive repair".
@@ -17,8 +16,8 @@ func NewCmdArchiveRepair(streams cli.Streams, opts *cli.Options) *cobra.Command 
 	o := &ArchiveRepairOptions{ClusterOptions: &cli.ClusterOptions{Options: opts, Streams: streams}}
 	cmd := &cobra.Command{
 		Use:   "repair [URL]",
-		Short: "Bring back objects that were overwritten or deleted",
-		Long:  archiveinput.RepairHelp + "\n\n" + installedHelp + "\n\n" + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Interrupted),
+		Short: "Recover overwritten or deleted files of an archive",
+		Long:  archiveinput.RepairHelp + "\n\n" + installedHelp,
 		Example: `  export ETCDCTL_ARCHIVE_KEY=archive-read.key
   kubectl etcd-restore archive repair s3://backups/prod
   kubectl etcd-restore archive repair s3://backups/prod --yes`,
@@ -54,7 +53,7 @@ func (o *ArchiveRepairOptions) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return o.PrintDone(o.Streams, "brought them back", archiveRepaired{cli.Kind("ArchiveRepaired"), repaired})
+	return o.PrintDone(o.Streams, "the objects are recovered", archiveRepaired{cli.Kind("ArchiveRepaired"), repaired})
 }
 
 // archiveRepaired is the output of archive repair -o json.

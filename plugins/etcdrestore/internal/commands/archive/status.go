@@ -19,7 +19,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/archivers"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -28,18 +27,13 @@ func NewCmdArchiveStatus(streams cli.Streams, opts *cli.Options) *cobra.Command 
 	o := &ArchiveStatusOptions{&cli.ClusterOptions{Options: opts, Streams: streams, Pods: cli.PodOptions{Clients: true}}}
 	cmd := &cobra.Command{
 		Use:         "status",
-		Short:       "Show whether this cluster is archived",
+		Short:       "Show the status of the continuous backup",
 		Annotations: map[string]string{cli.AnnotationCluster: ""},
-		Long: `Show the state of the archive, as reported by the archivers on the nodes. This
-also works without an API server, with --ssh HOST for each node.
+		Long: `Queries the archivers on the nodes. If the API servers are down, add --ssh with
+all nodes. The command warns if a prune or copy CronJob fails or is overdue.
+Without a prune CronJob, it estimates the archive's growth.
 
-It also shows the CronJobs that prune and copy the archive, and warns if one
-fails or is overdue. If none prunes, it estimates how much the archive grows.
-
-To inspect the content of the archive without the cluster, use
-"etcdctl-snapshot-x status URL".
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Interrupted),
+To inspect an archive without the cluster, use "etcdctl-snapshot-x status URL".`,
 		Example: `  kubectl etcd-restore archive status
   kubectl etcd-restore archive status --statefulset milvus/etcd`,
 		Args: command.NoArgs,
@@ -79,7 +73,7 @@ func (onHosts) status(ctx context.Context, o *ArchiveStatusOptions) (*archiveSta
 	if archive == nil {
 		return nil, o.noArchiver(plane)
 	}
-	archive.JobsUnknown = "the archivers are not pods, and timers of systemd are not checked"
+	archive.JobsUnknown = "the archivers are not pods, and systemd timers are not checked"
 	if slices.ContainsFunc(archive.Nodes, func(n archivers.Archiver) bool { return n.Pod }) {
 		archive.Jobs, archive.JobsUnknown = o.JobStates(ctx, plane)
 	}
@@ -104,7 +98,7 @@ func (o *ArchiveStatusOptions) noArchiver(plane *topology.ControlPlane) error {
 	case len(silent) > 0:
 		return output.WithHint(fmt.Errorf("it is not known whether this cluster is archived: no answer from %s", english.List(silent)), ssh)
 	}
-	return output.WithHint(errors.New("it is not known whether this cluster is archived: only hosts of etcd were asked, and they run no archiver"), ssh+withoutKubernetes)
+	return output.WithHint(errors.New("it is not known whether this cluster is archived: only etcd hosts were asked, and they run no archiver"), ssh+withoutKubernetes)
 }
 
 // begin returns how to install archivers, or how to repair the cluster first.
@@ -146,16 +140,16 @@ func (a *archiveStatus) late(p *page.Page) {
 	}
 	const warning = "NOT ARCHIVING: "
 	if slices.ContainsFunc(a.Nodes, func(n archivers.Archiver) bool { return n.Trouble != "" }) {
-		p.Fact("warning", warning+"the errors of the archivers are below")
+		p.Fact("Warning:", warning+"the errors of the archivers are below")
 		return
 	}
 	cause := "no archiver reports an error"
 	if i := slices.IndexFunc(a.Nodes, func(n archivers.Archiver) bool { return n.Spooled > 0 }); i >= 0 {
-		cause = fmt.Sprintf("the store has not confirmed %s from %s, so it is slow or does not answer", output.Size(a.Nodes[i].Spooled), a.Nodes[i].Node)
+		cause = fmt.Sprintf("the backup storage has not confirmed %s from %s, so it is slow or does not answer", output.Size(a.Nodes[i].Spooled), a.Nodes[i].Node)
 	} else if a.Until == nil {
 		cause = "the first snapshot is not stored yet"
 	}
-	p.Fact("warning", warning+"%s. See the logs of the archivers:", cause)
+	p.Fact("Warning:", warning+"%s. See the logs of the archivers:", cause)
 	switch {
 	case a.setLogs != "":
 		p.Command(a.setLogs)
@@ -171,9 +165,9 @@ func (a *archiveStatus) drilled(p *page.Page) {
 	if a.URL == "" {
 		return
 	}
-	said := "no restore was tested yet"
+	said := "none is recorded"
 	if a.Drilled != nil {
-		said = "a restore worked " + english.Period(max(0, a.Time.Sub(*a.Drilled))) + " ago"
+		said = "passed " + english.Period(max(0, a.Time.Sub(*a.Drilled))) + " ago"
 	}
 	switch {
 	case a.Drilled != nil && a.Time.Sub(*a.Drilled) <= archivers.DrillEvery:
@@ -183,16 +177,16 @@ func (a *archiveStatus) drilled(p *page.Page) {
 		said += ". To check that you still have the right key, test a restore:"
 		defer p.Command(a.program + " archive drill " + output.Quote(a.URL))
 	}
-	p.Fact("restore test", "%s", said)
+	p.Fact("Restore test:", "%s", said)
 }
 
 func (a *archiveStatus) Words() string {
 	var p page.Page
-	p.Fact("archive", "%s", cmp.Or(a.URL, "unknown: no archiver answers"))
-	p.Fact("up to", "revision %d, %s", a.Revision, results.ArchiveLag(&a.Status))
+	p.Fact("Archive:", "%s", cmp.Or(a.URL, "unknown: no archiver answers"))
+	p.Fact("Latest data:", "revision %d, %s", a.Revision, results.ArchiveLag(&a.Status))
 	a.late(&p)
 	if a.Proven != nil {
-		p.Fact("proof", "it matched a snapshot of another member %s ago", english.Period(a.Time.Sub(*a.Proven)))
+		p.Fact("Verification:", "the archive matched a snapshot from another member %s ago", english.Period(a.Time.Sub(*a.Proven)))
 	}
 	a.drilled(&p)
 	a.keptPKI(&p)
@@ -200,10 +194,10 @@ func (a *archiveStatus) Words() string {
 	for _, r := range a.Risks {
 		switch {
 		case r.Fix != "":
-			p.Fact("at risk", "%s. To fix this:", r.Text)
+			p.Fact("Risk:", "%s. To fix this:", r.Text)
 			p.Command(r.Fix)
 		default:
-			p.Fact("at risk", "%s", r.Text) // nothing, if it is unknown
+			p.Fact("Risk:", "%s", r.Text) // nothing, if it is unknown
 		}
 	}
 	rows := [][]string{{"NODE", "ARCHIVER", "NOT STORED"}}
@@ -211,12 +205,12 @@ func (a *archiveStatus) Words() string {
 		rows[0] = []string{"POD", "STATE", "NOT STORED"}
 	}
 	for _, n := range a.Nodes {
-		does := "stands by"
+		does := "standby"
 		switch {
 		case n.Writing && a.Late:
-			does = "tries to write"
+			does = "lagging"
 		case n.Writing:
-			does = "writes"
+			does = "active"
 		case n.URL == "":
 			does = "no answer"
 		}
@@ -244,12 +238,12 @@ func (a *archiveStatus) keptPKI(p *page.Page) {
 	switch todo := results.PKIProblem(a.PKI); {
 	case a.PKI == nil:
 	case todo == "":
-		p.Fact("new machines", "their certificates and keys were stored %s ago", english.Period(max(0, a.Time.Sub(*a.PKI.Time))))
+		p.Fact("PKI backup:", "certificates and keys were backed up %s ago", english.Period(max(0, a.Time.Sub(*a.PKI.Time))))
 	default:
 		if onlyOnNodes(a.URL) {
 			todo += ". This machine does not have the directory of the archive, so keep them in a file"
 		}
-		p.Fact("new machines", "%s:", todo)
+		p.Fact("PKI backup:", "%s:", todo)
 		p.Command(a.program + " archive keep-pki " + keepPKIArguments(a.URL, a.Time.Local()) + a.flags)
 	}
 }

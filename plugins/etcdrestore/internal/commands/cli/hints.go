@@ -51,7 +51,7 @@ func ForUser(ctx context.Context, opts *Options, err error) error {
 	hasHint := errors.As(err, &outermost)
 	_, ofNode := outermost.(*transport.ExitError)
 	if opts.connected != nil && reason.Of(err) == reason.NoSuchRun && (ofNode || !hasHint) {
-		err = hint.New(err, "list the finished runs, which removes nothing: %s; or show an unfinished one: %s",
+		err = hint.New(err, "list the finished restores and rejoins, which removes nothing: %s; or show an unfinished one: %s",
 			hint.Plugin("prune --all"), hint.Plugin("status"))
 	}
 	return aim(hint.TargetOf(ctx), err)

@@ -13,7 +13,7 @@ import (
 
 // ErrProxy is returned if a request may have failed at a proxy. The state of the API server is unknown
 // then.
-var ErrProxy = errors.New("no way through the proxy")
+var ErrProxy = errors.New("no connection through the proxy")
 
 // proxyError returns ErrProxy if a proxy may be the cause of an error, and otherwise nil.
 func proxyError(server string, err error) error {

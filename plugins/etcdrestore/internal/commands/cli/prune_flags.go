@@ -3,13 +3,13 @@ package cli
 import "github.com/spf13/pflag"
 
 // PruneLong is the help text of prune and node prune.
-const PruneLong = `List the files that finished restores and rejoins have kept: old data
-directories, snapshots of them, keys from older versions, and with --all also
-the records of the runs, with the original manifests. Without --yes nothing is
-removed. Removed data cannot be restored, and a rollback is no longer possible.
+const PruneLong = `Finished restores and rejoins keep old data directories, snapshots of them, and
+keys from older versions. Without --yes, prune only lists these files. Removed
+data cannot be restored, and a rollback is no longer possible.
 
-The directories that etcd uses and the files that an unfinished run needs are
-always kept. The old data of the newest run is kept unless you name that RUN.`
+The data directories in use, and the files that an unfinished restore or rejoin
+needs, are always kept. The old data of the newest restore or rejoin is kept
+unless you give its run ID.`
 
 // PruneFlags contains the flags of prune and node prune.
 type PruneFlags struct {
@@ -19,6 +19,6 @@ type PruneFlags struct {
 
 // AddFlags adds the flags to fs.
 func (o *PruneFlags) AddFlags(fs *pflag.FlagSet) {
-	fs.BoolVar(&o.All, "all", false, "include the runs themselves, except the newest")
-	fs.BoolVarP(&o.Yes, "yes", "y", false, "remove it, instead of only showing it")
+	fs.BoolVar(&o.All, "all", false, "include the records and original manifests of each restore and rejoin, except the newest")
+	fs.BoolVarP(&o.Yes, "yes", "y", false, "remove the listed files")
 }

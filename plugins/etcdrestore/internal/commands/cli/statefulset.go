@@ -49,7 +49,7 @@ func (o *StatefulSetFlags) validate() error {
 		return nil
 	}
 	if o.given("image") && (o.given("helper-image") || o.given("node-program")) {
-		return errors.New("--image has the program already, so --helper-image and --node-program do not go with it")
+		return errors.New("--image has the program already, so --helper-image and --node-program cannot be combined with it")
 	}
 	for _, flag := range []string{
 		"ssh", "local", "exclude-node", "members", "data-dir-mode", "downgrade",
@@ -124,7 +124,7 @@ func (o *ClusterOptions) OpenStatefulSet(ctx context.Context) (_ *statefulset.Se
 func (o *ClusterOptions) StatefulSetTarget() (config *rest.Config, target statefulset.Target, err error) {
 	o.connected = o
 	if config, err = o.RESTConfig(); err != nil {
-		return nil, target, output.WithHint(err, "give a kubeconfig with rights in the namespace of the StatefulSet: --kubeconfig FILE")
+		return nil, target, output.WithHint(err, "give a kubeconfig with permissions in the namespace of the StatefulSet: --kubeconfig FILE")
 	}
 	namespace, _, err := o.ToRawKubeConfigLoader().Namespace()
 	if err == nil {

@@ -20,7 +20,7 @@ func TestClusterProgressWithoutAPIServer(t *testing.T) {
 		ssh  []string
 		want string
 	}{
-		"pods": {nil, "no API server to ask"},
+		"pods": {nil, "no API server is up"},
 		"ssh":  {[]string{"cp1"}, "not responding: EOF"},
 	} {
 		var out strings.Builder

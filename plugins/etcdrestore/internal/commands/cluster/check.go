@@ -15,7 +15,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
 
 // NewCmdCheck returns the command "check".
@@ -24,7 +23,7 @@ func NewCmdCheck(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check [RUN]",
 		Short: "Check that the control plane is healthy",
-		Long: `Check that the control plane is healthy, without changing anything:
+		Long: `The checks change nothing. They cover:
 
   etcd        the planned members, one leader, the same data on all members, no
               alarms, and a revision above those of the old cluster, whose
@@ -37,7 +36,7 @@ func NewCmdCheck(streams cli.Streams, opts *cli.Options) *cobra.Command {
 Each line shows its evidence. RUN is the ID of a restore, by default the last
 one. Without a restore, the checks that need one are skipped.
 
-` + cli.CheckCodes + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Interrupted),
+` + cli.CheckCodes,
 		Example: `  kubectl etcd-restore check --ssh root@cp1,root@cp2,root@cp3
 
   # cp3 is down, and was excluded from the restore

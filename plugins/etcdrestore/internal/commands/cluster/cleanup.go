@@ -11,7 +11,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -22,14 +21,11 @@ func NewCmdCleanup(streams cli.Streams, opts *cli.Options) *cobra.Command {
 		Use:         "cleanup",
 		Short:       "Clean up after a crash: helper pods, static pods, uploads",
 		Annotations: map[string]string{cli.AnnotationCluster: ""},
-		Long: `Remove the leftovers of a crashed workstation from the control plane: helper
-pods, finished static pods, and unused uploads. Also remove the copies of this
-program. The records of runs and etcd's old data are kept.
+		Long: `Removes what a crashed workstation has left on the nodes, and the copies of this
+program. The restore records and the old etcd data are kept.
 
-Nothing is removed while a command on another workstation is connected to the
-nodes, or while a run is unfinished on any node.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused, exitcode.Interrupted),
+Nothing is removed while another workstation is connected to the nodes, or while
+a restore or rejoin is unfinished on any node.`,
 		Example: `  kubectl etcd-restore cleanup
 
   # With the API server down
@@ -95,7 +91,7 @@ func printCleanup(p *page.Page, n fleet.NodeCleanup) {
 		p.Line("%s: nothing left behind", n.Node)
 	}
 	if len(n.Jobs) > 0 {
-		p.Line("%s: removed static pods of", n.Node)
+		p.Line("%s: removed the static pods of", n.Node)
 	}
 	for _, job := range n.Jobs {
 		p.Raw("  " + output.Clean(job))

@@ -27,7 +27,7 @@ func TestCleanupWords(t *testing.T) {
 	}}.Words()
 	want := `removed helper pods:
   etcd-restore-x7k2p on cp1
-cp1: removed static pods of
+cp1: removed the static pods of
   restore-20261126t120000z-4f2a
 cp1: removed
   ` + upload + `

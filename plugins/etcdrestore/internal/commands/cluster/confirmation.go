@@ -42,7 +42,7 @@ func (c *confirmation) warn(texts ...string) {
 // paragraph is a part of a confirmation.
 type paragraph struct {
 	text  string
-	limit int // of its lines, if the confirmation is shortened
+	limit int // of its lines, if the confirmation is shortened; 0 if it is never cut
 }
 
 func (c confirmation) paragraphs() []paragraph {
@@ -64,10 +64,10 @@ func (c confirmation) paragraphs() []paragraph {
 		{labeled("Downtime:", c.downtime), 2},
 		{labeled("Rollback:", c.wayBack.text), 2},
 		{back.String(), 1},
-		{labeled("Risk:", strings.Join(c.risks, ", ")), 1},
+		{labeled("Risk:", c.risks...), 0},
 	}
 	for _, note := range c.notes {
-		all = append(all, paragraph{labeled("Note:", note), 3})
+		all = append(all, paragraph{labeled("Note:", note), 0})
 	}
 	return all
 }
@@ -122,17 +122,53 @@ func rowsOf(text string) (rows int) {
 	return rows
 }
 
-// shortened returns at most one screen.
+// leastNoteLines is the length below which a note is omitted instead of cut, because its beginning would explain nothing.
+const leastNoteLines = 3
+
+// shortened returns at most one screen. The notes get the remaining lines, in their order.
 func (c confirmation) shortened() string {
-	var shown []string
-	for _, p := range c.paragraphs() {
-		lines := slices.Collect(strings.Lines(p.text))
-		room := screenLines - 1 - len(shown)
-		shown = append(shown, lines[:min(len(lines), p.limit, room)]...)
-	}
-	text := strings.Join(shown, "")
-	if text == c.joined() {
+	if text := c.joined(); strings.Count(text, "\n") <= screenLines {
 		return text
 	}
-	return text + "This is shortened; --dry-run -o yaml shows everything.\n"
+	const room = screenLines - 1
+	notes := c.notes
+	c.notes = nil
+	text := fitParagraphs(c.paragraphs(), room)
+	for len(notes) > 0 {
+		note := labeled("Note:", notes[0])
+		free := room - strings.Count(text, "\n")
+		if free < min(strings.Count(note, "\n"), leastNoteLines) {
+			break
+		}
+		text += firstLines(note, free)
+		notes = notes[1:]
+	}
+	text += "Summary shortened"
+	if len(notes) > 0 {
+		text += " (" + page.Count(len(notes), "note") + " omitted)"
+	}
+	return text + ". For all details, add --dry-run -o yaml.\n"
+}
+
+// fitParagraphs cuts each paragraph at its limit, and cuts the longest ones further until all fit into room lines.
+func fitParagraphs(all []paragraph, room int) string {
+	for most := room; ; most-- {
+		var text strings.Builder
+		for _, p := range all {
+			text.WriteString(firstLines(p.text, min(p.limit, most)))
+		}
+		if most == 1 || strings.Count(text.String(), "\n") <= room {
+			return text.String()
+		}
+	}
+}
+
+// firstLines returns the first n lines of a text, and marks a cut with "…". It returns all lines if n is 0.
+func firstLines(text string, n int) string {
+	lines := slices.Collect(strings.Lines(text))
+	if n == 0 || len(lines) <= n {
+		return text
+	}
+	last := strings.TrimSuffix(lines[n-1], "\n") + " …"
+	return strings.Join(lines[:n-1], "") + page.Shorten(last, page.Columns) + "\n"
 }

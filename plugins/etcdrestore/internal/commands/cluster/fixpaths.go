@@ -11,7 +11,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/olddata"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
 
 // NewCmdFixPaths returns the command "fix-paths".
@@ -19,10 +18,8 @@ func NewCmdFixPaths(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	o := &FixPathsOptions{ClusterOptions: &cli.ClusterOptions{Options: opts, Streams: streams}}
 	cmd := &cobra.Command{
 		Use:   "fix-paths",
-		Short: "Keep etcd at its restored data, and block its earlier paths",
-		Long: cli.FixPathsLong + `
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Refused),
+		Short: "Point etcd at the restored data, and block its old paths",
+		Long:  cli.FixPathsLong,
 		Example: `  # Show the changes on all nodes
   kubectl etcd-restore fix-paths
 

@@ -87,7 +87,7 @@ func (h *hookRunner) do(ctx context.Context, k hook) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case limited.Err() != nil:
-		err = errors.New("it did not end within " + hookTimeout.String())
+		err = errors.New("it timed out after " + hookTimeout.String())
 	}
 	return fmt.Errorf("%w: %s: %w", recovery.ErrHook, k.when, err)
 }

@@ -24,21 +24,17 @@ func NewCmdHosts(streams cli.Streams, opts *cli.Options) *cobra.Command {
 		Use:         "hosts",
 		Annotations: map[string]string{cli.AnnotationCluster: "", cli.AnnotationNeverLocal: ""},
 		Short:       "Store --ssh and the other connection flags for a cluster",
-		Long: `Store the flags for the connection to the control plane of this cluster:
---ssh, --ssh-config, --ssh-sudo, --local, --node-program and --helper-image. All
-other commands then use these flags, and print them. Without any of these flags,
-the command shows the current ones.
+		Long: `Stores --ssh, --ssh-config, --ssh-sudo, --local, --node-program and
+--helper-image. All other commands then use these flags, and print them.
 
 The flags are stored in etcd-restore/hosts.yaml in your configuration directory,
-or in $ETCD_RESTORE_HOSTS_FILE. They are only used for the same context of the
-kubeconfig and the same certificate authority. If you store them without a
-kubeconfig, they are used whenever there is no kubeconfig.
+or in $ETCD_RESTORE_HOSTS_FILE. They apply only to the same kubeconfig context
+and the same CA. If you store them without a kubeconfig, they apply whenever
+there is no kubeconfig.
 
-Flags on the command line override environment variables, and these override the
-file. The variable of a flag has its name, for example
-ETCD_RESTORE_SSH="root@cp1 root@cp2 root@cp3". It applies to all clusters.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage),
+Command-line flags override environment variables, which override the file. Each
+variable is named after its flag, and applies to all clusters:
+ETCD_RESTORE_SSH="root@cp1 root@cp2 root@cp3".`,
 		Example: `  # Store the flags, and omit them from now on
   kubectl etcd-restore hosts --ssh root@cp1,root@cp2,root@cp3
   kubectl etcd-restore status

@@ -137,7 +137,7 @@ func printKubelets(p *page.Page, k *recovery.Kubelets, to string) {
 		p.Fact(fmt.Sprint(more, " more"), "to list all versions: kubectl get nodes -o wide")
 	}
 	if k.Unknown != "" {
-		p.Fact("unknown", "%s. A minute after the restore, this command shows all versions: kubectl get nodes", k.Unknown)
+		p.Fact("Unknown:", "%s. A minute after the restore, this command shows all versions: kubectl get nodes", k.Unknown)
 		needed[""] = true
 	}
 	p.Line("When the control plane runs %s, downgrade one node at a time. These commands expect the package repository of the Kubernetes project:", to)
@@ -156,6 +156,6 @@ func printKubelets(p *page.Page, k *recovery.Kubelets, to string) {
 	}
 	p.Command("kubeadm upgrade node phase kubelet-config")
 	p.Command("systemctl daemon-reload && systemctl restart kubelet")
-	p.Command("# here:")
+	p.Command("# on this machine:")
 	p.Command("kubectl uncordon NODE")
 }

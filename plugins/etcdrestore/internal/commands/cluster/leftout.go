@@ -15,9 +15,9 @@ func (r clusterResult) bringBack(p *page.Page) {
 	if len(r.Excluded) == 0 {
 		return
 	}
-	p.Section("Left out: %s. Such a node must not boot with its old data, unless it rejoins immediately", english.List(r.Excluded))
+	p.Section("Excluded: %s. An excluded node must not boot with its old data, unless it rejoins immediately", english.List(r.Excluded))
 	if r.Downgrade != "" {
-		p.Line("It may still have the manifests of the upgrade. Give it those for Kubernetes %s first, from its /etc/kubernetes/tmp.", r.Downgrade)
+		p.Line("It may still have the upgraded manifests. First restore the manifests for Kubernetes %s from its /etc/kubernetes/tmp.", r.Downgrade)
 	}
 	for _, s := range topology.BringBack(r.Excluded...) {
 		if s.Do == topology.DoRejoin {
@@ -48,7 +48,7 @@ func (r clusterResult) giveUp(p *page.Page) {
 		p.Line("If they are gone permanently, remove the URLs of %s from --etcd-servers of the API servers.", english.List(hosts))
 	}
 	if len(others) > 0 {
-		p.Line("If they are gone permanently, replace %s by other machines.", english.List(others))
+		p.Line("If they are gone permanently, replace %s with other machines.", english.List(others))
 	}
 	if len(nodes) > 0 {
 		p.Line("If they are gone permanently, remove their Nodes, and join other machines with kubeadm:")

@@ -63,7 +63,7 @@ func (r *plannedRestore) servingMember() (chosen *topology.Node, err error) {
 		}
 	}
 	if chosen == nil {
-		return nil, errors.New("no member of etcd serves")
+		return nil, errors.New("no etcd member is healthy")
 	}
 	return chosen, nil
 }

@@ -29,9 +29,9 @@ func TestObjectLoss(t *testing.T) {
 		answer keydiff.Answer
 		want   string
 	}{
-		"no quorum":  {topology.NoLeader, partial, "^Objects unknown .*no member of etcd serves$"},
-		"no answer":  {topology.Serving, keydiff.Answer{Stopped: "refused"}, "^Objects unknown .*refused$"},
-		"incomplete": {topology.Serving, partial, "etcd on cp1 incomplete too slow; not completely compared: .*removes at least 1 namespaces the whole namespace payroll changes unknown"},
+		"no quorum":  {topology.NoLeader, partial, "^Objects Unknown: .*no etcd member is healthy$"},
+		"no answer":  {topology.Serving, keydiff.Answer{Stopped: "refused"}, "^Objects Unknown: .*refused$"},
+		"incomplete": {topology.Serving, partial, "etcd on cp1 Incomplete: too slow; not completely compared: .*Removed: at least 1 namespace the whole namespace payroll Reverted: unknown"},
 	} {
 		f, err := snapshot.Open(file)
 		kit.Must(t, err)
@@ -45,6 +45,20 @@ func TestObjectLoss(t *testing.T) {
 		r.compareObjects(t.Context()).print(&p)
 		if !regexp.MustCompile(tc.want).MatchString(strings.Join(strings.Fields(p.String()), " ")) {
 			t.Errorf("%s:\n%s", name, p.String())
+		}
+	}
+}
+
+func TestCountOfOneObject(t *testing.T) {
+	t.Parallel()
+	for resource, want := range map[string]string{
+		"namespaces":                        "1 namespace",
+		"ingresses.networking.k8s.io":       "1 ingress.networking.k8s.io",
+		"networkpolicies.networking.k8s.io": "1 networkpolicy.networking.k8s.io",
+		"prometheuses.example.com":          "1 object of prometheuses.example.com",
+	} {
+		if got := countObjects(1, resource); got != want {
+			t.Errorf("%q, want %q", got, want)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/kube/keydiff"
+	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 )
 
@@ -18,19 +19,19 @@ func (l *objectLoss) print(p *page.Page) {
 	}
 	if l.With == "" {
 		p.Section("Objects")
-		p.Fact("unknown", "cannot be compared with the live ones: %s", l.Unknown)
+		p.Fact("Unknown:", "cannot compare the snapshot with the live objects: %s", l.Unknown)
 		return
 	}
 	p.Section("Objects, compared with %s", l.With)
-	p.Fact("incomplete", "%s", l.Unknown)
-	p.Fact("brings back", "%s", l.most(func(c keydiff.Counts) int { return c.Restore }))
-	p.Fact("removes", "%s", l.most(func(c keydiff.Counts) int { return c.Remove }))
+	p.Fact("Incomplete:", "%s", l.Unknown)
+	p.Fact("Restored:", "%s", l.most(func(c keydiff.Counts) int { return c.Restore }))
+	p.Fact("Removed:", "%s", l.most(func(c keydiff.Counts) int { return c.Remove }))
 	p.Fact("", "%s", l.namespaces())
-	p.Fact("changes", "%s", l.most(func(c keydiff.Counts) int { return c.Change }))
+	p.Fact("Reverted:", "%s", l.most(func(c keydiff.Counts) int { return c.Change }))
 	for _, w := range page.First(l.Warnings) {
-		p.Fact("warning", "%s", w)
+		p.Fact("Warning:", "%s", w)
 	}
-	p.Fact("by name", "%s", l.more)
+	p.Fact("Details:", "%s", l.more)
 }
 
 // namespaces returns the namespaces that would be removed, or "".
@@ -63,10 +64,28 @@ func (l *objectLoss) counted(of func(keydiff.Counts) int) string {
 			words = append(words, "and objects of "+page.Count(len(resources)-some, "other kind"))
 			break
 		}
-		words = append(words, fmt.Sprintf("%d %s", of(c), c.Resource))
+		words = append(words, countObjects(of(c), c.Resource))
 	}
 	if l.Unknown != "" {
 		return page.Prefixed("at least ", strings.Join(words, ", "))
 	}
 	return strings.Join(words, ", ")
+}
+
+// countObjects formats a number of objects of a resource: "2 namespaces", "1 namespace". Only its CRD has the singular
+// of a custom resource, so that keeps its plural: "1 object of topics.example.com".
+func countObjects(n int, resource string) string {
+	if n != 1 {
+		return fmt.Sprintf("%d %s", n, resource)
+	}
+	plural, group, _ := strings.Cut(resource, ".")
+	names := kubeobject.BuiltinNames()
+	for _, ending := range []struct{ plural, singular string }{{"s", ""}, {"es", ""}, {"ies", "y"}} {
+		stem, found := strings.CutSuffix(plural, ending.plural)
+		singular := stem + ending.singular + page.Prefixed(".", group)
+		if _, err := names.Resolve(singular); found && err == nil {
+			return "1 " + singular
+		}
+	}
+	return "1 object of " + resource
 }

@@ -71,7 +71,7 @@ func TestAdviceOnOwnHosts(t *testing.T) {
 			if v.State != stacked.Verdict.State && !strings.Contains(stacked.Verdict.Message, "known only from Kubernetes") {
 				wrong("with etcd on the control-plane nodes, the state is " + stacked.Verdict.State)
 			}
-			if archived := "the archive has it"; strings.Contains(v.Message, archived) != strings.Contains(stacked.Verdict.Message, archived) {
+			if archived := "archive has the data"; strings.Contains(v.Message, archived) != strings.Contains(stacked.Verdict.Message, archived) {
 				wrong("the archive is not offered")
 			}
 			texts := []string{v.Message}

@@ -30,25 +30,20 @@ func NewCmdPlan(streams cli.Streams, opts *cli.Options) *cobra.Command {
 		Use:         "plan SNAPSHOT|PLAN",
 		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.OnNodes: "", archiveinput.Cached: ""},
 		Short:       "Show what a restore would lose and change",
-		Long: `Show what the restore of a snapshot would lose, how long it would take, and what
-it would change on each node. The command also runs all preflight checks on all
-nodes. Nothing is changed, except that --downgrade pulls missing images.
+		Long: `Runs all preflight checks on all nodes, and estimates the downtime. Nothing is
+changed, except that --downgrade pulls missing images. SNAPSHOT is a local file,
+a continuous backup (an archive), or NODE:/PATH for a file on a node.
 
-SNAPSHOT is a local file, an archive, or NODE:/PATH for a file on a node.
+The restore includes all control-plane nodes and etcd hosts. An unreachable node
+may still be running. Fix its connection, or make sure that it is off and use
+--exclude-node. If the excluded nodes could form a quorum of the old cluster,
+plan also requires --assert-destroyed. Use that flag only if you know that their
+data is gone: the machine was reset or reinstalled, or the console or the cloud
+provider shows that its disk is gone. If such a member starts again, you have a
+split brain: two clusters that both accept writes.
 
-All control-plane nodes and hosts of etcd take part. One that does not answer
-may still be running. Repair its connection, or make sure that it is off and
-exclude it with --exclude-node. If the excluded nodes could form a quorum of the
-old cluster, plan refuses. Then confirm with --assert-destroyed that members are
-destroyed. Do this only if you know that their data no longer exists: the
-machine was reset or reinstalled, or the console or the cloud provider shows
-that its disk is gone. If such a member runs again, there are two clusters, and
-both accept writes.
-
-With -o json, the output is a plan file for run. A given PLAN is compared with
-the current state of the nodes, and refused if that has changed.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
+With -o json, the output is a PLAN file for "run". A PLAN is refused if the
+nodes have changed since it was made.`,
 		Example: `  # With the API server up
   kubectl etcd-restore plan snapshot.db
 
@@ -98,7 +93,7 @@ func (o *PlanOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ClusterOptions.AddFlags(fs)
 	o.StatefulSet.AddFlags(fs)
 	o.ChoiceOptions.AddFlags(fs)
-	fs.StringVar(&o.Snapshot, "snapshot", "", "current path `FILE` of the plan's snapshot, if it was moved")
+	fs.StringVar(&o.Snapshot, "snapshot", "", "the plan's snapshot `FILE`, if it was moved")
 	fs.StringVar(&o.Mode, "data-dir-mode", "", "`MODE`: manifest (point etcd.yaml at the new directory) or swap (exchange the directories); default: the mode that the next kubeadm upgrade supports")
 	addDestroyedFlag(fs, &o.Destroyed)
 	fs.BoolVar(&o.SkipHashCheck, "skip-hash-check", false, "accept a copy of a database, which has no hash, after checking its structure")

@@ -26,7 +26,7 @@ func TestLost(t *testing.T) {
 		"1 revision after":                    {Snapshot: 411, Highest: 412},
 		"a restore has raised the revision":   {Snapshot: 411, Highest: 411 + revision.Margin},
 		"not all of the old data can be read": {Snapshot: 411, Highest: 411, Missing: []string{"cp2"}},
-		"nothing, according to the old data":  {Snapshot: 411, Highest: 411},
+		"none, according to the old data":     {Snapshot: 411, Highest: 411},
 	} {
 		if got := results.LostWords(&noderestore.Decision{Proof: p}); !strings.Contains(got, want) {
 			t.Errorf("%+v: got %q", p, got)
@@ -51,8 +51,8 @@ func TestWhoseSHA256(t *testing.T) {
 	file, db := strings.Repeat("f1", 32), strings.Repeat("db", 32)
 	decision := noderestore.Decision{Snapshot: noderestore.Snapshot{Path: "snap.db", SHA256: db}}
 	for name, tc := range map[string]struct{ page, want string }{
-		"save":      {clusterSavedReport{FileSHA256: file, Saved: results.SavedReport{Saved: nodeapi.Saved{SHA256: db}}}.Words(), "  file sha256   " + file + "\n"},
-		"node save": {results.SavedReport{Saved: nodeapi.Saved{SHA256: db}}.Words(), "  db sha256     " + db + "\n"},
+		"save":      {clusterSavedReport{FileSHA256: file, Saved: results.SavedReport{Saved: nodeapi.Saved{SHA256: db}}}.Words(), "  File SHA-256: " + file + "\n"},
+		"node save": {results.SavedReport{Saved: nodeapi.Saved{SHA256: db}}.Words(), "  DB SHA-256:   " + db + "\n"},
 		"plan":      {clusterPlanReport{plan: &recovery.Plan{Decision: decision}}.Words(), "db sha256 dbdbdbdbdbdb\n"},
 	} {
 		if text := strings.Join(strings.Fields(tc.page), " "); !strings.Contains(tc.page, tc.want) && !strings.Contains(text, strings.TrimSpace(tc.want)) {
@@ -79,8 +79,8 @@ func TestPlanOfNodesThatAreAlike(t *testing.T) {
 	got := r.Words()
 	kit.Fits(t, got)
 	for _, want := range []string{
-		"On the nodes\n  each node     /var/lib/etcd moves aside at the end; new /var/lib/new\n",
-		"Checks\n  each node     2 of 3 passed, 1 skipped: Quota\n",
+		"On the nodes\n  Each node:    /var/lib/etcd moves aside at the end; new data: /var/lib/new\n",
+		"Checks\n  Each node:    2 of 3 passed, 1 skipped: Quota\n",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("no %q in\n%s", want, got)

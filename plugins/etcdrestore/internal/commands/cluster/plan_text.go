@@ -49,20 +49,20 @@ func (r clusterPlanReport) Words() string {
 	plan := r.plan
 	d := &r.plan.Decision
 	p.Section("Restore of %s on %s", d.Snapshot.Path, english.List(plan.Names()))
-	p.Fact("loses", "%s", r.lost())
+	p.Fact("Data loss:", "%s", r.lost())
 	if r.stored {
 		p.Fact("", "and all writes since this plan was made")
 	}
-	p.Fact("downtime", "%s", r.downtime())
-	p.Fact("Kubernetes", "%s", r.version())
+	p.Fact("Downtime:", "%s", r.downtime())
+	p.Fact("Kubernetes:", "%s", r.version())
 	r.loss.print(&p)
 	p.Section("Plan")
-	p.Fact("run", "%s", plan.ID())
-	p.Fact("snapshot", "%s, from %s (%s ago), db sha256 %.12s", output.Size(d.Snapshot.Size), d.Snapshot.Taken.Format(time.DateTime)+"Z", english.Period(r.now.Sub(d.Snapshot.Taken)), d.Snapshot.SHA256)
-	p.Fact("cluster", "%s (new), for etcd %s", d.ClusterID, d.TargetVersion)
-	p.Fact("left out", "%s", strings.Join(plan.Excluded, ", "))
+	p.Fact("Run ID:", "%s", plan.ID())
+	p.Fact("Snapshot:", "%s, from %s (%s ago), db sha256 %.12s", output.Size(d.Snapshot.Size), d.Snapshot.Taken.Format(time.DateTime)+"Z", english.Period(r.now.Sub(d.Snapshot.Taken)), d.Snapshot.SHA256)
+	p.Fact("Cluster:", "%s (new), for etcd %s", d.ClusterID, d.TargetVersion)
+	p.Fact("Excluded:", "%s", strings.Join(plan.Excluded, ", "))
 	if len(d.Destroyed) > 0 {
-		p.Fact("destroyed", "%s, according to you: never start them with the old data", english.List(d.Destroyed))
+		p.Fact("Destroyed:", "%s, as you have confirmed: never start them with the old data", english.List(d.Destroyed))
 	}
 	p.Section("Revision")
 	for _, f := range d.Proof.Facts() {
@@ -81,14 +81,14 @@ func (r clusterPlanReport) Words() string {
 	p.Section("Estimates")
 	e := plan.Estimates
 	if e.Transfer != nil && e.Transfer.LinkBytes == 0 {
-		p.Fact("upload", "none from this machine, if the nodes reach each other")
+		p.Fact("Upload:", "none from this machine, if the nodes reach each other")
 	} else {
-		p.Fact("upload", "%s to all nodes, compressed in transit", output.Size(e.UploadBytes))
+		p.Fact("Upload:", "%s to all nodes, compressed in transit", output.Size(e.UploadBytes))
 	}
 	if e.Transfer != nil {
-		p.Fact("upload time", "%s", e.Transfer.Words())
+		p.Fact("Upload time:", "%s", e.Transfer.Words())
 	}
-	p.Fact("space", "%s on each node; free: %s", output.Size(e.SpaceBytes), r.free())
+	p.Fact("Disk space:", "%s on each node; free: %s", output.Size(e.SpaceBytes), r.free())
 	r.checked(&p)
 	if len(plan.Notes) > 0 {
 		p.Section("Notes")
@@ -127,7 +127,7 @@ func (r clusterPlanReport) replaced(p *page.Page) {
 		}
 	}
 	for _, name := range r.plan.Excluded {
-		p.Fact(name, "is left out: before it rejoins, give it the manifests of the same version yourself")
+		p.Fact(name, "excluded: before it rejoins, install the manifests of the same version on it")
 	}
 	if d.Downgrade != "" {
 		results.PrintNotRestored(p)
@@ -139,7 +139,7 @@ func (r clusterPlanReport) replaced(p *page.Page) {
 func (r clusterPlanReport) version() string {
 	switch d := &r.plan.Decision; {
 	case d.Downgrade != "":
-		return "returns to " + d.Downgrade
+		return "is downgraded to " + d.Downgrade
 	case r.upgraded:
 		return "was upgraded after this snapshot of " + d.Snapshot.Kubernetes + ", and keeps its new version without --downgrade"
 	}
@@ -151,7 +151,7 @@ func (r clusterPlanReport) each(p *page.Page, of func(name string) string) {
 	names := r.plan.Names()
 	same := !slices.ContainsFunc(names, func(name string) bool { return of(name) != of(names[0]) })
 	if same && len(names) > 1 {
-		p.Fact("each node", "%s", of(names[0]))
+		p.Fact("Each node:", "%s", of(names[0]))
 		return
 	}
 	for _, name := range names {
@@ -164,15 +164,15 @@ const stagingRate = 20 << 20
 
 // downtime returns how long the restore interrupts the clients. If the cluster is already down, that includes the staging.
 func (r clusterPlanReport) downtime() string {
-	without := "any API server"
+	service := "the Kubernetes API"
 	if r.onlyEtcd {
-		without = "etcd"
+		service = "etcd"
 	}
 	seconds := r.plan.Estimates.DowntimeSeconds
 	if !r.serves {
 		seconds += float64(r.plan.Decision.Snapshot.Size / stagingRate)
 	}
-	return fmt.Sprintf("about %.0f s without %s", seconds, without)
+	return fmt.Sprintf("about %.0f s for %s", seconds, service)
 }
 
 // lost returns the loss in revisions and in time.
@@ -183,7 +183,7 @@ func (r clusterPlanReport) lost() string {
 	text := results.LostWords(&r.plan.Decision)
 	l := r.plan.Loss
 	if n, known := r.plan.Decision.Lost(); known && n > 0 && l.WindowSeconds > 0 {
-		text += fmt.Sprintf(": all writes in the %s between it and %s", english.Period(time.Duration(l.WindowSeconds)*time.Second), l.NewestTime.UTC().Format(time.DateTime)+"Z")
+		text += fmt.Sprintf(": all writes in the %s between the snapshot and %s", english.Period(time.Duration(l.WindowSeconds)*time.Second), l.NewestTime.UTC().Format(time.DateTime)+"Z")
 	}
 	return text
 }
@@ -192,7 +192,7 @@ func (r clusterPlanReport) lost() string {
 func onNode(p noderestore.Part) string {
 	switch {
 	case p.Member == "":
-		return "not asked"
+		return "not contacted"
 	case p.OldData == "":
 		return "no etcd: the API server is stopped until the members serve the new data"
 	case p.Mode == noderestore.ModeSwap:
@@ -202,9 +202,9 @@ func onNode(p noderestore.Part) string {
 		}
 		return text
 	}
-	text := fmt.Sprintf("%s moves aside at the end; new %s", p.OldData, p.NewData)
+	text := fmt.Sprintf("%s moves aside at the end; new data: %s", p.OldData, p.NewData)
 	if p.NewWAL != "" {
-		text += fmt.Sprintf(", log %s", p.NewWAL)
+		text += fmt.Sprintf("; new WAL: %s", p.NewWAL)
 	}
 	return text
 }
@@ -247,7 +247,7 @@ func (r clusterPlanReport) checked(p *page.Page) {
 		}
 	}
 	for _, s := range order {
-		p.Fact(s.severity, "%s: %s", strings.Join(by[s], ", "), s.text)
+		p.Fact(page.Label(s.severity), "%s: %s", strings.Join(by[s], ", "), s.text)
 		p.Hint(s.hint)
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/olddata"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
 
 // NewCmdPrune returns the command "prune".
@@ -24,10 +23,8 @@ func NewCmdPrune(streams cli.Streams, opts *cli.Options) *cobra.Command {
 		Short: "Show and remove the files that old restores left on the nodes",
 		Long: cli.PruneLong + `
 
-RUN is the ID of a restore, or the name of a run on one of the nodes. With
---yes, uploads and the copies of this program are removed, too.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Refused),
+RUN is a run ID, of the cluster or of one node. --yes also removes uploads and
+the copies of this program.`,
 		Example: `  # Show the stored files of all nodes, and which can be removed
   kubectl etcd-restore prune --ssh root@cp1,root@cp2,root@cp3`,
 		Annotations:       map[string]string{cli.AnnotationCluster: ""},

@@ -18,7 +18,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/ready"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -28,28 +27,20 @@ func NewCmdReady(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:         "ready [URL|SNAPSHOT]",
 		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.Itself: "", archiveinput.OnNodes: ""},
-		Short:       "Show from which disasters the cluster could recover today",
-		Long: `Show from which disasters the cluster could recover today: a deleted object, a
-lost member, a lost quorum, all data lost, a bad upgrade, all machines lost, and
-the store lost. Each answer is yes, with the loss and the estimated duration; or
-no, with the command that changes it; or unknown, with the reason.
+		Short:       "Check the cluster's disaster recovery readiness",
+		Long: `Covers a deleted object, a failed upgrade, and the loss of a member, the quorum,
+all data, all machines or the backup storage. Each answer is yes, with the data
+loss and estimated recovery time; no, with the fix; or unknown, with the reason.
 
-The command tries each preparation with the checks of the real recovery. It
-connects to all hosts, reads the installed archive or the given backup, runs the
-preflight checks, and decrypts the stored Secrets with the stored keys. Run it
-on the machine from which you would recover.
+Run it on the machine from which you would recover. It connects to all hosts,
+reads the backup, runs the preflight checks of a real restore, and decrypts the
+Secrets with the backed-up keys.
 
-Nothing is changed in the cluster or in the store. As with status, this program
-stays on the nodes until you run cleanup. TMPDIR needs space for the database,
-and for the copy of the archive, if there is one.
+The cluster and the backup are not changed. This program stays on the nodes
+until you run cleanup. TMPDIR needs space for the database, and for the copy of
+the archive, if there is one.
 
-With -o markdown, the output is a page to print. It also has the commands for
-each disaster, with the hosts and URLs of this cluster, and no secrets.
-
-The exit code is 0 if all answers are yes, 4 if one is no, and 1 if none is no
-but one is unknown.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Interrupted),
+The exit code is 4 if any answer is no, otherwise 1 if any is unknown.`,
 		Example: `  # With the installed archive
   kubectl etcd-restore ready --ssh root@cp1,root@cp2,root@cp3
 
@@ -63,10 +54,10 @@ but one is unknown.
   # For an etcd in a StatefulSet
   kubectl etcd-restore ready snapshot.db --statefulset milvus/etcd
 
-  # The page for the day of the disaster
+  # Write a runbook with this cluster's hosts and URLs, and no secrets
   kubectl etcd-restore ready -o markdown > recovery.md
 
-  # In cron, for a cluster without a second store
+  # In cron, for a cluster without a second copy of the backup
   kubectl etcd-restore ready --accept store -o json`,
 		Args: command.Between(0, 1, "at most one URL or SNAPSHOT"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -100,10 +91,10 @@ func (o *ReadyOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ClusterOptions.AddFlags(fs)
 	o.StatefulSet.AddFlags(fs)
 	fs.VarP(cli.FormFlag{Form: &o.Form, Format: &o.Format}, "output", "o", "`FORMAT`: markdown, json or yaml (default: human-readable text)")
-	fs.StringVar(&o.PKI, "pki", "", "`FILE` that archive keep-pki --to has written (default: the files in the archive)")
-	fs.StringVar(&o.Copy, "copy", "", "`URL` of a copy of the archive (default: the one of archive install --copy-to)")
+	fs.StringVar(&o.PKI, "pki", "", "`FILE` written by archive keep-pki --to (default: the files in the archive)")
+	fs.StringVar(&o.Copy, "copy", "", "`URL` of a copy of the archive (default: from archive install --copy-to)")
 	fs.StringVar(&o.maxAge, "max-age", "25h", "`AGE` at which a backup or a copy is too old, such as 2h or 7d")
-	fs.StringSliceVar(&o.Accepted, "accept", nil, "`DISASTERS` whose answers do not change the exit code: "+strings.Join(ready.Disasters(), ", "))
+	fs.StringSliceVar(&o.Accepted, "accept", nil, "`DISASTERS` that do not affect the exit code: "+strings.Join(ready.Disasters(), ", "))
 }
 
 // Validate reports invalid and conflicting flags.
@@ -127,7 +118,7 @@ func (o *ReadyOptions) Validate() error {
 	}
 	if info, err := os.Stat(o.PKI); err == nil && info.IsDir() {
 		return output.WithHint(fmt.Errorf("--pki %s is a directory, which cannot be compared with the nodes", o.PKI),
-			"store the files of the nodes: %s", o.Command("archive keep-pki --to pki.age"))
+			"back up the PKI to a file: %s", o.Command("archive keep-pki --to pki.age"))
 	}
 	return o.ClusterOptions.Validate()
 }
@@ -156,7 +147,7 @@ func (o *ReadyOptions) Run(ctx context.Context) error {
 	facts.NoKubeconfig = !o.HasKubeconfig()
 	report := ready.Judge(facts)
 	result := readiness{cli.Kind("Readiness"), report, o.Form == markdownForm, facts.InSet}
-	return cmp.Or(o.Print(o.Streams.Out, result), output.WithHint(report.Err(), "the output shows what is missing; --accept leaves a disaster out of the exit code"))
+	return cmp.Or(o.Print(o.Streams.Out, result), output.WithHint(report.Err(), "fix the problems above, or use --accept to ignore a disaster"))
 }
 
 // commands returns the parts of the commands in the output. They name key files by their usual names, because the value

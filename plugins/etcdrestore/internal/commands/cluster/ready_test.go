@@ -19,7 +19,7 @@ func TestReadyPageIsText(t *testing.T) {
 	report := &ready.Report{
 		Cluster: hostile, Nodes: []string{hostile}, Backup: hostile,
 		Preparations: []ready.Preparation{{Name: "ssh", Answer: ready.No, Detail: hostile, Hint: hostile, Next: []string{"k " + hostile}}},
-		Disasters:    []ready.Disaster{{Title: "all data lost", Answer: ready.No, Steps: []ready.Step{{Text: hostile, Commands: []string{"k " + hostile}}}}},
+		Disasters:    []ready.Disaster{{Title: "All data lost", Answer: ready.No, Steps: []ready.Step{{Text: hostile, Commands: []string{"k " + hostile}}}}},
 	}
 	inBlock := false
 	for line := range strings.Lines(readiness{Report: report, asMarkdown: true}.Words()) {

@@ -34,13 +34,17 @@ func (r readiness) Words() string {
 		p.Fact(one.Name, "%s: %s", answerWord(one.Answer), one.Detail)
 		p.Fact("", "%s", page.Prefixed("hint: ", one.Hint))
 	}
-	p.Section("COULD WE RECOVER TODAY?")
+	p.Section("RECOVERY READINESS")
 	for _, d := range r.Disasters {
-		first := "  " + d.Title + strings.Repeat(" ", titleWidth-len(d.Title))
-		p.Fold(first, strings.Repeat(" ", len(first)), answerWord(d.Answer)+": "+outcome(d))
+		first := "  " + d.Title + ":" + strings.Repeat(" ", titleWidth-len(d.Title))
+		separator := ": "
+		if d.Answer == ready.Yes { // the outcome has labels of its own
+			separator = ". "
+		}
+		p.Fold(first, strings.Repeat(" ", len(first)), answerWord(d.Answer)+separator+r.outcome(d))
 	}
 	if r.Transfer != nil {
-		p.Fold("  ", "  ", "The times of restores include the upload: "+r.Transfer.Words()+".")
+		p.Fold("  ", "  ", "The restore times include the upload: "+r.Transfer.Words()+".")
 	}
 	if next := r.next(); len(next) > 0 {
 		p.Line("next:")
@@ -51,8 +55,8 @@ func (r readiness) Words() string {
 	return p.String()
 }
 
-// titleWidth is the width of the column with the titles of the disasters.
-const titleWidth = 19
+// titleWidth is the width of the column with the titles of the disasters, without the colon.
+const titleWidth = 20
 
 func answerWord(a ready.Answer) string {
 	if a == ready.Yes {
@@ -61,23 +65,23 @@ func answerWord(a ready.Answer) string {
 	return strings.ToUpper(string(a))
 }
 
-// outcome returns the loss and the duration of a recovery, or the preparations that prevent it.
-func outcome(d ready.Disaster) string {
+// outcome returns the data loss and the duration of a recovery, or why the answer is not yes.
+func (r readiness) outcome(d ready.Disaster) string {
 	if d.Answer != ready.Yes {
-		text := "see " + english.Named("preparation", d.Because)
+		text := r.Cause(d)
 		if d.Accepted {
 			text += " (accepted)"
 		}
 		return text
 	}
-	loss := "nothing"
+	loss := "none"
 	if *d.LossSeconds > 0 {
-		loss = english.Period(time.Duration(*d.LossSeconds)*time.Second) + " of changes"
+		loss = english.Period(time.Duration(*d.LossSeconds) * time.Second)
 	}
 	if d.Name == ready.Upgrade {
-		loss = "all changes since it began"
+		loss = "all changes since the upgrade began"
 	}
-	return "loses " + loss + ", takes about " + english.Period(time.Duration(d.Seconds)*time.Second)
+	return "Data loss: " + loss + ". Recovery time: about " + english.Period(time.Duration(d.Seconds)*time.Second)
 }
 
 // next returns the commands of all preparations, each once.
@@ -95,9 +99,9 @@ func (r readiness) next() (commands []string) {
 // markdown returns the page to print.
 func (r readiness) markdown() string {
 	var m markdown
-	m.line("# %s\n", escape(page.Joined(" ", "Recovery of the cluster", r.Cluster)))
-	m.line("The command `ready` made this page on %s. Keep it outside the cluster.", r.Time.Format(readyTime))
-	m.line("You also need this program, a kubeconfig, the credentials of the store, and the files that the commands name.")
+	m.line("# %s\n", escape(page.Joined(" ", "Recovery runbook for the cluster", r.Cluster)))
+	m.line("The `ready` command generated this runbook on %s. Keep it outside the cluster.", r.Time.Format(readyTime))
+	m.line("You also need this program, a kubeconfig, the backup storage credentials, and the files that the commands refer to.")
 	if !r.inSet {
 		m.line("On another machine, first log in to each node with its ssh key, because the commands refuse unknown host keys.")
 	}
@@ -110,15 +114,15 @@ func (r readiness) markdown() string {
 	}
 	m.line("- Last restore test: %s", drilled)
 	if r.Transfer != nil {
-		m.line("- Upload of the backup: %s", escape(r.Transfer.Words()))
+		m.line("- Backup upload: %s", escape(r.Transfer.Words()))
 	}
-	m.section("Could we recover today?")
-	m.table("disaster", "answer", "result")
+	m.section("Recovery readiness")
+	m.table("Disaster", "Recoverable", "Details")
 	for _, d := range r.Disasters {
-		m.row(d.Title, answerWord(d.Answer), outcome(d))
+		m.row(d.Title, answerWord(d.Answer), r.outcome(d))
 	}
 	m.section("Preparations")
-	m.table("preparation", "answer", "details")
+	m.table("Preparation", "Ready", "Details")
 	for _, one := range r.Preparations {
 		m.row(one.Name, answerWord(one.Answer), page.Joined("; hint: ", one.Detail, one.Hint))
 	}
@@ -127,7 +131,7 @@ func (r readiness) markdown() string {
 		m.commands(next)
 	}
 	for _, d := range r.Disasters {
-		m.line("\n## %s", strings.ToUpper(d.Title[:1])+d.Title[1:])
+		m.line("\n## %s", d.Title)
 		for i, step := range d.Steps {
 			m.line("\n**%d.** %s", i+1, escape(step.Text))
 			m.commands(step.Commands)

@@ -17,7 +17,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/rebuild"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -28,17 +27,15 @@ func NewCmdRebuild(streams cli.Streams, opts *cli.Options) *cobra.Command {
 		Use:         "rebuild SNAPSHOT",
 		Annotations: map[string]string{cli.AnnotationNeverLocal: "", archiveinput.Late: "", archiveinput.Cached: ""},
 		Short:       "Rebuild a lost control plane on new machines",
-		Long: `Rebuild a control plane on new machines after all old machines were lost, from a
-snapshot or an archive, and the files of /etc/kubernetes/pki. Workers and their
-pods keep running. The new machines need kubeadm, kubelet and a container
-runtime for the old version of Kubernetes, and must not have been in a cluster.
+		Long: `Use rebuild when all control-plane machines are lost. It needs a snapshot or an
+archive, and the files of /etc/kubernetes/pki. Workers and their pods keep
+running. The new machines need kubeadm, kubelet and a container runtime for the
+old Kubernetes version, and must not have been in a cluster.
 
-The first machine gets the data, and kubeadm creates a control plane for it. If
-this fails before an API server is ready, all changes are undone. Then the other
-machines join. Each machine does its work by itself. If the command is
-interrupted, run it again on any computer to continue.
-
-` + exitcode.Help(exitcode.All()...),
+The data is restored on the first machine, and kubeadm creates a control plane
+there. A failure before an API server is ready rolls back all changes. Then the
+other machines join. The machines work independently of this command. If it is
+interrupted, run it again from any computer.`,
 		Example: `  # The archive contains the data and the files of "archive keep-pki"
   kubectl etcd-restore rebuild s3://backups/prod \
     --archive-key archive-read.key --assert-destroyed cp1,cp2,cp3 \
@@ -175,7 +172,7 @@ func (c clusterRebuildPlan) Words() string {
 	}
 	var p page.Page
 	for _, name := range c.GoOn {
-		p.Line("%s continues its interrupted run with the same input.", name)
+		p.Line("%s continues its interrupted rebuild with the same input.", name)
 	}
 	for _, m := range c.Join {
 		p.Line("%s, at %s, joins the control plane.", m.Member, m.Address)
@@ -200,7 +197,7 @@ type clusterRebuild struct {
 func (c clusterRebuild) Words() string {
 	var p page.Page
 	if c.idle {
-		p.Section("Nothing was done: these machines are control-plane nodes already. If they do not serve, check the status. To start again, run kubeadm reset on each machine")
+		p.Section("Nothing was done: these machines are control-plane nodes already. If they are unhealthy, check the status. To start again, run kubeadm reset on each machine")
 	} else {
 		p.Section("The cluster is running again, with %s", page.Count(len(c.Nodes), "control-plane node"))
 	}

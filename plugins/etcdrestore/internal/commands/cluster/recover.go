@@ -19,7 +19,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/remedy"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/prompt"
 )
@@ -30,33 +29,29 @@ func NewCmdRecover(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:         "recover [SNAPSHOT|ARCHIVE]",
 		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.OnNodes: "", archiveinput.Cached: ""},
-		Short:       "Find what is broken, and repair it with the least loss",
-		Long: `Diagnose etcd, and resume an unfinished run, fix a path, rejoin members, compact
-a full database, or restore. The command shows what it will do and what is lost,
-and asks first. After an interruption, run it again.
+		Short:       "Find what is broken, and fix it with the least data loss",
+		Long: `recover resumes an unfinished restore, corrects a data directory path, rejoins
+members, compacts a full database, or restores. It shows the action and the data
+loss, and asks first. After an interruption, run it again.
 
-A restore uses the newest data of the members, their disks, the installed
+A restore uses the newest data among the members, their disks, the installed
 archive, kubeadm's copy, and the argument. To go back in time, use run instead.
 
-It does not restore if starting a machine could bring the quorum back. It prints
-such steps, and exits with 4. Only --exclude-node leaves out a node. Add
---assert-destroyed only for members whose disks no longer exist: if they run
-again, two clusters accept writes. --yes and --accept never imply these flags.
+If starting a machine could bring the quorum back, recover prints the steps and
+exits with 4. Only --exclude-node leaves out a node. Add --assert-destroyed only
+for members whose disks no longer exist: if they run again, you get a split
+brain. --yes and --accept never imply these flags.
 
---yes is enough if nothing can be lost. Otherwise answer at the terminal, or add
---accept with the risks that the command names:
-
+The risks for --accept are:
   unproven      writes that only the lost members had may be missing
   repair        the data is rebuilt from a damaged database
-  loss          a part of the data is lost, or newer data is set aside
-  backup        the writes after a backup are lost
-  divergent     data of another history is set aside, or the backup is from
+  loss          some data is lost, or newer data is set aside
+  backup        changes since the backup are lost
+  divergent     data with another history is set aside, or the backup is from
                 another cluster
-  other-run     the unfinished run was not started by your recover
-  other-source  other data is used instead of the argument
-  compaction    the older revisions of a full database remain only in a snapshot
-
-` + exitcode.Help(exitcode.All()...),
+  other-run     your recover did not start the unfinished restore or rejoin
+  other-source  the source is not the backup you named
+  compaction    old revisions of a full database remain only in a snapshot`,
 		Example: `  # With the API server down: over ssh, or on the only node
   kubectl etcd-restore recover --ssh root@cp1,root@cp2,root@cp3
   sudo kubectl etcd-restore recover --local
@@ -281,7 +276,7 @@ func (r *recovering) ask(ctx context.Context, s *screen) error {
 	}
 	cli.Show(r.Streams, s)
 	s.shown = true
-	err := cli.Confirm(ctx, r.Streams, accepted, "Do this?")
+	err := cli.Confirm(ctx, r.Streams, accepted, "Apply this fix?")
 	if len(open) == 0 || !errors.Is(err, prompt.ErrNoTerminal) {
 		return err
 	}

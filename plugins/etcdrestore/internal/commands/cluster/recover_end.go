@@ -35,7 +35,7 @@ func (r *recovering) end(ctx context.Context, last *remedy.Remedy) error {
 func (r *recovering) verifyRepair(ctx context.Context, plane *topology.ControlPlane) (err error) {
 	r.report.Check, err = prove(ctx, &r.ClusterOptions, r.fleet, "", withHosts(plane, r.ExcludeNode), r.begun)
 	if err != nil {
-		return output.WithHint(fmt.Errorf("the work is done, but not verified: %w", err), "check again: %s", r.checkCommand())
+		return output.WithHint(fmt.Errorf("the fix was applied, but is not verified: %w", err), "check again: %s", r.checkCommand())
 	}
 	r.report.Outcome = outcomeRecovered
 	r.report.Next = append(r.report.Next, r.newerBackupSteps(plane)...)
@@ -83,7 +83,7 @@ func (r *recovering) newerBackupSteps(plane *topology.ControlPlane) []string {
 	}
 	return []string{
 		fmt.Sprintf("# the backup has revision %d, but the cluster only has %d", r.local.Revision, plane.Highest()),
-		"# unless it has gone back on purpose, see what a restore would change:",
+		"# unless it was rolled back on purpose, see what a restore would change:",
 		r.Command("plan " + output.Quote(r.Backup)),
 	}
 }

@@ -46,7 +46,7 @@ func (r recoveryReport) Words() string {
 		if r.Check.Err() == nil {
 			p.Line("Nothing to recover: %s", r.Message)
 		} else {
-			p.Line("No repair is known, but not all checks have passed: %s", r.Message)
+			p.Line("Some checks have not passed, and recover has no fix for them. %s", r.Message)
 		}
 	case outcomeManual:
 		printProblems(&p, r.State, r.Problems)
@@ -57,11 +57,11 @@ func (r recoveryReport) Words() string {
 	default:
 		last := r.Remedies[len(r.Remedies)-1]
 		p.Line("Recovered: all %d checks have passed.", len(r.Check.Results))
-		p.Fact("done", "%s", page.Shorten(strings.TrimPrefix(last.Does, last.before), 135))
+		p.Fact("Action:", "%s", page.Shorten(strings.TrimPrefix(last.Does, last.before), 135))
 	}
 	printOpenChecks(&p, r.Check)
-	p.Fact("kubectl fails", "%s", clip(r.Kubectl, 2*(page.Columns-page.LabelWidth)))
-	p.Fact("runbook", "%s", r.Runbook)
+	p.Fact("Warning:", "%s", clip(page.Prefixed("kubectl fails: ", r.Kubectl), 3*(page.Columns-page.LabelWidth)))
+	p.Fact("Runbook:", "%s", r.Runbook)
 	if len(r.Next) > 0 {
 		p.Line("next:")
 	}
@@ -79,7 +79,7 @@ func printOpenChecks(p *page.Page, report *proof.Report) {
 	for _, c := range report.Results {
 		hasAbsentWorkers := c.Check == "Nodes" && len(report.NodeProblems) > 0
 		if c.State != proof.OK || hasAbsentWorkers {
-			p.Fact(c.Check, "%s: %s", c.State, c.Evidence)
+			p.Fact(c.Check+":", "%s: %s", c.State, c.Evidence)
 		}
 	}
 }
@@ -89,7 +89,7 @@ func (r clusterResult) afterwards() (steps []string) {
 	var others page.Page
 	r.restartOthers(&others)
 	if others.String() != "" {
-		steps = append(steps, "# restart the clients of etcd on other hosts, which may cache the old data")
+		steps = append(steps, "# restart the etcd clients on other hosts, which may cache the old data")
 	}
 	if len(r.paused) > 0 {
 		steps = append(steps, "# if you have paused Argo CD or Flux, resume it")

@@ -48,7 +48,7 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 	s := &screen{
 		Remedy:  chosen.Kind,
 		Broken:  v.Message,
-		Loses:   "nothing",
+		Loses:   "none",
 		Members: chosen.Members,
 		Risks:   append([]remedy.Risk{}, chosen.Risks...),
 		Notes:   []string{},
@@ -63,25 +63,25 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 	}
 	switch chosen.Kind {
 	case remedy.Resume:
-		s.Does = "finish run " + chosen.Run
-		s.Loses = "what the plan of that run has named"
-		s.Takes = "the rest of the run"
-		s.WayBack = "the old data is kept; this undoes the run, or says how to:"
+		s.Does = "finish the restore or rejoin " + chosen.Run
+		s.Loses = "as shown in its original plan"
+		s.Takes = "until its remaining steps are done"
+		s.WayBack = "the old data is kept; to roll back, or to see how, run:"
 		s.Back = r.Command("rollback " + output.Quote(chosen.Run))
 	case remedy.Rollback:
-		s.Does = "roll back run " + chosen.Run + ", then look at the nodes again"
+		s.Does = "roll back the restore or rejoin " + chosen.Run + ", then repeat the diagnosis"
 		s.Takes = "usually less than a minute"
-		s.WayBack = "start the run again"
+		s.WayBack = "start the restore or rejoin again"
 	case remedy.FixPaths:
 		s.Does = "point etcd at its current data, and block its earlier paths"
 		s.Takes = "up to three minutes, if a kubelet has to start etcd"
-		s.WayBack = "no data is removed; files at earlier paths move aside"
+		s.WayBack = "no data is removed; files at earlier paths are moved aside"
 	case remedy.Compact:
 		s.Broken = fullDatabase(chosen.Plane)
 		s.Snapshot = snapshotName(chosen.Plane)
 		s.Does = "save " + s.Snapshot + ", compact, defragment " + members + ", and disarm the alarm"
-		s.Loses = "no current key; the older revisions remain only in that snapshot"
-		s.Takes = "a download of the database; each member pauses while it is defragmented"
+		s.Loses = "none of the current keys; older revisions remain only in that snapshot"
+		s.Takes = "each member pauses while it is defragmented, after the snapshot is downloaded"
 		s.WayBack = "none for the compaction; undo and run can read the snapshot"
 	case remedy.Rejoin:
 		common := rejoinConfirmation(members, r.rejoinTime(chosen.Plane))
@@ -90,12 +90,12 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 		s.WayBack = common.wayBack.text
 		s.SetAside = chosen.SetAside
 		if s.asideText(remedy.Divergent, remedy.Loss) != "" {
-			s.Loses = fmt.Sprintf("all that differs in the data of %s; the cluster stays at its revision %d", members, chosen.Served)
+			s.Loses = fmt.Sprintf("all writes that exist only on %s; the cluster stays at revision %d", members, chosen.Served)
 		} else {
 			s.Broken = brokenMembers(chosen.Plane)
 		}
 		if slices.ContainsFunc(chosen.Plane.Nodes, func(n topology.Node) bool { return n.Voter() && n.State == topology.Unreached }) {
-			s.Notes = append(s.Notes, "older versions of etcd add no member while another one is off")
+			s.Notes = append(s.Notes, "older etcd versions cannot add a member while another one is down")
 		}
 		if chosen.Newer != "" {
 			s.Notes = append(s.Notes, "status prints the command that saves the data of "+chosen.Newer+"; run can restore that snapshot afterwards")
@@ -103,7 +103,7 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 	default:
 		s.Broken = brokenMembers(chosen.Plane)
 		s.Does = s.restoreFrom("the newest data")
-		s.Loses = "not known while etcd locks its data: perhaps the last writes. If it is more, you are asked again"
+		s.Loses = "unknown until etcd is stopped; possibly the last writes. If more would be lost, recover asks again"
 		s.Takes = "not known yet; usually a minute or two"
 		s.WayBack = "the old data is kept"
 	}
@@ -123,7 +123,7 @@ func fullDatabase(plane *topology.ControlPlane) string {
 
 // restoreFrom describes a restore from some data.
 func (s *screen) restoreFrom(data string) string {
-	return s.before + "restore all members" + page.Prefixed(" but ", english.List(s.leftOut)) + " from " + data
+	return s.before + "restore all members" + page.Prefixed(" except ", english.List(s.leftOut)) + " from " + data
 }
 
 // brokenMembers names the nodes that do not serve, by their state.
@@ -138,11 +138,50 @@ func brokenMembers(plane *topology.ControlPlane) string {
 	if len(names) == 0 {
 		return v.Message
 	}
-	text := fmt.Sprintf("%d of %d members serve the cluster's data", v.Serving, v.Voters)
+	sentences := []string{fmt.Sprintf("%d of %d members healthy.", v.Serving, v.Voters)}
 	for _, state := range slices.Sorted(maps.Keys(names)) {
-		text += fmt.Sprintf("; %s: %s", english.List(names[state]), state)
+		condition := cmp.Or(stateTexts[state], "is "+string(state))
+		sentences = append(sentences, fmt.Sprintf("etcd on %s %s.", english.List(names[state]), condition))
 	}
-	return text + "."
+	return strings.Join(sentences, " ")
+}
+
+// stateTexts continues "etcd on NODE" for the states whose names do not fit after "is".
+var stateTexts = map[topology.State]string{
+	topology.NoLeader:   "has no leader",
+	topology.Hanging:    "does not answer",
+	topology.NoAnswer:   "could not be queried",
+	topology.Emptied:    "is running, but has lost its data",
+	topology.Damaged:    "has damaged data",
+	topology.Foreign:    "has the data of another cluster or of a removed member",
+	topology.NoData:     "has no data",
+	topology.NoEtcd:     "has neither a manifest nor data",
+	topology.Unseen:     "cannot be inspected without root",
+	topology.NoReport:   "could not be inspected",
+	topology.Bare:       "is no longer installed",
+	topology.NotAsked:   "was not inspected",
+	topology.NotMounted: "may have its data on a disk that is not mounted",
+	topology.Unread:     "has an unreadable data directory",
+}
+
+// riskTexts describes each risk. With its flag, a text must fit one line of the screen.
+var riskTexts = map[remedy.Risk]string{
+	remedy.Unproven:    "the last writes may be missing",
+	remedy.Repair:      "the data is rebuilt from a damaged database",
+	remedy.Loss:        "some data is lost, or newer data is set aside",
+	remedy.Backup:      "changes since the backup are lost",
+	remedy.Divergent:   "the wrong history or cluster may be kept",
+	remedy.OtherRun:    "another user or command may have begun it",
+	remedy.OtherSource: "the source is not the backup you named",
+	remedy.Compaction:  "old revisions remain only in a snapshot",
+}
+
+// describeRisks returns a line for each risk, with the flag that accepts it.
+func describeRisks(risks []remedy.Risk) (lines []string) {
+	for _, risk := range risks {
+		lines = append(lines, fmt.Sprintf("%s (--accept %s)", riskTexts[risk], risk))
+	}
+	return lines
 }
 
 func (s *screen) setSource(from *remedy.Source, search *remedy.Search) {
@@ -154,7 +193,7 @@ func (s *screen) setSource(from *remedy.Source, search *remedy.Search) {
 	case from.Backup:
 		what = from.Name
 	case from.Base != "":
-		what = from.Base + " and the log of " + from.Name
+		what = from.Base + " and the WAL of " + from.Name
 	case slices.Contains(s.Risks, remedy.Repair):
 		what = "the repaired data of " + from.Name
 	}
@@ -164,10 +203,10 @@ func (s *screen) setSource(from *remedy.Source, search *remedy.Search) {
 		lost = append(lost, "all writes after "+dateOf(from.Time))
 	}
 	if s.asideText(remedy.Divergent, remedy.Loss) != "" {
-		lost = append(lost, "the writes that are only in the data that it sets aside")
+		lost = append(lost, "the writes that exist only in the data that is set aside")
 	}
 	if slices.Contains(s.Risks, remedy.Unproven) {
-		lost = append(lost, "perhaps the last writes before the outage: no majority of the logs shows that "+from.Name+" has them")
+		lost = append(lost, "possibly the last writes before the outage: no majority of the WALs confirms that "+from.Name+" has them")
 	}
 	if salvage := from.Salvage; from.Partial() {
 		lost = append(lost, "DATA that cannot be repaired", salvage.Lost)
@@ -179,11 +218,11 @@ func (s *screen) setSource(from *remedy.Source, search *remedy.Search) {
 		lost = append(lost, "the keys of etcd's v2 API")
 	}
 	if len(lost) == 0 && slices.Contains(s.Risks, remedy.Repair) {
-		lost = append(lost, "no write that is in the log; older values cannot be checked, and the disk may have lost the last writes")
+		lost = append(lost, "none found. Data older than the WAL is unverified, and the disk may have lost the last writes")
 	}
-	s.Loses = cmp.Or(page.Joined("; ", lost...), "nothing: a majority of the logs proves it")
+	s.Loses = cmp.Or(page.Joined("; ", lost...), "none, as verified with the WALs of a majority of the members")
 	for _, text := range search.Passed {
-		s.Notes = append(s.Notes, "not used: "+text)
+		s.Notes = append(s.Notes, text)
 	}
 }
 
@@ -191,7 +230,7 @@ func dateOf(t time.Time) string { return t.UTC().Format(time.DateTime) + "Z" }
 
 // asideText describes the data that is set aside with one of these risks, or returns "".
 func (s *screen) asideText(risks ...remedy.Risk) string {
-	labels := map[remedy.Risk]string{remedy.Loss: "NEWER data", remedy.Divergent: "what may be ANOTHER HISTORY", "": "not used, because it was given up earlier"}
+	labels := map[remedy.Risk]string{remedy.Loss: "NEWER data", remedy.Divergent: "data that may have ANOTHER HISTORY", "": "not used, because it was replaced or abandoned earlier"}
 	var parts []string
 	for _, risk := range risks {
 		var texts []string
@@ -254,7 +293,7 @@ func (s *screen) warning() string {
 	if s.Source != nil && s.Source.OtherCA {
 		foreign = "this is the data of ANOTHER CLUSTER, unless you have replaced the CA since then"
 	}
-	return page.Joined("; ", foreign, page.Prefixed("it sets aside ", s.asideText(remedy.Loss, remedy.Divergent)))
+	return page.Joined("; ", foreign, page.Prefixed("recover sets aside ", s.asideText(remedy.Loss, remedy.Divergent)))
 }
 
 // Words returns one screen. It shortens long texts, because the errors of a damaged cluster have no limit.
@@ -265,7 +304,7 @@ func (s *screen) Words() string {
 		loss:     []string{s.Loses},
 		downtime: s.Takes,
 		wayBack:  wayBack{s.WayBack, s.Back},
-		risks:    riskNames(s.Risks),
+		risks:    describeRisks(s.Risks),
 		notes:    append([]string{s.asideText("")}, s.Notes...),
 	}
 	c.warn(s.warning())

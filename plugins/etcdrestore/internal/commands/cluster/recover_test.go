@@ -145,3 +145,47 @@ func TestOneScreen(t *testing.T) {
 		}
 	}
 }
+
+// TestNotesStayWhole checks that a note is either complete or counted as omitted, whatever room is left.
+func TestNotesStayWhole(t *testing.T) {
+	t.Parallel()
+	note := "BEGIN " + strings.Repeat("a word ", 30) + "END" // four lines
+	for count := 1; count <= 8; count++ {
+		s := &screen{Broken: "etcd is down.", Does: "restore", Loses: "none", Notes: slices.Repeat([]string{note}, count), state: topology.StateDown}
+		text := s.Words()
+		shown := min(count, 4)
+		if strings.Count(text, "BEGIN") != shown || strings.Count(text, "END") != shown {
+			t.Errorf("want %d complete notes:\n%s", shown, text)
+		}
+		if counted := strings.Contains(text, fmt.Sprintf("(%d note", count-shown)); counted != (shown < count) {
+			t.Errorf("want %d omitted notes:\n%s", count-shown, text)
+		}
+	}
+}
+
+// TestLongNoteIsCut checks that a short note does not displace an earlier one that exceeds the screen.
+func TestLongNoteIsCut(t *testing.T) {
+	t.Parallel()
+	c := confirmation{notes: []string{"deletes " + strings.Repeat("an object, ", 200), "a detail"}}
+	text := c.shortened()
+	if !strings.Contains(text, "deletes an object") || !strings.Contains(text, "…\nSummary shortened (1 note omitted)") {
+		t.Errorf("want the beginning of the first note:\n%s", text)
+	}
+}
+
+// TestRisksStayVisible checks that a full screen describes each risk on one line, and marks the texts that it cuts.
+func TestRisksStayVisible(t *testing.T) {
+	t.Parallel()
+	long := strings.Repeat("a word ", 200)
+	s := &screen{Broken: long, Does: long, Loses: long, Takes: long, WayBack: long, Risks: remedy.Risks(), state: topology.StateDown}
+	text := s.Words()
+	kit.Fits(t, text)
+	for _, risk := range remedy.Risks() {
+		if riskTexts[risk] == "" || !strings.Contains(text, riskTexts[risk]+" (--accept "+string(risk)+")") {
+			t.Errorf("no line for %s:\n%s", risk, text)
+		}
+	}
+	if strings.Count(text, "…\n") != 5 || strings.Count(text, "\n") > screenLines {
+		t.Errorf("want five marked cuts within %d lines:\n%s", screenLines, text)
+	}
+}

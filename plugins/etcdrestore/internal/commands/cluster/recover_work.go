@@ -217,7 +217,7 @@ func (r *recovering) unlock(ctx context.Context, s *screen, chosen *remedy.Remed
 func (r *recovering) notBegun(chosen *remedy.Remedy, switched bool, err error) error {
 	if plane := *chosen.Plane; len(chosen.Protect) > 0 {
 		plane.Verdict.Steps = chosen.Protect
-		r.Say("Each start of etcd can overwrite what a repair needs. If you do not continue now:")
+		r.Say("Each start of etcd can overwrite data that a repair needs. If you stop here, run:")
 		for _, command := range (advice{ClusterOptions: &r.ClusterOptions}).Commands(&plane) {
 			fmt.Fprintln(r.Streams.ErrOut, "  "+output.Clean(command))
 		}

@@ -23,7 +23,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/remedy"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -33,17 +32,16 @@ func NewCmdRejoin(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rejoin NODE",
 		Short: "Bring a node back into the etcd cluster",
-		Long: `Bring a node back into the etcd cluster. Use it for a node that a restore left
-out, or that lost its data while the other nodes had a quorum.
+		Long: `Use rejoin for a node that was excluded from a restore, or that lost its data
+while the quorum was intact.
 
-The node stops its control plane. Its old member is removed, and etcd starts in
-an empty directory as a learner. When it has copied all data, it gets its vote,
-and the API server and the controllers start. The old data is kept on the node.
-The node does this by itself, and this command only follows it. If a rejoin was
-interrupted, run the command again to resume it. With --statefulset, this
-machine does the steps, and the command resume continues them.
+The node stops its control plane. Its old member is removed, and etcd starts as
+a learner in an empty directory. When it has caught up, it is promoted, and the
+API server and the controllers start. The old data stays on the node.
 
-` + exitcode.Help(exitcode.All()...),
+The node performs these steps, and this command only shows the progress. If it
+is interrupted, run it again. With --statefulset, this machine performs the
+steps, and "resume" continues them.`,
 		Example: `  # cp3 was excluded from the restore, and has been repaired
   kubectl etcd-restore rejoin cp3 --ssh root@cp1,root@cp2,root@cp3
 
@@ -122,7 +120,7 @@ func rejoinConfirmation(members string, takes time.Duration) confirmation {
 	return confirmation{
 		action:   "give " + members + " the data of the other members",
 		loss:     []string{"none in the cluster; data that only " + members + " has is set aside"},
-		downtime: "about " + duration + " for each member, while the others serve",
+		downtime: "about " + duration + " for each member, while the others stay up",
 		wayBack:  wayBack{text: "none for the old member, which is removed; its files are kept"},
 	}
 }
@@ -133,7 +131,7 @@ func (o *RejoinOptions) rejoin(ctx context.Context, f *fleet.Fleet, name string)
 	case err != nil:
 		return err
 	case plan.report == nil && o.DryRun:
-		return output.WithHint(fmt.Errorf("%w: %s is a rejoin of %s, and no other one can be planned", journal.ErrUnfinished, plan.id, name),
+		return output.WithHint(fmt.Errorf("%w: %s is a rejoin of %s, and must end before another one can be planned", journal.ErrUnfinished, plan.id, name),
 			"finish it: %s", o.Command("rejoin "+output.Quote(name)))
 	case plan.report == nil:
 		fmt.Fprintf(o.Streams.ErrOut, "Resuming run %s of %s.\n", plan.id, name)
@@ -195,7 +193,7 @@ func finishRejoin(o *cli.ClusterOptions, target transport.Node, s *runstate.Run,
 	if back && s.State == string(journal.RolledBack) {
 		report.DataDir = s.OldData
 		report.OldDataDir = ""
-		return ending{report, "the rejoin is undone"}, nil
+		return ending{report, "the rejoin is rolled back"}, nil
 	}
 	if err := fleet.Failure(target, s, o.Command("rejoin "+output.Quote(s.Member)), "; or roll back: "+o.Command("rollback "+s.Name)); err != nil {
 		return ending{}, err

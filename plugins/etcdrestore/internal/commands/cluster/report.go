@@ -21,7 +21,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -31,14 +30,13 @@ func NewCmdReport(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "report [RUN [FILE]]",
 		Short: "Write a report of a restore, with all steps and times",
-		Long: `Write a report of a restore in Markdown: the decision and its evidence, the lost
-data, the downtime of the control plane, how long each node worked and what it
-waited for, the steps of all nodes in order of time, and the current result of
-the checks. RUN is the ID of a restore or the name of a run, by default the last
-restore on any node. The report contains names and addresses, but no secrets.
-A StatefulSet only keeps the journal of its last run.
+		Long: `The report is in Markdown. It shows the plan and the known revisions, the data
+loss, the downtime, how long each node worked and waited, all steps in
+chronological order, and the current check results. It contains names and
+addresses, but no secrets.
 
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused),
+RUN is a run ID, by default that of the last restore on any node. A StatefulSet
+keeps only the journal of its last restore or rejoin.`,
 		Example: `  kubectl etcd-restore report 20261126T120000Z-4f2a incident.md \
     --ssh root@cp1,root@cp2,root@cp3`,
 		Annotations: map[string]string{cli.AnnotationCluster: ""},

@@ -37,9 +37,9 @@ func (r restoreReport) summary(m *markdown) {
 	nothing := "No API server on these nodes was serving"
 	if r.StatefulSet != "" {
 		what = "etcd"
-		nothing = "Not all members were seen to serve"
+		nothing = "Not all members were known to be healthy"
 	}
-	m.table("Node", "Outcome", "Started", "Ended", what+" down", "Run on the node")
+	m.table("Node", "Outcome", "Started", "Ended", what+" down", "Run ID on the node")
 	for _, n := range r.Nodes {
 		stopped, ready := n.down()
 		down := ""
@@ -98,24 +98,24 @@ func (r restoreReport) decision(m *markdown) {
 	}
 	m.section("Decision")
 	m.table("Fact", "Value")
-	m.row("snapshot", fmt.Sprintf("%s, %s, from %s", d.Snapshot.Path, output.Size(d.Snapshot.Size), stamp(d.Snapshot.Taken)))
-	m.row("SHA-256 of its database", d.Snapshot.SHA256)
-	m.row("members", results.SpacedMembers(d.InitialCluster))
-	m.row("cluster", d.ClusterID)
+	m.row("Snapshot", fmt.Sprintf("%s, %s, from %s", d.Snapshot.Path, output.Size(d.Snapshot.Size), stamp(d.Snapshot.Taken)))
+	m.row("Database SHA-256", d.Snapshot.SHA256)
+	m.row("Members", results.SpacedMembers(d.InitialCluster))
+	m.row("Cluster", d.ClusterID)
 	for _, f := range d.Proof.Facts() {
-		m.row(f.Name, f.Value)
+		m.row(strings.ToUpper(f.Name[:1])+f.Name[1:], f.Value)
 	}
-	m.row("lost", results.LostWords(d))
+	m.row("Data loss", results.LostWords(d))
 	if d.Replaces() {
-		m.row("replaced", results.ReplacementsTitle(d))
+		m.row("Replaced", results.ReplacementsTitle(d))
 	}
 	var old []string
 	for _, v := range d.Old {
 		old = append(old, v.Name+" ("+v.ID+")")
 	}
-	m.row("previous voters", strings.Join(old, ", "))
+	m.row("Previous voters", strings.Join(old, ", "))
 	if len(d.Destroyed) > 0 {
-		m.row("asserted to be destroyed", strings.Join(d.Destroyed, ", "))
+		m.row("Confirmed as destroyed", strings.Join(d.Destroyed, ", "))
 	}
 	r.byName(m)
 }

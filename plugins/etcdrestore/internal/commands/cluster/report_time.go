@@ -55,7 +55,7 @@ func activityBetween(open, from, to nodeapi.Event) spentTime {
 	repeated := to.Event == string(journal.Intent) && from.Event == string(journal.Failed)
 	switch a := runstate.ActivityOf(open.Step); {
 	case abandoned || repeated:
-		return spentTime{Activity: "interrupted, until the run was resumed", Waiting: true}
+		return spentTime{Activity: "interrupted, until it was resumed", Waiting: true}
 	case open.Step == "":
 		return spentTime{Activity: "between the steps"}
 	case open.Event == string(journal.Undoing):
@@ -90,7 +90,7 @@ func (r restoreReport) timeSpent(m *markdown) {
 		m.line("The plan was made at %s, about %s before the first job began. That time includes the confirmation and the upload.",
 			stamp(planned), begun.Sub(planned).Round(time.Second))
 	}
-	m.line("The table accounts for each second of the job on each node. The survey before it and the final check are not included.\n")
+	m.line("The table accounts for each second of the job on each node. The diagnosis before it and the final check are not included.\n")
 	m.table(header...)
 	for _, row := range rows {
 		m.row(append([]string{row.Step, row.Activity}, r.sums(row.isSame)...)...)

@@ -28,7 +28,7 @@ func TestAccount(t *testing.T) {
 	want := []spentTime{
 		{"", "between the steps", false, 3},
 		{"stage/keep-manifests", "copying the manifests", false, 3},
-		{"", "interrupted, until the run was resumed", true, 60},
+		{"", "interrupted, until it was resumed", true, 60},
 		{"start/etcd", "waiting for etcd to start and elect a leader", true, 6},
 		{"start/etcd", "rolling back", false, 4},
 	}
@@ -63,7 +63,7 @@ func TestWhyNotYet(t *testing.T) {
 		waited time.Duration
 		want   string
 	}{
-		{"Controllers", time.Second, "waiting for the controllers to take their leases"},
+		{"Controllers", time.Second, "waiting for the controllers to acquire their leases"},
 		{"Controllers", time.Minute, proof.ErrFailed.Error()},
 		{"HashKV", time.Second, proof.ErrFailed.Error()},
 	} {

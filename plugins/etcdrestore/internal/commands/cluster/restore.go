@@ -72,7 +72,7 @@ func withPlan(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, file *
 		planned.Path = o.Archives.Name(planned.Path)
 	}
 	if request.Estimate {
-		over := o.Waiting("the measurement of the link")
+		over := o.Waiting("the bandwidth measurement")
 		err := restore.EstimateTransfer(ctx, f, r.report().plan, file, request)
 		over()
 		if err != nil {
@@ -134,9 +134,9 @@ func confirmRestore(ctx context.Context, o *cli.ClusterOptions, r restoration, y
 	c := report.confirmation(o.Command)
 	if undoes != "" {
 		c.headline = "Restore of the old data on " + english.List(report.plan.Names()) + ": run " + report.plan.ID()
-		c.action = "return to the data from before run " + undoes
+		c.action = "roll back to the data from before restore " + undoes
 		if !report.plan.Decision.Snapshot.Partial {
-			c.loss[0] = "all writes since that run"
+			c.loss[0] = "all writes since that restore"
 		}
 	}
 	var manifests page.Page // of a downgrade

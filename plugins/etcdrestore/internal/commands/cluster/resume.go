@@ -20,7 +20,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -30,16 +29,14 @@ func NewCmdResume(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:         "resume [RUN]",
 		Annotations: map[string]string{cli.AnnotationCluster: ""},
-		Short:       "Resume a restore of the control plane, or follow it again",
-		Long: `Resume a restore of the control plane. This works on any machine, because the
-nodes store the state of the run. Without RUN, the unfinished run is resumed.
-The command only follows nodes that are still working, and restarts the work on
-the others. If a run was rolling back, it continues to roll back.
+		Short:       "Resume an interrupted restore, or watch its progress",
+		Long: `You can resume from any machine, because the nodes store the progress. RUN is a
+run ID, by default that of the unfinished restore. The command watches the nodes
+that are still working, and restarts the work on the others. An interrupted
+rollback continues as a rollback.
 
-If the old cluster is still running, the restore continues if all its nodes are
-ready. Otherwise it is cancelled, and nothing was stopped.
-
-` + exitcode.Help(exitcode.All()...),
+If the old cluster is still running, the restore continues only if all its nodes
+are ready. Otherwise it is canceled before anything is stopped.`,
 		Example:           `  kubectl etcd-restore resume --ssh root@cp1,root@cp2,root@cp3`,
 		Args:              command.Between(0, 1, "one RUN"),
 		ValidArgsFunction: cli.CompleteOnce(completeRuns(&o.ClusterOptions)),
@@ -115,7 +112,7 @@ func (o *ResumeOptions) workOn(ctx context.Context, f *fleet.Fleet, run string, 
 }
 
 func (onHosts) workOn(ctx context.Context, o *ResumeOptions, f *fleet.Fleet, run string, d direction) (ending, error) {
-	over := o.Waiting("the nodes to list their runs")
+	over := o.Waiting("the nodes to list their restores")
 	defer over()
 	node, solo, err := f.FindSolo(ctx, run)
 	if err != nil {
@@ -133,7 +130,7 @@ func (onHosts) workOn(ctx context.Context, o *ResumeOptions, f *fleet.Fleet, run
 	if errors.Is(err, journal.ErrNoRun) && run == "" {
 		next := "check the status: " + o.Command("status")
 		if found != nil {
-			next += "; to undo the last run: " + o.Command("rollback "+found.Run+" --to-old-data")
+			next += "; to undo the last restore: " + o.Command("rollback "+found.Run+" --to-old-data")
 		}
 		return ending{}, output.WithHint(err, "%s", next)
 	}
@@ -160,12 +157,12 @@ func missingText(missing []string, nodes *fleet.Nodes, again string) string {
 	switch unasked := slices.DeleteFunc(slices.Clone(missing), answered); {
 	case len(missing) == 0:
 	case len(unasked) == 0:
-		p.Line("There is no record of this run on %s.", english.List(missing))
+		p.Line("There is no record of this run ID on %s.", english.List(missing))
 	case len(nodes.Failed) > 0:
-		p.Line("%s could not be asked, and may not have finished. When the connection works again, repeat the command:", english.List(unasked))
+		p.Line("%s could not be reached, and may not have finished. When the connection works again, repeat the command:", english.List(unasked))
 		p.Command(again)
 	default: // a member may have another name than its host
-		p.Line("None of these nodes has a record of this run for %s. If a host is missing, add it to the command:", english.List(missing))
+		p.Line("None of these nodes has a record of this run ID for %s. If a host is missing, add it to the command:", english.List(missing))
 		p.Command(again)
 	}
 	return p.String()

@@ -114,7 +114,7 @@ func TestUnfinishedRejoinAndRestore(t *testing.T) {
 	}
 }
 
-// Only a node that was not reached "could not be asked".
+// Only a node that was not reached "could not be reached".
 func TestMissingText(t *testing.T) {
 	t.Parallel()
 	all := []transport.Node{&fleettest.Node{Host: "cp1"}, &fleettest.Node{Host: "cp2"}}
@@ -124,10 +124,10 @@ func TestMissingText(t *testing.T) {
 		want    string
 	}{
 		{nil, nil, ""},
-		{[]string{"cp2"}, nil, "There is no record of this run on cp2"},
-		{[]string{"cp2"}, []fleet.Unreached{{Name: "w1"}}, "There is no record of this run on cp2"},
-		{[]string{"cp2", "cp3"}, []fleet.Unreached{{Name: "cp3"}}, "cp3 could not be asked"},
-		{[]string{"etcd2"}, nil, "None of these nodes has a record of this run for etcd2"},
+		{[]string{"cp2"}, nil, "There is no record of this run ID on cp2"},
+		{[]string{"cp2"}, []fleet.Unreached{{Name: "w1"}}, "There is no record of this run ID on cp2"},
+		{[]string{"cp2", "cp3"}, []fleet.Unreached{{Name: "cp3"}}, "cp3 could not be reached"},
+		{[]string{"etcd2"}, nil, "None of these nodes has a record of this run ID for etcd2"},
 	} {
 		got := missingText(tc.missing, &fleet.Nodes{All: all, Failed: tc.failed}, "resume")
 		if !strings.HasPrefix(got, tc.want) || tc.want == "" && got != "" {

@@ -18,7 +18,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/olddata"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
 
 // NewCmdRollback returns the command "rollback".
@@ -28,16 +27,13 @@ func NewCmdRollback(streams cli.Streams, opts *cli.Options) *cobra.Command {
 		Use:         "rollback [RUN]",
 		Annotations: map[string]string{cli.AnnotationCluster: ""},
 		Short:       "Roll back a restore, or return to its old data",
-		Long: `Roll back a restore of the control plane on all nodes. The original manifests
-are restored, and the old cluster serves again. Without RUN, the unfinished run
-is rolled back.
+		Long: `All nodes get their original manifests back, and the old cluster starts again.
+RUN is a run ID, by default that of the unfinished restore.
 
-After the commit, a restore cannot be rolled back, because clients may have read
-the new data. Then use --to-old-data: it restores the data in the old data
-directories of all nodes, with a revision above both clusters. This is a new
-restore, with all checks. After a downgrade, the newer manifests return, too.
-
-` + exitcode.Help(exitcode.All()...),
+After its commit point, a restore cannot be rolled back, because clients may
+have read the new data. Use --to-old-data instead. It starts a new restore, with
+all checks, from the old data directories, at a revision above both clusters.
+After a downgrade, it also restores the newer manifests.`,
 		Example: `  kubectl etcd-restore rollback --ssh root@cp1,root@cp2,root@cp3
 
   # The last restore was a mistake
@@ -81,7 +77,7 @@ func (o *RollbackOptions) Validate(args []string) error {
 	}
 	hasRestoreFlags := o.Yes || len(o.ExcludeNode) > 0 || len(o.IgnorePreflight) > 0
 	if !o.ToOldData && hasRestoreFlags {
-		return errors.New("--yes, --exclude-node and --ignore-preflight-errors go with --to-old-data")
+		return errors.New("--yes, --exclude-node and --ignore-preflight-errors require --to-old-data")
 	}
 	return o.ResumeOptions.Validate()
 }
@@ -110,7 +106,7 @@ func (o *RollbackOptions) toOldData(ctx context.Context, run string) error {
 	request, err := targetOf(&o.ClusterOptions).oldData(ctx, o, f, run)
 	if errors.Is(err, olddata.ErrUncommitted) { // run prints this command before it knows how far it gets
 		defer o.Disconnect(f.Nodes)
-		if err := cli.Confirm(ctx, o.Streams, o.Yes, "Run "+run+" is not committed. Roll it back?"); err != nil {
+		if err := cli.Confirm(ctx, o.Streams, o.Yes, "Restore "+run+" is not committed. Roll it back?"); err != nil {
 			return err
 		}
 		return o.workOn(ctx, f, run, rollingBack())
@@ -166,7 +162,7 @@ func (onHosts) oldData(ctx context.Context, o *RollbackOptions, f *fleet.Fleet, 
 	if r.Loan, err = plan.Run(ctx); err != nil || len(plan.Stuck) == 0 {
 		return r, err
 	}
-	question := fmt.Sprintf("Run %s is not finished on %s, and cannot be resumed once you give it up. Give it up?", plan.Found.Run, english.List(plan.Stuck))
+	question := fmt.Sprintf("Restore %s is not finished on %s, and cannot be resumed once you abandon it. Abandon it?", plan.Found.Run, english.List(plan.Stuck))
 	if err := cli.Confirm(ctx, o.Streams, o.Yes, question); err != nil {
 		return r, err
 	}

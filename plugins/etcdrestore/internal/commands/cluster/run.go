@@ -14,7 +14,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
 
 // NewCmdRun returns the command "run".
@@ -24,32 +23,24 @@ func NewCmdRun(streams cli.Streams, opts *cli.Options) *cobra.Command {
 		Use:         "run SNAPSHOT|PLAN",
 		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.OnNodes: "", archiveinput.Cached: ""},
 		Short:       "Restore the whole control plane (alias: restore)",
-		Long: `Restore a snapshot on the whole control plane, or execute a plan.
+		Long: `First, the snapshot is copied to all nodes, and each node prepares a new data
+directory while the old cluster keeps running. A failure or Ctrl-C at this stage
+rolls back all changes.
 
-First, the snapshot is copied to all nodes, and each node prepares a new data
-directory. The old cluster keeps running. If this fails, or you press Ctrl-C,
-all changes are undone.
+Then the nodes continue on their own. They stop the control plane, verify that
+the old etcd is down on every node, start the new etcd, commit, start the API
+servers, and check the result. If a step before the commit fails, all nodes roll
+back. If this machine disconnects, use "resume" or "status" from any machine.
 
-Then the nodes continue by themselves. They stop the control plane, verify that
-the old etcd is stopped on every node, start the new etcd, commit, start the API
-servers, and check the result. If a step before the commit fails, all nodes
-return to the old data. This machine only follows the nodes. If it disconnects,
-use resume or status on any machine.
+With --statefulset, this machine scales to zero, replaces the data on the PVCs,
+and scales up. If it disconnects, etcd may stay down until you run "resume" or
+"rollback".
 
-With --statefulset, this machine does the steps: it scales to zero, replaces the
-data on the claims, and scales up. If it disconnects, etcd may stay down until
-resume or rollback runs.
-
-If Kubernetes was upgraded after the snapshot, --downgrade takes the control
-plane back as a whole: all nodes get their old manifests together with the data.
-
-A hook is a shell command on this machine that runs before or after a phase:
-stage, stop, cutover, start, verify, post-restore. The variables
-ETCD_RESTORE_RUN, ETCD_RESTORE_PHASE and ETCD_RESTORE_NODES contain the run, the
-phase and the nodes. If a hook up to before-stop fails, the restore ends. The
-nodes do not wait for later hooks, and their errors are only warnings.
-
-` + exitcode.Help(exitcode.All()...),
+A --hook is a shell command that runs before or after a phase: stage, stop,
+cutover, start, verify, post-restore. It gets the variables ETCD_RESTORE_RUN,
+ETCD_RESTORE_PHASE and ETCD_RESTORE_NODES. If a hook up to before-stop fails,
+the restore is canceled. The nodes do not wait for later hooks, whose errors are
+only warnings.`,
 		Example: `  # With the API server up
   kubectl etcd-restore run snapshot.db
 
@@ -60,7 +51,7 @@ nodes do not wait for later hooks, and their errors are only warnings.
   # A snapshot on a node, which is not downloaded
   kubectl etcd-restore run cp1:/var/backups/etcd.db
 
-  # An upgrade went wrong
+  # An upgrade went wrong: restore the old manifests with the data
   kubectl etcd-restore run before-upgrade.db --downgrade
 
   # A plan that was reviewed before

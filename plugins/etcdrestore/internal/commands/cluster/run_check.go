@@ -60,7 +60,7 @@ func proofLimit(report *proof.Report) time.Duration {
 // whyNotYet returns why the checks are repeated. waited is the time since the first round.
 func whyNotYet(report *proof.Report, waited time.Duration) string {
 	normal := map[string]string{
-		"Controllers": "the controllers to take their leases",
+		"Controllers": "the controllers to acquire their leases",
 		"Nodes":       "the kubelets to renew their leases",
 		"Leftovers":   "the jobs on the nodes to end",
 	}

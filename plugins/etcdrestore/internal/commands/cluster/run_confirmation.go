@@ -18,7 +18,7 @@ func (r clusterPlanReport) confirmation(command func(string) string) confirmatio
 	snapshot := plan.Decision.Snapshot
 	action := "restore the state"
 	if r.serves {
-		action = "take a working etcd back to its state"
+		action = "revert a working etcd to its state"
 	}
 	c := confirmation{
 		headline: fmt.Sprintf("Restore of %s on %s: run %s", snapshot.Path, english.List(plan.Names()), plan.ID()),
@@ -41,7 +41,7 @@ func (l *objectLoss) addTo(c *confirmation) {
 		return
 	}
 	if l.With == "" {
-		c.loss = append(c.loss, "which objects change is unknown: "+l.Unknown)
+		c.loss = append(c.loss, "the affected objects are unknown: "+l.Unknown)
 		return
 	}
 	c.restores = l.counted(func(n keydiff.Counts) int { return n.Restore })
@@ -62,7 +62,7 @@ func (r clusterPlanReport) warnings() []string {
 	plan := r.plan
 	all := []string{page.Prefixed("Kubernetes ", r.version())}
 	if len(plan.Excluded) > 0 {
-		all = append(all, "the restore leaves out "+english.List(plan.Excluded))
+		all = append(all, "the restore excludes "+english.List(plan.Excluded))
 	}
 	if gone := plan.Decision.Destroyed; len(gone) > 0 {
 		all = append(all, "you have confirmed that "+english.List(gone)+" will never start with the old data: power a machine on only to rejoin, one at a time")
@@ -86,7 +86,7 @@ func wayBackFrom(run string, excluded []string, hasOldData bool, command func(st
 		return wayBack{text: "none, because no member's data could be read; the remaining files are kept"}
 	}
 	return wayBack{
-		text:    "the old data is kept; if it can be read, return to it with:",
+		text:    "the old data is kept; if it is readable, roll back with:",
 		command: command("rollback " + run + " --to-old-data" + listFlag("exclude-node", excluded)),
 	}
 }

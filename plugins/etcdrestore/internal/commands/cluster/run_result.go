@@ -160,7 +160,7 @@ func (r clusterResult) downtime() string {
 	case r.DowntimeSeconds == 0:
 		return ""
 	case r.inSet:
-		until = "all members served"
+		until = "all members were healthy"
 	case r.Outcome == string(journal.RolledBack): // the old cluster may not have worked
 		until = "the rollback had ended"
 	}
@@ -194,7 +194,7 @@ func (r clusterResult) printRestored(p *page.Page) {
 	p.Fact("Downtime:", "%s", r.downtime())
 	mayHaveOldData := r.plane == nil || hasOldData(r.plane)
 	if back := wayBackFrom(r.Run, r.Excluded, mayHaveOldData, r.command); back.command != "" {
-		p.Line("If the restore was a mistake, go back to the old data:")
+		p.Line("If the restore was a mistake, roll back to the old data:")
 		p.Command(back.command)
 	}
 	p.Line("When everything works, remove the old data:")

@@ -26,7 +26,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/save"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/savefile"
 )
@@ -37,28 +36,23 @@ func NewCmdSave(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:         "save [FILE]",
 		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.OnNodes: ""},
-		Short:       "Save a snapshot, also of a stopped etcd (alias: backup)",
-		Long: `Save a snapshot of the cluster's etcd to a file on this machine, or to
-NODE:/PATH. This works with the API servers up or down. Without FILE, the name
-contains the cluster and the time.
+		Short:       "Save a snapshot, even if etcd is down (alias: backup)",
+		Long: `FILE is a path on this machine, or NODE:/PATH. Its default name contains the
+cluster and the time.
 
-With a quorum, the snapshot comes from the member with the highest revision.
-Without a quorum, it is salvaged from the data directories, including the log
-entries that are not in the databases yet. Of several stopped members, the one
-whose log reaches furthest is used. If a majority of the voters was compared,
-the snapshot contains every acknowledged write that their disks have kept.
-Otherwise the end of the log may not be committed, and you have to choose with
---tail whether to keep it.
+While the quorum is intact, the snapshot comes from the member with the highest
+revision. Otherwise it is salvaged from the data directory with the most recent
+WAL, including the entries that are not in the database yet. If a majority of
+the voters was compared, it has every acknowledged write that their disks have
+kept. If not, the last WAL entries may be uncommitted, and you must set --tail.
 
-A damaged database is repaired from its remaining pages, the log, and an older
-snapshot if you give one with --base. A loss needs --allow-data-loss.
+A damaged database is repaired from its remaining pages, the WAL, and --base. If
+the repair is incomplete, it requires --allow-data-loss.
 
-The file is checked with its SHA-256, and appears only when it is complete. It
-contains the secrets of the cluster. Only you can read it. It is compressed if
-its name ends in .zst or .gz. Otherwise, without a quorum, the node keeps a
-copy, so that run need not upload it; run and cleanup remove it.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
+The file appears only when it is complete and its SHA-256 is verified. It
+contains the cluster's secrets, and only you can read it. It is compressed if
+its name ends in .zst or .gz. Otherwise, without a quorum, the node keeps a copy
+that spares the restore an upload; "run" and "cleanup" remove it.`,
 		Example: `  # With the API server up
   kubectl etcd-restore save
 
@@ -70,7 +64,7 @@ copy, so that run need not upload it; run and cleanup remove it.
   kubectl etcd-restore save snapshot.db \
     --ssh root@cp1,root@cp2,root@cp3
 
-  # Only one member is left: keep all entries in its log
+  # Only one member is left: keep all entries in its WAL
   kubectl etcd-restore save snapshot.db --ssh root@cp3 --node cp3 --tail include`,
 		Args: command.Between(0, 1, "one FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -106,9 +100,9 @@ func (o *SaveOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&o.Force, "force", false, "replace FILE if it exists, after the new snapshot is verified")
 	fs.StringVar(&o.From, "node", "", "save the data of this `NODE` instead of the best one; NODE:/PATH is a data directory or a snapshot there")
 	command.OldName(fs, "from", "node")
-	fs.StringVar(&o.Tail, "tail", "", "without a quorum: `MODE` for the end of the log, include (keep all entries) or committed (keep only entries that are known to be committed)")
+	fs.StringVar(&o.Tail, "tail", "", "without a quorum: `MODE` for the end of the WAL, include (keep all entries) or committed (keep only entries that are known to be committed)")
 	fs.StringVar(&o.Base, "base", "", "without a quorum: your newest `SNAPSHOT`, to replace or complete a damaged database")
-	fs.BoolVar(&o.AllowPartial, "allow-partial", false, "without a quorum: accept a damaged log, up to the damaged entry")
+	fs.BoolVar(&o.AllowPartial, "allow-partial", false, "without a quorum: accept a damaged WAL, up to the damaged entry")
 	fs.BoolVar(&o.AllowDataLoss, "allow-data-loss", false, "without a quorum: accept a database that cannot be repaired completely")
 	fs.DurationVar(&o.Timeout, "node-timeout", fleet.Timeout, "how long to wait for a node to report its state")
 	command.OldName(fs, "timeout", "node-timeout")
@@ -176,7 +170,7 @@ func (o *SaveOptions) save(ctx context.Context, f *fleet.Fleet) error {
 	}
 	saved, err := plan.Run(ctx, f, o.File)
 	if reason.Has(err, reason.DataLoss) {
-		return output.WithHint(err, "a snapshot as --base may fill the holes; or accept the loss: %s", o.Command(o.words()+" --allow-data-loss"))
+		return output.WithHint(err, "--base SNAPSHOT may supply the missing data; or accept the data loss: %s", o.Command(o.words()+" --allow-data-loss"))
 	} else if err != nil {
 		return err
 	}
@@ -294,17 +288,17 @@ func (r clusterSavedReport) Words() string {
 	case s.Salvage != nil:
 		from = "the data directory " + s.Salvage.Dir + " of a member that does not answer"
 	}
-	p.Fact("from", "%s: %s", r.Node, from)
+	p.Fact("Source:", "%s: %s", r.Node, from)
 	if s.Salvage != nil || !s.Complete {
-		p.Fact("because", "%s", r.Why)
+		p.Fact("Reason:", "%s", r.Why)
 	}
-	p.Fact("revision", "%d, %s, %s", s.Revision, page.Count(s.TotalKey, "key"), output.Size(r.FileSize))
-	p.Fact("file sha256", "%s", r.FileSHA256) // in the format of sha256sum
+	p.Fact("Revision:", "%d, %s, %s", s.Revision, page.Count(s.TotalKey, "key"), output.Size(r.FileSize))
+	p.Fact("File SHA-256:", "%s", r.FileSHA256) // in the format of sha256sum
 	if r.Kept {
-		p.Fact("copy", "on %s, so that run need not upload it; run or cleanup removes it", r.Node)
+		p.Fact("Copy:", "on %s, to spare the restore an upload; run or cleanup removes it", r.Node)
 	}
 	if !s.Kubernetes {
-		p.Fact("note", "it has no Kubernetes keys")
+		p.Fact("Note:", "the snapshot has no Kubernetes keys")
 	}
 	if s.Salvage != nil {
 		results.PrintSalvage(&p, s.Salvage)
@@ -313,7 +307,7 @@ func (r clusterSavedReport) Words() string {
 		s.CAWords(&p)
 	}
 	s.ManagedWords(&p)
-	p.Line("to restore it:")
+	p.Line("To restore it:")
 	for _, next := range r.next {
 		p.Command(next)
 	}

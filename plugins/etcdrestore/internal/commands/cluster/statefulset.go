@@ -115,7 +115,7 @@ func (o inSet) journals(_ context.Context, nodes *fleet.Nodes, run string) (rest
 	r.Nodes = []reportedNode{{Node: name, RunReport: results.NewRunReport(j), Spent: account(j.Events), host: name}}
 	for i, spent := range r.Nodes[0].Spent {
 		if spent.Step == noderestore.StepReady {
-			r.Nodes[0].Spent[i].Activity = "waiting for the members to serve"
+			r.Nodes[0].Spent[i].Activity = "waiting for the members to become healthy"
 		}
 	}
 	return r, err
@@ -137,7 +137,7 @@ func (inSet) planRejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet, p
 func (o inSet) lastRestore(_ context.Context, f *fleet.Fleet) (string, error) {
 	last, err := setrestore.Journal(f.Set, "")
 	if err == nil && last.Decision == nil {
-		return "", fmt.Errorf("%w: the last run of %s was a rejoin, so name the restore", journal.ErrNoRun, f.Set)
+		return "", fmt.Errorf("%w: the last operation on %s was a rejoin, so name the restore", journal.ErrNoRun, f.Set)
 	}
 	return last.Name, err
 }

@@ -14,17 +14,17 @@ import (
 func setWords(p *page.Page, r *setrestore.Restore) {
 	set := r.StatefulSet
 	p.Section("In the StatefulSet %s", set.Target)
-	p.Fact("replicas", "0, and then %d; the pod template and the claims stay", set.Replicas)
+	p.Fact("Replicas:", "scaled to 0, then to %d; the pod template and the PVCs are kept", set.Replicas)
 	if r.Runs != "" {
-		p.Fact("old data", "moves to %s on each claim", path.Join(r.Runs, r.ID(), "old"))
+		p.Fact("Old data:", "moves to %s on each PVC", path.Join(r.Runs, r.ID(), "old"))
 	}
 	if set.Dismantles {
-		p.Fact("commit", "before the pods stop, because their preStop hook may remove the members. From then on, only rollback --to-old-data brings the old data back")
+		p.Fact("Commit point:", "before the pods stop, because their preStop hook may remove the members. From then on, only rollback --to-old-data brings the old data back")
 	} else {
-		p.Fact("commit", "before the new etcd starts. If it does not start, rollback --to-old-data brings the old data back")
+		p.Fact("Commit point:", "before the new etcd starts. If it does not start, rollback --to-old-data brings the old data back")
 	}
-	p.Fact("clients", "are not stopped, and can write before the members are checked")
-	p.Fact("this machine", "does the steps. If it is lost, etcd may stay down until resume or rollback runs on any machine")
+	p.Fact("Clients:", "are not stopped, and can write before the members are checked")
+	p.Fact("Risk:", "this machine performs the steps. If it fails, etcd may stay down until you run resume or rollback on any machine")
 }
 
 // setWarnings returns the guarantees that are weaker than for a control plane, in short.
@@ -46,11 +46,11 @@ type setRejoinPlan struct{ *setrestore.Rejoin }
 func (r setRejoinPlan) Words() string {
 	var p page.Page
 	p.Section("Pod %s rejoins cluster %s", r.Pod, r.ClusterID)
-	p.Fact("through", "%s", strings.Join(r.Endpoints, ", "))
-	p.Fact("new data", "%s, as a learner at first", r.DataDir)
-	p.Fact("old data", "moves to %s", r.OldDataDir)
-	p.Fact("old member", "leaves the cluster, and does not come back if this fails")
-	p.Fact("pod", "is deleted, and created again on the same claim")
+	p.Fact("Endpoints:", "%s", strings.Join(r.Endpoints, ", "))
+	p.Fact("New data:", "%s, as a learner at first", r.DataDir)
+	p.Fact("Old data:", "moves to %s", r.OldDataDir)
+	p.Fact("Old member:", "is removed, and is not added back if the rejoin fails")
+	p.Fact("Pod:", "is deleted and recreated on the same PVC")
 	return p.String()
 }
 
@@ -76,7 +76,7 @@ func (o inSet) command(a advice, plane *topology.ControlPlane, s topology.Step, 
 		if scale := set.ScaleBack(len(strings.Fields(s.Node))); scale != nil {
 			return scale(o.Hints())
 		}
-		return "# the StatefulSet has no claims for these members: docs/runbooks/statefulset.md"
+		return "# the StatefulSet has no PVCs for these members: docs/runbooks/statefulset.md"
 	case topology.DoStop:
 		if stop := set.StopCommand(); stop != nil {
 			return stop(o.Hints())
@@ -87,7 +87,7 @@ func (o inSet) command(a advice, plane *topology.ControlPlane, s topology.Step, 
 	case topology.DoPlan: // a restore includes all pods
 		return o.Command("plan " + a.planned(plane, s.Arg, saved))
 	case topology.DoLeaveOut:
-		return "# only if a node or a disk is lost permanently, replace its claim: docs/runbooks/statefulset.md"
+		return "# only if a node or a disk is lost permanently, replace its PVC: docs/runbooks/statefulset.md"
 	case topology.DoRemove:
 		return o.etcdctl(plane, "", "member remove "+s.Arg)
 	case topology.DoEtcdctl:

@@ -14,7 +14,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/remedy"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -26,19 +25,17 @@ func NewCmdStatus(streams cli.Streams, opts *cli.Options) *cobra.Command {
 		Args:        cobra.ArbitraryArgs,
 		Annotations: map[string]string{cli.AnnotationCluster: ""},
 		Short:       "Show the state of the control plane and the next steps",
-		Long: `Show the state of the control plane and the commands to run next. This works
-with the API servers up or down. The output contains each node with its etcd
-member, kubelet and API server, and contradictions between nodes, Kubernetes and
-etcd. If there is no quorum, it recommends the repair that loses the least data.
-For each given snapshot, it shows what its restore would lose.
+		Long: `status changes nothing. It lists each node's etcd member, kubelet and API
+server, and inconsistencies between the nodes, Kubernetes and etcd. Without a
+quorum, it recommends the fix with the least data loss. For each SNAPSHOT, it
+shows what a restore would lose.
 
-Nothing is changed. The data of serving members is compared, unless that would
-delay writes: from 64 MB of data on, only check compares it. The exit code is 0
-in all states. Scripts should read verdict.state from -o json: healthy,
-degraded, down, split (several clusters serve), lost (etcd serves without the
-cluster's data), unfinished, external or unknown.
+It compares the data of healthy members below 64 MB. With more data, that would
+delay writes, so only check does it.
 
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Interrupted),
+The exit code is 0 in all states. In JSON, verdict.state is healthy, degraded,
+down, split (split brain), lost (etcd runs without the cluster's data),
+unfinished, external or unknown.`,
 		Example: `  # With the API server up
   kubectl etcd-restore status
 

@@ -48,7 +48,7 @@ func (s clusterStatus) headWords(p *page.Page) {
 	switch k := s.Kubernetes; {
 	case s.onlyEtcd:
 	case k != nil && len(k.Nodes) == 0:
-		p.Fact("API server", "%s answers%s", k.Server, page.Prefixed(" through ", k.Through))
+		p.Fact("API server:", "%s answers%s", k.Server, page.Prefixed(" through ", k.Through))
 	case k != nil:
 		ready := 0
 		for _, n := range k.Nodes {
@@ -56,23 +56,23 @@ func (s clusterStatus) headWords(p *page.Page) {
 				ready++
 			}
 		}
-		p.Fact("API server", "%s answers%s, %d of %s ready", k.Server, page.Prefixed(" through ", k.Through), ready, page.Count(len(k.Nodes), "node"))
+		p.Fact("API server:", "%s answers%s, %d of %s ready", k.Server, page.Prefixed(" through ", k.Through), ready, page.Count(len(k.Nodes), "node"))
 	case s.KubernetesErr != "":
-		p.Fact("API server", "%s", clip(s.KubernetesErr, 2*(page.Columns-page.LabelWidth)))
+		p.Fact("API server:", "%s", clip(s.KubernetesErr, 2*(page.Columns-page.LabelWidth)))
 	}
 	if s.Kubernetes == nil && !s.onlyEtcd && s.Verdict.State == topology.StateHealthy {
-		p.Fact("not checked", "workers and kubeadm's configuration: see the command check")
+		p.Fact("Not checked:", "workers and kubeadm's configuration; run check for these")
 	}
 	if s.ClusterID != "" {
-		p.Fact("etcd", "cluster %s", s.ClusterID)
+		p.Fact("etcd:", "cluster %s", s.ClusterID)
 	}
-	p.Fact("members", "%s", strings.Join(s.memberNames(), ", "))
+	p.Fact("Members:", "%s", strings.Join(s.memberNames(), ", "))
 	if a := archivers.StatusOf(s.ControlPlane); a != nil {
-		p.Fact("archive", "%s", clip(results.ArchiveSummary(a), 3*(page.Columns-page.LabelWidth)))
+		p.Fact("Archive:", "%s", clip(results.ArchiveSummary(a), 3*(page.Columns-page.LabelWidth)))
 	} else if url := archivers.EndedURL(s.ControlPlane); url != "" {
-		p.Fact("archive", "NOT ARCHIVING: no archiver runs. The last one wrote to %s. If you want no archive: kubectl etcd-restore archive remove", url)
+		p.Fact("Archive:", "NOT ARCHIVING: no archiver runs. The last one wrote to %s. If you no longer need the archive: kubectl etcd-restore archive remove", url)
 	} else if s.lacksBackup() {
-		p.Fact("backup", "NONE KNOWN: no archiver runs. See kubectl etcd-restore ready")
+		p.Fact("Backup:", "NONE KNOWN: no archiver runs. See kubectl etcd-restore ready")
 	}
 }
 
@@ -153,7 +153,7 @@ func (s clusterStatus) columns() []column {
 
 func stateCell(n *topology.Node) string {
 	if n.Excluded {
-		return "left out"
+		return "excluded"
 	}
 	return stateWord(n.State)
 }

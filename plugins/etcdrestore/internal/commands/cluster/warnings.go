@@ -52,7 +52,7 @@ func printVersionWarnings(p *page.Page, warnings []preflight.Result) {
 		p.Section("The snapshot is from another version of Kubernetes")
 	}
 	for _, w := range warnings {
-		p.Fact("warning", "%s", w.What)
-		p.Fact("hint", "%s", w.Hint)
+		p.Fact("Warning:", "%s", w.What)
+		p.Fact("Hint:", "%s", w.Hint)
 	}
 }

@@ -55,7 +55,7 @@ func TestServesAgain(t *testing.T) {
 		c.Node(runstate.Status{Node: "cp2", Phase: "verify", Step: "ready", Event: "done", Committed: true, Ready: time.Now()})
 		c.Node(runstate.Status{Node: "cp1", Phase: "post-restore", Step: "nodes", Event: "intent", Committed: true, Ready: time.Now()})
 		c.Close()
-		if !strings.HasSuffix(out.String(), "is served\nThe API serves again, first on cp2.\npost-restore: finishing\n") {
+		if !strings.HasSuffix(out.String(), "is served\nThe API is available again, first on cp2.\npost-restore: finishing\n") {
 			t.Error(out.String())
 		}
 	})

@@ -224,7 +224,7 @@ func (c *RunProgress) Node(s runstate.Status) {
 		c.spoken()
 	}
 	if s.Refused && !before.Refused {
-		c.say("warning: cannot ask " + output.Clean(s.Lost))
+		c.say("warning: cannot query " + output.Clean(s.Lost))
 		c.say("hint: " + output.Clean(s.Remedy))
 	}
 	line := c.news(before, s)
@@ -254,7 +254,7 @@ func (c *RunProgress) announceServing(s runstate.Status) {
 	}
 	c.serving = true
 	if c.mode == progress.Plain || c.mode == progress.Bar {
-		c.say("The API serves again, first on " + output.Clean(s.Node) + ".")
+		c.say("The API is available again, first on " + output.Clean(s.Node) + ".")
 	}
 }
 
@@ -283,7 +283,7 @@ func (c *RunProgress) news(before, s runstate.Status) string {
 	case s.Refused: // already reported
 		return ""
 	case s.Lost != "" && before.Lost == "" && c.isSilent(s.Node):
-		return "no API server to ask: the node continues by itself"
+		return "no API server is up: the node continues by itself"
 	case s.Lost != "" && before.Lost == "":
 		return "not responding: " + output.Clean(s.Lost)
 	case c.one && (s.Done() || s.Still):
@@ -403,15 +403,17 @@ func (c *RunProgress) line(name string) string {
 	case n.Absent != "":
 		text += n.Absent
 	case n.Refused:
-		text += fmt.Sprintf("%s/%s, cannot be asked for %s: %s", n.Phase, n.Step, page.Seconds(time.Since(n.LostSince)), n.Lost)
+		text += fmt.Sprintf("%s/%s, cannot be queried for %s: %s", n.Phase, n.Step, page.Seconds(time.Since(n.LostSince)), n.Lost)
 	case n.Lost != "" && c.isSilent(name):
 		text += fmt.Sprintf("waiting %s for an API server; last seen at %s/%s", page.Seconds(time.Since(n.LostSince)), n.Phase, n.Step)
 	case n.Lost != "":
 		text += fmt.Sprintf("%s/%s, not responding for %s: %s", n.Phase, n.Step, page.Seconds(time.Since(n.LostSince)), n.Lost)
 	case n.Still:
 		text += fmt.Sprintf("%s/%s, but no process is running", n.Phase, n.Step)
+	case n.Step == "" && n.size > 0 && n.done == n.size && c.phase == "upload":
+		text += "has the snapshot, waiting for the remaining transfers"
 	case n.Step == "" && n.size > 0 && n.done == n.size:
-		text += "has received the snapshot, and checks it"
+		text += "verifying the snapshot"
 	case n.Step == "":
 		text += strings.TrimSpace(fmt.Sprintf("%s %s %s", c.phase, bar(n.done, n.size, 24), n.figures()))
 	case n.Held:

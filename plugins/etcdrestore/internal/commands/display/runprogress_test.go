@@ -102,3 +102,17 @@ func TestPhaseFits(t *testing.T) {
 		}
 	}
 }
+
+// TestNodeWithSnapshot checks that a node is only said to verify the snapshot after all transfers have ended.
+func TestNodeWithSnapshot(t *testing.T) {
+	t.Parallel()
+	c := NewCluster(&strings.Builder{}, progress.None, "R", []string{"cp1", "cp2"}, nil)
+	defer c.Close()
+	c.Sent("cp1", 10, 10)
+	for phase, want := range map[string]string{"upload": "waiting for the remaining transfers", "stage": "verifying the snapshot"} {
+		c.Phase(phase)
+		if got := c.line("cp1"); !strings.HasSuffix(got, want) {
+			t.Errorf("%s: %q", phase, got)
+		}
+	}
+}

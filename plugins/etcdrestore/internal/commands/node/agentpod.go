@@ -38,7 +38,7 @@ func NewCmdNodeInstall(*NodeOptions) *cobra.Command {
 // NewCmdNodeAgentPod returns the command "node agent-pod", for jobs that run as static pods. The
 // transport for helper pods uses it.
 func NewCmdNodeAgentPod(n *NodeOptions) *cobra.Command {
-	cmd := &cobra.Command{Use: "agent-pod", Hidden: true, Short: "A job as a static pod of this node"}
+	cmd := &cobra.Command{Use: "agent-pod", Hidden: true, Short: "Manage jobs that run as static pods on this node"}
 	command.Group(cmd)
 	cmd.AddCommand(newCmdAgentLeave(n), newCmdAgentRun(n), newCmdAgentSweep(n))
 	return cmd

@@ -32,7 +32,6 @@ func NewCmdNodeArchiver(n *NodeOptions) *cobra.Command {
 		Use:    "archiver",
 		Hidden: true,
 		Short:  "Copy this program to the directory of the archiver",
-		Long:   `Copy this program to the directory of the archiver, and print its path as JSON.`,
 		Args:   command.NoArgs,
 		RunE:   func(cmd *cobra.Command, _ []string) error { return o.Run(cmd.Context()) },
 	}
@@ -70,7 +69,7 @@ func (o *NodeArchiverOptions) Run(ctx context.Context) error {
 	}
 	certificate := cmp.Or(o.Needs, o.Node().PKI("etcd/healthcheck-client.crt"))
 	if _, err := os.Stat(certificate); errors.Is(err, fs.ErrNotExist) { // the pod would wait for the file
-		return output.WithHint(fmt.Errorf("archivers in pods need a certificate for etcd: %w", err), "let systemd run one, as it does etcd: etcdctl-snapshot-x archive URL")
+		return output.WithHint(fmt.Errorf("archivers in pods need a certificate for etcd: %w", err), "run the archiver as a systemd service, like etcd: etcdctl-snapshot-x archive URL")
 	}
 	program, err := os.Executable()
 	if err != nil {

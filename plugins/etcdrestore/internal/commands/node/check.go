@@ -12,7 +12,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
 
 // NewCmdNodeCheck returns the command "node check".
@@ -21,13 +20,12 @@ func NewCmdNodeCheck(n *NodeOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check [RUN]",
 		Short: "Check the control plane from this node",
-		Long: `Check that the control plane is healthy, as far as this node can determine it:
-all etcd members, this node's API server, and the controllers and nodes. After a
-restore, also check that the result matches the plan. RUN is the ID of a restore
-or the name of a run, by default the last restore of this node. Nothing is
-changed.
+		Long: `Checks all etcd members, this node's API server, the controllers and the nodes,
+as far as this node can see them. After a restore, it also compares the result
+with the plan. RUN is a run ID, by default that of this node's last restore.
+Nothing is changed.
 
-` + cli.CheckCodes + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Interrupted),
+` + cli.CheckCodes,
 		Example: `  sudo kubectl etcd-restore node check
 
   # After a restore the controllers need a few seconds to take over
@@ -75,7 +73,7 @@ func (o *NodeCheckOptions) Validate() error {
 	case o.HashRevision < 0 || o.Wait < 0:
 		return errors.New("--hash-revision and --wait must not be negative")
 	case o.RootFS != "":
-		return errors.New("--rootfs is only for inspecting a node: check asks what is running on this one")
+		return errors.New("--rootfs is only for inspecting a node: check must run on the node itself")
 	}
 	return nil
 }

@@ -18,7 +18,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
 
 // NewCmdNodeFixPaths returns the command "node fix-paths".
@@ -26,10 +25,8 @@ func NewCmdNodeFixPaths(n *NodeOptions) *cobra.Command {
 	o := &NodeFixPathsOptions{NodeOptions: n}
 	cmd := &cobra.Command{
 		Use:   "fix-paths",
-		Short: "Keep etcd at its restored data, and block its earlier paths",
-		Long: cli.FixPathsLong + `
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Refused),
+		Short: "Point etcd at the restored data, and block its old paths",
+		Long:  cli.FixPathsLong,
 		Example: `  # Show the changes
   sudo kubectl etcd-restore node fix-paths
 

@@ -16,7 +16,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/transport/detached"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -27,13 +26,11 @@ func NewCmdNodeFollow(n *NodeOptions) *cobra.Command {
 		Use:    "follow [RUN]",
 		Hidden: true,
 		Short:  "Follow a restore of this node",
-		Long: `Print the events of a restore of this node: all earlier events, and then new ones
-as they happen. Each line is JSON: {"record": ...} is a line of the journal. The
-command ends when the run is finished, or if no process works on it. The last
-line is {"state": ...}, an item of node runs -o json. If there is no run and the
---job that should create it has ended, it is {"absent": "reason"}.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Interrupted),
+		Long: `Prints all earlier events, and then new ones as they happen. Each line is JSON:
+{"record": ...} is a line of the journal. The command ends when the restore is
+finished, or if no process works on it. The last line is {"state": ...}, an item
+of node runs -o json. If the --job has ended without starting a restore, it is
+{"absent": "reason"}.`,
 		Args: command.Between(0, 1, "one RUN"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return o.Run(cmd.Context(), cli.RunArgument(args))
@@ -57,7 +54,7 @@ func (o *NodeFollowOptions) AddFlags(fs *pflag.FlagSet) {
 }
 
 // errAbsent is returned if there is no run, and no job that would create one.
-var errAbsent = errors.New("no run was made")
+var errAbsent = errors.New("nothing was started")
 
 // Run prints the records of a run while they are written.
 func (o *NodeFollowOptions) Run(ctx context.Context, name string) error {

@@ -16,7 +16,7 @@ import (
 
 const idle = "idle"
 
-var errNoWorkPod = output.WithHint(fmt.Errorf("%w: it is not a work pod of a StatefulSet", ErrRole), "give --statefulset to the commands of a workstation")
+var errNoWorkPod = output.WithHint(fmt.Errorf("%w: it is not a work pod of a StatefulSet", ErrRole), "run the command on a workstation, with --statefulset")
 
 func inWorkPod() bool { return os.Getenv(podmember.VarPod) != "" }
 

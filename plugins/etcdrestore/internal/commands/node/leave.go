@@ -21,9 +21,9 @@ func NewCmdNodeLeave(n *NodeOptions) *cobra.Command {
 		Use:    "leave --name NAME -- ARGS...",
 		Hidden: true,
 		Short:  "Run a command of this program detached",
-		Long: `Run a command of this program detached, so that it continues after the caller has
-ended. If a job with this name is running, nothing is done. The output is JSON
-with the location of the job's files.`,
+		Long: `The job continues after the caller has ended. If a job with this name is
+running, nothing is done. The output is JSON with the location of the job's
+files.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.Job.Args = args
 			if cmd.ArgsLenAtDash() != 0 || len(args) == 0 {

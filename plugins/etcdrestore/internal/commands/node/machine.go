@@ -18,7 +18,7 @@ type MachineOptions struct {
 
 // AddFlags adds the flags to fs.
 func (o *MachineOptions) AddFlags(fs *pflag.FlagSet) {
-	fs.StringVar(&o.ID, "id", "", "`ID` of the run")
+	fs.StringVar(&o.ID, "id", "", "run `ID` of the rebuild")
 	fs.StringVar(&o.Name, "name", "", "`NAME` of this machine in Kubernetes (default: its host name)")
 	fs.StringVar(&o.Address, "address", "", "`IP` of this machine for the other machines (default: the one in --network)")
 	_ = fs.MarkHidden("id") // used by workstations to follow the run

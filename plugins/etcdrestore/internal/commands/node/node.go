@@ -25,9 +25,8 @@ func NewCmdNode(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "node",
 		Short: "Inspect, save and restore this node",
-		Long: `Inspect, save and restore the host on which this program runs: a control-plane
-node, or a host that only runs etcd. The commands need no API server. Run them
-as root.`,
+		Long: `Run these commands as root on a control-plane node or an etcd host. They need no
+API server.`,
 		Example: `  # Show the state of the node and the next steps
   sudo kubectl etcd-restore node status
 
@@ -110,7 +109,7 @@ func canBeNode(system string) error {
 		return nil
 	}
 	return output.WithHint(fmt.Errorf("%w: nodes run Linux, and this machine runs %s", nodeapi.ErrNoNode, system),
-		"leave out \"node\": the commands without it reach the nodes from here, with --ssh HOST for each if no API server answers")
+		"omit \"node\": the other commands connect to the nodes from this machine; add --ssh HOST for each node if no API server answers")
 }
 
 // NodeOptions contains the flags of all commands below node.
@@ -132,7 +131,7 @@ func NewNodeOptions(streams cli.Streams, opts *cli.Options) *NodeOptions {
 // AddFlags adds the flags to fs.
 func (o *NodeOptions) AddFlags(fs *pflag.FlagSet) {
 	command.DirectoryVar(fs, &o.RootFS, "rootfs", "`DIR` where the node's root file system is mounted, if not at /")
-	fs.StringVar(&o.StateDir, "state-dir", node.DefaultRuns, "`DIR` where runs are recorded")
+	fs.StringVar(&o.StateDir, "state-dir", node.DefaultRuns, "`DIR` for the records of restores and rejoins")
 }
 
 // Node returns the node in the flags.

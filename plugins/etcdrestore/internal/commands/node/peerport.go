@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
 
 // NewCmdNodePeerPort returns the command "node peer-port", which workstations use before a rejoin.
@@ -19,9 +18,7 @@ func NewCmdNodePeerPort(o *NodeOptions) *cobra.Command {
 		Short:  "Try a connection between the peer ports of two nodes",
 		Long: `Connect to the peer URLs of another node. Without URLs, listen at the peer URLs
 of this node unless etcd does, print an empty line, and wait for the end of
-standard input.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused, exitcode.Interrupted),
+standard input.`,
 		RunE: func(cmd *cobra.Command, urls []string) error {
 			if len(urls) > 0 {
 				return noderejoin.Reach(cmd.Context(), urls)

@@ -38,18 +38,15 @@ func NewCmdNodePlan(n *NodeOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "plan SNAPSHOT|PLAN",
 		Short: "Show what a restore of this node would do",
-		Long: `Show what the restore of a snapshot would do on this node, and run all preflight
-checks. Nothing is changed, except that --downgrade pulls missing images.
+		Long: `Runs all preflight checks. Nothing is changed, except that --downgrade pulls
+missing images.
 
-With -o json, the output is a plan file. For a cluster with several members,
-make the plan once, on one node, and run it on every node. To form one cluster,
-all nodes need the same token, members and revision.
+With -o json, the output is a PLAN file. For a cluster with several members,
+make the plan once and run it on every node, because all nodes need the same
+token, members and revision.
 
-With a PLAN, the command shows what this plan would do on this node. - reads it
-from standard input. A plan that was made for this member is compared with the
-current state of the node, and refused if that has changed.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
+If PLAN is -, it is read from standard input. A plan that was made for this
+member is refused if the node has changed since then.`,
 		Example: `  sudo kubectl etcd-restore node plan snapshot.db
 
   # For three members; then copy plan.json and the snapshot to every node
@@ -103,7 +100,7 @@ func (o *NodePlanOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringArrayVar(&o.Members, "member", nil, "another member of the new cluster, as `NAME=URL` with its peer URL (repeatable)")
 	fs.StringArrayVar(&o.Destroyed, "assert-destroyed", nil, "confirm that the old member `NAME` (or its host, peer URL or ID) will never run with its data again (repeatable)")
 	fs.BoolVar(&o.SkipHashCheck, "skip-hash-check", false, "accept a copy of a database, which has no hash, after checking its structure")
-	fs.StringVar(&o.Snapshot, "snapshot", "", "path `FILE` of the plan's snapshot on this node, if it differs")
+	fs.StringVar(&o.Snapshot, "snapshot", "", "the plan's snapshot `FILE` on this node, if its path differs")
 	fs.BoolVar(&o.Downgrade, "downgrade", false, cli.DowngradeUsage)
 	o.given = fs.Changed
 	fs.StringSliceVar(&o.IgnorePreflight, "ignore-preflight-errors", nil, "`CHECKS` whose errors are only warnings, or all")
@@ -263,9 +260,9 @@ func (o *NodePlanOptions) maker(ctx context.Context) (maker, error) {
 	case err != nil:
 		return nil, err
 	case !planned && o.Snapshot != "":
-		return nil, exitcode.Usage(fmt.Errorf("--snapshot is for a plan, which %s is not", o.Source))
+		return nil, exitcode.Usage(fmt.Errorf("--snapshot can only be used with a plan, and %s is not a plan", o.Source))
 	case !planned && o.WithoutSnapshot:
-		return nil, exitcode.Usage(fmt.Errorf("--without-snapshot is for a plan, which %s is not", o.Source))
+		return nil, exitcode.Usage(fmt.Errorf("--without-snapshot can only be used with a plan, and %s is not a plan", o.Source))
 	case !planned:
 		o.decidedHere = true
 		return o.make, nil
@@ -273,7 +270,7 @@ func (o *NodePlanOptions) maker(ctx context.Context) (maker, error) {
 		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is a plan, and --downgrade cannot change a plan", o.Source),
 			"if the plan was made with this flag, omit it; otherwise name the snapshot instead of the plan"))
 	case len(o.Members) > 0 || len(o.Destroyed) > 0 || o.SkipHashCheck:
-		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is a plan, in which --member, --assert-destroyed, --skip-hash-check and --data-dir-mode are decided", o.Source), "leave them out, or make another plan with node plan"))
+		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is a plan, and --member, --assert-destroyed, --skip-hash-check and --data-dir-mode cannot change a plan", o.Source), "omit these flags, or make another plan with node plan"))
 	}
 	plan, err := o.read(ctx)
 	if err != nil {
@@ -282,7 +279,7 @@ func (o *NodePlanOptions) maker(ctx context.Context) (maker, error) {
 	if plan.Node.Mode == "" {
 		plan.Node.Mode = noderestore.Mode(o.Mode)
 	} else if o.given("data-dir-mode") {
-		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is a plan, in which --data-dir-mode is decided", o.Source), "leave it out, or make another plan with node plan"))
+		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is a plan, and --data-dir-mode cannot change a plan", o.Source), "omit the flag, or make another plan with node plan"))
 	}
 	return func(ctx context.Context, facts *node.Facts) (*noderestore.Plan, error) {
 		return plan, plan.Adopt(ctx, facts)
@@ -351,36 +348,36 @@ func (r planReport) Words() string {
 	d := &r.plan.Decision
 	part := &r.plan.Node
 	p.Section("Restore of %s", d.Snapshot.Path)
-	p.Fact("snapshot", "%s, from %s (%s ago), db sha256 %.12s", output.Size(d.Snapshot.Size), d.Snapshot.Taken.Format(time.DateTime)+"Z", english.Period(r.now.Sub(d.Snapshot.Taken)), d.Snapshot.SHA256)
-	p.Fact("members", "%s", results.SpacedMembers(d.InitialCluster))
-	p.Fact("cluster", "%s (new)", d.ClusterID)
+	p.Fact("Snapshot:", "%s, from %s (%s ago), db sha256 %.12s", output.Size(d.Snapshot.Size), d.Snapshot.Taken.Format(time.DateTime)+"Z", english.Period(r.now.Sub(d.Snapshot.Taken)), d.Snapshot.SHA256)
+	p.Fact("Members:", "%s", results.SpacedMembers(d.InitialCluster))
+	p.Fact("Cluster:", "%s (new)", d.ClusterID)
 	p.Section("Revision")
 	for _, f := range d.Proof.Facts() {
 		p.Fact(results.FactName(f.Name), "%s", f.Value)
 	}
-	p.Fact("lost", "%s", results.LostWords(d))
+	p.Fact("Data loss:", "%s", results.LostWords(d))
 	if part.OldData == "" {
-		p.Section("On this node, whose API server uses the etcds of other hosts")
+		p.Section("On this node, whose API server uses an external etcd")
 	} else {
 		p.Section("On this node, member %s", part.Member)
-		p.Fact("old data", "%s", results.OldPathWords(part, part.OldData))
-		p.Fact("new data", "%s", part.NewData)
+		p.Fact("Old data:", "%s", results.OldPathWords(part, part.OldData))
+		p.Fact("New data:", "%s", part.NewData)
 	}
 	if part.OldWAL != "" {
-		p.Fact("old log", "%s", results.OldPathWords(part, part.OldWAL))
-		p.Fact("new log", "%s", part.NewWAL)
+		p.Fact("Old WAL:", "%s", results.OldPathWords(part, part.OldWAL))
+		p.Fact("New WAL:", "%s", part.NewWAL)
 	}
 	for _, e := range part.Edits {
-		p.Fact("etcd.yaml", "volume %s: hostPath %s becomes %s", e.Volume, e.From, e.To)
+		p.Fact("etcd.yaml:", "volume %s: hostPath %s becomes %s", e.Volume, e.From, e.To)
 	}
 	if part.Mode == noderestore.ModeSwap {
-		p.Fact("swap", "the two directories swap names; the paths in etcd's configuration do not change")
+		p.Fact("Mode:", "the two directories swap names; the paths in etcd's configuration do not change")
 		if part.Why != "" {
-			p.Fact("why", "%s", part.Why)
+			p.Fact("Reason:", "%s", part.Why)
 		}
 	}
-	p.Fact("other files", "%s", results.ForeignWords(part))
-	p.Fact("serving now", "%s", served(part.Served))
+	p.Fact("Other files:", "%s", results.ForeignWords(part))
+	p.Fact("Serving now:", "%s", served(part.Served))
 	if d.Replaces() {
 		p.Section("%s", results.ReplacementsTitle(d))
 		results.PrintReplacements(&p, part.Member, part)
@@ -390,7 +387,7 @@ func (r planReport) Words() string {
 	}
 	r.checked(&p)
 	for _, note := range r.plan.Notes {
-		p.Line("note: %s", note)
+		p.Line("Note: %s", note)
 	}
 	return p.String()
 }
@@ -409,7 +406,7 @@ func (r planReport) checked(p *page.Page) {
 	p.Section("Checks: %d of %d passed", ok, len(r.checks.Results))
 	for _, c := range r.checks.Results {
 		if c.Severity == preflight.Warning || c.Severity == preflight.Skipped {
-			p.Fact(string(c.Severity), "%s: %s", c.Check, c.What)
+			p.Fact(page.Label(string(c.Severity)), "%s: %s", c.Check, c.What)
 			p.Hint(c.Hint)
 		}
 	}

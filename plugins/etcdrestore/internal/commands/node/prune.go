@@ -16,7 +16,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -26,9 +25,7 @@ func NewCmdNodePrune(n *NodeOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "prune [RUN...]",
 		Short: "Show and remove the files that old restores left on this node",
-		Long: cli.PruneLong + `
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Refused),
+		Long:  cli.PruneLong,
 		Example: `  # Show the stored files, and which can be removed
   sudo kubectl etcd-restore node prune
 

@@ -19,7 +19,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -29,17 +28,14 @@ func NewCmdNodeRebuild(n *NodeOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rebuild SNAPSHOT",
 		Short: "Rebuild a lost cluster on this new machine",
-		Long: `Rebuild a cluster on this new machine after all its control-plane machines were
-lost, from a snapshot and the files of /etc/kubernetes/pki. Workers and their
-pods keep running. The machine needs kubeadm, kubelet and a container runtime
-for the old version of Kubernetes, and must not have been in a cluster.
+		Long: `Use node rebuild when all control-plane machines are lost. It needs a snapshot
+and the files of /etc/kubernetes/pki. Workers and their pods keep running. The
+machine needs kubeadm, kubelet and a container runtime for the old Kubernetes
+version, and must not have been in a cluster.
 
-First the data is restored, then kubeadm creates the control plane for it. If
-this fails before the API server is ready, all changes are undone. After a
-crash, continue with node resume, or undo the changes with node rollback. At the
-end, the command prints how other machines can join.
-
-` + exitcode.Help(exitcode.All()...),
+The data is restored, and kubeadm creates the control plane. A failure before
+the API server is ready rolls back all changes. After a crash, use "node resume"
+or "node rollback". At the end, the command prints how other machines can join.`,
 		Example: `  # The archive contains the data and the files of "archive keep-pki"
   sudo kubectl etcd-restore node rebuild s3://backups/prod \
     --archive-key archive-read.key --assert-destroyed cp1,cp2,cp3
@@ -84,7 +80,7 @@ func (o *NodeRebuildOptions) AddFlags(fs *pflag.FlagSet) {
 // Validate reports invalid and conflicting flags.
 func (o *NodeRebuildOptions) Validate() error {
 	if o.RootFS != "" {
-		return errors.New("--rootfs is only for inspecting a node: a cluster is made again on the machine that this runs on")
+		return errors.New("--rootfs is only for inspecting a node: a rebuild runs on the new machine itself")
 	}
 	return settings.Validate(settings.NodeRebuild, o.Work)
 }
@@ -126,7 +122,7 @@ func (o *NodeRebuildOptions) Run(ctx context.Context) error {
 		return o.Print(o.Streams.Out, results.RebuildPlan{Plan: plan})
 	}
 	cli.Show(o.Streams, results.RebuildPlan{Plan: plan})
-	if err := cli.Confirm(ctx, o.Streams, o.Yes, "Make the cluster again on this machine?"); err != nil {
+	if err := cli.Confirm(ctx, o.Streams, o.Yes, "Rebuild the cluster on this machine?"); err != nil {
 		return err
 	}
 	return o.begin(ctx, o.Work, func(folder *journal.Folder, work noderestore.Options) (*journal.Run, error) {
@@ -195,23 +191,23 @@ func (o *NodeOptions) createJoinCommand(ctx context.Context, r rebuildReport) st
 func (r rebuildReport) Words() string {
 	var p page.Page
 	if r.Outcome == string(journal.RolledBack) {
-		p.Section("Rolled back: run %s. This machine is as it was.", r.Run)
+		p.Section("Rolled back: run %s. All changes to this machine were undone.", r.Run)
 		return p.String()
 	}
 	if r.ClusterID == "" {
 		p.Section("%s has joined the other control-plane nodes: run %s", r.Member, r.Run)
 		return p.String()
 	}
-	p.Section("The cluster is served again: run %s", r.Run)
-	p.Fact("member", "%s of the new cluster %s", r.Member, r.ClusterID)
-	p.Fact("API server", "%s, where all nodes look for it", r.plan.Server())
+	p.Section("The cluster is running again: run %s", r.Run)
+	p.Fact("Member:", "%s of the new cluster %s", r.Member, r.ClusterID)
+	p.Fact("API server:", "%s, the endpoint for all nodes", r.plan.Server())
 	results.PrintWorkerSteps(&p, r.plan)
 	if r.Join == "" {
-		p.Section("Other control-plane machines join with the output of")
+		p.Section("To join other control-plane machines, run the output of this command on each:")
 		p.Command("kubeadm token create --print-join-command --certificate-key \\")
 		p.Command("  $(kubeadm init phase upload-certs --upload-certs | tail -n 1)")
 	} else {
-		p.Section("On each other control-plane machine, within two hours")
+		p.Section("Within two hours, run this on each other control-plane machine:")
 		p.Command(r.Join)
 	}
 	p.Section("Then")

@@ -15,7 +15,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
 
 // NewCmdNodeReclaim returns the command "node reclaim", which recover uses.
@@ -25,10 +24,7 @@ func NewCmdNodeReclaim(o *NodeOptions) *cobra.Command {
 		Use:    "reclaim compact|defragment|disarm",
 		Hidden: true,
 		Short:  "Free space in the database of the running etcd",
-		Long: `Compact the history, defragment this member, or disarm the NOSPACE alarms.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused),
-		Args: command.Between(1, 1, "compact, defragment or disarm"),
+		Args:   command.Between(1, 1, "compact, defragment or disarm"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r.Step = nodeapi.ReclaimStep(args[0])
 			if !slices.Contains([]nodeapi.ReclaimStep{nodeapi.Compact, nodeapi.Defragment, nodeapi.Disarm}, r.Step) {

@@ -26,21 +26,17 @@ func NewCmdNodeRejoin(n *NodeOptions) *cobra.Command {
 	o := &NodeRejoinOptions{NodeWorkOptions: &NodeWorkOptions{NodeOptions: n}}
 	cmd := &cobra.Command{
 		Use:   "rejoin",
-		Short: "Bring the etcd of this node into a running cluster",
-		Long: `Bring the etcd of this node into the running cluster of the other nodes, after a
-restore left this node out, or after it lost its data.
+		Short: "Bring this node back into a running etcd cluster",
+		Long: `Use node rejoin if this node was excluded from a restore, or has lost its data.
 
-First, the ports, the certificates, the version and the free space are checked.
-The static pods of the control plane are stopped. The old member is removed from
-the cluster, and etcd starts in an empty directory as a learner. When it has
-copied all data, it gets its vote, and the API server and the controllers start.
-The old data is kept. If kubeadm's configuration contains its path, it is moved
-away, and the new data gets that path.
+The command checks the ports, certificates, version and free space, and stops
+the control-plane pods. The old member is removed, and etcd starts as a learner
+in an empty directory. When it has caught up, it is promoted, and the API server
+and the controllers start. The old data is kept. If kubeadm's configuration
+contains its path, the old data is moved away, and the new data gets that path.
 
-If a step before the vote fails, all changes are undone. After a crash, continue
-with node resume, or undo the changes with node rollback.
-
-` + exitcode.Help(exitcode.All()...),
+A failure before the promotion rolls back all changes. After a crash, use "node
+resume" or "node rollback".`,
 		Example: `  # On the node to bring back
   sudo kubectl etcd-restore node rejoin --endpoints https://10.0.0.1:2379`,
 		Args: command.NoArgs,
@@ -68,13 +64,13 @@ type NodeRejoinOptions struct {
 // AddFlags adds the flags to fs.
 func (o *NodeRejoinOptions) AddFlags(fs *pflag.FlagSet) {
 	cli.AddSettings(fs, settings.NodeRejoin, o)
-	command.EndpointsVar(fs, &o.Endpoints, "endpoints", nil, "client `URLS` of members that are serving")
+	command.EndpointsVar(fs, &o.Endpoints, "endpoints", nil, "client `URLS` of healthy members")
 	fs.StringVar(&o.ClusterID, "cluster-id", "", "`ID` of their cluster; other clusters are refused")
 	fs.StringVar(&o.OthersData, "others-data-dir", "", "etcd's `DIRECTORY` on the other nodes, which is also used on this node")
 	fs.StringVar(&o.Mode, "data-dir-mode", "", "`MODE`: manifest (point etcd.yaml at the new directory) or swap (move the old one away); default: by --others-data-dir")
 	fs.BoolVar(&o.DryRun, "dry-run", false, "only show what would be done")
 	fs.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation")
-	fs.StringVar(&o.ID, "id", "", "`ID` of the new run")
+	fs.StringVar(&o.ID, "id", "", "run `ID` of the rejoin")
 	fs.Lookup("id").Hidden = true
 }
 
@@ -88,7 +84,7 @@ func (o *NodeRejoinOptions) Validate() error {
 	case o.ID != "" && !noderestore.IsDecision(o.ID):
 		return fmt.Errorf("--id must be like 20261126T120000Z-4f2a, not %q", o.ID)
 	case o.RootFS != "":
-		return errors.New("--rootfs is only for inspecting a node: a member rejoins on the node it runs on")
+		return errors.New("--rootfs is only for inspecting a node: a rejoin runs on the node itself")
 	}
 	return settings.Validate(settings.NodeRejoin, o)
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -24,11 +23,9 @@ func NewCmdNodeResume(n *NodeOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "resume [RUN]",
 		Short: "Resume an interrupted restore",
-		Long: `Resume an interrupted restore of this node after a crash or a power failure, or
-after you have fixed an error. Without RUN, the unfinished run is resumed. If it
-was rolling back, it continues to roll back.
-
-` + exitcode.Help(exitcode.All()...),
+		Long: `Use node resume after a crash or a power failure, or after you have fixed an
+error. RUN is a run ID, by default that of the unfinished restore. An
+interrupted rollback continues as a rollback.`,
 		Example: `  sudo kubectl etcd-restore node resume`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := cmp.Or(settings.Validate(settings.NodeResume, o), o.Validate()); err != nil {
@@ -87,7 +84,7 @@ func (o *NodeOptions) open(args []string) (*journal.Folder, *journal.Run, error)
 	run, err := o.resumeNamed(folder, args)
 	switch {
 	case errors.Is(err, journal.ErrCorrupt):
-		err = output.WithHint(err, "repair it by hand: the original manifests are in the run's folder \"kept\", those taken out are in /etc/kubernetes/etcd-restore; then move the run out of %s", o.StateDir)
+		err = output.WithHint(err, "repair it by hand: the original manifests are in the subdirectory \"kept\" of the restore record, and the disabled ones are in /etc/kubernetes/etcd-restore; then move the record out of %s", o.StateDir)
 	case errors.Is(err, journal.ErrNoRun):
 		next := "list them: " + o.Program + " node runs"
 		if last := lastComplete(folder.Path); last != "" {

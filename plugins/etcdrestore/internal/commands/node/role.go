@@ -14,7 +14,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -28,10 +27,7 @@ func NewCmdNodeRole(o *NodeOptions) *cobra.Command {
 		Use:    "role",
 		Hidden: true,
 		Short:  "Print as JSON whether this node runs etcd, an API server or both",
-		Long: `Print as JSON whether this node runs etcd, an API server or both.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage),
-		Args: command.NoArgs,
+		Args:   command.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !machine {
 				return json.NewEncoder(o.Streams.Out).Encode(node.LookRole(cmd.Context(), o.Config()))
@@ -74,7 +70,7 @@ func (o *NodeOptions) needsEtcd(f *node.Facts, instead string) error {
 			hosts = append(hosts, "root@"+u.Hostname())
 		}
 	}
-	return output.WithHint(err, "use a workstation that can log in to the hosts of etcd: %s %s%s", o.Program, instead, cli.OverSSH(hosts...))
+	return output.WithHint(err, "use a workstation that can log in to the etcd hosts: %s %s%s", o.Program, instead, cli.OverSSH(hosts...))
 }
 
 // needsAPIServer returns ErrRole on a host that only runs etcd.

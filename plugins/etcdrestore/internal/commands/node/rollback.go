@@ -16,7 +16,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/display"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -26,16 +25,13 @@ func NewCmdNodeRollback(n *NodeOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rollback [RUN]",
 		Short: "Roll back an unfinished restore",
-		Long: `Roll back an unfinished restore of this node. The original manifests are
-restored, and the old cluster serves again. Without RUN, the unfinished run is
-rolled back.
+		Long: `This node gets its original manifests back, and the old cluster starts again.
+RUN is a run ID, by default that of the unfinished restore.
 
-After the API server has served the new data, a restore cannot be rolled back,
-because clients may have read it. Then use --to-old-data: it restores the data
-in the old data directory, with a revision above both clusters. This is a new
-restore, with all checks. After a downgrade, the newer manifests return, too.
-
-` + exitcode.Help(exitcode.All()...),
+Once the API server has served the new data, a restore cannot be rolled back,
+because clients may have read it. Use --to-old-data instead. It starts a new
+restore, with all checks, from the old data directory, at a revision above both
+clusters. After a downgrade, it also restores the newer manifests.`,
 		Example: `  sudo kubectl etcd-restore node rollback
 
   # A finished restore was a mistake
@@ -146,11 +142,11 @@ func (o *NodeRollbackOptions) saveOldData(ctx context.Context, name string) (nod
 	case run.State().Outcome != "":
 		return old, err
 	case errors.Is(err, salvage.ErrNoMajority):
-		return old, output.WithHint(err, "%s; before that plan, give up the unfinished run on each node: %s node rollback %s --abandon", output.HintOf(err), o.Program, output.Quote(name))
+		return old, output.WithHint(err, "%s; before that plan, abandon the unfinished restore on each node: %s node rollback %s --abandon", output.HintOf(err), o.Program, output.Quote(name))
 	case err != nil:
 		return old, err
 	}
-	if err := cli.Confirm(ctx, o.Streams, o.Yes, "Run "+name+" is not finished, and cannot be resumed once you give it up. Give it up?"); err != nil {
+	if err := cli.Confirm(ctx, o.Streams, o.Yes, "Restore "+name+" is not finished, and cannot be resumed once you abandon it. Abandon it?"); err != nil {
 		return old, err
 	}
 	steps := display.NewSteps(o.Streams.ErrOut, o.Progress)

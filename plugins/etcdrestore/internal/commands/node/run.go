@@ -30,21 +30,15 @@ func NewCmdNodeRun(n *NodeOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "run SNAPSHOT|PLAN",
 		Short: "Restore a snapshot on this node",
-		Long: `Restore a snapshot on this node, or execute a plan of node plan.
+		Long: `The new data directory is prepared while the cluster keeps running. Then the
+control-plane pods are stopped, and etcd starts with the new data, followed by
+the API server and the controllers. The old data directory is kept. The new
+revision is above all revisions of the old cluster, and old watches end with
+"compacted", so controllers and kubelets list all objects again.
 
-The new data directory is prepared while everything is still running. Then the
-static pods of the control plane are stopped, and etcd starts with the new data.
-After it, the API server and the controllers start. The old data directory is
-kept. The new revision is higher than all revisions of the old cluster, and old
-watches end with "compacted". So controllers and kubelets list all objects again
-automatically.
-
-If a step fails before the API server serves the new data, all changes are
-undone, and the old cluster serves again. Each step is recorded on disk before
-it starts. After a crash, continue with node resume, or undo the changes with
-node rollback.
-
-` + exitcode.Help(exitcode.All()...),
+A failure before the API server serves the new data rolls back all changes. Each
+step is recorded on disk before it starts. After a crash, use "node resume" or
+"node rollback". A PLAN is the output of "node plan -o json".`,
 		Example: `  # A single control-plane node
   sudo kubectl etcd-restore node run snapshot.db
 
@@ -82,7 +76,7 @@ func (o *NodeRunOptions) AddFlags(fs *pflag.FlagSet) {
 	o.NodePlanOptions.AddFlags(fs)
 	cli.AddSettings(fs, settings.NodeRun, o)
 	fs.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation")
-	fs.BoolVar(&o.OrResume, "or-resume", false, "continue the run of the PLAN if it exists")
+	fs.BoolVar(&o.OrResume, "or-resume", false, "resume the restore of PLAN if it has already started")
 	fs.BoolVar(&o.WithoutSnapshot, "without-snapshot", false, "the plan's snapshot is not on this node, which has no etcd")
 	for _, name := range []string{"hold", "or-resume", "without-snapshot"} { // only used by workstations
 		fs.Lookup(name).Hidden = true
@@ -237,7 +231,7 @@ func outcome(name string, s journal.State) error {
 	case journal.RolledBack:
 		return fmt.Errorf("%w: run %s", workflow.ErrRolledBack, name)
 	case journal.Abandoned:
-		return fmt.Errorf("%w: run %s was given up", workflow.ErrStuck, name)
+		return fmt.Errorf("%w: restore %s was abandoned", workflow.ErrStuck, name)
 	}
 	return nil
 }
@@ -299,27 +293,27 @@ func (r workReport) Words() string {
 	if r.Outcome == string(journal.RolledBack) {
 		p.Section("Rolled back: run %s", r.Run)
 		if r.DataDir != "" {
-			p.Fact("data", "%s, as before", r.DataDir)
+			p.Fact("Data:", "%s, as before", r.DataDir)
 		}
 		return p.String()
 	}
 	p.Section("Restored: run %s", r.Run)
 	if r.DataDir == "" {
-		p.Fact("etcd", "on other hosts, in the new cluster %s", r.ClusterID)
+		p.Fact("etcd:", "on other hosts, in the new cluster %s", r.ClusterID)
 	} else {
-		p.Fact("member", "%s in the new cluster %s", r.Member, r.ClusterID)
-		p.Fact("data", "%s", r.DataDir)
-		p.Fact("old data", "%s", r.OldDataDir)
+		p.Fact("Member:", "%s in the new cluster %s", r.Member, r.ClusterID)
+		p.Fact("Data:", "%s", r.DataDir)
+		p.Fact("Old data:", "%s", r.OldDataDir)
 	}
 	if r.plan != nil && len(r.plan.Node.Replacements) > 0 {
-		p.Fact("manifests", "exchanged; the run keeps the previous ones")
+		p.Fact("Manifests:", "replaced; the previous ones are kept")
 	}
-	p.Fact("revision", "starts at %d; old watches end with \"compacted\"", r.Revision)
+	p.Fact("Revision:", "starts at %d; old watches end with \"compacted\"", r.Revision)
 	if r.DowntimeSeconds > 0 {
-		p.Fact("stopped for", "%.0f s, until this API server was ready", r.DowntimeSeconds)
+		p.Fact("Downtime:", "%.0f s, until this API server was ready", r.DowntimeSeconds)
 	}
 	for _, name := range r.Missing {
-		p.Line("Member %s had not joined when the restore finished. It belongs to the new cluster: resume the run on its node, or replace the member if the node is lost.", name)
+		p.Line("Member %s had not joined when the restore finished. It belongs to the new cluster: resume the restore on its node, or replace the member if the node is lost.", name)
 	}
 	if r.plan != nil && r.plan.Decision.Downgrade != "" {
 		p.Section("Kubelets that are newer than Kubernetes %s are not supported. The first command below shows their versions; install the old one on each of these nodes.", r.plan.Decision.Downgrade)
@@ -330,7 +324,7 @@ func (r workReport) Words() string {
 	case r.plan != nil && r.plan.Decision.Snapshot.Kubernetes != "":
 		results.PrintWatch(&p, func(args string) string { return "kubectl " + args + "  # on your workstation" })
 	}
-	p.Section("What the run has replaced is kept. When everything works, remove it:")
+	p.Section("The old files are kept. When everything works, remove them:")
 	p.Command(cli.ProgramName() + " node prune " + r.Run)
 	return p.String()
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -25,9 +24,7 @@ func NewCmdNodeRuns(o *NodeOptions) *cobra.Command {
 	return &cobra.Command{
 		Use:   "runs [RUN]",
 		Short: "List the restores on this node, or the steps of one",
-		Long: `List the restores on this node, the newest first, or the steps of one restore.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity),
+		Long:  `The newest restore comes first.`,
 		Example: `  sudo kubectl etcd-restore node runs
 
   # Show each step with its time; RUN can also be the ID of a restore
@@ -59,7 +56,7 @@ func (o *NodeOptions) completeRuns(_ *cobra.Command, args []string, _ string) ([
 func (o *NodeOptions) runsFolder() string { return o.Node().Path(o.StateDir) }
 
 func cannotList(err error) error {
-	err = fmt.Errorf("cannot list the runs: %w", err)
+	err = fmt.Errorf("cannot list the restores: %w", err)
 	if errors.Is(err, fs.ErrPermission) {
 		return output.WithHint(err, "run it as root")
 	}

@@ -32,7 +32,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/savefile"
 )
@@ -46,32 +45,28 @@ func NewCmdNodeSave(n *NodeOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "save FILE",
 		Short: "Save a snapshot of this node's etcd, running or stopped",
-		Long: `Save a snapshot of this node's etcd. If the member answers, it creates the
-snapshot. If it is stopped, the snapshot is salvaged from the data directory,
-including the log entries that are not in the database yet. The output names the
-source.
+		Long: `If etcd answers, it creates the snapshot. If it is stopped, the snapshot is
+salvaged from the data directory, including the WAL entries that are not in the
+database yet. The output names the source. On a node without etcd, the snapshot
+comes from a member that the API server uses.
 
-On a node without etcd, a member that its API server uses creates the snapshot.
+With only one member, a salvaged snapshot is complete. Otherwise it may lack
+writes that other members have acknowledged, and the last WAL entries may be
+uncommitted. Set --tail, or combine the data directories of all members with
+etcdctl-snapshot-x salvage.
 
-If the cluster has only one member, a salvaged snapshot is complete. Otherwise
-it may lack writes that other members have acknowledged, and the end of the log
-may not be committed: choose with --tail whether to keep it. Or combine the data
-directories of all members with etcdctl-snapshot-x salvage.
-
-A damaged database is repaired from its remaining pages, the log, and an older
-snapshot if you give one with --base. A loss needs --allow-data-loss.
+A damaged database is repaired from its remaining pages, the WAL, and --base. If
+the repair is incomplete, it requires --allow-data-loss.
 
 The file appears only when it is complete and on disk. It is compressed if its
 name ends in .zst or .gz. The data directory is not changed, and is not read
-while an etcd uses it.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
+while etcd uses it.`,
 		Example: `  sudo kubectl etcd-restore node save snapshot.db
 
   # From the data directory, even if the member may come back
   sudo kubectl etcd-restore node save snapshot.db --source data-dir
 
-  # Only one of several members is left: keep all entries in its log
+  # Only one of several members is left: keep all entries in its WAL
   sudo kubectl etcd-restore node save snapshot.db --tail include`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if o.Lend != "" {
@@ -114,9 +109,9 @@ func (o *NodeSaveOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&o.Force, "force", false, "replace FILE if it exists, after the new snapshot is verified")
 	fs.StringVar(&o.From, "source", "", "`SOURCE` of the snapshot: live or data-dir (default: live if the member answers)")
 	command.OldName(fs, "from", "source")
-	fs.StringVar(&o.Tail, "tail", "", "with data-dir: `MODE` for the end of the log, include (keep all entries) or committed (keep only entries that are known to be committed)")
+	fs.StringVar(&o.Tail, "tail", "", "with data-dir: `MODE` for the end of the WAL, include (keep all entries) or committed (keep only entries that are known to be committed)")
 	fs.StringVar(&o.Base, "base", "", "with data-dir: your newest `SNAPSHOT`, to replace or complete a damaged database")
-	fs.BoolVar(&o.AllowPartial, "allow-partial", false, "with data-dir: accept a damaged log, up to the damaged entry")
+	fs.BoolVar(&o.AllowPartial, "allow-partial", false, "with data-dir: accept a damaged WAL, up to the damaged entry")
 	fs.BoolVar(&o.AllowDataLoss, "allow-data-loss", false, "with data-dir: accept a database that cannot be repaired completely")
 	fs.StringVar(&o.Lend, "lend", "", "save the snapshot with this `NAME` in the directory for transfers")
 	fs.StringVar(&o.OldDataOf, "old-data-of", "", "save the old data that this `RUN` has replaced, instead of the current data")
@@ -204,7 +199,7 @@ func (o *NodeSaveOptions) target() savefile.Target {
 func (o *NodeSaveOptions) refuseRunning(f *node.Facts) error {
 	err := fmt.Errorf("%w: %s%.0w", ErrNeedsLive, f.Data.Dir.Path, datadir.ErrInUse)
 	if f.Live.Err == nil {
-		return output.WithHint(err, "it answers: use --source live, or stop it first")
+		return output.WithHint(err, "etcd is running: use --source live, or stop it first")
 	}
 	stop := cmp.Or(f.Etcd.Runner().Command(runner.Stop), "move etcd.yaml out of "+output.Quote(f.Manifests.Path)+" and wait until it has stopped")
 	return output.WithHint(fmt.Errorf("%w, and does not answer: %w", err, f.Live.Err), "see why: %s; or stop it first: %s", hint.OnNode("status"), stop)
@@ -348,26 +343,26 @@ func (o *NodeSaveOptions) explainSalvage(report *salvage.Report, err error) erro
 	case errors.Is(err, salvage.ErrNoMajority):
 		others := "the data directories of the other members"
 		if o.OldDataOf != "" {
-			others = "the old data directories that this run has left on the other members"
+			others = "the old data directories that this restore has left on the other members"
 		}
-		return output.WithHint(err, "collect %s and salvage all of them: etcdctl-snapshot-x salvage DIR... -o FILE; "+
-			"without them, --tail include keeps everything in this one's log", others)
+		return output.WithHint(err, "collect %s and salvage all of them: etcdctl-snapshot-x salvage DIR... -o FILE; without "+
+			"them, --tail include keeps everything in this member's WAL", others)
 	case o.OldDataOf != "":
 		return err
 	case report != nil && slices.Contains(report.Needs, salvage.NeedBase):
-		return output.WithHint(err, "add --base SNAPSHOT; without one, --allow-data-loss keeps only the keys in the log")
+		return output.WithHint(err, "add --base SNAPSHOT; without one, --allow-data-loss keeps only the keys in the WAL")
 	case reason.Has(err, reason.DataLoss):
 		if report != nil {
 			o.printWarnings(report.Loss.Details())
 		}
-		return output.WithHint(err, "add --base SNAPSHOT to fill the holes, or --allow-data-loss to accept the loss")
+		return output.WithHint(err, "add --base SNAPSHOT to supply the missing data, or --allow-data-loss to accept the loss")
 	}
 	return err
 }
 
 // sayWhy prints a warning if the snapshot does not come from a running member.
 func (o *NodeSaveOptions) sayWhy(f *node.Facts) {
-	why := "as --source data-dir asks for"
+	why := "because of --source data-dir"
 	if f.Live.Err != nil {
 		why = fmt.Sprintf("since etcd does not answer (%v)", f.Live.Err)
 	}

@@ -23,7 +23,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -32,17 +31,14 @@ func NewCmdNodeStatus(o *NodeOptions) *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
 		Short: "Show the state of this node and the next steps",
-		Long: `Show the state of this node and the commands to run next. No API server is
-needed. The output contains the manifests and containers, etcd with its data and
-health, the kubelet, certificates, and unfinished restores. On a node without
-etcd, it contains the etcds that the API server uses.
+		Long: `Shows the manifests and containers, etcd's data and health, the kubelet,
+certificates, and unfinished restores. On a node without etcd, it shows the
+external etcd that the API server uses. No API server is needed.
 
 Nothing is changed, and a running etcd is not disturbed. Facts that cannot be
 determined, for example without root, are listed with the reason. The exit code
-is 0 in all states. Scripts should read verdict.state from -o json: healthy,
-degraded, down, unfinished or unknown.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Interrupted),
+is 0 in all states. In JSON, verdict.state is healthy, degraded, down,
+unfinished or unknown.`,
 		Example: `  sudo kubectl etcd-restore node status
 
   # In a script
@@ -224,7 +220,7 @@ func (s nodeStatus) runWords(p *page.Page) {
 	if s.Runs.Error == "" && len(s.Runs.Unfinished) == 0 {
 		return
 	}
-	p.Section("UNFINISHED RUNS in %s", s.Runs.Path)
+	p.Section("UNFINISHED OPERATIONS in %s", s.Runs.Path)
 	if s.Runs.Error != "" {
 		p.Fold("  ", "  ", s.Runs.Error)
 	}

@@ -371,21 +371,21 @@ func TestVerdict(t *testing.T) {
 		"the etcds of other hosts have no leader": {func(f *node.Facts) {
 			*f = *withoutEtcd(t)
 			f.Live.Status.Leader = 0
-		}, topology.StateUnknown, "None that answers has a leader", "# on the hosts of etcd:\nkubectl etcd-restore node status"},
+		}, topology.StateUnknown, "No reachable member has a leader", "# on the etcd hosts:\nkubectl etcd-restore node status"},
 		"the etcds of other hosts have raised an alarm": {func(f *node.Facts) {
 			*f = *withoutEtcd(t)
 			f.Live.Status.Alarms = []string{"NOSPACE"}
-		}, topology.StateDegraded, "alarm: NOSPACE", "# on the hosts of etcd:"},
+		}, topology.StateDegraded, "alarm: NOSPACE", "# on the etcd hosts:"},
 		"the etcds of other hosts do not accept the certificate": {func(f *node.Facts) {
 			*f = *withoutEtcd(t)
 			f.Live = node.Live{Err: errors.New("tls: expired certificate")}
 			f.Certificates[0].Bad = expired{}
-		}, topology.StateUnknown, "not known whether they serve: certificate not usable", "kubeadm certs renew"},
+		}, topology.StateUnknown, "not known whether etcd is up: certificate not usable", "kubeadm certs renew"},
 		"the certificate for the etcds of other hosts has expired": {func(f *node.Facts) {
 			*f = *withoutEtcd(t)
 			f.Live = node.Live{Err: errors.New("tls: expired certificate")}
 			f.Certificates[0] = expiredClient(t, f.Time)
-		}, topology.StateUnknown, "expired on", "# on the host of etcd that has etcd/ca.key, run this command, and copy apiserver-etcd-client.crt and .key from there:\nkubeadm certs renew apiserver-etcd-client\nkubectl etcd-restore node status"},
+		}, topology.StateUnknown, "expired on", "# on the etcd host that has etcd/ca.key, run this command, and copy apiserver-etcd-client.crt and .key from there:\nkubeadm certs renew apiserver-etcd-client\nkubectl etcd-restore node status"},
 		"no etcd here, and the API server is down": {func(f *node.Facts) {
 			*f = *withoutEtcd(t)
 			f.Runtime.Pods[0] = pod("kube-apiserver", cri.Container{State: cri.Exited})
@@ -393,7 +393,7 @@ func TestVerdict(t *testing.T) {
 		"only etcd, and its manifest is gone": {func(f *node.Facts) {
 			*f = *etcdHost(f)
 			f.Etcd = node.Etcd{Err: staticpod.ErrNoEtcd}
-		}, topology.StateDegraded, "unclear", "grep -rlsE"},
+		}, topology.StateDegraded, "problem with its manifest", "grep -rlsE"},
 		"stray file": {
 			func(f *node.Facts) {
 				f.Manifests.Findings = []staticpod.Finding{{File: "my old.yaml", Idle: true}, {File: "etcd.yaml", Problem: staticpod.ProblemDuplicate}}
@@ -409,7 +409,7 @@ func TestVerdict(t *testing.T) {
 			f.Live = node.Live{Err: syscall.ECONNREFUSED}
 			f.Data.Running, f.Data.Assumed = false, true
 		}, topology.StateDown, "no manifest", "node save snapshot.db --source data-dir"},
-		"manifest gone, etcd runs": {func(f *node.Facts) { f.Etcd = node.Etcd{Err: staticpod.ErrNoEtcd} }, topology.StateDegraded, "unclear", "grep -rlsE"},
+		"manifest gone, etcd runs": {func(f *node.Facts) { f.Etcd = node.Etcd{Err: staticpod.ErrNoEtcd} }, topology.StateDegraded, "problem with its manifest", "grep -rlsE"},
 		"log damaged": {func(f *node.Facts) {
 			f.Live = node.Live{Err: syscall.ECONNREFUSED}
 			f.Data.Running, f.Data.SourceErr = false, datadir.ErrCorrupt

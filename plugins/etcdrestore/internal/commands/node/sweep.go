@@ -17,7 +17,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -29,12 +28,10 @@ func NewCmdNodeSweep(n *NodeOptions) *cobra.Command {
 		Use:    "sweep",
 		Hidden: true,
 		Short:  "Remove the files that workstations have copied to this node",
-		Long: `Remove the files that workstations have copied to this node: programs, uploads
-and the logs of jobs. Also remove private keys of CAs that older versions have
-left in finished runs. The records of runs are kept, and so are all files that
-an unfinished run needs. Nothing is removed while a workstation is connected.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused),
+		Long: `Removes programs, uploads and job logs, and the private CA keys that older
+versions have left in the records of finished operations. The records are kept,
+and so are all files that an unfinished operation needs. Nothing is removed
+while a workstation is connected.`,
 		Args: command.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
@@ -76,7 +73,7 @@ func (o *NodeSweepOptions) Run() error {
 		return err
 	}
 	swept.Removed = append(keys, swept.Removed...)
-	return o.PrintDone(o.Streams, "the node is swept", results.SweepReport{TypeMeta: cli.Kind("NodeSweep"), Swept: swept})
+	return o.PrintDone(o.Streams, "the node is cleaned up", results.SweepReport{TypeMeta: cli.Kind("NodeSweep"), Swept: swept})
 }
 
 // hold protects the files of a workstation. It prints a line each second, which shows the workstation that the link works.

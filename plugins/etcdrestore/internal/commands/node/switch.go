@@ -20,7 +20,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
 
 // NewCmdNodeSwitch returns the command "node switch", which recover uses.
@@ -29,12 +28,9 @@ func NewCmdNodeSwitch(o *NodeOptions) *cobra.Command {
 	return &cobra.Command{
 		Use:    "switch stop-etcd|start-kubelet",
 		Hidden: true,
-		Short:  "Stop an etcd that does not serve, or start the kubelet",
-		Long: `Stop an etcd that does not serve, or start the kubelet. For a static pod,
-stop-etcd also stops the kubelet.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Refused),
-		Args: command.Between(1, 1, "stop-etcd or start-kubelet"),
+		Short:  "Stop an unhealthy etcd, or start the kubelet",
+		Long:   `For a static pod, stop-etcd also stops the kubelet.`,
+		Args:   command.Between(1, 1, "stop-etcd or start-kubelet"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if actions[args[0]] == nil || o.RootFS != "" {
 				return command.UsageError(cmd, errors.New("give stop-etcd or start-kubelet, and no --rootfs"))

@@ -14,7 +14,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -24,15 +23,12 @@ func NewCmdNodeTell(o *NodeOptions) *cobra.Command {
 		Use:    "tell go|abort|release [RUN]",
 		Hidden: true,
 		Short:  "Continue or cancel a restore of this node",
-		Long: `Send a command to a restore of this node while a process works on it. "go" starts
-the restore of a prepared run that waits with --hold. "abort" rolls a run back at
+		Long: `"go" starts a prepared restore that waits with --hold. "abort" rolls it back at
 any step before the commit, and overrides "go". "release" states that no old
-controller manager or scheduler runs after the commit, so that the run removes
-their leases.
+controller manager or scheduler runs after the commit, so that the restore
+removes their leases.
 
-The command can be repeated. If it comes too late, it is refused.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Refused),
+The command can be repeated. If it comes too late, it is refused.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			isSignal := func() bool {
 				return slices.Contains([]journal.Signal{journal.Go, journal.Abort, journal.Release}, journal.Signal(args[0]))
@@ -55,7 +51,7 @@ func (o *NodeOptions) tell(signal journal.Signal, name string) error {
 	}
 	goesForward := run.State.Outcome == "" && !run.State.GoingBack
 	if signal == journal.Abort && noderejoin.IsPlan(run.Plan) && goesForward && journal.Busy(o.runsFolder()) {
-		return output.WithHint(fmt.Errorf("%w: run %s is a rejoin, which does not listen while it works", noderestore.ErrTooLate, run.Name),
+		return output.WithHint(fmt.Errorf("%w: run %s is a rejoin, which accepts no commands while it is in progress", noderestore.ErrTooLate, run.Name),
 			"wait until it has ended, then roll it back if it is not complete: %s", hint.OnNode("runs", run.Name))
 	}
 	if err := noderestore.Tell(o.runsFolder(), run, signal); err != nil {
@@ -89,10 +85,10 @@ type toldReport struct {
 
 func (r toldReport) Words() string {
 	var p page.Page
-	p.Line("Told run %s: %s.", r.Run.Name, r.Word)
+	p.Line("Sent to restore %s: %s.", r.Run.Name, r.Word)
 	p.Line("%s", r.Run.Line())
 	if !r.Run.Working && !r.Run.Finished() {
-		p.Line("No process works on it: it hears of that when it is resumed.")
+		p.Line("No process is working on the restore. The command applies when it is resumed.")
 	}
 	return p.String()
 }

@@ -55,9 +55,9 @@ func NewCmdNodeReceive(n *NodeOptions) *cobra.Command {
 		Use:    "receive --size N --sha256 HEX",
 		Hidden: true,
 		Short:  "Receive a file from a workstation",
-		Long: `Receive a file from a workstation. The command prints as JSON how much of the
-file already exists, and then reads the rest from standard input, compressed with
-zstd. It prints its progress, and at the end whether the file is complete.`,
+		Long: `Prints as JSON how much of the file already exists, and then reads the rest from
+standard input, compressed with zstd. It prints its progress, and at the end
+whether the file is complete.`,
 		Args: command.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if o.discard {

@@ -20,7 +20,7 @@ func newCmdNodeVolume(o *NodeOptions) *cobra.Command {
 	return &cobra.Command{
 		Use:    "volume",
 		Hidden: true,
-		Short:  "In a work pod: carry out the request on standard input on the claim of the member",
+		Short:  "In a work pod: carry out the request on standard input on the PVC of the member",
 		Args:   command.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if o.member == nil {

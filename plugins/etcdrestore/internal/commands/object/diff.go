@@ -29,29 +29,19 @@ func NewCmdDiff(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "diff SNAPSHOT [OTHER] [RESOURCE...]",
 		Short: "List objects that a restore brings back, removes or changes",
-		Long: `Show which objects of a cluster a restore of a snapshot would bring back (+),
-remove (-) and change (~). The snapshot is compared with another snapshot, with
-the live API server (--live), or with a live etcd (--endpoints). The output
-starts with the numbers for each resource, followed by the names. Of more than
-40 objects, it names a few of each resource; -o name lists all. With -o diff, it
-shows all objects with the fields that differ: - is the current value, + is the
-value after a restore.
+		Long: `Counts and lists the objects that a restore would bring back (+), remove (-) and
+change (~). If more than 40 differ, only a few per resource are listed; -o name
+lists all. -o diff shows the fields: - is the current value, + the restored one.
 
-Events, leases, node heartbeats and times in endpoints change all the time: they
-are only counted, unless you give --all. Without --all, --live only fetches
-events and leases that you name. The data of Secrets is masked unless you give
---show-secrets. Encrypted values are compared as they are stored, or decrypted
-if you give --encryption-provider-config.
+Events, leases, node heartbeats and timestamps in endpoints change constantly.
+Without --all, they are only counted, and --live fetches events and leases only
+if you name them. --spec also hides the status, and whatever controllers set or
+create, such as endpoints and the pods of Deployments. Encrypted values are
+compared as stored, unless you give --encryption-provider-config.
 
-With --spec, only changes that users can have made are shown: no status, and
-nothing that controllers set or create, such as endpoints and the pods of
-Deployments.
-
-Objects with the same key and the same revisions in two snapshots are considered
-equal, so both snapshots must be from the same cluster. Nothing is changed. The
-exit code is 0 whether or not there are differences.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
+Two snapshots must be from the same cluster, because objects with the same key
+and revisions count as equal. Nothing is changed. The exit code is 0 even if
+there are differences.`,
 		Example: `  # What would a restore bring back, remove and change now?
   kubectl etcd-restore diff snapshot.db --live
 
@@ -122,7 +112,7 @@ func diffForms() []string {
 
 // AddFlags adds the flags to fs. The command's own --output replaces the global one.
 func (o *DiffOptions) AddFlags(fs *pflag.FlagSet) {
-	fs.VarP(cli.FormFlag{Form: &o.Form, Format: &o.Format}, "output", "o", "`FORMAT`: diff, json, name or yaml (default: numbers and names)")
+	fs.VarP(cli.FormFlag{Form: &o.Form, Format: &o.Format}, "output", "o", "`FORMAT`: diff, json, name or yaml (default: counts and names)")
 	fs.StringVarP(o.Namespace, "namespace", "n", "", "only objects in `NAMESPACE`")
 	fs.BoolVarP(&o.AllNamespaces, "all-namespaces", "A", false, "objects in all namespaces (the default)")
 	fs.BoolVar(&o.Live, "live", false, "compare with the live cluster, through its API server")
@@ -157,7 +147,7 @@ func (o *DiffOptions) parseArgs(args []string) error {
 		o.Snapshot = args[0]
 		o.Resources = args[1:]
 	case len(args) == 1:
-		return output.WithHint(errors.New("what to compare it with is missing"), "give another snapshot, --live, or --endpoints")
+		return output.WithHint(errors.New("nothing to compare the snapshot with"), "give another snapshot, --live, or --endpoints")
 	default:
 		o.Snapshot = args[0]
 		o.Other = args[1]
@@ -255,7 +245,7 @@ func (o *DiffOptions) wanted(crds func() ([]string, error), names ...*kubeobject
 	for _, arg := range o.Resources {
 		for name := range strings.SplitSeq(arg, ",") {
 			if strings.HasPrefix(name, "/") {
-				return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is not a resource of Kubernetes", name), "to see how many such keys differ, leave out all of them"))
+				return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is not a Kubernetes resource", name), "to see how many such keys differ, omit all RESOURCE arguments"))
 			}
 			var r kubeschema.GroupResource
 			var err error

@@ -180,12 +180,12 @@ func (d *diffReport) text(paint paint) string {
 		p.Section("")
 	}
 	if d.OtherKeys > 0 {
-		p.Line("note: %s of other programs also differ", page.Count(d.OtherKeys, "key"))
+		p.Line("note: the difference also includes %s of other programs", page.Count(d.OtherKeys, "key"))
 	}
 	if d.Noise > 0 && d.spec {
 		p.Line("note: %s hidden", page.Count(d.Noise, "automatic change"))
 	} else if d.Noise > 0 && !d.all {
-		p.Line("note: %s left out, --all shows them", page.Count(d.Noise, "routine change"))
+		p.Line("note: %s hidden; --all shows them", page.Count(d.Noise, "routine change"))
 	}
 	for _, w := range page.First(d.Warnings) {
 		p.Fold("warning: ", "         ", w)

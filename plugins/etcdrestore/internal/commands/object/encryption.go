@@ -32,21 +32,15 @@ func NewCmdCheckEncryption(streams cli.Streams, opts *cli.Options) *cobra.Comman
 	cmd := &cobra.Command{
 		Use:   "check-encryption SNAPSHOT",
 		Short: "Check that the API server has the keys to read a snapshot",
-		Long: `Check, before a restore, whether an API server with its current configuration
-can read everything in a snapshot. The output shows which resources are
-encrypted, with which provider and key, and why some of them cannot be read. The
-configuration is the file in --encryption-provider-config, or by default, on a
-control-plane node, the file that the manifest of the kube-apiserver uses.
-Nothing is changed, and no key is printed.
+		Long: `Run this before a restore. It shows which resources are encrypted, with which
+provider and key, and why any of them cannot be read. Nothing is changed, and no
+key is printed.
 
-For each resource and key, some values are decrypted: the first, second, fourth,
-eighth and so on. With --all, every value is decrypted. Values of a KMS plugin
-are listed, but not decrypted.
+By default, it decrypts a sample for each resource and key: the first, second,
+fourth, eighth value and so on. KMS-encrypted values are only listed.
 
-The exit code is 0 if everything can be read, 4 if something cannot be read, and
-1 if this depends on a KMS plugin.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Integrity, exitcode.Interrupted),
+The exit code is 4 if a value cannot be read, and 1 if the result depends on a
+KMS plugin.`,
 		Example: `  # On a control-plane node
   sudo kubectl etcd-restore check-encryption snapshot.db
 
@@ -77,7 +71,7 @@ type CheckEncryptionOptions struct {
 
 // AddFlags adds the flags to fs.
 func (o *CheckEncryptionOptions) AddFlags(fs *pflag.FlagSet) {
-	fs.StringVar(&o.Config, providerConfigFlag, "", "`FILE` with the kube-apiserver's encryption keys (default: the file of this node)")
+	fs.StringVar(&o.Config, providerConfigFlag, "", "`FILE` with the kube-apiserver's encryption keys (default: from this node's manifest)")
 	fs.StringVar(&o.Prefix, "etcd-prefix", "", "`PREFIX` of the kube-apiserver's keys in etcd (default: as on this node, or detected)")
 	command.DirectoryVar(fs, &o.RootFS, "rootfs", "`DIR` where the node's root file system is mounted, if not at /")
 	fs.BoolVar(&o.All, "all", false, "decrypt every value")
@@ -282,7 +276,7 @@ func (r encryptionReport) Words() string {
 	}
 	switch {
 	case len(r.Groups) == 0:
-		p.Line("Nothing found below the prefix of the API server.")
+		p.Line("No keys found under the API server's etcd prefix.")
 	case plain > 0:
 		p.Line("Not encrypted, and readable: %s of %s.", page.Count(values, "value"), page.Count(plain, "resource"))
 	}

@@ -34,20 +34,13 @@ func NewCmdGet(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "get SNAPSHOT (RESOURCE [NAME] | RESOURCE/NAME)",
 		Short: "Print objects from a snapshot",
-		Long: `Print an object from a snapshot in the format of the API server, or all objects
-of a RESOURCE as a list. RESOURCE is any name that kubectl accepts. Objects are
-printed in the API version in which they are stored. Without -n, all namespaces
-are searched, and the command fails if several of them have an object with that
-NAME.
+		Long: `RESOURCE is any name that kubectl accepts. Objects are printed in the API
+version in which they are stored. Without -n, NAME must be unique across all
+namespaces. Secret data is masked by default.
 
-With --for-apply, the output can be passed to kubectl apply. It then omits the
-fields that the API server sets (such as uid, resourceVersion and status),
-references to owners that are not in the snapshot, and fields that the API
-server would reject in a new object, such as the generated selector of a Job.
-
-The data of Secrets is masked unless --show-secrets is given.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
+--for-apply omits the fields that the API server sets (such as uid,
+resourceVersion and status), references to owners that are not in the snapshot,
+and fields that are invalid in a new object, such as a Job's generated selector.`,
 		Example: `  # One object, as YAML
   kubectl etcd-restore get snapshot.db deployment web -n shop
   kubectl etcd-restore get snapshot.db cm/settings -n shop -o jsonpath={.data}
@@ -73,7 +66,7 @@ The data of Secrets is masked unless --show-secrets is given.
 	o.print.AddFlags(cmd)
 	form := cmd.Flags().Lookup("output")
 	form.Value = cli.FormFlag{Form: o.print.OutputFormat, Format: &o.Format}
-	form.Usage = "`FORMAT`: yaml, json, name, jsonpath=TEMPLATE, go-template=TEMPLATE, raw, or another one of kubectl (default: yaml)"
+	form.Usage = "`FORMAT`: yaml, json, name, jsonpath=TEMPLATE, go-template=TEMPLATE, raw, or another kubectl format (default: yaml)"
 	forms := append(o.print.AllowedFormats(), raw)
 	command.Must(
 		cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(forms, cobra.ShellCompDirectiveNoFileComp)),
@@ -153,7 +146,7 @@ func (o *GetOptions) Validate() (err error) {
 	}
 	switch {
 	case o.Form == raw && o.ForApply:
-		return errors.New("--for-apply changes an object, and -o raw does not")
+		return errors.New("--for-apply cannot be combined with -o raw, which prints the stored bytes")
 	case o.Form == raw && o.Name == "":
 		return errors.New("-o raw is for one object: NAME is missing")
 	case o.Form != raw:

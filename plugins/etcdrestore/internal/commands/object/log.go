@@ -31,29 +31,20 @@ func NewCmdLog(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	o := &LogOptions{Options: opts, streams: streams}
 	cmd := &cobra.Command{
 		Use:   "log URL [RESOURCE[/NAME]...]",
-		Short: "Show the changes of objects in a cluster, from its archive",
-		Long: `Show the changes of objects in a cluster, from its archive. Each line shows an
-object that was created (+), changed (~) or deleted (-), with the time, the
-program that did this, and the changed fields. The newest change comes last. The
-cluster does not have to be running. Without --since, the log covers the last
-hour.
+		Short: "Show the change history of objects, from the archive",
+		Long: `Each line shows an object that was created (+), changed (~) or deleted (-), with
+the time, the client (its field manager) and the changed fields. etcd does not
+record which client deleted an object. The newest change comes last. The cluster
+does not have to be running.
 
-Without RESOURCE, the log shows only changes that users make. It hides automatic
-changes: status, events, leases, endpoints, and the pods of a Deployment. Of the
-objects that an operator generates, such as Secrets, it shows deletions. With
-RESOURCE, such as pods, it shows all objects of this type, but hides changes
-that affect only the status. With RESOURCE/NAME, it also shows these. With
---all, it shows all changes.
+By default, automatic changes are hidden: status, events, leases, endpoints, and
+the pods of a Deployment. For objects that an operator generates, such as
+Secrets, deletions are shown. RESOURCE shows all objects of that type, without
+status-only changes. RESOURCE/NAME includes status-only changes.
 
 TIME is a time, such as 14:32 or 2026-12-18T14:32:05Z, or an age, such as 90m,
 12h or 7d. A time without a date is the most recent one, in the local time zone.
-URL@MOMENT has the same effect as --until.
-
-The name of the program is the field manager that it sent to the API server.
-etcd does not store which program deleted an object. The data of Secrets is
-masked unless you give --show-secrets.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
+URL@MOMENT has the same effect as --until.`,
 		Example: `  # The last hour
   kubectl etcd-restore log s3://backups/prod
 
@@ -110,7 +101,7 @@ func (o *LogOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.Since, "since", "", "start at `TIME` (default: 1h before the end)")
 	fs.StringVar(&o.Until, "until", "", "end at `TIME` (default: the end of the archive)")
 	fs.BoolVarP(&o.Watch, "watch", "w", false, "keep running, and show new changes until Ctrl-C")
-	fs.BoolVar(&o.All, "all", false, "show all changes, also automatic ones")
+	fs.BoolVar(&o.All, "all", false, "show all changes, including automatic ones")
 	fs.StringArrayVar(&o.Except, "except", nil, "hide a `RESOURCE` or RESOURCE/NAME; can be repeated")
 	fs.StringVarP(o.Namespace, "namespace", "n", "", "only objects in `NAMESPACE`, and the namespace itself")
 	fs.BoolVarP(&o.AllNamespaces, "all-namespaces", "A", false, "objects in all namespaces (the default)")

@@ -175,7 +175,7 @@ func (r *logReport) Gap(g kubelog.Gap) error {
 	}
 	text := ""
 	if g.After.Before(g.Before) {
-		text = "nothing is known since " + g.After.Local().Format(time.DateTime)
+		text = "changes are unknown since " + g.After.Local().Format(time.DateTime)
 	}
 	if g.Line != "" {
 		text = page.Joined("; ", page.Joined(": ", "another timeline begins here", g.Why), text)
@@ -389,7 +389,7 @@ func (r *logReport) end() error {
 	}
 	const full = "2006-01-02 15:04:05 -07:00"
 	if r.changes == 0 {
-		note("nothing found from %s on: only objects of Kubernetes are shown", r.log.Since.Local().Format(full))
+		note("nothing found since %s: only Kubernetes objects are shown", r.log.Since.Local().Format(full))
 		if *r.Namespace != "" {
 			note("to list the namespaces:")
 			note("  %s ls %s namespaces", r.Program, output.Quote(r.URL))
@@ -409,7 +409,7 @@ func (r *logReport) end() error {
 		if lost.back {
 			note("to compare %s with its state before the deletion:", r.nameOf(lost.Path))
 		} else {
-			note("to bring %s back:", r.nameOf(lost.Path))
+			note("to restore %s:", r.nameOf(lost.Path))
 		}
 		fmt.Fprintln(r.streams.ErrOut, "  "+r.undo(lost.Change, lost.Revision-1))
 	}

@@ -23,7 +23,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -32,19 +31,14 @@ func NewCmdLs(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	o := &LsOptions{ObjectsOptions: ObjectsOptions{Options: opts, streams: streams}}
 	cmd := &cobra.Command{
 		Use:   "ls SNAPSHOT [RESOURCE[,RESOURCE]]",
-		Short: "List the objects in a snapshot, and the space they need",
-		Long: `List the Kubernetes objects in a snapshot, without an API server.
+		Short: "List the objects in a snapshot, and their sizes",
+		Long: `No API server is needed. Without RESOURCE, the list has totals for each
+resource, also for the old versions and deletions that are still in the
+database. RESOURCE is any name that kubectl accepts, including custom resources
+whose CRDs are in the snapshot. AGE is relative to now, not to the snapshot.
 
-Without RESOURCE, the list shows the number and size of the objects of each
-resource, and of the older versions and deletions that are still in the
-database. RESOURCE is any name that kubectl accepts, also a short name or a
-kind. Custom resources are found by the CRDs in the snapshot. All namespaces are
-listed unless you give -n. AGE is relative to now, not to the snapshot.
-
-For an encrypted value, the list shows the provider and the name of the key. For
-a value that is damaged or not an object, it shows the error.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
+For an encrypted value, the list shows the provider and the key name. For a
+value that is damaged or not an object, it shows the error.`,
 		Example: `  # Number and size of the objects of each resource
   kubectl etcd-restore ls snapshot.db
 
@@ -300,7 +294,7 @@ func (l *resourceList) history() string {
 		s += fmt.Sprintf(" (raised from %d)", l.RaisedFrom)
 	}
 	if l.CompactedRevision == l.CurrentRevision {
-		return s + ", no older one in the history"
+		return s + ", no older revisions in the history"
 	}
 	return s + fmt.Sprintf(", history from %d", max(1, l.CompactedRevision))
 }

@@ -23,7 +23,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/progress"
 )
@@ -48,39 +47,32 @@ func NewCmdUndo(streams cli.Streams, opts *cli.Options, save SaveFunc) *cobra.Co
 	cmd := &cobra.Command{
 		Use:   "undo SNAPSHOT|live [RESOURCE[/NAME]...]",
 		Short: "Restore deleted objects, from a snapshot or etcd's history",
-		Long: `Restore selected objects from a snapshot in the live cluster, through its API
-server: a deleted namespace with everything in it, or a single ConfigMap. etcd
-itself is not restored, and nothing is removed from the cluster.
+		Long: `undo writes objects to the running cluster through its API server. It does not
+restore etcd itself, and deletes nothing.
 
-If you have no snapshot, use the word "live" instead of a file name. etcd keeps
-deleted objects in its history for five to ten minutes: undo saves this history
-to a file in the current directory, like save, and finds the last state before
-the deletion, or before the last change. It also searches the history of a
-snapshot in which the objects are missing. If they are no longer in the history,
-use an older snapshot, or an archive (URL@MOMENT).
+"live" works without a backup, because etcd keeps deleted objects for five to
+ten minutes. undo saves this history to a file in the current directory, and
+finds the state before the deletion or the last change. It also searches the
+history of a snapshot in which the objects are missing. For earlier deletions,
+use an older snapshot, or a point in time of an archive (URL@MOMENT).
 
-namespaces/NAME selects a namespace and everything in it. Other arguments select
-a RESOURCE, by any name that kubectl accepts, or one of its objects; -n and -l
-restrict the selection. As in kubectl, "all" means workloads and Services.
-Without -n, a RESOURCE is selected in all namespaces, and a NAME must be unique;
-you can also write RESOURCE/NAMESPACE/NAME. undo also restores the objects that
-a deleted object owned, the objects of a deleted CRD, and missing objects that
-these need, such as claims, Secrets and the namespace.
+namespaces/NAME selects a namespace and everything in it. RESOURCE is any name
+that kubectl accepts; "all" means workloads and Services. Without -n, RESOURCE
+covers all namespaces, and NAME must be unique, or written as
+RESOURCE/NAMESPACE/NAME. undo also restores the objects that a deleted object
+owned, the objects of a deleted CRD, and missing dependencies, such as PVCs,
+Secrets and the namespace.
 
-Without --yes, undo only prints a plan, after a dry run on the API server. With
---yes, it restores the objects, binds claims to their old volumes before any
-workload starts, and reads everything back. Existing objects that differ are not
-changed unless you give --force. Objects that a controller creates, such as the
-pods of a Deployment, are left to that controller, and finished jobs are
-skipped. The status is only restored for custom resources, with
---restore-status. If a finalizer, a webhook or a quota is in the way, the output
-names the danger, and ends with the commands that remove the obstacle.
+Without --yes, undo does a server-side dry run and prints a plan. With --yes, it
+binds PVCs to their old volumes before any workload starts, and reads all
+restored objects back. It skips finished jobs, and objects that a controller
+recreates, such as a Deployment's pods. The status is not restored by default.
+If a finalizer, webhook or quota blocks the restore, undo prints the commands
+that unblock it, and their risks.
 
 Exit code 0 means that the selected objects are as they were, except for the
-differences in the output. It is 4, also in a dry run, if an object cannot be
-restored or read, or if a claim is not on its old volume although that exists.
-
-` + exitcode.Help(exitcode.OK, exitcode.Failed, exitcode.BadUsage, exitcode.NeedsPerson, exitcode.Integrity, exitcode.Refused, exitcode.Interrupted),
+differences shown. It is 4, even in a dry run, if an object cannot be restored
+or read, or if a PVC's old volume exists but is not bound to it.`,
 		Example: `  # A namespace was just deleted, and there is no backup
   kubectl etcd-restore undo live namespaces/shop
 
@@ -173,7 +165,7 @@ func (o *UndoOptions) Validate() (err error) {
 		return errors.New("--change must be the revision of a change, and cannot be combined with --revision")
 	}
 	if o.Change > 0 && o.Status {
-		return errors.New("--change reverts no status, and cannot be combined with --restore-status")
+		return errors.New("--change does not revert the status, and cannot be combined with --restore-status")
 	}
 	return cmp.Or(checkNamespaces(o.AllNamespaces, o.namespace()), o.Nodes.Validate(), o.ObjectsOptions.Validate())
 }

@@ -306,7 +306,7 @@ func (r *undoReport) failure(err error) error {
 	}
 	n := r.count(undo.Fail)
 	what := "failed"
-	next := "fix the problems marked with x above, then run it again. It continues with the remaining objects"
+	next := "fix the problems marked with x above, then run undo again. It continues with the remaining objects"
 	switch {
 	case n == 0:
 		return nil
@@ -318,7 +318,7 @@ func (r *undoReport) failure(err error) error {
 		next = "fix the problems marked with x above, or select only the other objects"
 	}
 	if len(r.Commands) > 0 {
-		next = "read the reasons and warnings above, then run the commands in their order"
+		next = "read the reasons and warnings above, then run the commands in order"
 	}
 	return output.WithHint(fmt.Errorf("%w: %s %s", ErrUndone, page.Count(n, "object"), what), "%s", strings.Join(append([]string{next}, r.advice...), "\n"))
 }

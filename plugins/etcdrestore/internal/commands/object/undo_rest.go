@@ -101,11 +101,11 @@ func (r *undoReport) printRest(p *page.Page) {
 		r.printNothing(p)
 		return
 	case r.DryRun && writes > 0:
-		outcome = "That restores only a part."
+		outcome = "That is only a partial restore."
 	case r.DryRun:
 		outcome = "Nothing was changed."
 	case writes > 0:
-		outcome = "Only a part was restored."
+		outcome = "The restore is incomplete."
 	default:
 		outcome = "Nothing was restored."
 	}

@@ -34,7 +34,7 @@ func (o *UndoOptions) saveLive(ctx context.Context) error {
 	}
 	o.Snapshot = file
 	o.live = true
-	o.Nodes.Say("saved %s: it contains the history, which etcd will soon remove, and the cluster's Secrets. Delete it when you no longer need it", o.Snapshot)
+	o.Nodes.Say("saved %s: it contains the history, which etcd will soon compact, and the cluster's Secrets. Delete it when you no longer need it", o.Snapshot)
 	return nil
 }
 
@@ -121,7 +121,7 @@ func (o *UndoOptions) searchIfNeeded(ctx context.Context, f *snapshot.File, opts
 		compacted := errors.Is(err, undo.ErrForgotten)
 		switch {
 		case compacted && o.namesObject() && !s.Has(want): // the deletion is stuck, so s still has the named object
-			o.warn("the deletion began before the history, and has not ended; for objects that are already gone, use an older snapshot, or an archive (URL@MOMENT)")
+			o.warn("the deletion began before the oldest revision in the history, and is still in progress; for objects that are already gone, use an older snapshot, or an archive (URL@MOMENT)")
 		case equalsCluster:
 			return nil, o.errNotInHistory(ctx, f, opts, s, err)
 		case compacted:
@@ -205,7 +205,7 @@ func (o *UndoOptions) warnOfDeletion(ctx context.Context, s undo.Snapshot, want 
 func (o *UndoOptions) warnOfReplacement(ctx context.Context, s undo.Snapshot, want undo.Selection) error {
 	switch m, err := s.BeforeReplacement(ctx, want); {
 	case err == nil:
-		o.warn("%s was deleted after revision %d, and objects that are created again can have other content, "+
+		o.warn("%s was deleted after revision %d, and objects that are created again can have different content, "+
 			"such as a new password. For the state before that: %s",
 			pathWords(m.Path), m.Revision, o.command(m.Revision))
 	case errors.Is(err, undo.ErrForgotten):
@@ -268,10 +268,10 @@ func momentWords(m *undo.Moment, at *time.Time) string {
 	}
 	what := pathWords(m.Path)
 	if m.Release != "" {
-		what = "Helm's operation on the release " + m.Release + ", during which " + what
+		what = "the Helm operation on the release " + m.Release + ", during which " + what
 	}
 	if m.Deleted {
-		return "The last moment before " + what + " was deleted" + when
+		return "The last state before " + what + " was deleted" + when
 	}
-	return "The last moment before " + what + " was changed" + when
+	return "The last state before " + what + " was changed" + when
 }

@@ -89,7 +89,7 @@ func (r *undoReport) printEarlier(p *page.Page) {
 	if more := len(r.EarlierChanges) - mostRemarks; more > 0 {
 		p.Line("  and %d more, which -o json lists", more)
 	}
-	p.Line("If they are mistakes, too, check and restore the state before them afterwards:")
+	p.Line("To revert them as well, preview and restore the earlier state afterwards:")
 	p.Command(r.EarlierCommand)
 }
 
@@ -114,10 +114,10 @@ func (r *undoReport) printNext(p *page.Page) {
 	case r.doomed:
 		title = "Run this now to keep the data in the volumes, and to see the next steps:"
 	case len(r.Commands) > 0 && r.count(undo.Fail) > 0:
-		title = "To remove the obstacles, and to restore the objects after that:"
+		title = "To unblock the restore, and then restore the objects:"
 		flags = " --yes"
 	case r.DryRun && r.count(undo.Create, undo.Replace) > 0:
-		title = "Nothing was changed. To do it:"
+		title = "Nothing was changed. To apply this plan:"
 		flags = " --yes"
 	default:
 		return
@@ -363,7 +363,7 @@ func (r *undoReport) printTotals(p *page.Page) {
 		p.Line("left out: other objects, for %s", page.Count(more, "more reason"))
 	}
 	untried.each(func(why string, n int) {
-		p.Fold("note: ", "      ", fmt.Sprintf("%s not tried in a dry run: %s", page.Count(n, "object"), why))
+		p.Fold("note: ", "      ", fmt.Sprintf("%s not tested in the dry run: %s", page.Count(n, "object"), why))
 	})
 }
 

@@ -48,6 +48,12 @@ func (p *Page) Fact(name, format string, args ...any) {
 	p.Fold(first, next, text)
 }
 
+// Label returns a name as the label of a fact: "warning" becomes "Warning:".
+func Label(name string) string {
+	_, size := utf8.DecodeRuneInString(name)
+	return strings.ToUpper(name[:size]) + name[size:] + ":"
+}
+
 // Fold wraps a text. The first line starts with first, the other lines with next. Words and commands
 // that are longer than a line are not broken, so that they can be pasted.
 func (p *Page) Fold(first, next, text string) {

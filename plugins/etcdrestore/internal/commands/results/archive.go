@@ -21,7 +21,7 @@ func ArchiveSummary(a *archivers.Status) string {
 		}
 	}
 	if slices.ContainsFunc(a.Risks, func(r bucket.Risk) bool { return r.Kind == bucket.RiskExpiry && r.Text != "" }) {
-		text += "; a rule of the store deletes its objects: see archive status"
+		text += "; a lifecycle rule deletes its objects: see archive status"
 	}
 	if todo := PKIProblem(a.PKI); todo != "" {
 		text += "; " + todo + ": see archive status"

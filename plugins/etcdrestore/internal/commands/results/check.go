@@ -43,7 +43,7 @@ func (r CheckReport) Words() string {
 	if r.Run != "" {
 		p.Section("After restore %s", r.Run)
 	} else {
-		p.Section("No restore is known here: checks that need one are skipped")
+		p.Section("No restore is recorded: checks that need one are skipped")
 	}
 	for _, result := range r.Results {
 		p.Fold(fmt.Sprintf("  %-8s %-12s ", result.State, result.Check), "                        ", result.Evidence)

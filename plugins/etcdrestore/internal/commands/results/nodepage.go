@@ -43,7 +43,7 @@ func (n nodePage) manifestWords(p *page.Page) {
 		p.Section("STATIC PODS in %s", n.Manifests.Path)
 	}
 	if n.Manifests.Error != "" {
-		p.Fact("manifests", "%s", n.Manifests.Error)
+		p.Fact("Manifests:", "%s", n.Manifests.Error)
 	}
 	for _, c := range n.Manifests.Components {
 		name := fmt.Sprintf("  %-25s", c.Name)
@@ -111,11 +111,11 @@ func (n nodePage) etcdWords(p *page.Page) {
 	e := n.Etcd
 	d := n.Data
 	p.Section("ETCD")
-	p.Fact("member", "%s", page.Joined(" ", e.Name, page.Parens(page.Joined(", ", d.MemberID, page.Prefixed("cluster ", d.ClusterID)))))
-	p.Fact("unit", "%s", e.Unit)
-	p.Fact("version", "%s", page.Joined(", ", e.Version, e.Image))
-	p.Fact("peer URL", "%s", strings.Join(e.PeerURLs, ", "))
-	p.Fact("flags", "%s", e.FlagsError)
+	p.Fact("Member:", "%s", page.Joined(" ", e.Name, page.Parens(page.Joined(", ", d.MemberID, page.Prefixed("cluster ", d.ClusterID)))))
+	p.Fact("Unit:", "%s", e.Unit)
+	p.Fact("Version:", "%s", page.Joined(", ", e.Version, e.Image))
+	p.Fact("Peer URL:", "%s", strings.Join(e.PeerURLs, ", "))
+	p.Fact("Flags:", "%s", e.FlagsError)
 	n.healthWords(p)
 	n.dataWords(p)
 }
@@ -123,25 +123,25 @@ func (n nodePage) etcdWords(p *page.Page) {
 // otherEtcdWords describes the etcds that the API server of a host without etcd uses.
 func (n nodePage) otherEtcdWords(p *page.Page) {
 	p.Section("ETCD ON OTHER HOSTS")
-	p.Fact("servers", "%s", strings.Join(n.APIServer.EtcdServers, ", "))
-	p.Fact("cluster", "%s", n.Data.ClusterID)
+	p.Fact("Servers:", "%s", strings.Join(n.APIServer.EtcdServers, ", "))
+	p.Fact("Cluster:", "%s", n.Data.ClusterID)
 	n.healthWords(p)
 	for _, o := range n.Data.Others {
-		p.Fact("unused data", "%s at revision %d", o.Path, o.Revision)
+		p.Fact("Unused data:", "%s at revision %d", o.Path, o.Revision)
 	}
 }
 
 func (n nodePage) healthWords(p *page.Page) {
 	switch h := n.Health; {
 	case h.Error != "":
-		p.Fact("health", "no answer: %s", h.Error)
+		p.Fact("Health:", "no answer: %s", h.Error)
 	case h.Serves:
-		p.Fact("health", "serving at %s as %s, revision %d, term %d", h.Endpoint, MemberRole(h), h.Revision, h.Term)
+		p.Fact("Health:", "serving at %s as %s, revision %d, term %d", h.Endpoint, MemberRole(h), h.Revision, h.Term)
 	default:
-		p.Fact("health", "answering at %s without a leader, revision %d", h.Endpoint, h.Revision)
+		p.Fact("Health:", "answering at %s without a leader, revision %d", h.Endpoint, h.Revision)
 	}
 	if alarms := n.Health.Alarms; len(alarms) > 0 {
-		p.Fact("alarms", "%s", strings.Join(alarms, ", "))
+		p.Fact("Alarms:", "%s", strings.Join(alarms, ", "))
 	}
 }
 
@@ -152,7 +152,7 @@ func (n nodePage) dataWords(p *page.Page) {
 		where += " (assumed: no manifest names it)"
 	}
 	if d.Error != "" {
-		p.Fact("data", "%s", d.Error)
+		p.Fact("Data:", "%s", d.Error)
 		return
 	}
 	if d.MountPoint {
@@ -161,21 +161,21 @@ func (n nodePage) dataWords(p *page.Page) {
 	if free, known := d.FreeSpace(); known {
 		where += fmt.Sprintf(": %s, %s free", output.Size(d.Size), output.Size(free))
 	}
-	p.Fact("data", "%s", where)
+	p.Fact("Data:", "%s", where)
 	for _, o := range d.Others {
 		p.Fact("", "there is also %s at revision %d", o.Path, o.Revision)
 	}
 	if d.WALFreeUnknown {
-		p.Fact("log", "%s", d.WALPath)
+		p.Fact("WAL:", "%s", d.WALPath)
 	} else if d.WALPath != "" {
-		p.Fact("log", "%s: %s free", d.WALPath, output.Size(d.WALFree))
+		p.Fact("WAL:", "%s: %s free", d.WALPath, output.Size(d.WALFree))
 	}
 	if d.DBSize > 0 {
 		size := output.Size(d.DBSize)
 		if n.Etcd.Quota > 0 {
 			size += fmt.Sprintf(" of a %s quota (%d%%)", output.Size(n.Etcd.Quota), int(math.Ceil(100*d.QuotaUse)))
 		}
-		p.Fact("database", "%s", size)
+		p.Fact("Database:", "%s", size)
 	}
 	p.Fact("", "%s", d.DatabaseError)
 	if d.ConsistentIndex > 0 {
@@ -184,7 +184,7 @@ func (n nodePage) dataWords(p *page.Page) {
 		case d.InUse:
 			text += ", read while etcd is running"
 		case d.HighestRevision > d.Revision:
-			text += fmt.Sprintf("; up to revision %d with the log", d.HighestRevision)
+			text += fmt.Sprintf("; up to revision %d with the WAL", d.HighestRevision)
 		}
 		p.Fact("", "%s", text)
 	}
@@ -193,7 +193,7 @@ func (n nodePage) dataWords(p *page.Page) {
 		for _, m := range d.Members {
 			names = append(names, page.Joined(" ", m.Name, strings.Join(m.PeerURLs, ",")))
 		}
-		p.Fact("members", "%s", strings.Join(names, ", "))
+		p.Fact("Members:", "%s", strings.Join(names, ", "))
 	}
 }
 
@@ -203,20 +203,20 @@ func (n nodePage) kubeletWords(p *page.Page) {
 	p.Section("KUBELET AND RUNTIME")
 	switch {
 	case !k.Running:
-		p.Fact("kubelet", "%s", k.Error)
+		p.Fact("Kubelet:", "%s", k.Error)
 	case !k.Healthy:
-		p.Fact("kubelet", "process %d: %s", k.PID, k.Error)
+		p.Fact("Kubelet:", "process %d: %s", k.PID, k.Error)
 	case k.Started == nil: // reports of other versions may lack any field
-		p.Fact("kubelet", "healthy, process %d", k.PID)
+		p.Fact("Kubelet:", "healthy, process %d", k.PID)
 	default:
-		p.Fact("kubelet", "healthy, process %d, started %s ago", k.PID, english.Period(n.Time.Sub(*k.Started)))
+		p.Fact("Kubelet:", "healthy, process %d, started %s ago", k.PID, english.Period(n.Time.Sub(*k.Started)))
 	}
 	p.Fact("", "%s", k.ConfigError)
 	if r.Error != "" {
-		p.Fact("runtime", "%s", r.Error)
+		p.Fact("Runtime:", "%s", r.Error)
 		return
 	}
-	p.Fact("runtime", "%s %s at %s", r.Name, r.Version, r.Endpoint)
+	p.Fact("Runtime:", "%s %s at %s", r.Name, r.Version, r.Endpoint)
 }
 
 // certificateWords adds the bad certificates and the one that expires first.
@@ -228,7 +228,7 @@ func (n nodePage) certificateWords(p *page.Page) {
 	for _, c := range n.Certificates {
 		switch c.State {
 		case "bad":
-			p.Fact("bad", "%s", c.Error)
+			p.Fact("Invalid:", "%s", c.Error)
 		case "unreadable":
 			unreadable = append(unreadable, c.Error)
 		default:
@@ -239,11 +239,11 @@ func (n nodePage) certificateWords(p *page.Page) {
 		}
 	}
 	if next != nil {
-		p.Fact(fmt.Sprintf("good: %d", good), "first to expire: %s, on %s, in %s",
+		p.Fact("Valid:", "%d; first to expire: %s, on %s, in %s", good,
 			next.Name, next.Expires.Format("2006-01-02"), english.Period(next.Expires.Sub(n.Time)))
 	}
 	if len(unreadable) > 0 {
-		p.Fact(fmt.Sprintf("not read: %d", len(unreadable)), "%s", unreadable[0])
+		p.Fact("Unreadable:", "%d; %s", len(unreadable), unreadable[0])
 	}
 }
 

@@ -14,19 +14,19 @@ func SpacedMembers(initialCluster string) string {
 	return strings.ReplaceAll(initialCluster, ",", ", ")
 }
 
-// FactName returns a short form of a name in revision.Facts that fits the column.
+// FactName returns the label for a name in revision.Facts, short enough for the column.
 func FactName(name string) string {
 	switch name {
 	case "snapshot revision":
-		return "snapshot"
+		return "Snapshot:"
 	case "highest revision seen":
-		return "highest seen"
+		return "Highest seen:"
 	case "revision unknown for":
-		return "unknown for"
+		return "Unknown for:"
 	case "starts at revision":
-		return "starts at"
+		return "New revision:"
 	default:
-		return name
+		return page.Label(name)
 	}
 }
 
@@ -35,11 +35,11 @@ func LostWords(d *noderestore.Decision) string {
 	if !d.Snapshot.Partial {
 		return lostWrites(d)
 	}
-	const unrecovered = "what the PARTIAL salvage could not recover"
+	const unrecovered = "the data that the PARTIAL salvage could not recover"
 	if n, known := d.Lost(); known && n == 0 && len(d.Proof.Missing) == 0 {
 		return unrecovered
 	}
-	return unrecovered + "; besides, " + lostWrites(d)
+	return unrecovered + "; also " + lostWrites(d)
 }
 
 // lostWrites describes the writes after the snapshot.
@@ -56,5 +56,5 @@ func lostWrites(d *noderestore.Decision) string {
 	case len(d.Proof.Missing) > 0:
 		return "all writes after the snapshot; the number is unknown, because not all of the old data can be read"
 	}
-	return "nothing, according to the old data"
+	return "none, according to the old data"
 }

@@ -47,7 +47,7 @@ func (r PruneReport) Words() string {
 	case n == 0:
 		p.Section("None of it can be removed.")
 	case r.DryRun:
-		p.Section("Nothing was removed. Run it again with --yes to remove the removable files permanently: %s.", output.Size(size))
+		p.Section("Nothing was removed. To delete the removable files (%s) permanently, run it again with --yes.", output.Size(size))
 	default:
 		p.Section("%s removed.", output.Size(size))
 	}
@@ -58,6 +58,6 @@ func (r PruneReport) Words() string {
 // runWords adds the number of runs that are not among the items.
 func (r PruneReport) runWords(p *page.Page) {
 	if r.Runs > 0 {
-		p.Line("Also kept: %s, with the original manifests. To see what can be removed, add --all.", page.Count(r.Runs, "run"))
+		p.Line("Also kept: %s, with the original manifests. To see what can be removed, add --all.", page.Count(r.Runs, "restore record"))
 	}
 }

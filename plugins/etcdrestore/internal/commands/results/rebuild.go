@@ -21,22 +21,22 @@ type RebuildPlan struct {
 func (r RebuildPlan) Words() string {
 	var p page.Page
 	p.Section("The cluster will be rebuilt on %s, at %s", r.Member, r.Address)
-	p.Fact("snapshot", "%s", r.Snapshot)
-	p.Fact("authority", "%s", r.PKI)
-	p.Fact("Kubernetes", "%s", r.Version)
-	p.Fact("API server", "%s, for all nodes", r.Server())
-	p.Fact("data", "%s", r.DataDir)
+	p.Fact("Snapshot:", "%s", r.Snapshot)
+	p.Fact("CA:", "%s", r.PKI)
+	p.Fact("Kubernetes:", "%s", r.Version)
+	p.Fact("API server:", "%s, for all nodes", r.Server())
+	p.Fact("Data:", "%s", r.DataDir)
 	for _, path := range r.Stays {
-		p.Fact("stays", "%s, which differs from the stored file", path)
+		p.Fact("Kept file:", "%s, although it differs from the backup", path)
 	}
-	printManualChanges(&p, "also", r.Carried, func(what string) string { // the values are in the configuration
+	printManualChanges(&p, "Kept edits:", r.Carried, func(what string) string { // the values are in the configuration
 		name, _, _ := strings.Cut(what, "=")
 		return name
 	})
-	printManualChanges(&p, "not kept", r.Lost, func(what string) string { return what })
-	p.Fact("removed", "the Nodes of all other control-plane machines")
+	printManualChanges(&p, "Lost edits:", r.Lost, func(what string) string { return what })
+	p.Fact("Old Nodes:", "all other control-plane Nodes are deleted")
 	for _, m := range r.Join {
-		p.Fact("joins", "%s, at %s", m.Member, m.Address)
+		p.Fact("Joining node:", "%s, at %s", m.Member, m.Address)
 	}
 	PrintWorkerSteps(&p, r.Plan)
 	return p.String()
@@ -58,7 +58,7 @@ func PrintWorkerSteps(p *page.Page, plan *noderebuild.Plan) {
 	if plan.WasAt == "" {
 		return
 	}
-	p.Section("Workers use the API server at %s. When the new API server is ready, run on each worker", plan.WasAt)
+	p.Section("Workers use the API server at %s. When the new API server is ready, run on each worker:", plan.WasAt)
 	p.Command("sed -i 's#server: .*#server: " + plan.Server() + "#' /etc/kubernetes/kubelet.conf")
 	p.Command("systemctl restart kubelet")
 	p.Line("Your own kubeconfig contains the old address, too.")
@@ -75,6 +75,6 @@ func PrintArchiveAgain(p *page.Page, program, url, flags string) {
 	if url == "" {
 		return
 	}
-	p.Section("The cluster is not archived until archivers run on the new machines")
+	p.Section("The cluster is not archived until archivers run on the new machines:")
 	p.Command(program + " archive install " + output.Quote(url) + flags)
 }

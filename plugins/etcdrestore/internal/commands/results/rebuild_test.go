@@ -23,19 +23,19 @@ func TestRebuildPlan(t *testing.T) {
 		Lost: map[string][]string{"kube-apiserver": {"resources", "--bind-address=2001:db8::7"}},
 	}}.Words()
 	const want = `The cluster will be rebuilt on cp1, at 2001:db8::11
-  snapshot      s3://backups/prod
-  authority     what was kept in the archive
-  Kubernetes    v1.37.2
-  API server    https://[2001:db8::1]:6443, for all nodes
-  data          /var/lib/etcd
-  also          etcd: --quota-backend-bytes
-  also          kube-apiserver: --audit-policy-file, --service-account-issuer,
+  Snapshot:     s3://backups/prod
+  CA:           what was kept in the archive
+  Kubernetes:   v1.37.2
+  API server:   https://[2001:db8::1]:6443, for all nodes
+  Data:         /var/lib/etcd
+  Kept edits:   etcd: --quota-backend-bytes
+  Kept edits:   kube-apiserver: --audit-policy-file, --service-account-issuer,
                 HTTPS_PROXY, /etc/audit
-  not kept      kube-apiserver: resources, --bind-address=2001:db8::7
-  removed       the Nodes of all other control-plane machines
+  Lost edits:   kube-apiserver: resources, --bind-address=2001:db8::7
+  Old Nodes:    all other control-plane Nodes are deleted
 
 Workers use the API server at https://old.example.com:6443. When the new API
-server is ready, run on each worker
+server is ready, run on each worker:
   sed -i 's#server: .*#server: https://[2001:db8::1]:6443#' /etc/kubernetes/kubelet.conf
   systemctl restart kubelet
 Your own kubeconfig contains the old address, too.

@@ -21,26 +21,26 @@ func (r RejoinPlan) MarshalJSON() ([]byte, error) { return json.Marshal(r.Plan) 
 func (r RejoinPlan) Words() string {
 	var p page.Page
 	p.Section("Member %s rejoins cluster %s", r.Plan.Node.Member, r.Plan.ClusterID)
-	p.Fact("peer URL", "%s", strings.Join(r.Plan.PeerURLs, ", "))
-	p.Fact("through", "%s", strings.Join(r.Plan.Endpoints, ", "))
-	p.Fact("new data", "%s, as a learner at first", r.Plan.DataDir())
+	p.Fact("Peer URL:", "%s", strings.Join(r.Plan.PeerURLs, ", "))
+	p.Fact("Endpoints:", "%s", strings.Join(r.Plan.Endpoints, ", "))
+	p.Fact("New data:", "%s, as a learner at first", r.Plan.DataDir())
 	if r.Plan.Node.Mode == noderestore.ModeSwap {
-		p.Fact("old data", "%s moves to %s", r.Plan.Node.OldData, r.Plan.Node.NewData)
+		p.Fact("Old data:", "%s moves to %s", r.Plan.Node.OldData, r.Plan.Node.NewData)
 	} else {
-		p.Fact("old data", "%s moves aside at the end, and a barrier keeps etcd from starting there", r.Plan.Node.OldData)
+		p.Fact("Old data:", "%s moves aside at the end, and a barrier keeps etcd from starting there", r.Plan.Node.OldData)
 	}
-	p.Fact("other files", "%s", ForeignWords(&r.Plan.Node))
-	p.Fact("old member", "leaves the cluster, and does not come back if this fails")
+	p.Fact("Other files:", "%s", ForeignWords(&r.Plan.Node))
+	p.Fact("Old member:", "is removed, and is not added back if the rejoin fails")
 	if service := r.Plan.Node.Service(); service != "" {
-		p.Fact(service, "stays as it is")
+		p.Fact(service, "unchanged")
 	} else {
-		p.Fact("etcd.yaml", "--initial-cluster and --initial-cluster-state=existing")
+		p.Fact("etcd.yaml:", "--initial-cluster and --initial-cluster-state=existing")
 	}
 	for _, e := range r.Plan.Node.Edits {
 		p.Fact("", "volume %s: hostPath %s becomes %s", e.Volume, e.From, e.To)
 	}
 	for _, note := range r.Plan.Notes {
-		p.Line("note: %s", note)
+		p.Line("Note: %s", note)
 	}
 	return p.String()
 }
@@ -79,12 +79,12 @@ func (r RejoinReport) Words() string {
 	var p page.Page
 	if r.Outcome == string(journal.RolledBack) {
 		p.Section("Rolled back: run %s", r.Run)
-		p.Fact("data", "%s, as before", r.DataDir)
+		p.Fact("Data:", "%s, as before", r.DataDir)
 		return p.String()
 	}
 	p.Section("Rejoined: run %s", r.Run)
-	p.Fact("member", "%s of cluster %s, with a vote", r.Member, r.ClusterID)
-	p.Fact("data", "%s", r.DataDir)
-	p.Fact("old data", "%s, if there was any", r.OldDataDir)
+	p.Fact("Member:", "%s, a voting member of cluster %s", r.Member, r.ClusterID)
+	p.Fact("Data:", "%s", r.DataDir)
+	p.Fact("Old data:", "%s, if there was any", r.OldDataDir)
 	return p.String()
 }

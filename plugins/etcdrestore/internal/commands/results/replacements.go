@@ -15,7 +15,7 @@ func ReplacementsTitle(d *noderestore.Decision) string {
 	if d.Downgrade != "" {
 		return "Manifests for Kubernetes " + d.Downgrade
 	}
-	return "Manifests from before run " + d.ManifestsOf
+	return "Manifests from before restore " + d.ManifestsOf
 }
 
 // PrintReplacements adds the manifests that a node gets. Components with the same change share a line.
@@ -59,7 +59,7 @@ func PrintReplacements(p *page.Page, node string, part *noderestore.Part) {
 // PrintNotRestored adds the changes of an upgrade that a downgrade does not revert.
 func PrintNotRestored(p *page.Page) {
 	p.Section("Not downgraded, on any node")
-	p.Fact("programs", "kubelet, kubeadm and kubectl. A kubelet must not have a newer minor version than the API servers")
-	p.Fact("kubelet", "/var/lib/kubelet/config.yaml and kubeadm-flags.env; only the ConfigMap kubelet-config returns with the data")
-	p.Fact("certificates", "the upgrade has renewed them, and they stay valid")
+	p.Fact("Programs:", "kubelet, kubeadm and kubectl. A kubelet must not have a newer minor version than the API servers")
+	p.Fact("Kubelet:", "/var/lib/kubelet/config.yaml and kubeadm-flags.env; only the ConfigMap kubelet-config returns with the data")
+	p.Fact("Certificates:", "the upgrade has renewed them, and they stay valid")
 }

@@ -25,9 +25,9 @@ func NewRunReport(j nodeapi.Journal) RunReport { return RunReport{cli.Kind("Node
 func (r RunReport) Words() string {
 	var p page.Page
 	p.Line("%s", r.Line())
-	p.Fact("plan", "%s", r.PlanHash)
+	p.Fact("Plan:", "%s", r.PlanHash)
 	for _, f := range r.Kept {
-		p.Fact("kept", "%s", f.Path)
+		p.Fact("Kept file:", "%s", f.Path)
 	}
 	p.Raw("")
 	p.Raw(fmt.Sprintf("%-8s  %-8s  %-9s  %s", "STARTED", "TOOK", "STATE", "STEP"))
@@ -68,7 +68,7 @@ type RunList struct {
 func (l RunList) Words() string {
 	var p page.Page
 	if len(l.Items) == 0 {
-		p.Line("No runs in %s.", l.Path)
+		p.Line("No restores or rejoins are recorded in %s.", l.Path)
 	}
 	for _, r := range l.Items {
 		p.Fold("", "    ", r.Line())

@@ -28,12 +28,12 @@ func (r SavedReport) Words() string {
 	if r.Salvage != nil {
 		from = "the data directory " + r.Salvage.Dir + " of a member that is not running"
 	}
-	p.Fact("from", "%s", from)
-	p.Fact("member", "%s", page.Joined(" ", r.MemberName, page.Parens(r.MemberID)))
-	p.Fact("revision", "%d, %s, %s", r.Revision, page.Count(r.TotalKey, "key"), output.Size(r.Size))
-	p.Fact("db sha256", "%s", r.SHA256)
+	p.Fact("Source:", "%s", from)
+	p.Fact("Member:", "%s", page.Joined(" ", r.MemberName, page.Parens(r.MemberID)))
+	p.Fact("Revision:", "%d, %s, %s", r.Revision, page.Count(r.TotalKey, "key"), output.Size(r.Size))
+	p.Fact("DB SHA-256:", "%s", r.SHA256)
 	if !r.Kubernetes {
-		p.Fact("note", "it has no Kubernetes keys")
+		p.Fact("Note:", "the snapshot has no Kubernetes keys")
 	}
 	if r.Salvage != nil {
 		PrintSalvage(&p, r.Salvage)
@@ -41,7 +41,7 @@ func (r SavedReport) Words() string {
 	r.CAWords(&p)
 	r.ManagedWords(&p)
 	if r.NoEtcd && !r.Managed {
-		p.Fact("restore", "from a workstation that can log in to the hosts of etcd, with a copy of the file")
+		p.Fact("Restore:", "from a workstation that can log in to the etcd hosts, with a copy of the file")
 		return p.String()
 	}
 	p.Line("next:")
@@ -56,14 +56,14 @@ func (r SavedReport) Words() string {
 // CAWords adds a note that a snapshot alone does not rebuild a kubeadm cluster.
 func (r SavedReport) CAWords(p *page.Page) {
 	if r.Kubernetes && !r.Managed {
-		p.Fact("note", "new machines need the CAs, too: back up /etc/kubernetes/pki")
+		p.Fact("Note:", "new machines need the CAs, too: back up /etc/kubernetes/pki")
 	}
 }
 
 // ManagedWords adds a note if the distribution's own command has to restore the snapshot.
 func (r SavedReport) ManagedWords(p *page.Page) {
 	if r.Managed {
-		p.Fact("restore", "with the distribution's own command, from a copy whose revision is raised")
+		p.Fact("Restore:", "with the distribution's own command, from a copy whose revision is raised")
 	}
 }
 
@@ -76,39 +76,43 @@ func SafeCopy(file string) string {
 func PrintSalvage(p *page.Page, s *nodeapi.Salvage) {
 	switch {
 	case s.Complete:
-		p.Fact("complete", "yes: it has every write in the log; acknowledged writes can be missing if the disk has lost the end of the log, or the directory was changed")
+		p.Fact("Complete:", "yes: it has every write in the WAL; acknowledged writes can be missing if the disk has lost the end of the WAL, or the directory was changed")
 	case s.Loss != nil:
-		summary := "keys may be missing, outdated or back from deletion"
+		summary := "keys may be missing or outdated, and deleted keys may be back"
 		if s.Loss.Exact {
 			summary = "a damaged WAL has lost writes"
 		}
-		p.Fact("complete", "NO: %s", summary)
+		p.Fact("Complete:", "NO: %s", summary)
 		lost, unproven := s.Loss.Sentences(3)
 		for _, line := range lost {
-			p.Fact("lost", "%s", line)
+			p.Fact("Data loss:", "%s", line)
 		}
 		for _, line := range unproven {
-			p.Fact("unproven", "%s", line)
+			p.Fact("Unverified:", "%s", line)
 		}
 	case s.Doubt != "":
-		p.Fact("complete", "NOT PROVEN: %s", s.Doubt)
+		p.Fact("Complete:", "NOT PROVEN: %s", s.Doubt)
 	case s.Named:
-		p.Fact("complete", "NOT PROVEN: the cluster may have continued without this directory")
+		p.Fact("Complete:", "NOT PROVEN: the cluster may have continued without this directory")
 	case s.Voters == 1 && s.Lost != "":
-		p.Fact("complete", "NOT PROVEN: the end of the log is damaged")
+		p.Fact("Complete:", "NOT PROVEN: the end of the WAL is damaged")
 	case s.V2Keys && s.Given >= rules.Majority(s.Voters):
-		p.Fact("complete", "NO: it has no keys of etcd's v2 API")
+		p.Fact("Complete:", "NO: it has no keys of etcd's v2 API")
 	default:
-		p.Fact("complete", "NOT PROVEN: only %d of %d voters was compared, the other voters may have acknowledged more writes", s.Given, s.Voters)
+		p.Fact("Complete:", "NOT PROVEN: only %d of %d voters could be compared; the other voters may have acknowledged more writes", s.Given, s.Voters)
 	}
-	text := fmt.Sprintf("%d entries beyond the database replayed", s.Replayed)
+	entries := "entries"
+	if s.Replayed == 1 {
+		entries = "entry"
+	}
+	text := fmt.Sprintf("%d %s replayed on top of the database", s.Replayed, entries)
 	if s.Unproven > 0 {
 		text += fmt.Sprintf("; %d not known to be committed: %s", s.Unproven, map[string]string{"include": "included", "committed": "left out"}[s.Tail])
 	}
-	p.Fact("repaired", "%s", s.Damage)
-	p.Fact("log", "%s", text)
-	p.Fact("lost", "%s", s.Lost)
+	p.Fact("Repair:", "%s", s.Damage)
+	p.Fact("WAL:", "%s", text)
+	p.Fact("Data loss:", "%s", s.Lost)
 	for _, n := range s.Notes {
-		p.Fact("note", "%s", n)
+		p.Fact("Note:", "%s", n)
 	}
 }

@@ -35,7 +35,7 @@ type AgentSweep struct {
 func (s AgentSweep) Words() string {
 	var p page.Page
 	for _, name := range s.Jobs {
-		p.Line("The static pod of %s was left, and is removed.", name)
+		p.Line("Removed the leftover static pod of %s.", name)
 	}
 	return p.String()
 }

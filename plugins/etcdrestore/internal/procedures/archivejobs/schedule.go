@@ -37,7 +37,7 @@ func (j Job) LongestPause() time.Duration {
 // Kubernetes. A CronJob is late after two such pauses and an hour.
 func longestPause(text string) (pause time.Duration, err error) {
 	if strings.Contains(text, "TZ") {
-		return 0, errors.New("a CronJob takes no time zone there")
+		return 0, errors.New("a CronJob schedule must not contain a time zone")
 	}
 	schedule, err := cron.ParseStandard(text)
 	if err != nil {
@@ -51,7 +51,7 @@ func longestPause(text string) (pause time.Duration, err error) {
 	}
 	first := schedule.Next(time.Date(2000, 1, 1, 0, 0, -1, 0, time.UTC))
 	if first.IsZero() {
-		return 0, errors.New("no year has this date")
+		return 0, errors.New("this date never occurs")
 	}
 	last := first
 	midnight := first.Truncate(day).Add(day)

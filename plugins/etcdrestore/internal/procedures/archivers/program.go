@@ -97,7 +97,7 @@ func dropEtcdHosts(ctx context.Context, nodes *fleet.Nodes) error {
 	if len(kept) > 0 {
 		return nil
 	}
-	causes := []error{errors.New("only hosts of etcd were reached, but archivers run on the control-plane nodes")}
+	causes := []error{errors.New("only etcd hosts were reached, but archivers run on the control-plane nodes")}
 	for _, n := range nodes.Failed {
 		causes = append(causes, fleet.OnNode(n.Name, n.Err))
 	}

@@ -31,7 +31,7 @@ func Remove(ctx context.Context, w fleet.Workstation, pods *archivepods.Cluster,
 
 // RemoveFiles removes the files of the archivers from the nodes, and warns about those that stay. size formats bytes.
 func RemoveFiles(ctx context.Context, f *fleet.Fleet, size func(int64) string) {
-	defer f.Waiting("the archivers to end")()
+	defer f.Waiting("the archivers to stop")()
 	waiting, errs := nodeapi.All(ctx, f.All, nodeapi.Client.RemoveArchiver)
 	for _, n := range f.Failed {
 		f.Say("warning: %s still has %s: %v", n.Name, archiverstatus.Spool, n.Err)

@@ -47,7 +47,7 @@ func awaitWriting(ctx context.Context, a statefulset.Archiver) error {
 			return nil
 		default:
 			first = state.Status.Until
-			why = "the archiver waits for another one, which does not write"
+			why = "the archiver is on standby for another archiver, which is not writing"
 		}
 		if !ctxio.Wait(ctx, time.Second) {
 			if errors.Is(ctx.Err(), context.Canceled) {

@@ -64,7 +64,7 @@ func (l *Loan) fetch(ctx context.Context, from, path string, publish func(*newfi
 	err = l.download(ctx, from, path, part, publish)
 	if errors.Is(err, transport.ErrConnection) && ctx.Err() == nil && dir.Path == shared {
 		dir.Keep()
-		l.fleet.Say("the received part has secrets, and stays in %s until the next download into that directory", dir.Path)
+		l.fleet.Say("the partial download contains secrets, and stays in %s until the next download into that directory", dir.Path)
 		return err
 	}
 	dir.Discard()

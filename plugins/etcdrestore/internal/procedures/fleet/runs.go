@@ -38,7 +38,7 @@ func (n *Nodes) NoRun(none error, answers ...error) error {
 	if len(unknown) == 0 {
 		return none
 	}
-	return fmt.Errorf("no node has reported the run, but not all have answered: %w", errors.Join(unknown...))
+	return fmt.Errorf("no node has reported this run ID, but not all have answered: %w", errors.Join(unknown...))
 }
 
 // LeftOut returns the old members that a completed restore has left out.

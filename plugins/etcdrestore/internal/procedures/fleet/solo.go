@@ -164,10 +164,10 @@ func (f *Fleet) RollbackSolo(ctx context.Context, n transport.Node, r *runstate.
 	case r.State == string(journal.Complete):
 		return nil, hint.New(fmt.Errorf("%w: %s has finished %s", workflow.ErrCommitted, n.Name(), r.Name), "check the status: %s", f.Command("status"))
 	case r.Committed:
-		return nil, hint.New(fmt.Errorf("%w: %s can no longer undo %s", workflow.ErrCommitted, n.Name(), r.Name), "finish it: %s", s.Again)
+		return nil, hint.New(fmt.Errorf("%w: %s can no longer roll back %s", workflow.ErrCommitted, n.Name(), r.Name), "finish it: %s", s.Again)
 	case r.Working:
 		return nil, hint.New(fmt.Errorf("%w: %s is working on %s", journal.ErrUnfinished, n.Name(), r.Name),
-			"let it finish: if it fails, it undoes everything by itself. To watch it: %s", s.Again)
+			"let it finish: if it fails, it rolls back automatically. To watch it: %s", s.Again)
 	}
 	return s.Continue(ctx, r, nodeapi.Rollback{Run: r.Name, Settings: flags}.Job(s.JobName()))
 }

@@ -183,7 +183,7 @@ const refusalTime = 500 * time.Millisecond
 // the API server is down.
 type notAwaited struct{}
 
-func (notAwaited) Error() string { return "no answer yet, and etcd has no quorum to give one" }
+func (notAwaited) Error() string { return "no answer yet, and etcd has no quorum" }
 
 func (notAwaited) Unwrap() error { return context.DeadlineExceeded }
 

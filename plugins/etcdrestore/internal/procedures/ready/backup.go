@@ -23,7 +23,7 @@ func (f *Facts) age(t time.Time) time.Duration { return max(0, f.Plane.Time.Sub(
 
 // newSnapshot returns p with the command that saves a snapshot.
 func (f *Facts) newSnapshot(p Preparation) Preparation {
-	return p.hint("save a snapshot, and give it to this command").next(f.Commands.Here("save"))
+	return p.hint("save a snapshot, and pass it to this command").next(f.Commands.Here("save"))
 }
 
 // newBackup returns p with the command that makes a backup of this cluster.
@@ -46,11 +46,11 @@ func (f *Facts) newBackup(p Preparation) Preparation {
 func (f *Facts) backup() Preparation {
 	switch b := f.Backup; {
 	case b.Name == "" && f.nothingAnswered():
-		return unknown("no snapshot or archive is given, and no node has answered, see the preparation %q", ssh)
+		return unknown("no snapshot or archive is given, and no node has answered; see %q above", ssh)
 	case b.Name == "" && (f.Archive != nil || !f.nodeAnswered()):
 		return unknown("no node has reported an archive, and no snapshot is given").next(f.Commands.Here("archive status"))
 	case b.Name == "":
-		return f.newBackup(no("no archiver runs, and no snapshot or archive is given"))
+		return f.newBackup(no("no archiver is running, and no snapshot or archive is given"))
 	case b.Err != nil:
 		return unreadable(b.Err).orElse(f.newSnapshot(Preparation{}))
 	case b.State == nil:
@@ -71,7 +71,7 @@ func (f *Facts) origin() Preparation {
 		return yes("the backup is from this cluster: the namespace kube-system has the same UID")
 	}
 	if f.hasKubernetes() { // kubeadm gives members with the same addresses the same IDs in all clusters
-		return unknown("no node has compared the backup with its data, see the preparation %q", checks)
+		return unknown("no node has compared the backup with its data; see %q above", checks)
 	}
 	for _, n := range f.Plane.Nodes {
 		if n.Member != nil && slices.ContainsFunc(f.Backup.Members, func(id uint64) bool { return strconv.FormatUint(id, 16) == n.Member.ID }) {
@@ -86,12 +86,12 @@ func (f *Facts) recent() Preparation {
 	status := f.Commands.Here("archive status")
 	switch {
 	case f.isInstalled() && f.Archive.Late:
-		return no("the archivers do not keep up: the archive ends %s ago", english.Period(age)).next(status)
+		return no("archiving is lagging: the archive ends %s ago", english.Period(age)).next(status)
 	case f.isInstalled() && f.Backup.State.Revision < f.Archive.Revision:
 		return no("the archivers have stored revision %d, but this machine finds only %d at that URL", f.Archive.Revision, f.Backup.State.Revision).
-			hint("check that this machine uses the same store, or mounts the same directory").next(status)
+			hint("check that this machine uses the same backup storage, or mounts the same directory").next(status)
 	case f.Request.Backup == "" && !f.isInstalled():
-		return f.newBackup(no("no archiver runs any more, and the archive ends %s ago", english.Period(age)))
+		return f.newBackup(no("the archivers are no longer running, and the archive ends %s ago", english.Period(age)))
 	case age > f.Request.MaxAge:
 		old := no("the backup is %s old, and --max-age is %s", english.Period(age), english.Period(f.Request.MaxAge))
 		if f.Backup.State != nil && f.installedURL() == "" {
@@ -99,7 +99,7 @@ func (f *Facts) recent() Preparation {
 		}
 		return f.newBackup(old)
 	}
-	return yes("the backup has all changes until %s ago", english.Period(age))
+	return yes("the backup contains all changes up to %s ago", english.Period(age))
 }
 
 // risk returns a known risk of the installed archive, or nil.
@@ -115,7 +115,7 @@ func (f *Facts) risk(kind string) *bucket.Risk {
 
 func (f *Facts) elsewhere() Preparation {
 	if node := f.Backup.node(); node != "" {
-		return no("the backup is on %s, and would be lost with it", node).hint("download it, and give that file to this command").next(f.download())
+		return no("the backup is on %s, and would be lost with it", node).hint("download it, and pass that file to this command").next(f.download())
 	}
 	if r := f.risk(disk.RiskShared); r != nil {
 		return no("%s", r.Text).next(f.Commands.Here("archive install", "URL"))
@@ -130,11 +130,11 @@ func (f *Facts) secondCopy() Preparation {
 	job := f.job(archivejobs.Copy)
 	switch {
 	case f.Backup.State == nil:
-		return unknown("copies of a snapshot file are not known").hint("run this command for the copy, too")
+		return unknown("this command cannot detect copies of a snapshot file").hint("run this command for the copy, too")
 	case f.Copy.Name == "" && f.JobsUnknown != "":
 		return unknown("%s", f.JobsUnknown).hint("give the URL of the copy: --copy URL")
 	case f.Copy.Name == "":
-		return no("no CronJob copies the archive, and --copy is not given").hint("set the variables for the other store, such as TO_AWS_ACCESS_KEY_ID").
+		return no("no CronJob copies the archive, and --copy is not given").hint("set the variables for the second storage location, such as TO_AWS_ACCESS_KEY_ID").
 			next(f.Commands.Here("archive install", f.Backup.Name, "--copy-to", "URL"))
 	case job != nil && f.Request.Copy == "" && job.Problem(f.Backup.Name) != "":
 		return no("the CronJob %s %s", job.Kind.Name(), job.Problem(f.Backup.Name)).next(f.Commands.Here("archive status"))
@@ -163,7 +163,7 @@ func (f *Facts) readCopy() Preparation {
 	case f.age(c.Until) > f.Request.MaxAge:
 		return no("%s ends %s ago, and --max-age is %s", c.Name, english.Period(f.age(c.Until)), english.Period(f.Request.MaxAge)).next(again)
 	case c.State.Line != f.Backup.State.Line:
-		return no("%s ends in another timeline than the archive", c.Name).next(again)
+		return no("%s and the archive end in different timelines", c.Name).next(again)
 	case ours == "" && theirs == "":
 		return unknown("%s is intact, but it is not known whether the two directories are on different disks", c.Name)
 	}
@@ -172,7 +172,7 @@ func (f *Facts) readCopy() Preparation {
 
 // newCopy returns p with the command that copies the archive.
 func (f *Facts) newCopy(p Preparation) Preparation {
-	return p.hint("copy the archive to another store, and add --copy URL to this command").next(f.Commands.Plain("archive copy", f.Backup.Name, "URL"))
+	return p.hint("copy the archive to a second storage location, and add --copy URL to this command").next(f.Commands.Plain("archive copy", f.Backup.Name, "URL"))
 }
 
 // emptyCopy returns the answer if there is no archive at the URL of the copy.
@@ -197,12 +197,12 @@ func (f *Facts) secondKey() Preparation {
 	case f.HoldersErr != nil:
 		return failed(f.HoldersErr)
 	case len(f.Holders) == 0:
-		return unknown("the key of the archivers is not in the Secret that archive install creates")
+		return unknown("the archivers' key is not in the Secret that archive install creates")
 	case len(f.Holders) == 1:
-		return no("only one key can read the archive").hint("create a key on the machine of a second person, and follow the steps that this prints").
+		return no("only one key can read the archive").hint("have a second person create a key on their machine, and follow the printed steps").
 			next(f.Commands.Plain("archive keygen", "--own"))
 	}
-	return yes("the archivers encrypt for %d keys; only the one on this machine was tried", len(f.Holders))
+	return yes("the archivers encrypt for %d keys; only the one on this machine was tested", len(f.Holders))
 }
 
 func (f *Facts) retention() Preparation {
@@ -215,7 +215,7 @@ func (f *Facts) retention() Preparation {
 	case f.JobsUnknown != "":
 		return unknown("%s", f.JobsUnknown)
 	case job == nil:
-		return no("no CronJob deletes old data, so the archive grows without a limit").hint("set the credentials for deleting, such as PRUNE_AWS_ACCESS_KEY_ID").
+		return no("no CronJob deletes old data, so the archive grows without a limit").hint("set credentials with delete permission, such as PRUNE_AWS_ACCESS_KEY_ID").
 			next(f.Commands.Here("archive install", f.Backup.Name, "--keep", "30d"))
 	case job.Problem(f.Backup.Name) != "":
 		return no("the CronJob %s %s", job.Kind.Name(), job.Problem(f.Backup.Name)).next(status)
@@ -233,7 +233,7 @@ func (f *Facts) drill() Preparation {
 	case b.DrillErr != nil:
 		return failed(b.DrillErr)
 	case b.Drilled.IsZero():
-		return no("no restore was tested yet").next(again)
+		return no("no restore test is recorded").next(again)
 	case f.age(b.Drilled) > archivers.DrillEvery:
 		return no("the last restore test was %s ago", english.Period(f.age(b.Drilled))).next(again)
 	}

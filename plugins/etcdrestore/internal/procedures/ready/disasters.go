@@ -41,8 +41,8 @@ func (f *Facts) disasters() []disaster {
 		}
 		restoreTime += upload + time.Duration(f.Plan.Estimates.DowntimeSeconds*float64(time.Second))
 	}
-	member := disaster{"member", "a lost member", true, []string{members}, 0, rejoinTime + read, f.rejoinSteps}
-	quorum := disaster{"quorum", "a lost quorum", true, restore, age, restoreTime, f.salvageSteps}
+	member := disaster{"member", "Member lost", true, []string{members}, 0, rejoinTime + read, f.rejoinSteps}
+	quorum := disaster{"quorum", "Quorum lost", true, restore, age, restoreTime, f.salvageSteps}
 	if f.Plane.Verdict.Voters == 1 {
 		quorum.steps = f.restoreSteps
 	}
@@ -54,13 +54,13 @@ func (f *Facts) disasters() []disaster {
 	}
 	machines := slices.Concat(data, []string{elsewhere, authorities, secrets, rebuild})
 	return []disaster{
-		{"object", "a deleted object", f.hasKubernetes(), slices.Concat([]string{apiServer}, data), age, undoTime + read, f.undoSteps},
+		{"object", "Object deleted", f.hasKubernetes(), slices.Concat([]string{apiServer}, data), age, undoTime + read, f.undoSteps},
 		member,
 		quorum,
-		{"data", "all data lost", true, restore, age, restoreTime, f.restoreSteps},
-		{Upgrade, "a bad upgrade", true, slices.Concat(restore, []string{downgrade}), age, restoreTime, f.downgradeSteps},
-		{"machines", "all machines lost", true, machines, age, time.Duration(len(f.Plane.Nodes))*rebuildTime + read + upload, f.rebuildSteps},
-		{"store", "the store lost", true, []string{backup, origin, secondCopy}, f.age(f.Copy.Until), installTime + f.Copy.Took, f.storeSteps},
+		{"data", "All data lost", true, restore, age, restoreTime, f.restoreSteps},
+		{Upgrade, "Upgrade failed", true, slices.Concat(restore, []string{downgrade}), age, restoreTime, f.downgradeSteps},
+		{"machines", "All machines lost", true, machines, age, time.Duration(len(f.Plane.Nodes))*rebuildTime + read + upload, f.rebuildSteps},
+		{"store", "Backup storage lost", true, []string{backup, origin, secondCopy}, f.age(f.Copy.Until), installTime + f.Copy.Took, f.storeSteps},
 	}
 }
 

@@ -18,14 +18,14 @@ func (f *Facts) keepPKI(p Preparation) Preparation {
 		return p.hint("").next(f.Commands.Here("archive keep-pki", f.Backup.Name))
 	}
 	file := "pki-" + f.Plane.Time.Format("20060102-150405") + ".age"
-	return p.hint("create a key with archive keygen if you have none, store the files, and add --pki " + file + " to this command").
+	return p.hint("create a key with archive keygen if you have none, back up the PKI, and add --pki " + file + " to this command").
 		next(f.Commands.Here("archive keep-pki", "--to", file))
 }
 
 // storeAgain returns the remedy for stored files that a rebuild cannot use.
 func (f *Facts) storeAgain() Preparation {
 	p := f.keepPKI(Preparation{})
-	return p.hint(cmp.Or(p.Hint, "store the current files"))
+	return p.hint(cmp.Or(p.Hint, "back up the current PKI"))
 }
 
 // pkiIsAhead reports whether keep-pki has stored the current files after the last archived change. A rebuild uses them as
@@ -38,7 +38,7 @@ func (f *Facts) pkiIsAhead() bool {
 }
 
 func pkiAhead() Preparation {
-	return unknown("the stored files are newer than the last change in the archive").hint("run this command again in a minute")
+	return unknown("the PKI backup is newer than the last change in the archive").hint("run this command again in a minute")
 }
 
 func (f *Facts) authorities() Preparation {
@@ -46,9 +46,9 @@ func (f *Facts) authorities() Preparation {
 	case f.PKIErr != nil:
 		return unreadable(f.PKIErr).orElse(f.storeAgain())
 	case !f.isKubeadm():
-		return unknown("only the certificate authorities of kubeadm can be stored, and no such node has answered")
+		return unknown("only kubeadm's CAs can be backed up, and no kubeadm node has answered")
 	case f.PKI.Dir == "":
-		return f.keepPKI(no("the certificate authorities are not stored"))
+		return f.keepPKI(no("the CA certificates and keys are not backed up"))
 	case f.pkiIsAhead():
 		return pkiAhead()
 	}
@@ -58,28 +58,28 @@ func (f *Facts) authorities() Preparation {
 			continue
 		}
 		if n.Report == nil || n.Report.PKIDigest == "" {
-			return unknown("the stored files cannot be compared with those of %s", n.Name).next(f.Commands.Here("status"))
+			return unknown("the PKI backup cannot be compared with the files on %s", n.Name).next(f.Commands.Here("status"))
 		}
 		names = append(names, n.Name)
 	}
 	if !archivers.IsCurrentPKI(f.PKI.Digest, f.Plane, names) {
-		return f.keepPKI(no("certificates, keys or flags on the nodes have changed since they were stored %s ago", english.Period(f.age(f.PKI.Time))))
+		return f.keepPKI(no("certificates, keys or flags on the nodes have changed since the PKI backup %s ago", english.Period(f.age(f.PKI.Time))))
 	}
-	return yes("the nodes still have the files that were stored %s ago", english.Period(f.age(f.PKI.Time)))
+	return yes("the PKI backup from %s ago matches the files on the nodes", english.Period(f.age(f.PKI.Time)))
 }
 
 func (f *Facts) secrets() Preparation {
 	switch err := f.KeysErr; {
 	case f.PKIErr != nil:
-		return unknown("the stored keys cannot be read, see the preparation %q", authorities)
+		return unknown("the PKI backup cannot be read; see %q above", authorities)
 	case err == nil && f.Encrypted == 0:
-		return yes("the API server has encrypted no value in the backup")
+		return yes("the backup has no values that the API server has encrypted")
 	case err == nil:
-		return yes("the stored keys decrypt all %d encrypted values", f.Encrypted)
+		return yes("the keys in the PKI backup decrypt all encrypted values (%d)", f.Encrypted)
 	case f.pkiIsAhead():
 		return pkiAhead()
 	case f.PKI.Dir == "" && f.Encrypted > 0:
-		return f.keepPKI(no("the backup has %d encrypted values, and their keys are not stored", f.Encrypted))
+		return f.keepPKI(no("the backup has encrypted values (%d), but their keys are not backed up", f.Encrypted))
 	case errors.Is(err, encryptioncheck.ErrUnreadable), errors.Is(err, encryption.ErrConfig):
 		return f.keepPKI(no("%v", err))
 	default:
@@ -90,11 +90,11 @@ func (f *Facts) secrets() Preparation {
 func (f *Facts) rebuild() Preparation {
 	switch {
 	case f.InSet:
-		return unknown("a new installation of the chart is not tried").hint("try it yourself, and add --accept machines")
+		return unknown("reinstalling the chart is not tested").hint("test it yourself, and add --accept machines")
 	case !f.isStacked():
-		return unknown("rebuild only installs kubeadm with etcd on its nodes, and an installation by hand is not tried")
+		return unknown("rebuild only supports kubeadm with stacked etcd, and a manual installation is not tested")
 	case f.PKIErr != nil || f.PKI.Dir == "":
-		return unknown("it needs the stored files, see the preparation %q", authorities)
+		return unknown("rebuild needs a PKI backup; see %q above", authorities)
 	case f.RebuildErr != nil && f.pkiIsAhead():
 		return pkiAhead()
 	case errors.Is(f.RebuildErr, noderebuild.ErrMachine) && errors.Is(f.RebuildErr, fs.ErrNotExist):
@@ -103,6 +103,6 @@ func (f *Facts) rebuild() Preparation {
 	case f.RebuildErr != nil:
 		return failed(f.RebuildErr, noderebuild.ErrMachine).orElse(f.storeAgain())
 	}
-	return yes("the backup has kubeadm's configuration for %s and the files that the manifests name, "+
-		"and its pods trust the stored authority", f.Needs.Version)
+	return yes("the backup has kubeadm's configuration for %s and the files that the manifests reference, "+
+		"and its pods trust the backed-up CA", f.Needs.Version)
 }

@@ -29,9 +29,9 @@ func (f *Facts) apiServer() Preparation {
 	case f.Plane.Verdict.State == topology.StateLost, f.Plane.Verdict.State == topology.StateSplit:
 		return f.broken()
 	case k == nil:
-		return unknown("this machine gets no answer from an API server: %s", f.Plane.KubernetesErr).next(f.Commands.Here("status"))
+		return unknown("no API server is reachable from this machine: %s", f.Plane.KubernetesErr).next(f.Commands.Here("status"))
 	case k.Unproven:
-		return unknown("nothing shows that %s belongs to these nodes", k.Server).hint("give the kubeconfig of this cluster: --kubeconfig FILE")
+		return unknown("cannot verify that %s belongs to these nodes", k.Server).hint("give the kubeconfig of this cluster: --kubeconfig FILE")
 	case f.Plane.Verdict.State == topology.StateDown, f.anyNode(func(r *topology.Report) bool { return r.APIServer.Stale != "" }):
 		return f.broken()
 	case f.anyNode(func(r *topology.Report) bool { return r.Health.Serves && len(r.Health.Alarms) > 0 }): // etcd refuses writes
@@ -60,7 +60,7 @@ func (f *Facts) withoutSSH() (hosts []string) {
 
 func (f *Facts) ssh() Preparation {
 	if f.nothingAnswered() && len(f.Commands.SSH) == 0 {
-		return unknown("no hosts are given, and no API server has named the nodes").hint("give all control-plane nodes and hosts of etcd: --ssh root@HOST,root@HOST,root@HOST")
+		return unknown("no hosts are given, and the nodes could not be listed through an API server").hint("give all control-plane nodes and etcd hosts: --ssh root@HOST,root@HOST,root@HOST")
 	}
 	if hosts := f.withoutSSH(); len(hosts) > 0 {
 		return no("no ssh connection is given for %s, and helper pods need an API server", english.List(hosts)).next(f.Commands.Hosts(hosts))
@@ -72,7 +72,7 @@ func (f *Facts) ssh() Preparation {
 			return no("%s: %s", n.Name, why).hint(f.Commands.Hint(f.ConnectErr)).next(f.repair())
 		}
 		if !n.Report.Root {
-			return no("the login on %s is not root", n.Name).hint("log in as root, or add --ssh-sudo").next(f.Commands.Hosts(nil) + " --ssh-sudo")
+			return no("the ssh user on %s is not root", n.Name).hint("log in as root, or add --ssh-sudo").next(f.Commands.Hosts(nil) + " --ssh-sudo")
 		}
 		names = append(names, n.Name)
 	}
@@ -80,10 +80,10 @@ func (f *Facts) ssh() Preparation {
 		return unknown("%s", f.Plane.Verdict.Message).next(f.Commands.Here("status"))
 	}
 	if !f.anyNode(func(r *topology.Report) bool { return r.Role.HasAPIServer() }) && f.hasKubernetes() {
-		return no("only hosts of etcd are given, and a restore also has to stop the API servers").hint("add the control-plane nodes to --ssh").
+		return no("only etcd hosts are given, and a restore also has to stop the API servers").hint("add the control-plane nodes to --ssh").
 			next(f.Commands.Hosts([]string{"NODE"}))
 	}
-	return yes("this program has run as root on %s, without an API server", english.List(names))
+	return yes("root access to %s works without an API server", english.List(names))
 }
 
 func (f *Facts) workPods() Preparation {
@@ -92,7 +92,7 @@ func (f *Facts) workPods() Preparation {
 			return no("%s: %s", n.Name, cmp.Or(n.Error, "it has no pod")).next(f.repair())
 		}
 	}
-	return yes("this program has run on the claims of all pods")
+	return yes("the PVCs of all pods are accessible")
 }
 
 // isSmall reports whether the cluster has so few members that it loses its quorum with one of them.
@@ -106,7 +106,7 @@ func (f *Facts) members() Preparation {
 	status := f.Commands.Here("status")
 	switch {
 	case f.nothingAnswered():
-		return unknown("no node has answered, see the preparation %q", ssh)
+		return unknown("no node has answered; see %q above", ssh)
 	case fleet.Managed(f.Plane):
 		return failed(f.Plane.Check())
 	case v.State == topology.StateUnknown || v.State == topology.StateExternal:
@@ -116,11 +116,11 @@ func (f *Facts) members() Preparation {
 	case f.Plane.Divergent:
 		return f.broken()
 	case v.Serving > v.Quorum:
-		return yes("%d of %d members serve, and %d are a quorum", v.Serving, v.Voters, v.Quorum)
+		return yes("%d of %d members are healthy; the quorum is %d", v.Serving, v.Voters, v.Quorum)
 	case slices.ContainsFunc(f.Plane.Nodes, func(n topology.Node) bool { return n.Voter() && n.Report == nil }):
-		return unknown("only %d of %d members are known to serve", v.Serving, v.Voters).next(status)
+		return unknown("only %d of %d members are known to be healthy", v.Serving, v.Voters).next(status)
 	}
-	return no("only %d of %d members serve, so the next failure ends the quorum", v.Serving, v.Voters).next(f.repair())
+	return no("only %d of %d members are healthy, so one more failure loses the quorum", v.Serving, v.Voters).next(f.repair())
 }
 
 // results returns the results of the preflight checks that match, with the name of the node in front of What.
@@ -141,7 +141,7 @@ func (f *Facts) results(matches func(preflight.Result) bool) (all []preflight.Re
 
 func (f *Facts) preflight() Preparation {
 	if !f.nodeAnswered() {
-		return unknown("no node has answered, see the preparation %q", ssh)
+		return unknown("no node has answered; see %q above", ssh)
 	}
 	next := []string{f.Commands.Here("plan", f.Backup.Name)}
 	if f.Plane.Verdict.State != topology.StateHealthy {
@@ -165,12 +165,12 @@ func (f *Facts) preflight() Preparation {
 			warned = append(warned, r.Check)
 		}
 	}
-	p := yes("the checks of a restore pass on %s", english.List(f.Plan.Names()))
+	p := yes("the preflight checks pass on %s", english.List(f.Plan.Names()))
 	if f.isKubeadm() {
 		p.Detail += ", including images, certificates and free space"
 	}
 	if len(warned) > 0 {
-		p.Detail += "; the command plan shows warnings of " + english.Named("check", warned)
+		p.Detail += "; run plan to see the warnings from " + english.Named("check", warned)
 	}
 	return p
 }
@@ -178,15 +178,15 @@ func (f *Facts) preflight() Preparation {
 func (f *Facts) downgrade() Preparation {
 	switch {
 	case f.InSet:
-		return unknown("a return to an earlier chart is not tried").hint("try it yourself, and add --accept upgrade")
+		return unknown("a rollback to an earlier chart version is not tested").hint("test it yourself, and add --accept upgrade")
 	case !f.isKubeadm():
-		return unknown("only the static pods of kubeadm can be downgraded automatically, and other steps are not tried")
+		return unknown("only kubeadm's static pods can be downgraded automatically, and a manual downgrade is not tested")
 	case f.Plan == nil:
-		return unknown("no plan could be made, see the preparation %q", checks)
+		return unknown("the restore could not be planned; see %q above", checks)
 	case errors.Is(f.DowngradeErr, noderestore.ErrDowngrade):
 		return failed(f.DowngradeErr, noderestore.ErrDowngrade).next(f.Commands.Here("save"))
 	case f.DowngradeErr != nil:
 		return failed(f.DowngradeErr)
 	}
-	return yes("the backup shows its version of Kubernetes, and is not from the middle of an upgrade")
+	return yes("the backup's Kubernetes version is known, and it was not taken during an upgrade")
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // errOnNode is why the stored files are not tried: they would have to be sent to the node.
-var errOnNode = errors.New("the stored keys and files are only tried with a backup on this machine")
+var errOnNode = errors.New("the PKI backup is only tested if the snapshot is on this machine")
 
 // node returns the node that has the backup, or "".
 func (b *Backup) node() string {
@@ -47,7 +47,7 @@ func (f *Facts) download() string {
 // localAccess is like access, for a command that cannot read a snapshot on a node.
 func (f *Facts) localAccess() Step {
 	if node := f.Backup.node(); node != "" {
-		return Step{"Download the backup while " + node + " answers.", []string{f.onNodes("save " + downloaded + " --node " + f.source())}}
+		return Step{"Download the backup while " + node + " is reachable.", []string{f.onNodes("save " + downloaded + " --node " + f.source())}}
 	}
 	return f.access(f.Backup)
 }

@@ -34,7 +34,7 @@ func (f *Facts) access(b Backup) Step {
 	case b.Name == "":
 		return Step{Text: "There is no backup. If you find one, set SNAPSHOT to its path or URL."}
 	case b.node() != "":
-		return Step{Text: "The backup is on " + b.node() + ", so that node has to answer."}
+		return Step{Text: "The backup is on " + b.node() + ", so that node must be reachable."}
 	case bucketOf(b.Name) == "":
 		return Step{Text: "Copy or mount the backup, so that this machine has it at " + b.Name + "."}
 	}
@@ -64,12 +64,12 @@ func (f *Facts) undoSteps() []Step {
 		text = "Set TIME to a time before the deletion, " + exampleTime + ", and use the archive."
 	}
 	if f.Encrypted > 0 {
-		text += " For encrypted objects, add --encryption-provider-config with a copy of that file of the API server."
+		text += " For encrypted objects, add --encryption-provider-config with a copy of the API server's encryption configuration."
 	}
 	return []Step{
 		{
 			"You need a kubeconfig of the cluster. Set OBJECT, for example to namespaces/shop or deployments/shop/web. " +
-				"Without --yes, undo only shows its plan. For five minutes after the deletion, etcd still has the object, and you can skip the other steps.",
+				"Without --yes, undo only shows its plan. Within five minutes of the deletion, this works without a backup, and you can skip the other steps.",
 			[]string{c.Program + ` undo live "$OBJECT" --yes` + c.Connection},
 		},
 		f.localAccess(),
@@ -77,10 +77,19 @@ func (f *Facts) undoSteps() []Step {
 	}
 }
 
+// recoverStep returns the first step in an outage.
+func (f *Facts) recoverStep() Step {
+	return Step{
+		"Run recover. It finds the cause, shows the fix and any data loss, and asks for confirmation. If it succeeds, skip the other steps.",
+		[]string{f.onNodes("recover")},
+	}
+}
+
 func (f *Facts) rejoinSteps() []Step {
 	return []Step{
-		{"Find the broken node. If status suggests another command than rejoin, for example for a machine that is gone, run that instead.", []string{f.onNodes("status")}},
-		{"Set NODE to its name, and let it join again.", []string{f.onNodes(`rejoin "$NODE"`)}},
+		f.recoverStep(),
+		{"Find the failed node. If status suggests a command other than rejoin, for example for a machine that is gone, run that instead.", []string{f.onNodes("status")}},
+		{"Set NODE to its name, and rejoin it to the cluster.", []string{f.onNodes(`rejoin "$NODE"`)}},
 		f.checkStep(),
 	}
 }
@@ -88,16 +97,17 @@ func (f *Facts) rejoinSteps() []Step {
 // silentNodes returns the advice for a restore without some of the nodes.
 func (f *Facts) silentNodes() string {
 	if f.InSet {
-		return "If a pod cannot be asked, follow the advice of status."
+		return "If a pod is unreachable, follow the advice of status."
 	}
-	return "If a node does not answer, add --exclude-node NAME to run and check."
+	return "If a node does not answer, add --exclude-node NAME to the run and check commands."
 }
 
 func (f *Facts) salvageSteps() []Step {
 	return []Step{
+		f.recoverStep(),
 		{"Find the cause, and start the stopped members if you can.", []string{f.onNodes("status")}},
 		{
-			"Otherwise restore from the members' disks, which are newer than any backup. " + f.silentNodes() + " If no disk is left, see \"all data lost\".",
+			"Otherwise restore from the members' disks, which are newer than any backup. " + f.silentNodes() + " If no disk is left, see \"All data lost\".",
 			[]string{f.onNodes("save salvaged.db --tail include"), f.onNodes("run salvaged.db")},
 		},
 		f.checkStep(),
@@ -109,7 +119,7 @@ func (f *Facts) restoreSteps() []Step {
 }
 
 func (f *Facts) restoreStep() Step {
-	text := "Restore the backup. The command shows its plan, and asks."
+	text := "Restore the backup. The command shows its plan, and asks for confirmation."
 	if len(f.Plane.Nodes) > 1 {
 		text += " " + f.silentNodes()
 	}
@@ -128,7 +138,7 @@ func (f *Facts) downgradeSteps() []Step {
 	}
 	text += " All later changes are lost. The nodes pull the old images if they no longer have them."
 	check := f.checkStep()
-	check.Text = "If run has listed upgraded kubelets, downgrade them with the commands that it has printed. Then check the result."
+	check.Text = "If the output lists upgraded kubelets, downgrade them with the printed commands. Then check the result."
 	return []Step{f.access(f.Backup), {text, []string{f.onNodes("run " + source + " --downgrade" + f.Commands.Keys)}}, check}
 }
 
@@ -145,8 +155,8 @@ func (f *Facts) storeSteps() (steps []Step) {
 	}
 	// Without --no-prune and --no-copy, archive install refuses another URL while a CronJob uses the previous one.
 	return append(steps, Step{
-		"You need a kubeconfig of the cluster. Set URL to a new store, and replace the credentials and the endpoint in this shell with those of that store. " +
-			"Archive the cluster there. This removes the CronJobs for the lost store.",
+		"You need a kubeconfig of the cluster. Set URL to the new backup storage, and export its credentials and endpoint in place of the old ones. " +
+			"Archive the cluster there. This removes the CronJobs for the lost storage.",
 		[]string{f.onNodes(`archive install "$URL" --no-prune --no-copy`) + c.Connection, f.onNodes(`archive keep-pki "$URL"`) + c.Connection},
 	}, Step{Text: prepareAgain})
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // hostKeys explains how ssh learns the keys of new machines. The commands of this program refuse unknown and changed keys.
-const hostKeys = "Log in to each machine once, and compare its host key. If a machine has an old name or address, ssh reports that its key has changed, " +
+const hostKeys = "Log in to each machine once, and verify its host key. If a machine has an old name or address, ssh reports that its key has changed, " +
 	"and names the file with the old key. Remove that key with ssh-keygen -f FILE -R HOST, and log in again."
 
 // rebuildSteps returns the steps after all machines are lost.
@@ -20,7 +20,7 @@ func (f *Facts) rebuildSteps() []Step {
 	c := f.Commands
 	endpoint := "If the address of the API server changes, rebuild prints a command for each worker."
 	if f.Needs.Endpoint != "" {
-		endpoint = "Direct " + f.Needs.Endpoint + " to the first machine."
+		endpoint = "Point " + f.Needs.Endpoint + " to the first machine."
 	}
 	steps := []Step{
 		f.localAccess(),
@@ -82,7 +82,7 @@ func (f *Facts) archiveAgainStep() Step {
 		flags += " --unencrypted"
 	}
 	return Step{
-		"Archive the cluster again. The archivers get the credentials of this shell, which must allow writing. If you had flags such as --metrics or --secret, add them.",
+		"Archive the cluster again. The archivers get the credentials of this shell, which must allow writing. If you used flags such as --metrics or --secret before, add them again.",
 		[]string{f.Commands.Plain("archive install", f.Backup.Name) + flags + f.onNew()},
 	}
 }
@@ -92,9 +92,9 @@ func (f *Facts) reinstallSteps() []Step {
 	if f.InSet {
 		return append([]Step{{Text: "Install the StatefulSet again, with its old Secrets."}}, f.restoreSteps()...)
 	}
-	install := Step{Text: "Install the same hosts again, with their old names, addresses and certificate authorities."}
+	install := Step{Text: "Install the same hosts again, with their old names, addresses and CAs."}
 	if f.PKI.Dir != "" {
-		install.Text += " This command writes the stored files of the control-plane nodes into the directory pki."
+		install.Text += " This command extracts the PKI backup of the control-plane nodes into the directory pki."
 		install.Commands = []string{f.Commands.Plain("archive get-pki", cmp.Or(f.Request.PKI, f.Backup.Name), "pki") + f.Commands.Keys}
 	}
 	return []Step{f.access(f.Backup), install, {Text: hostKeys}, f.restoreStep(), f.checkStep(), {Text: prepareAgain}}

@@ -77,13 +77,13 @@ func (m *machine) fits(other *machine) error {
 	case a == nil || b == nil:
 	case a.Member == b.Member, a.Address == b.Address:
 		return hint.New(fmt.Errorf("%w: %s and %s have the same name %s or the same address: %s, %s",
-			noderebuild.ErrMachine, m.Name(), other.Name(), a.Member, a.Address, b.Address), "give each a name of its own: hostnamectl hostname NAME")
+			noderebuild.ErrMachine, m.Name(), other.Name(), a.Member, a.Address, b.Address), "give each machine its own name: hostnamectl hostname NAME")
 	case a.Version != b.Version:
 		return hint.New(fmt.Errorf("%w: %s has kubeadm %s, and %s has %s", noderebuild.ErrMachine, m.Name(), a.Version, other.Name(), b.Version),
-			"install the same version on all")
+			"install the same version on all machines")
 	case b.Created.Sub(a.Created).Abs() > clockTime:
 		return hint.New(fmt.Errorf("%w: the clocks of %s and %s are %s apart", noderebuild.ErrMachine, m.Name(), other.Name(), b.Created.Sub(a.Created).Abs()),
-			"set them: chronyc makestep")
+			"synchronize the clocks: chronyc makestep")
 	}
 	return nil
 }

@@ -96,7 +96,7 @@ func newJob(w fleet.Workstation, r Request, others []proof.Facts) (nodeapi.Rejoi
 	}
 	switch {
 	case len(job.Endpoints) == 0:
-		return job, hint.New(fmt.Errorf("%w: none of the other nodes has a serving etcd", noderejoin.ErrCluster), "see what to do: %s", w.Command("status"))
+		return job, hint.New(fmt.Errorf("%w: none of the other nodes has a healthy etcd", noderejoin.ErrCluster), "see what to do: %s", w.Command("status"))
 	case len(clusters) > 1:
 		return job, hint.New(fmt.Errorf("%w: the other nodes serve several clusters: %s", noderejoin.ErrCluster, strings.Join(clusters, ", ")),
 			"name the right one: --cluster-id ID")

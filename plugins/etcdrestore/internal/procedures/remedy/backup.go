@@ -121,7 +121,7 @@ func (s *Search) newestBackup(ctx context.Context, given, own *Source) (*Source,
 		if err != nil && given == nil && own == nil { // all else may be months older
 			return nil, err
 		} else if err != nil {
-			s.pass("the archive may be newer, but", err)
+			s.pass("the archive, which may be newer,", err)
 		}
 		best = s.better(best, archived)
 	}

@@ -102,7 +102,7 @@ func (s *Search) extend(ctx context.Context, from *Source) *Source {
 	}
 	longer, err := s.replay(ctx, name, from)
 	if err != nil {
-		s.pass("the log of "+name, err)
+		s.pass("the WAL of "+name, err)
 		return from
 	}
 	if longer.Revision <= from.Revision {

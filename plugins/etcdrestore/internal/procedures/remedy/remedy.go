@@ -13,11 +13,11 @@ import (
 
 var (
 	// ErrManual is returned if the next step is one for the user.
-	ErrManual = errors.New("the next step is yours")
+	ErrManual = errors.New("manual action required")
 	// ErrNotAccepted is returned if the user has not accepted a risk.
 	ErrNotAccepted = errors.New("you have not accepted this risk")
 	// ErrOutdated is returned if the cluster needs another remedy than the one that the user has accepted.
-	ErrOutdated = errors.New("the cluster has changed since it was surveyed")
+	ErrOutdated = errors.New("the cluster has changed since the diagnosis")
 )
 
 // Kind is the procedure of a remedy.

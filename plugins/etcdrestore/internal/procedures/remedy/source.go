@@ -100,7 +100,7 @@ func (s *Search) Best(ctx context.Context) (*Source, error) {
 		replayed, err := s.replayOnBackup(ctx, backup)
 		switch {
 		case err != nil:
-			s.pass("the log after "+backup.Name, err)
+			s.pass("the WAL after "+backup.Name, err)
 		case own != nil && replayed.Revision < s.Plane.Node(own.Name).Report.Data.Revision: // the log lacks writes that its database has
 		case !replayed.Partial() && replayed.Revision > backup.Revision:
 			return replayed, nil
@@ -157,9 +157,9 @@ func (s *Search) better(a, b *Source) *Source {
 	if history.Best([]*Source{a, b}, (*Source).facts) == b {
 		a, b = b, a
 	}
-	text := fmt.Sprintf("%s has revision %d", b.Name, b.Revision)
+	text := fmt.Sprintf("%s has revision %d, and is not used", b.Name, b.Revision)
 	if b.OtherCA {
-		text = b.Name + " has the CA of another cluster"
+		text = b.Name + " has the CA of another cluster, and is not used"
 	}
 	s.Passed = append(s.Passed, text)
 	return a

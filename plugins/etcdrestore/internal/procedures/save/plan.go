@@ -68,7 +68,7 @@ func (c chooser) choose() (*Plan, error) {
 		return c.atPath(at), nil
 	}
 	if n := c.client(); n != nil {
-		return live(n, "its API server uses etcd on other hosts, which serves"), nil
+		return live(n, "its API server uses an external etcd, which is up"), nil
 	}
 	switch v := plane.Verdict; {
 	case len(plane.External()) > 0:
@@ -170,15 +170,15 @@ func (c chooser) withoutQuorum() (*Plan, error) {
 	case s == nil && (fleet.Managed(c.plane) || v.State == topology.StateUnknown):
 		return nil, hint.New(fmt.Errorf("%w: %s", ErrNoSource, strings.TrimSuffix(v.Message, ".")), "check the status: %s", c.status)
 	case s == nil && len(c.voters(topology.Damaged)) == 1 && (c.Base != "" || c.AllowDataLoss):
-		return c.stopped(c.voters(topology.Damaged)[0], "no other member has a log", c.Tail), nil
+		return c.stopped(c.voters(topology.Damaged)[0], "no other member has a WAL", c.Tail), nil
 	case s == nil && c.Base != "" && c.longestLog() != nil:
-		return c.stopped(c.longestLog(), "its log reaches furthest of the remaining members", c.Tail), nil
+		return c.stopped(c.longestLog(), "it has the most recent WAL of the remaining members", c.Tail), nil
 	case s == nil:
 		return nil, hint.New(ErrNoSource, "check the status: %s", c.status)
 	case s.Running:
 		return c.running(c.plane.Node(s.From))
 	case s.Majority:
-		p := c.salvage(s, "its log reaches furthest of a majority", cmp.Or(c.Tail, string(salvage.TailInclude)))
+		p := c.salvage(s, "it has the most recent WAL of a majority of the members", cmp.Or(c.Tail, string(salvage.TailInclude)))
 		p.complete = p.Request.Tail == string(salvage.TailInclude)
 		return p, nil
 	case c.Tail == "" && c.plane.Node(s.From).Report.Data.Guessed:
@@ -186,11 +186,11 @@ func (c chooser) withoutQuorum() (*Plan, error) {
 		return nil, hint.New(fmt.Errorf("%w: %s", salvage.ErrNoMajority, v.Message), "name the directory, such as: --tail include --node %s", hint.Path(likely.String()))
 	case c.Tail == "":
 		return nil, hint.New(fmt.Errorf("%w: %s", salvage.ErrNoMajority, v.Message),
-			"bring more members back; without them, --tail include keeps everything in the log of %s", s.From)
+			"bring more members back; without them, --tail include keeps everything in the WAL of %s", s.From)
 	case s.Damaged && !s.Repair && !c.AllowPartial:
 		return nil, hint.New(fmt.Errorf("%w: the data on %s is damaged", ErrNoSource, s.From), "save the readable part: --allow-partial")
 	}
-	return c.salvage(s, "its log reaches furthest of the remaining members", c.Tail), nil
+	return c.salvage(s, "it has the most recent WAL of the remaining members", c.Tail), nil
 }
 
 // longestLog returns the damaged voter whose log Raft would elect, or nil if no log can be read.
@@ -203,7 +203,7 @@ func (c chooser) salvage(s *topology.Salvage, why, tail string) *Plan {
 	p := c.stopped(c.plane.Node(s.From), why, tail)
 	if s.BaseNode != "" && c.Base == "" {
 		p.baseFrom = c.plane.Node(s.BaseNode)
-		p.Why = why + ", and is replayed on the database of " + s.BaseNode
+		p.Why = why + "; that WAL is replayed on the database of " + s.BaseNode
 	}
 	return p
 }

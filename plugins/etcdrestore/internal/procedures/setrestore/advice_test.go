@@ -150,6 +150,6 @@ func TestReadyAndReport(t *testing.T) {
 	s.requireKeys(t, "early ")
 	report := s.expect(t, 0, "report")
 	t.Log(page, report)
-	requireTexts(t, report, "| app/etcd | complete |", "Not all members were seen to serve from", "cutover/old-data", "| Revision | ok |")
-	requireTexts(t, s.expect(t, usage, "report", oldRun), "only keeps the journal of its last run")
+	requireTexts(t, report, "| app/etcd | complete |", "Not all members were known to be healthy from", "cutover/old-data", "| Revision | ok |")
+	requireTexts(t, s.expect(t, usage, "report", oldRun), "only keeps the journal of its last restore or rejoin")
 }

@@ -79,7 +79,7 @@ func (p *Plan) checkMembers(ctx context.Context, set *statefulset.Set) error {
 func volumeChecks(set *statefulset.Set, v nodeapi.Volume) []preflight.Check {
 	var elsewhere, unstable, recovers error
 	if len(v.NotOnClaim) > 0 {
-		elsewhere = hint.New(fmt.Errorf("the data in %s is not on a claim of its own, but in an emptyDir, a hostPath or the container, so it may be lost when the pod stops",
+		elsewhere = hint.New(fmt.Errorf("the data in %s is not on a PVC of its own, but in an emptyDir, a hostPath or the container, so it may be lost when the pod stops",
 			strings.Join(v.NotOnClaim, " and ")), "save a snapshot, create the StatefulSet again with volumeClaimTemplates, and restore the snapshot there")
 	}
 	if !v.StableAddress {
@@ -88,7 +88,7 @@ func volumeChecks(set *statefulset.Set, v nodeapi.Volume) []preflight.Check {
 	}
 	if v.Recovers != "" {
 		recovers = hint.New(fmt.Errorf("%s turns on Bitnami's automatic recovery, which deletes the data of a pod that starts without a quorum", v.Recovers),
-			"save a snapshot, and then turn it off: disasterRecovery.enabled=false in the chart of %s; delete the file if it is one", set.Name)
+			"save a snapshot, and then turn it off: disasterRecovery.enabled=false in the chart of %s; if a file turns it on, delete that file", set.Name)
 	}
 	return []preflight.Check{
 		statefulset.Check("DataOnClaim", true, elsewhere),
@@ -117,7 +117,7 @@ func unfinished(f *fleet.Fleet, abandon bool) error {
 const flagPlace = "the StatefulSet"
 
 func makeRoom(f *fleet.Fleet) string {
-	return "expand the claim, or remove the old data of earlier runs: " + f.Command("prune")
+	return "expand the PVC, or remove the old data of earlier restores: " + f.Command("prune")
 }
 
 func (p *Restore) lacksSpace(pod string, v nodeapi.Volume) error {
@@ -125,7 +125,7 @@ func (p *Restore) lacksSpace(pod string, v nodeapi.Volume) error {
 	if v.Free == nil || *v.Free >= need {
 		return nil
 	}
-	return hint.New(fmt.Errorf("the claim of %s has %d MiB free, and the new data needs %d MiB next to the old data", pod, *v.Free>>20, need>>20),
+	return hint.New(fmt.Errorf("the PVC of %s has %d MiB free, and the new data needs %d MiB next to the old data", pod, *v.Free>>20, need>>20),
 		"%s", makeRoom(p.fleet))
 }
 
@@ -168,7 +168,7 @@ func otherPassword(facts snapshot.Facts, v nodeapi.Volume) error {
 		return hint.New(errors.New("the pods have a root password, but authentication is disabled in the snapshot, so every client would have all rights"),
 			"be prepared to run etcdctl user add root, and etcdctl auth enable, after the restore")
 	case !v.PasswordFits:
-		return hint.New(errors.New("the root password of the pods is not that in the snapshot, so their scripts and clients could not log in"),
+		return hint.New(errors.New("the root password of the pods differs from the one in the snapshot, so their scripts and clients could not log in"),
 			"put the password from the time of the snapshot into the Secret of the pods")
 	}
 	return nil

@@ -52,11 +52,11 @@ func SaveOldData(ctx context.Context, f *fleet.Fleet, run, path string, ignore [
 	}
 	readable := slices.DeleteFunc(slices.Clone(all), func(k kept) bool { return k.Error != "" || k.Revision <= 1 })
 	if r := f.Set.Record; len(readable) == 0 && r.Unfinished() && r.Run == run {
-		return hint.New(fmt.Errorf("%.0wrun %s has not moved the old data aside yet", noderestore.ErrNoOldData, run),
-			"finish the run first, which keeps the old data: %s", f.Command("resume"))
+		return hint.New(fmt.Errorf("%.0wrestore %s has not moved the old data aside yet", noderestore.ErrNoOldData, run),
+			"finish the restore first, which keeps the old data: %s", f.Command("resume"))
 	}
 	if len(readable) == 0 {
-		return hint.New(fmt.Errorf("%.0wno claim has readable old data of run %s", noderestore.ErrNoOldData, run), "list the old data: %s", f.Command("prune"))
+		return hint.New(fmt.Errorf("%.0wno PVC has readable old data of run %s", noderestore.ErrNoOldData, run), "list the old data: %s", f.Command("prune"))
 	}
 	var reports []rules.OldData
 	for _, k := range readable {
@@ -68,7 +68,7 @@ func SaveOldData(ctx context.Context, f *fleet.Fleet, run, path string, ignore [
 		return err
 	}
 	best := readable[at]
-	f.Say("source: %s; its old log reaches furthest", best.pod.Name())
+	f.Say("source: %s; its old data has the most recent WAL", best.pod.Name())
 	loan := f.NewLoan(best.pod)
 	defer loan.Drop(ctx)
 	if err := loan.Make(ctx, nodeapi.SaveRequest{OldDataOf: run, Tail: string(salvage.TailInclude)}, f.Warnings()); err != nil {
@@ -85,7 +85,7 @@ func SaveOldData(ctx context.Context, f *fleet.Fleet, run, path string, ignore [
 func Prune(ctx context.Context, f *fleet.Fleet, r nodeapi.PruneRequest) (*nodeapi.Pruned, error) {
 	all, unasked := listKept(ctx, f, r.Runs...)
 	if len(all) == 0 && len(r.Runs) > 0 && unasked == nil && !slices.Contains(r.Runs, f.Set.Record.Run) {
-		return nil, hint.New(fmt.Errorf("%w: no claim has old data of %s", journal.ErrNoRun, r.Runs[0]), "list the old data: %s", f.Command("prune"))
+		return nil, hint.New(fmt.Errorf("%w: no PVC has old data of %s", journal.ErrNoRun, r.Runs[0]), "list the old data: %s", f.Command("prune"))
 	}
 	plane, err := f.Survey(ctx, fleet.SurveyRequest{})
 	if err != nil {

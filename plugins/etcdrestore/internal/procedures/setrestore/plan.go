@@ -161,8 +161,8 @@ func reportsOf(f *fleet.Fleet, plane *topology.ControlPlane) (reports []*topolog
 	for _, pod := range f.Set.Names() {
 		at := slices.IndexFunc(plane.Nodes, func(n topology.Node) bool { return n.Host == pod })
 		if n := plane.Nodes[at]; n.Report == nil {
-			return nil, hint.New(fmt.Errorf("%w: %s cannot be asked, so its etcd may run: %w", recovery.ErrNodes, pod, errors.New(n.Error)),
-				"fix that first; only if its node or its disk is lost permanently, replace its claim as in docs/runbooks/statefulset.md")
+			return nil, hint.New(fmt.Errorf("%w: %s cannot be inspected, so its etcd may run: %w", recovery.ErrNodes, pod, errors.New(n.Error)),
+				"fix that first; only if its node or its disk is lost permanently, replace its PVC as in docs/runbooks/statefulset.md")
 		}
 		reports = append(reports, plane.Nodes[at].Report)
 	}

@@ -111,7 +111,7 @@ func (t *total) Sent(node string, done, size int64) {
 // stage writes the new data next to the old data of each member. It fails in a resumed run, which has no snapshot.
 func (r *restoring) stage(ctx context.Context) error {
 	if r.snapshot == nil {
-		return hint.New(errors.New("the run was interrupted before the new data was written"), "nothing was stopped")
+		return hint.New(errors.New("the restore was interrupted before the new data was written"), "nothing was stopped")
 	}
 	errs := r.Set.Each(ctx, func(ctx context.Context, w *statefulset.WorkPod) error {
 		return retryIfDisconnected(ctx, func(ctx context.Context) error { return r.stageMember(ctx, w) })

@@ -55,7 +55,7 @@ func allRules() []rule {
 		{check: "DiskSpace", try: restore("FreeSpace"), danger: down(smallDisk("200m")), text: "free"},
 		{check: "EtcdCertificates", try: restore("EtcdCertificates"), danger: expired, text: "expired"},
 
-		{check: "OldMajority", try: toOldData, danger: oldDataOnOneClaim, text: "there is old data of 1 members, but 2 are needed"},
+		{check: "OldMajority", try: toOldData, danger: oldDataOnOneClaim, text: "the old data covers only 1 of the 2 members that are needed"},
 	}
 }
 

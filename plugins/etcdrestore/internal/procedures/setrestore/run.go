@@ -113,7 +113,7 @@ func (d *driver) advise(err error) error {
 		then = ""
 	}
 	if d.recorded(journal.Intent, stepStop) {
-		then = "etcd may be down until the run has ended: " + then
+		then = "etcd may be down until the operation has ended: " + then
 	}
 	switch state := d.record.Journal.State(); {
 	case err == nil:
@@ -127,9 +127,9 @@ func (d *driver) advise(err error) error {
 	case state.GoingBack:
 		return hint.New(err, "%sfinish the rollback: %s", then, d.Command("rollback"))
 	case state.Committed:
-		return hint.New(err, "%sfinish the run: %s", then, d.Command("resume"))
+		return hint.New(err, "%sfinish the operation: %s", then, d.Command("resume"))
 	}
-	return hint.New(err, "%sfinish the run: %s; or roll it back: %s", then, d.Command("resume"), d.Command("rollback"))
+	return hint.New(err, "%sfinish the operation: %s; or roll it back: %s", then, d.Command("resume"), d.Command("rollback"))
 }
 
 // recorded reports whether the journal has an event of a step.
@@ -166,11 +166,11 @@ func (d *driver) refuseOther(id string) error {
 	otherRun := id != "" && id != r.Run
 	switch {
 	case r.Journal == nil || otherRun:
-		return hint.New(fmt.Errorf("%w: %s has no unfinished run %s", journal.ErrNoRun, d.Set, id), "%s", status)
+		return hint.New(fmt.Errorf("%w: %s has no unfinished restore or rejoin %s", journal.ErrNoRun, d.Set, id), "%s", status)
 	case r.Unfinished():
 		return nil
 	case r.Journal.State().Outcome == journal.Complete && kindOf(r.Plan) == KindRestore:
-		status += "; to undo the last run: " + d.Command("rollback "+r.Run+" --to-old-data")
+		status += "; to undo the last restore: " + d.Command("rollback "+r.Run+" --to-old-data")
 	}
 	return hint.New(fmt.Errorf("%w: %s is %s", noderestore.ErrFinished, d.record.Run, d.record.Journal.State().Outcome), "%s", status)
 }
@@ -271,7 +271,7 @@ func (d *driver) awaitServing(ctx context.Context, cluster string, pods ...strin
 			inOtherCluster := cluster != "" && a.Report.Data.ClusterID != cluster
 			if !mayServe || inOtherCluster {
 				why := cmp.Or(a.Report.Etcd.Ended, a.Report.Health.Error, "it has no leader, or is in cluster "+a.Report.Data.ClusterID)
-				return statefulset.Waiting(hint.New(fmt.Errorf("%s does not serve: %s", w.Name(), why), "see why: %s", d.Set.Kubectl("logs %s", w.Name())))
+				return statefulset.Waiting(hint.New(fmt.Errorf("%s is unhealthy: %s", w.Name(), why), "see why: %s", d.Set.Kubectl("logs %s", w.Name())))
 			}
 			return nil
 		})
@@ -283,9 +283,9 @@ func Journal(set *statefulset.Set, run string) (j nodeapi.Journal, _ error) {
 	r := set.Record
 	switch {
 	case r.Journal == nil:
-		return j, hint.New(fmt.Errorf("%w: %s has had none", journal.ErrNoRun, set), "for the current state, run: %s", hint.Plugin("status"))
+		return j, hint.New(fmt.Errorf("%w: %s has no recorded restore or rejoin", journal.ErrNoRun, set), "for the current state, run: %s", hint.Plugin("status"))
 	case run != "" && run != r.Run:
-		return j, hint.New(fmt.Errorf("%w: %s only keeps the journal of its last run", journal.ErrNoRun, set), "show that: %s", hint.Plugin("report "+r.Run))
+		return j, hint.New(fmt.Errorf("%w: %s only keeps the journal of its last restore or rejoin", journal.ErrNoRun, set), "show that report: %s", hint.Plugin("report "+r.Run))
 	}
 	j = nodeapi.NewJournal(journal.Summary{Name: r.Run, State: r.Journal.State(), Records: r.Journal.Records()}, false)
 	if plan, err := Decode(r.Plan); err == nil { // a rejoin has no decision

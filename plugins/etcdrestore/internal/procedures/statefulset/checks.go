@@ -94,7 +94,7 @@ func (s *Set) otherContainers() (errs []error) {
 	for _, c := range slices.Concat(spec.InitContainers, spec.Containers) {
 		changesOwner := s.etcd.scripts && c.Name == "volume-permissions"
 		if c.Name != s.etcd.Name && !changesOwner && slices.ContainsFunc(c.VolumeMounts, writes) {
-			errs = append(errs, hint.New(fmt.Errorf("the container %s can write to etcd's claim, and is not known", c.Name),
+			errs = append(errs, hint.New(fmt.Errorf("the container %s can write to etcd's PVC, and is not known", c.Name),
 				"remove the container, or make sure that it neither deletes nor restores data"))
 		}
 	}
@@ -120,7 +120,7 @@ func (s *Set) operator() error {
 		return nil
 	}
 	return hint.New(fmt.Errorf("the operator of %s %s (%s) owns the StatefulSet, and may scale it or change its members", owner.Kind, owner.Name, owner.APIVersion),
-		"use the operator's own restore, or scale the operator's Deployment to zero until the run has ended")
+		"use the operator's own restore, or scale the operator's Deployment to zero until the restore has ended")
 }
 
 func (s *Set) deletesClaims(now *appsv1.StatefulSet) error {
@@ -128,7 +128,7 @@ func (s *Set) deletesClaims(now *appsv1.StatefulSet) error {
 		return nil
 	}
 	return hint.New(errors.New("persistentVolumeClaimRetentionPolicy has whenScaled: Delete, so scaling to zero would delete all data"),
-		"keep the claims: %s", s.Kubectl(`patch statefulset %s -p '{"spec":{"persistentVolumeClaimRetentionPolicy":{"whenScaled":"Retain"}}}'`, s.Name))
+		"keep the PVCs: %s", s.Kubectl(`patch statefulset %s -p '{"spec":{"persistentVolumeClaimRetentionPolicy":{"whenScaled":"Retain"}}}'`, s.Name))
 }
 
 // waitsForQuorum returns an error if the first pod may never get a second one.
@@ -147,7 +147,7 @@ func (s *Set) waitsForQuorum() error {
 func (s *Set) Reconcilers() (errs []error) {
 	labels := s.Object.Labels
 	found := func(tool, object, pause, resume string) {
-		errs = append(errs, hint.New(fmt.Errorf("%s manages the StatefulSet with %s: if it scales it up, the run stops", tool, object),
+		errs = append(errs, hint.New(fmt.Errorf("%s manages the StatefulSet with %s: if it scales it up, the restore stops", tool, object),
 			"pause it first: %s; afterwards: %s", hint.Kubectl("%s", pause), hint.Kubectl("%s", resume)))
 	}
 	app, _, _ := strings.Cut(s.Object.Annotations["argocd.argoproj.io/tracking-id"], ":")

@@ -35,10 +35,10 @@ func (w *WorkPod) claims(ctx context.Context) (claims []*corev1.PersistentVolume
 func (w *WorkPod) usable(claim *corev1.PersistentVolumeClaim) error {
 	switch {
 	case claim.DeletionTimestamp != nil:
-		return hint.New(fmt.Errorf("%w: the claim %s is being deleted", ErrLayout, claim.Name),
-			"it ends, with its data, when its pod is deleted: %s", w.set.Kubectl("delete pod %s", w.pod))
+		return hint.New(fmt.Errorf("%w: the PVC %s is being deleted", ErrLayout, claim.Name),
+			"the PVC and its data are removed when you delete its pod: %s", w.set.Kubectl("delete pod %s", w.pod))
 	case slices.Contains(claim.Spec.AccessModes, corev1.ReadWriteOncePod):
-		return hint.New(fmt.Errorf("%w: the claim %s is ReadWriteOncePod, so no work pod can mount it", ErrLayout, claim.Name),
+		return hint.New(fmt.Errorf("%w: the PVC %s is ReadWriteOncePod, so no work pod can mount it", ErrLayout, claim.Name),
 			"restore it by hand, in a pod with etcdctl-snapshot-x restore")
 	}
 	return nil

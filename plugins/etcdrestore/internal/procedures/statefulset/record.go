@@ -66,7 +66,7 @@ func (s *Set) readRecord(ctx context.Context) (*Record, error) {
 	}
 	if err := r.open(r.object.Data[keyRun], []byte(r.object.Data[keyPlan]), r.object.Data[keyJournal]); err != nil {
 		return nil, hint.New(fmt.Errorf("the ConfigMap %s: %w", s.recordName(), err),
-			"see what it contains, and delete it if no run is unfinished: %s", s.Kubectl("get configmap %s -o yaml", s.recordName()))
+			"see what it contains, and delete it if no restore or rejoin is unfinished: %s", s.Kubectl("get configmap %s -o yaml", s.recordName()))
 	}
 	return r, nil
 }
@@ -172,7 +172,7 @@ func (r *Record) awaitExpiry(ctx context.Context) error {
 }
 
 func (r *Record) taken() error {
-	return hint.New(fmt.Errorf("%w: another workstation works on %s", journal.ErrLocked, r.set), "see its run: %s", hint.Plugin("status"))
+	return hint.New(fmt.Errorf("%w: another workstation works on %s", journal.ErrLocked, r.set), "check its progress: %s", hint.Plugin("status"))
 }
 
 // Begin replaces the last run by a new one. plan has a field statefulSet with the Facts.

@@ -52,7 +52,7 @@ func (s *Set) Unchanged(ctx context.Context, template string, replicas ...int) e
 func (s *Set) compare(now *appsv1.StatefulSet, template string, replicas []int) error {
 	switch {
 	case template != "" && digest(now) != template:
-		return hint.New(fmt.Errorf("%w: %s has another pod template than in the plan", ErrChanged, s), "make a new plan")
+		return hint.New(fmt.Errorf("%w: %s has a different pod template than in the plan", ErrChanged, s), "make a new plan")
 	case slices.Contains(replicas, replicasOf(now)):
 		return nil
 	}
@@ -167,7 +167,7 @@ func (s *Set) Start(ctx context.Context, limit time.Duration) error {
 	if err := errors.Join(s.disown(ctx), s.Wake(ctx, s.Names()...)); err != nil {
 		return err
 	}
-	return s.awaitPods(ctx, limit, "has no node", func(p *corev1.Pod) bool { return p.Spec.NodeName != "" }, s.Names())
+	return s.awaitPods(ctx, limit, "is not scheduled", func(p *corev1.Pod) bool { return p.Spec.NodeName != "" }, s.Names())
 }
 
 // Wake deletes the given pods whose container waits for its next start, which can take five minutes. No hook runs for

@@ -153,7 +153,7 @@ func (s *Set) count(ctx context.Context) (int, error) {
 		}
 	}
 	if s.claimed == 0 {
-		return 0, hint.New(fmt.Errorf("%w: %s has neither replicas nor claims", ErrLayout, s), "scale it up: %s", s.Kubectl("scale statefulset %s --replicas 3", s.Name))
+		return 0, hint.New(fmt.Errorf("%w: %s has neither replicas nor PVCs", ErrLayout, s), "scale it up: %s", s.Kubectl("scale statefulset %s --replicas 3", s.Name))
 	}
 	return cmp.Or(s.Replicas(), s.claimed), nil
 }
@@ -259,7 +259,7 @@ func (s *Set) explain(what string, err error) error {
 		return context.Canceled
 	case apierrors.IsForbidden(err), apierrors.IsInvalid(err), apierrors.IsUnauthorized(err):
 		return hint.New(fmt.Errorf("%w: %s: %w", ErrDenied, what, err),
-			"docs/runbooks/statefulset.md lists the rights; check yours: %s", s.Kubectl("auth can-i %s", strings.Replace(what, "/", " --subresource=", 1)))
+			"docs/runbooks/statefulset.md lists the permissions; check yours: %s", s.Kubectl("auth can-i %s", strings.Replace(what, "/", " --subresource=", 1)))
 	case apierrors.IsNotFound(err), apierrors.IsConflict(err), apierrors.IsAlreadyExists(err):
 		return fmt.Errorf("%s: %w", what, err)
 	}

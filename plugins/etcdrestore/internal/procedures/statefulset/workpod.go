@@ -73,7 +73,7 @@ func (w *WorkPod) running(ctx context.Context) (string, error) {
 }
 
 // errImage marks a failed start that another image may avoid.
-var errImage = errors.New("the work pod does not get its image")
+var errImage = errors.New("the work pod cannot get its image")
 
 // blameImage marks an error with errImage, and keeps its text.
 func blameImage(err error) error { return fmt.Errorf("%.0w%w", errImage, err) }
@@ -242,7 +242,7 @@ func (w *WorkPod) Run(ctx context.Context, c transport.Command) error {
 		}
 		return err
 	case err == nil:
-		return fmt.Errorf("%s: %w: its work pod was deleted, or memory was short", w.pod, transport.ErrConnection)
+		return fmt.Errorf("%s: %w: its work pod was deleted, or ran out of memory", w.pod, transport.ErrConnection)
 	case apierrors.IsNotFound(err):
 		return fmt.Errorf("%s: %w: %w", w.pod, transport.ErrConnection, err)
 	}

@@ -1,0 +1,72 @@
+package command
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+)
+
+// printHelp prints the help page of a command. It does not use a template: templates can call any method by name,
+// so the linker would have to keep all methods in the binary.
+func printHelp(cmd *cobra.Command, _ []string) {
+	// The flags are read first, because the usage line only mentions inherited flags after that.
+	flags := titled("Flags:", localUsages(cmd)) + titled("Global Flags:", cmd.InheritedFlags().FlagUsagesWrapped(columns))
+	page := cmd.Short + "\n" +
+		titled("Usage:", usageLines(cmd)) +
+		titled("Examples:", cmd.Example) +
+		commandList(cmd) +
+		titled("Description:", strings.TrimSpace(cmd.Long)) +
+		flags
+	if !cmd.HasParent() {
+		page += "\n" + exitcode.Help(exitcode.All()...) + "\n"
+	}
+	fmt.Fprint(cmd.OutOrStdout(), page)
+}
+
+// titled returns a section of a help page after an empty line, or "" if body is empty.
+func titled(title, body string) string {
+	if body == "" {
+		return ""
+	}
+	return "\n" + title + "\n" + strings.TrimRight(body, "\n") + "\n"
+}
+
+// usageLines returns the ways to call a command: by its name, by each alias, and with a subcommand.
+func usageLines(cmd *cobra.Command) (text string) {
+	path := cmd.CommandPath()
+	if _, group := cmd.Annotations[annotationGroup]; !group {
+		text = "  " + cmd.UseLine() + "\n"
+		for _, alias := range cmd.Aliases {
+			text += "  " + strings.TrimSuffix(path, cmd.Name()) + alias + strings.TrimPrefix(cmd.UseLine(), path) + "\n"
+		}
+	}
+	if cmd.HasAvailableSubCommands() {
+		text += "  " + path + " COMMAND [flags]\n"
+	}
+	return text
+}
+
+// commandList returns the subcommands under the titles of their groups, or "" if there are none.
+func commandList(cmd *cobra.Command) (text string) {
+	if !cmd.HasAvailableSubCommands() {
+		return ""
+	}
+	ungrouped := &cobra.Group{Title: "Commands:"}
+	if len(cmd.Groups()) > 0 {
+		ungrouped.Title = "Other commands:"
+	}
+	for _, group := range append(slices.Clone(cmd.Groups()), ungrouped) {
+		var lines strings.Builder
+		for _, sub := range cmd.Commands() {
+			if sub.GroupID == group.ID && sub.IsAvailableCommand() {
+				fmt.Fprintf(&lines, "  %-*s %s\n", sub.NamePadding(), sub.Name(), sub.Short)
+			}
+		}
+		text += titled(group.Title, lines.String())
+	}
+	return text + fmt.Sprintf("\nUse \"%s COMMAND --help\" for more about a command.\n", cmd.CommandPath())
+}
