@@ -1,7 +1,7 @@
 # Permissions for "kubectl etcd-restore", for the users in the group etcd-restore.
 # Change the group in both bindings, then run: kubectl apply -f rbac.yaml
 #
-# These users have root access to the control plane, because they can create pods with host paths.
+# These users have root access to the control plane, because they can create pods with hostPath volumes.
 # "undo" and "diff --live" also need permissions for the objects: see security.md.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -12,10 +12,10 @@ rules:
   - {apiGroups: [""], resources: [pods/exec], verbs: [get, create]}
   # Optional: kubeadm's configuration, and the cluster's CA. "archive install" requires the first.
   - {apiGroups: [""], resources: [configmaps], resourceNames: [kubeadm-config, kube-root-ca.crt], verbs: [get]}
-  # Optional: why a pod does not start.
+  # Optional: to report why a pod does not start.
   - {apiGroups: [""], resources: [events], verbs: [list]}
   - {apiGroups: [""], resources: [pods/proxy], verbs: [get]}
-  # Only for the commands below "archive".
+  # Only for the "archive" subcommands.
   - {apiGroups: [apps], resources: [daemonsets], verbs: [get, create, patch, delete]}
   - {apiGroups: [batch], resources: [cronjobs], verbs: [get, create, patch, delete]}
   - {apiGroups: [batch], resources: [jobs], verbs: [list]}
@@ -30,11 +30,11 @@ rules:
   - {apiGroups: [""], resources: [nodes], verbs: [list]}
   # Optional: the kubelet's paths, if they are not the default.
   - {apiGroups: [""], resources: [nodes/proxy], verbs: [get]}
-  # Optional: whether the kubeconfig and the hosts of --ssh belong to the same cluster.
+  # Optional: to check that the kubeconfig and the --ssh hosts belong to the same cluster.
   - {apiGroups: [""], resources: [namespaces], resourceNames: [kube-system], verbs: [get]}
   # Optional: the image of a network plugin in another namespace, for helper pods.
   - {apiGroups: [""], resources: [pods], verbs: [list]}
-  # Optional: which webhook blocks a helper pod.
+  # Optional: to report which webhook blocks a helper pod.
   - apiGroups: [admissionregistration.k8s.io]
     resources: [validatingwebhookconfigurations, mutatingwebhookconfigurations]
     verbs: [list]

@@ -1,4 +1,4 @@
-# For rule_files of Prometheus: alerts for an archive that could not be restored.
+# For rule_files of Prometheus: alerts for the continuous backup of etcd (the archive).
 # The metrics that begin with kube_ are those of kube-state-metrics.
 groups:
   - name: etcd-archive
@@ -14,7 +14,7 @@ groups:
         expr: max by (job) (etcd_archive_expiring) > 0
         labels: {severity: warning}
         annotations:
-          summary: A rule of the store deletes objects of the archive
+          summary: A lifecycle rule deletes objects of the archive
           description: "To find the rule: kubectl etcd-restore archive status"
       - alert: EtcdArchiveDrillOverdue
         expr: time() - max by (job) (etcd_archive_last_drill_timestamp_seconds) > 31 * 86400
@@ -32,7 +32,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: The certificates and keys for new machines are missing or may be outdated
+          summary: The backup of the CA certificates and keys is missing or may be outdated
           description: "To store them: kubectl etcd-restore archive keep-pki"
       - alert: EtcdArchiveJobFails
         expr: >-

@@ -53,6 +53,20 @@ func TestDocsForUsersNameNoCode(t *testing.T) {
 	}
 }
 
+// TestDocsForUsersAreComplete checks that only the two tables of contents lead to the pages for developers.
+func TestDocsForUsersAreComplete(t *testing.T) {
+	t.Parallel()
+	link := regexp.MustCompile(`\]\((?:\.\./|docs/)?(dev/[^)]*)`)
+	for page, text := range pages(t) {
+		if !isForUsers(page) || page == "README.md" || page == "docs/README.md" {
+			continue
+		}
+		for _, match := range link.FindAllStringSubmatch(text, -1) {
+			t.Errorf("%s links to %s: move what a user needs into the manual", page, match[1])
+		}
+	}
+}
+
 // TestDocsAreReachable checks that links lead from the index of the manual to every page.
 func TestDocsAreReachable(t *testing.T) {
 	t.Parallel()

@@ -70,6 +70,7 @@ func TestRestore(t *testing.T) {
 		s.eventually(t, func(ctx context.Context) error { return s.informer.Check(ctx, after()) })
 		s.requireAlive(t)
 	})
+	t.Run("last night", s.testLastNight)
 	t.Run("damaged database", s.recoverDamagedDatabase)
 	t.Run("behind a bastion", s.restoreBehindBastion)
 }

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -24,6 +25,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/certtest"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/linux"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
@@ -64,6 +66,8 @@ func disasters() map[string]disaster {
 		},
 		"barrier":     {[]string{"cannot access member directory: … not a directory"}, atBarrier},
 		"port in use": {[]string{"bind: address already in use"}, portInUse},
+		"new address": {[]string{"bind: cannot assign requested address"}, newAddress},
+		"full disk":   {[]string{"no space left on device"}, fullDisk},
 		"expired certificate": {[]string{
 			"tls: failed to verify certificate: x509: certificate has expired or is not yet valid: …", "remote error: tls: bad certificate",
 		}, expiredCertificate},
@@ -76,6 +80,7 @@ func disasters() map[string]disaster {
 		"API server": {[]string{
 			"transport: Error while dialing: dial tcp …: connect: connection refused",
 			"The connection to the server … was refused - did you specify the right host or port?",
+			`Error from server (Forbidden): … User "kubernetes-admin" cannot …`,
 		}, apiServer},
 		"kubelet": {[]string{"unable to load bootstrap kubeconfig: stat …: no such file or directory"}, kubelet},
 		"kubeadm": {[]string{`[ERROR CoreDNSUnsupportedPlugins]: Get "https://…": dial tcp …: connect: connection refused`}, kubeadm},
@@ -332,6 +337,25 @@ func portInUse(t *testing.T) string {
 	other.Start(t)
 	_ = other.Wait(t)
 	return logOf(t, other)
+}
+
+// newAddress lets etcd listen on an address that the test's own network does not have.
+func newAddress(t *testing.T) string {
+	m := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37}).Members[0]
+	m.ClientURL = "http://192.0.2.1:2379"
+	m.Start(t)
+	_ = m.Wait(t) // the caller checks the log
+	return logOf(t, m)
+}
+
+// fullDisk starts etcd on a file system that is too small for a WAL file.
+func fullDisk(t *testing.T) string {
+	dir := t.TempDir()
+	linux.Mount(t, "tmpfs", dir, "tmpfs", 0, "size=2m")
+	t.Cleanup(func() { kit.Must(t, syscall.Unmount(dir, linux.Detach)) })
+	m := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37, Fresh: "aged data does not fit on the disk"}).Members[0]
+	m.DataDir = filepath.Join(dir, "data")
+	return refusal(t, m)
 }
 
 func expiredCertificate(t *testing.T) string {

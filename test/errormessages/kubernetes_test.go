@@ -81,7 +81,7 @@ func (l *log) waitFor(t *testing.T, text string) {
 	}
 }
 
-// apiServer starts an API server whose certificate has expired, and ends its etcd.
+// apiServer starts an API server whose certificate has expired and whose administrator has no role, and ends its etcd.
 func apiServer(t *testing.T) string {
 	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37})
 	m, dir, now := c.Members[0], t.TempDir(), time.Now()
@@ -102,7 +102,8 @@ func apiServer(t *testing.T) string {
 		"--etcd-servers="+m.ClientURL, "--secure-port="+port, "--bind-address=127.0.0.1", "--advertise-address=192.0.2.1", "--endpoint-reconciler-type=none",
 		"--cert-dir="+dir, "--tls-cert-file="+file("server.crt", cert), "--tls-private-key-file="+file("server.key", key),
 		"--service-account-issuer=https://kubernetes.default.svc", "--service-account-key-file="+accounts, "--service-account-signing-key-file="+accounts,
-		"--service-cluster-ip-range=10.96.0.0/16", "--authorization-mode=AlwaysAllow", "--anonymous-auth=true",
+		"--service-cluster-ip-range=10.96.0.0/16", "--authorization-mode=RBAC", "--anonymous-auth=true",
+		"--token-auth-file="+file("tokens.csv", []byte("admin,kubernetes-admin,1\n")),
 		"--client-ca-file="+file("ca.crt", ca.PEM))
 	cmd.Stdout, cmd.Stderr = output, output
 	cmd.SysProcAttr = linux.DiesWithParent(syscall.SysProcAttr{})
@@ -118,6 +119,7 @@ func apiServer(t *testing.T) string {
 		return run(t, "kubectl", append([]string{"--server=https://" + address, "--token=x", "get", "nodes", "--request-timeout=10s"}, args...)...)
 	}
 	told := kubectl("--certificate-authority=" + filepath.Join(dir, "ca.crt"))
+	told += run(t, "kubectl", "--server=https://"+address, "--token=admin", "--insecure-skip-tls-verify", "get", "--raw=/api/v1/nodes")
 	m.Kill(t)
 	told += kubectl("--insecure-skip-tls-verify")
 	kit.Must(t, cmd.Process.Kill())

@@ -9,17 +9,17 @@ const (
 	Interrupted    Code = "interrupted"       // a signal has ended the command
 	NoTerminal     Code = "no-terminal"       // a confirmation is necessary, and there is no terminal
 	NoSuchFile     Code = "no-such-file"      // a file or directory does not exist
-	FileExists     Code = "file-exists"       // the file to write exists
-	NoSpaceForFile Code = "no-space-for-file" // the disk has no space for the file to write
+	FileExists     Code = "file-exists"       // the output file already exists
+	NoSpaceForFile Code = "no-space-for-file" // the disk has no space for the output file
 )
 
 // Reasons about snapshots and data directories.
 const (
-	NotSnapshot       Code = "not-a-snapshot"       // the file is not a snapshot of etcd
+	NotSnapshot       Code = "not-a-snapshot"       // the file is not an etcd snapshot
 	SnapshotCorrupt   Code = "snapshot-corrupt"     // the snapshot is damaged
 	NoTrailer         Code = "no-trailer"           // the snapshot has no SHA-256 at its end
-	LogCorrupt        Code = "log-corrupt"          // a member's log is damaged
-	DataInUse         Code = "data-in-use"          // an etcd runs on the data directory
+	LogCorrupt        Code = "log-corrupt"          // a member's WAL is damaged
+	DataInUse         Code = "data-in-use"          // a running etcd uses the data directory
 	TargetNotEmpty    Code = "target-not-empty"     // the target of a restore is not an empty directory
 	NoSpaceForRestore Code = "no-space-for-restore" // the disk has no space for the restored data
 	DataLoss          Code = "data-loss"            // a database cannot be repaired completely, and the user has not accepted the loss
@@ -49,7 +49,7 @@ const (
 
 // Reasons about nodes.
 const (
-	NoSuchNode       Code = "no-such-node"       // no node or pod has the name
+	NoSuchNode       Code = "no-such-node"       // no node or pod has that name
 	SSHConfig        Code = "ssh-config"         // ssh cannot use its configuration file
 	NoConnection     Code = "no-connection"      // a node cannot be reached, or the connection broke
 	NotAdmitted      Code = "not-admitted"       // the API server rejects the helper pod
@@ -58,38 +58,38 @@ const (
 	NoAPIServer      Code = "no-apiserver"       // the host only runs etcd
 	NoManifest       Code = "no-manifest"        // a component has no manifest
 	SeveralManifests Code = "several-manifests"  // a component has more than one manifest
-	NoCAKey          Code = "no-ca-key"          // renewing a certificate needs the key of etcd's CA from another host
-	RenewOnEtcdHost  Code = "renew-on-etcd-host" // a certificate can only be renewed on a host of etcd
+	NoCAKey          Code = "no-ca-key"          // renewing a certificate needs the etcd CA key from another host
+	RenewOnEtcdHost  Code = "renew-on-etcd-host" // a certificate can only be renewed on an etcd host
 )
 
 // Reasons about runs.
 const (
-	NoSuchRun        Code = "no-such-run"        // no run has the name, or no run is unfinished
-	Preflight        Code = "preflight-failed"   // a check before the run has failed
+	NoSuchRun        Code = "no-such-run"        // no restore, rejoin or rebuild has that run ID, or none is unfinished
+	Preflight        Code = "preflight-failed"   // a preflight check has failed
 	PartlyDone       Code = "partly-done"        // fix-paths or prune has ended early, and may have made changes
 	NodeChanged      Code = "node-changed"       // a node has changed since the plan was made
-	RunLocked        Code = "run-locked"         // another process works on a run of the node
-	RunUnfinished    Code = "run-unfinished"     // an earlier run has to be resumed or rolled back first
-	RunDamaged       Code = "run-damaged"        // the journal or the plan of a run is damaged
+	RunLocked        Code = "run-locked"         // another process is working on a restore, rejoin or rebuild on the node
+	RunUnfinished    Code = "run-unfinished"     // an earlier restore, rejoin or rebuild must be resumed or rolled back first
+	RunDamaged       Code = "run-damaged"        // the journal or plan of a restore, rejoin or rebuild is damaged
 	AbortedByPeer    Code = "aborted-by-peer"    // a node has stopped because another node rolls back
 	AbortedOnRequest Code = "aborted-on-request" // a node has received the signal to roll back
 )
 
 // Reasons of the command ready.
 const (
-	NotPrepared        Code = "not-prepared"        // the cluster could not recover from a disaster
+	NotPrepared        Code = "not-prepared"        // the cluster is not ready to recover from a disaster
 	PreparationUnknown Code = "preparation-unknown" // it is not known whether the cluster could recover from a disaster
 )
 
 // Reasons about archives.
 const (
-	StoreURL      Code = "store-url"      // the URL is not a place for an archive
-	StoreSetting  Code = "store-setting"  // a setting for the store is invalid
-	StoreDenied   Code = "store-denied"   // the store refuses the request
+	StoreURL      Code = "store-url"      // the URL is not a valid archive location
+	StoreSetting  Code = "store-setting"  // a backup storage setting is invalid
+	StoreDenied   Code = "store-denied"   // the backup storage denies the request
 	NoArchive     Code = "no-archive"     // there is no archive at the URL
 	NotArchived   Code = "not-archived"   // the archive does not cover the point in time
 	ArchiveGap    Code = "archive-gap"    // a segment of the archive is missing
 	ArchiveKey    Code = "archive-key"    // the key of the archive is missing or wrong
-	ArchiveForged Code = "archive-forged" // an object of the archive is not what was archived
+	ArchiveForged Code = "archive-forged" // an object in the archive differs from what was archived
 	OtherCluster  Code = "other-cluster"  // the archive belongs to another cluster
 )
