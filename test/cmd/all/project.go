@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"os"
 	"runtime"
 	"slices"
 	"strings"
@@ -45,7 +47,6 @@ func environment(more ...string) []string {
 		"TEST_FULL=", "TEST_TURNS=", "SALVAGE_ROUNDS=", "SIMULATION=", "LIFE=", "UPDATE_GOLDEN=",
 		"E2E_FULL=", "E2E_KEEP=", "E2E_REUSE=", "E2E_PLUGIN=", "KUBERNETES=", "ETCD=",
 		"OUTAGE_CASES=", "OUTAGE_TIME=", "OUTAGE_PROGRAM=", "OUTAGE_KEEP=",
-		"OUTAGE_CASES=", "OUTAGE_TIME=", "OUTAGE_PROGRAM=",
 	}, more...)
 }
 
@@ -135,7 +136,7 @@ func e2eParts() []part {
 		p := &parts[i]
 		// TEST_FULL=1 would make TestFaults restore a cluster once for each of its system calls.
 		p.tag, p.limit, p.env = "e2e", limit, environment("E2E_FULL=1", "LAB_NUMBER=100")
-		p.labs, p.flags = true, []string{"-parallel", "3"}
+		p.labs, p.flags = true, []string{"-parallel", cmp.Or(os.Getenv("E2E_PARALLEL"), "3")}
 		p.before, p.after = "make needs-lab"+p.before, destroyLabs
 	}
 	return parts
