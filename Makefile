@@ -62,6 +62,11 @@ image: notices ## Write IMAGE for nodes with ARCH into bin/image.tar, without Do
 demo: build ## Lose a real three-member etcd cluster and restore it, in under a minute
 	@go run ./test/cmd/demo
 
+.PHONY: demo-cluster
+demo-cluster: needs-root build ## Back up, restore and recover a real kubeadm cluster, as root (SVG=FILE writes a picture)
+	test/lab/lab build
+	@go run ./test/cmd/democluster -svg '$(SVG)'
+
 .PHONY: servers
 servers: ## Build the real etcd 3.5, 3.6 and 3.7, and the object stores that the tests run
 	go run ./test/servers
@@ -140,10 +145,13 @@ e2e-full: e2e ## All of them, killed after every line of the journal, forward an
 bench-e2e: needs-lab build ## Downtime of a restore against the runbook by hand, on a real cluster of NODES, as root
 	go run ./test/bench/downtime -nodes $(NODES) $(BENCHFLAGS)
 
-.PHONY: needs-lab
-needs-lab:
+.PHONY: needs-root
+needs-root:
 	@test "$$(uname -s) $$(id -u)" = 'Linux 0' || { \
 		echo 'This runs a kubeadm cluster on this machine, for which it needs Linux and root: see docs/dev/lab.md.'; exit 1; } >&2
+
+.PHONY: needs-lab
+needs-lab: needs-root
 	test/lab/lab build --inhabited
 
 SALVAGE_ROUNDS ?= 20
