@@ -107,7 +107,7 @@ func (o advice) command(plane *topology.ControlPlane, s topology.Step, saved str
 	case topology.DoNote:
 		return "# " + s.Arg + ":"
 	case topology.DoAsk:
-		return o.askHosts(plane, strings.Fields(s.Arg))
+		return o.askHosts(plane, s)
 	case topology.DoRemove:
 		return o.etcdctl(plane, "", "member remove "+output.Quote(s.Arg))
 	case topology.DoEtcdctl:
@@ -133,13 +133,16 @@ func saveArguments(plane *topology.ControlPlane, s topology.Step, file string) s
 	return file + flags + salvageFlags(plane)
 }
 
-// askHosts returns the command that repeats the diagnosis with additional hosts.
-func (o advice) askHosts(plane *topology.ControlPlane, hosts []string) string {
+// askHosts returns the command that repeats the diagnosis with the additional hosts of a step.
+func (o advice) askHosts(plane *topology.ControlPlane, s topology.Step) string {
+	hosts := strings.Fields(s.Arg)
 	if len(o.SSH) == 0 && !o.Local {
-		if plane.Kubernetes != nil && len(plane.External()) > 0 { // helper pods reach the control-plane nodes
-			plane = &topology.ControlPlane{}
+		var others topology.ControlPlane
+		if plane.Kubernetes == nil || len(plane.External()) == 0 { // otherwise, helper pods reach the control-plane nodes
+			inStep := func(n topology.Node) bool { return slices.Contains(strings.Fields(s.Node), n.Name) }
+			others.Nodes = slices.DeleteFunc(slices.Clone(plane.Nodes), inStep)
 		}
-		return o.look() + overSSH(plane, hosts...)
+		return o.look() + overSSH(&others, hosts...)
 	}
 	for i := range hosts {
 		hosts[i] = userOf(o.ClusterOptions) + hosts[i]

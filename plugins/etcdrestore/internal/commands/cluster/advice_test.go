@@ -51,6 +51,21 @@ func TestRejoinCommand(t *testing.T) {
 	}
 }
 
+// TestAskNamesEachNodeOnce checks the command for a node that starts no helper pod, with and without a known address.
+func TestAskNamesEachNodeOnce(t *testing.T) {
+	t.Parallel()
+	o := &cli.ClusterOptions{Options: cli.NewOptions()}
+	o.Program = "x"
+	plane := &topology.ControlPlane{Nodes: []topology.Node{{Name: "cp1"}, {Name: "cp2"}}}
+	for _, address := range []string{"10.0.0.2", "cp2"} {
+		step := topology.Step{Do: topology.DoAsk, Node: "cp2", Arg: address}
+		got := advice{ClusterOptions: o}.command(plane, step, "")
+		if want := "x status --ssh root@cp1,root@" + address; got != want {
+			t.Errorf("%s, want %s", got, want)
+		}
+	}
+}
+
 // TestChangeCluster checks that no command changes Kubernetes with the user's kubeconfig, unless it is
 // known to belong to this cluster. Another cluster may have the same node names.
 func TestChangeCluster(t *testing.T) {
