@@ -39,7 +39,7 @@ func TestRecover(t *testing.T) {
 	})
 	disaster("helper pods", "helper pods", func(t *testing.T) {
 		cp2.Must(t, "sed", "-i", "/initial-corrupt-check\\|InitialCorruptCheck/d", lab.ManifestDir+"/etcd.yaml")
-		cp2.ChangeData(t)
+		cp2.ChangeValue(t, "/registry/leases/") // with a damaged Pod, its API server would give the kubelet no helper pod
 		awaitStatus(t, r.work, nil, "the data of cp2 differ")
 		requireRecovered(t, r.recover(t, "kubectl etcd-restore recover"))
 	})

@@ -15,9 +15,15 @@ import (
 // When etcd starts, it detects that the other members have a different value.
 func (n *Node) ChangeData(t etcdtest.T) {
 	t.Helper()
+	n.ChangeValue(t, "")
+}
+
+// ChangeValue is like ChangeData, but only considers the keys with a prefix.
+func (n *Node) ChangeValue(t etcdtest.T, prefix string) {
+	t.Helper()
 	path := filepath.Join(n.Disk(n.dataDir(t)), "member/snap/db")
 	n.StopControlPlane(t)
-	etcdtest.ChangeData(t, path)
+	etcdtest.ChangeValue(t, path, prefix)
 	n.StartControlPlane(t)
 }
 
