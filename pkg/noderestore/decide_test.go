@@ -179,6 +179,15 @@ func TestAdoptAgain(t *testing.T) {
 }
 
 // A decision can also be made on a machine that is not restored, from the evidence of the members.
+// The old data of a restore has the writes after its plan, so it is less than the margin behind.
+func TestBumpIsNoLoss(t *testing.T) {
+	t.Parallel()
+	d := Decision{Proof: revision.Proof{Snapshot: 674, Highest: 659 + revision.Margin}}
+	if n, known := d.Lost(); known {
+		t.Errorf("%d revisions count as lost writes", n)
+	}
+}
+
 func TestDecide(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "kubeadm-1.37.yaml", three)

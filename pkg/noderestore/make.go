@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/runid"
+	"github.com/etcd-restore/etcd-restore/internal/db/history"
 	"github.com/etcd-restore/etcd-restore/internal/kube/snapshottime"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/downgrade"
@@ -277,7 +278,7 @@ func (d *Decision) Lost() (revisions int64, known bool) {
 		least = minShortRaise
 	}
 	restored := !same && len(d.Old) > 0 && len(d.Snapshot.Members) > 0 && revisions >= least
-	return revisions, revisions < revision.Margin && !restored
+	return revisions, !history.IsRaise(revisions) && !restored
 }
 
 // checkCleared checks that the plan's revision is above the current revision of a source, which may have

@@ -217,7 +217,7 @@ func (s *subject) oldData() []Finding {
 	case d.Err != nil:
 		return bad(hint.Default(d.Err, "inspect it: ls -la %s", hint.Path(d.Dir.Local)))
 	case d.SourceErr != nil:
-		return warn(fmt.Errorf("the old data cannot be read, so its revision is unknown: %w", d.SourceErr))
+		return warn(fmt.Errorf("the old data cannot be read, so a rollback to it may fail: %w", d.SourceErr))
 	}
 	return nil
 }

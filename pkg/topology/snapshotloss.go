@@ -7,7 +7,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"github.com/etcd-restore/etcd-restore/pkg/revision"
+	"github.com/etcd-restore/etcd-restore/internal/db/history"
 )
 
 // Loss describes the revisions that a restore of a snapshot would lose.
@@ -47,7 +47,7 @@ func (c *ControlPlane) compareSnapshots(snapshots []Snapshot) {
 			l.Error = "no node has data to compare it with"
 		case s.Revision > c.Highest(): // the data that followed the snapshot is missing
 			l.Error = "it is newer than the data on the nodes, so the writes after it are unknown"
-		case l.Lost >= revision.Margin: // no cluster writes as much
+		case history.IsRaise(l.Lost):
 			l.Error = "a restore has raised the revision since then"
 			l.Lost = 0
 		}

@@ -124,7 +124,11 @@ func (c Copy) takenAfter(other Copy) bool {
 }
 
 // raisedAbove reports whether a restore has raised the revision between the other copy and c.
-func (c Copy) raisedAbove(other Copy) bool { return c.Revision-other.Revision >= revision.Margin }
+func (c Copy) raisedAbove(other Copy) bool { return IsRaise(c.Revision - other.Revision) }
+
+// IsRaise reports whether a difference between two revisions counts as the bump of a restore, and not as writes. It can be
+// less than the margin, because the old cluster keeps writing after the restore is planned.
+func IsRaise(difference int64) bool { return difference >= revision.Margin/2 }
 
 // Precedes reports whether a backup or a directory is older than the other copy by each measure. Its history is then irrelevant.
 func (c Copy) Precedes(other Copy) bool {

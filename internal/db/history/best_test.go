@@ -34,6 +34,7 @@ func TestBest(t *testing.T) {
 		"a member, in another history":            {in(InMember, "b", 40, 3), in(InBackup, "a", 50, 2)},
 		"the later of two backups":                {in(InBackup, "b", 40, 3), in(InBackup, "a", 50, 2)},
 		"a backup after a restore":                {in(InBackup, "b", 50+revision.Margin, 1), in(InBackup, "a", 50, 2)},
+		"the same, with writes after the plan":    {in(InBackup, "b", 50+revision.Margin, 1), in(InBackup, "a", 65, 2)},
 		"the longer of two recent directories":    {in(InDirectory, "a", 50, 1), in(InDirectory, "b", 40, 2)},
 		"not an abandoned directory":              {in(InDirectory, "b", 40, 30), in(InDirectory, "a", 50, 1)},
 		"a directory restored in the same second": {restored, Copy{ClusterID: "a", Revision: 50, Written: hour(1)}},

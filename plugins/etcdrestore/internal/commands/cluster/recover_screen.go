@@ -221,9 +221,7 @@ func (s *screen) setSource(from *remedy.Source, search *remedy.Search) {
 		lost = append(lost, "none found. Data older than the WAL is unverified, and the disk may have lost the last writes")
 	}
 	s.Loses = cmp.Or(page.Joined("; ", lost...), "none, as verified with the WALs of a majority of the members")
-	for _, text := range search.Passed {
-		s.Notes = append(s.Notes, text)
-	}
+	s.Notes = append(s.Notes, search.Passed...)
 }
 
 func dateOf(t time.Time) string { return t.UTC().Format(time.DateTime) + "Z" }
@@ -289,11 +287,16 @@ func (s *screen) setPlan(r clusterPlanReport, plane *topology.ControlPlane, comm
 
 // warning returns why the chosen data may be the wrong one, or "".
 func (s *screen) warning() string {
-	foreign := ""
-	if s.Source != nil && s.Source.OtherCA {
-		foreign = "this is the data of ANOTHER CLUSTER, unless you have replaced the CA since then"
+	origin := ""
+	switch {
+	case s.Source == nil:
+	case s.Source.OtherCA:
+		origin = "this is the data of ANOTHER CLUSTER, unless you have replaced the CA since then"
+	case s.Source.Replaced():
+		origin = "an earlier restore or rejoin REPLACED this data. If that undid a mistake, the mistake comes back: " +
+			"use the restore command with a backup instead"
 	}
-	return page.Joined("; ", foreign, page.Prefixed("recover sets aside ", s.asideText(remedy.Loss, remedy.Divergent)))
+	return page.Joined("; ", origin, page.Prefixed("recover sets aside ", s.asideText(remedy.Loss, remedy.Divergent)))
 }
 
 // Words returns one screen. It shortens long texts, because the errors of a damaged cluster have no limit.

@@ -221,8 +221,12 @@ func (p *past) arrange(t *testing.T, outage string) {
 // screen returns the screen of recover without the plan, which only a real node can make.
 func (p *past) screen(t *testing.T, backup string) *screen {
 	t.Helper()
+	return p.screenOf(t, remedy.Choose(p.Survey(t), backup != ""), backup)
+}
+
+func (p *past) screenOf(t *testing.T, chosen *remedy.Remedy, backup string) *screen {
+	t.Helper()
 	o, _ := saver(t, "")
-	chosen := remedy.Choose(p.Survey(t), backup != "")
 	if !chosen.Kind.Acts() {
 		t.Fatalf("no remedy: %+v", chosen.Plane.Verdict)
 	}
@@ -296,7 +300,23 @@ func TestSetAside(t *testing.T) {
 			}
 		})
 	}
-	t.Run("guessed directory", p.guessed)
+	t.Run("replaced directory", p.replaced)
+	t.Run("guessed directory", p.guessed) // last, because it removes a manifest
+}
+
+// replaced loses the data after a restore, so that its old data is the newest.
+func (p *past) replaced(t *testing.T) {
+	p.arrange(t, "first.old,,")
+	for _, backup := range []string{"", p.early} {
+		for _, replaced := range []bool{false, true} {
+			chosen := remedy.Choose(p.Survey(t), backup != "")
+			chosen.Plane.Verdict.Older.Replaced = replaced
+			text := p.screenOf(t, chosen, backup).Words()
+			if strings.Contains(text, "REPLACED") != replaced {
+				t.Errorf("replaced is %t, and the screen is:\n%s", replaced, text)
+			}
+		}
+	}
 }
 
 // guessed stops a restore by hand halfway: the manifest is aside, and the old snapshot is next to the intact data.

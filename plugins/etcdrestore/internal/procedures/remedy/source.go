@@ -45,6 +45,9 @@ func (s *Source) Partial() bool {
 	return s.Salvage != nil && (s.Salvage.Loss != nil || s.Salvage.Lost != "")
 }
 
+// Replaced reports whether the source is a directory that an earlier restore or rejoin has taken out of use.
+func (s *Source) Replaced() bool { return s.data.directory != nil && s.data.directory.Replaced }
+
 // Archives reads archives with the user's keys.
 type Archives interface {
 	// End returns the highest revision and the last time in an archive, without downloading it.
