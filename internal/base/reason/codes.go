@@ -52,7 +52,7 @@ const (
 	NoSuchNode       Code = "no-such-node"       // no node or pod has that name
 	SSHConfig        Code = "ssh-config"         // ssh cannot use its configuration file
 	NoConnection     Code = "no-connection"      // a node cannot be reached, or the connection broke
-	NotAdmitted      Code = "not-admitted"       // the API server rejects the helper pod
+	NotAdmitted      Code = "not-admitted"       // admission control rejects the helper pod
 	TransferDamaged  Code = "transfer-damaged"   // a file did not arrive on a node as it was sent
 	NotControlPlane  Code = "not-control-plane"  // the machine has no control plane and no etcd
 	NoAPIServer      Code = "no-apiserver"       // the host only runs etcd

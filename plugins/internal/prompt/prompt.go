@@ -14,7 +14,7 @@ import (
 
 var (
 	// ErrNoTerminal is returned if there is no terminal on which to ask the user.
-	ErrNoTerminal = reason.New(reason.NoTerminal, "there is no terminal to ask on")
+	ErrNoTerminal = reason.New(reason.NoTerminal, "there is no terminal for the prompt")
 	// ErrDeclined is returned if the answer is not "y" or "yes".
 	ErrDeclined = errors.New("not confirmed, nothing was changed")
 )
