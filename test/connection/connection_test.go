@@ -241,7 +241,7 @@ func (a attempt) judge(ctx context.Context, env map[string]string, dir string, g
 	words := strings.Join(strings.Fields(got.out), " ") // pages of a node are folded
 	status := strings.Contains(a.line, "node status")   // which succeeds whatever it finds, and names other problems, too
 	if _, health, found := strings.Cut(words, "Health: no answer: "); found {
-		words, _, _ = strings.Cut(health, " data ")
+		words, _, _ = strings.Cut(health, " Data: ")
 	}
 	switch {
 	case strings.Contains(got.out, "goroutine "):

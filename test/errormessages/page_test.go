@@ -42,7 +42,7 @@ func contains(output, text string) bool {
 func TestCommands(t *testing.T) {
 	t.Parallel()
 	streams := snapshotx.Streams{In: strings.NewReader(""), Out: io.Discard, ErrOut: io.Discard}
-	found := regexp.MustCompile("(?:^|[`\n;] ?)(?:sudo )?(etcdctl-snapshot-x|kubectl etcd-restore) ([^`\n;]+)").FindAllStringSubmatch(page(t), -1)
+	found := regexp.MustCompile("(?:^|[`\n;$] ?)(?:sudo )?(etcdctl-snapshot-x|kubectl etcd-restore) ([^`\n;]+)").FindAllStringSubmatch(page(t), -1)
 	for _, command := range found {
 		root := func() *cobra.Command { return etcdrestore.NewRoot(streams) }
 		if command[1] == "etcdctl-snapshot-x" {
