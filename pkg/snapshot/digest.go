@@ -191,7 +191,7 @@ func zero(b []byte) bool { return len(bytes.Trim(b, "\x00")) == 0 }
 
 // Hints for a damaged snapshot, and for a wrong hash.
 const (
-	another       = "copy it again from its source, or use another snapshot; if you have none, see: etcdctl-snapshot-x salvage --help"
+	another       = "copy it again from its source, or use another one; if you have none: etcdctl-snapshot-x salvage --help"
 	otherSnapshot = "use another copy, or salvage it; if only the hash is wrong, restore with: --skip-hash-check"
 )
 
