@@ -205,7 +205,12 @@ func TestSalvageFailures(t *testing.T) {
 	// If it is interrupted after the choice, the report is printed, but says that nothing was written.
 	ctx, cancel = context.WithCancel(t.Context())
 	defer cancel()
-	got := runWith(ctx, func(string) { cancel() }, "salvage", m2, c.Members[2].DataDir, "-o", out, "--progress", "json")
+	afterChoice := func(progress string) {
+		if strings.Contains(progress, `"what":"verifying"`) { // the choice itself copies and replays, if a member is ahead
+			cancel()
+		}
+	}
+	got := runWith(ctx, afterChoice, "salvage", m2, c.Members[2].DataDir, "-o", out, "--progress", "json")
 	if got.code != 130 || !strings.Contains(got.out, "Every acknowledged write would be included: 2 of the 3") || !strings.HasSuffix(got.out, "\n\nNothing was written.\n") {
 		t.Errorf("%+v", got)
 	}
