@@ -130,7 +130,9 @@ func (l *inspector) inspect(ctx context.Context) {
 	parts.Go(func() { f.Archiver = l.archiver(ctx) })
 	parts.Go(func() { f.Backups.Paths, f.Backups.Err = l.node.EtcdBackups() })
 	parts.Wait()
-	if f.Data.Running && f.Live.Err != nil { // an etcd in a crash loop only locks its data for a moment
+	mayHaveEnded := f.Data.Running && f.Live.Err != nil // an etcd in a crash loop only locks its data for a moment
+	mayHaveStarted := !f.Data.Running && f.Live.Err == nil && !f.Data.Assumed
+	if mayHaveEnded || mayHaveStarted {
 		f.Data = l.data(ctx)
 	}
 	if f.Etcd.Runner().BySystemd() && f.Live.Err != nil {

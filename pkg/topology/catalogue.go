@@ -50,6 +50,7 @@ func catalogue() []condition {
 		{name: "the database is full", etcd: true, minor: (*Report).noQuotaLeft},
 		{name: "the data of an etcd cannot be read", etcd: true, minor: (*Report).dataUnread},
 		{name: "etcd runs without its manifest", etcd: true, minor: (*Report).noNextStart},
+		{name: "etcd runs on deleted or moved files", etcd: true, minor: (*Report).filesGone},
 		{name: "etcd will use another directory after a restart", etcd: true, minor: (*Report).otherNextTime},
 		{name: "a disk would be mounted over the data", etcd: true, minor: (*Report).overlaid},
 		{name: "an alarm", etcd: true, minor: (*Report).alarmed},

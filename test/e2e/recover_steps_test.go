@@ -82,6 +82,21 @@ func TestRecoverOneNode(t *testing.T) {
 		s.node.Shell(t, `while head -c 1M /dev/zero | tr '\0' x | "$@"; do :; done`, lab.Etcdctl("put", "filler")...)
 		requireRecovered(t, r.recover(t, r.recoverCommand()))
 	})
+	for name, c := range map[string]struct{ change, undo string }{
+		"directory moved":    {"mv etcd moved", "mv -T moved etcd"},
+		"directory replaced": {"mv etcd moved; cp -a moved etcd", "rm -r etcd; mv moved etcd"},
+		"database moved":     {"mv etcd/member/snap/db moved", "mv moved etcd/member/snap/db"},
+		"WAL moved":          {"mkdir moved; mv etcd/member/wal/*.wal moved", "mv moved/* etcd/member/wal; rmdir moved"},
+	} {
+		step(t, name+" while etcd runs", func(t *testing.T) {
+			s.node.Shell(t, "cd /var/lib; "+c.change)
+			steps := r.awaitDiagnosis(t, "its etcd runs on files that are not in /var/lib/etcd")
+			requireText(t, steps[0], "etcd-restore save")
+			r.enterSteps(t, steps)
+			s.node.Shell(t, "cd /var/lib; "+c.undo)
+			r.requireNothingLeft(t)
+		})
+	}
 	typo("kube-apiserver.yaml", "--allow-privileged", "--allow-priviledged", "unknown flag: --allow-priviledged")
 	typo("etcd.yaml", "    - --name=", "\t- --name=", ": line ")
 	step(t, "reset without a copy of the CAs", func(t *testing.T) {
