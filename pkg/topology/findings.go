@@ -142,6 +142,14 @@ func (c *ControlPlane) findAbout(n *Node) {
 // without returns the flag that leaves the node out of the restore.
 func without(n *Node) string { return "leave it out with --exclude-node " + hint.Path(n.Name) }
 
+// orWithout returns a conjunction and the advice to leave the node out, or "" if no other node would remain.
+func (c *ControlPlane) orWithout(conjunction string, n *Node) string {
+	if len(c.Nodes) == 1 {
+		return ""
+	}
+	return conjunction + without(n)
+}
+
 // findUnmounted finds a node whose data may be on a disk that is not mounted.
 func (c *ControlPlane) findUnmounted(n *Node) bool {
 	if n.State != NotMounted {
@@ -150,7 +158,7 @@ func (c *ControlPlane) findUnmounted(n *Node) bool {
 	c.addFor(n, Finding{
 		Kind:    NodeNotMounted,
 		Message: fmt.Sprintf("on %s, %s", n.Name, n.Report.unmountedClause()),
-		Resolve: "mount it there; or " + without(n),
+		Resolve: "mount it there" + c.orWithout("; or ", n),
 		Blocks:  true,
 	})
 	return true
@@ -163,7 +171,7 @@ func (c *ControlPlane) findSilent(n *Node) bool {
 		c.addFor(n, Finding{
 			Kind:    NodeUnreachable,
 			Message: fmt.Sprintf("%s does not answer: %s", n.Name, n.why()),
-			Resolve: "power it on; or, if it is off and stays off, " + without(n),
+			Resolve: "power it on" + c.orWithout("; or, if it is off and stays off, ", n),
 			Blocks:  true,
 		})
 	case n.State == NoReport:
@@ -179,28 +187,28 @@ func (c *ControlPlane) findSilent(n *Node) bool {
 		c.addFor(n, Finding{
 			Kind:    MemberWithout,
 			Message: fmt.Sprintf("%s was added as a member (%s), and was never started", n.Name, n.Member.ID),
-			Resolve: "start its etcd, or remove the member, or " + without(n),
+			Resolve: "start its etcd, or remove the member" + c.orWithout(", or ", n),
 			Blocks:  true,
 		})
 	case c.stale(n):
 		c.addFor(n, Finding{
 			Kind:    MemberWithout,
 			Message: fmt.Sprintf("member %s (%s) is on no node of this cluster", n.Name, n.Member.ID),
-			Resolve: "restart its kubelet, which registers it; or remove the member, or " + without(n),
+			Resolve: "restart its kubelet, which registers it; or remove the member" + c.orWithout(", or ", n),
 			Blocks:  true,
 		})
 	case n.Member != nil:
 		c.addFor(n, Finding{
 			Kind:    NodeNotAsked,
 			Message: fmt.Sprintf("member %s is on none of the nodes asked; its peer URL is %s", n.Name, strings.Join(n.Member.PeerURLs, ",")),
-			Resolve: fmt.Sprintf("add --ssh %s, or %s", hint.Path(cmp.Or(address(n.Member), n.Name)), without(n)),
+			Resolve: "add --ssh " + hint.Path(cmp.Or(address(n.Member), n.Name)) + c.orWithout(", or ", n),
 			Blocks:  true,
 		})
 	default:
 		c.addFor(n, Finding{
 			Kind:    NodeNotAsked,
 			Message: fmt.Sprintf("%s is a control-plane node that was not asked%s", n.Name, c.unlisted()),
-			Resolve: fmt.Sprintf("add --ssh %s, or %s", hint.Path(n.Name), without(n)),
+			Resolve: "add --ssh " + hint.Path(n.Name) + c.orWithout(", or ", n),
 			Blocks:  true,
 		})
 	}
@@ -214,21 +222,21 @@ func (c *ControlPlane) findReset(n *Node) bool {
 		c.addFor(n, Finding{
 			Kind:    NodeWithout,
 			Message: fmt.Sprintf("%s was reinstalled or reset: it has no etcd", n.Name),
-			Resolve: "install etcd there again; or " + without(n),
+			Resolve: "install etcd there again" + c.orWithout("; or ", n),
 			Blocks:  true,
 		})
 	case n.State == Bare:
 		c.addFor(n, Finding{
 			Kind:    NodeUnreachable,
 			Message: fmt.Sprintf("%s was reinstalled: %s", n.Name, n.why()),
-			Resolve: "remove its member, and join it with kubeadm; or " + without(n),
+			Resolve: "remove its member, and join it with kubeadm" + c.orWithout("; or ", n),
 			Blocks:  true,
 		})
 	case n.Report.cleared() && !n.Report.Health.Serves:
 		c.addFor(n, Finding{
 			Kind:    NodeWithout,
 			Message: fmt.Sprintf("%s was reset: it has neither manifests nor a kubelet", n.Name),
-			Resolve: "join it with kubeadm when the other nodes are healthy; until then, " + without(n),
+			Resolve: "join it with kubeadm when the other nodes are healthy" + c.orWithout("; until then, ", n),
 			Blocks:  true,
 		})
 	default:
@@ -283,7 +291,7 @@ func (c *ControlPlane) findOutside(n *Node) bool {
 		c.addFor(n, Finding{
 			Kind:    NodeWithout,
 			Message: fmt.Sprintf("%s runs no part of a control plane: it is a worker", n.Name),
-			Resolve: "do not name it with --ssh; or " + without(n),
+			Resolve: "do not name it with --ssh" + c.orWithout("; or ", n),
 			Blocks:  true,
 		})
 	case n.Member == nil:
@@ -349,8 +357,11 @@ func (c *ControlPlane) unlisted() string {
 
 // why returns the error of a node, without the parts that the message contains anyway.
 func (n *Node) why() string {
-	text := strings.TrimPrefix(strings.TrimPrefix(n.Error, ErrSilent.Error()+": "), n.Host+": ")
-	return strings.TrimPrefix(strings.TrimPrefix(text, "no connection to the node: "), "ssh: ")
+	text := n.Error
+	for _, prefix := range []string{ErrSilent.Error(), ErrNoPod.Error(), n.Host, "no connection to the node", "ssh"} {
+		text = strings.TrimPrefix(text, prefix+": ")
+	}
+	return text
 }
 
 // findNames compares a node's manifest with the cluster's list of members.

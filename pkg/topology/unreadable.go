@@ -28,7 +28,7 @@ func (c *ControlPlane) unreadable() bool {
 	c.Verdict.State = StateUnknown
 	c.Verdict.Message = fmt.Sprintf("The data of %s cannot be read, and the advice depends on it: %s. Find out why, and check the status again.",
 		english.List(names(closed)), cmp.Or(d.Error, d.DatabaseError))
-	if !c.inPods() {
+	if !c.inPods() && len(c.Nodes) > 1 {
 		c.Verdict.Message += " If it cannot be fixed, leave the node out: --exclude-node " + hint.Path(closed[0].Name) + "."
 	}
 	c.inspect(closed)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -64,6 +65,9 @@ func Situation(t *testing.T, size int, text string) topology.Input {
 	}
 	return input
 }
+
+// Fates returns all that can happen to one node in a Situation.
+func Fates() []string { return slices.Sorted(maps.Keys(toOne())) }
 
 // compare sets the hashes of the serving members. They are equal unless a fate changes them.
 func compare(in *topology.Input) {
