@@ -61,6 +61,15 @@ type Run struct {
 	Busy      bool   `json:"busy"`               // a process is working on it
 	Step      string `json:"step,omitempty"`     // the current step
 	Error     string `json:"error,omitempty"`    // why the run cannot be read
+	Rejoin    bool   `json:"-"`                  // it replaces one member, and restores no snapshot
+}
+
+// noun returns the word with which a sentence about the run begins.
+func (r Run) noun() string {
+	if r.Rejoin {
+		return "Rejoin"
+	}
+	return "Restore"
 }
 
 // The states of a run that cannot simply be continued.

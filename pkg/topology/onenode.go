@@ -71,16 +71,17 @@ func (j nodeJudge) unfinished() (Advice, bool) {
 		return Advice{}, false
 	}
 	r := j.runs[0]
+	title := r.noun() + " " + r.Name
 	at := "before its first step"
 	if r.Step != "" {
 		at = fmt.Sprintf("at step %q", r.Step)
 	}
-	stopped := fmt.Sprintf("Restore %s stopped %s. ", r.Name, at)
+	stopped := fmt.Sprintf("%s stopped %s. ", title, at)
 	switch {
 	case r.Error != "":
-		return advise(StateUnfinished, fmt.Sprintf("Restore %s cannot be read: %s", r.Name, r.Error), Step{Do: DoRuns, Arg: r.Name})
+		return advise(StateUnfinished, fmt.Sprintf("%s cannot be read: %s", title, r.Error), Step{Do: DoRuns, Arg: r.Name})
 	case r.Busy:
-		return advise(StateUnfinished, fmt.Sprintf("Restore %s is in progress, %s. Let it finish.", r.Name, at), Step{Do: DoRuns, Arg: r.Name})
+		return advise(StateUnfinished, fmt.Sprintf("%s is in progress, %s. Let it finish.", title, at), Step{Do: DoRuns, Arg: r.Name})
 	case r.State == runGoingBack:
 		return advise(StateUnfinished, stopped+"It was rolling back: finish the rollback.", Step{Do: DoRollback, Arg: r.Name})
 	case r.Committed:

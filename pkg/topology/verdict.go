@@ -135,6 +135,7 @@ func (c *ControlPlane) unfinished() bool {
 		staging = staging && strings.HasPrefix(r.Step, "stage/")
 	}
 	id := last.ID()
+	title := last.noun() + " " + id
 	where := english.List(stopped)
 	at := ""
 	if last.Step != "" {
@@ -147,13 +148,13 @@ func (c *ControlPlane) unfinished() bool {
 	v.State = StateUnfinished
 	switch {
 	case len(stopped) == 0:
-		v.Message = fmt.Sprintf("Restore %s is in progress on %s%s. Let it finish.", id, english.List(working), at)
+		v.Message = fmt.Sprintf("%s is in progress on %s%s. Let it finish.", title, english.List(working), at)
 		if off := names(c.votersIn(Unreached)); len(off) > 0 {
 			v.Message += fmt.Sprintf(" If it waits for %s, power %s on, if %s off.", english.List(off), plural(len(off), "it", "them"), plural(len(off), "it is", "they are"))
 		}
 		c.step(DoWatch, "", "")
 	case damaged:
-		v.Message = fmt.Sprintf("Restore %s on %s cannot be read, so it cannot be resumed. Inspect its directory, and move it away.", id, where)
+		v.Message = fmt.Sprintf("%s on %s cannot be read, so it cannot be resumed. Inspect its directory, and move it away.", title, where)
 		for _, r := range c.Runs {
 			if r.ID() == id && r.State == runDamaged {
 				dir := hint.Path(node.DefaultRuns + "/" + r.Name)
@@ -162,16 +163,16 @@ func (c *ControlPlane) unfinished() bool {
 			}
 		}
 	case committed:
-		v.Message = fmt.Sprintf("Restore %s stopped on %s%s. It can no longer be rolled back: finish it.", id, where, at)
+		v.Message = fmt.Sprintf("%s stopped on %s%s. It can no longer be rolled back: finish it.", title, where, at)
 		c.step(DoResume, "", id)
 	case back:
-		v.Message = fmt.Sprintf("Restore %s stopped on %s%s. It was rolling back: finish the rollback.", id, where, at)
+		v.Message = fmt.Sprintf("%s stopped on %s%s. It was rolling back: finish the rollback.", title, where, at)
 		c.step(DoRollback, "", id)
 	case staging: // resume would cancel it, too, because no process makes the other nodes wait
-		v.Message = fmt.Sprintf("Restore %s stopped on %s%s. No etcd was stopped yet: cancel it, and run it again.", id, where, at)
+		v.Message = fmt.Sprintf("%s stopped on %s%s. No etcd was stopped yet: cancel it, and run it again.", title, where, at)
 		c.step(DoRollback, "", id)
 	default:
-		v.Message = fmt.Sprintf("Restore %s stopped on %s%s. Finish it, or roll it back.", id, where, at)
+		v.Message = fmt.Sprintf("%s stopped on %s%s. Finish it, or roll it back.", title, where, at)
 		c.step(DoResume, "", id)
 		c.step(DoRollback, "", id)
 	}

@@ -196,6 +196,7 @@ func Unfinished(runs []Run) (all []topology.Run) {
 		run := topology.Run{Name: r.Name, State: r.State, Committed: r.Committed, Busy: r.Working, Step: r.Step, Error: r.Error}
 		if r.Plan != nil {
 			run.Decision = r.DecisionID
+			run.Rejoin = r.IsA(noderejoin.Kind)
 		}
 		all = append(all, run)
 	}

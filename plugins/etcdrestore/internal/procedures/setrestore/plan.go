@@ -24,7 +24,7 @@ import (
 // Kinds of plans.
 const (
 	KindRestore = "StatefulSetPlan"
-	KindRejoin  = "StatefulSetRejoinPlan"
+	KindRejoin  = statefulset.KindRejoin
 )
 
 // Plan is everything that a restore of a StatefulSet will do. All members do the same, so their parts are empty.

@@ -33,12 +33,16 @@ type Record struct {
 	// OnRecord is called after each new record of the journal. It may be nil.
 	OnRecord func(journal.Record)
 
-	set *Set
+	set  *Set
+	kind string // of the plan
 
 	mu     sync.Mutex
 	object *corev1.ConfigMap // nil if it does not exist
 	holder string            // of this process; "" without the lock
 }
+
+// KindRejoin is the kind of a plan that replaces one member.
+const KindRejoin = "StatefulSetRejoinPlan"
 
 // Keys of the ConfigMap.
 const (
@@ -82,12 +86,16 @@ func (r *Record) get(ctx context.Context) (*corev1.ConfigMap, error) {
 
 // open reads a run. Without a text, it begins the journal.
 func (r *Record) open(run string, plan []byte, text string) (err error) {
-	var head struct{ StatefulSet Facts }
+	var head struct {
+		Kind        string
+		StatefulSet Facts
+	}
 	if err := json.Unmarshal(plan, &head); err != nil || head.StatefulSet.Replicas < 1 {
 		return fmt.Errorf("%w: it has no plan", journal.ErrCorrupt)
 	}
 	r.Run = run
 	r.Plan = plan
+	r.kind = head.Kind
 	r.Facts = head.StatefulSet
 	r.Journal, err = journal.Stored(run, plan, []byte(text), r.add)
 	return err
@@ -106,7 +114,7 @@ func (r *Record) state() (_ topology.Run, unfinished bool) {
 	renewed, _ := time.Parse(time.RFC3339, r.object.Data[keyRenewed]) // without a time, no process works on it
 	busy := r.object.Data[keyHolder] != "" && time.Since(renewed) < lockTime
 	run := runstate.New(journal.Summary{Name: r.Run, State: r.Journal.State(), Records: r.Journal.Records()}, busy)
-	return topology.Run{Name: r.Run, State: run.State, Committed: run.Committed, Busy: busy, Step: run.Step}, true
+	return topology.Run{Name: r.Run, State: run.State, Committed: run.Committed, Busy: busy, Step: run.Step, Rejoin: r.kind == KindRejoin}, true
 }
 
 // committedRevision returns the first revision of the last restore if it may have served, and otherwise 0.
