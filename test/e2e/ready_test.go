@@ -176,5 +176,5 @@ func (u operator) paste(t *testing.T, page, title string) {
 	if script == "" {
 		t.Fatalf("the page has no commands for %q", title)
 	}
-	u.must(t, strings.NewReplacer(" rebuild ", " rebuild --yes"+anyMachine+" ", " run ", " run --yes ").Replace(script))
+	u.must(t, strings.NewReplacer(" rebuild ", " rebuild --yes"+anyMachine+" ", " run ", " run --yes ", " recover ", " recover --yes ").Replace(script))
 }

@@ -44,7 +44,7 @@ func (f *Facts) disasters() []disaster {
 	member := disaster{"member", "Member lost", true, []string{members}, 0, rejoinTime + read, f.rejoinSteps}
 	quorum := disaster{"quorum", "Quorum lost", true, restore, age, restoreTime, f.salvageSteps}
 	if f.Plane.Verdict.Voters == 1 {
-		quorum.steps = f.restoreSteps
+		quorum.steps = f.dataLossSteps
 	}
 	if f.isSmall() {
 		member.needs = quorum.needs
@@ -57,7 +57,7 @@ func (f *Facts) disasters() []disaster {
 		{"object", "Object deleted", f.hasKubernetes(), slices.Concat([]string{apiServer}, data), age, undoTime + read, f.undoSteps},
 		member,
 		quorum,
-		{"data", "All data lost", true, restore, age, restoreTime, f.restoreSteps},
+		{"data", "All data lost", true, restore, age, restoreTime, f.dataLossSteps},
 		{Upgrade, "Upgrade failed", true, slices.Concat(restore, []string{downgrade}), age, restoreTime, f.downgradeSteps},
 		{"machines", "All machines lost", true, machines, age, time.Duration(len(f.Plane.Nodes))*rebuildTime + read + upload, f.rebuildSteps},
 		{"store", "Backup storage lost", true, []string{backup, origin, secondCopy}, f.age(f.Copy.Until), installTime + f.Copy.Took, f.storeSteps},

@@ -77,17 +77,17 @@ func (f *Facts) undoSteps() []Step {
 	}
 }
 
-// recoverStep returns the first step in an outage.
-func (f *Facts) recoverStep() Step {
+// recoverStep returns the first step in an outage. arguments are "", or begin with a space.
+func (f *Facts) recoverStep(arguments string) Step {
 	return Step{
-		"Run recover. It finds the cause, shows the fix and any data loss, and asks for confirmation. If it succeeds, skip the other steps.",
-		[]string{f.onNodes("recover")},
+		"Run recover. It finds the cause, shows the fix and any data loss, and asks for confirmation. If it repairs the cluster, skip the other steps.",
+		[]string{f.onNodes("recover" + arguments)},
 	}
 }
 
 func (f *Facts) rejoinSteps() []Step {
 	return []Step{
-		f.recoverStep(),
+		f.recoverStep(""),
 		{"Find the failed node. If status suggests a command other than rejoin, for example for a machine that is gone, run that instead.", []string{f.onNodes("status")}},
 		{"Set NODE to its name, and rejoin it to the cluster.", []string{f.onNodes(`rejoin "$NODE"`)}},
 		f.checkStep(),
@@ -104,7 +104,7 @@ func (f *Facts) silentNodes() string {
 
 func (f *Facts) salvageSteps() []Step {
 	return []Step{
-		f.recoverStep(),
+		f.recoverStep(""),
 		{"Find the cause, and start the stopped members if you can.", []string{f.onNodes("status")}},
 		{
 			"Otherwise restore from the members' disks, which are newer than any backup. " + f.silentNodes() + " If no disk is left, see \"All data lost\".",
@@ -112,6 +112,11 @@ func (f *Facts) salvageSteps() []Step {
 		},
 		f.checkStep(),
 	}
+}
+
+// dataLossSteps try recover before the restore of the backup, because a disk may have newer data.
+func (f *Facts) dataLossSteps() []Step {
+	return []Step{f.access(f.Backup), f.recoverStep(" " + f.source() + f.Commands.Keys), f.restoreStep(), f.checkStep()}
 }
 
 func (f *Facts) restoreSteps() []Step {
