@@ -61,6 +61,9 @@ func exceptions() map[string][]string {
 			"pkg/topology.ControlPlane.EffectOf: new",
 			"pkg/topology.ControlPlane.Runbook: new",
 		},
+		"status distinguishes an unfinished rejoin from a restore": {
+			"pkg/topology.Run.Rejoin: new",
+		},
 		"run repeats its final checks more often while it expects them to pass": {
 			"plugins/etcdrestore.WaitOptions.Soon: new",
 		},
