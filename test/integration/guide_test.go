@@ -1,12 +1,15 @@
 package integration
 
 import (
+	"errors"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -48,6 +51,16 @@ func TestEtcdGuide(t *testing.T) {
 // revisionCheck compares the revision of a restored cluster with the old one.
 type revisionCheck func(t *testing.T, c *etcdtest.Cluster, old int64)
 
+// requireGuideBump checks the result of the guide's --bump-revision and --mark-compacted.
+func requireGuideBump(t *testing.T, c *etcdtest.Cluster, old int64) {
+	t.Helper()
+	requireRevision(t, c, old+1_000_000_000)
+	_, err := c.Client(t).Get(t.Context(), "key", clientv3.WithRev(old))
+	if !errors.Is(err, rpctypes.ErrCompacted) {
+		t.Errorf("revision %d is not marked as compacted: %v", old, err)
+	}
+}
+
 // guide is the page, with a cluster and its state at the time of the snapshot.
 type guide struct {
 	*runbook
@@ -74,7 +87,7 @@ func followGuide(t *testing.T, c *etcdtest.Cluster, byDefault revisionCheck) gui
 	})
 
 	g.requireMember("one.etcd", byDefault)
-	g.requireMember("bumped.etcd", requireAbove)
+	g.requireMember("bumped.etcd", requireGuideBump)
 	g.requireMember("copied.etcd", byDefault)
 	g.requireMember("salvaged.etcd", byDefault)
 	g.requireMember("etcdutl.etcd", requireRevision)
