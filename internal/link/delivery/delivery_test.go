@@ -1,11 +1,13 @@
 package delivery_test
 
 import (
+	"debug/elf"
 	"errors"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -29,6 +31,7 @@ const (
 	busyBox = `for tool in sh cat chmod rm wc gzip; do ln -sf "$(command -v busybox)" /run/image/$tool; done;
 	mount -n --bind /dev/null "$(command -v zstd)";`
 	noTools = `for tool in zstd gzip mkdir; do mount -n --bind /dev/null "$(command -v $tool)"; done;`
+	noHash  = noTools + `mount -n --bind /dev/null "$(command -v sha256sum)";`
 	// ownRoot is a container whose first process is its own. It has the node's libraries, but no /usr/bin.
 	ownRoot = `r=/run/root; mkdir -p $r; mount -n -t tmpfs tmpfs $r;
 	for d in /lib /lib64 /usr/lib /usr/lib64 /dev /proc /var/lib /run/tmp; do [ ! -d $d ] || { mkdir -p $r$d; mount -n --rbind $d $r$d; }; done;
@@ -42,7 +45,7 @@ func TestDelivery(t *testing.T) {
 	t.Parallel()
 	need.Long(t)
 	linux.NeedMounts(t)
-	need.Program(t, "unshare", "mount", "zstd", "gzip", "busybox", "chroot")
+	need.Program(t, "unshare", "mount", "zstd", "gzip", "busybox", "chroot", "sha256sum")
 	file := filepath.Join(t.TempDir(), nodeprogram.Name)
 	if out, err := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", file, "../../../cmd/"+nodeprogram.Name).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
@@ -53,20 +56,25 @@ func TestDelivery(t *testing.T) {
 		kind
 		test func(m *machine, usual string)
 	}{
-		"drops on a host":         {kind{}, testDrops},
-		"drops in a pod":          {kind{pod: true}, testDrops},
-		"drops without hostPID":   {kind{true, ownRoot}, testDrops},
-		"drops with BusyBox":      {kind{true, busyBox}, testDrops},
-		"drops without gzip":      {kind{true, noTools}, testDrops},
-		"damage on a host":        {kind{}, testDamage},
-		"damage without gzip":     {kind{true, noTools}, testDamage},
-		"an earlier session":      {kind{}, testEarlierSession},
-		"other versions":          {kind{}, testOtherVersions},
-		"noexec":                  {kind{mounts: noExec}, testNoExec},
-		"full or read-only":       {kind{}, testSickDisk},
-		"a spare directory":       {kind{}, testSpareSnapshot},
-		"noexec in a pod":         {kind{true, noExec}, testNoPlace},
-		"noexec or open anywhere": {kind{mounts: noExec + "chmod 777 /opt /dev/shm; chown 1 /usr/local; mount -n -o remount,bind,noexec /run;"}, testNoPlace},
+		"drops on a host":          {kind{}, testDrops},
+		"drops in a pod":           {kind{pod: true}, testDrops},
+		"drops without hostPID":    {kind{true, ownRoot}, testDrops},
+		"drops with BusyBox":       {kind{true, busyBox}, testDrops},
+		"drops without gzip":       {kind{true, noTools}, testDrops},
+		"damage on a host":         {kind{}, testDamage},
+		"damage without gzip":      {kind{true, noTools}, testDamage},
+		"no start on a host":       {kind{}, testDamageDoesNotRun},
+		"no start in a pod":        {kind{pod: true}, testDamageDoesNotRun},
+		"no start without hostPID": {kind{true, ownRoot}, testDamageDoesNotRun},
+		"no start without gzip":    {kind{true, noTools}, testDamageDoesNotRun},
+		"without sha256sum":        {kind{true, noHash}, testChecksItself},
+		"an earlier session":       {kind{}, testEarlierSession},
+		"other versions":           {kind{}, testOtherVersions},
+		"noexec":                   {kind{mounts: noExec}, testNoExec},
+		"full or read-only":        {kind{}, testSickDisk},
+		"a spare directory":        {kind{}, testSpareSnapshot},
+		"noexec in a pod":          {kind{true, noExec}, testNoPlace},
+		"noexec or open anywhere":  {kind{mounts: noExec + "chmod 777 /opt /dev/shm; chown 1 /usr/local; mount -n -o remount,bind,noexec /run;"}, testNoPlace},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -80,7 +88,7 @@ func (m *machine) once() int64 {
 	m.t.Helper()
 	encoding := nodeprogram.Zstd
 	switch m.mounts {
-	case noTools:
+	case noTools, noHash:
 		return m.build.Size + noCopy
 	case busyBox:
 		encoding = nodeprogram.Gzip
@@ -124,6 +132,40 @@ func testDamage(m *machine, usual string) {
 	m.require(nil, usual, 2*m.once())
 	m.requireFiles(usual)
 	m.must(usual, "node", "install", m.build.SHA256)
+}
+
+// damagePart leaves a part with other bytes at an offset.
+func (m *machine) damagePart(offset int64, content string) {
+	m.t.Helper()
+	m.giveUp(3e6)
+	files := m.files()
+	i := slices.IndexFunc(files, func(path string) bool { return strings.HasSuffix(path, delivery.PartSuffix) })
+	if i < 0 {
+		m.t.Fatalf("no part in %q", files)
+	}
+	part, err := os.OpenFile(m.root+files[i], os.O_WRONLY, 0)
+	kit.Must(m.t, err)
+	_, err = part.WriteAt([]byte(content), offset)
+	kit.Must(m.t, err, part.Close())
+}
+
+// Damaged code can do anything as root, or never end. Here it leaves a file if it runs.
+func testDamageDoesNotRun(m *machine, usual string) {
+	m.write(usual, []byte("#!/bin/sh\ntrue >/var/lib/program-ran; exit 2\n"))
+	m.damagePart(0, "#!/bin/sh\ntrue >/var/lib/part-ran; exit 2\n")
+	m.require(nil, usual, 2*m.once())
+	m.requireFiles(usual)
+}
+
+// Without a tool that hashes it, a copy is replaced if it crashes, or if it finds that its hash is wrong.
+func testChecksItself(m *machine, usual string) {
+	for offset, content := range map[int64]string{0: "#!/bin/sh\nexit 2\n", elf.EI_PAD: "x"} {
+		m.write(usual, []byte("#!/bin/sh\nexit 2\n"))
+		m.damagePart(offset, content)
+		m.require(nil, usual, 2*m.once())
+		m.requireFiles(usual)
+		m.must(usual, "node", "install", m.build.SHA256)
+	}
 }
 
 // A session may still write after another one has continued its part.

@@ -145,11 +145,15 @@ for spare in @SPARE; do
 done;
 fail $cause`
 
-// inPod needs only cat and chmod. The image of kube-proxy has no tool that hashes a file, so the program checks and
-// installs itself. It has no gzip and no mkdir either. If the pod sees the processes of the node or has NodeTools, it uses
-// the node's tools, with the node's libraries. Without mkdir, the part is in the pod's directory $1, and ends with the pod.
+// inPod needs only cat and chmod. The image of kube-proxy has no sha256sum, gzip or mkdir. If the pod sees the processes
+// of the node or has NodeTools, it uses the node's tools, with the node's libraries. Without mkdir, the part is in the
+// pod's directory $1, and ends with the pod.
 //
-// A program that crashes counts as damaged, unless the checksum of a compressed stream was correct.
+// Damaged code may never end, so sha256sum or the checksum of a compressed stream checks a copy before it starts. The
+// program also checks itself when it installs itself, which is the only check in a pod without these tools. A program
+// that crashes counts as damaged, unless it arrived compressed.
+//
+//   - differs reports whether sha256sum has found a wrong hash.
 const inPod = `for tool in cat chmod; do command -v $tool >/dev/null || fail tool $tool; done;
 unwritten() { echo "$why" >&2; remove "$part" "$new"; fail write "$dir"; };
 tool() {
@@ -160,9 +164,14 @@ tool() {
     if $line --version >/dev/null 2>&1 </dev/null; then echo "$line"; return; fi;
   done; done; done;
 };
+differs() {
+  sha256sum=$(tool sha256sum);
+  sum=$(${sha256sum:-false} 2>/dev/null <"$1") && [ "${sum%% *}" != "$digest" ];
+};
 say machine "$(uname -m 2>/dev/null || cat /proc/sys/kernel/arch 2>/dev/null)"; read -r digest room;
 dir=@PROGRAMS/$digest; file=$dir/@NAME; new=$1/@NAME.$$;
-if own @DIR @PROGRAMS "$dir" && [ -s "$file" ] && "$file" node install "$digest" >/dev/null 2>&1 </dev/null; then finish "$file"; fi;
+if own @DIR @PROGRAMS "$dir" && [ -s "$file" ] && ! differs "$file" &&
+  "$file" node install "$digest" >/dev/null 2>&1 </dev/null; then finish "$file"; fi;
 mkdir=$(tool mkdir);
 for d in @DIR @PROGRAMS "$dir"; do
   [ -e "$d" ] || ${mkdir:-false} "$d" 2>/dev/null || true;
@@ -170,6 +179,7 @@ for d in @DIR @PROGRAMS "$dir"; do
 done;
 executes "$new" && executes "$dir/probe.$$" || fail noexec;
 receive "$dir";
+if [ $encoding = plain ] && differs "$new"; then damaged; fi;
 code=0; why=$("$new" node install "$digest" -o json 2>&1 </dev/null) || code=$?;
 remove "$new";
 case $code:$why in
