@@ -65,7 +65,8 @@ func (i *Item) compareUndecodable() {
 		return
 	}
 	mayDiffer := i.live.GetResourceVersion() != i.mod
-	if mayDiffer && !i.Needed { // a mere dependency of a selected object only has to exist
+	suffices := i.Needed && i.live.GetDeletionTimestamp() == nil // a mere dependency only has to exist, and to stay
+	if mayDiffer && !suffices {
 		return
 	}
 	// The labels in the snapshot are unknown, so the live ones decide.
