@@ -228,8 +228,8 @@ func (r *run) acceptSum(sum string) error {
 	if r.ExpectSHA256 == "" || strings.EqualFold(r.ExpectSHA256, sum) {
 		return nil
 	}
-	return hint.New(fmt.Errorf("%w: the SHA-256 of %s is %s, expected is %s", ErrOther, r.Path, sum, r.ExpectSHA256),
-		"all members need the same snapshot: use the file with the expected SHA-256")
+	return hint.New(fmt.Errorf("%w: the SHA-256 of the database in %s is %s, but %s is expected", ErrOther, r.Path, sum, r.ExpectSHA256),
+		"all members need the same snapshot; compare with verify, not sha256sum")
 }
 
 // acceptTrailer returns an error if the snapshot has no hash or a wrong one, unless SkipHashCheck is set.

@@ -316,7 +316,7 @@ func (o *RestoreOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringArrayVar(&o.SeenRevisions, "seen-revision", nil, "revision `N` that the old cluster is known to have reached (repeatable)")
 	fs.StringArrayVar(&o.SeenDataDirs, "seen-data-dir", nil, "data `DIR` of a stopped old member, or DIR,WAL-DIR (repeatable)")
 	fs.StringArrayVar(&o.SeenEndpoints, "seen-endpoint", nil, "client `URL` of a live old member (repeatable)")
-	fs.StringVar(&o.ExpectSHA256, "expect-sha256", "", "refuse the snapshot unless its SHA-256 is `HEX`")
+	fs.StringVar(&o.ExpectSHA256, "expect-sha256", "", "refuse the snapshot unless its SHA-256 is `HEX`, as printed by save or verify (not by sha256sum)")
 	fs.StringVar(&o.TargetVersion, "target-version", "", "create the data directory for etcd `V`, one of "+strings.Join(restore.Versions(), ", ")+" (default: the version of the snapshot)")
 	fs.BoolVar(&o.Compact, "compact", false, "omit old revisions: the database is smaller, and etcd has nothing to compact at its first start")
 	fs.BoolVar(&o.KeepAlarms, "keep-alarms", false, "keep active alarms")
