@@ -33,6 +33,8 @@ const (
 	oursLs        = "ls"
 	oursList      = "ls pods"
 	oneHash       = "openssl dgst -sha256"
+	goHash        = "Go's crypto/sha256"
+	groupHash     = "hash"
 	ctlGzip       = "etcdctl snapshot save, gzip"
 	oursGzip      = "save FILE.gz"
 	groupGzip     = "save-gz"
@@ -65,10 +67,20 @@ func groups() []group {
 				{name: cp, run: func(b *bench) sample {
 					return b.exec("cp", "--reflink=never", b.snapshot, b.out("copy")).then(b.exec("sync", b.out("copy")))
 				}},
-				{name: oneHash, run: func(b *bench) sample { return b.exec("openssl", "dgst", "-sha256", b.snapshot) }},
+				{name: oneHash, run: (*bench).hashWithOpenSSL},
 				{name: oursOne, run: func(b *bench) sample { return b.ourRestore(b.snapshot, b.out(""), 1) }},
 			},
 			claims: []claim{{"1 member against the slower of one SHA-256 and a synced copy", oursOne, slowestOther, 1, 1.1, seconds}},
+		},
+		{
+			name:   groupHash,
+			copies: 1,
+			contestants: []contestant{
+				{name: oneHash, run: (*bench).hashWithOpenSSL},
+				{name: goHash, run: (*bench).hashWithGo},
+				{name: oursOne, run: func(b *bench) sample { return b.ourRestore(b.snapshot, b.out(""), 1) }},
+			},
+			claims: []claim{{"1 member against the SHA-256 that it uses", oursOne, goHash, 1, 1.1, seconds}},
 		},
 		{
 			name: groupMembers,
