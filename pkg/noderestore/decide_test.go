@@ -178,7 +178,6 @@ func TestAdoptAgain(t *testing.T) {
 	}
 }
 
-// A decision can also be made on a machine that is not restored, from the evidence of the members.
 // The old data of a restore has the writes after its plan, so it is less than the margin behind.
 func TestBumpIsNoLoss(t *testing.T) {
 	t.Parallel()
@@ -188,6 +187,7 @@ func TestBumpIsNoLoss(t *testing.T) {
 	}
 }
 
+// A decision can also be made on a machine that is not restored, from the evidence of the members.
 func TestDecide(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "kubeadm-1.37.yaml", three)
