@@ -32,6 +32,9 @@ mount --bind "$dir/var-log" /var/log
 if [ -f "$dir/etcd.img" ]; then # its data directory is a mount point
 	mount -o loop "$dir/etcd.img" /var/lib/etcd
 fi
+if [ -d /lib/systemd/system ]; then # the machine's packages may have units for etcd or a kubelet
+	mount -t tmpfs tmpfs /lib/systemd/system
+fi
 mount --bind "$dir/opt" /opt
 mount --bind "$dir/root" /root
 mount --bind "$dir/tmp" /tmp
