@@ -2,7 +2,6 @@ package topology
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/effect"
@@ -170,19 +169,16 @@ func (c *ControlPlane) repairClause() string {
 }
 
 // damaged returns the advice for a node whose database is damaged. restore is the steps that restore a snapshot.
-func (j nodeJudge) damaged(restore []Step) (Advice, bool) {
+func (j nodeJudge) damaged() (Advice, bool) {
 	d := j.Data
 	text := "etcd is down, and its database is damaged: " + d.DatabaseError + "."
 	if len(d.Members) > 1 || d.Remains.Voters > 1 {
 		text += " If the other members are healthy, rejoin this one instead of restoring."
 	}
-	for _, found := range j.BackupData {
-		text += fmt.Sprintf(" kubeadm has left a copy in %s, at revision %d.", found.Path, found.Revision)
-	}
 	flags := ""
 	switch {
 	case !d.repairable() && d.Log == nil:
-		return advise(StateDown, text, restore...)
+		return j.needsRestore(text)
 	case !d.repairable():
 		flags = " --base SNAPSHOT"
 	case d.Log == nil:
@@ -192,7 +188,7 @@ func (j nodeJudge) damaged(restore []Step) (Advice, bool) {
 	if j.Etcd.Runner().ByKubelet() {
 		steps = append(steps, commands(j.startKubelet()...)...)
 	}
-	return advise(StateDown, text+" To keep its data, "+restartsHarm+".", steps...)
+	return advise(StateDown, text+j.directorySentences()+" To keep its data, "+restartsHarm+".", steps...)
 }
 
 // stuck reports whether etcd runs, and will not finish its start, because its log is missing or behind its database.

@@ -47,6 +47,36 @@ func TestFilesGone(t *testing.T) {
 	}
 }
 
+// TestOtherDataIsNamed checks that no advice leads to a backup without naming the data that the node has found elsewhere.
+func TestOtherDataIsNamed(t *testing.T) {
+	t.Parallel()
+	const path = "/var/lib/etcd.old"
+	found := []topology.Found{{Path: path, Revision: 48211}}
+	for name, data := range map[string]topology.Data{
+		"deleted":     {Missing: true},
+		"unreadable":  {DatabaseError: "invalid database"},
+		"WAL deleted": {DatabaseError: "no WAL", NoLog: true, ConsistentIndex: 900, Revision: 800},
+		"destroyed":   {DatabaseError: "invalid database", Remains: &topology.Remains{NoKeys: true}},
+	} {
+		alone := *reportOf(topologytest.Situation(t, 1, "cp1 stopped"), 0)
+		data.Path = alone.Data.Path
+		data.Free = alone.Data.Free
+		alone.Data = data
+		if a := alone.Judge(nil); a.Steps[0].Do != topology.DoPlan {
+			t.Errorf("%s, without other data: %s %v", name, a.Message, a.Steps)
+		}
+		moved := alone
+		moved.Data.Others = found
+		copied := alone
+		copied.BackupData = found
+		for _, a := range []topology.Advice{moved.Judge(nil), copied.Judge(nil)} {
+			if !strings.Contains(a.Message, path) || a.Steps[0].Do == topology.DoPlan {
+				t.Errorf("%s: %s %v", name, a.Message, a.Steps)
+			}
+		}
+	}
+}
+
 func TestOnlyNodeIsNotExcluded(t *testing.T) {
 	t.Parallel()
 	for _, fate := range topologytest.Fates() {

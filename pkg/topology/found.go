@@ -51,6 +51,18 @@ func (r *Report) Directories() []Found {
 	return slices.DeleteFunc(slices.Concat(r.Data.Others, r.BackupData), func(f Found) bool { return f.Revision <= firstRevision })
 }
 
+// directorySentences returns a sentence for each of the node's other directories. Each begins with a space.
+func (r *Report) directorySentences() (text string) {
+	for _, f := range r.Directories() {
+		subject := "There is other etcd data"
+		if slices.Contains(r.BackupData, f) {
+			subject = "kubeadm has left a copy"
+		}
+		text += fmt.Sprintf(" %s in %s, at revision %d.", subject, f.Path, f.Revision)
+	}
+	return text
+}
+
 // candidates lists the directories of which one has the current data of a node without a manifest.
 func (r *Report) candidates() string {
 	all := []string{fmt.Sprintf("%s at revision %d", r.Data.Path, r.Data.Revision)}

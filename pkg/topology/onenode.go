@@ -208,10 +208,6 @@ func (j nodeJudge) expired() (Advice, bool) {
 func (j nodeJudge) etcdDown() (Advice, bool) {
 	down := func(message string, steps ...Step) (Advice, bool) { return advise(StateDown, message, steps...) }
 	d := j.Data
-	restore := []Step{{Do: DoPlan}, {Do: DoRun}}
-	if j.ran(layout.EtcdOnly) && !j.Etcd.Runner().LikeKubeadm() { // only kubeadm's static pod shows that Kubernetes uses this etcd
-		restore = append(restore, Step{Do: DoNote, Arg: "or, for an etcd without Kubernetes"}, Step{Do: DoElsewhere, Arg: restoreByHand(j.Etcd.InitialCluster)})
-	}
 	switch {
 	case j.Health.Serves:
 		return Advice{}, false
@@ -226,15 +222,15 @@ func (j nodeJudge) etcdDown() (Advice, bool) {
 	case d.InUse:
 		return down(fmt.Sprintf("etcd is running with the data in %s, but does not answer: %s", d.Path, j.Health.Error), commands(j.logs("etcd"))...)
 	case d.Missing:
-		return down(fmt.Sprintf("etcd is down, and there is no data in %s.", d.Path), restore...)
+		return j.needsRestore(fmt.Sprintf("etcd is down, and there is no data in %s.", d.Path))
 	case d.Error != "", d.Unread:
 		return down("etcd is down, and its data cannot be inspected: "+cmp.Or(d.Error, d.DatabaseError), commands("ls -la "+hint.Path(d.Path), j.logs("etcd"))...)
 	case d.Remains != nil:
-		return j.damaged(restore)
+		return j.damaged()
 	case d.DatabaseError != "" && d.ConsistentIndex == 0:
-		return down("etcd is down, and its data cannot be read: "+d.DatabaseError, restore...)
+		return j.needsRestore("etcd is down, and its data cannot be read: " + d.DatabaseError)
 	case d.NoLog:
-		return down(fmt.Sprintf("etcd is down, and its WAL is missing: %s. Its database can be read, at revision %d.", d.DatabaseError, d.Revision), restore...)
+		return j.needsRestore(fmt.Sprintf("etcd is down, and its WAL is missing: %s. Its database can be read, at revision %d.", d.DatabaseError, d.Revision))
 	case d.DatabaseError != "":
 		return down("etcd is down, and its data is damaged: "+d.DatabaseError, salvageHere(" --allow-partial"))
 	case j.fullDisk() != nil:
@@ -246,6 +242,21 @@ func (j nodeJudge) etcdDown() (Advice, bool) {
 		return down(fmt.Sprintf("etcd is down, and its kubelet will start it within two minutes. Its data can be read, at revision %d.", d.Revision), Step{Do: DoStatus})
 	}
 	return down(fmt.Sprintf("etcd is down%s. Its data can be read, at revision %d.", j.component("etcd").Container.saying(), d.Revision), append(commands(j.wakeEtcd()), Step{Do: DoNote, Arg: "if that does not help"}, salvageHere(""))...)
+}
+
+// needsRestore returns the advice for a member whose own data is unusable. If the node has other data, the advice is
+// recover, because that data may be newer than the user's snapshot.
+func (j nodeJudge) needsRestore(message string) (Advice, bool) {
+	var steps []Step
+	if len(j.Directories()) > 0 {
+		message = strings.TrimSuffix(message, ".") + "." + j.directorySentences() + " That data may be newer than your backup."
+		steps = append(commands("kubectl etcd-restore recover"), Step{Do: DoNote, Arg: "or, if you do not need that data"})
+	}
+	steps = append(steps, Step{Do: DoPlan}, Step{Do: DoRun})
+	if j.ran(layout.EtcdOnly) && !j.Etcd.Runner().LikeKubeadm() { // only kubeadm's static pod shows that Kubernetes uses this etcd
+		steps = append(steps, Step{Do: DoNote, Arg: "or, for an etcd without Kubernetes"}, Step{Do: DoElsewhere, Arg: restoreByHand(j.Etcd.InitialCluster)})
+	}
+	return advise(StateDown, message, steps...)
 }
 
 // elsewhere applies to a node without etcd, if the etcds of the other hosts do not serve it or have raised an alarm. If the

@@ -87,6 +87,7 @@ func testEtcdHosts(t *testing.T, o lab.Options) {
 	}
 	if o.Events {
 		t.Run("only the etcd for events is left", e.testOnlyEvents)
+		t.Run("only the unit of a package is left", e.testPackageUnit)
 	}
 	t.Run("restored", func(t *testing.T) {
 		requireEvents := func() {}
@@ -111,6 +112,31 @@ func testEtcdHosts(t *testing.T, o lab.Options) {
 	})
 	if o.Docker {
 		t.Run("Docker starts again", e.testDockerStarts)
+	}
+}
+
+// testPackageUnit replaces etcd's unit with the one of Debian's package, which systemd loads if the administrator's
+// unit is deleted. Its data directory does not exist, so the commands must name the real one.
+func (e *etcdHosts) testPackageUnit(t *testing.T) {
+	const unit = "/etc/systemd/system/etcd.service"
+	host := e.hosts[0]
+	host.Shell(t, "systemctl stop etcd && mv "+unit+" /root/")
+	defer host.Shell(t, "mv /root/etcd.service "+unit+" && systemctl daemon-reload && systemctl start etcd")
+	host.Shell(t, `printf '[Service]\nEnvironment=ETCD_DATA_DIR=/var/lib/etcd/default\nExecStart=%s\n' "$(command -v etcd)" >`+unit)
+	host.Must(t, "systemctl", "daemon-reload")
+
+	if text := host.Run(t, node("status", "-o", "json")...).Stdout; !strings.Contains(text, "other etcd data in "+e.DataDir()+",") {
+		t.Errorf("node status: %s", text)
+	}
+	refusal := e.cluster(t, e.hosts, "save", "other.db").Stderr
+	_, flags, found := strings.Cut(refusal, "save that data:")
+	if !found {
+		t.Fatalf("save: %s", refusal)
+	}
+	args := append([]string{"save", "other.db"}, strings.Fields(flags)...)
+	requireCode(t, done, e.cluster(t, e.hosts, args...))
+	if saved := e.work.Must(t, plugin, "ls", "other.db", "cm", "-n", e.objects.Namespace, "-o", "name").Stdout; !strings.Contains(saved, "kept") {
+		t.Errorf("the snapshot contains %s", saved)
 	}
 }
 

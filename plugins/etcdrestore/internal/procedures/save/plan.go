@@ -173,6 +173,10 @@ func (c chooser) withoutQuorum() (*Plan, error) {
 		return c.stopped(c.voters(topology.Damaged)[0], "no other member has a WAL", c.Tail), nil
 	case s == nil && c.Base != "" && c.longestLog() != nil:
 		return c.stopped(c.longestLog(), "it has the most recent WAL of the remaining members", c.Tail), nil
+	case s == nil && v.Older != nil:
+		dir := nodepath.Path{Node: v.OlderOn, File: v.Older.Path}
+		err := fmt.Errorf("%w, but there is other etcd data in %s, at revision %d", ErrNoSource, dir, v.Older.Revision)
+		return nil, hint.New(err, "save that data: --tail include --node %s", hint.Path(dir.String()))
 	case s == nil:
 		return nil, hint.New(ErrNoSource, "check the status: %s", c.status)
 	case s.Running:
