@@ -133,6 +133,7 @@ func (s *scene) asHost(t *testing.T) (*node.Facts, kubeadm.Node) {
 	n.Write(t, "/var/lib/kubelet/config.yaml", "kind: KubeletConfiguration\nstaticPodPath: /etc/kubernetes/manifests\n")
 	facts := node.Look(t.Context(), node.Config{Root: n.Node})
 	facts.Root, facts.Kubelet.Err, facts.Runtime.Err = true, nil, nil // no rule here is about them
+	facts.Kubelet.State.Healthy = nil                                 // Look also finds a kubelet of this machine, such as a lab's
 	return facts, n.Node
 }
 
